@@ -13,6 +13,7 @@
 #include "cli/schema/merge.h"
 #include "cli/yaml/dotenv.h"
 #include "cli/yaml/interp.h"
+#include "cli/yaml/unset.h"
 #include "cli/yaml/yaml.h"
 #include "common/base/macro.h"
 #include "common/base/text.h"
@@ -63,9 +64,10 @@ static void unit_init(struct unit *u, const struct compose_world *outer)
 {
     u->outer = outer;
     u->extended = yn_new(YN_MAP, NULL);
-    u->world = (struct compose_world){ unit_getenv, unit_read, unit_warn, NULL, u };
-    u->interp =
-        (struct interp){ .lookup = unit_getenv, .arg = u, .warn = unit_warn, .nested = true };
+    u->world = (struct compose_world){ unit_getenv, unit_read, unit_warn, NULL, u, outer->unset };
+    u->interp = (struct interp){
+        .lookup = unit_getenv, .arg = u, .warn = unit_warn, .nested = true, .table = outer->unset
+    };
 }
 
 static void unit_fini(struct unit *u)
@@ -79,11 +81,12 @@ int project_dotenv(const struct compose_world *w, const char *path, bool require
                    struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    const struct interp x = { .lookup = w->getenv, .arg = w->arg, .table = w->unset };
     int r = w->read(w->arg, path, &text, err);
 
     if (!required && (r == -ENOENT || r == -EISDIR))
         return 0;
-    return r < 0 ? r : dotenv_parse(&text, path, w->getenv, w->arg, out, err);
+    return r < 0 ? r : dotenv_parse_with(&text, path, &x, out, err);
 }
 
 /* ---- one file -------------------------------------------------------------------------------- */
@@ -184,6 +187,7 @@ static int extend(struct unit *u, struct yn *root, const char *name, unsigned de
 
     if (!yn_is(reference, YN_MAP))
         return 0;
+    unset_use_tree(u->world.unset, reference);
     if (depth == DEPTH_MAX)
         return yn_fail(reference, err, "services extend each other in a cycle");
     if (*file != '\0' && extended_file(u, reference, &root, err) < 0)
@@ -287,6 +291,7 @@ static int include_and_extend(struct unit *u, struct yn **root, struct sw_err *e
     SW_CLEANUP(yn_free_ptr) struct yn *all = yn_new(YN_MAP, *root);
     const struct yn *services;
 
+    unset_use_tree(u->world.unset, includes);
     for (size_t i = 0; includes != NULL && i < includes->n; i++) {
         if (include(u, includes->items[i].value, all, err) < 0)
             return err->code;
@@ -378,6 +383,7 @@ static int find_name(struct unit *u, const char *given, const struct yn *files, 
         from_file = yn_copy(yn_get(files->items[i].value, "name"));
     if (from_file != NULL && interp_tree(from_file, "name", &u->interp, err) < 0)
         return err->code;
+    unset_use_tree(u->world.unset, from_file);
     text = *given != '\0'                ? given
            : *yn_text(from_file) != '\0' ? yn_text(from_file)
            : slash != NULL               ? slash + 1

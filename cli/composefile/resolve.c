@@ -7,6 +7,7 @@
 #include "cli/base/text.h"
 #include "cli/composefile/project_priv.h"
 #include "cli/spec/ports.h"
+#include "cli/yaml/unset.h"
 #include "common/base/macro.h"
 
 struct resolver {
@@ -54,6 +55,7 @@ static int apply_profiles(struct resolver *s)
             on = on || js_array_has(active, yn_text(own->items[k].value));
         if (on)
             continue;
+        unset_use_tree(s->o->world->unset, own);
         add_writable_sources(yn_get(s->services->items[i].value, "volumes"),
                              s->o->inactive_writable);
         json_object_set_new(s->inactive, s->services->items[i].key, yn_strings(own));
@@ -70,8 +72,11 @@ void resolve_variables(struct yn *pairs, const struct compose_world *w)
         struct yn_item *item = &pairs->items[i];
         const char *value = item->value->kind == YN_NULL ? w->getenv(w->arg, item->key) : NULL;
 
-        if (value != NULL)
-            yn_replace(&item->value, yn_string(value, item->value));
+        if (value == NULL)
+            continue;
+        yn_replace(&item->value, yn_string(value, item->value));
+        unset_insert(w->unset, item->key, value);
+        unset_end_node(w->unset, item->value);
     }
 }
 
@@ -121,11 +126,12 @@ static int read_pair_files(struct resolver *s, struct yn *service, const char *f
     SW_CLEANUP(yn_free_ptr) struct yn *files = yn_take(service, from);
     SW_CLEANUP(strv_fini) struct strv pairs = { 0 };
     struct service_scope scope = { s->o->world, yn_get(service, into) };
-    const struct compose_world world = { .getenv = scope_getenv,
-                                         .read = scope_read,
-                                         .arg = &scope };
+    const struct compose_world world = {
+        .getenv = scope_getenv, .read = scope_read, .arg = &scope, .unset = s->o->world->unset
+    };
     struct sw_err why;
 
+    unset_use_tree(world.unset, files);
     for (size_t i = 0; i < yn_count(files); i++) {
         if (read_pairs(&world, files->items[i].value, &pairs, &why) < 0)
             return yn_fail(files->items[i].value, s->err, "%s", why.msg);
@@ -134,8 +140,10 @@ static int read_pair_files(struct resolver *s, struct yn *service, const char *f
         SW_CLEANUP(sw_free_ptr) char *name = NULL;
         const char *value = text_cut(pairs.v[i], '=', &name);
 
-        if (yn_get(yn_ensure(service, into, YN_MAP), name) == NULL)
-            yn_set(yn_ensure(service, into, YN_MAP), name, yn_string(value, files));
+        if (yn_get(yn_ensure(service, into, YN_MAP), name) != NULL)
+            continue;
+        yn_set(yn_ensure(service, into, YN_MAP), name, yn_string(value, files));
+        unset_use_pair(world.unset, pairs.v[i]);
     }
     return 0;
 }
@@ -150,11 +158,20 @@ static int use_object(struct resolver *s, const char *section, const char *key, 
     bool is_file = strcmp(section, "secrets") == 0 || strcmp(section, "configs") == 0;
     int sources = (yn_get(object, "file") != NULL) + (yn_get(object, "content") != NULL) +
                   (yn_get(object, "environment") != NULL);
+    const struct compose_world *w = s->o->world;
+    const char *variable = yn_text(yn_get(object, "environment"));
+    const char *value = *variable != '\0' ? w->getenv(w->arg, variable) : NULL;
 
     if (object == NULL)
         return yn_fail(at, s->err, "undefined %.*s \"%s\"", (int)strlen(section) - 1, section, key);
     if (is_file && sources != 1 && !external && yn_get(object, "driver") == NULL)
         return yn_fail(object, s->err, "needs exactly one of file, content and environment");
+    unset_use_tree(w->unset, object);
+    if (value != NULL) {
+        SW_CLEANUP(sw_free_ptr) char *pair = cli_printf("%s=%s", variable, value);
+
+        unset_use_pair(w->unset, pair);
+    }
     if (*yn_text(yn_get(object, "name")) == '\0')
         yn_set(object, "name", yn_string(external ? key : scoped, object));
     yn_set(yn_ensure(s->used, section, YN_MAP), key, yn_copy(object));
@@ -370,6 +387,7 @@ int resolve_project(struct yn *root, const struct project_options *o, json_t *in
         if (check_dependencies(&s, s.services->items[i].key, &chain, checked) < 0)
             return err->code;
     }
+    unset_use_tree(o->world->unset, s.services);
     if (o->for_stack)
         yn_set(used, "secrets", yn_copy(yn_ensure(root, "secrets", YN_MAP)));
     for (size_t i = 0; i < SW_ARRAY_LEN(sections); i++)

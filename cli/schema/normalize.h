@@ -18,6 +18,7 @@ struct compose_world {
     void (*hint)(void *arg,
                  const char *text); /* warnings that Docker does not print; may be NULL */
     void *arg;                      /* for all of them */
+    json_t *unset;                  /* for cli/yaml/unset.h, in place of warnings; may be NULL */
 };
 
 struct normalizer {

@@ -40,7 +40,13 @@ static const struct refused_key limit_keys[] = {
     { NULL, NULL, NULL },
 };
 
-int adapt_refuse(const struct adapter *a, const struct yn *map, const struct refused_key *keys)
+void adapt_collect(const struct adapter *a, int result)
+{
+    if (result < 0)
+        strv_add(a->refusals, a->err->msg);
+}
+
+void adapt_refuse(const struct adapter *a, const struct yn *map, const struct refused_key *keys)
 {
     for (const struct refused_key *k = keys; k->key != NULL; k++) {
         const struct yn *value = yn_get(map, k->key);
@@ -50,9 +56,8 @@ int adapt_refuse(const struct adapter *a, const struct yn *map, const struct ref
             text = yn_is_true(value) ? "true" : "false";
         if (yn_count(value) > 0 ||
             (*text != '\0' && (k->accepted == NULL || strcmp(text, k->accepted) != 0)))
-            return yn_fail(value, a->err, "not supported in a cluster: %s", k->why);
+            adapt_collect(a, yn_fail(value, a->err, "not supported in a cluster: %s", k->why));
     }
-    return 0;
 }
 
 /* The managers would refuse it only after other services have been deployed. Invalid options of the
@@ -280,22 +285,23 @@ static void omit_unused_secrets(const struct adapter *a)
 int adapt_project(struct compose *c, const char *dir, const struct compose_world *world,
                   struct sw_err *err)
 {
-    const struct adapter a = { c->root, yn_get(c->root, "services"),
-                               yn_text(yn_get(c->root, "name")), world, err };
+    const struct adapter a = {
+        c->root,     yn_get(c->root, "services"), yn_text(yn_get(c->root, "name")), world, err,
+        &c->refusals
+    };
 
     c->project_dir = dir;
     if (yn_count(a.services) == 0)
         return sw_err_set(err, SW_E_INVALID,
                           "the project has no services, or none in an active profile");
-    if (adapt_networks(&a) < 0 || adapt_mounts(&a) < 0)
-        return err->code;
+    adapt_networks(&a);
+    adapt_mounts(&a);
     for (size_t i = 0; i < a.services->n; i++) {
         struct yn *service = a.services->items[i].value;
 
-        if (adapt_refuse(&a, service, service_keys) < 0 ||
-            adapt_refuse(&a, yn_at(service, "deploy.resources.limits"), limit_keys) < 0 ||
-            check_logging(&a, yn_get(service, "logging")) < 0)
-            return err->code;
+        adapt_refuse(&a, service, service_keys);
+        adapt_refuse(&a, yn_at(service, "deploy.resources.limits"), limit_keys);
+        adapt_collect(&a, check_logging(&a, yn_get(service, "logging")));
         adapt_resources(service);
         adapt_restart(&a, a.services->items[i].key, service);
         adapt_restart_condition(yn_at(service, "deploy.restart_policy"));

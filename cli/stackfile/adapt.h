@@ -11,7 +11,10 @@
  * @c:   its root is the result of project_load_tree(), and is changed in place, also on failure
  * @dir: the project directory, absolute; borrowed by @c
  *
- * Return: 0; SW_E_INVALID for a key that cannot work in a cluster.
+ * Each key that cannot work in a cluster adds a line to c->refusals. The project must then not be
+ * deployed, but can be converted for further checks.
+ *
+ * Return: 0; SW_E_INVALID if it has no services, or two with one name.
  */
 int adapt_project(struct compose *c, const char *dir, const struct compose_world *world,
                   struct sw_err *err);

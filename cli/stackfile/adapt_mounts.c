@@ -30,7 +30,8 @@ static int adapt_mount(const struct adapter *a, struct yn *mount)
         yn_del(mount, "bind"); /* left by "name:/path:z" */
     if (!has_type(mount, "volume"))
         yn_del(mount, "volume");
-    return adapt_refuse(a, yn_get(mount, "bind"), bind_keys);
+    adapt_refuse(a, yn_get(mount, "bind"), bind_keys);
+    return 0;
 }
 
 /* The tmpfs of a task belongs to root. That matters only if a mode keeps other users out. */
@@ -111,21 +112,18 @@ static int apply_volumes_from(const struct adapter *a, struct yn *service)
     return 0;
 }
 
-int adapt_mounts(const struct adapter *a)
+void adapt_mounts(const struct adapter *a)
 {
     for (size_t i = 0; i < a->services->n; i++) {
         struct yn *service = a->services->items[i].value;
         const struct yn *mounts;
 
-        if (apply_volumes_from(a, service) < 0 || check_tmpfs(a, yn_get(service, "tmpfs")) < 0)
-            return a->err->code;
+        adapt_collect(a, apply_volumes_from(a, service));
+        adapt_collect(a, check_tmpfs(a, yn_get(service, "tmpfs")));
         mounts = yn_get(service, "volumes");
-        for (size_t k = 0; k < yn_count(mounts); k++) {
-            if (adapt_mount(a, mounts->items[k].value) < 0)
-                return a->err->code;
-        }
+        for (size_t k = 0; k < yn_count(mounts); k++)
+            adapt_collect(a, adapt_mount(a, mounts->items[k].value));
     }
-    return 0;
 }
 
 static bool is_relative(const struct yn *source, const char *dir)

@@ -30,12 +30,12 @@ static const struct refused_key attachment_keys[] = {
 
 /* ---- networks -------------------------------------------------------------------------------- */
 
-static int adapt_network(const struct adapter *a, struct yn *network)
+static void adapt_network(const struct adapter *a, struct yn *network)
 {
     struct yn *options = yn_get(network, "driver_opts");
 
-    if (adapt_refuse(a, network, network_keys) < 0 || adapt_refuse(a, options, bridge_options) < 0)
-        return a->err->code;
+    adapt_refuse(a, network, network_keys);
+    adapt_refuse(a, options, bridge_options);
     for (size_t i = yn_count(options); i-- > 0;) {
         if (text_prefix(options->items[i].key, BRIDGE_OPTION))
             yn_del(options, options->items[i].key);
@@ -44,7 +44,6 @@ static int adapt_network(const struct adapter *a, struct yn *network)
         yn_del(network, "driver");
         yn_del(network, "driver_opts");
     }
-    return 0;
 }
 
 static int adapt_mode(const struct adapter *a, struct yn *service)
@@ -116,22 +115,20 @@ static int adapt_address(const struct adapter *a, const char *service, struct yn
     return 0;
 }
 
-static int adapt_attachments(const struct adapter *a, const char *name, const struct yn *all)
+static void adapt_attachments(const struct adapter *a, const char *name, const struct yn *all)
 {
     for (size_t i = 0; i < yn_count(all); i++) {
         struct yn *network = yn_get(yn_get(a->root, "networks"), all->items[i].key);
         struct yn *attachment = all->items[i].value;
         const struct yn *interface = yn_get(attachment, "interface_name");
 
-        if (adapt_refuse(a, attachment, attachment_keys) < 0 ||
-            adapt_address(a, name, network, yn_get(attachment, "ipv4_address")) < 0 ||
-            adapt_address(a, name, network, yn_get(attachment, "ipv6_address")) < 0)
-            return a->err->code;
+        adapt_refuse(a, attachment, attachment_keys);
+        adapt_collect(a, adapt_address(a, name, network, yn_get(attachment, "ipv4_address")));
+        adapt_collect(a, adapt_address(a, name, network, yn_get(attachment, "ipv6_address")));
         if (interface != NULL)
             yn_set(yn_ensure(attachment, "driver_opts", YN_MAP), SW_ENDPOINT_IFNAME,
                    yn_copy(interface));
     }
-    return 0;
 }
 
 /* ---- DNS names ------------------------------------------------------------------------------- */
@@ -214,31 +211,25 @@ static int adapt_ports(const struct adapter *a, const struct yn *ports)
     return 0;
 }
 
-int adapt_networks(const struct adapter *a)
+void adapt_networks(const struct adapter *a)
 {
     const struct yn *networks = yn_get(a->root, "networks");
     json_auto_t *link_targets = json_object();
 
-    for (size_t i = 0; i < yn_count(networks); i++) {
-        if (adapt_network(a, networks->items[i].value) < 0)
-            return a->err->code;
-    }
-    for (size_t i = 0; i < a->services->n; i++) {
-        if (adapt_mode(a, a->services->items[i].value) < 0)
-            return a->err->code;
-    }
+    for (size_t i = 0; i < yn_count(networks); i++)
+        adapt_network(a, networks->items[i].value);
+    for (size_t i = 0; i < a->services->n; i++)
+        adapt_collect(a, adapt_mode(a, a->services->items[i].value));
     for (size_t i = 0; i < a->services->n; i++) {
         const char *name = a->services->items[i].key;
         struct yn *service = a->services->items[i].value;
         const char *container = yn_text(yn_get(service, "container_name"));
 
-        if (adapt_attachments(a, name, yn_get(service, "networks")) < 0 ||
-            adapt_links(a, yn_get(service, "links"), link_targets) < 0 ||
-            check_external_links(a, yn_get(service, "external_links")) < 0 ||
-            adapt_ports(a, yn_get(service, "ports")) < 0)
-            return a->err->code;
+        adapt_attachments(a, name, yn_get(service, "networks"));
+        adapt_collect(a, adapt_links(a, yn_get(service, "links"), link_targets));
+        adapt_collect(a, check_external_links(a, yn_get(service, "external_links")));
+        adapt_collect(a, adapt_ports(a, yn_get(service, "ports")));
         if (*container != '\0' && strcmp(container, name) != 0)
             adapt_add_alias(service, container);
     }
-    return 0;
 }

@@ -10,6 +10,7 @@ struct adapter { /* all borrowed */
     const char *stack;
     const struct compose_world *world;
     struct sw_err *err;
+    struct strv *refusals;
 };
 
 struct refused_key {
@@ -18,13 +19,15 @@ struct refused_key {
     const char *why;
 };
 
-/** adapt_refuse() - fail if @map (may be NULL) has one of @keys, unless its value is empty. */
-int adapt_refuse(const struct adapter *a, const struct yn *map, const struct refused_key *keys);
+/** adapt_collect() - if @result is an error, record a->err as a refusal, so that the next check can follow. */
+void adapt_collect(const struct adapter *a, int result);
+/** adapt_refuse() - refuse each of @keys that @map (may be NULL) has, unless its value is empty. */
+void adapt_refuse(const struct adapter *a, const struct yn *map, const struct refused_key *keys);
 /** adapt_add_alias() - give @service the DNS name @alias on all its networks. */
 void adapt_add_alias(struct yn *service, const char *alias);
 
-int adapt_networks(const struct adapter *a); /* and ports and DNS names */
-int adapt_mounts(const struct adapter *a);
+void adapt_networks(const struct adapter *a); /* and ports and DNS names */
+void adapt_mounts(const struct adapter *a);
 /** adapt_names() - name the services and the images that are built. It is the last step, because
  * only depends_on follows a service to its new name. */
 int adapt_names(const struct adapter *a);

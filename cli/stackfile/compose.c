@@ -12,6 +12,7 @@
 #include "cli/stackfile/printed.h"
 #include "cli/stackfile/stages.h"
 #include "cli/yaml/interp.h"
+#include "cli/yaml/unset.h"
 #include "cli/yaml/yaml.h"
 #include "common/base/macro.h"
 #include "common/base/text.h"
@@ -157,7 +158,9 @@ static int load_one(struct compose *c, const struct compose_source *src, struct 
 int compose_load(struct compose *out, const struct compose_source *sources, size_t n,
                  bool interpolate, const struct compose_world *world, struct sw_err *err)
 {
-    struct interp x = { .lookup = world->getenv, .arg = world->arg, .warn = world->hint };
+    struct interp x = {
+        .lookup = world->getenv, .arg = world->arg, .warn = world->hint, .table = world->unset
+    };
     int r = 0;
 
     *out = (struct compose){ 0 };
@@ -168,6 +171,7 @@ int compose_load(struct compose *out, const struct compose_source *sources, size
         compose_fini(out);
         return r;
     }
+    unset_use_tree(world->unset, out->root);
     strv_sort(&out->unsupported);
     strv_sort(&out->deprecated);
     if (out->root == NULL)
@@ -180,6 +184,7 @@ void compose_fini(struct compose *c)
     yn_free(c->root);
     strv_fini(&c->unsupported);
     strv_fini(&c->deprecated);
+    strv_fini(&c->refusals);
     *c = (struct compose){ 0 };
 }
 

@@ -24,6 +24,7 @@ struct compose {
     struct yn *root;         /* merged and normalized */
     struct strv unsupported; /* options that are ignored, sorted, once each */
     struct strv deprecated;  /* "option: why", sorted, once each */
+    struct strv refusals;    /* of adapt_project() */
     const char *project_dir; /* set by adapt_project(); NULL for a stack file */
 };
 

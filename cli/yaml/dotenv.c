@@ -6,12 +6,14 @@
 
 #include "cli/base/js.h"
 #include "cli/base/text.h"
-#include "cli/yaml/interp.h"
+#include "cli/yaml/unset.h"
 #include "common/base/text.h"
 
 struct dotenv {
     const char *at; /* the unread rest of the file */
+    const char *file;
     unsigned line;
+    json_t *table; /* see unset.h */
     env_lookup lookup;
     void *arg;
     struct strv *out;
@@ -180,13 +182,16 @@ static int read_value(struct dotenv *d, char **out, struct sw_err *err)
     r = interp_string(sw_buf_str(&b), &d->interp, out, &changed, err);
     d->unexpanded |= d->interp.unset.n > 0;
     strv_fini(&d->interp.unset);
-    return r == SW_E_INVALID ? sw_err_wrap(err, "malformed variable") : r;
+    /* The message of interp_string() has the value, which may be a password. */
+    return r == SW_E_INVALID ? sw_err_set(err, r, "malformed variable; write \"$$\" for a \"$\"")
+                             : r;
 }
 
 static int read_assignment(struct dotenv *d, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *name = NULL;
     SW_CLEANUP(sw_free_ptr) char *text = NULL;
+    unsigned line = d->line;
     size_t n;
 
     if (text_prefix(d->at, "export ") || text_prefix(d->at, "export\t"))
@@ -213,6 +218,7 @@ static int read_assignment(struct dotenv *d, struct sw_err *err)
     if (!sw_text_is_utf8(text))
         return sw_err_set(err, SW_E_INVALID, "%s: " SW_TEXT_NOT_UTF8, name);
     define(d, name, text);
+    unset_end_pair(d->table, d->out->v[d->out->n - 1], d->file, line);
     if (d->unexpanded && d->unexpanded_names != NULL)
         strv_add(d->unexpanded_names, name);
     return 0;
@@ -224,9 +230,11 @@ static int parse(struct dotenv d, struct sw_buf *text, const char *name, struct 
 
     if (sw_text_clean(text, err) < 0)
         return sw_err_wrap(err, "%s", name);
+    d.file = name;
     d.line = 1;
     d.values = values;
-    d.interp = (struct interp){ .lookup = lookup_variable, .arg = &d, .nested = true };
+    d.interp =
+        (struct interp){ .lookup = lookup_variable, .arg = &d, .nested = true, .table = d.table };
     for (size_t i = 0; i < d.out->n; i++) /* from earlier files */
         remember(&d, d.out->v[i]);
     for (d.at = sw_buf_str(text), skip_blanks(&d); *d.at != '\0'; skip_blanks(&d)) {
@@ -246,6 +254,14 @@ int dotenv_parse(struct sw_buf *text, const char *name, env_lookup lookup, void 
                  struct strv *out, struct sw_err *err)
 {
     return parse((struct dotenv){ .lookup = lookup, .arg = arg, .out = out }, text, name, err);
+}
+
+int dotenv_parse_with(struct sw_buf *text, const char *name, const struct interp *x,
+                      struct strv *out, struct sw_err *err)
+{
+    const struct dotenv d = { .lookup = x->lookup, .arg = x->arg, .table = x->table, .out = out };
+
+    return parse(d, text, name, err);
 }
 
 void dotenv_find_unexpanded(struct sw_buf *text, env_lookup lookup, void *arg, struct strv *names)

@@ -10,7 +10,7 @@
 #ifndef SWARM_CLI_YAML_DOTENV_H
 #define SWARM_CLI_YAML_DOTENV_H
 
-#include "cli/spec/parts.h"
+#include "cli/yaml/interp.h"
 
 /** dotenv_parse() - parse one file
  * @text: the bytes of the file; modified by sw_text_clean()
@@ -20,6 +20,9 @@
  * SW_E_EXHAUSTED as for interp_string(). */
 int dotenv_parse(struct sw_buf *text, const char *name, env_lookup lookup, void *arg,
                  struct strv *out, struct sw_err *err);
+/** dotenv_parse_with() - likewise, with the lookup of @x, whose table gets the unset variables. */
+int dotenv_parse_with(struct sw_buf *text, const char *name, const struct interp *x,
+                      struct strv *out, struct sw_err *err);
 /** dotenv_find_unexpanded() - add to @names each name whose value has an unset variable, which becomes
  * empty, or an unescaped "$(", which is not run. @text is one that dotenv_parse() accepts. */
 void dotenv_find_unexpanded(struct sw_buf *text, env_lookup lookup, void *arg, struct strv *names);

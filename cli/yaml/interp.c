@@ -4,6 +4,8 @@
 #include <ctype.h>
 #include <string.h>
 
+#include "cli/yaml/unset.h"
+
 #define NESTED_MAX 32
 
 static size_t name_len(const char *s)
@@ -21,6 +23,7 @@ static size_t name_len(const char *s)
 static int put_variable(struct sw_buf *out, const char *name, const char *value, struct interp *x,
                         struct sw_err *err)
 {
+    unset_insert(x->table, name, value);
     if (value == NULL) {
         if (!strv_has(&x->unset, name))
             strv_add(&x->unset, name);
@@ -152,7 +155,7 @@ static int interp_text(struct yn *n, const char *path, struct interp *x, struct 
             "invalid interpolation format for %s: \"%.300s\"; you may need to escape any "
             "$ with another $",
             path, why.msg);
-    for (; reported < x->unset.n && x->warn != NULL; reported++) {
+    for (; reported < x->unset.n && x->warn != NULL && x->table == NULL; reported++) {
         SW_CLEANUP(sw_free_ptr) char *at = yn_place(n);
         SW_CLEANUP(sw_free_ptr)
         char *line = cli_printf("%s: the variable %s is not set; using an empty string", at,
@@ -160,6 +163,7 @@ static int interp_text(struct yn *n, const char *path, struct interp *x, struct 
 
         x->warn(x->arg, line);
     }
+    unset_end_node(x->table, n);
     sw_free(n->text);
     n->text = text;
     n->substituted = changed;

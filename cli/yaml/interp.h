@@ -15,10 +15,11 @@ struct interp {
     env_lookup lookup;
     void *arg;                                 /* for lookup and warn */
     struct strv unset;                         /* unset variables, once each; see strv_fini() */
-    void (*warn)(void *arg, const char *text); /* called for each of them; may be NULL */
+    void (*warn)(void *arg, const char *text); /* for each, unless @table is set; may be NULL */
     /* Follow the Compose Specification: variables after an operator are substituted too, and a '$'
      * that does not start a variable is kept. */
     bool nested;
+    json_t *table;         /* for unset.h; borrowed, may be NULL */
     size_t inserted_bytes; /* private */
 };
 

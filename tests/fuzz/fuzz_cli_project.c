@@ -54,7 +54,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     size_t n = cut != NULL ? (size_t)(cut - data) : size;
     struct texts t = { { data, cut != NULL ? cut + 3 : NULL },
                        { n, cut != NULL ? size - n - 3 : 0 } };
-    const struct compose_world world = { lookup, read_file, NULL, NULL, &t };
+    const struct compose_world world = { lookup, read_file, NULL, NULL, &t, NULL };
     const struct request_names names = { .container = "c", .service = "s" };
     struct project_options o = { .name = "", .dir = "/p", .world = &world };
     json_auto_t *model = NULL;

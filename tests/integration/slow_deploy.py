@@ -35,7 +35,8 @@ def inside(lab, service, script):
 
 
 def test_project_runs_without_messages_and_a_second_deploy_changes_nothing(lab, tmp_path, deploy):
-    (tmp_path / ".env").write_bytes(b"COMPOSE_PROJECT_NAME=one\r\nCOMPOSE_PROFILES=seed\r\n")
+    (tmp_path / ".env").write_bytes(b"COMPOSE_PROJECT_NAME=one\r\nCOMPOSE_PROFILES=seed\r\n"
+                                    b"COMPOSE_FILE=compose.yaml:compose.override.yaml\r\n")
     (tmp_path / "compose.override.yaml").write_text("services: {web: {ports: ['8301:80', '127.0.0.1:8302:80']}}")
     (tmp_path / "compose.yaml").write_text(TASK + """version: '2'
 services:
@@ -87,7 +88,7 @@ def test_moved_tag_is_followed_only_with_pull(lab, tmp_path, deploy):
 
 def test_staging_shares_only_what_has_a_name(lab, tmp_path, deploy):
     (tmp_path / ".env").write_text("WHO=production\n")
-    (tmp_path / "staging.env").write_text("WHO=staging\n")
+    (tmp_path / "staging.env").write_text("WHO=staging\nENV_FILE=staging.env\n")
     (tmp_path / "Dockerfile").write_text("FROM busybox:1\nARG WHO\nENV BUILT=$WHO\n")
     (tmp_path / "compose.yaml").write_text(TASK + """services:
   child: {<<: *task, image: child, build: {dockerfile_inline: FROM app}, depends_on: [web]}
@@ -95,7 +96,7 @@ def test_staging_shares_only_what_has_a_name(lab, tmp_path, deploy):
     <<: *task
     image: app:latest
     build: {args: [WHO]}
-    env_file: .env
+    env_file: ${ENV_FILE:-.env}
     volumes: ['own:/own', 'common:/common:ro']
     secrets: [own, common]
     configs: [page]
@@ -111,7 +112,7 @@ configs: {page: {content: $WHO, name: '${PAGE:-}'}}
     assert [line for line in said.splitlines() if "is shared" in line] == [
         f"WARNING: {name} is shared with stack live" for name in ("network edge", "volume common", "secret common")]
     assert "on network edge, the name web stands for both staging_web and live_web" in said
-    assert "still get the variables of .env" in said
+    assert inside(lab, "staging_web", "echo $WHO") == "staging\n"
     assert inside(lab, "staging_child", "echo $BUILT") == "staging\n"
     assert swarm(lab, "run", "--rm", "live-web:live", "sh", "-c", "echo $BUILT").stdout == "production\n"
     assert "No changes." in deploy("live").stdout
@@ -172,7 +173,7 @@ def test_tasks_from_stack_deploy_keep_running(lab, tmp_path, tmp_path_factory, d
     volumes: [/anonymous, 'named:/named', './data:/data', '%s:/host', 'slash:/slash/']
 volumes: {named: , slash: }
 secrets: {key: {driver: generate}}
-configs: {page: {file: compose.yaml}}
+configs: {page: {content: text}}
 """ % tmp_path_factory.mktemp("host"))
     swarm(lab, "stack", "deploy", "--wait", "-c", "compose.yaml", "five", cwd=tmp_path)
     before = lab.running("five_db")[0]["ID"]

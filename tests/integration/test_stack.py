@@ -2,6 +2,7 @@
 """depends_on, "stack diff", "stack logs", "stack deploy --build", and changes of networks and volumes that a deploy
 cannot apply."""
 import os
+import shlex
 import signal
 import socket
 import subprocess
@@ -245,11 +246,11 @@ def test_diff_predicts_the_deploy(lab):
 restart service shop_web
         Secrets[key].Revision: 1 -> 2
 restart service shop_db
-        Env[SCHEMA]: 1 -> 2
+        Env[SCHEMA] changed
 restart service shop_worker
         it restarts with shop_db
 change  service shop_cache
-        Labels[a] added: b
+        Labels[a] added
 create  service shop_new
 remove  service shop_old
 1 to create, 2 to change, 3 to restart, 1 to remove.
@@ -411,16 +412,81 @@ def test_logs_of_a_stack_are_merged_without_warnings_for_tasks_that_never_ran(la
             follower.kill()
 
 
-def test_keys_that_differ_from_compose_are_explained(lab, tmp_path):
+def causes(said):
+    return [line for line in said.splitlines() if line and not line.startswith(" ")]
+
+
+def test_project_is_refused_until_files_and_variables_are_decided(lab, tmp_path):
+    def deploy(*options, **how):
+        return swarm(lab, "deploy", *options, cwd=tmp_path, **how)
+
+    text = """services:
+  db: {image: "busybox:1", command: [sh, -c, sleep 100000, --password, $PASSWORD], environment: [BARE, T=$TOKEN],
+       stop_grace_period: 0s, %s}
+networks: {default: {%s}}
+"""
+    (tmp_path / "compose.yaml").write_text(text % ("cpuset: '0', uts: host, ports: ['7946:80']", ""))
+    (tmp_path / "compose.override.yaml").write_text("services: {db: {environment: [DEBUG=1]}}")
+    (tmp_path / "it's mine.env").write_text("")
+    options = "--detach", "--env-file", "it's mine.env", "own"
+    said = deploy("--dry-run", *options, fails=True).stderr
+    expected = "compose.override.yaml exists", "2 variables", "cpuset", "uts", "port '7946'"
+    assert len(causes(said)) == 5 and all(word in line for word, line in zip(expected, causes(said))), said
+    assert "\n  compose.yaml:2: PASSWORD\n  compose.yaml:2: TOKEN\n" in said
+
+    (tmp_path / "compose.yaml").write_text(text % ("", ""))
+    (tmp_path / "it's mine.env").write_text("PASSWORD=first-secret\nTOKEN=\n")
+    remedies = deploy(*options, fails=True).stderr.splitlines()[1:]
+    assert "own" not in swarm(lab, "stack", "ls").stdout
+    for remedy, has_override in zip(remedies, (False, True), strict=True):
+        subprocess.run([SWARM, *shlex.split(remedy.split(": ", 1)[1])[1:]], cwd=tmp_path, check=True, timeout=60,
+                       env={"DOCKER_HOST": "unix:///nonexistent"})
+        assert ("DEBUG=1" in lab.service("own_db")["Spec"]["TaskTemplate"]["ContainerSpec"]["Env"]) == has_override
+
+    options = "-f", "compose.yaml", *options
+    (tmp_path / "it's mine.env").write_text("PASSWORD=second-secret\nTOKEN=third-secret\n")
+    for r in deploy("--dry-run", *options), deploy(*options), swarm(lab, "service", "history", "--no-trunc", "own_db"):
+        assert "Args changed: argument 5 (--password)" in r.stdout and "Env[T] changed" in r.stdout
+        assert "-secret" not in r.stdout + r.stderr
+
+    (tmp_path / "compose.yaml").write_text(text % ("", "internal: true"))
+    name = deploy(*options, fails=True).stderr.split("give it ")[1].splitlines()[0].rstrip(".")
+    (tmp_path / "compose.yaml").write_text(text % ("", "internal: true, " + name))
+    deploy(*options)
+    network = lab.api("GET", "/networks/own_default-2")
+    assert network["Internal"]
+    assert [each["Target"] for each in lab.service("own_db")["Spec"]["TaskTemplate"]["Networks"]] == [network["Id"]]
+    swarm(lab, "stack", "rm", "own")
+
+
+def test_image_that_was_built_here_is_not_taken_for_a_pushed_one(lab, tmp_path):
+    (tmp_path / "Dockerfile").write_text("FROM busybox:1\nENV A=1\n")
+    (tmp_path / "c.yml").write_text(
+        "services: {web: {image: 'localhost:5000/built', build: ., command: sleep 100000, stop_grace_period: 0s, "
+        "deploy: {mode: global}}}")
+    swarm(lab, "stack", "deploy", "--build", "--wait", "-c", "c.yml", "built", cwd=tmp_path)
+    assert "without --build" in swarm(lab, "stack", "deploy", "-c", "c.yml", "built", cwd=tmp_path, fails=True).stderr
+    swarm(lab, "stack", "rm", "built")
+
+
+def test_keys_that_differ_from_compose_are_refused(lab, tmp_path):
     (tmp_path / "other.env").write_text("TAG=7\n")
+    (tmp_path / ".env").write_text("DATABASE=production\n")
     (tmp_path / "c.yml").write_text("""services:
   web: {image: 'app:$TAG', build: ., restart: always, volumes: ['./conf:/conf', '/srv:/srv']}
-  seed: {image: app, restart: 'no'}
+  seed: {image: app, restart: 'no', env_file: .env, command: seed $PASSWORD}
+  alone: {image: app, network_mode: none}
+  pushed: {image: 'localhost:5000/app', build: ., restart: 'no', deploy: {mode: replicated-job}}
 """)
     words = ["stack", "diff", "--env-file", "other.env", "-c", "c.yml", "s"]
-    said = swarm(lab, *words, cwd=tmp_path).stderr.splitlines()
-    assert len(said) == 2 and 'c.yml:3: restart: "no" is ignored' in said[1], said
-    assert "s_web is not built without --build, and runs the existing image app:7" in said[0]
+    said = swarm(lab, *words, cwd=tmp_path, fails=True).stderr
+    assert causes(said) == [
+        "Ignoring unsupported options: network_mode", "1 variable is not set:",
+        "env_file or include reads .env, although --env-file replaces it",
+        "c.yml:2: services.web.build: without --build, the service would run an earlier build of app:7",
+        'c.yml:3: restart: "no" has no effect in a stack file, so service s_seed would run again and again',
+        "c.yml:4: network_mode has no effect in a stack file, so service s_alone would reach the outside directly"]
+    assert "services.web" not in swarm(lab, *words, "--build=false", cwd=tmp_path, fails=True).stderr
     with socket.socket() as unused:  # the warnings come before the first request
         unused.bind(("127.0.0.1", 0))
         remote = subprocess.run([SWARM, "-H", f"tcp://127.0.0.1:{unused.getsockname()[1]}", *words], cwd=tmp_path,

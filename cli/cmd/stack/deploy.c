@@ -7,9 +7,11 @@
 #include "cli/cmd/stack/project_notices.h"
 #include "cli/cmd/stack/stack_deploy.h"
 #include "cli/cmd/verdict/verdict.h"
+#include "cli/project/archive.h"
 #include "cli/render/escape.h"
 #include "cli/stackfile/adapt.h"
 #include "cli/yaml/dotenv.h"
+#include "cli/yaml/unset.h"
 
 const struct option deploy_project_options[] = {
     { "build", 0, OPT_BOOL, NULL, "Build the images of services that have a \"build\" section",
@@ -43,21 +45,14 @@ const struct option deploy_project_options[] = {
 struct loading {
     struct composing project;
     struct strv read; /* the files that were read, as they are shown */
-    struct strv *inactive_writable;
+    struct deploy *d;
+    json_t *unset;
 };
 
 static void loading_fini(struct loading *l)
 {
     compose_files_fini(&l->project);
     strv_fini(&l->read);
-}
-
-/* Return: the part of @path below the working directory, or all of it. */
-static const char *shown_path(const char *path)
-{
-    SW_CLEANUP(sw_free_ptr) char *here = cmd_absolute("");
-
-    return text_prefix(path, here) && path[strlen(here)] == '/' ? path + strlen(here) + 1 : path;
 }
 
 static const char *lookup(void *loading, const char *name)
@@ -70,8 +65,8 @@ static int read_and_record(void *loading, const char *path, struct sw_buf *out, 
     struct loading *l = loading;
     int r = stack_world.read(NULL, path, out, err);
 
-    if (r == 0 && !strv_has(&l->read, shown_path(path)))
-        strv_add(&l->read, shown_path(path));
+    if (r == 0 && !strv_has(&l->read, stack_shown_path(path)))
+        strv_add(&l->read, stack_shown_path(path));
     return r;
 }
 
@@ -103,9 +98,36 @@ static int choose_name(const struct composing *x, const struct compose_world *wo
     return 0;
 }
 
+static bool names_files(struct composing *x)
+{
+    const char *variable = compose_getenv(x, "COMPOSE_FILE");
+
+    return args_set(x->args, "file") ||
+           (variable != NULL && variable[strspn(variable, ": \t")] != '\0');
+}
+
+/* An override file is usually for development. The checks go on without it, because both choices have
+ * the first file. */
+static void refuse_override(struct deploy *d, struct strv *files)
+{
+    SW_CLEANUP(sw_free_ptr) char *base = project_shell_word(stack_shown_path(files->v[0]));
+    SW_CLEANUP(sw_free_ptr) char *override = project_shell_word(stack_shown_path(files->v[1]));
+    SW_CLEANUP(sw_free_ptr) char *one = cli_printf("-f %s", base);
+    SW_CLEANUP(sw_free_ptr) char *both = cli_printf("-f %s -f %s", base, override);
+    SW_CLEANUP(sw_free_ptr) char *without = stack_command(d, one);
+    SW_CLEANUP(sw_free_ptr) char *with = stack_command(d, both);
+
+    stack_refuse(d,
+                 "%s exists, and may be meant for development only\n"
+                 "  To deploy without it: %s\n  To deploy with it: %s",
+                 stack_shown_path(files->v[1]), without, with);
+    strv_remove(files, 1);
+}
+
 static int load_tree(struct loading *l, struct strv *paths, struct yn **out, struct sw_err *err)
 {
-    const struct compose_world world = { lookup, read_and_record, stack_world.warn, NULL, l };
+    const struct compose_world world = { lookup, read_and_record, stack_world.warn, NULL,
+                                         l,      l->unset };
     struct composing *x = &l->project;
     struct project_options o = { .for_stack = true, .world = &world };
     SW_CLEANUP(strv_fini) struct strv files = { 0 };
@@ -116,10 +138,16 @@ static int load_tree(struct loading *l, struct strv *paths, struct yn **out, str
         return sw_err_set(
             err, SW_E_NOT_FOUND,
             "no compose.yaml or docker-compose.yml in %s or above it; name a file with -f", x->dir);
+    if (x->files.n == 2 && !names_files(x))
+        refuse_override(l->d, &x->files);
+    for (size_t i = 0; i < x->variables.n; i++) {
+        if (text_prefix(x->variables.v[i], "COMPOSE_"))
+            unset_use_pair(l->unset, x->variables.v[i]);
+    }
     for (size_t i = 0; i < x->files.n; i++)
-        strv_add(&files, shown_path(x->files.v[i]));
+        strv_add(&files, stack_shown_path(x->files.v[i]));
     o.dir = x->dir;
-    o.inactive_writable = l->inactive_writable;
+    o.inactive_writable = &l->d->inactive_writable;
     o.files = files;
     o.profiles = x->profiles;
     return project_load_tree(&o, paths, out, err);
@@ -128,15 +156,17 @@ static int load_tree(struct loading *l, struct strv *paths, struct yn **out, str
 static void print_files(const struct loading *l, const char *stack)
 {
     SW_CLEANUP(sw_free_ptr) char *list = strv_join(&l->read, ", ");
-    SW_CLEANUP(sw_free_ptr) char *dotenv = normalize_path(".env", l->project.dir);
-    const struct strv *given = &l->project.env_files;
 
     escape_printf(stdout, "Stack %s, from %s\n", stack, list);
     fflush(stdout);
-    if (given->n > 0 && !strv_has(given, dotenv) && strv_has(&l->read, shown_path(dotenv)))
-        compose_warn(&stack_world,
-                     "services still get the variables of .env, because --env-file does not "
-                     "replace a file that env_file or include reads");
+}
+
+static bool reads_replaced_dotenv(const struct loading *l)
+{
+    SW_CLEANUP(sw_free_ptr) char *dotenv = normalize_path(".env", l->project.dir);
+    const struct strv *given = &l->project.env_files;
+
+    return given->n > 0 && !strv_has(given, dotenv) && strv_has(&l->read, stack_shown_path(dotenv));
 }
 
 int deploy_load(struct deploy *d, struct stack_files *files, struct compose *out,
@@ -144,9 +174,9 @@ int deploy_load(struct deploy *d, struct stack_files *files, struct compose *out
 {
     SW_CLEANUP(loading_fini)
     struct loading l = { .project = { .cli = d->cli, .args = d->args, .options = d->args },
-                         .inactive_writable = &d->inactive_writable };
+                         .d = d,
+                         .unset = files->unset };
 
-    *files = (struct stack_files){ 0 };
     *out = (struct compose){ 0 };
     if (load_tree(&l, &files->names, &out->root, err) < 0)
         return err->code;
@@ -155,6 +185,7 @@ int deploy_load(struct deploy *d, struct stack_files *files, struct compose *out
     files->dir = cli_strdup(l.project.dir);
     files->dotenv = l.project.variables;
     l.project.variables = (struct strv){ 0 };
+    files->reads_dotenv = reads_replaced_dotenv(&l);
     print_files(&l, d->stack);
     return adapt_project(out, d->project_dir, &stack_world, err);
 }
@@ -177,22 +208,26 @@ static int run(struct deploy *d, struct sw_err *err)
     return r;
 }
 
-int deploy_run(struct cli *cli, const struct args *given, struct sw_err *err)
+int deploy_arguments(const struct args *typed, struct args *out, struct sw_err *err)
 {
     SW_CLEANUP(strv_fini) struct strv words = { 0 };
-    SW_CLEANUP(args_fini) struct args args = { 0 };
 
     /* The defaults come first, so that the given options replace them. */
     strv_add(&words, "--build");
     strv_add(&words,
-             args_bool(given, "pull") ? "--resolve-image=always" : "--resolve-image=changed");
-    if (!args_bool(given, "detach"))
+             args_bool(typed, "pull") ? "--resolve-image=always" : "--resolve-image=changed");
+    if (!args_bool(typed, "detach"))
         strv_add(&words, "--wait");
-    args_pass_on(given, deploy_project_options, &words);
-    if (args_parse(&args, given->options, given->n_options, words.v, words.n, true, err) < 0 ||
-        verdict_check_options(&args, err) < 0)
+    args_pass_on(typed, deploy_project_options, &words);
+    if (args_parse(out, typed->options, typed->n_options, words.v, words.n, true, err) < 0 ||
+        verdict_check_options(out, err) < 0)
         return err->code;
-    if (given->pos.n > 0)
-        strv_add(&args.pos, given->pos.v[0]);
-    return stack_with_deploy(cli, &args, COMPOSE_FILE, run, err);
+    if (typed->pos.n > 0)
+        strv_add(&out->pos, typed->pos.v[0]);
+    return 0;
+}
+
+int deploy_run(struct cli *cli, const struct args *given, struct sw_err *err)
+{
+    return stack_with_deploy(cli, given, COMPOSE_FILE, run, err);
 }

@@ -150,7 +150,7 @@ static int run_logs(struct cli *cli, const struct args *args, struct sw_err *err
 static int run_config(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf out = SW_BUF_INIT;
-    struct stack_files files;
+    struct stack_files files = { 0 };
     struct compose c;
     int r = stack_load(cli, args, &files, &c, err);
 

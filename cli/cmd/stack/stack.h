@@ -23,11 +23,14 @@ struct stack_files {
     char *dir;
     struct strv dotenv; /* variables from --env-file, or the ".env" next to the first file */
     size_t n;
+    json_t *unset;     /* the table of cli/yaml/unset.h; NULL if unset variables get warnings */
+    bool reads_dotenv; /* although --env-file replaces it */
 };
 
 /**
  * stack_load() - load the files of --compose-file, with --env-file or the ".env" next to the first one
- * @files: must live as long as @out; release both with stack_unload()
+ * @files: zero, or with only "unset", which is then owned. It must live as long as @out; release both
+ *         with stack_unload()
  */
 int stack_load(const struct cli *cli, const struct args *args, struct stack_files *files,
                struct compose *out, struct sw_err *err);

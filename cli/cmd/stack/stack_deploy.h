@@ -9,6 +9,8 @@ struct deploy {
     struct cli *cli;
     struct client *client;
     const struct args *args;
+    const struct args *typed; /* @args without the defaults of "swarm deploy" */
+    int (*run)(struct deploy *d, struct sw_err *err); /* of stack_with_deploy() */
     const char *stack;
     bool as_docker;     /* called as "docker": ignore what Docker's client ignores */
     bool as_project;    /* "swarm deploy" */
@@ -45,6 +47,14 @@ void stack_refuse(struct deploy *d, const char *fmt, ...) __attribute__((format(
 /** stack_refuse_at() - likewise, after the position of the object @name of @kind in the files. */
 void stack_refuse_at(struct deploy *d, const char *kind, const char *name, const char *fmt, ...)
     __attribute__((format(printf, 4, 5)));
+/** stack_command() - the command as the user has typed it, with the further @options, for a remedy.
+ * Release with sw_free(). */
+char *stack_command(const struct deploy *d, const char *options);
+/** stack_refuse_variables() - refuse the unset variables of @files, and its use of a replaced ".env".
+ * @loaded: as for unset_found(). */
+void stack_refuse_variables(struct deploy *d, const struct stack_files *files, bool loaded);
+/** stack_shown_path() - the part of @path below the working directory, or all of it. Borrowed. */
+const char *stack_shown_path(const char *path);
 /** stack_diff() - print what stack_apply() would do. Return: also the status for --exit-code. */
 int stack_diff(struct deploy *d, struct sw_err *err);
 /** stack_apply() - after stack_build(), change the cluster and wait. Return: also an exit status. */
@@ -57,6 +67,8 @@ void stack_pin_image(struct deploy *d, json_t *spec, const json_t *old, const ch
 
 /* ---- only for "swarm deploy" ----------------------------------------------------------------- */
 
+/** deploy_arguments() - @typed with the defaults of the command. Release @out with args_fini(). */
+int deploy_arguments(const struct args *typed, struct args *out, struct sw_err *err);
 /** deploy_load() - like stack_load(), for a project. It sets the name and the directory in @d. */
 int deploy_load(struct deploy *d, struct stack_files *files, struct compose *out,
                 struct sw_err *err);

@@ -23,7 +23,7 @@ static void warn(void *arg, const char *text)
     fprintf(stderr, "WARNING: %s\n", text);
 }
 
-const struct compose_world stack_world = { cmd_getenv, read_file, warn, warn, NULL };
+const struct compose_world stack_world = { cmd_getenv, read_file, warn, warn, NULL, NULL };
 
 /* The folder of the first file, absolute: all relative paths start there. */
 static char *folder(const char *first)
@@ -54,7 +54,7 @@ static const char *lookup(void *arg, const char *name)
 
 struct compose_world stack_files_world(struct stack_files *files)
 {
-    return (struct compose_world){ lookup, read_file, warn, warn, files };
+    return (struct compose_world){ lookup, read_file, warn, warn, files, NULL };
 }
 
 /* A directory named ".env", such as a Python virtual environment, is ignored. */
@@ -62,13 +62,38 @@ static int read_variables(struct stack_files *files, const struct strv *given, b
                           struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *path = cli_printf("%s/.env", files->dir);
+    struct compose_world world = stack_world;
 
+    world.unset = files->unset;
     for (size_t i = 0; i < given->n; i++) {
-        if (project_dotenv(&stack_world, given->v[i], true, &files->dotenv, err) < 0)
+        if (project_dotenv(&world, given->v[i], true, &files->dotenv, err) < 0)
             return err->code;
     }
-    return given->n > 0 || docker ? 0
-                                  : project_dotenv(&stack_world, path, false, &files->dotenv, err);
+    return given->n > 0 || docker ? 0 : project_dotenv(&world, path, false, &files->dotenv, err);
+}
+
+static bool reads_replaced_dotenv(const struct compose *c, const char *dir,
+                                  const struct strv *given)
+{
+    SW_CLEANUP(sw_free_ptr) char *dotenv = normalize_path(".env", dir);
+    const struct yn *services = yn_get(c->root, "services");
+    bool reads = false;
+
+    for (size_t i = 0; i < yn_count(services); i++) {
+        const struct yn *list = yn_get(services->items[i].value, "env_file");
+
+        for (size_t k = 0; k < yn_count(list); k++) {
+            SW_CLEANUP(sw_free_ptr) char *path = normalize_path(yn_text(list->items[k].value), dir);
+
+            reads |= strcmp(path, dotenv) == 0;
+        }
+    }
+    for (size_t i = 0; i < given->n; i++) {
+        SW_CLEANUP(sw_free_ptr) char *path = cmd_absolute(given->v[i]);
+
+        reads &= strcmp(path, dotenv) != 0;
+    }
+    return reads && given->n > 0;
 }
 
 int stack_load(const struct cli *cli, const struct args *args, struct stack_files *files,
@@ -78,9 +103,9 @@ int stack_load(const struct cli *cli, const struct args *args, struct stack_file
     /* When called as "docker", behave like Docker's client: do not warn about unset variables, and
      * do not read ".env". */
     bool docker = strcmp(cli->program, "docker") == 0;
-    const struct compose_world world = { lookup, read_file, warn, docker ? NULL : warn, files };
+    const struct compose_world world = { lookup, read_file,   warn, docker ? NULL : warn,
+                                         files,  files->unset };
 
-    *files = (struct stack_files){ 0 };
     *out = (struct compose){ 0 };
     for (size_t i = 0; i < given->n; i++)
         text_split(given->v[i], ',', &files->names);
@@ -100,8 +125,12 @@ int stack_load(const struct cli *cli, const struct args *args, struct stack_file
         files->sources[i] = (struct compose_source){ strcmp(name, "-") == 0 ? "<stdin>" : name,
                                                      files->dir, &files->texts[i] };
     }
-    return compose_load(out, files->sources, files->n, !args_bool(args, "skip-interpolation"),
-                        &world, err);
+    if (compose_load(out, files->sources, files->n, !args_bool(args, "skip-interpolation"), &world,
+                     err) < 0)
+        return err->code;
+    files->reads_dotenv =
+        !docker && reads_replaced_dotenv(out, files->dir, args_list(args, "env-file"));
+    return 0;
 }
 
 void stack_unload(struct stack_files *files, struct compose *c)
@@ -114,5 +143,6 @@ void stack_unload(struct stack_files *files, struct compose *c)
     sw_free(files->dir);
     strv_fini(&files->names);
     strv_fini(&files->dotenv);
+    json_decref(files->unset);
     *files = (struct stack_files){ 0 };
 }

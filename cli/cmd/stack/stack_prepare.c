@@ -13,34 +13,6 @@
 #include "common/base/macro.h"
 #include "common/rules/service/cron.h"
 
-#define REFUSAL_BYTES_MAX 16384
-
-void stack_refuse(struct deploy *d, const char *fmt, ...)
-{
-    char text[REFUSAL_BYTES_MAX];
-    va_list ap;
-
-    va_start(ap, fmt);
-    (void)vsnprintf(text, sizeof(text), fmt, ap);
-    va_end(ap);
-    if (!strv_has(&d->refusals, text))
-        strv_add(&d->refusals, text);
-}
-
-void stack_refuse_at(struct deploy *d, const char *kind, const char *name, const char *fmt, ...)
-{
-    SW_CLEANUP(sw_free_ptr) char *key = cli_printf("%s %s", kind, name);
-    const char *place =
-        d->as_docker ? "" : js_text(json_object_get(js_get(d->wanted, "places"), key));
-    char text[REFUSAL_BYTES_MAX];
-    va_list ap;
-
-    va_start(ap, fmt);
-    (void)vsnprintf(text, sizeof(text), fmt, ap);
-    va_end(ap);
-    stack_refuse(d, "%s%s%s", place, *place != '\0' ? ": " : "", text);
-}
-
 static int check_manager(struct deploy *d, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *init = command_say(d->cli, "swarm init");
@@ -119,26 +91,65 @@ static void omit_from_unsupported(struct compose *c, const char *key)
         strv_remove(&c->unsupported, sw_strs_index(&c->unsupported, key));
 }
 
-/* What somebody who knows the file from Compose does not expect of "stack deploy". */
-static void warn_of_differences(const struct deploy *d, const char *key, const struct yn *service)
+/* Whether @image was presumably pushed by the step before the deploy: it has the name of a registry or of
+ * an account, and is not the result of a build on this manager. */
+static bool comes_from_registry(struct deploy *d, const char *image)
 {
-    SW_CLEANUP(sw_free_ptr) char *name = compose_scope(d->stack, key);
+    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+    json_auto_t *local = NULL;
+    struct sw_err ignored;
+
+    url_path(&url, "/images/", image, "/json");
+    return strchr(image, '@') != NULL ||
+           (strchr(image, '/') != NULL &&
+            (cli_get(d->cli, sw_buf_str(&url), &local, &ignored) < 0 ||
+             js_len(local, "RepoDigests") > 0));
+}
+
+static void check_build(struct deploy *d, const struct yn *service)
+{
     const struct yn *build = yn_get(service, "build");
+    const char *image = yn_text(yn_get(service, "image"));
+
+    if (build != NULL && !args_set(d->args, "build") && !comes_from_registry(d, image)) {
+        SW_CLEANUP(sw_free_ptr) char *place = yn_place(build);
+        SW_CLEANUP(sw_free_ptr) char *with = stack_command(d, "--build");
+        SW_CLEANUP(sw_free_ptr) char *without = stack_command(d, "--build=false");
+
+        stack_refuse(d,
+                     "%s: without --build, the service would run an earlier build of %s\n"
+                     "  To build it: %s\n  To run the existing image: %s",
+                     place, image, with, without);
+    }
+}
+
+/* What somebody who knows the file from Compose does not expect of "stack deploy". @spec: of @service. */
+static void check_differences(struct deploy *d, const struct yn *service, const json_t *spec)
+{
+    const char *name = js_str(spec, "Name");
     const struct yn *restart = yn_get(service, "restart");
+    const struct yn *mode = yn_get(service, "network_mode");
     const char *target;
     json_t *place;
 
-    if (build != NULL && !args_set(d->args, "build"))
-        compose_warn(
-            &stack_world,
-            "%s:%u: service %s is not built without --build, and runs the existing image %s",
-            build->file, build->line, name, yn_text(yn_get(service, "image")));
-    if (restart != NULL && strcmp(yn_text(restart), "no") == 0 &&
-        yn_at(service, "deploy.restart_policy") == NULL)
-        compose_warn(&stack_world,
-                     "%s:%u: restart: \"no\" is ignored; set deploy.restart_policy.condition to "
-                     "none, or use \"swarm deploy\"",
-                     restart->file, restart->line);
+    check_build(d, service);
+    if (strcmp(yn_text(restart), "no") == 0 &&
+        *js_str(spec, "TaskTemplate.RestartPolicy.Condition") == '\0' &&
+        js_get(spec, "Mode.ReplicatedJob") == NULL && js_get(spec, "Mode.GlobalJob") == NULL &&
+        json_object_get(js_get(spec, "Labels"), SW_CRON) == NULL)
+        stack_refuse(d,
+                     "%s:%u: restart: \"no\" has no effect in a stack file, so service %s would "
+                     "run again and again\n"
+                     "  To run it once, set deploy.restart_policy.condition to none.\n"
+                     "  To keep it running, remove the key.",
+                     restart->file, restart->line, name);
+    if (strcmp(yn_text(mode), "none") == 0 || strchr(yn_text(mode), ':') != NULL)
+        stack_refuse(d,
+                     "%s:%u: network_mode has no effect in a stack file, so service %s would reach "
+                     "the outside directly\n"
+                     "  To prevent that, replace the key with a network that has internal: true.\n"
+                     "  To allow it, remove the key.",
+                     mode->file, mode->line, name);
     if (text_prefix(d->cli->host, "unix://"))
         return;
     json_object_foreach(json_object_get(js_get(d->wanted, "relative"), name), target, place)
@@ -168,8 +179,12 @@ static int convert(struct deploy *d, struct compose *c, struct stack_files *file
     if (!d->as_docker)
         compose_dependencies(c, d->stack, &world, d->wanted);
     js_set(d->wanted, "relative", adapt_relative_mounts(c, d->stack, files->dir));
-    for (size_t i = 0; !d->as_docker && !d->as_project && i < yn_count(services); i++)
-        warn_of_differences(d, services->items[i].key, services->items[i].value);
+    for (size_t i = 0; !d->as_docker && !d->as_project && i < yn_count(services); i++) {
+        const json_t *spec =
+            json_array_get(js_get(d->wanted, "services"), i); /* in another order */
+
+        check_differences(d, yn_get(services, js_str(spec, "Name") + strlen(d->stack) + 1), spec);
+    }
     return build ? stack_read_builds(d, c, files, err) : 0;
 }
 
@@ -250,22 +265,31 @@ static void deploy_fini(struct deploy *d)
 int stack_with_deploy(struct cli *cli, const struct args *args, enum file_format format,
                       int (*run)(struct deploy *d, struct sw_err *err), struct sw_err *err)
 {
+    SW_CLEANUP(args_fini) struct args with_defaults = { 0 };
     SW_CLEANUP(deploy_fini)
     struct deploy d = { .cli = cli,
-                        .args = args,
+                        .args = format == COMPOSE_FILE ? &with_defaults : args,
+                        .typed = args,
+                        .run = run,
                         .stack = format == STACK_FILE ? args->pos.v[0] : "",
                         .as_project = format == COMPOSE_FILE,
                         .as_docker = format == STACK_FILE && strcmp(cli->program, "docker") == 0,
                         .cluster = json_object(),
                         .builds = json_object(),
                         .built = json_object() };
-    struct stack_files files;
+    struct stack_files files = { 0 };
     struct compose c;
-    int r = check_arguments(&d, err);
+    int r;
 
-    if (r < 0)
-        return r;
+    if ((d.as_project && deploy_arguments(args, &with_defaults, err) < 0) ||
+        check_arguments(&d, err) < 0)
+        return err->code;
+    files.unset = d.as_docker ? NULL : json_object();
     r = d.as_project ? deploy_load(&d, &files, &c, err) : stack_load(cli, args, &files, &c, err);
+    if (!d.as_docker)
+        stack_refuse_variables(&d, &files, r == 0);
+    for (size_t i = 0; i < c.refusals.n; i++)
+        stack_refuse(&d, "%s", c.refusals.v[i]);
     if (r == 0)
         r = convert(&d, &c, &files, err);
     stack_unload(&files, &c);

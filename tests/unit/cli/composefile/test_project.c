@@ -10,6 +10,7 @@
 
 #include "cli/base/text.h"
 #include "cli/composefile/request.h"
+#include "cli/yaml/unset.h"
 #include "common/base/macro.h"
 
 #define WEB "services:\n  web:\n    image: x\n"
@@ -36,6 +37,11 @@ static int read_file(void *arg, const char *path, struct sw_buf *out, struct sw_
         { "/p/db.yaml", "services: {db: {image: other}}" },
         { "/p/two.yaml", "services: {db: {image: other}}\n---\nservices: {db: {user: u}}" },
         { "/p/own.env", "URL=db:${PORT}" },
+        { "/p/vars/.env",
+          "UNUSED=$NOBODY\nAUTH=u:${PASSWORD}\nURL=$AUTH@db\nKEY=abc$def\nE=$GONE\nE=\n" },
+        { "/p/vars/url.yaml", "services: {db: {image: i, command: '$URL $E'}}" },
+        { "/p/vars/key.yaml", "services: {db: {image: i, environment: [KEY]}}" },
+        { "/p/base.yaml", "services: {a: {image: i, user: $A}, b: {image: i, user: $B}}" },
     };
 
     (void)arg;
@@ -58,7 +64,7 @@ static void warn(void *arg, const char *text)
 
 static json_t *load(const char *one, const char *two, struct sw_err *err)
 {
-    static const struct compose_world world = { lookup, read_file, warn, NULL, NULL };
+    static const struct compose_world world = { lookup, read_file, warn, NULL, NULL, NULL };
     struct project_options o = { .name = "", .dir = "/p", .world = &world };
     json_auto_t *inactive = NULL;
     json_t *model = NULL;
@@ -334,6 +340,58 @@ static void fields_of_api_1_51_reach_the_requests(void **state)
     assert_json(js_get(network, "EnableIPv4"), "false");
 }
 
+static void expect_unset(const char *one, const char *two, const char *expected)
+{
+    json_auto_t *table = json_object();
+    const struct compose_world world = { lookup, read_file, warn, NULL, NULL, table };
+    struct project_options o = { .name = "", .dir = "/p", .for_stack = true, .world = &world };
+    SW_CLEANUP(strv_fini) struct strv paths = { 0 };
+    SW_CLEANUP(yn_free_ptr) struct yn *root = NULL;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    json_t *found, *place;
+    struct sw_err err;
+    const char *name;
+
+    warnings = 0;
+    first = one;
+    second = two;
+    text_split(two != NULL ? "one two" : "one", ' ', &o.files);
+    found = unset_found(table, project_load_tree(&o, &paths, &root, &err) == 0);
+    strv_fini(&o.files);
+    json_object_foreach(found, name, place) sw_buf_printf(&text, "%s %s;", js_text(place), name);
+    assert_string_equal(sw_buf_str(&text), expected);
+    assert_int_equal(warnings, 0);
+}
+
+static void unset_variables_that_take_effect_are_found(void **state)
+{
+    (void)state;
+    expect_unset(WEB "    command: $A\n    environment: [X=$B]\n    ports: ['80$C:80']\n"
+                     "    volumes: ['/a$D:/a']\n    user: ${SET:+${E}}${NO:-$F}\n",
+                 NULL, "one:4 A;one:5 B;one:6 C;one:7 D;one:8 E;one:8 F;");
+    expect_unset("name: p$A\nservices: {web: {image: i, env_file: own.env$B, volumes: ['v:/v']}}\n"
+                 "volumes: {v: {name: v$C}}",
+                 NULL, "one:1 A;one:2 B;/p/own.env:1 PORT;one:3 C;");
+    expect_unset("x-a: &a {user: $A}\nservices: {web: {image: i, <<: *a}}", NULL, "one:1 A;");
+    expect_unset(WEB "    extends: {file: base.yaml, service: a}", NULL, "/p/base.yaml:1 A;");
+    expect_unset("include: [vars/url.yaml]", NULL, "/p/vars/.env:2 PASSWORD;");
+    expect_unset("include: [vars/key.yaml]", NULL, "/p/vars/.env:4 the text after \"$\" in KEY;");
+    expect_unset("x-a: $A\nservices: {web: {image: $B, user: $C}}", NULL,
+                 "one:2 B;one:2 C;"); /* an error */
+}
+
+static void unset_variables_without_effect_do_not_count(void **state)
+{
+    (void)state;
+    expect_unset(WEB
+                 "    environment: [BARE]\n    command: $$A ${B:-} ${C-} ${SET:-$D} ${E:+$F}\n"
+                 "    x-own: $G\n  tool: {image: i, user: $H, profiles: [dev], secrets: [s]}\n"
+                 "x-unused: {a: $I}\nvolumes: {unused: {name: v$J}}\nsecrets: {s: {file: ./$K}}",
+                 NULL, "");
+    expect_unset(WEB "    user: $A\n    ports: ['80$B:80']\n    env_file: own.env",
+                 WEB "    user: u\n    ports: !reset []\n    environment: {URL: mine}", "");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -351,6 +409,8 @@ int main(void)
         cmocka_unit_test(errors_have_file_and_line),
         cmocka_unit_test(service_is_converted_to_a_create_request),
         cmocka_unit_test(printed_yaml_loads_to_the_same_model),
+        cmocka_unit_test(unset_variables_that_take_effect_are_found),
+        cmocka_unit_test(unset_variables_without_effect_do_not_count),
     };
 
     js_setup();

@@ -63,7 +63,7 @@ static int read_file(void *arg, const char *path, struct sw_buf *out, struct sw_
     return 0;
 }
 
-static const struct compose_world world = { lookup, read_file, NULL, NULL, NULL };
+static const struct compose_world world = { lookup, read_file, NULL, NULL, NULL, NULL };
 
 /* @files: at most three names, separated by spaces. Returns NULL if the files are refused. */
 static json_t *load_project(const char *files, struct sw_err *err)

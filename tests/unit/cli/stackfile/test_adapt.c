@@ -50,18 +50,20 @@ static void keep_warning(void *arg, const char *text)
 static struct result convert(const char *text)
 {
     struct result r = { .text = text };
-    const struct compose_world world = { lookup, read_file, keep_warning, NULL, &r };
+    const struct compose_world world = { lookup, read_file, keep_warning, NULL, &r, NULL };
     struct project_options o = { .name = "", .dir = "/src/p", .for_stack = true, .world = &world };
     SW_CLEANUP(strv_fini) struct strv paths = { 0 };
     SW_CLEANUP(compose_fini) struct compose c = { 0 };
 
     strv_add(&o.files, "c.yml");
     if (project_load_tree(&o, &paths, &c.root, &r.err) == 0 &&
-        adapt_project(&c, o.dir, &world, &r.err) == 0 &&
+        adapt_project(&c, o.dir, &world, &r.err) == 0 && c.refusals.n == 0 &&
         compose_convert(&c, "p", &world, &r.wanted, &r.err) == 0) {
         compose_dependencies(&c, "p", &world, r.wanted);
         js_set(r.wanted, "relative", adapt_relative_mounts(&c, "p", o.dir));
     }
+    if (c.refusals.n > 0)
+        (void)sw_err_set(&r.err, SW_E_INVALID, "%s", c.refusals.v[0]);
     strv_fini(&o.files);
     return r;
 }

@@ -44,7 +44,7 @@ static int world_read(void *arg, const char *path, struct sw_buf *out, struct sw
     return sw_err_set(err, -2, "open %s: no such file or directory", path);
 }
 
-static const struct compose_world world = { world_getenv, world_read, NULL, NULL, NULL };
+static const struct compose_world world = { world_getenv, world_read, NULL, NULL, NULL, NULL };
 
 static inline void world_keep_warning(void *last, const char *text)
 {
@@ -55,7 +55,7 @@ static inline void world_keep_warning(void *last, const char *text)
 static inline struct compose_world world_with_warnings(struct sw_err *last)
 {
     *last = (struct sw_err){ 0 };
-    return (struct compose_world){ world_getenv, world_read, world_keep_warning, NULL, last };
+    return (struct compose_world){ world_getenv, world_read, world_keep_warning, NULL, last, NULL };
 }
 
 static inline int world_load(struct compose *c, struct sw_err *err, size_t n,

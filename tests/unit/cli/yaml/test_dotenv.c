@@ -80,7 +80,7 @@ static void errors_have_file_and_line(void **state)
         { "A=\"x\ny\"\nB C=1", ".env:3: not of the form NAME=value" },
         { "\n=1", ".env:2: not of the form NAME=value" },
         { "A='x'y", ".env:1: A: unexpected text after the closing quote" },
-        { "A=${x", ".env:1: A: malformed variable: ${x" },
+        { "A=${x", ".env:1: A: malformed variable; write \"$$\" for a \"$\"" },
         { "A=${x:?no}", ".env:1: A: required variable x is missing a value: no" },
         { "A=\xfc", ".env:1: A: not UTF-8 (an older code page?): save the file as UTF-8" },
     };

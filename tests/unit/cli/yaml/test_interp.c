@@ -93,7 +93,7 @@ static void each_unset_variable_is_reported_once(void **state)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf said = SW_BUF_INIT;
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
-    struct compose_world w = { lookup_nothing, world_read, NULL, collect_warning, &said };
+    struct compose_world w = { lookup_nothing, world_read, NULL, collect_warning, &said, NULL };
     struct compose_source s = { "one.yml", "/proj", &text };
     struct compose c;
     struct sw_err err;

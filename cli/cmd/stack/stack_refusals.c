@@ -1,0 +1,113 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * stack_refusals.c - the list of a deploy's refusals, and the texts that several of them share. */
+#include <string.h>
+
+#include "cli/base/text.h"
+#include "cli/cmd/stack/stack_deploy.h"
+#include "cli/project/archive.h"
+#include "cli/yaml/unset.h"
+
+#define REFUSAL_BYTES_MAX 16384
+#define VARIABLES_MAX     100 /* named in one refusal */
+
+void stack_refuse(struct deploy *d, const char *fmt, ...)
+{
+    char text[REFUSAL_BYTES_MAX];
+    va_list ap;
+
+    va_start(ap, fmt);
+    (void)vsnprintf(text, sizeof(text), fmt, ap);
+    va_end(ap);
+    if (!strv_has(&d->refusals, text))
+        strv_add(&d->refusals, text);
+}
+
+void stack_refuse_at(struct deploy *d, const char *kind, const char *name, const char *fmt, ...)
+{
+    SW_CLEANUP(sw_free_ptr) char *key = cli_printf("%s %s", kind, name);
+    const char *place =
+        d->as_docker ? "" : js_text(json_object_get(js_get(d->wanted, "places"), key));
+    char text[REFUSAL_BYTES_MAX];
+    va_list ap;
+
+    va_start(ap, fmt);
+    (void)vsnprintf(text, sizeof(text), fmt, ap);
+    va_end(ap);
+    stack_refuse(d, "%s%s%s", place, *place != '\0' ? ": " : "", text);
+}
+
+const char *stack_shown_path(const char *path)
+{
+    SW_CLEANUP(sw_free_ptr) char *here = cmd_absolute("");
+
+    return text_prefix(path, here) && path[strlen(here)] == '/' ? path + strlen(here) + 1 : path;
+}
+
+/* @args may be NULL. */
+static void put_options(struct sw_buf *out, const struct args *args)
+{
+    for (size_t i = 0; args != NULL && i < args->n_options; i++) {
+        const struct option *o = &args->options[i];
+        const struct strv *values = args_list(args, o->name);
+
+        for (size_t k = 0; o->type != OPT_ALIAS && k < values->n; k++) {
+            SW_CLEANUP(sw_free_ptr) char *word = project_shell_word(values->v[k]);
+
+            /* After "=", a shell does not expand "~", and an empty value needs no quotes. */
+            if (o->type == OPT_BOOL && strcmp(word, "true") == 0)
+                sw_buf_printf(out, " --%s", o->name);
+            else
+                sw_buf_printf(out, " --%s=%s", o->name, word);
+        }
+    }
+}
+
+char *stack_command(const struct deploy *d, const char *options)
+{
+    struct sw_buf text = SW_BUF_INIT;
+    bool is_diff = d->run == stack_diff;
+
+    sw_buf_puts(&text, d->cli->program);
+    put_options(&text, d->cli->global);
+    sw_buf_printf(&text, " %s %s",
+                  d->as_project ? "deploy"
+                  : is_diff     ? "stack diff"
+                                : "stack deploy",
+                  options);
+    put_options(&text, d->typed);
+    if (d->typed->pos.n > 0) /* compose_stack_name() has accepted it */
+        sw_buf_printf(&text, " %s", d->typed->pos.v[0]);
+    return cli_take(&text);
+}
+
+void stack_refuse_variables(struct deploy *d, const struct stack_files *files, bool loaded)
+{
+    const struct strv *given = args_list(d->args, "env-file");
+    const char *file = given->n > 0 ? given->v[given->n - 1] : "the file of variables";
+    json_t *found = unset_found(files->unset, loaded);
+    SW_CLEANUP(sw_buf_fini) struct sw_buf list = SW_BUF_INIT;
+    const char *name;
+    json_t *place;
+    size_t n = 0;
+
+    json_object_foreach(found, name, place)
+    {
+        if (n++ < VARIABLES_MAX)
+            sw_buf_printf(&list, "  %s: %s\n", stack_shown_path(js_text(place)), name);
+    }
+    if (n > 0)
+        stack_refuse(
+            d,
+            "%zu variable%s not set:\n%s"
+            "  To give X a value, set it in %s or in the environment.\n"
+            "  If X is meant to be empty, set X= there, or write ${X:-}.\n"
+            "  If the \"$\" is meant literally, as for a shell in the container, write \"$$\".",
+            n, n > 1 ? "s are" : " is", sw_buf_str(&list), given->n > 0 ? file : ".env");
+    if (files->reads_dotenv)
+        stack_refuse(d,
+                     "env_file or include reads .env, although %s replaces it\n"
+                     "  To use only the new file, write env_file: ${ENV_FILE:-.env} there, and set "
+                     "ENV_FILE in %s to its own path.\n"
+                     "  To use both, pass --env-file for .env first, and then for the other.",
+                     given->n > 0 ? "--env-file" : "COMPOSE_ENV_FILES", file);
+}
