@@ -72,7 +72,8 @@ def test_renamed_volume_is_named_by_every_client_and_fails_the_wait(lab, tmp_pat
 
 def test_wait_fails_if_a_task_has_started_without_its_data(lab):
     swarm(lab, "service", "create", *QUICK, "--name", "files", "--constraint", "node.hostname==node1",
-          "--label", "swarm.drain-volume=leave", "--mount", "source=files,target=/data", "busybox:1", "sleep", "9999")
+          "--label", "swarm.drain-volume=leave", "--label", "swarm.lost-volume=10m",
+          "--mount", "source=files,target=/data", "busybox:1", "sleep", "9999")
     lab.wait_running("files", 1)
     said = swarm(lab, "service", "update", "--wait", "--constraint-rm", "node.hostname==node1", "--constraint-add",
                  "node.hostname==node2", "files", fails=True).stderr

@@ -26,6 +26,7 @@ ON_1, ON_2 = "node.hostname==node1", "node.hostname==node2"
 SCRIPT = "echo $NODE >>/data/log; exec sleep 100000"
 SLOT_AS_NODE = "--env=NODE={{.Task.Slot}}"
 WAIT, LEAVE = "--label=swarm.lost-volume=wait", "--label=swarm.drain-volume=leave"
+LIMITED = "--label=swarm.lost-volume=10m"
 
 
 @pytest.fixture(scope="module")
@@ -548,7 +549,7 @@ def test_disposable_volume_with_options_is_left_without_a_warning(lab: Lab, top:
 
 def test_task_that_has_left_its_volume_returns_or_keeps_the_new_copy(lab: Lab) -> None:
     for name in "back", "ahead":
-        start_on_node2(lab, name, f"source={name},", LEAVE)
+        start_on_node2(lab, name, f"source={name},", LEAVE, LIMITED)
     said = set_availability(lab, 2, "drain")
     for name in "back", "ahead":
         wait_log(lab, name, 1)
@@ -721,7 +722,7 @@ def test_paused_update_is_continued_before_a_move(lab: Lab) -> None:
 
 def diverge(lab: Lab, name: str) -> str:
     """The service runs on node1, and has left its data on node2. Returns the warning."""
-    start_on_node2(lab, name, f"source={name},", LEAVE)
+    start_on_node2(lab, name, f"source={name},", LEAVE, LIMITED)
     said = update(lab, name, "--constraint-add", ON_1)
     wait_log(lab, name, 1)
     wait_listed(lab, f"node1/{name}")
@@ -766,7 +767,7 @@ def test_drained_replica_joins_the_copy_of_another(lab: Lab) -> None:
 @pytest.mark.parametrize("name", ["returns", "separate", "leads"])
 def test_service_that_has_left_a_shared_volume_chooses_with_from(lab: Lab, name: str) -> None:
     other = f"{name}-other"
-    start_on_node2(lab, name, f"source={name},", LEAVE)
+    start_on_node2(lab, name, f"source={name},", LEAVE, LIMITED)
     create(lab, other, f"source={name},")
     wait_log(lab, other, 2, 2)
     update(lab, name, "--constraint-add", ON_1)
@@ -798,7 +799,7 @@ def test_service_that_has_left_a_shared_volume_chooses_with_from(lab: Lab, name:
                                                   ("drain", "make the node active", "make it active")])
 def test_task_returns_to_a_diverged_copy_on_an_excluded_node(lab: Lab, cause: str, step: str, refusal: str) -> None:
     name = f"left-{cause}"
-    start_on_node2(lab, name, f"source={name},", LEAVE, "--label=swarm.lost-volume=10m")
+    start_on_node2(lab, name, f"source={name},", LEAVE, LIMITED)
     exclude_node2(lab, name, cause)
     wait_log(lab, name, 1)
     use = command(problem(lab, "volume-diverged", f"{step} and run"), "volume use")
@@ -828,7 +829,7 @@ def test_diverged_copy_is_removed_for_a_move(lab: Lab) -> None:
 
 @pytest.mark.slow
 def test_two_diverged_copies_are_listed_and_chosen_together(lab: Lab) -> None:
-    start_on_node2(lab, "rows", "source=rows,", LEAVE, "--mount=source=journal,target=/journal",
+    start_on_node2(lab, "rows", "source=rows,", LEAVE, LIMITED, "--mount=source=journal,target=/journal",
                    script=f"echo $NODE >>/journal/log; {SCRIPT}")
     update(lab, "rows", "--constraint-add", ON_1)
     wait_log(lab, "rows", 1)

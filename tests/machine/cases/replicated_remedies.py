@@ -19,6 +19,7 @@ def start_logger(c, name, node, *mounts):
     constraint = f"node.hostname=={node.name}"
     c.swarm("service", "create", "--detach", "--no-resolve-image", "--name", name, "--stop-grace-period", "0s",
             "--restart-delay", "1s", "--constraint", constraint, "--label", "swarm.drain-volume=leave",
+            "--label", "swarm.lost-volume=10m",
             "-e", "NODE={{.Node.Hostname}}", "--mount", f"source={name},target=/data", *mounts,
             "web:1", "sh", "-c", "echo $NODE >>/data/log; exec sleep 9999")
     wait_log(name, node)
