@@ -275,7 +275,7 @@ void ctr_copy_net_files(const struct ctr *ctr, const struct net_result *r);
 void ctr_merge_net_files(const struct ctr *ctr, const struct ctr_net_files *before,
                          const struct net_result *after);
 
-/* compose_guard.c */
+/* compose/guard.c */
 /** ctr_check_compose() - may @ctr write to its volumes and folders?
  * Return: 0; SW_E_FORBIDDEN for a container of Compose; -EAGAIN for a task, which must wait. */
 int ctr_check_compose(const struct ctr *ctr, struct sw_err *err);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * compose_guard.c - keep Compose and a stack from running one project on the same data.
+ * guard.c - keep Compose and a stack from running one project on the same data.
  *
  * Both name a volume PROJECT_NAME, so "compose run" in a deployed project would start a second
  * database on the files of the first. A container of Compose is therefore refused a service's
