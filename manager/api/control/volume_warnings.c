@@ -80,6 +80,18 @@ static void check_mount(const struct view *v, const Swarm__V1__Mount *m, struct 
                                       m->source, first, n > 1 ? " and other nodes" : ""));
 }
 
+/* @spec may be NULL. It can have several mounts of one volume, not all of which repeat its options. */
+static bool has_mount_like(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__Mount *m)
+{
+    for (size_t i = 0; spec != NULL && i < spec->task->container->n_mounts; i++) {
+        const Swarm__V1__Mount *other = spec->task->container->mounts[i];
+
+        if (strcmp(other->source, m->source) == 0 && has_same_options(m, other))
+            return true;
+    }
+    return false;
+}
+
 /* The volume may have been created with those options: by a service that the same deploy has updated
  * before this one, or before a change that is being undone. */
 static bool is_declared_so(const struct view *v, const Swarm__V1__Mount *m)
@@ -87,11 +99,8 @@ static bool is_declared_so(const struct view *v, const Swarm__V1__Mount *m)
     sw_list_each(l, view_list(v, VIEW_SERVICE))
     {
         const Swarm__V1__Service *s = sw_list_entry(l, struct view_object, link)->msg;
-        const Swarm__V1__Mount *current = find_mount(s->spec, m->source);
-        const Swarm__V1__Mount *previous = find_mount(s->previous_spec, m->source);
 
-        if ((current != NULL && has_same_options(m, current)) ||
-            (previous != NULL && has_same_options(m, previous)))
+        if (has_mount_like(s->spec, m) || has_mount_like(s->previous_spec, m))
             return true;
     }
     return false;
@@ -113,7 +122,7 @@ int volume_check_options(const struct view *v, const Swarm__V1__ServiceSpec *spe
 
         if (m->type != SWARM__V1__MOUNT__TYPE__VOLUME || m->source[0] == '\0' || m->replicated ||
             (!changed && !has_device) ||
-            (old != NULL && (old->replicated || has_same_options(m, old))))
+            (old != NULL && old->replicated) || has_mount_like(was, m))
             continue;
         checked++;
         changed = changed && !is_declared_so(v, m);
