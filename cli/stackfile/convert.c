@@ -246,7 +246,12 @@ static int file_object(struct convert *x, const char *section, const char *key, 
     return 0;
 }
 
-static int file_objects(struct convert *x, const char *section, json_t *out)
+void convert_refuse(struct convert *x)
+{
+    js_append_str(js_arr(x->result, "refusals"), x->err->msg);
+}
+
+static void file_objects(struct convert *x, const char *section, json_t *out)
 {
     const struct yn *map = yn_get(x->c->root, section);
     json_t *list = js_arr(out, section);
@@ -256,11 +261,15 @@ static int file_objects(struct convert *x, const char *section, json_t *out)
 
         if (convert_is_external(map->items[i].value))
             continue;
-        if (file_object(x, section, map->items[i].key, map->items[i].value, &spec) < 0)
-            return x->err->code;
+        if (file_object(x, section, map->items[i].key, map->items[i].value, &spec) < 0) {
+            SW_CLEANUP(sw_free_ptr) char *name = convert_object_name(x, map->items[i].key, map->items[i].value);
+
+            convert_refuse(x);
+            spec = json_object(); /* so that the services do not report it as missing too */
+            js_set_str(spec, "Name", name);
+        }
         json_array_append_new(list, spec);
     }
-    return 0;
 }
 
 /* A volume of somebody else has no properties of ours. */
@@ -326,9 +335,10 @@ int compose_convert(const struct compose *c, const char *stack, const struct com
     js_arr(all, "networks");
     js_arr(all, "external");
     networks(&x, all);
-    if (check_volumes(&x) < 0 || file_objects(&x, "secrets", all) < 0 ||
-        file_objects(&x, "configs", all) < 0)
+    if (check_volumes(&x) < 0)
         return err->code;
+    file_objects(&x, "secrets", all);
+    file_objects(&x, "configs", all);
     for (size_t i = 0; services != NULL && i < services->n; i++) {
         json_t *spec = NULL;
 

@@ -12,9 +12,10 @@ struct convert {
     const struct compose_world *world;
     struct sw_err *err;
     json_t *result;        /* of compose_convert() */
-    struct sw_err refusal; /* of a project: the first item that convert_devices() cannot apply */
 };
 
+/** convert_refuse() - add x->err to the "refusals" of the result, so that the conversion can go on. */
+void convert_refuse(struct convert *x);
 /** convert_service() - one service spec. @out: returned. */
 int convert_service(struct convert *x, const char *name, const struct yn *service, json_t **out);
 /** convert_mounts() - volumes and tmpfs of a service into @container. */
@@ -22,8 +23,8 @@ int convert_mounts(struct convert *x, const struct yn *service, json_t *containe
 /** convert_deploy() - mode, resources, restart, placement, update and rollback of a service. */
 int convert_deploy(struct convert *x, const struct yn *service, json_t *spec);
 /** convert_devices() - the devices, GPUs and host options of a service: as labels in the mapping
- * @labels, and as a reservation in @spec. What cannot be applied gets a warning, or in a project sets
- * x->refusal. */
+ * @labels, and as a reservation in @spec. What cannot be applied gets a warning, or in a project is
+ * refused. */
 void convert_devices(struct convert *x, const struct yn *service, struct yn *labels, json_t *spec);
 /** convert_project_keys() - add the keys that only a project has to the otherwise complete @spec. */
 int convert_project_keys(struct convert *x, const struct yn *service, json_t *spec);

@@ -31,8 +31,8 @@ static void report_unusable(struct convert *x)
 {
     if (x->c->project_dir == NULL)
         compose_warn(x->world, "%s; it is ignored", x->err->msg);
-    else if (x->refusal.code == 0)
-        x->refusal = *x->err;
+    else
+        convert_refuse(x);
 }
 
 static int check_value(struct convert *x, const char *key, const char *value, const struct yn *at)

@@ -386,8 +386,6 @@ int convert_service(struct convert *x, const char *name, const struct yn *s, jso
     yn_set(labels, IMAGE_LABEL, yn_string(yn_text(yn_get(s, "image")), NULL));
     js_set_str(spec, "Name", full);
     convert_devices(x, s, labels, spec);
-    if (x->refusal.code != 0)
-        return sw_err_set(x->err, x->refusal.code, "%s", x->refusal.msg);
     json_object_set_new(spec, "Labels", convert_labels(x, labels));
     if (container(x, s, js_obj(spec, "TaskTemplate.ContainerSpec")) < 0 ||
         convert_deploy(x, s, spec) < 0 || set_networks(x, name, s, spec) < 0)

@@ -83,7 +83,8 @@ char *stack_command(const struct deploy *d, const char *options)
 void stack_refuse_variables(struct deploy *d, const struct stack_files *files, bool loaded)
 {
     const struct strv *given = args_list(d->args, "env-file");
-    const char *file = given->n > 0 ? given->v[given->n - 1] : "the file of variables";
+    const char *listed = cmd_getenv(NULL, "COMPOSE_ENV_FILES");
+    const char *file = given->n > 0 ? given->v[given->n - 1] : d->as_project && listed != NULL && *listed != '\0' ? listed : ".env";
     json_t *found = unset_found(files->unset, loaded);
     SW_CLEANUP(sw_buf_fini) struct sw_buf list = SW_BUF_INIT;
     const char *name;
@@ -102,7 +103,7 @@ void stack_refuse_variables(struct deploy *d, const struct stack_files *files, b
             "  To give X a value, set it in %s or in the environment.\n"
             "  If X is meant to be empty, set X= there, or write ${X:-}.\n"
             "  If the \"$\" is meant literally, as for a shell in the container, write \"$$\".",
-            n, n > 1 ? "s are" : " is", sw_buf_str(&list), given->n > 0 ? file : ".env");
+            n, n > 1 ? "s are" : " is", sw_buf_str(&list), file);
     if (files->reads_dotenv)
         stack_refuse(d,
                      "env_file or include reads .env, although %s replaces it\n"

@@ -62,6 +62,10 @@ static struct result convert(const char *text)
         compose_dependencies(&c, "p", &world, r.wanted);
         js_set(r.wanted, "relative", adapt_relative_mounts(&c, "p", o.dir));
     }
+    if (js_len(r.wanted, "refusals") > 0) {
+        strv_add(&c.refusals, js_text(json_array_get(js_get(r.wanted, "refusals"), 0)));
+        json_decref(sw_steal(r.wanted));
+    }
     if (c.refusals.n > 0)
         (void)sw_err_set(&r.err, SW_E_INVALID, "%s", c.refusals.v[0]);
     strv_fini(&o.files);

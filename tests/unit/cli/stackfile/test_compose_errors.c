@@ -16,8 +16,11 @@ static void expect(const char *text, const char *message)
     struct sw_err err = { 0 };
     json_auto_t *all = NULL;
 
-    if (world_load(&c, &err, 1, texts) == 0 && compose_convert(&c, "st", &world, &all, &err) == 0)
-        fail_msg("accepted: %s", text);
+    if (world_load(&c, &err, 1, texts) == 0 && compose_convert(&c, "st", &world, &all, &err) == 0) {
+        if (js_len(all, "refusals") == 0)
+            fail_msg("accepted: %s", text);
+        (void)sw_err_set(&err, SW_E_INVALID, "%s", js_text(json_array_get(js_get(all, "refusals"), 0)));
+    }
     if (strcmp(err.msg, message) != 0)
         fail_msg("%s\n got %s\nwant %s", text, err.msg, message);
     compose_fini(&c);
