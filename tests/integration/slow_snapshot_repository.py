@@ -143,10 +143,11 @@ def test_a_full_repository_loses_its_expired_backups(lab, server):
 
 @pytest.fixture
 def small_directory(lab, tmp_path):
-    """A repository on a file system of 12 MiB, which only node 1 sees."""
+    """A repository on a file system of 32 MiB, which only node 1 sees. On tmpfs, restic rarely deadlocks."""
     directory = tmp_path / "small"
     directory.mkdir()
-    lab.run("exec", 1, "--", "mount", "-t", "tmpfs", "-o", "size=12m", "tmpfs", directory)
+    subprocess.run(["mkfs.ext4", "-q", "-b", "4096", "-m", "0", tmp_path / "disk", "32m"], check=True, timeout=60)
+    lab.run("exec", 1, "--", "mount", "-o", "loop", tmp_path / "disk", directory)
     lab.run("exec", 1, "--", "cp", "-a", f"{quick_repository(tmp_path / 'empty')}/.", directory)
     yield directory
     swarm(lab, "snapshot", "schedule", "--rm", check=False)
@@ -165,12 +166,11 @@ def busy_machine():
 def test_a_backup_into_a_full_directory_ends_with_its_cause_every_time(lab, small_directory, busy_machine):
     """restic deadlocks if a pack fails while it has two more to write, which the last 2 MiB and the trees are."""
     swarm(lab, "snapshot", "schedule", "--rm", check=False)
-    schedule(lab, small_directory, "--keep", 3, RESTIC_PACK_SIZE=4)
-    made = [change_and_create(lab, 3 << 20) for _ in range(3)]
-    (lab.db / "table").write_bytes(os.urandom(7 << 20))
+    schedule(lab, small_directory, "--keep", 3, RESTIC_PACK_SIZE=8)
+    made = [change_and_create(lab, 7 << 20) for _ in range(3)]
     for _ in range(20):
+        (lab.db / "table").write_bytes(os.urandom(10 << 20))
         said = swarm(lab, "snapshot", "create", status=1, timeout=60).stderr
-        print(said.splitlines()[-1])
         assert "the repository is full; keep fewer" in said and "no space left" in said
     wait_for("the problem", lambda: "the repository is full" in " ".join(swarm(lab, "status", check=False).stdout.split()))
     assert [b["ID"] for b in backups(lab)] == made[::-1]
