@@ -227,7 +227,7 @@ static int open_key_output(const char *key_path, const char *backup_path, struct
 }
 
 /* "backup ls" reads like a command for scheduled backups, but the word is a file name. */
-static void warn_of_command_word(const struct cli *cli, const char *path)
+static int refuse_command_word(const struct cli *cli, const char *path, struct sw_err *err)
 {
     static const char *const words[][2] = {
         { "create", "create" }, { "now", "create" },      { "run", "create" },
@@ -239,12 +239,14 @@ static void warn_of_command_word(const struct cli *cli, const char *path)
 
     for (size_t i = 0; i < SW_ARRAY_LEN(words); i++) {
         if (strcmp(path, words[i][0]) == 0)
-            fprintf(
-                stderr,
-                "WARNING: \"%s\" is taken for the name of a file, which gets the cluster's state "
-                "without volumes or images. For backups with data, use \"%s snapshot %s\".\n",
-                path, cli->program, words[i][1]);
+            return sw_err_set(
+                err, SW_E_INVALID,
+                "\"%s\" would be the name of a file with only the cluster's state: for backups "
+                "with "
+                "volumes and images, use \"%s snapshot %s\"; for that file, write ./%s",
+                path, cli->program, words[i][1], path);
     }
+    return 0;
 }
 
 int swarm_run_backup(struct cli *cli, const struct args *args, struct sw_err *err)
@@ -253,9 +255,8 @@ int swarm_run_backup(struct cli *cli, const struct args *args, struct sw_err *er
     const char *key_file = args_str(args, "key-file");
     const char *path = args->pos.v[0];
 
-    warn_of_command_word(cli, path);
-    if (sw_crypto_init(err) < 0 || check_target(path, key_file, err) < 0 ||
-        choose_key(cli, key_file, &b, err) < 0 ||
+    if (refuse_command_word(cli, path, err) < 0 || sw_crypto_init(err) < 0 ||
+        check_target(path, key_file, err) < 0 || choose_key(cli, key_file, &b, err) < 0 ||
         (args_set(args, "save-key") &&
          open_key_output(args_str(args, "save-key"), path, &b, err) < 0) ||
         request(cli, "/swarm/backup", &b, err) < 0)
