@@ -4,7 +4,7 @@
 #define SWARM_CLI_SPEC_LABELS_H
 
 #include "cli/base/js.h"
-#include "common/rules/settings/warnings.h"
+#include "common/rules/settings/mistakes.h"
 
 /** labels_of() - the member "Labels" of @spec, and for a ServiceSpec its name, mode and resources.
  * The result borrows from @spec; release it with labels_fini(). */

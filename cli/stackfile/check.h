@@ -11,11 +11,11 @@
 
 /** check_services() - names, resources, durations, ports, mounts and enumerated values. */
 int check_services(struct convert *x);
-/** check_service_labels() - warn about the labels of @service and its container. @labels: its
+/** check_service_labels() - record the wrong labels of @service and its container. @labels: its
  * deploy.labels, plus the labels that stand for other keys. @spec: the converted service. */
 void check_service_labels(struct convert *x, const struct yn *service, const struct yn *labels,
                           const json_t *spec);
-/** check_other_labels() - warn about the labels of networks and volumes. */
+/** check_other_labels() - record the wrong labels of networks and volumes. */
 void check_other_labels(struct convert *x);
 /** check_networks() - names, drivers and subnets of the networks that would be created. */
 int check_networks(struct convert *x);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * check_labels.c - warnings about the labels that are settings (common/rules/settings). */
+ * check_labels.c - the mistakes in the labels that are settings (common/rules/settings). */
 #include "cli/stackfile/check.h"
 
 #include "cli/spec/job_mode.h"
@@ -8,7 +8,6 @@
 struct labeled {
     struct convert *x;
     const struct yn *labels;
-    const char *service; /* its full name; NULL for other objects */
 };
 
 static char *position_of(const struct yn *at)
@@ -26,21 +25,23 @@ static json_t *notes_of(struct convert *x, const char *service)
     return json_object_get(all, service);
 }
 
-static void on_warning(void *arg, const char *key, const char *text)
+static void on_mistake(void *arg, const char *key, const char *text)
 {
     const struct labeled *o = arg;
     SW_CLEANUP(sw_free_ptr) char *position = position_of(yn_get(o->labels, key));
+    SW_CLEANUP(sw_free_ptr) char *line = sw_asprintf("%s: %s", position, text);
 
-    compose_warn(o->x->world, "%s: %s", position, text);
-    if (o->service != NULL)
-        js_append_str(js_arr(notes_of(o->x, o->service), "warned"), text);
+    js_append_str(js_arr(o->x->result, "wrong_labels"), line);
 }
 
-static void check(struct labeled o, const json_t *spec, enum sw_setting_place place)
+/* @service: the specification of a container's service, otherwise NULL */
+static void check(struct labeled o, const json_t *spec, const json_t *service,
+                  enum sw_setting_place place)
 {
     SW_CLEANUP(labels_fini) struct sw_labels labels = labels_of(spec);
+    SW_CLEANUP(labels_fini) struct sw_labels parent = labels_of(service);
 
-    sw_labels_warn(&labels, place, on_warning, &o);
+    sw_labels_check(&labels, place, &(struct sw_label_check){ on_mistake, &o, NULL, &parent });
 }
 
 static void note_key(json_t *keys, const char *key, const struct yn *at)
@@ -70,10 +71,10 @@ void check_service_labels(struct convert *x, const struct yn *service, const str
     const char *name = js_str(spec, "Name");
     json_auto_t *as_new = json_deep_copy(spec);
 
-    (void)job_mode_imply_json(as_new, NULL); /* the leader warns if an existing service is no job */
-    check((struct labeled){ x, labels, name }, as_new, SW_ON_SERVICE);
-    check((struct labeled){ x, yn_get(service, "labels"), name },
-          js_get(spec, "TaskTemplate.ContainerSpec"), SW_ON_CONTAINER);
+    (void)job_mode_imply_json(as_new, NULL); /* the leader checks an existing service */
+    check((struct labeled){ x, labels }, as_new, NULL, SW_ON_SERVICE);
+    check((struct labeled){ x, yn_get(service, "labels") },
+          js_get(spec, "TaskTemplate.ContainerSpec"), spec, SW_ON_CONTAINER);
     note_keys(js_obj(notes_of(x, name), "keys"), service, labels);
     for (size_t i = 0; i < labels->n; i++) {
         SW_CLEANUP(sw_free_ptr) char *position = position_of(labels->items[i].value);
@@ -91,7 +92,7 @@ static void check_section(struct convert *x, const char *name, enum sw_setting_p
         const struct yn *labels = yn_get(section->items[i].value, "labels");
         json_auto_t *spec = json_pack("{s:o}", "Labels", convert_labels(x, labels));
 
-        check((struct labeled){ x, labels, NULL }, spec, place);
+        check((struct labeled){ x, labels }, spec, NULL, place);
     }
 }
 

@@ -6,7 +6,6 @@
 #include "common/base/ip.h"
 #include "common/log/log.h"
 #include "manager/api/api_priv.h"
-#include "manager/api/control/volume_defaults.h"
 #include "manager/api/status/route.h"
 #include "manager/leader/rotation.h"
 #include "manager/trust/ca/ca.h"
@@ -132,7 +131,6 @@ static int read_update(const struct api *a, struct http_request *req,
 
 static void update(struct http_request *req, void *arg)
 {
-    SW_CLEANUP(sw_strs_fini) struct sw_strs warnings = { 0 };
     struct control_cluster_update u = { 0 };
     struct api *a = arg;
     struct api_write *w;
@@ -145,8 +143,6 @@ static void update(struct http_request *req, void *arg)
         return;
     }
     w = api_write_new(a, req, api_ok_empty);
-    volume_defaults_warn(u.spec, &warnings);
-    api_write_warn(w, api_warnings_json(&warnings));
     if (control_cluster_update(a->control, &u, api_done, w, &err) < 0)
         api_refuse(w, &err);
 }

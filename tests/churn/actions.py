@@ -103,7 +103,7 @@ def network(c):
 @action(5)
 def route(c):
     c.swarm("https", "enable", "--detach")
-    c.swarm("service", "update", "--detach", f"--label-add=swarm.route={c.pick('a', 'b', 'c')}.test", some_service(c))
+    c.attempt("service", "update", "-d", f"--label-add=swarm.route={c.pick('a', 'b', 'c')}.test", some_service(c))
     c.swarm("node", "update", f"--label-add=swarm.https={c.pick('true', 'false')}", f"node{c.pick(*NODES)}")
 
 

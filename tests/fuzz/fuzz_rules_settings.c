@@ -9,7 +9,7 @@
 #include "common/base/macro.h"
 #include "common/base/strs.h"
 #include "common/base/text.h"
-#include "common/rules/settings/warnings.h"
+#include "common/rules/settings/mistakes.h"
 
 static void check(void *labels, const char *key, const char *text)
 {
@@ -41,7 +41,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         sw_strs_take(&keys, key_of(strsep(&value, "=")));
         v[l.n] = (struct sw_label){ keys.v[l.n], value != NULL ? value : "" };
     }
-    sw_labels_warn(&l, SW_ON_SERVICE, check, &l);
-    sw_labels_warn(&l, SW_ON_CONTAINER, check, &l);
+    sw_labels_check(&l, SW_ON_SERVICE, &(struct sw_label_check){ .report = check, .arg = &l });
+    sw_labels_check(&l, SW_ON_CONTAINER, &(struct sw_label_check){ .report = check, .arg = &l });
     return 0;
 }

@@ -83,21 +83,16 @@ def test_constraints_that_no_node_meets_cause_a_warning_before_the_first_run(lab
     swarm(lab, "service", "rm", "unplaced")
 
 
-def test_job_with_an_invalid_schedule_does_not_run_until_it_is_corrected(lab, tmp_path):
+def test_job_with_an_invalid_schedule_is_refused(lab, tmp_path):
     file = tmp_path / "stack.yml"
     for text, line, message in ((STACK % "0 25 * * *", 8, 'swarm.cron: invalid hour "25"'),
-                                ((STACK % "* * * * * *").replace("York", "Yrok"), 9, 'zone "America/New_Yrok"')):
+                                ((STACK % "* * * * * *").replace("York", "Yrok"), 9, "no such time zone")):
         file.write_text(text)
-        warnings = swarm(lab, "stack", "deploy", "-c", str(file), "wrong").stderr
-        assert f"stack.yml:{line}: label" in warnings and warnings.count(message) == 1, warnings
-    name = swarm(lab, "stack", "services", "--format", "{{.Name}}", "wrong").stdout.strip()
-    assert "does not run" in swarm(lab, "service", "why", name).stdout
-    refused = swarm(lab, "service", "update", "--cron-timezone", "utc", name, check=False)
-    assert refused.returncode == 1 and 'write "UTC"' in refused.stderr
-    assert lab.service(name)["CronStatus"] == {"Runs": []} and not lab.tasks(name)
-    swarm(lab, "service", "update", "--cron-timezone", "UTC", name)
-    wait_for("a run", lambda: runs(lab, name, "complete"))
-    swarm(lab, "stack", "rm", "wrong")
+        said = swarm(lab, "stack", "deploy", "-c", str(file), "wrong", fails=True).stderr
+        assert f"stack.yml:{line}: label" in said and said.count(message) == 1, said
+    assert "wrong" not in swarm(lab, "service", "ls").stdout + swarm(lab, "network", "ls").stdout
+    assert 'write "UTC"' in swarm(lab, "service", "create", "--cron", "@daily", "--cron-timezone", "utc", "busybox:1",
+                                  fails=True).stderr
 
 
 def test_next_run_gets_the_new_content_of_a_secret(lab):

@@ -134,8 +134,8 @@ def test_changing_a_label_replaces_the_tasks_and_is_rolled_back(lab):
 
     third = replace(second, "rollback")
     assert not shares(lab, third, "pid") and os.path.exists(inside(third, "/dev/sensor"))
-    warned = lab.docker("service", "update", "--detach", "--label-add", "swarm.pid=service:db", "app")
-    assert "label swarm.pid: " in warned.stderr
+    refused = lab.docker("service", "update", "--detach", "--label-add", "swarm.pid=service:db", "app", check=False)
+    assert refused.returncode != 0 and "label swarm.pid: " in refused.stderr
 
 
 def test_ipc_namespace_can_be_shareable_or_without_shared_memory(lab):

@@ -61,14 +61,14 @@ def wait_layout(lab, name, accept):
 
 
 def test_stack_follows_its_affinities(lab):
-    r = swarm(lab, "stack", "diff", "-c", "-", "shop", stdin=STACK % "tight", check=False)
-    assert "WARNING: <stdin>:15" in r.stderr and "swarm.placement.strategy" in r.stderr, r.stderr
+    r = swarm(lab, "stack", "diff", "-c", "-", "shop", stdin=STACK % "tight", fails=True)
+    assert "<stdin>:15: label swarm.placement.strategy" in r.stderr, r.stderr
 
     swarm(lab, "stack", "deploy", "-d", "--resolve-image", "never", "-c", "-", "shop", stdin=STACK % "spread")
     wait_layout(lab, "shop_web", lambda n: n == {2: 2})
     wait_layout(lab, "shop_batch", lambda n: set(n) <= {1, 3})
     assert "needs a task of service shop_db, has none" in swarm(lab, "service", "why", "shop_web").stdout
-    r = swarm(lab, "service", "update", "-d", "--affinity", "web", "shop_db")
+    r = swarm(lab, "service", "update", "-d", "--affinity", "web", "shop_db", fails=True)
     assert "forms a cycle, because service shop_web has an affinity to shop_db" in r.stderr
 
     def place_db(spec):

@@ -116,15 +116,16 @@ def test_wait_fails_while_requests_fail_but_not_for_those_of_the_previous_versio
     assert "1 route working" in https.swarm("service", "update", "--wait", "--env-add", "CODE=200", "app")
 
 
-def test_options_refuse_what_labels_only_warn_about(https):
+def test_wrong_routes_are_refused_and_others_report_their_problem(https):
     assert 'unknown option "prot"' in https.create("b", "--route", "b.test,prot=80", ok=False)
     assert "shop already has the route" in https.create("b", "--route", "shop.test", ok=False)
+    for options, cause in [(["-l", "swarm.route=b.test,prot=80"], "the options are port"),
+                           (["--container-label", "swarm.route=c.test"], "deploy.labels"),
+                           (["-l", "swarm.route=d.test", "--network", "host"], "from that network"),
+                           (["-l", "swarm.route=e.test", "--mode", "replicated-job"], "a job cannot")]:
+        assert cause in https.create("b", *options, ok=False)
     for name, options, warning, cause, advice in [
         ("taken", ["-l", "swarm.route=shop.test"], "shop already has it", "conflict", "remove it from one"),
-        ("typo", ["-l", "swarm.route=b.test,prot=80"], "is not served", "label", "the options are port"),
-        ("misplaced", ["--container-label", "swarm.route=c.test"], "must be a service label", "label", "deploy.labels"),
-        ("host", ["-l", "swarm.route=d.test", "--network", "host"], "cannot reach", "label", "from that network"),
-        ("job", ["-l", "swarm.route=e.test", "--mode", "replicated-job"], "a job cannot", "label", "a job cannot"),
         ("empty", ["--route", "f.test"], "", "tasks", "swarm service why empty"),
     ]:
         assert warning in https.create(name, "--constraint", "node.hostname==none", *options)
@@ -136,7 +137,7 @@ def test_options_refuse_what_labels_only_warn_about(https):
 
 
 def test_a_protected_path_never_falls_to_a_shorter_route(https):
-    https.create("admin", "-l", "swarm.route=shop.test/admin,auht=users", "--endpoint-mode", "dnsrr")
+    https.create("admin", "-l", "swarm.route=shop.test/admin,auth=typo", "--endpoint-mode", "dnsrr")
     https.expect("shop.test/admin/", 503)
     assert "secret users does not exist" in update(https, "--route-add", "shop.test/admin,auth=users", "admin")
     assert "user:password" in problem(https, "admin", "auth")

@@ -65,8 +65,8 @@ volumes: {data: , backup: }
 
 
 def test_label_and_deadline_leave_the_task_of_a_stack_running(lab):
-    warned = swarm(lab, "stack", "diff", "-c", "-", "shop", stdin=STACK % "soon", check=False)
-    assert "WARNING" in warned.stderr and "swarm.update.deadline" in warned.stderr
+    refused = swarm(lab, "stack", "diff", "-c", "-", "shop", stdin=STACK % "soon", fails=True)
+    assert "label swarm.update.deadline" in refused.stderr
     swarm(lab, "stack", "deploy", "--detach", "--resolve-image", "never", "-c", "-", "shop", stdin=STACK % "1s")
     task = lab.wait_running("shop_db", 1)[0]["ID"]
     before = {t["ID"] for t in lab.tasks("shop_db")}

@@ -326,45 +326,74 @@ OLD_STACK = """version: "3.8"
 services:
   app:
     image: busybox:1
-    labels: {swarm.lost-volume: wait}
     privileged: true
     ipc: service:db
     depends_on: [elsewhere]
     ports: ["10.9.9.9:8203:80"]
     deploy:
       replicas: 0
+"""
+WRONG_LABELS = """version: "3.8"
+services:
+  app:
+    image: busybox:1
+    labels: {swarm.cron: "@daily"}
+    volumes: ["data:/data"]
+    ports: ["8204:80"]
+    deploy:
       labels:
-        - swarm.drain_volume=move
+        - swarm.hostip=127.0.0.1
         - swarm.autoscale.max=4
+        - swarm.host-ip.80=127.0.0.1
+        - swarm.exclusive.lease=9s
+        - swarm.cronjob.enable=true
+volumes:
+  data: {labels: {swarm.backup: of}}
 """
 
 
 def test_file_that_docker_deploys_gets_each_warning_once(lab):
     lab.docker("stack", "deploy", "--resolve-image", "never", "-c", "-", "old", stdin=OLD_STACK)
     warnings = stack(lab, "deploy", "old", OLD_STACK).stderr.splitlines()
-    for line, text in ((5, "deploy.labels"), (7, "service:db"), (8, "undefined service"),
-                       (13, 'did you mean "swarm.drain-volume"'), (14, "needs a target")):
+    for line, text in ((6, "service:db"), (7, "undefined service")):
         assert [f":{line}: " in w for w in warnings if text in w] == [True], warnings
     for text in ('without "privileged: true"', "no node is known to have the address 10.9.9.9"):
         assert sum(text in w for w in warnings) == 1, warnings
     swarm(lab, "service", "scale", "--detach", "old_app=0")
-    assert 'did you mean "swarm.drain-volume"' in lab.docker("service", "update", "--detach", "old_app").stderr
     assert "has run without" not in stack(lab, "deploy", "old", OLD_STACK).stderr
     swarm(lab, "stack", "rm", "old")
 
 
-def test_rollback_warns_of_the_labels_that_it_restores(lab):
-    lab.create("restored", replicas=0)
-    for labels in ({"swarm.lost_volume": "wait"}, {}):
-        lab.update("restored", lambda spec: spec.update(Labels=labels))
-    assert '"swarm.lost-volume"?' in swarm(lab, "service", "rollback", "-d", "restored").stderr
-    swarm(lab, "service", "rm", "restored")
+def test_wrong_labels_are_refused_together_for_each_client(lab):
+    mistakes = {5: "deploy.labels", 10: 'did you mean "swarm.host-ip"', 11: "needs a target",
+                12: "must end with a published port", 13: "needs swarm.exclusive=true", 16: "must be on, live"}
+    said = swarm(lab, "stack", "deploy", "-c", "-", "wrong", stdin=WRONG_LABELS, fails=True).stderr.splitlines()
+    for line, text in mistakes.items():
+        assert [f":{line}: " in x for x in said if text in x] == [True], said
+    assert len(said) == len(mistakes) and "wrong" not in swarm(lab, "network", "ls").stdout
+    r = lab.docker("stack", "deploy", "--resolve-image", "never", "-c", "-", "wrong", stdin=WRONG_LABELS, check=False)
+    assert r.returncode != 0 and "deploy.labels" in r.stderr and "must be on, live" in r.stderr, r.stderr
+    assert "wrong" not in swarm(lab, "service", "ls").stdout
+    swarm(lab, "stack", "rm", "wrong", check=False)
 
 
-def test_labels_of_containers_and_nodes_get_warnings(lab):
-    assert "must be remap or host" in swarm(lab, "run", "--rm", "--pull", "never", "-l", "swarm.userns=true",
-                                            "busybox:1", "true").stderr
-    assert '"swarm.read-only-api"?' in swarm(lab, "node", "update", "--label-add", "swarm.readonly_api", "node1").stderr
+def test_wrong_labels_of_other_objects_are_refused(lab):
+    for text, *command in (
+        ("must be remap or host", "run", "--rm", "-l", "swarm.userns=true", "busybox:1", "true"),
+        ("must be on, live", "run", "--rm", "--mount", "dst=/a,volume-label=swarm.backup=of", "busybox:1", "true"),
+        ('"swarm.read-only-api"?', "node", "update", "--label-add", "swarm.readonly_api=true", "node1"),
+        ('"swarm.backup"?', "volume", "create", "--label", "swarm.bakup=off", "unmade"),
+        ("not a network label", "network", "create", "--label", "swarm.host-ip=127.0.0.1", "unmade"),
+    ):
+        r = lab.docker(*command, check=False)
+        assert r.returncode != 0 and text in r.stderr, r.stderr
+
+
+def test_wrong_label_of_an_image_does_not_keep_it_from_running(lab, tmp_path):
+    (tmp_path / "Dockerfile").write_text("FROM busybox:1\nLABEL swarm.cron=never\n")
+    swarm(lab, "build", "-t", "labelled", tmp_path)
+    swarm(lab, "run", "--rm", "labelled", "true")
+    swarm(lab, "run", "--rm", "-l", "swarm.cron=never", "labelled", "true")  # as tools that recreate a container do
 
 
 def test_tables_escape_control_characters(lab):

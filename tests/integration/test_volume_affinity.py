@@ -69,12 +69,6 @@ def test_new_service_waits_until_the_removed_one_has_released_the_volume(lab):
     lab.docker("service", "rm", "second")
 
 
-def test_invalid_lost_volume_label_gets_a_warning(lab):
-    r = create(lab, "slip", "--label", "swarm.lost-volume=weight")
-    lab.docker("service", "rm", "slip")
-    assert 'label swarm.lost-volume: must be new or wait, not "weight"' in r.stderr
-
-
 def test_lost_volume_label_decides_between_waiting_and_an_empty_volume(lab):
     begin_on_node2(lab, "hasty", "--label", "swarm.lost-volume=new")
     begin_on_node2(lab, "patient", "--label", "swarm.lost-volume=wait")

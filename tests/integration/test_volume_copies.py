@@ -7,7 +7,7 @@ from collections.abc import Iterator
 import pytest
 
 from helpers.cli import swarm
-from helpers.lab import Lab, make_lab, wait_for
+from helpers.lab import ApiError, Lab, make_lab, wait_for
 from helpers.task_files import QUICK, wait_content
 
 ON_1, ON_2 = "node.hostname==node1", "node.hostname==node2"
@@ -278,7 +278,8 @@ def test_defaults_of_the_cluster_are_validated_and_kept(lab: Lab) -> None:
     assert "must be new or wait" in refusal(lab, "update", "--lost-volume", "weight")
     assert "must be leave or move" in refusal(lab, "update", "--drain-volume", "copy")
     path = f"/swarm/update?version={lab.api('GET', '/swarm')['Version']['Index']}"
-    assert "tasks wait" in lab.api("POST", path, {"Labels": {"swarm.lost-volume": "weight"}})["Warnings"][0]
+    with pytest.raises(ApiError, match="must be new or wait"):
+        lab.api("POST", path, {"Labels": {"swarm.lost-volume": "weight"}})
     swarm(lab, "update", "--lost-volume", "30m", "--drain-volume", "move")
     lab.docker("swarm", "update", "--task-history-limit", "4")
     wait_for("the defaults", lambda: "Lost Volume: 30m\n   Drain Volume: move\n" in swarm(lab, "info").stdout)

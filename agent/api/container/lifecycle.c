@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "agent/api/api_priv.h"
-#include "agent/api/create/label_warnings.h"
+#include "agent/api/create/label_mistakes.h"
 #include "agent/api/create/priv.h"
 #include "agent/api/create/remote_volumes.h"
 #include "agent/api/network/links.h"
@@ -169,16 +169,18 @@ static int create(struct http_request *req, const struct agent_api *n, json_t *b
     const char *name = http_query(req, "name");
     struct creation *c = sw_calloc(1, sizeof(*c));
     struct image_config *image = NULL;
+    bool answered;
     int r;
 
     c->api = n;
     c->req = req;
-    c->warnings = create_label_warnings(body);
+    c->warnings = json_array();
     if (image_resolve(n->images, docker_json_text(body, "Image"), &image, err) < 0)
         (void)snprintf(c->image, sizeof(c->image), "%s", docker_json_text(body, "Image"));
-    r = decode(n, body, image, c, &c->config, err);
+    answered = create_refuse_labels(req, body, SW_ON_CONTAINER, image);
+    r = answered ? 0 : decode(n, body, image, c, &c->config, err);
     image_config_free(image);
-    if (r < 0) {
+    if (answered || r < 0) {
         creation_free(c);
         return r;
     }

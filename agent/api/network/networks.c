@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/api/api_priv.h"
+#include "agent/api/create/label_mistakes.h"
 #include "agent/api/network/local.h"
 #include "agent/net/local.h"
 #include "common/base/alloc.h"
@@ -446,6 +447,10 @@ static void on_create(struct http_request *req, void *arg)
 
     if (http_body_json(req, false, &body, &err) < 0) {
         http_reply_err(req, &err);
+        return;
+    }
+    if (create_refuse_labels(req, body, SW_ON_NETWORK, NULL)) {
+        json_decref(body);
         return;
     }
     driver = docker_json_str(body, "Driver");

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/api/create/label_mistakes.h"
 #include "agent/api/create/remote_volumes.h"
 #include "agent/api/volume/anonymous.h"
 #include "agent/api/volume/list.h"
@@ -424,7 +425,12 @@ static void check_name(const struct waiting *listed)
 
 static void on_create(struct http_request *req, void *arg)
 {
-    after_listing(req, arg, "", check_name);
+    json_auto_t *body = NULL;
+    struct sw_err ignored; /* read_and_create() reports it */
+
+    (void)http_body_json(req, false, &body, &ignored);
+    if (!create_refuse_labels(req, body, SW_ON_VOLUME, NULL))
+        after_listing(req, arg, "", check_name);
 }
 
 /* ---- delete, prune --------------------------------------------------------------------------- */

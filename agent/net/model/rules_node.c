@@ -10,6 +10,7 @@
 #include "agent/net/model/rules.h"
 #include "agent/net/net.h"
 #include "common/base/macro.h"
+#include "common/rules/node/metadata.h"
 
 #define T  "ip swarm "
 #define L4 "meta l4proto { tcp, udp, sctp } "
@@ -53,7 +54,8 @@ static void node_objects(struct sw_buf *b)
                    "add chain " T "input { type filter hook input priority 0 ; }\n");
 }
 
-/* The SDKs of clouds try the metadata service for credentials, and would wait for a dropped packet. */
+/* The SDKs of clouds try the metadata service for credentials, and would wait for a dropped packet.
+ * Some clouds run their name server on the same address. */
 void rules_metadata_reject(struct sw_buf *b, const char *table)
 {
     sw_buf_printf(b,
@@ -63,14 +65,11 @@ void rules_metadata_reject(struct sw_buf *b, const char *table)
                   table, table, table);
 }
 
-/* Clouds have their metadata service on a link-local address, except for Alibaba Cloud and for Azure's
- * WireServer. Some run their name server on the same address.
- *
- * Oracle Cloud attaches disks by iSCSI without authentication. Its images restrict that port to root
+/* Oracle Cloud attaches disks by iSCSI without authentication. Its images restrict that port to root
  * in the OUTPUT chain, which forwarded packets do not pass. */
 static void node_metadata(struct sw_buf *b, const struct rules_node *n)
 {
-    static const char to[] = "ip daddr { 100.100.100.200, 168.63.129.16, 169.254.0.0/16 }";
+    static const char to[] = "ip daddr { " SW_METADATA_IP4 " }";
 
     sw_buf_printf(b,
                   "add chain " T "metadata\n"

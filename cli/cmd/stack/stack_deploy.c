@@ -214,8 +214,6 @@ static void print_warning(const struct deploy *d, const char *service, const cha
     SW_CLEANUP(sw_free_ptr) char *object = sw_asprintf("service %s", service);
     const json_t *place = json_object_get(js_get(settings, "places"), label);
 
-    if (js_array_has(js_get(settings, "warned"), text))
-        return;
     if (place == NULL)
         place = json_object_get(js_get(d->wanted, "places"), object);
     if (d->as_docker)

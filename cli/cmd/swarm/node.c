@@ -19,7 +19,6 @@
 #include "cli/provision/destination.h"
 #include "cli/render/escape.h"
 #include "cli/render/human.h"
-#include "cli/spec/labels.h"
 #include "common/base/macro.h"
 
 #define PROBLEMS_PRINTED 10
@@ -256,21 +255,6 @@ static int edit(struct cli *cli, const char *name, const struct args *args,
     return r;
 }
 
-static void print_label_warning(void *arg, const char *key, const char *text)
-{
-    (void)arg;
-    (void)key;
-    fprintf(stderr, "WARNING: %s\n", text);
-}
-
-/* The response to a node update has no member for warnings. */
-static void warn_of_labels(const json_t *spec)
-{
-    SW_CLEANUP(labels_fini) struct sw_labels labels = labels_of(spec);
-
-    sw_labels_warn(&labels, SW_ON_NODE, print_label_warning, NULL);
-}
-
 static int change_spec(json_t *spec, const struct args *args, struct sw_err *err)
 {
     const struct strv *add = args_list(args, "label-add");
@@ -288,8 +272,6 @@ static int change_spec(json_t *spec, const struct args *args, struct sw_err *err
                               rm->v[i]);
         json_object_del(js_obj(spec, "Labels"), rm->v[i]);
     }
-    if (add->n > 0)
-        warn_of_labels(spec);
     return 0;
 }
 

@@ -126,4 +126,4 @@ static int check(const struct sw_labels *l, struct sw_label_err *e)
     return parse(l, &ignored, e);
 }
 
-const struct sw_setting_group sw_autoscale_group = { check, "the service is not autoscaled" };
+const struct sw_setting_group sw_autoscale_group = { check };

@@ -104,6 +104,4 @@ static int check(const struct sw_labels *l, struct sw_label_err *e)
     return sw_cron_parse(l, &ignored, e);
 }
 
-const struct sw_setting_group sw_cron_group = {
-    check, "the schedule is not applied, and a job with " SW_CRON " does not run"
-};
+const struct sw_setting_group sw_cron_group = { check };

@@ -115,6 +115,4 @@ static int check(const struct sw_labels *l, struct sw_label_err *e)
     return sw_host_options_parse(l, &o, e);
 }
 
-const struct sw_setting_group sw_host_options_group = {
-    check, "the labels for devices and host options are ignored"
-};
+const struct sw_setting_group sw_host_options_group = { check };

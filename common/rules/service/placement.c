@@ -144,4 +144,4 @@ static int check(const struct sw_labels *l, struct sw_label_err *e)
     return sw_placement_parse(l, &p, e);
 }
 
-const struct sw_setting_group sw_placement_group = { check, "the placement labels are ignored" };
+const struct sw_setting_group sw_placement_group = { check };

@@ -21,7 +21,7 @@ static int check(const struct sw_labels *l, struct sw_label_err *e)
     return parse(l, &settings, e);
 }
 
-const struct sw_setting_group sw_restart_group = { check, "the swarm.restart labels are ignored" };
+const struct sw_setting_group sw_restart_group = { check };
 
 struct sw_restart_settings sw_restart_settings(const struct sw_labels *l)
 {

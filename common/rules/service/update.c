@@ -30,7 +30,7 @@ static int check(const struct sw_labels *l, struct sw_label_err *e)
     return parse(l, &settings, e);
 }
 
-const struct sw_setting_group sw_update_group = { check, "the swarm.update labels are ignored" };
+const struct sw_setting_group sw_update_group = { check };
 
 struct sw_update_settings sw_update_settings(const struct sw_labels *l)
 {

@@ -131,21 +131,22 @@ int64_t sw_setting_value(const char *key, const char *value)
     return n;
 }
 
-int sw_setting_check(const struct sw_labels *l, struct sw_label label, struct sw_label_err *e)
+int sw_setting_check_value(const struct sw_labels *l, struct sw_label label, struct sw_label_err *e)
 {
     const struct sw_setting *s = row_of(label.key);
     int64_t ignored;
 
-    if ((s->group != NULL && s->group->check(l, e) < 0) || parse(s, label, &ignored, e) < 0)
+    if (parse(s, label, &ignored, e) < 0)
         return SW_E_INVALID;
     return s->check != NULL ? s->check(l, label, e) : 0;
 }
 
-const char *sw_setting_if_invalid(const struct sw_setting *s)
+int sw_setting_check(const struct sw_labels *l, struct sw_label label, struct sw_label_err *e)
 {
-    if (s->group != NULL)
-        return s->group->if_invalid;
-    return s->if_invalid != NULL ? s->if_invalid : "it is ignored";
+    const struct sw_setting_group *group = row_of(label.key)->group;
+
+    return group != NULL && group->check(l, e) < 0 ? SW_E_INVALID
+                                                   : sw_setting_check_value(l, label, e);
 }
 
 /* NULL stands for the default. */

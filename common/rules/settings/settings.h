@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  * settings.h - read and validate the labels of table.h. Pure; any thread.
  *
- * Labels are free text in Docker's API and in earlier releases, so no key or value is a reason to
- * refuse a request. An invalid setting is stored and gets a warning (warnings.h). Whoever reads a
- * stored label must therefore expect it to be invalid.
+ * A request with an invalid setting is refused (mistakes.h). An earlier release or an image may still
+ * have supplied one, so whoever reads a label must expect it to be invalid.
  *
  * A @key argument must have a row, unless the function says otherwise. */
 #ifndef SWARM_COMMON_RULES_SETTINGS_SETTINGS_H
@@ -12,7 +11,8 @@
 #include "common/base/level.h"
 #include "common/rules/service/labels.h"
 
-#define SW_SETTING_PREFIX "swarm."
+#define SW_SETTING_PREFIX     "swarm."
+#define SW_LABEL_WARNINGS_MAX 32 /* warnings or refusals about the labels of one object */
 
 enum sw_setting_place {
     SW_ON_SERVICE = 1 << 0,
@@ -44,7 +44,6 @@ enum sw_level_rule {
 struct sw_setting_group {
     /* Called if a label of the group is present. Return: 0; sw_label_fail(). */
     int (*check)(const struct sw_labels *l, struct sw_label_err *e);
-    const char *if_invalid; /* the consequence, for the warning */
 };
 
 struct sw_setting {
@@ -57,11 +56,10 @@ struct sw_setting {
     enum sw_setting_type type;
     int64_t min, max;
     const char *const *choices;           /* ends with NULL */
-    const struct sw_setting_group *group; /* NULL: the next three members apply */
+    const struct sw_setting_group *group; /* NULL: the next two members apply */
     /* A check beyond that of the type, or NULL. Return: 0; sw_label_fail(). */
     int (*check)(const struct sw_labels *l, struct sw_label label, struct sw_label_err *e);
-    const char *safe_value; /* replaces an invalid value; NULL: the default does */
-    const char *if_invalid; /* the consequence, for the warning; NULL: it is ignored */
+    const char *safe_value; /* replaces a stored invalid value; NULL: the default does */
     enum sw_level level;    /* needed for a valid value other than the default */
     enum sw_level_rule level_rule;
     bool workers;  /* every node needs the level, not only the managers */
@@ -87,8 +85,9 @@ int64_t sw_setting_value(const char *key, const char *value);
  * Return: 0; SW_E_INVALID, which may name another label of the group. */
 int sw_setting_check(const struct sw_labels *l, struct sw_label label, struct sw_label_err *e);
 
-/** sw_setting_if_invalid() - the consequence of an invalid value, such as "it is ignored". Static. */
-const char *sw_setting_if_invalid(const struct sw_setting *s);
+/** sw_setting_check_value() - likewise without the group. */
+int sw_setting_check_value(const struct sw_labels *l, struct sw_label label,
+                           struct sw_label_err *e);
 
 /** sw_setting_needs_level() - true if the service labels @l put a value of @s into effect that needs
  * its feature level, and that was not in effect with the labels @was. */

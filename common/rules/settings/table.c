@@ -24,11 +24,8 @@
 #define SECONDS(low, high) RANGE(SW_NS_PER_S *(low), SW_NS_PER_S *(high))
 #define CHOICES(...)       .choices = ((const char *const[]){ __VA_ARGS__, NULL })
 #define HOST_IP                                                                                    \
-    SERVICE(NETWORK), WORKERS, .level_rule = SW_LEVEL_RULE_DERIVED, .check = check_host_ip,        \
-                               .if_invalid = SW_HOST_IP_IF_INVALID
-#define ROUTE                                                                                      \
-    SERVICE(AVAILABILITY), .level_rule = SW_LEVEL_RULE_DERIVED, .check = check_route,              \
-                           .if_invalid = "the route is not served"
+    SERVICE(NETWORK), WORKERS, .level_rule = SW_LEVEL_RULE_DERIVED, .check = check_host_ip
+#define ROUTE SERVICE(AVAILABILITY), .level_rule = SW_LEVEL_RULE_DERIVED, .check = check_route
 
 #define LABEL(name, kind, value, text, ...)                                                        \
     { .key = (name),                                                                               \
@@ -57,6 +54,14 @@ static int check_route(const struct sw_labels *l, struct sw_label label, struct 
     (void)l;
     return sw_route_parse(label.value, &route, &why) < 0
                ? sw_label_fail(e, label.key, "%s", why.msg)
+               : 0;
+}
+
+/* It is not in the group, so that a stored invalid value leaves autoscaling on. */
+static int check_warm_up(const struct sw_labels *l, struct sw_label label, struct sw_label_err *e)
+{
+    return sw_label_get(l, SW_LABEL_AUTOSCALE_MAX) == NULL
+               ? sw_label_fail(e, label.key, "needs " SW_LABEL_AUTOSCALE_MAX)
                : 0;
 }
 

@@ -49,7 +49,7 @@
          SERVICE(SERVICES), WORKERS, GROUP(autoscale), SECONDS(3, DAY))                            \
     FLAG("swarm.autoscale.warm-up", DURATION, "1m", "autoscale-warm-up", "duration",               \
          "How long the high CPU usage of a new task is ignored",                                   \
-         SERVICE(PLUGINS), SECONDS(0, DAY))                                                        \
+         SERVICE(PLUGINS), SECONDS(0, DAY), .check = check_warm_up)                                \
     /* start order, restarts and updates */                                                        \
     FLAG("swarm.depends-on", LIST, NULL, "depends-on", "service",                                  \
          "Start tasks only after this service (NAME[:started|healthy|completed][:optional])",      \
@@ -69,7 +69,7 @@
     /* exclusive tasks; the scheduler avoids workers that do not support them */                   \
     FLAG("swarm.exclusive", BOOL, NULL, "exclusive", NULL,                                         \
          "Never run two tasks of a replica at once (default for one replica on network storage)",  \
-         SERVICE(DATA), .safe_value = "true", .if_invalid = "the tasks are exclusive")             \
+         SERVICE(DATA), .safe_value = "true")                                                      \
     FLAG("swarm.exclusive.lease", DURATION, "1m", "exclusive-lease", "duration",                   \
          "How long an exclusive task may run without contact with the managers",                   \
          SERVICE(DATA), SECONDS(2, 3600))                                                          \
@@ -112,7 +112,7 @@
     LABEL("swarm.lost-volume", TEXT, "wait",                                                       \
           "How long a task waits for the node with its data (\"new\", \"wait\" or a duration)",    \
           SERVICE(ROTATION), .level_rule = SW_LEVEL_RULE_DERIVED, .check = sw_lost_volume_check,   \
-          .safe_value = "wait", .if_invalid = "tasks wait for their volumes")                      \
+          .safe_value = "wait")                                                                    \
     LABEL("swarm.drain-volume", BOOL, "move",                                                      \
           "What a drain does with local volumes",                                                  \
           SERVICE(OPERATIONS), CHOICES("leave", "move"), .check = sw_drain_volume_check)           \
@@ -126,7 +126,7 @@
     LABEL("swarm.backup", CHOICE, "on",                                                            \
           "Back up a volume with a pause (\"on\"), without one (\"live\"), or not (\"off\")",      \
           .places = SW_ON_VOLUME | SW_ON_SERVICE | SW_ON_CONTAINER, ANY_CASE,                      \
-          CHOICES("on", "live", "off", "true", "false"), .if_invalid = "the volumes are backed up") \
+          CHOICES("on", "live", "off", "true", "false"))                                           \
     LABEL("swarm.backup.before", TEXT, NULL,                                                       \
           "Command to run in the container before its volumes are copied for a backup",            \
           .places = SW_ON_SERVICE | SW_ON_CONTAINER)                                               \
@@ -169,7 +169,7 @@
     LABEL("swarm.userns", CHOICE, NULL,                                                            \
           "Run with or without a user namespace, whatever the node's default is",                  \
           .places = SW_ON_CONTAINER | SW_ON_SERVICE, CHOICES("remap", "host"), ANY_CASE,           \
-          .safe_value = "remap", .if_invalid = "a user namespace is used")                         \
+          .safe_value = "remap")                                                                   \
     LABEL("swarm.read-only-api", CHOICE, "false",                                                  \
           "Let this worker serve the read-only API", .places = SW_ON_NODE, CHOICES("false", "true")) \
     LABEL("swarm.replaces.*", TEXT, NULL,                                                          \
@@ -192,6 +192,8 @@
     LABEL("swarm.project.type", TEXT, NULL, "On a secret of a project: file or directory",         \
           INTERNAL(0))                                                                             \
     LABEL("swarm.project.uploaded", TEXT, NULL, "On a secret of a project: has untracked files",   \
+          INTERNAL(0))                                                                             \
+    LABEL("swarm.project.unsent", TEXT, NULL, "On a secret of a project: the paths left out",      \
           INTERNAL(0))                                                                             \
     LABEL("swarm.image.repo-digest", TEXT, NULL, "Annotation for the digest in a registry",        \
           INTERNAL(SW_ON_IMAGE))                                                                   \

@@ -57,7 +57,7 @@ int control_validate_cluster(const Swarm__V1__ClusterSpec *s, const Swarm__V1__C
         return sw_err_set(err, SW_E_INVALID,
                           "rpc error: code = InvalidArgument desc = periods of a cluster cannot be "
                           "longer than 100 years");
-    return 0;
+    return volume_defaults_check(s, was, err);
 }
 
 const struct level_feature control_default_log_driver = { "a default log driver", SW_LEVEL_PLUGINS,

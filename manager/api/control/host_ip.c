@@ -7,7 +7,7 @@
 #include "common/base/alloc.h"
 #include "common/rules/host_ip.h"
 #include "common/rules/label.h"
-#include "common/rules/settings/warnings.h"
+#include "common/rules/settings/settings.h"
 #include "manager/service/scheduler/closed_ports.h"
 #include "manager/view/spec_compare.h"
 #include "proto/pb.h"
@@ -43,14 +43,6 @@ static struct label_key label_of(const Swarm__V1__PortConfig *p)
 
     (void)snprintf(key.s, sizeof(key.s), SW_LABEL_HOST_IP ".%u", p->published);
     return key;
-}
-
-static bool names_a_port(const char *key, const Swarm__V1__EndpointSpec *e)
-{
-    for (size_t i = 0; e != NULL && i < e->n_ports; i++)
-        if (e->ports[i]->published != 0 && strcmp(label_of(e->ports[i]).s, key) == 0)
-            return true;
-    return false;
 }
 
 static const char *label_value(const Swarm__V1__PortConfig *p, const Swarm__V1__Annotations *a)
@@ -337,21 +329,6 @@ static bool uses_address(const Swarm__V1__ServiceSpec *spec, const char *address
     return false;
 }
 
-static void warn_of_labels(const Swarm__V1__ServiceSpec *spec, struct sw_strs *out)
-{
-    const Swarm__V1__Annotations *a = spec->annotations;
-
-    for (size_t i = 0; a != NULL && i < a->n_labels && out->n < SW_LABEL_WARNINGS_MAX; i++) {
-        const char *key = a->labels[i]->key;
-
-        if (strncmp(key, SW_LABEL_HOST_IP ".", strlen(SW_LABEL_HOST_IP ".")) == 0 &&
-            !names_a_port(key, spec->endpoint))
-            sw_strs_take(out, sw_asprintf("label %.80s: does not name a published port of the "
-                                          "service; it restricts no port",
-                                          key));
-    }
-}
-
 void host_ip_warn_of_defaults(const struct view *v, const Swarm__V1__ServiceSpec *spec,
                               const Swarm__V1__ServiceSpec *current, struct sw_strs *out)
 {
@@ -382,7 +359,6 @@ void host_ip_warn(const struct view *v, const Swarm__V1__ServiceSpec *spec,
     SW_CLEANUP(sw_strs_fini) struct sw_strs seen = { 0 };
     const Swarm__V1__EndpointSpec *e = spec->endpoint;
 
-    warn_of_labels(spec, out);
     host_ip_warn_of_defaults(v, spec, current, out);
     for (size_t i = 0; e != NULL && i < e->n_ports && seen.n < SW_LABEL_WARNINGS_MAX; i++) {
         const Swarm__V1__PortConfig *p = e->ports[i];

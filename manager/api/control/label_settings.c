@@ -7,6 +7,7 @@
 #include "common/rules/service/cron.h"
 #include "common/rules/service/depends_on.h"
 #include "common/rules/service/volume.h"
+#include "common/rules/settings/mistakes.h"
 #include "manager/api/control/dependency_cycle.h"
 #include "manager/service/scheduler/policy/affinity_names.h"
 #include "manager/view/service_labels.h"
@@ -31,8 +32,7 @@ static int check_affinity(const struct view *v, const Swarm__V1__ServiceSpec *sp
                       follower, spec->annotations->name);
 }
 
-static void drop(Swarm__V1__Annotations *a, const char *key, const struct sw_err *why,
-                 struct sw_strs *warnings)
+static void drop(Swarm__V1__Annotations *a, const char *key)
 {
     size_t kept = 0;
 
@@ -43,19 +43,28 @@ static void drop(Swarm__V1__Annotations *a, const char *key, const struct sw_err
             a->labels[kept++] = a->labels[i];
     }
     a->n_labels = kept;
-    if (warnings != NULL)
-        sw_strs_take(warnings, sw_asprintf("%s; the label is removed", why->msg));
 }
 
 void label_settings_drop_cycles(const struct view *v, Swarm__V1__ServiceSpec *spec,
-                                const Swarm__V1__ServiceSpec *was, struct sw_strs *warnings)
+                                const Swarm__V1__ServiceSpec *was)
 {
     struct sw_err why;
 
     if (dependency_cycle_check(v, spec, &why) == SW_E_INVALID)
-        drop(spec->annotations, SW_LABEL_DEPENDS_ON, &why, warnings);
+        drop(spec->annotations, SW_LABEL_DEPENDS_ON);
     if (check_affinity(v, spec, was, &why) == SW_E_INVALID)
-        drop(spec->annotations, SW_LABEL_AFFINITY, &why, warnings);
+        drop(spec->annotations, SW_LABEL_AFFINITY);
+}
+
+void label_settings_find_cycles(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                                const Swarm__V1__ServiceSpec *was, struct sw_buf *lines)
+{
+    struct sw_err why;
+
+    if (dependency_cycle_check(v, spec, &why) == SW_E_INVALID)
+        sw_label_append(lines, SW_LABEL_DEPENDS_ON, why.msg);
+    if (check_affinity(v, spec, was, &why) == SW_E_INVALID)
+        sw_label_append(lines, SW_LABEL_AFFINITY, why.msg);
 }
 
 /* The level depends on the value, and only a duration raises that of the cluster. */

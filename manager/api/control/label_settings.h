@@ -4,14 +4,19 @@
 #ifndef SWARM_MANAGER_API_CONTROL_LABEL_SETTINGS_H
 #define SWARM_MANAGER_API_CONTROL_LABEL_SETTINGS_H
 
+#include "common/base/buf.h"
 #include "common/base/strs.h"
 #include "manager/view/level.h"
 
 /** label_settings_drop_cycles() - remove swarm.depends-on and swarm.affinity from @spec if their new
- * value closes a cycle, in which no task could start. They are not stored, because leaders of earlier
- * releases would obey them. A text for each is appended to @warnings, unless that is NULL. */
+ * value closes a cycle, in which no task could start. A request with such a label is refused, but a
+ * rollback is not. */
 void label_settings_drop_cycles(const struct view *v, Swarm__V1__ServiceSpec *spec,
-                                const Swarm__V1__ServiceSpec *was, struct sw_strs *warnings);
+                                const Swarm__V1__ServiceSpec *was);
+
+/** label_settings_find_cycles() - append a line to @lines for each label that would be removed. */
+void label_settings_find_cycles(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                                const Swarm__V1__ServiceSpec *was, struct sw_buf *lines);
 
 struct sw_labels;
 

@@ -252,7 +252,7 @@ static int check(struct control *c, Swarm__V1__ServiceSpec *spec, const Swarm__V
     r = control_validate_service(spec, was, err);
     if (r < 0)
         return r;
-    label_settings_drop_cycles(c->view, spec, was, NULL);
+    label_settings_drop_cycles(c->view, spec, was);
     host_options_resolve(spec);
     replicated_mounts_resolve(c->view, spec, was, NULL);
     exclusive_resolve(c->view, spec);

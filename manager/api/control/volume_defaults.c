@@ -3,7 +3,6 @@
 
 #include <string.h>
 
-#include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/rules/service/volume.h"
 
@@ -27,14 +26,17 @@ int volume_defaults_use(const struct view *v, const Swarm__V1__ClusterSpec *next
     return 0;
 }
 
-void volume_defaults_warn(const Swarm__V1__ClusterSpec *spec, struct sw_strs *out)
+int volume_defaults_check(const Swarm__V1__ClusterSpec *spec, const Swarm__V1__ClusterSpec *was,
+                          struct sw_err *err)
 {
     for (size_t i = 0; i < SW_ARRAY_LEN(keys); i++) {
         const struct sw_label label = { keys[i], view_label(spec->annotations, keys[i]) };
+        const char *stored = view_label(was != NULL ? was->annotations : NULL, keys[i]);
         struct sw_label_err e;
 
-        if (label.value != NULL && sw_volume_default_check(label, &e) < 0)
-            sw_strs_take(out, sw_asprintf("%s; %s", e.err.msg,
-                                          sw_setting_if_invalid(sw_setting_find(keys[i]))));
+        if (label.value != NULL && (stored == NULL || strcmp(stored, label.value) != 0) &&
+            sw_volume_default_check(label, &e) < 0)
+            return sw_err_set(err, SW_E_INVALID, "%s", e.err.msg);
     }
+    return 0;
 }

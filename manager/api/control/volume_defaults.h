@@ -4,7 +4,6 @@
 #ifndef SWARM_MANAGER_API_CONTROL_VOLUME_DEFAULTS_H
 #define SWARM_MANAGER_API_CONTROL_VOLUME_DEFAULTS_H
 
-#include "common/base/strs.h"
 #include "manager/view/level.h"
 
 /** volume_defaults_use() - raise the feature level in @x if @next has a default.
@@ -12,8 +11,9 @@
 int volume_defaults_use(const struct view *v, const Swarm__V1__ClusterSpec *next, struct txn *x,
                         struct sw_err *err);
 
-/** volume_defaults_warn() - add a line to @out for each invalid default of @spec. As in a service, an
- * invalid label is not refused. */
-void volume_defaults_warn(const Swarm__V1__ClusterSpec *spec, struct sw_strs *out);
+/** volume_defaults_check() - Return: 0; SW_E_INVALID if @spec has an invalid default that @was, which may
+ * be NULL, does not. */
+int volume_defaults_check(const Swarm__V1__ClusterSpec *spec, const Swarm__V1__ClusterSpec *was,
+                          struct sw_err *err);
 
 #endif

@@ -4,6 +4,7 @@
 
 #include "common/base/alloc.h"
 #include "common/http/object_name.h"
+#include "common/rules/settings/mistakes.h"
 #include "manager/api/api_priv.h"
 #include "manager/api/node/node_diagnose.h"
 #include "manager/api/node/node_disk.h"
@@ -12,6 +13,7 @@
 #include "manager/https/policy/proxy_service.h"
 #include "manager/status/why/why.h"
 #include "manager/view/predicates.h"
+#include "manager/view/service_labels.h"
 #include "proto/pb.h"
 
 const char *api_node_name(const struct view_node *n)
@@ -194,7 +196,6 @@ static int read_update(struct api *a, struct http_request *req, struct view_obje
     json_t *body = NULL;
     int r = find(a, http_arg(req, "id"), o, err);
 
-    *spec = NULL;
     if (r == 0)
         r = api_version_of(req, "node", version, err);
     if (r == 0)
@@ -204,7 +205,7 @@ static int read_update(struct api *a, struct http_request *req, struct view_obje
     next = pb_clone(view_as_node(*o)->n->spec);
     r = codec_read(&codec_node_spec, next, body, err);
     json_decref(body);
-    if (r == 0)
+    if (r >= 0)
         *spec = sw_steal(next);
     return r;
 }
@@ -217,6 +218,21 @@ static void warn_of_last_proxy(const struct api *a, struct api_write *w, const s
 
     proxy_service_warn_last(a->view, n, next, &warnings);
     api_write_warn(w, api_warnings_json(&warnings));
+}
+
+/* Return: true if @req is answered. */
+static bool refuse_labels(struct http_request *req, const Swarm__V1__NodeSpec *spec,
+                          const struct view_object *node)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf lines = SW_BUF_INIT;
+    const struct sw_labels given = service_labels_only(spec->annotations);
+    const struct sw_labels stored = service_labels_only(view_annotations(VIEW_NODE, node->msg));
+
+    sw_labels_check(&given, SW_ON_NODE,
+                    &(struct sw_label_check){ sw_label_append, &lines, &stored, NULL });
+    if (lines.len > 0)
+        http_reply_error(req, 400, "%s", sw_buf_str(&lines));
+    return lines.len > 0;
 }
 
 static void update(struct http_request *req, void *arg)
@@ -235,6 +251,10 @@ static void update(struct http_request *req, void *arg)
         return;
     }
     http_set_object_name(req, api_node_name(view_as_node(o)));
+    if (refuse_labels(req, spec, o)) {
+        pb_free(spec);
+        return;
+    }
     w = api_write_new(a, req, api_ok_empty);
     api_write_check_data(w, (struct data_change){ .node = view_as_node(o), .next_node = spec });
     warn_of_last_proxy(a, w, view_as_node(o), spec);

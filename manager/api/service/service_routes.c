@@ -15,6 +15,7 @@
 #include "manager/api/object_name.h"
 #include "manager/api/service/image_volumes.h"
 #include "manager/api/service/job_mode.h"
+#include "manager/api/service/label_mistakes.h"
 #include "manager/api/service/mount_labels.h"
 #include "manager/api/service/move_status.h"
 #include "manager/api/service/runtime_filter.h"
@@ -368,6 +369,18 @@ static bool enter_with_spec(struct api *a, struct http_request *req)
            api_enter(a, req);
 }
 
+/* Return: true if @req is answered. */
+static bool refuse_labels(const struct api *a, struct http_request *req,
+                          const Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *was)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf lines = SW_BUF_INIT;
+
+    label_mistakes_find(a->view, spec, was, false, &lines);
+    if (lines.len > 0)
+        http_reply_error(req, 400, "%s", sw_buf_str(&lines));
+    return lines.len > 0;
+}
+
 static void create(struct http_request *req, void *arg)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs warnings = { 0 };
@@ -386,7 +399,7 @@ static void create(struct http_request *req, void *arg)
     api_report_name(req, spec->annotations);
     one_replica(spec);
     job_mode_imply(spec, NULL, &warnings);
-    if (!api_zones_attach(a, req, spec, NULL)) {
+    if (!api_zones_attach(a, req, spec, NULL) || refuse_labels(a, req, spec, NULL)) {
         pb_free(spec);
         return;
     }
@@ -426,7 +439,8 @@ static void update(struct http_request *req, void *arg)
     }
     if (u.spec != NULL)
         job_mode_imply(u.spec, view_as_service(o)->s->spec, &warnings);
-    if (u.spec != NULL && !api_zones_attach(a, req, u.spec, view_as_service(o)->s->spec)) {
+    if (u.spec != NULL && (!api_zones_attach(a, req, u.spec, view_as_service(o)->s->spec) ||
+                           refuse_labels(a, req, u.spec, view_as_service(o)->s->spec))) {
         pb_free(u.spec);
         return;
     }
@@ -447,6 +461,7 @@ static void preview(struct http_request *req, void *arg)
     SW_CLEANUP(sw_strs_fini) struct sw_strs ignored = { 0 };
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *spec = NULL;
     bool project = http_query_bool(req, "project", false);
+    const struct view_object *stored;
     struct api *a = arg;
     struct sw_err err;
     json_t *answer;
@@ -458,6 +473,9 @@ static void preview(struct http_request *req, void *arg)
         http_reply_err(req, &err);
         return;
     }
+    stored = view_by_name(a->view, VIEW_SERVICE, service_labels(spec).service);
+    if (!api_zones_attach(a, req, spec, stored != NULL ? view_as_service(stored)->s->spec : NULL))
+        return;
     answer = api_service_preview(
         a, (struct data_change){ .next = spec,
                                  .dropped = http_query(req, "dropped"),

@@ -8,8 +8,6 @@
 #include "common/rules/host_ip.h"
 #include "common/rules/limit.h"
 #include "common/rules/port_conflict.h"
-#include "common/rules/service/cron.h"
-#include "common/rules/settings/warnings.h"
 #include "common/rules/shown_text.h"
 #include "manager/api/control/host_ip.h"
 #include "manager/api/control/label_settings.h"
@@ -17,6 +15,7 @@
 #include "manager/api/control/replicated/mounts.h"
 #include "manager/api/control/templates.h"
 #include "manager/api/control/volume_warnings.h"
+#include "manager/api/service/label_mistakes.h"
 #include "manager/api/service/volume_names.h"
 #include "manager/https/policy/labels.h"
 #include "manager/service/autoscaler/policy.h"
@@ -104,40 +103,15 @@ static void warn_of_port_conflict(const struct view *v, const char *service, str
     }
 }
 
-static void collect(void *list, const char *key, const char *text)
-{
-    (void)key;
-    sw_strs_add(list, text);
-}
-
-static struct sw_label container_label(const void *source, size_t i)
-{
-    const Swarm__V1__ContainerSpec *c = source;
-
-    return (struct sw_label){ c->labels[i]->key, c->labels[i]->value };
-}
-
 static void warn_of_labels(const struct view *v, const Swarm__V1__ServiceSpec *spec,
                            const Swarm__V1__ServiceSpec *was, struct sw_strs *out)
 {
-    const Swarm__V1__ContainerSpec *c = spec->task->container;
-    const struct sw_labels container = { .n = c->n_labels, .at = container_label, .source = c };
     struct sw_labels labels = service_labels(spec);
-    struct sw_label_err ignored;
-    struct sw_cron cron;
 
     if (was != NULL) /* an update may leave out the mode, and cannot change it */
         labels.mode = service_labels(was).mode;
-    sw_labels_warn(&labels, SW_ON_SERVICE, collect, out);
-    sw_labels_warn(&container, SW_ON_CONTAINER, collect, out);
     label_settings_warn_of_level(v, &labels, out);
     route_labels_warn(v, spec, was, out);
-    if (sw_cron_parse(&labels, &cron, &ignored) == 0 && cron.zone_name[0] != '\0' &&
-        spec->time_zone == NULL)
-        sw_strs_take(out,
-                     sw_asprintf("label %s: the leader's tzdata has no time zone \"%s\" (old names "
-                                 "such as US/Eastern may need the package tzdata-legacy); %s",
-                                 cron.zone_key, cron.zone_name, sw_cron_group.if_invalid));
 }
 
 /* Other services have a pending task at once, but a scheduled job has none until its first run. */
@@ -214,7 +188,6 @@ void api_service_warn(const struct api *a, struct api_write *w, const struct api
         sw_strs_add(&found, r->ignored->v[i]);
     exclusive_warn(a->view, spec, &found);
     host_ip_warn(a->view, spec, was, &found);
-    label_settings_drop_cycles(a->view, spec, was, &found);
     warn_of_labels(a->view, spec, was, &found);
     warn_of_job_constraints(a->view, spec, &found);
     templates_warn(a->view, spec, &found);
@@ -278,10 +251,11 @@ static char *find_refusals(const struct api *a, const struct view_service *s,
     SW_CLEANUP(sw_strs_fini) struct sw_strs all = { 0 };
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
 
+    label_mistakes_find(a->view, spec, s != NULL ? s->s->spec : NULL, true, &text);
     control_service_refusals(a->control, s, spec, &all);
     for (size_t i = 0; i < all.n; i++)
-        sw_buf_printf(&text, "%s%s", i > 0 ? "\n" : "", all.v[i]);
-    return all.n > 0 ? sw_strdup(sw_buf_str(&text)) : NULL;
+        sw_buf_printf(&text, "%s%s", text.len > 0 ? "\n" : "", all.v[i]);
+    return text.len > 0 ? sw_strdup(sw_buf_str(&text)) : NULL;
 }
 
 json_t *api_service_preview(const struct api *a, struct data_change change)

@@ -119,7 +119,7 @@ static int attach(const struct zone *z, Swarm__V1__ServiceSpec *spec,
     else if (was != NULL && cron_job_read(was, &stored) &&
              strcmp(stored.settings.zone_name, z->name) == 0)
         spec->time_zone = pb_clone(was->time_zone);
-    else if (z->err.code != SW_E_INVALID) /* an unknown zone only gets a warning */
+    else if (z->err.code != SW_E_INVALID) /* label_mistakes_find() reports an unknown zone */
         return sw_err_set(err, z->err.code,
                           "rpc error: code = InvalidArgument desc = label " SW_CRON_TIMEZONE
                           ": time zone \"%.64s\": %.300s",

@@ -6,7 +6,6 @@
 #include "common/base/text.h"
 #include "common/rules/predefined.h"
 #include "common/rules/settings/spelling.h"
-#include "common/rules/settings/warnings.h"
 #include "manager/https/policy/auth.h"
 #include "manager/https/policy/proxy_service.h"
 #include "manager/https/policy/redirects.h"

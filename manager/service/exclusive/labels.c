@@ -97,6 +97,12 @@ void exclusive_resolve(const struct view *v, Swarm__V1__ServiceSpec *spec)
         is_in_effect(v, spec) ? setting(spec, SW_LABEL_EXCLUSIVE_LEASE) : 0;
 }
 
+bool exclusive_lease_is_unused(const struct view *v, const Swarm__V1__ServiceSpec *spec)
+{
+    return view_label(spec->annotations, SW_LABEL_EXCLUSIVE_LEASE) != NULL &&
+           view_label(spec->annotations, SW_LABEL_EXCLUSIVE) == NULL && !is_default(v, spec, NULL);
+}
+
 bool exclusive_is_outdated(const struct view *v, const struct view_service *s)
 {
     const Swarm__V1__ServiceSpec *spec = s->s->spec;
@@ -171,10 +177,6 @@ void exclusive_warn(const struct view *v, const Swarm__V1__ServiceSpec *spec, st
     if (!exclusive && setting(spec, SW_LABEL_EXCLUSIVE))
         sw_strs_add(out, "The label " SW_LABEL_EXCLUSIVE
                          " has no effect yet. Upgrade all managers, then update the service.");
-    if (!exclusive && view_label(spec->annotations, SW_LABEL_EXCLUSIVE) == NULL &&
-        view_label(spec->annotations, SW_LABEL_EXCLUSIVE_LEASE) != NULL)
-        sw_strs_add(out, "The label " SW_LABEL_EXCLUSIVE_LEASE
-                         " has no effect without " SW_LABEL_EXCLUSIVE ".");
     if (!exclusive_is_start_first(spec->update) && !exclusive_is_start_first(spec->rollback))
         return;
     if (exclusive)

@@ -12,6 +12,10 @@
  * it; label_settings_use() refuses a new, valid label in that case. */
 void exclusive_resolve(const struct view *v, Swarm__V1__ServiceSpec *spec);
 
+/** exclusive_lease_is_unused() - true if @spec has a lease, but neither the label nor the default that
+ * makes it exclusive. */
+bool exclusive_lease_is_unused(const struct view *v, const Swarm__V1__ServiceSpec *spec);
+
 /** exclusive_is_outdated() - true if the stored field of @s differs from its default, and can be amended now. */
 bool exclusive_is_outdated(const struct view *v, const struct view_service *s);
 /** exclusive_amend() - add the correction of the outdated @s to @x. It replaces no task.

@@ -89,9 +89,6 @@ static void unusable_entries_are_ignored_with_a_warning(void **state)
           "one.yml:5: services.a.depends_on.b.condition: \"healthy\" is not supported; valid "
           "values: "
           "service_started, service_healthy, service_completed_successfully" },
-        { "deploy:\n      labels:\n        swarm.depends-on: a b",
-          "one.yml:6: label swarm.depends-on: \"a b\" is "
-          "not a valid service name" },
     };
     struct sw_err err;
 

@@ -9,7 +9,7 @@
 
 #include "common/base/macro.h"
 #include "common/rules/service/host_options.h"
-#include "tests/unit/common/rules/first_warning.h"
+#include "tests/unit/common/rules/first_mistake.h"
 
 static struct sw_host_options o;
 static struct sw_label_err e;
@@ -20,7 +20,7 @@ static int parse(const char *key, const char *value)
     const struct sw_labels l = sw_labels_of_array("web", SW_SERVICE_REPLICATED, &label, 1);
 
     sw_host_options_fini(&o);
-    return first_warning(&l, &e) < 0 ? e.err.code : sw_host_options_parse(&l, &o, &e);
+    return first_mistake(&l, &e) < 0 ? e.err.code : sw_host_options_parse(&l, &o, &e);
 }
 
 static int teardown(void **state)
@@ -83,7 +83,6 @@ static void wrong_values_are_reported_with_their_label(void **state)
         { "swarm.shm-size", "-1", "must be a size" },
         { "swarm.ipc", "service:db", "service:db" },
         { "swarm.pid", "container:x", "container:x" },
-        { "swarm.pid.mode", "host", "unknown setting" },
     };
 
     (void)state;

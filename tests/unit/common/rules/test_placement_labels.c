@@ -8,7 +8,7 @@
 
 #include "common/base/macro.h"
 #include "common/rules/service/placement.h"
-#include "tests/unit/common/rules/first_warning.h"
+#include "tests/unit/common/rules/first_mistake.h"
 
 static void values_and_defaults_are_read(void **state)
 {
@@ -77,7 +77,7 @@ static void wrong_values_are_reported_with_their_key(void **state)
                                                 cases[i].v[1].key != NULL ? 2 : 1);
         struct sw_label_err e;
 
-        assert_int_equal(first_warning(&l, &e), SW_E_INVALID);
+        assert_int_equal(first_mistake(&l, &e), SW_E_INVALID);
         assert_string_equal(e.key, cases[i].v[0].key);
     }
 }

@@ -11,7 +11,7 @@
 #include "common/base/time.h"
 #include "common/rules/calendar/tzif.h"
 #include "common/rules/service/cron.h"
-#include "tests/unit/common/rules/first_warning.h"
+#include "tests/unit/common/rules/first_mistake.h"
 
 #define BERLIN "CET-1CEST,M3.5.0,M10.5.0/3"
 
@@ -128,7 +128,7 @@ static void wrong_labels_are_reported_by_key(void **state)
         struct sw_labels l = sw_labels_of_array("job", SW_SERVICE_GLOBAL_JOB, v, 2);
         struct sw_label_err e;
 
-        assert_int_equal(first_warning(&l, &e), SW_E_INVALID);
+        assert_int_equal(first_mistake(&l, &e), SW_E_INVALID);
         assert_string_equal(e.key, cases[i].key);
         if (strstr(e.err.msg, cases[i].message) == NULL)
             fail_msg("%s: %s", cases[i].value, e.err.msg);
@@ -143,10 +143,10 @@ static void schedule_needs_a_job_and_the_other_labels_need_a_schedule(void **sta
     struct sw_label_err e;
 
     (void)state;
-    assert_int_equal(first_warning(&service, &e), SW_E_INVALID);
-    assert_int_equal(first_warning(&job, &e), SW_E_INVALID);
+    assert_int_equal(first_mistake(&service, &e), SW_E_INVALID);
+    assert_int_equal(first_mistake(&job, &e), SW_E_INVALID);
     job.n = 2;
-    assert_int_equal(first_warning(&job, &e), 0);
+    assert_int_equal(first_mistake(&job, &e), 0);
 }
 
 static void truncated_zone_file_is_refused(void **state)

@@ -382,9 +382,6 @@ static void labels_that_an_earlier_manager_accepts_get_a_warning(void **state)
     (void)create_job("b", "'swarm.cron':'CRON_TZ=UTC @daily'", "upgrade or remove a;");
     (void)create_job("c", "'swarm.cron':'@daily','swarm.cron.timeout':'1h'",
                      "label swarm.cron.timeout needs a newer version");
-    (void)create_job("d", "'swarm.autoscale.warm-up':'5s'", "an earlier leader ignores it");
-    (void)create_job("e", "'swarm.cron':'@every 5m'", "@every is not supported");
-    (void)create_job("f", "'swarm.cron.timeout':'soon'", "swarm.cron.timeout");
     assert_true(level_of_cluster(f.m.view) < SW_LEVEL_PLUGINS);
     set_level(manager, SW_LEVEL_PLUGINS);
     (void)create_job("g", "'swarm.cron':'0 3 * * ?'", "");
@@ -616,6 +613,57 @@ static void repeated_update_changes_previous_spec_but_not_the_rollback_target(vo
     expect_image("RollbackSpec", "none");
 }
 
+static void store_label(uint64_t service, const char *key, const char *value)
+{
+    struct txn *x = model_begin(&f.m);
+    Swarm__V1__Service *s = txn_edit(x, view_object(f.m.view, service));
+    Swarm__V1__Label *l = pb_new(&swarm__v1__label__descriptor);
+
+    pb_set_string(&l->key, key);
+    pb_set_string(&l->value, value);
+    pb_add(&s->spec->annotations->n_labels, &s->spec->annotations->labels, l);
+    model_commit(&f.m, x);
+}
+
+static void update_labels(uint64_t key, const char *labels, int replicas, int status,
+                          const char *text)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *body = sw_asprintf("{'Name':'a','Labels':{%s},'Mode':{'Replicated':{'Replicas':%d}},"
+                             "'TaskTemplate':{'ContainerSpec':{'Image':'a'}}}",
+                             labels, replicas);
+    char path[64];
+
+    (void)snprintf(path, sizeof(path), "/services/a/update?version=%llu",
+                   (unsigned long long)version_of(key));
+    ask(path, body, status, text);
+}
+
+static void stored_wrong_labels_allow_scaling_and_rollback_but_no_new_ones(void **state)
+{
+    static const char stored[] =
+        "'swarm.hostip':'::','swarm.host-ip.81':'::','swarm.lost-volume':'weight'";
+    const struct view_service *s;
+    char path[80];
+
+    (void)state;
+    (void)create_service("a", "", "", "");
+    s = view_as_service(view_by_name(f.m.view, VIEW_SERVICE, "a"));
+    update_labels(s->o->key, stored, 1, 400,
+                  "label swarm.host-ip.81: must end with a published port");
+    store_label(s->o->key, "swarm.host-ip.81", "::");
+    store_label(s->o->key, "swarm.hostip", "::");
+    store_label(s->o->key, "swarm.lost-volume", "weight");
+    update_labels(s->o->key, stored, 3, 200, "");
+    update_labels(s->o->key, "'swarm.lost-volume':'wiat'", 3, 400, "must be new or wait");
+    update_labels(s->o->key, "'swarm.exclusive.lease':'9s'", 3, 400, "needs swarm.exclusive=true");
+    update_labels(s->o->key, "", 3, 200, "");
+    (void)snprintf(path, sizeof(path), "/services/a/update?rollback=previous&version=%llu",
+                   (unsigned long long)version_of(s->o->key));
+    ask(path, "{}", 200, "");
+    assert_string_equal(view_label(s->s->spec->annotations, "swarm.lost-volume"), "weight");
+}
+
 static void schedule_implies_a_job_mode_but_never_changes_one(void **state)
 {
     static const char rest[] =
@@ -636,15 +684,14 @@ static void schedule_implies_a_job_mode_but_never_changes_one(void **state)
            "{'Name':'all','Labels':{'swarm.cron':'@daily'},'Mode':{'Global':{}},"
            "'TaskTemplate':{'ContainerSpec':{'Image':'a'}}}",
            "gets the mode global-job");
-    create("/services/create",
-           "{'Name':'unset','Labels':{'swarm.cron':''},'Mode':{'Global':{}},"
-           "'TaskTemplate':{'ContainerSpec':{'Image':'a'}}}",
-           "swarm.cron");
-    assert_null(view_as_service(view_by_name(f.m.view, VIEW_SERVICE, "unset"))->s->job_status);
+    ask("/services/create",
+        "{'Name':'unset','Labels':{'swarm.cron':''},'Mode':{'Global':{}},"
+        "'TaskTemplate':{'ContainerSpec':{'Image':'a'}}}",
+        400, "swarm.cron");
 
     (void)create_service("web", "", "", "");
     s = view_as_service(view_by_name(f.m.view, VIEW_SERVICE, "web"));
-    post("/services/web/update", s->o->key, web, 200, "needs the mode replicated-job");
+    post("/services/web/update", s->o->key, web, 400, "needs the mode replicated-job");
     assert_null(s->s->job_status);
 }
 
@@ -713,6 +760,7 @@ int main(void)
         T(large_specification_gets_a_warning),
         T(repeated_update_changes_previous_spec_but_not_the_rollback_target),
         T(schedule_implies_a_job_mode_but_never_changes_one),
+        T(stored_wrong_labels_allow_scaling_and_rollback_but_no_new_ones),
         T(proxy_is_listed_only_for_our_client_or_on_request),
     };
 

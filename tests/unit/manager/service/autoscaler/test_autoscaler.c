@@ -16,7 +16,7 @@
 #include "manager/view/service_labels.h"
 #include "proto/pb.h"
 #include "tests/sim/model.h"
-#include "tests/unit/common/rules/first_warning.h"
+#include "tests/unit/common/rules/first_mistake.h"
 
 #define CPU       1000000000ull
 #define MIB       (1ull << 20)
@@ -57,7 +57,7 @@ static int parse(const char *settings, struct sw_autoscale *out, struct sw_label
 
     labels.reservation.nano_cpus = CPU / 2;
     labels.limit.nano_cpus = 2 * CPU;
-    return first_warning(&labels, e) < 0 ? SW_E_INVALID : sw_autoscale_parse(&labels, out, e);
+    return first_mistake(&labels, e) < 0 ? SW_E_INVALID : sw_autoscale_parse(&labels, out, e);
 }
 
 static void settings_have_defaults_and_percentages_refer_to_the_reservation(void **state)
@@ -96,7 +96,6 @@ static void wrong_settings_are_reported_by_name(void **state)
         { "max=5 memory=70", "autoscale.memory: must be a percentage" },
         { "max=5 memory=70%", "autoscale.memory: a percentage needs a memory reservation" },
         { "max=5 cpu=1 window=1s", "autoscale.window: " },
-        { "max=5 cpu=1 target=1", "autoscale.target\" is an unknown setting" },
     };
     struct sw_autoscale a;
     struct sw_label_err e;

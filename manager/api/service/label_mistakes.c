@@ -1,0 +1,129 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/api/service/label_mistakes.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "common/rules/label.h"
+#include "common/rules/service/cron.h"
+#include "common/rules/service/exclusive.h"
+#include "common/rules/settings/mistakes.h"
+#include "common/rules/shown_text.h"
+#include "manager/api/control/label_settings.h"
+#include "manager/https/policy/labels.h"
+#include "manager/service/exclusive/labels.h"
+#include "manager/view/service_labels.h"
+#include "proto/pb.h"
+
+struct found {
+    const Swarm__V1__Annotations *given, *stored;
+    struct sw_buf *out;
+};
+
+static struct sw_label label_at(const void *source, size_t i)
+{
+    Swarm__V1__Label *const *v = source;
+
+    return (struct sw_label){ v[i]->key, v[i]->value };
+}
+
+static struct sw_labels labels_of(Swarm__V1__Label *const *v, size_t n)
+{
+    return (struct sw_labels){ .n = n, .at = label_at, .source = v };
+}
+
+static void check_container(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__ContainerSpec *was,
+                            struct sw_buf *out)
+{
+    const Swarm__V1__ContainerSpec *c = spec->task->container;
+    const struct sw_labels service = service_labels(spec);
+    struct sw_labels given = labels_of(c->labels, c->n_labels);
+    struct sw_labels stored = labels_of(was->labels, was->n_labels);
+    struct sw_label_check check = { sw_label_append, out, &stored, &service };
+
+    sw_labels_check(&given, SW_ON_CONTAINER, &check);
+    check.parent = NULL;
+    for (size_t i = 0; i < c->n_mounts; i++) {
+        given = labels_of(c->mounts[i]->volume_labels, c->mounts[i]->n_volume_labels);
+        stored.n = 0;
+        for (size_t k = 0; given.n > 0 && k < was->n_mounts; k++) {
+            if (strcmp(was->mounts[k]->target, c->mounts[i]->target) == 0)
+                stored = labels_of(was->mounts[k]->volume_labels, was->mounts[k]->n_volume_labels);
+        }
+        sw_labels_check(&given, SW_ON_VOLUME, &check);
+    }
+}
+
+/* These depend on the rest of the service or on the cluster, so an unchanged label is not refused. */
+static void report_if_changed(void *arg, const char *key, const char *why)
+{
+    const struct found *f = arg;
+    const char *given = view_label(f->given, key), *stored = view_label(f->stored, key);
+    char text[SW_ERR_MSG_MAX];
+
+    if (stored != NULL && strcmp(stored, given) == 0)
+        return;
+    (void)snprintf(text, sizeof(text), "label %.80s: %.400s", key, why);
+    sw_shown_text(text, sizeof(text));
+    sw_label_append(f->out, key, text);
+}
+
+static bool names_no_port(const char *key, const Swarm__V1__EndpointSpec *e)
+{
+    char own[sizeof(SW_LABEL_HOST_IP ".4294967295")];
+
+    if (strncmp(key, SW_LABEL_HOST_IP ".", strlen(SW_LABEL_HOST_IP ".")) != 0)
+        return false;
+    for (size_t i = 0; e != NULL && i < e->n_ports; i++) {
+        (void)snprintf(own, sizeof(own), SW_LABEL_HOST_IP ".%u", e->ports[i]->published);
+        if (e->ports[i]->published != 0 && strcmp(own, key) == 0)
+            return false;
+    }
+    return true;
+}
+
+static void check_effects(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                          const struct sw_labels *labels, struct found *f)
+{
+    struct sw_label_err ignored;
+    struct route_label route = { 0 };
+    struct sw_cron cron;
+
+    for (size_t i = 0; i < f->given->n_labels; i++) {
+        if (names_no_port(f->given->labels[i]->key, spec->endpoint))
+            report_if_changed(f, f->given->labels[i]->key,
+                              "must end with a published port of the service");
+    }
+    if (sw_cron_parse(labels, &cron, &ignored) == 0 && cron.zone_name[0] != '\0' &&
+        spec->time_zone == NULL)
+        report_if_changed(f, cron.zone_key,
+                          "the leader's tzdata has no such time zone (old names such as US/Eastern "
+                          "may need the package tzdata-legacy)");
+    if (exclusive_lease_is_unused(v, spec))
+        report_if_changed(f, SW_LABEL_EXCLUSIVE_LEASE, "needs " SW_LABEL_EXCLUSIVE "=true");
+    while (route_label_next(v, spec, &route)) {
+        if (route.invalid.code == SW_E_UNSUPPORTED && route.closed_by == NULL)
+            report_if_changed(f, route.key, route.invalid.msg);
+    }
+}
+
+void label_mistakes_find(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                         const Swarm__V1__ServiceSpec *was, bool preview, struct sw_buf *out)
+{
+    static const Swarm__V1__ContainerSpec none = SWARM__V1__CONTAINER_SPEC__INIT;
+    const Swarm__V1__ServiceSpec *kept = preview ? NULL : was;
+    const struct sw_labels stored = service_labels(kept);
+    struct sw_labels labels = service_labels(spec);
+    struct found f = { spec->annotations, kept != NULL ? kept->annotations : NULL, out };
+
+    if (was != NULL) /* an update may leave out the mode, and cannot change it */
+        labels.mode = service_labels(was).mode;
+    sw_labels_check(&labels, SW_ON_SERVICE,
+                    &(struct sw_label_check){ sw_label_append, out, &stored, NULL });
+    check_container(spec, kept != NULL ? kept->task->container : &none, out);
+    if (spec->annotations == NULL)
+        return;
+    check_effects(v, spec, &labels, &f);
+    if (!preview) /* the deploy may change the other services first */
+        label_settings_find_cycles(v, spec, was, out);
+}
