@@ -31,7 +31,7 @@ static void on_mistake(void *arg, const char *key, const char *text)
     SW_CLEANUP(sw_free_ptr) char *position = position_of(yn_get(o->labels, key));
     SW_CLEANUP(sw_free_ptr) char *line = sw_asprintf("%s: %s", position, text);
 
-    js_append_str(js_arr(o->x->result, "wrong_labels"), line);
+    js_append_str(js_arr(o->x->result, "refusals"), line);
 }
 
 /* @service: the specification of a container's service, otherwise NULL */

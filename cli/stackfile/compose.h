@@ -41,7 +41,7 @@ void compose_fini(struct compose *c);
  *       "settings": {"st_web": {"places": {label: "stack.yml:9"},
  *                               "keys": {"shm_size": "stack.yml:7", ...}}, ...}}
  *       "keys" has those that can need a feature level, unless deploy.labels has the same setting.
- *       "wrong_labels", if present, has a refusal with file and line for each of them.
+ *       "refusals", if present, has texts with file and line; the result must then not be deployed.
  *       A project may also have "always_pulled": [service names].
  * Return: 0; SW_E_INVALID. */
 int compose_convert(const struct compose *c, const char *stack, const struct compose_world *world,

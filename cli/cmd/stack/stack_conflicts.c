@@ -216,8 +216,6 @@ int stack_check_conflicts(struct deploy *d, struct sw_err *err)
     const json_t *each;
     size_t i;
 
-    json_array_foreach(js_get(d->wanted, "wrong_labels"), i, each)
-        stack_refuse(d, "%s", js_text(each));
     json_array_foreach(js_get(d->wanted, "networks"), i, each) check_network(d, each);
     json_array_foreach(js_get(d->wanted, "services"), i, each)
     {

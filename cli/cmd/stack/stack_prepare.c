@@ -176,6 +176,8 @@ static int convert(struct deploy *d, struct compose *c, struct stack_files *file
     if (stack_name_built_images(d, c, err) < 0 ||
         compose_convert(c, d->stack, &world, &d->wanted, err) < 0)
         return err->code;
+    for (size_t i = 0; i < js_len(d->wanted, "refusals"); i++)
+        stack_refuse(d, "%s", js_text(json_array_get(js_get(d->wanted, "refusals"), i)));
     if (!d->as_docker)
         compose_dependencies(c, d->stack, &world, d->wanted);
     js_set(d->wanted, "relative", adapt_relative_mounts(c, d->stack, files->dir));
