@@ -321,7 +321,7 @@ static int find_base(struct stage_work *w, struct sw_err *err)
 
         w->b->stages.expanded.line = st->line;
         for (size_t i = 0; i < parent->args.n; i++) {
-            if (expand_count(&w->b->stages.expanded, strlen(parent->args.v[i]), err) < 0)
+            if (expand_total_add(&w->b->stages.expanded, strlen(parent->args.v[i]), err) < 0)
                 return err->code;
         }
         from_stage(w, parent);

@@ -138,7 +138,7 @@ static int take_args(struct stage_work *w, struct sw_err *err)
         if (pair != NULL) {
             cache_key_add(w->key, pair);
             sw_strs_take(&w->args, pair);
-            if (expand_count(&w->b->stages.expanded, strlen(pair), err) < 0)
+            if (expand_total_add(&w->b->stages.expanded, strlen(pair), err) < 0)
                 return err->code;
         }
     }

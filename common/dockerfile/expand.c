@@ -311,7 +311,7 @@ static int scan(struct scan *c, char stop, struct sw_buf *out, struct cut *cut, 
     return 0;
 }
 
-int expand_count(struct expand_total *total, size_t bytes, struct sw_err *err)
+int expand_total_add(struct expand_total *total, size_t bytes, struct sw_err *err)
 {
     if (total == NULL)
         return 0;
@@ -332,7 +332,7 @@ static int run(const struct expand *x, const char *s, struct sw_buf *out, struct
         return sw_err_wrap(err, "failed to process \"%.200s\"", s);
     if (sw_buf_failed(out))
         return sw_err_set(err, -ENOMEM, "read a Dockerfile");
-    return expand_count(x->total, out->len, err);
+    return expand_total_add(x->total, out->len, err);
 }
 
 int expand_word(const struct expand *x, const char *s, char **out, struct sw_err *err)
@@ -359,5 +359,5 @@ int expand_words(const struct expand *x, const char *s, struct sw_strs *out, str
             r = sw_err_set(err, -ENOMEM, "read a Dockerfile");
     }
     sw_buf_fini(&cut.word);
-    return r < 0 ? r : expand_count(x->total, (out->n - before) * WORD_OVERHEAD, err);
+    return r < 0 ? r : expand_total_add(x->total, (out->n - before) * WORD_OVERHEAD, err);
 }

@@ -33,9 +33,9 @@ struct expand {
     const struct env_index *index; /* of @env; NULL: it is searched */
 };
 
-/** expand_count() - add @bytes to @total, which may be NULL.
+/** expand_total_add() - add @bytes to @total, which may be NULL.
  * Return: 0; SW_E_INVALID if it exceeds EXPAND_TOTAL_MAX. */
-int expand_count(struct expand_total *total, size_t bytes, struct sw_err *err);
+int expand_total_add(struct expand_total *total, size_t bytes, struct sw_err *err);
 
 /** expand_word() - expand @s into a single word. Release @out with sw_free().
  * Return: 0; SW_E_INVALID; -ENOMEM. */

@@ -69,7 +69,7 @@ static int take_args(const struct instruction *in, char escape, const struct sw_
         if (pair != NULL) {
             globals_add(g, pair);
             sw_strs_take(&s->args, pair);
-            if (strcmp(pair, word) != 0 && expand_count(&s->expanded, strlen(pair), err) < 0)
+            if (strcmp(pair, word) != 0 && expand_total_add(&s->expanded, strlen(pair), err) < 0)
                 return err->code;
         }
     }
