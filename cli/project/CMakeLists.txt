@@ -1,1 +1,1 @@
-swarm_library(cli_project USES cli_client cli_stackfile)
+swarm_library(cli_project USES cli_client cli_stackfile swarm_dockerfile swarm_io)

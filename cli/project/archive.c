@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "cli/base/text.h"
 #include "common/base/macro.h"
 #include "common/rules/service/project_files.h"
 #include "common/tar/tar.h"
@@ -95,7 +96,7 @@ int project_tree_read(struct project_tree *t, struct sw_err *err)
         struct stat st;
         bool exists = stat(path, &st) == 0;
 
-        if (exists && project_git_list(&t->git, path, err) < 0)
+        if (project_git_list(&t->git, path, err) < 0)
             return err->code;
         if (exists && !S_ISDIR(st.st_mode))
             strv_add(&t->files, path);
@@ -117,6 +118,7 @@ void project_tree_fini(struct project_tree *t)
     strv_fini(&t->no_upload);
     strv_fini(&t->files);
     strv_fini(&t->unsent);
+    strv_fini(&t->private_files);
     strv_fini(&t->sources);
     strv_fini(&t->mount_dirs);
     strv_fini(&t->mount_files);
@@ -188,7 +190,8 @@ static bool is_sent_completely(const struct walk *w, const char *dir)
     const struct project_tree *t = w->tree;
 
     for (size_t i = 0; i < t->no_upload.n; i++) {
-        if (is_child(dir, t->no_upload.v[i]) && !strv_has(&t->mount_dirs, t->no_upload.v[i]))
+        if (is_child(dir, t->no_upload.v[i]) && !strv_has(&t->mount_dirs, t->no_upload.v[i]) &&
+            !strv_has(&t->private_files, t->no_upload.v[i]))
             return false;
     }
     for (size_t i = 0; i < t->files.n; i++) {
@@ -260,6 +263,14 @@ static int refuse_undecided(const struct walk *w, const char *path, struct sw_er
                       t->git.failure != NULL ? t->git.failure : "");
 }
 
+static int refuse_absent(const struct walk *w, const char *path, const char *cause,
+                         struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *relative = project_relative(w->tree->plan->dir, path);
+
+    return sw_err_set(err, SW_E_INVALID, "%.150s %s", relative, cause);
+}
+
 /* ---- packing --------------------------------------------------------------------------------- */
 
 static int put_header(struct walk *w, const char *path, struct tar_entry e, struct sw_err *err)
@@ -324,6 +335,9 @@ static int put_file(struct walk *w, const char *path, const struct stat *st, str
     else
         w->out->may_have_database |= is_binary && !sw_project_is_asset(path);
     memset(data + size, 0, tar_padding(size));
+    if (size > strlen(PROJECT_LFS_START) && text_prefix((const char *)data, PROJECT_LFS_START) &&
+        !strv_has(&w->tree->upload, path))
+        return refuse_absent(w, path, PROJECT_LFS_POINTER, err);
     sw_buf_commit(&w->out->tar, size + tar_padding(size));
     return 0;
 }
@@ -438,10 +452,7 @@ static int put_selected(struct walk *w, const char *path, const struct stat *st,
     enum rule rule = rule_at(w, path);
 
     if (rule != RULE_NONE && strv_has(&w->tree->git.missing, path))
-        return sw_err_set(
-            err, SW_E_INVALID,
-            "the submodule %s is not checked out. Run \"git submodule update --init --recursive\"",
-            path);
+        return refuse_absent(w, path, PROJECT_MISSING_SUBMODULE, err);
     if (S_ISDIR(st->st_mode))
         return put_directory(w, path, st, err);
     if (!S_ISREG(st->st_mode) && !S_ISLNK(st->st_mode)) {
@@ -454,6 +465,12 @@ static int put_selected(struct walk *w, const char *path, const struct stat *st,
     if (rule == RULE_UNDECIDED)
         return refuse_undecided(w, path, err);
     w->out->n_files++;
+    if (strv_has(&w->tree->private_files, path) && !strv_has(&w->tree->files, path))
+        w->out->sends_private = w->out->needs_upload = true;
+    else if (rule == RULE_ALL && w->out->first_untracked == NULL &&
+             !strv_has(&w->tree->files, path) &&
+             project_nearest(&w->tree->git.listed, path) != NULL && !is_tracked(w, path))
+        w->out->first_untracked = project_relative(w->tree->plan->dir, path);
     w->out->needs_upload |= rule == RULE_UPLOAD && !is_tracked(w, path);
     return S_ISLNK(st->st_mode) ? put_link(w, path, err) : put_file(w, path, st, err);
 }
@@ -467,6 +484,12 @@ static int visit(struct walk *w, const char *path, struct sw_err *err)
 
     if (is_never_sent(t, path) || (path != w->root && strv_has(&t->plan->volumes, path)))
         return put_mount_point(w, path, err);
+    if (strv_has(&t->private_files, path) && !strv_has(&t->upload, path) &&
+        !strv_has(&t->files, path) && rule != RULE_NONE) {
+        strv_take(&w->out->private_files, project_relative(t->plan->dir, path));
+        w->out->withholds_private |= !excluded;
+        return put_mount_point(w, path, err);
+    }
     /* Like the kernel, follow a link only if it is the source of a mount. */
     if ((strv_has(&t->sources, path) ? stat(path, &st) : lstat(path, &st)) < 0) {
         if (errno != ENOENT && !excluded)
@@ -488,7 +511,17 @@ int project_archive_make(struct project_tree *t, const char *path, struct projec
     SW_CLEANUP(sw_free_ptr) char *inside = resolve_inside(t->plan->dir, path);
     struct walk w = { .tree = t, .out = out, .root = path, .is_external = inside == NULL };
     const size_t n_entries = t->n_entries;
+    const char *submodule = project_nearest(&t->git.missing, path);
 
+    if (submodule != NULL && access(path, F_OK) < 0 && rule_at(&w, path) != RULE_NONE)
+        return refuse_absent(&w, submodule, PROJECT_MISSING_SUBMODULE, err);
+    for (size_t i = 0; i < t->git.sparse.n; i++) {
+        const char *absent = t->git.sparse.v[i];
+
+        if (project_below(path, absent) != NULL && !is_never_sent(t, absent) &&
+            rule_at(&w, absent) != RULE_NONE)
+            return refuse_absent(&w, absent, PROJECT_SPARSE_FILE, err);
+    }
     if (is_never_sent(t, path))
         strv_take(&out->special, project_relative(t->plan->dir, path));
     if (visit(&w, path, err) < 0) {
@@ -512,7 +545,9 @@ int project_archive_make(struct project_tree *t, const char *path, struct projec
 void project_archive_fini(struct project_archive *a)
 {
     sw_buf_fini(&a->tar);
+    sw_free(a->first_untracked);
     strv_fini(&a->untracked);
     strv_fini(&a->special);
     strv_fini(&a->unsent);
+    strv_fini(&a->private_files);
 }

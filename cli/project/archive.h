@@ -12,6 +12,7 @@
 struct project_tree {
     /* Set by the caller. The lists have absolute paths, and are owned. */
     const struct project_plan *plan;
+    struct strv private_files;     /* have secrets, so a mount or --upload must name them */
     struct strv upload, no_upload; /* the options with these names */
     struct strv files; /* mounted single files; the caller adds those that only the cluster has */
     struct strv
@@ -33,7 +34,11 @@ struct project_archive { /* {0} is empty */
     bool names_binary;   /* --upload names one of its binary files */
     bool
         may_have_database; /* it has another binary file that is no picture or the like, or @unsent */
-    struct strv untracked, special, unsent; /* what was left out, as relative paths */
+    char *first_untracked;  /* of the untracked files that need no option; relative */
+    bool sends_private;     /* it has one of @private_files */
+    bool withholds_private; /* it lacks one only because that is private */
+    /* What was left out, as relative paths. */
+    struct strv untracked, special, unsent, private_files;
 };
 
 /** project_resolve() - @source without symbolic links if it then lies in the project's directory @dir,

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/project/git.h"
 
+#include <errno.h>
 #include <stdint.h>
 #include <string.h>
 #include <strings.h>
@@ -10,9 +11,11 @@
 #include "cli/base/text.h"
 #include "cli/client/process.h"
 #include "cli/project/path.h"
+#include "common/io/file.h"
 
-#define TIMEOUT_S      60
-#define SUBMODULE_MODE "160000 "
+#define TIMEOUT_S             60
+#define SUBMODULE_MODE        "160000 "
+#define LFS_POINTER_BYTES_MAX 1024
 
 /* A Git hook that deploys has these variables, and with them "-C" would select the wrong work tree. */
 #define GIT_IN(dir)                                                                                \
@@ -76,8 +79,10 @@ void project_git_parse(struct project_git *g, const char *dir, const struct sw_b
         SW_CLEANUP(sw_free_ptr) char *path = project_join(dir, tab != NULL ? tab + 1 : "");
 
         add_tracked(g, path, permissions);
-        if (text_prefix(record, SUBMODULE_MODE))
+        if (*record != '\0' && text_prefix(record + 1, " " SUBMODULE_MODE))
             sw_strs_insert(submodules, path);
+        else if (*record == 'S')
+            strv_add(&g->sparse, path);
     }
 }
 
@@ -94,15 +99,24 @@ static int list_submodules(struct project_git *g, const struct strv *paths, stru
     return 0;
 }
 
+/* A local container may have made its data directory inaccessible. Return: for sw_free(). */
+static char *nearest_accessible(const char *path)
+{
+    SW_CLEANUP(sw_free_ptr) char *inside = cli_printf("%s/.", path);
+    SW_CLEANUP(sw_free_ptr) char *parent = project_join(path, "..");
+
+    return access(inside, X_OK) == 0 || strcmp(path, "/") == 0 ? cli_strdup(path)
+                                                               : nearest_accessible(parent);
+}
+
 int project_git_list(struct project_git *g, const char *path, struct sw_err *err)
 {
-    /* A local container may have made its data directory inaccessible. */
-    SW_CLEANUP(sw_free_ptr) char *inside = cli_printf("%s/.", path);
-    bool can_enter = access(inside, X_OK) == 0;
-    SW_CLEANUP(sw_free_ptr) char *dir = project_join(path, can_enter ? "." : "..");
-    SW_CLEANUP(sw_free_ptr) char *name = project_relative(dir, path);
+    SW_CLEANUP(sw_free_ptr) char *dir = nearest_accessible(path);
+    /* If @path does not exist, @dir may be a submodule that is not checked out. */
+    SW_CLEANUP(sw_free_ptr)
+    char *name = project_relative(dir, access(path, F_OK) < 0 && errno == ENOENT ? dir : path);
     const char *const locate[] = { GIT_IN(dir), "rev-parse", "--absolute-git-dir", NULL };
-    const char *const ls[] = { GIT_IN(dir), "ls-files", "-z", "--stage", "--", name, NULL };
+    const char *const ls[] = { GIT_IN(dir), "ls-files", "-z", "-t", "--stage", "--", name, NULL };
     SW_CLEANUP(sw_buf_fini) struct sw_buf git_dir = SW_BUF_INIT;
     SW_CLEANUP(sw_buf_fini) struct sw_buf list = SW_BUF_INIT;
     SW_CLEANUP(strv_fini) struct strv submodules = { 0 };
@@ -121,6 +135,11 @@ int project_git_list(struct project_git *g, const char *path, struct sw_err *err
         return r;
     strv_add(&g->listed, path);
     project_git_parse(g, dir, &list, checkout_permissions(&git_dir), &submodules);
+    /* Users also set skip-worktree on files that they have changed. */
+    for (size_t i = g->sparse.n; i-- > 0;) {
+        if (lstat(g->sparse.v[i], &(struct stat){ 0 }) == 0)
+            strv_remove(&g->sparse, i);
+    }
     return list_submodules(g, &submodules, err);
 }
 
@@ -175,8 +194,20 @@ const json_t *project_git_find(const struct project_git *g, const char *path)
     return exact;
 }
 
+bool project_git_is_lfs_pointer(const char *path)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    struct sw_err ignored;
+    struct stat st;
+
+    return lstat(path, &st) == 0 && S_ISREG(st.st_mode) && st.st_size < LFS_POINTER_BYTES_MAX &&
+           sw_file_read(path, LFS_POINTER_BYTES_MAX, &text, &ignored) == 0 &&
+           text_prefix(sw_buf_str(&text), PROJECT_LFS_START);
+}
+
 void project_git_fini(struct project_git *g)
 {
+    strv_fini(&g->sparse);
     json_decref(g->tracked);
     json_decref(g->inodes);
     strv_fini(&g->listed);

@@ -154,13 +154,80 @@ def test_a_tracked_database_replaces_that_of_the_tasks_only_by_name(lab, tmp_pat
     swarm(lab, "stack", "rm", stack)
 
 
-def test_an_empty_directory_removes_deployed_files_only_on_request(lab, tmp_path):
-    write(tmp_path, {**compose(a=["./keys:/keys:ro"]), "keys/.gitkeep": "", "keys/key": "k"})
+@pytest.mark.parametrize("tracked", [".gitkeep", "conf"])
+def test_a_clone_removes_deployed_keys_only_on_request(lab, tmp_path, tracked):
+    commit(tmp_path, {**compose(a=["./keys:/keys:ro"]), f"keys/{tracked}": ""})
+    write(tmp_path, {"keys/key": "k"})
     swarm(lab, "deploy", "emptied", cwd=tmp_path)
     (tmp_path / "keys/key").unlink()
-    assert "Pass --no-upload ./keys to keep them" in swarm(lab, "deploy", "emptied", cwd=tmp_path, fails=True).stderr
+    assert "Pass --no-upload ./keys to keep" in swarm(lab, "deploy", "emptied", cwd=tmp_path, fails=True).stderr
     swarm(lab, "deploy", "--upload", "keys", "emptied", cwd=tmp_path)
-    assert os.listdir(file_of(lab, "emptied_a", "/keys")) == []
+    assert not file_of(lab, "emptied_a", "/keys/key").exists()
+    swarm(lab, "stack", "rm", "--detach=false", "emptied")
+
+
+BUILT = """services:
+  site: {build: ., command: sleep 100000, stop_grace_period: 0s, env_file: app.env, secrets: [key]}
+secrets:
+  key: {file: conf/key}
+"""
+
+
+def test_a_build_copies_variables_and_secrets_only_by_name(lab, tmp_path):
+    def deploy(*options, **how):
+        return swarm(lab, "deploy", "--env-file", "stage.env", *options, "built", cwd=tmp_path, **how).output
+
+    commit(tmp_path, {"compose.yaml": BUILT, "Dockerfile": "FROM busybox:1\nCOPY . /www\n", "app.env": "A=1"})
+    write(tmp_path, {".env": "B=1", "stage.env": "B=2", "conf/key": "k"})
+    for options in (["--dry-run"], []):
+        assert "./.dockerignore:\n    .env\n    .git\n    conf/key\n    stage.env\n  Other" in deploy(*options, fails=True)
+    assert not any(objects(lab, "built", kind) for kind in ("secrets", "services", "networks"))
+    write(tmp_path, {".dockerignore": ".env\n.git\nconf\n"})
+    deploy("--upload", "stage.env")
+    assert sorted(os.listdir(file_of(lab, "built_site", "/www"))) == [
+        ".dockerignore", "Dockerfile", "app.env", "compose.yaml", "stage.env"]
+    (tmp_path / ".dockerignore").unlink()
+    write(tmp_path, {"Dockerfile": "FROM busybox:1\nCOPY app.env /\n"})
+    shutil.rmtree(tmp_path / ".git")
+    assert ".dockerignore:\n    app.env\n  Other" in deploy("--dry-run", fails=True)
+    deploy("--dry-run", "--upload", "app.env")
+    swarm(lab, "stack", "rm", "built")
+
+
+def test_a_mount_has_the_file_of_variables_only_by_name(lab, tmp_path):
+    def deploy(*options, **how):
+        return swarm(lab, "deploy", *options, "site", cwd=tmp_path, **how).output
+
+    write(tmp_path, {**compose(a=[".:/www:ro"]), ".env": "A=1"})
+    assert "./.env. If the application reads it there, pass --upload ./.env" in deploy()
+    assert os.listdir(file_of(lab, "site_a", "/www")) == ["compose.yaml"]
+    deploy("--upload", ".env")
+    assert file_of(lab, "site_a", "/www/.env").read_text() == "A=1"
+    assert "were sent with --upload" in deploy(fails=True)
+    assert "the deployed mount may have it" in deploy("--upload", ".", fails=True)
+    deploy("--no-upload", ".env")
+    assert os.listdir(file_of(lab, "site_a", "/www")) == ["compose.yaml"]
+    assert "No changes." in deploy("--dry-run")
+    write(tmp_path, compose(a=[".:/www:ro"], b=[".:/app:ro", "./.env:/app/.env:ro"]))
+    assert deploy(fails=True).count("this mount would get the variables or secrets in ./.env") == 1
+    write(tmp_path, compose(a=[".:/www:ro", "./.env:/etc/app.env:ro"]))
+    assert "this mount would get the variables or secrets in ./.env" in deploy(fails=True)
+    swarm(lab, "stack", "rm", "site")
+
+
+def test_all_files_that_a_checkout_lacks_are_refused_together(lab, tmp_path):
+    pointer = "version https://git-lfs.github.com/spec/v1\noid sha256:" + "0" * 64 + "\nsize 2000\n"
+    commit(tmp_path, {
+        "compose.yaml": "services:\n  a: {build: app, volumes: ['./site:/site:ro'], configs: [c]}\n"
+                        "configs:\n  c: {file: model}\n",
+        "app/Dockerfile": "FROM busybox:1\nCOPY used /\n", "app/used/a/logo": pointer, "app/used/b/page": "1",
+        "app/unused/a/logo": pointer, "site/logo": pointer, "model": pointer})
+    git(tmp_path, "sparse-checkout", "set", "site", "app/used/a", "app/unused")
+    said = swarm(lab, "deploy", "lacking", cwd=tmp_path, fails=True).stderr
+    for text in ("./site/logo is only a Git LFS pointer", "config lacking_c is only a Git LFS pointer",
+                 "./app/used/a/logo, which is only a Git LFS pointer", "./app/used/b/page, which is missing"):
+        assert text in said
+    assert "unused" not in said and not objects(lab, "lacking", "networks")
 
 
 def test_a_project_just_below_the_limits_arrives(lab, tmp_path):

@@ -4,6 +4,7 @@
 
 #include "cli/base/text.h"
 #include "cli/cmd/compose/compose.h"
+#include "cli/cmd/stack/project_inputs.h"
 #include "cli/cmd/stack/project_notices.h"
 #include "cli/cmd/stack/stack_deploy.h"
 #include "cli/cmd/verdict/verdict.h"
@@ -34,8 +35,8 @@ const struct option deploy_project_options[] = {
       NULL, false },
     STACK_DEPLOY_OPTIONS("changed"),
     { "upload", 0, OPT_LIST, "path",
-      "Send all files of this mounted path, also those that Git does not track", NULL, NULL,
-      false },
+      "Send this path although Git does not track it, or it has secrets or replaces data", NULL,
+      NULL, false },
     VERDICT_OPTIONS("Fail unless the result runs and is healthy (the default without --detach)"),
     OPTION_END,
 };
@@ -187,6 +188,8 @@ int deploy_load(struct deploy *d, struct stack_files *files, struct compose *out
     l.project.variables = (struct strv){ 0 };
     files->reads_dotenv = reads_replaced_dotenv(&l);
     print_files(&l, d->stack);
+    if (project_find_private(d, &l.read, &files->names, out->root, err) < 0)
+        return err->code;
     return adapt_project(out, d->project_dir, &stack_world, err);
 }
 

@@ -7,6 +7,7 @@
 
 #include "cli/base/text.h"
 #include "cli/cmd/stack/project_data.h"
+#include "cli/cmd/stack/project_inputs.h"
 #include "cli/cmd/stack/project_parts.h"
 #include "cli/project/archive.h"
 #include "cli/render/escape.h"
@@ -94,12 +95,13 @@ static void read_option(struct deploy *d, const struct project_tree *tree, const
     const struct strv *given = args_list(d->args, option);
 
     for (size_t i = 0; i < given->n; i++) {
-        SW_CLEANUP(sw_free_ptr)
-        char *joined = project_join(*given->v[i] == '/' ? "/" : d->project_dir, given->v[i]);
-        SW_CLEANUP(sw_free_ptr) char *path = project_resolve(d->project_dir, joined);
+        SW_CLEANUP(sw_free_ptr) char *path = project_option_path(d, given->v[i]);
+        const bool for_build =
+            strcmp(option, "upload") == 0 &&
+            (strv_has(&d->private_files, path) || project_git_is_lfs_pointer(path));
 
         /* An unset variable of a script must not mean the whole project. */
-        if (*given->v[i] == '\0' || (project_nearest(&tree->sources, path) == NULL &&
+        if (*given->v[i] == '\0' || (!for_build && project_nearest(&tree->sources, path) == NULL &&
                                      !project_contains_any(path, &tree->sources)))
             stack_refuse(d, "--%s \"%s\": no service mounts this path of the project", option,
                          given->v[i]);
@@ -121,7 +123,8 @@ static void find_unsent(json_t *deployed, struct project_tree *t)
         struct stat st;
 
         if (volume != NULL && strv_has(&t->plan->written, volume) &&
-            !project_contains_any(path, &t->sources) && !project_contains_any(path, &t->upload) &&
+            !strv_has(&t->private_files, path) && !project_contains_any(path, &t->sources) &&
+            !project_contains_any(path, &t->upload) &&
             (project_git_find(&t->git, path) != NULL || stat(path, &st) < 0 ||
              !S_ISDIR(st.st_mode)))
             strv_add(&t->unsent, path);
@@ -137,6 +140,40 @@ static void find_unsent(json_t *deployed, struct project_tree *t)
             if (!project_contains_any(path, &t->upload) && !project_contains_any(path, &t->sources))
                 strv_take(&t->unsent, sw_steal(path));
         }
+    }
+}
+
+/* Whether the service of @outer also mounts @path at the target that it has inside @outer. */
+static bool mounts_in_place(const struct project_plan *plan, const struct project_mount *outer,
+                            const char *path)
+{
+    for (const struct project_mount *m = plan->mounts; m < plan->mounts + plan->n_mounts; m++) {
+        SW_CLEANUP(sw_free_ptr) char *rest = project_target_below(outer->mount, m->mount);
+
+        if (m->spec == outer->spec && strcmp(m->path, path) == 0 && rest != NULL &&
+            strcmp(rest, project_below(outer->path, path)) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* A file that is mounted by itself is also sent with each mounted directory above it. */
+static void check_mounted_private(struct deploy *d, const struct project_tree *t, const char *path)
+{
+    const struct project_plan *plan = t->plan;
+    SW_CLEANUP(sw_free_ptr) char *relative = project_relative(d->project_dir, path);
+    SW_CLEANUP(sw_free_ptr) char *word = project_shell_word(relative);
+
+    if (!strv_has(&t->files, path) || strv_has(&t->upload, path) || project_is_declined(t, path))
+        return;
+    for (const struct project_mount *m = plan->mounts; m < plan->mounts + plan->n_mounts; m++) {
+        if (project_below(m->path, path) != NULL && !mounts_in_place(plan, m, path))
+            stack_refuse(d,
+                         "%s: this mount would get the variables or secrets in %s, because "
+                         "another mount names that file\n"
+                         "  To leave it out, move the file out of the mounted directory.\n"
+                         "  If this mount may have it, add --upload %s.",
+                         m->place, relative, word);
     }
 }
 
@@ -158,6 +195,10 @@ static int read_tree(struct deploy *d, json_t *deployed, struct project_tree *tr
         return err->code;
     read_option(d, tree, "upload", &tree->upload);
     read_option(d, tree, "no-upload", &tree->no_upload);
+    for (size_t i = 0; i < d->private_files.n; i++) {
+        strv_add(&tree->private_files, d->private_files.v[i]);
+        check_mounted_private(d, tree, d->private_files.v[i]);
+    }
     find_unsent(deployed, tree);
     return 0;
 }
@@ -198,16 +239,84 @@ static bool may_replace_data(const struct project_plan *plan, const struct sourc
     return false;
 }
 
+/* Whether this looks like a clone without the keys or the build output that were deployed from a read-only mount. */
+static bool lacks_untracked_files(const struct project_tree *t, const json_t *newest,
+                                  const struct project_archive *a)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *path = project_join(t->plan->dir, label_of(newest, PARTS_LABEL_UNTRACKED));
+
+    return a->first_untracked == NULL && access(path, F_OK) < 0 &&
+           !option_applies(&t->upload, path) && !option_applies(&t->no_upload, path);
+}
+
+/* Refuses the deploy if it would remove files of the version @newest that the user may still want. */
+static void check_removals(struct deploy *d, const struct project_tree *t, const json_t *newest,
+                           const struct source *s)
+{
+    const struct project_archive *a = &s->archive;
+    const char *path = s->mount->path;
+    const bool has_option = option_applies(&t->upload, path) || option_applies(&t->no_upload, path);
+    /* There, a missing file was deleted on purpose, and the node protects those with data. */
+    const bool only_tracked = project_nearest(&t->plan->writable, path) != NULL &&
+                              project_nearest(&t->git.listed, path) != NULL;
+    const bool is_empty = a->n_files == 0 && *label_of(newest, LABEL_TYPE) != '\0';
+    SW_CLEANUP(sw_free_ptr) char *word = project_shell_word(s->relative);
+
+    if (!has_option && *label_of(newest, LABEL_UPLOADED) != '\0') {
+        stack_refuse(d,
+                     "%s: %s has untracked files that were sent with --upload\n"
+                     "  Repeat that option to send them as they are here.\n"
+                     "  Pass --no-upload %s to keep the deployed files.",
+                     s->mount->place, s->relative, word);
+    } else if (!only_tracked && (is_empty ? !has_option : lacks_untracked_files(t, newest, a))) {
+        stack_refuse(d,
+                     "%s: %s lacks files that were deployed from it%s%s\n"
+                     "  Pass --no-upload %s to keep all deployed files.\n"
+                     "  Pass --upload %s to remove the missing ones.",
+                     s->mount->place, s->relative, is_empty ? "" : ", such as ",
+                     is_empty ? "" : label_of(newest, PARTS_LABEL_UNTRACKED), word, word);
+    } else if (a->withholds_private && *label_of(newest, PARTS_LABEL_NO_PRIVATE) == '\0') {
+        for (size_t i = 0; i < a->private_files.n; i++) {
+            SW_CLEANUP(sw_free_ptr) char *file = project_shell_word(a->private_files.v[i]);
+
+            stack_refuse(d,
+                         "%s: %s has variables or secrets, and the deployed mount may have it\n"
+                         "  If the application reads it there, add --upload %s.\n"
+                         "  Otherwise add --no-upload %s once, to remove it.",
+                         s->mount->place, a->private_files.v[i], file, file);
+        }
+    }
+}
+
+static json_t *labels_for(const struct deploy *d, const struct project_tree *t,
+                          const struct source *s)
+{
+    const struct project_archive *a = &s->archive;
+    SW_CLEANUP(sw_free_ptr) char *unsent = strv_join(&a->unsent, "\n");
+    json_t *labels = json_object();
+
+    js_put(labels, STACK_LABEL, d->stack);
+    js_put(labels, SW_LABEL_PROJECT_PATH, s->relative);
+    if (a->n_files > 0)
+        js_put(labels, LABEL_TYPE, strv_has(&t->files, s->mount->path) ? "file" : "directory");
+    if (a->needs_upload)
+        js_put(labels, LABEL_UPLOADED, "true");
+    if (*unsent != '\0')
+        js_put(labels, LABEL_UNSENT, unsent);
+    if (!a->sends_private)
+        js_put(labels, PARTS_LABEL_NO_PRIVATE, "true");
+    if (a->first_untracked != NULL)
+        js_put(labels, PARTS_LABEL_UNTRACKED, a->first_untracked);
+    return labels;
+}
+
 static int choose_version(struct deploy *d, const struct project_tree *tree, const json_t *versions,
                           struct source *s, struct sw_err *err)
 {
     const struct project_archive *a = &s->archive;
-    SW_CLEANUP(sw_free_ptr) char *word = project_shell_word(s->relative);
-    SW_CLEANUP(sw_free_ptr) char *unsent = strv_join(&a->unsent, "\n");
     char *path = s->mount->path;
-    const bool has_option =
-        option_applies(&tree->upload, path) || option_applies(&tree->no_upload, path);
-    json_auto_t *labels = json_object();
+    json_auto_t *labels = labels_for(d, tree, s);
     json_t *newest = json_array_get(versions, 0), *same = NULL;
 
     /* A fresh clone does not have the untracked keys, and must not remove them from the nodes. */
@@ -216,33 +325,13 @@ static int choose_version(struct deploy *d, const struct project_tree *tree, con
         s->version = json_incref(newest);
         return 0;
     }
-    if (*label_of(newest, LABEL_UPLOADED) != '\0' && !has_option)
-        stack_refuse(d,
-                     "%s: %s has untracked files that were sent with --upload\n"
-                     "  Repeat that option to send them as they are here.\n"
-                     "  Pass --no-upload %s to keep the deployed files.",
-                     s->mount->place, s->relative, word);
-    /* In a volume, the files are tracked ones that were deleted, and the node protects those with data. */
-    else if (a->n_files == 0 && *label_of(newest, LABEL_TYPE) != '\0' && !has_option &&
-             (project_nearest(&tree->plan->writable, path) == NULL ||
-              project_nearest(&tree->git.listed, path) == NULL))
-        stack_refuse(d,
-                     "%s: %s is empty here, but files were deployed from it\n"
-                     "  Pass --no-upload %s to keep them.\n  Pass --upload %s to remove them.",
-                     s->mount->place, s->relative, word, word);
-    js_put(labels, STACK_LABEL, d->stack);
-    js_put(labels, SW_LABEL_PROJECT_PATH, s->relative);
-    if (a->n_files > 0)
-        js_put(labels, LABEL_TYPE, strv_has(&tree->files, s->mount->path) ? "file" : "directory");
-    if (a->needs_upload)
-        js_put(labels, LABEL_UPLOADED, "true");
-    if (*unsent != '\0')
-        js_put(labels, LABEL_UNSENT, unsent);
     if (parts_find(d, versions, labels, &a->tar, &same, err) < 0)
         return err->code;
+    if (same == NULL && newest != NULL)
+        check_removals(d, tree, newest, s);
     if (same == NULL && may_replace_data(tree->plan, s) && !strv_has(&tree->upload, path))
         project_data_refuse(d, &(struct strv){ .v = &path, .n = 1 });
-    /* A node may have left the file as it was when it got this version. */
+    /* A named file needs a new version even if it is unchanged, because a node may have left it out. */
     else if ((same == NULL || a->names_binary) && (a->tar.len > 0 || newest != NULL) &&
              project_data_check(d, tree, s->copies, s->mount, a))
         same = NULL;
@@ -288,6 +377,14 @@ static void print_source(const struct source *s)
     print_left_out("not tracked by Git", &a->untracked);
     print_left_out("the cluster's data, until --upload names it", &a->unsent);
     print_left_out("socket, device, FIFO or .git", &a->special);
+    for (size_t i = 0; i < a->private_files.n; i++) {
+        SW_CLEANUP(sw_free_ptr) char *word = project_shell_word(a->private_files.v[i]);
+
+        escape_print_line(stdout,
+                          "  left out (variables or secrets): %s. If the application reads it "
+                          "there, pass --upload %s",
+                          a->private_files.v[i], word);
+    }
     fflush(stdout);
     if (a->is_missing && !s->is_kept && *volume == '\0')
         compose_warn(&stack_world,

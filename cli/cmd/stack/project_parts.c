@@ -107,6 +107,18 @@ static json_t *part_spec(const json_t *version, const struct sw_buf *tar, size_t
                      "Labels", js_get(version, "Labels"), "Data", data);
 }
 
+static bool has_labels(const json_t *version, const json_t *labels)
+{
+    json_auto_t *a = json_deep_copy(js_get(version, "Labels"));
+    json_auto_t *b = json_deep_copy(labels);
+
+    json_object_del(a, PARTS_LABEL_NO_PRIVATE);
+    json_object_del(b, PARTS_LABEL_NO_PRIVATE);
+    json_object_del(a, PARTS_LABEL_UNTRACKED);
+    json_object_del(b, PARTS_LABEL_UNTRACKED);
+    return json_equal(a, b);
+}
+
 int parts_find(struct deploy *d, const json_t *versions, const json_t *labels,
                const struct sw_buf *tar, json_t **out, struct sw_err *err)
 {
@@ -117,8 +129,7 @@ int parts_find(struct deploy *d, const json_t *versions, const json_t *labels,
     {
         enum stack_content content = STACK_CONTENT_SAME;
 
-        if (js_len(version, "Parts") != count_parts(tar) ||
-            !json_equal(js_get(version, "Labels"), labels))
+        if (js_len(version, "Parts") != count_parts(tar) || !has_labels(version, labels))
             continue;
         for (size_t k = 0; content == STACK_CONTENT_SAME && k < count_parts(tar); k++) {
             json_auto_t *spec = part_spec(version, tar, k);

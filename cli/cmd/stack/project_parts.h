@@ -11,6 +11,10 @@
 
 #include "cli/cmd/stack/stack_deploy.h"
 
+/* These labels are not compared, so that neither an upgrade nor "git add" restarts a task. */
+#define PARTS_LABEL_NO_PRIVATE "swarm.project.no-private-files"
+#define PARTS_LABEL_UNTRACKED  "swarm.project.untracked" /* project_archive.first_untracked */
+
 /** parts_deployed() - the versions that d->services have.
  * @out: returned, json_decref(): relative path -> list of versions, the newest first. */
 int parts_deployed(struct deploy *d, json_t **out, struct sw_err *err);

@@ -32,6 +32,7 @@ struct deploy {
 
     json_t *parts;                 /* the secrets to create for the project's files, or NULL */
     struct strv inactive_writable; /* see struct project_options */
+    struct strv private_files;     /* absolute; see project_inputs.h */
     struct strv files_only;        /* see struct project_plan */
 };
 

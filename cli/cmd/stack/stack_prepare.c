@@ -5,6 +5,7 @@
 
 #include "cli/base/text.h"
 #include "cli/cmd/stack/project_files.h"
+#include "cli/cmd/stack/project_inputs.h"
 #include "cli/cmd/stack/stack_deploy.h"
 #include "cli/render/escape.h"
 #include "cli/spec/job_mode.h"
@@ -236,7 +237,7 @@ static int check_cluster(struct deploy *d, struct sw_err *err)
     if (d->as_project && (project_files_prepare(d, err) < 0 || deploy_set_defaults(d, err) < 0 ||
                           deploy_check_shared(d, err) < 0))
         return err->code;
-    if (stack_check_conflicts(d, err) < 0)
+    if ((!d->as_docker && project_check_inputs(d, err) < 0) || stack_check_conflicts(d, err) < 0)
         return err->code;
     /* Scripts for Docker's client expect the error of the request that creates the service. */
     for (size_t i = 0; !d->as_docker && i < js_len(d->wanted, "services"); i++)
@@ -262,6 +263,7 @@ static void deploy_fini(struct deploy *d)
     json_decref(d->parts);
     strv_fini(&d->inactive_writable);
     strv_fini(&d->files_only);
+    strv_fini(&d->private_files);
 }
 
 int stack_with_deploy(struct cli *cli, const struct args *args, enum file_format format,

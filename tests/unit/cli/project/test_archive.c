@@ -9,6 +9,8 @@
 #include <cmocka.h>
 
 #include "cli/client/process.h"
+#include "cli/project/build_inputs.h"
+#include "common/base/macro.h"
 #include "common/io/remove.h"
 #include "common/tar/tar.h"
 #include "tests/unit/cli/project/services.h"
@@ -18,13 +20,13 @@
     "user.email=a@example.org commit -qm a; "
 
 static char top[64];
-static const char *upload, *no_upload;
+static const char *upload, *no_upload, *private_file;
 static struct sw_err err;
 
 static int setup(void **state)
 {
     (void)state;
-    upload = no_upload = NULL;
+    upload = no_upload = private_file = NULL;
     strcpy(top, "/tmp/swarm-project-XXXXXX");
     return mkdtemp(top) == NULL;
 }
@@ -87,6 +89,8 @@ static int pack(const char *mounts, struct sw_buf *text)
         strv_take(&tree.upload, project_join(dir, upload));
     if (no_upload != NULL)
         strv_take(&tree.no_upload, project_join(dir, no_upload));
+    if (private_file != NULL)
+        strv_take(&tree.private_files, project_join(dir, private_file));
     project_plan_apply(&plan, NULL, NULL);
     assert_int_equal(project_tree_read(&tree, &err), 0);
     for (size_t i = 0; i < tree.sources.n; i++) {
@@ -181,6 +185,82 @@ static void submodules_are_sent_or_reported_as_missing(void **state)
     shell("rm -rf d/theme; mkdir d/theme");
     check_refused("a:d:/d", "d/theme is not checked out");
     check_refused("a:d/theme:/d:ro", "d/theme is not checked out");
+    check_refused("a:d/theme/static:/d:ro", "d/theme is not checked out");
+}
+
+static void incomplete_checkouts_are_refused(void **state)
+{
+    (void)state;
+    shell("mkdir -p s/a s/b l k; touch s/a/1 s/b/2 k/.gitkeep; printf '" PROJECT_LFS_START
+          "\\n' >l/p; " COMMIT "git sparse-checkout set s/a l");
+    check("a:s/a:/a:ro,a:k:/k", "[][ ./ ./1]");
+    check_refused("a:s:/s:ro", "./s/b/2 is missing from this sparse checkout");
+    check_refused("a:s/b:/b", "./s/b/2 is missing from this sparse checkout");
+    check_refused("a:l:/l:ro", "./l/p is only a Git LFS pointer");
+    upload = "l/p";
+    check("a:l:/l:ro", "[ ./ ./p=" PROJECT_LFS_START "\n]");
+    no_upload = "s/b";
+    check("a:s:/s", "[ ./ ./a/ ./a/1]");
+}
+
+static void private_file_is_sent_only_by_name(void **state)
+{
+    (void)state;
+    shell("touch a; printf k >.env");
+    private_file = ".env";
+    check("a:.:/p:ro", "[ ./ ./a]");
+    check("a:.env:/e:ro", "[ .=k]");
+    upload = ".";
+    check("a:.:/p", "[ ./ ./a]");
+    upload = ".env";
+    check("a:.:/p:ro", "[ ./ ./.env=k ./a]");
+}
+
+static void build_uses_only_what_its_needed_stages_take(void **state)
+{
+    static const struct {
+        const char *dockerfile, *copied, *used;
+    } cases[] = {
+        { "COPY . /www", ".env conf/key", NULL },
+        { "COPY * /www/", ".env conf/key", NULL },
+        { "ADD [\"./conf/\", \"/c\"]", "conf/key", NULL },
+        { "COPY link /c", "conf/key", NULL },
+        { "COPY *.json src /app/", "", NULL },
+        { "COPY --exclude=.env . /www", "conf/key", NULL },
+        { "COPY --exclude=key conf /c", "", NULL },
+        { "ARG DIR=.\nCOPY $DIR /c", "conf/key", NULL },
+        { "ENV D=src\nFROM first\nCOPY ${D} /c", "", NULL },
+        { "COPY . /src\nFROM scratch\nCOPY src /", "", NULL },
+        { "COPY conf /src\nFROM scratch\nCOPY --from=first . /", "conf/key", NULL },
+        { "ARG TARGETARCH\nCOPY $TARGETARCH /bin", "", NULL },
+        { "FROM first AS for-arm64\nCOPY conf /c\nFROM for-$TARGETARCH", "conf/key", NULL },
+        { "COPY <<E /file\ntext\nE", "", NULL },
+        { "RUN --mount=type=cache,target=/c --mount=source=conf,target=/s true", "", "conf/key" },
+        { "COPY", "", NULL },
+    };
+    SW_CLEANUP(sw_free_ptr) char *dir = project_join(top, "p");
+    SW_CLEANUP(strv_fini) struct strv paths = { 0 };
+
+    (void)state;
+    shell("mkdir conf; ln -s conf link; printf '**/ignored\\nconf/k*\\n!*/key' >.dockerignore");
+    strv_take(&paths, project_join(dir, ".env"));
+    strv_take(&paths, project_join(dir, "conf/key"));
+    strv_take(&paths, project_join(dir, "conf/ignored"));
+    for (size_t i = 0; i < 2 * SW_ARRAY_LEN(cases); i++) {
+        const bool mounts = i % 2 == 1;
+        json_auto_t *build =
+            json_pack("{s:s,s:s+,s:{s:s}}", "context", dir, "dockerfile_inline",
+                      "FROM busybox AS first\n", cases[i / 2].dockerfile, "args", "DIR", "conf");
+        SW_CLEANUP(strv_fini) struct strv selected = { 0 };
+        SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+
+        build_context_select(&(struct build_context){ build, "", dir }, &paths, mounts, &selected);
+        for (size_t k = 0; k < selected.n; k++)
+            sw_buf_printf(&text, "%s%s", k > 0 ? " " : "", selected.v[k] + strlen(dir) + 1);
+        assert_string_equal(sw_buf_str(&text), mounts && cases[i / 2].used != NULL
+                                                   ? cases[i / 2].used
+                                                   : cases[i / 2].copied);
+    }
 }
 
 static void links_out_of_the_project_are_not_followed_unasked(void **state)
@@ -239,6 +319,10 @@ int main(void)
                                         teardown),
         cmocka_unit_test_setup_teardown(
             tracked_file_is_sent_if_its_name_differs_in_case_or_normalization, setup, teardown),
+        cmocka_unit_test_setup_teardown(incomplete_checkouts_are_refused, setup, teardown),
+        cmocka_unit_test_setup_teardown(private_file_is_sent_only_by_name, setup, teardown),
+        cmocka_unit_test_setup_teardown(build_uses_only_what_its_needed_stages_take, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(size_and_depth_are_limited, setup, teardown),
     };
 
