@@ -135,6 +135,7 @@ static void attach_of(const struct ctr *ctr, const Swarm__V1__ContainerConfig *s
     out->a.task = s->key;
     out->a.router = ctr_is_router(s);
     out->a.https_proxy = s->https_proxy;
+    out->a.egress_held = s->egress_held && !s->https_proxy;
     out->a.unpublished = s->n_mesh_ports == 0;
     add_networks(s, out);
     add_ports(s, out->a.bridge ? ctr->table->o.defaults.host_addr : 0, out);

@@ -10,6 +10,7 @@
 #include "agent/container/ctr_priv.h"
 #include "agent/container/publish.h"
 #include "common/base/alloc.h"
+#include "common/log/log.h"
 #include "proto/pb.h"
 
 struct ctr_connect {
@@ -263,6 +264,23 @@ void ctr_refresh_networks(struct ctr *ctr, void (*done)(void *arg, const struct 
     static const struct ctr_network none = { "", "", "", 0 };
 
     add(ctr, &none, NULL, done, arg);
+}
+
+static void on_egress_released(void *arg, const struct sw_err *err)
+{
+    (void)arg;
+    if (err != NULL)
+        log_error("cannot allow outgoing connections: %s", err->msg);
+}
+
+void ctr_release_egress(struct ctr *ctr)
+{
+    if (!ctr_spec(ctr)->egress_held)
+        return;
+    ctr->record->spec->egress_held = false;
+    if (ctr->id[0] != '\0')
+        (void)ctr_save(ctr); /* if it fails, the next swarmd releases it again */
+    ctr_refresh_networks(ctr, on_egress_released, NULL);
 }
 
 void ctr_connects_cancel(struct ctr *ctr)

@@ -264,6 +264,8 @@ void ctr_disconnect(struct ctr *ctr, const struct ctr_network *n,
  * running container, with the rules of ctr_connect(). */
 void ctr_refresh_networks(struct ctr *ctr, void (*done)(void *arg, const struct sw_err *err),
                           void *arg);
+/** ctr_release_egress() - clear ContainerConfig.egress_held, at any stage and without a restart. */
+void ctr_release_egress(struct ctr *ctr);
 
 /** ctr_reset() - let the next ctr_prepare() create a new sandbox with the same image and writable
  * layer. Synchronous; only in CTR_DEAD or CTR_IDLE with no operation in progress. */

@@ -325,6 +325,8 @@ struct net_attach {
     bool router;      /* it may use other source addresses (anti-spoofing) */
     bool single_use;  /* its namespace is destroyed on detach, which deletes the egress link */
     bool https_proxy; /* its egress link leads only into the ingress network */
+    bool
+        egress_held; /* a task that only replies on its egress link, and resolves no outside name */
     bool unpublished; /* it has no port of the routing mesh, so ingress is only for its routes */
     bool bridge;      /* it is on the default bridge network, which is then eth0 */
     uint8_t mac[6];   /* of the egress link; all zero: derived from the address */

@@ -100,7 +100,8 @@ static void dns_tell(struct net *net, struct net_cont *c, const int *fds, size_t
     for (size_t i = 0; i < c->a.n_attachments; i++)
         networks[m.n_networks++] = c->a.attachments[i].network;
     m.nameservers = pointers;
-    for (size_t i = 0; i < n && i < DNS_SERVERS_MAX; i++) {
+    /* Without servers the answer is SERVFAIL. After NXDOMAIN, a mail server would bounce its queue. */
+    for (size_t i = 0; !c->a.egress_held && i < n && i < DNS_SERVERS_MAX; i++) {
         swarm__v1__netd_nameserver__init(&servers[i]);
         servers[i].addr = own ? (char *)(uintptr_t)c->a.dns.servers[i] : node[i];
         servers[i].in_container = own && cont_has_egress(c);

@@ -83,6 +83,7 @@ static void link_settings_copy(struct net_attach *to, const struct net_attach *f
     to->egress_endpoint = from->egress_endpoint;
     to->ip6 = from->ip6;
     to->https_proxy = from->https_proxy;
+    to->egress_held = from->egress_held;
     to->unpublished = from->unpublished;
     to->egress_sysctls = sw_strdup(from->egress_sysctls);
     to->link_sysctls = sw_strdup(from->link_sysctls);

@@ -6,6 +6,7 @@
 
 #include "common/base/alloc.h"
 #include "manager/dispatcher/assign.h"
+#include "manager/view/resource/holds.h"
 #include "proto/pb.h"
 #include "proto/pb_field.h"
 
@@ -223,11 +224,11 @@ static const struct view_task *assigned(const struct task_stream_source *from, u
 
 /* ---- writing --------------------------------------------------------------------------------- */
 
-static int write_task(struct task_stream *ts, struct spec_cache *cache, const struct view_task *t,
-                      struct sw_buf *out)
+static int write_task(struct task_stream *ts, const struct task_stream_source *from,
+                      const struct view_task *t, struct sw_buf *out)
 {
     Swarm__V1__Assignments a = SWARM__V1__ASSIGNMENTS__INIT;
-    const struct cached_spec *common = common_of(cache, t);
+    const struct cached_spec *common = common_of(from->cache, t);
     struct assign_view own;
     Swarm__V1__AssignedTask *entry = &own.task;
 
@@ -240,6 +241,7 @@ static int write_task(struct task_stream *ts, struct spec_cache *cache, const st
     assign_view_init(&own);
     assign_view_own(&own, t);
     entry->common = common->id;
+    entry->egress_held = holds_is_held(from->view, HOLD_EGRESS);
     a.n_tasks = 1;
     a.tasks = &entry;
     return pb_pack(&a, out);
@@ -263,7 +265,7 @@ int task_stream_write(struct task_stream *ts, const struct task_stream_source *f
 
         if (t == NULL)
             removed[a.n_removed++] = key;
-        else if (write_task(ts, from->cache, t, out) < 0)
+        else if (write_task(ts, from, t, out) < 0)
             return -ENOMEM;
     }
     *work += 2 * n;
@@ -297,5 +299,7 @@ void task_stream_fill(struct task_stream *ts, const struct task_stream_source *f
         else
             a->tasks[a->n_tasks++] = assign_task(t);
     }
+    for (size_t i = 0; i < a->n_tasks; i++)
+        a->tasks[i]->egress_held = holds_is_held(from->view, HOLD_EGRESS);
     end_batch(ts);
 }

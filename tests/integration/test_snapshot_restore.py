@@ -146,7 +146,7 @@ def test_restored_volume_has_no_last_use_until_a_task_runs(lab):
 @step(test_repeated_restore_brings_services_back_with_their_data)
 def test_drill_does_not_act_on_the_outside(lab):
     assert lab.api("GET", "/restore", node=NEW)["Held"] == \
-        ["alerts", "jobs", "backups", "storage", "addresses", "missing-data"]
+        ["alerts", "jobs", "backups", "storage", "addresses", "missing-data", "egress"]
     wait_pending(lab, "nas", "swarm snapshot release storage")
     assert swarm(lab, "snapshot", "create", node=NEW, check=False).returncode == 1
     r = swarm(lab, "snapshot", "schedule", "--env-file", lab.key, node=NEW)

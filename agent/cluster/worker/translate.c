@@ -188,6 +188,7 @@ static void copy(Swarm__V1__ContainerConfig *b, const Swarm__V1__AssignedTask *t
         (log == NULL || (log->name[0] == '\0' && log->n_options == 0)))
         log = t->default_log_driver;
     b->key = t->key;
+    b->egress_held = t->egress_held;
     b->container = s->container != NULL ? pb_clone(s->container)
                                         : pb_new(&swarm__v1__container_spec__descriptor);
     b->resources = s->resources != NULL ? pb_clone(s->resources) : NULL;

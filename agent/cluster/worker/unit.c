@@ -128,6 +128,8 @@ void unit_run(struct unit *u)
     struct worker *w = u->w;
     int64_t next;
 
+    if (u->ctr != NULL && !task_assigned(u->task)->egress_held)
+        ctr_release_egress(u->ctr);
     if (!task_lease_check(u) && !resource_wait_check(u))
         volume_wait_check(u);
     if (task_resume_prepare(u->task)) {

@@ -91,6 +91,8 @@ static int cont_new(struct kern *k, const struct kern_spec *s, struct kern_cont 
     c->router = a->router;
     c->single_use = a->single_use;
     c->https_proxy = a->https_proxy;
+    c->egress_held = a->egress_held;
+    c->is_task = a->task != 0;
     c->egress_endpoint = a->egress_endpoint;
     memcpy(c->mac, a->mac, sizeof(c->mac));
     c->id = sw_strdup(a->container_id);

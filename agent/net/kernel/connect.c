@@ -204,6 +204,7 @@ int kern_change(struct kern *k, const struct net_attach *a, struct kern_cont **o
     c->bridge = a->bridge;
     c->egress_endpoint = a->egress_endpoint;
     c->router = c->router || a->router;
+    c->egress_held = a->egress_held;
     r = take_ports(&h, err);
     if (r == 0) {
         leave(&h);

@@ -312,8 +312,10 @@ static int inside_apply(struct kern *k, struct kern_cont *c, const struct kern_p
     struct nft_ctx *ctx;
     int r;
 
-    if (c->has_table && is_on_overlay(c))
+    if (c->has_table && (c->is_task || is_on_overlay(c)))
         rules_task_clear(&b, k->ip6_in_kernel);
+    if (c->egress_held && c->egress_addr != 0)
+        rules_hold_egress(&b, c->egress_name, k->ip6_in_kernel);
     if (mesh != NULL && sw_in_user_ns())
         rules_return_routed(&b, mesh->inner_name);
     else if (mesh != NULL && link_rules)

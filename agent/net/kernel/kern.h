@@ -109,7 +109,9 @@ struct kern_cont {
     bool bridge;             /* net_attach.bridge */
     bool single_use;         /* net_attach.single_use */
     bool https_proxy;        /* net_attach.https_proxy */
-    bool router;             /* net_attach.router, or set by kern_let_route() */
+    bool egress_held;        /* net_attach.egress_held */
+    bool is_task;
+    bool router; /* net_attach.router, or set by kern_let_route() */
     struct net_result result;
     bool dirty;       /* rules to be built from nothing */
     bool has_filters; /* failclosed.c has attached the tc filters to its egress link */

@@ -37,6 +37,8 @@ void rules_resolver(struct sw_buf *b, uint16_t udp, uint16_t tcp);
 
 /** rules_task_clear() - delete the tables "swarm" of IPv4 and, with @ip6, of IPv6, if they exist. */
 void rules_task_clear(struct sw_buf *b, bool ip6);
+/** rules_hold_egress() - add rules to these tables that reject new connections through @ifname. */
+void rules_hold_egress(struct sw_buf *b, const char *ifname, bool ip6);
 
 /* Packets whose mark has this prefix must be routed through the ingress interface to a neighbor whose
  * MAC is derived from this address (RFC 7600). */

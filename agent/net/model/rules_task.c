@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * rules_task.c - rules inside a container's namespace. They do not change while it runs.
+ * rules_task.c - rules inside a container's namespace. They do not depend on other containers.
  *
  * The return path of the routing mesh. A reply must go to the node that the request came through,
  * which only the request's source MAC identifies. No step needs an entry for each node:
@@ -54,6 +54,25 @@ void rules_task_clear(struct sw_buf *b, bool ip6)
     sw_buf_puts(b, "add table ip swarm\ndelete table ip swarm\n");
     if (ip6)
         sw_buf_puts(b, "add table ip6 swarm\ndelete table ip6 swarm\n");
+}
+
+static void reject_new(struct sw_buf *b, const char *ip, const char *hook, const char *ifname)
+{
+    sw_buf_printf(b,
+                  "add table %s swarm\n"
+                  "add chain %s swarm hold_%s { type filter hook %s priority 0 ; }\n"
+                  "add rule %s swarm hold_%s oifname != \"%s\" accept\n"
+                  "add rule %s swarm hold_%s ct state new meta l4proto tcp reject with tcp reset\n"
+                  "add rule %s swarm hold_%s ct state new reject\n",
+                  ip, ip, hook, hook, ip, hook, ifname, ip, hook, ip, hook);
+}
+
+void rules_hold_egress(struct sw_buf *b, const char *ifname, bool ip6)
+{
+    for (size_t i = 0; i < (ip6 ? RULES_FAMILIES : 1); i++) {
+        reject_new(b, i == RULES_IP6 ? "ip6" : "ip", "output", ifname);
+        reject_new(b, i == RULES_IP6 ? "ip6" : "ip", "forward", ifname);
+    }
 }
 
 /* The table is never deleted, because established connections need the learned map. The fields are

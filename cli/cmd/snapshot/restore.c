@@ -57,12 +57,13 @@ const char snapshot_restore_more[] =
     "After a failure, the command can be repeated.\n"
     "\n"
     "The former nodes are never contacted. Alerts, jobs, backups, services on outside\n"
-    "storage, floating addresses and certificate orders wait for \"snapshot release\".";
+    "storage, floating addresses, certificate orders and the tasks' connections to the\n"
+    "outside wait for \"snapshot release\".";
 
 const char snapshot_release_more[] =
-    "HOLD is alerts, jobs, backups, storage, addresses, certificates or missing-data.\n"
-    "The default is all but missing-data, which lets tasks start although their volumes\n"
-    "were not restored. Shut the former cluster down first.";
+    "HOLD is alerts, jobs, backups, storage, addresses, certificates, egress or\n"
+    "missing-data. The default is all but missing-data, which lets tasks start although\n"
+    "their volumes were not restored. Shut the former cluster down first.";
 
 struct restore {
     struct cli *cli;

@@ -275,7 +275,7 @@ void restore_convert(const struct view *v, const char *backup_id, int64_t now_ns
     restore_index_fini(&c.volumes);
     for (size_t i = 0; i < h->n_missing; i++)
         h->missing[i]->node = former_position(&c, h->missing[i]->node);
-    h->held |= c.held | SW_BIT(HOLD_TASKS) | SW_BIT(HOLD_BACKUPS);
+    h->held |= c.held | SW_BIT(HOLD_TASKS) | SW_BIT(HOLD_BACKUPS) | SW_BIT(HOLD_EGRESS);
     if (view_cluster(v)->alerts != NULL)
         h->held |= SW_BIT(HOLD_ALERTS);
     if (view_cluster(v)->https != NULL)

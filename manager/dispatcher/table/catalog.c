@@ -7,6 +7,7 @@
 #include "manager/dispatcher/assign.h"
 #include "manager/dispatcher/table/catalog_priv.h"
 #include "manager/dispatcher/tables.h"
+#include "manager/view/resource/holds.h"
 #include "proto/pb.h"
 
 #define RECORD_WORK 3 /* units for building and encoding one record */
@@ -383,6 +384,15 @@ static void on_task_change(struct catalog *c, const struct view_change *change)
     count_task(c, before, false);
 }
 
+/* AssignedTask.egress_held may have changed. */
+static void resend_all_tasks(struct catalog *c)
+{
+    sw_list_each(l, view_list(c->o.view, VIEW_SERVICE))
+    {
+        catalog_queue_tasks(c, sw_list_entry(l, struct view_object, link)->key, true);
+    }
+}
+
 void catalog_on_change(struct catalog *c, const struct view_change *change)
 {
     if (change->kind == VIEW_TASK)
@@ -393,6 +403,8 @@ void catalog_on_change(struct catalog *c, const struct view_change *change)
         catalog_node_on_change(c, change);
     else if (change->kind == VIEW_NETWORK)
         refresh_network(c, change->key);
+    else if (holds_changed(change))
+        resend_all_tasks(c);
 }
 
 /* ---- deferred work --------------------------------------------------------------------------- */

@@ -36,6 +36,7 @@ const char *holds_name(enum hold what)
         [HOLD_ADDRESSES] = "addresses",
         [HOLD_CERTIFICATES] = "certificates",
         [HOLD_MISSING_DATA] = "missing-data",
+        [HOLD_EGRESS] = "egress",
     };
 
     return names[what];

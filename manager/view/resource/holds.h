@@ -19,6 +19,7 @@ enum hold {
     HOLD_ADDRESSES = 5,
     HOLD_CERTIFICATES = 6, /* every request to an ACME server or DNS provider */
     HOLD_MISSING_DATA = 7, /* the tasks of Holds.missing */
+    HOLD_EGRESS = 8,       /* connections and DNS queries from tasks to the outside */
     HOLDS
 };
 

@@ -114,6 +114,17 @@ bool restore_hold_lacks(const Swarm__V1__MissingVolume *m, const struct view_ser
     return local_volumes_has(&mounted, m->name);
 }
 
+/* Nodes filter only the egress link, which a task on such a network does not need. */
+static bool bypasses_egress_link(const Swarm__V1__Task *t)
+{
+    for (size_t i = 0; i < t->n_networks; i++) {
+        if (t->networks[i]->kind == SWARM__V1__NETWORK_ATTACHMENT__KIND__HOST ||
+            t->networks[i]->kind == SWARM__V1__NETWORK_ATTACHMENT__KIND__LOCAL)
+            return true;
+    }
+    return false;
+}
+
 static bool held_until_release(enum hold what, struct sw_buf *why)
 {
     sw_buf_printf(why, SW_TASK_WAIT_HOLD "\"swarm snapshot release %s\"", holds_name(what));
@@ -144,5 +155,7 @@ bool restore_hold_applies(const struct view *v, const struct view_task *t, struc
     /* Also a new service, because a stack that is removed and deployed again mounts the same storage. */
     if (holds_is_held(v, HOLD_STORAGE) && restore_hold_uses_storage(view_task_spec(t, NULL)))
         return held_until_release(HOLD_STORAGE, why);
+    if (holds_is_held(v, HOLD_EGRESS) && bypasses_egress_link(t->t))
+        return held_until_release(HOLD_EGRESS, why);
     return false;
 }

@@ -224,6 +224,7 @@ static void task_that_only_replies(struct fixture *f)
     assert_true(sw_ip_parse("fd00:1::5", &addrs[RULES_IP6].own));
     rules_return(&b, "eth0", addrs);
     rules_return_only(&b, "eth0", true);
+    rules_hold_egress(&b, "eth1", true);
     check(f, kern_nft(k, k->nft, &b, &f->err));
 }
 
