@@ -228,6 +228,20 @@ def test_a_failing_server_is_a_problem_until_the_next_backup(lab, server, expect
     assert [manifest(lab, b["ID"]).get("Manual") for b in backups(lab)] in ([True], [True, None], [None])
 
 
+def test_a_backup_without_progress_is_ended_and_is_a_problem(lab):
+    swarm(lab, "snapshot", "schedule", "--timeout", "2s")
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        with hold_at(lab, "state") as reach:
+            run = pool.submit(try_backup, lab)
+            reach()
+            os.kill(restic_process(lab)[0], signal.SIGSTOP)
+        assert run.result().returncode == 1 and "timed out" in run.result().stderr
+    wait_for("the problem", lambda: "timed out" in " ".join(swarm(lab, "status", check=False).stdout.split()))
+    swarm(lab, "snapshot", "schedule", "--timeout", "1m")
+    create(lab)
+    assert "Problem" not in status(lab)
+
+
 def test_a_slow_server_only_delays_the_backup(lab):
     swarm(lab, "snapshot", "schedule", "--timeout", "3s")
     lab.server.intercept = lambda method, kind, _: time.sleep(1 if (method, kind) == ("POST", "data") else 0)
