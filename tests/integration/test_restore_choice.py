@@ -22,7 +22,8 @@ def lab(tmp_path_factory):
         swarm(lab, "init", "--advertise-addr", lab.ip(1))
         swarm(lab, "join", "--token", lab.api("GET", "/swarm")["JoinTokens"]["Worker"], lab.ip(1), node=2)
         lab.key = folder / "recovery.key"
-        key = snapshots.schedule(lab, snapshots.quick_repository(folder / "repository"))
+        lab.repository = snapshots.quick_repository(folder / "repository")
+        key = snapshots.schedule(lab, lab.repository)
         lab.key.write_text(key.replace("\n", " "))  # as a password manager's one-line field keeps it
         yield lab
     finally:
@@ -84,6 +85,22 @@ def test_restored_cluster_owns_only_the_backups_from_before_its_restore(lab):
     assert f"(backup {lab.settled})" in swarm(lab, "volume", "restore", "--node=node3", "db", node=3).stdout
     assert f'another cluster has: use "--at {later}"' in refusal(lab, "volume", "restore", "later", node=3)
     swarm(lab, "volume", "restore", "--at", later, "later", node=3)
+
+
+def test_restore_does_not_take_an_older_backup_in_place_of_an_unreadable_one(lab):
+    value = make_volume(lab, 1, "mail", "old") / "value"
+    older = snapshots.create(lab)
+    value.write_text("new")
+    newest, = (lab.repository / "snapshots").glob(snapshots.create(lab) + "*")
+    intact = newest.read_bytes()
+    newest.write_bytes(bytes(len(intact)))
+    try:
+        advice, = re.findall(r'use "([^"]*)"', refusal(lab, "volume", "restore", "mail"))
+        assert advice == f"--at {older}" and value.read_text() == "new"
+        swarm(lab, "volume", "restore", *advice.split(), "mail")
+        assert value.read_text() == "old"
+    finally:
+        newest.write_bytes(intact)
 
 
 def files(lab, *args):

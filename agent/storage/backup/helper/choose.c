@@ -125,15 +125,17 @@ static int choose_newest(struct chooser *c, struct operation *op, struct sw_err 
     if (at < 0)
         return at;
     m = c->catalog.backups[at].manifest;
+    if (c->catalog.incomplete)
+        sw_strs_take(
+            &doubts,
+            sw_asprintf("a snapshot of the repository cannot be read, and may be the newest "
+                        "backup: try again, or use \"--at %s\" for that of %.19sZ",
+                        m->id, m->created_at));
     for (size_t i = 0; i < doubts.n; i++)
         pb_add(&m->n_doubts, &m->doubts, sw_strdup(doubts.v[i]));
     if (c->unreadable < c->catalog.n)
         add_note(m, sw_asprintf("an older backup was not checked for earlier volumes: %s",
                                 c->failure.msg));
-    if (c->catalog.incomplete)
-        add_note(m,
-                 sw_strdup("a snapshot of the repository cannot be read, so there may be a newer "
-                           "backup"));
     if (!op->request->for_cluster)
         note_passed_over(&c->history, (size_t)at, op->request->volume, m);
     return at;
