@@ -51,6 +51,9 @@ def test_tasks_of_a_practice_restore_reach_the_outside_only_after_the_release(tm
     def pids():
         return {name: lab.container_pid(lab.wait_running(name, 1, 60, NEW)[0], NEW) for name in FILTERED}
 
+    def all_have_connected():
+        return {r.path[1:] for r in outside.pings} == set(SERVICES)
+
     def ports_answer():
         for port in 8080, 8081:
             wait_for(f"port {port}", lambda: lab.get(NEW, port) == "ok\n")
@@ -83,7 +86,7 @@ def test_tasks_of_a_practice_restore_reach_the_outside_only_after_the_release(tm
             for name, options in SERVICES.items():
                 swarm(lab, "service", "create", "--detach", "--name", name, *options, "busybox:1", "sh", "-c",
                       f"wget -qO- http://{HOST}:9000/{name}; mkdir /www; echo ok >/www/index.html; exec httpd -f -h /www")
-            wait_for("the requests", lambda: {r.path[1:] for r in outside.pings} == set(SERVICES), 60)
+            wait_for("the requests", all_have_connected, 60)
             (tmp_path / "key").write_text(snapshots.schedule(lab, snapshots.quick_repository(tmp_path / "repository")))
             snapshots.create(lab)
             lab.run("kill", 1, "all")
@@ -109,5 +112,11 @@ def test_tasks_of_a_practice_restore_reach_the_outside_only_after_the_release(tm
             ports_answer()
             restart("swarmd")
             assert pids() == tasks and all(ways_out())
+
+            swarm(lab, "leave", "--force", node=NEW)
+            wait_for("the end of the tasks", lambda: not lab.api("GET", "/containers/json", node=NEW), 60)
+            outside.pings.clear()
+            swarm(lab, "snapshot", "restore", "--take-over", "--key-file", tmp_path / "key", node=NEW)
+            wait_for("the first request of each task", all_have_connected, 60)
     finally:
         lab.down()

@@ -401,6 +401,8 @@ static int finish(struct restore *r, struct sw_err *err)
 {
     json_auto_t *body =
         json_pack("{s:I}", "Generation", (json_int_t)js_int(r->status, "Generation"));
+    json_auto_t *egress = json_pack("{s:[s]}", "Holds", "egress");
+    struct sw_err ignored;
     const json_t *node;
     size_t i;
 
@@ -413,6 +415,9 @@ static int finish(struct restore *r, struct sw_err *err)
     if (wait_for_nodes(r, 0, r->setup.timeout_ns, err) < 0 ||
         (r->machine != NULL && init_remote_select(r->cli, r->first_host, NULL, err) < 0))
         return err->code;
+    /* A task may connect as soon as it starts. If this fails, the release of all holds follows. */
+    if (args_bool(r->args, "take-over"))
+        (void)cmd_post(r->cli, "/restore/release", egress, &ignored);
     return cmd_post(r->cli, "/restore/finish", body, err);
 }
 

@@ -60,7 +60,7 @@ int restore_release(const struct view *v, char *const *names, size_t n, struct t
         if (parse_hold(names[i], &released, err) < 0)
             return err->code;
     }
-    if (holds_is_held(v, HOLD_TASKS))
+    if (holds_is_held(v, HOLD_TASKS) && released != SW_BIT(HOLD_EGRESS))
         return sw_err_set(err, SW_E_PRECONDITION,
                           "the restore has not finished: repeat \"swarm snapshot restore\"");
     if (holds_get(v) == NULL)

@@ -52,7 +52,8 @@ int restore_finish(const struct view *v, uint32_t generation, int64_t now_ns, st
                    struct sw_err *err);
 
 /** restore_release() - release the @n holds with @names, or without names all but that of missing data.
- * Return: 0, also if they are not held; SW_E_INVALID; SW_E_PRECONDITION before restore_finish(). */
+ * Return: 0, also if they are not held; SW_E_INVALID; SW_E_PRECONDITION before restore_finish(),
+ * except for HOLD_EGRESS alone. */
 int restore_release(const struct view *v, char *const *names, size_t n, struct txn *x,
                     struct sw_err *err);
 
