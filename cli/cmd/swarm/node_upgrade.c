@@ -11,6 +11,7 @@
 #include "cli/cmd/resource/volume_replicated.h"
 #include "cli/cmd/swarm/node_login.h"
 #include "cli/provision/destination.h"
+#include "cli/provision/notice.h"
 #include "cli/provision/package.h"
 #include "cli/provision/rollout.h"
 #include "cli/render/escape.h"
@@ -48,6 +49,7 @@ struct upgrade {
     struct setup setup;
     char release_version[FACT_MAX]; /* "" until a node has verified the release */
     struct strv pending;            /* node IDs */
+    bool has_notice;                /* the upgrade of one of them changes defaults */
     struct target *targets;         /* one for each pending node, in the same order */
 };
 
@@ -127,6 +129,7 @@ static int choose_package(struct upgrade *u, struct machine *m, const struct fac
                           "the package has version %s, which is older than the installed %s: use "
                           "--allow-downgrade",
                           version, facts->package);
+    u->has_notice |= notice_applies(facts->package, version);
     return 0;
 }
 
@@ -204,6 +207,23 @@ static int prepare_all(struct upgrade *u, struct sw_err *err)
     return 0;
 }
 
+static int print_notice(struct upgrade *u, struct sw_err *err)
+{
+    SW_CLEANUP(strv_fini) struct strv changes = { 0 };
+    json_auto_t *cluster = NULL;
+    json_auto_t *services = NULL;
+
+    if (cli_get(u->cli, "/swarm", &cluster, err) < 0 ||
+        cli_get(u->cli, "/services", &services, err) < 0)
+        return sw_err_wrap(err, "no node was upgraded");
+    notice_list(cluster, services, &changes);
+    printf("This upgrade changes defaults; the changelog has all of them. In this cluster:\n");
+    for (size_t i = 0; i < changes.n; i++)
+        escape_print_line(stdout, "- %s.", changes.v[i]);
+    (void)fflush(stdout);
+    return 0;
+}
+
 /* ---- second pass ----------------------------------------------------------------------------- */
 
 static int install(struct upgrade *u, const struct target *t, struct sw_err *err)
@@ -268,7 +288,8 @@ int node_upgrade_run(struct cli *cli, const struct args *args, struct sw_err *er
     SW_CLEANUP(upgrade_fini) struct upgrade u = { .cli = cli, .args = args };
     size_t total;
 
-    if (setup_init(&u.setup, args, err) < 0 || prepare_all(&u, err) < 0)
+    if (setup_init(&u.setup, args, err) < 0 || prepare_all(&u, err) < 0 ||
+        (u.has_notice && print_notice(&u, err) < 0))
         return err->code;
     total = u.pending.n;
     while (u.pending.n > 0)

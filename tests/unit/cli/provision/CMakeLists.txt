@@ -3,3 +3,4 @@ swarm_test(test_cli_provision_control_socket SOURCES test_control_socket.c USES 
 swarm_test(test_cli_provision_reboot SOURCES test_reboot.c USES cli_provision)
 swarm_test(test_cli_provision_software SOURCES test_software.c USES cli_provision)
 swarm_test(test_cli_provision_parallel SOURCES test_parallel.c USES cli_provision)
+swarm_test(test_cli_provision_notice SOURCES test_notice.c USES cli_provision)
