@@ -262,7 +262,8 @@ static void file_objects(struct convert *x, const char *section, json_t *out)
         if (convert_is_external(map->items[i].value))
             continue;
         if (file_object(x, section, map->items[i].key, map->items[i].value, &spec) < 0) {
-            SW_CLEANUP(sw_free_ptr) char *name = convert_object_name(x, map->items[i].key, map->items[i].value);
+            SW_CLEANUP(sw_free_ptr)
+            char *name = convert_object_name(x, map->items[i].key, map->items[i].value);
 
             convert_refuse(x);
             spec = json_object(); /* so that the services do not report it as missing too */

@@ -11,7 +11,7 @@ struct convert {
     const char *stack;
     const struct compose_world *world;
     struct sw_err *err;
-    json_t *result;        /* of compose_convert() */
+    json_t *result; /* of compose_convert() */
 };
 
 /** convert_refuse() - add x->err to the "refusals" of the result, so that the conversion can go on. */

@@ -84,7 +84,9 @@ void stack_refuse_variables(struct deploy *d, const struct stack_files *files, b
 {
     const struct strv *given = args_list(d->args, "env-file");
     const char *listed = cmd_getenv(NULL, "COMPOSE_ENV_FILES");
-    const char *file = given->n > 0 ? given->v[given->n - 1] : d->as_project && listed != NULL && *listed != '\0' ? listed : ".env";
+    const char *file = given->n > 0                                         ? given->v[given->n - 1]
+                       : d->as_project && listed != NULL && *listed != '\0' ? listed
+                                                                            : ".env";
     json_t *found = unset_found(files->unset, loaded);
     SW_CLEANUP(sw_buf_fini) struct sw_buf list = SW_BUF_INIT;
     const char *name;

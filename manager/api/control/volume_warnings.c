@@ -121,8 +121,7 @@ int volume_check_options(const struct view *v, const Swarm__V1__ServiceSpec *spe
             old != NULL && old->n_volume_driver_opts > 0 && strcmp(old->target, m->target) == 0;
 
         if (m->type != SWARM__V1__MOUNT__TYPE__VOLUME || m->source[0] == '\0' || m->replicated ||
-            (!changed && !has_device) ||
-            (old != NULL && old->replicated) || has_mount_like(was, m))
+            (!changed && !has_device) || (old != NULL && old->replicated) || has_mount_like(was, m))
             continue;
         checked++;
         changed = changed && !is_declared_so(v, m);

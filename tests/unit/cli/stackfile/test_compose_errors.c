@@ -19,7 +19,8 @@ static void expect(const char *text, const char *message)
     if (world_load(&c, &err, 1, texts) == 0 && compose_convert(&c, "st", &world, &all, &err) == 0) {
         if (js_len(all, "refusals") == 0)
             fail_msg("accepted: %s", text);
-        (void)sw_err_set(&err, SW_E_INVALID, "%s", js_text(json_array_get(js_get(all, "refusals"), 0)));
+        (void)sw_err_set(&err, SW_E_INVALID, "%s",
+                         js_text(json_array_get(js_get(all, "refusals"), 0)));
     }
     if (strcmp(err.msg, message) != 0)
         fail_msg("%s\n got %s\nwant %s", text, err.msg, message);
