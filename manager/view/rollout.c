@@ -4,12 +4,12 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/rules/service/update.h"
-#include "manager/view/constraint_history.h"
 #include "manager/view/service_labels.h"
 #include "manager/view/spec_compare.h"
 #include "manager/view/spec_history.h"
 #include "manager/view/status.h"
 #include "manager/view/update/attempt.h"
+#include "manager/view/update/constraint_history.h"
 #include "manager/view/update/creation.h"
 #include "proto/pb.h"
 

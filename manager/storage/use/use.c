@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "manager/service/scheduler/volume_drain.h"
-#include "manager/view/constraint_history.h"
 #include "manager/view/level.h"
 #include "manager/view/predicates.h"
+#include "manager/view/update/constraint_history.h"
 #include "manager/volume/batch.h"
 #include "manager/volume/edit.h"
 #include "manager/volume/folder.h"

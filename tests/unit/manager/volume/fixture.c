@@ -3,7 +3,7 @@
 #include "tests/unit/manager/volume/fixture.h"
 
 #include "manager/storage/use/use.h"
-#include "manager/view/constraint_history.h"
+#include "manager/view/update/constraint_history.h"
 #include "manager/volume/folder.h"
 
 struct model m;

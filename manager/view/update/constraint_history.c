@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "manager/view/constraint_history.h"
+#include "manager/view/update/constraint_history.h"
 
 #include <string.h>
 

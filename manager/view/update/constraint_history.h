@@ -5,8 +5,8 @@
  * A deploy reaches the API as an ordinary update. For a service of a stack, a constraint therefore counts
  * as brought back if the service has had it before. Service.former_constraints has the hashes of the
  * last CONSTRAINT_HISTORY_MAX that were removed. Pure. */
-#ifndef SWARM_MANAGER_VIEW_CONSTRAINT_HISTORY_H
-#define SWARM_MANAGER_VIEW_CONSTRAINT_HISTORY_H
+#ifndef SWARM_MANAGER_VIEW_UPDATE_CONSTRAINT_HISTORY_H
+#define SWARM_MANAGER_VIEW_UPDATE_CONSTRAINT_HISTORY_H
 
 #include <stdbool.h>
 
