@@ -10,7 +10,7 @@
 #include "common/rules/service/exclusive.h"
 #include "common/rules/service/volume.h"
 
-#define FIRST_VERSION "1.9.0+git20270105"
+#define FIRST_VERSION "1.9.0+git20270105000000"
 #define NAMES_MAX     20
 
 enum change { WAITS, MOVES, EXCLUSIVE, HEALTH, DATABASE_PORT, OTHER_PORT, LABELS, CHANGES };
