@@ -14,7 +14,7 @@ static bool is_written(const Swarm__V1__Mount *m)
     return !m->read_only && data_mount_kind(m) != DATA_MOUNT_NONE;
 }
 
-static bool has_one_task(const Swarm__V1__ServiceSpec *spec)
+bool exclusive_has_one_task(const Swarm__V1__ServiceSpec *spec)
 {
     if (mode_is_replicated_job(spec))
         return spec->replicated_job->max_concurrent <= 1 ||
@@ -34,7 +34,7 @@ bool exclusive_expects_one_writer(const Swarm__V1__ServiceSpec *spec)
         of_slot |= is_written(c->mounts[i]) && strstr(c->mounts[i]->source, ".Task.Slot") != NULL;
     }
     /* No other node takes over a global task. The two settings ask for tasks that overlap. */
-    return writes && !mode_is_global(spec) && (of_slot || has_one_task(spec)) &&
+    return writes && !mode_is_global(spec) && (of_slot || exclusive_has_one_task(spec)) &&
            !exclusive_is_start_first(spec->update) && !exclusive_is_start_first(spec->rollback) &&
            (overlap == NULL || strcmp(overlap, "allow") != 0);
 }

@@ -24,6 +24,9 @@ static inline bool exclusive_task(const struct view_task *t)
     return exclusive_lease_ns(view_task_spec(t, NULL)) != 0;
 }
 
+/** exclusive_has_one_task() - true if @spec, which is not global, asks for at most one task at a time. */
+bool exclusive_has_one_task(const Swarm__V1__ServiceSpec *spec);
+
 /** exclusive_is_start_first() - true if @c, which may be NULL, lets a task overlap with its replacement. */
 static inline bool exclusive_is_start_first(const Swarm__V1__UpdateConfig *c)
 {

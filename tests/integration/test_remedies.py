@@ -277,9 +277,9 @@ def test_second_writer_gets_a_read_only_mount_or_a_new_volume(lab: Lab) -> None:
 def test_tasks_of_an_update_no_longer_write_at_the_same_time(lab: Lab, name: str) -> None:
     start_on_node2(lab, name, f"source={name},", "--stop-grace-period=60s",
                    script="trap 'echo end >>/data/log; exit' TERM; echo $NODE >>/data/log; sleep 100000 & wait")
-    said = update(lab, name, "--update-order=start-first")
-    update(lab, name, "--force",
-           label(said, "true") if name == "exclusive" else "--update-order=" + find(r"Use (\S+) or", said))
+    said = swarm(lab, "service", "update", "--detach", "--update-order=start-first", name, fails=True).stderr
+    update(lab, name, "--force", *(["--update-order=start-first", "--label-add=swarm.exclusive=true"] if name == "exclusive"
+                                   else ["--update-order=" + find(r"set the order to (\S+)\.", said)]))
     wait_content(lab, name, "/data/log", "node2\nend\nnode2\n")
 
 
@@ -708,7 +708,7 @@ def test_paused_update_is_continued_before_a_move(lab: Lab) -> None:
     wait_log(lab, "paused", 2)
     wait_listed(lab, "node2/paused")
     update(lab, "paused", "--constraint-rm", ON_2, "--env-add=FAIL=1", "--update-order=start-first",
-           "--update-monitor=1m", "--health-cmd=false", "--restart-delay=1h")
+           "--label-add=swarm.exclusive=false", "--update-monitor=1m", "--health-cmd=false", "--restart-delay=1h")
     wait_for("the pause", lambda: lab.service("paused").get("UpdateStatus", {}).get("State") == "paused")
     assert "continue or roll back its update" in swarm(lab, "volume", "move", "paused", "node1", fails=True).stderr
     update(lab, "paused", "--env-rm=FAIL", "--update-order=stop-first", "--update-monitor=1ms", "--no-healthcheck",

@@ -322,6 +322,8 @@ int control_service_create(struct control *c, Swarm__V1__ServiceSpec *spec,
     if (r == 0)
         r = check(c, spec, NULL, 0, err);
     if (r == 0)
+        r = exclusive_check_order(c->view, spec, NULL, err);
+    if (r == 0)
         rotate_settle(c->view, NULL, spec->task);
     if (r < 0)
         return r;
@@ -581,6 +583,8 @@ static int complete_update(struct control *c, const Swarm__V1__Service *was, uin
         r = keep_digest(was->spec->task, next->task, err);
     if (r == 0)
         rotate_settle(c->view, was, next->task);
+    if (r == 0)
+        r = exclusive_check_order(c->view, next, was->spec, err);
     return r == 0 ? host_ip_decide(c->view, next, was->spec, is_deploy, err) : r;
 }
 
@@ -610,6 +614,8 @@ void control_service_refusals(struct control *c, const struct view_service *s,
     if (check_ingress(c, spec, &why) < 0)
         sw_strs_add(out, why.msg);
     if (volume_check_options(c->view, spec, was, &why) < 0)
+        sw_strs_add(out, why.msg);
+    if (spec->annotations != NULL && exclusive_check_order(c->view, spec, NULL, &why) < 0)
         sw_strs_add(out, why.msg);
     if (spec->endpoint == NULL || spec->endpoint->n_ports == 0)
         return;

@@ -3,8 +3,9 @@
 
 #include <string.h>
 
-#include "common/base/alloc.h"
+#include "common/base/macro.h"
 #include "common/base/version.h"
+#include "common/rules/limit.h"
 #include "common/rules/service/exclusive.h"
 #include "common/rules/settings/settings.h"
 #include "manager/view/exclusive.h"
@@ -12,6 +13,7 @@
 #include "manager/view/node_index.h"
 #include "manager/view/predicates.h"
 #include "manager/view/rollout.h"
+#include "manager/view/spec_compare.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/local_volume.h"
 #include "manager/volume/node_mounts.h"
@@ -151,43 +153,91 @@ int exclusive_use(const struct view *v, const Swarm__V1__ServiceSpec *spec, stru
     return exclusive_lease_ns(spec->task) != 0 ? level_use(v, &feature, x, err) : 0;
 }
 
-/* ---- warnings -------------------------------------------------------------------------------- */
+/* ---- start-first ----------------------------------------------------------------------------- */
 
-/* Return: a volume that both a task and its replacement write to, or NULL. */
-static const char *written_volume(const struct view *v, const Swarm__V1__TaskSpec *task)
+static bool has_start_first(const Swarm__V1__ServiceSpec *spec)
 {
-    const Swarm__V1__ContainerSpec *c = task->container;
+    return exclusive_is_start_first(spec->update) || exclusive_is_start_first(spec->rollback);
+}
 
-    for (size_t i = 0; i < c->n_mounts; i++) {
-        const Swarm__V1__Mount *m = c->mounts[i];
+/* True if no label says whether a task may run beside its replacement. */
+static bool is_undecided(const Swarm__V1__ServiceSpec *spec)
+{
+    return has_start_first(spec) && view_label(spec->annotations, SW_LABEL_EXCLUSIVE) == NULL;
+}
 
-        if (m->type == SWARM__V1__MOUNT__TYPE__VOLUME && !m->read_only && m->source[0] != '\0' &&
-            strstr(m->source, ".Task.ID") == NULL && strstr(m->source, ".Task.Name") == NULL &&
-            !volume_project_is_unwritten(v, task, m->source))
-            return m->source;
+/* Return: true if a node reports that a task has written to the bind mount or project volume @m. */
+static bool was_written(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                        const Swarm__V1__Mount *m)
+{
+    sw_list_each(l, view_list(v, VIEW_NODE))
+    {
+        const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
+        const Swarm__V1__NodeVolume *volume = local_volume_on(node, m->source);
+        const Swarm__V1__NodeMount *path;
+
+        if (volume != NULL && volume->content == MOUNT_CONTENT(HAS_DATA))
+            return true;
+        for (size_t i = 0; (path = node_mount_at(node->n, i)) != NULL; i++) {
+            if (!path->unchanged && path->content == MOUNT_CONTENT(HAS_DATA) &&
+                strcmp(path->host_path, m->source) == 0 &&
+                strcmp(path->service, spec->annotations->name) == 0)
+                return true;
+        }
     }
-    return NULL;
+    return false;
+}
+
+/* Replicas that mount one source expect other writers anyway. */
+static bool gets_second_writer(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                               const Swarm__V1__Mount *m)
+{
+    const enum data_mount_kind kind = data_mount_kind(m);
+
+    if (m->read_only || kind == DATA_MOUNT_NONE || kind == DATA_MOUNT_ANONYMOUS ||
+        strstr(m->source, ".Task.ID") != NULL || strstr(m->source, ".Task.Name") != NULL ||
+        folder_mount_use(spec->annotations, m) == SW_MOUNT_DISPOSABLE)
+        return false;
+    if (!mode_is_global(spec) && !exclusive_has_one_task(spec) &&
+        strstr(m->source, ".Task.Slot") == NULL)
+        return false;
+    /* Directories of a host or a project often lack "ro" although they are only read. */
+    return (kind != DATA_MOUNT_BIND && !volume_is_of_project(spec->task, m->source)) ||
+           was_written(v, spec, m);
+}
+
+int exclusive_check_order(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                          const Swarm__V1__ServiceSpec *was, struct sw_err *err)
+{
+    const Swarm__V1__ContainerSpec *c = spec->task->container;
+
+    if (!is_undecided(spec) || mode_is_job(spec) ||
+        (was != NULL && is_undecided(was) && spec_same_tasks(was, spec)))
+        return 0;
+    for (size_t i = 0; i < SW_MIN(c->n_mounts, SW_MOUNTS_MAX); i++) {
+        if (gets_second_writer(v, spec, c->mounts[i]))
+            return sw_err_set(
+                err, SW_E_INVALID,
+                "with the %s order start-first, the old and the new task would write to %.128s at "
+                "the same time, which corrupts a database\n"
+                "  To have one writer, set the order to stop-first.\n"
+                "  If the program allows several writers, add the service label " SW_LABEL_EXCLUSIVE
+                "=false.",
+                exclusive_is_start_first(spec->update) ? "update" : "rollback",
+                c->mounts[i]->source);
+    }
+    return 0;
 }
 
 void exclusive_warn(const struct view *v, const Swarm__V1__ServiceSpec *spec, struct sw_strs *out)
 {
-    const char *volume = written_volume(v, spec->task);
     bool exclusive = is_in_effect(v, spec);
 
     if (!exclusive && setting(spec, SW_LABEL_EXCLUSIVE))
         sw_strs_add(out, "The label " SW_LABEL_EXCLUSIVE
                          " has no effect yet. Upgrade all managers, then update the service.");
-    if (!exclusive_is_start_first(spec->update) && !exclusive_is_start_first(spec->rollback))
-        return;
-    if (exclusive)
+    if (exclusive && has_start_first(spec))
         sw_strs_add(
             out,
             "The service is exclusive, so it uses the order stop-first instead of start-first.");
-    else if (volume != NULL)
-        sw_strs_take(out,
-                     sw_asprintf("With the %s order start-first, the old and the new task write to "
-                                 "the volume %s at the same time, which can corrupt a database. "
-                                 "Use stop-first or the label " SW_LABEL_EXCLUSIVE "=true.",
-                                 exclusive_is_start_first(spec->update) ? "update" : "rollback",
-                                 volume));
 }

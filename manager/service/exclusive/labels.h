@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * labels.h - copies the labels swarm.exclusive* into ContainerSpec.exclusive_lease_ns, so that a
- * change of them replaces the tasks, and warns of updates that allow two writers. README.md says when a
+ * change of them replaces the tasks, and refuses updates that allow two writers. README.md says when a
  * service without them is exclusive. */
 #ifndef SWARM_MANAGER_SERVICE_EXCLUSIVE_LABELS_H
 #define SWARM_MANAGER_SERVICE_EXCLUSIVE_LABELS_H
@@ -25,6 +25,12 @@ bool exclusive_amend(const struct view *v, const struct view_service *s, struct 
 /** exclusive_use() - level_use(), if the resolved @spec is exclusive. Return: as level_use(). */
 int exclusive_use(const struct view *v, const Swarm__V1__ServiceSpec *spec, struct txn *x,
                   struct sw_err *err);
+
+/** exclusive_check_order() - refuse start-first in the named @spec if it gives a mount a second writer,
+ * unless the label swarm.exclusive is set. @was: the specification that @spec replaces, or NULL. If it has
+ * that order too, a change that replaces no task is accepted. Return: 0; SW_E_INVALID. */
+int exclusive_check_order(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                          const Swarm__V1__ServiceSpec *was, struct sw_err *err);
 
 /** exclusive_warn() - add the warnings for the valid @spec to @out. */
 void exclusive_warn(const struct view *v, const Swarm__V1__ServiceSpec *spec, struct sw_strs *out);

@@ -124,6 +124,8 @@ static json_t *spec_new(const struct data_service *d)
     if (!d->is_job) {
         const char *order = sim_chance(25) ? "start-first" : "stop-first";
 
+        if (strcmp(order, "start-first") == 0 && d != &data_services[DATA_EXCLUSIVE])
+            set(labels, "swarm.exclusive", json_string("false"));
         set(spec, "UpdateConfig",
             json_pack("{s:s,s:s}", "Order", order, "FailureAction",
                       sim_chance(50) ? "rollback" : "continue"));

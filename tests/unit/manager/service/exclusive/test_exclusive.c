@@ -390,20 +390,41 @@ static void expect_warning(const Swarm__V1__Service *s, const char *text)
         assert_non_null(strstr(found.v[0], text));
 }
 
-static void start_first_with_a_writable_volume_gets_a_warning(void **state)
+static int check_order(const Swarm__V1__Service *s, const Swarm__V1__Service *was)
+{
+    struct sw_err err;
+
+    return exclusive_check_order(m.view, s->spec, was != NULL ? was->spec : NULL, &err);
+}
+
+static void start_first_with_a_writable_volume_is_refused(void **state)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__Service *s = build_service("db", 1);
     Swarm__V1__ContainerSpec *c = s->spec->task->container;
     Swarm__V1__Mount *mount = pb_new(&swarm__v1__mount__descriptor);
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Service *stored = NULL;
 
     (void)state;
     mount->type = SWARM__V1__MOUNT__TYPE__VOLUME;
     pb_set_string(&mount->source, "data");
     pb_add(&c->n_mounts, &c->mounts, mount);
-    expect_warning(s, NULL);
+    assert_int_equal(check_order(s, NULL), 0);
     build_update(s, 1, 0, 0)->order = SWARM__V1__UPDATE_CONFIG__ORDER__START_FIRST;
-    expect_warning(s, "write to the volume data");
+    assert_int_equal(check_order(s, NULL), SW_E_INVALID);
+    s->spec->replicated->replicas = 2;
+    assert_int_equal(check_order(s, NULL), 0);
+
+    stored = pb_clone(s);
+    s->spec->replicated->replicas = 1;
+    assert_int_equal(check_order(s, stored), 0);
+    pb_set_string(&c->image, "db:2");
+    assert_int_equal(check_order(s, stored), SW_E_INVALID);
+
     mount->read_only = true;
+    assert_int_equal(check_order(s, NULL), 0);
+    mount->read_only = false;
+    build_label(s, "swarm.exclusive", "false");
+    assert_int_equal(check_order(s, NULL), 0);
     expect_warning(s, NULL);
     expect_warning(make_exclusive(s), "uses the order stop-first");
 }
@@ -612,7 +633,7 @@ int main(void)
         CASE(scaling_changes_the_default_and_keeps_the_first_task),
         CASE(stored_service_becomes_exclusive_without_a_restart_when_all_managers_are_upgraded),
         CASE(folder_that_its_node_finds_on_a_file_server_makes_the_service_exclusive),
-        CASE(start_first_with_a_writable_volume_gets_a_warning),
+        CASE(start_first_with_a_writable_volume_is_refused),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
