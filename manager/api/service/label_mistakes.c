@@ -4,15 +4,20 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/macro.h"
 #include "common/rules/label.h"
+#include "common/rules/limit.h"
+#include "common/rules/service/backup_mount.h"
 #include "common/rules/service/cron.h"
 #include "common/rules/service/exclusive.h"
+#include "common/rules/service/volume.h"
 #include "common/rules/settings/mistakes.h"
 #include "common/rules/shown_text.h"
 #include "manager/api/control/label_settings.h"
 #include "manager/https/policy/labels.h"
 #include "manager/service/exclusive/labels.h"
 #include "manager/view/service_labels.h"
+#include "proto/data_mount.h"
 #include "proto/pb.h"
 
 struct found {
@@ -82,6 +87,52 @@ static bool names_no_port(const char *key, const Swarm__V1__EndpointSpec *e)
     return true;
 }
 
+/* Return: why @key, if it is a label swarm.mount.PATH of @spec, has no effect; otherwise NULL. */
+static const char *mount_label_mistake(const Swarm__V1__ServiceSpec *spec, const char *key)
+{
+    const Swarm__V1__ContainerSpec *c = spec->task->container;
+    const struct sw_labels labels = service_labels(spec);
+    bool is_host_path = false;
+
+    if (strncmp(key, SW_LABEL_MOUNT "/", strlen(SW_LABEL_MOUNT "/")) != 0 ||
+        view_label(spec->annotations, key) == NULL)
+        return NULL;
+    for (size_t i = 0; i < SW_MIN(c->n_mounts, SW_MOUNTS_MAX); i++) {
+        const Swarm__V1__Mount *m = c->mounts[i];
+        const char *path = data_mount_host_path(m);
+
+        is_host_path |= path != NULL && sw_mount_label_is_for(key, path);
+        if (!sw_mount_label_is_for(key, m->target))
+            continue;
+        if (m->type != SWARM__V1__MOUNT__TYPE__BIND ||
+            !sw_mount_asks_for_backup(&labels, m->target))
+            return NULL;
+        if (m->read_only)
+            return "a read-only bind mount is not backed up; make it writable, or remove the label";
+        return path == NULL ? "a path of the system is not backed up; mount another directory, or "
+                              "remove the label"
+                            : NULL;
+    }
+    if (is_host_path)
+        return "must end with the path in the container, not the one on the host";
+    /* The path may be a VOLUME of the image, and no data is lost if it is not. */
+    if (sw_setting_value(key, view_label(spec->annotations, key)) == SW_MOUNT_DISPOSABLE)
+        return NULL;
+    return "matches no mount; correct the path, mount a volume there, or remove the label";
+}
+
+static void check_mount_labels(const Swarm__V1__ServiceSpec *spec,
+                               const Swarm__V1__ServiceSpec *kept, struct sw_buf *out)
+{
+    for (size_t i = 0; i < spec->annotations->n_labels; i++) {
+        const char *key = spec->annotations->labels[i]->key;
+        const char *why = mount_label_mistake(spec, key);
+
+        if (why != NULL && (kept == NULL || mount_label_mistake(kept, key) == NULL))
+            report_if_changed(&(struct found){ spec->annotations, NULL, out }, key, why);
+    }
+}
+
 static void check_effects(const struct view *v, const Swarm__V1__ServiceSpec *spec,
                           const struct sw_labels *labels, struct found *f)
 {
@@ -124,6 +175,7 @@ void label_mistakes_find(const struct view *v, const Swarm__V1__ServiceSpec *spe
     if (spec->annotations == NULL)
         return;
     check_effects(v, spec, &labels, &f);
+    check_mount_labels(spec, kept, out);
     if (!preview) /* the deploy may change the other services first */
         label_settings_find_cycles(v, spec, was, out);
 }

@@ -16,7 +16,6 @@
 #include "manager/api/service/image_volumes.h"
 #include "manager/api/service/job_mode.h"
 #include "manager/api/service/label_mistakes.h"
-#include "manager/api/service/mount_labels.h"
 #include "manager/api/service/move_status.h"
 #include "manager/api/service/runtime_filter.h"
 #include "manager/api/service/task_counts.h"
@@ -301,7 +300,6 @@ static int read_spec(const struct api *a, struct http_request *req,
     if (r != 0)
         return r;
     image_volumes_warn(a->view, http_header(req, DOCKER_IMAGE_VOLUMES_HEADER), spec, was, warnings);
-    mount_labels_warn(http_header(req, DOCKER_IMAGE_VOLUMES_HEADER), spec, was, warnings);
     *out = sw_steal(spec);
     return 0;
 }

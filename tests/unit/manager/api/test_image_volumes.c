@@ -8,7 +8,7 @@
 
 #include "common/rules/label.h"
 #include "manager/api/service/image_volumes.h"
-#include "manager/api/service/mount_labels.h"
+#include "manager/api/service/label_mistakes.h"
 #include "proto/pb.h"
 #include "tests/sim/model.h"
 
@@ -122,52 +122,57 @@ static void unknown_or_malformed_lists_are_ignored(void **state)
     assert_non_null(strstr(found.v[0], "target=PATH"));
 }
 
-static size_t label_warnings(const char *volumes, const char *key, const char *value)
+/* @text: a part of the refusal, or NULL if there must be none. */
+static void expect_refusal(const Swarm__V1__ServiceSpec *was, const char *text)
 {
+    SW_CLEANUP(sw_buf_fini) struct sw_buf lines = SW_BUF_INIT;
+    struct view *v = view_new();
+
+    label_mistakes_find(v, service->spec, was, false, &lines);
+    view_free(v);
+    if (text == NULL)
+        assert_string_equal(sw_buf_str(&lines), "");
+    else
+        assert_non_null(strstr(sw_buf_str(&lines), text));
+}
+
+static void mount_label_without_effect_is_refused_unless_it_is_stored(void **state)
+{
+    static const char *const cases[][3] = {
+        { "swarm.mount./srv/shop/", "backup", "not the one on the host" },
+        { "swarm.mount./srv/shop", "disposable", "not the one on the host" },
+        { "swarm.mount./var/www/upload", "backup", "matches no mount" },
+        { "swarm.mount./var/www", "shared", "matches no mount" },
+        { "swarm.mount./logs", "backup", "a path of the system" },
+        { "swarm.mount./conf", "backup", "read-only" },
+        { "swarm.mount./var/www/uploads/", "backup", NULL },
+        { "swarm.mount./volume/of/the/image", "disposable", NULL },
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        begin("web");
+        (void)mount("/srv/shop", "/var/www/uploads");
+        (void)mount("/var/log", "/logs");
+        mount("/srv/conf", "/conf")->read_only = true;
+        build_label(service, cases[i][0], cases[i][1]);
+        expect_refusal(NULL, cases[i][2]);
+        expect_refusal(service->spec, NULL);
+    }
+}
+
+static void mount_cannot_be_moved_away_from_its_backup_label(void **state)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *was = NULL;
+    Swarm__V1__Mount *m;
+
+    (void)state;
     begin("web");
-    (void)mount("/srv/shop", "/var/www/uploads");
-    build_label(service, key, value);
-    sw_strs_fini(&found);
-    mount_labels_warn(volumes, service->spec, NULL, &found);
-    return found.n;
-}
-
-static void label_that_matches_no_mount_and_no_volume_gets_a_warning(void **state)
-{
-    (void)state;
-    assert_int_equal(label_warnings("[]", "swarm.mount./srv/shop/", "backup"), 1);
-    assert_string_equal(
-        found.v[0],
-        "The label swarm.mount./srv/shop/ matches no mount, so it has no effect. It "
-        "must end with the path in the container, which is /var/www/uploads for that folder.");
-    assert_int_equal(label_warnings(POSTGRES, "swarm.mount./var/www/upload", "disposable"), 1);
-    assert_int_equal(label_warnings("[]", "swarm.mount./var/www", "shared"), 1);
-    assert_int_equal(label_warnings("[]", "swarm.mount./var/www/uploads/", "backup"), 0);
-    assert_int_equal(label_warnings(POSTGRES, "swarm.mount./var/lib/postgresql/data", "backup"), 0);
-    assert_int_equal(label_warnings("[]", "swarm.mount.uploads", "backup"), 0);
-}
-
-static void label_may_be_for_a_volume_of_an_unknown_image(void **state)
-{
-    (void)state;
-    assert_int_equal(label_warnings(NULL, "swarm.mount./data", "disposable"), 0);
-    assert_int_equal(label_warnings(NULL, "swarm.mount./srv/shop", "disposable"), 1);
-    assert_int_equal(label_warnings(NULL, "swarm.mount./data", "backup"), 1);
-    assert_non_null(strstr(found.v[0], "no effect unless the image has a VOLUME at that path."));
-    mount_labels_warn(NULL, service->spec, service->spec, &found);
-    assert_int_equal(found.n, 1);
-}
-
-static void backup_label_on_a_system_path_gets_a_warning_once(void **state)
-{
-    (void)state;
-    begin("db");
-    (void)mount("/var/log", "/data");
-    build_label(service, "swarm.mount./data", "backup");
-    mount_labels_warn("[]", service->spec, NULL, &found);
-    mount_labels_warn("[]", service->spec, service->spec, &found);
-    assert_int_equal(found.n, 1);
-    assert_non_null(strstr(found.v[0], "has no effect: /var/log is a path of the system"));
+    m = mount("/srv/shop", "/old");
+    build_label(service, "swarm.mount./old", "backup");
+    was = pb_clone(service->spec);
+    pb_set_string(&m->target, "/new");
+    expect_refusal(was, "label swarm.mount./old: matches no mount");
 }
 
 #define TEST(name) cmocka_unit_test_teardown(name, teardown)
@@ -179,9 +184,8 @@ int main(void)
         TEST(stateless_and_correct_services_get_none),
         TEST(label_ends_the_warning_and_scaling_does_not_repeat_it),
         TEST(unknown_or_malformed_lists_are_ignored),
-        TEST(label_that_matches_no_mount_and_no_volume_gets_a_warning),
-        TEST(label_may_be_for_a_volume_of_an_unknown_image),
-        TEST(backup_label_on_a_system_path_gets_a_warning_once),
+        TEST(mount_label_without_effect_is_refused_unless_it_is_stored),
+        TEST(mount_cannot_be_moved_away_from_its_backup_label),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
