@@ -257,15 +257,16 @@ struct volume_wish volume_wish_of(const Swarm__V1__Mount *m)
 }
 
 /* Whether the volume @v has every driver option that @m asks for. */
-static bool has_options_of(const struct local_volume *v, const Swarm__V1__Mount *m)
+bool local_volume_has_options(const struct local_volume *v, Swarm__V1__Label *const *options,
+                              size_t n)
 {
     size_t found = 0;
 
-    for (size_t i = 0; i < m->n_volume_driver_opts; i++) {
+    for (size_t i = 0; i < n; i++) {
         for (size_t k = 0; k < v->record->n_options; k++)
-            found += pb_equal(m->volume_driver_opts[i], v->record->options[k]);
+            found += pb_equal(options[i], v->record->options[k]);
     }
-    return found == m->n_volume_driver_opts;
+    return found == n;
 }
 
 bool volume_has_other_options(const struct volumes *all, const char *name,
@@ -273,7 +274,8 @@ bool volume_has_other_options(const struct volumes *all, const char *name,
 {
     const struct local_volume *v = is_named_local_volume(m) ? local_volume_find(all, name) : NULL;
 
-    return v != NULL && v->recorded && !has_options_of(v, m);
+    return v != NULL && v->recorded &&
+           !local_volume_has_options(v, m->volume_driver_opts, m->n_volume_driver_opts);
 }
 
 void volumes_settle(const struct volumes *all, Swarm__V1__ContainerSpec *c)
@@ -285,7 +287,7 @@ void volumes_settle(const struct volumes *all, Swarm__V1__ContainerSpec *c)
 
         if (v == NULL || !v->recorded)
             continue;
-        if (!has_options_of(v, m))
+        if (!local_volume_has_options(v, m->volume_driver_opts, m->n_volume_driver_opts))
             log_warn("existing volume keeps its driver options, not those of the mount volume=%s",
                      v->base.name);
         volume_set_labels(&m->n_volume_driver_opts, &m->volume_driver_opts, v->record->options,

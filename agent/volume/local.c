@@ -147,9 +147,14 @@ static json_t *inspect(const struct volume *v)
 static int create(struct volumes *all, const struct volume_wish *w, volume_done *done, void *arg,
                   struct sw_err *err)
 {
-    const struct local_volume *v;
+    const struct local_volume *v = w->n_options > 0 ? local_volume_find(all, w->name) : NULL;
 
     (void)done, (void)arg;
+    if (v != NULL && !local_volume_has_options(v, w->options, w->n_options))
+        return sw_err_set(err, SW_E_CONFLICT,
+                          "volume %s exists with other driver options, which cannot be changed; "
+                          "choose another name",
+                          w->name);
     return local_volume_create(all, w, &v, err);
 }
 

@@ -56,7 +56,12 @@ void local_volume_set_kept(struct volumes *all, const char *name, bool kept);
 bool volume_has_other_options(const struct volumes *all, const char *name,
                               const Swarm__V1__Mount *m);
 
-/** local_volume_create() - as volume_create(), but never pending. @out: as from local_volume_find(). */
+/** local_volume_has_options() - true if @v was created with each of the @n @options. */
+bool local_volume_has_options(const struct local_volume *v, Swarm__V1__Label *const *options,
+                              size_t n);
+
+/** local_volume_create() - as volume_create(), but never pending, and accepts any existing volume.
+ * @out: as from local_volume_find(). */
 int local_volume_create(struct volumes *all, const struct volume_wish *w,
                         const struct local_volume **out, struct sw_err *err);
 /** local_volume_remove() - as volume_remove(), but never pending. The files are deleted in the background. */

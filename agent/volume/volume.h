@@ -84,7 +84,8 @@ const char *volume_random_name(char out[VOLUME_RANDOM_BYTES]);
 /** volume_driver_for() - the driver with which volume_create() creates @w. */
 const struct volume_driver *volume_driver_for(const struct volumes *all,
                                               const struct volume_wish *w);
-/** volume_create() - create the volume @w (copied); an existing one is left unchanged, whatever @w specifies.
+/** volume_create() - create the volume @w (copied); an existing one is left unchanged. It is
+ * SW_E_CONFLICT if that is a local volume without the options of @w.
  * Errors: SW_E_INVALID, or SW_E_NOT_FOUND for an unknown driver, with Docker's messages; SW_E_CONFLICT if
  * a move or another driver has the name; -errno. */
 int volume_create(struct volumes *all, const struct volume_wish *w, volume_done *done, void *arg,

@@ -250,6 +250,12 @@ def test_other_options_for_an_existing_volume_are_refused(lab: Lab) -> None:
         said = swarm(lab, "service", "update", "--detach", "--mount-add", f"target=/data,source={changed}", "scratch",
                      fails=True).stderr
         assert "volume scratch exists on node2 with other driver options" in said
+    said = swarm(lab, "service", "create", "--detach", "--mount", f"target=/data,source={mount}2m", "busybox:1",
+                 fails=True).stderr
+    assert "volume scratch exists on node2 with other driver options" in said
+    again = ("volume", "create", "-o", "type=tmpfs", "-o", "device=tmpfs", "scratch", "-o")
+    swarm(lab, *again, "o=size=1m", node=2)
+    assert "exists with other driver options" in swarm(lab, *again, "o=size=2m", node=2, fails=True).stderr
     # The leader knows the options of a volume only from the services that mount it.
     lab.docker("service", "rm", "scratch")
     create(lab, "scratch", mount + "2m", "--constraint", ON_2)

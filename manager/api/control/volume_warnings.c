@@ -56,30 +56,6 @@ static bool differs_from_services(const struct view *v, const Swarm__V1__Mount *
     return false;
 }
 
-/* Nodes report only whether a volume has options, so those of the services are assumed. They are not
- * shown, because they may contain a password. */
-static void check_mount(const struct view *v, const Swarm__V1__Mount *m, struct sw_strs *out)
-{
-    bool differs = differs_from_services(v, m);
-    const char *first = NULL;
-    size_t n = 0;
-
-    sw_list_each(l, view_list(v, VIEW_NODE))
-    {
-        const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
-        const Swarm__V1__NodeVolume *reported = local_volume_on(node, m->source);
-
-        if (reported != NULL && (reported->mounted ? differs : m->n_volume_driver_opts > 0) &&
-            n++ == 0)
-            first = view_node_name(node);
-    }
-    if (first != NULL)
-        sw_strs_take(out, sw_asprintf("volume %s exists on %s%s with other driver options, and "
-                                      "keeps them: use another name, which does not bring its data "
-                                      "along, or export the data and remove the volume",
-                                      m->source, first, n > 1 ? " and other nodes" : ""));
-}
-
 /* @spec may be NULL. It can have several mounts of one volume, not all of which repeat its options. */
 static bool has_mount_like(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__Mount *m)
 {
@@ -124,7 +100,8 @@ int volume_check_options(const struct view *v, const Swarm__V1__ServiceSpec *spe
             (!changed && !has_device) || (old != NULL && old->replicated) || has_mount_like(was, m))
             continue;
         checked++;
-        changed = changed && !is_declared_so(v, m);
+        /* Nodes report only whether a volume has options, so those of the services are assumed. */
+        changed = (changed || differs_from_services(v, m)) && !is_declared_so(v, m);
         sw_list_each(l, view_list(v, VIEW_NODE))
         {
             const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
@@ -136,7 +113,7 @@ int volume_check_options(const struct view *v, const Swarm__V1__ServiceSpec *spe
             return sw_err_set(
                 err, SW_E_INVALID,
                 "volume %.128s exists on %.64s with other driver options, which cannot be changed\n"
-                "  To go on using it, undo the change of its options.\n"
+                "  To go on using it, give the mount its present options.\n"
                 "  To use the new options, give the volume another name. The old volume "
                 "keeps its files, which are not copied.",
                 m->source, view_node_name(node));
@@ -161,32 +138,18 @@ static void check_plugin(const struct view *v, const char *driver, struct sw_str
         sw_strs_add(out, text);
 }
 
-void volume_warn_options(const struct view *v, const Swarm__V1__ServiceSpec *spec,
-                         const Swarm__V1__ServiceSpec *was, struct sw_strs *out)
+void volume_warn_of_plugins(const struct view *v, const Swarm__V1__ContainerSpec *c,
+                            struct sw_strs *out)
 {
-    const Swarm__V1__ContainerSpec *c = spec->task->container;
-    size_t checked = 0;
-
-    for (size_t i = 0; i < c->n_mounts && i < SW_MOUNTS_MAX && checked < MOUNTS_MAX; i++) {
+    for (size_t i = 0, checked = 0; i < c->n_mounts && i < SW_MOUNTS_MAX && checked < MOUNTS_MAX;
+         i++) {
         const Swarm__V1__Mount *m = c->mounts[i];
-        const Swarm__V1__Mount *old;
 
-        if (m->replicated)
-            continue;
-        if (m->type == SWARM__V1__MOUNT__TYPE__VOLUME && sw_driver_is_plugin(m->volume_driver)) {
+        if (!m->replicated && m->type == SWARM__V1__MOUNT__TYPE__VOLUME &&
+            sw_driver_is_plugin(m->volume_driver)) {
             check_plugin(v, m->volume_driver, out);
             checked++;
         }
-        if (m->type != SWARM__V1__MOUNT__TYPE__VOLUME || m->source[0] == '\0')
-            continue;
-        old = find_mount(was, m->source);
-        if (old != NULL && has_same_options(m, old))
-            continue;
-        /* A further mount without options only names the volume. */
-        if (m->n_volume_driver_opts == 0 && (old == NULL || strcmp(old->target, m->target) != 0))
-            continue;
-        check_mount(v, m, out);
-        checked++;
     }
 }
 

@@ -7,16 +7,16 @@
 #include "manager/view/view.h"
 
 /** volume_check_options() - refuse driver options that a volume on a node cannot take: changed ones in a
- * mount of @was, or a device for a volume that is a directory. @was: the specification that @spec
- * replaces, or NULL. Both have a container. At most 32 mounts are compared with the nodes and services.
+ * mount of @was, other ones than another service has, or a device for a volume that is a directory.
+ * @was: the specification that @spec replaces, or NULL. Both have a container.
+ * At most 32 mounts are compared with the nodes and services.
  * Return: 0; SW_E_INVALID. */
 int volume_check_options(const struct view *v, const Swarm__V1__ServiceSpec *spec,
                          const Swarm__V1__ServiceSpec *was, struct sw_err *err);
 
-/** volume_warn_options() - likewise add a line to @out for each new or changed mount whose volume may
- * have other driver options, as those of other services suggest. */
-void volume_warn_options(const struct view *v, const Swarm__V1__ServiceSpec *spec,
-                         const Swarm__V1__ServiceSpec *was, struct sw_strs *out);
+/** volume_warn_of_plugins() - add a line to @out for each volume plugin of @c that no node has. */
+void volume_warn_of_plugins(const struct view *v, const Swarm__V1__ContainerSpec *c,
+                            struct sw_strs *out);
 
 /** volume_warn_of_level() - while a manager does not support plugins, add a line to @out for each of
  * the first 32 mounts of @c that names a plugin's volume but no driver. */

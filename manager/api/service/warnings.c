@@ -195,7 +195,7 @@ void api_service_warn(const struct api *a, struct api_write *w, const struct api
     replicated_mounts_warn_reserve(a->view, a->o.replicator, spec, &found);
     volume_names_warn(spec, &found);
     volume_warn_of_level(a->view, spec->task->container, &found);
-    volume_warn_options(a->view, spec, was, &found);
+    volume_warn_of_plugins(a->view, spec->task->container, &found);
     api_write_warn(w, api_warnings_json(&found));
     api_write_check_data(
         w, (struct data_change){ .service = r->service, .next = spec, .dropped = r->dropped });
