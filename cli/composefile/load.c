@@ -64,7 +64,9 @@ static void unit_init(struct unit *u, const struct compose_world *outer)
 {
     u->outer = outer;
     u->extended = yn_new(YN_MAP, NULL);
-    u->world = (struct compose_world){ unit_getenv, unit_read, unit_warn, NULL, u, outer->unset };
+    u->world = (struct compose_world){ unit_getenv, unit_read,
+                                       unit_warn,   outer->hint != NULL ? unit_warn : NULL,
+                                       u,           outer->unset };
     u->interp = (struct interp){
         .lookup = unit_getenv, .arg = u, .warn = unit_warn, .nested = true, .table = outer->unset
     };

@@ -9,6 +9,9 @@
 #include "cli/schema/schema.h"
 #include "cli/spec/parts.h"
 
+/* The message about a command with yn.cut_at, which is its argument. */
+#define NORMALIZE_CUT "no shell runs the command, so it ends at \"%c\"; use quotes, or sh -c '...'"
+
 /* Where file contents and the environment come from. */
 struct compose_world {
     env_lookup getenv;

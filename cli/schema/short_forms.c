@@ -44,55 +44,46 @@ static int expand_items(const struct normalizer *x, struct yn **n,
     return 0;
 }
 
-static void warn_of_operators(const struct normalizer *x, const struct yn *n,
-                              const struct command_line_operators *found)
+static void warn_of_operators(const struct normalizer *x, const struct yn *n, char kept)
 {
     SW_CLEANUP(sw_free_ptr) char *place = yn_place(n);
-    const char *rest = found->rest;
 
-    if (found->kept != '\0') {
+    if (kept != '\0' && x->world->warn != NULL) {
         SW_CLEANUP(sw_free_ptr)
         char *text = cli_printf("%s: \"%c\" is passed as part of an argument, but Docker Compose "
                                 "ends the command there; use quotes, or sh -c '...'",
-                                place, found->kept);
+                                place, kept);
 
         x->world->warn(x->world->arg, text);
     }
-    if (rest[strspn(rest, "; \n")] != '\0') {
-        SW_CLEANUP(sw_free_ptr)
-        char *text = cli_printf("%s: no shell runs the command, so it ends before \"%.*s\"; use "
-                                "quotes, or sh -c '...'",
-                                place, (int)strcspn(rest, " \n"), rest);
+    if (n->cut_at != '\0' && x->world->hint != NULL) {
+        SW_CLEANUP(sw_free_ptr) char *text = cli_printf("%s: " NORMALIZE_CUT, place, n->cut_at);
 
-        x->world->warn(x->world->arg, text);
+        x->world->hint(x->world->arg, text);
     }
-}
-
-static int split_command(const struct normalizer *x, const struct yn *n, struct strv *words)
-{
-    struct command_line_operators found = { .rest = "" };
-    struct sw_err why;
-
-    if ((x->format == STACK_FILE ? text_words(n->text, words, &why)
-                                 : command_line_split(n->text, words, &found, &why)) < 0)
-        return yn_fail(n, x->err, "%s", why.msg);
-    if (x->world->warn != NULL)
-        warn_of_operators(x, n, &found);
-    return 0;
 }
 
 /* A string is split into arguments. */
 int expand_command(const struct normalizer *x, struct yn **n)
 {
     SW_CLEANUP(strv_fini) struct strv words = { 0 };
+    struct command_line_operators found = { .rest = "" };
+    char cut_at = '\0';
+    struct sw_err why;
 
     if ((*n)->kind != YN_STRING && (*n)->kind != YN_NULL)
         return 0;
-    if ((*n)->kind == YN_STRING && split_command(x, *n, &words) < 0)
-        return x->err->code;
+    if ((*n)->kind == YN_STRING &&
+        (x->format == STACK_FILE ? text_words((*n)->text, &words, &why)
+                                 : command_line_split((*n)->text, &words, &found, &why)) < 0)
+        return yn_fail(*n, x->err, "%s", why.msg);
+    if (found.rest[strspn(found.rest, ";& \n")] != '\0')
+        cut_at = found.rest[strcspn(found.rest, ";&|<>")];
     yn_replace(n, yn_new(YN_SEQ, *n));
     for (size_t i = 0; i < words.n; i++)
         yn_append(*n, yn_string(words.v[i], *n));
+    (*n)->cut_at = cut_at;
+    warn_of_operators(x, *n, found.kept);
     return 0;
 }
 

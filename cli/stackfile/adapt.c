@@ -224,6 +224,13 @@ static void adapt_file_references(const struct yn *list, bool secrets)
     }
 }
 
+static int check_command(const struct adapter *a, const struct yn *command)
+{
+    return command != NULL && command->cut_at != '\0'
+               ? yn_fail(command, a->err, NORMALIZE_CUT, command->cut_at)
+               : 0;
+}
+
 static void adapt_container(struct yn *service)
 {
     const struct yn *environment = yn_get(service, "environment");
@@ -302,6 +309,8 @@ int adapt_project(struct compose *c, const char *dir, const struct compose_world
         adapt_refuse(&a, service, service_keys);
         adapt_refuse(&a, yn_at(service, "deploy.resources.limits"), limit_keys);
         adapt_collect(&a, check_logging(&a, yn_get(service, "logging")));
+        adapt_collect(&a, check_command(&a, yn_get(service, "entrypoint")));
+        adapt_collect(&a, check_command(&a, yn_get(service, "command")));
         adapt_resources(service);
         adapt_restart(&a, a.services->items[i].key, service);
         adapt_restart_condition(yn_at(service, "deploy.restart_policy"));

@@ -35,6 +35,7 @@ struct yn {
     double real;
     bool substituted;  /* came out of a variable: may be cast to what is wanted */
     bool was_relative; /* the source of a bind mount that has been made absolute */
+    char cut_at;       /* a command: the shell operator after which its text was dropped, or 0 */
     struct yn_item *items;
     size_t n, cap;
     struct sw_map *index; /* of the keys of a large mapping; private */

@@ -292,7 +292,7 @@ static int check_not_a_stack(struct composing *x, unsigned how, struct sw_err *e
 static int open_project(struct composing *x, unsigned how, struct sw_err *err)
 {
     const struct compose_world w = {
-        compose_getenv, stack_world.read, stack_world.warn, NULL, x, NULL
+        compose_getenv, stack_world.read, stack_world.warn, stack_world.hint, x, NULL
     };
     const struct args *o = x->options;
     bool labels;

@@ -239,6 +239,8 @@ static void what_cannot_work_is_refused_by_name(void **state)
     static const char *const cases[][2] = {
         { WEB("cpuset: '0'"), "c.yml:1: services.web.cpuset: not supported in a cluster" },
         { WEB("post_start: [{command: x}]"), "web.post_start: not" },
+        { WEB("command: 'pg_dump db > /backup/db.sql'"), "web.command: no shell runs the command" },
+        { WEB("entrypoint: 'migrate && serve'"), "c.yml:1: services.web.entrypoint: no shell" },
         { WEB("use_api_socket: yes"), "web.use_api_socket: not" },
         { WEB("network_mode: 'container:x'"), "web.network_mode: not" },
         { WEB("pid: 'container:x'"), "web.pid:" },
