@@ -521,3 +521,15 @@ def test_keys_that_differ_from_compose_are_refused(lab, tmp_path):
         remote = subprocess.run([SWARM, "-H", f"tcp://127.0.0.1:{unused.getsockname()[1]}", *words], cwd=tmp_path,
                                 capture_output=True, text=True, timeout=30).stderr
     assert "c.yml:2: the source of /conf is not sent" in remote and "/srv" not in remote
+
+
+def test_schedule_for_a_running_service_is_refused(lab, tmp_path):
+    text = "services: {web: {image: 'busybox:1', command: sleep 1000, stop_grace_period: 0s, deploy: {labels: [%s]}}}"
+    (tmp_path / "compose.yaml").write_text(text % "")
+    swarm(lab, "stack", "deploy", "-c", "compose.yaml", "late", cwd=tmp_path)
+    (tmp_path / "compose.yaml").write_text(text % "swarm.cron=@daily")
+    for words in (["stack", "deploy", "-c", "compose.yaml", "late"], ["deploy", "--dry-run", "late"],
+                  ["service", "update", "--detach", "--label-add", "swarm.cron=@daily", "late_web"]):
+        assert "replicated-job" in swarm(lab, *words, cwd=tmp_path, fails=True).stderr
+    assert "swarm.cron" not in lab.service("late_web")["Spec"]["Labels"]
+    swarm(lab, "stack", "rm", "late")

@@ -55,6 +55,8 @@ def test_only_what_a_task_may_have_changed_is_data(lab: Lab, tmp_path: pathlib.P
     assert "unchanged by its tasks: bind mount of reader" in page and "1 bind mount is not protected" in page
 
     replace_task(lab, "reader", "--mount-add", "type=tmpfs,target=/init/cache/second", "--update-order", "start-first")
+    said = swarm(lab, "service", "update", "-d", "--update-order", "start-first", "writer", fails=True).stderr
+    assert f"the new task would write to {tmp_path}/writer at the same time" in said
     swarm(lab, "service", "rm", "writer")
     create(lab, tmp_path, "writer")
     swarm(lab, "service", "exec", "-T", "late", "mv", "/init/init.sql", "/init/done.sql")
