@@ -533,3 +533,12 @@ def test_schedule_for_a_running_service_is_refused(lab, tmp_path):
         assert "replicated-job" in swarm(lab, *words, cwd=tmp_path, fails=True).stderr
     assert "swarm.cron" not in lab.service("late_web")["Spec"]["Labels"]
     swarm(lab, "stack", "rm", "late")
+
+
+def test_no_new_privileges_of_a_stack_file_is_applied(lab):
+    text = """services: {web: {image: 'busybox:1', command: sleep 1000, stop_grace_period: 0s,
+                               security_opt: ['no-new-privileges:true']}}"""
+    assert "Ignoring" not in swarm(lab, "stack", "deploy", "-c", "-", "strict", stdin=text).stderr
+    lab.wait_running("strict_web", 1)
+    assert "NoNewPrivs:\t1" in swarm(lab, "service", "exec", "-T", "strict_web", "cat", "/proc/1/status").stdout
+    swarm(lab, "stack", "rm", "strict")

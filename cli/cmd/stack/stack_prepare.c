@@ -124,8 +124,21 @@ static void check_build(struct deploy *d, const struct yn *service)
     }
 }
 
+static size_t count_no_new_privileges(const struct yn *service)
+{
+    const struct yn *options = yn_get(service, "security_opt");
+    size_t n = 0;
+
+    for (size_t i = 0; i < yn_count(options); i++) {
+        const char *text = yn_text(options->items[i].value);
+
+        n += text_prefix(text, "no-new-privileges") && !text_suffix(text, "false");
+    }
+    return n;
+}
+
 /* What somebody who knows the file from Compose does not expect of "stack deploy". @spec: of @service. */
-static void check_differences(struct deploy *d, const struct yn *service, const json_t *spec)
+static void check_differences(struct deploy *d, const struct yn *service, json_t *spec)
 {
     const char *name = js_str(spec, "Name");
     const struct yn *restart = yn_get(service, "restart");
@@ -134,6 +147,8 @@ static void check_differences(struct deploy *d, const struct yn *service, const 
     json_t *place;
 
     check_build(d, service);
+    if (count_no_new_privileges(service) > 0)
+        js_set_bool(spec, "TaskTemplate.ContainerSpec.Privileges.NoNewPrivileges", true);
     if (strcmp(yn_text(restart), "no") == 0 &&
         *js_str(spec, "TaskTemplate.RestartPolicy.Condition") == '\0' &&
         js_get(spec, "Mode.ReplicatedJob") == NULL && js_get(spec, "Mode.GlobalJob") == NULL &&
@@ -166,11 +181,20 @@ static int convert(struct deploy *d, struct compose *c, struct stack_files *file
     const struct compose_world world = stack_files_world(files);
     const struct yn *services = yn_get(c->root, "services");
     bool build = args_bool(d->args, "build");
+    bool ignores_security = d->as_docker;
 
     if (build || !d->as_docker)
         omit_from_unsupported(c, "build");
     if (!d->as_docker)
         omit_from_unsupported(c, "restart");
+    for (size_t i = 0; i < yn_count(services); i++) {
+        const struct yn *service = services->items[i].value;
+
+        ignores_security |=
+            yn_count(yn_get(service, "security_opt")) > count_no_new_privileges(service);
+    }
+    if (!ignores_security)
+        omit_from_unsupported(c, "security_opt");
     say_ignored(c);
     if (d->as_docker)
         say_detached(d->args);
@@ -183,8 +207,7 @@ static int convert(struct deploy *d, struct compose *c, struct stack_files *file
         compose_dependencies(c, d->stack, &world, d->wanted);
     js_set(d->wanted, "relative", adapt_relative_mounts(c, d->stack, files->dir));
     for (size_t i = 0; !d->as_docker && !d->as_project && i < yn_count(services); i++) {
-        const json_t *spec =
-            json_array_get(js_get(d->wanted, "services"), i); /* in another order */
+        json_t *spec = json_array_get(js_get(d->wanted, "services"), i); /* in another order */
 
         check_differences(d, yn_get(services, js_str(spec, "Name") + strlen(d->stack) + 1), spec);
     }
