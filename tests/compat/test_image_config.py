@@ -43,6 +43,7 @@ def test_failed_health_check_is_shown_in_inspect(lab):
     lab.api("POST", "/services/create", {"Name": "sick", "TaskTemplate": {
         "RestartPolicy": {"Condition": "none"}, "ContainerSpec": {
             "Image": "says:1", "Command": ["sh", "-c", "trap '' TERM; while :; do sleep 1; done"],
+            "Mounts": [{"Type": "tmpfs", "Target": "/log"}],  # a task with data would be left running
             "StopGracePeriod": 4000000000}}})
     wait_for("a word in ps", lambda: "(unhealthy)" in lab.docker("ps", "--format", "{{.Status}}").stdout)
     wait_for("its end", lambda: [t for t in lab.tasks("sick") if t["Status"]["State"] == "failed"], 60)

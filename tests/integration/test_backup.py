@@ -73,7 +73,7 @@ def test_follower_writes_a_backup_under_load(lab):
 def test_failed_backup_keeps_the_previous_file(lab):
     good = (lab.folder / "good").read_bytes()
     assert "not a swarm manager" in swarm(lab, 3, "backup", "--key-file", "key", "good", ok=False)
-    assert "its own key" in swarm(lab, 1, "backup", "--key-file", "key", "key", ok=False)
+    assert "its own key" in swarm(lab, 1, "backup", "--key-file", "key", "./key", ok=False)
     assert "snapshot ls" in swarm(lab, 3, "backup", "ls", ok=False)
     assert "nowhere/good" in swarm(lab, 1, "backup", "nowhere/good", ok=False)
     assert (lab.folder / "good").read_bytes() == good and sorted(os.listdir(lab.folder)) == ["good", "key"]

@@ -133,6 +133,7 @@ def test_old_state_directory_opens_without_loss(opened, commit):
         wait_for("the same tasks with new processes", lambda: set(then["tasks"]) == {
             t["ID"] for t in lab.running("steady") if lab.container_pid(t, 1) == t["Status"]["ContainerStatus"]["PID"]})
     records, availability = then.pop("records", None), then.pop("availability", None)
+    then["swarm"].pop("InitialDrainVolume", None)  # it said "move", which is the default of every cluster
     now = earlier.seen(lab, earlier.WITH_PROXY)
     for container in (s["Spec"]["TaskTemplate"]["ContainerSpec"] for s in now["services"]):
         if commit == earlier.FOURTH and "PROXY_FORMAT=2" in container.get("Env", []):  # added to replace its proxies

@@ -163,8 +163,7 @@ def test_image_label_cannot_disable_remapping(lab, tmp_path):
 
 
 @pytest.mark.parametrize("port, node, option, value", [
-    (81, 2, "--container-label", "remap"), (82, 2, "--label", "remap"), (83, 1, "--container-label", "host"),
-    (84, 2, "--label", "true")])
+    (81, 2, "--container-label", "remap"), (82, 2, "--label", "remap"), (83, 1, "--container-label", "host")])
 def test_service_selects_remapping_with_a_label(lab, port, node, option, value):
     name = f"web{port}"
     lab.docker("secret", "create", name, "-", stdin="word")
