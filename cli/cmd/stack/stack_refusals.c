@@ -33,6 +33,10 @@ void stack_refuse_at(struct deploy *d, const char *kind, const char *name, const
     va_start(ap, fmt);
     (void)vsnprintf(text, sizeof(text), fmt, ap);
     va_end(ap);
+    /* The leader repeats what the conversion has already refused, with a more exact line. */
+    for (size_t i = 0; i < js_len(d->wanted, "refusals"); i++)
+        if (text_suffix(js_text(json_array_get(js_get(d->wanted, "refusals"), i)), text))
+            return;
     stack_refuse(d, "%s%s%s", place, *place != '\0' ? ": " : "", text);
 }
 

@@ -77,13 +77,13 @@ int sw_cron_parse(const struct sw_labels *l, struct sw_cron *out, struct sw_labe
 
     if (schedule == NULL)
         return sw_label_fail(e, SW_CRON, "is required by the other swarm.cron labels");
-    if (l->mode != SW_SERVICE_REPLICATED_JOB && l->mode != SW_SERVICE_GLOBAL_JOB)
-        return sw_label_fail(e, SW_CRON, "needs the mode replicated-job or global-job");
     if (parse_schedule(schedule, sw_label_get(l, SW_CRON_TIMEZONE), &c, e) < 0 ||
         sw_setting_read(l, SW_CRON_OVERLAP, &overlap, e) < 0 ||
         sw_setting_read(l, SW_CRON_DEADLINE, &c.deadline_ns, e) < 0 ||
         sw_setting_read(l, SW_CRON_HISTORY, &history, e) < 0)
         return e->err.code;
+    if (l->mode != SW_SERVICE_REPLICATED_JOB && l->mode != SW_SERVICE_GLOBAL_JOB)
+        return sw_label_fail(e, SW_CRON, "needs the mode replicated-job or global-job");
     c.overlap = (enum sw_cron_overlap)overlap;
     c.history = (uint64_t)history;
     *out = c;
