@@ -6,6 +6,7 @@ import threading
 
 from helpers import snapshots
 from helpers.cli import swarm
+from helpers.https_lab import Https
 from helpers.inside import Netns, ask
 from helpers.lab import make_lab, wait_for
 from helpers.webhooks import HOST, serve
@@ -16,12 +17,13 @@ HOST6 = "fd00:150::250"
 # Each task's first action is a request to the outside, with the name of its service as the path.
 SERVICES = {
     "plain": (),
+    "routed": ("--label", "swarm.route=app.test,port=80"),
     "mesh": ("--network", "back", "--publish", "8080:80", "--dns", HOST),
     "direct": ("--network", "back", "--publish", "mode=host,published=8081,target=80"),
     "host": ("--network", "host"),
     "local": ("--network", "local"),
 }
-FILTERED = "plain", "mesh", "direct"
+FILTERED = "plain", "routed", "mesh", "direct"
 
 
 @contextlib.contextmanager
@@ -57,13 +59,14 @@ def test_tasks_of_a_practice_restore_reach_the_outside_only_after_the_release(tm
     def ports_answer():
         for port in 8080, 8081:
             wait_for(f"port {port}", lambda: lab.get(NEW, port) == "ok\n")
+        Https(lab, NEW).expect("app.test", "ok", node=NEW)
 
     def ways_out():
         return [connects(pid, HOST, 9000) for pid in tasks.values()] + [connects(tasks["mesh"], HOST6, 9001)]
 
     def assert_held():
         ports_answer()
-        assert ways_out() == [False] * 4 and outside.pings == []
+        assert ways_out() == [False] * 5 and outside.pings == []
         wait_for("the resolver", lambda: ask(tasks["mesh"], "direct")[1])
         assert ask(tasks["mesh"], "smtp.example.com")[0] == SERVFAIL
         wait_for("the overlay network", lambda: lab.inside(tasks["mesh"], "wget", "-qO-", "direct").stdout == "ok\n")
@@ -81,11 +84,13 @@ def test_tasks_of_a_practice_restore_reach_the_outside_only_after_the_release(tm
         with listener6, serve(lab, 9000) as outside, name_server(lab):
             swarm(lab, "init")
             lab.images("busybox")
+            Https(lab).enable()
             swarm(lab, "network", "create", "--driver", "overlay", "--ipv6", "back")
             swarm(lab, "network", "create", "--driver", "bridge", "--scope", "swarm", "local")
             for name, options in SERVICES.items():
                 swarm(lab, "service", "create", "--detach", "--name", name, *options, "busybox:1", "sh", "-c",
-                      f"wget -qO- http://{HOST}:9000/{name}; mkdir /www; echo ok >/www/index.html; exec httpd -f -h /www")
+                      f"wget -qO- http://{HOST}:9000/{name}; "
+                      "mkdir /www; echo ok >/www/index.html; exec httpd -f -h /www")
             wait_for("the requests", all_have_connected, 60)
             (tmp_path / "key").write_text(snapshots.schedule(lab, snapshots.quick_repository(tmp_path / "repository")))
             snapshots.create(lab)
