@@ -308,20 +308,38 @@ int sw_template_fill_variable(const char *variable, const struct sw_template *t,
                                                                   : 0;
 }
 
+static bool remove_any(struct sw_tmpl_value *s, const char *set)
+{
+    size_t n = 0;
+
+    while (n < s->len && s->bytes[n] != '\0' && strchr(set, s->bytes[n]) != NULL)
+        n++;
+    *s = sw_tmpl_bytes(s->bytes + n, s->len - n);
+    return n > 0;
+}
+
 bool sw_template_calls_secret(struct sw_tmpl_value text)
 {
+    static const char name[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-.";
     const char *open;
 
     while (text.len > 0 && (open = sw_memmem(text.bytes, text.len, "{{", 2)) != NULL) {
+        bool has_space;
+
         text = sw_tmpl_bytes(open + 2, text.len - (size_t)(open + 2 - text.bytes));
-        while (remove_prefix(&text, " ") || remove_prefix(&text, "-"))
-            ;
+        (void)remove_any(&text, " -");
         if (!remove_prefix(&text, "secret"))
             continue;
-        while (remove_prefix(&text, " "))
-            ;
-        if (remove_prefix(&text, "\"") || remove_prefix(&text, "'") || remove_prefix(&text, "`"))
+        has_space =
+            remove_any(&text, " ") && !remove_prefix(&text, "-") && !remove_prefix(&text, ".");
+        if (remove_any(&text, "\"'`"))
             return true;
+        /* The quotes are gone if a command has been split into words. */
+        if (has_space && remove_any(&text, name)) {
+            (void)remove_any(&text, " -");
+            if (remove_prefix(&text, "}}"))
+                return true;
+        }
     }
     return false;
 }

@@ -68,7 +68,7 @@ bool sw_template_has_secret(const char *variable);
 int sw_template_fill_variable(const char *variable, const struct sw_template *t,
                               struct sw_template_result *out, struct sw_err *err);
 
-/** sw_template_calls_secret() - whether @text has an action that begins with "secret" and a quoted name.
+/** sw_template_calls_secret() - whether @text has an action that begins with "secret" and a name.
  * Where nothing expands that, the text itself would become the password. */
 bool sw_template_calls_secret(struct sw_tmpl_value text);
 #define SW_TEMPLATE_OF_OTHERS "For a template of another program, write {{(secret ...)}}"

@@ -2,6 +2,7 @@
 #include "manager/api/control/templates.h"
 
 #include "common/base/alloc.h"
+#include "common/base/buf.h"
 #include "common/rules/limit.h"
 #include "common/template/service.h"
 #include "manager/view/level.h"
@@ -169,13 +170,14 @@ int templates_check_fields(const Swarm__V1__ServiceSpec *spec, struct sw_err *er
     return check_fields(spec, &has_actions, err);
 }
 
+/* A command that was written as one string has been split at the spaces of the action. */
 static bool any_calls_secret(char *const *words, size_t n)
 {
-    for (size_t i = 0; i < n; i++) {
-        if (sw_template_calls_secret(sw_tmpl_string(words[i])))
-            return true;
-    }
-    return false;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf line = SW_BUF_INIT;
+
+    for (size_t i = 0; i < n; i++)
+        sw_buf_printf(&line, "%s ", words[i]);
+    return sw_template_calls_secret(sw_tmpl_string(sw_buf_str(&line)));
 }
 
 int templates_check_commands(const Swarm__V1__ServiceSpec *spec, struct sw_err *err)

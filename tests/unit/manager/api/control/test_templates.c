@@ -116,8 +116,10 @@ static void config_that_calls_secret_needs_a_template_driver(void **state)
     (void)state;
     assert_int_equal(create_config("a", "", "password={{- secret  'db'}}"), SW_E_INVALID);
     assert_non_null(strstr(err.msg, "template_driver: golang"));
-    assert_int_equal(
-        create_config("a", "", "{{with secret \"db\"}} {{(secret \"db\")}} {{secret}}"), 0);
+    assert_int_equal(create_config("a", "",
+                                   "{{with secret \"db\"}} {{(secret \"db\")}} {{secret}} {{ "
+                                   "secret -}} {{secret_key}} {{ secret or b }} {{secret .Path}}"),
+                     0);
     assert_int_equal(create_config("b", "golang", "password={{secret \"db\"}}"), 0);
 }
 
@@ -131,6 +133,26 @@ static void secret_in_a_command_is_refused_unless_it_is_stored(void **state)
     assert_int_equal(control_validate_service(spec, NULL, &err), SW_E_INVALID);
     assert_non_null(strstr(err.msg, "is not expanded in a command"));
     assert_int_equal(control_validate_service(spec, spec, &err), 0);
+}
+
+static void secret_in_a_command_is_refused_after_it_was_split(void **state)
+{
+    static const char *const commands[][4] = {
+        { "{{secret", "db}}" },
+        { "{{", "secret", "db", "}}" },
+        { "--pass={{secret db-2}}" },
+    };
+
+    (void)state;
+    for (size_t i = 0; i < SW_ARRAY_LEN(commands); i++) {
+        SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *spec = spec_of(build_service("app", 1));
+        Swarm__V1__ContainerSpec *c = spec->task->container;
+
+        for (size_t k = 0; k < 4 && commands[i][k] != NULL; k++)
+            pb_add(&c->n_args, &c->args, sw_strdup(commands[i][k]));
+        assert_int_equal(control_validate_service(spec, NULL, &err), SW_E_INVALID);
+        assert_non_null(strstr(err.msg, "is not expanded in a command"));
+    }
 }
 
 /* The service "app" gets all secrets and configs. */
@@ -239,6 +261,7 @@ int main(void)
         T(content_without_a_template_driver_is_not_checked),
         T(config_that_calls_secret_needs_a_template_driver),
         T(secret_in_a_command_is_refused_unless_it_is_stored),
+        T(secret_in_a_command_is_refused_after_it_was_split),
         T(service_needs_the_secrets_of_the_branches_that_it_takes),
         T(variable_can_use_only_the_secrets_of_its_service),
         T(variable_depends_on_the_secrets_that_its_secret_includes),
