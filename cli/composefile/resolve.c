@@ -75,7 +75,7 @@ void resolve_variables(struct yn *pairs, const struct compose_world *w)
         if (value == NULL)
             continue;
         yn_replace(&item->value, yn_string(value, item->value));
-        unset_insert(w->unset, item->key, value);
+        unset_insert(w->unset, item->key, value, false);
         unset_end_node(w->unset, item->value);
     }
 }

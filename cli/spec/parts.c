@@ -355,10 +355,8 @@ static int env_line(const char *line, const struct env_source *from, struct strv
     if (!sw_text_is_utf8(line))
         return sw_err_set(err, SW_E_INVALID, SW_TEXT_NOT_UTF8);
     value = text_cut(line, '=', &key);
-    if (*key == '\0')
-        return sw_err_set(err, SW_E_INVALID, "no variable name on line '%s'", line);
-    if (strpbrk(key, " \t") != NULL)
-        return sw_err_set(err, SW_E_INVALID, "variable '%s' contains whitespaces", key);
+    if (*key == '\0' || strpbrk(key, " \t") != NULL) /* the line may have a password */
+        return sw_err_set(err, SW_E_INVALID, "not of the form NAME=value");
     if (value != NULL)
         strv_take(out, cli_printf("%s=%s", key, value));
     else if (from->lookup(from->arg, key) != NULL)

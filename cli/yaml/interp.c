@@ -20,10 +20,10 @@ static size_t name_len(const char *s)
 }
 
 /* Appends the value of a variable. One that is unset is recorded for a warning. */
-static int put_variable(struct sw_buf *out, const char *name, const char *value, struct interp *x,
-                        struct sw_err *err)
+static int put_variable(struct sw_buf *out, const char *name, const char *value, bool has_braces,
+                        struct interp *x, struct sw_err *err)
 {
-    unset_insert(x->table, name, value);
+    unset_insert(x->table, name, value, has_braces);
     if (value == NULL) {
         if (!strv_has(&x->unset, name))
             strv_add(&x->unset, name);
@@ -79,7 +79,7 @@ static int braced(struct sw_buf *out, const char *body, struct interp *x, struct
     if (*op == '+')
         return put_operand(out, given ? op + 1 : "", x, err);
     if (*op == '\0' || given)
-        return put_variable(out, name, value, x, err);
+        return put_variable(out, name, value, true, x, err);
     if (*op == '-')
         return put_operand(out, op + 1, x, err);
     return sw_err_set(err, SW_E_NOT_FOUND, "required variable %s is missing a value: %s", name,
@@ -109,7 +109,7 @@ static int one(struct sw_buf *out, const char *s, struct interp *x, struct sw_er
     if (n > 0) {
         SW_CLEANUP(sw_free_ptr) char *name = cli_strndup(s, n);
 
-        if (put_variable(out, name, x->lookup(x->arg, name), x, err) < 0)
+        if (put_variable(out, name, x->lookup(x->arg, name), false, x, err) < 0)
             return err->code;
     }
     return (int)n;

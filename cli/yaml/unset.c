@@ -6,7 +6,7 @@
 #include "cli/base/text.h"
 
 /* The members of a table. Each is {name: "file:line"}, and VALUES has one such object for each value. */
-#define CURRENT "current" /* the position is null where it is that of the current value */
+#define CURRENT "current" /* for the current value's own, whether it has braces */
 #define VALUES  "values"
 #define MET     "met"
 #define USED    "used"
@@ -19,10 +19,10 @@ static void add_causes(json_t *table, const char *member, const char *value)
         (void)json_object_update_missing(js_obj(table, member), causes);
 }
 
-void unset_insert(json_t *table, const char *name, const char *value)
+void unset_insert(json_t *table, const char *name, const char *value, bool has_braces)
 {
     if (table != NULL && value == NULL) {
-        (void)json_object_set_new(js_obj(table, CURRENT), name, json_null());
+        (void)json_object_set_new(js_obj(table, CURRENT), name, json_boolean(has_braces));
     } else if (js_len(table, VALUES) > 0) {
         SW_CLEANUP(sw_free_ptr) char *pair = cli_printf("%s=%s", name, value);
 
@@ -44,9 +44,9 @@ static void end_value(json_t *table, const char *value, const char *owner, const
     json_object_foreach(js_get(table, CURRENT), name, origin)
     {
         /* In PASSWORD=abc$def, the name is the rest of the password. */
-        bool hide = owner != NULL && strpbrk(name, "abcdefghijklmnopqrstuvwxyz") != NULL;
+        bool hide = owner != NULL && json_is_false(origin);
 
-        if (json_is_null(origin))
+        if (json_is_boolean(origin))
             js_put(causes, hide ? hidden : name, place);
         else
             (void)json_object_set(causes, name, origin);

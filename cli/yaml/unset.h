@@ -13,7 +13,7 @@
 #include "cli/yaml/tree.h"
 
 /** unset_insert() - the variable @name becomes part of the current value. @value: NULL if it is unset. */
-void unset_insert(json_t *table, const char *name, const char *value);
+void unset_insert(json_t *table, const char *name, const char *value, bool has_braces);
 /** unset_end_node() - the current value is that of @n. */
 void unset_end_node(json_t *table, const struct yn *n);
 /** unset_end_pair() - the current value is that of @pair, "NAME=value", in a file of variables. */

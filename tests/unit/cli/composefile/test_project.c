@@ -38,7 +38,7 @@ static int read_file(void *arg, const char *path, struct sw_buf *out, struct sw_
         { "/p/two.yaml", "services: {db: {image: other}}\n---\nservices: {db: {user: u}}" },
         { "/p/own.env", "URL=db:${PORT}" },
         { "/p/vars/.env",
-          "UNUSED=$NOBODY\nAUTH=u:${PASSWORD}\nURL=$AUTH@db\nKEY=abc$def\nE=$GONE\nE=\n" },
+          "UNUSED=$NOBODY\nAUTH=u:${password}\nURL=$AUTH@db\nKEY=abc$DEF\nE=$GONE\nE=\n" },
         { "/p/vars/url.yaml", "services: {db: {image: i, command: '$URL $E'}}" },
         { "/p/vars/key.yaml", "services: {db: {image: i, environment: [KEY]}}" },
         { "/p/base.yaml", "services: {a: {image: i, user: $A}, b: {image: i, user: $B}}" },
@@ -374,7 +374,7 @@ static void unset_variables_that_take_effect_are_found(void **state)
                  NULL, "one:1 A;one:2 B;/p/own.env:1 PORT;one:3 C;");
     expect_unset("x-a: &a {user: $A}\nservices: {web: {image: i, <<: *a}}", NULL, "one:1 A;");
     expect_unset(WEB "    extends: {file: base.yaml, service: a}", NULL, "/p/base.yaml:1 A;");
-    expect_unset("include: [vars/url.yaml]", NULL, "/p/vars/.env:2 PASSWORD;");
+    expect_unset("include: [vars/url.yaml]", NULL, "/p/vars/.env:2 password;");
     expect_unset("include: [vars/key.yaml]", NULL, "/p/vars/.env:4 the text after \"$\" in KEY;");
     expect_unset("x-a: $A\nservices: {web: {image: $B, user: $C}}", NULL,
                  "one:2 B;one:2 C;"); /* an error */

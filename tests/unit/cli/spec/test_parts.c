@@ -145,9 +145,9 @@ static void env_files(void **state)
     assert_string_equal(out.v[3], "E=");
     strv_fini(&out);
     assert_int_equal(ENV_FILE("=x\n"), SW_E_INVALID);
-    assert_string_equal(err.msg, "invalid env file (f:1): no variable name on line '=x'");
+    assert_string_equal(err.msg, "invalid env file (f:1): not of the form NAME=value");
     assert_int_equal(ENV_FILE("\nA B=x\n"), SW_E_INVALID);
-    assert_string_equal(err.msg, "invalid env file (f:2): variable 'A B' contains whitespaces");
+    assert_string_equal(err.msg, "invalid env file (f:2): not of the form NAME=value");
     strv_fini(&out);
 }
 

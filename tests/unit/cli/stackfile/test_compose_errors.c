@@ -120,7 +120,7 @@ static void what_makes_no_sense(void **state)
     expect(WEB "    env_file: nosuch\n",
            "one.yml:4: services.web.env_file: open /proj/nosuch: no such file or directory");
     expect(WEB "    env_file: bad.env\n", "one.yml:4: services.web.env_file: invalid env file "
-                                          "(/proj/bad.env:1): no variable name on line '=x'");
+                                          "(/proj/bad.env:1): not of the form NAME=value");
     expect(WEB "secrets:\n  s: {file: nosuch}\n",
            "one.yml:5: secrets.s.file: open /proj/nosuch: no such file or directory");
     expect(WEB "secrets:\n  s: {labels: {a: b}}\n",
