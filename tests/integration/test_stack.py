@@ -308,7 +308,7 @@ def test_build_replaces_tasks_only_if_the_image_changed(lab, tmp_path):
 secrets:
   token: {environment: TOKEN}
 """)
-    assert "services.web: invalid image reference: no image specified; use --build" in deploy().stderr
+    assert "services.web.build: without --build" in deploy().stderr
     r = deploy("--build")
     assert r.returncode == 0 and "Ignoring" not in r.stderr, r.stdout + r.stderr
     wait_content(lab, "Site_web", "/page", "one", "one")
@@ -515,6 +515,8 @@ def test_keys_that_differ_from_compose_are_refused(lab, tmp_path):
         "c.yml:2: services.web.build: without --build, the service would run an earlier build of app:7",
         'c.yml:3: restart: "no" has no effect in a stack file, so service s_seed would run again and again',
         "c.yml:4: network_mode has no effect in a stack file, so service s_alone would reach the outside directly"]
+    (tmp_path / "link.env").symlink_to(".env")
+    assert "reads .env" not in swarm(lab, *words, "--env-file", "link.env", cwd=tmp_path, fails=True).stderr
     assert "services.web" not in swarm(lab, *words, "--build=false", cwd=tmp_path, fails=True).stderr
     with socket.socket() as unused:  # the warnings come before the first request
         unused.bind(("127.0.0.1", 0))

@@ -45,15 +45,13 @@ const struct option deploy_project_options[] = {
 
 struct loading {
     struct composing project;
-    struct strv read; /* the files that were read, as they are shown */
     struct deploy *d;
-    json_t *unset;
+    struct stack_files *files;
 };
 
 static void loading_fini(struct loading *l)
 {
     compose_files_fini(&l->project);
-    strv_fini(&l->read);
 }
 
 static const char *lookup(void *loading, const char *name)
@@ -63,12 +61,7 @@ static const char *lookup(void *loading, const char *name)
 
 static int read_and_record(void *loading, const char *path, struct sw_buf *out, struct sw_err *err)
 {
-    struct loading *l = loading;
-    int r = stack_world.read(NULL, path, out, err);
-
-    if (r == 0 && !strv_has(&l->read, stack_shown_path(path)))
-        strv_add(&l->read, stack_shown_path(path));
-    return r;
+    return stack_read_file(((struct loading *)loading)->files, path, out, err);
 }
 
 /* The variables of staging must not reach the stack of production because a name was forgotten. */
@@ -125,10 +118,10 @@ static void refuse_override(struct deploy *d, struct strv *files)
     strv_remove(files, 1);
 }
 
-static int load_tree(struct loading *l, struct strv *paths, struct yn **out, struct sw_err *err)
+static int load_tree(struct loading *l, struct yn **out, struct sw_err *err)
 {
     const struct compose_world world = { lookup, read_and_record, stack_world.warn, NULL,
-                                         l,      l->unset };
+                                         l,      l->files->unset };
     struct composing *x = &l->project;
     struct project_options o = { .for_stack = true, .world = &world };
     SW_CLEANUP(strv_fini) struct strv files = { 0 };
@@ -139,11 +132,13 @@ static int load_tree(struct loading *l, struct strv *paths, struct yn **out, str
         return sw_err_set(
             err, SW_E_NOT_FOUND,
             "no compose.yaml or docker-compose.yml in %s or above it; name a file with -f", x->dir);
+    for (size_t i = 0; i < x->env_files.n; i++)
+        strv_add(&l->files->env_files, x->env_files.v[i]);
     if (x->files.n == 2 && !names_files(x))
         refuse_override(l->d, &x->files);
     for (size_t i = 0; i < x->variables.n; i++) {
         if (text_prefix(x->variables.v[i], "COMPOSE_"))
-            unset_use_pair(l->unset, x->variables.v[i]);
+            unset_use_pair(l->files->unset, x->variables.v[i]);
     }
     for (size_t i = 0; i < x->files.n; i++)
         strv_add(&files, stack_shown_path(x->files.v[i]));
@@ -151,23 +146,7 @@ static int load_tree(struct loading *l, struct strv *paths, struct yn **out, str
     o.inactive_writable = &l->d->inactive_writable;
     o.files = files;
     o.profiles = x->profiles;
-    return project_load_tree(&o, paths, out, err);
-}
-
-static void print_files(const struct loading *l, const char *stack)
-{
-    SW_CLEANUP(sw_free_ptr) char *list = strv_join(&l->read, ", ");
-
-    escape_printf(stdout, "Stack %s, from %s\n", stack, list);
-    fflush(stdout);
-}
-
-static bool reads_replaced_dotenv(const struct loading *l)
-{
-    SW_CLEANUP(sw_free_ptr) char *dotenv = normalize_path(".env", l->project.dir);
-    const struct strv *given = &l->project.env_files;
-
-    return given->n > 0 && !strv_has(given, dotenv) && strv_has(&l->read, stack_shown_path(dotenv));
+    return project_load_tree(&o, &l->files->names, out, err);
 }
 
 int deploy_load(struct deploy *d, struct stack_files *files, struct compose *out,
@@ -176,19 +155,21 @@ int deploy_load(struct deploy *d, struct stack_files *files, struct compose *out
     SW_CLEANUP(loading_fini)
     struct loading l = { .project = { .cli = d->cli, .args = d->args, .options = d->args },
                          .d = d,
-                         .unset = files->unset };
+                         .files = files };
+    SW_CLEANUP(sw_free_ptr) char *read = NULL;
 
     *out = (struct compose){ 0 };
-    if (load_tree(&l, &files->names, &out->root, err) < 0)
+    if (load_tree(&l, &out->root, err) < 0)
         return err->code;
     d->stack = d->project_name = cli_strdup(yn_text(yn_get(out->root, "name")));
     d->project_dir = cli_strdup(l.project.dir);
     files->dir = cli_strdup(l.project.dir);
     files->dotenv = l.project.variables;
     l.project.variables = (struct strv){ 0 };
-    files->reads_dotenv = reads_replaced_dotenv(&l);
-    print_files(&l, d->stack);
-    if (project_find_private(d, &l.read, &files->names, out->root, err) < 0)
+    read = strv_join(&files->read, ", ");
+    escape_printf(stdout, "Stack %s, from %s\n", d->stack, read);
+    fflush(stdout);
+    if (project_find_private(d, &files->read, &files->names, out->root, err) < 0)
         return err->code;
     return adapt_project(out, d->project_dir, &stack_world, err);
 }

@@ -23,8 +23,9 @@ struct stack_files {
     char *dir;
     struct strv dotenv; /* variables from --env-file, or the ".env" next to the first file */
     size_t n;
-    json_t *unset;     /* the table of cli/yaml/unset.h; NULL if unset variables get warnings */
-    bool reads_dotenv; /* although --env-file replaces it */
+    json_t *unset;         /* the table of cli/yaml/unset.h; NULL if unset variables get warnings */
+    struct strv env_files; /* those that replace ".env" */
+    struct strv read;      /* of stack_read_file(), as they are shown */
 };
 
 /**
@@ -36,6 +37,10 @@ int stack_load(const struct cli *cli, const struct args *args, struct stack_file
                struct compose *out, struct sw_err *err);
 void stack_unload(struct stack_files *files, struct compose *c);
 extern const struct compose_world stack_world; /* this process: its environment and files */
+/** stack_read_file() - stack_world.read, which also records @path in @files, a struct stack_files. */
+int stack_read_file(void *files, const char *path, struct sw_buf *out, struct sw_err *err);
+/** stack_shown_path() - the part of @path below the working directory, or all of it. Borrowed. */
+const char *stack_shown_path(const char *path);
 /** stack_files_world() - like stack_world, with the variables of the ".env" in @files (borrowed). */
 struct compose_world stack_files_world(struct stack_files *files);
 

@@ -15,7 +15,7 @@
 
 #define IMAGE "TaskTemplate.ContainerSpec.Image"
 
-int stack_name_built_images(const struct deploy *d, struct compose *c, struct sw_err *err)
+void stack_name_built_images(const struct deploy *d, struct compose *c)
 {
     const struct yn *services = yn_get(c->root, "services");
 
@@ -25,15 +25,10 @@ int stack_name_built_images(const struct deploy *d, struct compose *c, struct sw
         SW_CLEANUP(sw_free_ptr) char *name = cli_printf("%s-%s", d->stack, services->items[i].key);
         SW_CLEANUP(sw_free_ptr) char *image = text_lower(name);
 
-        if (build == NULL || *yn_text(yn_get(service, "image")) != '\0')
-            continue;
-        if (args_bool(d->args, "build"))
+        if (build != NULL && *yn_text(yn_get(service, "image")) == '\0' &&
+            (args_bool(d->args, "build") || !d->as_docker))
             yn_set(service, "image", yn_string(image, build));
-        else if (!d->as_docker)
-            return yn_fail(service, err,
-                           "invalid image reference: no image specified; use --build to build it");
     }
-    return 0;
 }
 
 /* Appends the option for the secret @use of a build to the array @out. */

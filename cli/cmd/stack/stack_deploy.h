@@ -54,8 +54,6 @@ char *stack_command(const struct deploy *d, const char *options);
 /** stack_refuse_variables() - refuse the unset variables of @files, and its use of a replaced ".env".
  * @loaded: as for unset_found(). */
 void stack_refuse_variables(struct deploy *d, const struct stack_files *files, bool loaded);
-/** stack_shown_path() - the part of @path below the working directory, or all of it. Borrowed. */
-const char *stack_shown_path(const char *path);
 /** stack_diff() - print what stack_apply() would do. Return: also the status for --exit-code. */
 int stack_diff(struct deploy *d, struct sw_err *err);
 /** stack_apply() - after stack_build(), change the cluster and wait. Return: also an exit status. */
@@ -181,9 +179,9 @@ int stack_post_service(const struct deploy *d, const struct stack_post *post, js
 
 /* ---- stack_build.c --------------------------------------------------------------------------- */
 
-/** stack_name_built_images() - with --build, give the services of @c that have "build" and no "image"
- * the image "<stack>-<service>". Return: 0; SW_E_INVALID if there is one without --build. */
-int stack_name_built_images(const struct deploy *d, struct compose *c, struct sw_err *err);
+/** stack_name_built_images() - give the services of @c that have "build" and no "image" the image
+ * "<stack>-<service>". As "docker", it does so only with --build. */
+void stack_name_built_images(const struct deploy *d, struct compose *c);
 /** stack_read_builds() - fill d->builds. Return: 0; SW_E_INVALID. */
 int stack_read_builds(struct deploy *d, const struct compose *c, struct stack_files *files,
                       struct sw_err *err);

@@ -17,6 +17,23 @@ static int read_file(void *arg, const char *path, struct sw_buf *out, struct sw_
     return cmd_read(path, FILE_MAX_BYTES, out, err);
 }
 
+const char *stack_shown_path(const char *path)
+{
+    SW_CLEANUP(sw_free_ptr) char *here = cmd_absolute("");
+
+    return text_prefix(path, here) && path[strlen(here)] == '/' ? path + strlen(here) + 1 : path;
+}
+
+int stack_read_file(void *files, const char *path, struct sw_buf *out, struct sw_err *err)
+{
+    struct strv *read = &((struct stack_files *)files)->read;
+    int r = read_file(NULL, path, out, err);
+
+    if (r == 0 && !strv_has(read, stack_shown_path(path)))
+        strv_add(read, stack_shown_path(path));
+    return r;
+}
+
 static void warn(void *arg, const char *text)
 {
     (void)arg;
@@ -66,34 +83,11 @@ static int read_variables(struct stack_files *files, const struct strv *given, b
 
     world.unset = files->unset;
     for (size_t i = 0; i < given->n; i++) {
+        strv_add(&files->env_files, given->v[i]);
         if (project_dotenv(&world, given->v[i], true, &files->dotenv, err) < 0)
             return err->code;
     }
     return given->n > 0 || docker ? 0 : project_dotenv(&world, path, false, &files->dotenv, err);
-}
-
-static bool reads_replaced_dotenv(const struct compose *c, const char *dir,
-                                  const struct strv *given)
-{
-    SW_CLEANUP(sw_free_ptr) char *dotenv = normalize_path(".env", dir);
-    const struct yn *services = yn_get(c->root, "services");
-    bool reads = false;
-
-    for (size_t i = 0; i < yn_count(services); i++) {
-        const struct yn *list = yn_get(services->items[i].value, "env_file");
-
-        for (size_t k = 0; k < yn_count(list); k++) {
-            SW_CLEANUP(sw_free_ptr) char *path = normalize_path(yn_text(list->items[k].value), dir);
-
-            reads |= strcmp(path, dotenv) == 0;
-        }
-    }
-    for (size_t i = 0; i < given->n; i++) {
-        SW_CLEANUP(sw_free_ptr) char *path = cmd_absolute(given->v[i]);
-
-        reads &= strcmp(path, dotenv) != 0;
-    }
-    return reads && given->n > 0;
 }
 
 int stack_load(const struct cli *cli, const struct args *args, struct stack_files *files,
@@ -103,7 +97,7 @@ int stack_load(const struct cli *cli, const struct args *args, struct stack_file
     /* When called as "docker", behave like Docker's client: do not warn about unset variables, and
      * do not read ".env". */
     bool docker = strcmp(cli->program, "docker") == 0;
-    const struct compose_world world = { lookup, read_file,   warn, docker ? NULL : warn,
+    const struct compose_world world = { lookup, stack_read_file, warn, docker ? NULL : warn,
                                          files,  files->unset };
 
     *out = (struct compose){ 0 };
@@ -125,12 +119,8 @@ int stack_load(const struct cli *cli, const struct args *args, struct stack_file
         files->sources[i] = (struct compose_source){ strcmp(name, "-") == 0 ? "<stdin>" : name,
                                                      files->dir, &files->texts[i] };
     }
-    if (compose_load(out, files->sources, files->n, !args_bool(args, "skip-interpolation"), &world,
-                     err) < 0)
-        return err->code;
-    files->reads_dotenv =
-        !docker && reads_replaced_dotenv(out, files->dir, args_list(args, "env-file"));
-    return 0;
+    return compose_load(out, files->sources, files->n, !args_bool(args, "skip-interpolation"),
+                        &world, err);
 }
 
 void stack_unload(struct stack_files *files, struct compose *c)
@@ -143,6 +133,8 @@ void stack_unload(struct stack_files *files, struct compose *c)
     sw_free(files->dir);
     strv_fini(&files->names);
     strv_fini(&files->dotenv);
+    strv_fini(&files->env_files);
+    strv_fini(&files->read);
     json_decref(files->unset);
     *files = (struct stack_files){ 0 };
 }

@@ -198,8 +198,8 @@ static int convert(struct deploy *d, struct compose *c, struct stack_files *file
     say_ignored(c);
     if (d->as_docker)
         say_detached(d->args);
-    if (stack_name_built_images(d, c, err) < 0 ||
-        compose_convert(c, d->stack, &world, &d->wanted, err) < 0)
+    stack_name_built_images(d, c);
+    if (compose_convert(c, d->stack, &world, &d->wanted, err) < 0)
         return err->code;
     for (size_t i = 0; i < js_len(d->wanted, "refusals"); i++)
         stack_refuse(d, "%s", js_text(json_array_get(js_get(d->wanted, "refusals"), i)));

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * stack_refusals.c - the list of a deploy's refusals, and the texts that several of them share. */
 #include <string.h>
+#include <sys/stat.h>
 
 #include "cli/base/text.h"
 #include "cli/cmd/stack/stack_deploy.h"
@@ -40,13 +41,6 @@ void stack_refuse_at(struct deploy *d, const char *kind, const char *name, const
     stack_refuse(d, "%s%s%s", place, *place != '\0' ? ": " : "", text);
 }
 
-const char *stack_shown_path(const char *path)
-{
-    SW_CLEANUP(sw_free_ptr) char *here = cmd_absolute("");
-
-    return text_prefix(path, here) && path[strlen(here)] == '/' ? path + strlen(here) + 1 : path;
-}
-
 /* @args may be NULL. */
 static void put_options(struct sw_buf *out, const struct args *args)
 {
@@ -84,13 +78,27 @@ char *stack_command(const struct deploy *d, const char *options)
     return cli_take(&text);
 }
 
+static bool reads_replaced_dotenv(const struct stack_files *files)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *dotenv = files->dir != NULL ? normalize_path(".env", files->dir) : NULL;
+    struct stat own, given;
+
+    if (files->env_files.n == 0 || dotenv == NULL ||
+        !strv_has(&files->read, stack_shown_path(dotenv)) || stat(dotenv, &own) < 0)
+        return false;
+    for (size_t i = 0; i < files->env_files.n; i++) { /* one may be a link to the other */
+        if (stat(files->env_files.v[i], &given) == 0 && given.st_dev == own.st_dev &&
+            given.st_ino == own.st_ino)
+            return false;
+    }
+    return true;
+}
+
 void stack_refuse_variables(struct deploy *d, const struct stack_files *files, bool loaded)
 {
-    const struct strv *given = args_list(d->args, "env-file");
-    const char *listed = cmd_getenv(NULL, "COMPOSE_ENV_FILES");
-    const char *file = given->n > 0                                         ? given->v[given->n - 1]
-                       : d->as_project && listed != NULL && *listed != '\0' ? listed
-                                                                            : ".env";
+    const struct strv *given = &files->env_files;
+    const char *file = given->n > 0 ? stack_shown_path(given->v[given->n - 1]) : ".env";
     json_t *found = unset_found(files->unset, loaded);
     SW_CLEANUP(sw_buf_fini) struct sw_buf list = SW_BUF_INIT;
     const char *name;
@@ -110,11 +118,11 @@ void stack_refuse_variables(struct deploy *d, const struct stack_files *files, b
             "  If X is meant to be empty, set X= there, or write ${X:-}.\n"
             "  If the \"$\" is meant literally, as for a shell in the container, write \"$$\".",
             n, n > 1 ? "s are" : " is", sw_buf_str(&list), file);
-    if (files->reads_dotenv)
+    if (reads_replaced_dotenv(files))
         stack_refuse(d,
                      "env_file or include reads .env, although %s replaces it\n"
                      "  To use only the new file, write env_file: ${ENV_FILE:-.env} there, and set "
                      "ENV_FILE in %s to its own path.\n"
                      "  To use both, pass --env-file for .env first, and then for the other.",
-                     given->n > 0 ? "--env-file" : "COMPOSE_ENV_FILES", file);
+                     args_set(d->args, "env-file") ? "--env-file" : "COMPOSE_ENV_FILES", file);
 }
