@@ -64,7 +64,7 @@ static void warn(void *arg, const char *text)
 
 static json_t *load(const char *one, const char *two, struct sw_err *err)
 {
-    static const struct compose_world world = { lookup, read_file, warn, NULL, NULL, NULL };
+    static const struct compose_world world = { lookup, read_file, warn, warn, NULL, NULL };
     struct project_options o = { .name = "", .dir = "/p", .world = &world };
     json_auto_t *inactive = NULL;
     json_t *model = NULL;
