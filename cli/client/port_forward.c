@@ -263,14 +263,19 @@ static int wait_for_events(struct loop *l)
     return poll(l->fds, n, ready ? 0 : RETRY_MS);
 }
 
-/* A peer without an open socket on this machine cannot be another user who reads the answer. Under
- * WSL it is the browser of Windows. */
-static bool is_other_user(int fd)
+/* Under WSL, a program of Windows has no socket in this kernel. A peer that has closed or reset the
+ * connection has no owner either, but what it has sent would still be executed. */
+static bool refuses_user(int fd)
 {
     struct sw_tcp_owner o;
+    struct sockaddr_in peer;
     const int r = sw_tcp_owner(fd, &o);
 
-    return r < 0 ? r != -ENOENT : o.uid != 0 && o.uid != getuid();
+    if ((r == 0 ? o.uid == 0 || o.uid == getuid() : r == -ENOENT) &&
+        getpeername(fd, (struct sockaddr *)&peer, &(socklen_t){ sizeof(peer) }) == 0)
+        return false;
+    fputs("Refused a connection of another user, or one that was already closed\n", stderr);
+    return true;
 }
 
 /* One for each listener, so that established connections are served between two TLS handshakes. */
@@ -282,7 +287,7 @@ static void accept_connections(struct loop *l)
         if (l->fds[i].revents == 0)
             continue;
         fd = accept(l->o->listeners[i], NULL, NULL);
-        if (fd >= 0 && l->o->own_user && is_other_user(fd))
+        if (fd >= 0 && l->o->own_user && refuses_user(fd))
             (void)close(fd);
         else if (fd >= 0)
             l->connections[l->n++] = connection_new(fd, i);

@@ -53,9 +53,11 @@ int sw_tcp_owner(int fd, struct sw_tcp_owner *out)
         return -errno;
     n -= (ssize_t)NLMSG_LENGTH(sizeof(reply.m));
     /* The kernel falls back to a listener with that address, and reports a closed socket as root's. */
-    if (n < 0 || reply.h.nlmsg_type != SOCK_DIAG_BY_FAMILY || reply.m.idiag_inode == 0 ||
+    if (n < 0 || reply.h.nlmsg_type != SOCK_DIAG_BY_FAMILY ||
         reply.m.id.idiag_dport != request.r.id.idiag_dport)
         return -ENOENT;
+    if (reply.m.idiag_inode == 0)
+        return -ECONNRESET;
     *out = (struct sw_tcp_owner){ .uid = reply.m.idiag_uid };
     for (struct rtattr *a = reply.attributes; RTA_OK(a, n); a = RTA_NEXT(a, n)) {
         if (a->rta_type == INET_DIAG_CGROUP_ID && RTA_PAYLOAD(a) == sizeof(out->cgroup))

@@ -15,8 +15,8 @@ struct sw_tcp_owner { /* of the process that created the socket */
  * sw_tcp_owner() - the owner of the socket that @fd is connected to, or of @fd if that listens
  *
  * Any thread; does not block. syscalls: socket(AF_NETLINK, NETLINK_SOCK_DIAG)
- * Return: 0; -ENOENT if no process in this network namespace has that socket open, or if the kernel
- * lacks tcp_diag; -ENOSYS on other systems than Linux; -errno.
+ * Return: 0; -ENOENT if this network namespace has no such socket, or if the kernel lacks tcp_diag;
+ * -ECONNRESET if its process has closed it; -ENOSYS on other systems than Linux; -errno.
  */
 int sw_tcp_owner(int fd, struct sw_tcp_owner *out);
 

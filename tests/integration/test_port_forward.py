@@ -9,6 +9,7 @@ import ctypes
 import os
 import re
 import select
+import signal
 import socket
 import struct
 import subprocess
@@ -86,6 +87,7 @@ def forwarding(lab, *command, transport="socket"):
             s = stack.enter_context(socket_in(namespace))
             s.connect(("127.0.0.1", port))
             return s
+        connect.port, connect.process = port, process
         yield connect
         assert process.poll() is None
 
@@ -170,6 +172,31 @@ def test_server_may_listen_on_a_single_address(lab):
             near, far = pair()
             send_and_end(far, b"hello")
             assert read_all(near) == b"hello"
+
+
+def test_only_the_own_user_reaches_the_port(lab):
+    with listen_in_task(lab) as server, \
+            forwarding(lab, "service", "forward", "db", f"0:{server.getsockname()[1]}") as connect:
+        def connect_as_nobody():
+            s = socket_in(f"/run/netns/swl-{lab.name}-client")
+            os.fchown(s.fileno(), 65534, 65534)
+            s.connect(("127.0.0.1", connect.port))
+            return s
+
+        with connect_as_nobody() as s:
+            assert read_all(s) == b""
+        connect.process.send_signal(signal.SIGSTOP)  # these are gone before they are accepted
+        try:
+            for linger in 0, 1:
+                with connect_as_nobody() as s:
+                    s.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", linger, 0))
+                    s.sendall(b"FLUSHALL")
+        finally:
+            connect.process.send_signal(signal.SIGCONT)
+        send_and_end(connect(), b"PING")
+        with server.accept()[0] as far:
+            assert read_all(far) == b"PING"
+        assert not select.select([server], [], [], 0)[0]
 
 
 def test_closed_port_resets_the_connection_and_is_audited(lab):

@@ -50,9 +50,11 @@ static int parse_port(const char *text, uint64_t min, uint16_t *out, struct sw_e
 static int add_listener(struct forward *f, struct sw_err *err)
 {
     int fd = port_forward_listen(&f->local[f->relay.n_listeners], err);
+    struct sw_tcp_owner owner;
 
     if (fd < 0)
         return fd;
+    f->relay.own_user = sw_tcp_owner(fd, &owner) == 0;
     f->relay.listeners[f->relay.n_listeners++] = fd;
     return 0;
 }
@@ -181,7 +183,6 @@ int visualizer_run(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     SW_CLEANUP(forward_fini) struct forward f = { .relay.path = visualizer_path, .cli = cli };
     SW_CLEANUP(sw_free_ptr) char *url = NULL;
-    struct sw_tcp_owner owner;
     uint8_t random[16];
     char secret[2 + 2 * sizeof(random)] = "/";
 
@@ -189,7 +190,6 @@ int visualizer_run(struct cli *cli, const struct args *args, struct sw_err *err)
         add_listener(&f, err) < 0 || check_access(&f, err) < 0)
         return err->code;
     /* A secret in the URL is the second choice, because the browser's arguments are public. */
-    f.relay.own_user = sw_tcp_owner(f.relay.listeners[0], &owner) == 0;
     if (!f.relay.own_user) {
         sw_random(random, sizeof(random));
         sw_hex(random, sizeof(random), secret + 1);
