@@ -137,13 +137,6 @@ static int examine(struct adopt *a, struct item *it, struct sw_err *err)
         item_note(a, it,
                   cli_strdup("it was started with --rm: when it stops, Docker removes it together "
                              "with everything that it has written outside of volumes"));
-    if (it->runs && !it->gone &&
-        strcmp(js_str(it->object, "HostConfig.RestartPolicy.Name"), "always") == 0)
-        item_note(
-            a, it,
-            cli_printf("after the migration, keep Docker from starting it at the next boot:\n    "
-                       "docker update --restart no %s",
-                       it->name));
     return it->gone ? 0 : layer_examine(a, it, err);
 }
 
@@ -174,6 +167,17 @@ static json_t *create_request(const struct adopt *a, const struct item *it, cons
     return body;
 }
 
+/* At its next start, dockerd would run a stopped container with the policy "always" beside its copy,
+ * on the same bind mounts. */
+static int keep_stopped(struct adopt *a, const struct item *it, struct sw_err *err)
+{
+    json_auto_t *body = json_pack("{s:{s:s}}", "RestartPolicy", "Name", "unless-stopped");
+
+    if (it->gone || strcmp(js_str(it->object, "HostConfig.RestartPolicy.Name"), "always") != 0)
+        return 0;
+    return side_post(&a->there, "/containers/*/update", js_str(it->object, "Id"), body, err);
+}
+
 static int make(struct adopt *a, struct item *it, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *temp_name = cli_printf("%s" TEMP_SUFFIX, it->name);
@@ -193,6 +197,7 @@ static int make(struct adopt *a, struct item *it, struct sw_err *err)
     if (side_delete(&a->here, "/containers/*", temp_name, err) < 0 ||
         side_post(&a->here, "/containers/create?name=*", temp_name, body, err) < 0 ||
         (!it->gone && layer_copy(a, it, temp_name, err) < 0) ||
+        (it->step == STEP_FINAL && keep_stopped(a, it, err) < 0) ||
         (it->draft != NULL &&
          side_delete(&a->here, "/containers/*", js_str(it->draft, "Id"), err) < 0) ||
         side_post(&a->here, rename_path, temp_name, NULL, err) < 0)

@@ -84,7 +84,7 @@ def old(lab, tmp_path_factory):
     old.docker("network", "create", "--subnet", "10.77.0.0/24", "back")
     old.docker("run", "-d", "--init", "--name", "site", "--network", "back", "--network-alias", "www",
                "--ip", "10.77.0.9", "-p", "4001:80", "-v", "/unnamed", "-v", f"{old.files}:/files", "-e", "A=b",
-               "-m", "64m", "friendlyhello")
+               "-m", "64m", "--restart", "always", "friendlyhello")
     old.docker("exec", "site", "sh", "-c", "echo first >/www/index.html; touch /unnamed/early; rm /bin/vi")
     old.docker("run", "-d", "--rm", "--init", "--name", "beside", "--network", "container:site", "friendlyhello",
                "sleep", "1000")
@@ -165,6 +165,7 @@ def test_switchover_includes_the_latest_writes(lab, old):
     was, now = (json.loads(e.docker("inspect", "site").stdout)[0] for e in (old, lab))
     assert all(now["Config"][k] == was["Config"][k] for k in ("Image", "Cmd", "Labels", "Hostname"))
     assert "A=b" in now["Config"]["Env"] and now["HostConfig"]["Memory"] == 64 << 20
+    assert [c["HostConfig"]["RestartPolicy"]["Name"] for c in (was, now)] == ["unless-stopped", "always"]
     assert old.files.stat().st_mode & 0o777 == 0o700
     # Node 1 uses other ports because Docker has the default ones. A second node must find them, for image transfer and
     # for the routing mesh.
