@@ -134,20 +134,20 @@ def test_a_context_whose_user_cannot_become_root_follows_the_labels(lab, machine
 
 
 @formed
-def test_init_on_a_terminal_keeps_the_context_of_a_local_docker(lab, machines):
+def test_init_keeps_the_context_of_a_local_docker(lab, machines):
     def selections():
         return machines.client("swarm context show; grep currentContext .docker/config.json | cut -d '\"' -f 4").split()
 
     init = f"{INIT} ann@{lab.ip(1)}"
-    assert "now run on the swarm" in on_terminal(machines, f"swarm context use default; {init}")
+    assert "now run on the swarm" in machines.client(f"swarm context use default; {init}")
     machines.client("swarm context create desktop --docker host=unix:///root/none.sock; swarm context use desktop")
-    assert "Docker's client keeps its context" in on_terminal(machines, init)
+    assert "Docker's client keeps its context" in machines.client(init)
     assert selections() == [lab.ip(1), "desktop"]
     machines.client("swarm context use default")
     assert selections() == ["default", "desktop"]
     machines.client("swarm context rm desktop")
     assert selections() == ["default"]
-    assert "now run on the swarm" in machines.client(init)
+    assert "now run on the swarm" in machines.client(f"rm .docker/swarm-context; {init}")
     assert selections() == [lab.ip(1), lab.ip(1)]
 
 

@@ -4,7 +4,6 @@
 #include <assert.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include "cli/base/text.h"
 #include "cli/client/config.h"
@@ -62,10 +61,10 @@ static bool has_local_engine(void)
     return lstat("/var/run/docker.sock", &st) == 0;
 }
 
-/* Otherwise a developer's next "docker compose up" would run on the manager. Scripts rely on the shared selection. */
+/* Otherwise a developer's next "docker compose up" would run on the manager. */
 static bool keeps_docker_context(void)
 {
-    return isatty(STDIN_FILENO) && (config_has_own_context() || has_local_engine());
+    return config_has_own_context() || has_local_engine();
 }
 
 /* A context of the same name that points elsewhere is kept. @out: the name, returned. */
