@@ -290,6 +290,8 @@ def test_list_filters(lab):
 
     lab.docker("create", "--name", "Shop-12", *FOREVER)
     assert names(name=[r"(?i)^shop-\d+$"]) == ["/Shop-12"] and not names(name=[r"^shop-\d+$"])
+    for command in ("ps",), ("volume", "ls"):
+        assert "invalid filter 'name'" in lab.docker(*command, "-f", "name=-[0-9]{2}", check=False).stderr
     for key in ("status", "health", "exited"):
         with pytest.raises(ApiError, match=f"400: invalid filter '{key}=bogus'"):
             names(**{key: ["bogus"]})

@@ -300,7 +300,8 @@ static int check_filters(const struct docker_filters *f, struct sw_err *err)
             return sw_err_set(err, SW_E_INVALID, "invalid filter 'exited=%s'", codes[i]);
     }
     if (check_values(f, "status", states, err) < 0 || check_values(f, "health", healths, err) < 0 ||
-        check_ports(f, "expose", err) < 0 || check_ports(f, "publish", err) < 0)
+        check_ports(f, "expose", err) < 0 || check_ports(f, "publish", err) < 0 ||
+        docker_filters_check_names(f, err) < 0)
         return err->code;
     return docker_filters_bool(f, "is-task", false, &is_task, err);
 }

@@ -212,6 +212,7 @@ static int list_volumes(const struct agent_api *a, const char *filters, const js
     struct listing l;
 
     if (docker_filters_parse(&f, filters, allowed, err) < 0 ||
+        docker_filters_check_names(f, err) < 0 ||
         docker_filters_bool(f, "dangling", false, &dangling, err) < 0) {
         docker_filters_free(f);
         return err->code;
