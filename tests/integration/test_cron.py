@@ -74,6 +74,17 @@ def test_clients_return_before_the_first_run_and_updates_start_none(lab, tmp_pat
     assert lab.tasks("yearly") == [] and lab.tasks("books_report") == []
 
 
+def test_removing_the_schedule_is_refused(lab, tmp_path):
+    file = tmp_path / "stack.yml"
+    file.write_text(STACK % f"0 0 1 {distant_month()} *")
+    swarm(lab, "stack", "deploy", "--resolve-image=never", "-c", str(file), "purge")
+    file.write_text(STACK.split("      labels:")[0])
+    for command in (("stack", "deploy", "--resolve-image=never", "-c", str(file), "purge"),
+                    ("service", "update", "--label-rm", "swarm.cron", "--label-rm", "swarm.cron.timezone", "purge_report")):
+        assert "swarm service stop purge_report" in swarm(lab, *command, fails=True).stderr
+    assert "swarm.cron" in lab.service("purge_report")["Spec"]["Labels"] and lab.tasks("purge_report") == []
+
+
 def test_constraints_that_no_node_meets_cause_a_warning_before_the_first_run(lab):
     r = swarm(lab, "service", "create", "--no-resolve-image", "--name", "unplaced", "--mode", "replicated-job",
               "--cron", f"0 0 1 {distant_month()} *", "--constraint", "node.labels.dumps==true", "busybox:1", "true")

@@ -115,6 +115,20 @@ def test_tasks_resume_after_a_power_failure(lab, noted):
     wait_until_resumed(lab, noted)
 
 
+def test_scheduled_run_is_not_repeated_after_a_power_failure(lab):
+    lab.api("POST", "/services/create", {
+        "Name": "invoices", "Labels": {"swarm.cron": "0 3 29 2 *"}, "Mode": {"ReplicatedJob": {}},
+        "TaskTemplate": {"ContainerSpec": {"Image": "busybox:1", "Command": ["sh", "-c", "echo sent; sleep 1000"]},
+                         "Placement": {"Constraints": ["node.hostname==node1"]}}})
+    lab.api("POST", "/services/invoices/run")
+    wait_for("its output", lambda: lab.docker("service", "logs", "--raw", "invoices").stdout)
+    lab.run("kill", 1, "all")
+    lab.run("start", 1)
+    wait_for("the failure", lambda: lab.service("invoices")["CronStatus"]["Runs"][0]["State"] == "failed")
+    assert lab.docker("service", "logs", "--raw", "invoices").stdout == "sent\n"
+    lab.docker("service", "rm", "invoices")
+
+
 @pytest.mark.slow
 def test_upgraded_programs_take_over_the_running_tasks(lab):
     lab.create("web", "web:1", None, 2, ports=[(8085, 80)])

@@ -2,10 +2,13 @@
  * adopt.c - restores the tasks after a restart of swarmd. Each task claims its container, and its
  * state machine is created only when adoption has found the container's stage. */
 
+#include <string.h>
+
 #include "agent/cluster/worker/unit.h"
 #include "agent/cluster/worker/unit_proxy.h"
 #include "common/base/alloc.h"
 #include "common/log/log.h"
+#include "common/rules/service/cron.h"
 #include "common/rules/service/project_labels.h"
 #include "proto/pb.h"
 
@@ -84,6 +87,20 @@ static bool may_still_use_lease(const struct ctr_info *i)
            i->spec->container != NULL && i->spec->container->exclusive_lease_ns != 0;
 }
 
+/* Part of its work may be done, so a scheduled run is repeated only with a restart policy. */
+static bool resumes(const Swarm__V1__AssignedTask *t)
+{
+    const Swarm__V1__RestartPolicy *p = t->spec->restart;
+    bool scheduled = false;
+
+    for (size_t i = 0; i < t->n_service_labels; i++) {
+        if (strcmp(t->service_labels[i]->key, SW_LABEL_AFTER_REBOOT) == 0)
+            return translate_setting(t, SW_LABEL_AFTER_REBOOT);
+        scheduled |= strcmp(t->service_labels[i]->key, SW_CRON) == 0;
+    }
+    return !scheduled || (p != NULL && p->condition != SWARM__V1__RESTART_POLICY__CONDITION__NONE);
+}
+
 static void describe_ctr(struct unit *u, const struct ctr_info *i, struct task_adopt *out)
 {
     if (i->stage == CTR_PREPARED) {
@@ -92,7 +109,7 @@ static void describe_ctr(struct unit *u, const struct ctr_info *i, struct task_a
         out->found = TASK_FOUND_STARTED;
         out->healthy = i->health == NULL && !i->spec->https_proxy;
     } else if (i->stage == CTR_DEAD && i->exit->interrupted && !has_ended(u)) {
-        if (i->exit->started && !translate_setting(u->old_task, SW_LABEL_AFTER_REBOOT)) {
+        if (i->exit->started && !resumes(u->old_task)) {
             out->found = TASK_FOUND_EXITED;
             out->exit_code = i->exit->code;
             out->why = "its node was shut down"; /* so status 0 does not count as completion */

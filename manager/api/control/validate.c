@@ -13,6 +13,7 @@
 #include "common/rules/log_driver.h"
 #include "common/rules/name.h"
 #include "common/rules/plugin_name.h"
+#include "common/rules/service/cron.h"
 #include "manager/api/control/refusals.h"
 #include "manager/api/control/templates.h"
 #include "manager/api/control/unusable_fields.h"
@@ -342,6 +343,13 @@ static int validate(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__Service
             return err->code;
         sw_strs_add(all, err->msg);
     }
+    if (was != NULL && mode_is_job(was) && view_label(was->annotations, SW_CRON) != NULL &&
+        view_label(spec->annotations, SW_CRON) == NULL)
+        return sw_err_set(err, SW_E_INVALID,
+                          "without its schedule, the job would run at once\n"
+                          "  To suspend it, keep " SW_CRON " and run: swarm service stop %s\n"
+                          "  To run it at every deploy, first run: swarm service rm %s",
+                          spec->annotations->name, spec->annotations->name);
     return 0;
 }
 

@@ -168,9 +168,9 @@ static void choose_schedule(json_t *spec)
 {
     json_t *labels = labels_of(spec);
 
-    remove_labels(spec, "swarm.cron");
     if (!is_job(spec) || !sim_chance(80))
-        return;
+        return; /* a schedule cannot be removed */
+    remove_labels(spec, "swarm.cron");
     set(labels, "swarm.cron", json_sprintf("*/%s * * * * *", SIM_PICK("10", "15", "20")));
     set(labels, "swarm.cron.overlap", maybe(60, json_string(SIM_PICK("wait", "replace", "allow"))));
     set(labels, "swarm.cron.deadline", maybe(25, number_text(3, 8, "s")));
