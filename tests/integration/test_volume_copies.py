@@ -179,20 +179,16 @@ def test_unknown_or_malformed_copy_is_refused(lab: Lab, command: str) -> None:
     assert "absent" in refusal(lab, "volume", command, "node2/absent")
 
 
-def test_new_constraint_selects_another_copy_and_a_rollback_does_not(lab: Lab) -> None:
-    start_on_node2(lab, "pinned", *LEAVE, "--label", "swarm.lost-volume=wait")
+def test_new_constraint_moves_the_data_to_a_node_with_an_empty_volume_of_that_name(lab: Lab) -> None:
+    start_on_node2(lab, "pinned")
     lab.docker("volume", "create", "pinned")
     wait_states(lab, "pinned", node1="unused", node2="current")
-    said = update(lab, "pinned", "--constraint-add", ON_1)
-    assert 'acts as "swarm volume use": service pinned now uses volume pinned on node1' in said
-    assert "exclude" not in said
-    wait_log(lab, "pinned", 1)
-    assert "its task waits" in swarm(lab, "service", "rollback", "--detach", "--to", "1", "pinned").stderr
-    wait_pending(lab, "pinned")
+    update(lab, "pinned", "--constraint-add", ON_1)
+    wait_log(lab, "pinned", 2, 1)
 
 
 def test_rollback_to_the_node_of_a_diverged_copy_waits_for_a_choice(lab: Lab) -> None:
-    start_on_node2(lab, "split", *LEAVE)
+    start_on_node2(lab, "split", *LEAVE, "--label", "swarm.lost-volume=10m")
     update(lab, "split", "--constraint-add", ON_1)
     wait_states(lab, "split", node1="current", node2="diverged")
     assert "its task waits" in swarm(lab, "service", "rollback", "--detach", "--to", "1", "split").stderr

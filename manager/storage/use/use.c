@@ -449,8 +449,8 @@ int volume_use(const struct view *v, const struct volume_use_request *request, s
     return 0;
 }
 
-/* A broad constraint does not select a stray copy, and one that is added to the constraint that
- * already leads there selects nothing. */
+/* A constraint asks for a move, so it selects only a copy that is diverged or was imported during an
+ * outage. One that is added to the constraint that already leads there selects nothing. */
 static bool is_intended(const struct use *u, const Swarm__V1__VolumeCopy *bound,
                         const Swarm__V1__VolumeCopy *found)
 {
@@ -461,17 +461,7 @@ static bool is_intended(const struct use *u, const Swarm__V1__VolumeCopy *bound,
         !volume_drain_allows(was->task, view_node_msg(view_node(v, bound->node))) &&
         volume_drain_allows(was->task, view_node_msg(view_node(v, found->node))))
         return false;
-    if (found->n_departed > 0 || found->candidate)
-        return true;
-    sw_list_each(l, view_list(v, VIEW_NODE))
-    {
-        const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
-
-        if (node->o->key != found->node && !volume_node_is_down(node) &&
-            volume_drain_allows(u->next->task, view_node_msg(node)))
-            return false;
-    }
-    return true;
+    return found->n_departed > 0 || found->candidate;
 }
 
 /* True if @copy is empty, and no user has created it. A rejected task leaves such a volume. */

@@ -27,7 +27,8 @@ int volume_use(const struct view *v, const struct volume_use_request *request, s
 
 /**
  * volume_use_by_constraint() - call volume_use() if the update of @s to @next adds a new constraint
- * that leads away from its current copy and to exactly one other. Not for a rollback.
+ * that leads away from its current copy and to exactly one other, which is diverged or was imported
+ * during an outage. Not for a rollback.
  * @x, @notes: as above; @notes may be NULL
  *
  * Return: the copy that was current until now, borrowed from @v; NULL if nothing changes.

@@ -9,9 +9,11 @@ static void new_constraint_chooses_a_copy_but_a_rollback_does_not(void **state)
 
     (void)state;
     allow_leaving_data(&m);
-    report(n[2], "data", IDENTITY(.id = 7));
+    set_state(n[0], NODE_STATE(DOWN));
+    report(n[2], "data", IDENTITY(.id = 7, .imported_ns = m.now_ns + 1));
     run();
     constrain(db, "node.hostname==n2", false);
+    set_state(n[0], NODE_STATE(READY));
     assert_int_equal(task(db, 1)->node, n[2]);
     assert_false(task(db, 1)->volume->left);
     constrain(db, "node.hostname==n0", true);
@@ -79,7 +81,7 @@ static void choice_leaves_other_replicas_alone(void **state)
     assert_int_equal(task(db, 2)->node, n[2]);
 }
 
-static void broad_constraint_does_not_choose_a_stray_copy(void **state)
+static void constraint_does_not_choose_a_stray_copy(void **state)
 {
     uint64_t db = database("wait");
 
@@ -87,11 +89,11 @@ static void broad_constraint_does_not_choose_a_stray_copy(void **state)
     allow_leaving_data(&m);
     report(n[2], "data", IDENTITY(.id = 7));
     run();
-    constrain(db, "node.hostname!=n0", false);
+    constrain(db, "node.hostname==n2", false);
     assert_int_equal(task(db, 1)->node, 0);
 }
 
-static void constraint_does_not_choose_an_outdated_copy_on_a_node_that_is_down(void **state)
+static void constraint_does_not_choose_an_outdated_copy(void **state)
 {
     uint64_t db = database("wait");
 
@@ -99,7 +101,6 @@ static void constraint_does_not_choose_an_outdated_copy_on_a_node_that_is_down(v
     report(n[2], "data", IDENTITY(.id = 7));
     assert_string_equal(use(n[2], NULL), "");
     run();
-    set_state(n[0], NODE_STATE(DOWN));
     constrain(db, "node.hostname==n0", false);
     assert_string_equal(state_on(n[0]), "outdated");
     assert_string_equal(state_on(n[2]), "current");
@@ -226,8 +227,8 @@ int main(void)
         T(rollback_of_a_wrong_constraint_waits_for_a_decision),
         T(choice_needs_all_volumes_of_the_task),
         T(choice_leaves_other_replicas_alone),
-        T(broad_constraint_does_not_choose_a_stray_copy),
-        T(constraint_does_not_choose_an_outdated_copy_on_a_node_that_is_down),
+        T(constraint_does_not_choose_a_stray_copy),
+        T(constraint_does_not_choose_an_outdated_copy),
         T(constraint_that_allows_two_outdated_copies_chooses_none_if_one_is_down),
         T(constraint_does_not_bypass_an_import),
         T(accepting_the_failover_of_one_service_leaves_the_other_with_its_data),
