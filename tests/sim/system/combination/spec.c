@@ -140,8 +140,9 @@ static void choose_placement(json_t *spec)
         return;
     set(task_of(spec), "Placement",
         maybe(30, json_pack("{s:i}", "MaxReplicas", (int)sim_between(1, 2))));
-    set(labels_of(spec), "swarm.rebalance.delay", json_string("2s"));
     set(labels_of(spec), "swarm.rebalance", maybe(20, json_string("true")));
+    set(labels_of(spec), "swarm.rebalance.delay",
+        json_object_get(labels_of(spec), "swarm.rebalance") != NULL ? json_string("2s") : NULL);
 }
 
 static void choose_autoscaling(json_t *spec)
