@@ -341,6 +341,11 @@ void ctr_stop(struct ctr *c, int64_t grace_ms)
 
 /* A fault may make a node miss the deadline, and the leader then stops waiting for it. A node
  * that was removed gets no more tables. */
+void ctr_release_egress(struct ctr *c)
+{
+    (void)c; /* simulated containers open no outside connections */
+}
+
 void ctr_set_draining(struct ctr *c, bool draining)
 {
     for (unsigned i = 0; !draining && cluster.count.faults == 0 && i < cluster.n_nodes; i++) {
