@@ -23,12 +23,12 @@ def run(*argv):
     return r.stdout.strip()
 
 
-def download(work, packages):
+def download(work, packages, sources=SOURCE):
     """Uses a private, empty apt state, so that all dependencies are downloaded too."""
     for folder in "lists/partial", "archives/partial", "none":
         (work / folder).mkdir(parents=True)
     (work / "status").touch()
-    (work / "sources.list").write_text(SOURCE)
+    (work / "sources.list").write_text(sources)
     options = {"Dir::State": work, "Dir::State::status": work / "status", "Dir::Cache": work,
                "Dir::Etc::SourceList": work / "sources.list", "Dir::Etc::SourceParts": work / "none",
                "Acquire::Languages": "none"}
