@@ -1,0 +1,4 @@
+# SPDX-License-Identifier: Apache-2.0
+from django.core.management import execute_from_command_line
+
+execute_from_command_line()
