@@ -90,6 +90,13 @@ static json_t *random_update_config(const char *failure_action)
     return config;
 }
 
+static bool is_start_first(const json_t *spec, const char *config)
+{
+    const char *order = json_string_value(json_object_get(json_object_get(spec, config), "Order"));
+
+    return order != NULL && strcmp(order, "start-first") == 0;
+}
+
 static void choose_update(json_t *spec)
 {
     if (is_job(spec))
@@ -97,6 +104,11 @@ static void choose_update(json_t *spec)
     set(spec, "UpdateConfig",
         maybe(90, random_update_config(SIM_PICK("rollback", "rollback", "pause", "continue"))));
     set(spec, "RollbackConfig", maybe(50, random_update_config(SIM_PICK("pause", "continue"))));
+    if (json_object_get(labels_of(spec), "swarm.exclusive.lease") == NULL)
+        set(labels_of(spec), "swarm.exclusive",
+            is_start_first(spec, "UpdateConfig") || is_start_first(spec, "RollbackConfig")
+                ? json_string("false")
+                : NULL);
     set(labels_of(spec), "swarm.update.pause-after", maybe(30, number_text(1, 2, "")));
     set(labels_of(spec), "swarm.update.deadline", maybe(20, number_text(5, 30, "s")));
 }
