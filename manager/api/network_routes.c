@@ -8,7 +8,6 @@
 #include "common/rules/predefined.h"
 #include "common/rules/shown_text.h"
 #include "manager/api/api_priv.h"
-#include "manager/api/control/network_ipam.h"
 #include "manager/api/object_name.h"
 #include "manager/view/status.h"
 #include "proto/pb.h"
@@ -272,10 +271,9 @@ static void inspect(struct http_request *req, void *arg)
 /* ---- writes ---------------------------------------------------------------------------------- */
 
 /* The response has a single Warning, so the texts are joined. */
-static void add_warning(struct api_write *w, const Swarm__V1__NetworkSpec *spec,
-                        const struct sw_strs *ignored)
+static void add_warning(struct api_write *w, const struct sw_strs *ignored)
 {
-    SW_CLEANUP(sw_free_ptr) char *text = network_ipam_warning(spec);
+    SW_CLEANUP(sw_free_ptr) char *text = NULL;
 
     for (size_t i = 0; i < ignored->n; i++) {
         SW_CLEANUP(sw_free_ptr) char *before = text;
@@ -330,7 +328,7 @@ static void create(struct http_request *req, void *arg)
     }
     api_report_name(req, spec->annotations);
     w = api_write_new(a, req, api_ok_network);
-    add_warning(w, spec, &warnings);
+    add_warning(w, &warnings);
     if (control_network_create(a->control, spec, api_create_done, w, &err) < 0)
         api_refuse(w, &err);
 }

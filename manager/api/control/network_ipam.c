@@ -155,25 +155,10 @@ int network_ipam_check(const struct view *v, const Swarm__V1__NetworkSpec *spec,
         if (c->subnet[0] == '\0' && c->n_reserved == 0 && network_config4(spec, 1) == NULL)
             continue; /* the allocator chooses */
         if (parse_subnet(c->subnet, &subnet, err) < 0 || check_addresses(c, subnet, err) < 0 ||
-            check_overlap(v, spec->ipam, i, subnet, err) < 0)
-            return err->code;
-        if ((spec->node_local || subnet.ip.len == 16) && check_range(c, subnet, err) < 0)
+            check_overlap(v, spec->ipam, i, subnet, err) < 0 || check_range(c, subnet, err) < 0)
             return err->code;
     }
     return check_ip6(v, spec, err);
-}
-
-char *network_ipam_warning(const Swarm__V1__NetworkSpec *spec)
-{
-    for (size_t i = 0; spec->ipam != NULL && i < spec->ipam->n_configs; i++) {
-        const Swarm__V1__IpamConfig *c = spec->ipam->configs[i];
-        struct sw_prefix subnet;
-        struct sw_err why;
-
-        if (sw_prefix_parse(c->subnet, &subnet) && check_range(c, subnet, &why) < 0)
-            return sw_asprintf("the IP range is not a subnet of %s; it is ignored", c->subnet);
-    }
-    return NULL;
 }
 
 int network_ipam_use_level(const struct view *v, const Swarm__V1__NetworkSpec *spec, struct txn *x,

@@ -9,9 +9,6 @@
  * against each other, its MTU and the networks in @v. Return: 0; SW_E_INVALID; SW_E_UNSUPPORTED. */
 int network_ipam_check(const struct view *v, const Swarm__V1__NetworkSpec *spec,
                        struct sw_err *err);
-/** network_ipam_warning() - the warning about an invalid IPv4 range of an overlay, which is accepted
- * and which the allocator ignores. Return: a new string; NULL if there is none. */
-char *network_ipam_warning(const Swarm__V1__NetworkSpec *spec);
 /** network_ipam_use_level() - level_use() for what @spec needs. Return: 0 or its errors. */
 int network_ipam_use_level(const struct view *v, const Swarm__V1__NetworkSpec *spec, struct txn *x,
                            struct sw_err *err);

@@ -499,6 +499,10 @@ static void unusable_values_are_refused(void **state)
 
         ask("/services/create", body, 400, cases[i][2]);
     }
+    ask("/networks/create",
+        "{'Name':'n','Driver':'overlay','IPAM':{'Config':[{'Subnet':'10.8.0.0/24',"
+        "'IPRange':'10.8.0.0/23'}]}}",
+        400, "is not a subnet of 10.8.0.0/24");
 }
 
 static void unsupported_fields_are_dropped_with_a_warning(void **state)
@@ -506,10 +510,6 @@ static void unsupported_fields_are_dropped_with_a_warning(void **state)
     const Swarm__V1__TaskSpec *s;
 
     (void)state;
-    create("/networks/create",
-           "{'Name':'n','Driver':'overlay','IPAM':{'Config':[{'Subnet':'10.8.0.0/24',"
-           "'IPRange':'10.8.0.0/23'}]}}",
-           "not a subnet of 10.8.0.0/24; it is ignored");
     s = create_service("f", "", ",'LogDriver':{'Name':'local','Options':{'x':'y','max-file':'2'}}",
                        "LogDriver.Options.x is ignored");
     assert_int_equal(s->log_driver->n_options, 1);
