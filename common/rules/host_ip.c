@@ -42,7 +42,7 @@ struct sw_ip sw_host_ip_of(const char *text)
     return ip;
 }
 
-static bool is_unspecified(struct sw_ip ip)
+bool sw_host_ip_is_unspecified(struct sw_ip ip)
 {
     return sw_ip_equal(ip, (struct sw_ip){ .len = ip.len });
 }
@@ -51,7 +51,8 @@ bool sw_host_ip_overlap(struct sw_ip a, struct sw_ip b)
 {
     if (a.len == 0 || b.len == 0)
         return true;
-    return a.len == b.len && (is_unspecified(a) || is_unspecified(b) || sw_ip_equal(a, b));
+    return a.len == b.len &&
+           (sw_host_ip_is_unspecified(a) || sw_host_ip_is_unspecified(b) || sw_ip_equal(a, b));
 }
 
 bool sw_host_ip_text_overlap(const char *a, const char *b)

@@ -33,6 +33,9 @@ int sw_host_ip_check_ingress(struct sw_ip ip, struct sw_err *err);
 /** sw_host_ip_of() - the address in @text; an empty one if it is invalid. */
 struct sw_ip sw_host_ip_of(const char *text);
 
+/** sw_host_ip_is_unspecified() - whether @ip is empty, 0.0.0.0 or ::. */
+bool sw_host_ip_is_unspecified(struct sw_ip ip);
+
 /** sw_host_ip_overlap() - whether some address of a node is covered by both @a and @b. */
 bool sw_host_ip_overlap(struct sw_ip a, struct sw_ip b);
 /** sw_host_ip_text_overlap() - the same for the results of sw_host_ip_of(). */

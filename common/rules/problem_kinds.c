@@ -289,9 +289,10 @@ const struct sw_problem_kind sw_problem_kinds[] = {
       .check = "services",
       .subject = "Service",
       .predicate = "has a port that is not restricted",
-      .meaning = "A port is published on all addresses, and a swarm.host-ip label is misspelt, is "
-                 "on the container or names no published port.",
-      .remedy = "Correct the label. If you remove it, the port stays open on all addresses.",
+      .meaning = "A port of a database, or one behind a firewall, has no address but is open to "
+                 "every machine, because an upgrade closes no port. The next deploy is refused.",
+      .remedy = "Set the service label swarm.host-ip.PORT to 127.0.0.1 to close the port, or to * "
+                "to keep it open.",
       .command = "swarm service inspect --pretty NAME",
       .page = "../networking.md#publishing-on-one-address" },
     { .name = "disk-filling",

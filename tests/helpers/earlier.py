@@ -25,8 +25,9 @@ SECOND = "7a342ee"  # has feature level 2: no schedules, autoscaling, service hi
 THIRD = "17b1dbc"  # has feature level 7: no HTTPS, floating addresses or scheduled backups
 FOURTH = "3719a298"  # has feature level 10
 FIFTH = "23352ca7"  # has feature level 14
+SIXTH = "7031de1b"  # has feature level 15, and opens every port without an address
 COMMITS = (FIRST, SECOND, THIRD, FOURTH, FIFTH)  # the versions from which an upgrade is tested
-WITH_CLIENT = COMMITS[3:]  # those whose client is built too
+WITH_CLIENT = (*COMMITS[3:], SIXTH)  # those whose client is built too
 PROGRAMS = ("swarmd", "swarm-manager", "swarm-netd", "swarm-shim", "swarm-unpack", "swarm-logger", "swarm-registry",
             "swarm-tls", "swarm-acme", "swarm-snapshot", "swarm-socket", "swarm-htpasswd")
 CACHE = os.path.expanduser("~/.cache/swarm-releases")

@@ -694,3 +694,131 @@ def test_versions_work_together_in_a_cluster_above_100_nodes(mixed, commit):
     wait_for("its end", lambda: not lab.api("GET", "/containers/json", node=4), 60)
     for node in (2, 3):
         check(8080 + node, node)
+
+
+# ---- ports that an earlier version has opened ----
+
+PORTS = """
+x-server: &server
+  image: busybox:1
+  stop_grace_period: 0s
+  command: [sh, -c, "for p in 80 5432 6379; do httpd -p $$p -h /etc; done; exec sleep 100000"]
+services:
+  cache: {<<: *server, ports: ["6379:6379"], deploy: {update_config: &quick {monitor: 1ms}, labels: [%s]}}
+  web: {<<: *server, ports: ["8081:80"], deploy: {update_config: *quick, labels: [%s]}}
+  db:
+    <<: *server
+    ports: [{mode: host, published: 5432, target: 5432}]
+    deploy: {update_config: *quick, placement: {constraints: [node.hostname==node2]}, labels: [%s]}
+"""
+
+
+@pytest.fixture
+def with_firewall(build, commit):
+    """A manager and two workers with the earlier programs. The firewall of node2 admits everything by a rule."""
+    programs = build(commit)
+    lab = Lab("ports")
+    try:
+        lab.env["SWARM_BIN"] = lab.bin = programs
+        lab.up(3, managers=1)
+        for node in (1, 2, 3):
+            shutil.rmtree(f"{programs}-{node}", ignore_errors=True)
+            os.mkdir(f"{programs}-{node}")
+            lab.images("busybox", node=node)
+        lab.run("exec", 2, "--", "sh", "-ec", "iptables -A INPUT -j ACCEPT; iptables -P INPUT DROP")
+        yield lab
+    finally:
+        lab.down()
+
+
+@pytest.mark.parametrize("commit", [earlier.SIXTH])
+def test_open_ports_stay_open_until_the_user_chooses(with_firewall, commit, tmp_path):
+    def write(*labels):
+        (tmp_path / "compose.yaml").write_text(PORTS % labels)
+
+    def is_open(node, port):
+        return lab.get(node, port, "/hostname", seconds=1) is not None
+
+    def wait_all_open():
+        for node, port in ((1, 6379), (2, 6379), (3, 6379), (2, 8081), (2, 5432)):
+            wait_for(f"port {port} of node{node}", lambda: is_open(node, port), 60)
+
+    def wait_loopback_only(port):
+        for node in (1, 2, 3):
+            wait_for(f"port {port} of node{node}", lambda: "200" in lab.run(
+                "exec", node, "--", "curl", "-sI", "--noproxy", "*", "-m", "1", f"http://127.0.0.1:{port}/hostname",
+                check=False) and not is_open(node, port))
+
+    def tasks(*names):
+        return {(t["ID"], t["Status"]["ContainerStatus"]["PID"]) for name in names for t in lab.running("shop_" + name)}
+
+    def upgrade(node):
+        change_version(lab, node, earlier.TODAYS)
+        wait_all_open()
+        assert tasks("cache", "web", "db") == before
+
+    def wait_reports(*firewalls):
+        expected = dict(zip(("node1", "node2", "node3"), firewalls))
+        wait_for("the reports", lambda: expected == {
+            n["Description"]["Hostname"]: n["Description"].get("Firewall") for n in lab.nodes()}, 60)
+
+    def create(name, port):
+        return swarm(lab, "service", "create", "-d", "--name", name, "-p", f"{port}:{port}", "--stop-grace-period",
+                     "0s", "busybox:1", "httpd", "-f", "-h", "/etc", "-p", port).stderr
+
+    def unrestricted():
+        found = lab.api("GET", "/problems")
+        return sorted(p["Name"] for p in found["Problems"] + found["Pending"] if p["Kind"] == "port-unrestricted")
+
+    lab = with_firewall
+    deploy = ("deploy", "-f", str(tmp_path / "compose.yaml"))
+    for label in ("version=1", "version=2"):
+        write(label, label, label)
+        subprocess.run([f"{lab.bin}/swarm", "-H", "unix://" + lab.sock(1), *deploy, "shop"], check=True, timeout=120,
+                       stdin=subprocess.DEVNULL)
+    wait_all_open()
+    before = tasks("cache", "web", "db")
+    assert len(before) == 3
+
+    upgrade(2)
+    (tmp_path / "other.yaml").write_text('services: {db: {image: "busybox:1", ports: ["3306:3306"]}}')
+    assert "3306 becomes public" in swarm(lab, "deploy", "--dry-run", "-f", tmp_path / "other.yaml", "other").output
+    swarm(lab, *deploy, "shop")
+
+    upgrade(1)
+    wait_reports("", "iptables", None)
+    assert "127.0.0.1 only" in create("mysql", 3306)
+    wait_loopback_only(3306)
+    assert "on node3 until that node is upgraded" in create("admin", 8082)
+    wait_for("the new port", lambda: is_open(1, 8082) and is_open(3, 8082))
+    assert not is_open(2, 8082)
+
+    upgrade(3)
+    wait_reports("", "iptables", "")
+    wait_for("the problems", lambda: unrestricted() == ["shop_cache", "shop_db", "shop_web"])
+    swarm(lab, "service", "rollback", "-d", "shop_db")
+    for name in ("shop_cache", "shop_web"):
+        swarm(lab, "service", "rollback", "-d", name)
+        swarm(lab, "service", "scale", "-d", f"{name}=2")
+        lab.wait_running(name, 2)
+        lab.docker("service", "scale", "-d", f"{name}=3")
+        lab.wait_running(name, 3)
+    wait_all_open()
+    assert tasks("cache", "web", "db") > before
+
+    for options in (["--dry-run"], []):
+        refusal = swarm(lab, *deploy, *options, "shop", fails=True).stderr
+        for port in (6379, 8081, 5432):
+            assert f"swarm.host-ip.{port}=*" in refusal and f"swarm.host-ip.{port}=127.0.0.1" in refusal
+    assert "swarm.host-ip.6379=*" in lab.docker("service", "update", "-d", "--env-add", "A=b", "shop_cache",
+                                                check=False).stderr
+    wait_all_open()
+
+    database = tasks("db")
+    write("swarm.host-ip.6379=127.0.0.1", '"swarm.host-ip.8081=*"', '"swarm.host-ip.5432=*"')
+    swarm(lab, *deploy, "shop")
+    wait_loopback_only(6379)
+    assert is_open(2, 8081) and is_open(2, 5432) and tasks("db") == database
+    wait_for("the end of the problems", lambda: unrestricted() == [])
+    swarm(lab, "service", "rollback", "shop_cache")
+    wait_loopback_only(6379)

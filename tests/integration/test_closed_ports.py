@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """Which ports without an address are public: not those of databases, and none behind a node's firewall."""
 import os
+import socket
 
 import pytest
 
 from helpers.cli import swarm
+from helpers.inside import Netns
 from helpers.lab import make_lab, wait_for
 
 QUICK = ("-d", "--stop-grace-period", "0s", "--no-resolve-image")
@@ -76,9 +78,9 @@ def wait_loopback(lab, node, port):
     wait_for(f"port {port}", lambda: all(answers(lab, ["exec", node], host, port) for host in ("127.0.0.1", "[::1]")))
 
 
-def deploy(lab, folder, target, port, label="", *options):
+def deploy(lab, folder, target, port, label="", *options, check=True):
     (folder / "compose.yaml").write_text(PROJECT % (target, port, label))
-    r = swarm(lab, "deploy", "-f", str(folder / "compose.yaml"), *options, "shop")
+    r = swarm(lab, "deploy", "-f", str(folder / "compose.yaml"), *options, "shop", check=check)
     return r.stdout + r.stderr
 
 
@@ -127,6 +129,19 @@ def test_deploy_says_where_a_database_port_is(lab, tmp_path):
     swarm(lab, "stack", "rm", "shop")
 
 
+def test_port_that_bypasses_the_restriction_of_a_route_is_refused(lab, tmp_path):
+    route = '"swarm.route=shop.test,allow=192.0.2.0/24"'
+    for options in (["--dry-run"], []):
+        said = deploy(lab, tmp_path, 80, "8085:80", route, *options, check=False)
+        assert "port 8085 bypasses the option allow" in said
+    refused = lab.docker("service", "create", *QUICK, "-l", route[1:-1], "-p", "8085:80", *server(80), check=False)
+    assert "swarm.host-ip.8085=127.0.0.1" in refused.stderr and lab.api("GET", "/services") == []
+    deploy(lab, tmp_path, 80, "8085:80", route + ', "swarm.host-ip.8085=127.0.0.1"', "--detach")
+    wait_for("the port", lambda: answers(lab, ["exec", 2], "127.0.0.1", 8085))
+    assert not any(outside(lab, 2, 8085))
+    swarm(lab, "stack", "rm", "shop")
+
+
 def test_ufw_closes_a_port_until_it_is_opened(lab, ufw, tmp_path):
     swarm(lab, "service", "create", *QUICK, *ON_NODE2, "--name", "early", "-p", "8081:80", "-p", "0.0.0.0:8082:80",
           "-p", "mode=host,published=8083,target=80", *server(80))
@@ -160,4 +175,6 @@ def test_ufw_closes_a_port_until_it_is_opened(lab, ufw, tmp_path):
 
     swarm(lab, "https", "enable")
     wait_for("the proxy", lambda: lab.get(2, 80, seconds=1) is not None)
+    with Netns(name=f"swl-{lab.name}-client"):
+        socket.create_connection((lab.ip(2), 443), 10).close()
     swarm(lab, "https", "disable")

@@ -148,7 +148,7 @@
           "Run restic on this node, with the key to all backups; on for managers by default",      \
           .places = SW_ON_NODE, CHOICES("false", "true"))                                          \
     /* networking */                                                                               \
-    LABEL("swarm.host-ip", TEXT, "*", "Address on which all ports are published", HOST_IP)         \
+    LABEL("swarm.host-ip", TEXT, NULL, "Address on which all ports are published", HOST_IP)        \
     LABEL("swarm.host-ip.*", TEXT, NULL,                                                           \
           "Address of one published port, whose number ends the key", HOST_IP)                     \
     LABEL("swarm.prefer-local", BOOL, NULL,                                                        \

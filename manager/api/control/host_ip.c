@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/api/control/host_ip.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
 #include "common/rules/host_ip.h"
 #include "common/rules/label.h"
 #include "common/rules/settings/settings.h"
+#include "manager/https/policy/labels.h"
 #include "manager/service/scheduler/closed_ports.h"
 #include "manager/view/spec_compare.h"
 #include "proto/pb.h"
@@ -26,55 +26,10 @@ bool host_ip_is_used(const Swarm__V1__ServiceSpec *spec)
     return false;
 }
 
-static bool is_unspecified(struct sw_ip ip)
-{
-    return sw_ip_equal(ip, (struct sw_ip){ .len = ip.len });
-}
-
-/* ---- labels ---------------------------------------------------------------------------------- */
-
-struct label_key {
-    char s[sizeof(SW_LABEL_HOST_IP ".4294967295")];
-};
-
-static struct label_key label_of(const Swarm__V1__PortConfig *p)
-{
-    struct label_key key;
-
-    (void)snprintf(key.s, sizeof(key.s), SW_LABEL_HOST_IP ".%u", p->published);
-    return key;
-}
-
-static const char *label_value(const Swarm__V1__PortConfig *p, const Swarm__V1__Annotations *a)
-{
-    const char *text = view_label(a, label_of(p).s);
-
-    return text != NULL && p->published != 0 ? text : view_label(a, SW_LABEL_HOST_IP);
-}
-
-/* ---- defaults -------------------------------------------------------------------------------- */
-
-static const char *database_of(const Swarm__V1__PortConfig *p)
-{
-    return sw_host_ip_database(p->target, p->protocol == SWARM__V1__PORT_CONFIG__PROTOCOL__TCP);
-}
-
-static void set_default(Swarm__V1__PortConfig *p)
-{
-    p->source = SOURCE(DEFAULT);
-    pb_set_string(&p->host_ip, database_of(p) != NULL ? SW_HOST_IP_LOOPBACK : "");
-}
-
 static bool is_default_loopback(const Swarm__V1__PortConfig *p)
 {
-    return p->source == SOURCE(DEFAULT) && database_of(p) != NULL &&
+    return p->source == SOURCE(DEFAULT) && closed_ports_database(p) != NULL &&
            strcmp(p->host_ip, SW_HOST_IP_LOOPBACK) == 0;
-}
-
-static bool is_undecided(const Swarm__V1__PortConfig *p, const Swarm__V1__ServiceSpec *spec)
-{
-    return p->source == SOURCE(GIVEN) && p->host_ip[0] == '\0' &&
-           label_value(p, spec->annotations) == NULL;
 }
 
 /* ---- updates --------------------------------------------------------------------------------- */
@@ -105,7 +60,7 @@ static void inherit_port(Swarm__V1__PortConfig *p, const Swarm__V1__PortConfig *
 {
     bool asks_for_default = p->source == SOURCE(DEFAULT);
 
-    if (is_undecided(old, current) && old->published == p->published)
+    if (closed_ports_is_undecided(old, current) && old->published == p->published)
         p->source = SOURCE(GIVEN);
     else if (!asks_for_default && old->source == SOURCE(GIVEN) && old->host_ip[0] != '\0')
         pb_set_string(&p->host_ip, old->host_ip);
@@ -146,13 +101,13 @@ static int resolve_port(Swarm__V1__PortConfig *p, const Swarm__V1__Annotations *
                         struct sw_err *err)
 {
     bool ingress = p->mode == SWARM__V1__PORT_CONFIG__MODE__INGRESS;
-    const char *label = label_value(p, a);
+    const char *label = closed_ports_label(p, a);
     const char *text = sw_host_ip_choose(label, p->host_ip, ingress);
     struct sw_ip ip;
 
     if (text[0] == '\0') {
         if (p->source == SOURCE(DEFAULT))
-            set_default(p);
+            closed_ports_set_default(p);
         return 0;
     }
     p->source = label == NULL && strcmp(text, SW_HOST_IP_ALL) == 0 ? SOURCE(ALL) : SOURCE(GIVEN);
@@ -184,17 +139,7 @@ int host_ip_resolve(Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *
     return r;
 }
 
-/* ---- undecided ports ------------------------------------------------------------------------- */
-
-/* Return: the first port of @spec, which may be NULL, with the numbers and the protocol of @p. */
-static const Swarm__V1__PortConfig *same_port_in(const Swarm__V1__ServiceSpec *spec,
-                                                 const Swarm__V1__PortConfig *p)
-{
-    for (size_t i = 0; spec != NULL && spec->endpoint != NULL && i < spec->endpoint->n_ports; i++)
-        if (matches(p, spec->endpoint->ports[i], MATCH_NUMBERS))
-            return spec->endpoint->ports[i];
-    return NULL;
-}
+/* ---- refusals -------------------------------------------------------------------------------- */
 
 bool host_ip_is_deploy(const Swarm__V1__ServiceSpec *spec)
 {
@@ -214,36 +159,31 @@ static bool is_scaling(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__Serv
            spec_same_but_replicas(spec, current);
 }
 
-/* A node that does not report its firewall could close a port by being upgraded. */
-static bool knows_all_firewalls(const struct view *v)
+/* Only the proxy applies auth and allow. */
+static bool find_bypass(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                        struct sw_buf *why)
 {
-    sw_list_each(l, view_list(v, VIEW_NODE))
-    {
-        const Swarm__V1__Node *n = sw_list_entry(l, struct view_object, link)->msg;
+    struct route_label l = { 0 };
 
-        if (n->description == NULL || n->description->firewall == NULL)
-            return false;
+    while (route_label_next(v, spec, &l)) {
+        if (l.invalid.code != 0 || l.route.redirect[0] != '\0' ||
+            (l.route.auth[0] == '\0' && l.route.n_allow == 0))
+            continue;
+        for (size_t i = 0; i < spec->endpoint->n_ports; i++) {
+            const Swarm__V1__PortConfig *p = spec->endpoint->ports[i];
+
+            if (p->target != l.route.port || p->protocol != SWARM__V1__PORT_CONFIG__PROTOCOL__TCP ||
+                p->host_ip[0] != '\0' || p->source == SOURCE(ALL) ||
+                closed_ports_label(p, spec->annotations) != NULL)
+                continue;
+            closed_ports_name(p, why);
+            sw_buf_printf(why, " bypasses the option %s of the route %.200s: ",
+                          l.route.auth[0] != '\0' ? "auth" : "allow", l.route.name);
+            closed_ports_choices(p, why);
+            return true;
+        }
     }
-    return true;
-}
-
-static void refuse_to_close(const Swarm__V1__PortConfig *p, const Swarm__V1__NodeDescription *node,
-                            struct sw_buf *why)
-{
-    bool is_first = why->len == 0;
-
-    sw_buf_puts(why, is_first ? "" : "; likewise ");
-    closed_ports_name(p, why);
-    if (!is_first)
-        return;
-    if (database_of(p) != NULL)
-        sw_buf_printf(why, " (%s) is public and would be closed", database_of(p));
-    else
-        sw_buf_printf(why, " would be closed by the firewall of %.30s", node->hostname);
-    sw_buf_puts(why, ": keep it open with ");
-    closed_ports_edit(p, true, why);
-    sw_buf_puts(why, ", or close it with ");
-    closed_ports_edit(p, false, why);
+    return false;
 }
 
 int host_ip_decide(const struct view *v, Swarm__V1__ServiceSpec *spec,
@@ -253,44 +193,31 @@ int host_ip_decide(const struct view *v, Swarm__V1__ServiceSpec *spec,
     const Swarm__V1__EndpointSpec *e = spec->endpoint;
     bool replaces_tasks;
 
-    if (e == NULL || e->n_ports == 0 || current == NULL ||
-        (!is_deploy && is_scaling(spec, current)))
+    if (e == NULL || e->n_ports == 0 ||
+        (current != NULL && !is_deploy && is_scaling(spec, current)))
+        return 0;
+    if (find_bypass(v, spec, &why) || closed_ports_find_undecided(v, spec, &why))
+        return sw_err_set(err, SW_E_INVALID, "%s", sw_buf_str(&why));
+    /* A node that does not report its firewall could close a port by being upgraded. */
+    if (current == NULL || closed_ports_earlier_node(v) != NULL)
         return 0;
     replaces_tasks = !spec_same_task(spec->task, current->task);
     for (size_t i = 0; i < e->n_ports; i++) {
         Swarm__V1__PortConfig *p = e->ports[i];
-        const Swarm__V1__NodeDescription *node;
 
-        if (!is_undecided(p, spec))
-            continue;
-        node = closed_ports_firewall(v, spec, p);
-        if (database_of(p) != NULL || node != NULL)
-            refuse_to_close(p, node, &why);
         /* Only a new task can take over a change of a host-mode port. */
-        else if ((replaces_tasks || p->mode == SWARM__V1__PORT_CONFIG__MODE__INGRESS) &&
-                 knows_all_firewalls(v))
-            set_default(p);
+        if (closed_ports_is_undecided(p, spec) &&
+            (replaces_tasks || p->mode == SWARM__V1__PORT_CONFIG__MODE__INGRESS))
+            closed_ports_set_default(p);
     }
-    return why.len > 0 ? sw_err_set(err, SW_E_INVALID, "%s", sw_buf_str(&why)) : 0;
-}
-
-void host_ip_roll_back(Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *current)
-{
-    for (size_t i = 0; spec->endpoint != NULL && i < spec->endpoint->n_ports; i++) {
-        Swarm__V1__PortConfig *p = spec->endpoint->ports[i];
-        const Swarm__V1__PortConfig *now = is_undecided(p, spec) ? same_port_in(current, p) : p;
-
-        if (now != p && (now == NULL || now->source == SOURCE(DEFAULT) ||
-                         !is_unspecified(sw_host_ip_of(now->host_ip))))
-            set_default(p);
-    }
+    return 0;
 }
 
 /* ---- warnings -------------------------------------------------------------------------------- */
 
 static bool is_on_every_node(struct sw_ip ip)
 {
-    return is_unspecified(ip) || sw_ip_equal(ip, sw_host_ip_of("::1")) ||
+    return sw_host_ip_is_unspecified(ip) || sw_ip_equal(ip, sw_host_ip_of("::1")) ||
            (ip.len == 4 && sw_ip4_number(ip) >> 24 == 127);
 }
 
@@ -336,7 +263,8 @@ void host_ip_warn_of_defaults(const struct view *v, const Swarm__V1__ServiceSpec
 
     for (size_t i = 0; spec->endpoint != NULL && i < spec->endpoint->n_ports; i++) {
         const Swarm__V1__PortConfig *p = spec->endpoint->ports[i];
-        const Swarm__V1__PortConfig *old = is_default_loopback(p) ? same_port_in(current, p) : p;
+        const Swarm__V1__PortConfig *old =
+            is_default_loopback(p) ? closed_ports_same_in(current, p) : p;
 
         if (old == p || (old != NULL && strcmp(old->host_ip, p->host_ip) == 0))
             continue;
@@ -344,7 +272,7 @@ void host_ip_warn_of_defaults(const struct view *v, const Swarm__V1__ServiceSpec
         sw_buf_printf(&text,
                       " (%s) is published on " SW_HOST_IP_LOOPBACK " only; open it to other "
                       "machines with ",
-                      database_of(p));
+                      closed_ports_database(p));
         closed_ports_edit(p, true, &text);
         sw_strs_add(out, sw_buf_str(&text));
         sw_buf_clear(&text);
@@ -369,7 +297,8 @@ void host_ip_warn(const struct view *v, const Swarm__V1__ServiceSpec *spec,
             continue;
         sw_strs_add(&seen, p->host_ip);
         if (p->mode == SWARM__V1__PORT_CONFIG__MODE__INGRESS &&
-            sw_host_ip_check_ingress(sw_host_ip_of(label_value(p, spec->annotations)), &why) < 0)
+            sw_host_ip_check_ingress(sw_host_ip_of(closed_ports_label(p, spec->annotations)),
+                                     &why) < 0)
             sw_strs_take(out, sw_asprintf("%s; " SW_HOST_IP_IF_INVALID, why.msg));
         presence = presence_of(v, sw_host_ip_of(p->host_ip));
         if (presence == ABSENT || (presence == POSSIBLE && !uses_address(current, p->host_ip)))

@@ -43,24 +43,21 @@ int host_ip_resolve(Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *
 bool host_ip_is_deploy(const Swarm__V1__ServiceSpec *spec);
 
 /**
- * host_ip_decide() - give the default to the undecided ports of the resolved update @spec
+ * host_ip_decide() - give the default to the undecided ports of the resolved @spec
+ * @current:   as above
  * @is_deploy: the result of host_ip_is_deploy(). Without it, scaling leaves the ports as they are.
  *
- * Return: 0; SW_E_INVALID, with the remedies, if that would close a port.
+ * Return: 0; SW_E_INVALID, with the remedies, if that would close a port, or if a port without an
+ * address bypasses auth or allow of a route.
  */
 int host_ip_decide(const struct view *v, Swarm__V1__ServiceSpec *spec,
                    const Swarm__V1__ServiceSpec *current, bool is_deploy, struct sw_err *err);
 
-/** host_ip_roll_back() - give the default to each undecided port of the earlier @spec, unless it is
- * open in @current. */
-void host_ip_roll_back(Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *current);
-
 /** host_ip_is_used() - whether a port of @spec has an address. */
 bool host_ip_is_used(const Swarm__V1__ServiceSpec *spec);
 
-/** host_ip_warn() - append to @out a text for each label of the resolved @spec that applies to no
- * port, for each address that no node is known to have, and for the ports that the default closes.
- * @current: as above. */
+/** host_ip_warn() - append to @out a text for each address in the resolved @spec that no node is
+ * known to have, and for the ports that the default closes. @current: as above. */
 void host_ip_warn(const struct view *v, const Swarm__V1__ServiceSpec *spec,
                   const Swarm__V1__ServiceSpec *current, struct sw_strs *out);
 /** host_ip_warn_of_defaults() - only the last of these. */

@@ -27,6 +27,7 @@
 #include "manager/https/policy/proxy_service.h"
 #include "manager/service/autoscaler/policy.h"
 #include "manager/service/exclusive/labels.h"
+#include "manager/service/scheduler/closed_ports.h"
 #include "manager/storage/use/use.h"
 #include "manager/view/cron_job.h"
 #include "manager/view/level.h"
@@ -323,6 +324,8 @@ int control_service_create(struct control *c, Swarm__V1__ServiceSpec *spec,
         r = check(c, spec, NULL, 0, err);
     if (r == 0)
         r = exclusive_check_order(c->view, spec, NULL, err);
+    if (r == 0)
+        r = host_ip_decide(c->view, spec, NULL, false, err);
     if (r == 0)
         rotate_settle(c->view, NULL, spec->task);
     if (r < 0)
@@ -631,7 +634,7 @@ static int complete_rollback(struct control *c, const struct view_service *vs,
     int r;
 
     keep_mode(vs->s->spec, next);
-    host_ip_roll_back(next, vs->s->spec);
+    closed_ports_roll_back(next, vs->s->spec);
     restored = pb_clone(next);
     r = check(c, next, restored, vs->o->key, err);
     if (r == 0)

@@ -33,6 +33,7 @@
 #include "manager/service/autoscaler/policy.h"
 #include "manager/service/orchestrator/dependency.h"
 #include "manager/service/orchestrator/step.h"
+#include "manager/service/scheduler/closed_ports.h"
 #include "manager/view/exclusive.h"
 #include "manager/view/predicates.h"
 #include "manager/view/rollout.h"
@@ -390,6 +391,7 @@ static void roll_back(struct orch_step *x, struct svc *s, const char *message, c
         return;
     }
     autoscale_keep_count(edit->spec, edit->previous_spec);
+    closed_ports_roll_back(edit->previous_spec, edit->spec);
     pb_free(edit->spec);
     edit->spec = edit->previous_spec;
     edit->previous_spec = NULL;

@@ -1,15 +1,88 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/service/scheduler/closed_ports.h"
 
+#include <stdio.h>
+
 #include "common/rules/host_ip.h"
 #include "common/rules/label.h"
 #include "manager/service/scheduler/constraint.h"
+#include "proto/pb.h"
 
-#define PORTS_SHOWN 4
+#define PORTS_SHOWN  4
+#define SOURCE(name) SWARM__V1__PORT_CONFIG__SOURCE__##name
 
-const Swarm__V1__NodeDescription *closed_ports_firewall(const struct view *v,
-                                                        const Swarm__V1__ServiceSpec *spec,
-                                                        const Swarm__V1__PortConfig *p)
+/* ---- addresses ------------------------------------------------------------------------------- */
+
+const char *closed_ports_label(const Swarm__V1__PortConfig *p, const Swarm__V1__Annotations *a)
+{
+    char key[sizeof(SW_LABEL_HOST_IP ".4294967295")];
+    const char *text;
+
+    (void)snprintf(key, sizeof(key), SW_LABEL_HOST_IP ".%u", p->published);
+    text = view_label(a, key);
+    return text != NULL && p->published != 0 ? text : view_label(a, SW_LABEL_HOST_IP);
+}
+
+const char *closed_ports_database(const Swarm__V1__PortConfig *p)
+{
+    return sw_host_ip_database(p->target, p->protocol == SWARM__V1__PORT_CONFIG__PROTOCOL__TCP);
+}
+
+void closed_ports_set_default(Swarm__V1__PortConfig *p)
+{
+    p->source = SOURCE(DEFAULT);
+    pb_set_string(&p->host_ip, closed_ports_database(p) != NULL ? SW_HOST_IP_LOOPBACK : "");
+}
+
+bool closed_ports_is_undecided(const Swarm__V1__PortConfig *p, const Swarm__V1__ServiceSpec *spec)
+{
+    return p->source == SOURCE(GIVEN) && p->host_ip[0] == '\0' &&
+           closed_ports_label(p, spec->annotations) == NULL;
+}
+
+const Swarm__V1__PortConfig *closed_ports_same_in(const Swarm__V1__ServiceSpec *spec,
+                                                  const Swarm__V1__PortConfig *p)
+{
+    for (size_t i = 0; spec != NULL && spec->endpoint != NULL && i < spec->endpoint->n_ports; i++) {
+        const Swarm__V1__PortConfig *q = spec->endpoint->ports[i];
+
+        if (q->protocol == p->protocol && q->published == p->published && q->target == p->target)
+            return q;
+    }
+    return NULL;
+}
+
+void closed_ports_roll_back(Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *current)
+{
+    for (size_t i = 0; spec->endpoint != NULL && i < spec->endpoint->n_ports; i++) {
+        Swarm__V1__PortConfig *p = spec->endpoint->ports[i];
+        const Swarm__V1__PortConfig *now = closed_ports_same_in(current, p);
+
+        if (closed_ports_is_undecided(p, spec) &&
+            (now == NULL || now->source == SOURCE(DEFAULT) ||
+             !sw_host_ip_is_unspecified(sw_host_ip_of(now->host_ip))))
+            closed_ports_set_default(p);
+    }
+}
+
+/* ---- nodes ----------------------------------------------------------------------------------- */
+
+const Swarm__V1__NodeDescription *closed_ports_earlier_node(const struct view *v)
+{
+    sw_list_each(l, view_list(v, VIEW_NODE))
+    {
+        const Swarm__V1__Node *n = sw_list_entry(l, struct view_object, link)->msg;
+
+        if (n->description != NULL && n->description->firewall == NULL)
+            return n->description;
+    }
+    return NULL;
+}
+
+/* Return: the first node that has a firewall and may serve @p, whatever its address; or NULL. */
+static const Swarm__V1__NodeDescription *find_firewall(const struct view *v,
+                                                       const Swarm__V1__ServiceSpec *spec,
+                                                       const Swarm__V1__PortConfig *p)
 {
     SW_CLEANUP(constraint_fini) struct constraint_set set = { 0 };
     const Swarm__V1__Placement *where = spec->task != NULL ? spec->task->placement : NULL;
@@ -29,6 +102,8 @@ const Swarm__V1__NodeDescription *closed_ports_firewall(const struct view *v,
     }
     return NULL;
 }
+
+/* ---- messages -------------------------------------------------------------------------------- */
 
 void closed_ports_name(const Swarm__V1__PortConfig *p, struct sw_buf *out)
 {
@@ -54,17 +129,26 @@ void closed_ports_edit(const Swarm__V1__PortConfig *p, bool open, struct sw_buf 
         sw_buf_printf(out, SW_LABEL_HOST_IP ".%u=%s", p->published, address);
 }
 
+void closed_ports_choices(const Swarm__V1__PortConfig *p, struct sw_buf *out)
+{
+    sw_buf_puts(out, "keep it open with ");
+    closed_ports_edit(p, true, out);
+    sw_buf_puts(out, ", or close it with ");
+    closed_ports_edit(p, false, out);
+}
+
 bool closed_ports_find(const struct view *v, const Swarm__V1__ServiceSpec *spec, struct sw_buf *out)
 {
     const Swarm__V1__EndpointSpec *e = spec != NULL ? spec->endpoint : NULL;
+    const Swarm__V1__NodeDescription *earlier;
     size_t n = 0;
 
     for (size_t i = 0; e != NULL && i < e->n_ports && n < PORTS_SHOWN; i++) {
         const Swarm__V1__PortConfig *p = e->ports[i];
         const Swarm__V1__NodeDescription *node = NULL;
 
-        if (p->source == SWARM__V1__PORT_CONFIG__SOURCE__DEFAULT && p->host_ip[0] == '\0')
-            node = closed_ports_firewall(v, spec, p);
+        if (p->source == SOURCE(DEFAULT) && p->host_ip[0] == '\0')
+            node = find_firewall(v, spec, p);
         if (node == NULL)
             continue;
         if (out == NULL)
@@ -76,6 +160,39 @@ bool closed_ports_find(const struct view *v, const Swarm__V1__ServiceSpec *spec,
         sw_buf_printf(out, " is closed on nodes with a firewall (%.30s on %.40s); open it with ",
                       node->firewall->name, node->hostname);
         closed_ports_edit(p, true, out);
+    }
+    if (n > 0 && (earlier = closed_ports_earlier_node(v)) != NULL)
+        sw_buf_printf(out, ". No firewall closes it on %.40s until that node is upgraded",
+                      earlier->hostname);
+    return n > 0;
+}
+
+bool closed_ports_find_undecided(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                                 struct sw_buf *out)
+{
+    const Swarm__V1__EndpointSpec *e = spec != NULL ? spec->endpoint : NULL;
+    size_t n = 0;
+
+    for (size_t i = 0; e != NULL && i < e->n_ports; i++) {
+        const Swarm__V1__PortConfig *p = e->ports[i];
+        const char *database = closed_ports_database(p);
+        const Swarm__V1__NodeDescription *node = NULL;
+
+        if (!closed_ports_is_undecided(p, spec) ||
+            (database == NULL && (node = find_firewall(v, spec, p)) == NULL))
+            continue;
+        if (out == NULL)
+            return true;
+        sw_buf_puts(out, n > 0 ? "; likewise " : "");
+        closed_ports_name(p, out);
+        if (n++ > 0)
+            continue;
+        if (database != NULL)
+            sw_buf_printf(out, " (%s) is public", database);
+        else
+            sw_buf_printf(out, " is public despite the firewall of %.30s", node->hostname);
+        sw_buf_puts(out, ", which is no longer the default: ");
+        closed_ports_choices(p, out);
     }
     return n > 0;
 }

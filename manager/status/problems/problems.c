@@ -29,7 +29,6 @@
 #include "manager/status/problems/failed_drain.h"
 #include "manager/status/problems/nodes.h"
 #include "manager/status/problems/object_state.h"
-#include "manager/status/problems/open_ports.h"
 #include "manager/status/problems/reboots.h"
 #include "manager/status/problems/resources.h"
 #include "manager/status/problems/service_scan.h"
@@ -594,7 +593,9 @@ static const char *firewall_of(const Swarm__V1__Node *n)
 {
     const Swarm__V1__NodeDescription *d = n != NULL ? n->description : NULL;
 
-    return d != NULL && d->firewall != NULL ? d->firewall->name : "";
+    if (d != NULL && d->firewall == NULL)
+        return "unknown";
+    return d != NULL ? d->firewall->name : "";
 }
 
 /* The labels of a node with a firewall decide whether host-mode ports are on it. */
@@ -658,7 +659,12 @@ static bool stops_or_starts(const Swarm__V1__Service *before, const Swarm__V1__S
 static bool needs_search(const Swarm__V1__Service *before, const Swarm__V1__Service *after)
 {
     return service_scan_update_has_problem(after) || after->cron != NULL || after->n_routes > 0 ||
-           stops_or_starts(before, after) || open_ports_find(after->spec, NULL);
+           stops_or_starts(before, after);
+}
+
+static bool has_port_problem(const struct view *v, const Swarm__V1__Service *s)
+{
+    return closed_ports_find(v, s->spec, NULL) || closed_ports_find_undecided(v, s->spec, NULL);
 }
 
 /* Every service with a waiting task has a finding. */
@@ -699,7 +705,7 @@ void problems_note(struct problems *p, const struct view_change *c)
             mark_nodes(p);
     } else if (c->kind == VIEW_SERVICE &&
                (needs_search(c->before, c->after) || may_be_diverged(p, c->key) ||
-                closed_ports_find(p->view, ((const Swarm__V1__Service *)c->after)->spec, NULL) ||
+                has_port_problem(p->view, c->after) ||
                 anonymous_index_has(&p->anonymous, c->after) ||
                 sw_map_get(&p->findings, c->key) != NULL)) {
         mark_service(p, c->key);

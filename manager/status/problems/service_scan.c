@@ -1,13 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/status/problems/service_scan.h"
-#include "manager/service/scheduler/closed_ports.h"
 
 #include <inttypes.h>
 
 #include "common/base/alloc.h"
+#include "manager/service/scheduler/closed_ports.h"
 #include "manager/status/problems/entry.h"
 #include "manager/status/problems/object_state.h"
-#include "manager/status/problems/open_ports.h"
 #include "manager/status/problems/problems.h"
 #include "manager/status/problems/redact.h"
 #include "manager/status/problems/routes.h"
@@ -218,7 +217,7 @@ static void add_ports(const struct service_scan *s, json_t *list, const struct v
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
 
-    if (open_ports_find(v->s->spec, &why))
+    if (closed_ports_find_undecided(s->view, v->s->spec, &why))
         add_port_problem(list, v, "port-unrestricted", &why);
     if (closed_ports_find(s->view, v->s->spec, &why))
         add_port_problem(list, v, "port-closed", &why);

@@ -121,6 +121,10 @@ static void chain_may_drop_if_it_has_any_other_verdict_than_accept(void **state)
     assert_true(firewall_iptables_may_drop("-P INPUT ACCEPT\n-A INPUT -j REJECT\n", "INPUT"));
     assert_false(
         firewall_iptables_may_drop("-P FORWARD DROP\n-A INPUT -i lo -j ACCEPT\n", "INPUT"));
+    assert_true(firewall_iptables_drops_input("-P INPUT DROP\n-A INPUT -j ACCEPT\n"));
+    assert_true(firewall_iptables_drops_input("-P INPUT ACCEPT\n-A INPUT -j REJECT\n"));
+    assert_false(firewall_iptables_drops_input("-P INPUT ACCEPT\n-P FORWARD DROP\n"
+                                               "-A INPUT -s 192.0.2.1/32 -j DROP\n"));
     assert_true(firewall_iptables_is_ufw("-P INPUT DROP\n-A ufw-before-input -i lo -j ACCEPT\n"));
     assert_false(firewall_iptables_is_ufw("-N ufw-before-input\n-A INPUT -j ufw-before-input\n"));
 }

@@ -214,10 +214,10 @@ static void stored_database_port_stays_open_until_the_user_chooses(void **state)
     assert_port("", false);
 
     assert_int_equal(update(spec_with("a", "1:6379", "a", "b"), 0, &err), SW_E_INVALID);
-    assert_string_equal(err.msg,
-                        "port 1 (Redis) is public and would be closed: keep it open with "
-                        "the service label swarm.host-ip.1=* (or 0.0.0.0:1:6379 for IPv4), or "
-                        "close it with swarm.host-ip.1=127.0.0.1");
+    assert_string_equal(
+        err.msg, "port 1 (Redis) is public, which is no longer the default: keep it open with "
+                 "the service label swarm.host-ip.1=* (or 0.0.0.0:1:6379 for IPv4), or "
+                 "close it with swarm.host-ip.1=127.0.0.1");
     deployed->endpoint->ports[0]->source = SWARM__V1__PORT_CONFIG__SOURCE__DEFAULT;
     assert_int_equal(update(deployed, 0, &err), SW_E_INVALID);
 
@@ -242,7 +242,7 @@ static void stored_port_follows_the_firewall_once_that_closes_nothing(void **sta
     assert_port("", false);
     set_firewall(node, "ufw");
     assert_int_equal(update(spec_with("a", "1:80 2:81", "a", "2"), 0, &err), SW_E_INVALID);
-    assert_non_null(strstr(err.msg, "port 1 would be closed by the firewall of n1: keep it open"));
+    assert_non_null(strstr(err.msg, "port 1 is public despite the firewall of n1, "));
     assert_non_null(strstr(err.msg, "; likewise port 2"));
     set_firewall(node, "");
     assert_int_equal(update(spec_with("a", "1:80 2:81", "a", "2"), 0, &err), 0);

@@ -402,6 +402,26 @@ static void rollback_restores_the_old_specification(void **state)
     pb_free(before);
 }
 
+static void rollback_does_not_reopen_a_database_port_of_an_earlier_version(void **state)
+{
+    struct fixture *f = *state;
+    uint64_t web = with_rollback(f);
+    Swarm__V1__Service *s = model_edit(&f->m, web);
+
+    build_publish(s, 6379, 6379, true);
+    model_update(&f->m, s);
+    model_run(&f->m);
+    model_advance(&f->m, MODEL_S(60));
+    model_run(&f->m);
+    s = model_edit(&f->m, web);
+    pb_set_string(&s->spec->endpoint->ports[0]->host_ip, "127.0.0.1");
+    build_image(s, "nginx:2");
+    model_update(&f->m, s);
+    fail_fresh_in(f, web, TASK_STATE(RUNNING));
+    assert_int_equal(update_state(f, web), UPDATE(ROLLBACK_STARTED));
+    assert_string_equal(get(f, web)->spec->endpoint->ports[0]->host_ip, "127.0.0.1");
+}
+
 static void a_manual_rollback_twice_returns_to_the_newer_specification(void **state)
 {
     struct fixture *f = *state;
@@ -529,6 +549,7 @@ int main(void)
         T(automatic_rollback_keeps_its_cause_and_a_manual_one_has_none),
         T(long_error_is_truncated_to_valid_utf8),
         T(rollback_restores_the_old_specification),
+        T(rollback_does_not_reopen_a_database_port_of_an_earlier_version),
         T(update_pauses_instead_of_rolling_back_to_a_removed_secret),
         T(a_manual_rollback_twice_returns_to_the_newer_specification),
         T(a_newer_specification_replaces_a_running_update),

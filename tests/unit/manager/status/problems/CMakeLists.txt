@@ -1,5 +1,4 @@
 swarm_test(test_observed SOURCES test_observed.c USES manager_problems sim_model)
-swarm_test(test_open_ports SOURCES test_open_ports.c USES manager_problems sim_model)
 swarm_test(test_volume_problems SOURCES test_volume_problems.c USES sim_model manager_problems manager_why manager_volume_move)
 swarm_test(test_kinds SOURCES test_kinds.c outlets.c
     USES sim_model manager_problems manager_alerts manager_metrics manager_visualizer manager_volume_move cli_doctor cli_status)

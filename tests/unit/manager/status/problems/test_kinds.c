@@ -259,20 +259,19 @@ static void let_run_hang(void)
     world.nodes_obey = false;
 }
 
-static void misspell_host_ip(void)
+static void store_public_database(void)
 {
     Swarm__V1__Service *s = build_service("web", 1);
 
-    build_publish(s, 8081, 80, false);
-    build_label(s, "swarm.hostip", "127.0.0.1");
+    build_publish(s, 6379, 6379, false);
     create(s);
 }
 
-static void remove_misspelt_label(void)
+static void keep_port_open(void)
 {
     Swarm__V1__Service *s = model_edit(&world.m, object);
 
-    build_label(s, "swarm.hostip", NULL);
+    build_label(s, "swarm.host-ip.6379", "*");
     model_update(&world.m, s);
 }
 
@@ -629,7 +628,7 @@ static const struct scenario {
     { "update-rolled-back", roll_back, deploy_correction, 0 },
     { "runs-skipped", let_run_hang, remove_object, 180 },
     { "port-closed", enable_firewall, disable_firewall, 0 },
-    { "port-unrestricted", misspell_host_ip, remove_misspelt_label, 0 },
+    { "port-unrestricted", store_public_database, keep_port_open, 0 },
     { "route-failing", break_route, remove_object, 0 },
     { "volume-diverged", leave_data, remove_object, 0 },
     { "volume-anonymous", write_to_anonymous_volume, remove_object, 0 },
