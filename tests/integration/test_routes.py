@@ -94,6 +94,8 @@ def test_further_routes_and_their_rollback_replace_no_task(https):
     update(https, "--route-add", "second.test,allow=10.9.0.0/16", "shop")
     https.expect("second.test", 403)
     assert "--route-rm second.test" in update(https, "--route-add", "second.test,hsts", "shop", ok=False)
+    assert "in a second update" in update(https, "--route-rm", "second.test", "--route-add", "second.test", "--force",
+                                          "shop", ok=False)
     assert "loses its option allow" in https.swarm("service", "rollback", "--detach", "shop")
     https.expect("second.test", "shop")
     update(https, "--route-rm", "second.test", "shop")
@@ -120,6 +122,7 @@ def test_wrong_routes_are_refused_and_others_report_their_problem(https):
     assert 'unknown option "prot"' in https.create("b", "--route", "b.test,prot=80", ok=False)
     assert "shop already has the route" in https.create("b", "--route", "shop.test", ok=False)
     for options, cause in [(["-l", "swarm.route=b.test,prot=80"], "the options are port"),
+                           (["-l", "swarm.route=b.test", "-l", "swarm.route.2=b.test,allow=::1"], "same host and path"),
                            (["--container-label", "swarm.route=c.test"], "deploy.labels"),
                            (["-l", "swarm.route=d.test", "--network", "host"], "from that network"),
                            (["-l", "swarm.route=e.test", "--mode", "replicated-job"], "a job cannot")]:

@@ -136,6 +136,7 @@ static void check_mount_labels(const Swarm__V1__ServiceSpec *spec,
 static void check_effects(const struct view *v, const Swarm__V1__ServiceSpec *spec,
                           const struct sw_labels *labels, struct found *f)
 {
+    SW_CLEANUP(sw_strs_fini) struct sw_strs routes = { 0 };
     struct sw_label_err ignored;
     struct route_label route = { 0 };
     struct sw_cron cron;
@@ -153,6 +154,10 @@ static void check_effects(const struct view *v, const Swarm__V1__ServiceSpec *sp
     if (exclusive_lease_is_unused(v, spec))
         report_if_changed(f, SW_LABEL_EXCLUSIVE_LEASE, "needs " SW_LABEL_EXCLUSIVE "=true");
     while (route_label_next(v, spec, &route)) {
+        if (route.invalid.code == 0 && sw_strs_has(&routes, route.route.name))
+            report_if_changed(f, route.key, "another label has the same host and path; remove one");
+        else if (route.invalid.code == 0)
+            sw_strs_add(&routes, route.route.name);
         if (route.invalid.code == SW_E_UNSUPPORTED && route.closed_by == NULL)
             report_if_changed(f, route.key, route.invalid.msg);
     }
