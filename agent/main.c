@@ -99,11 +99,10 @@ static bool load_options(struct options *o)
 {
     struct sw_err err;
 
-    if (options_settle(o, &err) < 0) {
+    if (options_settle(o, &err) < 0 || daemon_json_apply(o, &err) < 0) {
         log_error("can't start: %s", err.msg);
         return false;
     }
-    daemon_json_apply(o);
     for (size_t i = 0; i < o->a.n_warnings; i++)
         log_warn("%s", o->a.warnings[i]);
     sw_log_init("swarmd", (enum sw_log_level)o->log_level);
@@ -127,11 +126,9 @@ static int check(struct options *o)
     json_auto_t *items = json_array();
     struct preflight_report report;
     struct sw_err err;
-    bool valid = options_settle(o, &err) == 0;
+    bool valid = options_settle(o, &err) == 0 && daemon_json_apply(o, &err) == 0;
 
-    if (valid)
-        daemon_json_apply(o);
-    else
+    if (!valid)
         add_item(items, "configuration", "", true, err.msg);
     for (size_t i = 0; i < o->a.n_warnings; i++)
         add_item(items, "configuration", "", false, o->a.warnings[i]);

@@ -8,6 +8,7 @@
 
 #include "agent/daemon/dockerd/settings.h"
 #include "agent/sandbox/subid.h"
+#include "common/base/macro.h"
 #include "common/base/text.h"
 #include "common/io/file.h"
 
@@ -19,7 +20,19 @@ static struct sw_strs warnings;
 struct apply_ctx {
     struct options *o;
     char path[PATH_MAX];
+    struct sw_err refusal;
 };
+
+/* Without one of these, containers would be less protected than the file says. */
+static bool names_a_protection(const char *text)
+{
+    static const char *const keys[] = { "\"ip\"", "\"no-new-privileges\"", "\"userns-remap\"" };
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(keys); i++)
+        if (strstr(text, keys[i]) != NULL)
+            return true;
+    return false;
+}
 
 static void warn(char *text)
 {
@@ -29,9 +42,13 @@ static void warn(char *text)
 
 static void ignore_setting(void *arg, const char *key, const char *why)
 {
-    const struct apply_ctx *h = arg;
+    struct apply_ctx *h = arg;
+    SW_CLEANUP(sw_free_ptr) char *quoted = sw_asprintf("\"%s\"", key);
 
-    warn(sw_asprintf("%s: \"%s\" is ignored: %s", h->path, key, why));
+    if (names_a_protection(quoted))
+        (void)sw_err_set(&h->refusal, SW_E_INVALID, "%s: %s", quoted, why);
+    else
+        warn(sw_asprintf("%s: %s is ignored: %s", h->path, quoted, why));
 }
 
 static int set(struct options *o, const char *option, const char *value, struct sw_err *err)
@@ -70,24 +87,27 @@ static void apply_setting(void *arg, const struct dockerd_setting *s)
     ignore_setting(h, s->key, err.msg);
 }
 
-void daemon_json_apply(struct options *o)
+int daemon_json_apply(struct options *o, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     struct apply_ctx h = { .o = o };
     const struct dockerd_reader reader = { apply_setting, ignore_setting, &h };
-    struct sw_err err;
+    struct sw_err why;
     int r;
 
     if (o->a.registry_config[0] == '\0')
-        return;
+        return 0;
     (void)snprintf(h.path, sizeof(h.path), "%s/daemon.json", o->a.registry_config);
-    r = sw_file_read(h.path, FILE_MAX_BYTES, &text, &err);
+    r = sw_file_read(h.path, FILE_MAX_BYTES, &text, &why);
     if (r == 0)
-        r = sw_text_clean(&text, &err);
+        r = sw_text_clean(&text, &why);
     if (r == 0)
-        r = dockerd_settings_read(sw_buf_str(&text), &reader, &err);
-    if (r < 0)
-        warn(sw_asprintf("%s is ignored: %s", h.path, err.msg));
+        r = dockerd_settings_read(sw_buf_str(&text), &reader, &why);
+    if (r < 0 && names_a_protection(sw_buf_str(&text)))
+        h.refusal = why;
+    else if (r < 0)
+        warn(sw_asprintf("%s is ignored: %s", h.path, why.msg));
     o->a.warnings = (const char *const *)warnings.v;
     o->a.n_warnings = warnings.n;
+    return h.refusal.code < 0 ? sw_err_set(err, SW_E_INVALID, "%s: %s", h.path, h.refusal.msg) : 0;
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  * daemon_json.h - apply Docker's daemon.json to the options that were not given to swarmd itself.
  *
- * The file belongs to dockerd, so nothing in it prevents swarmd from starting. A setting that
- * cannot be applied becomes a warning in the log and in "docker info". */
+ * The file belongs to dockerd, so a setting that cannot be applied is only a warning in the log and
+ * in "docker info", unless it protects containers. */
 #ifndef SWARM_AGENT_DAEMON_DAEMON_JSON_H
 #define SWARM_AGENT_DAEMON_DAEMON_JSON_H
 
@@ -10,7 +10,7 @@
 
 /** daemon_json_apply() - add the settings to @o, which must have passed options_settle(), and set
  * its warnings. The new strings live until the process exits. Blocks to read the file; call it
- * once. */
-void daemon_json_apply(struct options *o);
+ * once. Return: 0; SW_E_INVALID if a protection cannot be applied. */
+int daemon_json_apply(struct options *o, struct sw_err *err);
 
 #endif

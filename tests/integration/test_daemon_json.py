@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Docker's daemon.json supplies defaults for options not set for swarmd, and never prevents it from starting."""
+"""Docker's daemon.json supplies defaults for options not set for swarmd."""
 import json
 import socket
+import subprocess
 
 import pytest
 
+from helpers.cli import BIN
 from helpers.inside import Netns
 from helpers.lab import Lab, wait_for
 
@@ -93,9 +95,24 @@ def test_userns_remap_is_inherited(lab):
 def test_invalid_values_are_reported_and_ignored(lab):
     wrong = {"log-driver": "awslogs", "hosts": ["tcp://0.0.0.0:2375"], "dns": ["name"], "bip": "10.0.0.1", "mtu": 5,
              "group": "no-such-group", "default-ulimits": {"nofile": {"Soft": 2, "Hard": 1}},
-             "default-address-pools": [{"base": "10.0.0.0/24", "size": 16}], "userns-remap": "no-such-user"}
+             "default-address-pools": [{"base": "10.0.0.0/24", "size": 16}]}
     info = restart(lab, json.dumps({**wrong, "labels": ["a=b"]}))
     assert named(info) == set(wrong) and info["Labels"] == ["a=b"]
+
+
+@pytest.mark.parametrize("text, cause", [('{"userns-remap": "no-such-user"}', '"userns-remap": '), ('{"ip": "localhost"}', '"ip": '),
+                                         ('{\n"ip": "127.0.0.1",\n}', "line 3: ")])
+def test_protection_that_cannot_be_applied_prevents_the_start(tmp_path, text, cause):
+    (tmp_path / "daemon.json").write_text(text)
+    r = subprocess.run([BIN / "swarmd", "--config", "/dev/null", "--registry-config", tmp_path, "--check"],
+                       capture_output=True, text=True, timeout=60)
+    assert r.returncode == 1 and any(i["Fatal"] and "daemon.json: " + cause in i["Message"] for i in json.loads(r.stdout))
+
+
+def test_access_that_a_plugin_restricts_is_not_granted(lab):
+    info = restart(lab, json.dumps({"authorization-plugins": ["opa"], "hosts": ["tcp://127.0.0.1:2375"], "group": "users"}))
+    assert named(info) == {"authorization-plugins", "hosts", "group"}
+    assert "2375" not in lab.run("exec", 1, "ss", "-ltn")
 
 
 def test_port_in_use_by_dockerd_is_skipped(lab):

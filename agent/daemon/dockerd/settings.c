@@ -252,6 +252,9 @@ static void read_setting(const json_t *file, size_t *at, const struct dockerd_re
     } while (k->with_next);
     if (unread != NULL)
         to->leave(to->arg, unread, "the value has an unexpected format");
+    else if (s.words.n > 0 && !is_empty(json_object_get(file, "authorization-plugins")) &&
+             (sw_strs_has(&s.touches, "host") || sw_strs_has(&s.touches, "socket-group")))
+        to->leave(to->arg, s.key, "without authorization-plugins, it would give full access");
     else if (s.words.n > 0)
         to->take(to->arg, &s);
     sw_strs_fini(&s.touches);
