@@ -8,7 +8,7 @@
 #include "manager/api/control/control.h"
 
 /** control_list_invalid() - like control_validate_service(), but append the error of each invalid part
- * to @out. */
+ * to @out. A deploy replaces the whole specification, so an error counts even if @was has it too. */
 void control_list_invalid(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *was,
                           struct sw_strs *out);
 /** control_service_refusals() - append to @out each reason why @given could not replace the

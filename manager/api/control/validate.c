@@ -336,8 +336,8 @@ static int validate(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__Service
     for (size_t i = 0; i < SW_ARRAY_LEN(parts); i++) {
         struct sw_err before = { 0 };
 
-        if (parts[i](spec, err) == 0 ||
-            (was != NULL && parts[i](was, &before) < 0 && strcmp(before.msg, err->msg) == 0))
+        if (parts[i](spec, err) == 0 || (all == NULL && was != NULL && parts[i](was, &before) < 0 &&
+                                         strcmp(before.msg, err->msg) == 0))
             continue;
         if (all == NULL)
             return err->code;

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "manager/api/control/refusals.h"
 #include "manager/api/control/templates.h"
 #include "manager/view/level.h"
 #include "proto/pb.h"
@@ -127,12 +128,15 @@ static void secret_in_a_command_is_refused_unless_it_is_stored(void **state)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *spec = spec_of(build_service("app", 1));
     Swarm__V1__ContainerSpec *c = spec->task->container;
+    SW_CLEANUP(sw_strs_fini) struct sw_strs of_a_deploy = { 0 };
 
     (void)state;
     pb_add(&c->n_args, &c->args, sw_strdup("--requirepass={{secret \"db\"}}"));
     assert_int_equal(control_validate_service(spec, NULL, &err), SW_E_INVALID);
     assert_non_null(strstr(err.msg, "is not expanded in a command"));
     assert_int_equal(control_validate_service(spec, spec, &err), 0);
+    control_list_invalid(spec, spec, &of_a_deploy);
+    assert_int_equal(of_a_deploy.n, 1);
 }
 
 static void secret_in_a_command_is_refused_after_it_was_split(void **state)
