@@ -156,7 +156,7 @@ def test_tasks_start_in_the_order_of_depends_on_after_the_client_has_exited(lab,
     assert "Err" not in lab.wait_running("order_app", 1)[0]["Status"]
     assert [t["Status"]["State"] for t in lab.tasks("order_migrate")] == ["complete"]
 
-    r = swarm(lab, "service", "update", "-d", "--depends-on", "order_sidecar", "order_db")
+    r = swarm(lab, "service", "update", "-d", "--depends-on", "order_sidecar", "order_db", fails=True)
     assert "swarm.depends-on" not in lab.service("order_db")["Spec"]["Labels"]
     assert "dependency cycle: order_db -> order_sidecar -> order_db" in r.stderr, r.stderr
     swarm(lab, "stack", "rm", "order")
@@ -399,7 +399,8 @@ def test_wrong_label_of_an_image_does_not_keep_it_from_running(lab, tmp_path):
 def test_tables_escape_control_characters(lab):
     swarm(lab, "service", "create", "--detach", "--no-resolve-image", "--name", "escapes", "--restart-condition",
           "none", "--entrypoint", "/a\x9bb", "busybox:1")
-    swarm(lab, "service", "update", "--detach", "--label-add", "com.docker.stack.namespace=a\x9bb\n\x1b", "escapes")
+    swarm(lab, "service", "update", "--detach", "--label-add", "com.docker.stack.namespace=a\x9bb\n\x1b",
+          "--label-add", "a\x9bb=1", "escapes")
     wait_for("the error", lambda: "a\\xc2\\x9bb" in swarm(lab, "service", "ps", "--no-trunc", "escapes").stdout)
     assert "a\\xc2\\x9bb" in swarm(lab, "service", "history", "escapes").stdout
     assert "a\\xc2\\x9bb\\x0a\\x1b" in swarm(lab, "stack", "ls").stdout

@@ -205,21 +205,12 @@ void stack_pin_image(struct deploy *d, json_t *spec, const json_t *old, const ch
         service_warn_unresolved(image);
 }
 
-/* A warning about a label begins with "label KEY:", and gets the position of that label. */
 static void print_warning(const struct deploy *d, const char *service, const char *text)
 {
-    const json_t *settings = json_object_get(js_get(d->wanted, "settings"), service);
-    const char *subject = text_prefix(text, "label ") ? text + strlen("label ") : "";
-    SW_CLEANUP(sw_free_ptr) char *label = sw_strndup(subject, strcspn(subject, ":"));
-    SW_CLEANUP(sw_free_ptr) char *object = sw_asprintf("service %s", service);
-    const json_t *place = json_object_get(js_get(settings, "places"), label);
-
-    if (place == NULL)
-        place = json_object_get(js_get(d->wanted, "places"), object);
     if (d->as_docker)
         fprintf(stderr, "%s\n", text);
     else
-        compose_warn(&stack_world, "%s: %s", js_text(place), text);
+        compose_warn(&stack_world, "%s: %s", stack_position(d, "service", service, text), text);
 }
 
 /* As service_send(). */

@@ -45,6 +45,10 @@ int stack_with_deploy(struct cli *cli, const struct args *args, enum file_format
 /** stack_refuse() - record why the deploy must not run, and go on checking. stack_with_deploy() prints all
  * reasons together, before anything is changed. The text has the cause, and then an indented line for each remedy. */
 void stack_refuse(struct deploy *d, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
+/** stack_position() - file and line of the object @name of @kind, or of its label if the message @text begins
+ * with "label KEY:". Borrowed; "" if unknown. */
+const char *stack_position(const struct deploy *d, const char *kind, const char *name,
+                           const char *text);
 /** stack_refuse_at() - likewise, after the position of the object @name of @kind in the files. */
 void stack_refuse_at(struct deploy *d, const char *kind, const char *name, const char *fmt, ...)
     __attribute__((format(printf, 4, 5)));

@@ -23,18 +23,29 @@ void stack_refuse(struct deploy *d, const char *fmt, ...)
         strv_add(&d->refusals, text);
 }
 
+const char *stack_position(const struct deploy *d, const char *kind, const char *name,
+                           const char *text)
+{
+    const json_t *settings = json_object_get(js_get(d->wanted, "settings"), name);
+    const char *subject = text_prefix(text, "label ") ? text + strlen("label ") : "";
+    SW_CLEANUP(sw_free_ptr) char *label = sw_strndup(subject, strcspn(subject, ":"));
+    SW_CLEANUP(sw_free_ptr) char *object = sw_asprintf("%s %s", kind, name);
+    const json_t *place = json_object_get(js_get(settings, "places"), label);
+
+    return js_text(place != NULL ? place : json_object_get(js_get(d->wanted, "places"), object));
+}
+
 void stack_refuse_at(struct deploy *d, const char *kind, const char *name, const char *fmt, ...)
 {
-    SW_CLEANUP(sw_free_ptr) char *key = cli_printf("%s %s", kind, name);
-    const char *place =
-        d->as_docker ? "" : js_text(json_object_get(js_get(d->wanted, "places"), key));
+    const char *place;
     char text[REFUSAL_BYTES_MAX];
     va_list ap;
 
     va_start(ap, fmt);
     (void)vsnprintf(text, sizeof(text), fmt, ap);
     va_end(ap);
-    /* The leader repeats what the conversion has already refused, with a more exact line. */
+    place = d->as_docker ? "" : stack_position(d, kind, name, text);
+    /* The leader repeats what the conversion has already refused. */
     for (size_t i = 0; i < js_len(d->wanted, "refusals"); i++)
         if (text_suffix(js_text(json_array_get(js_get(d->wanted, "refusals"), i)), text))
             return;
