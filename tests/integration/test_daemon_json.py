@@ -104,7 +104,7 @@ def test_invalid_values_are_reported_and_ignored(lab):
                                          ('{\n"ip": "127.0.0.1",\n}', "line 3: ")])
 def test_protection_that_cannot_be_applied_prevents_the_start(tmp_path, text, cause):
     (tmp_path / "daemon.json").write_text(text)
-    r = subprocess.run([BIN / "swarmd", "--config", "/dev/null", "--registry-config", tmp_path, "--check"],
+    r = subprocess.run([f"{BIN}/swarmd", "--config", "/dev/null", "--registry-config", tmp_path, "--check"],
                        capture_output=True, text=True, timeout=60)
     assert r.returncode == 1 and any(i["Fatal"] and "daemon.json: " + cause in i["Message"] for i in json.loads(r.stdout))
 
