@@ -124,9 +124,10 @@ static void note_node(struct exclusive *e, const struct view_change *c)
     }
 }
 
-static void check_default(struct exclusive *e, const struct view_service *s)
+static void check_default(struct exclusive *e, const struct view_service *s,
+                          const struct view_node *node)
 {
-    if (s == NULL || !exclusive_is_outdated(e->view, s))
+    if (s == NULL || !exclusive_is_outdated(e->view, s, node))
         return;
     keys_push(&e->outdated, s->o->key);
     e->n_outdated++;
@@ -142,15 +143,18 @@ static void note_default(void *arg, const struct view_change *c)
     if (c->after == NULL)
         return;
     if (c->kind == VIEW_SERVICE) {
-        check_default(e, view_service(e->view, c->key));
+        check_default(e, view_service(e->view, c->key), NULL);
     } else if (c->kind == VIEW_TASK) {
         const Swarm__V1__Task *before = c->before, *after = c->after;
 
         if (after->node != (before != NULL ? before->node : 0))
-            check_default(e, view_service(e->view, after->service));
+            check_default(e, view_service(e->view, after->service),
+                          view_node(e->view, after->node));
     } else if (c->kind == VIEW_NODE && view_node(e->view, c->key) != NULL) {
-        sw_list_each(l, &view_node(e->view, c->key)->tasks)
-            check_default(e, sw_list_entry(l, struct view_task, of_node)->service);
+        const struct view_node *node = view_node(e->view, c->key);
+
+        sw_list_each(l, &node->tasks)
+            check_default(e, sw_list_entry(l, struct view_task, of_node)->service, node);
     }
 }
 
@@ -436,10 +440,10 @@ static bool amend_services(struct exclusive *e, struct txn *x)
         const struct view_service *s = view_service(e->view, key);
 
         e->n_outdated--;
-        if (s == NULL || !exclusive_is_outdated(e->view, s))
+        if (s == NULL || !exclusive_is_outdated(e->view, s, NULL))
             continue;
         if (txn_peek(x, key) != NULL || txn_is_deleted(x, key) || exclusive_amend(e->view, s, x))
-            check_default(e, s); /* the transaction may be refused */
+            check_default(e, s, NULL); /* the transaction may be refused */
         else
             e->awaits_upgrade = true;
     }

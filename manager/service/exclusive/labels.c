@@ -49,9 +49,10 @@ static bool is_remote_on(const struct view_node *node, const Swarm__V1__Mount *m
     return volume != NULL && (volume->mounted || volume->driver[0] != '\0');
 }
 
-/* The reports of the nodes of @s count, or those of all nodes if it is NULL. */
+/* The report of @node counts; if it is NULL, those of the nodes of @s; without both, those of all nodes. */
 static bool is_network_storage(const struct view *v, const Swarm__V1__ServiceSpec *spec,
-                               const struct view_service *s, const Swarm__V1__Mount *m)
+                               const struct view_service *s, const struct view_node *node,
+                               const Swarm__V1__Mount *m)
 {
     const enum data_mount_kind kind = data_mount_kind(m);
 
@@ -60,6 +61,8 @@ static bool is_network_storage(const struct view *v, const Swarm__V1__ServiceSpe
         return false;
     if (kind == DATA_MOUNT_EXTERNAL || folder_mount_use(spec->annotations, m) == SW_MOUNT_SHARED)
         return true;
+    if (node != NULL)
+        return is_remote_on(node, m);
     sw_list_each(l, s != NULL ? &s->tasks : view_list(v, VIEW_NODE))
     {
         if (is_remote_on(s != NULL ? sw_list_entry(l, struct view_task, of_service)->node
@@ -71,14 +74,14 @@ static bool is_network_storage(const struct view *v, const Swarm__V1__ServiceSpe
 }
 
 static bool is_default(const struct view *v, const Swarm__V1__ServiceSpec *spec,
-                       const struct view_service *s)
+                       const struct view_service *s, const struct view_node *node)
 {
     const Swarm__V1__ContainerSpec *c = spec->task->container;
 
     if (!exclusive_expects_one_writer(spec))
         return false;
     for (size_t i = 0; i < c->n_mounts; i++) {
-        if (!c->mounts[i]->read_only && is_network_storage(v, spec, s, c->mounts[i]))
+        if (!c->mounts[i]->read_only && is_network_storage(v, spec, s, node, c->mounts[i]))
             return true;
     }
     return false;
@@ -89,7 +92,7 @@ static bool is_in_effect(const struct view *v, const Swarm__V1__ServiceSpec *spe
     const bool has_label = view_label(spec->annotations, SW_LABEL_EXCLUSIVE) != NULL;
     struct sw_err ignored;
 
-    return (has_label ? setting(spec, SW_LABEL_EXCLUSIVE) != 0 : is_default(v, spec, NULL)) &&
+    return (has_label ? setting(spec, SW_LABEL_EXCLUSIVE) != 0 : is_default(v, spec, NULL, NULL)) &&
            (level_of_cluster(v) >= feature.level || level_check(v, &feature, &ignored) == 0);
 }
 
@@ -102,10 +105,12 @@ void exclusive_resolve(const struct view *v, Swarm__V1__ServiceSpec *spec)
 bool exclusive_lease_is_unused(const struct view *v, const Swarm__V1__ServiceSpec *spec)
 {
     return view_label(spec->annotations, SW_LABEL_EXCLUSIVE_LEASE) != NULL &&
-           view_label(spec->annotations, SW_LABEL_EXCLUSIVE) == NULL && !is_default(v, spec, NULL);
+           view_label(spec->annotations, SW_LABEL_EXCLUSIVE) == NULL &&
+           !is_default(v, spec, NULL, NULL);
 }
 
-bool exclusive_is_outdated(const struct view *v, const struct view_service *s)
+bool exclusive_is_outdated(const struct view *v, const struct view_service *s,
+                           const struct view_node *node)
 {
     const Swarm__V1__ServiceSpec *spec = s->s->spec;
     const Swarm__V1__UpdateStatus *u = s->s->update_status;
@@ -115,7 +120,8 @@ bool exclusive_is_outdated(const struct view *v, const struct view_service *s)
         (u != NULL && (u->state == UPDATE(UPDATING) || u->state == UPDATE(ROLLBACK_STARTED))) ||
         (mode_is_job(spec) && s->s->cron == NULL))
         return false;
-    return exclusive_service(s->s) ? !exclusive_expects_one_writer(spec) : is_default(v, spec, s);
+    return exclusive_service(s->s) ? !exclusive_expects_one_writer(spec)
+                                   : is_default(v, spec, s, node);
 }
 
 /* A leader of an earlier version may take the tasks for outdated, and replace them. */

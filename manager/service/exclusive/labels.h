@@ -16,8 +16,10 @@ void exclusive_resolve(const struct view *v, Swarm__V1__ServiceSpec *spec);
  * makes it exclusive. */
 bool exclusive_lease_is_unused(const struct view *v, const Swarm__V1__ServiceSpec *spec);
 
-/** exclusive_is_outdated() - true if the stored field of @s differs from its default, and can be amended now. */
-bool exclusive_is_outdated(const struct view *v, const struct view_service *s);
+/** exclusive_is_outdated() - true if the stored field of @s differs from its default, and can be amended now.
+ * Only the report of @node is read, or those of the nodes of all its tasks if @node is NULL. */
+bool exclusive_is_outdated(const struct view *v, const struct view_service *s,
+                           const struct view_node *node);
 /** exclusive_amend() - add the correction of the outdated @s to @x. It replaces no task.
  * Return: false if that must wait until all managers are upgraded. */
 bool exclusive_amend(const struct view *v, const struct view_service *s, struct txn *x);

@@ -6,9 +6,11 @@
 #include <stddef.h>
 #include <stdio.h>
 #include <string.h>
+#include <time.h>
 
 #include <cmocka.h>
 
+#include "common/base/alloc.h"
 #include "common/base/level.h"
 #include "common/base/macro.h"
 #include "common/base/version.h"
@@ -608,6 +610,35 @@ static void folder_that_its_node_finds_on_a_file_server_makes_the_service_exclus
     assert_int_equal(newest(service), task);
 }
 
+/* Reading all nodes' reports for each task of this node takes 100 million comparisons. */
+static void report_of_a_node_is_not_compared_with_all_tasks_of_a_service(void **state)
+{
+    Swarm__V1__Service *s = build_service("db", 1000);
+    uint64_t node;
+    struct txn *x;
+    clock_t begun;
+
+    (void)state;
+    pb_set_string(&add_volume(s, NULL, NULL)->source, "d{{.Task.Slot}}");
+    build_constraint(s, "node.hostname==a");
+    node = node_of(newest(model_create(&m, VIEW_SERVICE, s)));
+    x = model_begin(&m);
+    for (int i = 0; i < 100; i++) {
+        Swarm__V1__NodeDescription *d = txn_edit_node(x, view_node(m.view, node))->description;
+        Swarm__V1__NodeVolume *volume = pb_new(&swarm__v1__node_volume__descriptor);
+
+        volume->name = sw_asprintf("d%03d", i);
+        pb_add(&d->n_volumes, &d->volumes, volume);
+    }
+    model_commit(&m, x);
+    begun = clock();
+    exclusive_note(leases, &(struct view_change){ .kind = VIEW_NODE,
+                                                  .key = node,
+                                                  .before = view_node(m.view, node)->n,
+                                                  .after = view_node(m.view, node)->n });
+    assert_in_range(clock() - begun, 0, CLOCKS_PER_SEC / 20);
+}
+
 #define CASE(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
 
 int main(void)
@@ -629,6 +660,7 @@ int main(void)
         CASE(renewal_stores_the_new_address_of_the_holder),
         CASE(earlier_node_gets_no_exclusive_task),
         CASE(invalid_values_fail_closed),
+        CASE(report_of_a_node_is_not_compared_with_all_tasks_of_a_service),
         CASE(only_a_single_writer_on_network_storage_is_exclusive_by_default),
         CASE(scaling_changes_the_default_and_keeps_the_first_task),
         CASE(stored_service_becomes_exclusive_without_a_restart_when_all_managers_are_upgraded),
