@@ -176,13 +176,17 @@ def test_cp_fails_only_for_the_path_of_a_volume_that_cannot_be_mounted(lab, tmp_
 
 def test_cp_fails_if_it_would_miss_a_volume(lab, tmp_path):
     def assert_refused(box):
-        for ends in ((__file__, f"{box}:/data/new"), (str(tmp_path / "data"), f"{box}:/"), (f"{box}:/data", "-")):
+        for ends in ((__file__, f"{box}:/data/new"), (str(tmp_path / "data"), f"{box}:/"), (f"{box}:/data", "-"),
+                     (f"{tmp_path}/linked/.", f"{box}:/")):
             r = lab.docker("cp", *ends, check=False)
             assert r.returncode == 1 and "not available while the container is not running" in r.stderr, ends
         lab.docker("cp", __file__, f"{box}:/beside")
 
     (tmp_path / "data").mkdir()
     (tmp_path / "data/new").touch()
+    (tmp_path / "linked/data").mkdir(parents=True)
+    (tmp_path / "linked/a").touch()
+    os.link(tmp_path / "linked/a", tmp_path / "linked/data/hard-link")
     overlay_volume(lab, "typed", tmp_path)
     for name in "typed", "removed":
         box = serve(lab, name, "true", f"source={name},target=/data")[0]["Status"]["ContainerStatus"]["ContainerID"]

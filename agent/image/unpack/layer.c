@@ -348,13 +348,13 @@ static int make_entry(struct unpack *u, struct archive_entry *e, const char *pat
     dev_t dev = makedev((unsigned)archive_entry_rdevmajor(e), (unsigned)archive_entry_rdevminor(e));
     int r = 0;
 
+    if (type != AE_IFDIR && is_in_absent_mount(u, path))
+        return job_fail("%s is in a mount that is not available while the container is not running",
+                        path);
     if (archive_entry_hardlink(e) != NULL)
         return make_hardlink(u, path, archive_entry_hardlink(e));
     if (path[0] == '\0') /* the layer's root */
         return type == AE_IFDIR ? set_meta(u, e, ".") : 0;
-    if (type != AE_IFDIR && is_in_absent_mount(u, path))
-        return job_fail("%s is in a mount that is not available while the container is not running",
-                        path);
     if (u->copy != NULL && u->copy->keep_kind && changes_kind(path, type == AE_IFDIR) != 0)
         return 1;
     if (clear_way(path, type == AE_IFDIR) < 0)
