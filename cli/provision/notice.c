@@ -21,7 +21,9 @@ static const char *const texts[CHANGES] = {
     [MOVES] = "A drain moves the volumes of these services, instead of leaving them behind",
     [EXCLUSIVE] =
         "These services become exclusive if their storage is on the network: a task stops "
-        "after a minute without managers, and only then is it replaced",
+        "after a minute without managers, and only then is it replaced. Until you run \"swarm "
+        "service "
+        "restart\" on them, the replacement of a task on a failed node waits for up to a day",
     [HEALTH] =
         "A health check does not stop a task of these services before it has once been healthy",
     [DATABASE_PORT] =
