@@ -94,8 +94,6 @@ def test_further_routes_and_their_rollback_replace_no_task(https):
     update(https, "--route-add", "second.test,allow=10.9.0.0/16", "shop")
     https.expect("second.test", 403)
     assert "--route-rm second.test" in update(https, "--route-add", "second.test,hsts", "shop", ok=False)
-    assert "in a second update" in update(https, "--route-rm", "second.test", "--route-add", "second.test", "--force",
-                                          "shop", ok=False)
     assert "loses its option allow" in https.swarm("service", "rollback", "--detach", "shop")
     https.expect("second.test", "shop")
     update(https, "--route-rm", "second.test", "shop")

@@ -691,8 +691,6 @@ static int update_make(struct control *c, void *op, const struct view_object *o,
         return r;
     r = u->rollback ? complete_rollback(c, vs, next, err)
                     : complete_update(c, vs->s, o->key, next, err);
-    if (r == 0 && !u->rollback)
-        r = route_labels_check_update(c->view, next, vs->s->spec, err);
     if (r == 0)
         keep_auth(vs->s->spec, next);
     if (r == 0)

@@ -296,6 +296,16 @@ static bool find_successor(const struct sw_map *routes, const struct sw_route *o
     return text != NULL && sw_route_parse(text, out, &ignored) == 0 && out->redirect[0] == '\0';
 }
 
+static char *describe_loss(const char *route, const char *option, const char *effect,
+                           bool has_old_tasks)
+{
+    if (has_old_tasks)
+        return sw_asprintf("The route %s loses its option %s at once, also for the old tasks. If "
+                           "they need it, keep it until they have been replaced.",
+                           route, option);
+    return sw_asprintf("The route %s loses its option %s, so it %s.", route, option, effect);
+}
+
 static char *describe_new_backend(const struct sw_route *old, const struct sw_route *next)
 {
     if (strcmp(old->name, next->name) != 0 ||
@@ -307,11 +317,9 @@ static char *describe_new_backend(const struct sw_route *old, const struct sw_ro
                        next->port);
 }
 
-/* A route belongs to the service, not to a version of its tasks. Return: 0; with @out NULL,
- * SW_E_INVALID if old tasks would lose auth or allow. */
-static int compare_routes(const struct view *v, const Swarm__V1__ServiceSpec *spec,
-                          const Swarm__V1__ServiceSpec *was, struct sw_strs *out,
-                          struct sw_err *err)
+/* A route belongs to the service, not to a version of its tasks. */
+static void warn_of_changes(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                            const Swarm__V1__ServiceSpec *was, struct sw_strs *out)
 {
     const bool has_old_tasks = has_two_versions(v, spec, was);
     SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
@@ -326,35 +334,18 @@ static int compare_routes(const struct view *v, const Swarm__V1__ServiceSpec *sp
         sw_strmap_set(&routes, names.v[names.n - 1], spec->annotations->labels[l.next - 1]->value);
     }
     while (route_label_next(v, was, &old)) {
-        const char *lost = NULL;
-
         if (old.invalid.code != 0 || old.route.redirect[0] != '\0' ||
             !find_successor(&routes, &old.route, &next))
             continue;
         if (old.route.auth[0] != '\0' && next.auth[0] == '\0')
-            lost = "auth, so it requires no login";
-        else if (old.route.n_allow > 0 && next.n_allow == 0)
-            lost = "allow, so it admits every address";
-        if (out == NULL && lost != NULL && has_old_tasks)
-            return sw_err_set(err, SW_E_INVALID,
-                              "the route %.200s would lose its option %s, also for the old tasks: "
-                              "replace the tasks first, and remove the option in a second update",
-                              old.route.name, lost);
-        if (out != NULL && lost != NULL)
             add_warning(out,
-                        sw_asprintf("The route %s loses its option %s.", old.route.name, lost));
-        if (out != NULL && has_old_tasks)
+                        describe_loss(old.route.name, "auth", "requires no login", has_old_tasks));
+        if (old.route.n_allow > 0 && next.n_allow == 0)
+            add_warning(
+                out, describe_loss(old.route.name, "allow", "admits every address", has_old_tasks));
+        if (has_old_tasks)
             add_warning(out, describe_new_backend(&old.route, &next));
     }
-    return 0;
-}
-
-int route_labels_check_update(const struct view *v, const Swarm__V1__ServiceSpec *spec,
-                              const Swarm__V1__ServiceSpec *was, struct sw_err *err)
-{
-    return https_settings(v) != NULL && route_labels_exist(was)
-               ? compare_routes(v, spec, was, NULL, err)
-               : 0;
 }
 
 void route_labels_warn(const struct view *v, const Swarm__V1__ServiceSpec *spec,
@@ -386,7 +377,7 @@ void route_labels_warn(const struct view *v, const Swarm__V1__ServiceSpec *spec,
         sw_strmap_set(&seen, names.v[names.n - 1], spec->annotations->labels[l.next - 1]->value);
     }
     if (route_labels_exist(was))
-        (void)compare_routes(v, spec, was, out, &why);
+        warn_of_changes(v, spec, was, out);
     warn_of_owners(v, spec->annotations->name, &seen, out);
     if (!route_labels_exist(was) && has_avoidable_downtime(spec) &&
         route_labels_need_ingress(v, spec))

@@ -46,10 +46,6 @@ void route_labels_resolve(const struct view *v, Swarm__V1__ServiceSpec *spec,
  * Return: 0; SW_E_PRECONDITION. */
 int route_labels_check_removal(const struct view *v, const struct view_object *secret,
                                struct sw_err *err);
-/** route_labels_check_update() - refuse the completed update @spec of @was if a route loses auth or
- * allow while tasks of an earlier version run. Return: 0; SW_E_INVALID. */
-int route_labels_check_update(const struct view *v, const Swarm__V1__ServiceSpec *spec,
-                              const Swarm__V1__ServiceSpec *was, struct sw_err *err);
 /** route_labels_warn() - append the warnings for such a request, other than those about the syntax and
  * the place of a label, which common/rules/settings gives. */
 void route_labels_warn(const struct view *v, const Swarm__V1__ServiceSpec *spec,

@@ -417,6 +417,13 @@ static void a_change_that_old_tasks_may_not_expect_gets_a_warning(void **state)
 {
     static const char *const cases[][4] = {
         /* before, after, the warning if tasks are replaced, and if none is */
+        { "a.test,auth=users", "a.test", "a.test loses its option auth at once",
+          "auth, so it requires no login" },
+        { "a.test/admin,allow=::1", "a.test", "a.test/admin loses its option allow at once",
+          "allow, so it admits every address" },
+        { "a.test,auth=users", "*", "a.test loses its option auth at once", "requires no login" },
+        { "b.a.test/admin,allow=::1", "*.a.test", "loses its option allow at once",
+          "admits every address" },
         { "a.test", "a.test,port=81", "uses port 81" },
         { "a.test", "a.test,protocol=h2c", "the new protocol" },
         { "a.test,auth=users", "b.test", NULL },
@@ -432,33 +439,6 @@ static void a_change_that_old_tasks_may_not_expect_gets_a_warning(void **state)
         build_label(next, "swarm.route", cases[i / 2][1]);
         next->spec->task->force_update = i % 2;
         check_warning(next, was->spec, cases[i / 2][i % 2 != 0 ? 2 : 3]);
-    }
-}
-
-static void auth_and_allow_cannot_be_removed_while_old_tasks_run(void **state)
-{
-    static const char *const cases[][3] = {
-        /* before, after, part of the refusal and of the warning */
-        { "a.test,auth=users", "a.test", "auth, so it requires no login" },
-        { "a.test/admin,allow=::1", "a.test", "allow, so it admits every address" },
-        { "a.test,auth=users", "*", "requires no login" },
-        { "b.a.test/admin,allow=::1", "*.a.test", "admits every address" },
-    };
-
-    (void)state;
-    for (size_t i = 0; i < SW_ARRAY_LEN(cases); i++) {
-        SW_CLEANUP(pb_free_ptr) Swarm__V1__Service *was = build_service("s", 2);
-        Swarm__V1__Service *next = build_service("s", 2);
-        struct sw_err err;
-
-        build_label(was, "swarm.route", cases[i][0]);
-        build_label(next, "swarm.route", cases[i][1]);
-        assert_int_equal(route_labels_check_update(m.view, next->spec, was->spec, &err), 0);
-        next->spec->task->force_update = 1;
-        assert_int_equal(route_labels_check_update(m.view, next->spec, was->spec, &err),
-                         SW_E_INVALID);
-        assert_non_null(strstr(err.msg, cases[i][2]));
-        check_warning(next, was->spec, cases[i][2]);
     }
 }
 
@@ -979,7 +959,6 @@ int main(void)
         TEST(a_redirect_that_leads_back_to_its_route_is_blocked),
         TEST(earlier_nodes_get_a_route_with_headers_as_blocked),
         TEST(a_change_that_old_tasks_may_not_expect_gets_a_warning),
-        TEST(auth_and_allow_cannot_be_removed_while_old_tasks_run),
         TEST(an_invalid_label_does_not_lose_its_protection),
         TEST(a_route_that_was_just_removed_is_not_reported_as_taken),
         TEST(a_route_that_bypasses_a_protection_of_traefik_is_refused),
