@@ -437,8 +437,8 @@ const struct sw_problem_kind sw_problem_kinds[] = {
       .meaning = "A task has to leave a node that is drained or no longer meets its constraints, "
                  "but its data cannot be moved. The task stays there, and the move is retried.",
       .remedy = "Remove the cause, or undo the change that excludes the node. With the service "
-                "label swarm.drain-volume=leave, the task stops, and starts elsewhere without its "
-                "data unless lost-volume is wait.",
+                "labels swarm.drain-volume=leave and swarm.lost-volume=new, the task starts "
+                "elsewhere without its data.",
       .command = "swarm volume moves",
       .page = "../data.md" },
     { .name = "update-paused",

@@ -595,7 +595,7 @@ def test_blocked_move_goes_on_without_the_folder_or_is_given_up(lab: Lab, top: p
     wait_log(lab, "empty", 2)
     said = problem(lab, "drain-blocked")
     assert "without" in said
-    update(lab, "empty", label(said, "leave"))
+    update(lab, "empty", label(said, "leave"), label(said, "new"))
     wait_log(lab, "empty", 1)
     assert archive_log(lab, ["volume", "export", "node2/empty"]) == b"node2\n"
     assert (top / "2" / folder.name / "whole").exists()
