@@ -195,6 +195,10 @@
           INTERNAL(0))                                                                             \
     LABEL("swarm.project.unsent", TEXT, NULL, "On a secret of a project: the paths left out",      \
           INTERNAL(0))                                                                             \
+    LABEL("swarm.project.untracked", TEXT, NULL, "On a secret of a project: an untracked file",    \
+          INTERNAL(0))                                                                             \
+    LABEL("swarm.project.no-private-files", TEXT, NULL, "On a secret of a project: has no .env",   \
+          INTERNAL(0))                                                                             \
     LABEL("swarm.image.repo-digest", TEXT, NULL, "Annotation for the digest in a registry",        \
           INTERNAL(SW_ON_IMAGE))                                                                   \
     LABEL("swarm.image.original-manifest", TEXT, NULL, "Annotation for the original manifest",     \
