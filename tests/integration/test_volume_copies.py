@@ -11,7 +11,8 @@ from helpers.lab import ApiError, Lab, make_lab, wait_for
 from helpers.task_files import QUICK, wait_content
 
 ON_1, ON_2 = "node.hostname==node1", "node.hostname==node2"
-LEAVE = ("--label", "swarm.drain-volume=leave")
+LIMITED = ("--label", "swarm.lost-volume=10m")
+LEAVE = ("--label", "swarm.drain-volume=leave", *LIMITED)
 SCRIPT = "echo $NODE >> /data/log; exec sleep 100000"
 STACK = """
 services:
@@ -117,7 +118,7 @@ def test_use_switches_all_volumes_of_a_task(lab: Lab, tmp_path: pathlib.Path) ->
 
 
 def test_current_copy_is_removed_only_with_force_and_without_a_running_task(lab: Lab) -> None:
-    start_on_node2(lab, "cache")
+    start_on_node2(lab, "cache", *LIMITED)
     assert "in use" in refusal(lab, "volume", "rm", "--force", "node2/cache")
     assert "stop its services first" in refusal(lab, "volume", "rm", "node2/cache")
     update(lab, "cache", "--replicas", "0")
@@ -188,7 +189,7 @@ def test_new_constraint_moves_the_data_to_a_node_with_an_empty_volume_of_that_na
 
 
 def test_rollback_to_the_node_of_a_diverged_copy_waits_for_a_choice(lab: Lab) -> None:
-    start_on_node2(lab, "split", *LEAVE, "--label", "swarm.lost-volume=10m")
+    start_on_node2(lab, "split", *LEAVE)
     update(lab, "split", "--constraint-add", ON_1)
     wait_states(lab, "split", node1="current", node2="diverged")
     assert "its task waits" in swarm(lab, "service", "rollback", "--detach", "--to", "1", "split").stderr
