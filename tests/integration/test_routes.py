@@ -355,7 +355,7 @@ def test_doctor_names_a_broken_route_and_its_report_hides_the_label(https, tmp_p
         return subprocess.run([SWARM, "-H", "unix://" + https.lab.sock(1), "doctor", *args], text=True,
                               capture_output=True, timeout=90).stdout
 
-    https.create("broken", "-l", "swarm.route=xq7host.test,xq7option")
+    https.create("broken", "-l", "swarm.route=xq7host.test,auth=xq7secret")
     text = wait_for("the finding", lambda: "broken: xq7host.test" in (text := doctor()) and text)
     assert "too few HTTPS proxies" in text
     doctor("--report", tmp_path / "report")

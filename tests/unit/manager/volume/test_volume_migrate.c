@@ -34,10 +34,11 @@ static void slot_record_is_imported_and_kept_until_all_managers_are_upgraded(voi
     report(n[2], "data", IDENTITY(.id = 8));
     key = model_create(&m, VIEW_VOLUME, old);
     model_new_leader(&m);
-    db = database(NULL);
+    db = database("new");
     assert_int_equal(task(db, 1)->node, n[2]);
-    constrain(db, "node.hostname==n1", false);
-    assert_int_equal(((Swarm__V1__Volume *)view_object(m.view, key)->msg)->node, n[1]);
+    set_state(n[2], NODE_STATE(DOWN));
+    assert_int_not_equal(task(db, 1)->node, n[2]);
+    assert_int_equal(((Swarm__V1__Volume *)view_object(m.view, key)->msg)->node, task(db, 1)->node);
     set_manager_level(SW_LEVEL_DATA);
     run();
     assert_null(view_object(m.view, key));
