@@ -822,7 +822,9 @@ def test_task_returns_to_a_diverged_copy_on_an_excluded_node(lab: Lab, cause: st
 def test_diverged_copy_is_removed_for_a_move(lab: Lab) -> None:
     diverge(lab, "newer")
     said = swarm(lab, "volume", "move", "newer", "node2", fails=True).stderr
-    swarm(lab, "volume", "rm", find(r"node (\w+) already has a diverged copy: remove it", said) + "/newer")
+    # If the leader's last report shows an empty copy, it is the target that refuses.
+    node = find(r"(node\d)(?:: the target node)? already has a (?:diverged copy|volume named newer): remove it", said)
+    swarm(lab, "volume", "rm", node + "/newer")
     wait_for("the move", lambda: swarm(lab, "volume", "move", "newer", "node2", check=False).returncode == 0)
     wait_log(lab, "newer", 1, 2)
 
