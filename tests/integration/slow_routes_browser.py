@@ -104,12 +104,12 @@ def test_a_websocket_stays_open_while_routes_and_certificates_change(https, chro
 
 
 def test_the_visualizer_shows_routes_certificates_and_problems(https, chrome):
-    https.create("shop", "--route", "shop.test", "-l", "swarm.route.api=shop.test/api,<i>x</i>")
+    https.create("shop", "--route", "shop.test", "-l", "swarm.route.api=shop.test/api,auth=users")
     chrome.open(f"http://127.0.0.1:{https.lab.forward(1, 8080)}/")
     chrome.sees(".chip .ports", r"shop\.test/api \+1")
-    chrome.sees(".problem", 'has a route that does not work.*unknown option "<i>x</i>"')
+    chrome.sees(".problem", 'has a route that does not work.*the secret users does not exist')
     chrome.click('.problem[aria-label^="shop"]')
     chrome.sees(".routes .certificate", r"Certificate of the cluster’s CA, valid until \d{4}-")
-    chrome.sees(".routes .bad", "the options are port")
+    chrome.sees(".routes .bad", "does not exist")
     https.swarm("service", "update", "--detach", "--route-rm", "shop.test/api", "shop")
     wait_for("no problem", lambda: not chrome.texts('.routes .bad, .problem[aria-label^="shop"]'))
