@@ -4,22 +4,17 @@
 #include <errno.h>
 #include <string.h>
 
+#include <nettle/base64.h>
+
 #include "common/base/alloc.h"
 
-static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+/* What both alphabets have. Nettle would skip other white space too, which Go does not. */
+#define COMMON "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789\r\n"
 
 void sw_base64_format(const uint8_t *p, size_t n, char *out)
 {
-    for (size_t i = 0; i < n; i += 3) {
-        uint32_t v = (uint32_t)p[i] << 16 | (i + 1 < n ? (uint32_t)p[i + 1] << 8 : 0) |
-                     (i + 2 < n ? p[i + 2] : 0);
-
-        *out++ = digits[v >> 18];
-        *out++ = digits[v >> 12 & 63];
-        *out++ = i + 1 < n ? digits[v >> 6 & 63] : '=';
-        *out++ = i + 2 < n ? digits[v & 63] : '=';
-    }
-    *out = '\0';
+    base64_encode_raw(out, n, p);
+    out[SW_BASE64_SIZE(n) - 1] = '\0';
 }
 
 char *sw_base64_encode(const uint8_t *p, size_t n)
@@ -30,41 +25,20 @@ char *sw_base64_encode(const uint8_t *p, size_t n)
     return out;
 }
 
-static int value_of(char c)
-{
-    const char *at;
-
-    if (c == '-')
-        return 62;
-    if (c == '_')
-        return 63;
-    at = c != '\0' ? strchr(digits, c) : NULL;
-    return at != NULL ? (int)(at - digits) : -1;
-}
-
 size_t sw_base64_scan(const char *s, struct sw_buf *out)
 {
-    uint32_t acc = 0;
-    unsigned bits = 0;
-    size_t i;
+    const char first = s[strspn(s, COMMON)];
+    const bool url = first == '-' || first == '_';
+    const size_t n = strspn(s, url ? COMMON "-_" : COMMON "+/");
+    size_t len = BASE64_DECODE_LENGTH(n);
+    uint8_t *bytes = sw_buf_reserve(out, len);
+    struct base64_decode_ctx ctx;
 
-    /* The data may be a secret. Growing the buffer later would leave copies in freed memory. */
-    if (sw_buf_reserve(out, strlen(s) / 4 * 3 + 3) != NULL)
-        sw_buf_commit(out, 0); /* terminates an empty result */
-    for (i = 0;; i++) {
-        int v = value_of(s[i]);
-
-        if (s[i] == '\r' || s[i] == '\n')
-            continue;
-        if (v < 0)
-            return i;
-        acc = acc << 6 | (uint32_t)v;
-        bits += 6;
-        if (bits >= 8) {
-            bits -= 8;
-            sw_buf_putc(out, (char)(acc >> bits));
-        }
-    }
+    (url ? base64url_decode_init : base64_decode_init)(&ctx);
+    /* Without base64_decode_final(), which would require padding. */
+    if (bytes != NULL && base64_decode_update(&ctx, &len, bytes, n, s))
+        sw_buf_commit(out, len);
+    return n;
 }
 
 int sw_base64_decode(const char *s, uint8_t **out, size_t *len, struct sw_err *err)

@@ -16,8 +16,8 @@ void sw_base64_format(const uint8_t *p, size_t n, char *out);
 /** sw_base64_encode() - encode with padding. Return: a string to release with sw_free(). */
 char *sw_base64_encode(const uint8_t *p, size_t n);
 
-/** sw_base64_scan() - decode the standard or the URL alphabet up to the first character that is in
- * neither, and append the bytes to @out. CR and LF are skipped, as in Go.
+/** sw_base64_scan() - decode the standard or the URL alphabet up to the first character that is
+ * not in the same one, and append the bytes to @out. CR and LF are skipped, as in Go.
  * Return: the number of characters consumed. */
 size_t sw_base64_scan(const char *s, struct sw_buf *out);
 /** sw_base64_decode() - decode all of @s like sw_base64_scan(); padding is optional. Release @out

@@ -69,6 +69,20 @@ static void url_alphabet_without_padding_is_accepted(void **state)
     sw_free(p);
 }
 
+/* RFC 4648, section 3.5, lets a decoder choose. Go's accepts them. */
+static void pad_bits_need_not_be_zero(void **state)
+{
+    uint8_t *p = NULL;
+    struct sw_err err;
+    size_t len;
+
+    (void)state;
+    assert_int_equal(sw_base64_decode("Zh==", &p, &len, &err), 0);
+    assert_int_equal(len, 1);
+    assert_memory_equal(p, "f", 1);
+    sw_free(p);
+}
+
 static void line_breaks_are_skipped(void **state)
 {
     uint8_t *p = NULL;
@@ -91,6 +105,7 @@ static void invalid_input_is_refused_with_its_offset(void **state)
         { "Zm9*", "illegal base64 data at input byte 3" },
         { "Zm 9v", "illegal base64 data at input byte 2" },
         { "Zm9vY", "illegal base64 data at input byte 5" },
+        { "+_8=", "illegal base64 data at input byte 1" },
         { "Zg===", "illegal base64 data at input byte 2" },
     };
 
@@ -112,6 +127,7 @@ int main(void)
         cmocka_unit_test(encoding_matches_the_rfc_examples),
         cmocka_unit_test(any_length_round_trips),
         cmocka_unit_test(url_alphabet_without_padding_is_accepted),
+        cmocka_unit_test(pad_bits_need_not_be_zero),
         cmocka_unit_test(line_breaks_are_skipped),
         cmocka_unit_test(invalid_input_is_refused_with_its_offset),
     };
