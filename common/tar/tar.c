@@ -27,7 +27,8 @@ enum {
     GIVEN_SIZE = 4,
     GIVEN_UID = 8,
     GIVEN_GID = 16,
-    GIVEN_MTIME = 32
+    GIVEN_MTIME = 32,
+    GIVEN_SPARSE_NAME = 64 /* the real name; "path" is then a placeholder */
 };
 
 void tar_entry_fini(struct tar_entry *e)
@@ -196,7 +197,9 @@ static void keep(struct tar_reader *r, char **member, uint32_t bit, const char *
 
 static void take_record(struct tar_reader *r, const char *key, const char *value, size_t n)
 {
-    if (strcmp(key, "path") == 0)
+    if (strcmp(key, "GNU.sparse.name") == 0 && r->list_only)
+        keep(r, &r->next.path, GIVEN_PATH | GIVEN_SPARSE_NAME, value, n);
+    else if (strcmp(key, "path") == 0 && (r->given & GIVEN_SPARSE_NAME) == 0)
         keep(r, &r->next.path, GIVEN_PATH, value, n);
     else if (strcmp(key, "linkpath") == 0)
         keep(r, &r->next.link, GIVEN_LINK, value, n);
@@ -286,7 +289,7 @@ static int take_entry(struct tar_reader *r, const char *h, struct sw_err *err)
     /* a directory in the pre-ustar format */
     if (e.type == TAR_FILE && n > 0 && e.path[n - 1] == '/')
         e.type = TAR_FOLDER;
-    if (e.type != TAR_FILE)
+    if (e.type >= TAR_LINK && e.type <= TAR_FIFO)
         e.size = 0;
     tar_entry_fini(&r->next);
     r->given = 0;
@@ -316,7 +319,7 @@ static int take_header(struct tar_reader *r, const char *h, struct sw_err *err)
                               (unsigned long long)r->left);
         return r->left == 0 ? take_extra(r, err) : 0;
     }
-    if (type != '\0' && (type < '0' || type > '7'))
+    if (!r->list_only && type != '\0' && (type < '0' || type > '7'))
         return sw_err_set(err, SW_E_PROTOCOL, "the archive has an entry of the unknown type '%c'",
                           type);
     return take_entry(r, h, err);
@@ -330,7 +333,7 @@ static ssize_t take_data(struct tar_reader *r, const char *data, size_t n, struc
 
     if (r->extra_type != 0)
         sw_buf_add(&r->extra, data, part);
-    else
+    else if (!r->list_only)
         result = r->on_data(r->arg, data, part, err);
     r->left -= part;
     return result < 0 ? result : (ssize_t)part;
@@ -342,7 +345,7 @@ static int finish(struct tar_reader *r, struct sw_err *err)
     if (r->extra_type != 0)
         return take_extra(r, err);
     r->busy = false;
-    return r->on_end(r->arg, err);
+    return r->list_only ? 0 : r->on_end(r->arg, err);
 }
 
 int tar_push(struct tar_reader *r, const char *data, size_t n, struct sw_err *err)

@@ -43,13 +43,16 @@ void tar_put(struct sw_buf *out, const struct tar_entry *e);
 size_t tar_padding(uint64_t size);
 void tar_put_end(struct sw_buf *out);
 
-/* Set the callbacks and @arg, and zero the rest. */
+/* Set the members up to @list_only, and zero the rest. */
 struct tar_reader {
     /* Return: 0, or < 0 with @err filled to stop. */
     int (*on_entry)(void *arg, const struct tar_entry *e, struct sw_err *err);
     int (*on_data)(void *arg, const char *data, size_t n, struct sw_err *err);
     int (*on_end)(void *arg, struct sw_err *err); /* the entry is complete */
     void *arg;
+    /* Only on_entry() is called. As no data is interpreted, sparse files and other types than those
+     * of enum tar_type are accepted; their size is what they occupy in the archive. */
+    bool list_only;
 
     struct sw_buf pending; /* input that has not been processed yet */
     struct sw_buf extra;   /* the pax header or long name being received */

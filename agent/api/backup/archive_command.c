@@ -386,7 +386,8 @@ static int start_command(struct archive_export *x, struct sw_err *err)
      * in the kernel's cache. Network file systems are not backed up. */
     if (stat(x->o.path, &st) < 0)
         return sw_err_errno(err, errno, "stat '%s'", x->o.path);
-    x->filter = tar_filter_new(prefix, (struct tar_root){ st.st_uid, st.st_gid, st.st_mode });
+    x->filter =
+        tar_filter_new(prefix, (struct tar_root){ st.st_uid, st.st_gid, st.st_mode, st.st_mtime });
     hooks_parse_command(c->command, &argv);
     return container_exec(&x->exec, sandbox,
                           &(struct container_exec_options){ .argv = (const char *const *)argv.v },

@@ -1,11 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  * tar_filter.h - check that a program's output is a complete tar archive, and make it one of a volume. Pure.
  *
- * Only the headers are looked at. Entries for the volume's root directory and for the directories of a prefix are
- * put in front. The end-of-archive marker is held back, so an archive that fails never looks complete.
- *
- * Source: POSIX.1-2017, pax, "ustar Interchange Format" and "pax Extended Header"; the GNU tar manual, "Extensions
- * to the Archive Format". */
+ * Entries for the volume's root directory and for the directories of a prefix are put in front. Without a prefix the
+ * input is passed on unchanged; with one, its headers are written anew. The end-of-archive marker is held back, so an
+ * archive that fails never looks complete. */
 #ifndef SWARM_AGENT_API_BACKUP_TAR_FILTER_H
 #define SWARM_AGENT_API_BACKUP_TAR_FILTER_H
 
@@ -20,6 +18,7 @@ struct tar_filter; /* opaque */
 
 struct tar_root { /* the volume's root directory */
     uint32_t uid, gid, mode;
+    int64_t mtime_s;
 };
 
 /** tar_filter_new() - @prefix (copied) is the directory of the volume that the archive contains, as a relative

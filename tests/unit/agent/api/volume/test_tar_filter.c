@@ -51,7 +51,7 @@ static int teardown(void **state)
 /* Return: the error message, or a listing of the output. */
 static const char *filter(const char *command, const char *prefix)
 {
-    struct tar_filter *f = tar_filter_new(prefix, (struct tar_root){ 3000000, 2, 040751 });
+    struct tar_filter *f = tar_filter_new(prefix, (struct tar_root){ 3000000, 2, 040751, 1000 });
     int r = 0;
 
     run(command, &in);
@@ -85,12 +85,45 @@ static void archive_of_a_subdirectory_gains_its_path(void **state)
     (void)state;
     assert_string_equal(filter(TAR "-H gnu d/f hard soft", "18/docker"),
                         "drwxr-x--x 3000000/2 0 ./\n"
-                        "drwxr-xr-x 7/8 0 18/./\n"
-                        "drwx------ 7/8 0 18/docker/./\n"
+                        "drwxr-xr-x 7/8 0 18/\n"
+                        "drwx------ 7/8 0 18/docker/\n"
                         "-rw-r--r-- 7/8 3893 18/docker/d/f\n"
                         "hrw-r--r-- 7/8 0 18/docker/hard link to 18/docker/d/f\n"
                         "lrw-r--r-- 7/8 0 18/docker/soft -> d/f\n");
     assert_non_null(strstr(filter(TAR "-H pax d/f", "pg"), "must have the ustar format"));
+    assert_non_null(strstr(filter("truncate -s 1M holes; " TAR "-S -H gnu holes", "pg"),
+                           "must have the ustar format"));
+}
+
+static void long_path_in_a_subdirectory_is_kept(void **state)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *expected = sw_asprintf("drwxr-x--x 3000000/2 0 ./\n"
+                                 "drwx------ 7/8 0 pg/\n"
+                                 "-rw-r--r-- 7/8 3893 pg/%099d/f\n",
+                                 1);
+
+    (void)state;
+    assert_string_equal(filter("d=$(printf %099d 1); cp -r d $d; " TAR "-H ustar $d/f", "pg"),
+                        expected);
+    assert_string_equal(filter(TAR "-H gnu $(printf %099d 1)/f", "pg"), expected);
+}
+
+static void attributes_and_sparse_files_pass_unchanged(void **state)
+{
+    static const char *const commands[] = {
+        TAR "-b 1 -H pax --pax-option SCHILY.xattr.user.a:=b d/f",
+        "truncate -s 1M sparse; seq 9 >>sparse; " TAR "-b 1 -S -H pax sparse d/f",
+        TAR "-b 1 -S -H gnu sparse d/f",
+    };
+    const size_t root_len = 1536; /* with a pax header for its large UID */
+
+    (void)state;
+    for (size_t i = 0; i < SW_ARRAY_LEN(commands); i++) {
+        assert_non_null(strstr(filter(commands[i], ""), " 3893 d/f\n"));
+        assert_int_equal(out.len, root_len + in.len);
+        assert_memory_equal(out.data + root_len, in.data, in.len);
+    }
 }
 
 static void anything_but_one_complete_archive_is_refused(void **state)
@@ -105,6 +138,8 @@ static void anything_but_one_complete_archive_is_refused(void **state)
         { TAR "d/f; echo done", "its archive is incomplete" },
         { TAR "d/f; " TAR "soft", "its output goes on after the end of the archive" },
         { TAR "-P d/../soft", "its archive has a path that is absolute or has \"..\"" },
+        { TAR "-P --transform s,^,$(printf %0150d 1)/../, soft",
+          "its archive has a path that is absolute or has \"..\"" },
         { TAR "-P $PWD/soft", "its archive has a path that is absolute or has \"..\"" },
     };
 
@@ -163,6 +198,8 @@ static void archive_of_another_directory_is_refused(void **state)
         { "touch $(printf %0150d 1); tar c -H gnu .", "", "" },
         { "touch $(printf %0150d 1); tar c -H pax .", "", "" },
         { "truncate -s 1M f; tar c -S -H pax .", "", "" },
+        { "truncate -s 1M f; tar c -S -H gnu .", "", "" },
+        { "truncate -s 1M $(printf %0150d 1); tar c -S -H pax --sparse-version=0.1 .", "", "" },
     };
 
     (void)state;
@@ -190,6 +227,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(archive_gains_the_root_directory),
         cmocka_unit_test(archive_of_a_subdirectory_gains_its_path),
+        cmocka_unit_test(long_path_in_a_subdirectory_is_kept),
+        cmocka_unit_test(attributes_and_sparse_files_pass_unchanged),
         cmocka_unit_test(anything_but_one_complete_archive_is_refused),
         cmocka_unit_test(archive_of_another_directory_is_refused),
         cmocka_unit_test(size_of_a_file_beyond_8_gib_is_understood),
