@@ -286,7 +286,7 @@ static void copy_options(struct build_options *to, const struct build_options *o
 {
     *to = *o;
     to->dockerfile = copy_text(o->dockerfile);
-    /* The text is not a C string: UTF-16, for example, contains zero bytes. */
+    /* The text is not a C string: the reader must see a zero byte to refuse it. */
     to->text = o->text != NULL ? sw_memdup(o->text, o->text_len) : NULL;
     to->remote = copy_text(o->remote);
     to->target = copy_text(o->target);

@@ -71,7 +71,7 @@ static int parse(struct policy *p, struct sw_buf *text, struct sw_err *err)
     struct sw_conf_sources from = { .file_name = p->path };
     char *no_args[2] = { NULL };
 
-    if (sw_text_clean(text, err) < 0)
+    if (sw_text_clean_strict(text, err) < 0)
         return sw_err_wrap(err, "%s", p->path);
     from.file_text = (char *)text->data;
     if (sw_conf_load(&conf, &from, 1, no_args, p, NULL, err) < 0)

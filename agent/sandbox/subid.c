@@ -59,7 +59,7 @@ static int find_range(const char *etc, const char *file, const char *name, struc
         return 0;
     if (sw_file_read(path, FILE_MAX, &text, err) < 0)
         return err->code;
-    if (sw_text_clean(&text, err) < 0 || find_line((char *)text.data, name, out, err) < 0)
+    if (sw_text_clean_strict(&text, err) < 0 || find_line((char *)text.data, name, out, err) < 0)
         return sw_err_wrap(err, "%s", path);
     return 0;
 }

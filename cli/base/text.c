@@ -54,14 +54,13 @@ int text_words(const char *s, struct strv *out, struct sw_err *err)
     SW_CLEANUP(sw_buf_fini) struct sw_buf word = SW_BUF_INIT;
     bool in_word = false;
 
+    if (sw_text_hides_unquoted(s))
+        return sw_err_set(err, SW_E_INVALID, SW_TEXT_INVISIBLE);
     for (; *s != '\0'; s++) {
-        size_t blank = isspace((unsigned char)*s) ? 1 : sw_text_blank(s);
-
-        if (blank > 0) {
+        if (isspace((unsigned char)*s)) {
             if (in_word)
                 strv_take(out, cli_take(&word));
             in_word = false;
-            s += blank - 1;
             continue;
         }
         if (*s == '#' && !in_word) { /* a comment runs to the end of the line */

@@ -183,8 +183,9 @@ void build_context_select(const struct build_context *c, const struct strv *path
         dockerfile_read(&text, &file, &line, &ignored) < 0 ||
         dockerfile_check(&file, &line, &ignored) < 0)
         return;
-    if (sw_file_read(ignore_file, DOCKERFILE_MAX, &rules, &ignored) == 0)
-        (void)sw_ignore_parse(&s.ignore, &rules, &ignored);
+    if (sw_file_read(ignore_file, DOCKERFILE_MAX, &rules, &ignored) == 0 &&
+        sw_ignore_parse(&s.ignore, &rules, &ignored) < 0)
+        return;
     /* Stages and sources may depend on the manager's architecture, as in "FROM base-$TARGETARCH". */
     select_for_arch(&s, &file, "amd64");
     select_for_arch(&s, &file, "arm64");

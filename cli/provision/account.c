@@ -23,7 +23,7 @@ int account_parse_keys(struct sw_buf *file, char **out, struct sw_err *err)
     SW_CLEANUP(strv_fini) struct strv lines = { 0 };
     SW_CLEANUP(strv_fini) struct strv keys = { 0 };
 
-    if (sw_text_clean(file, err) < 0)
+    if (sw_text_clean_strict(file, err) < 0)
         return err->code;
     text_split(sw_buf_str(file), '\n', &lines);
     for (size_t i = 0; i < lines.n; i++) {

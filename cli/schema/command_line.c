@@ -7,10 +7,9 @@
 
 #define OPERATORS ";&|<>"
 
-/* A no-break space, as in a command that was copied from a web page, also separates words. */
-static size_t blank_len(const char *s)
+static bool is_space(char c)
 {
-    return *s == '\n' || *s == '\r' ? 1 : sw_text_blank(s);
+    return c == ' ' || c == '\t' || c == '\n' || c == '\r';
 }
 
 /* Copies one character or escape sequence. Return: the position after it. */
@@ -40,7 +39,7 @@ static const char *copy_until(const char *s, char end, struct sw_buf *word)
 
 static bool ends_word(const char *s)
 {
-    return *s == '\0' || blank_len(s) > 0;
+    return *s == '\0' || is_space(*s);
 }
 
 /* Whether the operator at @s is inside the word that begins at @start. */
@@ -86,15 +85,16 @@ int command_line_split(const char *text, struct strv *out, struct command_line_o
     SW_CLEANUP(sw_buf_fini) struct sw_buf word = SW_BUF_INIT;
 
     found->kept = '\0';
+    if (sw_text_hides_unquoted(text))
+        return sw_err_set(err, SW_E_INVALID, SW_TEXT_INVISIBLE);
     while (*text != '\0' && strchr(OPERATORS, *text) == NULL) {
-        const char *end =
-            blank_len(text) > 0 ? text + blank_len(text) : read_word(text, &word, &found->kept);
+        const char *end = is_space(*text) ? text + 1 : read_word(text, &word, &found->kept);
 
         if (end == NULL)
             return sw_err_set(err, SW_E_INVALID, "EOF found when expecting closing quote");
         if (*end == '>' && *sw_buf_str(&word) >= '0' && *sw_buf_str(&word) <= '9')
             break; /* the word is part of a redirection, as in "2>&1" */
-        if (blank_len(text) == 0)
+        if (!is_space(*text))
             strv_take(out, cli_take(&word));
         text = end;
     }

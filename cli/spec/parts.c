@@ -355,6 +355,8 @@ static int env_line(const char *line, const struct env_source *from, struct strv
     if (!sw_text_is_utf8(line))
         return sw_err_set(err, SW_E_INVALID, SW_TEXT_NOT_UTF8);
     value = text_cut(line, '=', &key);
+    if (sw_text_hides(key))
+        return sw_err_set(err, SW_E_INVALID, SW_TEXT_INVISIBLE);
     if (*key == '\0' || strpbrk(key, " \t") != NULL) /* the line may have a password */
         return sw_err_set(err, SW_E_INVALID, "not of the form NAME=value");
     if (value != NULL)

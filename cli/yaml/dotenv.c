@@ -45,8 +45,7 @@ static const char *lookup_variable(void *arg, const char *name)
 
 static void skip_blanks(struct dotenv *d)
 {
-    while (sw_text_blank(d->at) > 0)
-        d->at += sw_text_blank(d->at);
+    d->at += strspn(d->at, " \t");
 }
 
 /* @pair is "NAME=value". */
@@ -122,7 +121,7 @@ static int read_quoted(struct dotenv *d, char quote, struct sw_buf *b, struct sw
 }
 
 /* Reads up to the end of the line or a comment, without trailing white space. */
-static void read_unquoted(struct dotenv *d, struct sw_buf *b)
+static int read_unquoted(struct dotenv *d, struct sw_buf *b, struct sw_err *err)
 {
     size_t n = strcspn(d->at, "\n");
     SW_CLEANUP(sw_free_ptr) char *value = cli_strndup(d->at, n);
@@ -132,9 +131,12 @@ static void read_unquoted(struct dotenv *d, struct sw_buf *b)
     while (len > 0 && isspace((unsigned char)value[len - 1]))
         len--;
     value[len] = '\0';
-    for (const char *p = sw_text_trim(value); *p != '\0'; p = copy_char(b, p))
+    if (sw_text_is_padded(value))
+        return sw_err_set(err, SW_E_INVALID, SW_TEXT_INVISIBLE);
+    for (const char *p = value; *p != '\0'; p = copy_char(b, p))
         d->unexpanded |= text_prefix(p, "$(");
     d->at += n;
+    return 0;
 }
 
 /* Names may have letters of any script. */
@@ -142,9 +144,8 @@ static size_t name_len(const char *s)
 {
     size_t n = 0;
 
-    while (s[n] != '\0' && sw_text_blank(s + n) == 0 &&
-           (isalnum((unsigned char)s[n]) || (unsigned char)s[n] >= 0x80 ||
-            strchr("_.-[]", s[n]) != NULL))
+    while (s[n] != '\0' && (isalnum((unsigned char)s[n]) || (unsigned char)s[n] >= 0x80 ||
+                            strchr("_.-[]", s[n]) != NULL))
         n++;
     return n;
 }
@@ -152,12 +153,16 @@ static size_t name_len(const char *s)
 /* Another assignment may follow on the line. Docker Compose would drop any other text. */
 static int check_after_quote(struct dotenv *d, struct sw_err *err)
 {
+    SW_CLEANUP(sw_free_ptr) char *name = NULL;
     size_t n;
 
     skip_blanks(d);
     n = name_len(d->at);
     if (*d->at == '\n' || *d->at == '\0' || *d->at == '#' || (n > 0 && d->at[n] == '='))
         return 0;
+    name = cli_strndup(d->at, n);
+    if (sw_text_hides(name))
+        return sw_err_set(err, SW_E_INVALID, SW_TEXT_INVISIBLE);
     return sw_err_set(err, SW_E_INVALID, "unexpected text after the closing quote");
 }
 
@@ -169,7 +174,8 @@ static int read_value(struct dotenv *d, char **out, struct sw_err *err)
     int r;
 
     if (quote == '\0') {
-        read_unquoted(d, &b);
+        if (read_unquoted(d, &b, err) < 0)
+            return err->code;
     } else {
         d->at++;
         if (read_quoted(d, quote, &b, err) < 0 || check_after_quote(d, err) < 0)
@@ -203,6 +209,8 @@ static int read_assignment(struct dotenv *d, struct sw_err *err)
     skip_blanks(d);
     if (!sw_text_is_utf8(name))
         return sw_err_set(err, SW_E_INVALID, SW_TEXT_NOT_UTF8);
+    if (sw_text_hides(name))
+        return sw_err_set(err, SW_E_INVALID, SW_TEXT_INVISIBLE);
     if (n > 0 && (*d->at == '\n' || *d->at == '\0')) { /* only a name: use the environment */
         if (d->lookup(d->arg, name) != NULL)
             define(d, name, d->lookup(d->arg, name));

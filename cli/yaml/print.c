@@ -8,6 +8,7 @@
 
 #include "cli/base/text.h"
 #include "common/base/macro.h"
+#include "common/base/text.h"
 
 /* Plain scalars that are strings for us, but not under YAML 1.1, which PyYAML and go-yaml follow.
  * Source: yaml.org/type: timestamp, int, float and merge. */
@@ -55,7 +56,7 @@ static bool needs_single_quotes(const char *s)
         return true;
     if (text_prefix(s, "---") || text_prefix(s, "...")) /* as a key, a document marker */
         return true;
-    if (*s == ' ' || s[n - 1] == ' ' || s[n - 1] == ':')
+    if (*s == ' ' || s[n - 1] == ' ' || s[n - 1] == ':' || sw_text_is_padded(s))
         return true;
     return strstr(s, ": ") != NULL || strstr(s, " #") != NULL;
 }

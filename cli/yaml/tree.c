@@ -448,7 +448,7 @@ int yn_fail(const struct yn *at, struct sw_err *err, const char *fmt, ...)
     va_end(ap);
     if (at == NULL || at->file == NULL || at->line == 0)
         return sw_err_set(err, SW_E_INVALID, "%s", text);
-    if (at->text != NULL && sw_text_hides(at->text)) {
+    if (at->text != NULL && sw_text_hides(at->text) && strstr(text, SW_TEXT_INVISIBLE) == NULL) {
         size_t n = strlen(text);
 
         (void)snprintf(text + n, sizeof(text) - n, " (" YN_HIDDEN ")");

@@ -189,7 +189,19 @@ static bool needs_quotes(const char *line)
         const char *value = p + 1 + strspn(p + 1, " ");
 
         if ((*p == '[' || p[1] == ' ') &&
-            (*value == '@' || (*value == '*' && strchr(" /.,]", value[1]) != NULL)))
+            (*value == '@' || (*value == '*' && strchr(" /.,]*", value[1]) != NULL)))
+            return true;
+    }
+    return false;
+}
+
+/* Whether an item between brackets begins or ends with a colon, as in "[::1]" and "[host:, b]". */
+static bool has_bare_colon(const char *line)
+{
+    const char *p = strpbrk(line, "[{");
+
+    while (p != NULL && (p = strchr(p + 1, ':')) != NULL) {
+        if (strchr("[{, ", p[-1]) != NULL || (p[1] != '\0' && strchr(",?[]{}", p[1]) != NULL))
             return true;
     }
     return false;
@@ -206,6 +218,9 @@ static const char *hint_for_line(const char *text, size_t n, unsigned line)
         copy = rest != NULL ? strsep(&rest, "\n") : "";
     if (sw_text_hides(copy))
         return " (" YN_HIDDEN ")";
+    if (has_bare_colon(copy))
+        return " (between brackets, put a space after the colon of a key, and quotes around a "
+               "value with a colon)";
     return needs_quotes(copy) ? " (put quotes around a value that begins with * or @)" : "";
 }
 
@@ -215,7 +230,7 @@ static int syntax_error(const char *file, const char *text, size_t n, unsigned l
     const struct sw_err why = *err;
 
     return sw_err_set(err, why.code, "%s:%u: yaml: %.300s%s", file, line, why.msg,
-                      hint_for_line(text, n, line));
+                      strcmp(why.msg, SW_TEXT_INVISIBLE) != 0 ? hint_for_line(text, n, line) : "");
 }
 
 int yaml_parse(const char *file, const char *text, size_t n, struct yn **out, struct sw_err *err)

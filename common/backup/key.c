@@ -6,7 +6,6 @@
 #include "common/base/alloc.h"
 #include "common/base/bytes.h"
 #include "common/base/macro.h"
-#include "common/base/text.h"
 #include "common/json/member.h"
 
 #define S3   SW_BIT(BACKUP_S3)
@@ -211,72 +210,4 @@ void backup_key_format(const json_t *key, struct sw_buf *out)
         if (*value != '\0')
             format_variable(variables[i].name, value, out);
     }
-}
-
-/* No value has a control character, so every line break and its indentation can go. */
-static void join_lines(const char *text, struct sw_buf *out)
-{
-    while (*text != '\0') {
-        const size_t len = strcspn(text, "\n");
-
-        sw_buf_add(out, text, len);
-        text += len;
-        text += strspn(text, "\n\t ");
-    }
-}
-
-/* Some programs write a line break as a backslash and a letter. */
-static const char *skip_separators(const char *s)
-{
-    for (;;) {
-        if (sw_text_blank(s) > 0)
-            s += sw_text_blank(s);
-        else if (s[0] == '\\' && (s[1] == 'n' || s[1] == 'r'))
-            s += 2;
-        else if (strncmp(s, "export", strlen("export")) == 0)
-            s += strlen("export");
-        else
-            return s;
-    }
-}
-
-/* Return: the length of NAME='VALUE' or NAME="VALUE" at @s; 0 if there is none. */
-static size_t assignment_len(const char *s)
-{
-    size_t n = strspn(s, "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_");
-    char quote;
-
-    if (n == 0 || s[n] != '=' || (s[n + 1] != '\'' && s[n + 1] != '"'))
-        return 0;
-    quote = s[n + 1];
-    for (n += 2; s[n] != quote; n++) {
-        if (s[n] == '\0')
-            return 0;
-        n += quote == '"' && s[n] == '\\' && s[n + 1] != '\0';
-    }
-    return n + 1;
-}
-
-/* The variables of an env file that a user has commented out must stay so. */
-static bool is_commented_out(const char *text, const char *name)
-{
-    const char *hash = sw_memrchr(text, '#', (size_t)(name - text));
-
-    return hash != NULL && skip_separators(hash + 1) == name;
-}
-
-bool backup_key_unwrap(const char *text, struct sw_buf *out)
-{
-    SW_CLEANUP(sw_buf_fini) struct sw_buf joined = SW_BUF_INIT;
-    const char *all, *s;
-    size_t len;
-
-    join_lines(text, &joined);
-    all = sw_buf_str(&joined);
-    s = strstr(all, BACKUP_KEY_REPOSITORY "=");
-    if (s == NULL || memchr(all, '=', (size_t)(s - all)) != NULL || is_commented_out(all, s))
-        return false;
-    for (; (len = assignment_len(s)) > 0; s = skip_separators(s + len))
-        sw_buf_printf(out, "%.*s\n", (int)len, s);
-    return strchr(s, '=') == NULL;
 }

@@ -43,9 +43,6 @@ int backup_key_check(const json_t *key, struct sw_err *err);
 char *backup_key_location(const json_t *key);
 /** backup_key_format() - append a checked key as text that is both a shell script and an env file. */
 void backup_key_format(const json_t *key, struct sw_buf *out);
-/** backup_key_unwrap() - append the variables of @text, one on each line, if it is the output of
- * backup_key_format() with line breaks added, removed or replaced. Return: false if it is not. */
-bool backup_key_unwrap(const char *text, struct sw_buf *out);
 
 /** backup_key_has_userinfo() - true if the address of the repository has a user name. */
 bool backup_key_has_userinfo(const json_t *key);

@@ -132,7 +132,7 @@ static void read_options(ProtobufCBinaryData file, struct sw_strs *out)
     if (file.len == 0)
         return;
     sw_buf_add(&text, file.data, file.len);
-    (void)sw_text_clean(&text, &ignored);
+    (void)sw_text_clean_stored(&text, &ignored);
     copy = sw_strdup(sw_buf_str(&text));
     rest = copy;
     while ((line = strsep(&rest, "\n")) != NULL) {

@@ -6,6 +6,8 @@
 
 #include "common/base/alloc.h"
 
+#define BOM "\ufeff"
+
 size_t sw_text_char_len(const char *text)
 {
     const unsigned char *s = (const unsigned char *)text;
@@ -58,94 +60,64 @@ void sw_text_repair(char *s)
     *to = '\0';
 }
 
-size_t sw_text_blank(const char *s)
-{
-    static const char *const odd[] = { "\xc2\xa0", "\xe2\x80\x8b", "\xe2\x80\xaf", "\xef\xbb\xbf" };
-
-    if (*s == ' ' || *s == '\t')
-        return 1;
-    for (size_t i = 0; i < sizeof(odd) / sizeof(*odd); i++) {
-        if (strncmp(s, odd[i], strlen(odd[i])) == 0)
-            return strlen(odd[i]);
-    }
-    return 0;
-}
-
 char *sw_text_trim(char *s)
 {
-    char *end;
+    size_t n = strlen(s);
 
-    while (sw_text_blank(s) > 0)
-        s += sw_text_blank(s);
-    end = s;
-    for (char *p = s; *p != '\0';) {
-        size_t n = sw_text_blank(p);
+    while (n > 0 && (s[n - 1] == ' ' || s[n - 1] == '\t'))
+        s[--n] = '\0';
+    return s + strspn(s, " \t");
+}
 
-        p += n > 0 ? n : 1;
-        if (n == 0)
-            end = p;
-    }
-    *end = '\0';
-    return s;
+/* Return: the length in bytes of the invisible space at @s, or 0. */
+static size_t invisible_len(const char *s)
+{
+    if (strncmp(s, "\u200b", 3) == 0 || strncmp(s, "\u202f", 3) == 0 || strncmp(s, BOM, 3) == 0)
+        return 3;
+    return strncmp(s, "\u00a0", 2) == 0 ? 2 : 0;
 }
 
 bool sw_text_hides(const char *s)
 {
-    for (; *s != '\0'; s++) {
-        if (sw_text_blank(s) > 1)
-            return true;
-    }
-    return false;
+    while (*s != '\0' && invisible_len(s) == 0)
+        s++;
+    return *s != '\0';
 }
 
-static void put_letter(struct sw_buf *out, uint32_t c)
+bool sw_text_hides_unquoted(const char *s)
 {
-    if (c < 0x80) {
-        sw_buf_putc(out, (char)c);
-        return;
+    for (char quote = '\0'; *s != '\0' && (quote != '\0' || invisible_len(s) == 0); s++) {
+        if (*s == '\\' && quote != '\'' && s[1] != '\0' && strchr("\\\"'", s[1]) != NULL)
+            s++;
+        else if (*s == quote)
+            quote = '\0';
+        else if (quote == '\0' && (*s == '"' || *s == '\''))
+            quote = *s;
     }
-    if (c < 0x800) {
-        sw_buf_putc(out, (char)(0xc0 | c >> 6));
-    } else {
-        if (c < 0x10000) {
-            sw_buf_putc(out, (char)(0xe0 | c >> 12));
-        } else {
-            sw_buf_putc(out, (char)(0xf0 | c >> 18));
-            sw_buf_putc(out, (char)(0x80 | (c >> 12 & 0x3f)));
-        }
-        sw_buf_putc(out, (char)(0x80 | (c >> 6 & 0x3f)));
-    }
-    sw_buf_putc(out, (char)(0x80 | (c & 0x3f)));
+    return *s != '\0';
 }
 
-static uint32_t unit_at(const uint8_t *p, bool big)
+bool sw_text_is_padded(const char *s)
 {
-    return big ? (uint32_t)p[0] << 8 | p[1] : (uint32_t)p[1] << 8 | p[0];
+    const size_t n = strlen(s);
+
+    return invisible_len(s) > 0 || (n > 2 && invisible_len(s + n - 2) == 2) ||
+           (n > 3 && invisible_len(s + n - 3) == 3);
 }
 
-/* Converts the @n bytes of UTF-16 that follow the byte order mark to UTF-8. */
-static int utf16_to_utf8(const uint8_t *p, size_t n, bool big, struct sw_buf *out,
-                         struct sw_err *err)
+char *sw_text_trim_stored(char *s)
 {
-    unsigned line = 1;
+    char *start = NULL, *end = s;
 
-    for (size_t i = 0; i < n; i += 2) {
-        uint32_t c = i + 1 < n ? unit_at(p + i, big) : 0xdc00;
+    while (*s != '\0') {
+        const size_t n = *s == ' ' || *s == '\t' ? 1 : invisible_len(s);
 
-        if (c >= 0xd800 && c < 0xdc00 && i + 3 < n) { /* high surrogate */
-            uint32_t low = unit_at(p + i + 2, big);
-
-            if (low >= 0xdc00 && low < 0xe000) {
-                c = 0x10000 + ((c - 0xd800) << 10) + (low - 0xdc00);
-                i += 2;
-            }
-        }
-        if (c >= 0xd800 && c < 0xe000)
-            return sw_err_set(err, SW_E_INVALID, "line %u: incomplete UTF-16 character", line);
-        put_letter(out, c);
-        line += c == '\n';
+        start = start == NULL && n == 0 ? s : start;
+        s += n > 0 ? n : 1;
+        end = n == 0 ? s : end;
     }
-    return 0;
+    *end = '\0';
+    return start != NULL ? start : end;
 }
 
 /* Converts CR LF to LF, and a lone CR too if the text has no LF. */
@@ -175,36 +147,47 @@ static int reject_nul(const struct sw_buf *b, struct sw_err *err)
         return 0;
     for (const uint8_t *p = b->data; p < zero; p++)
         line += *p == '\n';
-    return sw_err_set(err, SW_E_INVALID,
-                      "line %u: unexpected zero byte (is part of the file UTF-16?)", line);
+    return sw_err_set(err, SW_E_INVALID, "line %u: " SW_TEXT_ZERO_BYTE, line);
 }
 
 int sw_text_clean(struct sw_buf *text, struct sw_err *err)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf wide = SW_BUF_INIT;
-    const uint8_t *p = text->data;
-    size_t n = text->len;
-    bool little = n >= 2 && (memcmp(p, "\xff\xfe", 2) == 0 || (p[0] != 0 && p[1] == 0));
-    bool big = n >= 2 && (memcmp(p, "\xfe\xff", 2) == 0 || (p[0] == 0 && p[1] != 0));
-
-    if (n >= 4 && (memcmp(p, "\xff\xfe\0\0", 4) == 0 || memcmp(p, "\0\0\xfe\xff", 4) == 0))
-        return sw_err_set(err, SW_E_INVALID, "line 1: UTF-32 is not supported: save it as UTF-8");
-    if (little || big) {
-        size_t mark = p[0] >= 0xfe && p[1] >= 0xfe ? 2 : 0;
-        struct sw_buf old = *text;
-
-        if (utf16_to_utf8(p + mark, n - mark, big, &wide, err) < 0)
-            return err->code;
-        if (sw_buf_failed(&wide))
-            return sw_err_set(err, -ENOMEM, "out of memory");
-        *text = wide;
-        wide = old;
-    } else if (n >= 3 && memcmp(p, "\xef\xbb\xbf", 3) == 0) {
+    if (text->len >= 3 && memcmp(text->data, BOM, 3) == 0)
         sw_buf_consume(text, 3);
-    }
     sw_buf_add(text, "", 0); /* allocates the terminating NUL for an empty text */
     if (sw_buf_failed(text))
         return sw_err_set(err, -ENOMEM, "out of memory");
     normalize_newlines(text);
     return reject_nul(text, err);
+}
+
+int sw_text_clean_strict(struct sw_buf *text, struct sw_err *err)
+{
+    unsigned line = 1;
+    char first = '\0'; /* of the line, after its indentation */
+
+    if (sw_text_clean(text, err) < 0)
+        return err->code;
+    for (const char *s = sw_buf_str(text); *s != '\0'; line += *s++ == '\n') {
+        if (first == '\0' || first == ' ' || first == '\t' || s[-1] == '\n')
+            first = *s;
+        if (first != '#' && invisible_len(s) > 0)
+            return sw_err_set(err, SW_E_INVALID, "line %u: " SW_TEXT_INVISIBLE, line);
+    }
+    return 0;
+}
+
+int sw_text_clean_stored(struct sw_buf *text, struct sw_err *err)
+{
+    bool narrow = text->len >= 2 && text->len % 2 == 0 && memcmp(text->data, "\xff\xfe", 2) == 0;
+
+    for (size_t i = 2; narrow && i < text->len; i += 2)
+        narrow = text->data[i] < 0x80 && text->data[i + 1] == 0;
+    if (narrow) {
+        text->len = text->len / 2 - 1;
+        for (size_t i = 0; i < text->len; i++)
+            text->data[i] = text->data[2 * i + 2];
+        text->data[text->len] = '\0';
+    }
+    return sw_text_clean(text, err);
 }

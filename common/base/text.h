@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
- * text.h - normalize the encoding and line endings of text files that users edit. Pure.
+ * text.h - text files that users edit. Pure.
  *
- * Editors and shells add byte order marks, write UTF-16 (PowerShell's ">", Notepad's "Unicode") and
- * end lines with CR LF. Every text file that a user may have saved goes through sw_text_clean()
- * before it is parsed. Data that must be preserved byte for byte (secrets, configs) does not. */
+ * Such a file is UTF-8, and may have a byte order mark and CR LF line endings. It goes through
+ * sw_text_clean() before it is parsed. Data that must be preserved byte for byte (secrets, configs)
+ * does not. An invisible space is U+00A0, U+200B, U+202F or U+FEFF. It never separates words, so a
+ * parser refuses it where a reader would take it for a separator. */
 #ifndef SWARM_COMMON_BASE_TEXT_H
 #define SWARM_COMMON_BASE_TEXT_H
 
@@ -13,16 +14,17 @@
 #include "common/base/err.h"
 
 /**
- * sw_text_clean() - convert a whole file, in place, to UTF-8 with LF line endings
+ * sw_text_clean() - remove the byte order mark of a whole file and end its lines with LF, in place
  *
- * UTF-8 and UTF-16 in either byte order are recognized by their byte order mark, UTF-16 also
- * without one. Invalid UTF-8 is passed through; see sw_text_is_utf8(). A lone CR ends a line only
- * if the file contains no LF. Afterwards @text->data is a NUL-terminated string, even if empty.
+ * Invalid UTF-8 is passed through; see sw_text_is_utf8(). A lone CR ends a line only if the file
+ * contains no LF. Afterwards @text->data is a NUL-terminated string, even if empty.
  *
- * Return: 0; SW_E_INVALID for UTF-32, an unpaired surrogate or a NUL byte (the message starts with
- * "line 3: " and does not name the file); -ENOMEM.
+ * Return: 0; SW_E_INVALID for a NUL byte, as in UTF-16 (the message starts with "line 3: " and does
+ * not name the file); -ENOMEM.
  */
 int sw_text_clean(struct sw_buf *text, struct sw_err *err);
+/** sw_text_clean_strict() - the same, but also refuse an invisible space outside comment lines. */
+int sw_text_clean_strict(struct sw_buf *text, struct sw_err *err);
 
 /** sw_text_char_len() - length in bytes of the UTF-8 character at the start of the string @s, or 0 if
  * it is invalid. */
@@ -33,14 +35,25 @@ bool sw_text_is_utf8(const char *s);
  * accept only valid UTF-8, so use this on text that was truncated or comes from outside. */
 void sw_text_repair(char *s);
 
-/** sw_text_blank() - length in bytes of the blank at @s, or 0 if there is none. Blanks are space,
- * tab, and the no-break and zero-width spaces found in text copied from web pages. */
-size_t sw_text_blank(const char *s);
-/** sw_text_trim() - strip blanks from both ends, in place. Return: the start of the text. */
+/** sw_text_trim() - strip spaces and tabs from both ends, in place. Return: the start of the text. */
 char *sw_text_trim(char *s);
-/** sw_text_hides() - true if @s contains a no-break or zero-width space. */
+/** sw_text_hides() - true if @s contains an invisible space. */
 bool sw_text_hides(const char *s);
+/** sw_text_hides_unquoted() - the same, outside the quotes of a shell. */
+bool sw_text_hides_unquoted(const char *s);
+/** sw_text_is_padded() - true if @s begins or ends with an invisible space. */
+bool sw_text_is_padded(const char *s);
 
-#define SW_TEXT_NOT_UTF8 "not UTF-8 (an older code page?): save the file as UTF-8"
+/* Labels and secrets are stored as they were given, and parsed at each use. Release 1.9 accepted
+ * more in them, and a running route must not fail after an upgrade. Do not use these for files. */
+
+/** sw_text_trim_stored() - sw_text_trim() that also strips invisible spaces. */
+char *sw_text_trim_stored(char *s);
+/** sw_text_clean_stored() - sw_text_clean() that also reads ASCII which Windows saved as UTF-16. */
+int sw_text_clean_stored(struct sw_buf *text, struct sw_err *err);
+
+#define SW_TEXT_NOT_UTF8  "not UTF-8 (an older code page?): save the file as UTF-8"
+#define SW_TEXT_ZERO_BYTE "unexpected zero byte (UTF-16?): save the file as UTF-8"
+#define SW_TEXT_INVISIBLE "found a no-break or zero-width space: remove it, or type a normal space"
 
 #endif

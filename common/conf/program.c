@@ -39,7 +39,7 @@ static int read_file(const char *path, bool may_be_absent, char **out, struct sw
         return sw_err_set(err, SW_E_INVALID, "--config: %s is longer than %d bytes", path,
                           FILE_MAX_BYTES);
     sw_buf_commit(&text, n);
-    if (sw_text_clean(&text, err) < 0)
+    if (sw_text_clean_strict(&text, err) < 0)
         return sw_err_wrap(err, "--config: %s", path);
     *out = (char *)text.data;
     return 0;

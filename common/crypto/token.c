@@ -110,7 +110,7 @@ int sw_token_find(struct sw_buf *text, const char **out, struct sw_err *err)
     const char *found = NULL;
     char *rest;
 
-    if (sw_text_clean(text, err) < 0)
+    if (sw_text_clean_strict(text, err) < 0)
         return err->code;
     rest = (char *)text->data;
     for (unsigned number = 1; rest != NULL; number++) {

@@ -47,7 +47,7 @@ static const struct {
 
 size_t space_at(const char *s)
 {
-    return *s != '\0' && strchr("\n\v\f\r", *s) != NULL ? 1 : sw_text_blank(s);
+    return *s != '\0' && strchr(" \t\n\v\f\r", *s) != NULL;
 }
 
 bool is_gap(char c)
@@ -285,6 +285,8 @@ int instruction_split(const char *line, char escape, struct instruction *out, st
     size_t n = word_length(s);
     int r = 0;
 
+    if (sw_text_hides_unquoted(s))
+        return sw_err_set(err, SW_E_INVALID, SW_TEXT_INVISIBLE);
     out->text = sw_strdup(s);
     out->word = sw_strndup(s, n);
     for (char *c = out->word; *c != '\0'; c++)

@@ -81,11 +81,15 @@ int sw_ignore_parse(struct sw_ignore **out, struct sw_buf *text, struct sw_err *
     int r = sw_text_clean(text, err);
 
     rest = r == 0 ? (char *)text->data : NULL;
-    for (char *line = strsep(&rest, "\n"); r == 0 && line != NULL; line = strsep(&rest, "\n")) {
+    for (unsigned number = 1; r == 0 && rest != NULL; number++) {
+        char *line = strsep(&rest, "\n");
+
         if (*line == '#')
             continue;
         line = sw_text_trim(line);
-        if (*line != '\0' && strcmp(line, "!") != 0 && add(g, line) < 0)
+        if (sw_text_is_padded(sw_text_trim(line + (*line == '!'))))
+            r = sw_err_set(err, SW_E_INVALID, "line %u: " SW_TEXT_INVISIBLE, number);
+        else if (*line != '\0' && strcmp(line, "!") != 0 && add(g, line) < 0)
             r = sw_err_set(err, -ENOMEM, "read patterns");
     }
     if (r < 0) {

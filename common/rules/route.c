@@ -232,8 +232,8 @@ static uint16_t add_header_text(struct sw_route *r, const char *text)
 static int add_header(struct sw_route *r, enum sw_route_direction direction, char *text,
                       struct sw_err *err)
 {
-    char *name = sw_text_trim(strsep(&text, ":"));
-    const char *value = sw_text_trim(text);
+    char *name = sw_text_trim_stored(strsep(&text, ":"));
+    const char *value = sw_text_trim_stored(text);
     size_t bytes = strlen(name) + strlen(value);
     struct sw_route_header *h;
 
@@ -312,13 +312,13 @@ static char *next_option(char **rest)
     if (*quote != '"')
         return strsep(rest, ",");
     *rest = unquote(quote);
-    return *rest != NULL && sw_text_trim(strsep(rest, ","))[0] == '\0' ? option : NULL;
+    return *rest != NULL && sw_text_trim_stored(strsep(rest, ","))[0] == '\0' ? option : NULL;
 }
 
 /* No message repeats a value, because a user may have put a password into "auth". */
 static int parse_option(char *text, struct sw_route *r, bool seen[OPTIONS], struct sw_err *err)
 {
-    const char *name = sw_text_trim(strsep(&text, "="));
+    const char *name = sw_text_trim_stored(strsep(&text, "="));
     enum option o = PORT;
     const char *implied;
 
@@ -346,7 +346,7 @@ static int parse_option(char *text, struct sw_route *r, bool seen[OPTIONS], stru
                           SW_ROUTE_ALLOW_MAX);
     seen[o] = true;
     implied = o == STRIP || o == HSTS || o == STICKY ? "true" : "";
-    if (!set_option(r, o, text != NULL ? sw_text_trim(text) : implied))
+    if (!set_option(r, o, text != NULL ? sw_text_trim_stored(text) : implied))
         return sw_err_set(err, SW_E_INVALID, "the option %s takes %s", name, options[o].expects);
     return 0;
 }
@@ -375,8 +375,8 @@ static bool has_option(const char *text, const char *word)
         if (strncasecmp(c, word, len) == 0 && !isalnum((unsigned char)c[len])) {
             const char *next = c + len;
 
-            while (sw_text_blank(next) > 0)
-                next += sw_text_blank(next);
+            while (isblank((unsigned char)*next) || (unsigned char)*next >= 0x80)
+                next++;
             if (after_comma || *next == '=')
                 return true;
         }
@@ -406,14 +406,14 @@ int sw_route_parse(const char *text, struct sw_route *out, struct sw_err *err)
         *c = isspace((unsigned char)*c) ? ' ' : '?';
     }
     *out = (struct sw_route){ .port = 80 };
-    r = parse_name(sw_text_trim(strsep(&rest, ",")), out->name, &out->host_len, err);
+    r = parse_name(sw_text_trim_stored(strsep(&rest, ",")), out->name, &out->host_len, err);
     while (r == 0 && rest != NULL) {
         char *option = next_option(&rest);
 
         if (option == NULL)
             r = sw_err_set(err, SW_E_INVALID,
                            "a value in quotes must end with a quote: double those within it");
-        else if (sw_text_trim(option)[0] != '\0')
+        else if (sw_text_trim_stored(option)[0] != '\0')
             r = parse_option(option, out, seen, err);
     }
     if (r == 0 && has_control)

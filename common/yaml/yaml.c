@@ -7,65 +7,55 @@
 #include <string.h>
 #include <yaml.h>
 
+#include "common/base/map.h"
 #include "common/base/text.h"
-#include "common/yaml/alias.h"
-#include "common/yaml/normalize.h"
 
-#define PATH_STEPS_MAX 10000000u
-
-/* The start of a line of the normalized text. */
-struct position {
-    size_t offset;
-    size_t parser_line; /* from 0 */
-    unsigned file_line; /* from 0 */
-};
+#define ANCHOR_NAME "the name of an anchor has only letters, digits, - and _"
 
 struct sw_yaml {
-    char *text; /* normalized; NULL if text_err is set */
+    char *text; /* ends with LF; NULL if text_err is set */
     struct sw_err text_err;
     yaml_parser_t parser;
     yaml_event_t event;
-    struct position position;
-    unsigned line; /* of the event or the error */
+    size_t offset, index; /* of the last plain scalar, in bytes and in characters */
+    unsigned line;        /* of the event or the error */
     struct sw_yaml_node *root;
-    size_t nodes, nodes_max, path_steps;
+    size_t nodes, nodes_max;
 };
 
-/* Moves y->position to the line of @mark. Return: its number in the file, from 1. */
-static unsigned seek_line(struct sw_yaml *y, const yaml_mark_t *mark)
+static const char *line_at(const struct sw_yaml *y, const yaml_mark_t *mark)
 {
-    struct position *at = &y->position;
+    const char *line = y->text;
 
-    for (; at->parser_line > mark->line; at->parser_line--) {
-        at->file_line -= y->text[--at->offset] == '\n';
-        while (at->offset > 0 && strchr("\r\n", y->text[at->offset - 1]) == NULL)
-            at->offset--;
-    }
-    for (; at->parser_line < mark->line; at->parser_line++) {
-        size_t end = at->offset + strcspn(y->text + at->offset, "\r\n");
-
-        if (y->text[end] == '\0')
-            break;
-        at->file_line += y->text[end] == '\n';
-        at->offset = end + 1;
-    }
-    return at->file_line + 1;
+    for (size_t i = 0; i < mark->line && *line != '\0'; i++)
+        line = strchr(line, '\n') + 1;
+    return line;
 }
 
 /* @text_end: where the last event ended, if it was a plain scalar; otherwise NULL. */
 static int syntax_error(struct sw_yaml *y, const yaml_mark_t *text_end, struct sw_err *err)
 {
     const yaml_parser_t *p = &y->parser;
-    unsigned start = p->context != NULL ? seek_line(y, &p->context_mark) : 0;
+    unsigned start = p->context != NULL ? (unsigned)p->context_mark.line + 1 : 0;
     unsigned last_event = y->line;
     const char *line;
 
     if (p->problem == NULL)
         return sw_err_set(err, -ENOMEM, "out of memory");
-    y->line = seek_line(y, &p->problem_mark);
-    line = y->text + y->position.offset;
-    if (strspn(line, " ") == p->problem_mark.column && line[p->problem_mark.column] == '\t')
+    if (p->error == YAML_READER_ERROR) { /* has an offset, but no mark */
+        y->line = 1;
+        for (size_t i = 0; i < p->problem_offset; i++)
+            y->line += y->text[i] == '\n';
+        return sw_err_set(err, SW_E_INVALID, "%s", p->problem);
+    }
+    y->line = (unsigned)p->problem_mark.line + 1;
+    line = line_at(y, &p->problem_mark);
+    if (strspn(line, " -") == p->problem_mark.column && line[p->problem_mark.column] == '\t')
         return sw_err_set(err, SW_E_INVALID, "tab character may not be used as indentation");
+    if (p->context != NULL && strcmp(p->context, "while scanning a tag") == 0)
+        return sw_err_set(err, SW_E_INVALID, "%s after a tag", p->problem);
+    if (p->context != NULL && strcmp(p->context, "while scanning an anchor") == 0)
+        return sw_err_set(err, SW_E_INVALID, ANCHOR_NAME);
     if (text_end != NULL && text_end->line == p->problem_mark.line && p->context == NULL &&
         last_event < y->line) {
         (void)sw_err_set(err, SW_E_INVALID,
@@ -95,22 +85,14 @@ static int next_event(struct sw_yaml *y, struct sw_err *err)
     yaml_event_delete(&y->event);
     if (!yaml_parser_parse(&y->parser, &y->event))
         return syntax_error(y, after_plain ? &end : NULL, err);
-    y->line = seek_line(y, &y->event.start_mark);
+    y->line = (unsigned)y->event.start_mark.line + 1;
     return 0;
-}
-
-static char *copy_anchor(const yaml_char_t *name)
-{
-    char *copy = sw_strdup((const char *)name);
-
-    sw_yaml_decode_anchor(copy);
-    return copy;
 }
 
 static void set_properties(struct sw_yaml_node *n, const yaml_char_t *anchor,
                            const yaml_char_t *tag)
 {
-    n->anchor = anchor != NULL ? copy_anchor(anchor) : NULL;
+    n->anchor = anchor != NULL ? sw_strdup((const char *)anchor) : NULL;
     n->tag = tag != NULL ? sw_strdup((const char *)tag) : NULL;
 }
 
@@ -120,7 +102,7 @@ static struct sw_yaml_node *node_new(const yaml_event_t *e)
 
     if (e->type == YAML_ALIAS_EVENT) {
         n->kind = SW_YAML_ALIAS;
-        n->text = copy_anchor(e->data.alias.anchor);
+        n->text = sw_strdup((const char *)e->data.alias.anchor);
     } else if (e->type == YAML_SEQUENCE_START_EVENT) {
         n->kind = SW_YAML_SEQUENCE;
         set_properties(n, e->data.sequence_start.anchor, e->data.sequence_start.tag);
@@ -132,7 +114,7 @@ static struct sw_yaml_node *node_new(const yaml_event_t *e)
         n->plain = e->data.scalar.style == YAML_PLAIN_SCALAR_STYLE;
         n->text = sw_calloc(e->data.scalar.length + 1, 1);
         memcpy(n->text, e->data.scalar.value, e->data.scalar.length);
-        n->len = sw_yaml_decode_scalar(n->text, e->data.scalar.length);
+        n->len = e->data.scalar.length;
         set_properties(n, e->data.scalar.anchor, e->data.scalar.tag);
     }
     return n;
@@ -152,6 +134,14 @@ static void nodes_free(struct sw_yaml_node *n)
     }
 }
 
+/* Between brackets, libyaml takes the "?" of "?x" for the indicator of a key. */
+static bool follows_question_mark(struct sw_yaml *y)
+{
+    for (; y->index < y->event.start_mark.index && y->text[y->offset] != '\0'; y->index++)
+        y->offset += sw_text_char_len(y->text + y->offset);
+    return y->offset > 0 && y->text[y->offset - 1] == '?';
+}
+
 /* Reads the node that starts with the current event. @slot owns it, also after an error. */
 static int read_node(struct sw_yaml *y, unsigned depth, struct sw_yaml_node **slot,
                      struct sw_err *err)
@@ -167,6 +157,14 @@ static int read_node(struct sw_yaml *y, unsigned depth, struct sw_yaml_node **sl
     if (++y->nodes > y->nodes_max)
         return sw_err_set(err, SW_E_INVALID, "document is too large: more than %zu keys and values",
                           y->nodes_max);
+    if (n->plain && sw_text_is_padded(n->text))
+        return sw_err_set(err, SW_E_INVALID, SW_TEXT_INVISIBLE);
+    if (n->plain && n->len > 0 && follows_question_mark(y))
+        return sw_err_set(err, SW_E_INVALID, "put quotes around a value that begins with ?");
+    /* libyaml reads "&a:b c" as the anchor "a" and the text ":b c". */
+    if (n->plain && n->anchor != NULL && (*n->text == ':' || *n->text == '?'))
+        return sw_err_set(err, SW_E_INVALID,
+                          ANCHOR_NAME "; put quotes around a value that begins with : or ?");
     if (n->kind == SW_YAML_SCALAR || n->kind == SW_YAML_ALIAS)
         return 0;
     for (slot = &n->first;; slot = &(*slot)->next) {
@@ -180,8 +178,21 @@ static int read_node(struct sw_yaml *y, unsigned depth, struct sw_yaml_node **sl
     }
 }
 
+/* @anchors maps a name to the last node with it. */
+static void resolve(struct sw_map *anchors, struct sw_yaml_node *n)
+{
+    if (n->anchor != NULL)
+        sw_strmap_set(anchors, n->anchor, n);
+    if (n->kind == SW_YAML_ALIAS && n->target == NULL)
+        n->target = sw_strmap_get(anchors, n->text);
+    for (struct sw_yaml_node *item = n->first; item != NULL; item = item->next)
+        resolve(anchors, item);
+}
+
 int sw_yaml_next(struct sw_yaml *y, const struct sw_yaml_node **root, struct sw_err *err)
 {
+    SW_CLEANUP(sw_map_fini) struct sw_map anchors = { 0 };
+
     if (y->text == NULL) {
         *err = y->text_err;
         return err->code;
@@ -195,7 +206,8 @@ int sw_yaml_next(struct sw_yaml *y, const struct sw_yaml_node **root, struct sw_
     }
     if (next_event(y, err) < 0 || read_node(y, 0, &y->root, err) < 0)
         return err->code;
-    sw_yaml_resolve_aliases(y->root, &y->path_steps);
+    resolve(&anchors, y->root);
+    resolve(&anchors, y->root); /* for an alias that precedes its anchor */
     *root = y->root;
     return 0;
 }
@@ -204,12 +216,11 @@ int sw_yaml_next(struct sw_yaml *y, const struct sw_yaml_node **root, struct sw_
 static int prepare_text(struct sw_yaml *y, char *text, size_t len, struct sw_err *err)
 {
     char *out = text;
-    bool is_1_1 = false;
     size_t n;
 
     for (size_t i = strncmp(text, "\ufeff", 3) == 0 ? 3 : 0; i < len; i += n) {
         if (text[i] == '\0')
-            return sw_err_set(err, SW_E_INVALID, "control characters are not allowed");
+            return sw_err_set(err, SW_E_INVALID, SW_TEXT_ZERO_BYTE);
         n = sw_text_char_len(text + i);
         if (n == 0)
             return sw_err_set(err, SW_E_INVALID, SW_TEXT_NOT_UTF8);
@@ -217,20 +228,19 @@ static int prepare_text(struct sw_yaml *y, char *text, size_t len, struct sw_err
             continue;
         if (text[i] == '\r')
             text[i] = '\n';
-        if ((out == text || out[-1] == '\n') && strncmp(text + i, "%YAML ", 6) == 0)
-            is_1_1 = strncmp(text + i + 6, "1.1", 3) == 0;
-        if (is_1_1 && strncmp(text + i, "\xc2\x85", 2) == 0) { /* a line break in that version */
-            text[++i] = '\n';
-            n = 1;
-        }
+        /* libyaml takes these for line breaks, which would change a value without an error. */
+        if (strncmp(text + i, "\xc2\x85", 2) == 0 || strncmp(text + i, "\u2028", 3) == 0 ||
+            strncmp(text + i, "\u2029", 3) == 0)
+            return sw_err_set(err, SW_E_INVALID,
+                              "found U+0085, U+2028 or U+2029: remove it, or write \\N, \\L or \\P "
+                              "in double quotes");
         y->line += text[i] == '\n';
         memmove(out, text + i, n);
         out += n;
     }
     *out = '\0';
     y->line = 1;
-    y->text = sw_yaml_normalize(text);
-    return y->text != NULL ? 0 : sw_err_set(err, -ENOMEM, "out of memory");
+    return 0;
 }
 
 struct sw_yaml *sw_yaml_new(const char *text, size_t len, size_t nodes_max)
@@ -240,13 +250,14 @@ struct sw_yaml *sw_yaml_new(const char *text, size_t len, size_t nodes_max)
 
     y->line = 1;
     y->nodes_max = nodes_max;
-    y->path_steps = PATH_STEPS_MAX;
     if (!yaml_parser_initialize(&y->parser))
         sw_out_of_memory();
     memcpy(copy, text, len);
     copy[len] = '\n';
-    if (prepare_text(y, copy, len + 1, &y->text_err) == 0 && y->text != NULL)
-        yaml_parser_set_input_string(&y->parser, (const unsigned char *)y->text, strlen(y->text));
+    if (prepare_text(y, copy, len + 1, &y->text_err) < 0)
+        return y;
+    y->text = sw_steal(copy);
+    yaml_parser_set_input_string(&y->parser, (const unsigned char *)y->text, strlen(y->text));
     return y;
 }
 

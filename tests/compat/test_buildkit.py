@@ -78,16 +78,16 @@ def build(way, context, dockerfile, *args, check=True):
 def test_dockerfile_with_zero_bytes_is_read_to_its_end(lab, way, context):
     def build_bytes(content):
         (context / "Dockerfile").write_bytes(content)
-        return subprocess.run([way.program, "build", "-t", "utf16:1", str(context)], env=way.env, capture_output=True,
+        return subprocess.run([way.program, "build", "-t", "marked:1", str(context)], env=way.env, capture_output=True,
                               text=True, timeout=60, check=False, stdin=subprocess.DEVNULL)
 
-    (context / ".dockerignore").write_text("**/*.log\r\n", encoding="utf-16")
-    r = build_bytes("FROM busybox:1\r\nCOPY kept /kept/\r\n".encode("utf-16"))
+    (context / ".dockerignore").write_text("**/*.log\r\n", encoding="utf-8-sig")
+    r = build_bytes("FROM busybox:1\r\nCOPY kept /kept/\r\n".encode("utf-8-sig"))
     assert r.returncode == 0, r.stderr
-    assert lab.docker("run", "--rm", "utf16:1", "ls", "/kept").stdout == "a.txt\n"
+    assert lab.docker("run", "--rm", "marked:1", "ls", "/kept").stdout == "a.txt\n"
     r = build_bytes(b"FROM busybox:1\nLABEL a=\0b\n")
     assert r.returncode != 0 and "line 2: unexpected zero byte" in r.stderr
-    lab.docker("rmi", "utf16:1")
+    lab.docker("rmi", "marked:1")
 
 
 def test_buildkit_and_classic_builder_produce_the_same_layers_and_config(lab, way, context):

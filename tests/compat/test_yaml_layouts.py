@@ -12,7 +12,7 @@ from helpers.lab import needs_docker_28
 
 PLAIN = ["echo", "--flag", "a=b", "host:80", "http://h/p", "it's", 'a"b', "a#b", "é", "x&y", "a*", "a\\b", "a|b"]
 QUOTED = ["#", "[", "]", "{a:", "}", ",", "- x", "a: b", "&x.y", "*z", "!t", "|", "%d", "?", "@", "::1", "word"]
-ESCAPES = ["\\n", "\\t", '\\"', "\\\\", "\\x41", "\\u00e9", "\\ ", "\\'", "'", "\\\n"]
+ESCAPES = ["\\n", "\\t", '\\"', "\\\\", "\\x41", "\\u00e9", "\\ ", "'", "\\\n"]
 
 
 class Generator(random.Random):

@@ -27,8 +27,7 @@ static int read_file(void *arg, const char *path, struct sw_buf *out, struct sw_
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static const struct compose_world world = { lookup, read_file, NULL, NULL, NULL, NULL };
-    const uint8_t *cut =
-        size > 0 ? memmem(data, size, "\0\0\0", 3) : NULL; /* UTF-16 contains single zero bytes */
+    const uint8_t *cut = size > 0 ? memmem(data, size, "\0\0\0", 3) : NULL;
     size_t n = cut != NULL ? (size_t)(cut - data) : size;
     struct sw_buf texts[2] = { SW_BUF_INIT, SW_BUF_INIT };
     struct compose_source sources[2] = { { "a.yml", "/a", &texts[0] },

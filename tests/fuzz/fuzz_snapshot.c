@@ -54,7 +54,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         backup_key_format(key, &text);
     sw_free(backup_key_location(key));
     backup_advice(key, &advice);
-    (void)backup_key_unwrap(string, &text);
     findings_parse(&findings, string);
     findings_parse_items(&findings, string, &items);
     diagnostics_add(&d, (const char *)data, size);

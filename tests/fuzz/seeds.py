@@ -127,7 +127,6 @@ def cli_compose() -> Seeds:
     yield (b"services: {a: {image: x, depends_on: [b]}, b: {image: x, deploy: {labels: [swarm.depends-on=c]}}}\0\0\0"
            b"services: {a: {depends_on: {b: {condition: service_healthy, restart: true, required: false}}}}")
     yield (HERE / "corpus/cli_compose/stack.yml").read_bytes() + b"\0\0\0services: {web: {ports: ['1:2'], user: a}}\n"
-    yield "services: {web: {image: web}}\n".encode("utf-16")
 
 
 @generator

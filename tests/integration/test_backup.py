@@ -154,7 +154,7 @@ def test_restore_with_autolock_and_no_surviving_node(lab):
     for node in (3, 4):
         lab.run("kill", node, "all")
     swarm(lab, 5, "image", "load", stdin=lab.image)
-    (lab.folder / "key").write_text(key.decode(), encoding="utf-16")
+    (lab.folder / "key").write_text(key.decode(), encoding="utf-8-sig")
     swarm(lab, 5, "restore", "--advertise-addr", lab.ip(5), "--key-file", "key", "-", stdin=data)
     lab.docker("node", "rm", "--force", "node3", node=5)
     lab.run("kill", 5, "all")

@@ -123,6 +123,6 @@ def test_port_in_use_by_dockerd_is_skipped(lab):
     wait_for("a word", lambda: '"hosts" is ignored: host: listen on tcp://127.0.0.1:2380' in lab.log(1))
 
 
-def test_utf16_is_accepted_and_syntax_errors_are_reported(lab):
-    assert restart(lab, '{\r\n"labels": ["in=Köln"]\r\n}', encoding="utf-16")["Labels"] == ["in=Köln"]
+def test_byte_order_mark_is_accepted_and_syntax_errors_are_reported(lab):
+    assert restart(lab, '{\r\n"labels": ["in=Köln"]\r\n}', encoding="utf-8-sig")["Labels"] == ["in=Köln"]
     assert "daemon.json is ignored: line 2: " in restart(lab, "{\n// why\n}")["Warnings"][-1]

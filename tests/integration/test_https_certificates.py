@@ -153,8 +153,8 @@ def test_pem_is_accepted_as_people_save_it(c, pki, tmp_path):
              f"Bag Attributes\n{pki.leaf}\n\nshow info\n{pki.middle}{(tmp_path / 'sec1').read_text()}"]
     c.route("own.test")
     c.trust(pki.root)
-    for data in [t.encode() for t in texts] + [clean.encode("utf-16")]:
-        (tmp_path / "file").write_bytes(data)
+    for text in texts:
+        (tmp_path / "file").write_bytes(text.encode())
         c.swarm("cert", "add", tmp_path / "file")
         c.served(c.issued("own.test"))
     c.swarm("cert", "rm", "own.test")

@@ -24,7 +24,7 @@ def lab(tmp_path_factory):
         lab.key = folder / "recovery.key"
         lab.repository = snapshots.quick_repository(folder / "repository")
         key = snapshots.schedule(lab, lab.repository)
-        lab.key.write_text(key.replace("\n", " "))  # as a password manager's one-line field keeps it
+        lab.key.write_text(key)
         yield lab
     finally:
         lab.down()

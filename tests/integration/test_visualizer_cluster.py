@@ -30,7 +30,7 @@ LOGIN = {"Authorization": f"Bearer {PASSWORD}"}
 def lab(tmp_path_factory):
     """Three managers and a worker. Node 2 gets visualizer options while its manager keeps running."""
     password = tmp_path_factory.mktemp("page") / "password"
-    password.write_text(PASSWORD + "\r\n", encoding="utf-16")
+    password.write_text(PASSWORD + "\r\n", encoding="utf-8-sig")
     lab = make_lab("story", 4, managers=3)
     try:
         PORTS.update({node: lab.forward(node, 8080) for node in (1, 2)})

@@ -83,7 +83,7 @@ def test_join_token_is_read_from_a_file_or_stdin(lab, tmp_path):
     assert "STDIN: no join token found" in join(4, "--token-file", "-")
     assert "can't be used together" in join(4, "--token-file", file, "--token", "x")
     assert "A valid join token is necessary" in join(4, "--token-file", "-", stdin=token(lab)[:-25] + "0" * 25)
-    file.write_text(f'# {token(lab, "Manager")}\r\nTOKEN="{token(lab)}"\r\n', encoding="utf-16")
+    file.write_text(f'# {token(lab, "Manager")}\r\nTOKEN="{token(lab)}"\r\n', encoding="utf-8-sig")
     assert "joined a swarm as a worker" in join(4, "--token-file", file)
 
 

@@ -145,9 +145,8 @@ def test_isolated_tasks_and_standalone_containers_need_no_policy_line(lab):
     lab.docker("run", "--rm", "-v", "/usr/share:/m:ro", "--cap-add", "NET_ADMIN", "busybox:1", "true")
 
 
-@pytest.mark.parametrize("encoding", ("utf-8-sig", "utf-16"))
-def test_policy_file_saved_on_windows_is_accepted(lab, encoding):
-    lab.policy.write_bytes('Bind\t= "/usr/share"  # für alle\r\nCAPABILITY = net_admin\r\n'.encode(encoding))
+def test_policy_file_saved_on_windows_is_accepted(lab):
+    lab.policy.write_bytes('Bind\t= "/usr/share"  # für alle\r\nCAPABILITY = net_admin\r\n'.encode("utf-8-sig"))
     assert verdict(lab, {**bind("/usr/share"), "CapabilityAdd": ["CAP_NET_ADMIN"]}) == "complete"
 
 

@@ -49,7 +49,7 @@ static int read_password(Swarm__V1__VisualizerSetup *s, const char *path, struct
 
     if (r > 0)
         return sw_err_set(err, -ENOENT, "no such file");
-    if (r < 0 || sw_text_clean(&text, err) < 0)
+    if (r < 0 || sw_text_clean_strict(&text, err) < 0)
         return err->code;
     rest = (char *)text.data;
     for (unsigned n = 1; rest != NULL; n++) {

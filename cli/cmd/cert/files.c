@@ -110,7 +110,7 @@ int cert_file_parse_eab(struct sw_buf *text, json_t *settings, struct sw_err *er
     json_auto_t *found = json_object();
     unsigned number = 1;
 
-    if (sw_text_clean(text, err) < 0)
+    if (sw_text_clean_strict(text, err) < 0)
         return err->code;
     for (char *rest = (char *)text->data, *line; (line = strsep(&rest, "\n")) != NULL; number++) {
         line[strcspn(line, "#")] = '\0';

@@ -8,6 +8,7 @@
 #include "cli/yaml/dotenv.h"
 #include "common/backup/key.h"
 #include "common/backup/line.h"
+#include "common/base/text.h"
 #include "common/json/member.h"
 #include "common/rules/shown_text.h"
 
@@ -108,35 +109,45 @@ static int parse_env(struct sw_buf *text, const char *path, json_t *key, struct 
     return 0;
 }
 
-/* Return: true if @text is a whole recovery key whose lines were joined or wrapped; @key then has it. */
-static bool parse_unwrapped(const char *text, json_t *key)
+/* Mail programs and password managers wrap or join the lines of a recovery key. */
+static int check_lines(const char *text, const char *path, struct sw_err *err)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf lines = SW_BUF_INIT;
-    json_auto_t *found = json_object();
-    struct sw_err ignored;
+    SW_CLEANUP(strv_fini) struct strv lines = { 0 };
 
-    if (!backup_key_unwrap(text, &lines) || parse_env(&lines, "", found, &ignored) < 0 ||
-        backup_key_check(found, &ignored) < 0)
-        return false;
-    return json_object_update(key, found) == 0;
+    text_split(text, '\n', &lines);
+    for (size_t i = 0; i < lines.n; i++) {
+        const char *line = sw_text_trim(lines.v[i]);
+        const char *equals = strchr(line, '=');
+        bool broken;
+
+        if (*line == '#')
+            broken = equals != NULL && strstr(line, "--key-file FILE") != NULL;
+        else if (equals == NULL)
+            broken = strchr(line, ' ') != NULL && strchr(line, ':') == NULL &&
+                     !text_prefix(line, "export ");
+        else
+            broken =
+                (equals[1] == '\'' || equals[1] == '"') && strchr(equals + 2, equals[1]) == NULL;
+        if (broken)
+            return sw_err_set(err, SW_E_INVALID,
+                              "%s:%zu: the line is wrapped, joined or incomplete: put each "
+                              "NAME='value' and each comment on one line",
+                              path, i + 1);
+    }
+    return 0;
 }
 
 int snapshot_env_read(const char *path, json_t *key, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     SW_CLEANUP(strv_fini) struct strv unexpanded = { 0 };
-    json_auto_t *found = json_object();
-    struct sw_err ignored;
     int r;
 
     if (cmd_read(path, ENV_FILE_MAX_BYTES, &text, err) < 0)
         return err->code;
-    r = parse_env(&text, path, found, err);
-    if ((r < 0 || backup_key_check(found, &ignored) < 0) && parse_unwrapped(sw_buf_str(&text), key))
-        return 0;
-    if (r < 0)
-        return r;
-    (void)json_object_update(key, found);
+    r = parse_env(&text, path, key, err);
+    if (check_lines(sw_buf_str(&text), path, err) < 0 || r < 0)
+        return err->code;
     dotenv_find_unexpanded(&text, cmd_getenv, NULL, &unexpanded);
     /* The name of the unset variable is not shown, because it may be most of a password. */
     for (size_t i = 0; i < unexpanded.n; i++)

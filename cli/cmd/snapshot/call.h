@@ -22,8 +22,8 @@ int snapshot_call(struct client *c, const char *operation, const json_t *body,
 
 #define SNAPSHOT_PASSWORD_UNEXPANDED 1
 
-/** snapshot_env_read() - add the variables of the env file @path ("-": standard input) to @key. A recovery
- * key is also recognized if its lines were joined or wrapped. Warns of values with an unset variable or "$(".
+/** snapshot_env_read() - add the variables of the env file @path ("-": standard input) to @key. Each
+ * must be on one line. Warns of values with an unset variable or "$(".
  * Return: 0; SNAPSHOT_PASSWORD_UNEXPANDED if the password is one; SW_E_INVALID with file and line; -errno. */
 int snapshot_env_read(const char *path, json_t *key, struct sw_err *err);
 /** snapshot_key_read() - read and check a recovery key (common/backup/key.h).

@@ -74,7 +74,7 @@ static int set_from_file(json_t *body, const char *member, const struct args *ar
     if (strstr(args_str(args, option), "://") != NULL) /* the error of cmd_read() would show it */
         return sw_err_set(err, SW_E_INVALID, "--%s takes the name of a file, not a URL", option);
     if (cmd_read(args_str(args, option), FILE_MAX_BYTES, &text, err) < 0 ||
-        sw_text_clean(&text, err) < 0)
+        sw_text_clean_strict(&text, err) < 0)
         return sw_err_wrap(err, "--%s", option);
     while (text.len > 0 && text.data[text.len - 1] == '\n')
         text.data[--text.len] = '\0';

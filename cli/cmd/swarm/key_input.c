@@ -92,7 +92,7 @@ int key_input(const char *file, const char *what, char out[SW_UNLOCK_KEY_CHARS +
 
     if (r < 0)
         return sw_err_errno(err, -r, "read the %s from %s", what, named ? file : "standard input");
-    if (sw_text_clean(&text, err) < 0 || find((char *)text.data, out, err) < 0)
+    if (sw_text_clean_strict(&text, err) < 0 || find((char *)text.data, out, err) < 0)
         return sw_err_wrap(err, "%s", named ? file : what);
     return 0;
 }

@@ -18,7 +18,7 @@ static int fail_zone(const char *key, const char *value, struct sw_label_err *e)
     char *name;
 
     (void)snprintf(copy, sizeof(copy), "%.64s", value);
-    name = sw_text_trim(copy);
+    name = sw_text_trim_stored(copy);
     for (char *c = name; *c != '\0'; c++) {
         if (c == name || c[-1] == '/' || c[-1] == '_' || strcasecmp(name, "UTC") == 0)
             *c = (char)toupper((unsigned char)*c);

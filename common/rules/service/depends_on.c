@@ -39,7 +39,7 @@ static const char *next_field(char **rest)
 {
     char *field = strsep(rest, ":");
 
-    return field != NULL ? sw_text_trim(field) : NULL;
+    return field != NULL ? sw_text_trim_stored(field) : NULL;
 }
 
 static int parse_entry(const char *text, size_t len, struct sw_dependency *d,

@@ -27,7 +27,7 @@ static size_t space_len(const char *s)
 {
     if (s[0] == '\\' && (s[1] == 'n' || s[1] == 'r'))
         return 2;
-    return s[0] == '\n' || s[0] == '\r' ? 1 : sw_text_blank(s);
+    return s[0] == '\n' || s[0] == '\r' || s[0] == ' ' || s[0] == '\t';
 }
 
 static int read_body(struct sw_pem *p, const char *end, struct sw_err *err)
@@ -48,6 +48,8 @@ static int read_body(struct sw_pem *p, const char *end, struct sw_err *err)
     sw_explicit_bzero(digits, n);
     if (sw_buf_failed(&p->der))
         return sw_err_set(err, -ENOMEM, "out of memory");
+    if (p->rest < end && sw_text_hides((char[4]){ p->rest[0], p->rest[1], p->rest[2] }))
+        return sw_err_set(err, SW_E_INVALID, "line %u: " SW_TEXT_INVISIBLE, p->lines_read + 1);
     if (p->rest < end || p->der.len == 0)
         return sw_err_set(err, SW_E_INVALID, "line %u: the %s is not valid base64",
                           p->lines_read + 1, p->label);

@@ -86,12 +86,12 @@ static const char *find_token(char *text)
     char *token = NULL;
 
     for (char *line; (line = strsep(&text, "\n")) != NULL;) {
-        line = sw_text_trim(line);
+        line = sw_text_trim_stored(line);
         if (line[0] == '\0' || line[0] == '#')
             continue;
         if (token != NULL)
             return NULL;
-        token = strchr(line, '=') != NULL ? sw_text_trim(strchr(line, '=') + 1) : line;
+        token = strchr(line, '=') != NULL ? sw_text_trim_stored(strchr(line, '=') + 1) : line;
         token += strspn(token, "\"'");
         token[strcspn(token, "\"'")] = '\0';
     }
@@ -118,7 +118,7 @@ int cert_dns_token(const struct view *v, const Swarm__V1__AcmeSettings *s, char 
                           "Cloudflare's API token");
     secret = o->msg;
     sw_buf_add(&text, secret->spec->data.data, secret->spec->data.len);
-    token = sw_text_clean(&text, err) == 0 ? find_token((char *)text.data) : NULL;
+    token = sw_text_clean_stored(&text, err) == 0 ? find_token((char *)text.data) : NULL;
     if (token == NULL)
         return sw_err_set(err, SW_E_INVALID, "the secret %s must hold only Cloudflare's API token",
                           name);

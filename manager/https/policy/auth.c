@@ -17,11 +17,11 @@
  * pages also use guillemets, the acute accent, and the punctuation from U+2000 to U+203F. */
 static size_t wrapping_len(const char *s)
 {
-    if (*s != '\0' && strchr("\r\"'`", *s) != NULL)
+    if (*s != '\0' && strchr(" \t\r\"'`", *s) != NULL)
         return 1;
-    if (*s == '\xc2' && strchr("\xab\xbb\xb4", s[1]) != NULL)
+    if (*s == '\xc2' && strchr("\xa0\xab\xbb\xb4", s[1]) != NULL)
         return 2;
-    return strncmp(s, "\xe2\x80", 2) == 0 ? 3 : sw_text_blank(s);
+    return strncmp(s, "\xe2\x80", 2) == 0 || strncmp(s, "\ufeff", 3) == 0 ? 3 : 0;
 }
 
 /* A hash is often copied with the quotes or the escapes of a shell or a stack file.
@@ -172,11 +172,11 @@ int route_auth_parse(const uint8_t *data, size_t len, Swarm__V1__HttpsRoute *rou
     char *rest;
 
     sw_buf_add(&text, data, len);
-    if (sw_text_clean(&text, err) < 0)
+    if (sw_text_clean_stored(&text, err) < 0)
         return err->code;
     rest = (char *)text.data;
     for (size_t number = 1; rest != NULL; number++) {
-        char *line = unquote(sw_text_trim(strsep(&rest, "\n")));
+        char *line = unquote(sw_text_trim_stored(strsep(&rest, "\n")));
         int r;
 
         if (line[0] == '\0' || line[0] == '#')

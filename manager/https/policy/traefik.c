@@ -90,7 +90,7 @@ static struct finding find(const Swarm__V1__Annotations *a, const struct sw_rout
         has_list = true;
         list = sw_strdup(a->labels[i]->value);
         for (char *rest = list; rest != NULL;) {
-            const char *name = sw_text_trim(strsep(&rest, ","));
+            const char *name = sw_text_trim_stored(strsep(&rest, ","));
 
             if (name[0] != '\0')
                 consider(&f, route, protection_of_name(a, name), name);

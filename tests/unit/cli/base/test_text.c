@@ -112,10 +112,7 @@ static void words_split_like_a_shell(void **state)
     assert_string_equal(l.v[5], "");
     strv_fini(&l);
     /* no-break space, as pasted from a web page */
-    assert_int_equal(text_words("httpd\xc2\xa0-f", &l, &err), 0);
-    assert_int_equal(l.n, 2);
-    assert_string_equal(l.v[1], "-f");
-    strv_fini(&l);
+    assert_int_equal(text_words("httpd\u00a0-f", &l, &err), SW_E_INVALID);
     assert_int_equal(text_words("serve # --wipe\n#--all 'it\n --port 80 a#b #", &l, &err), 0);
     assert_int_equal(l.n, 4);
     assert_string_equal(l.v[1], "--port");

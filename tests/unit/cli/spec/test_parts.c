@@ -169,19 +169,16 @@ static void ambiguous_env_file_value_causes_a_warning(void **state)
 }
 
 /* UTF-16 as written by PowerShell's ">", and Latin-1 from an editor with a legacy code page. */
-static void env_file_may_be_utf16_but_not_latin1(void **state)
+static void env_file_must_be_utf8(void **state)
 {
     struct strv out = { 0 };
     struct sw_err err;
 
     (void)state;
-    assert_int_equal(ENV_FILE("\xff\xfe"
-                              "A\0=\0\xfc\0\r\0\n\0B\0=\0\x32\0"),
-                     0);
-    assert_int_equal(out.n, 2);
-    assert_string_equal(out.v[0], "A=\xc3\xbc");
-    assert_string_equal(out.v[1], "B=2");
-    strv_fini(&out);
+    assert_int_equal(ENV_FILE("\xff\xfeX\0=\0Y\0"), SW_E_INVALID);
+    assert_string_equal(err.msg, "invalid env file (f): line 1: " SW_TEXT_ZERO_BYTE);
+    assert_int_equal(ENV_FILE("\u00a0X=1\n"), SW_E_INVALID);
+    assert_string_equal(err.msg, "invalid env file (f:1): " SW_TEXT_INVISIBLE);
     assert_int_equal(ENV_FILE("# \xfc\nA=1\nB=\xfc\n"), SW_E_INVALID);
     assert_string_equal(err.msg, "invalid env file (f:3): " SW_TEXT_NOT_UTF8);
     strv_fini(&out);
@@ -234,7 +231,7 @@ int main(void)
         cmocka_unit_test(hosts),
         cmocka_unit_test(env_files),
         cmocka_unit_test(ambiguous_env_file_value_causes_a_warning),
-        cmocka_unit_test(env_file_may_be_utf16_but_not_latin1),
+        cmocka_unit_test(env_file_must_be_utf8),
         cmocka_unit_test(a_later_variable_replaces_an_earlier_one),
         cmocka_unit_test(capabilities),
     };

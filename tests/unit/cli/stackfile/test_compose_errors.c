@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "common/base/text.h"
 #include "tests/unit/cli/stackfile/world.h"
 
 static void expect(const char *text, const char *message)
@@ -33,13 +34,15 @@ static void what_the_format_does_not_allow(void **state)
 {
     (void)state;
     expect("", "one.yml:1: top-level object must be a mapping, but the file is empty");
-    expect(WEB "    hostname\xc2\xa0: a\n",
-           "one.yml:4: services.web Additional property hostname\xc2\xa0 is not allowed (" YN_HIDDEN
+    expect(WEB "    hostname\u00a0: a\n", "one.yml:4: yaml: " SW_TEXT_INVISIBLE);
+    expect(WEB "    host\u200bname: a\n",
+           "one.yml:4: services.web Additional property host\u200bname is not allowed (" YN_HIDDEN
            ")");
+    expect(WEB "    command: a\u00a0b\n", "one.yml:4: services.web.command: " SW_TEXT_INVISIBLE);
     expect(WEB "    hostname:\xc2\xa0"
                "a\n    init: true\n",
            "one.yml:4: yaml: could not find expected ':' (" YN_HIDDEN ")");
-    expect("services:\n  web:\n    image: \xc2\xa0x\n",
+    expect("services:\n  web:\n    image: x\u00a0y\n",
            "one.yml:3: services.web.image: invalid image reference: invalid reference format "
            "(" YN_HIDDEN ")");
     expect("[]\n", "one.yml:1: top-level object must be a mapping");

@@ -9,6 +9,7 @@
 
 #include "cli/yaml/dotenv.h"
 #include "common/base/macro.h"
+#include "common/base/text.h"
 
 static const char *lookup(void *arg, const char *name)
 {
@@ -41,9 +42,8 @@ static void values_are_read_as_compose_reads_them(void **state)
         { "A= #a #b", "#a" },
         { "A=a\t#b", "a\t#b" },
         { "A: b: c", "b: c" },
-        { "B[0]=1\n\xc3\x84=2\n\xc2\xa0"
-          "A=3\xc2\xa0",
-          "3" },
+        { "B[0]=1\n\xc3\x84=2\nA=3\u00a0!", "3\u00a0!" },
+        { "A='\u00a0'", "\u00a0" },
         { "A='that\\'s all'", "that's all" },
         { "A='C:\\\\'", "C:\\\\" },
         { "A=\"\\a\\v\\0101\\0351\\q\"", "\a\vA\xc3\xa9\\q" },
@@ -82,6 +82,9 @@ static void errors_have_file_and_line(void **state)
         { "A='x'y", ".env:1: A: unexpected text after the closing quote" },
         { "A=${x", ".env:1: A: malformed variable; write \"$$\" for a \"$\"" },
         { "A=${x:?no}", ".env:1: A: required variable x is missing a value: no" },
+        { "\n\u00a0A=1", ".env:2: " SW_TEXT_INVISIBLE },
+        { "A=1\u00a0", ".env:1: A: " SW_TEXT_INVISIBLE },
+        { "A='1'\u00a0", ".env:1: A: " SW_TEXT_INVISIBLE },
         { "A=\xfc", ".env:1: A: not UTF-8 (an older code page?): save the file as UTF-8" },
     };
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * test_syntax.c - the syntax that common/yaml accepts beyond that of libyaml, and its limits. */
+ * test_syntax.c - the syntax that common/yaml accepts, its errors and its limits. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -11,6 +11,7 @@
 #include "cli/yaml/yaml.h"
 #include "common/base/buf.h"
 #include "common/base/macro.h"
+#include "common/base/text.h"
 
 static void describe(const struct yn *n, struct sw_buf *out)
 {
@@ -47,16 +48,7 @@ static void layouts_of_docker_are_accepted(void **state)
     (void)state;
     check("a:\n  b: [\n  x,\ny\n  ]\n  c: {\n\td: 1\n}", "(a=(b=(x|y)|c=(d=1)))");
     check("a:\n  b: \"x\ny\n%z\"#c", "(a=(b=x y %z))");
-    check("a: [cat, -, host:, \"\\'\"]", "(a=(cat|-|host:|'))");
     check("a: &x k\n*x: 1", "(a=k|k=1)");
-}
-
-static void unusual_forms_of_earlier_releases_are_accepted(void **state)
-{
-    (void)state;
-    check("a: :\nb: : x\nc: 1", "(a=(=~)|b=(=x)|c=1)");
-    check("a: [![ x]", "(a=(x))");
-    check("%YAML 1.1\n---\nj: 1\xc2\x85k: 2", "(j=1|k=2)");
 }
 
 static void text_is_not_truncated_or_extended(void **state)
@@ -71,61 +63,49 @@ static void text_is_not_truncated_or_extended(void **state)
 static void tabs_separate_but_do_not_indent(void **state)
 {
     (void)state;
-    check("a:\t1\n\t\n\t# c\nb:\n-\tx\ty\nc:\n \td\n\te", "(a=1|b=(x\ty)|c=d e)");
-    check("a: >\n  \tx\n  y\n\t# c\nb: |\n            \tz", "(a=\tx\ny\n|b=\tz\n)");
+    check("a:\t1\nb: x\ty\t# c", "(a=1|b=x\ty)");
     check("a:\n  b: 1\n  \tc: 2", "f:3: yaml: tab character may not be used as indentation");
-    check("a:\n \t- b", "f:2: yaml: tab character may not be used as indentation");
+    check("a:\n-\tb", "f:2: yaml: tab character may not be used as indentation");
+    check("a:\n\t# c\nb: 1", "f:2: yaml: tab character may not be used as indentation");
 }
 
-static void flow_collections_follow_yaml_1_2(void **state)
+static void colons_between_brackets_need_quotes(void **state)
 {
+    static const char *const texts[] = { "a: [::1]", "a: [x, :80]", "a: [host:, b]", "a: {b:[1]}" };
+    struct yn *documents = NULL;
+    struct sw_err err;
+
     (void)state;
-    check("[::1, :80, ?x, a:?b, http://h/?q]", "(::1|:80|?x|a:?b|http://h/?q)");
-    check("{a:, b:[1], \"c\":2, d\n e\n : 3, f: !reset}", "(a=~|b=(1)|c=2|d e=3|f=~)");
-    check(": {: 1}", "(=(=1))");
+    check("['::1', h:80, http://h/?q, {\"c\":2}]", "(::1|h:80|http://h/?q|(c=2))");
+    check("\u00e9\u20ac: [a?, b]\nc: [?x]",
+          "f:2: yaml: put quotes around a value that begins with ?");
+    check("- {a: !reset}", "f:1: yaml: did not find expected whitespace or line break after a tag");
+    for (size_t i = 0; i < SW_ARRAY_LEN(texts); i++) {
+        assert_true(yaml_parse("f", texts[i], strlen(texts[i]), &documents, &err) < 0);
+        assert_non_null(strstr(err.msg, "f:1: yaml: "));
+        assert_non_null(strstr(err.msg, "quotes around a value with a colon"));
+    }
 }
 
-static void all_characters_are_kept(void **state)
+static void characters_are_kept_or_refused(void **state)
 {
     (void)state;
-    check("\ufeffa: \x1b\x7f\xc2\x85\u2028\ufeff # \x01", "(a=\x1b\x7f\xc2\x85\u2028\ufeff)");
-    check("- \"\\ud83d\\ude00 \\ue00041 \ue00041\"", "(\U0001f600 \ue00041 \ue00041)");
-    check("a: |\r\n  &x.y [::1] \"\r  -\t# c\nb: it's", "(a=&x.y [::1] \"\n-\t# c\n|b=it's)");
+    check("\ufeffa: |\r\n  &x.y [::1] \"\r\nb: it's\u00a0!\r\n",
+          "(a=&x.y [::1] \"\n|b=it's\u00a0!)");
+    check("- \"\\e\\N\\L\u00a0\"", "(\x1b\xc2\x85\u2028\u00a0)");
+    check("a: 1\nb: \x1b", "f:2: yaml: control characters are not allowed");
+    check("a: 1\nb: 'x\u2028y'", "f:2: yaml: found U+0085, U+2028 or U+2029: remove it, or write "
+                                 "\\N, \\L or \\P in double quotes");
+    check("a:\n  b: 1\n\u00a0 c: 2", "f:3: yaml: " SW_TEXT_INVISIBLE);
 }
 
 static void aliases_find_their_anchors(void **state)
 {
     (void)state;
-    check("[&a.b 1, &a_2eb 2, &é:[3], *a.b, *a_2eb, *é:]", "(1|2|(3)|1|2|(3))");
     check("[*y, &x 1, *x, &x 2, *x, &y 3]", "(3|1|1|2|2|3)");
-    check("a: &x {<<: {k: [5, 6]}}\nb: [*x/k/0, */a/k/-1]", "(a=(k=(5|6))|b=(5|6))");
-    check("a: &x {<<: [*x, *x]}\n<<: *x/k",
-          "f:1: yaml: nested too deeply, or an anchor contains itself");
-}
-
-static void values_may_stand_in_the_column_of_their_key(void **state)
-{
-    (void)state;
-    check("a:\n[1]\nb:\nx\nc:\n  d: >\n  sh -c\n  true\ne: 1",
-          "(a=(1)|b=x|c=(d=sh -c true\n)|e=1)");
-}
-
-static void directives_and_document_ends_are_accepted(void **state)
-{
-    (void)state;
-    check("%YAML 1.3\na: 1\n...\nb: 2", "(a=1)(b=2)");
-    check("%TAG !e! x:\n%OTHER\n---\na: !e!t 1", "(a=1)");
-}
-
-static void long_keys_keep_the_line_numbers(void **state)
-{
-    SW_CLEANUP(sw_free_ptr) char *text = sw_asprintf("- %02000d: {%02000d: x}\n  b: 2\n", 1, 2);
-    SW_CLEANUP(sw_free_ptr) char *tree = sw_asprintf("((%02000d=(%02000d=x)|b=2))", 1, 2);
-    SW_CLEANUP(sw_free_ptr) char *wrong = sw_asprintf("%s- *x", text);
-
-    (void)state;
-    check(text, tree);
-    check(wrong, "f:3: 1: yaml: unknown anchor");
+    check("a: &x.y 1", "f:1: yaml: the name of an anchor has only letters, digits, - and _");
+    check("a: &x:y 1", "f:1: yaml: the name of an anchor has only letters, digits, - and _; put "
+                       "quotes around a value that begins with : or ?");
 }
 
 static void errors_name_the_start_of_what_is_open(void **state)
@@ -145,7 +125,6 @@ static void large_inputs_take_linear_time(void **state)
 {
     static const char *const rows[][3] = {
         { "[&a", " ", "f:1: yaml: nested too deeply: more than 64 levels" },
-        { "%TAG !a", "! x\n", "~" },
         { "- &a", " x\n",
           "f:200000: yaml: document is too large: more than 200000 keys and values" },
     };
@@ -160,33 +139,17 @@ static void large_inputs_take_linear_time(void **state)
     }
 }
 
-static void long_indentation_takes_linear_time(void **state)
-{
-    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
-
-    (void)state;
-    sw_buf_printf(&text, "%2000000s\t", "");
-    for (int i = 0; i < 2000000; i++)
-        sw_buf_putc(&text, ',');
-    check(sw_buf_str(&text), "f:1: yaml: tab character may not be used as indentation");
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(layouts_of_docker_are_accepted),
-        cmocka_unit_test(unusual_forms_of_earlier_releases_are_accepted),
         cmocka_unit_test(text_is_not_truncated_or_extended),
         cmocka_unit_test(tabs_separate_but_do_not_indent),
-        cmocka_unit_test(flow_collections_follow_yaml_1_2),
-        cmocka_unit_test(all_characters_are_kept),
+        cmocka_unit_test(colons_between_brackets_need_quotes),
+        cmocka_unit_test(characters_are_kept_or_refused),
         cmocka_unit_test(aliases_find_their_anchors),
-        cmocka_unit_test(values_may_stand_in_the_column_of_their_key),
-        cmocka_unit_test(directives_and_document_ends_are_accepted),
-        cmocka_unit_test(long_keys_keep_the_line_numbers),
         cmocka_unit_test(errors_name_the_start_of_what_is_open),
         cmocka_unit_test(large_inputs_take_linear_time),
-        cmocka_unit_test(long_indentation_takes_linear_time),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -12,11 +12,6 @@
 #include "common/base/base64.h"
 #include "common/base/macro.h"
 
-static const char variables[] = "RESTIC_REPOSITORY='s3:https://s3.test/export'\n"
-                                "RESTIC_PASSWORD=\"it's#\\\"\\\\n\"\n"
-                                "AWS_ACCESS_KEY_ID='id'\n"
-                                "AWS_SECRET_ACCESS_KEY='a/b+c='\n";
-
 static json_t *new_key(const char *repository)
 {
     return json_pack("{s:s,s:s}", BACKUP_KEY_REPOSITORY, repository, BACKUP_KEY_PASSWORD,
@@ -30,58 +25,6 @@ static json_t *new_s3_key(void)
     (void)json_object_update_new(
         key, json_pack("{s:s,s:s}", "AWS_ACCESS_KEY_ID", "id", "AWS_SECRET_ACCESS_KEY", "a/b+c="));
     return key;
-}
-
-/* Replaces each line break of the printed key with @newline, and adds @fold after every @width bytes. */
-static void assert_unwrapped(const char *newline, const char *fold, size_t width)
-{
-    SW_CLEANUP(sw_buf_fini) struct sw_buf printed = SW_BUF_INIT;
-    SW_CLEANUP(sw_buf_fini) struct sw_buf changed = SW_BUF_INIT;
-    SW_CLEANUP(sw_buf_fini) struct sw_buf out = SW_BUF_INIT;
-    json_auto_t *key = new_s3_key();
-
-    backup_key_format(key, &printed);
-    for (size_t i = 0; i < printed.len; i++) {
-        if (printed.data[i] == '\n')
-            sw_buf_puts(&changed, newline);
-        else
-            sw_buf_add(&changed, printed.data + i, 1);
-        if (i % width == width - 1)
-            sw_buf_puts(&changed, fold);
-    }
-    assert_true(backup_key_unwrap(sw_buf_str(&changed), &out));
-    assert_string_equal(sw_buf_str(&out), variables);
-}
-
-static void key_is_read_after_its_lines_were_joined_or_wrapped(void **state)
-{
-    static const char *const newlines[] = { "\n", " ", "", "\t", "\\n", "\\r\\n", "\xc2\xa0" };
-
-    (void)state;
-    for (size_t i = 0; i < SW_ARRAY_LEN(newlines); i++) {
-        assert_unwrapped(newlines[i], "", 1);
-        for (size_t width = 1; width < 100; width++) {
-            assert_unwrapped(newlines[i], "\n", width);
-            assert_unwrapped(newlines[i], "\n    ", width);
-        }
-    }
-}
-
-static void unwrapping_neither_drops_nor_uncomments_a_variable(void **state)
-{
-    static const char *const texts[] = {
-        "# export RESTIC_REPOSITORY='/a'\nRESTIC_PASSWORD='x'\n",
-        "NO_PROXY='a'\nRESTIC_REPOSITORY='/a' RESTIC_PASSWORD='x'",
-        "RESTIC_REPOSITORY='/a' RESTIC_PASSWORD='x'\n# NO_PROXY='a'",
-        "RESTIC_REPOSITORY='/a' RESTIC_PASSWORD='trunc",
-    };
-
-    (void)state;
-    for (size_t i = 0; i < SW_ARRAY_LEN(texts); i++) {
-        SW_CLEANUP(sw_buf_fini) struct sw_buf out = SW_BUF_INIT;
-
-        assert_false(backup_key_unwrap(texts[i], &out));
-    }
 }
 
 static void at_sign_in_a_path_is_part_of_the_location(void **state)
@@ -167,8 +110,6 @@ static void ssh_key_that_cannot_work_gets_a_warning(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(key_is_read_after_its_lines_were_joined_or_wrapped),
-        cmocka_unit_test(unwrapping_neither_drops_nor_uncomments_a_variable),
         cmocka_unit_test(at_sign_in_a_path_is_part_of_the_location),
         cmocka_unit_test(bucket_lookup_takes_only_the_styles_of_restic),
         cmocka_unit_test(likely_mistakes_in_an_address_get_a_warning),

@@ -11,20 +11,22 @@
 #include "common/base/alloc.h"
 #include "common/base/text.h"
 
-static void expect(const void *bytes, size_t n, int r, const char *want)
+static void expect(int (*clean)(struct sw_buf *, struct sw_err *), const void *bytes, size_t n,
+                   int r, const char *want)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
     struct sw_err err = { 0 };
 
     sw_buf_add(&b, bytes, n);
-    assert_int_equal(sw_text_clean(&b, &err), r);
-    assert_string_equal(r == 0 ? sw_buf_str(&b) : err.msg, want);
+    assert_int_equal(clean(&b, &err), r);
+    assert_string_equal(r == 0 ? (const char *)b.data : err.msg, want);
     if (r == 0)
         assert_int_equal(b.len, strlen(want));
 }
 
-#define READS(bytes, want)   expect(bytes, sizeof(bytes) - 1, 0, want)
-#define REFUSES(bytes, want) expect(bytes, sizeof(bytes) - 1, SW_E_INVALID, want)
+#define EXPECT(clean, bytes, r, want) expect(clean, bytes, sizeof(bytes) - 1, r, want)
+#define READS(bytes, want)            EXPECT(sw_text_clean, bytes, 0, want)
+#define REFUSES(bytes, want)          EXPECT(sw_text_clean, bytes, SW_E_INVALID, want)
 
 static void byte_order_marks_are_dropped(void **state)
 {
@@ -38,21 +40,6 @@ static void byte_order_marks_are_dropped(void **state)
     READS("\xef\xbb\xbf", "");
 }
 
-/* The characters are U+00DC, U+20AC and U+1F600, which needs a surrogate pair. */
-static void utf16_is_read(void **state)
-{
-    (void)state;
-    READS("\xff\xfe"
-          "a\0\r\0\n\0\xdc\0\xac\x20\x3d\xd8\x00\xde",
-          "a\n\xc3\x9c\xe2\x82\xac\xf0\x9f\x98\x80");
-    READS("\xfe\xff"
-          "\0a\0\r\0\n\0\xdc\x20\xac\xd8\x3d\xde\x00",
-          "a\n\xc3\x9c\xe2\x82\xac\xf0\x9f\x98\x80");
-    READS("a\0=\0", "a="); /* without a byte order mark */
-    READS("\0a\0=", "a=");
-    READS("\xff\xfe", "");
-}
-
 static void lines_end_in_lf(void **state)
 {
     (void)state;
@@ -63,34 +50,12 @@ static void lines_end_in_lf(void **state)
     READS("a\r", "a\n");
 }
 
-static void encoding_errors_name_their_line(void **state)
+static void zero_bytes_are_refused_with_their_line(void **state)
 {
     (void)state;
-    REFUSES("abc\nd\0e", "line 2: unexpected zero byte (is part of the file UTF-16?)");
-    REFUSES("\xff\xfe"
-            "a\0\n\0b",
-            "line 2: incomplete UTF-16 character");
-    REFUSES("\xff\xfe\x3d\xd8"
-            "a\0",
-            "line 1: incomplete UTF-16 character");
-    REFUSES("\xff\xfe\0\0a\0\0\0", "line 1: UTF-32 is not supported: save it as UTF-8");
-}
-
-static void file_with_only_a_byte_order_mark_is_empty(void **state)
-{
-    static const char *const marks[] = { "", "\xff\xfe", "\xfe\xff", "\xef\xbb\xbf" };
-
-    (void)state;
-    for (size_t i = 0; i < sizeof(marks) / sizeof(*marks); i++) {
-        struct sw_buf text = SW_BUF_INIT;
-        struct sw_err err;
-
-        sw_buf_puts(&text, marks[i]);
-        assert_int_equal(sw_text_clean(&text, &err), 0);
-        assert_int_equal(text.len, 0);
-        assert_string_equal((const char *)text.data, "");
-        sw_buf_fini(&text);
-    }
+    REFUSES("abc\nd\0e", "line 2: " SW_TEXT_ZERO_BYTE);
+    REFUSES("\xff\xfex\0\r\0\n\0", "line 1: " SW_TEXT_ZERO_BYTE);
+    REFUSES("\0x\0=", "line 1: " SW_TEXT_ZERO_BYTE);
 }
 
 static void utf8_characters_are_validated(void **state)
@@ -130,29 +95,45 @@ static void invalid_utf8_becomes_question_marks(void **state)
     assert_string_equal(err.msg, "?: \"a?\"");
 }
 
-static void unicode_blanks_are_trimmed(void **state)
+static void invisible_spaces_are_found(void **state)
 {
-    char text[] = "\t\xc2\xa0 a\xc2\xa0 b \xe2\x80\x8b ";
-    char none[] = " \xc2\xa0";
+    (void)state;
+    assert_true(sw_text_hides("a\u00a0b"));
+    assert_false(sw_text_hides(" a\t\u00e0"));
+    assert_true(sw_text_hides_unquoted("'a' \\\"b\u200bc"));
+    assert_false(sw_text_hides_unquoted("'a\u00a0' \"b\\\"\u202f\""));
+    assert_true(sw_text_is_padded("\ufeffa"));
+    assert_true(sw_text_is_padded("a\u00a0"));
+    assert_true(sw_text_is_padded("a\u200b"));
+    assert_false(sw_text_is_padded("a\u00a0b"));
+    EXPECT(sw_text_clean_strict, "\ufeff # a\u00a0b\r\nc\r\n", 0, " # a\u00a0b\nc\n");
+    EXPECT(sw_text_clean_strict, "# a\n\nb\u00a0\n", SW_E_INVALID, "line 3: " SW_TEXT_INVISIBLE);
+    EXPECT(sw_text_clean_strict, " \u00a0# a\n", SW_E_INVALID, "line 1: " SW_TEXT_INVISIBLE);
+}
+
+static void stored_labels_and_secrets_are_read_as_in_release_1_9(void **state)
+{
+    char text[] = "\t\u00a0 a\u00a0 b \u200b ";
+    char none[] = " \u00a0";
 
     (void)state;
-    assert_true(sw_text_hides(text));
-    assert_string_equal(sw_text_trim(text), "a\xc2\xa0 b");
-    assert_string_equal(sw_text_trim(none), "");
-    assert_false(sw_text_hides(" a\t\xc3\xa0"));
+    assert_string_equal(sw_text_trim(none), "\u00a0");
+    assert_string_equal(sw_text_trim_stored(text), "a\u00a0 b");
+    assert_string_equal(sw_text_trim_stored(none), "");
+    EXPECT(sw_text_clean_stored, "\xff\xfex\0:\0y\0\r\0\n\0", 0, "x:y\n");
+    EXPECT(sw_text_clean_stored, "\xff\xfex\0\xdc\0", SW_E_INVALID, "line 1: " SW_TEXT_ZERO_BYTE);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(byte_order_marks_are_dropped),
-        cmocka_unit_test(utf16_is_read),
         cmocka_unit_test(lines_end_in_lf),
-        cmocka_unit_test(encoding_errors_name_their_line),
-        cmocka_unit_test(file_with_only_a_byte_order_mark_is_empty),
+        cmocka_unit_test(zero_bytes_are_refused_with_their_line),
         cmocka_unit_test(utf8_characters_are_validated),
         cmocka_unit_test(invalid_utf8_becomes_question_marks),
-        cmocka_unit_test(unicode_blanks_are_trimmed),
+        cmocka_unit_test(invisible_spaces_are_found),
+        cmocka_unit_test(stored_labels_and_secrets_are_read_as_in_release_1_9),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

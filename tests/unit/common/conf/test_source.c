@@ -97,7 +97,6 @@ static void values_may_have_quotes_and_comments(void **state)
         { "state-dir = # nothing", "" },
         { "state-dir = \"say \"a\"\"", "say \"a\"" },
         { "STATE_DIR = /A", "/A" },
-        { "state-dir\xc2\xa0=\xc2\xa0/a", "/a" }, /* no-break spaces */
     };
 
     (void)state;
@@ -201,10 +200,10 @@ static void write_file(const char *path, const void *bytes, size_t n)
     assert_int_equal(fclose(f), 0);
 }
 
-static void file_may_have_a_bom_or_be_utf16(void **state)
+static void file_may_have_a_bom_but_no_zero_byte_or_no_break_space(void **state)
 {
     static const char marked[] = "\xef\xbb\xbfport = 98\r\n";
-    static const char wide[] = "\xff\xfep\0o\0r\0t\0=\0\x39\0\x37\0\r\0\n\0";
+    static const char pasted[] = "state-dir = /a\u00a0\n";
     static const char binary[] = "port = 1\n\0";
     char path[] = "/tmp/test_conf_XXXXXX";
     char option[] = "--config";
@@ -216,9 +215,8 @@ static void file_may_have_a_bom_or_be_utf16(void **state)
     write_file(path, marked, sizeof(marked) - 1);
     assert_int_equal(program(option, path), -1);
     assert_int_equal(o.port, 98);
-    write_file(path, wide, sizeof(wide) - 1);
-    assert_int_equal(program(option, path), -1);
-    assert_int_equal(o.port, 97);
+    write_file(path, pasted, sizeof(pasted) - 1);
+    assert_int_equal(program(option, path), SW_CONF_EXIT_USAGE);
     write_file(path, binary, sizeof(binary) - 1);
     assert_int_equal(program(option, path), SW_CONF_EXIT_USAGE);
     assert_int_equal(unlink(path), 0);
@@ -244,7 +242,7 @@ int main(void)
         cmocka_unit_test(later_sources_win),
         cmocka_unit_test(mistakes_name_line_or_variable_and_value),
         cmocka_unit_test(the_file_that_was_named_must_be_there),
-        cmocka_unit_test(file_may_have_a_bom_or_be_utf16),
+        cmocka_unit_test(file_may_have_a_bom_but_no_zero_byte_or_no_break_space),
         cmocka_unit_test(help_version_and_plain_words_end_it),
     };
 

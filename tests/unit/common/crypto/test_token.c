@@ -58,7 +58,7 @@ static void token_file_may_have_a_bom_crlf_and_comments(void **state)
     const char *found = NULL;
 
     (void)state;
-    sw_buf_puts(&text, "\xef\xbb\xbf# SWMTKN-1-old\r\n\xc2\xa0# SWMTKN-1-older\r\n\r\n"
+    sw_buf_puts(&text, "\xef\xbb\xbf# SWMTKN-1-old\r\n # SWMTKN-1-older\r\n\r\n"
                        "TOKEN='" TOKEN "' # for workers\r\n");
     assert_int_equal(sw_token_find(&text, &found, &err), 0);
     assert_string_equal(found, TOKEN);

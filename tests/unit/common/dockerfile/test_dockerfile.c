@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "common/base/alloc.h"
+#include "common/base/text.h"
 #include "common/dockerfile/dockerfile.h"
 
 static struct dockerfile file;
@@ -139,7 +140,7 @@ static void continuation_skips_comments_and_empty_lines(void **state)
     refuses("# escape=`\n# Escape=`\nFROM a\n", 2, "only one escape parser directive can be used");
 }
 
-static void bom_crlf_and_utf16_are_accepted(void **state)
+static void file_must_be_utf8_and_may_have_a_bom_and_crlf(void **state)
 {
     static const char utf16[] = "\xff\xfe"
                                 "F\0R\0O\0M\0 \0a\0\r\0\n\0R\0U\0N\0 \0b\0";
@@ -149,8 +150,9 @@ static void bom_crlf_and_utf16_are_accepted(void **state)
           "FROM a\r\nRUN b \\\r\n  c\r\n");
     is(0, "FROM<a>");
     is(1, "RUN<b   c>");
-    assert_int_equal(read_bytes(utf16, sizeof(utf16) - 1), 0);
-    is(1, "RUN<b>");
+    assert_int_equal(read_bytes(utf16, sizeof(utf16) - 1), SW_E_INVALID);
+    refuses("FROM a\nENV a=1\u00a0b=2\n", 2, SW_TEXT_INVISIBLE);
+    reads("FROM a\n# a\u00a0b\nLABEL a=\"b\u00a0c\"\n");
     refuses("FROM a\nRUN echo \xe4\n", 2,
             "not UTF-8 (an older code page?): save the file as UTF-8");
     reads("FROM a\n# \xe4 in a comment\nRUN b\n");
@@ -190,7 +192,6 @@ static void errors_match_dockers_messages(void **state)
 {
     (void)state;
     refuses("", 0, "the Dockerfile cannot be empty");
-    refuses("\xff\xfe", 0, "the Dockerfile cannot be empty");
     refuses("\xef\xbb\xbf", 0, "the Dockerfile cannot be empty");
     refuses("# nothing\n", 0, "file with no instructions");
     refuses("FROM a\nfoo b\n", 2, "dockerfile parse error line 2: unknown instruction: FOO");
@@ -291,7 +292,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_instruction_is_split_by_its_own_rules),
         cmocka_unit_test(continuation_skips_comments_and_empty_lines),
-        cmocka_unit_test(bom_crlf_and_utf16_are_accepted),
+        cmocka_unit_test(file_must_be_utf8_and_may_have_a_bom_and_crlf),
         cmocka_unit_test(here_documents_are_read_verbatim),
         cmocka_unit_test(errors_match_dockers_messages),
         cmocka_unit_test(chained_onbuild_is_rejected_without_recursion),

@@ -33,14 +33,13 @@ static const char *saved(const char *bytes, size_t len)
 
 #define SAVED(text) saved(text, sizeof(text) - 1)
 
-static void password_ignores_encoding_line_ends_and_comments(void **state)
+static void password_ignores_bom_line_ends_and_comments(void **state)
 {
     (void)state;
     assert_string_equal(SAVED("pass #word"), "pass #word");
     assert_string_equal(SAVED("#password\n"), "#password");
     assert_string_equal(SAVED("# the page\r\npassword\r\n #before\r\n"), "password");
     assert_string_equal(SAVED("\xef\xbb\xbf\r\n password \r\n\r\n"), "password");
-    assert_string_equal(SAVED("\xff\xfep\0a\0s\0s\0w\0o\0r\0d\0\r\0\n\0"), "password");
 }
 
 static void invalid_password_file_is_an_error(void **state)
@@ -53,6 +52,8 @@ static void invalid_password_file_is_an_error(void **state)
     assert_non_null(strstr(SAVED("the page\npassword\n"), "line 2: only the password"));
     assert_non_null(strstr(SAVED("# the page\n#password\n"), "only comments"));
     assert_non_null(strstr(SAVED("passw\xf6rd\n"), "line 1: not UTF-8"));
+    assert_non_null(strstr(SAVED("\xff\xfep\0w\0"), "line 1: unexpected zero byte"));
+    assert_non_null(strstr(SAVED("password\u00a0\n"), "line 1: found a no-break"));
     assert_true(visualizer_setup_new(
                     &s, &(struct visualizer_options){ .password_file = "/no/such" }, &err) < 0);
     assert_string_equal(err.msg, "--visualizer-password-file /no/such: no such file");
@@ -77,7 +78,7 @@ static void host_names_may_have_ports_and_commas_but_no_scheme(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(password_ignores_encoding_line_ends_and_comments),
+        cmocka_unit_test(password_ignores_bom_line_ends_and_comments),
         cmocka_unit_test(invalid_password_file_is_an_error),
         cmocka_unit_test(host_names_may_have_ports_and_commas_but_no_scheme),
     };
