@@ -99,8 +99,8 @@ int daemon_json_apply(struct options *o, struct sw_err *err)
         return 0;
     (void)snprintf(h.path, sizeof(h.path), "%s/daemon.json", o->a.registry_config);
     r = sw_file_read(h.path, FILE_MAX_BYTES, &text, &why);
-    if (r == 0)
-        r = sw_text_clean(&text, &why);
+    if (r == 0 && sw_text_clean(&text, err) < 0) /* its keys are unknown */
+        return sw_err_wrap(err, "%s", h.path);
     if (r == 0)
         r = dockerd_settings_read(sw_buf_str(&text), &reader, &why);
     if (r < 0 && names_a_protection(sw_buf_str(&text)))

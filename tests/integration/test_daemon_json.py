@@ -100,17 +100,21 @@ def test_invalid_values_are_reported_and_ignored(lab):
     assert named(info) == set(wrong) and info["Labels"] == ["a=b"]
 
 
-@pytest.mark.parametrize("text, cause", [('{"userns-remap": "no-such-user"}', '"userns-remap": '), ('{"ip": "localhost"}', '"ip": '),
-                                         ('{\n"ip": "127.0.0.1",\n}', "line 3: ")])
+@pytest.mark.parametrize("text, cause", [
+    (b'{"userns-remap": "no-such-user"}', '"userns-remap": '), (b'{"ip": "localhost"}', '"ip": '),
+    (b'{\n"ip": "127.0.0.1",\n}', "line 3: "), ('{"ip": "127.0.0.1"}'.encode("utf-16"), "line 1: ")],
+    ids=["user", "address", "syntax", "utf-16"])
 def test_protection_that_cannot_be_applied_prevents_the_start(tmp_path, text, cause):
-    (tmp_path / "daemon.json").write_text(text)
+    (tmp_path / "daemon.json").write_bytes(text)
     r = subprocess.run([f"{BIN}/swarmd", "--config", "/dev/null", "--registry-config", tmp_path, "--check"],
                        capture_output=True, text=True, timeout=60)
-    assert r.returncode == 1 and any(i["Fatal"] and "daemon.json: " + cause in i["Message"] for i in json.loads(r.stdout))
+    assert r.returncode == 1
+    assert any(i["Fatal"] and "daemon.json: " + cause in i["Message"] for i in json.loads(r.stdout))
 
 
 def test_access_that_a_plugin_restricts_is_not_granted(lab):
-    info = restart(lab, json.dumps({"authorization-plugins": ["opa"], "hosts": ["tcp://127.0.0.1:2375"], "group": "users"}))
+    settings = {"authorization-plugins": ["opa"], "hosts": ["tcp://127.0.0.1:2375"], "group": "users"}
+    info = restart(lab, json.dumps(settings))
     assert named(info) == {"authorization-plugins", "hosts", "group"}
     assert "2375" not in lab.run("exec", 1, "ss", "-ltn")
 
