@@ -13,7 +13,7 @@
 #define FIRST_VERSION "1.9.0+git20270105000000"
 #define NAMES_MAX     20
 
-enum change { WAITS, MOVES, EXCLUSIVE, HEALTH, DATABASE_PORT, OTHER_PORT, LABELS, CHANGES };
+enum change { WAITS, MOVES, EXCLUSIVE, HEALTH, ORDER, DATABASE_PORT, OTHER_PORT, LABELS, CHANGES };
 
 static const char *const texts[CHANGES] = {
     [WAITS] = "These services wait for a node that is down, instead of starting without their "
@@ -21,11 +21,13 @@ static const char *const texts[CHANGES] = {
     [MOVES] = "A drain moves the volumes of these services, instead of leaving them behind",
     [EXCLUSIVE] =
         "These services become exclusive if their storage is on the network: a task stops "
-        "after a minute without managers, and only then is it replaced. Until you run \"swarm "
-        "service "
-        "restart\" on them, the replacement of a task on a failed node waits for up to a day",
-    [HEALTH] =
-        "A health check does not stop a task of these services before it has once been healthy",
+        "after a minute without managers, and only then is it replaced. Until you run "
+        "\"swarm service restart\" on them, the replacement of a task on a failed node waits for "
+        "up to a day",
+    [HEALTH] = "If these services have a health check, it does not stop a task that has not been "
+               "healthy yet",
+    [ORDER] =
+        "The next update of these services is refused if start-first gives their data two writers",
     [DATABASE_PORT] =
         "These ports of databases stay public, but the next deploy is refused until you "
         "set the label swarm.host-ip.PORT to * or 127.0.0.1",
@@ -67,8 +69,10 @@ static void check_mount(const json_t *cluster, const json_t *spec, const json_t 
 
     if (js_bool(m, "ReadOnly") || (!is_volume && strcmp(js_str(m, "Type"), "bind") != 0))
         return;
-    if (js_get(spec, "TaskTemplate.ContainerSpec.Healthcheck") != NULL)
-        add_once(&found[HEALTH], name);
+    add_once(&found[HEALTH], name); /* the image may have the check */
+    if (strcmp(js_str(spec, "UpdateConfig.Order"), "start-first") == 0 &&
+        *setting(NULL, spec, SW_LABEL_EXCLUSIVE) == '\0')
+        add_once(&found[ORDER], name);
     if (js_get(spec, "Mode.Global") != NULL || js_get(spec, "Mode.GlobalJob") != NULL ||
         strcmp(driver, "replicated") == 0)
         return;
@@ -162,4 +166,7 @@ void notice_list(const json_t *cluster, const json_t *services, struct strv *out
     strv_add(out,
              "On loopback and without a password, the visualizer serves only those who may use "
              "the API");
+    strv_add(
+        out,
+        "Deploys refuse more mistakes. Afterwards, run \"swarm deploy --dry-run\" in each project");
 }

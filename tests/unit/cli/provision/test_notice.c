@@ -9,7 +9,7 @@
 
 #include "cli/provision/notice.h"
 
-#define FOR_ALL 2 /* the metadata service and the visualizer */
+#define FOR_ALL 3 /* the metadata service, the visualizer and deploys */
 
 #define MOUNTING(name, rest, mount)                                                                \
     "{'Spec':{'Name':'" name "'," rest "'TaskTemplate':{'ContainerSpec':{'Mounts':[" mount "]}}}}"
@@ -66,10 +66,10 @@ static void volumes_are_named_unless_a_setting_decides(void **state)
         "cache", "'Labels':{'swarm.lost-volume':'new'},", VOLUME) "]";
 
     (void)state;
-    EXPECT("{}", services, "wait", ": db", "drain", ": db");
-    EXPECT("{'InitialDrainVolume':'move'}", services, "wait", ": db");
+    EXPECT("{}", services, "wait", ": db", "drain", ": db", "health", ": db, cache");
+    EXPECT("{'InitialDrainVolume':'move'}", services, "wait", ": db", "health", ": db, cache");
     EXPECT("{'Spec':{'Labels':{'swarm.lost-volume':'1h','swarm.drain-volume':'leave'}}}", services,
-           NULL);
+           "health", ": db, cache");
 }
 
 static void one_replica_on_network_storage_is_named(void **state)
@@ -78,7 +78,15 @@ static void one_replica_on_network_storage_is_named(void **state)
     EXPECT("{}",
            "[" MOUNTING("one", "'Mode':{'Replicated':{'Replicas':1}},",
                         NFS) "," MOUNTING("two", "'Mode':{'Replicated':{'Replicas':2}},", NFS) "]",
-           "exclusive", ": one");
+           "exclusive", ": one", "health", ": one, two");
+}
+
+static void start_first_with_data_is_named(void **state)
+{
+    (void)state;
+    EXPECT("{}",
+           "[" MOUNTING("db", "'UpdateConfig':{'Order':'start-first'},", "{'Type':'bind'}") "]",
+           "health", ": db", "start-first", ": db");
 }
 
 static void ports_without_an_address_are_named(void **state)
@@ -109,6 +117,7 @@ int main(void)
         cmocka_unit_test(only_an_upgrade_across_the_change_has_a_notice),
         cmocka_unit_test(volumes_are_named_unless_a_setting_decides),
         cmocka_unit_test(one_replica_on_network_storage_is_named),
+        cmocka_unit_test(start_first_with_data_is_named),
         cmocka_unit_test(ports_without_an_address_are_named),
         cmocka_unit_test(wrong_labels_are_named),
     };
