@@ -101,7 +101,9 @@ static bool classify(struct diagnostics *d, const char *text)
         d->code = -EBUSY;
     if (strstr(text, "wrong password") != NULL)
         d->code = SW_E_PERMISSION;
-    if (d->code == 0 && says_damaged(text))
+    if (strstr(text, "-tmp-") != NULL && strstr(text, "no such file") != NULL)
+        d->mkdir_failed = true;
+    else if (d->code == 0 && says_damaged(text))
         d->code = SW_E_CORRUPT;
     if (says_full(text) || says_append_only(text)) {
         d->code = says_full(text) ? -ENOSPC : SW_E_FORBIDDEN;

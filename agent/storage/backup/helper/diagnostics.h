@@ -26,11 +26,12 @@ struct diagnostics {                 /* initialize with zeros */
     char fatal[DIAGNOSTICS_LINE_MAX];
     struct diagnostics_request failed[DIAGNOSTICS_REQUESTS]; /* the latest that have failed */
     size_t n_failed;
-    bool retrying;   /* one request keeps failing; the owner may reset it */
-    bool permanent;  /* a request has failed for a reason that repeating it does not change */
-    bool incomplete; /* a snapshot was skipped */
-    bool vanished;   /* a file was removed while it was being saved */
-    bool unreadable; /* another file, or a whole path, was not saved */
+    bool retrying;     /* one request keeps failing; the owner may reset it */
+    bool permanent;    /* a request has failed for a reason that repeating it does not change */
+    bool incomplete;   /* a snapshot was skipped */
+    bool vanished;     /* a file was removed while it was being saved */
+    bool mkdir_failed; /* restic reports only that the new pack's directory is missing */
+    bool unreadable;   /* another file, or a whole path, was not saved */
     bool unopened; /* the first request has failed for a temporary reason, so restic did nothing */
     bool unauthorized; /* the server has refused the credentials */
     int code;

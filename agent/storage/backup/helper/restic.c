@@ -227,11 +227,32 @@ static bool read_diagnostics(struct restic *r)
     return n > 0;
 }
 
+/* restic deletes the packs that it could not finish, so a full file system has that much room again. */
+static bool lacks_room_for_packs(const json_t *key)
+{
+    const uint64_t pack_mib = sw_uint_or(sw_json_text(key, "RESTIC_PACK_SIZE"), 0);
+    struct statvfs fs;
+
+    return statvfs(sw_json_text(key, BACKUP_KEY_REPOSITORY), &fs) == 0 &&
+           ((fs.f_bavail * fs.f_frsize >> 20) <
+                UPLOADS * (SW_MAX(pack_mib, PACK_DEFAULT_MIB) + CHUNK_MAX_MIB) ||
+            (fs.f_files > 0 && fs.f_favail <= UPLOADS));
+}
+
+static int fail_as_full(struct restic *r, struct sw_err *err)
+{
+    return sw_err_set(err, -ENOSPC, "restic %s failed: no space left on the device of %s",
+                      r->command, sw_json_text(r->op->key, BACKUP_KEY_REPOSITORY));
+}
+
 static int fail(struct restic *r, const char *how, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *summary = sw_asprintf("restic %s %s", r->command, how);
 
-    return diagnostics_error(&r->diagnostics, r->op->key, summary, err);
+    (void)diagnostics_error(&r->diagnostics, r->op->key, summary, err);
+    if (r->diagnostics.mkdir_failed && lacks_room_for_packs(r->op->key))
+        return fail_as_full(r, err);
+    return err->code;
 }
 
 static uint64_t counter(const struct sw_buf *io, const char *name)
@@ -275,18 +296,6 @@ static bool all_threads_sleep(pid_t pid)
     return sleep;
 }
 
-/* restic deletes the packs that it could not finish, so a full file system has that much room again. */
-static bool lacks_room_for_packs(const json_t *key)
-{
-    const uint64_t pack_mib = sw_uint_or(sw_json_text(key, "RESTIC_PACK_SIZE"), 0);
-    struct statvfs fs;
-
-    return statvfs(sw_json_text(key, BACKUP_KEY_REPOSITORY), &fs) == 0 &&
-           ((fs.f_bavail * fs.f_frsize >> 20) <
-                UPLOADS * (SW_MAX(pack_mib, PACK_DEFAULT_MIB) + CHUNK_MAX_MIB) ||
-            (fs.f_files > 0 && fs.f_favail <= UPLOADS));
-}
-
 /* restic's uploaders end at their first ENOSPC. If that happens near the end of a backup or a prune,
  * Repository.Flush() waits forever to give them the last pack, and restic 0.14 prints nothing. With a
  * directory, restic has no server to wait for, so it is never asleep for long otherwise. */
@@ -314,8 +323,7 @@ static int check_progress(struct restic *r, struct activity *last, struct sw_err
          now.cpu_ns - last->cpu_ns >= r->op->timeout_ns / 100 * ACTIVE_CPU_PERCENT))
         *last = now;
     if (is_deadlocked(r, last->time_ns, now.time_ns))
-        return sw_err_set(err, -ENOSPC, "restic %s failed: no space left on the device of %s",
-                          r->command, sw_json_text(r->op->key, BACKUP_KEY_REPOSITORY));
+        return fail_as_full(r, err);
     if (now.time_ns - last->time_ns < r->op->timeout_ns)
         return 0;
     (void)fail(r, "timed out", err);

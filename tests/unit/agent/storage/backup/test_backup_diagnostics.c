@@ -58,6 +58,8 @@ static void the_code_tells_damage_from_a_failing_server(void **state)
         { "Save(<data/12>) returned error, retrying after 1s: 507 Insufficient Storage (507)",
           -ENOSPC, true },
         { "Fatal: unable to save snapshot: write x: no space left on device", -ENOSPC, true },
+        { "Save(<data/71>) failed: open /r/data/71/71b7-tmp-17: no such file or directory", -EIO,
+          false },
         { "error: open /volumes/a/no space left: permission denied", -EIO, false },
         { "Remove(<snapshot/12>) failed: unexpected HTTP response (403): 403 Forbidden",
           SW_E_FORBIDDEN, true },
