@@ -180,6 +180,8 @@ static bool is_service_template(const char *text)
     }
     for (const char *p = text; *p != '\0'; p++) {
         in_action = text_prefix(p, "{{") || (in_action && !text_prefix(p, "}}"));
+        if (in_action && *p == '.' && is_in_word(p[-1]))
+            continue; /* a field of something else, as in .Values.secret */
         if (in_action && !is_in_word(*p) && strncasecmp(p + 1, "secret", strlen("secret")) == 0) {
             const char *end = p + 1 + strlen("secret");
 

@@ -137,6 +137,8 @@ static void settings_of_the_container_are_kept(void **state)
     /* The manager expands or refuses these. */
     check(WEB("environment: {A: '{{secret  `a`}}', B: '{{ Secret a }}', C: '{{secrets.a}}'}"),
           CONTAINER "Env", "['A={{secret  `a`}}','B={{ Secret a }}','C={{secrets.a}}']");
+    check(WEB("environment: {A: '{{.Values.secret.name}}'}"), CONTAINER "Env",
+          "['A={{\\'{{\\'}}.Values.secret.name}}']");
     check(WEB("environment: {A: '{{.clientSecret}} secret `a`', B: '{{secret_key}}'}"),
           CONTAINER "Env",
           "['A={{\\'{{\\'}}.clientSecret}} secret `a`','B={{\\'{{\\'}}secret_key}}']");
