@@ -29,7 +29,8 @@ def service(c: Cluster, name: str, data: str, replicas: int, *labels: str) -> di
             "environment": ["TASK={{.Task.ID}}", "NODE={{.Node.Hostname}}", f"NAME={name}.{{{{.Task.Slot}}}}"],
             "networks": ["common"], "tmpfs": ["/scratch"],
             "volumes": [f"{data}:/data", f"{folder(c, 'witness')}:/witness", "/anonymous"],
-            "deploy": {"replicas": replicas, "labels": ["swarm.mount./witness=shared", "swarm.exclusive=false", *labels],
+            "deploy": {"replicas": replicas,
+                       "labels": ["swarm.mount./witness=shared", "swarm.exclusive=false", *labels],
                        "placement": {"constraints": ["node.labels.disk!=none"]}, "restart_policy": {"delay": "1s"},
                        "update_config": {"monitor": "1s", "failure_action": "continue"}}}
 

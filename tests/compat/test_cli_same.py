@@ -12,7 +12,8 @@ from helpers.cli import SWARM
 from helpers.client_pair import Pair
 from helpers.lab import make_lab, needs_docker_28
 
-FULL = """--replicas 1 --label tier=web --label swarm.exclusive=false --container-label c=1 --env MODE=prod --env EMPTY= --hostname h
+FULL = """--replicas 1 --label tier=web --label swarm.exclusive=false --container-label c=1
+ --env MODE=prod --env EMPTY= --hostname h
  --workdir /tmp --user root --group 33 --mount type=volume,source=data,target=/data
  --mount type=bind,source=/etc,target=/hostetc,readonly --mount type=tmpfs,target=/scratch,tmpfs-size=1m
  --secret source=token1,target=tok,uid=33,mode=0400 --config source=page1,target=/www/p.html

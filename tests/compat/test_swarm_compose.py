@@ -148,7 +148,8 @@ def test_compose_and_a_stack_never_run_on_the_same_volume(compose, lab, tmp_path
     wait_for("its line", lambda: writers() == 1)
     swarm("stack", "deploy", "-d", "--resolve-image", "never", "-c", "stack.yaml", "shop")
     try:
-        wait_for("the task waits", lambda: 'run "swarm stop shop-db-1"' in str([t["Status"] for t in lab.tasks("shop_db")]))
+        wait_for("the task waits",
+                 lambda: 'run "swarm stop shop-db-1"' in str([t["Status"] for t in lab.tasks("shop_db")]))
         compose("stop", "-t", "0")
         lab.wait_running("shop_db", 1)
         assert "has the data of service shop_db" in lab.docker("start", "shop-db-1", check=False).stderr

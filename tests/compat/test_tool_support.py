@@ -98,6 +98,7 @@ def test_stack_file_with_a_schedule_and_no_mode_can_be_deployed_repeatedly(lab, 
 
 def test_stack_file_with_an_empty_schedule_is_refused(lab, tmp_path):
     (tmp_path / "stack.yml").write_text(SCHEDULED.replace("0 3 29 2 *", "").replace("replicas: 2", "replicas: 0"))
-    r = swarm(lab, "stack", "deploy", "--resolve-image", "never", "-c", str(tmp_path / "stack.yml"), "unset", fails=True)
+    r = swarm(lab, "stack", "deploy", "--resolve-image", "never", "-c", str(tmp_path / "stack.yml"), "unset",
+              fails=True)
     assert r.stderr.count("label swarm.cron") == 1 and "stack.yml:6: " in r.stderr
     assert "unset_report" not in swarm(lab, "service", "ls").stdout

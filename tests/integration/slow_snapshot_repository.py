@@ -172,7 +172,8 @@ def test_a_backup_into_a_full_directory_ends_with_its_cause_every_time(lab, smal
         (lab.db / "table").write_bytes(os.urandom(10 << 20))
         said = swarm(lab, "snapshot", "create", status=1, timeout=60).stderr
         assert "the repository is full; keep fewer" in said and "no space left" in said
-    wait_for("the problem", lambda: "the repository is full" in " ".join(swarm(lab, "status", check=False).stdout.split()))
+    wait_for("the problem",
+             lambda: "the repository is full" in " ".join(swarm(lab, "status", check=False).stdout.split()))
     assert [b["ID"] for b in backups(lab)] == made[::-1]
 
     swarm(lab, "snapshot", "schedule", "--keep", 1)

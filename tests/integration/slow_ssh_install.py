@@ -176,7 +176,8 @@ def test_upgrade_repairs_that_node_first_and_restarts_no_task(lab, machines):
 @step(test_upgrade_repairs_that_node_first_and_restarts_no_task)
 def test_upgrade_first_says_which_defaults_change(lab, machines):
     earlier = make_package(machines.share / "earlier", later_version(-1)).name
-    assert "changes defaults" not in machines.client(f"swarm node upgrade --allow-downgrade /mnt/share/earlier/{earlier} node3")
+    output = machines.client(f"swarm node upgrade --allow-downgrade /mnt/share/earlier/{earlier} node3")
+    assert "changes defaults" not in output
     machines.client("swarm service create -d --name ledger --replicas 0 --mount src=ledger,dst=/data nginx")
     output = machines.client("swarm node upgrade /mnt/share/current node3")
     notice = output[:output.index("installing the package")]

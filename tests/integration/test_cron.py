@@ -80,7 +80,8 @@ def test_removing_the_schedule_is_refused(lab, tmp_path):
     swarm(lab, "stack", "deploy", "--resolve-image=never", "-c", str(file), "purge")
     file.write_text(STACK.split("      labels:")[0])
     for command in (("stack", "deploy", "--resolve-image=never", "-c", str(file), "purge"),
-                    ("service", "update", "--label-rm", "swarm.cron", "--label-rm", "swarm.cron.timezone", "purge_report")):
+                    ("service", "update", "--label-rm", "swarm.cron", "--label-rm", "swarm.cron.timezone",
+                     "purge_report")):
         assert "swarm service stop purge_report" in swarm(lab, *command, fails=True).stderr
     assert "swarm.cron" in lab.service("purge_report")["Spec"]["Labels"] and lab.tasks("purge_report") == []
 

@@ -180,7 +180,8 @@ def test_a_build_copies_variables_and_secrets_only_by_name(lab, tmp_path):
     commit(tmp_path, {"compose.yaml": BUILT, "Dockerfile": "FROM busybox:1\nCOPY . /www\n", "app.env": "A=1"})
     write(tmp_path, {".env": "B=1", "stage.env": "B=2", "conf/key": "k"})
     for options in (["--dry-run"], []):
-        assert "./.dockerignore:\n    .env\n    .git\n    conf/key\n    stage.env\n  Other" in deploy(*options, fails=True)
+        said = deploy(*options, fails=True)
+        assert "./.dockerignore:\n    .env\n    .git\n    conf/key\n    stage.env\n  Other" in said
     assert not any(objects(lab, "built", kind) for kind in ("secrets", "services", "networks"))
     write(tmp_path, {".dockerignore": ".env\n.git\nconf\n"})
     deploy("--upload", "stage.env")

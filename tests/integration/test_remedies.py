@@ -278,7 +278,8 @@ def test_tasks_of_an_update_no_longer_write_at_the_same_time(lab: Lab, name: str
     start_on_node2(lab, name, f"source={name},", "--stop-grace-period=60s",
                    script="trap 'echo end >>/data/log; exit' TERM; echo $NODE >>/data/log; sleep 100000 & wait")
     said = swarm(lab, "service", "update", "--detach", "--update-order=start-first", name, fails=True).stderr
-    update(lab, name, "--force", *(["--update-order=start-first", "--label-add=swarm.exclusive=true"] if name == "exclusive"
+    update(lab, name, "--force", *(["--update-order=start-first", "--label-add=swarm.exclusive=true"]
+                                   if name == "exclusive"
                                    else ["--update-order=" + find(r"set the order to (\S+)\.", said)]))
     wait_content(lab, name, "/data/log", "node2\nend\nnode2\n")
 

@@ -92,7 +92,8 @@ def test_by_default_only_a_task_without_data_leaves_a_node_that_fails():
     try:
         lab.docker("node", "update", "--availability", "pause", "node1")
         create(lab, "db")
-        for name, mount in ("web", "type=tmpfs,target=/cache"), ("reader", "type=bind,source=/usr,target=/host,readonly"):
+        for name, mount in (("web", "type=tmpfs,target=/cache"),
+                            ("reader", "type=bind,source=/usr,target=/host,readonly")):
             lab.docker("service", "create", *QUICK, "--name", name, "--mount", mount, "busybox:1", "sleep", "100000")
             lab.wait_running(name, 1)
         wait_content(lab, "db", "/data/log", "node2\n")

@@ -527,7 +527,8 @@ def test_add_in_a_build_cannot_download_from_a_link_local_address(lab, tmp_path)
 
     mock = "169.254.77.2"  # no cloud uses it, and the node itself has it
     sh(lab, "ip", "address", "add", mock + "/32", "dev", "lo")
-    lab.docker("run", "-d", "--name", "mock", "--network", "host", "busybox:1", "httpd", "-f", "-p", "8099", "-h", "/etc")
+    lab.docker("run", "-d", "--name", "mock", "--network", "host", "busybox:1",
+               "httpd", "-f", "-p", "8099", "-h", "/etc")
     try:
         wait_for("the mock", lambda: ":8099" in sh(lab, "ss", "-ltn"))
         assert sh(lab, "curl", "-sf", "-m", "10", "--noproxy", "*", f"http://{mock}:8099/hostname")
