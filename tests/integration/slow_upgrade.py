@@ -760,7 +760,8 @@ def test_open_ports_stay_open_until_the_user_chooses(with_firewall, commit, tmp_
     def wait_reports(*firewalls):
         expected = dict(zip(("node1", "node2", "node3"), firewalls))
         wait_for("the reports", lambda: expected == {
-            n["Description"]["Hostname"]: n["Description"].get("Firewall") for n in lab.nodes()}, 60)
+            d["Hostname"]: None if commit[:7] in d["Engine"]["EngineVersion"] else d.get("Firewall", "")
+            for d in (n["Description"] for n in lab.nodes())}, 60)
 
     def create(name, port):
         return swarm(lab, "service", "create", "-d", "--name", name, "-p", f"{port}:{port}", "--stop-grace-period",

@@ -4,9 +4,11 @@
 
 #include "cli/base/text.h"
 #include "cli/cmd/stack/stack_deploy.h"
+#include "cli/provision/notice.h"
 #include "cli/render/escape.h"
 #include "cli/spec/ports.h"
 #include "cli/stackfile/single_host.h"
+#include "common/base/version.h"
 #include "common/rules/host_ip.h"
 #include "common/rules/service/volume.h"
 
@@ -137,7 +139,8 @@ static struct port_defaults read_port_defaults(const struct deploy *d)
     (void)client_call(d->client, "GET", "/nodes", NULL, &nodes, &ignored);
     json_array_foreach(nodes, i, node)
     {
-        bool reports = js_get(node, "Description.Firewall") != NULL;
+        bool reports =
+            !notice_applies(js_str(node, "Description.Engine.EngineVersion"), sw_version);
 
         all_report &= reports;
         how.apply |= reports && js_bool(node, "ManagerStatus.Leader");

@@ -40,7 +40,7 @@ static json_t *description_json(const struct api *a, const Swarm__V1__Node *n)
     (void)json_object_set_new(o, "Resources",
                               d->resources != NULL ? codec_write(&codec_resources, d->resources)
                                                    : json_object());
-    if (d->firewall != NULL) /* an extension */
+    if (d->firewall != NULL && d->firewall->name[0] != '\0') /* an extension */
         (void)json_object_set_new(o, "Firewall", json_string(d->firewall->name));
     if (d->system_memory_bytes > 0) /* an extension */
         (void)json_object_set_new(o, "SystemReservedMemoryBytes",
