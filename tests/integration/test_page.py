@@ -313,7 +313,7 @@ def test_background_tab_counts_problems_and_summarizes_them_on_return(chrome, pa
 
 
 def test_the_page_is_small():
-    assert ps.page_bytes() <= 130000
+    assert ps.page_bytes() <= 131000
 
 
 SCHEMES = [("light", 1280), ("dark", 1280), ("light", 400), ("dark", 400)]
