@@ -386,12 +386,12 @@ static void roll_back(struct orch_step *x, struct svc *s, const char *message, c
 
     if (edit == NULL)
         return;
-    if (keep_in_history(edit) < 0) {
+    closed_ports_roll_back(edit->previous_spec, edit->spec);
+    if (keep_in_history(edit) < 0) { /* takes the ports out of edit->spec */
         x->o->stale = true;
         return;
     }
     autoscale_keep_count(edit->spec, edit->previous_spec);
-    closed_ports_roll_back(edit->previous_spec, edit->spec);
     pb_free(edit->spec);
     edit->spec = edit->previous_spec;
     edit->previous_spec = NULL;

@@ -402,9 +402,9 @@ static void rollback_restores_the_old_specification(void **state)
     pb_free(before);
 }
 
-static void rollback_does_not_reopen_a_database_port_of_an_earlier_version(void **state)
+/* The failed update gives a database port of an earlier version the @address. */
+static void check_rollback_keeps_address(struct fixture *f, const char *address)
 {
-    struct fixture *f = *state;
     uint64_t web = with_rollback(f);
     Swarm__V1__Service *s = model_edit(&f->m, web);
 
@@ -414,12 +414,22 @@ static void rollback_does_not_reopen_a_database_port_of_an_earlier_version(void 
     model_advance(&f->m, MODEL_S(60));
     model_run(&f->m);
     s = model_edit(&f->m, web);
-    pb_set_string(&s->spec->endpoint->ports[0]->host_ip, "127.0.0.1");
+    pb_set_string(&s->spec->endpoint->ports[0]->host_ip, address);
     build_image(s, "nginx:2");
     model_update(&f->m, s);
     fail_fresh_in(f, web, TASK_STATE(RUNNING));
     assert_int_equal(update_state(f, web), UPDATE(ROLLBACK_STARTED));
-    assert_string_equal(get(f, web)->spec->endpoint->ports[0]->host_ip, "127.0.0.1");
+    assert_string_equal(get(f, web)->spec->endpoint->ports[0]->host_ip, address);
+}
+
+static void rollback_does_not_reopen_a_database_port_of_an_earlier_version(void **state)
+{
+    check_rollback_keeps_address(*state, "127.0.0.1");
+}
+
+static void rollback_does_not_close_a_database_port_of_an_earlier_version(void **state)
+{
+    check_rollback_keeps_address(*state, "");
 }
 
 static void a_manual_rollback_twice_returns_to_the_newer_specification(void **state)
@@ -550,6 +560,7 @@ int main(void)
         T(long_error_is_truncated_to_valid_utf8),
         T(rollback_restores_the_old_specification),
         T(rollback_does_not_reopen_a_database_port_of_an_earlier_version),
+        T(rollback_does_not_close_a_database_port_of_an_earlier_version),
         T(update_pauses_instead_of_rolling_back_to_a_removed_secret),
         T(a_manual_rollback_twice_returns_to_the_newer_specification),
         T(a_newer_specification_replaces_a_running_update),
