@@ -221,6 +221,7 @@ def test_database_clients_outlive_swarmd_and_are_reset_when_the_node_dies(lab):
         f"echo host all all all trust >>/tmp/data/pg_hba.conf && exec {POSTGRES}/postgres -D /tmp/data -h \\* -k /tmp'",
         node=3, ports=[(5432, 5432)])
     lab.update("db", lambda spec: spec["EndpointSpec"]["Ports"][0].update(HostIP="*"))
+    db, = wait_for("its new task", lambda: [t for t in lab.running("db") if t["ID"] != db["ID"]], 60)
     vip, = wait_for("the VIP", lambda: client_resolves(lab, "db"))
     with contextlib.ExitStack() as cleanup:
         wait_for("the database", lambda: sessions() == "0", 60, every=0.3)
