@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * release.h - the number of a release, and which releases work together. Pure.
+ *
+ * Nodes report their number, and the cluster stores the one that all of its nodes have. A node or a
+ * client works with its own release and the previous one. No feature has a number of its own: what
+ * the previous release would misread waits until the cluster has SW_RELEASE (manager/view/release.h). */
+#ifndef SWARM_COMMON_RULES_NODE_RELEASE_H
+#define SWARM_COMMON_RULES_NODE_RELEASE_H
+
+#include <stdint.h>
+
+#include "common/base/err.h"
+#include "common/base/strs.h"
+
+#define SW_RELEASE               16u
+#define SW_RELEASE_NAME          "2.0"
+#define SW_RELEASE_PREVIOUS      15u
+#define SW_RELEASE_PREVIOUS_NAME "1.9"
+
+/** sw_release_of_version() - the number of a version of swarm, such as "1.9.0+git20270104". It is 0
+ * for any version before the previous release, and SW_RELEASE + 1 for any after this one. */
+uint32_t sw_release_of_version(const char *version);
+
+/** sw_release_admit() - check that @who, which runs @release, can be a node of a cluster that has
+ * the number @cluster. Return: 0; SW_E_PRECONDITION, with what to do. */
+int sw_release_admit(const char *who, uint32_t release, uint32_t cluster, struct sw_err *err);
+
+/** sw_release_refuse() - say that @what, such as "a deploy", must wait until the nodes named in
+ * @missing are upgraded. Return: SW_E_PRECONDITION. */
+int sw_release_refuse(const char *what, const struct sw_strs *missing, struct sw_err *err);
+
+#endif
