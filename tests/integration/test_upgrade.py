@@ -8,7 +8,7 @@ import time
 
 import pytest
 
-from helpers import earlier
+from helpers import frozen
 from helpers.clocks import Clocks
 from helpers.floating_addresses import ip
 from helpers.lab import TOP, Lab, wait_for
@@ -45,7 +45,7 @@ def unpack(lab, commit):
     subprocess.run(["tar", "-C", state, "--xattrs", "--xattrs-include=trusted.*", "-xJf",
                     f"{STATES}/state-{commit}.tar.xz"], check=True, timeout=60, stdin=subprocess.DEVNULL)
     with open(state + "/seen.json") as f:
-        old_name = json.load(f).get("lab", earlier.STATE)
+        old_name = json.load(f).get("lab", frozen.STATE)
     for folder, _, files in os.walk(state):
         for path in (os.path.join(folder, f) for f in files):
             with open(path, "rb") as f:
@@ -61,7 +61,7 @@ def unpack(lab, commit):
 @pytest.fixture
 def opened(commit):
     lab = Lab("state")
-    lab.name = lab.env["LAB"] = lab.name[:len(earlier.STATE)]  # "t10-stat": string lengths are stored too
+    lab.name = lab.env["LAB"] = lab.name[:len(frozen.STATE)]  # "t10-stat": string lengths are stored too
     clocks = Clocks(lab)
     try:
         lab.up(1, join=False)
@@ -76,14 +76,14 @@ def opened(commit):
 
 
 def check_standalone_state(lab, then):
-    wait_for("the restart policy", lambda: earlier.seen_standalone(lab)["restarting"]["Running"])
-    assert missing(then, earlier.seen_standalone(lab)) == []
+    wait_for("the restart policy", lambda: frozen.seen_standalone(lab)["restarting"]["Running"])
+    assert missing(then, frozen.seen_standalone(lab)) == []
     network = lab.api("GET", "/containers/restarting/json")["NetworkSettings"]
     assert network["Networks"]["local"]["IPAddress"] == "10.45.0.9"
     assert network["Ports"]["80/tcp"][0]["HostPort"] == "8071"
     wait_for("the manager", lab.nodes)
     lab.docker("start", "stopped", "created")
-    for name, path in (*earlier.STANDALONE_FILES, ("created", "/anonymous/file")):
+    for name, path in (*frozen.STANDALONE_FILES, ("created", "/anonymous/file")):
         with open(f"/proc/{lab.api('GET', f'/containers/{name}/json')['State']['Pid']}/root{path}") as f:
             assert f.read() == "written before"
     lab.docker("stop", "stopped", "created")
@@ -101,8 +101,8 @@ def check_push_is_valid(lab, name):
 
 
 def check_settings_take_effect(lab):
-    """Uses the objects of earlier.fill_settings()."""
-    with serve(lab, earlier.WEBHOOK_PORT) as server:
+    """Uses the objects of frozen.fill_settings()."""
+    with serve(lab, frozen.WEBHOOK_PORT) as server:
         lab.api("POST", "/alerts/phone/test")
     assert {(r.path, r.headers["Authorization"]) for r in server.requests} == {("/topic", "Bearer the-token")}
 
@@ -110,9 +110,9 @@ def check_settings_take_effect(lab):
     lab.update("scaled", lambda spec: spec["Labels"].update({"swarm.autoscale.min": "3"}))
     lab.wait_running("scaled", 3)
 
-    assert earlier.running_job_tasks(lab, "yearly") == [] and lab.running("suspended") == []
+    assert frozen.running_job_tasks(lab, "yearly") == [] and lab.running("suspended") == []
     lab.update("yearly", lambda spec: spec["Labels"].update({"swarm.cron": "* * * * * *"}))
-    wait_for("a run", lambda: earlier.running_job_tasks(lab, "yearly"))
+    wait_for("a run", lambda: frozen.running_job_tasks(lab, "yearly"))
     lab.api("POST", "/services/suspended/start")
     root = f"/proc/{lab.container_pid(lab.wait_running('suspended', 1)[0], 1)}/root"
     shm = os.statvfs(root + "/dev/shm")
@@ -123,10 +123,10 @@ def check_settings_take_effect(lab):
     assert lab.service("revised")["Spec"]["TaskTemplate"]["ContainerSpec"]["Env"] == ["VERSION=1"]
 
 
-@pytest.mark.parametrize("commit", earlier.COMMITS)
+@pytest.mark.parametrize("commit", frozen.COMMITS)
 def test_old_state_directory_opens_without_loss(opened, commit):
     lab, then = opened
-    if commit == earlier.FIRST:  # it recorded no boot ID, so its containers count as lost
+    if commit == frozen.FIRST:  # it recorded no boot ID, so its containers count as lost
         wait_for("new tasks", lambda: len({t["ID"] for t in lab.running("steady")} - set(then["tasks"])) == 2)
     else:
         check_standalone_state(lab, then.pop("standalone"))
@@ -134,17 +134,17 @@ def test_old_state_directory_opens_without_loss(opened, commit):
             t["ID"] for t in lab.running("steady") if lab.container_pid(t, 1) == t["Status"]["ContainerStatus"]["PID"]})
     records, availability = then.pop("records", None), then.pop("availability", None)
     then["swarm"].pop("InitialDrainVolume", None)  # it said "move", which is the default of every cluster
-    now = earlier.seen(lab, earlier.WITH_PROXY)
+    now = frozen.seen(lab, frozen.WITH_PROXY)
     for container in (s["Spec"]["TaskTemplate"]["ContainerSpec"] for s in now["services"]):
-        if commit == earlier.FOURTH and "PROXY_FORMAT=2" in container.get("Env", []):  # added to replace its proxies
+        if commit == frozen.FOURTH and "PROXY_FORMAT=2" in container.get("Env", []):  # added to replace its proxies
             container["Env"].remove("PROXY_FORMAT=2")
     assert missing(then, now) == []
-    if commit not in (earlier.FIRST, earlier.SECOND):
-        assert missing(records, earlier.seen_records(lab)) == []
+    if commit not in (frozen.FIRST, frozen.SECOND):
+        assert missing(records, frozen.seen_records(lab)) == []
         check_settings_take_effect(lab)
-    if commit not in (earlier.FIRST, earlier.SECOND, earlier.THIRD):
-        assert missing(availability, earlier.seen_availability(lab)) == []
-        wait_for("the floating address", lambda: f" {earlier.FLOATING_ADDRESS}/" in ip(lab, 1, "address"))
+    if commit not in (frozen.FIRST, frozen.SECOND, frozen.THIRD):
+        assert missing(availability, frozen.seen_availability(lab)) == []
+        wait_for("the floating address", lambda: f" {frozen.FLOATING_ADDRESS}/" in ip(lab, 1, "address"))
         wait_for("the proxy", lambda: lab.running("swarm-proxy"))
     lab.docker("service", "update", "--detach", "--replicas", "1", "keyed")  # created before tasks supported secrets
     keyed = f"/proc/{lab.container_pid(lab.wait_running('keyed', 1)[0], 1)}/root"
