@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/view/node/release.h"
+
+#include "common/base/alloc.h"
+#include "manager/view/description.h"
+
+static uint32_t release_of(const Swarm__V1__NodeDescription *d)
+{
+    return d != NULL ? d->feature_level : 0;
+}
+
+int release_check(const struct view *v, const char *what, struct sw_err *err)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs missing = { 0 };
+    const Swarm__V1__Cluster *c = view_cluster(v);
+
+    if (c != NULL && c->feature_level >= SW_RELEASE)
+        return 0;
+    sw_list_each(l, view_list(v, VIEW_NODE))
+    {
+        const struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
+        const char *hostname = description_hostname(n->n->description);
+
+        if (release_of(n->n->description) < SW_RELEASE)
+            sw_strs_add(&missing, hostname[0] != '\0' ? hostname : n->o->id);
+    }
+    /* With none missing, the number is about to be stored, and release_admit() already applies it. */
+    return missing.n > 0 ? sw_release_refuse(what, &missing, err) : 0;
+}
+
+int release_admit(const struct view *v, const Swarm__V1__NodeDescription *d, struct sw_err *err)
+{
+    const char *hostname = description_hostname(d);
+    struct sw_err mixed;
+
+    if (release_of(d) >= SW_RELEASE)
+        return 0;
+    return sw_release_admit(hostname[0] != '\0' ? hostname : "the node", release_of(d),
+                            release_check(v, "", &mixed) == 0 ? SW_RELEASE : SW_RELEASE_PREVIOUS,
+                            err);
+}
