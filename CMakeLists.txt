@@ -1,9 +1,8 @@
 # swarm - cluster manager. One target per folder; each names what it may use, so that an include
 # against the grain does not build (and tests/unit/test_includes.py says which line it was).
 cmake_minimum_required(VERSION 3.22)
-# Clients check the daemon's version. Testcontainers for Java rejects versions below 1.6, and from 1.10 on cAdvisor
-# expects files that only dockerd has.
-project(swarm VERSION 1.9.0 LANGUAGES C)
+# Docker's clients are told another version: API_REPORTED_VERSION in agent/api/api.h.
+project(swarm VERSION 2.0.0 LANGUAGES C)
 
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_SOURCE_DIR}/.cmake)
 include(GNUInstallDirs)

@@ -43,8 +43,7 @@ const struct http_route *api_table_find(const struct api_table *table, const cha
 int agent_api_init(struct agent_api *a, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr)
-    char *server = sw_asprintf("Docker/%s (linux)",
-                               a->reported_version != NULL ? a->reported_version : a->version);
+    char *server = sw_asprintf("Docker/%s (linux)", api_reported_version(a));
     struct http_router_options ropt = { .engine = true, .server = server };
     int r;
 

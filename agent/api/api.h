@@ -32,11 +32,15 @@ struct sw_rpc_stream;
     "This node is not a swarm manager. Worker nodes can't be used to view or modify cluster "      \
     "state. Please run this command on a manager node or promote the current node to a manager."
 
+/* The engine version that Docker's clients are told by default. Testcontainers for Java rejects
+ * versions below 1.6, and from 1.10 on cAdvisor expects files that only dockerd has. */
+#define API_REPORTED_VERSION "1.9.0"
+
 /* The context of every handler. The caller fills in the first part, all of which is borrowed. */
 struct agent_api {
     struct uv_loop_s *loop;
     const char *version;          /* "0.1.0" */
-    const char *reported_version; /* replaces @version for Docker's clients; may be NULL */
+    const char *reported_version; /* for Docker's clients; NULL: API_REPORTED_VERSION */
     const char *hostname;
     const char *state_dir; /* reported as DockerRootDir */
     const char *libexec_dir;

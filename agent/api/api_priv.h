@@ -14,6 +14,9 @@
 
 struct event_attribute;
 
+/** api_reported_version() - the version for Docker's clients; borrowed from @a. */
+const char *api_reported_version(const struct agent_api *a);
+
 /** api_engine_version() - the version to tell the sender of @req; borrowed from @a. The program
  * "swarm" always gets the real one, from which it chooses what to install on other nodes. */
 const char *api_engine_version(const struct agent_api *a, const struct http_request *req);

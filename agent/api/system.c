@@ -56,17 +56,20 @@ static void on_ping(struct http_request *req, void *arg)
         http_reply(req, 200, "text/plain; charset=utf-8", "OK", 2);
 }
 
+const char *api_reported_version(const struct agent_api *a)
+{
+    return a->reported_version != NULL ? a->reported_version : API_REPORTED_VERSION;
+}
+
 const char *api_engine_version(const struct agent_api *a, const struct http_request *req)
 {
-    return a->reported_version == NULL || http_is_from_own_client(req) ? a->version
-                                                                       : a->reported_version;
+    return http_is_from_own_client(req) ? a->version : api_reported_version(a);
 }
 
 /* An extension, for the program "swarm" when it is called as "docker". */
 static void add_reported_version(const struct agent_api *a, json_t *o)
 {
-    if (a->reported_version != NULL)
-        (void)json_object_set_new(o, "ReportedVersion", json_string(a->reported_version));
+    (void)json_object_set_new(o, "ReportedVersion", json_string(api_reported_version(a)));
 }
 
 /* GoVersion must be there, the client prints it. */
@@ -88,7 +91,7 @@ static void on_version(struct http_request *req, void *arg)
                     DOCKER_API_VERSION, "MinAPIVersion", DOCKER_API_VERSION_MIN, "GitCommit", "",
                     "GoVersion", "none (C)", "Os", "linux", "Arch", go_arch(u.machine),
                     "KernelVersion", u.release);
-    if (a->reported_version != NULL)
+    if (!http_is_from_own_client(req))
         (void)json_array_append_new(
             json_object_get(all, "Components"),
             json_pack("{s:s,s:s}", "Name", "swarmd", "Version", a->version));

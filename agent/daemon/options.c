@@ -197,7 +197,7 @@ static const struct sw_opt rows[] = {
       .at = offsetof(struct options, a.reported_version),
       .arg = "VERSION",
       .help = "Engine version that Docker's clients are told, such as 28.3.0, for tools that "
-              "require a minimum (default: the version of swarmd)" },
+              "require a minimum (default: 1.9.0, which Testcontainers and cAdvisor accept)" },
     { .name = "dns",
       .type = SW_OPT_LIST,
       .at = offsetof(struct options, dns),

@@ -145,7 +145,7 @@ def test_installation_steps_and_requests_share_the_login(machines):
         machines.client(f"swarm node upgrade /mnt/share/newer/{package.name} node1")
         machines.sh(1, "swarm leave --force")
         assert "SWMKEY" in machines.client(f"swarm init --autolock --package /mnt/share/newer/*.deb root@{HOST}")
-    assert machines.lab.api("GET", "/info")["ServerVersion"] == newer
+    assert machines.lab.api("GET", "/version")["Components"][1]["Version"] == newer
 
 
 def test_failures_are_explained_after_one_attempt(machines):

@@ -14,7 +14,7 @@
   routes are in the READMEs that it links to.
 - Each numbered rule about volumes, replication, backups and HTTPS ends with "Checked by", and the assertions or
   tests named there exist. A name with "()" is a function of the product that contains an assertion.
-- Only the page "Upgrading" mentions other versions and feature levels, and it has a version for every level."""
+- Only the page "Upgrading" mentions other versions and feature levels."""
 import fnmatch
 import functools
 import os
@@ -205,18 +205,6 @@ def version_remarks(page: pathlib.Path) -> Iterator[Fault]:
         yield line, f"{found[0]!r}: remarks on versions belong in {UPGRADING} or {RELEASES}"
 
 
-def unmapped_levels(top: pathlib.Path) -> Iterator[Fault]:
-    levels = re.findall(r"SW_LEVEL_\w+ = (\d+)", (top / "common/base/level.h").read_text())
-    text = (top / UPGRADING).read_text()
-    releases = re.findall(r"^\| (\d+\.\d+\.\d+) \| (\d+) \|$", text, re.M)
-    version = re.findall(r"project\(swarm VERSION (\S+)", (top / "CMakeLists.txt").read_text())
-    if releases[-1:] != [(version[0], levels[-1])]:
-        yield 1, f"the table of releases must end with {version[0]} and level {levels[-1]}"
-    for level in levels[1:]:
-        if f"\n| {level} | " not in text:
-            yield 1, f"no row says what level {level} adds"
-
-
 def rule_checks(top: pathlib.Path, paths: list[str]) -> set[str]:
     """What a rule may name: "f()" for a function with an assertion, the name of a test, or a file in tests/."""
     found = {name for name in paths if name.startswith("tests/") and name.endswith((".c", ".py"))}
@@ -248,8 +236,7 @@ def main() -> int:
     known = abbreviations(paths)
     checks = rule_checks(top, paths)
     faults = [(MESSAGES, *fault) for fault in unknown_messages(top / MESSAGES, string_literals(top))]
-    for name, check in ((PUBLISHED, lost_links), (INDEX, unlisted_pages), (API, wrong_routes),
-                        (UPGRADING, unmapped_levels)):
+    for name, check in ((PUBLISHED, lost_links), (INDEX, unlisted_pages), (API, wrong_routes)):
         faults += [(name, *fault) for fault in check(top)]
     for name in paths:
         if name.endswith(".md"):

@@ -59,7 +59,11 @@ void client_info_use_reported_version(const struct cli *cli, json_t *response)
 
     if (reported == NULL || strcmp(cli->program, "docker") != 0)
         return;
-    json_object_set(response, engine != NULL ? "Version" : "ServerVersion", reported);
-    if (engine != NULL)
+    if (engine != NULL) {
+        json_array_append_new(
+            js_get(response, "Components"),
+            json_pack("{s:s,s:s}", "Name", "swarmd", "Version", js_str(response, "Version")));
         json_object_set(engine, "Version", reported);
+    }
+    json_object_set(response, engine != NULL ? "Version" : "ServerVersion", reported);
 }

@@ -388,7 +388,7 @@ static void ping_says_that_there_is_no_buildkit_and_no_swarm(void **state)
     assert_non_null(strstr(f->headers, "Builder-Version: 1\n"));
     assert_non_null(strstr(f->headers, "Swarm: inactive\n"));
     assert_non_null(strstr(f->headers, "Api-Version: 1.51\n"));
-    assert_non_null(strstr(f->headers, "Server: Docker/0.1.0 (linux)\n"));
+    assert_non_null(strstr(f->headers, "Server: Docker/1.9.0 (linux)\n"));
     assert_non_null(strstr(f->headers, "Cache-Control: no-cache, no-store, must-revalidate\n"));
     assert_int_equal(ask(f, "HEAD", "/_ping", NULL, 0), 200);
     assert_string_equal(text(f), "");
@@ -408,6 +408,10 @@ static void version_has_what_clients_print(void **state)
     assert_string_equal(json_string_value(json_object_get(
                             json_array_get(json_object_get(v, "Components"), 0), "Name")),
                         "Engine");
+    assert_string_equal(json_string_value(json_object_get(v, "Version")), "1.9.0");
+    assert_string_equal(json_string_value(json_object_get(
+                            json_array_get(json_object_get(v, "Components"), 1), "Version")),
+                        "0.1.0");
     json_decref(v);
 }
 
