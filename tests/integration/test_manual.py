@@ -21,7 +21,8 @@ OWN_TEST = ("tutorial.md", "postgresql.md")
 OWN_LAB = [page for page in PAGES if page.name not in OWN_TEST
            and all(page != first.with_name(name) for first, names in SAME_LAB.items() for name in names)]
 # Guides that have no example, or whose examples need more than a lab.
-WITHOUT_LAB = ("ci.md", "lxc.md", "performance.md", "replicated-volumes.md", "traefik.md", "upgrading.md")
+WITHOUT_LAB = ("changelog.md", "ci.md", "lxc.md", "performance.md", "replicated-volumes.md", "traefik.md",
+               "upgrading.md")
 
 
 def is_slow(page):

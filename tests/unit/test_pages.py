@@ -14,7 +14,7 @@
   routes are in the READMEs that it links to.
 - Each numbered rule about volumes, replication, backups and HTTPS ends with "Checked by", and the assertions or
   tests named there exist. A name with "()" is a function of the product that contains an assertion.
-- Only the page "Upgrading" mentions other versions and feature levels."""
+- In the manual, only the pages "Upgrading" and "Changelog" mention other versions."""
 import fnmatch
 import functools
 import os
@@ -35,12 +35,12 @@ API = f"{MANUAL}/reference/api.md"
 INTERNAL_API = ("agent/api/backup/README.md", "manager/backup/cluster_restore/README.md")
 INDEX = f"{MANUAL}/reference/README.md"
 UPGRADING = f"{MANUAL}/upgrading.md"
-RELEASES = f"{MANUAL}/releases/"
+CHANGELOG = f"{MANUAL}/changelog.md"
 PERFORMANCE = f"{MANUAL}/performance.md"  # names the version that was measured
-WITH_VERSIONS = (UPGRADING, RELEASES, PERFORMANCE)
+WITH_VERSIONS = (UPGRADING, CHANGELOG, PERFORMANCE)
 PUBLISHED = "tests/unit/published_links.txt"
 VERSION_REMARK = re.compile(r"feature\s+level|\b(earlier|older)\s+(version|release)|\b(this|first)\s+release\b"
-                            r"|(?<!-)\bdowngrade|(?<![\d.])(0\.1|1\.6)\.0(?!\.?\d)", re.I)
+                            r"|(?<!-)\bdowngrade|(?<![\d.])(0\.1|1\.[6-8])\.0(?!\.?\d)", re.I)
 # Docker's routes that have no row in tests/compat/api-1.51.tsv.
 DOCKER_ROUTES = {
     "DELETE /configs/*", "DELETE /networks/*", "DELETE /plugins/*", "DELETE /secrets/*", "DELETE /services/*",
@@ -202,7 +202,7 @@ def version_remarks(page: pathlib.Path) -> Iterator[Fault]:
     text = page.read_text()
     for found in VERSION_REMARK.finditer(text):
         line = text.count("\n", 0, found.start()) + 1
-        yield line, f"{found[0]!r}: remarks on versions belong in {UPGRADING} or {RELEASES}"
+        yield line, f"{found[0]!r}: remarks on versions belong in {UPGRADING} or {CHANGELOG}"
 
 
 def rule_checks(top: pathlib.Path, paths: list[str]) -> set[str]:

@@ -25,7 +25,6 @@ def check(page: pathlib.Path, *args: str) -> str:
     return output
 
 
-check(ROOT / "deploy/docs/upgrading.md", "levels")
 tables = check(ROOT / "deploy/docs/reference/labels.md")
 for folder in ("agent", "cli", "common", "manager"):
     for source in (ROOT / folder).rglob("*.[ch]"):
