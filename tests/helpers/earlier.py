@@ -1,31 +1,31 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Builds the programs of earlier versions from the git history."""
+"""Builds the programs of earlier releases from the Git history."""
 import fcntl
 import os
 import shutil
 import subprocess
 
+import pytest
+
 from helpers.cli import BIN
 from helpers.own_names import TOP
 
-FIRST = "2f81214"  # has no standalone containers, autolock or certificate rotation
-SECOND = "7a342ee"  # has feature level 2: no schedules, autoscaling, service history or alerts
-THIRD = "17b1dbc"  # has feature level 7: no HTTPS, floating addresses or scheduled backups
-FOURTH = "3719a298"  # has feature level 10
-FIFTH = "23352ca7"  # has feature level 14
-SIXTH = "7031de1b"  # has feature level 15, and opens every port without an address
-COMMITS = (FIRST, SECOND, THIRD, FOURTH, FIFTH)  # the versions from which an upgrade is tested
-WITH_CLIENT = (*COMMITS[3:], SIXTH)  # those whose client is built too
-PROGRAMS = ("swarmd", "swarm-manager", "swarm-netd", "swarm-shim", "swarm-unpack", "swarm-logger", "swarm-registry",
-            "swarm-tls", "swarm-acme", "swarm-snapshot", "swarm-socket", "swarm-htpasswd")
+PREVIOUS = "7031de1b"  # 1.9
+TOO_OLD = "23352ca7"  # 1.8, which does not work with this release
+PROGRAMS = ("swarm", "swarmd", "swarm-manager", "swarm-netd", "swarm-shim", "swarm-unpack", "swarm-logger",
+            "swarm-registry", "swarm-tls", "swarm-acme", "swarm-snapshot", "swarm-socket", "swarm-htpasswd")
 CACHE = os.path.expanduser("~/.cache/swarm-releases")
 TODAYS = BIN
-FLOATING_ADDRESS = "192.168.150.100"
 
 
 def git(*args):
     return subprocess.run(["git", "-c", "safe.directory=*", *args], cwd=TOP, timeout=60, capture_output=True, text=True,
                           stdin=subprocess.DEVNULL)
+
+
+def skip_without(commit):
+    if git("cat-file", "-e", commit + "^{commit}").returncode != 0:
+        pytest.skip(f"this clone has no history back to {commit}")
 
 
 def compile_release(commit, source):
@@ -42,7 +42,7 @@ def compile_release(commit, source):
     run("cmake", "-S", ".", "-B", "build", "-G", "Ninja", "-DCMAKE_BUILD_TYPE=Debug", "-DCMAKE_C_FLAGS_DEBUG=-O0",
         "-DBUILD_TESTING=OFF", *ccache)
     targets = {line.partition(":")[0] for line in run("ninja", "-C", "build", "-t", "targets", "all").splitlines()}
-    run("ninja", "-C", "build", *targets.intersection(PROGRAMS), *(["swarm"] if commit in WITH_CLIENT else []))
+    run("ninja", "-C", "build", *targets.intersection(PROGRAMS))
     return f"{source}/build/bin"
 
 

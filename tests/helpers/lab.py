@@ -119,7 +119,7 @@ class Lab:
             return f.read()
 
     def api(self, method, path, body=None, node=1, timeout=30):
-        version = "" if path.startswith("/v1.") else "/v1.44"  # earlier builds support no later one
+        version = "" if path.startswith("/v1.") else "/v1.44"
         c = UnixHTTP(self.sock(node), timeout)
         try:
             c.request(method, version + path, json.dumps(body) if body is not None else None,

@@ -7,7 +7,7 @@ import pathlib
 import subprocess
 import tempfile
 
-from helpers.cli import swarm
+from helpers.cli import SWARM, swarm
 from helpers.lab import wait_for
 from helpers.task_files import inside
 
@@ -36,12 +36,13 @@ END;
 class Database:
     """The service "db" with the volume "pgdata". It starts on @node, and has no constraint afterwards."""
 
-    def __init__(self, lab, node, *options):
+    def __init__(self, lab, node, *options, program=SWARM):
         self.lab, self.folder = lab, tempfile.TemporaryDirectory()
         self.service, self.bench, self.runs, self.committed = "db", None, 0, {}
         swarm(lab, "service", "create", "--detach", "--no-resolve-image", "--name", "db", "--stop-signal", "SIGINT",
               "--stop-grace-period", "5m", "--mount", "source=pgdata,target=/data", *DEBIAN, *options,
-              "--constraint", f"node.hostname==node{node}", "--update-monitor", "1ms", "busybox:1", "sh", "-c", SERVER)
+              "--constraint", f"node.hostname==node{node}", "--update-monitor", "1ms", "busybox:1", "sh", "-c", SERVER,
+              program=program)
         self.task, = lab.wait_running("db", 1, 60)
         lab.update("db", lambda spec: spec["TaskTemplate"]["Placement"].pop("Constraints"))
         pathlib.Path(inside(self.task, "/data/new")).touch()

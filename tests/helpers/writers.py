@@ -10,13 +10,14 @@ from helpers.lab import ApiError, wait_for
 class Writer(threading.Thread):
     """Creates configs through the given nodes in turn for the duration of a "with" block."""
 
-    def __init__(self, lab, nodes):
+    def __init__(self, lab, nodes, pause_s=0.02):
         super().__init__()
         self.lab, self.nodes, self.done, self.end = lab, nodes, [], threading.Event()
+        self.pause_s = pause_s
 
     def run(self):
         for i, node in enumerate(itertools.cycle(self.nodes)):
-            if self.end.wait(0.02):
+            if self.end.wait(self.pause_s):
                 return
             try:
                 self.lab.api("POST", "/configs/create", {"Name": f"load-{i}", "Data": "eA=="}, node=node)

@@ -1,19 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 """ACME on three managers and a worker: leader changes, rate limits, revocation and backups."""
 import json
-import shutil
 import time
 
 import pytest
 from selenium import webdriver
 
-from helpers import browser, earlier, snapshots
+from helpers import browser, snapshots
 from helpers.acme_servers import HOST, is_order, problem
 from helpers.certificate_lab import start_cluster
-from helpers.certificates import openssl
 from helpers.cli import swarm
 from helpers.lab import wait_for
-from helpers.own_names import own_folder
 from helpers.webhooks import serve
 
 pytestmark = pytest.mark.slow
@@ -157,45 +154,6 @@ def test_certificates_come_back_from_a_backup_and_acme_is_held(tmp_path):
         c.swarm("snapshot", "release", "certificates")
         c.served(c.issued("kept.test", kept), node=2)
         assert "sign-me-up" not in [q.kind for q, _ in c.servers.log]
-
-
-def test_earlier_leader_serves_temporary_shared_and_removed_certificates(tmp_path, request):
-    def restart(programs):
-        c.lab.env["SWARM_BIN"] = programs
-        c.lab.run("kill", 1, "all")
-        c.lab.run("start", 1)
-
-    if earlier.git("cat-file", "-e", earlier.FOURTH + "^{commit}").returncode != 0:
-        pytest.skip(f"this clone has no history back to {earlier.FOURTH}")
-    folder = own_folder("earlier")
-    request.addfinalizer(lambda: shutil.rmtree(folder))
-    openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=own",
-            "-addext", "subjectAltName=DNS:own.test", "-keyout", tmp_path / "own.key", "-out", tmp_path / "own.crt")
-    with start_cluster("earlier", tmp_path, 1, 1) as c:
-        c.servers.start_pebble()
-        c.use_acme("--dns", "hook:dns")
-        c.swarm("cert", "add", tmp_path / "own.crt", tmp_path / "own.key")
-        c.route("*.shared.test", "a.shared.test", "own.test")
-        shared = c.issued("a.shared.test")
-        c.servers.intercept = lambda request, _: problem(503, "serverInternal", "closed")
-        c.route("*.shared.test", "a.shared.test", "own.test", "new.test")
-        c.swarm("cert", "rm", "own.test")
-        c.temporary("new.test")
-        roots = c.servers.root + c.swarm("cert", "ca") + (tmp_path / "own.crt").read_text()
-        removed = c.wait("own.test", lambda x: x["Source"] == "removed")
-
-        restart(earlier.build(earlier.FOURTH, folder))
-        c.trust(roots)
-        for certificate in shared, removed:
-            c.served(certificate)
-        c.expect("new.test", 308)
-        c.servers.intercept = None
-        c.swarm("cert", "renew", "new.test")
-        new = c.wait("new.test", lambda x: x["Source"] == "acme")
-
-        restart(earlier.TODAYS)
-        for certificate in shared, new, c.wait("own.test", lambda x: x["Source"] == "acme", 90):
-            c.served(certificate)
 
 
 def test_visualizer_shows_the_problem(c):

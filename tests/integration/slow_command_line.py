@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Every command, alias and option in the help of an earlier release's swarm and swarmd still exists."""
+"""Every command, alias and option in the help of the previous release's swarm and swarmd still exists."""
 import re
 import subprocess
 
@@ -33,15 +33,13 @@ def interface(program, folder, words=()):
     return lines.union(*(interface(program, folder, (*words, command)) for command in commands))
 
 
-@pytest.mark.parametrize("commit", earlier.WITH_CLIENT)
 @pytest.mark.parametrize("program, samples", [
     ("swarm", {"volume move", "compose up: -d for --detach", "service create: --replicas=", ": --tlsverify",
                "service ls: swarm service list"}),
     ("swarmd", {": --state-dir=", ": -H for --host=", ": --check"})], ids=("swarm", "swarmd"))
-def test_commands_and_options_still_exist(commit, program, samples, tmp_path):
-    if earlier.git("cat-file", "-e", commit + "^{commit}").returncode != 0:
-        pytest.skip(f"this clone has no history back to {commit}")
-    then = interface(f"{earlier.cached_release(commit)}/{program}", tmp_path)
+def test_commands_and_options_still_exist(program, samples, tmp_path):
+    earlier.skip_without(earlier.PREVIOUS)
+    then = interface(f"{earlier.cached_release(earlier.PREVIOUS)}/{program}", tmp_path)
     now = interface(f"{earlier.TODAYS}/{program}", tmp_path)
     print(f"{program}: {len(then)} commands, aliases and options; new: {sorted(now - then)}")
     assert samples <= then, "the help was not understood"

@@ -65,12 +65,11 @@ volumes:
 
 @pytest.fixture
 def lab():
-    """Three managers that run the last release, from a directory in which the programs can be replaced."""
-    if earlier.git("cat-file", "-e", earlier.COMMITS[-1] + "^{commit}").returncode != 0:
-        pytest.skip(f"this clone has no history back to {earlier.COMMITS[-1]}")
+    """Three managers that run the previous release, from a directory in which the programs can be replaced."""
+    earlier.skip_without(earlier.PREVIOUS)
     lab, folder = Lab("day"), own_folder("day")
     try:
-        lab.bin = lab.env["SWARM_BIN"] = earlier.build(earlier.COMMITS[-1], folder)
+        lab.bin = lab.env["SWARM_BIN"] = earlier.build(earlier.PREVIOUS, folder)
         for name in ("http_proxy", "HTTP_PROXY"):
             lab.env.pop(name, None)
         lab.up(len(NODES))

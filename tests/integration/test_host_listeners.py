@@ -43,33 +43,32 @@ def reboot(lab):
     lab.run("start", 1)
 
 
-@pytest.mark.parametrize("commit", earlier.COMMITS)
-def test_ports_stay_with_their_owners_through_an_upgrade_and_reboots(lab, commit, request):
-    owner = "task" if commit in (earlier.FIRST, earlier.SECOND, earlier.THIRD) else "host"
+def test_ports_stay_with_their_owners_through_an_upgrade_and_reboots(lab, request):
+    earlier.skip_without(earlier.PREVIOUS)
     folder = own_folder("listeners")
     request.addfinalizer(lambda: shutil.rmtree(folder))
-    lab.env["SWARM_BIN"] = earlier.build(commit, folder)
+    lab.env["SWARM_BIN"] = earlier.build(earlier.PREVIOUS, folder)
     lab.up(1)
     lab.images("busybox")
     with HostListener(lab, 1, "::", 8101):
         publish(lab, "old", 8101)
         lab.wait_running("old", 1)
-        expect(lab, 1, lab.ip(1), 8101, owner)
+        expect(lab, 1, lab.ip(1), 8101, "host")
         wait_until_saved(lab, "old")
         lab.run("kill", 1, "swarmd")
         lab.env["SWARM_BIN"] = earlier.TODAYS
         lab.run("start", 1)
-        wait_for("the manager", lambda: lab.api("GET", "/nodes"), 90)
+        wait_for("the end of the upgrade", lambda: lab.api("GET", "/swarm").get("Release") == 16, 90)
         with HostListener(lab, 1, lab.ip(1), 8102):
             publish(lab, "new", 8102)
             expect(lab, 1, "127.0.0.1", 8102, "task")
-            assert [ask(lab, 1, lab.ip(1), port) for port in (8101, 8102)] == [owner, "host"]
+            assert [ask(lab, 1, lab.ip(1), port) for port in (8101, 8102)] == ["host", "host"]
             wait_until_saved(lab, "new")
         reboot(lab)
         expect(lab, 1, lab.ip(1), 8102, "task")
         with HostListener(lab, 1, lab.ip(1), 8102):
             expect(lab, 1, lab.ip(1), 8102, "host")
-        expect(lab, 1, lab.ip(1), 8101, owner)
+        expect(lab, 1, lab.ip(1), 8101, "host")
         assert ask(lab, 1, "::1", 8101) == "host"
 
 

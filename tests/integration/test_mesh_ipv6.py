@@ -8,12 +8,10 @@ import contextlib
 import os
 import socket
 import struct
-import tempfile
 import threading
 
 import pytest
 
-from helpers import earlier
 from helpers.inside import Netns
 from helpers.lab import Lab, wait_for
 from helpers.nginx import DEBIAN, SECOND, nginx, pid_of
@@ -24,9 +22,9 @@ ON_NODE2 = {"Constraints": ["node.hostname==node2"]}
 TIMEOUT = 30
 
 
-@contextlib.contextmanager
-def vpn_lab(name):
-    lab = Lab(name)
+@pytest.fixture(scope="module")
+def lab():
+    lab = Lab("mesh6")
     try:
         lab.up(2, join=False)
         for node in 1, 2:
@@ -47,12 +45,6 @@ def vpn_lab(name):
         yield lab
     finally:
         lab.down()
-
-
-@pytest.fixture(scope="module")
-def lab():
-    with vpn_lab("mesh6") as lab:
-        yield lab
 
 
 def find_task(lab):
@@ -289,40 +281,3 @@ def test_proxy_works_while_swarmd_is_stopped_and_after_its_start(lab):
             start_swarmd(lab, 2)
         transfer(client, server)
         assert tcp_source(lab.outer, four) == PROXY
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("order", [(1, 2), (2, 1)])
-def test_upgrade_and_downgrade_with_a_small_mtu(order, monkeypatch):
-    def check_ipv4():
-        with listen(lab, "0.0.0.0", UDP) as udp, connect(lab.outer, lab.ip(1), UDP) as client:
-            for size in 100, 1220, 8000:
-                udp_source(client, udp, size)
-        with listen(lab, "0.0.0.0") as tcp:
-            tcp_source(lab.outer, tcp, lab.ip(1))
-
-    def restart(node, programs):
-        lab.run("kill", node, "swarmd")
-        lab.env["SWARM_BIN"] = programs
-        start_swarmd(lab, node)
-        wait_for("the manager", lab.nodes, 60)
-        check_ipv4()
-
-    with tempfile.TemporaryDirectory() as folder:
-        old = earlier.build("17b1dbc", folder)
-        monkeypatch.setenv("SWARM_BIN", old)
-        with vpn_lab("mesh6-old") as lab:
-            check_ipv4()
-            for node in order:
-                restart(node, earlier.TODAYS)
-            with listen(lab, "::") as six:
-                assert wait_for("IPv6", lambda: tcp_source(lab.outer, six), 60) == CLIENT
-            with listen(lab, "0.0.0.0"), pytest.raises(ConnectionRefusedError):
-                connect(lab.outer)  # the task has no proxy, and the client can fall back to IPv4
-            lab.docker("service", "update", "-d", "--force", "idle")
-            wait_for("a new task", lambda: lab.wait_running("idle", 1, 60)[0]["ID"] != lab.task["ID"], 60)
-            find_task(lab)
-            with listen(lab, "0.0.0.0") as four:
-                assert tcp_source(lab.outer, four) == PROXY
-            for node in order:
-                restart(node, old)

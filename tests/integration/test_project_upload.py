@@ -8,10 +8,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from helpers import earlier
 from helpers.cli import SWARM, swarm
-from helpers.lab import Lab, make_lab, wait_for
-from helpers.own_names import own_folder
+from helpers.lab import make_lab, wait_for
 from helpers.project_folder import commit, git, write
 from helpers.task_files import inside, wait_content
 
@@ -327,24 +325,3 @@ def test_100000_files_are_left_out_or_refused_quickly(lab, tmp_path):
     write(tmp_path, compose(a=["./data:/data:ro"]))
     assert "./data: the project's mounts have more than 10000 files" in deploy(fails=True)
     shutil.rmtree(tmp_path / "data")
-
-
-def test_a_cluster_with_an_earlier_node_is_refused_before_any_change(tmp_path):
-    if earlier.git("cat-file", "-e", earlier.FIFTH + "^{commit}").returncode != 0:
-        pytest.skip(f"this clone has no history back to {earlier.FIFTH}")
-    write(tmp_path, {**compose(a=["./f:/f"]), "f": "1"})
-    old = Lab("upload-old")
-    programs = own_folder("upload-old")
-    old.env["SWARM_BIN"] = earlier.build(earlier.FIFTH, programs)
-    try:
-        old.up(2, managers=1)
-        assert "needs a newer version of swarm" in swarm(old, "deploy", "old", cwd=tmp_path, fails=True).stderr
-        old.run("kill", 1, "all")
-        old.env["SWARM_BIN"] = earlier.TODAYS
-        old.run("start", 1)
-        wait_for("the refusal",
-                 lambda: "upgrade or remove node2" in swarm(old, "deploy", "old", cwd=tmp_path, fails=True).stderr)
-        assert not any(objects(old, "old", kind) for kind in ("secrets", "services", "networks"))
-    finally:
-        old.down()
-        shutil.rmtree(programs)

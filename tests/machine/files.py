@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
 """Builds the /files disk of the VMs, with the packages to install and an image to run."""
-import glob
 import hashlib
 import io
 import json
@@ -11,11 +10,9 @@ import tarfile
 import tempfile
 from typing import Optional
 
-from helpers.earlier import cached_release
+from helpers.earlier import PREVIOUS, cached_release
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-EARLIER = "7a342ee"  # the commit from whose package an upgrade is tested
-FIRST = "2f81214"  # its package was named "swarm"
 
 
 def run(*command: str) -> str:
@@ -26,10 +23,10 @@ def run(*command: str) -> str:
 class Packages:
     """The packages under test. One that was not given is built when a case first needs it."""
 
-    def __init__(self, given: list[str], programs: Optional[str], earlier: list[str], folder: str) -> None:
+    def __init__(self, given: list[str], programs: Optional[str], earlier: Optional[str], folder: str) -> None:
         """given: packages of any architecture. programs: a build directory to make the amd64 package from."""
         self.by_arch = {architecture(deb): os.path.abspath(deb) for deb in given}
-        self.programs, self.earlier_debs, self.folder = programs, list(earlier), folder
+        self.programs, self.earlier_deb, self.folder = programs, earlier, folder
 
     def current(self, arch: str) -> str:
         if arch not in self.by_arch:
@@ -45,18 +42,16 @@ class Packages:
         run("ninja", "-C", build, "swarm-static")
         return f"{build}/static/swarm"
 
-    def earlier(self, commit: str = EARLIER) -> str:
-        """Returns the amd64 package of a commit. That of EARLIER installs only on Debian 12."""
-        for deb in self.earlier_debs:
-            if commit in run("dpkg-deb", "-f", deb, "Version"):
-                return deb
-        source = self._build(commit)
-        self.earlier_debs.append(run(f"{source}/deploy/package", "--build", f"{source}/build").split()[-1])
-        return self.earlier_debs[-1]
+    def earlier(self) -> str:
+        """Returns the amd64 package of the previous release."""
+        if not self.earlier_deb:
+            source = self._build(PREVIOUS)
+            self.earlier_deb = run(f"{source}/deploy/package", "--build", f"{source}/build").split()[-1]
+        return self.earlier_deb
 
-    def with_programs_of(self, commit: str) -> str:
-        """Returns today's amd64 package with the programs and the version of a commit, which are compiled only once."""
-        programs, deb = cached_release(commit), f"{self.folder}/{commit}.deb"
+    def with_earlier_programs(self) -> str:
+        """Returns today's amd64 package with the previous release's version and programs, which are cached."""
+        programs, deb = cached_release(PREVIOUS), f"{self.folder}/{PREVIOUS}.deb"
         version = run(f"{programs}/swarmd", "--config", "/dev/null", "--version").split()[1]
         with tempfile.TemporaryDirectory(dir=self.folder) as folder:
             root = f"{folder}/root"
@@ -65,12 +60,6 @@ class Packages:
             run("sed", "-i", f"s/^Version:.*/Version: {version}/", f"{root}/DEBIAN/control")
             run("dpkg-deb", "--root-owner-group", "-Znone", "-b", root, deb)
         return deb
-
-    def first(self) -> str:
-        """Builds the amd64 package of the commit FIRST, which installs only on Debian 12."""
-        build = f"{self._build(FIRST)}/build"
-        run("env", "--chdir", build, "cpack", "-G", "DEB")
-        return glob.glob(f"{build}/swarm_*.deb")[0]
 
     def _build(self, commit: str) -> str:
         """Builds the programs of a commit in the directory "build" of a new clone, and returns the clone."""

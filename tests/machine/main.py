@@ -7,7 +7,7 @@ usage: run [OPTION...] [CASE...]
   --system NAME       debian12 (default), debian13 or forky, for the cases that do not choose their systems
   --build DIR         package the programs in this build directory
   --deb FILE          use this package; may be given once for each architecture
-  --earlier-deb FILE  use this package of commit 7a342ee, 17b1dbc or 3719a29 instead of building it; may be repeated
+  --earlier-deb FILE  use this package of the previous release instead of building it
   --junit FILE        write a report
   --prepare           only build the base disk, which needs no package
   --shell             open a shell in a new VM with the package installed, instead of running cases"""
@@ -89,10 +89,9 @@ def main() -> int:
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     for flag in ("--quick", "--prepare", "--shell"):
         parser.add_argument(flag, action="store_true", help=argparse.SUPPRESS)
-    for value in ("--build", "--junit"):
+    for value in ("--build", "--earlier-deb", "--junit"):
         parser.add_argument(value, help=argparse.SUPPRESS)
-    for value in ("--deb", "--earlier-deb"):
-        parser.add_argument(value, action="append", default=[], help=argparse.SUPPRESS)
+    parser.add_argument("--deb", action="append", default=[], help=argparse.SUPPRESS)
     parser.add_argument("--system", choices=SYSTEMS, default="debian12", help=argparse.SUPPRESS)
     parser.add_argument("case", nargs="*", help=argparse.SUPPRESS)
     options = parser.parse_args()

@@ -33,16 +33,15 @@ ARM_CPU = "cortex-a72"
 DEPENDS = ("libarchive13", "libc6", "libcurl4", "liblz4-1", "libmicrohttpd12", "libnettle8", "libnghttp2-14",
            "libnl-3-200", "libseccomp2", "libssl3", "libyaml-0-2", "libzstd1", "systemd", "zlib1g")
 RECOMMENDS = ("apparmor", "ca-certificates", "iproute2", "nftables", "tzdata")
-# Unit tests and earlier packages need these as shared libraries.
+# Unit tests need these as shared libraries.
 STATIC_IN_PACKAGE = ("libdeflate0", "libjansson4", "libprotobuf-c1", "libsodium23", "libsqlite3-0")
 TOOLS = ("curl", "drbd-utils", "e2fsprogs", "openssh-server", "ufw")
 FOR_CASES = ("nfs-kernel-server", "socat", "swarm")
-FOR_EARLIER_PACKAGE = ("libcap-ng0", "libfyaml0", "libipsec-mb1", "libraft2", "libuv1")
 FOR_LAB_TESTS = ("curl", "gcc", "iptables", "libc6-dev", "libcmocka0", "nftables", "python3-cryptography",
                  "python3-pytest")
 
-DEBIAN_12 = System("debian12", "bookworm", "amd64", PC, "ttyS0", TOOLS, FOR_CASES + FOR_EARLIER_PACKAGE, "docker.io")
-DEBIAN_13 = System("debian13", "trixie", "amd64", PC, "ttyS0", TOOLS, (*FOR_CASES, "libfyaml0"), "docker-cli")
+DEBIAN_12 = System("debian12", "bookworm", "amd64", PC, "ttyS0", TOOLS, FOR_CASES, "docker.io")
+DEBIAN_13 = System("debian13", "trixie", "amd64", PC, "ttyS0", TOOLS, FOR_CASES, "docker-cli")
 # Debian's testing is the nearest system to Ubuntu 26.04 that a Debian mirror has.
 FORKY = System("forky", "forky", "amd64", PC, "ttyS0", (*TOOLS, "rust-coreutils", "sudo", "sudo-rs"), (), "docker-cli")
 DEBIAN_12_LAB = System("lab12", "bookworm", "amd64", PC, "ttyS0", FOR_LAB_TESTS, (), "docker.io")

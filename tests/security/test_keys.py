@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Key changes in a new cluster whose feature level has not been raised by anything else."""
+"""Key changes in a new cluster."""
 import os
 import pathlib
 import signal

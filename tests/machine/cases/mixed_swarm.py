@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Debian 12 and Debian 13 form one swarm over SSH, with "swarm init HOST" and "swarm node add". The Debian 12 manager
-starts with the package of an earlier commit. "swarm node upgrade" restarts no container, and one that mounts the API
+starts with the previous release. "swarm node upgrade" restarts no container, and one that mounts the API
 socket can still use it. The stack comes back after both machines are rebooted."""
 import os
 
@@ -49,7 +49,7 @@ def case(machines):
     assert one.sh("swarmd --version") != version
 
     two.sh(f"{CLIENT} load -i /files/web.tar", 120)
-    two.sh(f"cat >stack.yml <<'END'\n{STACK}\nEND\n{CLIENT} stack deploy -c stack.yml site", 120)
+    one.sh(f"cat >stack.yml <<'END'\n{STACK}\nEND\nswarm stack deploy -c stack.yml site", 120)
     one.until("swarm service ls | grep 2/2", 180)
     check_routing_mesh((one, two))
     one.sh("swarm run -d --init --name client -v /var/run/docker.sock:/docker.sock web:1", 120)

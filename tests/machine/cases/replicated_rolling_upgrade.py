@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The programs of commit 23352ca7 create a volume, and the nodes are upgraded one at a time while a client commits.
+"""The previous release creates a volume, and the nodes are upgraded one at a time while a client commits.
 Meanwhile the volume fails over to the upgraded node and moves back. After each step, the copies are equal and have
 every acknowledged commit."""
 from drbd_ledger import VOLUME, container, ledger
-from helpers.earlier import FIFTH
+from helpers.earlier import PREVIOUS
 from machine import same
 
 
@@ -13,11 +13,11 @@ def case(machines):
         same(db.check()[0].name, primary.name)
         same([node.name for node in (first, second) if c.version(node.name) == version], [n.name for n in earlier])
 
-    with ledger(machines, earlier=machines.packages.with_programs_of(FIFTH)) as db:
+    with ledger(machines, earlier=machines.packages.with_earlier_programs()) as db:
         c = db.c
         first, second = db.deploy("16M")
         task, version = container(first), c.version("node1")
-        assert FIFTH[:7] in version, version
+        assert PREVIOUS[:7] in version, version
 
         c.upgrade_manager()
         check(first, first, second)
