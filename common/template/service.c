@@ -25,7 +25,7 @@ static const char *const variable_functions[] = { "secret", NULL };
 
 /* ---- placeholders ---------------------------------------------------------------------------- */
 
-/* Below feature level 6, templates consist of placeholders, whose syntax differs from Go's: the key
+/* The first templates consisted of placeholders, whose syntax differs from Go's: the key
  * in .Service.Labels.KEY may have any bytes, and quoted names have no escapes. Stored templates
  * depend on that, so an action is first tried as a placeholder. */
 
@@ -184,7 +184,6 @@ static int fill(struct sw_tmpl_value source, const struct sw_template *t,
                            t->n_labels * sizeof(struct sw_tmpl_member);
     if (sw_tmpl_parse(&parsed, source, &syntax, &out->arena, err) < 0)
         return err->code;
-    out->has_actions = parsed.has_actions;
     return evaluate(&parsed, t, &options, out, err);
 }
 
@@ -267,14 +266,12 @@ int sw_template_expand(const char *text, const struct sw_template *t, char **out
     return 0;
 }
 
-int sw_template_check(const char *text, const struct sw_template *t, bool *has_actions,
-                      struct sw_err *err)
+int sw_template_check(const char *text, const struct sw_template *t, struct sw_err *err)
 {
     SW_CLEANUP(sw_template_result_fini) struct sw_template_result result = { 0 };
 
     if (strstr(text, "{{") != NULL && fill_field(text, t, &result, err) < 0)
         return name_template(text, err);
-    *has_actions |= result.has_actions;
     return 0;
 }
 

@@ -27,7 +27,6 @@ struct sw_template {
 struct sw_template_result {
     struct sw_tmpl_arena arena; /* the caller may set its allocator; the rest must be zero */
     struct sw_tmpl_value text;  /* in @arena */
-    bool has_actions;           /* more than placeholders, which needs SW_LEVEL_SERVICES */
 };
 
 /**
@@ -54,10 +53,9 @@ void sw_template_result_fini(struct sw_template_result *r);
 int sw_template_expand(const char *text, const struct sw_template *t, char **out,
                        struct sw_err *err);
 
-/** sw_template_check() - like sw_template_expand(), but discard the result. It sets @has_actions
- * as in struct sw_template_result, and never clears it. Return: 0; SW_E_INVALID; -ENOMEM. */
-int sw_template_check(const char *text, const struct sw_template *t, bool *has_actions,
-                      struct sw_err *err);
+/** sw_template_check() - like sw_template_expand(), but discard the result. 
+ * Return: 0; SW_E_INVALID; -ENOMEM. */
+int sw_template_check(const char *text, const struct sw_template *t, struct sw_err *err);
 
 /** sw_template_has_secret() - whether the value of @variable, "NAME=value", calls "secret" in any
  * branch. It is false if NAME is empty or has a template or a slash. */

@@ -64,8 +64,8 @@ void api_write_created(struct api_write *w, json_t *body);
 /** api_warnings_json() - @texts as an array for api_write_warn(), without control characters. Returned. */
 json_t *api_warnings_json(const struct sw_strs *texts);
 control_done api_done; /* control's callback; its arg is the api_write */
-/** api_create_done() - api_done() for a new object that may raise the feature level. If that lost a
- * race with another change of the cluster object, the handler runs again. */
+/** api_create_done() - api_done() for a change that is proposed once. If it lost a race with another
+ * change, the handler runs again. */
 control_done api_create_done;
 /** api_refuse() - control refused at once. */
 void api_refuse(struct api_write *w, const struct sw_err *err);

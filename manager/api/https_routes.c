@@ -89,7 +89,7 @@ static json_t *nodes_json(const struct api *a)
         const struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
         const struct https_ports ports = https_ports_of(n->n, has_proxy);
         json_t *j = json_pack("{s:s,s:s,s:b,s:b}", "NodeID", n->o->id, "Ports", ports.state,
-                              "Checked", ports.checked, "Pending", ports.pending);
+                              "Checked", true, "Pending", ports.pending);
 
         text_put(j, "Hostname", node_hostname(n->n), TEXT_MAX);
         text_put(j, "Error", ports.error, TEXT_MAX);
@@ -224,7 +224,7 @@ static int read_shutdown_delay(int64_t ns, Swarm__V1__HttpsSettings *s, struct s
         return sw_err_set(err, SW_E_INVALID, "the shutdown delay must be between 0 and %d seconds",
                           SW_SHUTDOWN_DELAY_MAX_S);
     pb_free(sw_steal(s->shutdown_delay_ns));
-    if (ns == https_shutdown_delay_ns(s)) /* the default needs no feature level */
+    if (ns == https_shutdown_delay_ns(s)) /* the default is not stored */
         return 0;
     s->shutdown_delay_ns = pb_new(&swarm__v1__optional_int64__descriptor);
     s->shutdown_delay_ns->value = ns;

@@ -9,7 +9,6 @@
 #include "manager/api/status/route.h"
 #include "manager/leader/rotation.h"
 #include "manager/trust/ca/ca.h"
-#include "manager/view/level.h"
 #include "manager/view/node_index.h"
 #include "proto/pb.h"
 
@@ -90,18 +89,6 @@ int api_read_swarm(Swarm__V1__ClusterSpec *spec, const char *json, struct sw_err
     return r;
 }
 
-/* Earlier versions accepted the field, so it is ignored instead of refused during an upgrade. */
-static void drop_unsupported_log_driver(const struct api *a, Swarm__V1__ClusterSpec *next)
-{
-    struct sw_err why;
-
-    if (next->default_log_driver == NULL ||
-        level_check(a->view, &control_default_log_driver, &why) == 0)
-        return;
-    log_warn("swarm specification: TaskDefaults.LogDriver is ignored: %s", why.msg);
-    pb_free(sw_steal(next->default_log_driver));
-}
-
 /* Members that are absent from the request keep their values. */
 static int read_update(const struct api *a, struct http_request *req,
                        struct control_cluster_update *u, struct sw_err *err)
@@ -122,8 +109,6 @@ static int read_update(const struct api *a, struct http_request *req,
     next = cluster != NULL ? pb_clone(cluster->spec) : pb_new(&swarm__v1__cluster_spec__descriptor);
     r = read_cluster_spec(next, body, err);
     json_decref(body);
-    if (r == 0 && cluster != NULL && cluster->spec->default_log_driver == NULL)
-        drop_unsupported_log_driver(a, next);
     if (r == 0)
         u->spec = sw_steal(next);
     return r;

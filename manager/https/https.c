@@ -12,8 +12,6 @@
 #include "manager/https/policy/status.h"
 #include "manager/view/https/settings.h"
 #include "manager/view/key_queue.h"
-#include "manager/view/level.h"
-#include "manager/view/predicates.h"
 
 #define WRITE_DELAY_MS 100
 #define POLL_MS        500
@@ -101,8 +99,7 @@ static void write_batch(struct leader *l, struct txn *x)
                                            &l->refresh_ms };
     uint64_t key;
 
-    o->resize_proxy(o->view, route_table_backends(l->table), https_nodes_need_new_format(&l->nodes),
-                    x);
+    o->resize_proxy(o->view, route_table_backends(l->table), x);
     for (l->n_batch = 0; l->n_batch < BATCH_SERVICES && keys_pop(&l->unwritten, &key);) {
         const struct view_service *s = view_service(o->view, key);
 
@@ -116,17 +113,6 @@ static void write_batch(struct leader *l, struct txn *x)
     }
     if (l->unwritten_set.len == 0)
         l->write_ms = 0;
-}
-
-/* Rule 8. While a manager is not upgraded, each step tries again. */
-static void raise_level(const struct leader *l, struct txn *x)
-{
-    static const struct level_feature feature = { "a password hash", SW_LEVEL_PROXY, false };
-    const struct view *v = l->https->o.view;
-    struct sw_err ignored;
-
-    if (route_table_needs_level(l->table) && level_of_cluster(v) < SW_LEVEL_PROXY)
-        (void)level_use(v, &feature, x, &ignored);
 }
 
 static void on_outcome(void *arg, const struct sw_err *err)
@@ -159,8 +145,6 @@ static int64_t step(void *arg, struct txn *x)
     poll |= backend_failures_confirm(&l->failures, now_ms);
     if (now_ms >= l->check_ms)
         refresh(l);
-    if (x != NULL)
-        raise_level(l, x);
     if (x != NULL && l->write_ms != 0 && now_ms >= l->write_ms)
         write_batch(l, x);
     due_ms = poll ? SW_MIN(l->check_ms, now_ms + POLL_MS) : l->check_ms;
@@ -185,42 +169,12 @@ static bool qualifies(const Swarm__V1__Node *n)
     return n != NULL && https_node_qualifies(n);
 }
 
-/* A node that is down does not count. */
-static bool is_earlier_node(const Swarm__V1__Node *n)
-{
-    return n != NULL && level_of_node(n) < SW_LEVEL_PROXY && !node_is_down(n);
-}
-
-/* Return: true if @c may have removed the last proxy from the nodes that are not upgraded. */
-static bool may_outdate_proxy(const struct view *v, const struct view_change *c)
-{
-    const struct view_node *n;
-
-    if (c->kind == VIEW_NODE)
-        return is_earlier_node(c->before) && !is_earlier_node(c->after);
-    if (c->kind != VIEW_TASK || !task_is_live(c->before) || task_is_live(c->after))
-        return false;
-    n = view_node(v, ((const Swarm__V1__Task *)c->before)->node);
-    return n != NULL && is_earlier_node(n->n);
-}
-
-/* The next write_batch() calls resize_proxy(). */
-static void mark_proxy(void *arg)
-{
-    const struct view_service *s = https_proxy_service(((struct leader *)arg)->https->o.view);
-
-    if (s != NULL)
-        mark_status(arg, s->o->key);
-}
-
 static bool on_change(void *arg, const struct view_change *c)
 {
     struct leader *l = ((struct https *)arg)->leader;
 
     if (c->kind == VIEW_NODE && qualifies(c->before) != qualifies(c->after))
         https_nodes_add(&l->nodes, c->key);
-    if (may_outdate_proxy(l->https->o.view, c))
-        mark_proxy(l);
     if (c->kind == VIEW_TASK || !route_table_note(l->table, c))
         return false;
     if (c->kind == VIEW_CLUSTER)
@@ -257,7 +211,6 @@ static void start(void *arg)
                                      .failures = &l->failures,
                                      .outcomes = &l->outcomes,
                                      .wake = wake,
-                                     .found_outdated = mark_proxy,
                                      .arg = l };
     add_qualifying_nodes(l);
 }

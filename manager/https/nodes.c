@@ -7,7 +7,6 @@
 #include "common/log/log.h"
 #include "manager/https/policy/proxy_service.h"
 #include "manager/view/https/settings.h"
-#include "manager/view/level.h"
 #include "proto/pb.h"
 
 #define PIECE_BYTES      ((size_t)64 * 1024)
@@ -65,8 +64,6 @@ static void on_message(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len
     }
     if (report->n_failures > 0)
         n->all->wake(n->all->arg);
-    if (report->outdated_task != 0)
-        n->all->found_outdated(n->all->arg);
     route_outcomes_add(n->all->outcomes, report);
     set_report(n, sw_steal(report));
 }
@@ -165,7 +162,7 @@ static bool run_node(struct node *n)
     struct sw_rpc_conn *conn = node_conn(o->conns, n->key);
     struct sw_err err;
 
-    if (vn == NULL || conn == NULL || level_of_node(vn->n) < SW_LEVEL_AVAILABILITY) {
+    if (vn == NULL || conn == NULL) {
         remove_node(n);
         return false;
     }
@@ -215,18 +212,6 @@ bool https_nodes_is_current(const struct https_nodes *all, uint64_t node)
     const struct node *n = sw_map_get(&all->by_key, node);
 
     return n != NULL && n->report != NULL && n->report->applied == n->reader.sequence;
-}
-
-bool https_nodes_need_new_format(const struct https_nodes *all)
-{
-    const struct node *n;
-
-    for (size_t it = 0; (n = sw_map_next(&all->by_key, &it)) != NULL;) {
-        if (n->report != NULL && n->report->outdated_task != 0 &&
-            proxy_task_has_current_format(all->o->view, n->key, n->report->outdated_task))
-            return true;
-    }
-    return false;
 }
 
 void https_nodes_fini(struct https_nodes *all)

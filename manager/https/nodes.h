@@ -18,8 +18,6 @@ struct https_nodes { /* the owner sets all but @by_key; all are borrowed */
     struct route_outcomes *outcomes;
     /** wake() - https_nodes_run() or backend_failures_confirm() has work. */
     void (*wake)(void *arg);
-    /** found_outdated() - https_nodes_need_new_format() may have become true. */
-    void (*found_outdated)(void *arg);
     void *arg;
     struct sw_map by_key;
 };
@@ -32,8 +30,6 @@ void https_nodes_add(struct https_nodes *all, uint64_t node);
 bool https_nodes_run(struct https_nodes *all);
 /** https_nodes_is_current() - true if @node has acknowledged everything that it was sent. */
 bool https_nodes_is_current(const struct https_nodes *all, uint64_t node);
-/** https_nodes_need_new_format() - true if a node reports an outdated proxy that no update is replacing. */
-bool https_nodes_need_new_format(const struct https_nodes *all);
 /** https_nodes_fini() - cancel all streams. The nodes keep what they have. */
 void https_nodes_fini(struct https_nodes *all);
 

@@ -168,10 +168,12 @@ static void check_first_effect(struct deploy *d, const json_t *spec, const json_
     SW_CLEANUP(sw_strs_fini) struct sw_strs keys = { 0 };
 
     for (const struct sw_setting *s = sw_settings; s->key != NULL; s++) {
-        if (s->stack_key != NULL && sw_label_get(&was, s->key) == NULL &&
-            sw_setting_needs_level(s, &next, &was))
-            sw_strs_take(&keys,
-                         sw_asprintf("\"%s: %.200s\"", s->stack_key, sw_label_get(&next, s->key)));
+        const char *value = s->stack_key != NULL ? sw_label_get(&next, s->key) : NULL;
+
+        if (value != NULL && sw_label_get(&was, s->key) == NULL &&
+            (s->type == SW_SETTING_LIST ||
+             sw_setting_value(s->key, value) != sw_setting_value(s->key, NULL)))
+            sw_strs_take(&keys, sw_asprintf("\"%s: %.200s\"", s->stack_key, value));
     }
     if (reserves_gpus(spec) && !reserves_gpus(stored))
         sw_strs_add(&keys, "a reservation of GPUs");

@@ -51,7 +51,6 @@ static int parse_schedule(const char *text, const char *zone_label, struct sw_cr
     char zone[SW_CRON_ZONE_MAX] = "";
     struct sw_err err;
 
-    c->level = has_zone || strchr(text, '?') != NULL ? SW_LEVEL_PLUGINS : SW_LEVEL_SERVICES;
     if (has_zone) {
         const char *name = text + strcspn(text, "=") + 1;
         size_t len = strcspn(name, " \t");

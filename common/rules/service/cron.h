@@ -31,7 +31,6 @@ struct sw_cron {
     enum sw_cron_overlap overlap;
     int64_t deadline_ns; /* how late a run may start; 0: no limit */
     uint64_t history;    /* how many ended runs are kept */
-    enum sw_level level; /* that a manager needs to read the schedule */
 };
 
 extern const struct sw_setting_group sw_cron_group;

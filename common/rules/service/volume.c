@@ -56,17 +56,6 @@ int64_t sw_lost_volume_ns(const char *value)
     return parse_hours(value, &ns) || parse_days(value, &ns) ? ns : SW_LOST_VOLUME_WAIT;
 }
 
-enum sw_level sw_lost_volume_level(const char *value)
-{
-    int64_t ns;
-
-    if (value == NULL)
-        return SW_LEVEL_FIRST;
-    if (parse_hours(value, &ns)) /* days were accepted before they were understood */
-        return SW_LEVEL_DATA;
-    return strcasecmp(value, "wait") == 0 ? SW_LEVEL_ROTATION : SW_LEVEL_FIRST;
-}
-
 static int parse(const struct sw_labels *l, bool *moves, struct sw_label_err *e)
 {
     int64_t choice = 0;

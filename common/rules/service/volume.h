@@ -17,8 +17,6 @@ int sw_lost_volume_check(const struct sw_labels *l, struct sw_label label, struc
 /** sw_lost_volume_ns() - how long a task waits with the label's @value, which is NULL for the
  * default: 0 for "new", SW_LOST_VOLUME_WAIT for "wait" and for an invalid value. */
 int64_t sw_lost_volume_ns(const char *value);
-/** sw_lost_volume_level() - the feature level that managers need to apply @value, which may be NULL. */
-enum sw_level sw_lost_volume_level(const char *value);
 
 /** sw_drain_volume_check() - the check of the label's row. Return: 0; SW_E_INVALID. */
 int sw_drain_volume_check(const struct sw_labels *l, struct sw_label label, struct sw_label_err *e);

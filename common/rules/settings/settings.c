@@ -149,40 +149,6 @@ int sw_setting_check(const struct sw_labels *l, struct sw_label label, struct sw
                                                    : sw_setting_check_value(l, label, e);
 }
 
-/* NULL stands for the default. */
-static bool is_same_value(const struct sw_setting *s, const char *value, const char *other)
-{
-    if (s->type != SW_SETTING_TEXT && s->type != SW_SETTING_LIST)
-        return sw_setting_value(s->key, value) == sw_setting_value(s->key, other);
-    other = other != NULL ? other : s->default_value;
-    return other != NULL && strcmp(value, other) == 0;
-}
-
-bool sw_setting_needs_level(const struct sw_setting *s, const struct sw_labels *l,
-                            const struct sw_labels *was)
-{
-    if (s->level == SW_LEVEL_FIRST || s->level_rule == SW_LEVEL_RULE_DERIVED ||
-        (s->places & SW_ON_SERVICE) == 0)
-        return false;
-    for (size_t i = 0; i < l->n; i++) {
-        struct sw_label label = l->at(l->source, i);
-        struct sw_label_err ignored;
-        struct sw_label old;
-
-        if (!matches(s, label.key) || is_same_value(s, label.value, NULL) ||
-            sw_setting_check(l, label, &ignored) < 0)
-            continue;
-        /* Earlier releases accept "true" in place of the word, and ignore it. */
-        if (s->type == SW_SETTING_BOOL && s->choices != NULL &&
-            strcmp(label.value, s->choices[1]) != 0)
-            continue;
-        old = (struct sw_label){ label.key, sw_label_get(was, label.key) };
-        if (!is_same_value(s, label.value, old.value) || sw_setting_check(was, old, &ignored) < 0)
-            return true;
-    }
-    return false;
-}
-
 const char *sw_setting_place_name(unsigned places)
 {
     static const char *const names[] = { "service", "container", "node",

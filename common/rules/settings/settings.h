@@ -8,7 +8,6 @@
 #ifndef SWARM_COMMON_RULES_SETTINGS_SETTINGS_H
 #define SWARM_COMMON_RULES_SETTINGS_SETTINGS_H
 
-#include "common/base/level.h"
 #include "common/rules/service/labels.h"
 
 #define SW_SETTING_PREFIX     "swarm."
@@ -34,12 +33,6 @@ enum sw_setting_type {
     SW_SETTING_LIST, /* likewise; the items are separated by commas, and the flag can be repeated */
 };
 
-enum sw_level_rule {
-    SW_LEVEL_RULE_RAISE,   /* the nodes must support the level, and the cluster rises to it */
-    SW_LEVEL_RULE_CHECK,   /* the nodes must support it */
-    SW_LEVEL_RULE_DERIVED, /* the label sets a field, and the level is required for that field */
-};
-
 /* Settings that are validated together. If one is invalid, none of them applies. */
 struct sw_setting_group {
     /* Called if a label of the group is present. Return: 0; sw_label_fail(). */
@@ -60,11 +53,8 @@ struct sw_setting {
     /* A check beyond that of the type, or NULL. Return: 0; sw_label_fail(). */
     int (*check)(const struct sw_labels *l, struct sw_label label, struct sw_label_err *e);
     const char *safe_value; /* replaces a stored invalid value; NULL: the default does */
-    enum sw_level level;    /* needed for a valid value other than the default */
-    enum sw_level_rule level_rule;
-    bool workers;  /* every node needs the level, not only the managers */
-    bool any_case; /* of .choices */
-    bool internal; /* set by our programs, not by users */
+    bool any_case;          /* of .choices */
+    bool internal;          /* set by our programs, not by users */
 };
 
 extern const struct sw_setting sw_settings[]; /* ends with a NULL key */
@@ -88,11 +78,6 @@ int sw_setting_check(const struct sw_labels *l, struct sw_label label, struct sw
 /** sw_setting_check_value() - likewise without the group. */
 int sw_setting_check_value(const struct sw_labels *l, struct sw_label label,
                            struct sw_label_err *e);
-
-/** sw_setting_needs_level() - true if the service labels @l put a value of @s into effect that needs
- * its feature level, and that was not in effect with the labels @was. */
-bool sw_setting_needs_level(const struct sw_setting *s, const struct sw_labels *l,
-                            const struct sw_labels *was);
 
 /** sw_setting_place_name() - "service", "container" and so on, for the lowest bit of @places. Static. */
 const char *sw_setting_place_name(unsigned places);

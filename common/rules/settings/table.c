@@ -15,17 +15,15 @@
 
 #define DAY INT64_C(86400) /* seconds */
 
-#define SERVICE(since)     .places = SW_ON_SERVICE, .level = SW_LEVEL_##since
+#define SERVICE            .places = SW_ON_SERVICE
 #define INTERNAL(where)    .places = (where), .internal = true
-#define WORKERS            .workers = true
 #define ANY_CASE           .any_case = true
 #define GROUP(name)        .group = &sw_##name##_group
 #define RANGE(low, high)   .min = (low), .max = (high)
 #define SECONDS(low, high) RANGE(SW_NS_PER_S *(low), SW_NS_PER_S *(high))
 #define CHOICES(...)       .choices = ((const char *const[]){ __VA_ARGS__, NULL })
-#define HOST_IP                                                                                    \
-    SERVICE(NETWORK), WORKERS, .level_rule = SW_LEVEL_RULE_DERIVED, .check = check_host_ip
-#define ROUTE SERVICE(AVAILABILITY), .level_rule = SW_LEVEL_RULE_DERIVED, .check = check_route
+#define HOST_IP            SERVICE, .check = check_host_ip
+#define ROUTE              SERVICE, .check = check_route
 
 #define LABEL(name, kind, value, text, ...)                                                        \
     { .key = (name),                                                                               \

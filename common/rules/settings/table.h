@@ -14,113 +14,108 @@
 #define SW_SETTINGS(FLAG, LABEL)                                                                   \
     /* scheduled jobs */                                                                           \
     FLAG("swarm.cron", TEXT, NULL, "cron", "schedule",                                             \
-         "Run as a job on a crontab schedule, such as \"30 2 * * *\"", SERVICE(SERVICES), GROUP(cron)) \
+         "Run as a job on a crontab schedule, such as \"30 2 * * *\"", SERVICE, GROUP(cron))       \
     FLAG("swarm.cron.timezone", TEXT, "UTC", "cron-timezone", "zone",                              \
-         "Time zone of the schedule", SERVICE(SERVICES), GROUP(cron))                              \
+         "Time zone of the schedule", SERVICE, GROUP(cron))                                        \
     FLAG("swarm.cron.overlap", CHOICE, "skip", "cron-overlap", NULL,                               \
          "Action if the previous run has not ended (\"skip\", \"wait\", \"replace\", \"allow\")",  \
-         SERVICE(SERVICES), GROUP(cron), CHOICES("skip", "wait", "replace", "allow"))              \
+         SERVICE, GROUP(cron), CHOICES("skip", "wait", "replace", "allow"))                        \
     FLAG("swarm.cron.deadline", DURATION, NULL, "cron-deadline", "duration",                       \
          "How late a scheduled run may start (default no limit)",                                  \
-         SERVICE(SERVICES), GROUP(cron), SECONDS(1, 366 * DAY))                                    \
+         SERVICE, GROUP(cron), SECONDS(1, 366 * DAY))                                              \
     FLAG("swarm.cron.timeout", DURATION, NULL, "cron-timeout", "duration",                         \
          "Stop and fail a run that takes longer than this (default no limit)",                     \
-         SERVICE(PLUGINS), SECONDS(1, 366 * DAY), .check = sw_cron_timeout_check)                  \
+         SERVICE, SECONDS(1, 366 * DAY), .check = sw_cron_timeout_check)                           \
     FLAG("swarm.cron.history", NUMBER, "5", "cron-history", "uint",                                \
-         "Number of ended runs to keep", SERVICE(SERVICES), GROUP(cron), RANGE(1, 100))            \
-    /* autoscaling; an earlier worker reports no usage, and a window needs three samples */        \
+         "Number of ended runs to keep", SERVICE, GROUP(cron), RANGE(1, 100))                      \
+    /* autoscaling; a window needs three samples */                                                \
     FLAG("swarm.autoscale.max", NUMBER, NULL, "autoscale-max", "uint",                             \
          "Scale automatically up to this number of replicas",                                      \
-         SERVICE(SERVICES), WORKERS, GROUP(autoscale), RANGE(1, SW_AUTOSCALE_REPLICAS_MAX))        \
+         SERVICE, GROUP(autoscale), RANGE(1, SW_AUTOSCALE_REPLICAS_MAX))                           \
     FLAG("swarm.autoscale.min", NUMBER, "1", "autoscale-min", "uint",                              \
          "Scale automatically down to this number of replicas",                                    \
-         SERVICE(SERVICES), WORKERS, GROUP(autoscale), RANGE(1, SW_AUTOSCALE_REPLICAS_MAX))        \
+         SERVICE, GROUP(autoscale), RANGE(1, SW_AUTOSCALE_REPLICAS_MAX))                           \
     FLAG("swarm.autoscale.cpu", TEXT, NULL, "autoscale-cpu", "target",                             \
-         "CPU usage of a task to scale to (70% or 0.5)",                                           \
-         SERVICE(SERVICES), WORKERS, GROUP(autoscale))                                             \
+         "CPU usage of a task to scale to (70% or 0.5)", SERVICE, GROUP(autoscale))                \
     FLAG("swarm.autoscale.memory", TEXT, NULL, "autoscale-memory", "target",                       \
-         "Memory usage of a task to scale to (70% or 256M)",                                       \
-         SERVICE(SERVICES), WORKERS, GROUP(autoscale))                                             \
+         "Memory usage of a task to scale to (70% or 256M)", SERVICE, GROUP(autoscale))            \
     FLAG("swarm.autoscale.window", DURATION, "5m", "autoscale-window", "duration",                 \
          "How long usage must stay low before scaling down",                                       \
-         SERVICE(SERVICES), WORKERS, GROUP(autoscale), SECONDS(3, DAY))                            \
+         SERVICE, GROUP(autoscale), SECONDS(3, DAY))                                               \
     FLAG("swarm.autoscale.up-window", DURATION, "15s", "autoscale-up-window", "duration",          \
          "How long usage must stay high before scaling up",                                        \
-         SERVICE(SERVICES), WORKERS, GROUP(autoscale), SECONDS(3, DAY))                            \
+         SERVICE, GROUP(autoscale), SECONDS(3, DAY))                                               \
     FLAG("swarm.autoscale.warm-up", DURATION, "1m", "autoscale-warm-up", "duration",               \
          "How long the high CPU usage of a new task is ignored",                                   \
-         SERVICE(PLUGINS), SECONDS(0, DAY), .check = check_warm_up)                                \
+         SERVICE, SECONDS(0, DAY), .check = check_warm_up)                                         \
     /* start order, restarts and updates */                                                        \
     FLAG("swarm.depends-on", LIST, NULL, "depends-on", "service",                                  \
          "Start tasks only after this service (NAME[:started|healthy|completed][:optional])",      \
-         SERVICE(SERVICES), .check = sw_dependencies_check, .stack_key = "depends_on")             \
+         SERVICE, .check = sw_dependencies_check, .stack_key = "depends_on")                       \
     FLAG("swarm.restart.max-delay", DURATION, NULL, "restart-max-delay", "duration",               \
          "Double the restart delay after each exit, up to this limit",                             \
-         SERVICE(SERVICES), GROUP(restart), SECONDS(1, DAY))                                       \
+         SERVICE, GROUP(restart), SECONDS(1, DAY))                                                 \
     FLAG("swarm.restart.reset-after", DURATION, "1m", "restart-reset-after", "duration",           \
          "Return to the initial restart delay after a task has run this long",                     \
-         SERVICE(SERVICES), GROUP(restart), SECONDS(1, DAY))                                       \
+         SERVICE, GROUP(restart), SECONDS(1, DAY))                                                 \
     FLAG("swarm.update.deadline", DURATION, NULL, "update-deadline", "duration",                   \
          "Fail an update or creation that takes longer than this",                                 \
-         SERVICE(SERVICES), GROUP(update), SECONDS(1, 365 * DAY))                                  \
+         SERVICE, GROUP(update), SECONDS(1, 365 * DAY))                                            \
     FLAG("swarm.update.pause-after", NUMBER, NULL, "update-pause-after", "uint",                   \
          "Pause an update after this many tasks until it is promoted",                             \
-         SERVICE(SERVICES), GROUP(update), RANGE(1, UINT32_MAX))                                   \
-    /* exclusive tasks; the scheduler avoids workers that do not support them */                   \
+         SERVICE, GROUP(update), RANGE(1, UINT32_MAX))                                             \
+    /* exclusive tasks */                                                                          \
     FLAG("swarm.exclusive", BOOL, NULL, "exclusive", NULL,                                         \
          "Never run two tasks of a replica at once (default for one replica on network storage)",  \
-         SERVICE(DATA), .safe_value = "true")                                                      \
+         SERVICE, .safe_value = "true")                                                            \
     FLAG("swarm.exclusive.lease", DURATION, "1m", "exclusive-lease", "duration",                   \
          "How long an exclusive task may run without contact with the managers",                   \
-         SERVICE(DATA), SECONDS(2, 3600))                                                          \
+         SERVICE, SECONDS(2, 3600))                                                                \
     /* placement */                                                                                \
     FLAG("swarm.affinity", LIST, NULL, "affinity", "service",                                      \
-         "Run tasks only on nodes that have a task of this service",                               \
-         SERVICE(SERVICES), GROUP(placement))                                                      \
+         "Run tasks only on nodes that have a task of this service", SERVICE, GROUP(placement))    \
     FLAG("swarm.anti-affinity", LIST, NULL, "anti-affinity", "service",                            \
-         "Keep tasks on other nodes than the tasks of this service",                               \
-         SERVICE(SERVICES), GROUP(placement))                                                      \
+         "Keep tasks on other nodes than the tasks of this service", SERVICE, GROUP(placement))    \
     FLAG("swarm.placement.strategy", CHOICE, "spread", "placement-strategy", NULL,                 \
          "Prefer the emptiest or the fullest node (\"spread\", \"pack\")",                         \
-         SERVICE(SERVICES), GROUP(placement), CHOICES("spread", "pack"))                           \
+         SERVICE, GROUP(placement), CHOICES("spread", "pack"))                                     \
     FLAG("swarm.rebalance", BOOL, NULL, "rebalance", NULL,                                         \
-         "Move running tasks to nodes that join or return", SERVICE(SERVICES), GROUP(placement))   \
+         "Move running tasks to nodes that join or return", SERVICE, GROUP(placement))             \
     FLAG("swarm.rebalance.delay", DURATION, "10s", "rebalance-delay", "duration",                  \
-         "Time from a change until tasks are moved",                                               \
-         SERVICE(SERVICES), GROUP(placement), SECONDS(1, DAY))                                     \
+         "Time from a change until tasks are moved", SERVICE, GROUP(placement), SECONDS(1, DAY))   \
     FLAG("swarm.rebalance.parallelism", NUMBER, "1", "rebalance-parallelism", "uint",              \
          "Maximum number of tasks moved simultaneously",                                           \
-         SERVICE(SERVICES), GROUP(placement), RANGE(1, SW_REBALANCE_PARALLELISM_MAX))              \
-    /* host options; the scheduler avoids workers that do not support them */                      \
+         SERVICE, GROUP(placement), RANGE(1, SW_REBALANCE_PARALLELISM_MAX))                        \
+    /* host options */                                                                             \
     FLAG("swarm.devices", LIST, NULL, "device", "device",                                          \
          "Add a device of the node (PATH[:PATH][:rwm] or a CDI name); an update replaces the list", \
-         SERVICE(SERVICES), GROUP(host_options), .stack_key = "devices")                           \
+         SERVICE, GROUP(host_options), .stack_key = "devices")                                     \
     FLAG("swarm.privileged", BOOL, NULL, "privileged", NULL,                                       \
          "Give the tasks all capabilities and devices",                                            \
-         SERVICE(SERVICES), GROUP(host_options), .stack_key = "privileged")                        \
+         SERVICE, GROUP(host_options), .stack_key = "privileged")                                  \
     FLAG("swarm.shm-size", SIZE, NULL, "shm-size", "bytes",                                        \
-         "Size of /dev/shm", SERVICE(SERVICES), GROUP(host_options), .stack_key = "shm_size")      \
+         "Size of /dev/shm", SERVICE, GROUP(host_options), .stack_key = "shm_size")                \
     FLAG("swarm.ipc", CHOICE, "private", "ipc", "mode",                                            \
-         "IPC namespace (\"private\", \"shareable\", \"host\", \"none\")", SERVICE(SERVICES),      \
+         "IPC namespace (\"private\", \"shareable\", \"host\", \"none\")", SERVICE,                \
          GROUP(host_options), CHOICES("private", "host", "shareable", "none"), .stack_key = "ipc") \
     FLAG("swarm.pid", CHOICE, "private", "pid", "mode",                                            \
          "PID namespace (\"private\", \"host\")",                                                  \
-         SERVICE(SERVICES), GROUP(host_options), CHOICES("private", "host"), .stack_key = "pid")   \
+         SERVICE, GROUP(host_options), CHOICES("private", "host"), .stack_key = "pid")             \
     /* local volumes */                                                                            \
     LABEL("swarm.follow-volume", BOOL, "true",                                                     \
-          "Run a task on the node that has its local volumes", SERVICE(FIRST))                     \
+          "Run a task on the node that has its local volumes", SERVICE)                            \
     LABEL("swarm.lost-volume", TEXT, "wait",                                                       \
           "How long a task waits for the node with its data (\"new\", \"wait\" or a duration)",    \
-          SERVICE(ROTATION), .level_rule = SW_LEVEL_RULE_DERIVED, .check = sw_lost_volume_check,   \
+          SERVICE, .check = sw_lost_volume_check,                                                  \
           .safe_value = "wait")                                                                    \
     LABEL("swarm.drain-volume", BOOL, "move",                                                      \
           "What a drain does with local volumes",                                                  \
-          SERVICE(OPERATIONS), CHOICES("leave", "move"), .check = sw_drain_volume_check)           \
+          SERVICE, CHOICES("leave", "move"), .check = sw_drain_volume_check)                       \
     LABEL("swarm.volume-group", LIST, NULL,                                                        \
-          "Run all tasks on the node that has these local volumes", SERVICE(FIRST))                \
+          "Run all tasks on the node that has these local volumes", SERVICE)                       \
     LABEL("swarm.mount.*", CHOICE, NULL,                                                           \
           "Declare what the mount holds whose path in the container ends the key",                 \
-          SERVICE(FIRST), CHOICES("data", "disposable", "shared", "backup"), ANY_CASE,             \
+          SERVICE, CHOICES("data", "disposable", "shared", "backup"), ANY_CASE,                    \
           .check = sw_mount_label_check)                                                           \
     /* backups */                                                                                  \
     LABEL("swarm.backup", CHOICE, "on",                                                            \
@@ -152,20 +147,20 @@
     LABEL("swarm.host-ip.*", TEXT, NULL,                                                           \
           "Address of one published port, whose number ends the key", HOST_IP)                     \
     LABEL("swarm.prefer-local", BOOL, NULL,                                                        \
-          "Send new connections to tasks on the same node if it has any", SERVICE(FIRST))          \
+          "Send new connections to tasks on the same node if it has any", SERVICE)                 \
     /* HTTPS */                                                                                    \
     LABEL("swarm.route", TEXT, NULL, "Serve the service at HOST[/PATH][,OPTION...]", ROUTE)        \
     LABEL("swarm.route.*", TEXT, NULL, "A further route; any name may end the key", ROUTE)         \
     LABEL("swarm.expected-status", NUMBER, NULL,                                                   \
           "HTTP status that does not count as a failure of the service's routes",                  \
-          SERVICE(FIRST), RANGE(499, 599))                                                         \
+          SERVICE, RANGE(499, 599))                                                                \
     LABEL("swarm.https", BOOL, NULL,                                                               \
           "Let this worker run the HTTPS proxy and hold its private keys", .places = SW_ON_NODE)   \
     /* containers and nodes */                                                                     \
     LABEL("swarm.clamp-ulimits", BOOL, "false",                                                    \
-          "Lower a ulimit to the hard limit of a node that cannot raise it", SERVICE(FIRST))       \
+          "Lower a ulimit to the hard limit of a node that cannot raise it", SERVICE)              \
     LABEL("swarm.resume-after-reboot", BOOL, "true",                                               \
-          "Start an interrupted task again, whatever its restart policy is", SERVICE(FIRST))       \
+          "Start an interrupted task again, whatever its restart policy is", SERVICE)              \
     LABEL("swarm.userns", CHOICE, NULL,                                                            \
           "Run with or without a user namespace, whatever the node's default is",                  \
           .places = SW_ON_CONTAINER | SW_ON_SERVICE, CHOICES("remap", "host"), ANY_CASE,           \

@@ -30,7 +30,7 @@
 #include "manager/view/resource/resource.h"
 #include "proto/pb.h"
 
-#define COMMIT_ATTEMPTS 3 /* raising the feature level races with other changes of the cluster */
+#define COMMIT_ATTEMPTS 3 /* the commit races with the records of a backup that is running */
 
 enum setup_state {
     SETUP_NEW,
@@ -138,9 +138,9 @@ static int propose(struct setup *s, struct sw_err *err)
     if (stored_version(s->a->view) != s->base_version)
         return sw_err_set(err, SW_E_CONFLICT, "the schedule was changed meanwhile: try again");
     x = txn_new(proposer_keys(proposer), sw_now_ns(), proposer_random());
-    if ((s->old_keys != NULL
-             ? backup_record_new_key(s->a->view, s->schedule, x, err)
-             : backup_record_schedule(s->a->view, s->schedule, s->survey, x, err)) < 0) {
+    if (s->old_keys == NULL) {
+        backup_record_schedule(s->a->view, s->schedule, s->survey, x);
+    } else if (backup_record_new_key(s->a->view, s->schedule, x, err) < 0) {
         txn_free(x);
         return err->code;
     }
@@ -255,7 +255,7 @@ static int read_body(const struct api *a, const struct http_request *req, json_t
     node = json_string_value(json_object_get(*body, "NodeID"));
     if (node == NULL || view_by_id(a->view, VIEW_NODE, node) == NULL)
         return sw_err_set(err, SW_E_INVALID, "NodeID is not the ID of a node");
-    if (backup_schedule(a->view) == NULL && level_check(a->view, &backup_tiers_feature, err) == 0)
+    if (backup_schedule(a->view) == NULL)
         backup_schedule_add_default_tiers(*body);
     return 0;
 }
@@ -290,11 +290,9 @@ void api_on_backup_setup(struct http_request *req, void *arg)
 
     if (!api_enter(a, req))
         return;
-    if (read_body(a, req, &body, &err) < 0 || level_check(a->view, &backup_feature, &err) < 0 ||
+    if (read_body(a, req, &body, &err) < 0 ||
         backup_schedule_merge(backup_schedule(a->view), body, backups_new_password(a->o.backups),
-                              sw_now_ns(), &schedule, &err) < 0 ||
-        (backup_schedule_has_tiers(schedule) &&
-         level_check(a->view, &backup_tiers_feature, &err) < 0)) {
+                              sw_now_ns(), &schedule, &err) < 0) {
         http_reply_err(req, &err);
         return;
     }

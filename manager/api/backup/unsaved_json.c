@@ -4,7 +4,6 @@
 #include "common/base/alloc.h"
 #include "manager/backup/data_places/data_places.h"
 #include "manager/status/why/text.h"
-#include "manager/view/level.h"
 #include "manager/volume/record.h"
 
 /* Return: NULL if there is nothing to say; otherwise release it with sw_free(). */
@@ -22,8 +21,6 @@ static char *reason_of(const struct data_place *p)
         return sw_asprintf("set the service label " SW_LABEL_MOUNT
                            "%s=backup to save it, or =disposable to leave it out",
                            p->target);
-    if (level_of_node(p->node->n) < SW_LEVEL_BACKUPS)
-        return sw_strdup("the node must be upgraded first");
     if (anonymous && p->ended)
         return sw_strdup("its task has ended, and a backup has at most the newest data of each "
                          "slot; import it into a named volume");

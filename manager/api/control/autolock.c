@@ -5,13 +5,11 @@
 #include "common/crypto/secret.h"
 #include "common/crypto/token.h"
 #include "manager/api/control/submit.h"
-#include "manager/view/level.h"
 #include "proto/pb.h"
 
 int control_autolock(struct control *c, const struct control_cluster_update *u, struct txn *x,
                      struct sw_err *err)
 {
-    static const struct level_feature autolock = { "autolock", SW_LEVEL_ROTATION, false };
     const Swarm__V1__Cluster *now = view_cluster(c->view);
     bool was_on = now->spec != NULL && now->spec->autolock;
     bool on = u->spec != NULL ? u->spec->autolock : was_on;
@@ -21,8 +19,7 @@ int control_autolock(struct control *c, const struct control_cluster_update *u, 
 
     if (on == was_on && !(on && u->rotate_unlock_key))
         return 0;
-    if (level_use(c->view, &autolock, x, err) < 0 ||
-        c->prepare_lock(c->arg, &next.generation, err) < 0)
+    if (c->prepare_lock(c->arg, &next.generation, err) < 0)
         return err->code;
     copy = txn_edit(x, view_object(c->view, now->meta->key));
     if (on) {

@@ -7,13 +7,10 @@
 #include "common/crypto/token.h"
 #include "manager/api/control/submit.h"
 #include "manager/api/control/volume_defaults.h"
-#include "manager/view/level.h"
 #include "proto/pb.h"
 
 #define DATA_KEY_PERIOD_MIN_NS (10 * SW_NS_PER_S)
 #define PERIOD_MAX_NS          (100ll * 365 * 24 * 3600 * SW_NS_PER_S)
-
-static const struct level_feature new_root = { "rotating the root", SW_LEVEL_ROTATION, true };
 
 static int rotate(ProtobufCBinaryData *field)
 {
@@ -60,9 +57,6 @@ int control_validate_cluster(const Swarm__V1__ClusterSpec *s, const Swarm__V1__C
     return volume_defaults_check(s, was, err);
 }
 
-const struct level_feature control_default_log_driver = { "a default log driver", SW_LEVEL_PLUGINS,
-                                                          true };
-
 static void update_free(void *op)
 {
     pb_free(((struct control_cluster_update *)op)->spec);
@@ -90,14 +84,6 @@ static int update_make(struct control *c, void *op, const struct view_object *o,
 
     if (r == 0 && u->spec != NULL)
         r = control_validate_cluster(u->spec, cur->spec, err);
-    if (r == 0 && u->spec != NULL && cur->spec != NULL &&
-        u->spec->force_rotate != cur->spec->force_rotate)
-        r = level_use(c->view, &new_root, x, err);
-    if (r == 0 && u->spec != NULL)
-        r = volume_defaults_use(c->view, u->spec, x, err);
-    if (r == 0 && u->spec != NULL && u->spec->default_log_driver != NULL &&
-        (cur->spec == NULL || cur->spec->default_log_driver == NULL))
-        r = level_use(c->view, &control_default_log_driver, x, err);
     if (r == 0)
         r = control_autolock(c, u, x, err);
     if (r < 0)

@@ -63,7 +63,7 @@ int control_service_remove(struct control *c, const char *what, control_done *do
                            struct sw_err *err);
 
 /** control_service_run() - start a run of the job @what now. The id that @done gets is the run's
- * iteration, in decimal. The errors are those of view_find(), level_use() and manual_run_start(). */
+ * iteration, in decimal. The errors are those of view_find() and manual_run_start(). */
 int control_service_run(struct control *c, const char *what, control_done *done, void *arg,
                         struct sw_err *err);
 
@@ -80,7 +80,7 @@ struct control_service_request {
 };
 /** control_service_act() - apply the action of @r (copied) to its service. The errors are
  * SW_E_INVALID for a job that does not support it, SW_E_CONFLICT if the state of its update does not
- * allow it, and those of view_find() and level_use(). */
+ * allow it, and those of view_find(). */
 int control_service_act(struct control *c, const struct control_service_request *r,
                         control_done *done, void *arg, struct sw_err *err);
 
@@ -139,8 +139,6 @@ struct control_cluster_update {
 };
 int control_cluster_update(struct control *c, const struct control_cluster_update *u,
                            control_done *done, void *arg, struct sw_err *err);
-/* What ClusterSpec.default_log_driver needs. */
-extern const struct level_feature control_default_log_driver;
 
 /* ---- secrets and configs --------------------------------------------------------------------- */
 

@@ -15,17 +15,6 @@
 #define INVALID      "rpc error: code = InvalidArgument desc = "
 #define SOURCE(name) SWARM__V1__PORT_CONFIG__SOURCE__##name
 
-const struct level_feature host_ip_feature = { "publishing a port on a host address",
-                                               SW_LEVEL_NETWORK, true };
-
-bool host_ip_is_used(const Swarm__V1__ServiceSpec *spec)
-{
-    for (size_t i = 0; spec->endpoint != NULL && i < spec->endpoint->n_ports; i++)
-        if (spec->endpoint->ports[i]->host_ip[0] != '\0')
-            return true;
-    return false;
-}
-
 static bool is_default_loopback(const Swarm__V1__PortConfig *p)
 {
     return p->source == SOURCE(DEFAULT) && closed_ports_database(p) != NULL &&

@@ -24,9 +24,7 @@
 
 #include "common/base/err.h"
 #include "common/base/strs.h"
-#include "manager/view/level.h"
-
-extern const struct level_feature host_ip_feature;
+#include "manager/view/view.h"
 
 /**
  * host_ip_resolve() - set the address of each port of @spec, in canonical form
@@ -52,9 +50,6 @@ bool host_ip_is_deploy(const Swarm__V1__ServiceSpec *spec);
  */
 int host_ip_decide(const struct view *v, Swarm__V1__ServiceSpec *spec,
                    const Swarm__V1__ServiceSpec *current, bool is_deploy, struct sw_err *err);
-
-/** host_ip_is_used() - whether a port of @spec has an address. */
-bool host_ip_is_used(const Swarm__V1__ServiceSpec *spec);
 
 /** host_ip_warn() - append to @out a text for each address in the resolved @spec that no node is
  * known to have, and for the ports that the default closes. @current: as above. */

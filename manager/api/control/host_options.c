@@ -41,12 +41,6 @@ static void store(Swarm__V1__ContainerSpec *c, const struct sw_host_options *o)
     }
 }
 
-static const Swarm__V1__Resources *reservations_of(const Swarm__V1__ServiceSpec *spec)
-{
-    return spec != NULL && spec->task->resources != NULL ? spec->task->resources->reservations
-                                                         : NULL;
-}
-
 void host_options_resolve(Swarm__V1__ServiceSpec *spec)
 {
     SW_CLEANUP(sw_host_options_fini) struct sw_host_options o = { 0 };
@@ -57,29 +51,4 @@ void host_options_resolve(Swarm__V1__ServiceSpec *spec)
     pb_free(sw_steal(c->host_options));
     if (sw_host_options_parse(&labels, &o, &e) == 0)
         store(c, &o);
-}
-
-const struct level_feature *host_options_reservation_feature(const Swarm__V1__ServiceSpec *spec)
-{
-    static const struct level_feature feature = { "reserving all or a named generic resource",
-                                                  SW_LEVEL_SERVICES, false };
-    const Swarm__V1__Resources *r = spec->task != NULL ? reservations_of(spec) : NULL;
-
-    for (size_t i = 0; r != NULL && i < r->n_generic; i++) {
-        if (r->generic[i]->count == SW_GENERIC_ALL || r->generic[i]->value[0] != '\0')
-            return &feature;
-    }
-    return NULL;
-}
-
-int host_options_use(const struct view *v, const Swarm__V1__ServiceSpec *spec, struct txn *x,
-                     struct sw_err *err)
-{
-    static const struct level_feature options = { "a service with devices or host options",
-                                                  SW_LEVEL_SERVICES, false };
-    const struct level_feature *reservation = host_options_reservation_feature(spec);
-
-    if (reservation != NULL)
-        return level_use(v, reservation, x, err);
-    return spec->task->container->host_options != NULL ? level_use(v, &options, x, err) : 0;
 }

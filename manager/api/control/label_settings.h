@@ -5,8 +5,7 @@
 #define SWARM_MANAGER_API_CONTROL_LABEL_SETTINGS_H
 
 #include "common/base/buf.h"
-#include "common/base/strs.h"
-#include "manager/view/level.h"
+#include "manager/view/view.h"
 
 /** label_settings_drop_cycles() - remove swarm.depends-on and swarm.affinity from @spec if their new
  * value closes a cycle, in which no task could start. A request with such a label is refused, but a
@@ -17,17 +16,5 @@ void label_settings_drop_cycles(const struct view *v, Swarm__V1__ServiceSpec *sp
 /** label_settings_find_cycles() - append a line to @lines for each label that would be removed. */
 void label_settings_find_cycles(const struct view *v, const Swarm__V1__ServiceSpec *spec,
                                 const Swarm__V1__ServiceSpec *was, struct sw_buf *lines);
-
-struct sw_labels;
-
-/** label_settings_warn_of_level() - add a warning for each setting in @labels that is accepted
- * although a manager is too old for it. */
-void label_settings_warn_of_level(const struct view *v, const struct sw_labels *labels,
-                                  struct sw_strs *warnings);
-
-/** label_settings_use() - level_use() for each setting that @spec puts into effect, or only
- * level_check() if @x is NULL. @spec need not be validated. Return: as level_use(). */
-int label_settings_use(const struct view *v, const Swarm__V1__ServiceSpec *spec,
-                       const Swarm__V1__ServiceSpec *was, struct txn *x, struct sw_err *err);
 
 #endif

@@ -13,7 +13,6 @@
 #include "manager/api/control/rollback.h"
 #include "manager/api/control/submit.h"
 #include "manager/service/allocator/ingress.h"
-#include "manager/view/level.h"
 #include "manager/view/subnets.h"
 #include "manager/volume/replicated/record.h"
 #include "proto/pb.h"
@@ -79,22 +78,11 @@ static bool is_known_driver(const Swarm__V1__NetworkSpec *spec)
            strcmp(spec->driver, "ipvlan") == 0;
 }
 
-static int use_level(const struct view *v, const Swarm__V1__NetworkSpec *spec, struct txn *x,
-                     struct sw_err *err)
-{
-    static const struct level_feature node_local = { "a local network with the scope swarm",
-                                                     SW_LEVEL_NETWORK, true };
-
-    return spec->node_local ? level_use(v, &node_local, x, err)
-                            : network_ipam_use_level(v, spec, x, err);
-}
-
 int control_network_create(struct control *c, Swarm__V1__NetworkSpec *spec, control_done *done,
                            void *arg, struct sw_err *err)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__Network *n = pb_new(&swarm__v1__network__descriptor);
     struct sw_err why;
-    struct txn *x;
     int r;
 
     if (n == NULL) {
@@ -123,12 +111,7 @@ int control_network_create(struct control *c, Swarm__V1__NetworkSpec *spec, cont
         r = network_ipam_check(c->view, spec, err);
     if (r < 0)
         return r;
-    x = control_txn(c);
-    if (use_level(c->view, spec, x, err) < 0) {
-        txn_free(x);
-        return err->code;
-    }
-    return control_create_in(c, x, VIEW_NETWORK, sw_steal(n), done, arg, err);
+    return control_create(c, VIEW_NETWORK, sw_steal(n), done, arg, err);
 }
 
 const struct view_object *control_ingress(const struct view *v)

@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "manager/view/level.h"
 #include "manager/view/subnets.h"
 
 #define INVALID "rpc error: code = InvalidArgument desc = "
@@ -159,20 +158,4 @@ int network_ipam_check(const struct view *v, const Swarm__V1__NetworkSpec *spec,
             return err->code;
     }
     return check_ip6(v, spec, err);
-}
-
-int network_ipam_use_level(const struct view *v, const Swarm__V1__NetworkSpec *spec, struct txn *x,
-                           struct sw_err *err)
-{
-    static const struct level_feature ip6 = { "IPv6 on an overlay network", SW_LEVEL_NETWORK,
-                                              true };
-    static const struct level_feature subnets = { "a network with several subnets",
-                                                  SW_LEVEL_NETWORK, true };
-    static const struct level_feature reserved = { "an auxiliary address", SW_LEVEL_NETWORK,
-                                                   false };
-    const Swarm__V1__IpamConfig *first = network_config4(spec, 0);
-
-    if (network_needs_new_nodes(spec))
-        return level_use(v, spec->ipv6 ? &ip6 : &subnets, x, err);
-    return first != NULL && first->n_reserved > 0 ? level_use(v, &reserved, x, err) : 0;
 }

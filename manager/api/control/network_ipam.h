@@ -9,8 +9,5 @@
  * against each other, its MTU and the networks in @v. Return: 0; SW_E_INVALID; SW_E_UNSUPPORTED. */
 int network_ipam_check(const struct view *v, const Swarm__V1__NetworkSpec *spec,
                        struct sw_err *err);
-/** network_ipam_use_level() - level_use() for what @spec needs. Return: 0 or its errors. */
-int network_ipam_use_level(const struct view *v, const Swarm__V1__NetworkSpec *spec, struct txn *x,
-                           struct sw_err *err);
 
 #endif

@@ -113,14 +113,9 @@ int control_node_update(struct control *c, const char *what, uint64_t version,
     return control_change(c, &how, what, u, done, arg, err);
 }
 
-/* The cluster's level is not raised, because a manager that is downgraded later only ignores the record. */
 static int check_new_reboot(const struct view *v, const Swarm__V1__Node *n,
                             const Swarm__V1__NodeReboot *plan, struct sw_err *err)
 {
-    static const struct level_feature feature = { "a planned reboot", SW_LEVEL_PROXY, false };
-
-    if (level_check(v, &feature, err) < 0)
-        return err->code;
     if (n->status == NULL || plan->boot_id[0] == '\0' ||
         strcmp(n->status->boot_id, plan->boot_id) != 0)
         return sw_err_set(err, SW_E_CONFLICT, "BootID is not the node's current boot ID");

@@ -8,16 +8,11 @@
 #include "common/template/service.h"
 #include "manager/api/control/submit.h"
 #include "manager/api/control/templates.h"
-#include "manager/view/level.h"
 #include "manager/view/revision.h"
 #include "manager/view/spec_history.h"
-#include "manager/view/status.h"
 #include "proto/pb.h"
 
 #define STACK_LABEL "com.docker.stack.namespace"
-
-static const struct level_feature feature = { "new content for a secret or config",
-                                              SW_LEVEL_ROTATION, false };
 
 /* Points every reference of @t to @key at revision @to. Revision 1 is left implicit, as earlier
  * versions store it. */
@@ -76,22 +71,6 @@ static bool is_skipped(const Swarm__V1__Service *s, const struct control_data_up
 
     return (s->job_status != NULL && s->cron == NULL) ||
            (!u->all_users && stack != NULL && its != NULL && strcmp(stack, its) == 0);
-}
-
-static int check_nodes(const struct view_service *s, struct sw_err *err)
-{
-    sw_list_each(l, &s->tasks)
-    {
-        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
-        const Swarm__V1__NodeDescription *d = t->node != NULL ? t->node->n->description : NULL;
-
-        if (d != NULL && !d->reloads_files && status_wanted(t->t))
-            return sw_err_set(err, SW_E_PRECONDITION,
-                              "service %s runs on node %s, whose version can't replace the files "
-                              "of a running task: upgrade it, or update without a signal",
-                              s->s->spec->annotations->name, d->hostname);
-    }
-    return 0;
 }
 
 /* With a signal, the specifications of the existing tasks are changed along with the service's. The
@@ -167,11 +146,9 @@ int rotate_content(const struct view *v, const struct view_object *o,
     to.signal = u->signal;
     if (control_data_is_new(o, u)) {
         /* A secret can be any file, such as an archive of a project with its Compose file. */
-        if ((o->kind == VIEW_CONFIG &&
-             sw_template_check_driver(u->templating, sw_tmpl_bytes(u->data.data, u->data.len),
-                                      err) < 0) ||
-            templates_use_content(v, u->templating, u->data, x, err) < 0 ||
-            level_use(v, &feature, x, err) < 0)
+        if (o->kind == VIEW_CONFIG &&
+            sw_template_check_driver(u->templating, sw_tmpl_bytes(u->data.data, u->data.len), err) <
+                0)
             return err->code;
         replace(o, u, x);
         to.number++;
@@ -190,8 +167,6 @@ int rotate_content(const struct view *v, const struct view_object *o,
                               "service %s has this %s in a variable, which cannot change in a "
                               "running task: update without a signal",
                               s->o->name, o->kind == VIEW_SECRET ? "secret" : "config");
-        if (to.signal != 0 && check_nodes(s, err) < 0)
-            return err->code;
         update_service(s, o->key, &to, u->author, x);
     }
     return 0;

@@ -14,14 +14,12 @@
 #include "manager/api/control/label_settings.h"
 #include "manager/api/control/mount_options.h"
 #include "manager/api/control/names.h"
-#include "manager/api/control/network_settings.h"
 #include "manager/api/control/port_index.h"
 #include "manager/api/control/refusals.h"
 #include "manager/api/control/replicated/mounts.h"
 #include "manager/api/control/rollback.h"
 #include "manager/api/control/rotate.h"
 #include "manager/api/control/submit.h"
-#include "manager/api/control/templates.h"
 #include "manager/api/control/volume_warnings.h"
 #include "manager/https/policy/labels.h"
 #include "manager/https/policy/proxy_service.h"
@@ -30,7 +28,6 @@
 #include "manager/service/scheduler/closed_ports.h"
 #include "manager/storage/use/use.h"
 #include "manager/view/cron_job.h"
-#include "manager/view/level.h"
 #include "manager/view/predicates.h"
 #include "manager/view/rollout.h"
 #include "manager/view/spec_compare.h"
@@ -276,8 +273,6 @@ static int check(struct control *c, Swarm__V1__ServiceSpec *spec, const Swarm__V
 
 #define NAME_TRIES 16
 
-static const struct level_feature rename_feature = { "a renamed service", SW_LEVEL_MOUNTS, false };
-
 /* A service whose user gave no name gets one, as with Docker's daemon. */
 static int give_name(struct control *c, Swarm__V1__ServiceSpec *spec, struct sw_err *err)
 {
@@ -308,8 +303,6 @@ int control_service_create(struct control *c, Swarm__V1__ServiceSpec *spec,
                            struct sw_err *err)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__Service *s = pb_new(&swarm__v1__service__descriptor);
-    struct sw_err ignored;
-    struct txn *x;
     int r;
 
     if (by->author != NULL)
@@ -343,21 +336,8 @@ int control_service_create(struct control *c, Swarm__V1__ServiceSpec *spec,
             s->job_status->last_execution_ns = (uint64_t)sw_now_ns();
     }
     creation_begin(s, sw_now_ns());
-    x = control_txn(c);
-    if ((host_ip_is_used(spec) && level_use(c->view, &host_ip_feature, x, err) < 0) ||
-        network_settings_use(c->view, spec, NULL, x, err) < 0 ||
-        label_settings_use(c->view, spec, NULL, x, err) < 0 ||
-        host_options_use(c->view, spec, x, err) < 0 || exclusive_use(c->view, spec, x, err) < 0 ||
-        templates_use(c->view, spec, NULL, x, err) < 0 ||
-        mount_options_use(c->view, spec, NULL, x, err) < 0) {
-        txn_free(x);
-        return err->code;
-    }
     rename_begin(c->view, s, by->dropped, sw_now_ns());
-    /* While a manager is older, the tasks are held only as long as it does not lead. */
-    if (s->n_renamed_from > 0)
-        (void)level_use(c->view, &rename_feature, x, &ignored);
-    return control_create_in(c, x, VIEW_SERVICE, sw_steal(s), done, arg, err);
+    return control_create(c, VIEW_SERVICE, sw_steal(s), done, arg, err);
 }
 
 /* ---- update ---------------------------------------------------------------------------------- */
@@ -691,24 +671,9 @@ static int update_make(struct control *c, void *op, const struct view_object *o,
         return r;
     r = u->rollback ? complete_rollback(c, vs, next, err)
                     : complete_update(c, vs->s, o->key, next, err);
-    if (r == 0)
-        keep_auth(vs->s->spec, next);
-    if (r == 0)
-        r = network_settings_use(c->view, next, vs->s->spec, x, err);
-    if (r == 0 && host_ip_is_used(next) && !host_ip_is_used(vs->s->spec))
-        r = level_use(c->view, &host_ip_feature, x, err);
-    if (r == 0)
-        r = mount_options_use(c->view, next, vs->s->spec, x, err);
-    if (r == 0 && !u->rollback)
-        r = templates_use(c->view, next, vs->s->spec, x, err);
-    if (r == 0 && !u->rollback)
-        r = label_settings_use(c->view, next, vs->s->spec, x, err);
-    if (r == 0 && !u->rollback)
-        r = host_options_use(c->view, next, x, err);
-    if (r == 0)
-        r = exclusive_use(c->view, next, x, err);
     if (r < 0)
         return r;
+    keep_auth(vs->s->spec, next);
     if (!u->rollback)
         (void)volume_use_by_constraint(c->view, vs, next, sw_now_ns(), x, NULL);
     autoscale_keep_count(vs->s->spec, next);

@@ -9,7 +9,6 @@
 #include "manager/api/control/submit.h"
 #include "manager/https/policy/proxy_service.h"
 #include "manager/view/job/manual_run.h"
-#include "manager/view/level.h"
 #include "manager/view/rollout.h"
 #include "manager/view/spec_history.h"
 #include "proto/pb.h"
@@ -27,12 +26,11 @@ static int refuse_job(const Swarm__V1__Service *s, struct sw_err *err)
 static int stop_make(struct control *c, void *op, const struct view_object *o, struct txn *x,
                      struct sw_err *err)
 {
-    static const struct level_feature feature = { "stopping a service", SW_LEVEL_SERVICES, false };
     Swarm__V1__Service *edit;
 
+    (void)c;
     (void)op;
-    if (refuse_job(o->msg, err) < 0 || proxy_service_protect(o->msg, err) < 0 ||
-        level_use(c->view, &feature, x, err) < 0)
+    if (refuse_job(o->msg, err) < 0 || proxy_service_protect(o->msg, err) < 0)
         return err->code;
     edit = txn_edit(x, o);
     if (edit->stopped_ns == 0)
@@ -123,12 +121,9 @@ struct run_request {
 static int run_make(struct control *c, void *op, const struct view_object *o, struct txn *x,
                     struct sw_err *err)
 {
-    static const struct level_feature feature = { "running a job on request", SW_LEVEL_PLUGINS,
-                                                  false };
     struct run_request *r = op;
 
-    if (level_use(c->view, &feature, x, err) < 0)
-        return err->code;
+    (void)c;
     return manual_run_start(x, view_as_service(o), sw_now_ns(), &r->iteration, err);
 }
 

@@ -138,12 +138,7 @@ int control_submit(struct control *c, struct txn *x, const char *id, control_don
 int control_create(struct control *c, enum view_kind kind, void *msg, control_done *done, void *arg,
                    struct sw_err *err)
 {
-    return control_create_in(c, control_txn(c), kind, msg, done, arg, err);
-}
-
-int control_create_in(struct control *c, struct txn *x, enum view_kind kind, void *msg,
-                      control_done *done, void *arg, struct sw_err *err)
-{
+    struct txn *x = control_txn(c);
     char text[SW_ID_CHARS + 1];
     struct sw_id id;
 

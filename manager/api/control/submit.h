@@ -29,10 +29,6 @@ int control_submit(struct control *c, struct txn *x, const char *id, control_don
 /** control_create() - the commonest case: one new object @msg (owned). */
 int control_create(struct control *c, enum view_kind kind, void *msg, control_done *done, void *arg,
                    struct sw_err *err);
-/** control_create_in() - like control_create(), together with the changes in @x, which is owned. It
- * fails with -ENOMEM if @x is NULL. */
-int control_create_in(struct control *c, struct txn *x, enum view_kind kind, void *msg,
-                      control_done *done, void *arg, struct sw_err *err);
 /** control_spec_version() - the same for nodes and services, whose other parts the system changes
  * all the time: @version may be older than the object's as long as the specification, last changed
  * from version @base, has not changed since. */
@@ -51,7 +47,7 @@ Swarm__V1__Service *control_respecify(struct txn *x, const struct view_service *
 
 /** control_autolock() - add to @x the change of the unlock key that @u implies: create, rotate or
  * remove it.
- * Return: 0; the errors of level_use() and control.prepare_lock(). */
+ * Return: 0; the errors of   control.prepare_lock(). */
 int control_autolock(struct control *c, const struct control_cluster_update *u, struct txn *x,
                      struct sw_err *err);
 

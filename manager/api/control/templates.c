@@ -5,18 +5,12 @@
 #include "common/base/buf.h"
 #include "common/rules/limit.h"
 #include "common/template/service.h"
-#include "manager/view/level.h"
 #include "manager/view/revision.h"
 
 #define INVALID "rpc error: code = InvalidArgument desc = "
 
 #define TAG_MEMORY_MAX       ((size_t)2 << 20) /* bytes */
 #define SECRET_VARIABLES_MAX 256               /* each takes a page of locked memory on the node */
-
-static const struct level_feature feature = { "a template with more than placeholders",
-                                              SW_LEVEL_SERVICES, true };
-static const struct level_feature variable_feature = { "a secret in a variable", SW_LEVEL_PROJECTS,
-                                                       true };
 
 static struct sw_template values_of(const Swarm__V1__ServiceSpec *spec)
 {
@@ -104,7 +98,7 @@ static size_t count_secret_variables(const Swarm__V1__ServiceSpec *spec)
 {
     size_t n = 0;
 
-    for (size_t i = 0; spec != NULL && i < spec->task->container->n_env; i++)
+    for (size_t i = 0; i < spec->task->container->n_env; i++)
         n += sw_template_has_secret(spec->task->container->env[i]);
     return n;
 }
@@ -112,32 +106,31 @@ static size_t count_secret_variables(const Swarm__V1__ServiceSpec *spec)
 /* ---- hostname, environment and mounts -------------------------------------------------------- */
 
 static int check_field(const struct sw_template *t, const char *text, const char *what,
-                       bool *has_actions, struct sw_err *err)
+                       struct sw_err *err)
 {
-    return sw_template_check(text, t, has_actions, err) < 0
+    return sw_template_check(text, t, err) < 0
                ? sw_err_wrap(err, INVALID "expanding %s failed", what)
                : 0;
 }
 
-static int check_variable(const struct sw_template *t, const char *variable, bool *has_actions,
-                          struct sw_err *err)
+static int check_variable(const struct sw_template *t, const char *variable, struct sw_err *err)
 {
-    return check_field(t, variable, "env", has_actions, err) < 0 ? add_advice(err) : 0;
+    return check_field(t, variable, "env", err) < 0 ? add_advice(err) : 0;
 }
 
-static int check_fields(const Swarm__V1__ServiceSpec *spec, bool *has_actions, struct sw_err *err)
+static int check_fields(const Swarm__V1__ServiceSpec *spec, struct sw_err *err)
 {
     const Swarm__V1__ContainerSpec *c = spec->task->container;
     const struct sw_template t = values_of(spec);
-    int r = check_field(&t, c->hostname, "hostname", has_actions, err);
+    int r = check_field(&t, c->hostname, "hostname", err);
 
     for (size_t i = 0; r == 0 && i < c->n_env; i++)
         r = sw_template_has_secret(c->env[i]) ? check_secret_variable(spec, c->env[i], NULL, err)
-                                              : check_variable(&t, c->env[i], has_actions, err);
+                                              : check_variable(&t, c->env[i], err);
     for (size_t i = 0; r == 0 && i < c->n_mounts; i++) {
-        r = check_field(&t, c->mounts[i]->source, "mount source", has_actions, err);
+        r = check_field(&t, c->mounts[i]->source, "mount source", err);
         if (r == 0)
-            r = check_field(&t, c->mounts[i]->target, "mount target", has_actions, err);
+            r = check_field(&t, c->mounts[i]->target, "mount target", err);
     }
     return r;
 }
@@ -157,7 +150,6 @@ static int check_log_tag(const char *text, struct sw_err *err)
 int templates_check_fields(const Swarm__V1__ServiceSpec *spec, struct sw_err *err)
 {
     const Swarm__V1__LogDriver *log = spec->task->log_driver;
-    bool has_actions = false;
 
     for (size_t i = 0; log != NULL && i < log->n_options; i++) {
         if (strcmp(log->options[i]->key, "tag") == 0 &&
@@ -167,7 +159,7 @@ int templates_check_fields(const Swarm__V1__ServiceSpec *spec, struct sw_err *er
     if (count_secret_variables(spec) > SECRET_VARIABLES_MAX)
         return sw_err_set(err, SW_E_INVALID, INVALID "at most %d variables can have secrets",
                           SECRET_VARIABLES_MAX);
-    return check_fields(spec, &has_actions, err);
+    return check_fields(spec, err);
 }
 
 /* A command that was written as one string has been split at the spaces of the action. */
@@ -213,16 +205,16 @@ static bool find_env(const Swarm__V1__ContainerSpec *c, struct sw_tmpl_value nam
     return false;
 }
 
-/* @container is NULL if the content is checked apart from a service. Secrets and configs are unknown
- * even with a service, so that the outcome of a request reveals nothing about them. */
+/* The contents of secrets and configs are unknown, so that the outcome of a request reveals nothing
+ * about them. */
 static bool call(const void *container, const char *function, struct sw_tmpl_value name,
                  struct sw_tmpl_value *out)
 {
     const Swarm__V1__ContainerSpec *c = container;
-    bool found = c == NULL;
+    bool found = false;
 
     *out = sw_tmpl_string(NULL);
-    if (!found && strcmp(function, "env") == 0)
+    if (strcmp(function, "env") == 0)
         return find_env(c, name, out);
     for (size_t i = 0; !found && strcmp(function, "secret") == 0 && i < c->n_secrets; i++)
         found = is_named(name, c->secrets[i]->name, c->secrets[i]->file);
@@ -232,33 +224,19 @@ static bool call(const void *container, const char *function, struct sw_tmpl_val
 }
 
 static int check_content(const struct sw_template *t, const char *driver, ProtobufCBinaryData data,
-                         bool *has_actions, struct sw_err *err)
+                         struct sw_err *err)
 {
     SW_CLEANUP(sw_template_result_fini) struct sw_template_result result = { 0 };
 
     if (strcmp(driver, "golang") != 0)
         return 0;
-    if (sw_template_fill(sw_tmpl_bytes(data.data, data.len), t, SW_CONFIG_BYTES_MAX, &result, err) <
-        0)
-        return err->code;
-    *has_actions |= result.has_actions;
-    return 0;
-}
-
-int templates_use_content(const struct view *v, const char *driver, ProtobufCBinaryData data,
-                          struct txn *x, struct sw_err *err)
-{
-    static const struct sw_template anything = { .labels_unknown = true, .call = call };
-    struct sw_err reported; /* by the tasks */
-    bool has_actions = false;
-
-    (void)check_content(&anything, driver, data, &has_actions, &reported);
-    return has_actions ? level_use(v, &feature, x, err) : 0;
+    return sw_template_fill(sw_tmpl_bytes(data.data, data.len), t, SW_CONFIG_BYTES_MAX, &result,
+                            err);
 }
 
 /* Checks the secret or config @o, which may be NULL, against the service @spec. */
 static int check_object(const struct view_object *o, const Swarm__V1__ServiceSpec *spec,
-                        bool *has_actions, struct sw_err *err)
+                        struct sw_err *err)
 {
     struct sw_template t = values_of(spec);
     struct revision_fields f;
@@ -268,31 +246,7 @@ static int check_object(const struct view_object *o, const Swarm__V1__ServiceSpe
     t.call = call;
     t.call_arg = spec->task->container;
     f = revision_fields(o->kind, o->msg);
-    return check_content(&t, *f.templating, *f.data, has_actions, err);
-}
-
-static bool service_has_actions(const struct view *v, const Swarm__V1__ServiceSpec *spec)
-{
-    struct sw_err reported; /* by templates_check_fields() and templates_warn() */
-    bool has_actions = false;
-
-    (void)check_fields(spec, &has_actions, &reported);
-    for (size_t i = 0; !has_actions && i < revision_refs(spec->task); i++) {
-        struct revision_ref ref = revision_ref_at(spec->task, i);
-
-        (void)check_object(revision_find(v, ref.key, ref.number), spec, &has_actions, &reported);
-    }
-    return has_actions;
-}
-
-int templates_use(const struct view *v, const Swarm__V1__ServiceSpec *spec,
-                  const Swarm__V1__ServiceSpec *was, struct txn *x, struct sw_err *err)
-{
-    if (count_secret_variables(spec) > 0 && count_secret_variables(was) == 0)
-        return level_use(v, &variable_feature, x, err);
-    if (!service_has_actions(v, spec) || (was != NULL && service_has_actions(v, was)))
-        return 0;
-    return level_use(v, &feature, x, err);
+    return check_content(&t, *f.templating, *f.data, err);
 }
 
 void templates_warn(const struct view *v, const Swarm__V1__ServiceSpec *spec, struct sw_strs *out)
@@ -302,10 +256,9 @@ void templates_warn(const struct view *v, const Swarm__V1__ServiceSpec *spec, st
         const struct view_object *o =
             i < c->n_secrets ? view_by_id(v, VIEW_SECRET, c->secrets[i]->id)
                              : view_by_id(v, VIEW_CONFIG, c->configs[i - c->n_secrets]->id);
-        bool has_actions = false;
         struct sw_err why;
 
-        if (o != NULL && check_object(o, spec, &has_actions, &why) < 0) {
+        if (o != NULL && check_object(o, spec, &why) < 0) {
             sw_strs_take(out, sw_asprintf("expanding %s %s failed: %s; tasks may fail to start",
                                           view_kind_name(o->kind), o->name, why.msg));
             return;
@@ -320,7 +273,6 @@ bool templates_variable_uses(const struct view *v, const Swarm__V1__ServiceSpec 
     struct sw_err ignored;
     const struct secret_search search = { c, used, &ignored };
     struct sw_template t = values_of(spec);
-    bool has_actions = false;
 
     t.call = note_secret;
     t.call_arg = &search;
@@ -335,7 +287,7 @@ bool templates_variable_uses(const struct view *v, const Swarm__V1__ServiceSpec 
         if (o != NULL) {
             const struct revision_fields f = revision_fields(o->kind, o->msg);
 
-            (void)check_content(&t, *f.templating, *f.data, &has_actions, &ignored);
+            (void)check_content(&t, *f.templating, *f.data, &ignored);
         }
     }
     for (size_t i = 0; i < revision_refs(spec->task); i++) {

@@ -8,24 +8,6 @@
 
 static const char *const keys[] = { SW_LABEL_LOST_VOLUME, SW_LABEL_DRAIN_VOLUME };
 
-int volume_defaults_use(const struct view *v, const Swarm__V1__ClusterSpec *next, struct txn *x,
-                        struct sw_err *err)
-{
-    static const struct level_feature feature = { "a default for volumes", SW_LEVEL_DATA, false };
-    struct sw_err ignored;
-
-    for (size_t i = 0; i < SW_ARRAY_LEN(keys); i++) {
-        const char *was = view_label(view_annotations(VIEW_CLUSTER, view_cluster(v)), keys[i]);
-        const char *value = view_label(next->annotations, keys[i]);
-
-        /* A label that an earlier leader has stored must not block other changes. */
-        if (value != NULL &&
-            (was == NULL || strcmp(was, value) != 0 || level_check(v, &feature, &ignored) == 0))
-            return level_use(v, &feature, x, err);
-    }
-    return 0;
-}
-
 int volume_defaults_check(const Swarm__V1__ClusterSpec *spec, const Swarm__V1__ClusterSpec *was,
                           struct sw_err *err)
 {

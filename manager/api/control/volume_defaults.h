@@ -4,12 +4,7 @@
 #ifndef SWARM_MANAGER_API_CONTROL_VOLUME_DEFAULTS_H
 #define SWARM_MANAGER_API_CONTROL_VOLUME_DEFAULTS_H
 
-#include "manager/view/level.h"
-
-/** volume_defaults_use() - raise the feature level in @x if @next has a default.
- * Return: 0; the errors of level_use() if a default differs from the stored one. */
-int volume_defaults_use(const struct view *v, const Swarm__V1__ClusterSpec *next, struct txn *x,
-                        struct sw_err *err);
+#include "manager/view/view.h"
 
 /** volume_defaults_check() - Return: 0; SW_E_INVALID if @spec has an invalid default that @was, which may
  * be NULL, does not. */

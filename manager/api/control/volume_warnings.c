@@ -7,7 +7,6 @@
 #include "common/rules/limit.h"
 #include "common/rules/plugin_name.h"
 #include "manager/view/description.h"
-#include "manager/view/level.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/record.h"
 #include "proto/data_mount.h"
@@ -150,37 +149,5 @@ void volume_warn_of_plugins(const struct view *v, const Swarm__V1__ContainerSpec
             check_plugin(v, m->volume_driver, out);
             checked++;
         }
-    }
-}
-
-static bool is_plugin_volume(const struct view *v, const char *name)
-{
-    sw_list_each(l, view_list(v, VIEW_NODE))
-    {
-        const Swarm__V1__NodeVolume *reported =
-            local_volume_on(view_as_node(sw_list_entry(l, struct view_object, link)), name);
-
-        if (reported != NULL && reported->driver[0] != '\0')
-            return true;
-    }
-    return false;
-}
-
-void volume_warn_of_level(const struct view *v, const Swarm__V1__ContainerSpec *c,
-                          struct sw_strs *out)
-{
-    static const struct level_feature feature = { "a volume plugin", SW_LEVEL_PLUGINS, false };
-    struct sw_err why;
-
-    if (c->n_mounts == 0 || level_check(v, &feature, &why) == 0)
-        return;
-    for (size_t i = 0; i < c->n_mounts && i < MOUNTS_MAX; i++) {
-        const Swarm__V1__Mount *m = c->mounts[i];
-
-        if (m->type == SWARM__V1__MOUNT__TYPE__VOLUME && m->volume_driver[0] == '\0' &&
-            m->n_volume_driver_opts == 0 && is_plugin_volume(v, m->source))
-            sw_strs_take(out, sw_asprintf("volume %s: %s; an earlier leader may start tasks on "
-                                          "other nodes with an empty local volume",
-                                          m->source, why.msg));
     }
 }

@@ -18,9 +18,4 @@ int volume_check_options(const struct view *v, const Swarm__V1__ServiceSpec *spe
 void volume_warn_of_plugins(const struct view *v, const Swarm__V1__ContainerSpec *c,
                             struct sw_strs *out);
 
-/** volume_warn_of_level() - while a manager does not support plugins, add a line to @out for each of
- * the first 32 mounts of @c that names a plugin's volume but no driver. */
-void volume_warn_of_level(const struct view *v, const Swarm__V1__ContainerSpec *c,
-                          struct sw_strs *out);
-
 #endif

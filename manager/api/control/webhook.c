@@ -9,19 +9,7 @@
 #include "manager/api/control/submit.h"
 #include "manager/status/alerts/policy/format.h"
 #include "manager/status/alerts/policy/heartbeat.h"
-#include "manager/view/level.h"
 #include "proto/pb.h"
-
-static const struct level_feature feature = { "an alert webhook", SW_LEVEL_OPERATIONS, false };
-static const struct level_feature discord = { "a Discord webhook", SW_LEVEL_PLUGINS, false };
-static const struct level_feature heartbeat = { "a heartbeat webhook", SW_LEVEL_HEARTBEAT, false };
-
-static const struct level_feature *feature_of(const Swarm__V1__AlertWebhook *w)
-{
-    if (alert_is_heartbeat(w))
-        return &heartbeat;
-    return w->type == SWARM__V1__ALERT_WEBHOOK__TYPE__DISCORD ? &discord : &feature;
-}
 
 static int set_interval(Swarm__V1__AlertWebhook *w, int64_t ns, struct sw_err *err)
 {
@@ -98,6 +86,7 @@ static int add_make(struct control *c, void *op, const struct view_object *o, st
     const Swarm__V1__Cluster *cur = o->msg;
     Swarm__V1__Cluster *copy;
 
+    (void)c;
     if (alert_webhook_by_name(cur->alerts, w->name) != NULL)
         return sw_err_set(err, SW_E_CONFLICT,
                           "webhook %s already exists; to test it, use \"swarm alert test\"; to "
@@ -106,8 +95,6 @@ static int add_make(struct control *c, void *op, const struct view_object *o, st
     if (cur->alerts != NULL && cur->alerts->n_webhooks >= ALERT_WEBHOOKS_MAX)
         return sw_err_set(err, SW_E_PRECONDITION, "a swarm can have at most %d webhooks",
                           ALERT_WEBHOOKS_MAX);
-    if (level_use(c->view, feature_of(w), x, err) < 0)
-        return err->code;
     copy = txn_edit(x, o);
     if (copy->alerts == NULL)
         copy->alerts = pb_new(&swarm__v1__alerts__descriptor);

@@ -19,7 +19,7 @@ struct control_webhook { /* all copied */
 };
 
 /** control_webhook_add() - Return: 0, and done() follows; SW_E_INVALID; SW_E_CONFLICT if the name is
- * in use; SW_E_PRECONDITION if there are too many, or a manager must be upgraded. */
+ * in use; SW_E_PRECONDITION if there are too many. */
 int control_webhook_add(struct control *c, const struct control_webhook *w, control_done *done,
                         void *arg, struct sw_err *err);
 /** control_webhook_remove() - Return: 0, and done() follows; SW_E_NOT_FOUND. */

@@ -73,7 +73,6 @@ static const char *diagnose(const struct service *c, const struct route_label *l
                             const Swarm__V1__RouteStatus *status, struct sw_buf *out)
 {
     const char *stored = status != NULL ? status->cause : "";
-    struct sw_err why;
 
     if (l->invalid.code != 0) {
         sw_buf_printf(out, "label %s: %s", l->key, l->invalid.msg);
@@ -91,10 +90,6 @@ static const char *diagnose(const struct service *c, const struct route_label *l
     if (stored[0] != '\0') {
         sw_buf_puts(out, status->problem);
         return stored;
-    }
-    if (route_label_check_nodes(c->view, c->s->s->spec, &l->route, &why) < 0) {
-        sw_buf_puts(out, why.msg);
-        return "upgrade";
     }
     if (c->reachable > 0 || l->route.redirect[0] != '\0')
         return "";

@@ -9,9 +9,6 @@
 #include "common/json/member.h"
 #include "common/rules/task_status.h"
 #include "manager/api/api_priv.h"
-#include "manager/api/control/host_ip.h"
-#include "manager/api/control/host_options.h"
-#include "manager/api/control/label_settings.h"
 #include "manager/api/object_name.h"
 #include "manager/api/service/image_volumes.h"
 #include "manager/api/service/job_mode.h"
@@ -313,60 +310,6 @@ static void one_replica(Swarm__V1__ServiceSpec *s)
     s->replicated->replicas = 1;
 }
 
-/* An earlier leader would ignore host addresses and publish the ports on all addresses, so a
- * follower must not forward such a request to it. Return: true if @req has been answered. */
-static bool refuse_for_earlier_leader(struct api *a, struct http_request *req)
-{
-    SW_CLEANUP(sw_strs_fini) struct sw_strs warnings = { 0 };
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *spec = NULL;
-    struct level_feature on_managers = host_ip_feature;
-    struct sw_err err, ignored;
-
-    on_managers.workers = false;
-    if (level_check(a->view, &on_managers, &err) == 0 ||
-        read_spec(a, req, NULL, &spec, &warnings, &ignored) < 0 ||
-        (host_ip_resolve(spec, NULL, &err) == 0 && !host_ip_is_used(spec)))
-        return false;
-    http_reply_err(req, &err);
-    return true;
-}
-
-/* Likewise, an earlier leader would store a setting that is a label without acting on it, and
- * misread a reservation of all or a named generic resource. */
-static bool refuse_settings_for_earlier_leader(struct api *a, struct http_request *req)
-{
-    SW_CLEANUP(sw_strs_fini) struct sw_strs warnings = { 0 };
-    static const struct level_feature feature = { "", SW_LEVEL_OWN, false };
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *spec = NULL;
-    const struct level_feature *needed;
-    const struct view_object *o;
-    struct sw_err err;
-
-    if (level_check(a->view, &feature, &err) == 0 ||
-        read_spec(a, req, NULL, &spec, &warnings, &err) < 0)
-        return false;
-    o = view_by_name(a->view, VIEW_SERVICE, service_labels(spec).service);
-    needed = host_options_reservation_feature(spec);
-    if (label_settings_use(a->view, spec, o != NULL ? view_as_service(o)->s->spec : NULL, NULL,
-                           &err) == 0 &&
-        (needed == NULL || level_check(a->view, needed, &err) == 0))
-        return false;
-    http_reply_err(req, &err);
-    return true;
-}
-
-/* api_enter() for a request with a service's specification. Just after its start, a follower's view
- * lacks the managers, and would pass both checks. */
-static bool enter_with_spec(struct api *a, struct http_request *req)
-{
-    if (a->o.is_leader(a->o.arg) || !a->o.has_leader(a->o.arg))
-        return api_enter(a, req);
-    if (http_refuse(req) || !api_await_state(a, req))
-        return false;
-    return !refuse_for_earlier_leader(a, req) && !refuse_settings_for_earlier_leader(a, req) &&
-           api_enter(a, req);
-}
-
 /* Return: true if @req is answered. */
 static bool refuse_labels(const struct api *a, struct http_request *req,
                           const Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *was)
@@ -388,7 +331,7 @@ static void create(struct http_request *req, void *arg)
     struct api_write *w;
     struct sw_err err;
 
-    if (!enter_with_spec(a, req))
+    if (!api_enter(a, req))
         return;
     if (read_spec(a, req, NULL, &spec, &warnings, &err) < 0) {
         http_reply_err(req, &err);
@@ -419,7 +362,7 @@ static void update(struct http_request *req, void *arg)
     struct sw_err err;
     int r;
 
-    if (!enter_with_spec(a, req))
+    if (!api_enter(a, req))
         return;
     api_report_name_of_id(a, req, VIEW_SERVICE);
     u.what = http_arg(req, "id");
@@ -455,7 +398,6 @@ static void update(struct http_request *req, void *arg)
 
 static void preview(struct http_request *req, void *arg)
 {
-    static const struct level_feature feature = { "a relative mount", SW_LEVEL_PROJECTS, true };
     SW_CLEANUP(sw_strs_fini) struct sw_strs ignored = { 0 };
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *spec = NULL;
     bool project = http_query_bool(req, "project", false);
@@ -466,8 +408,7 @@ static void preview(struct http_request *req, void *arg)
 
     if (!api_enter(a, req))
         return;
-    if ((project && level_check(a->view, &feature, &err) < 0) ||
-        read_spec(a, req, NULL, &spec, &ignored, &err) < 0) {
+    if (read_spec(a, req, NULL, &spec, &ignored, &err) < 0) {
         http_reply_err(req, &err);
         return;
     }

@@ -10,7 +10,6 @@
 #include "common/rules/port_conflict.h"
 #include "common/rules/shown_text.h"
 #include "manager/api/control/host_ip.h"
-#include "manager/api/control/label_settings.h"
 #include "manager/api/control/refusals.h"
 #include "manager/api/control/replicated/mounts.h"
 #include "manager/api/control/templates.h"
@@ -103,17 +102,6 @@ static void warn_of_port_conflict(const struct view *v, const char *service, str
     }
 }
 
-static void warn_of_labels(const struct view *v, const Swarm__V1__ServiceSpec *spec,
-                           const Swarm__V1__ServiceSpec *was, struct sw_strs *out)
-{
-    struct sw_labels labels = service_labels(spec);
-
-    if (was != NULL) /* an update may leave out the mode, and cannot change it */
-        labels.mode = service_labels(was).mode;
-    label_settings_warn_of_level(v, &labels, out);
-    route_labels_warn(v, spec, was, out);
-}
-
 /* Other services have a pending task at once, but a scheduled job has none until its first run. */
 static void warn_of_job_constraints(const struct view *v, const Swarm__V1__ServiceSpec *spec,
                                     struct sw_strs *out)
@@ -188,13 +176,12 @@ void api_service_warn(const struct api *a, struct api_write *w, const struct api
         sw_strs_add(&found, r->ignored->v[i]);
     exclusive_warn(a->view, spec, &found);
     host_ip_warn(a->view, spec, was, &found);
-    warn_of_labels(a->view, spec, was, &found);
+    route_labels_warn(a->view, spec, was, &found);
     warn_of_job_constraints(a->view, spec, &found);
     templates_warn(a->view, spec, &found);
     replicated_mounts_resolve(a->view, spec, was, &found);
     replicated_mounts_warn_reserve(a->view, a->o.replicator, spec, &found);
     volume_names_warn(spec, &found);
-    volume_warn_of_level(a->view, spec->task->container, &found);
     volume_warn_of_plugins(a->view, spec->task->container, &found);
     api_write_warn(w, api_warnings_json(&found));
     api_write_check_data(
@@ -238,7 +225,7 @@ void api_rollback_warn(const struct api *a, struct api_write *w, const struct vi
                             "kept. The service uses the newest content.");
     if (spec != s->s->previous_spec)
         warn_of_missing_image(a, spec->task->container, &found);
-    warn_of_labels(a->view, spec, s->s->spec, &found);
+    route_labels_warn(a->view, spec, s->s->spec, &found);
     api_write_warn(w, api_warnings_json(&found));
     api_write_check_data(w, (struct data_change){ .service = s, .next = spec, .rollback = true });
 }

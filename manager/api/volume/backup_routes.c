@@ -4,7 +4,6 @@
 #include "common/base/macro.h"
 #include "common/rules/service/backup.h"
 #include "manager/api/api_priv.h"
-#include "manager/view/level.h"
 
 static void on_node_request(struct http_request *req, void *arg)
 {
@@ -17,10 +16,6 @@ static void on_node_request(struct http_request *req, void *arg)
         api_tunnel_to_node(a, req, NULL);
     else if (api_find_node(a->view, http_arg(req, "id"), false, &o, &err) < 0)
         http_reply_err(req, &err);
-    else if (view_as_node(o)->n->description != NULL &&
-             level_of_node(o->msg) < SW_LEVEL_AVAILABILITY)
-        http_reply_error(req, 501, "node %s must be upgraded to back up or restore its volumes",
-                         api_node_name(view_as_node(o)));
     else
         api_tunnel_to_node(a, req, view_as_node(o));
 }
@@ -48,20 +43,6 @@ static void on_request_with_key(struct http_request *req, void *arg)
         on_node_request(req, arg);
 }
 
-/* Any manager may have to restore the backup. */
-static void on_save(struct http_request *req, void *arg)
-{
-    static const struct level_feature feature = { "saving the files of volumes", SW_LEVEL_BACKUPS,
-                                                  false };
-    struct api *a = arg;
-    struct sw_err err;
-
-    if (a->o.is_leader(a->o.arg) && level_check(a->view, &feature, &err) < 0)
-        http_reply_error(req, 501, "%s", err.msg);
-    else
-        on_request_with_key(req, arg);
-}
-
 const struct http_route api_volume_backup_routes[] = {
     { "GET", "/nodes/{id}/files", on_node_request, HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/{id}/hooks", on_node_request, HTTP_BODY_WHOLE, 0 },
@@ -76,7 +57,7 @@ const struct http_route api_volume_backup_routes[] = {
     { "POST", "/nodes/{id}/restores/{restore}/room", on_node_request, HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/{id}/volumes/{name}/stage", on_node_request, HTTP_BODY_STREAM, 0 },
     { "POST", "/nodes/{id}/volumes/{name}/download", on_request_with_key, HTTP_BODY_WHOLE, 0 },
-    { "POST", "/nodes/{id}/repository/save", on_save, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/nodes/{id}/repository/save", on_request_with_key, HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/{id}/repository/probe", on_request_with_key, HTTP_BODY_WHOLE, 0 },
     { "GET", "/nodes/{id}/restores/{restore}", on_node_request, HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/{id}/restores/{restore}/commit", on_node_request, HTTP_BODY_WHOLE, 0 },

@@ -3,7 +3,6 @@
 
 #include <string.h>
 
-#include "common/base/level.h"
 #include "common/base/macro.h"
 #include "common/json/member.h"
 #include "manager/api/api_priv.h"
@@ -11,7 +10,6 @@
 #include "manager/api/volume/copies_route.h"
 #include "manager/api/volume/resolve.h"
 #include "manager/api/volume/use_route.h"
-#include "manager/view/level.h"
 #include "manager/volume/record.h"
 #include "proto/pb.h"
 #include "swarm/v1/disk.pb-c.h"
@@ -167,54 +165,35 @@ static void on_locate(struct http_request *req, void *arg)
 
 /* ---- POST /nodes/{id}/volumes/{name}/export and import --------------------------------------- */
 
-/* The archive is not interpreted here, and the node decides what it serves. */
-static void on_transfer(struct http_request *req, void *arg)
+/* Return: NULL if the request has been answered. */
+static const struct view_node *find_node(struct api *a, struct http_request *req)
 {
-    struct api *a = arg;
-    const struct view_node *n;
     struct view_object *o;
     struct sw_err err;
 
     if (!api_await_state(a, req))
-        return;
+        return NULL;
     if (api_find_node(a->view, http_arg(req, "id"), false, &o, &err) < 0) {
         http_reply_err(req, &err);
-        return;
+        return NULL;
     }
-    n = view_as_node(o);
-    if (n->n->description != NULL && n->n->description->feature_level < SW_LEVEL_OPERATIONS)
-        http_reply_error(req, 501, "node %s must be upgraded to export or import volumes",
-                         api_node_name(n));
-    else
-        api_tunnel_to_node(a, req, n);
+    return view_as_node(o);
+}
+
+/* The archive is not interpreted here, and the node decides what it serves. */
+static void on_transfer(struct http_request *req, void *arg)
+{
+    const struct view_node *n = find_node(arg, req);
+
+    if (n != NULL)
+        api_tunnel_to_node(arg, req, n);
 }
 
 /* ---- GET and DELETE /nodes/{id}/volumes/{name} ----------------------------------------------- */
 
-/* Return: NULL if the request has been answered. */
-static const struct view_node *find_upgraded_node(struct api *a, struct http_request *req)
-{
-    struct view_object *o;
-    struct sw_err err;
-
-    if (!api_await_state(a, req))
-        return NULL;
-    if (api_find_node(a->view, http_arg(req, "id"), false, &o, &err) < 0) {
-        http_reply_err(req, &err);
-        return NULL;
-    }
-    if (level_of_node(o->msg) >= SW_LEVEL_DATA)
-        return view_as_node(o);
-    http_reply_error(req, 501,
-                     "node %s runs an earlier release: upgrade it, or run the command there with "
-                     "the volume's name alone",
-                     api_node_name(view_as_node(o)));
-    return NULL;
-}
-
 static void on_inspect(struct http_request *req, void *arg)
 {
-    const struct view_node *n = find_upgraded_node(arg, req);
+    const struct view_node *n = find_node(arg, req);
 
     if (n != NULL)
         api_tunnel_to_node(arg, req, n);
@@ -251,7 +230,7 @@ static void on_remove(struct http_request *req, void *arg)
 {
     struct api *a = arg;
     bool leads = a->o.is_leader(a->o.arg);
-    const struct view_node *n = !leads || api_enter(a, req) ? find_upgraded_node(a, req) : NULL;
+    const struct view_node *n = !leads || api_enter(a, req) ? find_node(a, req) : NULL;
     struct sw_err err;
 
     if (n == NULL)

@@ -12,7 +12,6 @@
 #include "common/template/service.h"
 #include "manager/backup/cluster_restore/mounts.h"
 #include "manager/service/scheduler/constraint.h"
-#include "manager/view/level.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/record.h"
 #include "manager/volume/replicated/record.h"
@@ -117,8 +116,6 @@ static void read_manifest(Swarm__V1__Restore *r, const Swarm__V1__Restore *given
 
 static int list_machines(struct plan *p, struct sw_err *err)
 {
-    static const struct level_feature feature = { "a restore", SW_LEVEL_AVAILABILITY, true };
-
     p->machines = sw_calloc(view_count(p->view, VIEW_NODE) + 1, sizeof(*p->machines));
     sw_list_each(l, view_list(p->view, VIEW_NODE))
     {
@@ -131,7 +128,7 @@ static int list_machines(struct plan *p, struct sw_err *err)
     }
     if (p->n_machines == 0)
         return sw_err_set(err, SW_E_PRECONDITION, "the cluster has no node");
-    return level_check(p->view, &feature, err);
+    return 0;
 }
 
 static int compare_formers(const void *left, const void *right)

@@ -8,7 +8,6 @@
 #include "common/rules/service/backup_mount.h"
 #include "manager/backup/volume_restore/restore.h"
 #include "manager/service/scheduler/volume_drain.h"
-#include "manager/view/level.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/record.h"
@@ -247,9 +246,6 @@ static int check_node(const struct plan *p, const struct view_node *node, struct
 {
     if (volume_node_is_down(node))
         return sw_err_set(err, SW_E_PRECONDITION, "node %s is down", view_node_name(node));
-    if (level_of_node(node->n) < (p->r->path[0] != '\0' ? SW_LEVEL_BACKUPS : SW_LEVEL_AVAILABILITY))
-        return sw_err_set(err, SW_E_PRECONDITION, "node %s must be upgraded first",
-                          view_node_name(node));
     for (size_t i = 0; i < p->r->n_volumes; i++) {
         const Swarm__V1__VolumeCopy *copy = p->items[i].replaced;
         const Swarm__V1__Volume *record = volume_record(p->v, p->r->volumes[i]->name);

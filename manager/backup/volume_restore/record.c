@@ -9,7 +9,6 @@
 #include "common/base/text.h"
 #include "manager/backup/volume_restore/restore.h"
 #include "manager/storage/use/use.h"
-#include "manager/view/level.h"
 #include "manager/volume/record.h"
 #include "manager/volume/replicated/record.h"
 #include "proto/pb.h"
@@ -93,12 +92,10 @@ int volume_restore_create(const struct view *v, const char *id,
                           const Swarm__V1__VolumeRestore *request, struct txn *x,
                           struct sw_err *err)
 {
-    static const struct level_feature paths = { "the restore of a path", SW_LEVEL_BACKUPS, false };
     size_t n_active = 0;
 
     if (check_request(request, err) < 0)
         return err->code;
-    /* The schedule has also raised the feature level. */
     if (resource_after(v, RESOURCE_BACKUP_SCHEDULE, 0) == NULL)
         return sw_err_set(err, SW_E_PRECONDITION,
                           "the cluster has no backups: see \"swarm snapshot schedule --help\"");
@@ -113,9 +110,6 @@ int volume_restore_create(const struct view *v, const char *id,
     if (n_active >= VOLUME_RESTORES_ACTIVE_MAX)
         return sw_err_set(err, SW_E_CONFLICT, "%d restores are waiting already",
                           VOLUME_RESTORES_ACTIVE_MAX);
-    /* An earlier leader would replace the whole volume. */
-    if (request->path[0] != '\0' && level_use(v, &paths, x, err) < 0)
-        return err->code;
     (void)resource_create(x, RESOURCE_VOLUME_RESTORE, id, request);
     return 0;
 }

@@ -8,12 +8,9 @@
 #include "manager/https/certs/settings.h"
 #include "manager/https/certs/summary.h"
 #include "manager/view/https/settings.h"
-#include "manager/view/level.h"
 #include "proto/pb.h"
 
 #define CLOCK_SKEW_MS (5 * CERT_MINUTE_MS)
-
-static const struct level_feature feature = { "a TLS certificate", SW_LEVEL_AVAILABILITY, false };
 
 int cert_add(const struct view *v, const Swarm__V1__TlsKeyPair *pair, int64_t now_ms, struct txn *x,
              struct sw_err *err)
@@ -24,8 +21,6 @@ int cert_add(const struct view *v, const Swarm__V1__TlsKeyPair *pair, int64_t no
     if (pair->not_before_ms > now_ms + CLOCK_SKEW_MS)
         return sw_err_set(err, SW_E_INVALID, "the certificate is not valid before %s",
                           cert_time_text(pair->not_before_ms).s);
-    if (level_use(v, &feature, x, err) < 0)
-        return err->code;
     for (size_t i = 0; i < pair->n_names; i++) {
         SW_CLEANUP(pb_free_ptr) Swarm__V1__TlsName *r = cert_record_copy(v, pair->names[i]);
 

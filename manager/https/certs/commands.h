@@ -8,7 +8,7 @@
 #include "manager/https/certs/records.h"
 
 /** cert_add() - use @pair for all its names, instead of what was added for them before.
- * Return: 0; SW_E_INVALID if it is not valid at @now_ms; the errors of level_use(). */
+ * Return: 0; SW_E_INVALID if it is not valid at @now_ms. */
 int cert_add(const struct view *v, const Swarm__V1__TlsKeyPair *pair, int64_t now_ms, struct txn *x,
              struct sw_err *err);
 /** cert_remove() - remove the added certificate of @name from all its names, or else the issued one. A

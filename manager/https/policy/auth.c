@@ -41,20 +41,6 @@ static char *unwrap(const char *password)
     return out;
 }
 
-/* Before SW_LEVEL_PROXY, a leader refuses these and takes any other hash as the password. */
-static bool earlier_leader_refuses(const char *hash)
-{
-    static const char *const prefixes[] = { "$apr1$", "$2a$", "$2b$", "$2y$",
-                                            "$1$",    "$5$",  "$6$",  "{SHA}" };
-
-    hash += strncmp(hash, "$$", 2) == 0;
-    for (size_t i = 0; i < SW_ARRAY_LEN(prefixes); i++) {
-        if (strncmp(hash, prefixes[i], strlen(prefixes[i])) == 0)
-            return true;
-    }
-    return false;
-}
-
 static const char *check_line(const char *line)
 {
     const char *colon = strchr(line, ':');
@@ -148,7 +134,7 @@ static int add_user(Swarm__V1__HttpsRoute *route, char *line, struct sw_map *has
     sw_strmap_set(hashed, line, line);
     if (route != NULL)
         add_hash(route, line, hash);
-    return earlier_leader_refuses(line + strlen(line) + 1) ? 0 : ROUTE_AUTH_NEEDS_LEVEL;
+    return 0;
 }
 
 /* "echo" of cmd.exe keeps the quotes around its argument. */
@@ -168,7 +154,6 @@ int route_auth_parse(const uint8_t *data, size_t len, Swarm__V1__HttpsRoute *rou
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     SW_CLEANUP(sw_map_fini) struct sw_map hashed = { 0 };
     size_t users = 0;
-    int result = 0;
     char *rest;
 
     sw_buf_add(&text, data, len);
@@ -177,20 +162,17 @@ int route_auth_parse(const uint8_t *data, size_t len, Swarm__V1__HttpsRoute *rou
     rest = (char *)text.data;
     for (size_t number = 1; rest != NULL; number++) {
         char *line = unquote(sw_text_trim_stored(strsep(&rest, "\n")));
-        int r;
 
         if (line[0] == '\0' || line[0] == '#')
             continue;
-        r = add_user(route, line, &hashed, err);
-        if (r < 0)
+        if (add_user(route, line, &hashed, err) < 0)
             return sw_err_wrap(err, "line %zu", number);
-        result = SW_MAX(result, r);
         if (++users > ROUTE_AUTH_USERS_MAX)
             return sw_err_set(err, SW_E_INVALID, "it has more than %d users", ROUTE_AUTH_USERS_MAX);
     }
     if (route != NULL && route->n_auth_hashes > 0)
         add_hash_of_others(route);
-    return users > 0 ? result : sw_err_set(err, SW_E_INVALID, "it has no line user:password");
+    return users > 0 ? 0 : sw_err_set(err, SW_E_INVALID, "it has no line user:password");
 }
 
 /* The secret's id is random and the same for every leader. */

@@ -8,14 +8,12 @@
 #include "swarm/v1/https.pb-c.h"
 
 #define ROUTE_AUTH_USERS_MAX 1000
-/* The users are valid, but a leader before SW_LEVEL_PROXY would take a hash as the password. */
-#define ROUTE_AUTH_NEEDS_LEVEL 1
 
 /**
  * route_auth_parse() - add each line "user:password" or "user:hash" in @data to @route
  * @route: its auth_salt is set; NULL only checks the lines
  *
- * Return: 0; ROUTE_AUTH_NEEDS_LEVEL; SW_E_INVALID, with the number but never the text of a line.
+ * Return: 0; SW_E_INVALID, with the number but never the text of a line.
  * @route may then have some of the users.
  */
 int route_auth_parse(const uint8_t *data, size_t len, Swarm__V1__HttpsRoute *route,

@@ -5,7 +5,6 @@
 #include "common/rules/https/health.h"
 #include "manager/https/policy/proxy_service.h"
 #include "manager/view/https/settings.h"
-#include "manager/view/level.h"
 #include "manager/view/node/reboot.h"
 #include "manager/view/predicates.h"
 #include "manager/view/resource/resource.h"
@@ -67,12 +66,10 @@ enum https_health_scope https_health_scope(const struct view *v, const struct vi
 static struct https_ports unknown_ports(const Swarm__V1__Node *n)
 {
     const Swarm__V1__HttpsHealth *h = n->description != NULL ? n->description->https_health : NULL;
-    struct https_ports p = { .state = "unknown", .checked = level_of_node(n) >= SW_LEVEL_PROXY };
+    struct https_ports p = { .state = "unknown" };
 
     if (!node_is_ready(n))
         p.error = "the node is not ready";
-    else if (!p.checked)
-        p.error = "the node's version does not check its ports";
     else
         p.error = h != NULL ? h->error : "";
     p.pending = p.error[0] == '\0';
@@ -82,7 +79,7 @@ static struct https_ports unknown_ports(const Swarm__V1__Node *n)
 struct https_ports https_ports_of(const Swarm__V1__Node *n, bool has_proxy)
 {
     const Swarm__V1__HttpsHealth__State state = https_node_health(n);
-    struct https_ports p = { .state = "failing", .error = "", .checked = true };
+    struct https_ports p = { .state = "failing", .error = "" };
 
     if (state == HTTPS_HEALTH(UNKNOWN))
         return unknown_ports(n);

@@ -22,7 +22,6 @@ enum https_health_scope https_health_scope(const struct view *v, const struct vi
 struct https_ports {
     const char *state; /* "serving", "draining", "unused", "failing" or "unknown" */
     const char *error; /* why it is one of the last two; borrowed from the node, and untrusted */
-    bool checked;      /* the node's version makes the check */
     bool pending;      /* its first result is about to arrive */
 };
 

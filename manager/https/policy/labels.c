@@ -185,30 +185,6 @@ int route_labels_check_removal(const struct view *v, const struct view_object *s
     return 0;
 }
 
-static bool has_hashes(const struct view *v, const Swarm__V1__ServiceSpec *spec, const char *secret)
-{
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__HttpsRoute *r = pb_new(&swarm__v1__https_route__descriptor);
-    struct sw_err ignored;
-
-    return route_auth_read(v, spec, secret, r, &ignored) >= 0 && r->n_auth_hashes > 0;
-}
-
-int route_label_check_nodes(const struct view *v, const Swarm__V1__ServiceSpec *spec,
-                            const struct sw_route *r, struct sw_err *err)
-{
-    struct sw_err why;
-
-    if (sw_route_has_any_host(r))
-        return proxy_service_check_format(v, "the host \"*\"", err);
-    if (r->n_headers > 0)
-        return proxy_service_check_format(v, "routes with headers", err);
-    if (r->auth[0] == '\0' || proxy_service_check_format(v, "password hashes", &why) == 0 ||
-        !has_hashes(v, spec, r->auth))
-        return 0;
-    *err = why;
-    return err->code;
-}
-
 /* ---- warnings -------------------------------------------------------------------------------- */
 
 /* @text is owned, and may be NULL. */
@@ -371,8 +347,6 @@ void route_labels_warn(const struct view *v, const Swarm__V1__ServiceSpec *spec,
             warn(out, l.key, "another label of the service has the same host and path");
         else if (l.route.auth[0] != '\0' && route_auth_read(v, spec, l.route.auth, NULL, &why) < 0)
             warn(out, l.route.name, why.msg);
-        else if (route_label_check_nodes(v, spec, &l.route, &why) < 0)
-            add_warning(out, sw_asprintf("The route %s: %s.", l.route.name, why.msg));
         sw_strs_add(&names, l.route.name);
         sw_strmap_set(&seen, names.v[names.n - 1], spec->annotations->labels[l.next - 1]->value);
     }

@@ -29,11 +29,6 @@ bool route_labels_exist(const Swarm__V1__ServiceSpec *spec);
 const Swarm__V1__RouteStatus *route_label_status(const Swarm__V1__Service *s, size_t i,
                                                  const struct route_label *l);
 
-/** route_label_check_nodes() - check that all proxies support @r, a valid route of @spec.
- * Return: 0; SW_E_PRECONDITION. */
-int route_label_check_nodes(const struct view *v, const Swarm__V1__ServiceSpec *spec,
-                            const struct sw_route *r, struct sw_err *err);
-
 /** route_labels_need_ingress() - true if the tasks of @spec must be reachable for the proxy. */
 bool route_labels_need_ingress(const struct view *v, const Swarm__V1__ServiceSpec *spec);
 /** route_labels_are_attached() - EndpointSpec.routed of @spec, which may be NULL. */

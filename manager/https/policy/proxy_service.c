@@ -9,18 +9,14 @@
 #include "common/rules/node/software.h"
 #include "common/rules/route.h"
 #include "manager/view/https/settings.h"
-#include "manager/view/level.h"
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "proto/pb.h"
 
 #define BACKENDS_MIN 256
 #define STOP_GRACE_S 30
-/* The nodes ignore it. An upgraded node keeps its HAProxy running, and only a new task gets the new
- * haproxy.cfg. The number is raised to replace such tasks, and marks those that have been replaced. */
-#define ENV_FORMAT   "PROXY_FORMAT="
-#define FORMAT_1_7   1 /* without the variable */
-#define FORMAT_FIRST 2
+/* A leader of 1.9 replaces the tasks of a proxy without this variable. Nothing else reads it. */
+#define ENV_FORMAT "PROXY_FORMAT=2"
 #define ADD_A_PROXY                                                                                \
     "Let a worker run it with \"swarm node update --label-add " SW_LABEL_HTTPS "=true NODE\"."
 
@@ -37,93 +33,6 @@ bool proxy_service_has_room(const Swarm__V1__ServiceSpec *spec, size_t n_backend
     return 2 * n_backends <= backends_of(spec);
 }
 
-static uint64_t format_of(const Swarm__V1__TaskSpec *t)
-{
-    return t != NULL && t->container->n_env > 1
-               ? sw_uint_or(t->container->env[1] + strlen(ENV_FORMAT), FORMAT_1_7)
-               : FORMAT_1_7;
-}
-
-static void set_format(Swarm__V1__ContainerSpec *c, uint64_t format)
-{
-    if (c->n_env > 1)
-        sw_free(c->env[--c->n_env]);
-    if (format != FORMAT_1_7)
-        pb_add(&c->n_env, &c->env, sw_asprintf(ENV_FORMAT "%llu", (unsigned long long)format));
-}
-
-static bool has_current_format(const struct view_service *s, const struct view_task *t)
-{
-    return format_of(view_task_spec(t, NULL)) == format_of(s->s->spec->task);
-}
-
-struct earlier_proxies { /* hostnames, or NULL */
-    const char *not_upgraded;
-    const char *not_replaced;
-};
-
-static struct earlier_proxies find_earlier_proxies(const struct view *v)
-{
-    const struct view_service *s = https_proxy_service(v);
-    struct earlier_proxies found = { 0 };
-
-    if (s == NULL)
-        return found;
-    sw_list_each(l, &s->tasks)
-    {
-        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
-        const struct view_node *n = view_node(v, t->t->node);
-
-        if (n == NULL || n->n->description == NULL || !task_is_live(t->t) || view_task_is_away(t))
-            continue;
-        if (level_of_node(n->n) < SW_LEVEL_PROXY)
-            found.not_upgraded = n->n->description->hostname;
-        else if (!has_current_format(s, t))
-            found.not_replaced = n->n->description->hostname;
-    }
-    return found;
-}
-
-bool proxy_service_is_outdated(const struct view *v, const Swarm__V1__ServiceSpec *spec,
-                               bool reported)
-{
-    return (reported || format_of(spec->task) == FORMAT_1_7) &&
-           find_earlier_proxies(v).not_upgraded == NULL;
-}
-
-void proxy_service_raise_format(Swarm__V1__ServiceSpec *spec)
-{
-    set_format(spec->task->container, format_of(spec->task) + 1);
-}
-
-bool proxy_task_has_current_format(const struct view *v, uint64_t node, uint64_t task)
-{
-    const struct view_service *s = https_proxy_service(v);
-    const struct view_task *t = view_task(v, task);
-
-    return s != NULL && t != NULL && t->t->service == s->o->key && t->t->node == node &&
-           status_wanted(t->t) && has_current_format(s, t);
-}
-
-int proxy_service_check_format(const struct view *v, const char *feature, struct sw_err *err)
-{
-    const struct earlier_proxies found = find_earlier_proxies(v);
-
-    if (found.not_upgraded != NULL)
-        return sw_err_set(
-            err, SW_E_PRECONDITION,
-            "the proxy on %.64s is too old for %s, and refuses those requests: upgrade "
-            "that node",
-            found.not_upgraded, feature);
-    if (found.not_replaced != NULL)
-        return sw_err_set(
-            err, SW_E_PRECONDITION,
-            "the proxy on %.64s has not been replaced since an upgrade, and may be too "
-            "old for %s: see \"swarm service ps " SW_PROXY_SERVICE "\"",
-            found.not_replaced, feature);
-    return 0;
-}
-
 static Swarm__V1__TaskSpec *task_spec(const Swarm__V1__ServiceSpec *was, size_t n_backends)
 {
     Swarm__V1__TaskSpec *t = pb_new(&swarm__v1__task_spec__descriptor);
@@ -134,7 +43,9 @@ static Swarm__V1__TaskSpec *task_spec(const Swarm__V1__ServiceSpec *was, size_t 
         backends *= 2;
     pb_set_string(&c->image, "haproxy");
     pb_add(&c->n_env, &c->env, sw_asprintf(SW_PROXY_ENV_BACKENDS "=%zu", backends));
-    set_format(c, was != NULL ? format_of(was->task) : FORMAT_FIRST);
+    if (was == NULL || was->task->container->n_env > 1)
+        pb_add(&c->n_env, &c->env,
+               sw_strdup(was != NULL ? was->task->container->env[1] : ENV_FORMAT));
     c->stop_grace_ns = pb_new(&swarm__v1__optional_int64__descriptor);
     c->stop_grace_ns->value = STOP_GRACE_S * SW_NS_PER_S;
     t->container = c;

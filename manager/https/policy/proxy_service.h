@@ -14,18 +14,6 @@ Swarm__V1__ServiceSpec *proxy_service_spec(const Swarm__V1__HttpsSettings *setti
                                            const Swarm__V1__ServiceSpec *was, size_t n_backends);
 /** proxy_service_has_room() - true if @spec need not be replaced for @n_backends. */
 bool proxy_service_has_room(const Swarm__V1__ServiceSpec *spec, size_t n_backends);
-/** proxy_service_is_outdated() - true if tasks of @spec may have the haproxy.cfg of a level below 14,
- * and all nodes with a proxy now have a later one. @reported: a node has reported such a task. */
-bool proxy_service_is_outdated(const struct view *v, const Swarm__V1__ServiceSpec *spec,
-                               bool reported);
-/** proxy_service_raise_format() - change @spec so that its tasks are replaced. */
-void proxy_service_raise_format(Swarm__V1__ServiceSpec *spec);
-/** proxy_task_has_current_format() - true if @task is a proxy on @node that should run, and was created
- * after the last proxy_service_raise_format(). */
-bool proxy_task_has_current_format(const struct view *v, uint64_t node, uint64_t task);
-/** proxy_service_check_format() - check that no proxy may have the haproxy.cfg of a level below 14.
- * @feature is for the message. Return: 0; SW_E_PRECONDITION. */
-int proxy_service_check_format(const struct view *v, const char *feature, struct sw_err *err);
 /** proxy_service_protect() - refuse a user's change of @s if it is the built-in service.
  * Return: 0; SW_E_INVALID. */
 int proxy_service_protect(const Swarm__V1__Service *s, struct sw_err *err);

@@ -11,7 +11,6 @@
 #include <assert.h>
 #include <string.h>
 
-#include "common/base/level.h"
 #include "common/rules/label.h"
 #include "common/rules/settings/settings.h"
 #include "manager/https/certs/records.h"
@@ -56,10 +55,9 @@ struct service {
 
 struct route_table {
     struct route_table_options o;
-    struct sw_map services;   /* by key */
-    struct sw_map with_auth;  /* those that depend on a secret */
-    struct sw_map with_level; /* those with ROUTE_AUTH_NEEDS_LEVEL */
-    struct sw_map entries;    /* by name */
+    struct sw_map services;  /* by key */
+    struct sw_map with_auth; /* those that depend on a secret */
+    struct sw_map entries;   /* by name */
     struct sw_map hosts;
     struct keys dirty_services;
     struct sw_list dirty_hosts;
@@ -99,8 +97,6 @@ static void set_headers(Swarm__V1__HttpsRoute *r, const struct sw_route *from)
             pb_add(&r->n_request_headers, &r->request_headers, h);
         else
             pb_add(&r->n_response_headers, &r->response_headers, h);
-        r->blocked = true;
-        r->blocked_below_level = SW_LEVEL_PROXY;
     }
 }
 
@@ -137,7 +133,6 @@ static struct route_claim *claim_new(const struct view *v, const struct view_ser
                              s->s->spec->annotations->name);
     if (l->invalid.code == 0 && l->route.auth[0] != '\0')
         r = route_auth_read(v, s->s->spec, l->route.auth, c->route, &err);
-    c->needs_level = r == ROUTE_AUTH_NEEDS_LEVEL;
     if (l->invalid.code != 0) {
         c->cause = "label";
         c->error = sw_asprintf("label %.80s: %s", l->key, l->invalid.msg);
@@ -495,8 +490,6 @@ static struct service *add_service(struct route_table *t, const struct view_serv
             add_claim(t, c, l.route.name);
         if (l.invalid.code == 0 && l.route.auth[0] != '\0')
             sw_map_set(&t->with_auth, vs->o->key, s);
-        if (c->needs_level)
-            sw_map_set(&t->with_level, vs->o->key, s);
         if (c->error == NULL && l.route.redirect[0] == '\0')
             sw_map_set(&backends, (uint64_t)l.route.protocol << 16 | l.route.port, s);
     }
@@ -524,7 +517,6 @@ static size_t update_service(struct route_table *t, uint64_t key)
     const struct service *s = NULL;
 
     (void)sw_map_del(&t->with_auth, key);
-    (void)sw_map_del(&t->with_level, key);
     if (vs != NULL && https_settings(t->o.view) != NULL && route_labels_exist(vs->s->spec)) {
         s = add_service(t, vs);
         update_entries(t, s, false);
@@ -672,11 +664,6 @@ size_t route_table_backends(const struct route_table *t)
     return t->n_backends;
 }
 
-bool route_table_needs_level(const struct route_table *t)
-{
-    return t->with_level.len > 0;
-}
-
 struct route_table *route_table_new(const struct route_table_options *o)
 {
     struct route_table *t = sw_calloc(1, sizeof(*t));
@@ -704,7 +691,6 @@ void route_table_free(struct route_table *t)
         host_free(item);
     sw_map_fini(&t->services);
     sw_map_fini(&t->with_auth);
-    sw_map_fini(&t->with_level);
     sw_map_fini(&t->entries);
     sw_map_fini(&t->hosts);
     keys_fini(&t->dirty_services);

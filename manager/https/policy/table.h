@@ -24,7 +24,6 @@ struct route_claim {
     struct sw_list of_entry;
     char *stack; /* or NULL */
     bool stored_owner;
-    bool needs_level;
     bool restricts_access;
     bool is_valid;    /* if so, @error follows from the other routes */
     bool is_excluded; /* by rule 7 */
@@ -61,7 +60,5 @@ const struct route_claim *route_claim_owner(const struct route_claim *c);
 const struct route_claim *route_table_owner(const struct route_table *t, const char *name);
 /** route_table_backends() - the number of distinct combinations of service, port and protocol. */
 size_t route_table_backends(const struct route_table *t);
-/** route_table_needs_level() - true if a route has ROUTE_AUTH_NEEDS_LEVEL. */
-bool route_table_needs_level(const struct route_table *t);
 
 #endif

@@ -9,7 +9,6 @@
 #include "manager/service/scheduler/constraint.h"
 #include "manager/view/https/health.h"
 #include "manager/view/https/settings.h"
-#include "manager/view/level.h"
 #include "manager/view/node/reboot.h"
 #include "manager/view/predicates.h"
 #include "manager/view/resource/holds.h"
@@ -88,8 +87,6 @@ static const char *exclusion(const Swarm__V1__FloatingAddress *a, const struct v
         return "is drained";
     if (node_reboot_is_planned(node->n))
         return "is being rebooted";
-    if (level_of_node(node->n) < SW_LEVEL_AVAILABILITY)
-        return "needs an upgrade";
     if (constraint_parse(a->constraints, a->n_constraints, &set, &err) < 0 ||
         !constraint_match(&set, node->n))
         return "does not meet the constraints";

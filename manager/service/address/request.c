@@ -6,7 +6,6 @@
 #include "common/rules/floating_address.h"
 #include "common/rules/name.h"
 #include "manager/service/scheduler/constraint.h"
-#include "manager/view/level.h"
 #include "manager/view/predicates.h"
 #include "manager/view/resource/holds.h"
 #include "manager/volume/record.h"
@@ -70,13 +69,11 @@ int address_add(const struct view *v, const char *address,
                 const Swarm__V1__FloatingAddress *settings, int64_t now_ns, struct txn *x,
                 struct sw_err *err)
 {
-    static const struct level_feature feature = { "a floating address", SW_LEVEL_AVAILABILITY,
-                                                  false };
     SW_CLEANUP(pb_free_ptr) Swarm__V1__FloatingAddress *a = pb_clone(settings);
     struct sw_ip ip;
 
     if (sw_floating_address_parse(address, &ip, err) < 0 || check_settings(a, err) < 0 ||
-        check_unused(v, sw_ip_text(ip).s, err) < 0 || level_use(v, &feature, x, err) < 0)
+        check_unused(v, sw_ip_text(ip).s, err) < 0)
         return err->code;
     address_plan(v, txn_next_key(x), sw_ip_text(ip).s, a, now_ns);
     (void)resource_create(x, RESOURCE_FLOATING_ADDRESS, sw_ip_text(ip).s, a);

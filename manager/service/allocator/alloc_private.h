@@ -82,7 +82,6 @@ struct allocator {
     uint32_t top_vni;              /* the highest that a network has or has had */
     uint64_t ports[3][65536 / 64]; /* published on all addresses */
     struct sw_map host_ips;        /* the other ports: host_ips.c */
-    bool has_host_ips;             /* there were some when the nodes were last reviewed */
     uint64_t ingress;              /* key of the ingress network, 0: none */
     /* Enlarging the ingress network was checked, or tried, and nothing has changed since that could
      * give another result. */
@@ -170,8 +169,7 @@ bool alloc_will_grow(const struct alloc_step *s, uint64_t network);
 /** alloc_plan_growth() - make the ingress network dirty if somebody waits for an address on it. */
 void alloc_plan_growth(struct allocator *a);
 /** alloc_grow() - enlarge @o if it is the ingress network and somebody waits for an address. Call it
- * before any address is allocated in the step, so that the network and the feature level change in
- * one transaction. */
+ * before any address is allocated in the step. */
 void alloc_grow(struct alloc_step *s, const struct view_object *o);
 /** alloc_explain_full() - append to @why that the network @o is full, with counts and the remedy. */
 void alloc_explain_full(struct alloc_step *s, const struct view_object *o, struct sw_buf *why);
@@ -210,9 +208,6 @@ void alloc_host_ip_release(struct allocator *a, uint64_t service, unsigned proto
  * a host address that overlaps that of @p. */
 bool alloc_host_ip_used(const struct allocator *a, uint64_t except, const Swarm__V1__PortConfig *p,
                         unsigned port);
-/** alloc_host_ips_review_nodes() - when the first such port appears or the last one goes, update the
- * problems of the nodes that do not support them. */
-void alloc_host_ips_review_nodes(struct alloc_step *s);
 void alloc_host_ips_clear(struct allocator *a);
 
 #endif

@@ -309,7 +309,6 @@ int64_t allocator_step(struct allocator *a, const struct view *v, int64_t now_ns
     alloc_look_at_idle(&s);
     do_networks(&s);
     do_services(&s);
-    alloc_host_ips_review_nodes(&s);
     do_nodes(&s);
     do_tasks(&s);
     sw_buf_fini(&s.service_why);

@@ -5,7 +5,6 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "manager/service/allocator/alloc_private.h"
-#include "manager/view/level.h"
 #include "manager/view/status.h"
 #include "proto/pb.h"
 
@@ -306,14 +305,9 @@ static size_t routes_of(const Swarm__V1__Node *n)
 static void note_node(struct allocator *a, uint64_t key, const Swarm__V1__Node *before,
                       const Swarm__V1__Node *after)
 {
-    bool upgraded =
-        before != NULL && after != NULL && level_of_node(before) != level_of_node(after);
-
     /* This node may have been the reason why the ingress network could not grow. */
-    if (after == NULL || upgraded || (before != NULL && routes_of(before) != routes_of(after)))
+    if (after == NULL || (before != NULL && routes_of(before) != routes_of(after)))
         reconsider_growth(a);
-    a->ports_freed |=
-        after == NULL || upgraded; /* or why the second range of ports could not be used */
     hold_node(a, before, false);
     hold_node(a, after, true);
     if (after == NULL) {
@@ -323,7 +317,7 @@ static void note_node(struct allocator *a, uint64_t key, const Swarm__V1__Node *
             sw_free(n->nets);
         sw_free(n);
     } else if (before == NULL ? node_of(a, key) != NULL
-                              : upgraded || !same_standalone_endpoints(before, after)) {
+                              : !same_standalone_endpoints(before, after)) {
         alloc_dirty_node(a, key);
     }
 }

@@ -6,7 +6,6 @@
 #include "common/base/alloc.h"
 #include "common/rules/host_ip.h"
 #include "manager/service/allocator/alloc_private.h"
-#include "manager/view/level.h"
 
 struct user {
     struct user *next;
@@ -75,20 +74,6 @@ bool alloc_host_ip_used(const struct allocator *a, uint64_t except, const Swarm_
         if (u->service != except && sw_host_ip_overlap(u->ip, sw_host_ip_of(p->host_ip)))
             return true;
     return false;
-}
-
-void alloc_host_ips_review_nodes(struct alloc_step *s)
-{
-    if (s->a->has_host_ips == (s->a->host_ips.len > 0))
-        return;
-    s->a->has_host_ips = !s->a->has_host_ips;
-    sw_list_each(l, view_list(s->view, VIEW_NODE))
-    {
-        const struct view_object *o = sw_list_entry(l, struct view_object, link);
-
-        if (level_of_node(o->msg) < SW_LEVEL_NETWORK)
-            alloc_dirty_node(s->a, o->key);
-    }
 }
 
 void alloc_host_ips_clear(struct allocator *a)

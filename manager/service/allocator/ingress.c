@@ -2,16 +2,12 @@
 #include "manager/service/allocator/ingress.h"
 
 #include "manager/service/allocator/free_subnet.h"
-#include "manager/view/level.h"
 #include "manager/view/subnets.h"
 #include "proto/pb.h"
 
 #define FIRST_LEN    20 /* of the first subnet that is chosen automatically */
 #define SHORTEST_LEN 12 /* of any */
 #define LONGEST_LEN  29 /* of a requested one, as for any network */
-
-static const struct level_feature feature = { "enlarging the ingress network", SW_LEVEL_SCALE,
-                                              true };
 
 static uint64_t size_of(const Swarm__V1__Network *n)
 {
@@ -92,7 +88,7 @@ static int plan(const struct view *v, const struct txn *x, const struct view_obj
         return sw_err_set(err, SW_E_PRECONDITION,
                           "the ingress network cannot have more than %u addresses",
                           INGRESS_ADDRESSES_MAX);
-    return level_check(v, &feature, err);
+    return 0;
 }
 
 int ingress_check_growth(const struct view *v, const struct txn *x, const struct view_object *o,
@@ -110,7 +106,7 @@ int ingress_enlarge(const struct view *v, struct txn *x, const struct view_objec
     Swarm__V1__Subnet *added;
     struct subnet net = { 0, 32 };
 
-    if (plan(v, x, o, subnet, &net, err) < 0 || level_use(v, &feature, x, err) < 0)
+    if (plan(v, x, o, subnet, &net, err) < 0)
         return err->code;
     edit = txn_edit(x, o);
     added = pb_new(&swarm__v1__subnet__descriptor);

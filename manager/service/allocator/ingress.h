@@ -13,13 +13,13 @@
 #define INGRESS_ADDRESSES_MAX (1u << 24)
 
 /**
- * ingress_enlarge() - add the change to @x, together with the feature level that it needs
+ * ingress_enlarge() - add the change to @x
  * @o:      the ingress network
  * @subnet: such as "10.200.0.0/16"; "" chooses one from the cluster's address pool, about four times
  *          as large as the network is
  *
- * Return: 0; SW_E_INVALID if @subnet is malformed or in use; SW_E_PRECONDITION if a node is too old
- * or a limit is reached. @x is unchanged after a failure.
+ * Return: 0; SW_E_INVALID if @subnet is malformed or in use; SW_E_PRECONDITION if a limit is
+ * reached. @x is unchanged after a failure.
  */
 int ingress_enlarge(const struct view *v, struct txn *x, const struct view_object *o,
                     const char *subnet, struct sw_err *err);

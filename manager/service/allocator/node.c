@@ -2,7 +2,6 @@
  * node.c - a node's own addresses: on ingress, and on each network on which it has tasks. */
 #include "common/base/alloc.h"
 #include "manager/service/allocator/alloc_private.h"
-#include "manager/view/level.h"
 #include "proto/pb.h"
 
 /* Do others wait for an address of this network, or is it going away? */
@@ -98,23 +97,6 @@ static void report_no_address(struct alloc_step *s, const Swarm__V1__Network *n,
     alloc_found_problem(s, found, "no-address", key, sw_buf_str(&message));
 }
 
-/* Such a node was downgraded after the feature was first used. It rejects the table of a network
- * that has grown, and ignores the host addresses of ports. */
-static void report_old_version(struct alloc_step *s, const struct view_node *vn,
-                               Swarm__V1__NodeStatus *found)
-{
-    const Swarm__V1__Network *n = view_network(s->view, s->a->ingress);
-
-    if (n != NULL && n->n_more_subnets > 0 && level_of_node(vn->n) < SW_LEVEL_SCALE)
-        alloc_found_problem(s, found, "old-version", s->a->ingress,
-                            "its version of swarm does not support an ingress network with several "
-                            "subnets: upgrade it");
-    else if (n != NULL && s->a->has_host_ips && level_of_node(vn->n) < SW_LEVEL_NETWORK)
-        alloc_found_problem(s, found, "old-version", s->a->ingress,
-                            "its version of swarm ignores host addresses, so it publishes those "
-                            "ports on all its addresses: upgrade it");
-}
-
 static void give_addr(struct alloc_step *s, const struct view_node *vn, uint64_t network,
                       Swarm__V1__NodeStatus *found)
 {
@@ -160,7 +142,6 @@ void alloc_node(struct alloc_step *s, const struct view_node *vn)
     alloc_standalone_endpoints(s, vn);
     if (s->a->ingress != 0)
         give_addr(s, vn, s->a->ingress, found);
-    report_old_version(s, vn, found);
     for (size_t i = 0; i < an->n_nets; i++) {
         if (an->nets[i].tasks > 0 && an->nets[i].network != s->a->ingress)
             give_addr(s, vn, an->nets[i].network, found);

@@ -5,11 +5,7 @@
 
 #include "common/base/alloc.h"
 #include "manager/service/allocator/alloc_private.h"
-#include "manager/view/level.h"
 #include "proto/pb.h"
-
-/* An earlier leader would not recognize such a port as a dynamic one, and would choose another. */
-static const struct level_feature more_ports = { "choosing a higher port", SW_LEVEL_SCALE, false };
 
 bool alloc_publishes(const Swarm__V1__EndpointSpec *e)
 {
@@ -105,7 +101,6 @@ static uint32_t dynamic_port(const struct alloc_step *s, const Swarm__V1__Servic
                              struct sw_buf *why)
 {
     uint32_t port = earlier_port(self->endpoint, next, p);
-    struct sw_err err;
 
     if (port != 0 && !is_taken(s, self, p, port))
         return port;
@@ -114,12 +109,6 @@ static uint32_t dynamic_port(const struct alloc_step *s, const Swarm__V1__Servic
             port |= 63;
         else if (is_free(s, next, p, port))
             return port;
-    }
-    if (level_of_cluster(s->view) < more_ports.level &&
-        level_use(s->view, &more_ports, s->txn, &err) < 0) {
-        sw_buf_printf(why, "no free port in %u-%u (%u in use); %s", ALLOC_PORT_FIRST,
-                      ALLOC_PORT_LAST, ALLOC_PORT_LAST - ALLOC_PORT_FIRST + 1, err.msg);
-        return 0;
     }
     for (port = UINT16_MAX; port >= ALLOC_MORE_PORTS_FIRST; port--) {
         if (is_word_full(s, p, port))

@@ -159,7 +159,7 @@ static void run_or_skip(struct look *k, int64_t time_s)
 {
     const char *refusal = cron_history_refusal(k->stored, k->job);
 
-    if (refusal != NULL && !cron_may_run_on_idle_nodes(k->x, k->svc)) {
+    if (refusal != NULL && !cron_may_run_on_idle_nodes(k->svc)) {
         struct cron_outcome skipped =
             cron_outcome(CRON_RUN(SKIPPED), CRON_CAUSE(OVERLAP), "%s", refusal);
 

@@ -36,7 +36,7 @@ void cron_step(struct orch_step *x, struct svc *s);
 
 /** cron_may_run_on_idle_nodes() - true if @s may start a run although an earlier one has not ended
  * on all nodes. The busy nodes then get no task. */
-bool cron_may_run_on_idle_nodes(const struct orch_step *x, const struct svc *s);
+bool cron_may_run_on_idle_nodes(const struct svc *s);
 /** cron_evaluate() - evaluate one slot. It takes the place of job_evaluate(). */
 void cron_evaluate(struct slot_eval *v);
 /** cron_run_outcome() - what the tasks of @run, which is recorded as RUNNING, imply. The state is

@@ -13,7 +13,6 @@
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "manager/service/orchestrator/cron.h"
-#include "manager/view/level.h"
 #include "manager/view/predicates.h"
 #include "proto/pb.h"
 
@@ -47,16 +46,11 @@ static bool blocks_node(const struct orch_step *x, const struct svc *s, const Sw
            (status_wanted(t) || !slot_is_over(x, t));
 }
 
-bool cron_may_run_on_idle_nodes(const struct orch_step *x, const struct svc *s)
+bool cron_may_run_on_idle_nodes(const struct svc *s)
 {
-    /* An earlier leader would start a second task on the busy nodes. */
-    static const struct level_feature feature = { "overlap per node", SW_LEVEL_PLUGINS, false };
-    struct sw_err ignored;
-
     /* The classes describe the current run: it has ended everywhere, or on some node. */
     return skips_per_node(s) && cron_history_running(s->msg->cron) < CRON_OVERLAPS_MAX &&
-           (s->n_class[SLOT_LIVE] == 0 || s->n_class[SLOT_DONE] + s->n_class[SLOT_ENDED] > 0) &&
-           level_check(x->view, &feature, &ignored) == 0;
+           (s->n_class[SLOT_LIVE] == 0 || s->n_class[SLOT_DONE] + s->n_class[SLOT_ENDED] > 0);
 }
 
 /* ---- one slot -------------------------------------------------------------------------------- */

@@ -10,13 +10,10 @@
 #include "manager/service/scheduler/policy/affinity.h"
 #include "manager/service/scheduler/shortage.h"
 #include "manager/view/description.h"
-#include "manager/view/exclusive.h"
-#include "manager/view/level.h"
 #include "manager/view/node/reboot.h"
 #include "manager/view/predicates.h"
 #include "manager/view/problems.h"
 #include "manager/view/status.h"
-#include "manager/view/subnets.h"
 #include "manager/volume/local_volume.h"
 
 static const Swarm__V1__Node *node_of(const struct filter_run *f, uint32_t i)
@@ -219,9 +216,8 @@ static void describe_platform(const struct filter_run *f, uint32_t node, struct 
         sw_buf_printf(out, ", is %.64s/%.64s", d->os, d->arch);
 }
 
-/* ---- feature levels -------------------------------------------------------------------------- */
+/* ---- networks -------------------------------------------------------------------------------- */
 
-/* A node can be below the feature level of a network if it was downgraded. */
 static const Swarm__V1__Network *unsupported_network(const struct filter_run *f,
                                                      const Swarm__V1__Node *n)
 {
@@ -230,8 +226,7 @@ static const Swarm__V1__Network *unsupported_network(const struct filter_run *f,
     for (size_t i = 0; i < t->n_networks; i++) {
         const Swarm__V1__Network *net = view_network(f->view, t->networks[i]->network);
 
-        if (net != NULL && network_needs_new_nodes(net->spec) &&
-            (level_of_node(n) < SW_LEVEL_NETWORK || (net->spec->ipv6 && !n->description->ipv6)))
+        if (net != NULL && net->spec->ipv6 && (n->description == NULL || !n->description->ipv6))
             return net;
     }
     return NULL;
@@ -245,53 +240,10 @@ static bool networks_supported(const struct filter_run *f, uint32_t i)
 static void describe_networks(const struct filter_run *f, uint32_t i, struct sw_buf *out)
 {
     const Swarm__V1__Network *net = unsupported_network(f, node_of(f, i));
-    uint32_t level = level_of_node(node_of(f, i));
 
-    if (net == NULL)
-        return;
-    sw_buf_printf(out, "network %s needs ", net->spec->annotations->name);
-    if (level < SW_LEVEL_NETWORK)
-        sw_buf_printf(out, "feature level %d, has %u", SW_LEVEL_NETWORK, level);
-    else
-        sw_buf_puts(out, "IPv6, which the node does not support");
-}
-
-static bool mounts_supported(const struct filter_run *f, uint32_t i)
-{
-    uint32_t level = level_of_node(node_of(f, i));
-
-    return level >= SW_LEVEL_OWN || level >= level_of_mounts(f->spec->task->container);
-}
-
-static void describe_mounts(const struct filter_run *f, uint32_t i, struct sw_buf *out)
-{
-    sw_buf_printf(out, "a mount option needs feature level %u, has %u",
-                  level_of_mounts(f->spec->task->container), level_of_node(node_of(f, i)));
-}
-
-static bool host_options_supported(const struct filter_run *f, uint32_t i)
-{
-    const Swarm__V1__ContainerSpec *c = f->spec->task->container;
-
-    return c == NULL || c->host_options == NULL ||
-           level_of_node(node_of(f, i)) >= SW_LEVEL_SERVICES;
-}
-
-static void describe_host_options(const struct filter_run *f, uint32_t i, struct sw_buf *out)
-{
-    sw_buf_printf(out, "devices and host options need feature level %d, has %u", SW_LEVEL_SERVICES,
-                  level_of_node(node_of(f, i)));
-}
-
-static bool leases_supported(const struct filter_run *f, uint32_t i)
-{
-    return exclusive_lease_ns(f->spec->task) == 0 || level_of_node(node_of(f, i)) >= SW_LEVEL_DATA;
-}
-
-static void describe_leases(const struct filter_run *f, uint32_t i, struct sw_buf *out)
-{
-    sw_buf_printf(out, "exclusive tasks need feature level %d, has %u", SW_LEVEL_DATA,
-                  level_of_node(node_of(f, i)));
+    if (net != NULL)
+        sw_buf_printf(out, "network %s needs IPv6, which the node does not support",
+                      net->spec->annotations->name);
 }
 
 /* ---- host-mode ports ------------------------------------------------------------------------- */
@@ -411,18 +363,8 @@ const struct filter_type filter_types[FILTERS] = {
                              "is ruled out by the service's placement" },
     [FILTER_PLATFORM] = { "platform", platform_fits, describe_platform, "unsupported platform",
                           "is ruled out by the service's placement" },
-    [FILTER_NETWORKS] = { "networks", networks_supported, describe_networks,
-                          "network needs IPv6 or a newer version",
+    [FILTER_NETWORKS] = { "networks", networks_supported, describe_networks, "network needs IPv6",
                           "does not support a network of the service" },
-    [FILTER_MOUNTS] = { "mounts", mounts_supported, describe_mounts,
-                        "mount options need a newer version",
-                        "does not support a mount option of the service" },
-    [FILTER_HOST_OPTIONS] = { "host-options", host_options_supported, describe_host_options,
-                              "devices and host options need a newer version",
-                              "does not support the devices or host options of the service" },
-    [FILTER_EXCLUSIVE] = { "exclusive", leases_supported, describe_leases,
-                           "exclusive tasks need a newer version",
-                           "does not support exclusive tasks" },
     [FILTER_PROBLEM] = { "node-problem", has_no_problem, describe_problem, NULL, "has a problem" },
     [FILTER_HOST_PORT] = { "host-port", ports_free, describe_ports, "host-mode port already in use",
                            "has the host-mode port in use" },

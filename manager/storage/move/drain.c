@@ -243,8 +243,6 @@ static bool try_group(struct node_search *n, char *name)
     }
     if (r == 0)
         r = target_choose(&plan, s->m->scheduler, &target, &err);
-    if (r == 0)
-        r = level_use(s->view, &plan_feature, s->txn, &err);
     if (r < 0 && !note_refusal(n, &earlier, err.msg))
         return false;
     move = record_add(&plan, r == 0 ? target : NULL, s->now_ns, s->txn);

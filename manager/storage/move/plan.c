@@ -9,7 +9,6 @@
 #include "manager/service/scheduler/inspect.h"
 #include "manager/service/scheduler/volume_drain.h"
 #include "manager/view/description.h"
-#include "manager/view/level.h"
 #include "manager/view/predicates.h"
 #include "manager/view/rollout.h"
 #include "manager/view/status.h"
@@ -19,8 +18,6 @@
 #include "proto/pb.h"
 
 #define GRACE_MAX_NS (SW_NS_PER_S * 3600 * 24)
-
-const struct level_feature plan_feature = { "moving a volume", SW_LEVEL_OPERATIONS, false };
 
 bool plan_node_is_busy(const struct view *v, const struct view_node *node)
 {
@@ -239,9 +236,6 @@ static int check_node(const struct move_plan *p, const struct view_node *node, s
 
     if (!node_is_ready(view_node_msg(node)))
         return sw_err_set(err, SW_E_PRECONDITION, "node %s is not ready", node_hostname(node->n));
-    if (level_of_node(node->n) < SW_LEVEL_OPERATIONS)
-        return sw_err_set(err, SW_E_PRECONDITION, "node %s must be upgraded to move volumes",
-                          node_hostname(node->n));
     for (size_t i = 0; (other = moving_volume_at(p->view, i)) != NULL; i++) {
         const char *name = moving_volume_among(other, p->volumes, p->n_volumes);
 

@@ -9,10 +9,8 @@
 #define SWARM_MANAGER_STORAGE_MOVE_PLAN_H
 
 #include "manager/storage/move/volume_move.h"
-#include "manager/view/level.h"
+#include "manager/view/txn.h"
 #include "manager/volume/record.h"
-
-extern const struct level_feature plan_feature; /* every move needs it */
 
 struct move_user {                      /* a task on the source, or a slot that last ran there */
     const struct view_service *service; /* NULL if it was removed */

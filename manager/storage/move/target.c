@@ -4,7 +4,6 @@
 #include "common/base/macro.h"
 #include "manager/service/scheduler/constraint.h"
 #include "manager/storage/move/other_mounts.h"
-#include "manager/view/level.h"
 #include "manager/view/node/reboot.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/folder.h"
@@ -142,8 +141,7 @@ int target_choose(const struct move_plan *p, struct scheduler *scheduler,
                           "it is a path of the host: stop the service, copy the path to another "
                           "node, run \"swarm volume use NODE/%s\", and start the service",
                           p->volumes[0]);
-    if (plan_check_source(p, err) < 0 || level_check(p->view, &plan_feature, err) < 0 ||
-        target_check_mounts(p, err) < 0)
+    if (plan_check_source(p, err) < 0 || target_check_mounts(p, err) < 0)
         return err->code;
     return choose_node(p, scheduler, out, err);
 }

@@ -3,7 +3,6 @@
 
 #include <string.h>
 
-#include "manager/view/level.h"
 #include "manager/volume/edit.h"
 #include "manager/volume/recognize.h"
 #include "proto/pb.h"
@@ -45,8 +44,7 @@ void transfer_commit(const struct view *v, const Swarm__V1__VolumeMove *move, in
         volume_edit_hand_over(record, from, to, now_ns);
         to->listed = false;
         pb_free(sw_steal(to->identity));
-        if (from->identity != NULL && level_of_node(source->n) >= SW_LEVEL_DATA &&
-            level_of_node(target->n) >= SW_LEVEL_DATA) {
+        if (from->identity != NULL) {
             to->identity = pb_clone(from->identity);
             to->identity->move = move->id;
         }

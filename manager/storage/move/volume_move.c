@@ -9,7 +9,6 @@
 #include "manager/storage/move/loop.h"
 #include "manager/storage/move/orders.h"
 #include "manager/storage/move/record.h"
-#include "manager/view/level.h"
 
 struct volume_moves *volume_moves_new(struct scheduler *scheduler)
 {
@@ -191,8 +190,7 @@ int volume_moves_start(struct volume_moves *m, const struct view *v,
     if (!inspect_load(m->scheduler, v))
         return sw_err_set(err, SW_E_UNAVAILABLE, "the leader has just started: try again");
     if (plan_make(&plan, &from, &name, 1, err) < 0 || plan_check_source(&plan, err) < 0 ||
-        plan_check_target(&plan, m->scheduler, target, err) < 0 ||
-        level_use(v, &plan_feature, x, err) < 0)
+        plan_check_target(&plan, m->scheduler, target, err) < 0)
         return err->code;
     move = record_add(&plan, target, request->now_ns, x);
     if (request->pause_limit_ns > 0)

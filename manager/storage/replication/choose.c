@@ -6,7 +6,6 @@
 #include "common/base/alloc.h"
 #include "manager/service/scheduler/inspect.h"
 #include "manager/storage/replication/loop.h"
-#include "manager/view/level.h"
 #include "manager/view/node/reboot.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/policy.h"
@@ -80,8 +79,6 @@ static const char *refusal(const struct review *w, const struct view_node *n)
         return "is being rebooted";
     if (!choose_allows(w, n->o->key))
         return "is ruled out by the placement of a service";
-    if (level_of_node(n->n) < SW_LEVEL_AVAILABILITY)
-        return "needs a newer version of swarm";
     if (n->n->ingress_addr == 0)
         return "has no address on the ingress network";
     return NULL;

@@ -3,7 +3,6 @@
  * roles are swapped. Nothing here affects which copy counts. */
 
 #include "manager/storage/replication/loop.h"
-#include "manager/view/level.h"
 #include "manager/view/node/reboot.h"
 #include "manager/view/predicates.h"
 #include "manager/view/resource/holds.h"
@@ -97,8 +96,7 @@ static const struct view_node *silent_node(const struct replicator *r)
     {
         const struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
 
-        if (node_is_ready(n->n) && level_of_node(n->n) >= SW_LEVEL_AVAILABILITY &&
-            replicator_reports(r, n->o->key) == NULL)
+        if (node_is_ready(n->n) && replicator_reports(r, n->o->key) == NULL)
             return n;
     }
     return NULL;

@@ -4,7 +4,6 @@
 
 #include "manager/service/scheduler/inspect.h"
 #include "manager/storage/replication/loop.h"
-#include "manager/view/level.h"
 #include "manager/volume/replicated/tasks.h"
 #include "proto/pb.h"
 
@@ -71,8 +70,6 @@ void replicator_start(struct replicator *r, struct scheduler *scheduler)
 {
     r->scheduler = scheduler;
     r->unreported = (struct volume_unreported){ .is_stale = true };
-    if (level_of_cluster(r->view) < SW_LEVEL_AVAILABILITY)
-        return;
     replicated_volume_each(stored, r->view)(void) replicator_track(r, stored->name);
     sw_list_each(l, view_list(r->view, VIEW_SERVICE))
     {

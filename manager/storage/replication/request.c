@@ -14,9 +14,6 @@
 
 #define GIB ((uint64_t)1 << 30)
 
-const struct level_feature replicated_volume_feature = { "a replicated volume",
-                                                         SW_LEVEL_AVAILABILITY, false };
-
 struct operation {
     struct review w; /* its record is NULL if there is none, and is stored otherwise */
     const struct replicator_request *q;
@@ -67,8 +64,7 @@ static int add_record(struct operation *op, uint64_t size_bytes, struct sw_err *
     if (replicated_volumes_count(op->view) >= REPLICATED_VOLUMES_MAX)
         return sw_err_set(err, SW_E_PRECONDITION, "a swarm can have at most %d replicated volumes",
                           REPLICATED_VOLUMES_MAX);
-    if (replicated_volume_check_network(op->view, err) < 0 ||
-        level_use(op->view, &replicated_volume_feature, op->x, err) < 0)
+    if (replicated_volume_check_network(op->view, err) < 0)
         return err->code;
     op->w.record =
         review_new_record(op->view, size_bytes, op->q->volume->labels, op->q->volume->n_labels);
@@ -370,9 +366,8 @@ static bool remove_orphan(const struct operation *op)
     SW_CLEANUP(pb_free_ptr)
     Swarm__V1__ReplicatedVolume *record = review_new_record(op->view, 0, NULL, 0);
     const Swarm__V1__ReplicatedVolume *removed;
-    struct sw_err ignored;
 
-    if (orphan == NULL || level_use(op->view, &replicated_volume_feature, op->x, &ignored) < 0)
+    if (orphan == NULL)
         return false;
     pb_set_string(&record->id, orphan->id);
     record->config->promoted_ns = INT64_MAX; /* diverged copies are deleted too */

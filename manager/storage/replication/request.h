@@ -4,9 +4,7 @@
 #define SWARM_MANAGER_STORAGE_REPLICATION_REQUEST_H
 
 #include "manager/storage/replication/replicator.h"
-#include "manager/view/level.h"
-
-extern const struct level_feature replicated_volume_feature;
+#include "manager/view/txn.h"
 
 enum replicator_action {
     REPLICATOR_CREATE, /* an existing volume is left as it is */

@@ -201,7 +201,6 @@ static bool create_for_orphan(struct replicator *r, struct tracked_volume *volum
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ReplicatedVolume *record = NULL;
     const Swarm__V1__ReplicaReport *orphan;
-    struct sw_err ignored;
 
     if (view_cluster(r->view)->restored_ns == 0)
         return false;
@@ -209,8 +208,7 @@ static bool create_for_orphan(struct replicator *r, struct tracked_volume *volum
     if (orphan == NULL || orphan->accepted->state == REPLICA_STATE(CREATING))
         return false;
     if (is_listed_since_restore(r->view, volume->name) || holds_is_held(r->view, HOLD_TASKS) ||
-        replicated_volumes_count(r->view) >= REPLICATED_VOLUMES_MAX ||
-        level_use(r->view, &replicated_volume_feature, x, &ignored) < 0)
+        replicated_volumes_count(r->view) >= REPLICATED_VOLUMES_MAX)
         return true;
     record = review_new_record(r->view, orphan->image_bytes, NULL, 0);
     (void)resource_create(x, RESOURCE_REPLICATED_VOLUME, volume->name, record);

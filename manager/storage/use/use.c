@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "manager/service/scheduler/volume_drain.h"
-#include "manager/view/level.h"
 #include "manager/view/predicates.h"
 #include "manager/view/update/constraint_history.h"
 #include "manager/volume/batch.h"
@@ -423,8 +422,6 @@ static void note_outdated(struct use *u, const Swarm__V1__Volume *record)
 int volume_use(const struct view *v, const struct volume_use_request *request, struct txn *x,
                struct sw_strs *notes, struct sw_err *err)
 {
-    static const struct level_feature feature = { "choosing a copy of a volume", SW_LEVEL_DATA,
-                                                  false };
     SW_CLEANUP(use_fini)
     struct use u = { .batch = { .view = v, .now_ns = request->now_ns },
                      .node = view_node(v, request->node),
@@ -438,8 +435,7 @@ int volume_use(const struct view *v, const struct volume_use_request *request, s
                           view_node_name(u.node));
     if (volume_node_is_down(u.node))
         return sw_err_set(err, SW_E_PRECONDITION, "node %s is down", view_node_name(u.node));
-    if (switch_all(&u, request->volume, err) < 0 ||
-        (x != NULL ? level_use(v, &feature, x, err) : level_check(v, &feature, err)) < 0)
+    if (switch_all(&u, request->volume, err) < 0)
         return err->code;
     if (!folder_is_name(request->volume) && !has_service(&u, u.batch.records[0]))
         sw_strs_take(&u.notes, sw_asprintf("no service uses a volume named %s", request->volume));

@@ -5,7 +5,6 @@
 
 #include "common/rules/route.h"
 #include "common/rules/settings/settings.h"
-#include "manager/view/level.h"
 
 const Swarm__V1__HttpsSettings *https_settings(const struct view *v)
 {
@@ -19,9 +18,7 @@ bool https_node_qualifies(const Swarm__V1__Node *n)
 {
     const char *label = view_label(view_annotations(VIEW_NODE, n), SW_LABEL_HTTPS);
 
-    return level_of_node(n) >= SW_LEVEL_AVAILABILITY &&
-           (n->role == SWARM__V1__NODE_ROLE__MANAGER ||
-            sw_setting_value(SW_LABEL_HTTPS, label) != 0);
+    return n->role == SWARM__V1__NODE_ROLE__MANAGER || sw_setting_value(SW_LABEL_HTTPS, label) != 0;
 }
 
 bool https_is_proxy(const Swarm__V1__ServiceSpec *spec)

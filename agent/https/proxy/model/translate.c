@@ -8,7 +8,6 @@
 
 #include "common/base/base64.h"
 #include "common/base/id.h"
-#include "common/base/level.h"
 #include "common/base/macro.h"
 #include "common/crypto/secret.h"
 #include "common/rules/https/password_hash.h"
@@ -225,8 +224,8 @@ bool proxy_translate_route(struct proxy_items *all, struct proxy_group *group,
                            const Swarm__V1__HttpsRoute *r)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf value = SW_BUF_INIT;
-    const bool blocked =
-        r->blocked && (r->blocked_below_level == 0 || r->blocked_below_level > SW_LEVEL_OWN);
+    /* A leader of 1.9 sets both fields for a route with headers, which is to be served. */
+    const bool blocked = r->blocked && r->blocked_below_level == 0;
     const bool usable = !blocked && options_are_valid(r);
     const bool restricted =
         !usable || r->n_allow > 0 || r->auth_salt[0] != '\0' || r->n_request_headers > 0;

@@ -1,21 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/api/control/https/settings.h"
 
-#include "manager/api/control/host_ip.h"
 #include "manager/api/control/submit.h"
 #include "manager/https/policy/labels.h"
 #include "manager/https/policy/proxy_service.h"
 #include "manager/view/https/settings.h"
-#include "manager/view/level.h"
 #include "manager/view/rollout.h"
 #include "manager/view/spec_history.h"
 #include "manager/view/update/attempt.h"
 #include "proto/pb.h"
-
-static const struct level_feature feature = { "HTTPS", SW_LEVEL_AVAILABILITY, false };
-/* Any worker may get a proxy, whose earlier version would take a PROXY header for a request. */
-static const struct level_feature proxy_protocol = { "the PROXY protocol", SW_LEVEL_PROXY, true };
-static const struct level_feature shutdown_delay = { "a shutdown delay", SW_LEVEL_PROXY, false };
 
 struct request {
     Swarm__V1__HttpsSettings *base; /* what @next was derived from; may be NULL */
@@ -60,8 +53,6 @@ static int put_proxy(struct control *c, const Swarm__V1__HttpsSettings *settings
     if (control_check_ports(c, spec->endpoint, s != NULL ? s->o->key : 0, err) < 0)
         return sw_err_wrap(
             err, "the proxy needs ports 80 and 443, or an address of its own (--host-ip)");
-    if (host_ip_is_used(spec) && level_use(c->view, &host_ip_feature, x, err) < 0)
-        return err->code;
     if (s != NULL) {
         if (!pb_equal(s->s->spec, spec))
             update(x, s, sw_steal(spec));
@@ -71,26 +62,6 @@ static int put_proxy(struct control *c, const Swarm__V1__HttpsSettings *settings
     created->spec = sw_steal(spec);
     created->spec_version = created->spec_base = 1;
     txn_create(x, VIEW_SERVICE, created);
-    return 0;
-}
-
-static int use_proxy_protocol(const struct view *v, struct txn *x, struct sw_err *err)
-{
-    if (level_use(v, &proxy_protocol, x, err) < 0)
-        return err->code;
-    return proxy_service_check_format(v, "the PROXY protocol", err);
-}
-
-/* A setting that is already stored must not prevent other changes, whichever node has joined since. */
-static int use_levels(const struct view *v, const struct request *r, struct txn *x,
-                      struct sw_err *err)
-{
-    const bool had_proxy_protocol = r->base != NULL && r->base->n_proxy_protocol > 0;
-
-    if (level_use(v, &feature, x, err) < 0 ||
-        (r->next->shutdown_delay_ns != NULL && level_use(v, &shutdown_delay, x, err) < 0) ||
-        (r->next->n_proxy_protocol > 0 && !had_proxy_protocol && use_proxy_protocol(v, x, err) < 0))
-        return err->code;
     return 0;
 }
 
@@ -105,8 +76,7 @@ static int set_make(struct control *c, void *op, const struct view_object *o, st
     if (!pb_equal(stored->https, r->base))
         return sw_err_set(err, SW_E_SEQUENCE,
                           "another request has changed the HTTPS settings; try again");
-    if (use_levels(c->view, r, x, err) < 0 ||
-        (r->next->enabled && put_proxy(c, r->next, x, err) < 0))
+    if (r->next->enabled && put_proxy(c, r->next, x, err) < 0)
         return err->code;
     if (!r->next->enabled && proxy != NULL)
         txn_delete(x, VIEW_SERVICE, proxy->s);
@@ -132,20 +102,12 @@ int control_https_set(struct control *c, Swarm__V1__HttpsSettings *next, control
     return control_change(c, &how, view_object(c->view, cluster->meta->key)->id, r, done, arg, err);
 }
 
-void control_https_resize(const struct view *v, size_t n_backends, bool outdated, struct txn *x)
+void control_https_resize(const struct view *v, size_t n_backends, struct txn *x)
 {
     const struct view_service *s = https_proxy_service(v);
-    Swarm__V1__ServiceSpec *spec;
 
-    if (s == NULL)
-        return;
-    outdated = proxy_service_is_outdated(v, s->s->spec, outdated);
-    if (!outdated && proxy_service_has_room(s->s->spec, n_backends))
-        return;
-    spec = proxy_service_spec(https_settings(v), s->s->spec, n_backends);
-    if (outdated)
-        proxy_service_raise_format(spec);
-    update(x, s, spec);
+    if (s != NULL && !proxy_service_has_room(s->s->spec, n_backends))
+        update(x, s, proxy_service_spec(https_settings(v), s->s->spec, n_backends));
 }
 
 void control_https_attach(const struct view *v, const struct view_service *s, struct txn *x)

@@ -12,8 +12,8 @@ int control_https_set(struct control *c, Swarm__V1__HttpsSettings *next, control
                       void *arg, struct sw_err *err);
 
 /** control_https_resize() - add an update of the proxy's service to @x if it is too small for
- * @n_backends, or if outdated processes can be replaced. @outdated: a node has reported one. */
-void control_https_resize(const struct view *v, size_t n_backends, bool outdated, struct txn *x);
+ * @n_backends. */
+void control_https_resize(const struct view *v, size_t n_backends, struct txn *x);
 /** control_https_attach() - add an update of @s to @x if it got its route labels before HTTPS was
  * enabled, so that its tasks are replaced by ones on the ingress network. */
 void control_https_attach(const struct view *v, const struct view_service *s, struct txn *x);

@@ -59,10 +59,7 @@ static int classify(const struct view *v, const Swarm__V1__ServiceSpec *spec,
                               "this service uses a plugin named \"replicated\"; for the built-in "
                               "driver, create the volume first");
     }
-    if (replicated_mount_check(spec, m, err) < 0 ||
-        level_check(v, &replicated_volume_feature, err) < 0)
-        return err->code;
-    return 1;
+    return replicated_mount_check(spec, m, err) < 0 ? err->code : 1;
 }
 
 static void warn_of_volume(const struct view *v, const Swarm__V1__Mount *m, struct sw_strs *out)

@@ -18,11 +18,6 @@
 #define DAMAGE_LIST_MAX 2000 /* entries of about 100 bytes */
 #define LONG_PAUSE_MS   3000
 
-const struct level_feature backup_feature = { "a backup schedule", SW_LEVEL_AVAILABILITY, false };
-const struct level_feature backup_tiers_feature = { "retention by time", SW_LEVEL_BACKUPS, false };
-static const struct level_feature new_key_feature = { "a new recovery key", SW_LEVEL_BACKUPS,
-                                                      false };
-
 /* Workers and the repository's server supply parts of these texts. */
 static void set_text(char **field, const char *text)
 {
@@ -344,18 +339,14 @@ static void delete_all(const struct view *v, enum resource_type type, struct txn
     }
 }
 
-int backup_record_schedule(const struct view *v, const Swarm__V1__SnapshotSchedule *s,
-                           const Swarm__V1__Manifest *survey, struct txn *x, struct sw_err *err)
+void backup_record_schedule(const struct view *v, const Swarm__V1__SnapshotSchedule *s,
+                            const Swarm__V1__Manifest *survey, struct txn *x)
 {
-    if (level_use(v, backup_schedule_has_tiers(s) ? &backup_tiers_feature : &backup_feature, x,
-                  err) < 0)
-        return err->code;
     resource_put(x, v, RESOURCE_BACKUP_SCHEDULE, "", s);
     if (!backup_same_repository(backup_schedule(v), s)) {
         delete_all(v, RESOURCE_BACKUP_STATUS, x);
         replace_volumes(v, survey, x);
     }
-    return 0;
 }
 
 int backup_check_new_key(const struct view *v, struct sw_err *err)
@@ -365,14 +356,13 @@ int backup_check_new_key(const struct view *v, struct sw_err *err)
         return sw_err_set(err, SW_E_CONFLICT,
                           "the key cannot be replaced while a volume is being restored: see "
                           "\"swarm volume restores\"");
-    return level_check(v, &new_key_feature, err);
+    return 0;
 }
 
-/* An earlier manager could not open the state of the backups from before. */
 int backup_record_new_key(const struct view *v, const Swarm__V1__SnapshotSchedule *s, struct txn *x,
                           struct sw_err *err)
 {
-    if (backup_check_new_key(v, err) < 0 || level_use(v, &new_key_feature, x, err) < 0)
+    if (backup_check_new_key(v, err) < 0)
         return err->code;
     resource_put(x, v, RESOURCE_BACKUP_SCHEDULE, "", s);
     return 0;

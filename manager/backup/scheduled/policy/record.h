@@ -5,10 +5,7 @@
 
 #include "common/backup/request.h"
 #include "manager/backup/scheduled/policy/schedule.h"
-#include "manager/view/level.h"
-
-extern const struct level_feature backup_feature;
-extern const struct level_feature backup_tiers_feature;
+#include "manager/view/txn.h"
 
 struct backup_outcome {
     int64_t started_ns;
@@ -27,12 +24,11 @@ void backup_record_check(const struct view *v, const struct sw_err *failed, int6
 bool backup_record_report(const struct view *v, const Swarm__V1__BackupReport *report,
                           const Swarm__V1__SnapshotDamage *known, int64_t now_ns, struct txn *x);
 /** backup_record_schedule() - store a copy of @s. If it has another repository, the records of earlier
- * runs are replaced by @survey, the result of the operation "setup" or NULL.
- * Return: 0; the errors of level_use(). */
-int backup_record_schedule(const struct view *v, const Swarm__V1__SnapshotSchedule *s,
-                           const Swarm__V1__Manifest *survey, struct txn *x, struct sw_err *err);
+ * runs are replaced by @survey, the result of the operation "setup" or NULL. */
+void backup_record_schedule(const struct view *v, const Swarm__V1__SnapshotSchedule *s,
+                            const Swarm__V1__Manifest *survey, struct txn *x);
 /** backup_check_new_key() - check that the password may be replaced now.
- * Return: 0; SW_E_CONFLICT during a volume restore; the errors of level_check(). */
+ * Return: 0; SW_E_CONFLICT during a volume restore. */
 int backup_check_new_key(const struct view *v, struct sw_err *err);
 /** backup_record_new_key() - store a copy of @s, which is the schedule with a new password.
  * Return: as backup_check_new_key(). */

@@ -69,11 +69,6 @@ struct retention_policy backup_schedule_policy(const Swarm__V1__SnapshotSchedule
     };
 }
 
-bool backup_schedule_has_tiers(const Swarm__V1__SnapshotSchedule *s)
-{
-    return (s->keep_hourly | s->keep_daily | s->keep_weekly | s->keep_monthly) != 0;
-}
-
 void backup_schedule_add_default_tiers(json_t *body)
 {
     for (size_t i = 0; i < RETENTION_TIERS && json_object_get(body, "Keep") == NULL; i++)

@@ -20,8 +20,6 @@ json_t *backup_schedule_key(const Swarm__V1__SnapshotSchedule *s);
 void backup_schedule_set_key(Swarm__V1__SnapshotSchedule *s, json_t *key);
 /** backup_schedule_policy() - the retention of @s. */
 struct retention_policy backup_schedule_policy(const Swarm__V1__SnapshotSchedule *s);
-/** backup_schedule_has_tiers() - true if @s keeps backups by time. */
-bool backup_schedule_has_tiers(const Swarm__V1__SnapshotSchedule *s);
 /** backup_schedule_add_default_tiers() - complete @body, which creates a schedule, unless it has Keep. */
 void backup_schedule_add_default_tiers(json_t *body);
 /** backup_same_repository() - true if neither is NULL and both have the same location. */

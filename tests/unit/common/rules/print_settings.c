@@ -1,9 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
- * Prints the tables of deploy/docs/reference/labels.md, for test_settings_page.py. With the
- * argument "levels", it prints the table of deploy/docs/upgrading.md. */
+ * Prints the tables of deploy/docs/reference/labels.md, for test_settings_page.py. */
 #include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "common/base/time.h"
 #include "common/rules/settings/settings.h"
@@ -64,38 +62,8 @@ static void print_rows(bool internal)
     }
 }
 
-static void print_level(int level, bool workers)
+int main(void)
 {
-    bool found = false;
-
-    for (const struct sw_setting *s = sw_settings; s->key != NULL; s++) {
-        if ((int)s->level != level || s->workers != workers)
-            continue;
-        if (!found)
-            printf("| %d | all %s | ", level, workers ? "nodes" : "managers");
-        printf("%s`%s`", found ? ", " : "", s->key);
-        found = true;
-    }
-    if (found)
-        printf(" |\n");
-}
-
-static void print_levels(void)
-{
-    printf("\n| Level | On | Labels |\n|---|---|---|\n");
-    for (int level = SW_LEVEL_FIRST + 1; level <= SW_LEVEL_OWN; level++) {
-        print_level(level, false);
-        print_level(level, true);
-    }
-    printf("\n");
-}
-
-int main(int argc, char **argv)
-{
-    if (argc == 2 && strcmp(argv[1], "levels") == 0) {
-        print_levels();
-        return 0;
-    }
     printf("\n| Label | On | Value | Default | Option, stack key | Meaning |\n"
            "|---|---|---|---|---|---|\n");
     print_rows(false);

@@ -181,7 +181,6 @@ static void schedule_may_have_a_zone_and_question_marks(void **state)
     (void)state;
     assert_int_equal(sw_cron_parse(&job, &c, &e), 0);
     assert_string_equal(c.zone_name, "Asia/Tokyo");
-    assert_int_equal(c.level, SW_LEVEL_PLUGINS);
     assert_int_equal(c.schedule.days, 0xfffffffe);
     assert_false(c.schedule.either_day);
     job.n = 2;

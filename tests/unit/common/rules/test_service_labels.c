@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * The table of service labels, its warnings and its feature levels. */
+ * The table of service labels and its warnings. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -44,26 +44,20 @@ static void expect_mistake(struct sw_labels l, const char *part)
         fail_msg("%s: got '%s', want '%s'", l.at(l.source, 0).key, e.err.msg, part);
 }
 
-static void volume_labels_accept_days_and_booleans_without_a_level(void **state)
+static void volume_labels_accept_days_and_booleans(void **state)
 {
     static const char *const invalid[] = { "d", "1dd", "1d-1h", "-1d", "1.5d", "367d", "366d1s" };
     const int64_t hour_ns = 3600 * SW_NS_PER_S;
-    struct sw_labels none = LABELS({ "a", "b" });
     struct sw_labels yes = LABELS({ "swarm.drain-volume", "true" });
     struct sw_labels no = LABELS({ "swarm.drain-volume", "false" });
-    struct sw_labels move = LABELS({ "swarm.drain-volume", "move" });
-    const struct sw_setting *drain = sw_setting_find("swarm.drain-volume");
 
     (void)state;
     assert_int_equal(sw_lost_volume_ns("1d"), 24 * hour_ns);
     assert_int_equal(sw_lost_volume_ns("2d12h"), 60 * hour_ns);
-    assert_int_equal(sw_lost_volume_level("1d"), SW_LEVEL_FIRST);
     for (size_t i = 0; i < SW_ARRAY_LEN(invalid); i++)
         assert_int_equal(sw_lost_volume_ns(invalid[i]), SW_LOST_VOLUME_WAIT);
     assert_true(sw_drain_moves_volumes(&yes));
     assert_false(sw_drain_moves_volumes(&no));
-    assert_false(sw_setting_needs_level(drain, &yes, &none));
-    assert_false(sw_setting_needs_level(drain, &move, &none));
 }
 
 static void invalid_or_misplaced_label_is_a_mistake(void **state)
@@ -164,21 +158,6 @@ static void each_mistake_is_reported_once_unless_it_is_stored(void **state)
     expect_lines(route, SW_ON_CONTAINER, (struct sw_label_check){ .parent = &route }, "");
 }
 
-static void level_is_needed_when_a_value_comes_into_effect(void **state)
-{
-    const struct sw_setting *max = sw_setting_find("swarm.autoscale.max");
-    struct sw_labels defaults = LABELS({ "swarm.drain-volume", "leave" });
-    struct sw_labels foreign = LABELS({ "swarm.autoscale.max", "4" });
-    struct sw_labels ours = LABELS({ "swarm.autoscale.max", "4" }, { "swarm.autoscale.cpu", "1" });
-
-    (void)state;
-    assert_false(sw_setting_needs_level(max, &foreign, &defaults));
-    assert_true(sw_setting_needs_level(max, &ours, &defaults));
-    assert_true(sw_setting_needs_level(max, &ours, &foreign));
-    assert_false(sw_setting_needs_level(max, &ours, &ours));
-    assert_false(sw_setting_needs_level(sw_setting_find("swarm.drain-volume"), &defaults, &ours));
-}
-
 static void rows_are_unique_and_have_valid_defaults(void **state)
 {
     struct sw_labels none = LABELS({ "team", "shop" });
@@ -202,12 +181,11 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(dependencies_have_a_condition_and_may_be_optional),
-        cmocka_unit_test(volume_labels_accept_days_and_booleans_without_a_level),
+        cmocka_unit_test(volume_labels_accept_days_and_booleans),
         cmocka_unit_test(invalid_or_misplaced_label_is_a_mistake),
         cmocka_unit_test(near_miss_gets_the_right_spelling),
         cmocka_unit_test(labels_of_other_tools_are_no_mistakes),
         cmocka_unit_test(each_mistake_is_reported_once_unless_it_is_stored),
-        cmocka_unit_test(level_is_needed_when_a_value_comes_into_effect),
         cmocka_unit_test(rows_are_unique_and_have_valid_defaults),
     };
 

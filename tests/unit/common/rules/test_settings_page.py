@@ -4,7 +4,7 @@
 
   test_settings_page.py PRINT-SETTINGS [--write]
 
-With --write, it updates the pages first."""
+With --write, it updates the page first."""
 import pathlib
 import re
 import subprocess
@@ -13,9 +13,9 @@ import sys
 ROOT = pathlib.Path(__file__).resolve().parents[4]
 
 
-def check(page: pathlib.Path, *args: str) -> str:
-    """Compares the generated part of the page with what the program prints for these arguments, and returns that."""
-    output = subprocess.run([sys.argv[1], *args], capture_output=True, text=True, check=True, timeout=30).stdout
+def check(page: pathlib.Path) -> str:
+    """Compares the generated part of the page with what the program prints, and returns that."""
+    output = subprocess.run([sys.argv[1]], capture_output=True, text=True, check=True, timeout=30).stdout
     text, count = re.subn(r"(?<=--write -->\n).*?(?=<!-- End of the generated)", lambda _: output, page.read_text(),
                           flags=re.S)
     assert count == 1, f"{page} lacks the comments that enclose the generated tables"

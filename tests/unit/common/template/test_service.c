@@ -156,19 +156,6 @@ static void unknown_values_check_every_branch(void **state)
     expect(&service, "{{upper .Task.ID 1}}", "wrong number of args: want 1 got 2");
 }
 
-static void only_placeholders_work_on_earlier_nodes(void **state)
-{
-    bool has_actions = false;
-    struct sw_err err;
-
-    (void)state;
-    assert_int_equal(
-        sw_template_check("{{.Task.ID}}{{.Service.Labels.a.b}}", &service, &has_actions, &err), 0);
-    assert_false(has_actions);
-    assert_int_equal(sw_template_check("{{- .Task.ID}}", &service, &has_actions, &err), 0);
-    assert_true(has_actions);
-}
-
 #define LOOPS "{{$l := split (printf \"%999s\" \"\") \"\"}}{{range $l}}{{range $l}}{{range $l}}"
 #define ENDS  "{{end}}{{end}}{{end}}"
 
@@ -254,7 +241,6 @@ int main(void)
         cmocka_unit_test(field_cannot_have_a_zero_byte),
         cmocka_unit_test(error_names_a_variable_without_its_value),
         cmocka_unit_test(unknown_values_check_every_branch),
-        cmocka_unit_test(only_placeholders_work_on_earlier_nodes),
         cmocka_unit_test(time_memory_and_output_are_limited),
         cmocka_unit_test(largest_content_may_consist_of_placeholders),
         cmocka_unit_test(failed_allocation_is_reported),

@@ -14,7 +14,6 @@
 #include "manager/api/api.h"
 #include "manager/api/codec/spec_codec.h"
 #include "manager/https/policy/proxy_service.h"
-#include "manager/view/level.h"
 #include "proto/pb.h"
 #include "tests/unit/manager/api/answer.h"
 #include "tests/unit/manager/api/control/fake.h"
@@ -278,7 +277,7 @@ static void service_with_stored_unsupported_fields_can_be_scaled(void **state)
     assert_true(pb_equal(s->spec->task, s->previous_spec->task));
 }
 
-static void changed_subpath_is_applied_and_raises_the_feature_level(void **state)
+static void changed_subpath_is_applied(void **state)
 {
     uint64_t key = an_old_service();
     const Swarm__V1__Service *s;
@@ -287,18 +286,15 @@ static void changed_subpath_is_applied_and_raises_the_feature_level(void **state
     send_back(key, "\"Subpath\":\"web\"", "\"Subpath\":\"db\"", 200, "");
     s = view_object(f.m.view, key)->msg;
     assert_true(s->spec->task->container->mounts[0]->subpath_enabled);
-    assert_int_equal(level_of_cluster(f.m.view), SW_LEVEL_OPTIONS);
 }
 
-static void new_volume_plugin_raises_the_feature_level(void **state)
+static void new_volume_plugin_that_no_node_has_gets_a_warning(void **state)
 {
     uint64_t key = an_old_service();
 
     (void)state;
     send_back(key, "\"rexray\"", "\"local\"", 200, "");
-    assert_true(level_of_cluster(f.m.view) < SW_LEVEL_PLUGINS);
     send_back(key, "\"local\"", "\"rclone\"", 200, "no node has the volume plugin rclone");
-    assert_int_equal(level_of_cluster(f.m.view), SW_LEVEL_PLUGINS);
 }
 
 static void changing_a_stored_unsupported_field_is_reported(void **state)
@@ -353,123 +349,6 @@ static const Swarm__V1__TaskSpec *create_service(const char *name, const char *c
     return view_as_service(view_by_name(f.m.view, VIEW_SERVICE, name))->s->spec->task;
 }
 
-static void set_level(uint64_t key, enum sw_level level)
-{
-    struct txn *x = model_begin(&f.m);
-
-    txn_edit_node(x, view_node(f.m.view, key))->description->feature_level = level;
-    model_commit(&f.m, x);
-}
-
-static uint64_t create_job(const char *name, const char *labels, const char *warning)
-{
-    SW_CLEANUP(sw_free_ptr)
-    char *body = sw_asprintf("{'Name':'%s','Labels':{%s},'Mode':{'GlobalJob':{}},"
-                             "'TaskTemplate':{'ContainerSpec':{'Image':'a'}}}",
-                             name, labels);
-
-    create("/services/create", body, warning);
-    return view_by_name(f.m.view, VIEW_SERVICE, name)->key;
-}
-
-static void labels_that_an_earlier_manager_accepts_get_a_warning(void **state)
-{
-    uint64_t manager = a_manager();
-
-    (void)state;
-    set_level(manager, SW_LEVEL_DATA);
-    (void)create_job("a", "'swarm.cron':'0 3 * * ?'", "an earlier leader does not run the job");
-    (void)create_job("b", "'swarm.cron':'CRON_TZ=UTC @daily'", "upgrade or remove a;");
-    (void)create_job("c", "'swarm.cron':'@daily','swarm.cron.timeout':'1h'",
-                     "label swarm.cron.timeout needs a newer version");
-    assert_true(level_of_cluster(f.m.view) < SW_LEVEL_PLUGINS);
-    set_level(manager, SW_LEVEL_PLUGINS);
-    (void)create_job("g", "'swarm.cron':'0 3 * * ?'", "");
-    assert_int_equal(level_of_cluster(f.m.view), SW_LEVEL_PLUGINS);
-}
-
-static void schedule_is_refused_if_an_earlier_leader_would_run_the_job_at_once(void **state)
-{
-    uint64_t manager = a_manager();
-
-    (void)state;
-    set_level(manager, SW_LEVEL_OPERATIONS);
-    post("/services/create", manager,
-         "{\"Name\":\"dump\",\"Labels\":{\"swarm.cron\":\"0 3 * * ?\"},"
-         "\"Mode\":{\"GlobalJob\":{}},\"TaskTemplate\":{\"ContainerSpec\":{\"Image\":\"a\"}}}",
-         400, "(feature level 9) on every manager");
-}
-
-/* The follower has no connection to the leader here, so it must not try to forward the requests. */
-static void follower_loads_its_view_before_it_checks_for_an_earlier_leader(void **state)
-{
-    static const char *const targets[] = { "/services/create", "/services/dump/update?version=1" };
-    struct answer a[SW_ARRAY_LEN(targets)];
-
-    (void)state;
-    t.follower = t.loading = true;
-    for (size_t i = 0; i < SW_ARRAY_LEN(targets); i++) {
-        answer_ask(&a[i], t.router, "POST", targets[i],
-                   "{\"Name\":\"dump\",\"Labels\":{\"swarm.cron\":\"@daily\"},"
-                   "\"Mode\":{\"GlobalJob\":{}},"
-                   "\"TaskTemplate\":{\"ContainerSpec\":{\"Image\":\"a\"}}}");
-        assert_non_null(a[i].req);
-    }
-    set_level(a_manager(), SW_LEVEL_FIRST);
-    t.loading = false;
-    for (size_t i = 0; i < SW_ARRAY_LEN(targets); i++) {
-        for (int n = 0; n < 100 && a[i].req != NULL; n++)
-            (void)uv_run(&t.loop, UV_RUN_ONCE);
-        answer_is(&a[i], 400, "(feature level 6) on every manager");
-    }
-}
-
-static void follower_without_a_leader_does_not_judge_levels_by_its_incomplete_view(void **state)
-{
-    struct answer a;
-
-    (void)state;
-    t.follower = t.leaderless = t.loading = true;
-    set_level(a_manager(), SW_LEVEL_FIRST);
-    answer_ask(&a, t.router, "POST", "/services/create",
-               "{\"Name\":\"dump\",\"Labels\":{\"swarm.cron\":\"@daily\"},"
-               "\"Mode\":{\"GlobalJob\":{}},"
-               "\"TaskTemplate\":{\"ContainerSpec\":{\"Image\":\"a\"}}}");
-    assert_non_null(a.req);
-    api_stop(t.api);
-    answer_is(&a, 503, "does not have a leader");
-}
-
-static void manual_run_is_refused_until_the_managers_are_upgraded(void **state)
-{
-    uint64_t manager = a_manager();
-    uint64_t job;
-
-    (void)state;
-    set_level(manager, SW_LEVEL_DATA);
-    job = create_job("dump", "'swarm.cron':'@daily'", "");
-    post("/services/dump/run", job, NULL, 400, "(feature level 9) on every manager");
-    set_level(manager, SW_LEVEL_PLUGINS);
-    post("/services/dump/run", job, NULL, 200, "\"Index\":1");
-    assert_int_equal(level_of_cluster(f.m.view), SW_LEVEL_PLUGINS);
-}
-
-static void project_mount_needs_every_node_to_be_upgraded(void **state)
-{
-    static const char body[] =
-        "{\"Name\":\"p\",\"TaskTemplate\":{\"ContainerSpec\":{\"Image\":\"i\",\"Mounts\":[{"
-        "\"Type\":\"volume\",\"Target\":\"/v\",\"ReadOnly\":true,\"VolumeOptions\":{"
-        "\"NoCopy\":true,\"Subpath\":\"files\",\"Labels\":{\"swarm.project.path\":\".\"}}}]}}}";
-    const uint64_t worker = model_node(&f.m, "w", 4000000000, 1 << 30);
-
-    (void)state;
-    set_level(worker, SW_LEVEL_PROJECTS - 1);
-    post("/services/create", worker, body, 400, "(feature level 15) on every node");
-    set_level(worker, SW_LEVEL_PROJECTS);
-    post("/services/create", worker, body, 201, "");
-    assert_int_equal(level_of_cluster(f.m.view), SW_LEVEL_PROJECTS);
-}
-
 static void unusable_values_are_refused(void **state)
 {
     static const char *const cases[][3] = {
@@ -520,26 +399,6 @@ static void unsupported_fields_are_dropped_with_a_warning(void **state)
     create("/networks/create",
            "{'Name':'m','Driver':'overlay','Options':{'x':'y'},'IPAM':{'Options':{'x':'y'}}}",
            "swarmd. IPAM.Options is ignored");
-}
-
-static void external_plugin_volume_gets_a_warning_with_an_earlier_manager(void **state)
-{
-    uint64_t manager = a_manager();
-    uint64_t worker = model_node(&f.m, "b", 4000000000, 1 << 30);
-    struct txn *x = model_begin(&f.m);
-    Swarm__V1__NodeDescription *d = txn_edit_node(x, view_node(f.m.view, worker))->description;
-
-    (void)state;
-    d->volumes = sw_calloc(1, sizeof(Swarm__V1__NodeVolume *));
-    d->volumes[d->n_volumes++] = pb_new(&swarm__v1__node_volume__descriptor);
-    pb_set_string(&d->volumes[0]->name, "photos");
-    pb_set_string(&d->volumes[0]->driver, "rclone");
-    model_commit(&f.m, x);
-    set_level(manager, SW_LEVEL_DATA);
-    create("/services/create",
-           "{'Name':'web','TaskTemplate':{'ContainerSpec':{'Image':'a',"
-           "'Mounts':[{'Type':'volume','Source':'photos','Target':'/data'}]}}}",
-           "volume photos: a volume plugin needs a newer version");
 }
 
 static void many_mounts_get_a_warning(void **state)
@@ -744,18 +603,11 @@ int main(void)
         T(unsupported_swarm_settings_are_accepted_except_keys),
         T(swarm_with_a_custom_name_can_be_updated),
         T(service_with_stored_unsupported_fields_can_be_scaled),
-        T(changed_subpath_is_applied_and_raises_the_feature_level),
-        T(project_mount_needs_every_node_to_be_upgraded),
-        T(new_volume_plugin_raises_the_feature_level),
+        T(changed_subpath_is_applied),
+        T(new_volume_plugin_that_no_node_has_gets_a_warning),
         T(changing_a_stored_unsupported_field_is_reported),
         T(unusable_values_are_refused),
         T(unsupported_fields_are_dropped_with_a_warning),
-        T(labels_that_an_earlier_manager_accepts_get_a_warning),
-        T(schedule_is_refused_if_an_earlier_leader_would_run_the_job_at_once),
-        T(follower_loads_its_view_before_it_checks_for_an_earlier_leader),
-        T(follower_without_a_leader_does_not_judge_levels_by_its_incomplete_view),
-        T(manual_run_is_refused_until_the_managers_are_upgraded),
-        T(external_plugin_volume_gets_a_warning_with_an_earlier_manager),
         T(many_mounts_get_a_warning),
         T(large_specification_gets_a_warning),
         T(repeated_update_changes_previous_spec_but_not_the_rollback_target),

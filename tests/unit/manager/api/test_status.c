@@ -10,9 +10,9 @@
 #include <uv.h>
 
 #include "common/base/alloc.h"
-#include "common/base/level.h"
 #include "common/base/time.h"
 #include "common/rules/label.h"
+#include "common/rules/node/release.h"
 #include "manager/api/api.h"
 #include "manager/backup/scheduled/policy/status.h"
 #include "manager/status/problems/monitor.h"
@@ -436,7 +436,7 @@ static void mounts_on_an_earlier_version_are_listed_from_the_tasks_as_unknown(vo
     struct txn *x = model_begin(&f.m);
 
     (void)state;
-    edit_node(x, key)->description->feature_level = SW_LEVEL_HEARTBEAT;
+    edit_node(x, key)->description->feature_level = 11;
     model_commit(&f.m, x);
     (void)add_mount(s, "/srv/db", "/db");
     (void)add_mount(s, "", "/cache");
@@ -470,7 +470,7 @@ static void reported_mounts_are_listed_with_their_content(void **state)
     model_run(&f.m);
     x = model_begin(&f.m);
     n = edit_node(x, key);
-    n->description->feature_level = SW_LEVEL_MOUNTS;
+    n->description->feature_level = SW_RELEASE;
     report_volume(n, "rows-1")->content = MOUNT_CONTENT(EMPTY);
     report_volume(n, "folder")->mounted = true;
     pb_set_string(&report_mount(n, "/folder", "/srv/f", MOUNT_CONTENT(HAS_DATA))->volume, "folder");

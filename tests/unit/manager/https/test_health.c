@@ -7,7 +7,6 @@
 
 #include <cmocka.h>
 
-#include "common/base/level.h"
 #include "manager/https/policy/health.h"
 #include "manager/https/policy/proxy_service.h"
 #include "manager/service/address/request.h"
@@ -24,14 +23,6 @@ static uint64_t a, b; /* a is a manager and has the only proxy */
 static const Swarm__V1__Node *node_of(uint64_t key)
 {
     return view_node(m.view, key)->n;
-}
-
-static void set_level(uint64_t node, uint32_t level)
-{
-    struct txn *x = model_begin(&m);
-
-    txn_edit_node(x, view_node(m.view, node))->description->feature_level = level;
-    model_commit(&m, x);
 }
 
 static void report(uint64_t node, Swarm__V1__HttpsHealth__State state, const char *error)
@@ -57,8 +48,6 @@ static int setup(void **state)
     model_init(&m, 1);
     a = model_node(&m, "a", 0, 0);
     b = model_node(&m, "b", 0, 0);
-    set_level(a, SW_LEVEL_AVAILABILITY);
-    set_level(b, SW_LEVEL_OWN);
     x = model_begin(&m);
     n = txn_edit_node(x, view_node(m.view, a));
     n->role = n->spec->desired_role = SWARM__V1__NODE_ROLE__MANAGER;
@@ -70,7 +59,6 @@ static int setup(void **state)
     proxy->spec = proxy_service_spec(https_settings(m.view), NULL, 0);
     (void)model_create(&m, VIEW_SERVICE, proxy);
     model_run(&m);
-    set_level(a, SW_LEVEL_OWN);
     return 0;
 }
 
@@ -88,14 +76,11 @@ static bool has_problem(const char *part)
     return text != NULL && strstr(text, part) != NULL;
 }
 
-static void earlier_or_absent_node_is_unknown(void **state)
+static void node_without_a_report_or_a_connection_is_unknown(void **state)
 {
     (void)state;
     assert_true(https_ports_of(node_of(b), true).pending);
-    set_level(b, SW_LEVEL_AVAILABILITY);
     assert_string_equal(https_ports_of(node_of(b), true).state, "unknown");
-    assert_false(https_ports_of(node_of(b), true).pending ||
-                 https_ports_of(node_of(b), true).checked);
     report(a, HTTPS_HEALTH(SERVING), "");
     assert_string_equal(https_ports_of(node_of(a), true).state, "serving");
     model_node_state(&m, a, NODE_STATE(DISCONNECTED));
@@ -187,17 +172,6 @@ static void only_a_change_of_the_last_proxy_warns(void **state)
     assert_int_equal(warnings.n, 1);
 }
 
-static void proxies_are_replaced_once_after_the_last_upgrade(void **state)
-{
-    const Swarm__V1__ServiceSpec *was = https_proxy_service(m.view)->s->spec;
-
-    (void)state;
-    assert_true(proxy_service_is_outdated(m.view, was, true));
-    assert_false(proxy_service_is_outdated(m.view, was, false));
-    set_level(a, SW_LEVEL_AVAILABILITY);
-    assert_false(proxy_service_is_outdated(m.view, was, true));
-}
-
 static void set_host_ip(const char *address)
 {
     struct txn *x = model_begin(&m);
@@ -284,13 +258,12 @@ static void move_to_a_failing_node_is_refused_if_another_serves(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(earlier_or_absent_node_is_unknown),
+        TEST(node_without_a_report_or_a_connection_is_unknown),
         TEST(no_node_serves_without_a_proxy),
         TEST(drained_cluster_is_told_to_make_a_node_active),
         TEST(routes_have_a_problem_if_no_node_serves),
         TEST(haproxy_that_is_too_old_is_named),
         TEST(only_a_change_of_the_last_proxy_warns),
-        TEST(proxies_are_replaced_once_after_the_last_upgrade),
         TEST(host_ip_that_no_node_has_is_a_problem_unless_it_is_a_floating_address),
         TEST(address_leaves_a_failing_holder_only_for_a_node_that_keeps_serving),
         TEST(move_to_a_failing_node_is_refused_if_another_serves),

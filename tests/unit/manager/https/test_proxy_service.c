@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * When the proxies are replaced after an upgrade, and whom they trust. */
+ * The proxy's specification, and whom the proxies trust. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -7,37 +7,23 @@
 
 #include <cmocka.h>
 
-#include "common/base/level.h"
-#include "manager/api/control/https/settings.h"
 #include "manager/https/policy/proxy_service.h"
 #include "manager/https/policy/trust.h"
 #include "manager/view/https/settings.h"
 #include "proto/pb.h"
 #include "tests/sim/model.h"
 
-#define AVAILABILITY(x) SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_##x
-
 static struct model m;
 static uint64_t a, b, proxy;
-
-static void set_level(uint64_t node, uint32_t level)
-{
-    struct txn *x = model_begin(&m);
-
-    txn_edit_node(x, view_node(m.view, node))->description->feature_level = level;
-    model_commit(&m, x);
-}
 
 static uint64_t add_node(const char *name)
 {
     const uint64_t node = model_node(&m, name, 0, 0);
 
-    set_level(node, SW_LEVEL_AVAILABILITY);
     model_node_label(&m, node, "swarm.https", "true");
     return node;
 }
 
-/* The service is that of 1.7.0, and only a has been upgraded. */
 static int setup(void **state)
 {
     Swarm__V1__Service *s = build_global("unused");
@@ -55,10 +41,8 @@ static int setup(void **state)
     model_commit(&m, x);
     pb_free(s->spec);
     s->spec = proxy_service_spec(https_settings(m.view), NULL, 0);
-    sw_free(s->spec->task->container->env[--s->spec->task->container->n_env]);
     proxy = model_create(&m, VIEW_SERVICE, s);
     model_run(&m);
-    set_level(a, SW_LEVEL_OWN);
     return 0;
 }
 
@@ -69,76 +53,24 @@ static int teardown(void **state)
     return 0;
 }
 
-/* @outdated: the task that @node reports, or 0. Return: true if the service has been updated. */
-static bool updates(uint64_t node, uint64_t outdated)
+/* Another value would replace the tasks. */
+static void variable_of_the_format_is_kept_as_it_is_stored(void **state)
 {
-    const uint64_t before = view_service(m.view, proxy)->s->spec_version;
-    struct txn *x = model_begin(&m);
-
-    control_https_resize(m.view, 0, proxy_task_has_current_format(m.view, node, outdated), x);
-    model_commit(&m, x);
-    model_run(&m);
-    return view_service(m.view, proxy)->s->spec_version != before;
-}
-
-static void assert_format_error(const char *text)
-{
-    struct sw_err err = { 0 };
-
-    assert_int_equal(proxy_service_check_format(m.view, "it", &err),
-                     text != NULL ? SW_E_PRECONDITION : 0);
-    assert_true(text == NULL || strstr(err.msg, text) != NULL);
-}
-
-static void earlier_node_that_is_drained_does_not_delay_the_replacement(void **state)
-{
-    const uint64_t old = model_on_node(&m, proxy, a);
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__ServiceSpec *was = pb_clone(view_service(m.view, proxy)->s->spec);
+    Swarm__V1__ContainerSpec *c = was->task->container;
 
     (void)state;
-    assert_false(updates(a, old));
-    assert_format_error("on b is too old");
-    model_node_availability(&m, b, AVAILABILITY(DRAIN));
-    model_run(&m);
-    assert_true(updates(a, 0));
-    assert_int_not_equal(model_on_node(&m, proxy, a), old);
-    assert_false(updates(a, old));
-    assert_format_error(NULL);
-}
+    assert_string_equal(c->env[1], "PROXY_FORMAT=2");
+    pb_set_string(&c->env[1], "PROXY_FORMAT=3");
+    for (int i = 0; i < 2; i++) {
+        Swarm__V1__ServiceSpec *next = proxy_service_spec(https_settings(m.view), was, 0);
 
-static void node_that_returns_and_is_upgraded_later_gets_a_new_proxy(void **state)
-{
-    uint64_t old;
-
-    (void)state;
-    model_node_state(&m, b, NODE_STATE(DOWN));
-    model_run(&m);
-    assert_true(updates(a, 0));
-    model_node_state(&m, b, NODE_STATE(READY));
-    model_run(&m);
-    assert_format_error("on b is too old");
-    old = model_on_node(&m, proxy, b);
-    set_level(b, SW_LEVEL_OWN);
-    assert_false(updates(a, old)); /* not its task */
-    assert_true(updates(b, old));
-    assert_int_not_equal(model_on_node(&m, proxy, b), old);
-    assert_false(updates(b, old));
-    assert_format_error(NULL);
-}
-
-static void paused_node_is_named_until_its_proxy_is_replaced(void **state)
-{
-    const uint64_t old = model_on_node(&m, proxy, b);
-
-    (void)state;
-    model_node_availability(&m, b, AVAILABILITY(PAUSE));
-    set_level(b, SW_LEVEL_OWN);
-    assert_true(updates(b, old));
-    assert_false(updates(b, old));
-    assert_format_error("on b has not been replaced");
-    model_node_availability(&m, b, AVAILABILITY(ACTIVE));
-    model_advance(&m, MODEL_S(60));
-    model_run(&m);
-    assert_format_error(NULL);
+        assert_true(pb_equal(next, was));
+        pb_free(next);
+        if (i == 0)
+            sw_free(c->env[--c->n_env]);
+    }
 }
 
 static void assert_warning(bool proxy_protocol, const char *entry, const char *text)
@@ -197,9 +129,7 @@ static void list_that_covers_containers_gets_a_warning(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(earlier_node_that_is_drained_does_not_delay_the_replacement),
-        TEST(node_that_returns_and_is_upgraded_later_gets_a_new_proxy),
-        TEST(paused_node_is_named_until_its_proxy_is_replaced),
+        TEST(variable_of_the_format_is_kept_as_it_is_stored),
         TEST(list_that_covers_containers_gets_a_warning),
     };
 

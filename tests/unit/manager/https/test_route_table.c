@@ -8,7 +8,6 @@
 
 #include <cmocka.h>
 
-#include "common/base/level.h"
 #include "common/crypto/secret.h"
 #include "manager/api/control/https/settings.h"
 #include "manager/https/certs/records.h"
@@ -385,19 +384,17 @@ static void a_redirect_that_leads_back_to_its_route_is_blocked(void **state)
     assert_false(loops(a));
 }
 
-static void earlier_nodes_get_a_route_with_headers_as_blocked(void **state)
+static void a_route_is_sent_with_its_headers(void **state)
 {
     uint64_t s = create("s", "a.test,request-header=X-User:,response-header=A: b");
     const Swarm__V1__HttpsRoute *r = receive()->routes[0];
 
     (void)state;
-    assert_true(r->blocked);
-    assert_int_equal(r->blocked_below_level, 14);
+    assert_false(r->blocked);
     assert_string_equal(r->request_headers[0]->name, "x-user");
     assert_string_equal(r->response_headers[0]->value, "b");
     set_label(s, "swarm.route", "a.test,request-header=X-User:,auth=missing");
     assert_true(receive()->routes[0]->blocked);
-    assert_int_equal(update->routes[0]->blocked_below_level, 0);
 }
 
 /* Checks the warnings for @next, which is owned. @part is in the only one, or NULL if there is none. */
@@ -736,25 +733,21 @@ static void a_closed_port_is_a_problem_after_the_grace_period(void **state)
     assert_string_equal(store_status(s, false)->cause, "");
 }
 
-static uint64_t add_node(const char *name, uint32_t level, const char *label)
+static uint64_t add_node(const char *name, const char *label)
 {
     uint64_t node = model_node(&m, name, 0, 0);
-    struct txn *x = model_begin(&m);
 
-    txn_edit_node(x, view_node(m.view, node))->description->feature_level = level;
-    model_commit(&m, x);
     model_node_label(&m, node, "swarm.https", label);
     return node;
 }
 
-static void the_proxy_runs_only_on_upgraded_workers_with_the_label(void **state)
+static void the_proxy_runs_only_on_workers_with_the_label(void **state)
 {
     Swarm__V1__Service *s = build_global("unused");
-    uint64_t node = add_node("labelled", SW_LEVEL_AVAILABILITY, "true");
+    uint64_t node = add_node("labelled", "true");
 
     (void)state;
-    (void)add_node("old", SW_LEVEL_PLUGINS, "true");
-    (void)add_node("invalid", SW_LEVEL_AVAILABILITY, "maybe");
+    (void)add_node("invalid", "maybe");
     pb_free(s->spec);
     s->spec = proxy_service_spec(https_settings(m.view), NULL, 0);
     (void)model_create(&m, VIEW_SERVICE, s);
@@ -820,13 +813,17 @@ static void a_password_file_may_be_saved_in_any_usual_way(void **state)
 
 static void a_hash_never_becomes_the_password(void **state)
 {
-    static const char *const files[] = {
-        "ann:" APR1, "ann:" APR1 ":Ann, from sales", "ann:$$apr1$$saltSALT$$QvIMw70iRswg4Z.57siJ21",
-        /* An earlier leader would misread these. */
-        "ann:\"" APR1 "\"", "'ann: " APR1 "'", "ann:\u201c" APR1 "\u201d",
-        "ann:\u2018" APR1 "\u2019\r\n", "ann:\u00ab\u202f" APR1 "\u202f\u00bb", "ann:\u00a0" APR1,
-        "ann:\ufeff" APR1, "ann:\\$apr1\\$saltSALT\\$QvIMw70iRswg4Z.57siJ21"
-    };
+    static const char *const files[] = { "ann:" APR1,
+                                         "ann:" APR1 ":Ann, from sales",
+                                         "ann:$$apr1$$saltSALT$$QvIMw70iRswg4Z.57siJ21",
+                                         "ann:\"" APR1 "\"",
+                                         "'ann: " APR1 "'",
+                                         "ann:\u201c" APR1 "\u201d",
+                                         "ann:\u2018" APR1 "\u2019\r\n",
+                                         "ann:\u00ab\u202f" APR1 "\u202f\u00bb",
+                                         "ann:\u00a0" APR1,
+                                         "ann:\ufeff" APR1,
+                                         "ann:\\$apr1\\$saltSALT\\$QvIMw70iRswg4Z.57siJ21" };
     struct sw_err err;
 
     (void)state;
@@ -834,8 +831,7 @@ static void a_hash_never_becomes_the_password(void **state)
         SW_CLEANUP(pb_free_ptr)
         Swarm__V1__HttpsRoute *r = pb_new(&swarm__v1__https_route__descriptor);
 
-        assert_int_equal(route_auth_parse((const uint8_t *)files[i], strlen(files[i]), r, &err),
-                         i < 3 ? 0 : ROUTE_AUTH_NEEDS_LEVEL);
+        assert_int_equal(route_auth_parse((const uint8_t *)files[i], strlen(files[i]), r, &err), 0);
         assert_int_equal(r->n_auth_digests, 0);
         assert_int_equal(r->n_auth_hashes, 2);
         assert_string_equal(r->auth_hashes[0]->user, "ann");
@@ -957,7 +953,7 @@ int main(void)
         TEST(a_removed_stack_gets_its_route_back),
         TEST(only_a_forced_update_takes_the_route_of_a_removed_stack),
         TEST(a_redirect_that_leads_back_to_its_route_is_blocked),
-        TEST(earlier_nodes_get_a_route_with_headers_as_blocked),
+        TEST(a_route_is_sent_with_its_headers),
         TEST(a_change_that_old_tasks_may_not_expect_gets_a_warning),
         TEST(an_invalid_label_does_not_lose_its_protection),
         TEST(a_route_that_was_just_removed_is_not_reported_as_taken),
@@ -972,7 +968,7 @@ int main(void)
         TEST(failures_are_forgotten_after_an_update_and_without_tasks),
         TEST(failures_during_an_update_count_afterwards_only_if_they_continue),
         TEST(a_closed_port_is_a_problem_after_the_grace_period),
-        TEST(the_proxy_runs_only_on_upgraded_workers_with_the_label),
+        TEST(the_proxy_runs_only_on_workers_with_the_label),
         TEST(no_rollback_undoes_the_attachment),
         TEST(the_attachment_leaves_the_previous_version_as_it_was),
         TEST(a_password_file_may_be_saved_in_any_usual_way),

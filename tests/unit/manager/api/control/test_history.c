@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "manager/view/level.h"
+#include "common/rules/node/release.h"
 #include "manager/view/rollout.h"
 #include "manager/view/spec_history.h"
 #include "proto/pb.h"
@@ -112,7 +112,6 @@ static void new_service_stores_no_history_but_shows_its_creation(void **state)
     assert_history("1c");
     accepted(act(CONTROL_SERVICE_STOP));
     assert_history("1c");
-    assert_int_equal(level_of_cluster(f.m.view), SW_LEVEL_SERVICES);
 }
 
 static void scaling_and_unchanged_updates_do_not_displace_other_versions(void **state)
@@ -243,7 +242,7 @@ static void rollback_to_an_unpromoted_version_pauses_again(void **state)
                      SWARM__V1__UPDATE_STATUS__STATE__ROLLBACK_COMPLETED);
 }
 
-static void wrong_settings_are_stored_and_need_no_feature_level(void **state)
+static void wrong_settings_are_stored(void **state)
 {
     static const char *const wrong[][2] = {
         { "swarm.update.pause-after", "0" },    { "swarm.update.deadline", "10" },
@@ -255,7 +254,6 @@ static void wrong_settings_are_stored_and_need_no_feature_level(void **state)
     for (size_t i = 0; i < sizeof(wrong) / sizeof(*wrong); i++) {
         accepted(set_label(wrong[i][0], wrong[i][1]));
         assert_string_equal(view_label(stored()->spec->annotations, wrong[i][0]), wrong[i][1]);
-        assert_int_equal(level_of_cluster(f.m.view), SW_LEVEL_FIRST);
     }
 }
 
@@ -380,7 +378,7 @@ int main(void)
         T(rollback_restores_a_version_with_the_current_credentials),
         T(promotion_holds_for_the_update_that_got_it),
         T(rollback_to_an_unpromoted_version_pauses_again),
-        T(wrong_settings_are_stored_and_need_no_feature_level),
+        T(wrong_settings_are_stored),
         T(secret_cannot_be_removed_while_an_update_may_roll_back_to_it),
         T(rollback_uses_the_newest_content_if_its_own_is_gone),
         T(network_cannot_be_removed_while_tasks_of_an_earlier_version_use_it),

@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "common/rules/node/release.h"
 #include "manager/api/control/host_ip.h"
 #include "manager/view/spec_compare.h"
 #include "proto/pb.h"
@@ -115,37 +116,12 @@ static void services_share_a_port_unless_their_addresses_overlap(void **state)
     assert_non_null(strstr(err.msg, "duplicate published ports"));
 }
 
-static void set_level(uint64_t node, uint32_t level)
-{
-    struct txn *x = model_begin(&f.m);
-
-    txn_edit_node(x, view_node(f.m.view, node))->description->feature_level = level;
-    model_commit(&f.m, x);
-}
-
-static void address_needs_level_4_on_workers_and_then_keeps_earlier_nodes_out(void **state)
-{
-    Swarm__V1__NodeDescription earlier = SWARM__V1__NODE_DESCRIPTION__INIT;
-    uint64_t node = model_node(&f.m, "n1", 1000000000, 1 << 30);
-    struct sw_err err;
-
-    (void)state;
-    earlier.feature_level = SW_LEVEL_SCALE;
-    set_level(node, SW_LEVEL_SCALE);
-    assert_int_equal(create("a", "80:80@10.0.0.1", &err), SW_E_PRECONDITION);
-    assert_non_null(strstr(err.msg, "upgrade or remove n1"));
-    assert_int_equal(level_admit_node(f.m.view, &earlier, &err), 0);
-    set_level(node, SW_LEVEL_NETWORK);
-    assert_int_equal(create("a", "80:80@10.0.0.1", &err), 0);
-    assert_int_equal(level_admit_node(f.m.view, &earlier, &err), SW_E_PRECONDITION);
-}
-
 static void set_firewall(uint64_t node, const char *name)
 {
     struct txn *x = model_begin(&f.m);
     Swarm__V1__NodeDescription *d = txn_edit_node(x, view_node(f.m.view, node))->description;
 
-    d->feature_level = SW_LEVEL_OWN;
+    d->feature_level = SW_RELEASE;
     pb_free(sw_steal(d->firewall));
     if (name != NULL) {
         d->firewall = pb_new(&swarm__v1__node_firewall__descriptor);
@@ -250,26 +226,14 @@ static void stored_port_follows_the_firewall_once_that_closes_nothing(void **sta
     assert_true(spec_same_tasks(stored()->spec, stored()->previous_spec));
 }
 
-static void database_port_is_refused_while_a_node_cannot_restrict_it(void **state)
-{
-    struct sw_err err;
-
-    (void)state;
-    set_level(model_node(&f.m, "n1", 1000000000, 1 << 30), SW_LEVEL_SCALE);
-    assert_int_equal(create("a", "6379:6379", &err), SW_E_PRECONDITION);
-    assert_int_equal(create("a", "80:80", &err), 0);
-}
-
 int main(void)
 {
 #define T(t) cmocka_unit_test_setup_teardown(t, fake_setup, fake_teardown)
     const struct CMUnitTest tests[] = {
         T(address_comes_from_label_then_field_then_current_port),
         T(services_share_a_port_unless_their_addresses_overlap),
-        T(address_needs_level_4_on_workers_and_then_keeps_earlier_nodes_out),
         T(stored_database_port_stays_open_until_the_user_chooses),
         T(stored_port_follows_the_firewall_once_that_closes_nothing),
-        T(database_port_is_refused_while_a_node_cannot_restrict_it),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "common/base/level.h"
+#include "common/rules/node/release.h"
 #include "manager/trust/ca/subnet_check.h"
 #include "proto/pb.h"
 #include "tests/unit/manager/api/control/fake.h"
@@ -98,7 +98,7 @@ static int join_from(uint32_t subnet, uint32_t len, struct sw_err *err)
     s.subnet = subnet;
     s.subnet_len = len;
     s.link = (char *)(uintptr_t) "eth0";
-    d.feature_level = SW_LEVEL_SCALE;
+    d.feature_level = SW_RELEASE;
     d.n_site_subnets = 1;
     d.site_subnets = &list;
     return subnet_check(f.m.view, &d, err);

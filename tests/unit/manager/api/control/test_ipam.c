@@ -10,7 +10,6 @@
 
 #include "common/base/macro.h"
 #include "common/base/time.h"
-#include "manager/view/level.h"
 #include "manager/view/subnets.h"
 #include "proto/pb.h"
 #include "tests/unit/manager/api/control/fake.h"
@@ -77,13 +76,10 @@ static const Swarm__V1__Network *create(const char *name, const char *words)
     return view_by_name(f.m.view, VIEW_NETWORK, name)->msg;
 }
 
-static uint64_t add_node(const char *name, uint32_t level)
+static uint64_t add_node(const char *name)
 {
     uint64_t key = model_node(&f.m, name, 1000000000, 1 << 30);
-    struct txn *x = model_begin(&f.m);
 
-    txn_edit_node(x, view_node(f.m.view, key))->description->feature_level = level;
-    model_commit(&f.m, x);
     model_settle(&f.m);
     return key;
 }
@@ -151,26 +147,6 @@ static void invalid_addresses_are_refused(void **state)
     assert_int_equal(f.n, 0);
 }
 
-static void ipv6_and_several_subnets_need_every_node_upgraded(void **state)
-{
-    static const char *const requests[] = { "ipv6", "subnet=10.8.0.0/24 subnet=10.7.0.0/24" };
-    struct outcome o = { 0 };
-    struct sw_err err;
-
-    (void)state;
-    add_node("old", SW_LEVEL_SCALE);
-    for (size_t i = 0; i < SW_ARRAY_LEN(requests); i++) {
-        assert_int_equal(
-            control_network_create(&f.c, spec_for("n", requests[i]), on_done, &o, &err),
-            SW_E_PRECONDITION);
-        assert_non_null(strstr(err.msg, "(feature level 4) on every node: upgrade or remove old"));
-    }
-    create("plain", "subnet=10.8.0.0/24");
-    assert_true(level_of_cluster(f.m.view) < SW_LEVEL_NETWORK);
-    create("reserved", "subnet=10.7.0.0/24 aux=10.7.0.9");
-    assert_int_equal(level_of_cluster(f.m.view), SW_LEVEL_NETWORK);
-}
-
 static void each_network_gets_its_own_unique_local_subnet(void **state)
 {
     struct sw_prefix a = network_subnet6(create("a", "ipv6"));
@@ -186,7 +162,7 @@ static void subnets_fill_in_order_around_ranges_and_reserved_addresses(void **st
 {
     static const char *const expected[] = { "10.8.0.2", "10.8.0.4", "10.8.0.6", "10.7.0.8",
                                             "10.7.0.11" };
-    uint64_t node = add_node("n1", SW_LEVEL_NETWORK);
+    uint64_t node = add_node("n1");
 
     (void)state;
     create("n", "ipv6 subnet=10.8.0.0/29 aux=10.8.0.3 subnet=fd00:1::/64 aux=fd00:1::a08:5 "
@@ -202,7 +178,7 @@ static void subnets_fill_in_order_around_ranges_and_reserved_addresses(void **st
 
 static void static_ipv6_address_determines_the_ipv4_address(void **state)
 {
-    uint64_t node = add_node("n1", SW_LEVEL_NETWORK);
+    uint64_t node = add_node("n1");
 
     (void)state;
     create("n", "ipv6 subnet=10.8.0.0/24 subnet=fd00:1::/64");
@@ -221,7 +197,7 @@ static void static_ipv6_address_determines_the_ipv4_address(void **state)
 
 static void tasks_of_a_dual_stack_network_wait_for_a_node_with_ipv6(void **state)
 {
-    uint64_t node = add_node("n1", SW_LEVEL_NETWORK);
+    uint64_t node = add_node("n1");
     Swarm__V1__Service *s = build_service("web", 1);
     const Swarm__V1__Task *task;
     uint64_t service;
@@ -232,8 +208,7 @@ static void tasks_of_a_dual_stack_network_wait_for_a_node_with_ipv6(void **state
     service = model_create(&f.m, VIEW_SERVICE, s);
     model_settle(&f.m);
     task = model_task(&f.m, model_in_slot(&f.m, service, 1));
-    assert_string_equal(task->status->err,
-                        "no suitable node (network needs IPv6 or a newer version on 1 node)");
+    assert_string_equal(task->status->err, "no suitable node (network needs IPv6 on 1 node)");
     x = model_begin(&f.m);
     txn_edit_node(x, view_node(f.m.view, node))->description->ipv6 = true;
     model_commit(&f.m, x);
@@ -246,7 +221,6 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, fake_setup, fake_teardown)
     const struct CMUnitTest tests[] = {
         TEST(invalid_addresses_are_refused),
-        TEST(ipv6_and_several_subnets_need_every_node_upgraded),
         TEST(each_network_gets_its_own_unique_local_subnet),
         TEST(subnets_fill_in_order_around_ranges_and_reserved_addresses),
         TEST(static_ipv6_address_determines_the_ipv4_address),

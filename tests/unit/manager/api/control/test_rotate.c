@@ -8,7 +8,6 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "manager/view/level.h"
 #include "manager/view/revision.h"
 #include "proto/pb.h"
 #include "tests/unit/manager/api/control/fake.h"
@@ -100,7 +99,6 @@ static void revisions_are_kept_only_for_specs_and_live_tasks(void **state)
     assert_int_equal(content_of(2), 0);
     assert_int_equal(content_of(3), 'c');
     assert_int_equal(content_of(4), 'd');
-    assert_int_equal(level_of_cluster(f.m.view), SW_LEVEL_ROTATION);
     model_run(&f.m);
     decide_all();
     assert_int_equal(content_of(1), 'a'); /* the last one that worked */
@@ -143,26 +141,6 @@ static void a_job_is_not_run_again(void **state)
     assert_int_equal(content_of(1), 'a');
 }
 
-static void error_names_the_nodes_that_are_too_old(void **state)
-{
-    struct txn *x;
-    Swarm__V1__Node *n;
-
-    (void)state;
-    run_user(build_service("user", 1));
-    assert_int_equal(rotate('b', 1), SW_E_PRECONDITION);
-    assert_non_null(strstr(err.msg, "service user runs on node n1, whose version can't"));
-    x = model_begin(&f.m);
-    n = txn_edit_node(x, view_node(f.m.view, node));
-    n->role = n->spec->desired_role = SWARM__V1__NODE_ROLE__MANAGER;
-    model_commit(&f.m, x);
-    assert_int_equal(rotate('b', 0), SW_E_PRECONDITION);
-    assert_non_null(strstr(err.msg, "n1"));
-    assert_int_equal(rotate('a', 0), 0); /* unchanged content, as every stack deploy sends it */
-    decide_all();
-    assert_int_equal(level_of_cluster(f.m.view), SW_LEVEL_FIRST);
-}
-
 #define T(fn) cmocka_unit_test_setup_teardown(fn, setup, fake_teardown)
 
 int main(void)
@@ -172,7 +150,6 @@ int main(void)
         T(concurrently_updated_service_gets_the_new_revision),
         T(service_is_not_created_with_a_superseded_revision),
         T(a_job_is_not_run_again),
-        T(error_names_the_nodes_that_are_too_old),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

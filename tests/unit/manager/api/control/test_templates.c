@@ -10,7 +10,6 @@
 #include "common/base/alloc.h"
 #include "manager/api/control/refusals.h"
 #include "manager/api/control/templates.h"
-#include "manager/view/level.h"
 #include "proto/pb.h"
 #include "tests/unit/manager/api/control/fake.h"
 
@@ -87,17 +86,6 @@ static void service_needs_the_secrets_of_the_branches_that_it_takes(void **state
         "expanding config a failed: no value for \"secret \"key\"\"; tasks may fail to start");
     check_warning("two", "TLS=", NULL);
     check_warning("three", "TLS={{.Node.Hostname}}", NULL);
-}
-
-static void only_more_than_placeholders_raises_the_feature_level(void **state)
-{
-    (void)state;
-    assert_int_equal(create_config("plain", "golang", "{{.Task.Slot}} {{env \"A\"}}"), 0);
-    assert_int_equal(create_config("trimmed", "golang", "{{- .Task.Slot}}"), 0);
-    assert_int_equal(create_service("one", "plain", "A={{.Task.ID}}"), 0);
-    assert_true(level_of_cluster(f.m.view) < SW_LEVEL_SERVICES);
-    assert_int_equal(create_service("two", "trimmed", "A=1"), 0);
-    assert_int_equal(level_of_cluster(f.m.view), SW_LEVEL_SERVICES);
 }
 
 static uint64_t create_secret(const char *name, const char *content)
@@ -208,9 +196,7 @@ static void variable_can_use_only_the_secrets_of_its_service(void **state)
         assert_int_equal(create_with_variable(refused[i][0]), SW_E_INVALID);
         assert_non_null(strstr(err.msg, refused[i][1]));
     }
-    assert_true(level_of_cluster(f.m.view) < SW_LEVEL_PROJECTS);
     assert_int_equal(create_with_variable("A={{secret \"a\"}}"), 0);
-    assert_int_equal(level_of_cluster(f.m.view), SW_LEVEL_PROJECTS);
 }
 
 static void variable_depends_on_the_secrets_that_its_secret_includes(void **state)
@@ -243,19 +229,6 @@ static void variable_depends_on_the_configs_that_its_secret_includes(void **stat
     assert_false(templates_variable_uses(v, spec, view_by_name(v, VIEW_CONFIG, "other")->key));
 }
 
-static void secret_in_a_variable_needs_level_15_on_workers(void **state)
-{
-    const uint64_t node = model_node(&f.m, "n1", 1000000000, 1 << 30);
-    struct txn *x = model_begin(&f.m);
-
-    (void)state;
-    txn_edit_node(x, view_node(f.m.view, node))->description->feature_level = SW_LEVEL_PROXY;
-    model_commit(&f.m, x);
-    create_secret("a", "x");
-    assert_int_equal(create_with_variable("A={{secret \"a\"}}"), SW_E_PRECONDITION);
-    assert_non_null(strstr(err.msg, "level 15) on every node: upgrade or remove n1"));
-}
-
 #define T(name) cmocka_unit_test_setup_teardown(name, fake_setup, fake_teardown)
 
 int main(void)
@@ -270,8 +243,6 @@ int main(void)
         T(variable_can_use_only_the_secrets_of_its_service),
         T(variable_depends_on_the_secrets_that_its_secret_includes),
         T(variable_depends_on_the_configs_that_its_secret_includes),
-        T(secret_in_a_variable_needs_level_15_on_workers),
-        T(only_more_than_placeholders_raises_the_feature_level),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

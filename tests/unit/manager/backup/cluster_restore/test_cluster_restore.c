@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * The nodes n0 to n2 are restored on machines named new0 and so on. */
+#include "common/rules/node/release.h"
 #include "manager/backup/cluster_restore/restore.h"
 #include "manager/backup/scheduled/policy/status.h"
 #include "manager/service/scheduler/constraint.h"
@@ -33,7 +34,7 @@ static void plan(size_t n_machines, const Swarm__V1__Restore *manifest)
     model_new_leader(&m);
     for (size_t i = 0; i < n_machines; i++) {
         machines[i] = join((const char *[]){ "new0", "new1", "new2" }[i]);
-        describe(x = model_begin(&m), machines[i])->feature_level = SW_LEVEL_OWN;
+        describe(x = model_begin(&m), machines[i])->feature_level = SW_RELEASE;
         model_commit(&m, x);
     }
     assert_int_equal(restore_plan(m.view, manifest, x = model_begin(&m), &err), 0);

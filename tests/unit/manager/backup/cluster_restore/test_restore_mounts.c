@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * Bind mounts, anonymous volumes and the copies of replicas in the restore of a cluster. */
+#include "common/rules/node/release.h"
 #include "common/rules/service/backup_mount.h"
 #include "manager/backup/cluster_restore/restore.h"
 #include "manager/view/predicates.h"
@@ -65,7 +66,7 @@ static void plan(size_t n_machines)
     model_new_leader(&m);
     for (size_t i = 0; i < n_machines; i++) {
         machines[i] = join((const char *[]){ "new0", "new1", "new2" }[i]);
-        describe(x = model_begin(&m), machines[i])->feature_level = SW_LEVEL_OWN;
+        describe(x = model_begin(&m), machines[i])->feature_level = SW_RELEASE;
         model_commit(&m, x);
     }
     assert_int_equal(restore_plan(m.view, given, x = model_begin(&m), &err), 0);
@@ -345,7 +346,7 @@ static void anonymous_volume_on_a_node_without_reports_holds_its_task(void **sta
     (void)state;
     (void)start_with_anonymous("cache", "/data", "disposable");
     (void)start_with_anonymous("web", "/tmp", NULL);
-    set_level(n[2], SW_LEVEL_MOUNTS - 1);
+    set_level(n[2], 11);
     restore(1);
     assert_int_equal(holds_get(m.view)->n_missing, 1);
     assert_waits(db, 1,
@@ -359,7 +360,7 @@ static void anonymous_volume_with_unknown_content_holds_its_task(void **state)
     const uint64_t db = start_with_anonymous("db", "/data", NULL);
 
     (void)state;
-    set_level(n[2], SW_LEVEL_MOUNTS);
+    set_level(n[2], SW_RELEASE);
     report_mount(n[2], "", SWARM__V1__MOUNT_CONTENT__MOUNT_UNKNOWN);
     restore(1);
     assert_waits(db, 1, "did not report whether it had data");
@@ -370,7 +371,7 @@ static void anonymous_volume_that_was_empty_holds_nothing(void **state)
     const uint64_t db = start_with_anonymous("db", "/data", NULL);
 
     (void)state;
-    set_level(n[2], SW_LEVEL_MOUNTS);
+    set_level(n[2], SW_RELEASE);
     report_mount(n[2], "", SWARM__V1__MOUNT_CONTENT__MOUNT_EMPTY);
     restore(1);
     assert_int_equal(count_running(db), 1);

@@ -32,11 +32,11 @@ static int change(int64_t now_ns, const char *text)
     struct txn *x = model_begin(&m);
     struct sw_err err;
 
-    if (backup_schedule_merge(backup_schedule(m.view), body, "generated", now_ns, &s, &err) < 0 ||
-        backup_record_schedule(m.view, s, NULL, x, &err) < 0) {
+    if (backup_schedule_merge(backup_schedule(m.view), body, "generated", now_ns, &s, &err) < 0) {
         txn_free(x);
         return err.code;
     }
+    backup_record_schedule(m.view, s, NULL, x);
     model_commit(&m, x);
     return 0;
 }
@@ -188,38 +188,11 @@ static void another_repository_gets_the_password_but_no_credentials_or_history(v
     assert_int_equal(backup_status(m.view)->complete_ns, 0);
 }
 
-static void an_older_manager_prevents_a_schedule(void **state)
+static void tiers_can_be_added_to_a_schedule(void **state)
 {
-    uint64_t key = model_node(&m, "old", 1, 1);
-    struct txn *x = model_begin(&m);
-    Swarm__V1__Node *n = txn_edit_node(x, view_node(m.view, key));
-
     (void)state;
-    n->role = SWARM__V1__NODE_ROLE__MANAGER;
-    n->description->feature_level = SW_LEVEL_AVAILABILITY - 1;
-    model_commit(&m, x);
-    assert_int_equal(change(AT(0, 0, 0), "{\"Variables\":{\"RESTIC_REPOSITORY\":\"/b\"}}"),
-                     SW_E_PRECONDITION);
-}
-
-static void tiers_need_upgraded_managers_and_then_keep_older_ones_out(void **state)
-{
-    uint64_t key = model_node(&m, "old", 1, 1);
-
-    (void)state;
-    for (uint32_t level = SW_LEVEL_BACKUPS - 1; level <= SW_LEVEL_BACKUPS; level++) {
-        struct txn *x = model_begin(&m);
-        Swarm__V1__Node *n = txn_edit_node(x, view_node(m.view, key));
-
-        n->role = SWARM__V1__NODE_ROLE__MANAGER;
-        n->description->feature_level = level;
-        model_commit(&m, x);
-        assert_int_equal(change(AT(1, 0, 0), "{\"Keep\":3}"), 0);
-        assert_int_equal(level_of_cluster(m.view), SW_LEVEL_AVAILABILITY);
-        assert_int_equal(change(AT(1, 0, 0), "{\"KeepMonthly\":6}"),
-                         level < SW_LEVEL_BACKUPS ? SW_E_PRECONDITION : 0);
-    }
-    assert_int_equal(level_of_cluster(m.view), SW_LEVEL_BACKUPS);
+    assert_int_equal(change(AT(1, 0, 0), "{\"Keep\":3}"), 0);
+    assert_int_equal(change(AT(1, 0, 0), "{\"KeepMonthly\":6}"), 0);
     /* The schedule is older than its tiers, so its last copies stay. */
     assert_int_equal(backup_schedule(m.view)->last_copies_since_ns, 0);
     assert_int_equal(change(AT(1, 0, 0), "{\"KeepDaily\":-1}"), SW_E_INVALID);
@@ -373,14 +346,6 @@ static int store_new_key(void)
     return 0;
 }
 
-static void a_new_key_keeps_older_managers_out(void **state)
-{
-    (void)state;
-    assert_int_equal(level_of_cluster(m.view), SW_LEVEL_AVAILABILITY);
-    assert_int_equal(store_new_key(), 0);
-    assert_int_equal(level_of_cluster(m.view), SW_LEVEL_BACKUPS);
-}
-
 static void the_key_is_not_replaced_during_a_volume_restore(void **state)
 {
     Swarm__V1__VolumeRestore restore = SWARM__V1__VOLUME_RESTORE__INIT;
@@ -422,16 +387,14 @@ int main(void)
         DAILY(a_clock_that_was_ahead_does_not_stop_backups),
         DAILY(a_lock_is_a_problem_only_if_it_lasts),
         DAILY(another_repository_gets_the_password_but_no_credentials_or_history),
-        DAILY(tiers_need_upgraded_managers_and_then_keep_older_ones_out),
+        DAILY(tiers_can_be_added_to_a_schedule),
         cmocka_unit_test_setup_teardown(
             last_copies_of_a_new_schedule_expire_but_not_at_once_after_a_change, setup, teardown),
         DAILY(all_data_is_read_in_four_weeks_whatever_the_cron),
         DAILY(a_check_that_fails_twice_is_a_problem_and_its_part_is_repeated),
         DAILY(running_check_does_not_erase_what_verify_finds),
         DAILY(damage_is_a_problem_until_a_report_says_that_it_is_gone),
-        cmocka_unit_test_setup_teardown(an_older_manager_prevents_a_schedule, setup, teardown),
         DAILY(damage_from_verify_makes_the_repair_read_more_than_the_known_packs),
-        DAILY(a_new_key_keeps_older_managers_out),
         DAILY(the_key_is_not_replaced_during_a_volume_restore),
         DAILY(a_list_of_damaged_items_that_does_not_fit_is_marked),
     };

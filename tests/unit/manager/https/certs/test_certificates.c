@@ -840,19 +840,6 @@ static void chain_is_completed_only_from_the_same_issuer(void **state)
     assert_string_equal(p->defect, "");
 }
 
-static void adding_is_refused_with_an_older_manager(void **state)
-{
-    struct world *w = *state;
-    uint64_t node = model_node(&w->m, "old", 0, 0);
-    struct txn *x = model_begin(&w->m);
-    Swarm__V1__Node *n = txn_edit_node(x, view_node(w->m.view, node));
-
-    n->role = n->spec->desired_role = SWARM__V1__NODE_ROLE__MANAGER;
-    n->description->feature_level = 9;
-    model_commit(&w->m, x);
-    assert_int_equal(add_wildcard(w), SW_E_PRECONDITION);
-}
-
 static void invalid_settings_are_refused(void **state)
 {
     static const char *const rows[][3] = {
@@ -1042,7 +1029,6 @@ int main(void)
         TEST(defective_certificate_is_accepted_after_renew_or_for_an_exposed_key),
         TEST(certificate_that_arrives_expired_replaces_no_valid_one),
         TEST(chain_is_completed_only_from_the_same_issuer),
-        TEST(adding_is_refused_with_an_older_manager),
         TEST(invalid_settings_are_refused),
         TEST(reply_with_a_blank_line_in_pem_is_refused),
         TEST(random_faults_lose_no_certificate_and_exceed_no_limit),

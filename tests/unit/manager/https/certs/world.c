@@ -9,7 +9,6 @@
 #include <cmocka.h>
 
 #include "common/base/alloc.h"
-#include "common/base/level.h"
 #include "common/base/parse.h"
 #include "manager/https/certs/commands.h"
 #include "manager/https/certs/exposure.h"
@@ -359,7 +358,6 @@ static void set_role(struct world *w, uint64_t node, Swarm__V1__NodeRole role)
     struct txn *x = model_begin(&w->m);
     Swarm__V1__Node *n = txn_edit_node(x, view_node(w->m.view, node));
 
-    n->description->feature_level = SW_LEVEL_AVAILABILITY;
     n->role = role;
     model_commit(&w->m, x);
     world_advance(w, 1);

@@ -8,7 +8,6 @@
 #include <cmocka.h>
 
 #include "common/base/alloc.h"
-#include "common/base/level.h"
 #include "proto/pb.h"
 #include "tests/sim/model.h"
 
@@ -402,27 +401,6 @@ static void services_share_a_port_only_on_different_addresses(void **state)
     assert_null(svc(f, create_on_address(f, "late", "192.0.2.1", 30000))->endpoint);
 }
 
-static const Swarm__V1__NodeStatus *set_level(struct fixture *f, uint64_t node, uint32_t level)
-{
-    struct txn *x = model_begin(&f->m);
-
-    txn_edit_node(x, view_node(f->m.view, node))->description->feature_level = level;
-    model_commit(&f->m, x);
-    model_run(&f->m);
-    return view_node(f->m.view, node)->n->status;
-}
-
-static void downgraded_node_that_ignores_host_addresses_has_a_problem(void **state)
-{
-    struct fixture *f = *state;
-    uint64_t node = model_node(&f->m, "old", 1000000000, 1 << 30);
-
-    (void)create_on_address(f, "a", "192.0.2.1", 80);
-    assert_int_equal(set_level(f, node, SW_LEVEL_NETWORK)->n_problems, 0);
-    assert_string_equal(set_level(f, node, SW_LEVEL_SCALE)->problems[0]->kind, "old-version");
-    assert_int_equal(set_level(f, node, SW_LEVEL_NETWORK)->n_problems, 0);
-}
-
 static void host_ports_are_no_business_of_the_allocator(void **state)
 {
     struct fixture *f = *state;
@@ -521,7 +499,6 @@ int main(void)
         T(publishing_puts_service_and_tasks_on_ingress),
         T(dynamic_ports_are_chosen_and_kept),
         T(services_share_a_port_only_on_different_addresses),
-        T(downgraded_node_that_ignores_host_addresses_has_a_problem),
         T(host_ports_are_no_business_of_the_allocator),
         T(a_node_leaves_the_network_with_its_last_task),
         T(the_predefined_networks_need_no_address),

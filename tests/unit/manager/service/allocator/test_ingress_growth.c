@@ -12,7 +12,6 @@
 #include "common/base/alloc.h"
 #include "common/base/map.h"
 #include "manager/service/allocator/ingress.h"
-#include "manager/view/level.h"
 #include "manager/view/subnets.h"
 #include "proto/pb.h"
 #include "tests/sim/model.h"
@@ -20,27 +19,16 @@
 static struct model m;
 static uint64_t ingress, first_node;
 
-static void set_level(uint64_t node, uint32_t level)
+static uint64_t add_node(const char *name)
 {
-    struct txn *x = model_begin(&m);
-
-    txn_edit_node(x, view_node(m.view, node))->description->feature_level = level;
-    model_commit(&m, x);
-}
-
-static uint64_t add_node(const char *name, uint32_t level)
-{
-    uint64_t key = model_node(&m, name, 8000000000ll, 8ll << 30);
-
-    set_level(key, level);
-    return key;
+    return model_node(&m, name, 8000000000ll, 8ll << 30);
 }
 
 static int setup(void **state)
 {
     (void)state;
     model_init(&m, 7);
-    first_node = add_node("n1", SW_LEVEL_SCALE);
+    first_node = add_node("n1");
     ingress = view_by_name(m.view, VIEW_NETWORK, "ingress")->key;
     return 0;
 }
@@ -152,7 +140,7 @@ static void default_swarm_has_room_for_5000_nodes_and_10000_published_services(v
     /* These are paused, so that the test does not spend its time in the scheduler. */
     for (unsigned i = 1; i < 5000; i++) {
         (void)snprintf(name, sizeof(name), "w%u", i);
-        model_node_availability(&m, add_node(name, SW_LEVEL_SCALE),
+        model_node_availability(&m, add_node(name),
                                 SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_PAUSE);
     }
     model_settle(&m);
@@ -184,12 +172,10 @@ static void ingress_grows_only_when_an_address_is_missing(void **state)
 
     (void)state;
     assert_subnets("10.0.0.0/24");
-    assert_int_equal(level_of_cluster(m.view), 0);
     model_scale(&m, web, 252);
     model_run(&m);
     assert_int_equal(running(web), 252);
     assert_subnets("10.0.0.0/24 10.255.240.0/20");
-    assert_int_equal(level_of_cluster(m.view), 3);
 }
 
 static void added_subnet_avoids_overlays_and_the_routes_of_nodes(void **state)
@@ -220,42 +206,6 @@ static void added_subnet_stays_in_the_pool_that_the_user_chose(void **state)
     assert_int_equal(running(web), 510);
 }
 
-static void earlier_node_holds_back_the_growth_until_it_is_upgraded(void **state)
-{
-    static const char reason[] =
-        "network ingress: no free address in 10.0.0.0/29 (5 in use: nodes 2, services 1, "
-        "containers 2); enlarging the ingress network needs a newer version of swarm (feature "
-        "level 3) on every node: upgrade or remove old";
-    uint64_t old = add_node("old", SW_LEVEL_NAMES);
-    const Swarm__V1__NodeProblem *p;
-    uint64_t web, idle, late;
-
-    (void)state;
-    set_pool(0x0a000000, 8, 29);
-    model_settle(&m);
-    web = publish("web", 3);
-    idle = publish("idle", 0);
-    late = add_node("late", SW_LEVEL_SCALE);
-    model_run(&m);
-    assert_string_equal(model_task(&m, model_in_slot(&m, web, 3))->status->err, reason);
-    assert_string_equal(view_service(m.view, idle)->s->allocation_error, reason);
-    p = view_node(m.view, late)->n->status->problems[0];
-    assert_string_equal(p->kind, "no-address");
-    assert_non_null(strstr(p->message, reason));
-    assert_int_equal(p->prevents, SWARM__V1__NODE_PROBLEM__PREVENTS__INGRESS);
-    assert_true(model_is_quiet(&m));
-
-    set_level(old, SW_LEVEL_SCALE);
-    model_run(&m);
-    assert_int_equal(running(web), 3);
-    assert_string_equal(view_service(m.view, idle)->s->allocation_error, "");
-    assert_int_equal(view_node(m.view, late)->n->status->n_problems, 0);
-
-    set_level(old, SW_LEVEL_NAMES);
-    model_run(&m);
-    assert_string_equal(view_node(m.view, old)->n->status->problems[0]->kind, "old-version");
-}
-
 static void ingress_grows_although_one_address_is_released_just_before(void **state)
 {
     uint64_t web, idle;
@@ -281,8 +231,9 @@ static void ingress_grows_although_one_address_is_released_just_before(void **st
 
 static void ingress_with_a_subnet_of_the_user_grows_only_on_request(void **state)
 {
+    const Swarm__V1__NodeProblem *p;
+    uint64_t web, idle, late;
     struct txn *x;
-    uint64_t web;
 
     (void)state;
     model_delete(&m, ingress);
@@ -296,8 +247,18 @@ static void ingress_with_a_subnet_of_the_user_grows_only_on_request(void **state
         model_task(&m, model_in_slot(&m, web, 4))->status->err,
         "network mesh: no free address in 10.99.0.0/29 (5 in use: nodes 1, services 1, containers "
         "3); add a subnet with \"swarm network enlarge mesh\"");
+    idle = publish("idle", 0);
+    late = add_node("late");
+    model_run(&m);
+    assert_non_null(strstr(view_service(m.view, idle)->s->allocation_error, "no free address"));
+    p = view_node(m.view, late)->n->status->problems[0];
+    assert_string_equal(p->kind, "no-address");
+    assert_int_equal(p->prevents, SWARM__V1__NODE_PROBLEM__PREVENTS__INGRESS);
+    assert_true(model_is_quiet(&m));
     assert_string_equal(enlarge(""), "");
     assert_int_equal(running(web), 4);
+    assert_string_equal(view_service(m.view, idle)->s->allocation_error, "");
+    assert_int_equal(view_node(m.view, late)->n->status->n_problems, 0);
 }
 
 static void unusable_subnets_are_refused(void **state)
@@ -368,7 +329,6 @@ int main(void)
         T(ingress_grows_although_one_address_is_released_just_before),
         T(added_subnet_avoids_overlays_and_the_routes_of_nodes),
         T(added_subnet_stays_in_the_pool_that_the_user_chose),
-        T(earlier_node_holds_back_the_growth_until_it_is_upgraded),
         T(ingress_with_a_subnet_of_the_user_grows_only_on_request),
         T(unusable_subnets_are_refused),
         T(network_without_a_subnet_records_the_reason),

@@ -356,17 +356,6 @@ static void renewal_stores_the_new_address_of_the_holder(void **state)
     assert_true(ask(node_of(task), task, false));
 }
 
-static void earlier_node_gets_no_exclusive_task(void **state)
-{
-    Swarm__V1__Service *s = make_exclusive(build_service("db", 1));
-    const Swarm__V1__Task *t;
-
-    (void)state;
-    build_constraint(s, "node.hostname==old");
-    t = model_task(&m, newest(model_create(&m, VIEW_SERVICE, s)));
-    assert_non_null(strstr(t->status->err, "exclusive tasks need a newer version"));
-}
-
 static void invalid_values_fail_closed(void **state)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__Service *s = build_service("db", 1);
@@ -658,7 +647,6 @@ int main(void)
         CASE(copied_machine_also_waits_under_a_new_leader),
         CASE(new_leader_ignores_the_exit_on_a_copy_after_the_original_has_returned),
         CASE(renewal_stores_the_new_address_of_the_holder),
-        CASE(earlier_node_gets_no_exclusive_task),
         CASE(invalid_values_fail_closed),
         CASE(report_of_a_node_is_not_compared_with_all_tasks_of_a_service),
         CASE(only_a_single_writer_on_network_storage_is_exclusive_by_default),

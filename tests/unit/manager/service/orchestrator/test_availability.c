@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
  * How many replicas serve during a drain, and which tasks an update waits for. */
-#include "common/base/level.h"
 #include "common/base/macro.h"
 #include "tests/unit/manager/service/orchestrator/updates.h"
 
@@ -473,16 +472,8 @@ static void drain_of_an_exclusive_service_is_stop_first(void **state)
 {
     struct fixture *f = *state;
     Swarm__V1__Service *s = build_service("web", 3);
-    struct txn *x = model_begin(&f->m);
     uint64_t web;
 
-    sw_list_each(l, view_list(f->m.view, VIEW_NODE))
-    {
-        uint64_t key = sw_list_entry(l, struct view_object, link)->key;
-
-        txn_edit_node(x, view_node(f->m.view, key))->description->feature_level = SW_LEVEL_OWN;
-    }
-    model_commit(&f->m, x);
     set_nodes(f, "appp");
     s->spec->task->container->exclusive_lease_ns = MODEL_S(30);
     build_update(s, 1, 0, MODEL_S(1))->order = ORDER(START_FIRST);

@@ -519,23 +519,6 @@ static void node_joins_the_current_run_when_its_earlier_task_has_ended(void **st
     assert_int_equal(tasks_in(TASK_STATE(COMPLETE)), 5);
 }
 
-static void global_job_skips_on_all_nodes_while_a_manager_is_not_upgraded(void **state)
-{
-    uint64_t node = model_node(&m, "old", 0, 0);
-    struct txn *x = model_begin(&m);
-    Swarm__V1__Node *n = txn_edit_node(x, view_node(m.view, node));
-
-    (void)state;
-    n->spec->desired_role = SWARM__V1__NODE_ROLE__MANAGER;
-    n->description->feature_level = SW_LEVEL_DATA;
-    model_commit(&m, x);
-    create(global_job(), NULL, NULL);
-    pass(MINUTE);
-    complete_except_on(node);
-    pass(MINUTE);
-    assert_string_equal(history(), "running 1, skipped 2");
-}
-
 static void pending_run_ends_at_the_first_firing_after_an_update(void **state)
 {
     Swarm__V1__Service *s = build_job("job", 1, 1);
@@ -678,7 +661,6 @@ int main(void)
         TEST(full_node_does_not_block_a_global_job_on_other_nodes),
         TEST(hung_task_of_a_global_job_blocks_only_its_node),
         TEST(node_joins_the_current_run_when_its_earlier_task_has_ended),
-        TEST(global_job_skips_on_all_nodes_while_a_manager_is_not_upgraded),
         TEST(pending_run_ends_at_the_first_firing_after_an_update),
         TEST(correcting_a_clock_that_was_behind_starts_no_run),
         TEST(firing_that_was_due_while_the_clock_was_behind_runs_late),

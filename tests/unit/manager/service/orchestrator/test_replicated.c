@@ -7,7 +7,6 @@
 #include <cmocka.h>
 
 #include "common/base/alloc.h"
-#include "common/base/level.h"
 #include "proto/pb.h"
 #include "tests/sim/model.h"
 
@@ -179,11 +178,9 @@ static void exclusive_task_of_a_disconnected_node_is_replaced_when_its_lease_end
 {
     struct fixture *f = *state;
     Swarm__V1__Service *s = build_service("db", 1);
-    struct txn *x = model_begin(&f->m);
     uint64_t db, task;
+    struct txn *x;
 
-    txn_edit_node(x, view_node(f->m.view, f->n1))->description->feature_level = SW_LEVEL_DATA;
-    model_commit(&f->m, x);
     s->spec->task->container->exclusive_lease_ns = MODEL_S(10);
     db = model_create(&f->m, VIEW_SERVICE, s);
     model_run(&f->m);

@@ -9,7 +9,6 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "common/base/level.h"
 #include "manager/service/scheduler/scheduler.h"
 #include "manager/view/description.h"
 #include "proto/pb.h"
@@ -371,30 +370,6 @@ static void mount_without_a_driver_needs_the_volume_and_its_plugin(void **state)
     assert_int_equal(on(f, 2, web), 2);
 }
 
-static void downgraded_node_keeps_its_plugin_volumes(void **state)
-{
-    Swarm__V1__NodeDescription *was = pb_new(&swarm__v1__node_description__descriptor);
-    Swarm__V1__NodeDescription *now = pb_clone(was);
-    Swarm__V1__NodeVolume *v = pb_new(&swarm__v1__node_volume__descriptor);
-
-    (void)state;
-    pb_set_string(&v->name, "removed-local");
-    pb_add(&was->n_volumes, &was->volumes, pb_clone(v));
-    pb_set_string(&v->name, "data");
-    pb_set_string(&v->driver, "rexray");
-    pb_add(&was->n_volumes, &was->volumes, v);
-    now->feature_level = SW_LEVEL_PLUGINS;
-    description_keep_plugin_volumes(now, was);
-    assert_int_equal(now->n_volumes, 0);
-    now->feature_level--;
-    description_keep_plugin_volumes(now, was);
-    description_keep_plugin_volumes(now, was);
-    assert_int_equal(now->n_volumes, 1);
-    assert_true(pb_equal(now->volumes[0], v));
-    pb_free(was);
-    pb_free(now);
-}
-
 static void named_resources_are_given_out_once(void **state)
 {
     struct fixture *f = *state;
@@ -481,51 +456,6 @@ static void all_gpus_are_reserved_only_on_a_node_where_all_are_free(void **state
     model_run(&f->m);
     model_advance(&f->m, MODEL_S(1));
     expect_gpus(f, second, "AB");
-}
-
-static void task_with_host_options_is_not_placed_on_an_earlier_node(void **state)
-{
-    struct fixture *f = *state;
-    Swarm__V1__Service *s = build_service("vpn", 1);
-    struct txn *x = model_begin(&f->m);
-    uint64_t vpn;
-
-    for (unsigned i = 0; i < 4; i++)
-        txn_edit_node(x, view_node(f->m.view, f->n[i]))->description->feature_level =
-            SW_LEVEL_OPTIONS;
-    model_commit(&f->m, x);
-    s->spec->task->container->host_options = pb_new(&swarm__v1__host_options__descriptor);
-    s->spec->task->container->host_options->privileged = true;
-    vpn = create(f, s);
-    assert_string_equal(
-        why(f, vpn, 1),
-        "no suitable node (devices and host options need a newer version on 4 nodes)");
-    x = model_begin(&f->m);
-    txn_edit_node(x, view_node(f->m.view, f->n[1]))->description->feature_level = SW_LEVEL_SERVICES;
-    model_commit(&f->m, x);
-    model_advance(&f->m, MODEL_S(1));
-    assert_int_equal(model_task(&f->m, model_in_slot(&f->m, vpn, 1))->node, f->n[1]);
-}
-
-static void task_with_a_subpath_runs_only_on_an_upgraded_node(void **state)
-{
-    struct fixture *f = *state;
-    Swarm__V1__Mount *m = pb_new(&swarm__v1__mount__descriptor);
-    Swarm__V1__Service *s = build_service("web", 2);
-    Swarm__V1__ContainerSpec *c = s->spec->task->container;
-    struct txn *x = model_begin(&f->m);
-    uint64_t web;
-
-    for (unsigned i = 0; i < 4; i++)
-        txn_edit_node(x, view_node(f->m.view, f->n[i]))->description->feature_level =
-            i == 2 ? SW_LEVEL_OPTIONS : SW_LEVEL_NETWORK;
-    model_commit(&f->m, x);
-    m->type = SWARM__V1__MOUNT__TYPE__VOLUME;
-    m->subpath_enabled = true;
-    assert_int_equal(pb_add(&c->n_mounts, &c->mounts, m), 0);
-    web = create(f, s);
-    for (unsigned slot = 1; slot <= 2; slot++)
-        assert_int_equal(model_task(&f->m, model_in_slot(&f->m, web, slot))->node, f->n[2]);
 }
 
 static void preferences_equalise_branches(void **state)
@@ -742,12 +672,9 @@ int main(void)
         T(tasks_go_to_the_architectures_of_their_image),
         T(volume_drivers_must_be_there),
         T(mount_without_a_driver_needs_the_volume_and_its_plugin),
-        T(downgraded_node_keeps_its_plugin_volumes),
         T(named_resources_are_given_out_once),
         T(reservations_of_one_kind_add_up_and_may_name_a_resource),
         T(all_gpus_are_reserved_only_on_a_node_where_all_are_free),
-        T(task_with_host_options_is_not_placed_on_an_earlier_node),
-        T(task_with_a_subpath_runs_only_on_an_upgraded_node),
         T(preferences_equalise_branches),
         T(memory_of_the_system_cannot_be_reserved_and_evicts_nothing),
         T(overflow_goes_to_branches_with_room),

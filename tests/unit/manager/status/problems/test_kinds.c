@@ -459,9 +459,9 @@ static void schedule_backups(void)
     struct txn *x = model_begin(&world.m);
     struct sw_err err;
 
-    if (backup_schedule_merge(NULL, body, "generated", world.m.now_ns, &s, &err) < 0 ||
-        backup_record_schedule(world.m.view, s, NULL, x, &err) < 0)
+    if (backup_schedule_merge(NULL, body, "generated", world.m.now_ns, &s, &err) < 0)
         fail_msg("%s", err.msg);
+    backup_record_schedule(world.m.view, s, NULL, x);
     model_commit(&world.m, x);
 }
 

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "common/base/level.h"
+#include "common/rules/node/release.h"
 #include "manager/status/problems/diverged.h"
 #include "manager/status/problems/failed_drain.h"
 #include "manager/status/problems/problems.h"
@@ -42,9 +42,9 @@ static int setup(void **state)
     n[1] = model_node(&m, "n1", 4000000000, 1ll << 33);
     x = model_begin(&m);
     for (size_t i = 0; i < 2; i++)
-        txn_edit_node(x, view_node(m.view, n[i]))->description->feature_level = SW_LEVEL_DATA;
+        txn_edit_node(x, view_node(m.view, n[i]))->description->feature_level = SW_RELEASE;
     c = txn_edit(x, view_object(m.view, view_cluster(m.view)->meta->key));
-    c->feature_level = SW_LEVEL_DATA;
+    c->feature_level = SW_RELEASE;
     model_commit(&m, x);
     failures = (struct failures){ 0 };
     problems = problems_new(m.view, &failures);

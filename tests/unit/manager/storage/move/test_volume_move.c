@@ -10,11 +10,9 @@
 #include <cmocka.h>
 
 #include "common/base/alloc.h"
-#include "common/base/level.h"
 #include "common/base/parse.h"
 #include "manager/storage/move/forecast.h"
 #include "manager/storage/move/left_behind.h"
-#include "manager/view/level.h"
 #include "manager/view/spec_history.h"
 #include "manager/volume/record.h"
 #include "proto/pb.h"
@@ -252,11 +250,6 @@ static void unsuitable_targets_and_users_are_refused(void **state)
     w.nodes[1].copies[0].exists = true;
     ticks(1);
     assert_refused(1, "node n1 already has a volume named a");
-
-    x = model_begin(&w.m);
-    txn_edit_node(x, view_node(w.m.view, w.nodes[1].key))->description->feature_level--;
-    model_commit(&w.m, x);
-    assert_refused(1, "node n1 must be upgraded");
 
     x = model_begin(&w.m);
     txn_edit_node(x, view_node(w.m.view, w.nodes[0].key))->description->volumes[0]->mounted = true;
@@ -807,15 +800,6 @@ static void drain_includes_services_that_are_scaled_to_zero(void **state)
 
 /* ---- the default ----------------------------------------------------------------------------- */
 
-static void reset_feature_level(void)
-{
-    struct txn *x = model_begin(&w.m);
-    Swarm__V1__Cluster *c = txn_edit(x, view_object(w.m.view, view_cluster(w.m.view)->meta->key));
-
-    c->feature_level = SW_LEVEL_FIRST;
-    model_commit(&w.m, x);
-}
-
 static uint64_t labeled(const char *name, const char *volume, const char *key, const char *value)
 {
     Swarm__V1__Service *s = build_service(name, 1);
@@ -848,19 +832,16 @@ static void assert_forecast(Swarm__V1__NodeAvailability availability, const char
     assert_string_equal(sw_buf_str(&out), text);
 }
 
-static void drain_by_default_moves_volumes_and_only_then_raises_its_level(void **state)
+static void drain_by_default_moves_volumes(void **state)
 {
     uint64_t db;
 
     (void)state;
-    reset_feature_level();
     db = database(NULL);
-    assert_int_equal(level_of_cluster(w.m.view), SW_LEVEL_FIRST);
     set_availability(0, AVAILABILITY(DRAIN));
     until_stage(MOVE_STAGE(COMPLETE));
     assert_runs_on(db, 1);
     assert_only_copy_on(0, 1);
-    assert_int_equal(level_of_cluster(w.m.view), SW_LEVEL_OPERATIONS);
 }
 
 static void drain_by_default_leaves_the_volumes_of_services_that_ask_for_it(void **state)
@@ -868,7 +849,6 @@ static void drain_by_default_leaves_the_volumes_of_services_that_ask_for_it(void
     Swarm__V1__Service *reader = world_service(build_service("backup", 1), "a");
 
     (void)state;
-    reset_feature_level();
     (void)database("leave");
     (void)labeled("cache", "b", "swarm.lost-volume", "new");
     (void)labeled("queue", "c", "swarm.lost-volume", "wait");
@@ -883,7 +863,6 @@ static void drain_of_a_down_node_does_not_start_the_task_empty(void **state)
     uint64_t db;
 
     (void)state;
-    reset_feature_level();
     db = database(NULL);
     fail_node(0);
     set_availability(0, AVAILABILITY(DRAIN));
@@ -945,7 +924,6 @@ static void task_stays_with_a_path_of_the_host_until_that_is_given_up(void **sta
     uint64_t db;
 
     (void)state;
-    reset_feature_level();
     db = create_on_n0(s, "");
     first = task_of(db)->meta->key;
     assert_forecast(AVAILABILITY(DRAIN), IN_HOST_PATH("may have"));
@@ -961,7 +939,6 @@ static void task_stays_with_a_path_of_the_host_until_that_is_given_up(void **sta
     wait_s(3600);
     assert_int_equal(task_of(db)->meta->key, first);
     assert_non_null(strstr(world_last_move(&w)->error, "/srv/files"));
-    assert_int_equal(level_of_cluster(w.m.view), SW_LEVEL_FIRST);
     s = model_edit(&w.m, db);
     build_label(s, "swarm.mount./files", "disposable");
     model_update(&w.m, s);
@@ -976,7 +953,6 @@ static void task_with_a_folder_keeps_running_on_its_drained_node(void **state)
     uint64_t db;
 
     (void)state;
-    reset_feature_level();
     build_label(s, "swarm.lost-volume", "wait");
     db = create_on_n0(s, "");
     first = task_of(db)->meta->key;
@@ -993,7 +969,6 @@ static void task_with_a_folder_keeps_running_on_its_drained_node(void **state)
 static void task_stays_with_data_in_an_anonymous_volume(void **state)
 {
     (void)state;
-    reset_feature_level();
     (void)database(NULL);
     report_mount("", SWARM__V1__MOUNT_CONTENT__MOUNT_UNKNOWN);
     assert_forecast(
@@ -1030,7 +1005,6 @@ static uint64_t constrained_database(void)
 {
     Swarm__V1__Service *s = build_service("db", 1);
 
-    reset_feature_level();
     set_label(0, true);
     build_constraint(s, "node.labels.db==yes");
     return create_on_n0(s, "a");
@@ -1065,7 +1039,6 @@ static void volume_follows_a_constraint_that_is_newer_than_its_task(void **state
     uint64_t db;
 
     (void)state;
-    reset_feature_level();
     set_label(0, true);
     set_label(2, true);
     db = database(NULL);
@@ -1444,7 +1417,6 @@ static void label_that_excludes_only_a_job_moves_the_volume_that_it_shares(void 
     uint64_t db, job;
 
     (void)state;
-    reset_feature_level();
     db = database(NULL);
     set_label(0, true);
     set_label(2, true);
@@ -1478,7 +1450,6 @@ static void service_that_is_created_again_with_a_constraint_gets_its_volume(void
     Swarm__V1__Service *s = world_service(build_service("db", 1), "a");
 
     (void)state;
-    reset_feature_level();
     model_delete(&w.m, database(NULL));
     wait_s(30);
     build_constraint(s, "node.hostname==n2");
@@ -1511,7 +1482,6 @@ static void copy_of_another_replica_blocks_a_move(void **state)
     uint64_t db;
 
     (void)state;
-    reset_feature_level();
     db = model_create(&w.m, VIEW_SERVICE, s);
     model_run(&w.m);
     for (unsigned i = 0; i < NODES; i++) {
@@ -1728,7 +1698,7 @@ int main(void)
         TEST(drain_with_leave_names_the_volume_that_stays),
         TEST(task_that_waits_for_a_drained_node_follows_a_later_move),
         TEST(drain_includes_services_that_are_scaled_to_zero),
-        TEST(drain_by_default_moves_volumes_and_only_then_raises_its_level),
+        TEST(drain_by_default_moves_volumes),
         TEST(drain_by_default_leaves_the_volumes_of_services_that_ask_for_it),
         TEST(drain_of_a_down_node_does_not_start_the_task_empty),
         TEST(task_stays_with_a_path_of_the_host_until_that_is_given_up),

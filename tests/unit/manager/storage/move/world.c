@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "common/base/alloc.h"
-#include "common/base/level.h"
+#include "common/rules/node/release.h"
 #include "manager/volume/local_volume.h"
 #include "proto/pb.h"
 
@@ -46,9 +46,9 @@ void world_init(struct world *w, uint64_t seed)
     x = model_begin(&w->m);
     for (unsigned i = 0; i < NODES; i++)
         txn_edit_node(x, view_node(w->m.view, w->nodes[i].key))->description->feature_level =
-            SW_LEVEL_OPERATIONS;
+            SW_RELEASE;
     ((Swarm__V1__Cluster *)txn_edit(x, view_object(w->m.view, view_cluster(w->m.view)->meta->key)))
-        ->feature_level = SW_LEVEL_OPERATIONS;
+        ->feature_level = SW_RELEASE;
     model_commit(&w->m, x);
 }
 

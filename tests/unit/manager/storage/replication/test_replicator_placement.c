@@ -203,23 +203,6 @@ static void volume_that_was_created_after_the_backup_is_not_called_uncreated(voi
     assert_contains(err.msg, "volume data stays replicated: run \"swarm volume convert");
 }
 
-static void earlier_releases_get_no_copy_and_block_the_feature_as_managers(void **state)
-{
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__Service *s = service_with("other", "logs");
-    struct txn *x = model_begin(&w.m);
-    Swarm__V1__Node *n = txn_edit_node(x, view_node(w.m.view, w.nodes[0].key));
-
-    (void)state;
-    n->description->feature_level = SW_LEVEL_PLUGINS;
-    n->role = SWARM__V1__NODE_ROLE__MANAGER;
-    model_commit(&w.m, x);
-    (void)deploy(service_with("db", "data"));
-    assert_volume("data", "protected n1 n2");
-    assert_false(resolves(s, NULL));
-    assert_contains(err.msg, "upgrade or remove n0");
-    assert_int_equal(request(REPLICATOR_CREATE, "logs", -1, 0), SW_E_PRECONDITION);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -234,7 +217,6 @@ int main(void)
         TEST(service_of_an_earlier_release_keeps_its_plugin),
         TEST(removing_the_driver_from_a_mount_gets_a_warning),
         TEST(volume_that_was_created_after_the_backup_is_not_called_uncreated),
-        TEST(earlier_releases_get_no_copy_and_block_the_feature_as_managers),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

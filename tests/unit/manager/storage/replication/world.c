@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/rules/node/release.h"
 #include "manager/volume/replicated/tasks.h"
 #include "proto/pb.h"
 
@@ -50,7 +51,7 @@ static void join(struct world *w, int n)
     w->marked[n] = true;
     x = model_begin(&w->m);
     txn_edit_node(x, view_node(w->m.view, w->nodes[n].key))->description->feature_level =
-        SW_LEVEL_OWN;
+        SW_RELEASE;
     model_commit(&w->m, x);
 }
 
@@ -66,7 +67,7 @@ void world_init(struct world *w, uint64_t seed)
     memset(w, 0, sizeof(*w));
     model_init(&w->m, seed);
     x = model_begin(&w->m);
-    ((Swarm__V1__Cluster *)edit_first(w, x, VIEW_CLUSTER))->feature_level = SW_LEVEL_OWN;
+    ((Swarm__V1__Cluster *)edit_first(w, x, VIEW_CLUSTER))->feature_level = SW_RELEASE;
     ((Swarm__V1__Network *)edit_first(w, x, VIEW_NETWORK))->spec->encrypted = true;
     model_commit(&w->m, x);
     for (int n = 0; n < DRBD_NODES; n++) {
