@@ -55,13 +55,17 @@ class Cluster(Lab):
         self.installed = {}
 
     def form(self, commit, managers=MANAGERS, workers=(WORKER,), spares=()):
-        """The images are loaded first, because a new image raises a cluster of 1.9 to level 2."""
+        """All nodes get the image first, because a new one raises a cluster of 1.9 to level 2."""
         self.env["SWARM_BIN"] = earlier.build(PREVIOUS, self.folder)
         self.up(max(*managers, *workers, *spares), join=False)
         for node in (*managers, *workers, *spares):
             self.run("kill", node, "all")
             self.start(node, commit)
-            self.images("busybox", node=node)
+            if node == 1:
+                self.images("busybox")
+                self.docker("save", "-o", f"{self.folder}/image.tar", "busybox:1")
+            else:
+                self.docker("load", "-i", f"{self.folder}/image.tar", node=node)
         self.docker("swarm", "init", "--advertise-addr", self.ip(1))
         self.managers, self.tokens = managers, self.api("GET", "/swarm")["JoinTokens"]
         for node in (*managers[1:], *workers):
