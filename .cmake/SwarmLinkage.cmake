@@ -58,4 +58,5 @@ swarm_link_static(SWARM_STATIC_CLIENT PkgConfig::CURL curl ${OPENSSL_STATIC_LIBR
 swarm_link_instead(SWARM_STATIC_CLIENT PkgConfig::OPENSSL ${OPENSSL_STATIC_LIBRARIES})
 swarm_link_static(SWARM_STATIC_CLIENT PkgConfig::NETTLE nettle)
 swarm_link_static(SWARM_STATIC_CLIENT PkgConfig::NGHTTP2 nghttp2)
+swarm_link_static(SWARM_STATIC_CLIENT PkgConfig::PCRE2 pcre2-8)
 swarm_link_static(SWARM_STATIC_CLIENT PkgConfig::YAML yaml)

@@ -1,26 +1,33 @@
 /* SPDX-License-Identifier: Apache-2.0
- * pattern.h - compile untrusted regular expressions that will run on the event loop. Pure. */
+ * pattern.h - match untrusted regular expressions on the event loop, with PCRE2. Pure.
+ *
+ * PCRE2 accepts nearly all of Go's syntax, which Docker's filters have. Unlike Go, it backtracks, so
+ * all expressions and texts of one request share a limit of about a tenth of a second. The first
+ * error is kept, and nothing matches after it: call sw_patterns_check() before using the results. */
 #ifndef SWARM_COMMON_BASE_PATTERN_H
 #define SWARM_COMMON_BASE_PATTERN_H
 
-#include <regex.h>
 #include <stdbool.h>
+#include <stddef.h>
+
+#include "common/base/alloc.h"
+#include "common/base/err.h"
 
 #define SW_PATTERN_MAX 256 /* bytes */
 
-/**
- * sw_pattern_compile() - compile a POSIX extended regular expression if its cost is bounded
- * @out: filled on success only; release with regfree()
- *
- * Docker's filters have Go's syntax, so \d, \s, \w, their negations, "(?:" and a leading "(?i)" are
- * accepted too.
- *
- * Back references (which Go does not support either) can take exponential time and counted
- * repetitions unbounded memory, so both are rejected. So are the constructs that are similarly
- * expensive in the C library: deeply nested "+", many anchors, and repeated anchors.
- *
- * Return: false if @expr is invalid, longer than SW_PATTERN_MAX or potentially expensive.
- */
-bool sw_pattern_compile(regex_t *out, const char *expr);
+struct sw_patterns; /* opaque: the compiled expressions of one request, and its remaining steps */
+
+/** sw_patterns_new() - returned; release with sw_patterns_free(). One thread at a time. */
+struct sw_patterns *sw_patterns_new(void);
+void sw_patterns_free(struct sw_patterns *p);
+SW_DEFINE_CLEANUP(sw_patterns_free, struct sw_patterns *);
+
+/** sw_patterns_match() - whether @expr matches a part of @text. As in Docker, a malformed
+ * expression matches nothing. @expr is copied, and compiled only once. */
+bool sw_patterns_match(struct sw_patterns *p, const char *expr, const char *text);
+
+/** sw_patterns_check() - whether all results so far are right. Return: 0; SW_E_INVALID if an
+ * expression is longer than SW_PATTERN_MAX, has unsupported syntax or has reached a limit. */
+int sw_patterns_check(const struct sw_patterns *p, struct sw_err *err);
 
 #endif

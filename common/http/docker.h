@@ -86,10 +86,6 @@ bool docker_filters_labels(const struct docker_filters *f, const char *key,
 int docker_filters_bool(const struct docker_filters *f, const char *key, bool absent, bool *out,
                         struct sw_err *err);
 
-/** docker_filters_check_names() - refuse a regular expression in "name" that Docker accepts, but that
- * would match nothing here because of its length or a counted repetition. Return: 0; SW_E_INVALID. */
-int docker_filters_check_names(const struct docker_filters *f, struct sw_err *err);
-
 /** docker_filters_until() - parse the "until" filter with sw_timestamp_parse(). @out is set to the
  * earliest of its values in nanoseconds since the epoch, or to INT64_MAX if the filter is absent.
  * Return: 0; SW_E_INVALID "invalid filter 'until=x'". */

@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "common/base/pattern.h"
 #include "common/base/time.h"
 #include "common/http/docker.h"
 
@@ -186,20 +185,6 @@ bool docker_filters_labels(const struct docker_filters *f, const char *key,
             return false;
     }
     return true;
-}
-
-int docker_filters_check_names(const struct docker_filters *f, struct sw_err *err)
-{
-    size_t n;
-    const char *const *v = docker_filters_get(f, "name", &n);
-
-    for (size_t i = 0; i < n; i++) {
-        if (strlen(v[i]) > SW_PATTERN_MAX || strchr(v[i], '{') != NULL)
-            return sw_err_set(err, SW_E_INVALID,
-                              "invalid filter 'name': the limit is %d bytes, without \"{n}\"",
-                              SW_PATTERN_MAX);
-    }
-    return 0;
 }
 
 int docker_filters_bool(const struct docker_filters *f, const char *key, bool absent, bool *out,

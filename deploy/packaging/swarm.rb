@@ -20,6 +20,7 @@ class Swarm < Formula
   depends_on "libyaml"
   depends_on "nettle"
   depends_on "openssl@3"
+  depends_on "pcre2"
   depends_on "protobuf-c"
 
   def install

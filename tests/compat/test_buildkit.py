@@ -353,6 +353,9 @@ def test_build_cache_is_listed_and_pruned(lab, clients, context):
     def used(*args):
         return clients.run(lab, "buildx", "du", "--verbose", *args).stdout
     assert "kept for later" in used("--filter", "type=regular") and "source.local" in used()
+    assert "kept for later" in used("--filter", r"description~=(?i)KEPT\s\w{3} later")
+    r = clients.run(lab, "buildx", "du", "--filter", "description~=(.|.)*[#%]", check=False)
+    assert r.returncode == 1 and "match limit exceeded" in r.stderr
     clients.run(lab, "builder", "prune", "-f")
     assert "kept for later" in used() and "source.local" not in used()  # a tagged image still uses it
     clients.run(lab, "builder", "prune", "-af")

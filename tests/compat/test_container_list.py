@@ -101,6 +101,24 @@ def test_each_of_many_names_is_applied(engine):
     assert listed(engine, "name=(", *(f"name=^n{i:02}$" for i in range(40))) == ["n39", "n32", "n31", "n00"]
 
 
+def test_name_is_a_regular_expression_of_go(engine):
+    for name in ("web-1", "web-12", "Web-34"):
+        create(engine, name, *FOREVER)
+    assert listed(engine, r"name=^web-\d{2}$") == ["web-12"]
+    assert listed(engine, r"name=^/(?i)WEB.\d{2,}\z") == ["Web-34", "web-12"]
+    assert listed(engine, "name=*web*") == []
+
+
+def test_name_that_reaches_the_match_limit_is_an_error(lab):
+    name = "a" * 64
+    create(lab, name, "-v", f"{name}:/data", *FOREVER)
+    for command in (("ps", "-a"), ("volume", "ls")):
+        r = lab.docker(*command, "-f", "name=(.|.)*[xy]|a$", check=False)
+        assert r.returncode == 1 and "match limit exceeded" in r.stderr
+    lab.docker("rm", name)
+    lab.docker("volume", "rm", name)
+
+
 def test_empty_id_matches_nothing(engine):
     create(engine, "kept", *FOREVER)
     assert listed(engine, "id=") == []

@@ -9,7 +9,7 @@ from helpers.own_names import TOP
 PROGRAMS = sorted(path.name for path in BIN.glob("swarm*"))
 # Their versions in Debian 11 are no newer than those in Ubuntu 22.04 and RHEL 9.
 OLD_LIBRARIES = ("libarchive13 libcurl4 liblz4-1 libmicrohttpd12 libnettle8 libnghttp2-14 libnl-3-200 libseccomp2 "
-                 "libyaml-0-2 libzstd1 zlib1g")
+                 "libpcre2-8-0 libyaml-0-2 libzstd1 zlib1g")
 
 
 def run(*argv, **options):

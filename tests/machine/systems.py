@@ -31,7 +31,7 @@ PC = ("qemu-system-x86_64", "-machine", "q35", "-cpu", "Westmere,+rdrand")
 ARM_CPU = "cortex-a72"
 # What the package is expected to need, so that the disk can be built before it. If that differs, the disk is rebuilt.
 DEPENDS = ("libarchive13", "libc6", "libcurl4", "liblz4-1", "libmicrohttpd12", "libnettle8", "libnghttp2-14",
-           "libnl-3-200", "libseccomp2", "libssl3", "libyaml-0-2", "libzstd1", "systemd", "zlib1g")
+           "libnl-3-200", "libpcre2-8-0", "libseccomp2", "libssl3", "libyaml-0-2", "libzstd1", "systemd", "zlib1g")
 RECOMMENDS = ("apparmor", "ca-certificates", "iproute2", "nftables", "tzdata")
 # Unit tests need these as shared libraries.
 STATIC_IN_PACKAGE = ("libdeflate0", "libjansson4", "libprotobuf-c1", "libsodium23", "libsqlite3-0")

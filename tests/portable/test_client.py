@@ -15,7 +15,8 @@ from helpers.third_party import BUILD, from_conda
 ZIG = "zig=0.15.2"
 LIBRARIES = ["libcurl", "libnghttp2", "libsodium", "openssl", "yaml"]
 # These are taken from Debian: the module of pkg-config, and its files in /usr/include.
-IMPORTED = {"jansson": "jansson*.h", "libprotobuf-c": "protobuf-c", "libuv": "uv*", "nettle": "nettle"}
+IMPORTED = {"jansson": "jansson*.h", "libprotobuf-c": "protobuf-c", "libuv": "uv*", "nettle": "nettle",
+            "libpcre2-8": "pcre2.h"}
 LAB_TESTS = ["tests/integration/slow_ssh_logins.py", "tests/compat/test_cli_containers.py",
              "tests/compat/test_swarm_build.py"]
 MACH_O_ARM64 = bytes.fromhex("cffaedfe 0c000001")

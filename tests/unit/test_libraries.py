@@ -29,6 +29,7 @@ BASELINE = {
     "libnettle.so.8": "NETTLE_8",
     "libnghttp2.so.14": None,
     "libnl-3.so.200": None,
+    "libpcre2-8.so.0": None,
     "libresolv.so.2": "GLIBC_2.34",
     "libseccomp.so.2": None,
     "libssl.so.3": "OPENSSL_3.0.0",

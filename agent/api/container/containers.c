@@ -146,7 +146,8 @@ static void on_list(struct http_request *req, void *arg)
         list_filter_new(&s.filter, s.q.f, s.a->images, &err) < 0 ||
         find_boundary(s.a, s.q.f, "since", s.since, &err) < 0 ||
         find_boundary(s.a, s.q.f, "before", s.before, &err) < 0 ||
-        api_container_each(s.a, s.q.all || s.q.relative, select_one, &s, &err) < 0)
+        api_container_each(s.a, s.q.all || s.q.relative, select_one, &s, &err) < 0 ||
+        list_filter_check(s.filter, &err) < 0)
         http_reply_err(req, &err);
     else if (s.trees != NULL)
         api_reply_sized(req, s.a, json_incref(s.trees));

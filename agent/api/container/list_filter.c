@@ -10,14 +10,9 @@
 #include "common/base/pattern.h"
 #include "common/http/docker.h"
 
-/* A compiled expression takes memory that grows as it is used, so only this many are kept. Further
- * ones are compiled for each container. */
-#define NAMES_KEPT 32
-
 struct list_filter {
     const struct docker_filters *f;
-    regex_t names[NAMES_KEPT]; /* the valid ones among the first NAMES_KEPT values of "name" */
-    size_t n_names;
+    struct sw_patterns *names;
     /* Image ID -> struct image, both borrowed. Empty without an "ancestor" filter. */
     struct sw_map images;
     struct sw_map ancestors; /* those that the filter names */
@@ -36,8 +31,10 @@ static const char *label_of(const void *labels, const char *name)
 }
 
 /* A name filter is an expression, tried with and without the slash. */
-static bool any_name_matches(const regex_t *re, const json_t *names)
+static bool name_matches(const struct list_filter *l, const json_t *names)
 {
+    size_t n;
+    const char *const *v = docker_filters_get(l->f, "name", &n);
     const json_t *name;
     size_t i;
 
@@ -45,30 +42,12 @@ static bool any_name_matches(const regex_t *re, const json_t *names)
     {
         const char *s = json_string_value(name);
 
-        if (s != NULL &&
-            (regexec(re, s, 0, NULL, 0) == 0 || (*s == '/' && regexec(re, s + 1, 0, NULL, 0) == 0)))
-            return true;
+        for (size_t k = 0; s != NULL && k < n; k++)
+            if (sw_patterns_match(l->names, v[k], s) ||
+                (*s == '/' && sw_patterns_match(l->names, v[k], s + 1)))
+                return true;
     }
-    return false;
-}
-
-static bool name_matches(const struct list_filter *l, const json_t *names)
-{
-    size_t n;
-    const char *const *v = docker_filters_get(l->f, "name", &n);
-    bool found = n == 0;
-
-    for (size_t i = 0; i < l->n_names && !found; i++)
-        found = any_name_matches(&l->names[i], names);
-    for (size_t i = NAMES_KEPT; i < n && !found; i++) {
-        regex_t re;
-
-        if (!sw_pattern_compile(&re, v[i]))
-            continue;
-        found = any_name_matches(&re, names);
-        regfree(&re);
-    }
-    return found;
+    return n == 0;
 }
 
 static bool is_task_matches(const struct docker_filters *f, const json_t *labels)
@@ -251,6 +230,11 @@ bool list_filter_matches(const struct list_filter *l, const json_t *c)
            health_matches(f, c);
 }
 
+int list_filter_check(const struct list_filter *l, struct sw_err *err)
+{
+    return sw_patterns_check(l->names, err);
+}
+
 /* @known: NULL-terminated. */
 static int check_values(const struct docker_filters *f, const char *key, const char *const *known,
                         struct sw_err *err)
@@ -300,8 +284,7 @@ static int check_filters(const struct docker_filters *f, struct sw_err *err)
             return sw_err_set(err, SW_E_INVALID, "invalid filter 'exited=%s'", codes[i]);
     }
     if (check_values(f, "status", states, err) < 0 || check_values(f, "health", healths, err) < 0 ||
-        check_ports(f, "expose", err) < 0 || check_ports(f, "publish", err) < 0 ||
-        docker_filters_check_names(f, err) < 0)
+        check_ports(f, "expose", err) < 0 || check_ports(f, "publish", err) < 0)
         return err->code;
     return docker_filters_bool(f, "is-task", false, &is_task, err);
 }
@@ -328,8 +311,6 @@ static void resolve_ancestors(struct list_filter *l, const struct image_store *i
 int list_filter_new(struct list_filter **out, const struct docker_filters *f,
                     const struct image_store *images, struct sw_err *err)
 {
-    size_t n;
-    const char *const *names = docker_filters_get(f, "name", &n);
     struct list_filter *l;
 
     if (check_filters(f, err) < 0)
@@ -338,9 +319,7 @@ int list_filter_new(struct list_filter **out, const struct docker_filters *f,
     l->f = f;
     sw_map_init(&l->images);
     sw_map_init(&l->ancestors);
-    for (size_t i = 0; i < n && i < NAMES_KEPT; i++)
-        if (sw_pattern_compile(&l->names[l->n_names], names[i]))
-            l->n_names++;
+    l->names = sw_patterns_new();
     resolve_ancestors(l, images);
     *out = l;
     return 0;
@@ -350,8 +329,7 @@ void list_filter_free(struct list_filter *l)
 {
     if (l == NULL)
         return;
-    for (size_t i = 0; i < l->n_names; i++)
-        regfree(&l->names[i]);
+    sw_patterns_free(l->names);
     sw_map_fini(&l->images);
     sw_map_fini(&l->ancestors);
     sw_free(l);

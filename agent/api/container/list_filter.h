@@ -13,7 +13,7 @@ struct docker_filters;
 struct image_store;
 
 /**
- * list_filter_new() - validate the filters, compile the names and resolve the ancestors
+ * list_filter_new() - validate the filters and resolve the ancestors
  * @out:    returned; release with list_filter_free() before control returns to the loop
  * @f:      borrowed until then
  * @images: borrowed until then
@@ -26,5 +26,7 @@ int list_filter_new(struct list_filter **out, const struct docker_filters *f,
 void list_filter_free(struct list_filter *l);
 /** list_filter_matches() - whether the container passes all filters. @c is its summary, borrowed. */
 bool list_filter_matches(const struct list_filter *l, const json_t *c);
+/** list_filter_check() - sw_patterns_check() for the "name" filter. Call it after the last container. */
+int list_filter_check(const struct list_filter *l, struct sw_err *err);
 
 #endif

@@ -102,22 +102,15 @@ static const char *label_of(const void *volume, const char *name)
 }
 
 /* A filter value is the exact name or a regular expression that matches part of it. */
-static bool name_matches(const struct docker_filters *f, const char *name)
+static bool name_matches(const struct docker_filters *f, struct sw_patterns *p, const char *name)
 {
     size_t n;
     const char *const *v = docker_filters_get(f, "name", &n);
-    bool found = n == 0;
 
-    for (size_t i = 0; i < n && !found; i++) {
-        regex_t re;
-
-        found = strcmp(v[i], name) == 0;
-        if (found || !sw_pattern_compile(&re, v[i]))
-            continue;
-        found = regexec(&re, name, 0, NULL, 0) == 0;
-        regfree(&re);
-    }
-    return found;
+    for (size_t i = 0; i < n; i++)
+        if (sw_patterns_match(p, v[i], name) || strcmp(v[i], name) == 0)
+            return true;
+    return n == 0;
 }
 
 /* Only the name of a plugin may have a tag. */
@@ -139,6 +132,7 @@ static bool driver_matches(const struct docker_filters *f, const char *driver)
 
 struct listing {
     const struct docker_filters *f;
+    struct sw_patterns *names;
     json_t *list;
     const struct agent_api *a;
     const bool *dangling; /* NULL: no such filter */
@@ -153,7 +147,7 @@ static const char *label_in(const void *volume, const char *name)
  * prune does: the anonymous ones of containers, and those that the leader manages. */
 static void list_object(const struct listing *l, const json_t *v)
 {
-    if (name_matches(l->f, docker_json_str(v, "Name")) &&
+    if (name_matches(l->f, l->names, docker_json_str(v, "Name")) &&
         driver_matches(l->f, docker_json_str(v, "Driver")) &&
         docker_filters_labels(l->f, "label", label_in, v) && (l->dangling == NULL || !*l->dangling))
         (void)json_array_append(l->list, (json_t *)(uintptr_t)v);
@@ -179,7 +173,7 @@ static void list_volume(void *arg, const struct volume *v)
     const struct volume_info info = v->driver->describe(v);
 
     if (volume_find(l->a->volumes, v->name, VOLUME_FOR_COMMAND) == v &&
-        name_matches(l->f, v->name) && driver_matches(l->f, info.driver) &&
+        name_matches(l->f, l->names, v->name) && driver_matches(l->f, info.driver) &&
         docker_filters_labels(l->f, "label", label_of, &info) &&
         (l->dangling == NULL || *l->dangling == is_dangling(l->a->volumes, v)))
         (void)json_array_append_new(l->list, v->driver->inspect(v));
@@ -206,19 +200,19 @@ static int list_volumes(const struct agent_api *a, const char *filters, const js
                         json_t **out, struct sw_err *err)
 {
     static const char *const allowed[] = { "dangling", "driver", "label", "name", NULL };
+    SW_CLEANUP(sw_patterns_free_ptr) struct sw_patterns *names = sw_patterns_new();
     struct docker_filters *f = NULL;
     bool dangling = false;
     size_t asked = 0;
     struct listing l;
 
     if (docker_filters_parse(&f, filters, allowed, err) < 0 ||
-        docker_filters_check_names(f, err) < 0 ||
         docker_filters_bool(f, "dangling", false, &dangling, err) < 0) {
         docker_filters_free(f);
         return err->code;
     }
     (void)docker_filters_get(f, "dangling", &asked);
-    l = (struct listing){ f, json_array(), a, asked > 0 ? &dangling : NULL };
+    l = (struct listing){ f, names, json_array(), a, asked > 0 ? &dangling : NULL };
     for (const struct volume_driver *const *d = volume_drivers; *d != NULL; d++) {
         if (!(*d)->cluster_wide)
             volumes_each(a->volumes, *d, list_volume, &l);
@@ -230,6 +224,10 @@ static int list_volumes(const struct agent_api *a, const char *filters, const js
     docker_filters_free(f);
     if (l.list == NULL)
         return sw_err_set(err, -ENOMEM, "list volumes: out of memory");
+    if (sw_patterns_check(names, err) < 0) {
+        json_decref(l.list);
+        return err->code;
+    }
     *out = l.list;
     return 0;
 }

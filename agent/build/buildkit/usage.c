@@ -17,6 +17,7 @@ struct asking {
     struct control_call *c; /* NULL after the client has canceled */
     char **filters;         /* point into @message */
     size_t n_filters;
+    struct sw_patterns *patterns;
     void *message;
     int64_t until_ns; /* records used at or after this time are kept */
     bool all;         /* also prune records shared with tagged images */
@@ -48,20 +49,9 @@ static bool has_flag(const struct build_record *r, const char *word, size_t len)
     return len == 7 && strncmp(word, "private", len) == 0 && !r->shared;
 }
 
-static bool matches_pattern(const char *value, const char *pattern)
-{
-    regex_t re;
-    bool matches;
-
-    if (!sw_pattern_compile(&re, pattern))
-        return false;
-    matches = regexec(&re, value, 0, NULL, 0) == 0;
-    regfree(&re);
-    return matches;
-}
-
 /* Evaluates one term: "key==value", "key!=value", "key~=pattern" or a boolean "key". */
-static bool matches_term(const struct build_record *r, const char *s, size_t len)
+static bool matches_term(const struct asking *a, const struct build_record *r, const char *s,
+                         size_t len)
 {
     size_t n = strcspn(s, "=!~");
     SW_CLEANUP(sw_free_ptr) char *wanted = NULL;
@@ -74,7 +64,7 @@ static bool matches_term(const struct build_record *r, const char *s, size_t len
     if (value == NULL || wanted == NULL)
         return false;
     if (s[n] == '~')
-        return matches_pattern(value, wanted);
+        return sw_patterns_match(a->patterns, wanted, value);
     return (strcmp(value, wanted) == 0) == (s[n] == '=');
 }
 
@@ -89,7 +79,7 @@ static bool matches(const struct asking *a, const struct build_record *r)
         any = true;
         for (size_t len; *s != '\0'; s += len + (s[len] == ',')) {
             len = strcspn(s, ",");
-            any = any && matches_term(r, s, len);
+            any = any && matches_term(a, r, s, len);
         }
     }
     return any;
@@ -120,8 +110,20 @@ static void fill(Buildkit__UsageRecord *m, const struct build_record *r, Buildki
 
 static void asking_free(struct asking *a)
 {
+    sw_patterns_free(a->patterns);
     pb_free(a->message);
     sw_free(a);
+}
+
+static void finish(struct asking *a)
+{
+    struct sw_err err;
+
+    if (a->c != NULL && sw_patterns_check(a->patterns, &err) < 0)
+        control_refuse(a->c, GRPC_UNKNOWN, err.msg);
+    else if (a->c != NULL)
+        control_end(a->c, GRPC_OK, NULL, NULL);
+    asking_free(a);
 }
 
 static void on_usage(void *arg, const struct build_record *v, size_t n)
@@ -143,11 +145,9 @@ static void on_usage(void *arg, const struct build_record *v, size_t n)
         m.n_record = 1;
         (void)pb_pack(&m, &out);
     }
-    if (a->c != NULL) {
+    if (a->c != NULL)
         (void)grpc_send(a->c->grpc, out.data, out.len);
-        control_end(a->c, GRPC_OK, NULL, NULL);
-    }
-    asking_free(a);
+    finish(a);
 }
 
 static void on_pruned(void *arg, const struct build_record *v, size_t n)
@@ -163,9 +163,7 @@ static void on_pruned(void *arg, const struct build_record *v, size_t n)
         if (pb_pack(&record, &out) == 0)
             (void)grpc_send(a->c->grpc, out.data, out.len);
     }
-    if (a->c != NULL)
-        control_end(a->c, GRPC_OK, NULL, NULL);
-    asking_free(a);
+    finish(a);
 }
 
 /* As in dockerd, a record that is shared with a tagged image is pruned only with --all. */
@@ -188,6 +186,7 @@ static struct asking *ask(struct control_call *c, void *message, char **filters,
     if (a == NULL)
         return NULL;
     *a = (struct asking){ .c = c, .message = message, .filters = filters, .n_filters = n };
+    a->patterns = sw_patterns_new();
     c->asking = a;
     return a;
 }

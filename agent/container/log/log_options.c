@@ -14,6 +14,7 @@
 #include "common/base/macro.h"
 #include "common/base/pattern.h"
 #include "common/base/units.h"
+#include "common/log/log.h"
 #include "common/rules/log_driver.h"
 #include "common/rules/name.h"
 #include "common/template/template.h"
@@ -234,7 +235,8 @@ int log_options_read(const Swarm__V1__ContainerConfig *b, struct container_spec 
 static void pick(struct pairs *out, const struct pairs *from, const char *names,
                  const char *pattern)
 {
-    regex_t re;
+    SW_CLEANUP(sw_patterns_free_ptr) struct sw_patterns *patterns = sw_patterns_new();
+    struct sw_err err;
 
     for (const char *p = names; *p != '\0'; p += *p == ',') {
         size_t n = strcspn(p += strspn(p, " "), ",");
@@ -248,15 +250,15 @@ static void pick(struct pairs *out, const struct pairs *from, const char *names,
             pairs_set(out, p, len, value);
         p += n;
     }
-    if (pattern[0] == '\0' || !sw_pattern_compile(&re, pattern))
-        return;
-    for (size_t i = 0; i < from->n; i++) {
+    for (size_t i = 0; pattern[0] != '\0' && i < from->n; i++) {
         SW_CLEANUP(sw_free_ptr) char *key = sw_strndup(from->v[i].key, from->v[i].n);
 
-        if (regexec(&re, key, 0, NULL, 0) == 0)
+        if (sw_patterns_match(patterns, pattern, key))
             pairs_set(out, from->v[i].key, from->v[i].n, from->v[i].value);
     }
-    regfree(&re);
+    /* Not an error, because the container may be a stored one that has to start again. */
+    if (sw_patterns_check(patterns, &err) < 0)
+        log_warn("log attributes omitted: %s", err.msg);
 }
 
 static int by_key(const void *a, const void *b)

@@ -98,42 +98,43 @@ static json_t *volume_row(const json_t *node, const json_t *volume, const json_t
     return row;
 }
 
+struct selection {
+    const struct args *args;
+    struct sw_patterns *names;
+};
+
 /* The leader knows neither the labels of a volume nor all its users. */
-static bool matches_filters(const struct args *args, const char *name, const char *driver_filter)
+static bool matches_filters(const struct selection *s, const char *name, const char *driver_filter)
 {
-    const struct strv *filters = args_list(args, "filter");
+    const struct strv *filters = args_list(s->args, "filter");
     bool by_name = false;
     bool found = false;
 
     for (size_t i = 0; i < filters->n; i++) {
         const char *filter = filters->v[i];
-        regex_t re;
 
         if (strcmp(filter, driver_filter) == 0)
             continue;
         if (strncmp(filter, "name=", strlen("name=")) != 0)
             return false;
         by_name = true;
-        if (sw_pattern_compile(&re, filter + strlen("name="))) {
-            found |= regexec(&re, name, 0, NULL, 0) == 0;
-            regfree(&re);
-        }
+        found = found || sw_patterns_match(s->names, filter + strlen("name="), name);
     }
     return found || !by_name;
 }
 
-static void add_unavailable(json_t *rows, const json_t *copy, const struct args *args)
+static void add_unavailable(json_t *rows, const json_t *copy, const struct selection *s)
 {
     json_auto_t *node =
         json_pack("{s:s,s:s}", "ID", js_str(copy, "NodeID"), "Hostname", js_str(copy, "Hostname"));
     json_auto_t *volume = json_pack("{s:s,s:i}", "Name", js_str(copy, "Name"), "Size", -1);
 
-    if (matches_filters(args, js_str(copy, "Name"), "driver=local"))
+    if (matches_filters(s, js_str(copy, "Name"), "driver=local"))
         json_array_append_new(rows, volume_row(node, volume, copy));
 }
 
 /* @copies: those of @node by name, or NULL. */
-static void add_node(json_t *rows, const json_t *node, json_t *copies, const struct args *args)
+static void add_node(json_t *rows, const json_t *node, json_t *copies, const struct selection *s)
 {
     json_auto_t *of_node = json_array();
     const json_t *each;
@@ -143,14 +144,14 @@ static void add_node(json_t *rows, const json_t *node, json_t *copies, const str
     json_array_foreach(js_get(node, "Volumes"), i, each) json_array_append_new(
         of_node, volume_row(node, each, json_object_get(copies, js_str(each, "Name"))));
     if (!all_nodes_answered(node)) {
-        json_object_foreach(copies, name, each) add_unavailable(of_node, each, args);
+        json_object_foreach(copies, name, each) add_unavailable(of_node, each, s);
     }
     natural_sort(of_node, "Name");
     json_array_extend(rows, of_node);
 }
 
 static void add_rows(json_t *rows, const json_t *nodes, const json_t *copies,
-                     const struct args *args)
+                     const struct selection *s)
 {
     json_auto_t *by_node = json_object();
     json_auto_t *lost = json_array();
@@ -160,12 +161,12 @@ static void add_rows(json_t *rows, const json_t *nodes, const json_t *copies,
     json_array_foreach(copies, i, each)
     {
         if (*js_str(each, "NodeID") == '\0')
-            add_unavailable(lost, each, args);
+            add_unavailable(lost, each, s);
         else
             json_object_set(js_obj(by_node, js_str(each, "NodeID")), js_str(each, "Name"), each);
     }
     json_array_foreach(nodes, i, each)
-        add_node(rows, each, json_object_get(by_node, js_str(each, "ID")), args);
+        add_node(rows, each, json_object_get(by_node, js_str(each, "ID")), s);
     natural_sort(lost, "Reference");
     json_array_extend(rows, lost);
 }
@@ -233,7 +234,7 @@ static json_t *replicated_row(const json_t *volume, const json_t *copy, const ch
     return row;
 }
 
-static int add_replicated(struct cli *cli, json_t *rows, const struct args *args,
+static int add_replicated(struct cli *cli, json_t *rows, const struct selection *s,
                           struct sw_err *err)
 {
     json_auto_t *volumes = NULL;
@@ -247,13 +248,13 @@ static int add_replicated(struct cli *cli, json_t *rows, const struct args *args
         const json_t *primary = js_get(volume, "Primary");
         const json_t *standby = js_get(volume, "Standby");
 
-        if (!matches_filters(args, js_str(volume, "Name"), "driver=replicated") ||
-            (!shows_state(args) && js_get(volume, "Used") == NULL))
+        if (!matches_filters(s, js_str(volume, "Name"), "driver=replicated") ||
+            (!shows_state(s->args) && js_get(volume, "Used") == NULL))
             continue;
         if (primary != NULL || standby == NULL)
             json_array_append_new(
                 rows, replicated_row(volume, primary, primary != NULL ? "primary, " : ""));
-        if (standby != NULL && shows_state(args))
+        if (standby != NULL && shows_state(s->args))
             json_array_append_new(rows, replicated_row(volume, standby, "standby, "));
     }
     return 0;
@@ -267,6 +268,8 @@ int volume_ls_all_nodes(struct cli *cli, const struct args *args, struct sw_err 
     json_auto_t *filters = NULL;
     json_auto_t *nodes = NULL;
     json_auto_t *copies = NULL;
+    SW_CLEANUP(sw_patterns_free_ptr) struct sw_patterns *names = sw_patterns_new();
+    const struct selection selection = { args, names };
     const struct table *t = &table;
 
     if (cmd_filters(args, &filters, err) < 0)
@@ -278,8 +281,8 @@ int volume_ls_all_nodes(struct cli *cli, const struct args *args, struct sw_err 
     if (shows_state(args) && volume_copies_get(cli, NULL, &copies, err) < 0 &&
         err->code != SW_E_UNSUPPORTED)
         return err->code;
-    add_rows(rows, nodes, copies, args);
-    if (add_replicated(cli, rows, args, err) < 0)
+    add_rows(rows, nodes, copies, &selection);
+    if (add_replicated(cli, rows, &selection, err) < 0 || sw_patterns_check(names, err) < 0)
         return err->code;
     if (copies != NULL)
         warn_of_rejoins(cli, nodes);
