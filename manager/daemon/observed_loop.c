@@ -23,11 +23,8 @@ static struct observed_sample sample(void *arg, const Swarm__V1__Node *n)
     const size_t n_members =
         n->manager != NULL ? consensus_members(m->consensus, members, CONSENSUS_MEMBERS_MAX) : 0;
     struct observed_sample s = { 0 };
-    const enum dispatcher_clock clock =
-        dispatcher_take_clock(m->dispatcher, n->meta->key, &s.offset_ns);
 
-    s.heard = clock != DISPATCHER_CLOCK_NO_HEARTBEAT;
-    s.has_clock = clock == DISPATCHER_CLOCK_MEASURED;
+    s.heard = dispatcher_take_clock(m->dispatcher, n->meta->key, &s.offset_ns);
     s.refuses_image = image_copies_lacks_space(m->dispatcher, n->meta->key);
     for (size_t i = 0; i < n_members && i < CONSENSUS_MEMBERS_MAX; i++) {
         if (members[i].member == n->manager->raft_id) {

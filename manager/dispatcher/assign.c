@@ -81,16 +81,6 @@ void assign_view_own(struct assign_view *a, const struct view_task *t)
         a->task.node_id = t->node->o->id;
 }
 
-Swarm__V1__AssignedTask *assign_task(const struct view_task *t)
-{
-    struct assign_view a;
-
-    assign_view_init(&a);
-    assign_view_common(&a, t);
-    assign_view_own(&a, t);
-    return pb_clone(&a.task);
-}
-
 static bool claims_differ(const Swarm__V1__TaskVolume *a, const Swarm__V1__TaskVolume *b)
 {
     const size_t n = a != NULL ? a->n_claims : 0;

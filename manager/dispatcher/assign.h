@@ -11,14 +11,6 @@
 /** assign_is_for_node() - does the task's node have to know it (state >= ASSIGNED)? */
 bool assign_is_for_node(const Swarm__V1__Task *t);
 
-/**
- * assign_task() - what the node is told
- *
- * A task whose service is gone has no spec any more: it can only be stopped.
- * Return: pb_free() it; NULL when memory is gone.
- */
-Swarm__V1__AssignedTask *assign_task(const struct view_task *t);
-
 /* An AssignedTask whose fields point into the view or into this struct. It is valid until the view
  * changes, must not be copied, and is not freed. */
 struct assign_view {
@@ -28,7 +20,8 @@ struct assign_view {
 };
 
 void assign_view_init(struct assign_view *a);
-/** assign_view_common() - set the fields that the tasks of one service and specification share. */
+/** assign_view_common() - set the fields that the tasks of one service and specification share. A
+ * task whose service is gone has no specification: it can only be stopped. */
 void assign_view_common(struct assign_view *a, const struct view_task *t);
 /** assign_view_own() - set the other fields. */
 void assign_view_own(struct assign_view *a, const struct view_task *t);

@@ -247,7 +247,7 @@ static void on_admitted(struct session *s, struct sw_rpc_stream *stream,
     session_touch(s);
     sw_rpc_stream_set_cb(stream, &session_cb, s);
     outbox_open(s, s->request);
-    drain_on_open(s, s->request->differences && s->request->acknowledges);
+    drain_on_open(s);
     names_on_report(s->d->names, s->node, sw_steal(s->request->names), true);
     register_describe(s, sw_steal(s->request->description));
     register_node(s);

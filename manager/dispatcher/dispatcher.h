@@ -71,9 +71,8 @@ void dispatcher_on_session(struct sw_rpc_stream *s, void *arg);
 /**
  * dispatcher_node_usage() - the CPUs, memory and file systems in the latest heartbeats of @node
  *
- * A node of an earlier version reports no file systems. A size_bytes of 0 means that the node cannot
- * measure that one now. Mount points are valid UTF-8 without control characters, sizes are at most
- * 2^62, and no available amount exceeds its total.
+ * A size_bytes of 0 means that the node cannot measure that file system now. Mount points are valid
+ * UTF-8 without control characters, sizes are at most 2^62, and no available amount exceeds its total.
  *
  * Return: borrowed until the next loop iteration; NULL on a follower, and if the node has no session
  * or has sent no heartbeat in it.
@@ -83,16 +82,10 @@ const Swarm__V1__NodeUsage *dispatcher_node_usage(const struct dispatcher *d, ui
 void dispatcher_usage(const struct dispatcher *d,
                       void (*each)(void *arg, const Swarm__V1__NodeUsage *usage), void *arg);
 
-enum dispatcher_clock {
-    DISPATCHER_CLOCK_NO_HEARTBEAT,
-    DISPATCHER_CLOCK_NOT_SENT, /* the node runs an earlier version */
-    DISPATCHER_CLOCK_MEASURED,
-};
 /** dispatcher_take_clock() - evaluate the heartbeats of @node since the previous call.
- * @offset_ns: set if the result is MEASURED: how far the node's clock is ahead of this manager's, by
- * the heartbeat with the shortest delay. A delay makes it too low, never too high. */
-enum dispatcher_clock dispatcher_take_clock(struct dispatcher *d, uint64_t node,
-                                            int64_t *offset_ns);
+ * @offset_ns: how far the node's clock is ahead of this manager's, by the heartbeat with the shortest
+ * delay. A delay makes it too low, never too high. Return: false if there was no heartbeat. */
+bool dispatcher_take_clock(struct dispatcher *d, uint64_t node, int64_t *offset_ns);
 
 /** dispatcher_request_usage() - ask @node for a reading of the cgroup of @task. The request is
  * dropped if the node has no session or too many requests are waiting (task_usage.h). */

@@ -7,7 +7,7 @@
  *   leader --> task's node      drained: the task
  *
  * The task's node has the same deadline as a round. Without a "draining" message it waits a
- * fixed 250 ms, which also covers leaders and members of earlier versions. */
+ * fixed 250 ms. */
 #include "manager/dispatcher/drain.h"
 
 #include "common/base/alloc.h"
@@ -72,7 +72,7 @@ static void task_unref(struct dispatcher *d, struct drain_task *t)
     s = d != NULL ? sw_map_get(&d->by_node, t->node) : NULL;
     if (s != NULL && t->announcement && s->drain.announcing > 0)
         s->drain.announcing--;
-    if (s != NULL && !s->drain.unsupported)
+    if (s != NULL)
         tell_node(s, t->announcement ? &s->drain.announced : &s->drain.drained, t->key);
     sw_free(t);
 }
@@ -115,7 +115,7 @@ static void on_task_change(struct dispatcher *d, const Swarm__V1__Task *before,
         after->n_networks == 0 || view_task_is_away(view_task(d->view, after->meta->key)))
         return;
     s = sw_map_get(&d->by_node, after->node);
-    if (s == NULL || s->drain.unsupported)
+    if (s == NULL)
         return;
     t = sw_malloc(sizeof(*t));
     *t = (struct drain_task){ after->meta->key, after->node, 1, false };
@@ -244,13 +244,10 @@ void drain_forget(struct session *s)
     sw_buf_fini(&s->drain.announced);
 }
 
-void drain_on_open(struct session *s, bool supported)
+void drain_on_open(struct session *s)
 {
     struct drain_session *ds = &s->drain;
 
-    if (!supported)
-        drain_forget(s);
-    ds->unsupported = !supported;
     ds->late = false;
     ds->asked = 0;
     ds->must_ask = count_rounds(ds) > 0;
@@ -318,7 +315,7 @@ static bool is_awaited(const struct session *s)
 {
     const struct view_node *n = view_node(s->d->view, s->node);
 
-    return !s->drain.unsupported && !s->drain.late && n != NULL && !node_is_down(n->n);
+    return !s->drain.late && n != NULL && !node_is_down(n->n);
 }
 
 static bool has_announcement(const struct drain_network *n)

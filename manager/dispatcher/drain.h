@@ -8,7 +8,7 @@
  *
  * A network has one round at a time. The tasks that stop meanwhile share the next one, so the members
  * are visited once per round and not once per task. A round does not wait for nodes that are down,
- * that run an earlier version, or that have missed a deadline and have not answered since.
+ * or that have missed a deadline and have not answered since.
  *
  * A node's HTTPS proxy may still have requests for a task when it acknowledges. It lists such tasks as
  * busy (proxy.proto), and only those wait on, so one long request does not delay the round.
@@ -44,7 +44,6 @@ struct drains {               /* part of the dispatcher */
 /* Part of a session. It outlives the stream, because a node routes while its swarmd restarts. The
  * buffers are arrays of uint64_t. */
 struct drain_session {
-    bool unsupported;       /* the node runs an earlier version */
     bool late;              /* it has missed a deadline, so new rounds do not wait for it */
     bool must_ask;          /* SessionDown.acknowledge is to be sent */
     uint64_t asked;         /* the sequence number of the unanswered request; 0: none */
@@ -66,8 +65,8 @@ void drains_on_change(struct dispatcher *d, const struct view_change *change);
  * exist. Return: the monotonic time of the next call; INT64_MAX if there is nothing to wait for. */
 int64_t drains_run(struct dispatcher *d, int64_t now_ns);
 
-/** drain_on_open() - a stream begins. @supported: SessionRequest.acknowledges. */
-void drain_on_open(struct session *s, bool supported);
+/** drain_on_open() - a stream begins. */
+void drain_on_open(struct session *s);
 /** drain_on_applied() - handle NodeUp.applied. A number that was not asked for is ignored. */
 void drain_on_applied(struct session *s, uint64_t sequence);
 /** drain_on_announcement() - handle NodeUp.announcement, which is borrowed. It is ignored if the

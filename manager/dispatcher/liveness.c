@@ -16,10 +16,9 @@
 #define TICK_MS     200
 #define INTERVAL_NS (950 * SW_NS_PER_MS) /* five ticks */
 #define WAIT_MS     700                  /* a peer sends a probe every 100 ms */
-#define DEADLINE_MS 4000                 /* earlier versions report after 2 s */
-#define PROBES_MIN  3                    /* fewer unanswered ones only show that the peer is slow */
-#define SEARCH_MAX  256                  /* nodes examined by one search for a peer */
-#define SUITE_PATHS (1u << 16)           /* see NodeDataKey.suites */
+#define DEADLINE_MS 4000
+#define PROBES_MIN  3   /* fewer unanswered ones only show that the peer is slow */
+#define SEARCH_MAX  256 /* nodes examined by one search for a peer */
 
 struct ping {
     struct liveness *check;
@@ -44,9 +43,9 @@ struct liveness {
 
 /* ---- choosing peers -------------------------------------------------------------------------- */
 
-static bool supports_ping(const struct view_node *n)
+static bool has_data_keys(const struct view_node *n)
 {
-    return n != NULL && n->n->n_data_keys > 0 && (n->n->data_keys[0]->suites & SUITE_PATHS) != 0;
+    return n != NULL && n->n->n_data_keys > 0;
 }
 
 static bool can_be_asked(const struct liveness *c, uint64_t peer)
@@ -54,7 +53,7 @@ static bool can_be_asked(const struct liveness *c, uint64_t peer)
     const struct session *s = sw_map_get(&c->d->by_node, peer);
 
     return peer != c->node && s != NULL && lease_is_responsive(s) &&
-           supports_ping(view_node(c->d->view, peer));
+           has_data_keys(view_node(c->d->view, peer));
 }
 
 static bool is_manager(const struct liveness *c, uint64_t peer)
@@ -126,7 +125,6 @@ static void on_report(void *arg, const void *reply, const struct sw_err *failed)
     path = report->n_paths == 1 && report->paths[0]->node == c->node ? report->paths[0] : NULL;
     /* Without a key no probe was sent, and the counters are those of an earlier ping. */
     if (path == NULL || path->kind == SWARM__V1__PEER_PATH__KIND__NO_KEY ||
-        path->kind == SWARM__V1__PEER_PATH__KIND__NOT_PROBED ||
         (path->received == 0 && path->sent >= PROBES_MIN)) {
         c->failed_ns = SW_MAX(c->failed_ns, p->started_ns);
     } else if (path->received > 0) {
@@ -204,7 +202,7 @@ struct liveness *liveness_new(struct session *s, enum liveness_peers peers)
     const struct view_node *n = view_node(s->d->view, s->node);
     struct liveness *c;
 
-    if (!supports_ping(n) || node_is_down(n->n))
+    if (!has_data_keys(n) || node_is_down(n->n))
         return NULL;
     c = sw_calloc(1, sizeof(*c));
     c->d = s->d;

@@ -3,11 +3,7 @@
  *
  * A new session resumes its tables. The node names the digest of each, which a new leader
  * recognizes unless the table changed between the node's last update and the election. The
- * assignment is always sent again, after every table has been copied.
- *
- * A node of an earlier version does not set SessionRequest.differences. It gets each changed
- * table whole (packed.h), built from all tasks in one turn, and its assignment must fit into one
- * message. */
+ * assignment is always sent again, after every table has been copied. */
 #include "manager/dispatcher/outbox.h"
 
 #include <errno.h>
@@ -50,9 +46,8 @@ void outbox_clear(struct session *s)
 
 void outbox_open(struct session *s, Swarm__V1__SessionRequest *request)
 {
-    s->out.differences = request->differences;
     push_review_heartbeat(s->d);
-    if (!request->differences || request->n_tables == 0)
+    if (request->n_tables == 0)
         return;
     s->out.resume = pb_new(&swarm__v1__session_request__descriptor);
     s->out.resume->n_tables = request->n_tables;
@@ -166,10 +161,10 @@ static void review_tables(struct message *m)
     struct dispatcher *d = m->s->d;
     struct outbox *out = &m->s->out;
     const Swarm__V1__NodeDescription *description = dispatcher_description(d, m->node->n);
-    struct subscription_needs needs = { .node = m->s->node, .whole_tables = !out->differences };
+    struct subscription_needs needs = { .node = m->s->node };
 
     out->has_images |= description != NULL && description->n_images > 0;
-    needs.all_members = !d->push.large || !out->differences;
+    needs.all_members = !d->push.large;
     needs.all_nodes =
         needs.all_members || out->has_images || m->node->n->role == SWARM__V1__NODE_ROLE__MANAGER;
     /* The two copies of a replicated volume are connected over the ingress network. */
@@ -182,14 +177,9 @@ static void review_tables(struct message *m)
     out->review = false;
 }
 
-static struct task_stream_source tasks_of(const struct message *m)
-{
-    return (struct task_stream_source){ m->s->d->view, m->node, &m->s->d->push.specs };
-}
-
 static int fill_differences(struct message *m)
 {
-    const struct task_stream_source from = tasks_of(m);
+    const struct task_stream_source from = { m->s->d->view, m->node, &m->s->d->push.specs };
     const struct sw_buf *cluster = &m->s->d->push.cluster;
     struct outbox *out = &m->s->out;
     int r = subscriptions_write(&out->tables, m->body, OUTBOX_PIECE_BYTES, &m->work);
@@ -214,39 +204,6 @@ static int fill_differences(struct message *m)
     return r;
 }
 
-/* A node of an earlier version gets everything in one message, with each changed table whole. */
-static int fill_whole(struct message *m)
-{
-    const struct task_stream_source from = tasks_of(m);
-    struct packed *packed = &m->s->d->push.packed;
-    struct outbox *out = &m->s->out;
-    size_t built = packed->built;
-
-    sw_list_each(l, &out->tables.list)
-    {
-        struct subscription *table = sw_list_entry(l, struct subscription, link);
-        const Swarm__V1__Network *net = view_network(from.view, table->key);
-
-        if (!subscription_is_behind(table))
-            continue;
-        subscription_skip(table);
-        if (table->key == SUBSCRIPTION_NODE_LIST)
-            out->epochs = true;
-        else if (net != NULL && packed_network(packed, from.view, net, m->body) < 0)
-            return -ENOMEM;
-    }
-    if (out->epochs && packed_keys(packed, from.view, m->body) < 0)
-        return -ENOMEM;
-    out->epochs = false;
-    m->work += (packed->built - built) * view_count(from.view, VIEW_TASK);
-    if (!task_stream_is_pending(&out->tasks))
-        return 0;
-    m->head->assignments = pb_new(&swarm__v1__assignments__descriptor);
-    m->work += out->tasks.all ? 5 * m->node->n_tasks : 5 * out->tasks.marked.n;
-    task_stream_fill(&out->tasks, &from, m->head->assignments);
-    return 0;
-}
-
 static int fill(struct message *m)
 {
     struct outbox *out = &m->s->out;
@@ -255,23 +212,23 @@ static int fill(struct message *m)
     if (out->info && fill_info(m) < 0)
         return -ENOMEM;
     out->info = false;
-    session_fill_topics(m->s, m->node->n, m->head);
+    session_fill_topics(m->s, m->head);
     drain_fill_tasks(m->s, m->head);
     task_usage_fill(&m->s->usage, m->head);
     if (!m->s->d->push.catalog->ready)
         return 0;
     if (out->review)
         review_tables(m);
-    return out->differences ? fill_differences(m) : fill_whole(m);
+    return fill_differences(m);
 }
 
 /* ---- sending --------------------------------------------------------------------------------- */
 
 static bool is_empty(const struct message *m)
 {
-    return m->body->len == 0 && m->head->info == NULL && m->head->assignments == NULL &&
-           m->head->volume_moves == NULL && m->head->n_networks_gone == 0 && !m->head->synced &&
-           !m->head->acknowledge && m->head->n_topics == 0 &&
+    return m->body->len == 0 && m->head->info == NULL && m->head->volume_moves == NULL &&
+           m->head->n_networks_gone == 0 && !m->head->synced && !m->head->acknowledge &&
+           m->head->n_topics == 0 &&
            m->head->n_draining + m->head->n_drained + m->head->n_announced + m->head->n_sample == 0;
 }
 
@@ -284,7 +241,7 @@ static int fill_and_send(struct message *m, struct sw_err *err)
         return sw_err_set(err, -ENOMEM, "prepare a message for the node");
     if (is_empty(m))
         return 0;
-    m->head->differences = out->differences && out->sequence == 0;
+    m->head->differences = out->sequence == 0; /* a node checks it */
     m->head->sequence = ++out->sequence;
     if (pb_pack(m->head, m->body) < 0)
         return sw_err_set(err, -ENOMEM, "prepare a message for the node");

@@ -19,8 +19,7 @@ struct outbox {                /* part of a session */
     struct sw_list link;       /* in push.queue while it is awake */
     struct sw_list paced_link; /* in push.paced */
     uint64_t sequence;
-    bool differences; /* the node takes them; otherwise it gets whole tables */
-    bool full;        /* the stream has no credit */
+    bool full; /* the stream has no credit */
     bool info;
     bool epochs;
     bool review;        /* the tables that it needs may have changed */

@@ -168,7 +168,6 @@ void push_on_change(struct dispatcher *d, const struct view_change *change)
     struct push *p = &d->push;
     struct catalog *c = p->catalog;
 
-    packed_clear(&p->packed);
     if (c == NULL)
         return;
     catalog_on_change(c, change);
@@ -259,10 +258,8 @@ static void send_to_queue(struct push *p)
         p->visits++;
         work += outbox_send(sw_list_entry(l, struct session, out.link));
     }
-    if (!sw_list_empty(&p->queue))
-        return;
-    packed_clear(&p->packed);
-    sw_buf_fini(&p->message);
+    if (sw_list_empty(&p->queue))
+        sw_buf_fini(&p->message);
 }
 
 /* Return: the time in milliseconds after which there is more to do; 0 at once; -1 never. */
@@ -329,7 +326,6 @@ void push_init(struct dispatcher *d)
     sw_list_init(&p->paced);
     p->paced_ns = INT64_MIN;
     sw_list_init(&p->closed);
-    packed_init(&p->packed);
     sw_timer_init(&p->timer, d->loop, d->o.turns != NULL ? wait_for_turn : on_due, d);
     sw_turn_init(&p->turn, d->loop, on_due, d);
     sw_turn_share(&p->turn, d->o.turns);
@@ -346,7 +342,6 @@ void push_stop(struct dispatcher *d)
 
     close_catalog(p);
     spec_cache_clear(&p->specs);
-    packed_clear(&p->packed);
     sw_buf_fini(&p->cluster);
     sw_buf_fini(&p->trust);
     sw_buf_fini(&p->message);

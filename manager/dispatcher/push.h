@@ -14,7 +14,6 @@
 #include "common/io/timer.h"
 #include "common/io/turn.h"
 #include "manager/dispatcher/outbox.h"
-#include "manager/dispatcher/packed.h"
 
 struct dispatcher;
 
@@ -30,7 +29,6 @@ struct push { /* part of the dispatcher */
     struct catalog *catalog; /* NULL on a follower */
     struct sw_list closed;   /* catalogs that are being freed */
     struct spec_cache specs;
-    struct packed packed;
     bool large;            /* the cluster has more nodes than dispatcher_options.small_cluster */
     struct sw_buf cluster; /* a SessionDown with `epochs` and `revoked` */
     struct sw_buf trust;   /* a SessionInfo with the cluster's settings, to notice their changes */

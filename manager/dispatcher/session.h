@@ -44,8 +44,8 @@ struct session {
     bool put_off;               /* @request or @said is deferred by the rate limit */
     bool warned;                /* an oversized report has been logged */
     Swarm__V1__NodeUsage *used; /* NULL until the first heartbeat of this stream */
-    enum dispatcher_clock clock;
-    int64_t clock_ns; /* if MEASURED: the node's wall clock minus our monotonic clock */
+    bool has_clock;
+    int64_t clock_ns; /* if @has_clock: the node's wall clock minus our monotonic clock */
     struct outbox out;
     struct drain_session drain;
     struct task_usage usage;
@@ -86,7 +86,7 @@ void session_close(struct session *s, const struct sw_err *err);
 /* topics_on_change() - topic.c: pass @change to the topics. */
 void topics_on_change(struct dispatcher *d, const struct view_change *change);
 /* session_fill_topics() - topic.c: add the desired states that have changed for the node @n. */
-void session_fill_topics(struct session *s, const Swarm__V1__Node *n, Swarm__V1__SessionDown *down);
+void session_fill_topics(struct session *s, Swarm__V1__SessionDown *down);
 /* session_on_report() - topic.c: pass @report, which is borrowed, to its feature. */
 void session_on_report(struct session *s, enum sw_topic topic, const void *report);
 /* session_on_topic() - topic.c: likewise for an encoded report. A malformed one closes the session. */

@@ -68,15 +68,6 @@ bool tables_node_takes_part(const struct view_node *n, const Swarm__V1__Network 
     return false;
 }
 
-static const Swarm__V1__NetworkAttachment *attachment(const Swarm__V1__Task *t, uint64_t network)
-{
-    for (size_t i = 0; i < t->n_networks; i++) {
-        if (t->networks[i]->network == network)
-            return t->networks[i];
-    }
-    return NULL;
-}
-
 static void copy_strings(size_t n, char *const *src, size_t *out_n, char ***out)
 {
     for (size_t i = 0; i < n; i++)
@@ -169,27 +160,6 @@ Swarm__V1__NetworkService *tables_service(const struct view_service *svc, uint64
     return out;
 }
 
-/* Return: the task's attachment if it has an endpoint on the network; otherwise NULL. */
-static const Swarm__V1__NetworkAttachment *endpoint_on(const Swarm__V1__Task *t, uint64_t network)
-{
-    const Swarm__V1__NetworkAttachment *at = attachment(t, network);
-
-    return at != NULL && at->addr != 0 && tables_task_is_live(t) ? at : NULL;
-}
-
-/* A service shows on a network that it attaches to, has a VIP on, or has tasks on still. */
-static bool service_is_on(const struct view_service *svc, uint64_t network)
-{
-    if (tables_service_attaches(svc->s, network))
-        return true;
-    sw_list_each(l, &svc->tasks)
-    {
-        if (endpoint_on(sw_list_entry(l, struct view_task, of_service)->t, network) != NULL)
-            return true;
-    }
-    return false;
-}
-
 static const Swarm__V1__StandaloneEndpoint *
 standalone_of(const Swarm__V1__Node *n, const Swarm__V1__StandaloneEndpointAddr *a)
 {
@@ -221,19 +191,6 @@ Swarm__V1__NetworkEndpoint *tables_standalone_endpoint(const struct view_node *n
     return e;
 }
 
-static void add_standalone_endpoints(Swarm__V1__NetworkTable *tab, const struct view_node *n)
-{
-    for (size_t i = 0; i < n->n->n_standalone_endpoints; i++) {
-        Swarm__V1__NetworkEndpoint *e;
-
-        if (n->n->standalone_endpoints[i]->network != tab->key)
-            continue;
-        e = tables_standalone_endpoint(n, n->n->standalone_endpoints[i]);
-        if (e != NULL)
-            pb_add(&tab->n_endpoints, &tab->endpoints, e);
-    }
-}
-
 Swarm__V1__NetworkNode *tables_node(const struct view_node *n, uint64_t network)
 {
     Swarm__V1__NetworkNode *out = pb_new(&swarm__v1__network_node__descriptor);
@@ -250,9 +207,9 @@ Swarm__V1__NetworkNode *tables_node(const struct view_node *n, uint64_t network)
     return out;
 }
 
-static void fill_head(Swarm__V1__NetworkTable *tab, const struct view *v,
-                      const Swarm__V1__Network *net)
+Swarm__V1__NetworkTable *tables_settings(const struct view *v, const Swarm__V1__Network *net)
 {
+    Swarm__V1__NetworkTable *tab = pb_new(&swarm__v1__network_table__descriptor);
     const struct view_object *o = view_object(v, net->meta->key);
     struct sw_prefix subnet6 = network_subnet6(net);
 
@@ -273,45 +230,6 @@ static void fill_head(Swarm__V1__NetworkTable *tab, const struct view *v,
     pb_set_string(&tab->name, net->spec != NULL && net->spec->annotations != NULL
                                   ? net->spec->annotations->name
                                   : "");
-}
-
-Swarm__V1__NetworkTable *tables_settings(const struct view *v, const Swarm__V1__Network *net)
-{
-    Swarm__V1__NetworkTable *tab = pb_new(&swarm__v1__network_table__descriptor);
-
-    fill_head(tab, v, net);
-    return tab;
-}
-
-Swarm__V1__NetworkTable *tables_network(const struct view *v, const Swarm__V1__Network *net)
-{
-    Swarm__V1__NetworkTable *tab = tables_settings(v, net);
-
-    tab->version = view_index(v);
-    sw_list_each(l, view_list(v, VIEW_SERVICE))
-    {
-        const struct view_service *s = view_as_service(sw_list_entry(l, struct view_object, link));
-
-        if (service_is_on(s, tab->key))
-            pb_add(&tab->n_services, &tab->services, tables_service(s, tab->key, tab->ingress));
-    }
-    /* A task keeps its endpoint until it ends, even if its service has been removed. */
-    sw_list_each(l, view_list(v, VIEW_TASK))
-    {
-        const struct view_task *t = view_as_task(sw_list_entry(l, struct view_object, link));
-        const Swarm__V1__NetworkAttachment *at = endpoint_on(t->t, tab->key);
-
-        if (at != NULL)
-            pb_add(&tab->n_endpoints, &tab->endpoints, tables_endpoint(t, at));
-    }
-    sw_list_each(l, view_list(v, VIEW_NODE))
-    {
-        const struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
-
-        if (n->n->description != NULL && tables_node_takes_part(n, net))
-            pb_add(&tab->n_nodes, &tab->nodes, tables_node(n, tab->key));
-        add_standalone_endpoints(tab, n);
-    }
     return tab;
 }
 
@@ -350,20 +268,6 @@ Swarm__V1__DataPlaneKeys *tables_epochs(const struct view *v)
         pb_add(&k->n_epochs, &k->epochs, pb_clone(c->epochs[i]));
         if (i == 0 || c->epochs[i]->send_ns != 0)
             k->send_epoch = c->epochs[i]->epoch;
-    }
-    return k;
-}
-
-Swarm__V1__DataPlaneKeys *tables_keys(const struct view *v)
-{
-    Swarm__V1__DataPlaneKeys *k = tables_epochs(v);
-
-    sw_list_each(l, view_list(v, VIEW_NODE))
-    {
-        const struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
-
-        if (tables_node_has_keys(n->n))
-            pb_add(&k->n_peers, &k->peers, tables_peer(n));
     }
     return k;
 }

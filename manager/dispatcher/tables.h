@@ -38,20 +38,12 @@ Swarm__V1__NetworkService *tables_service(const struct view_service *svc, uint64
 Swarm__V1__NetworkNode *tables_node(const struct view_node *n, uint64_t network);
 /** tables_peer() - tables_node_has_keys() must be true. */
 Swarm__V1__DataPeer *tables_peer(const struct view_node *n);
-/** tables_epochs() - tables_keys() without the peers. */
+/** tables_epochs() - the epochs of the data plane without its peers, and the newest epoch that the
+ * leader said to send with (manager/leader/epoch.h). */
 Swarm__V1__DataPlaneKeys *tables_epochs(const struct view *v);
 /** tables_standalone_endpoint() - NULL if the node no longer asks for the address @a, or has given
  * the container no ID. */
 Swarm__V1__NetworkEndpoint *tables_standalone_endpoint(const struct view_node *n,
                                                        const Swarm__V1__StandaloneEndpointAddr *a);
-
-/* Whole tables, built from the view, for nodes that do not take differences. */
-
-/** tables_network() - everything about one network. Return: pb_free(). */
-Swarm__V1__NetworkTable *tables_network(const struct view *v, const Swarm__V1__Network *net);
-
-/** tables_keys() - epochs and the peers of the data plane, and the newest epoch that the leader
- * said to send with (manager/leader/epoch.h). Return: pb_free(). */
-Swarm__V1__DataPlaneKeys *tables_keys(const struct view *v);
 
 #endif

@@ -284,22 +284,3 @@ int task_stream_write(struct task_stream *ts, const struct task_stream_source *f
     }
     return sw_buf_failed(out) ? -ENOMEM : 0;
 }
-
-void task_stream_fill(struct task_stream *ts, const struct task_stream_source *from,
-                      Swarm__V1__Assignments *a)
-{
-    begin_batch(ts, from->node, a);
-    a->removed = sw_calloc(ts->batch.n + 1, sizeof(*a->removed));
-    a->tasks = sw_calloc(ts->batch.n + 1, sizeof(Swarm__V1__AssignedTask *));
-    for (size_t i = 0; i < ts->batch.n; i++) {
-        const struct view_task *t = assigned(from, ts->batch.keys[i]);
-
-        if (t == NULL)
-            a->removed[a->n_removed++] = ts->batch.keys[i];
-        else
-            a->tasks[a->n_tasks++] = assign_task(t);
-    }
-    for (size_t i = 0; i < a->n_tasks; i++)
-        a->tasks[i]->egress_held = holds_is_held(from->view, HOLD_EGRESS);
-    end_batch(ts);
-}

@@ -57,9 +57,5 @@ struct task_stream_source {
  * Return: 0; -ENOMEM, after which the stream must be reset. */
 int task_stream_write(struct task_stream *ts, const struct task_stream_source *from,
                       struct sw_buf *out, size_t limit_bytes, size_t *work);
-/** task_stream_fill() - for a node of an earlier version: put the whole next batch into @a, each
- * task with its specification. */
-void task_stream_fill(struct task_stream *ts, const struct task_stream_source *from,
-                      Swarm__V1__Assignments *a);
 
 #endif

@@ -10,7 +10,7 @@
  * - The usage of tasks uses fields of the session, because released nodes know no method for it.
  *   It is accepted for 64 tasks at a time, and never stored.
  * - Volume moves are a topic that is encoded in fields of its own. Released nodes expect those
- *   fields, at every feature level.
+ *   fields.
  * - HTTPS routes and certificates (manager/https/nodes.h) have a stream of their own, opened by
  *   SW_TOPIC_PROXY. They are sent as differences, and the node acknowledges each.
  * - Service logs, relayed images and the HTTP tunnel use a stream on node_conn(). The leader
@@ -19,7 +19,6 @@
  *   because the node has no session. */
 #include "manager/dispatcher/topic.h"
 
-#include "common/base/level.h"
 #include "manager/dispatcher/session.h"
 #include "proto/pb.h"
 
@@ -75,17 +74,12 @@ static void fill_topic(struct session *s, enum sw_topic topic, Swarm__V1__Sessio
     s->out.topics[topic].sent_hash = hash;
 }
 
-void session_fill_topics(struct session *s, const Swarm__V1__Node *n, Swarm__V1__SessionDown *down)
+void session_fill_topics(struct session *s, Swarm__V1__SessionDown *down)
 {
-    const Swarm__V1__NodeDescription *description = dispatcher_description(s->d, n);
-    const bool has_topics =
-        description != NULL && description->feature_level >= SW_LEVEL_AVAILABILITY;
-
     for (enum sw_topic topic = 0; topic < SW_TOPICS; topic++) {
         const struct dispatcher_topic *handler = &s->d->topics[topic];
 
-        if (s->out.topics[topic].current || handler->desired == NULL ||
-            (!has_topics && topic != SW_TOPIC_VOLUME_MOVES))
+        if (s->out.topics[topic].current || handler->desired == NULL)
             continue;
         s->out.topics[topic].current = true;
         if (topic == SW_TOPIC_VOLUME_MOVES)

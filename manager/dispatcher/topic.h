@@ -4,9 +4,9 @@
  * For each topic, the leader sends a node its complete desired state: in the first message of a
  * session, and again when the feature marks it and it differs from what was last sent. The state is
  * built when the stream has credit, so a node may skip intermediate states. It can arrive before the
- * node's network tables and tasks. Nodes below feature level 10 get nothing.
+ * node's network tables and tasks.
  *
- * SW_TOPIC_VOLUME_MOVES is sent to nodes of every level, and after every mark.
+ * SW_TOPIC_VOLUME_MOVES is sent after every mark, even if it has not changed.
  *
  * The node's side is agent/cluster/member/topic.h. Loop thread only. */
 #ifndef SWARM_MANAGER_DISPATCHER_TOPIC_H

@@ -32,9 +32,9 @@ static void note_clock(struct session *s, uint64_t time_ns)
 {
     int64_t clock_ns = (int64_t)SW_MIN(time_ns, TIME_MAX_NS) - sw_mono_ns();
 
-    if (s->clock != DISPATCHER_CLOCK_MEASURED || clock_ns > s->clock_ns)
+    if (!s->has_clock || clock_ns > s->clock_ns)
         s->clock_ns = clock_ns;
-    s->clock = time_ns != 0 ? DISPATCHER_CLOCK_MEASURED : DISPATCHER_CLOCK_NOT_SENT;
+    s->has_clock = true;
 }
 
 void session_note_usage(struct session *s, const Swarm__V1__Heartbeat *heartbeat)
@@ -71,14 +71,13 @@ void dispatcher_usage(const struct dispatcher *d,
     }
 }
 
-enum dispatcher_clock dispatcher_take_clock(struct dispatcher *d, uint64_t node, int64_t *offset_ns)
+bool dispatcher_take_clock(struct dispatcher *d, uint64_t node, int64_t *offset_ns)
 {
     struct session *s = sw_map_get(&d->by_node, node);
-    enum dispatcher_clock clock = s != NULL ? s->clock : DISPATCHER_CLOCK_NO_HEARTBEAT;
 
-    if (clock == DISPATCHER_CLOCK_MEASURED)
-        *offset_ns = s->clock_ns + sw_mono_ns() - sw_now_ns();
-    if (s != NULL)
-        s->clock = DISPATCHER_CLOCK_NO_HEARTBEAT;
-    return clock;
+    if (s == NULL || !s->has_clock)
+        return false;
+    *offset_ns = s->clock_ns + sw_mono_ns() - sw_now_ns();
+    s->has_clock = false;
+    return true;
 }

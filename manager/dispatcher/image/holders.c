@@ -6,7 +6,6 @@
 #include "common/base/alloc.h"
 #include "manager/dispatcher/image/claims.h"
 #include "manager/dispatcher/session.h"
-#include "manager/view/description.h"
 #include "proto/pb.h"
 
 static void add_key(Swarm__V1__LocateImageReply *reply, uint64_t node)
@@ -94,9 +93,7 @@ static const char *add_holders(const struct dispatcher *d, const struct image_no
             continue;
         if (!is_trusted_for(n->n, reference))
             worker = said->hostname;
-        else if (have->truncated
-                     ? at->ready
-                     : reply->digest[0] == '\0' || description_has_image(said, reply->digest))
+        else if (!have->truncated || at->ready)
             add_holder(reply, at->key, said, at->ready);
     }
     return worker;
@@ -111,7 +108,7 @@ int holders_of(const struct dispatcher *d, const Swarm__V1__LocateImageRequest *
 
     if (is_name(reference))
         find_digest(d, reference, &reply->digest);
-    if (req->takes_digest && reply->digest[0] != '\0')
+    if (reply->digest[0] != '\0')
         reference = reply->digest;
     have = image_index_get(d, reference);
     worker = add_holders(d, have, reference, rotation, reply);

@@ -3,9 +3,8 @@
  *
  * An image that is fetched by digest is verified against it, so any node may serve it. The mapping
  * from a name to a digest cannot be verified, so only managers may define it (names.h); anybody who
- * can load, tag or pull on a manager can already run anything on any node. If the table cannot be
- * used, because the manager with the name or the requesting node runs an earlier build, the reply
- * lists the managers that have the name. */
+ * can load, tag or pull on a manager can already run anything on any node. If the table does not have
+ * the name, the reply lists the managers that do. */
 #ifndef SWARM_MANAGER_DISPATCHER_IMAGE_HOLDERS_H
 #define SWARM_MANAGER_DISPATCHER_IMAGE_HOLDERS_H
 

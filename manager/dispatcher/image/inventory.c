@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "common/base/level.h"
 #include "common/rules/image_ref.h"
 #include "common/rules/route.h"
 #include "manager/view/description.h"
@@ -83,7 +82,7 @@ static uint64_t hash_of(const char *text)
 
 bool inventory_can_tell(const struct inventory_node *node)
 {
-    return node->ready && node->supported && node->n_listings > 0;
+    return node->ready && node->n_listings > 0;
 }
 
 void inventory_mark_outdated(struct inventory *inv, struct inventory_node *node)
@@ -529,14 +528,11 @@ static void update_node(struct inventory *inv, struct inventory_node *node,
 {
     bool ready = node_is_ready(n);
     bool counted = ready && !node_is_drained(n);
-    bool supported = description->feature_level >= SW_LEVEL_DATA;
 
-    if (ready != node->ready || counted != node->counted || supported != node->supported ||
-        !has_same_listings(node, description)) {
+    if (ready != node->ready || counted != node->counted || !has_same_listings(node, description)) {
         remove_listings(inv, node);
         node->ready = ready;
         node->counted = counted;
-        node->supported = supported;
         add_listings(inv, node, description);
         mark_node_changed(inv, node);
         inventory_mark_outdated(inv, node);
@@ -547,7 +543,7 @@ static void update_node(struct inventory *inv, struct inventory_node *node,
     set_facts(inv, node, ready && node_is_active(n) && !has_problem_for_all_tasks(n),
               hash_of_facts(n));
     /* A node with a full description might not list the copy. */
-    if (!node->schedulable || !supported || description_is_full(description)) {
+    if (!node->schedulable || description_is_full(description)) {
         sw_list_del(&node->target);
     } else if (sw_list_empty(&node->target)) {
         sw_list_push_back(&inv->targets, &node->target);

@@ -73,8 +73,7 @@ struct inventory_node {
     bool schedulable;         /* ready, active, and without a problem that prevents all tasks */
     bool postponed;           /* set by the owner while it waits to tell the node again */
     bool ready;
-    bool counted;   /* ready and not drained */
-    bool supported; /* its build keeps and copies images */
+    bool counted; /* ready and not drained */
     uint64_t arch_hash;
     size_t n_listings;
     struct inventory_listing *listings; /* in the order of its description */

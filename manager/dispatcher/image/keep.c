@@ -51,13 +51,12 @@ static void on_reply(void *arg, const void *message, const struct sw_err *err)
     struct inventory *inv = c->all->inv;
     struct inventory_node *node = sw_map_get(&inv->nodes, c->node);
     bool valid = err == NULL && reply->n_origins == c->message->n_images;
-    bool settled = valid || (err != NULL && err->code == SW_E_UNSUPPORTED);
 
     for (size_t i = 0; valid && i < reply->n_origins; i++)
         inventory_set_origin(inv, c->message->images[i]->reference, reply->origins[i]);
     if (!sw_timer_is_running(c->all->step))
         sw_timer_start(c->all->step, 1);
-    if (node != NULL && !settled && !c->outdated && inventory_can_tell(node)) {
+    if (node != NULL && !valid && !c->outdated && inventory_can_tell(node)) {
         call_retry(c, node);
         return;
     }

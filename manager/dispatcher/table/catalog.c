@@ -535,7 +535,6 @@ struct catalog *catalog_new(const struct catalog_options *o)
     sw_list_init(&c->jobs);
     feed_init(&c->nodes, &c->changed);
     feed_init(&c->managers, &c->changed);
-    feed_init(&c->peers, &c->changed);
     sw_map_init(&c->networks);
     sw_map_init(&c->removed);
     sw_map_init(&c->users);
@@ -572,7 +571,6 @@ bool catalog_dispose(struct catalog *c, size_t max)
     sw_list_each_safe(l, &c->jobs) sw_free(sw_list_entry(l, struct job, link));
     feed_fini(&c->nodes);
     feed_fini(&c->managers);
-    feed_fini(&c->peers);
     sw_map_fini(&c->networks);
     sw_map_fini(&c->removed);
     sw_map_fini(&c->users);

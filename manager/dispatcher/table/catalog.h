@@ -59,7 +59,6 @@ struct catalog {
     struct sw_list changed; /* feed.link of the feeds with changes and readers */
     struct feed nodes;      /* the node list */
     struct feed managers;   /* the part of it about present and former managers */
-    struct feed peers;      /* the data plane keys of all nodes */
     struct sw_map networks;
     struct sw_map removed; /* VNI -> the network that is `removed` */
     struct sw_list all_networks;
@@ -99,7 +98,7 @@ const struct catalog_user *catalog_user(const struct catalog *c, uint64_t key);
  * of @use: it has an endpoint there, or it is a manager, which may have to ping any node. */
 bool catalog_needs_all_members(const struct catalog_user *node, const struct catalog_use *use);
 /** catalog_put_member() - put the entry of @node on @network into @f, or remove it if the node has
- * none. Without a network (NULL), the entry has only the node's keys. */
+ * none. */
 void catalog_put_member(struct catalog *c, struct feed *f, const struct catalog_network *network,
                         uint64_t node);
 /** catalog_network_unref() - drop a reference. The last one frees @network if the network is

@@ -48,11 +48,10 @@ void catalog_put_member(struct catalog *c, struct feed *f, const struct catalog_
         remove_member(c, f, node);
         return;
     }
-    if (network != NULL)
-        entry = tables_node(n, network->key);
+    entry = tables_node(n, network->key);
     if (tables_node_has_keys(n->n))
         peer = tables_peer(n);
-    u.n_nodes = entry != NULL;
+    u.n_nodes = 1;
     u.nodes = &entry;
     u.n_peers = peer != NULL;
     u.peers = &peer;
@@ -198,7 +197,6 @@ size_t catalog_node_refresh(struct catalog *c, uint64_t node)
     user->is_manager = n != NULL && n->n->role == SWARM__V1__NODE_ROLE__MANAGER;
     if (n != NULL)
         list(c, n->n);
-    catalog_put_member(c, &c->peers, NULL, node);
     refresh_standalone(c, user, n);
     sw_list_each(l, &c->ingress)
     {

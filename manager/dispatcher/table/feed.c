@@ -210,17 +210,12 @@ void feed_rewind(struct feed_reader *r)
     r->since = r->feed->version;
 }
 
-void feed_skip(struct feed_reader *r)
-{
-    r->position = r->since = r->feed->version;
-}
-
 bool feed_resume(struct feed_reader *r, uint64_t digest)
 {
     const struct feed *f = r->feed;
 
     if (digest == f->digest) {
-        feed_skip(r);
+        r->position = r->since = f->version;
         return true;
     }
     for (size_t i = f->n_checkpoints; i-- > 0 && f->checkpoints[i].version >= f->floor;) {

@@ -79,8 +79,6 @@ void feed_detach(struct feed_reader *r);
 void feed_rewind(struct feed_reader *r);
 /** feed_resume() - continue from the state that had @digest. Return: false if it is not known. */
 bool feed_resume(struct feed_reader *r, uint64_t digest);
-/** feed_skip() - go to the end without reading. */
-void feed_skip(struct feed_reader *r);
 /** feed_is_behind() - true if feed_read() has something for @r, which must be attached. */
 bool feed_is_behind(const struct feed_reader *r);
 /** feed_has_gap() - true if @r must be rewound before it reads on. */

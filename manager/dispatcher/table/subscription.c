@@ -81,11 +81,8 @@ static void want_node_list(struct subscriptions *all, struct catalog *c,
 {
     struct subscription *s = want(all, NULL, !needs->all_nodes);
 
-    if (s->n_readers > 0)
-        return;
-    follow(all, s, s->reduced ? &c->managers : &c->nodes);
-    if (needs->whole_tables)
-        follow(all, s, &c->peers);
+    if (s->n_readers == 0)
+        follow(all, s, s->reduced ? &c->managers : &c->nodes);
 }
 
 static void want_network(struct subscriptions *all, struct catalog *c,
@@ -176,19 +173,12 @@ static bool has_changes(const struct subscription *s)
     return false;
 }
 
-bool subscription_is_behind(const struct subscription *s)
+static bool subscription_is_behind(const struct subscription *s)
 {
     /* A table that is gone is not updated any more. The node is about to be told. */
     if (s->network != NULL && !s->network->usable)
         return false;
     return s->state != SUBSCRIPTION_LIVE || has_changes(s);
-}
-
-void subscription_skip(struct subscription *s)
-{
-    for (size_t i = 0; i < s->n_readers; i++)
-        feed_skip(&s->readers[i]);
-    s->state = SUBSCRIPTION_LIVE;
 }
 
 bool subscriptions_are_whole(const struct subscriptions *all)

@@ -39,9 +39,8 @@ struct subscriptions {
 
 struct subscription_needs {
     uint64_t node;
-    bool all_members;  /* the ingress table is never reduced */
-    bool all_nodes;    /* the node list is not reduced */
-    bool whole_tables; /* the node list also changes when any node's data plane keys do */
+    bool all_members; /* the ingress table is never reduced */
+    bool all_nodes;   /* the node list is not reduced */
 };
 
 void subscriptions_init(struct subscriptions *all, void *owner);
@@ -63,10 +62,5 @@ int subscriptions_write(struct subscriptions *all, struct sw_buf *out, size_t li
                         size_t *work);
 /** subscriptions_are_whole() - true if the node has a complete, possibly older, copy of each. */
 bool subscriptions_are_whole(const struct subscriptions *all);
-
-/** subscription_is_behind() - true if the node lacks something of this table. */
-bool subscription_is_behind(const struct subscription *s);
-/** subscription_skip() - the node has been sent the whole table by other means. */
-void subscription_skip(struct subscription *s);
 
 #endif

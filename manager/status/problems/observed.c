@@ -56,8 +56,7 @@ enum verdict {
 struct track {
     uint64_t round; /* the last in which it was ready */
     struct observed_sample sample;
-    bool was_heard; /* in any round; then @has_clock and @offset_ns are from the last such one */
-    bool has_clock;
+    bool was_heard; /* in any round; then @offset_ns is from the last such one */
     int64_t offset_ns;
     bool clock_is_stored;
     int streak[KINDS]; /* consecutive verdicts: positive for WRONG, negative for FINE */
@@ -102,7 +101,6 @@ static void take_sample(struct observed *o, const Swarm__V1__Node *n,
     if (!t->sample.heard)
         return;
     t->was_heard = true;
-    t->has_clock = t->sample.has_clock;
     t->offset_ns = t->sample.offset_ns;
 }
 
@@ -140,15 +138,14 @@ static struct reference find_reference(const struct observed *o, bool single_nod
     SW_CLEANUP(sw_free_ptr) struct clock *clocks = sw_calloc(o->tracks.len + 1, sizeof(*clocks));
     const struct clock *low, *high;
     const struct track *t;
-    size_t n = 0, heard = 0;
+    size_t n = 0;
     bool take_low;
 
     for (size_t it = 0; (t = sw_map_next(&o->tracks, &it)) != NULL;) {
-        heard += t->was_heard;
-        if (t->has_clock)
+        if (t->was_heard)
             clocks[n++] = (struct clock){ t->offset_ns, t->clock_is_stored };
     }
-    if (n < (single_node ? 1 : 2) || heard <= o->tracks.len / 2)
+    if (n < (single_node ? 1 : 2) || n <= o->tracks.len / 2)
         return (struct reference){ .known = false };
     qsort(clocks, n, sizeof(*clocks), by_offset);
     low = &clocks[(n - 1) / 2];
@@ -164,8 +161,6 @@ static enum verdict judge_clock(const struct track *t, const struct reference *r
 {
     const int64_t limit_ns = t->clock_is_stored ? CLOCK_RIGHT_NS : CLOCK_WRONG_NS;
 
-    if (t->sample.heard && !t->has_clock)
-        return GONE; /* after a downgrade, the entry would otherwise stay for ever */
     if (!t->sample.heard || !reference->known)
         return UNKNOWN;
     return llabs(t->offset_ns - reference->offset_ns) > limit_ns ? WRONG : FINE;

@@ -17,7 +17,6 @@ struct observed; /* opaque */
 /* What the leader has seen of one node since the previous round. */
 struct observed_sample {
     bool heard;         /* it has sent a heartbeat */
-    bool has_clock;     /* with its time, which an earlier version does not send */
     int64_t offset_ns;  /* how far its clock is ahead of the leader's; less than 2^62 either way */
     bool reachable;     /* its manager answers in Raft */
     bool disk_low;      /* as that manager has last said */

@@ -74,12 +74,8 @@ static void on_message(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len
     n->messages++;
     n->bytes += len;
     n->largest_bytes = SW_MAX(n->largest_bytes, len);
-    if (n->whole) {
-        assert_true(down->n_tables == 0 && !down->differences && down->epochs == NULL);
-        replica_on_down(&n->replica, down);
-    } else {
-        receive_differences(n, down);
-    }
+    assert_int_equal(down->differences, down->sequence == 1);
+    receive_differences(n, down);
     pb_free(down);
 }
 
@@ -142,9 +138,8 @@ void cluster_check(struct cluster *c)
     cluster_flush(c);
     for (size_t i = 0; i < c->n_nodes; i++) {
         const struct node *n = &c->n[i];
-        const struct replica_expect expect = { n->key,
-                                               view_count(c->m.view, VIEW_NODE) > c->small_cluster,
-                                               n->whole };
+        const struct replica_expect expect = { n->key, view_count(c->m.view, VIEW_NODE) >
+                                                           c->small_cluster };
         const char *difference;
 
         if (n->stream == NULL)
@@ -193,12 +188,8 @@ void cluster_connect(struct cluster *c, struct node *n)
     test_rpc_pair(&c->loop, &leader, &node, n->ends);
     for (unsigned i = 0; i < 100 && !sw_rpc_conn_is_up(n->ends[1]); i++)
         run_loop(c);
-    if (n->whole)
-        table_receiver_reset(&n->tables);
-    else
-        table_receiver_open(&n->tables, request);
+    table_receiver_open(&n->tables, request);
     n->sequence = 0;
-    request->acknowledges = n->acknowledges;
     assert_int_equal(sw_rpc_stream_open(&n->stream, n->ends[1], &open, &err), 0);
     assert_int_equal(sw_rpc_stream_send_msg(n->stream, &request->base, &err), 0);
     pb_free(request);

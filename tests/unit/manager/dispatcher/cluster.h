@@ -15,8 +15,6 @@
 
 struct node {
     uint64_t key;                       /* 0: it was removed */
-    bool whole;                         /* it is of an earlier version, from its next session on */
-    bool acknowledges;                  /* SessionRequest.acknowledges of its next session */
     const struct sw_rpc_method *method; /* what the leader may call in its next session, or NULL */
     struct sw_rpc_conn *ends[2];
     struct sw_rpc_stream *stream; /* NULL without a session */

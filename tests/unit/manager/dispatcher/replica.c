@@ -9,6 +9,7 @@
 #include "manager/dispatcher/tables.h"
 #include "manager/trust/ca/cert_status.h"
 #include "proto/pb.h"
+#include "tests/unit/manager/dispatcher/expected.h"
 
 /* ---- sets of messages ------------------------------------------------------------------------ */
 
@@ -170,42 +171,6 @@ static void on_synced(void *arg, const uint64_t *networks, size_t n)
 
 const struct table_sink replica_sink = { on_network, on_keys, on_node_list, on_synced };
 
-static void take_whole_network(struct replica *r, const Swarm__V1__NetworkTable *t)
-{
-    Swarm__V1__NetworkTableDiff d = SWARM__V1__NETWORK_TABLE_DIFF__INIT;
-    Swarm__V1__NetworkTable settings = *t;
-
-    settings.version = settings.n_endpoints = settings.n_services = settings.n_nodes = 0;
-    d.key = t->key;
-    d.complete = true;
-    d.settings = &settings;
-    d.n_endpoints = t->n_endpoints;
-    d.endpoints = t->endpoints;
-    d.n_services = t->n_services;
-    d.services = t->services;
-    d.n_nodes = t->n_nodes;
-    d.nodes = t->nodes;
-    (void)on_network(r, &d);
-}
-
-static void take_whole_keys(struct replica *r, const Swarm__V1__DataPlaneKeys *k,
-                            const Swarm__V1__NodeList *list)
-{
-    Swarm__V1__DataPlaneKeysDiff d = SWARM__V1__DATA_PLANE_KEYS_DIFF__INIT;
-    Swarm__V1__TableUpdate u = SWARM__V1__TABLE_UPDATE__INIT;
-    Swarm__V1__DataPlaneKeys settings = *k;
-
-    settings.n_peers = 0;
-    d.complete = u.complete = true;
-    d.settings = &settings;
-    d.n_peers = k->n_peers;
-    d.peers = k->peers;
-    u.n_listed = list->n_nodes;
-    u.listed = list->nodes;
-    (void)on_keys(r, &d);
-    (void)on_node_list(r, &u);
-}
-
 static void take_assignments(struct replica *r, const Swarm__V1__Assignments *a)
 {
     uint64_t key;
@@ -222,12 +187,6 @@ static void take_assignments(struct replica *r, const Swarm__V1__Assignments *a)
 
 void replica_on_down(struct replica *r, const Swarm__V1__SessionDown *down)
 {
-    if (down->sequence == 1 && !down->differences)
-        on_synced(r, NULL, 0);
-    for (size_t i = 0; i < down->n_networks; i++)
-        take_whole_network(r, down->networks[i]);
-    if (down->data_plane != NULL)
-        take_whole_keys(r, down->data_plane, down->node_list);
     for (size_t i = 0; i < down->n_networks_gone; i++)
         remove_network(r, down->networks_gone[i]);
     if (down->assignments != NULL)
@@ -274,7 +233,7 @@ static const char *check_tasks(const struct replica *r, const struct view_node *
         if (view_task_service(t) == NULL && !tables_task_is_live(t->t) &&
             has->desired == t->t->desired)
             continue;
-        want = assign_task(t);
+        want = expected_task(t);
         want->state = has->state; /* the node reports the state itself */
         /* A task is not sent again for a new label of its service. */
         while (want->n_service_labels > 0)
@@ -307,7 +266,7 @@ static const char *check_network(const struct replica_table *has, const struct v
                                  const Swarm__V1__NetworkTable *t, const struct replica_expect *x,
                                  struct sw_map *members)
 {
-    bool reduced = t->ingress && x->large && !x->whole && !knows_all_members(v, t, x->node);
+    bool reduced = t->ingress && x->large && !knows_all_members(v, t, x->node);
     Swarm__V1__NetworkTable settings = *t;
     size_t n_nodes = 0;
 
@@ -359,7 +318,7 @@ static const char *check_networks(const struct replica *r, const struct view *v,
         if (s == NULL)
             return "a network is missing";
         count++;
-        want = tables_network(v, net);
+        want = expected_network(v, net);
         difference = check_network(&s->live, v, want, x, members);
         if (difference != NULL)
             return difference;
@@ -371,13 +330,13 @@ static const char *check_keys(const struct replica_table *has, const struct view
                               const struct sw_map *members)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__DataPlaneKeys *epochs = tables_epochs(v);
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__DataPlaneKeys *all = tables_keys(v);
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__DataPlaneKeys *all = expected_keys(v);
     size_t count = 0;
 
     if (!pb_equal(has->settings, epochs))
         return "the epochs differ";
     for (size_t i = 0; i < all->n_peers; i++) {
-        if (members != NULL && sw_map_get(members, all->peers[i]->node) == NULL)
+        if (sw_map_get(members, all->peers[i]->node) == NULL)
             continue;
         if (!pb_equal(sw_map_get(&has->entries[REPLICA_NODES], all->peers[i]->node), all->peers[i]))
             return "a peer differs or is missing";
@@ -390,7 +349,7 @@ static const char *check_node_list(const struct sw_map *has, const struct view *
                                    const struct replica_expect *x)
 {
     const Swarm__V1__Node *self = view_node(v, x->node)->n;
-    bool reduced = x->large && !x->whole && self->role != SWARM__V1__NODE_ROLE__MANAGER &&
+    bool reduced = x->large && self->role != SWARM__V1__NODE_ROLE__MANAGER &&
                    (self->description == NULL || self->description->n_images == 0);
     size_t count = 0;
 
@@ -419,7 +378,7 @@ const char *replica_check(const struct replica *r, const struct view *v,
     if (difference == NULL)
         difference = check_networks(r, v, expect, &members);
     if (difference == NULL)
-        difference = check_keys(&r->keys.live, v, expect->whole ? NULL : &members);
+        difference = check_keys(&r->keys.live, v, &members);
     if (difference == NULL)
         difference = check_node_list(&r->node_list.live.entries[REPLICA_NODES], v, expect);
     return difference;

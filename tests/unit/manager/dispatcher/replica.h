@@ -32,7 +32,7 @@ struct replica {            /* {0} knows nothing */
 extern const struct table_sink replica_sink;
 
 void replica_fini(struct replica *r);
-/** replica_on_down() - implements session_options.on_down, for leaders of any version. */
+/** replica_on_down() - implements session_options.on_down. */
 void replica_on_down(struct replica *r, const Swarm__V1__SessionDown *down);
 /** replica_count() - entries of one kind in a network's table; 0 if the network is unknown. */
 size_t replica_count(const struct replica *r, uint64_t network, unsigned kind);
@@ -40,7 +40,6 @@ size_t replica_count(const struct replica *r, uint64_t network, unsigned kind);
 struct replica_expect {
     uint64_t node;
     bool large; /* the cluster has more nodes than dispatcher_options.small_cluster */
-    bool whole; /* the node takes no differences */
 };
 
 /** replica_check() - Return: NULL if @r is what the view says; otherwise what differs. */

@@ -10,6 +10,7 @@
 #include "manager/dispatcher/assign.h"
 #include "proto/pb.h"
 #include "tests/sim/model.h"
+#include "tests/unit/manager/dispatcher/expected.h"
 
 #define GIB (1ll << 30)
 #define CPU 1000000000ll
@@ -43,7 +44,7 @@ static void assignment_has_every_field_of_the_task(void **state)
     ((Swarm__V1__Task *)txn_edit(x, t->o))->in_place = true;
     model_commit(&m, x);
 
-    a = assign_task(t);
+    a = expected_task(t);
     (void)snprintf(name, sizeof(name), "web.1.%s", t->o->id);
     assert_int_equal(a->key, t->o->key);
     assert_string_equal(a->id, t->o->id);

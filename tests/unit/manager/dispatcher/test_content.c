@@ -12,6 +12,7 @@
 #include "manager/dispatcher/content.h"
 #include "proto/pb.h"
 #include "tests/sim/model.h"
+#include "tests/unit/manager/dispatcher/expected.h"
 
 #define GIB (1ll << 30)
 #define CPU 1000000000ll
@@ -133,7 +134,7 @@ static void content_is_refused_once_the_task_should_stop(void **state)
 static void assignment_does_not_carry_the_content(void **state)
 {
     struct fixture *f = *state;
-    Swarm__V1__AssignedTask *a = assign_task(view_task(f->m.view, f->task));
+    Swarm__V1__AssignedTask *a = expected_task(view_task(f->m.view, f->task));
     struct sw_buf b = SW_BUF_INIT;
 
     assert_int_equal(pb_pack(a, &b), 0);

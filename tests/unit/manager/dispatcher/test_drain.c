@@ -43,10 +43,6 @@ static int setup(void **state)
     network = model_network(&c->m, "front", "");
     web = run_service("web", 20, network, 0);
     (void)run_service("client", 1, network, 1);
-    for (size_t i = 0; i < c->n_nodes; i++) {
-        c->n[i].acknowledges = true;
-        cluster_connect(c, &c->n[i]);
-    }
     cluster_check(c);
     cluster_reset_counts(c);
     return 0;
@@ -263,17 +259,6 @@ static void node_that_goes_down_is_no_longer_awaited(void **state)
     assert_int_equal(OWNER->drained, 1);
 }
 
-static void node_of_an_earlier_version_is_not_asked(void **state)
-{
-    (void)state;
-    CLIENT->acknowledges = false;
-    cluster_connect(c, CLIENT);
-    scale_to(19);
-    acknowledge(OWNER);
-    assert_int_equal(CLIENT->to_acknowledge, 0);
-    assert_int_equal(OWNER->drained, 1);
-}
-
 static void task_that_its_node_stops_is_drained(void **state)
 {
     uint64_t task = model_in_slot(&c->m, web, 1);
@@ -315,7 +300,6 @@ int main(void)
         T(stalled_node_delays_only_one_round_until_it_answers),
         T(node_is_awaited_across_a_restart_of_its_session),
         T(node_that_goes_down_is_no_longer_awaited),
-        T(node_of_an_earlier_version_is_not_asked),
         T(task_that_its_node_stops_is_drained),
         T(leader_that_steps_down_forgets_its_rounds),
     };

@@ -11,6 +11,7 @@
 #include "manager/dispatcher/tables.h"
 #include "proto/pb.h"
 #include "tests/sim/model.h"
+#include "tests/unit/manager/dispatcher/expected.h"
 
 #define GIB (1ll << 30)
 #define CPU 1000000000ll
@@ -28,7 +29,7 @@ static Swarm__V1__NetworkTable *table_of(struct model *m, const char *hostname)
     assert_int_equal(pb_set_string(&s->spec->task->container->hostname, hostname), 0);
     (void)model_create(m, VIEW_SERVICE, s);
     model_run(m);
-    tab = tables_network(m->view, view_network(m->view, net));
+    tab = expected_network(m->view, view_network(m->view, net));
     assert_non_null(tab);
     assert_int_equal(tab->n_endpoints, 2);
     return tab;

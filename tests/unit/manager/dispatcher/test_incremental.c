@@ -186,11 +186,10 @@ static void disturb_session(struct run *r)
         break;
     case 1:
         cluster_disconnect(n);
-        n->whole = below(r, 3) == 0;
         cluster_connect(r->c, n);
         break;
     case 2:
-        n->replica.refuse_diffs = !n->whole;
+        n->replica.refuse_diffs = 1;
         break;
     case 3:
         cluster_elect(r->c);

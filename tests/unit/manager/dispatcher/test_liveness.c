@@ -107,10 +107,6 @@ static void start(size_t small_cluster)
     memset(&f, 0, sizeof(f));
     f.c = cluster_new(1, NODES, small_cluster);
     for (size_t i = 0; i < NODES; i++) {
-        struct txn *x = model_begin(&f.c->m);
-
-        txn_edit_node(x, view_node(f.c->m.view, f.c->n[i].key))->data_keys[0]->suites = 1 << 16;
-        model_commit(&f.c->m, x);
         f.m[i].method = (struct sw_rpc_method){ .method = SWARM__V1__METHOD__METHOD_PING_PEERS,
                                                 .name = "ping",
                                                 .allow = SW_RPC_MANAGER,
@@ -236,15 +232,6 @@ static void disconnected_node_that_dies_is_down_in_four_seconds(void **state)
     disconnect_first_node();
     f.m[0].dead = true;
     assert_in_range(ms_until_down(0), 2000, 4000);
-}
-
-static void peers_of_an_earlier_version_are_fast_enough(void **state)
-{
-    (void)state;
-    f.report_ms = 2000;
-    disconnect_first_node();
-    f.m[0].dead = true;
-    assert_in_range(ms_until_down(0), 1000, 4600);
 }
 
 static void slow_peers_do_not_make_the_node_down(void **state)
@@ -425,7 +412,6 @@ int main(void)
         T(stopping_node_is_not_kept),
         T(disconnected_node_that_begins_to_stop_is_down_after_the_next_ping),
         T(disconnected_node_that_dies_is_down_in_four_seconds),
-        T(peers_of_an_earlier_version_are_fast_enough),
         T(slow_peers_do_not_make_the_node_down),
         T(peers_without_a_path_are_replaced),
         T(new_leader_continues_the_check),

@@ -435,23 +435,6 @@ static void node_that_fails_to_apply_a_difference_gets_a_copy(void **state)
     assert_int_equal(c->n[0].replica.copies, 1);
 }
 
-static void nodes_of_an_earlier_version_share_one_encoding(void **state)
-{
-    size_t built;
-
-    (void)state;
-    c = cluster_new(1, 5, LARGE);
-    for (unsigned i = 0; i < 5; i++) {
-        cluster_disconnect(&c->n[i]);
-        c->n[i].whole = true;
-        cluster_connect(c, &c->n[i]);
-    }
-    cluster_check(c);
-    built = c->d->push.packed.built;
-    (void)run_service(published(build_service("web", 1), 80));
-    assert_int_equal(c->d->push.packed.built, built + 1);
-}
-
 /* ---- what nodes send ------------------------------------------------------------------------- */
 
 static void attach_standalone(const struct node *node, uint64_t network, const char *id)
@@ -604,7 +587,6 @@ int main(void)
         T(node_keeps_its_ingress_address_after_a_published_task_that_it_never_saw),
         T(first_build_of_the_catalog_spans_turns_and_sees_changes),
         T(node_that_fails_to_apply_a_difference_gets_a_copy),
-        T(nodes_of_an_earlier_version_share_one_encoding),
         T(image_that_spreads_is_located_without_visiting_all_nodes_again),
         T(standalone_container_without_an_id_gets_no_endpoint),
         T(standalone_container_cannot_replace_the_endpoint_of_a_task),

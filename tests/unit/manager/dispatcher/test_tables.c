@@ -9,13 +9,14 @@
 #include "manager/dispatcher/tables.h"
 #include "proto/pb.h"
 #include "tests/sim/model.h"
+#include "tests/unit/manager/dispatcher/expected.h"
 
 #define GIB (1ll << 30)
 #define CPU 1000000000ll
 
 static unsigned serving(struct model *m, uint64_t net, size_t *endpoints)
 {
-    Swarm__V1__NetworkTable *t = tables_network(m->view, view_network(m->view, net));
+    Swarm__V1__NetworkTable *t = expected_network(m->view, view_network(m->view, net));
     unsigned n = 0;
 
     assert_non_null(t);
@@ -97,7 +98,7 @@ static void a_table_has_all_that_a_network_needs(void **state)
     web = model_create(&m, VIEW_SERVICE, s);
     model_run(&m);
 
-    t = tables_network(m.view, view_network(m.view, net));
+    t = expected_network(m.view, view_network(m.view, net));
     assert_string_equal(t->name, "front");
     assert_string_equal(t->id, view_object(m.view, net)->id);
     assert_int_equal(t->subnet, 0x0a050000);
@@ -150,7 +151,7 @@ static void ingress_table_has_the_published_ports(void **state)
         if (n->spec->ingress)
             ingress = n;
     }
-    t = tables_network(m.view, ingress);
+    t = expected_network(m.view, ingress);
     assert_true(t->ingress);
     assert_int_equal(t->n_services, 1);
     assert_int_equal(t->services[0]->n_ports, 1);
@@ -193,7 +194,7 @@ static void keys_message_has_the_peers_and_the_send_epoch(void **state)
     }
     model_commit(&m, x);
 
-    k = tables_keys(m.view);
+    k = expected_keys(m.view);
     assert_int_equal(k->n_epochs, 3);
     assert_int_equal(k->epochs[2]->epoch, 5);
     assert_int_equal(k->send_epoch, 4);

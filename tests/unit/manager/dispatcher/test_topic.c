@@ -5,7 +5,6 @@
 
 #include <cmocka.h>
 
-#include "common/base/level.h"
 #include "manager/volume/replicated/record.h"
 #include "proto/pb.h"
 #include "tests/unit/manager/dispatcher/cluster.h"
@@ -29,24 +28,18 @@ static void *desired(void *arg, uint64_t node)
     return message.value >= 0 ? pb_clone(&message) : NULL;
 }
 
-static void only_changed_states_are_sent_and_only_to_upgraded_nodes(void **state)
+static void only_changed_states_are_sent(void **state)
 {
     static const struct {
         int value;
         size_t messages;
     } steps[] = { { -1, 0 }, { 0, 1 }, { 0, 0 }, { 7, 1 }, { -1, 1 }, { -1, 0 } };
     static int value = -1;
-    struct txn *x;
 
     (void)state;
     c = cluster_new(1, 2, 100);
     dispatcher_set_topic(c->d, SW_TOPIC_REPLICATED_VOLUMES,
                          &(struct dispatcher_topic){ .desired = desired, .arg = &value });
-    x = model_begin(&c->m);
-    txn_edit_node(x, view_node(c->m.view, c->n[0].key))->description->feature_level = SW_LEVEL_OWN;
-    txn_edit_node(x, view_node(c->m.view, c->n[1].key))->description->feature_level =
-        SW_LEVEL_PLUGINS;
-    model_commit(&c->m, x);
     cluster_flush(c);
     for (size_t i = 0; i < SW_ARRAY_LEN(steps); i++) {
         cluster_reset_counts(c);
@@ -54,7 +47,7 @@ static void only_changed_states_are_sent_and_only_to_upgraded_nodes(void **state
         dispatcher_mark_topic_all(c->d, SW_TOPIC_REPLICATED_VOLUMES);
         cluster_flush(c);
         assert_int_equal(c->n[0].messages, steps[i].messages);
-        assert_int_equal(c->n[1].messages, 0);
+        assert_int_equal(c->n[1].messages, steps[i].messages);
     }
 }
 
@@ -77,8 +70,7 @@ static void note_move_report(void *arg, uint64_t node, const void *report)
     *(uint64_t *)arg = ((const Swarm__V1__VolumeMoveReport *)report)->id;
 }
 
-/* The nodes of this cluster report no feature level. */
-static void volume_moves_use_the_fields_that_earlier_nodes_know(void **state)
+static void volume_moves_use_fields_of_their_own(void **state)
 {
     Swarm__V1__VolumeMoveReport report = SWARM__V1__VOLUME_MOVE_REPORT__INIT;
     Swarm__V1__NodeUp up = SWARM__V1__NODE_UP__INIT;
@@ -134,9 +126,8 @@ static void nodes_of_a_replicated_volume_are_peers_in_a_large_cluster(void **sta
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_teardown(only_changed_states_are_sent_and_only_to_upgraded_nodes,
-                                  teardown),
-        cmocka_unit_test_teardown(volume_moves_use_the_fields_that_earlier_nodes_know, teardown),
+        cmocka_unit_test_teardown(only_changed_states_are_sent, teardown),
+        cmocka_unit_test_teardown(volume_moves_use_fields_of_their_own, teardown),
         cmocka_unit_test_teardown(nodes_of_a_replicated_volume_are_peers_in_a_large_cluster,
                                   teardown),
     };

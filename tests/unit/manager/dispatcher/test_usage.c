@@ -98,17 +98,12 @@ static void clock_offset_comes_from_the_least_delayed_heartbeat(void **state)
     send_time(-2);
     send_time(-5);
     test_clock_pass(500);
-    assert_int_equal(dispatcher_take_clock(c->d, c->n[0].key, &offset_ns),
-                     DISPATCHER_CLOCK_MEASURED);
+    assert_true(dispatcher_take_clock(c->d, c->n[0].key, &offset_ns));
     assert_int_equal(offset_ns, -2 * SW_NS_PER_S);
-    assert_int_equal(dispatcher_take_clock(c->d, c->n[0].key, &offset_ns),
-                     DISPATCHER_CLOCK_NO_HEARTBEAT);
+    assert_false(dispatcher_take_clock(c->d, c->n[0].key, &offset_ns));
     send_time(-60);
     (void)dispatcher_take_clock(c->d, c->n[0].key, &offset_ns);
     assert_int_equal(offset_ns, -60 * SW_NS_PER_S);
-    send_disks((Swarm__V1__FileSystemUsage){ 0 }, 0);
-    assert_int_equal(dispatcher_take_clock(c->d, c->n[0].key, &offset_ns),
-                     DISPATCHER_CLOCK_NOT_SENT);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)

@@ -220,8 +220,6 @@ static void name_outlives_its_manager_while_a_node_has_the_image(void **state)
     lists(f, WORKER, "v1");
     model_node_remove(&f->m, f->node[A]);
     assert_string_equal(stored(f), "v1: w");
-    /* this node would have to ask the worker by name */
-    assert_string_equal(ask(f, WEB, false), "v1:");
     lists(f, WORKER, "");
     assert_string_equal(stored(f), ":");
 }

@@ -10,7 +10,6 @@
 #include <uv.h>
 
 #include "common/base/alloc.h"
-#include "common/base/level.h"
 #include "manager/dispatcher/image/claims.h"
 #include "manager/dispatcher/image/copies.h"
 #include "manager/dispatcher/image/copy_queue.h"
@@ -176,7 +175,6 @@ static int setup(void **state)
     for (unsigned i = 0; i < NODES; i++) {
         f.n[i].key = model_node(&f.m, (char[]){ 'n', (char)('0' + i), '\0' }, 1, 1);
         f.n[i].origin = IMAGE_ORIGIN(LOCAL);
-        DESCRIBE(&f.n[i], d->feature_level = SW_LEVEL_DATA);
     }
     add_image(&f.n[0], A);
     assert_int_equal(
@@ -380,13 +378,13 @@ static void tag_is_copied_only_by_its_digest_in_the_table_of_names(void **state)
     assert_false(image_copies_is_referenced(f.d, A));
 }
 
-static void older_paused_drained_and_full_nodes_get_no_copy(void **state)
+static void paused_drained_and_full_nodes_get_no_copy(void **state)
 {
     Swarm__V1__NodeProblem *full = pb_new(&swarm__v1__node_problem__descriptor);
 
     (void)state;
     full->prevents = SWARM__V1__NODE_PROBLEM__PREVENTS__TASKS;
-    DESCRIBE(&f.n[1], d->feature_level = SW_LEVEL_DATA - 1);
+    model_node_availability(&f.m, f.n[1].key, AVAILABILITY(PAUSE));
     DESCRIBE(&f.n[2], pb_add(&d->n_problems, &d->problems, full));
     model_node_availability(&f.m, f.n[3].key, AVAILABILITY(PAUSE));
     model_node_availability(&f.m, f.n[4].key, AVAILABILITY(DRAIN));
@@ -396,14 +394,13 @@ static void older_paused_drained_and_full_nodes_get_no_copy(void **state)
     assert_string_equal(copies_after(6), "00001");
 }
 
-static void image_of_an_older_node_is_copied_to_its_architecture(void **state)
+static void image_is_copied_to_its_architecture(void **state)
 {
     (void)state;
-    DESCRIBE(&f.n[0], d->feature_level = SW_LEVEL_DATA - 1; pb_set_string(&d->arch, "riscv64"));
+    DESCRIBE(&f.n[0], pb_set_string(&d->arch, "riscv64"));
     DESCRIBE(&f.n[3], pb_set_string(&d->arch, "riscv64"));
     create("s", "web@" A);
     assert_string_equal(copies_after(6), "00010");
-    assert_int_equal(f.n[0].n_kept, 0);
 }
 
 static void node_with_a_task_of_the_service_is_preferred(void **state)
@@ -548,8 +545,8 @@ int main(void)
         TEST(tag_that_a_worker_has_pulled_is_pulled_by_a_second_node),
         TEST(version_before_the_previous_one_is_released_if_a_registry_has_it),
         TEST(tag_is_copied_only_by_its_digest_in_the_table_of_names),
-        TEST(older_paused_drained_and_full_nodes_get_no_copy),
-        TEST(image_of_an_older_node_is_copied_to_its_architecture),
+        TEST(paused_drained_and_full_nodes_get_no_copy),
+        TEST(image_is_copied_to_its_architecture),
         TEST(node_with_a_task_of_the_service_is_preferred),
         TEST(failed_calls_are_repeated_with_backoff),
         TEST(one_full_node_is_reported_while_no_node_takes_the_copy),

@@ -39,8 +39,7 @@ static int setup(void **state)
     observed = observed_new();
     for (size_t i = 0; i < NODES; i++) {
         keys[i] = model_node(&m, (char[]){ (char)('a' + i), '\0' }, 0, 0);
-        samples[i] =
-            (struct observed_sample){ .heard = true, .has_clock = true, .reachable = true };
+        samples[i] = (struct observed_sample){ .heard = true, .reachable = true };
         set_manager(i, true);
     }
     return 0;
@@ -153,13 +152,10 @@ static void leader_with_a_wrong_clock_names_itself_also_when_a_node_fails(void *
 static void of_two_clocks_either_may_be_wrong(void **state)
 {
     (void)state;
-    samples[2].has_clock = false;
+    samples[2].heard = false;
     samples[1].offset_ns = MODEL_S(30);
     assert_int_equal(rounds(5), 1);
     expect(1, "clock-wrong", "30s ahead of that of another node, and either may be wrong");
-    samples[1].has_clock = false;
-    assert_int_equal(rounds(1), 1);
-    expect(1, NULL, NULL);
 }
 
 static void new_leader_keeps_the_entries_until_it_knows_better(void **state)
@@ -175,8 +171,7 @@ static void new_leader_keeps_the_entries_until_it_knows_better(void **state)
     expect(0, "clock-wrong", "30s");
     expect(1, "manager-disk-low", "disk space");
     expect(2, "manager-unreachable", "cannot reach");
-    samples[1] = samples[2] =
-        (struct observed_sample){ .heard = true, .has_clock = true, .reachable = true };
+    samples[1] = samples[2] = (struct observed_sample){ .heard = true, .reachable = true };
     assert_int_equal(rounds(200), 2);
     expect(0, "clock-wrong", "30s");
     expect(1, NULL, NULL);
