@@ -245,8 +245,6 @@ static void apply_epochs(struct agent *a, const Swarm__V1__DataPlaneKeys *plane)
 static void on_down(void *arg, const Swarm__V1__SessionDown *down)
 {
     counters.messages++;
-    if (down->data_plane != NULL)
-        apply_epochs(arg, down->data_plane);
     if (down->epochs != NULL)
         apply_epochs(arg, down->epochs);
     if (down->assignments != NULL)
@@ -268,6 +266,11 @@ static void on_state(void *arg, bool up, const struct sw_err *err)
     counters.sessions++;
     while ((t = sw_map_next(&a->tasks, &it)) != NULL)
         report(a, t);
+}
+
+static void on_acknowledge(void *arg)
+{
+    session_acknowledge(((struct agent *)arg)->session);
 }
 
 static void on_refused(void *arg, const struct sw_err *err)
@@ -331,6 +334,7 @@ static void start_session(struct agent *a, const Swarm__V1__JoinReply *reply)
                                        .identity = identity,
                                        .describe = describe,
                                        .on_down = on_down,
+                                       .on_acknowledge = on_acknowledge,
                                        .on_state = on_state,
                                        .on_refused = on_refused,
                                        .reach = reach,

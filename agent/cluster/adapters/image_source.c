@@ -197,7 +197,7 @@ static void on_slot(void *arg, const struct sw_err *err)
 
     if (err->code != 0)
         p->slot = NULL;
-    if (err->code != 0 && err->code != SW_E_UNSUPPORTED && p->retries++ < RETRY_MAX)
+    if (err->code != 0 && p->retries++ < RETRY_MAX)
         sw_timer_start(&p->again, RETRY_MS);
     else
         image_locate_and_fetch(p->by->swarm, p->reference, &p->miss, on_peer_result, p);

@@ -60,33 +60,6 @@ static void apply_info(struct member *m, const Swarm__V1__SessionInfo *i)
         promote_apply_role(m);
 }
 
-/* ---- whole tables, from a leader of an earlier version ---------------------------------------- */
-
-static void retain_networks_of(struct member *m, const Swarm__V1__SessionDown *down)
-{
-    SW_CLEANUP(sw_free_ptr) uint64_t *keys = sw_calloc(down->n_networks + 1, sizeof(*keys));
-
-    for (size_t i = 0; i < down->n_networks; i++)
-        keys[i] = down->networks[i]->key;
-    net_retain_networks(m->with.net, keys, down->n_networks);
-}
-
-static void apply_networks(struct member *m, const Swarm__V1__SessionDown *down)
-{
-    struct sw_err err;
-
-    for (size_t i = 0; i < down->n_networks; i++) {
-        if (net_apply_network(m->with.net, down->networks[i], &err) < 0)
-            log_error("network=%s: %s", down->networks[i]->name, err.msg);
-    }
-    /* The first complete message of a session lists every network. Networks that it omits were
-     * removed while this node had no session. */
-    if (!m->networks_complete || down->assignments == NULL || !down->assignments->complete)
-        return;
-    m->networks_complete = false;
-    retain_networks_of(m, down);
-}
-
 /* ---- differences ----------------------------------------------------------------------------- */
 
 static int on_network(void *arg, const Swarm__V1__NetworkTableDiff *diff)
@@ -113,10 +86,7 @@ static int on_keys(void *arg, const Swarm__V1__DataPlaneKeysDiff *diff)
 
 static void on_synced(void *arg, const uint64_t *networks, size_t n)
 {
-    struct member *m = arg;
-
-    m->networks_complete = false;
-    net_retain_networks(m->with.net, networks, n);
+    net_retain_networks(((struct member *)arg)->with.net, networks, n);
 }
 
 /* ---- the session ----------------------------------------------------------------------------- */
@@ -125,15 +95,9 @@ static void on_down(void *arg, const Swarm__V1__SessionDown *down)
 {
     struct member *m = arg;
     struct worker_samples samples;
-    struct sw_err err;
 
-    if (down->data_plane != NULL)
-        peers_set_node_list(m, down->node_list);
-    if (down->data_plane != NULL && net_apply_keys(m->with.net, down->data_plane, &err) < 0)
-        log_error("data plane keys: %s", err.msg);
     if (down->revoked != NULL)
         peers_set_revoked(m, down->revoked);
-    apply_networks(m, down);
     for (size_t i = 0; i < down->n_networks_gone; i++)
         net_remove_network(m->with.net, down->networks_gone[i]);
     net_announced(m->with.net, down->announced, down->n_announced);
@@ -183,7 +147,6 @@ static void on_state(void *arg, bool up, const struct sw_err *err)
     }
     memset(&m->trouble, 0, sizeof(m->trouble));
     log_info("session with the leader is up");
-    m->networks_complete = true;
     worker_report_all(m->with.worker);
     duplicate_on_session(m);
     member_request_session_up(m);
@@ -200,6 +163,12 @@ static void on_refused(void *arg, const struct sw_err *err)
 
     if (err->code == SW_E_PRECONDITION) { /* the node missed a rotation of the root CA */
         renew_now(m);
+        return;
+    }
+    if (err->code == SW_E_UNSUPPORTED) { /* the releases do not work together */
+        if (strcmp(err->msg, m->trouble.msg) != 0)
+            log_error("no session with the leader: %s", err->msg);
+        m->trouble = *err;
         return;
     }
     /* The node was removed from the cluster, or its certificate has expired. Keep retrying and

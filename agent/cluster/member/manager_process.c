@@ -293,7 +293,7 @@ static const char *why_outdated(const struct manager_process *p,
         return "runs an earlier version";
     if (p->child == NULL && sw_exe_has_deleted_library(sw_rpc_conn_peer(p->conn)->pid))
         return "uses a library that was updated";
-    if (p->child != NULL || st->log_level[0] == '\0') /* it has our options, or reports none */
+    if (p->child != NULL) /* it has our options */
         return NULL;
     if (strcmp(st->log_level, p->o.log_level) != 0)
         return "has another log-level";

@@ -95,7 +95,6 @@ struct member {
 
     struct session *session;
     struct sw_rpc_method session_methods[IMAGE_PEER_METHODS + MEMBER_DISK_METHODS + 9];
-    bool networks_complete; /* the next complete session message lists every network */
     struct image_fetcher *fetcher;
     struct sw_rpc_server *peers; /* server on the peer port, 7946 by default */
     struct sw_rpc_method peer_methods[IMAGE_PEER_METHODS + 3];
@@ -105,8 +104,7 @@ struct member {
     struct sw_map node_list;      /* NodeListEntry by the hash of its id; see peers.c */
     struct sw_map node_list_copy; /* likewise, while a complete copy is arriving */
     bool node_list_copying;
-    bool no_node_list;      /* the leader is an earlier version that sends no node list */
-    struct sw_timer resume; /* retries member_active_resume() */
+    struct sw_timer resume;              /* retries member_active_resume() */
     struct address_watch *address_watch; /* see moved.c; NULL unless the state is MEMBER_IN */
     struct sw_timer describe;            /* sends the node's description periodically */
 
@@ -214,9 +212,6 @@ int renew_sign_data_key(void *arg, Swarm__V1__NodeDataKey *key);
 
 /* ---- peers.c: authorization of other nodes ---- */
 
-/** peers_set_node_list() - store a copy of @node_list and disconnect the peers that are not on it. NULL
- * means that the leader is too old to send a list. */
-void peers_set_node_list(struct member *m, const Swarm__V1__NodeList *node_list);
 /** peers_on_node_list() - implements table_sink.on_node_list; @arg is the member. @update is borrowed. */
 int peers_on_node_list(void *arg, const Swarm__V1__TableUpdate *update);
 /** peers_set_revoked() - store the `removed` of @list in node.pb, if they have changed. */

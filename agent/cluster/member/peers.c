@@ -57,8 +57,6 @@ int peers_verify(struct sw_rpc_peer *peer, void *arg, struct sw_err *err)
 
     if (r != SW_NODE_LIST_UNLISTED)
         return r;
-    if (m->no_node_list)
-        return 0;
     if (peer->role != SW_ROLE_MANAGER && !has_own_key(m, peer))
         return sw_node_list_not_member(peer, err);
     peer->kind = SW_RPC_ANONYMOUS; /* allows only METHOD_RALLY and METHOD_COMPARE_MACHINE */
@@ -143,26 +141,10 @@ int peers_on_node_list(void *arg, const Swarm__V1__TableUpdate *update)
         clear(&m->node_list);
         m->node_list = m->node_list_copy;
         sw_map_init(&m->node_list_copy);
-        m->no_node_list = false;
     }
     if (m->peers != NULL && (in_copy || update->n_unlisted > 0))
         sw_rpc_server_each(m->peers, disconnect_if_unlisted, m);
     return 0;
-}
-
-void peers_set_node_list(struct member *m, const Swarm__V1__NodeList *node_list)
-{
-    Swarm__V1__TableUpdate copy = SWARM__V1__TABLE_UPDATE__INIT;
-
-    peers_forget(m);
-    m->no_node_list = node_list == NULL;
-    if (node_list == NULL)
-        return;
-    peers_set_revoked(m, node_list);
-    copy.complete = true;
-    copy.n_listed = node_list->n_nodes;
-    copy.listed = node_list->nodes;
-    (void)peers_on_node_list(m, &copy);
 }
 
 void peers_forget(struct member *m)
@@ -170,5 +152,4 @@ void peers_forget(struct member *m)
     clear(&m->node_list);
     clear(&m->node_list_copy);
     m->node_list_copying = false;
-    m->no_node_list = false;
 }

@@ -1,2 +1,2 @@
 swarm_library(agent_session USES swarm_base swarm_log swarm_proto swarm_io swarm_crypto swarm_rpc
-    PkgConfig::UV)
+    swarm_rules PkgConfig::UV)

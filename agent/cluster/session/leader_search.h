@@ -5,8 +5,7 @@
  * A leader that loses power does not close its connections. A node that gave up its session after a
  * short silence would also give up a leader that is only busy. So it keeps the session, and asks
  * the other managers in turn over a second connection. It moves only when one of them names a
- * different leader. Managers of earlier versions do not answer the question; the session then ends
- * at its connection's idle timeout.
+ * different leader.
  *
  * A leader that is behind with its input sends pings. They end the search, because thousands of
  * searching nodes would overload the other managers as well. */

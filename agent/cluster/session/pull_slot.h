@@ -15,7 +15,7 @@ struct pull_slot; /* opaque */
  * @out:       valid until pull_slot_end(), or until @ready is called with an error
  * @reference: a full image name or a digest; copied
  * @ready:     called once, never from within this call. @err->code is 0 if the slot was granted. On
- *             an error the slot is freed; a leader that has no pull queue gives SW_E_UNSUPPORTED.
+ *             an error the slot is freed.
  *
  * Return: 0; < 0 if the request could not be sent, in which case @ready is not called.
  */

@@ -9,6 +9,7 @@
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/log/log.h"
+#include "common/rules/node/release.h"
 #include "proto/pb.h"
 
 #define DIAL_MS 4000
@@ -102,8 +103,7 @@ static void request_failed_tables(struct session *s)
 /* A table that could not be applied delays the request until its new copy has arrived. */
 static void pass_acknowledge(struct session *s)
 {
-    if (s->to_acknowledge == 0 || s->acknowledging || s->o.on_acknowledge == NULL ||
-        !table_receiver_is_current(&s->tables))
+    if (s->to_acknowledge == 0 || s->acknowledging || !table_receiver_is_current(&s->tables))
         return;
     s->acknowledging = true;
     s->o.on_acknowledge(s->o.arg);
@@ -127,8 +127,6 @@ bool session_announce(struct session *s, uint64_t number, const uint64_t *networ
     Swarm__V1__Announcement a = SWARM__V1__ANNOUNCEMENT__INIT;
     Swarm__V1__NodeUp up = SWARM__V1__NODE_UP__INIT;
 
-    if (!s->leader_announces)
-        return false;
     a.number = number;
     a.n_networks = n;
     a.networks = (uint64_t *)(uintptr_t)networks;
@@ -348,15 +346,11 @@ static void receive(struct session *s, Swarm__V1__SessionDown *down)
 {
     struct sw_err err;
 
-    if (down->sequence == 1 && !down->differences)
-        table_receiver_reset(&s->tables); /* whole tables are about to replace the owner's */
     if ((down->assignments != NULL && task_receiver_take(&s->tasks, down->assignments, &err) < 0) ||
         table_receiver_take(&s->tables, down, &err) < 0) {
         lost(s, &err);
         return;
     }
-    if (down->info != NULL)
-        s->leader_announces = down->info->announces;
     if (down->acknowledge) {
         s->to_acknowledge = down->sequence;
         s->acknowledging = false;
@@ -376,6 +370,13 @@ static void on_message(struct sw_rpc_stream *stream, const uint8_t *bytes, size_
     (void)stream;
     leader_search_stop(s);
     if (pb_unpack(&swarm__v1__session_down__descriptor, bytes, len, &down, &err) < 0) {
+        lost(s, &err);
+        return;
+    }
+    /* Only a leader before the previous release answers the request with whole tables. */
+    if (down->sequence == 1 && !down->differences) {
+        (void)sw_release_admit("the leader", 0, 0, &err);
+        err.code = SW_E_UNSUPPORTED; /* SW_E_PRECONDITION would start a renewal */
         lost(s, &err);
         return;
     }
@@ -447,7 +448,7 @@ static int open_stream(struct session *s, struct sw_err *err)
         pb_set_string(&req->machine_boot_id, s->o.boot_id);
     if (s->o.list_restarting != NULL)
         s->o.list_restarting(s->o.arg, req);
-    req->acknowledges = s->o.on_acknowledge != NULL;
+    req->acknowledges = true;
     for (size_t i = 0; s->keys != NULL && i < s->keys->n_keys; i++) {
         void *copy = pb_clone(s->keys->keys[i]);
 
@@ -599,7 +600,8 @@ static void lost(struct session *s, const struct sw_err *err)
     } else {
         log_debug("session not opened: %s", why.msg);
     }
-    if (why.code == SW_E_PERMISSION || why.code == SW_E_PRECONDITION)
+    if (why.code == SW_E_PERMISSION || why.code == SW_E_PRECONDITION ||
+        why.code == SW_E_UNSUPPORTED)
         s->o.on_refused(s->o.arg, &why);
     if (s->state != IDLE || sw_timer_is_running(&s->retry))
         return; /* somebody started or stopped it meanwhile */

@@ -29,17 +29,17 @@ struct session_options {
     void (*list_restarting)(void *arg, Swarm__V1__SessionRequest *request);
     /** on_down() - the leader's message, in order; borrowed. Assignments come in slices of a few
      * tasks, one per turn of the loop (task_receiver.h), and the first of a session is complete.
-     * Whole tables (`networks`, `data_plane`, `node_list`) come only from a leader of an earlier
-     * version. Those of a current leader go to @tables first. */
+     * Its tables go to @tables first. */
     void (*on_down)(void *arg, const Swarm__V1__SessionDown *down);
     struct table_sink tables;
     /** on_acknowledge() - the leader waits for session_acknowledge(), which is to be called when all
-     * tables received so far are in effect. This replaces an earlier request. May be NULL. */
+     * tables received so far are in effect. This replaces an earlier request. */
     void (*on_acknowledge)(void *arg);
     /** on_state() - the session is up or not; with why it is not. */
     void (*on_state)(void *arg, bool up, const struct sw_err *err);
     /** on_refused() - this node is no longer a member (it was removed or its certificate was
-     * revoked). SW_E_PRECONDITION means instead that it must renew its certificate first. */
+     * revoked). SW_E_PRECONDITION means instead that it must renew its certificate first, and
+     * SW_E_UNSUPPORTED that its release does not work with the leader's. */
     void (*on_refused)(void *arg, const struct sw_err *err);
     /** on_duplicate() - the session was refused because the machine @first (borrowed) runs as this
      * node. It is retried unless the owner stops it. May be NULL. */
@@ -96,7 +96,7 @@ void session_report(struct session *s, uint64_t task, const Swarm__V1__TaskStatu
  * since. */
 void session_acknowledge(struct session *s);
 /** session_announce() - send NodeUp.announcement. @networks is borrowed. Return: false if no answer
- * will come, because the session is down or the leader is of an earlier version. */
+ * will come, because the session is down. */
 bool session_announce(struct session *s, uint64_t number, const uint64_t *networks, size_t n);
 /** session_report_usage() - answer SessionDown.sample with @report, which is borrowed. Does nothing
  * if the session is down. */

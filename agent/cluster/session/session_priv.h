@@ -41,7 +41,6 @@ struct session {
     uint64_t sequence;
     uint64_t to_acknowledge; /* the sequence number of the leader's unanswered request; 0: none */
     bool acknowledging;      /* the request has been passed to the owner */
-    bool leader_announces;   /* SessionInfo.announces */
     bool disks_sent;         /* in this session */
     struct table_receiver tables;
     struct task_receiver tasks;

@@ -283,8 +283,7 @@ static void finish(struct contents *c)
 /* Errors that neither a retry nor another manager would change. */
 static bool is_final(int code)
 {
-    return code == SW_E_PERMISSION || code == SW_E_NOT_FOUND || code == SW_E_UNSUPPORTED ||
-           code == SW_E_INVALID;
+    return code == SW_E_PERMISSION || code == SW_E_NOT_FOUND || code == SW_E_INVALID;
 }
 
 static void on_answer(void *arg, const Swarm__V1__ContentReply *reply, const struct sw_err *err)
@@ -307,8 +306,6 @@ static void on_answer(void *arg, const Swarm__V1__ContentReply *reply, const str
         sw_timer_start(&c->next, 0);
         return;
     }
-    if (why.code == SW_E_UNSUPPORTED)
-        (void)sw_err_set(&why, SW_E_UNSUPPORTED, "the managers' version is too old to send it");
     if (!is_final(why.code)) {
         log_debug("%s=%s not fetched yet: %s", kind(it), it->name, why.msg);
         sw_timer_start(&c->next, RETRY_MS);

@@ -22,10 +22,9 @@
 static struct {
     struct member *m;
     struct session_options session; /* its callbacks */
-    char expect_calls[512];         /* log of the stubs' calls: "apply 5, remove 6, retain 5 7, " */
+    char expect_calls[512];         /* log of the stubs' calls: "diff 5, remove 6, retain 5 7, " */
     const char *managers[2];
     size_t n_managers;
-    size_t retained;
 } f;
 
 static void record(const char *what, uint64_t n)
@@ -83,14 +82,6 @@ void session_told(struct session *s, const Swarm__V1__SessionInfo *info)
     (void)info;
 }
 
-int net_apply_network(struct net *net, const Swarm__V1__NetworkTable *t, struct sw_err *err)
-{
-    (void)net;
-    (void)err;
-    record("apply", t->key);
-    return 0;
-}
-
 int net_apply_network_diff(struct net *net, const Swarm__V1__NetworkTableDiff *d,
                            struct sw_err *err)
 {
@@ -117,19 +108,9 @@ void net_remove_network(struct net *net, uint64_t key)
 void net_retain_networks(struct net *net, const uint64_t *keys, size_t n)
 {
     (void)net;
-    f.retained = n;
     record("retain", n);
     for (size_t i = 0; i < n; i++)
         record("-", keys[i]);
-}
-
-int net_apply_keys(struct net *net, const Swarm__V1__DataPlaneKeys *keys, struct sw_err *err)
-{
-    (void)net;
-    (void)keys;
-    (void)err;
-    record("keys", 0);
-    return 0;
 }
 
 int net_set_identity(struct net *net, const struct net_identity *id, struct sw_err *err)
@@ -398,102 +379,46 @@ static int teardown(void **state)
     return 0;
 }
 
-/* @networks: network keys, terminated by 0. */
-static void receive_networks(const uint64_t *networks, bool complete)
-{
-    Swarm__V1__SessionDown down = SWARM__V1__SESSION_DOWN__INIT;
-    Swarm__V1__Assignments a = SWARM__V1__ASSIGNMENTS__INIT;
-    Swarm__V1__NetworkTable table[4];
-    Swarm__V1__NetworkTable *list[4];
-
-    for (; networks[down.n_networks] != 0; down.n_networks++) {
-        swarm__v1__network_table__init(&table[down.n_networks]);
-        table[down.n_networks].key = networks[down.n_networks];
-        list[down.n_networks] = &table[down.n_networks];
-    }
-    down.networks = list;
-    a.complete = complete;
-    down.assignments = &a;
-    f.session.on_down(f.session.arg, &down);
-}
-
 /* ---- tests ----------------------------------------------------------------------------------- */
 
-/* Networks may have been removed while there was no session. The first complete message lists those
- * that remain. */
-static void first_complete_message_of_a_session_prunes_networks(void **state)
+static void lost_session_is_reported_until_the_next_one(void **state)
 {
-    struct sw_err lost = { .code = SW_E_UNAVAILABLE, .msg = "no leader" };
+    const struct sw_err lost = { .code = SW_E_UNAVAILABLE, .msg = "no leader" };
 
     (void)state;
-    for (int i = 0; i < 2; i++) {
-        f.session.on_state(f.session.arg, true, NULL);
-        expect_calls("report all, up, ");
-        receive_networks((const uint64_t[]){ 5, 7, 0 }, true);
-        expect_calls("apply 5, apply 7, retain 2, - 5, - 7, assign, ");
-        receive_networks((const uint64_t[]){ 8, 0 }, true); /* later messages list only changes */
-        expect_calls("apply 8, assign, ");
-        f.session.on_state(f.session.arg, false, &lost);
-        assert_string_equal(f.m->trouble.msg, "no leader");
-    }
+    f.session.on_state(f.session.arg, false, &lost);
+    assert_string_equal(f.m->trouble.msg, "no leader");
     f.session.on_state(f.session.arg, true, NULL);
     assert_int_equal(f.m->trouble.code, 0);
     expect_calls("report all, up, ");
-    receive_networks((const uint64_t[]){ 0 }, false);
-    expect_calls("assign, ");
-    receive_networks((const uint64_t[]){ 0 }, true);
-    expect_calls("retain, assign, ");
 }
 
-static void networks_are_pruned_however_many_remain(void **state)
+static void old_leader_is_reported_and_starts_no_renewal(void **state)
 {
-    static Swarm__V1__NetworkTable *list[300];
-    Swarm__V1__SessionDown down = SWARM__V1__SESSION_DOWN__INIT;
-    Swarm__V1__Assignments a = SWARM__V1__ASSIGNMENTS__INIT;
-    Swarm__V1__NetworkTable table = SWARM__V1__NETWORK_TABLE__INIT;
+    const struct sw_err old = { .code = SW_E_UNSUPPORTED, .msg = "the leader runs" };
 
     (void)state;
-    for (; down.n_networks < SW_ARRAY_LEN(list); down.n_networks++)
-        list[down.n_networks] = &table;
-    down.networks = list;
-    a.complete = true;
-    down.assignments = &a;
-    f.session.on_state(f.session.arg, true, NULL);
-    f.session.on_down(f.session.arg, &down);
-    assert_int_equal(f.retained, 300);
+    f.session.on_refused(f.session.arg, &old);
+    assert_string_equal(f.m->trouble.msg, "the leader runs");
+    expect_calls("");
 }
 
-/* With differences, the message that has the complete assignment lists no network. */
-static void complete_assignment_after_differences_removes_no_network(void **state)
+static void networks_are_pruned_and_removed_before_tasks_are_assigned(void **state)
 {
     Swarm__V1__NetworkTableDiff diff = SWARM__V1__NETWORK_TABLE_DIFF__INIT;
+    Swarm__V1__SessionDown down = SWARM__V1__SESSION_DOWN__INIT;
+    Swarm__V1__Assignments a = SWARM__V1__ASSIGNMENTS__INIT;
 
     (void)state;
     diff.key = 5;
-    f.session.on_state(f.session.arg, true, NULL);
     assert_int_equal(f.session.tables.on_network(f.session.arg, &diff), 0);
     f.session.tables.on_synced(f.session.arg, &diff.key, 1);
-    receive_networks((const uint64_t[]){ 0 }, true);
-    expect_calls("report all, up, diff 5, retain 1, - 5, assign, ");
-}
-
-static void keys_and_networks_are_applied_before_tasks(void **state)
-{
-    Swarm__V1__SessionDown down = SWARM__V1__SESSION_DOWN__INIT;
-    Swarm__V1__DataPlaneKeys keys = SWARM__V1__DATA_PLANE_KEYS__INIT;
-    Swarm__V1__NetworkTable table = SWARM__V1__NETWORK_TABLE__INIT;
-    Swarm__V1__Assignments a = SWARM__V1__ASSIGNMENTS__INIT;
-
-    (void)state;
-    table.key = 5;
-    down.data_plane = &keys;
-    down.networks = (Swarm__V1__NetworkTable *[]){ &table };
-    down.n_networks = 1;
     down.networks_gone = (uint64_t[]){ 6 };
     down.n_networks_gone = 1;
+    a.complete = true;
     down.assignments = &a;
     f.session.on_down(f.session.arg, &down);
-    expect_calls("keys, apply 5, remove 6, assign, ");
+    expect_calls("diff 5, retain 1, - 5, remove 6, assign, ");
 }
 
 static void on_desired(void *name, const void *desired, bool new_session)
@@ -516,7 +441,7 @@ static void volume_moves_are_a_topic_with_fields_of_its_own(void **state)
                      &(struct member_topic){ .on_desired = on_desired, .arg = TEXT("addresses") });
     down.sequence = 1;
     down.assignments = &a;
-    f.session.on_down(f.session.arg, &down); /* from a leader that knows neither */
+    f.session.on_down(f.session.arg, &down);
     expect_calls("addresses, assign, ");
     down.sequence = 2;
     down.volume_moves = &orders;
@@ -576,11 +501,10 @@ int main(void)
 {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
-        T(first_complete_message_of_a_session_prunes_networks),
-        T(keys_and_networks_are_applied_before_tasks),
+        T(lost_session_is_reported_until_the_next_one),
+        T(old_leader_is_reported_and_starts_no_renewal),
         T(volume_moves_are_a_topic_with_fields_of_its_own),
-        T(networks_are_pruned_however_many_remain),
-        T(complete_assignment_after_differences_removes_no_network),
+        T(networks_are_pruned_and_removed_before_tasks_are_assigned),
         T(manager_addresses_are_saved_when_they_change),
         T(demoted_node_ends_its_manager_at_once),
     };

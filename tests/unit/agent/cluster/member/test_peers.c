@@ -50,16 +50,19 @@ static Swarm__V1__NodeListEntry *only_entry(void)
 static void send_node_list(struct sw_identity *listed, struct sw_identity *removed)
 {
     Swarm__V1__NodeList node_list = SWARM__V1__NODE_LIST__INIT;
+    Swarm__V1__TableUpdate copy = SWARM__V1__TABLE_UPDATE__INIT;
     Swarm__V1__NodeListEntry entry = SWARM__V1__NODE_LIST_ENTRY__INIT;
     Swarm__V1__NodeListEntry *list = &entry;
     ProtobufCBinaryData gone = { SW_ID_BYTES, removed != NULL ? removed->cert.node_id.b : NULL };
 
     entry.node_id = (ProtobufCBinaryData){ SW_ID_BYTES, listed->cert.node_id.b };
-    node_list.n_nodes = 1;
-    node_list.nodes = &list;
+    copy.complete = true;
+    copy.n_listed = 1;
+    copy.listed = &list;
     node_list.n_removed = removed != NULL;
     node_list.removed = &gone;
-    peers_set_node_list(&m, &node_list);
+    peers_set_revoked(&m, &node_list);
+    assert_int_equal(peers_on_node_list(&m, &copy), 0);
 }
 
 static void refused(struct fixture *f, struct sw_identity *id)
@@ -155,17 +158,6 @@ static void restored_manager_is_accepted_unless_it_was_demoted(void **state)
     end();
 }
 
-static void certificate_suffices_if_the_leader_sends_no_node_list(void **state)
-{
-    struct fixture *f = *state;
-
-    begin(f);
-    peers_set_node_list(&m, NULL);
-    sw_rpc_conn_close(dial_up(f, &(struct sw_rpc_dial){ 0 }));
-    assert_int_equal(f->at_dialer.downs, 0);
-    end();
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -173,7 +165,6 @@ int main(void)
         T(node_list_changes_by_differences_and_by_whole_copies_only),
         T(unlisted_manager_is_anonymous_and_removed_manager_is_refused),
         T(restored_manager_is_accepted_unless_it_was_demoted),
-        T(certificate_suffices_if_the_leader_sends_no_node_list),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

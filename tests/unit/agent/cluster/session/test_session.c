@@ -35,7 +35,7 @@ struct meeting {
     struct world w;
     struct manager m[MANAGERS];
     struct session *s;
-    unsigned ups, downs, messages, complete;
+    unsigned ups, downs, refusals, messages, complete;
     unsigned tasks, kept;
     uint64_t first_task;
     bool on_manager;
@@ -129,6 +129,7 @@ static void say(struct manager *m, uint64_t sequence, bool complete, uint64_t he
     a.complete = complete;
     info.heartbeat_ms = heartbeat_ms;
     down.sequence = sequence;
+    down.differences = sequence == 1;
     down.assignments = &a;
     down.info = &info;
     assert_true(sw_rpc_stream_send_msg(m->stream, &down.base, &err) >= 0);
@@ -152,7 +153,7 @@ static void name_leader(struct manager *m, const struct manager *leader, struct 
     info.managers = list;
     info.n_managers = MANAGERS;
     down.info = &info;
-    down.sequence = m == leader;
+    down.sequence = down.differences = m == leader;
     assert_true(sw_rpc_stream_send_msg(m->stream, &down.base, &err) >= 0);
     if (m == leader)
         return;
@@ -233,8 +234,11 @@ static void on_state(void *arg, bool up, const struct sw_err *err)
 
 static void on_refused(void *arg, const struct sw_err *err)
 {
-    (void)arg;
-    fail_msg("refused: %s", err->msg);
+    struct meeting *t = arg;
+
+    assert_int_equal(err->code, SW_E_UNSUPPORTED);
+    t->refusals++;
+    t->why = *err;
 }
 
 static int meet(void **state)
@@ -333,6 +337,23 @@ static void it_is_up_with_the_leaders_first_message(void **state)
     run_until(&t->w, &t->messages, 2);
     assert_int_equal(t->complete, 1);
     assert_int_equal(t->downs, 0);
+}
+
+static void leader_that_sends_whole_tables_is_refused(void **state)
+{
+    Swarm__V1__SessionDown down = SWARM__V1__SESSION_DOWN__INIT;
+    Swarm__V1__Assignments a = SWARM__V1__ASSIGNMENTS__INIT;
+    struct meeting *t = *state;
+
+    begin(t, 1);
+    a.complete = true;
+    down.sequence = 1;
+    down.assignments = &a;
+    assert_true(sw_rpc_stream_send_msg(t->m[0].stream, &down.base, &t->w.err) >= 0);
+    run_until(&t->w, &t->refusals, 1);
+    assert_non_null(strstr(t->why.msg, "the leader runs a release before swarm "));
+    assert_int_equal(t->ups + t->messages, 0);
+    run_until(&t->w, &t->m[0].requests, 2); /* the leader may be upgraded */
 }
 
 static void a_missing_message_opens_a_new_session(void **state)
@@ -550,7 +571,7 @@ static void own_address_overrides_the_reported_one(void **state)
     info.managers = list;
     info.n_managers = 1;
     down.info = &info;
-    down.sequence = 1;
+    down.sequence = down.differences = 1;
     assert_true(sw_rpc_stream_send_msg(t->m[0].stream, &down.base, &t->w.err) >= 0);
     run_until(&t->w, &t->ups, 1);
     assert_int_equal(session_managers(t->s, &known), 1);
@@ -663,7 +684,7 @@ static void silent_leader_is_kept_until_another_one_is_named(void **state)
     begin(t, 2);
     info.heartbeat_ms = 60000;
     info.fast_heartbeat_ms = 20;
-    down.sequence = 1;
+    down.sequence = down.differences = 1;
     down.info = &info;
     assert_true(sw_rpc_stream_send_msg(t->m[0].stream, &down.base, &t->w.err) >= 0);
     run_until(&t->w, &t->ups, 1);
@@ -684,7 +705,7 @@ static void up_with_intervals(struct meeting *t, unsigned managers, uint64_t hea
     begin(t, managers);
     info.heartbeat_ms = heartbeat_ms;
     info.fast_heartbeat_ms = fast_heartbeat_ms;
-    down.sequence = 1;
+    down.sequence = down.differences = 1;
     down.info = &info;
     assert_true(sw_rpc_stream_send_msg(t->m[0].stream, &down.base, &t->w.err) >= 0);
     run_until(&t->w, &t->ups, 1);
@@ -736,7 +757,7 @@ static void call_on_a_manager_sends_a_heartbeat(void **state)
     t->on_manager = true;
     begin(t, 1);
     info.heartbeat_ms = info.fast_heartbeat_ms = 600000;
-    down.sequence = 1;
+    down.sequence = down.differences = 1;
     down.info = &info;
     assert_true(sw_rpc_stream_send_msg(t->m[0].stream, &down.base, &t->w.err) >= 0);
     run_until(&t->w, &t->m[0].beats, 1);
@@ -762,6 +783,7 @@ int main(void)
 #define S(name) cmocka_unit_test_setup_teardown(name, meet, part)
     const struct CMUnitTest tests[] = {
         S(it_is_up_with_the_leaders_first_message),
+        S(leader_that_sends_whole_tables_is_refused),
         S(a_missing_message_opens_a_new_session),
         S(a_message_said_twice_is_a_gap_too),
         S(statuses_of_one_moment_travel_together),

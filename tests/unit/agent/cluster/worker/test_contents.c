@@ -290,15 +290,6 @@ static void refusal_becomes_the_error_of_the_task(void **state)
     assert_string_equal(f->err.msg, "secret 'db.1': no");
 }
 
-static void error_names_the_managers_version_if_it_is_too_old(void **state)
-{
-    struct fixture *f = *state;
-
-    f->refusal = SW_E_UNSUPPORTED;
-    get(f);
-    assert_string_equal(f->err.msg, "secret 'db.1': the managers' version is too old to send it");
-}
-
 static void file_owner_that_is_not_a_number_is_refused(void **state)
 {
     struct fixture *f = *state;
@@ -336,7 +327,6 @@ int main(void)
         T(content_cannot_read_a_variable_with_a_secret),
         T(fetch_is_retried_while_no_manager_is_reachable),
         T(refusal_becomes_the_error_of_the_task),
-        T(error_names_the_managers_version_if_it_is_too_old),
         T(file_owner_that_is_not_a_number_is_refused),
         T(fetch_can_be_cancelled_while_a_request_is_pending),
     };
