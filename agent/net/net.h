@@ -203,10 +203,6 @@ void net_when_applied(struct net *net, void (*done)(void *arg), void *arg);
 /** net_announced() - the leader's answers to net_callbacks.announce. Unknown numbers are ignored. */
 void net_announced(struct net *net, const uint64_t *numbers, size_t n);
 
-/** net_apply_keys() - peers and epochs of the data plane; replaces what was known. @k is borrowed.
- * Return: 0; SW_E_INVALID. */
-int net_apply_keys(struct net *net, const Swarm__V1__DataPlaneKeys *k, struct sw_err *err);
-
 /** net_apply_keys_diff() - like net_apply_network_diff(), for the peers and epochs of the data
  * plane. Return: 0; SW_E_CONFLICT. */
 int net_apply_keys_diff(struct net *net, const Swarm__V1__DataPlaneKeysDiff *d, struct sw_err *err);

@@ -244,7 +244,6 @@ void net_flush_again(struct net *net)
     net_flush_soon(net);
 }
 
-/* The hostname is empty if the leader runs an earlier version. */
 static void log_silence(const struct net *net, uint64_t node, bool silent)
 {
     SW_CLEANUP(pb_free_ptr)

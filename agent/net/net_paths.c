@@ -63,8 +63,8 @@ static void on_paths(void *ctx, const struct sw_err *status, const Swarm__V1__Ne
         q->done(q->arg, NULL, status);
     } else if (reply->what_case == SWARM__V1__NETD_REPLY__WHAT_PATHS) {
         q->done(q->arg, reply->paths, status);
-    } else { /* it has taken the unknown request for an empty one */
-        (void)sw_err_set(&err, SW_E_UNSUPPORTED, "swarm-netd is of an earlier version");
+    } else {
+        (void)sw_err_set(&err, SW_E_PROTOCOL, "swarm-netd did not report its paths");
         q->done(q->arg, NULL, &err);
     }
 }

@@ -21,8 +21,8 @@ void net_announce_stopping(struct net *net);
 /** @report is NULL if the request failed with @err. Both are borrowed for the call. */
 typedef void net_paths_done(void *arg, const Swarm__V1__PathsReport *report,
                             const struct sw_err *err);
-/** net_get_paths() - ask swarm-netd for its paths. @done runs once, unless this call fails; with
- * SW_E_UNSUPPORTED if swarm-netd is of an earlier version. Return: as net_start_ping(). */
+/** net_get_paths() - ask swarm-netd for its paths. @done runs once, unless this call fails.
+ * Return: as net_start_ping(). */
 int net_get_paths(struct net *net, Swarm__V1__PathsRequest *m, net_paths_done *done, void *arg,
                   struct sw_err *err);
 

@@ -117,7 +117,6 @@ struct net_netd {
     bool off;               /* after a purge: nothing to do for it, none is started */
     bool libraries_checked; /* by net_netd_upgrade() */
     uint32_t workers;
-    bool differences;                 /* it accepts change_table and change_peers */
     struct sw_list tables;            /* struct net_table, waiting to be sent */
     uint64_t pieces[NET_NETD_PIECES]; /* the networks of the unanswered pieces, oldest first */
     size_t n_pieces;
@@ -136,7 +135,6 @@ struct net_netd {
     size_t telling; /* peers and epochs that netd has not taken yet */
     char **dns;     /* containers that this netd had when it greeted */
     size_t n_dns;
-    bool dns_tcp;      /* it can query a container's name servers over TCP */
     bool has_udp;      /* it has its data path sockets, */
     char udp_addr[64]; /* for this address and port */
     uint32_t udp_port;

@@ -120,10 +120,10 @@ static void dns_tell(struct net *net, struct net_cont *c, const int *fds, size_t
 }
 
 /* Pass the container's sockets to netd. The two for upstream queries are passed only if the
- * container has its own name servers and a gateway, and the TCP one only if netd supports it. */
+ * container has its own name servers and a gateway. */
 static void dns_pass(struct net *net, struct net_cont *c, int fds[NETD_DNS_FDS])
 {
-    size_t n = c->a.dns.n_servers == 0 || !cont_has_egress(c) ? 2 : net->netd.dns_tcp ? 4 : 3;
+    size_t n = c->a.dns.n_servers == 0 || !cont_has_egress(c) ? 2 : NETD_DNS_FDS;
 
     for (size_t i = n; i < NETD_DNS_FDS; i++)
         sw_close_ptr(&fds[i]);

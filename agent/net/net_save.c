@@ -30,7 +30,6 @@ struct save_file {
 
 struct save_job {
     struct net_job job;
-    bool compact;
     size_t n;
     struct save_file files[];
 };
@@ -59,8 +58,7 @@ static void save_run(struct net_job *j)
     for (size_t i = 0; i < s->n; i++) {
         struct save_file *f = &s->files[i];
 
-        f->failed = save_one(dir, f, &err) < 0 ||
-                    (s->compact && table_journal_compact(dir, f->key, &err) < 0);
+        f->failed = save_one(dir, f, &err) < 0;
         if (f->failed) {
             j->result = err.code;
             j->err = err;
@@ -116,7 +114,7 @@ static enum save_action take_unsaved(struct net_table *t, struct sw_buf *out)
     return SAVE_SNAPSHOT;
 }
 
-static void save_submit(struct net *net, bool compact)
+static void save_submit(struct net *net)
 {
     struct save_job *s = save_new(net->tables.len);
     struct net_table *t;
@@ -125,7 +123,6 @@ static void save_submit(struct net *net, bool compact)
         s->files[s->n].key = t->key;
         s->files[s->n].action = take_unsaved(t, &s->files[s->n].data);
     }
-    s->compact = compact;
     net->saving = true;
     net_job_submit(net, &s->job, save_run, save_done);
 }
@@ -134,7 +131,7 @@ void net_save_fire(void *arg)
 {
     /* The next swarmd does not look for host listeners on the ports of a saved table. */
     net_flush_now(arg);
-    save_submit(arg, false);
+    save_submit(arg);
 }
 
 /* Only one save is under way at a time, because nothing may be appended after a failed write. */
@@ -152,14 +149,13 @@ void net_save_soon(struct net *net)
     }
 }
 
-/* The next swarmd may be an earlier version, which reads only the snapshots. */
 void net_save_close(struct net *net)
 {
     struct net_table *t;
 
     for (size_t it = 0; net->saving && (t = sw_map_next(&net->tables, &it)) != NULL;)
         replica_rewind(t->replica, REPLICA_DISK); /* the save under way may yet fail */
-    save_submit(net, true);
+    save_submit(net);
 }
 
 void net_save_remove(struct net *net, uint64_t key)
@@ -186,7 +182,7 @@ static void load_one(struct net *net, uint64_t key)
     if (r < 0 && r != SW_E_NOT_FOUND)
         log_warn("saved network table not usable path=%s/%llu.table error=%s", net->save_dir,
                  (unsigned long long)key, err.msg);
-    /* A journal has no snapshot if an earlier version has removed the network. */
+    /* A journal has no snapshot if the removal of its network was interrupted. */
     if (r == SW_E_NOT_FOUND || r == SW_E_CORRUPT || r == SW_E_INVALID)
         (void)table_journal_remove(net->save_dir, key, &err);
 }

@@ -258,8 +258,6 @@ void net_tell_all(struct net *net, const Swarm__V1__NetdHelloReply *hello)
     size_t it = 0;
 
     d->has_udp = hello->udp;
-    d->dns_tcp = hello->dns_tcp;
-    d->differences = hello->differences;
     if (d->keys != NULL)
         replica_rewind(d->keys, REPLICA_NETD);
     (void)snprintf(d->udp_addr, sizeof(d->udp_addr), "%s", hello->udp_addr);

@@ -171,28 +171,6 @@ static int peers_send_piece(struct net *net, struct sw_err *err)
     return r;
 }
 
-/* For a netd of an earlier version. */
-static int peers_send_all(struct net *net, struct sw_err *err)
-{
-    SW_CLEANUP(wiped_buf_fini) struct sw_buf bytes = SW_BUF_INIT;
-    Swarm__V1__NetdSetPeers m = SWARM__V1__NETD_SET_PEERS__INIT;
-    request q = SWARM__V1__NETD_REQUEST__INIT;
-    int r;
-
-    if (replica_encode(net->netd.keys, &bytes) < 0 ||
-        pb_unpack(&swarm__v1__data_plane_keys__descriptor, bytes.data, bytes.len, &m.keys, err) < 0)
-        return sw_err_set(err, -ENOMEM, "out of memory");
-    replica_skip(net->netd.keys, REPLICA_NETD);
-    m.node = net->node_key;
-    m.node_id = (ProtobufCBinaryData){ sizeof(net->node_id.b), net->node_id.b };
-    q.what_case = SWARM__V1__NETD_REQUEST__WHAT_SET_PEERS;
-    q.set_peers = &m;
-    r = netd_client_request(net->netd.client, &q, NULL, 0, peers_on_reply, net, err);
-    wipe_epochs(m.keys);
-    pb_free(m.keys);
-    return r;
-}
-
 void net_tell_more_peers(struct net *net)
 {
     struct net_netd *d = &net->netd;
@@ -203,7 +181,7 @@ void net_tell_more_peers(struct net *net)
     if (!replica_has_unread(d->keys, REPLICA_NETD)) {
         if (d->report_installed)
             report_installed(net);
-    } else if ((d->differences ? peers_send_piece(net, &err) : peers_send_all(net, &err)) == 0) {
+    } else if (peers_send_piece(net, &err) == 0) {
         d->telling++;
     } else {
         peers_failed(net, &err);
@@ -266,11 +244,4 @@ int net_apply_keys_diff(struct net *net, const Swarm__V1__DataPlaneKeysDiff *dif
         net_tell_more_peers(net);
     net_problem_limits(net, false);
     return 0;
-}
-
-int net_apply_keys(struct net *net, const Swarm__V1__DataPlaneKeys *k, struct sw_err *err)
-{
-    Swarm__V1__DataPlaneKeysDiff diff = keys_as_diff(k);
-
-    return net_apply_keys_diff(net, &diff, err);
 }

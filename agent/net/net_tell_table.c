@@ -2,9 +2,7 @@
  * net_tell_table.c - sends swarm-netd the changes of the networks' tables.
  *
  * Changes go in pieces, and only a few pieces are unanswered at a time. That bounds the work of one
- * turn of the loop in both processes. Changes that arrive meanwhile are merged in the replicas.
- *
- * An earlier version of swarm-netd, which may survive an upgrade, gets whole tables. */
+ * turn of the loop in both processes. Changes that arrive meanwhile are merged in the replicas. */
 #include <errno.h>
 #include <string.h>
 
@@ -73,42 +71,17 @@ static int send_piece(struct net *net, struct net_table *t, struct sw_err *err)
     return netd_client_request(net->netd.client, &q, NULL, 0, table_on_reply, net, err);
 }
 
-static int send_whole(struct net *net, Swarm__V1__NetworkTable *table, struct sw_err *err)
-{
-    Swarm__V1__NetdRequest q = SWARM__V1__NETD_REQUEST__INIT;
-
-    q.what_case = SWARM__V1__NETD_REQUEST__WHAT_SET_TABLE;
-    q.set_table = table;
-    return netd_client_request(net->netd.client, &q, NULL, 0, table_on_reply, net, err);
-}
-
-/* For a netd of an earlier version. */
-static int send_overlay_whole(struct net *net, struct net_table *t, struct sw_err *err)
-{
-    SW_CLEANUP(sw_buf_fini) struct sw_buf bytes = SW_BUF_INIT;
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__NetworkTable *table = NULL;
-
-    if (replica_encode(t->replica, &bytes) < 0 ||
-        pb_unpack(&swarm__v1__network_table__descriptor, bytes.data, bytes.len, &table, err) < 0)
-        return sw_err_set(err, -ENOMEM, "out of memory");
-    return send_whole(net, table, err);
-}
-
 /* The endpoints of a local network are the containers that are attached to it now. */
 static int send_local(struct net *net, struct net_table *t, struct sw_err *err)
 {
     SW_CLEANUP(net_local_names_fini) struct net_local_names names = { 0 };
+    Swarm__V1__NetdRequest q = SWARM__V1__NETD_REQUEST__INIT;
 
-    net_local_names(net, t, &names);
-    return send_whole(net, &names.table, err);
-}
-
-static int send_next(struct net *net, struct net_table *t, struct sw_err *err)
-{
-    if (t->msg->local == NULL && net->netd.differences)
-        return send_piece(net, t, err);
     replica_skip(t->replica, REPLICA_NETD);
-    return t->msg->local != NULL ? send_local(net, t, err) : send_overlay_whole(net, t, err);
+    net_local_names(net, t, &names);
+    q.what_case = SWARM__V1__NETD_REQUEST__WHAT_SET_TABLE;
+    q.set_table = &names.table;
+    return netd_client_request(net->netd.client, &q, NULL, 0, table_on_reply, net, err);
 }
 
 /* The networks take turns, so that a large table does not delay the others. */
@@ -123,7 +96,7 @@ static void send_tables(struct net *net)
 
         if (!replica_has_unread(t->replica, REPLICA_NETD))
             continue;
-        if (send_next(net, t, &err) < 0) {
+        if ((t->msg->local != NULL ? send_local(net, t, &err) : send_piece(net, t, &err)) < 0) {
             table_failed(net, t, &err);
             continue;
         }

@@ -185,15 +185,14 @@ int table_journal_remove(const char *dir, uint64_t key, struct sw_err *err)
     return 0;
 }
 
-int table_journal_compact(const char *dir, uint64_t key, struct sw_err *err)
+/* Merge the journal into the snapshot. */
+static int journal_compact(const char *dir, uint64_t key, struct sw_err *err)
 {
     SW_CLEANUP(paths_fini) struct paths p = paths_of(dir, key);
     SW_CLEANUP(replica_free_ptr) struct replica *replica = NULL;
     SW_CLEANUP(sw_buf_fini) struct sw_buf table = SW_BUF_INIT;
     bool has_journal;
 
-    if (access(p.journal, F_OK) < 0 && errno == ENOENT)
-        return 0;
     if (table_journal_load(dir, key, &replica, &has_journal, err) < 0)
         return err->code;
     if (replica_encode(replica, &table) < 0)
@@ -250,6 +249,6 @@ int table_journal_append(const char *dir, uint64_t key, const struct sw_buf *dif
     if (stat(p.snapshot, &snapshot) < 0 || stat(p.journal, &journal) < 0)
         return sw_err_errno(err, errno, "size of %s", p.snapshot);
     if (journal.st_size > SW_MAX(snapshot.st_size, (off_t)TABLE_JOURNAL_MIN_BYTES))
-        return table_journal_compact(dir, key, err);
+        return journal_compact(dir, key, err);
     return 0;
 }

@@ -6,9 +6,8 @@
  *                         data; the numbers are little endian
  *
  * The first record holds the length and the CRC of the snapshot, and each further one an encoded
- * NetworkTableDiff. Reading stops at the first record that is incomplete or damaged. Earlier
- * versions of swarmd know only the snapshot. If one of them replaces it, the first record no longer
- * matches and the journal is ignored.
+ * NetworkTableDiff. Reading stops at the first record that is incomplete or damaged. If the
+ * snapshot is replaced, the first record no longer matches and the journal is ignored.
  *
  * All functions block, and what they write is on the disk when they return. Unless stated
  * otherwise they return 0, -ENOMEM or -errno. One thread at a time for each directory. */
@@ -26,20 +25,17 @@ int table_journal_write(const char *dir, uint64_t key, const struct sw_buf *tabl
                         struct sw_err *err);
 /** table_journal_append() - append the encoded NetworkTableDiff in @diff, and compact the journal if it
  * is then longer than the snapshot. After a failure, call table_journal_write() before appending again.
- * Return: also SW_E_NOT_FOUND if there is no snapshot, and the codes of table_journal_compact(). */
+ * Return: also SW_E_NOT_FOUND if there is no snapshot, and the codes of table_journal_load(). */
 int table_journal_append(const char *dir, uint64_t key, const struct sw_buf *diff,
                          struct sw_err *err);
-/** table_journal_compact() - merge the journal, if there is one, into the snapshot. Return: also the
- * codes of table_journal_load(). */
-int table_journal_compact(const char *dir, uint64_t key, struct sw_err *err);
 /** table_journal_remove() - delete the snapshot and the journal, if they exist. */
 int table_journal_remove(const char *dir, uint64_t key, struct sw_err *err);
 
 /**
  * table_journal_load() - read the snapshot and apply the journal
  * @out:         returned; release with replica_free()
- * @has_journal: returned; if true, the journal may have a damaged end, so call table_journal_write() or
- *               table_journal_compact() before table_journal_append()
+ * @has_journal: returned; if true, the journal may have a damaged end, so call table_journal_write()
+ *               before table_journal_append()
  *
  * Return: also SW_E_NOT_FOUND if there is no snapshot; SW_E_CORRUPT or SW_E_INVALID if it is not a
  * valid table.

@@ -71,13 +71,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (m->what_case == SWARM__V1__NETD_REQUEST__WHAT_SET_TABLE) {
         if (dns_names_new(&d, m->set_table, &err) == 0)
             dns_names_free(d);
-    } else if (m->what_case == SWARM__V1__NETD_REQUEST__WHAT_SET_PEERS) {
-        if (netd_keyring_new(&k, 2, &hooks, &err) < 0)
-            abort();
-        (void)netd_keyring_make(k, 1, key, &err);
-        (void)netd_keyring_set_peers(k, m->set_peers, 0, &err);
-        (void)netd_keyring_set_peers(k, m->set_peers, 1, &err);
-        netd_keyring_free(k);
     } else if (m->what_case == SWARM__V1__NETD_REQUEST__WHAT_CHANGE_TABLE) {
         if (m->change_table->settings != NULL)
             change_table(m->change_table);

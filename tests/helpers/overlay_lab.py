@@ -201,7 +201,7 @@ class Netd:
     def set_peers(self, netds, epochs, send):
         secrets = " ".join("epochs { epoch: %d secret: %s }" % (e, esc(bytes([e]) * 32))
                            for e in epochs)
-        self.request("set_peers { node: %d node_id: %s keys { %s send_epoch: %d %s } }"
+        self.request("change_peers { node: %d node_id: %s diff { complete: true settings { %s send_epoch: %d } %s } }"
                      % (self.index, esc(self.id), secrets, send,
                         " ".join(n.data_peer() for n in netds)))
 

@@ -191,13 +191,12 @@ def test_ip_forward_no_drop_lifts_the_restriction(lab):
         start(lab)
 
 
-def test_upgrade_leaves_forwarding_unrestricted_and_warns(lab):
+def test_bridge_without_a_record_leaves_forwarding_unrestricted(lab):
     boot(lab)
     stop(lab)
-    sh(lab, "ip link set swarm0 group default")  # as earlier versions created it
+    sh(lab, "ip link set swarm0 group default")
     start(lab)
     assert routed(lab) == [4, 6]
-    assert "an earlier version of swarmd may have enabled IP forwarding" in lab.log(1)
     sh(lab, f"echo 0 >{SYSCTL[4]}; echo 0 >{SYSCTL[6]}")
     restart(lab)
     assert sysctls(lab) == ["1", "1"]

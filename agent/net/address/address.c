@@ -126,8 +126,7 @@ static void on_tick(void *arg)
 
 static void add_entry(struct addresses *all, const Swarm__V1__AddressOrder *order)
 {
-    const char *boot_id =
-        all->orders->boot_id; /* "" from the leader, and from an earlier version */
+    const char *boot_id = all->orders->boot_id; /* "" from the leader */
     const bool rebooted = boot_id[0] != '\0' && strcmp(boot_id, sw_buf_str(&all->boot_id)) != 0;
     struct sw_err err;
     struct entry *e;

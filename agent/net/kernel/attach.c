@@ -190,10 +190,7 @@ static int cont_veths(struct kern *k, struct kern_cont *c, bool adopt, struct sw
         r = cont_veth(&k->node, &v, adopt, &index, err);
         if (r < 0)
             return r;
-        c->has_filters = !adopt || !k->node_hold;
-        if (c->has_filters)
-            failclosed_link(k, index,
-                            c->egress_addr6.len != 0 ? FAILCLOSED_FROM6 : FAILCLOSED_FROM);
+        failclosed_link(k, index, c->egress_addr6.len != 0 ? FAILCLOSED_FROM6 : FAILCLOSED_FROM);
         r = egress_link(k, c, name, index, err);
     }
     return r;
@@ -263,8 +260,8 @@ int attach_inside(struct kern *k, struct kern_cont *c, const struct net_attach *
         return r;
     cont_settle(k, c);
     mesh_redirect_add_task(k, c);
-    /* The rules of an earlier version stay until those that replace them are installed. */
-    return c->has_own_dnat && k->node_hold ? 0 : inside_rules(k, c, err);
+    /* An adopted container has its rules, and stays dirty: kern_release() replaces them. */
+    return adopt && k->node_hold ? 0 : inside_rules(k, c, err);
 }
 
 /* Everything for which the thread has to be in the container's namespace. */
@@ -276,7 +273,6 @@ static int cont_inside(struct kern *k, struct kern_cont *c, const struct kern_sp
     if (r == 0 && s->adopt)
         r = readopt_links(k, c, err);
     c->has_table = s->adopt || s->a->again;
-    c->has_own_dnat = s->adopt;
     if (r == 0)
         r = attach_inside(k, c, s->a, s->adopt, err);
     if (r == 0 && !s->adopt)

@@ -162,7 +162,7 @@ int egress_init(struct kern *k, const struct kern_options *o, struct sw_err *err
     link_up(&k->node, l.index);
     link_addr_add(&k->node, l.index, k->bridge_subnet + 1, k->bridge_len);
     r = nlk_commit(&k->node, err);
-    return r == 0 ? forwarding_init(k, &l, f.bridge != 0, err) : r;
+    return r == 0 ? forwarding_init(k, &l, err) : r;
 }
 
 int egress_delete(struct kern *k, struct sw_err *err)

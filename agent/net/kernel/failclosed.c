@@ -1,10 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  * failclosed.c - attaches the fail-closed tc filters and maintains the table "inet swarm_pass".
  *
- * failclosed.h explains the mechanism. A new interface gets its filters immediately. An interface
- * left by an earlier swarmd may have no filters and be carrying traffic, so it gets them only after
- * the table is installed. swarm_pass is a separate table so that it survives a downgrade to a
- * version that does not know about the filters. */
+ * failclosed.h explains the mechanism. A new interface gets its filters immediately. Those of an
+ * adopted network are attached again after the table is installed. */
 #include "agent/net/kernel/failclosed.h"
 
 #include <errno.h>
@@ -92,21 +90,11 @@ static void failclosed_link_by_name(struct kern *k, const char *name, enum failc
         failclosed_link(k, l.index, in);
 }
 
-/* Attach filters to the interfaces that were adopted from an earlier swarmd. */
+/* Attach filters to the links of the networks, which an earlier swarmd may have created. */
 static void failclosed_adopted(struct kern *k)
 {
-    char name[NET_IFNAME_MAX];
-    struct kern_cont *c;
     struct kern_net *n;
 
-    for (size_t it = 0; (c = sw_map_next(&k->conts, &it)) != NULL;) {
-        if (c->has_filters || c->egress_addr == 0)
-            continue;
-        name_of_port(name, c->id, 0);
-        failclosed_link_by_name(k, name,
-                                c->egress_addr6.len != 0 ? FAILCLOSED_FROM6 : FAILCLOSED_FROM);
-        c->has_filters = true;
-    }
     for (size_t it = 0; (n = sw_map_next(&k->nets, &it)) != NULL;) {
         if (n->has_filters || n->t == NULL || n->dirty)
             continue;

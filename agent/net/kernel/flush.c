@@ -47,7 +47,6 @@ struct flush {
     const struct flush_port *ports; /* sorted by id */
     size_t n_ports;
     uint16_t zone;       /* entries of other conntrack zones are ignored */
-    bool saw_vip;        /* result: a container has an entry with DNAT for a VIP */
     bool no_dnat;        /* result: the whole table was read, and no entry has DNAT */
     struct sw_buf local; /* array of struct sw_ip: the addresses of this namespace */
     /* the CTA_TUPLE_ORIG attributes of the entries to delete, for IPv4 and for IPv6 */
@@ -185,15 +184,6 @@ static bool port_is_stale(const struct flush *f, const struct entry *e)
     return p != NULL && (p->all || (e->status & IPS_DST_NAT) == 0);
 }
 
-/* Whether a container's entry with DNAT is a DNS query or a datagram from the routing mesh. */
-static bool is_for_own_socket(const struct flush *f, const struct entry *e)
-{
-    uint32_t to = e->reply.src.len == 4 ? sw_ip4_number(e->reply.src) : 0;
-
-    return to == 0 || to >> 24 == IN_LOOPBACKNET ||
-           (to & table_mask(f->k->bridge_len)) == f->k->bridge_subnet;
-}
-
 static void flush_one(void *arg, struct nlmsghdr *h)
 {
     struct flush *f = arg;
@@ -207,7 +197,6 @@ static void flush_one(void *arg, struct nlmsghdr *h)
         return;
     e.status = ntohl(nla_get_u32(a[CTA_STATUS]));
     e.is_open = is_open(a[CTA_PROTOINFO]);
-    f->saw_vip = f->saw_vip || ((e.status & IPS_DST_NAT) != 0 && !is_for_own_socket(f, &e));
     f->no_dnat = f->no_dnat && (e.status & IPS_DST_NAT) == 0;
     backend = backend_of(f, &e);
     if (!(backend != NULL && handle_backend(f, &e, backend)) && !port_is_stale(f, &e))
@@ -289,7 +278,6 @@ static int flush_in(struct flush *f, int ns, struct sw_err *err)
 {
     struct sw_err ignored;
     struct nlk nl = { 0 };
-    bool shared = ns == f->k->home || ns == f->k->overlay; /* else @saw_vip needs all entries */
     long entries = 1;
     int r = ns_enter(ns, err);
 
@@ -301,7 +289,7 @@ static int flush_in(struct flush *f, int ns, struct sw_err *err)
     ns_leave(f->k->home);
     if (r < 0 || entries == 0)
         return r;
-    if (shared && f->n_ports == 0 && (size_t)entries > f->n_gone * FLUSH_WALK_ENTRIES)
+    if (f->n_ports == 0 && (size_t)entries > f->n_gone * FLUSH_WALK_ENTRIES)
         r = dump_backends(f, &nl, err);
     else
         r = dump_all(f, &nl, err);
@@ -353,31 +341,15 @@ static void flush_mesh(struct flush *f)
     *idle = f->no_dnat ? now : (struct kern_mesh_traffic){ 0 };
 }
 
-static bool flush_has_net(const struct kern_cont *c, const struct kern_net *net)
-{
-    for (size_t i = 0; i < c->n_ports; i++)
-        if (c->ports[i].net == net)
-            return true;
-    return false;
-}
-
-/* DNAT for a VIP happens in the overlay namespace. A container that an earlier version started is
- * visited too, until none of the connections that it translated itself is left. */
+/* DNAT for a VIP happens in the overlay namespace. */
 static void flush_clients(struct flush *f)
 {
     struct sw_err err = { 0 };
-    struct kern_cont *c;
 
     if (f->n_gone == 0 || f->net->users == 0)
         return;
-    for (size_t it = 0; (c = sw_map_next(&f->k->conts, &it)) != NULL;) {
-        f->saw_vip = false;
-        if (c->has_own_dnat && flush_has_net(c, f->net) && flush_in(f, c->ns, &err) == 0)
-            c->has_own_dnat = f->saw_vip || c->dirty;
-    }
     f->zone = vip_zone(f->net);
-    (void)flush_in(f, f->k->overlay, &err);
-    if (err.code < 0)
+    if (flush_in(f, f->k->overlay, &err) < 0)
         log_warn("cannot flush connections to removed endpoints network=%llu error=%s",
                  (unsigned long long)f->net->key, err.msg);
 }

@@ -89,18 +89,13 @@ int forwarding_prepare(struct kern *k, enum forwarding_family family, struct sw_
     return 0;
 }
 
-int forwarding_init(struct kern *k, const struct link_info *bridge, bool existed,
-                    struct sw_err *err)
+int forwarding_init(struct kern *k, const struct link_info *bridge, struct sw_err *err)
 {
     k->forwarding = (struct kern_forwarding){ 0 };
     if ((bridge->group & ~RECORD_FLAGS) == RECORD_BASE)
         k->forwarding.record = bridge->group & RECORD_FLAGS;
     else if (record_write(k, 0, err) < 0)
         return err->code;
-    else if (existed && sysctl_is_set(sysctl_of(FORWARDING_IP4)))
-        log_warn(
-            "an earlier version of swarmd may have enabled IP forwarding; it is not restricted "
-            "to container traffic until the machine restarts");
     return forwarding_prepare(k, FORWARDING_IP4, err);
 }
 

@@ -25,7 +25,7 @@
 
 #define INSIDE_LO          1
 #define INSIDE_RULE_MTU4   998
-#define INSIDE_RULE_RETURN 999 /* earlier versions used 1000 and 1001 */
+#define INSIDE_RULE_RETURN 999
 #define INSIDE_RULE_HTTPS  1002
 #define INSIDE_RULE_UDP6   32767 /* after the main table */
 
@@ -106,8 +106,8 @@ static void inside_return_routes(struct nlk *nl, const struct kern_port *p, bool
     local_route_add(nl, INSIDE_LO, sw_ip4(NET_PROXY_SOURCE), &own); /* see proxy.h */
 }
 
-/* Replaces the IPv4 return route by one with @mtu. It has its own table, because after a downgrade
- * swarmd overwrites the other route and leaves the interface's MTU as it is. */
+/* Replaces the IPv4 return route by one with @mtu. It has its own table and rule, as in the containers
+ * that the previous release starts. */
 static void inside_return_mtu4(struct nlk *nl, const struct kern_port *p, uint32_t mtu)
 {
     const struct sw_ip gateway = sw_ip4(RULES_RETURN_GATEWAY);
@@ -124,8 +124,8 @@ static void inside_return_mtu4(struct nlk *nl, const struct kern_port *p, uint32
     policy_rule_add(nl, &rule);
 }
 
-/* The mesh sends IPv6 clients to every task, including one whose interface @l an earlier version
- * created with too small an MTU. */
+/* The mesh sends IPv6 clients to every task, including one whose interface @l was created while
+ * the network had no IPv6, with too small an MTU. */
 static int inside_raise_mtu(struct kern *k, struct nlk *nl, const struct kern_port *p,
                             struct link_info *l, struct sw_err *err)
 {

@@ -101,7 +101,7 @@ static bool has_egress(const struct kern *k, const struct kern_cont *c)
 
     if (!k->ip6_on_node || mtu < IP6_MTU_MIN || kern_gateway_port(c) != NULL)
         return false;
-    if (c->egress_ip6 == NET_IP6_DISABLED && !is_enabled(c->egress_name))
+    if (c->egress_ip6 == NET_IP6_DISABLED)
         return false;
     for (size_t i = 0; i < c->n_ports; i++) {
         const struct table *t = c->ports[i].net->t;
@@ -119,8 +119,7 @@ static int choose_port(const struct kern *k, struct kern_port *p, const struct n
 
     if (!kern_net_has_ip6(p->net))
         return 0;
-    /* An earlier version enabled IPv6 regardless, and an adopted interface keeps its address. */
-    if (p->ip6 == NET_IP6_DISABLED && !is_enabled(p->inner_name)) {
+    if (p->ip6 == NET_IP6_DISABLED) {
         p->addr6 = (struct sw_ip){ 0 };
         return p->addr != 0 ? 0
                             : sw_err_set(err, SW_E_INVALID,

@@ -309,8 +309,6 @@ static int kern_apply_deltas(struct kern *k, struct inside_delta *d, size_t n, s
         kern_note(k, mesh_rules(k, NULL, NULL, &one), &one, &first, err);
     else if (!k->node_hold && mesh != NULL)
         kern_note(k, mesh_rules(k, mesh->old, mesh->new, &one), &one, &first, err);
-    if (anew && k->mesh_rules.adopted_addr != 0)
-        kern_note(k, kern_routing_check(k, &one), &one, &first, err);
     if (local_rules6(k, &one) < 0 && kern_needs_ip6(d, n))
         kern_note(k, one.code, &one, &first, err);
     kern_note(k, failclosed_update(k, &one), &one, &first, err);
@@ -549,8 +547,7 @@ int kern_repair(struct kern *k, struct sw_err *err)
             kern_apply_links(k, n, NULL, n->t, &first, err);
     }
     kern_note(k, kern_apply_deltas(k, NULL, 0, &one), &one, &first, err);
-    /* This removes the VIP rules of an earlier version from adopted containers. */
-    if (!k->node_hold && !vip_is_pending(k))
+    if (!k->node_hold)
         kern_note(k, inside_repair(k, &one), &one, &first, err);
     kern_note(k, repair_container_rules(k, &one), &one, &first, err);
     return first;

@@ -113,12 +113,9 @@ struct kern_cont {
     bool is_task;
     bool router; /* net_attach.router, or set by kern_let_route() */
     struct net_result result;
-    bool dirty;       /* rules to be built from nothing */
-    bool has_filters; /* failclosed.c has attached the tc filters to its egress link */
-    bool attached;    /* kern_attach() has succeeded, so the published ports are its own */
-    bool has_table;   /* "swarm" may exist in its namespace */
-    bool
-        has_own_dnat; /* adopted: an earlier version may have left connections to VIPs in its conntrack */
+    bool dirty;     /* rules to be built from nothing */
+    bool attached;  /* kern_attach() has succeeded, so the published ports are its own */
+    bool has_table; /* "swarm" may exist in its namespace */
 };
 
 /* swarmd's nftables tables in the node's namespace. */
@@ -152,9 +149,6 @@ struct kern_mesh_rules { /* mesh.c */
     bool isolation_installed;    /* false: rebuild the table swarm_mesh */
     char uplink[NET_IFNAME_MAX]; /* what that table was made for */
     uint32_t own_addr;
-    /* The address of a gateway link that an earlier version made, or 0. New connections use SNAT to
-     * it instead of masquerading, so that ingress_route_delete_old_address() cannot end them. */
-    uint32_t adopted_addr;
 };
 
 struct kern_mesh_traffic { /* flush.c: how much the ingress network's gateway link has sent */

@@ -49,8 +49,8 @@ void overlay_cut(struct kern *k, const struct table *t);
 void overlay_delete(struct kern *k, struct kern_net *n);
 uint32_t overlay_bridge_addr(const struct table *t); /* the bridge's MAC is derived from it */
 /** overlay_ingress_mtu4() - the MTU in bytes of the IPv4 routes on the ingress network @t; 0: that of
- * its links. Earlier versions did not raise the links' MTU for IPv6 if the data path is IPv4, and
- * their nodes drop larger frames without an ICMP error. */
+ * its links. If the links' MTU was raised for IPv6, this keeps swarm-netd from having to split
+ * IPv4 packets. */
 uint32_t overlay_ingress_mtu4(const struct kern *k, const struct table *t);
 /** overlay_bridge() - create or find the bridge n->bridge and set its MTU to n->mtu. */
 int overlay_bridge(struct kern *k, struct kern_net *n, const struct table *t, struct sw_err *err);
@@ -104,7 +104,6 @@ void mesh_redirect_free(struct mesh_redirect *m); /* leaves the filters in place
 /** vip_update() - apply the @n changes in @d to the VIPs, and add the networks that have no rules
  * yet. After a failure everything is rebuilt by the next call. */
 int vip_update(struct kern *k, const struct inside_delta *d, size_t n, struct sw_err *err);
-bool vip_is_pending(const struct kern *k); /* whether a network still lacks its rules */
 void vip_remove_network(struct kern *k, struct kern_net *n); /* call before its bridge is deleted */
 /** vip_delete_routing() - delete the routing rules of the bridge with the interface index @bridge,
  * if it has any. Its routes are deleted with it. A failure is logged. */
@@ -176,10 +175,8 @@ void egress_ports_text(struct sw_buf *b, const struct kern_cont *c, bool add);
 /* forwarding.c; the thread is in the node's namespace. Functions that return int return 0 or
  * -errno. */
 enum forwarding_family { FORWARDING_IP4 = 1, FORWARDING_IP6 = 2 };
-/** forwarding_init() - read the record on the node's @bridge, then prepare IPv4. @existed: an
- * earlier swarmd created the bridge. */
-int forwarding_init(struct kern *k, const struct link_info *bridge, bool existed,
-                    struct sw_err *err);
+/** forwarding_init() - read the record on the node's @bridge, then prepare IPv4. */
+int forwarding_init(struct kern *k, const struct link_info *bridge, struct sw_err *err);
 /** forwarding_prepare() - containers need forwarding; call before the rules of @family are
  * built. */
 int forwarding_prepare(struct kern *k, enum forwarding_family family, struct sw_err *err);

@@ -25,16 +25,10 @@ static bool mesh_has_ip6(const struct kern *k)
 static int leg_routes(struct kern *k, const struct table *t, struct sw_err *err)
 {
     struct link_info l;
-    bool old;
     int r = link_get(&k->node, KERN_LEG_NAME, &l, err);
 
     if (r != 0)
         return r < 0 ? r : sw_err_set(err, -EIO, KERN_LEG_NAME " vanished");
-    old = ingress_route_has_old_address(&k->node, l.index);
-    if (old && k->mesh_rules.adopted_addr == 0) {
-        k->mesh_rules.adopted_addr = t->own_addr;
-        k->node_dirty = true;
-    }
     if (!(l.flags & IFF_UP))
         link_up(&k->node, l.index);
     ingress_route_add(&k->node, l.index, t, overlay_ingress_mtu4(k, t));
@@ -42,10 +36,7 @@ static int leg_routes(struct kern *k, const struct table *t, struct sw_err *err)
     r = nlk_commit(&k->node, err);
     if (r == 0)
         r = ingress_rules_update(&k->node, KERN_LEG_NAME, true, err);
-    if (r < 0 || (old && k->node_dirty))
-        return r; /* the rules of the earlier version set no mark and need its routes */
-    r = ingress_route_withdraw(&k->node, l.index, t, old, err);
-    return r == 0 && old ? ingress_route_delete_old_address(&k->node, l.index, t, err) : r;
+    return r < 0 ? r : ingress_route_withdraw(&k->node, l.index, t, err);
 }
 
 int kern_routing_check(struct kern *k, struct sw_err *err)
@@ -191,8 +182,6 @@ void mesh_leg_delete(struct kern *k, struct kern_net *n)
         r = ingress_rules_update(&k->node, KERN_LEG_NAME, false, &err);
     if (r < 0)
         log_warn("ingress leg not removed error=%s", err.msg);
-    k->node_dirty = k->node_dirty || k->mesh_rules.adopted_addr != 0;
-    k->mesh_rules.adopted_addr = 0;
     n->has_leg = false;
 }
 
@@ -224,7 +213,6 @@ static void mesh_everything(struct kern *k, struct sw_buf *b)
     SW_CLEANUP(table_free_ptr) struct table *mesh = NULL;
     struct rules_node base = { .egress = KERN_EGRESS_PREFIX,
                                .leg = KERN_LEG_NAME,
-                               .leg_snat = k->mesh_rules.adopted_addr,
                                .bridge_subnet = k->bridge_subnet,
                                .bridge_len = k->bridge_len,
                                .default_bridge = egress_default_bridge_range(k),

@@ -74,8 +74,7 @@ static void found_link(void *arg, const struct link_info *l)
     }
 }
 
-/* Whether the container is exempt from the anti-spoofing check of IP addresses. A container started
- * by a version without anti-spoofing is exempt too, because its privileges were not recorded. */
+/* Whether the container is exempt from the anti-spoofing check of IP addresses. */
 static bool was_router(struct kern *k, const struct kern_cont *c)
 {
     char name[NET_IFNAME_MAX];

@@ -93,10 +93,8 @@ static size_t probe_containers(struct kern *k, const struct kern_net *n, const s
     const struct kern_cont *c;
     uint64_t addr;
 
-    for (size_t it = 0; n->t->ingress && sw_map_next_key(addrs, &it, &addr) != NULL;) {
+    for (size_t it = 0; n->t->ingress && sw_map_next_key(addrs, &it, &addr) != NULL;)
         sw_map_set(&s.by_mark, rules_mark((uint32_t)addr), (void *)(uintptr_t)addr);
-        sw_map_set(&s.by_mark, rules_old_mark(n->t, (uint32_t)addr), (void *)(uintptr_t)addr);
-    }
     for (size_t it = 0; (c = sw_map_next(&k->conts, &it)) != NULL;) {
         for (s.port = c->ports; s.port < c->ports + c->n_ports; s.port++) {
             if (s.port->net == n)

@@ -229,16 +229,6 @@ int vip_update(struct kern *k, const struct inside_delta *d, size_t n_d, struct 
     return r < 0 ? sw_err_wrap(err, "rules of service VIPs") : 0;
 }
 
-bool vip_is_pending(const struct kern *k)
-{
-    const struct kern_net *n;
-
-    for (size_t it = 0; !k->vips.installed && (n = sw_map_next(&k->nets, &it)) != NULL;)
-        if (has_vips(n))
-            return true;
-    return false;
-}
-
 void vip_remove_network(struct kern *k, struct kern_net *n)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;

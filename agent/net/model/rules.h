@@ -49,8 +49,6 @@ void rules_hold_egress(struct sw_buf *b, const char *ifname, bool ip6);
 /** rules_mark() - the mark of a task's TCP socket whose connection came through the node with the
  * ingress address @node_addr. Nodes in subnets that differ only in the first byte may share one. */
 uint32_t rules_mark(uint32_t node_addr);
-/** rules_old_mark() - likewise, if it was accepted under the rules of an earlier version. */
-uint32_t rules_old_mark(const struct table *t, uint32_t node_addr);
 
 /* A task's addresses of one family. */
 struct rules_return_addrs {
@@ -114,7 +112,6 @@ struct rules_node {
     struct sw_prefix default_bridge; /* the default bridge network: traffic within it is allowed */
     bool drop_link_local;            /* see struct net_options */
     bool drop_iscsi;                 /* to link-local addresses */
-    uint32_t leg_snat;               /* SNAT to this address on @leg; 0: masquerade */
     bool forward_drop;               /* forward container traffic only */
     bool https_proxy;                /* rules_https_link() follows */
     const char *leg_input; /* a prefix that accepts connections from @leg after DNAT, or NULL */

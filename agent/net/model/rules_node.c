@@ -179,7 +179,6 @@ static void node_sources(struct sw_buf *b, const struct rules_node *n)
     struct sw_ip_text net = sw_ip4_text(n->bridge_subnet);
     struct sw_ip_text default_bridge = sw_prefix_text(n->default_bridge);
     char leg[NET_IFNAME_MAX + 2], egress[NET_IFNAME_MAX + 3], snat[64];
-    char leg_snat[64] = "masquerade";
 
     (void)snprintf(leg, sizeof(leg), "\"%s\"", n->leg);
     (void)snprintf(egress, sizeof(egress), "\"%s*\"", n->egress);
@@ -188,9 +187,7 @@ static void node_sources(struct sw_buf *b, const struct rules_node *n)
         sw_buf_printf(b, "add set " T "%s { type ipv4_addr ; flags interval ; }\n", own_sets[i]);
     sw_buf_printf(b, "add element " T "own { 127.0.0.0/8, %s/%u }\n", net.s, n->bridge_len);
     rules_route_base(b, n->leg);
-    if (n->leg_snat != 0)
-        (void)snprintf(leg_snat, sizeof(leg_snat), "snat to %s", sw_ip4_text(n->leg_snat).s);
-    snat_own_sources(b, leg, "", leg_snat);
+    snat_own_sources(b, leg, "", "masquerade");
     snat_own_sources(b, egress, "ct status dnat ", snat);
     sw_buf_printf(b, "add rule " T "nat_post oifname %s ip saddr %s ip daddr %s accept\n", egress,
                   default_bridge.s, default_bridge.s);

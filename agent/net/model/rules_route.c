@@ -3,9 +3,8 @@
  *
  * The mark must be set before DNAT, because the kernel routes a local packet again as part of DNAT.
  * The first packet of a connection is marked while it passes the balancer. Later ones are recognized
- * by their DNAT to an ingress subnet, which also covers the connections of an earlier version. If
- * anything but the balancer chose such a destination, the same bit in the connection mark exempts
- * the connection. */
+ * by their DNAT to an ingress subnet. If anything but the balancer chose such a destination, the same
+ * bit in the connection mark exempts the connection. */
 #include "agent/net/model/rules.h"
 
 #define T "ip swarm "

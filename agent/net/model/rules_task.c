@@ -20,20 +20,9 @@
 #define R "inet swarm_return "
 #define Z "inet swarm_zones "
 
-/* Earlier versions had a mark with this prefix, a routing rule and a route for each node. A TCP
- * socket that they accepted still has such a mark, and its rule and route stay in place. */
-#define OLD_MARK 0x53000000u
-
 uint32_t rules_mark(uint32_t node_addr)
 {
     return RULES_RETURN_MARK | (node_addr & ~RULES_RETURN_MASK);
-}
-
-uint32_t rules_old_mark(const struct table *t, uint32_t node_addr)
-{
-    struct table_subnet s = table_subnet_of(t, node_addr);
-
-    return OLD_MARK | ((s.offset + (node_addr & ~table_mask(s.len))) & ~RULES_RETURN_MASK);
 }
 
 void rules_resolver(struct sw_buf *b, uint16_t udp, uint16_t tcp)
@@ -140,7 +129,6 @@ static void return_marks(struct sw_buf *b, const char *ip, const char *ifname, s
                   ip);
     sw_buf_printf(b, "add rule %s swarm ret_pre iifname != \"%s\" accept\n", ip, ifname);
     sw_buf_printf(b, "add rule %s swarm ret_pre ct state new ct mark set meta mark\n", ip);
-    /* This also replaces the connection marks of an earlier version. */
     sw_buf_printf(b,
                   "add rule %s swarm ret_pre meta l4proto { udp, sctp } ct direction original "
                   "ct mark set meta mark\n",
@@ -150,8 +138,8 @@ static void return_marks(struct sw_buf *b, const char *ip, const char *ifname, s
                   "add rule %s swarm ret_pre meta mark set @ll,72,32 >> 8 "
                   "meta mark set meta mark | 0x%x\n",
                   ip, RULES_RETURN_MARK);
-    sw_buf_printf(b, "add rule %s swarm ret_out meta mark & 0x%x == { 0x%x, 0x%x } accept\n", ip,
-                  RULES_RETURN_MASK, RULES_RETURN_MARK, OLD_MARK);
+    sw_buf_printf(b, "add rule %s swarm ret_out meta mark & 0x%x == 0x%x accept\n", ip,
+                  RULES_RETURN_MASK, RULES_RETURN_MARK);
     sw_buf_printf(b,
                   "add rule %s swarm ret_out ct direction reply ct original %s daddr %s "
                   "meta mark set 0x%x\n",

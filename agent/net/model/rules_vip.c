@@ -20,7 +20,7 @@
  *
  * Rejected alternatives:
  *
- * - DNAT in each container, as in earlier versions. Every change must visit every container, and
+ * - DNAT in each container. Every change must visit every container, and
  *   a new container needs all services.
  * - br_netfilter. It tracks all bridged traffic, and loading the module changes the filtering on
  *   the host's own bridges.

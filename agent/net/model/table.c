@@ -28,7 +28,7 @@ struct table_subnet table_subnet_of(const struct table *t, uint32_t addr)
     for (size_t i = 0; i < t->n_more; i++)
         if ((addr & table_mask(t->more[i].len)) == t->more[i].base)
             return t->more[i];
-    return (struct table_subnet){ t->subnet, t->subnet_len, 0 };
+    return (struct table_subnet){ t->subnet, t->subnet_len };
 }
 
 struct sw_ip table_ip6(const struct table *t, uint32_t addr)
@@ -56,13 +56,10 @@ static int table_check_more(const Swarm__V1__NetworkTable *t, struct sw_err *err
 
 static void table_fill_more(struct table *t, const Swarm__V1__NetworkTable *src)
 {
-    uint32_t offset = ~table_mask(t->subnet_len) + 1;
-
     for (t->n_more = 0; t->n_more < src->n_more_subnets; t->n_more++) {
         const Swarm__V1__Subnet *s = src->more_subnets[t->n_more];
 
-        t->more[t->n_more] = (struct table_subnet){ s->addr, (uint8_t)s->len, offset };
-        offset += ~table_mask((uint8_t)s->len) + 1;
+        t->more[t->n_more] = (struct table_subnet){ s->addr, (uint8_t)s->len };
     }
 }
 

@@ -86,7 +86,6 @@ struct table_local {
 struct table_subnet {
     uint32_t base;
     uint8_t len;
-    uint32_t offset; /* the number of addresses in the network's earlier subnets */
 };
 
 struct table {

@@ -303,21 +303,6 @@ int netd_keyring_change_peers(struct netd_keyring *k, const Swarm__V1__NetdChang
     return r;
 }
 
-int netd_keyring_set_peers(struct netd_keyring *k, const Swarm__V1__NetdSetPeers *m, int64_t now_ms,
-                           struct sw_err *err)
-{
-    Swarm__V1__NetdChangePeers change = SWARM__V1__NETD_CHANGE_PEERS__INIT;
-    Swarm__V1__DataPlaneKeysDiff diff;
-
-    change.node = m->node;
-    change.node_id = m->node_id;
-    if (m->keys != NULL) {
-        diff = keys_as_diff(m->keys);
-        change.diff = &diff;
-    }
-    return netd_keyring_change_peers(k, &change, now_ms, err);
-}
-
 /* ------------------------------------------------------------------------ liveness, statistics */
 
 static enum liveness_change peer_liveness(struct peer *p, unsigned interval, int64_t now_ms,

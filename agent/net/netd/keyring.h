@@ -58,7 +58,7 @@ void netd_keyring_free(struct netd_keyring *k);
 int netd_keyring_make(struct netd_keyring *k, uint64_t epoch, uint8_t start_key[SW_KEY_BYTES],
                       struct sw_err *err);
 /** netd_keyring_name() - what log messages call the peer with the key @node: its hostname, or its
- * address if the leader runs an earlier version; "unknown" if there is no such peer. Borrowed until
+ * address if it has none; "unknown" if there is no such peer. Borrowed until
  * the peers change. */
 const char *netd_keyring_name(const struct netd_keyring *k, uint64_t node);
 /** netd_keyring_epochs() - every private key, ascending. Return: how many. */
@@ -66,22 +66,15 @@ size_t netd_keyring_epochs(const struct netd_keyring *k,
                            struct netd_epoch_key out[NETD_EPOCHS_MAX]);
 
 /**
- * netd_keyring_set_peers() - take the managers' word on peers and epochs
+ * netd_keyring_change_peers() - apply a difference of the peers and epochs, or a piece of a complete
+ * copy
  * @m: borrowed for the call
- *
- * Return: 0; SW_E_INVALID when malformed, nothing has changed then; -ENOMEM: some peers may be
- * without keys, say it again.
- */
-int netd_keyring_set_peers(struct netd_keyring *k, const Swarm__V1__NetdSetPeers *m, int64_t now_ms,
-                           struct sw_err *err);
-/**
- * netd_keyring_change_peers() - like netd_keyring_set_peers(), for a difference or for a piece of a
- * complete copy
  *
  * Only the first piece of a complete copy may have epochs. The peers of each piece take effect at
  * once, and the last piece removes those that the copy did not list.
  *
- * Return: also SW_E_CONFLICT if there has been no complete copy for this identity.
+ * Return: 0; SW_E_INVALID if it is malformed, and SW_E_CONFLICT if there has been no complete copy for
+ * this identity: nothing has changed then; -ENOMEM: some peers may be without keys, send it again.
  */
 int netd_keyring_change_peers(struct netd_keyring *k, const Swarm__V1__NetdChangePeers *m,
                               int64_t now_ms, struct sw_err *err);

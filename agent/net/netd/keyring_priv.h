@@ -29,7 +29,7 @@ struct pair { /* secret: from sw_secret_alloc() */
     struct vtep_echo echo;
     unsigned n_rx;
     struct vtep_rx_sa *rx[VTEP_WORKERS];
-    struct vtep_rx_sa *rx_control; /* NULL: the peer does not have NETD_SUITE_PATHS */
+    struct vtep_rx_sa *rx_control; /* NULL if its allocation has failed */
     unsigned n_tx;
     struct vtep_tx_sa tx[]; /* one per own worker, then one for the control thread */
 };
@@ -97,12 +97,6 @@ struct netd_keyring {
     struct sw_list busy;              /* peers that are being probed */
     struct vtep_map peer_map, rx_map; /* as in struct vtep_table */
 };
-
-/** netd_peer_is_probed() - whether path messages can be exchanged with @p. */
-static inline bool netd_peer_is_probed(const struct peer *p)
-{
-    return p->send != NULL && p->send->rx_control != NULL;
-}
 
 /** netd_peer_reset_path() - forget what probes have found, and send to @advertised. */
 void netd_peer_reset_path(struct peer *p, struct path_addr advertised);

@@ -2,8 +2,8 @@
  * liveness.h - detects unreachable peers by their missing heartbeats. Does no I/O.
  *
  * swarm-netd sends each peer one heartbeat per second, or fewer if there are many peers. A peer is
- * declared silent only if a heartbeat was received from it before. Older versions send none, and a
- * peer behind a firewall that blocks them was never reachable. */
+ * declared silent only if a heartbeat was received from it before. A peer behind
+ * a firewall that blocks them was never reachable. */
 #ifndef SWARM_AGENT_NET_NETD_LIVENESS_H
 #define SWARM_AGENT_NET_NETD_LIVENESS_H
 

@@ -83,17 +83,16 @@ static struct vtep_rx_sa *rx_new(struct pair *pair, struct peer *p, const struct
 }
 
 /* A peer's workers are as many as it said; paths once made stay. */
-static int pair_add_rx(struct pair *pair, struct peer *p, const struct epoch *e, unsigned n,
-                       bool control)
+static int pair_add_rx(struct pair *pair, struct peer *p, const struct epoch *e, unsigned n)
 {
     for (; pair->n_rx < n; pair->n_rx++) {
         pair->rx[pair->n_rx] = rx_new(pair, p, e, pair->n_rx);
         if (pair->rx[pair->n_rx] == NULL)
             return -ENOMEM;
     }
-    if (control && pair->rx_control == NULL)
+    if (pair->rx_control == NULL)
         pair->rx_control = rx_new(pair, p, e, VTEP_CONTROL);
-    return control && pair->rx_control == NULL ? -ENOMEM : 0;
+    return pair->rx_control == NULL ? -ENOMEM : 0;
 }
 
 static struct pair *pair_find(const struct peer *p, const struct pair *want)
@@ -235,8 +234,7 @@ static int key_use(struct netd_keyring *k, struct peer *p, const Swarm__V1__Data
     if (pair == NULL)
         return r;
     pair->live = true;
-    r = pair_add_rx(pair, p, e, SW_MIN(SW_MAX(d->workers, 1u), VTEP_WORKERS),
-                    (key->suites & NETD_SUITE_PATHS) != 0);
+    r = pair_add_rx(pair, p, e, SW_MIN(SW_MAX(d->workers, 1u), VTEP_WORKERS));
     if (key->epoch <= k->send_epoch && (p->send == NULL || p->send->epoch < key->epoch))
         p->send = pair;
     return r;
@@ -286,8 +284,7 @@ int netd_peer_update(struct netd_keyring *k, struct peer *p, const Swarm__V1__Da
             text = "its key is unusable";
     }
     p->ready = d->ready;
-    if (!path_addr_equal(addr, path_advertised(&p->path)) ||
-        (p->send != NULL && !netd_peer_is_probed(p)))
+    if (!path_addr_equal(addr, path_advertised(&p->path)))
         netd_peer_reset_path(p, addr);
     if (addr.ip.len == 0) {
         p->send = NULL;

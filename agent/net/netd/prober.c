@@ -1,9 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * prober.c - see prober.h.
  *
- * Probes have their own security associations. Peers whose signed start key lacks
- * NETD_SUITE_PATHS are not probed. They get only frames and heartbeats, at their advertised
- * address.
+ * Probes have their own security associations.
  *
  * An idle peer on a plain route is probed once; with more than 255 peers, only if its first
  * heartbeat has not arrived by its turn. Each second at most 256 checks or searches begin for
@@ -68,7 +66,7 @@ static struct peer *probed_peer(const struct netd_prober *pr, uint64_t node)
 {
     struct peer *p = sw_map_get(&pr->keys->by_node, node);
 
-    return p != NULL && netd_peer_is_probed(p) ? p : NULL;
+    return p != NULL && p->send != NULL ? p : NULL;
 }
 
 static unsigned udp_overhead(struct sw_ip ip)
@@ -358,9 +356,9 @@ void netd_prober_tick(struct netd_prober *pr, int64_t now_us, struct sw_ip own, 
         struct path_traffic t = traffic_of(p, interval, now_ms);
 
         p->probing.unreachable =
-            netd_peer_is_probed(p) && path->state == PATH_DOWN &&
+            p->send != NULL && path->state == PATH_DOWN &&
             (p->probing.unreachable || !t.heard || now_ms - path->failed_ms >= ONE_WAY_SILENT_MS);
-        if (!netd_peer_is_probed(p)) {
+        if (p->send == NULL) {
             summary->reachable += p->present && p->ready && !t.overdue;
             nat.contradicted = nat.contradicted || (p->present && !t.overdue);
             continue;
@@ -409,7 +407,7 @@ void netd_prober_ping(struct netd_prober *pr, int64_t now_us, const Swarm__V1__P
 
     pr->env.now_us = now_us;
     for (size_t i = 0; i < n && i < NETD_PING_PEERS; i++) {
-        if (!netd_peer_is_probed(peers[i]))
+        if (peers[i]->send == NULL)
             continue;
         path_ping(&peers[i]->path, &pr->env);
         apply(pr, peers[i]);
@@ -425,8 +423,6 @@ static Swarm__V1__PeerPath__Kind kind_of(const struct peer *p)
 {
     if (p->send == NULL)
         return SWARM__V1__PEER_PATH__KIND__NO_KEY;
-    if (!netd_peer_is_probed(p))
-        return SWARM__V1__PEER_PATH__KIND__NOT_PROBED;
     if (p->path.state == PATH_UNKNOWN)
         return SWARM__V1__PEER_PATH__KIND__UNKNOWN;
     if (p->path.state != PATH_UP)

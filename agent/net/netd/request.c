@@ -23,8 +23,6 @@ void netd_request_free(Swarm__V1__NetdRequest *m)
 {
     const Swarm__V1__DataPlaneKeys *k = NULL;
 
-    if (m->what_case == SWARM__V1__NETD_REQUEST__WHAT_SET_PEERS)
-        k = m->set_peers->keys;
     if (m->what_case == SWARM__V1__NETD_REQUEST__WHAT_CHANGE_PEERS && m->change_peers->diff != NULL)
         k = m->change_peers->diff->settings;
     for (size_t i = 0; k != NULL && i < k->n_epochs; i++)
@@ -177,13 +175,6 @@ static int do_stats(struct netd_control *c, struct netd_answer *a, struct sw_err
     return 0;
 }
 
-static int do_set_peers(struct netd_control *c, const Swarm__V1__NetdSetPeers *m,
-                        struct sw_err *err)
-{
-    c->dirty = true;
-    return netd_keyring_set_peers(c->keys, m, sw_mono_ns() / SW_NS_PER_MS, err);
-}
-
 static int do_get_paths(struct netd_control *c, const Swarm__V1__PathsRequest *m,
                         struct netd_answer *a, struct sw_err *err)
 {
@@ -210,7 +201,7 @@ static int do_plain(struct netd_control *c, const Swarm__V1__NetdRequest *m, str
         c->dirty = true;
         return netd_networks_set_table(c->networks, m->set_table, err);
     case SWARM__V1__NETD_REQUEST__WHAT_SET_PEERS:
-        return do_set_peers(c, m->set_peers, err);
+        return sw_err_set(err, SW_E_UNSUPPORTED, "swarm-netd takes the peers as differences");
     case SWARM__V1__NETD_REQUEST__WHAT_NEW_EPOCH:
         return do_new_epoch(c, m->new_epoch, a, err);
     case SWARM__V1__NETD_REQUEST__WHAT_DNS_DETACH:

@@ -64,8 +64,8 @@ static ssize_t send_msg(int fd, const struct msghdr *m)
 
 /* Allow or forbid IP fragmentation. It is allowed for packets that exceed the path MTU, which
  * happens after the node's MTU was lowered or a router reported a smaller one, until probes have
- * found the new limit. Peers of an earlier version are not probed. Dropping the packets would let
- * small replies through and lose all large ones. */
+ * found the new limit. Dropping the packets would let small replies through
+ * and lose all large ones. */
 static void allow_fragmentation(int fd, const struct msghdr *to, bool yes)
 {
     const struct sockaddr *sa = to->msg_name;

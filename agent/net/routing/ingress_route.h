@@ -20,20 +20,8 @@
  * @mtu is that of the routes, in bytes; 0: that of the link. */
 void ingress_route_add(struct nlk *nl, int index, const struct table *t, uint32_t mtu);
 
-/** ingress_route_withdraw() - delete the address of link @index from the table "local". With @old,
- * also delete the routes of an earlier version; nftables must then mark packets already. */
-int ingress_route_withdraw(struct nlk *nl, int index, const struct table *t, bool old,
-                           struct sw_err *err);
-
-/** ingress_route_has_old_address() - whether link @index has an address with the prefix length of
- * its subnet, as earlier versions assigned it. False if the query fails. */
-bool ingress_route_has_old_address(struct nlk *nl, int index);
-
-/** ingress_route_delete_old_address() - delete that address, so that an earlier version gets its
- * routes back by adding it again. Does nothing while a TCP connection is SNATed to it, because the
- * kernel deletes masqueraded connections together with their address. */
-int ingress_route_delete_old_address(struct nlk *nl, int index, const struct table *t,
-                                     struct sw_err *err);
+/** ingress_route_withdraw() - delete the address of link @index from the table "local". */
+int ingress_route_withdraw(struct nlk *nl, int index, const struct table *t, struct sw_err *err);
 
 /** ingress_rules_update() - make the routing rules for the gateway link @link precede the host's own
  * rules, or delete them if @wanted is false. Changes nothing if they are already right. */

@@ -4,7 +4,7 @@
  * A node with many peers wants long intervals, and its peers may have few. The longer of the two
  * intervals is used in both directions. The plaintext of a heartbeat begins with two big-endian
  * 16-bit numbers of seconds: the time within which the next one follows, and the interval that the
- * sender wants. Earlier versions send zeros and ignore both. The cookies of echo.h follow. */
+ * sender wants. The cookies of echo.h follow. */
 #ifndef SWARM_AGENT_NET_NETD_PACKET_BEAT_H
 #define SWARM_AGENT_NET_NETD_PACKET_BEAT_H
 

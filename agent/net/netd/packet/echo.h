@@ -17,7 +17,7 @@
 
 #include "common/crypto/keys.h"
 
-#define VTEP_ECHO_BYTES 16u /* the cookie and the echo, u64 LE; earlier versions send zeros */
+#define VTEP_ECHO_BYTES 16u /* the cookie and the echo, u64 LE */
 
 struct vtep_echo { /* secret; one for each pair of start keys */
     uint8_t key[SW_KEY_BYTES];

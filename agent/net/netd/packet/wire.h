@@ -23,8 +23,6 @@
  * A packet to relay holds the key of a node (u64 LE) and a complete packet for that node, which the
  * relay cannot open and sends on unchanged.
  *
- * Path messages, fragments and packets to relay are sent only to peers with NETD_SUITE_PATHS.
- *
  * Bytes 0 to 15 are authenticated with the rest; nonce = salt of the key schedule, counter.
  * On 1500 bytes of IPv4: 20 + 8 + 16 + 8 + 14 + 16 = 82, hence an inner MTU of 1418. */
 #ifndef SWARM_AGENT_NET_NETD_PACKET_WIRE_H

@@ -21,6 +21,7 @@
 
 #include "agent/net/netlink/ns.h"
 #include "common/log/log.h"
+#include "proto/network_diff.h"
 
 #define MESSAGE_MAX 65536
 #define KEYS_MAX    16
@@ -176,9 +177,10 @@ static void do_keys(void)
 {
     Swarm__V1__DataPlaneKeys *k =
         swarm__v1__data_plane_keys__unpack(NULL, self.in.len, self.in.data);
+    Swarm__V1__DataPlaneKeysDiff diff = keys_as_diff(k);
     struct sw_err err = { 0 };
 
-    net_apply_keys(self.net, k, &err);
+    net_apply_keys_diff(self.net, &diff, &err);
     swarm__v1__data_plane_keys__free_unpacked(k, NULL);
     answer_err(&err);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * test_journal.c - saved tables after crashes, damage and changes by earlier versions. */
+ * test_journal.c - saved tables after crashes and damage. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -23,7 +23,7 @@ static struct {
     struct sw_err err;
 } f;
 
-/* Write the snapshot as earlier versions do, which know nothing of the journal. */
+/* Write the snapshot and keep the journal, as a crash does. */
 static void write_only_snapshot(void)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
@@ -139,7 +139,7 @@ static void zeros_after_the_last_record_are_ignored(void **state)
     expect_loaded(f.table.whole);
 }
 
-static void snapshot_of_an_earlier_version_opens_and_outdates_the_journal(void **state)
+static void new_snapshot_outdates_the_journal(void **state)
 {
     uint64_t version = f.table.whole->version;
 
@@ -151,19 +151,6 @@ static void snapshot_of_an_earlier_version_opens_and_outdates_the_journal(void *
     f.table.whole->version = version; /* so that only the checksum tells the snapshots apart */
     write_only_snapshot();
     expect_loaded(f.table.whole);
-}
-
-static void compacted_snapshot_is_the_whole_table(void **state)
-{
-    SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
-
-    (void)state;
-    for (unsigned i = 0; i < RECORDS; i++)
-        append_change(1);
-    assert_int_equal(table_journal_compact(f.dir, RANDOM_KEY, &f.err), 0);
-    assert_int_equal(size_of(f.journal), 0);
-    assert_int_equal(sw_file_read(f.snapshot, 1 << 20, &b, &f.err), 0);
-    expect_bytes(&b, f.table.whole);
 }
 
 static void long_journal_is_compacted(void **state)
@@ -197,8 +184,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         T(journal_damaged_or_cut_at_any_byte_gives_the_records_before_it),
         T(zeros_after_the_last_record_are_ignored),
-        T(snapshot_of_an_earlier_version_opens_and_outdates_the_journal),
-        T(compacted_snapshot_is_the_whole_table),
+        T(new_snapshot_outdates_the_journal),
         T(long_journal_is_compacted),
         T(damaged_snapshot_is_refused),
     };

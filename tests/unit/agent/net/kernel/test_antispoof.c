@@ -58,28 +58,7 @@ static void rebuild_removes_the_elements_of_deleted_ports(void **state)
     assert_false(first_can_send_from(f, SECOND_ADDR));
 }
 
-static void container_of_an_earlier_version_keeps_its_second_address(void **state)
-{
-    struct fixture *f = *state;
-    struct net_attachment at = { .network = NET, .addr = ADDR(0) };
-    struct net_attach a = { .container_id = "c0", .attachments = &at, .n_attachments = 1 };
-    struct kern_spec s = { .a = &a, .adopt = true };
-    struct kern_cont *c = NULL;
-    struct kern *k;
-
-    network(f)->antispoof.unsupported = true; /* creates ports without rules, as that version did */
-    two_containers(f);
-    lab_kern_stop(&f->lab, 0);
-    lab_kern_start(&f->lab, 0);
-    k = network(f);
-    s.ns = dup(f->c[0]);
-    assert_int_equal(kern_attach(lab_in(&f->lab, 0), &s, &c, &f->err), 0);
-    lab_out(&f->lab);
-    assert_true(lab_nft_lines(k->overlay, "02:42:0a:00:01:0a") > 0);
-    assert_true(first_can_send_from(f, SECOND_ADDR));
-}
-
-/* A detached link has lost its link group, like the link of an earlier version. */
+/* A detached link has lost its link group. */
 static void container_adopted_after_a_detach_is_still_checked(void **state)
 {
     struct fixture *f = *state;
@@ -124,7 +103,6 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         T(rebuild_removes_the_elements_of_deleted_ports),
-        T(container_of_an_earlier_version_keeps_its_second_address),
         T(container_adopted_after_a_detach_is_still_checked),
         T(containers_run_on_a_kernel_that_refuses_the_table),
     };

@@ -363,35 +363,23 @@ static void restart(struct fixture *f, uint64_t net, uint32_t addr)
     lab_out(&f->lab);
 }
 
-static void connections_survive_a_restart_and_the_removal_of_a_containers_own_dnat(void **state)
+static void connections_survive_a_restart(void **state)
 {
     struct fixture *f = *state;
     int fds[NETD_DNS_FDS];
-    int a[2], b[2];
-    int l;
+    int a, b, l;
 
     vip_network(f, false);
     serve_only(f, FAR);
     assert_int_equal(kern_resolver(lab_in(&f->lab, 0), "c0", fds, &f->err), 0);
     lab_out(&f->lab);
     l = lab_listen(f->c[2], 0, 80);
-    for (size_t i = 0; i < 2; i++) {
-        if (i == 1) /* as earlier versions did it */
-            assert_int_equal(lab_run(f->c[0],
-                                     "nft 'add table ip swarm; add chain ip swarm nat_out "
-                                     "{ type nat hook output priority -100; }; add rule "
-                                     "ip swarm nat_out ip daddr 10.0.1.2 dnat to 10.0.1.7'"),
-                             0);
-        a[i] = lab_connect(f->c[0], VIP, 80);
-        b[i] = lab_accept(l, NULL);
-    }
+    a = lab_connect(f->c[0], VIP, 80);
+    b = lab_accept(l, NULL);
     restart(f, NET, CALLER);
-    assert_int_equal(lab_nft_lines(f->c[0], "10.0.1.2"), 0);
-    for (size_t i = 0; i < 2; i++) {
-        assert_true(lab_echo(b[i], a[i]));
-        close(a[i]);
-        close(b[i]);
-    }
+    assert_true(lab_echo(b, a));
+    close(a);
+    close(b);
     assert_true(lab_reaches(f->c[0], VIP, 80, l, NULL));
     for (size_t i = 0; i < NETD_DNS_FDS; i++)
         close(fds[i]);
@@ -706,7 +694,7 @@ int main(void)
         T(networks_with_the_same_subnet_stay_apart),
         T(packet_from_an_interface_without_vips_is_not_routed),
         T(router_reaches_a_vip_only_from_its_own_address),
-        T(connections_survive_a_restart_and_the_removal_of_a_containers_own_dnat),
+        T(connections_survive_a_restart),
         T(sweep_removes_the_rules_of_a_network_that_was_removed_while_stopped),
         T(removed_service_keeps_its_connections_until_its_tasks_end),
         T(udp_flow_moves_to_another_backend_on_a_busy_node),

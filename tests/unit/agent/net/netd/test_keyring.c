@@ -13,6 +13,7 @@
 #include "agent/net/netd/packet/beat.h"
 #include "agent/net/netd/packet/keymem.h"
 #include "common/base/id.h"
+#include "proto/network_diff.h"
 
 enum { WORKERS = 2, PLAIN = 40 };
 
@@ -121,7 +122,8 @@ static Swarm__V1__DataPeer *node_peer(struct node *n)
 static int tell(struct fixture *f, struct node *n, struct node *other, uint64_t from, uint64_t to,
                 uint64_t send, int64_t now_ms)
 {
-    Swarm__V1__NetdSetPeers m = SWARM__V1__NETD_SET_PEERS__INIT;
+    Swarm__V1__NetdChangePeers m = SWARM__V1__NETD_CHANGE_PEERS__INIT;
+    Swarm__V1__DataPlaneKeysDiff diff;
     Swarm__V1__DataPlaneKeys keys = SWARM__V1__DATA_PLANE_KEYS__INIT;
     Swarm__V1__DataPeer *peers[2] = { node_peer(n) };
     int r;
@@ -145,8 +147,9 @@ static int tell(struct fixture *f, struct node *n, struct node *other, uint64_t 
     m.node = n->key;
     m.node_id.data = n->id.b;
     m.node_id.len = 16;
-    m.keys = &keys;
-    r = netd_keyring_set_peers(n->ring, &m, now_ms, &f->err);
+    diff = keys_as_diff(&keys);
+    m.diff = &diff;
+    r = netd_keyring_change_peers(n->ring, &m, now_ms, &f->err);
     sweep(n);
     return r;
 }
@@ -284,7 +287,7 @@ static void echo_with_a_wrong_mac_is_no_rollback(void **state)
     assert_memory_not_equal(a->key, echo_of(&f->b, &f->a)->key, sizeof(a->key));
     a->echoed = a->issued + ((uint64_t)3 << 32);
     assert_false(netd_keyring_check_rollback(f->a.ring));
-    a->echoed = 0; /* an earlier version */
+    a->echoed = 0; /* nothing has been echoed yet */
     assert_false(netd_keyring_check_rollback(f->a.ring));
     assert_int_equal(carry(&f->a, &f->b, 0, NULL), VTEP_OK);
 }
@@ -509,19 +512,21 @@ static void without_an_epoch_in_common_a_peer_is_mute(void **state)
 static void malformed_words_change_nothing(void **state)
 {
     struct fixture *f = *state;
-    Swarm__V1__NetdSetPeers m = SWARM__V1__NETD_SET_PEERS__INIT;
+    Swarm__V1__NetdChangePeers m = SWARM__V1__NETD_CHANGE_PEERS__INIT;
+    Swarm__V1__DataPlaneKeysDiff diff;
     Swarm__V1__DataPlaneKeys keys = SWARM__V1__DATA_PLANE_KEYS__INIT;
 
     both_up(f);
-    assert_int_equal(netd_keyring_set_peers(f->a.ring, &m, 0, &f->err), SW_E_INVALID);
+    assert_int_equal(netd_keyring_change_peers(f->a.ring, &m, 0, &f->err), SW_E_INVALID);
     m.node = 1;
     m.node_id.data = f->a.id.b;
     m.node_id.len = 16;
-    m.keys = &keys;
+    diff = keys_as_diff(&keys);
+    m.diff = &diff;
     f->epochs[0].secret.len = 31;
     keys.epochs = f->epoch_ptrs;
     keys.n_epochs = 1;
-    assert_int_equal(netd_keyring_set_peers(f->a.ring, &m, 0, &f->err), SW_E_INVALID);
+    assert_int_equal(netd_keyring_change_peers(f->a.ring, &m, 0, &f->err), SW_E_INVALID);
     assert_int_equal(carry(&f->a, &f->b, 0, NULL), VTEP_OK);
 }
 

@@ -11,6 +11,7 @@
 #include "agent/net/netd/keyring_priv.h"
 #include "agent/net/netd/netd_client.h"
 #include "agent/net/netd/prober.h"
+#include "proto/network_diff.h"
 #include "proto/pb.h"
 
 enum { SELF = 1, FIRST = 100, MANY = 5000 };
@@ -53,10 +54,11 @@ static void on_liveness(void *ctx, uint64_t node, enum liveness_change news)
 }
 
 /* All peers have the same identity and key, which the keyring does not mind. */
-static void set_peers(struct fixture *f, unsigned n, uint32_t features, bool ready)
+static void set_peers(struct fixture *f, unsigned n, bool ready)
 {
     static Swarm__V1__DataPeer peers[MANY], *peer_ptrs[MANY];
-    Swarm__V1__NetdSetPeers m = SWARM__V1__NETD_SET_PEERS__INIT;
+    Swarm__V1__NetdChangePeers m = SWARM__V1__NETD_CHANGE_PEERS__INIT;
+    Swarm__V1__DataPlaneKeysDiff diff;
     Swarm__V1__DataPlaneKeys keys = SWARM__V1__DATA_PLANE_KEYS__INIT;
     Swarm__V1__EpochSecret epoch = SWARM__V1__EPOCH_SECRET__INIT, *epochs = &epoch;
     Swarm__V1__NodeDataKey key = SWARM__V1__NODE_DATA_KEY__INIT, *key_ptr = &key;
@@ -68,7 +70,7 @@ static void set_peers(struct fixture *f, unsigned n, uint32_t features, bool rea
     assert_int_equal(netd_keyring_make(f->ring, 1, start, &err), 0);
     sw_sign_key_make(&sign);
     key.epoch = epoch.epoch = keys.send_epoch = 1;
-    key.suites = sw_aead_suites() | features;
+    key.suites = sw_aead_suites();
     netd_key_message(&id, 1, start, key.suites, msg);
     assert_int_equal(sw_sign(&sign, NETD_KEY_DOMAIN, msg, sizeof(msg), signature), 0);
     key.start_key = (ProtobufCBinaryData){ 32, start };
@@ -93,8 +95,9 @@ static void set_peers(struct fixture *f, unsigned n, uint32_t features, bool rea
     keys.n_peers = f->peers = n;
     m.node = SELF;
     m.node_id = (ProtobufCBinaryData){ 16, self.b };
-    m.keys = &keys;
-    assert_int_equal(netd_keyring_set_peers(f->ring, &m, f->now_us / 1000, &err), 0);
+    diff = keys_as_diff(&keys);
+    m.diff = &diff;
+    assert_int_equal(netd_keyring_change_peers(f->ring, &m, f->now_us / 1000, &err), 0);
 }
 
 static struct peer *peer(const struct fixture *f, uint64_t node)
@@ -149,7 +152,7 @@ static void many_peers_cost_nothing_when_idle_and_a_bounded_amount_when_lost(voi
     Swarm__V1__PathsRequest all = SWARM__V1__PATHS_REQUEST__INIT;
     Swarm__V1__PathsReport *report;
 
-    set_peers(f, MANY, NETD_SUITE_PATHS, true);
+    set_peers(f, MANY, true);
     assert_int_equal(run(f, 5), 0);
     assert_false(netd_prober_is_busy(f->prober));
 
@@ -169,23 +172,11 @@ static void many_peers_cost_nothing_when_idle_and_a_bounded_amount_when_lost(voi
     pb_free(report);
 }
 
-static void peers_of_an_earlier_version_get_no_probes(void **state)
-{
-    struct fixture *f = *state;
-
-    set_peers(f, 2, 0, true);
-    f->dead = FIRST;
-    for (unsigned i = 0; i < 20; i++)
-        assert_int_equal(run(f, 1), 0);
-    assert_int_equal(f->summary.unreachable, 0);
-    assert_int_equal(f->told[0], LIVENESS_SAME);
-}
-
 static void unreachable_peers_count_only_while_the_managers_consider_them_ready(void **state)
 {
     struct fixture *f = *state;
 
-    set_peers(f, 2, NETD_SUITE_PATHS, true);
+    set_peers(f, 2, true);
     f->dead = FIRST;
     run(f, 8);
     assert_int_equal(f->summary.unreachable, 0);
@@ -193,10 +184,10 @@ static void unreachable_peers_count_only_while_the_managers_consider_them_ready(
     assert_int_equal(f->summary.unreachable, 2);
     assert_int_equal(f->summary.one_way, 1);
     assert_int_equal(f->told[1], LIVENESS_NO_PATH); /* although its heartbeats arrive */
-    set_peers(f, 2, NETD_SUITE_PATHS, false);
+    set_peers(f, 2, false);
     run(f, 20);
     assert_int_equal(f->summary.unreachable, 0);
-    set_peers(f, 2, NETD_SUITE_PATHS, true);
+    set_peers(f, 2, true);
     run(f, 3);
     assert_int_equal(f->summary.unreachable, 0);
 }
@@ -206,7 +197,7 @@ static void peer_without_a_path_is_silent_only_when_its_heartbeats_stop(void **s
 {
     struct fixture *f = *state;
 
-    set_peers(f, 2, NETD_SUITE_PATHS, true);
+    set_peers(f, 2, true);
     f->dead = FIRST;
     run(f, 20);
     assert_int_equal(f->told[1], LIVENESS_NO_PATH);
@@ -240,7 +231,7 @@ static void nat_is_reported_if_two_peers_agree_or_none_contradicts(void **state)
 {
     struct fixture *f = *state;
 
-    set_peers(f, 4, NETD_SUITE_PATHS, true);
+    set_peers(f, 4, true);
     assert_true(sw_ip_equal(claim(f, FIRST, 0xc6336401), sw_ip4(0xc6336401)));
     assert_int_equal(claim(f, FIRST + 1, 0xc0000201).len, 0);
     assert_int_equal(claim(f, FIRST + 2, 0xc6336402).len, 0);
@@ -253,7 +244,6 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(many_peers_cost_nothing_when_idle_and_a_bounded_amount_when_lost),
-        TEST(peers_of_an_earlier_version_get_no_probes),
         TEST(unreachable_peers_count_only_while_the_managers_consider_them_ready),
         TEST(peer_without_a_path_is_silent_only_when_its_heartbeats_stop),
         TEST(nat_is_reported_if_two_peers_agree_or_none_contradicts),

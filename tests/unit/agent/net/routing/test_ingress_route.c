@@ -156,34 +156,6 @@ static void host_connects_to_tasks_without_a_route_or_with_the_documented_rule(v
     assert_true(lab_reaches(f->lab.nodes[0].ns, TASK, 80, task, NULL));
 }
 
-static void link_of_an_earlier_version_is_adopted_with_its_connections(void **state)
-{
-    struct fixture *f = *state;
-    SW_CLEANUP(sw_close_ptr) int remote = lab_listen(f->lab.client, 0, 80);
-    SW_CLEANUP(sw_close_ptr) int task = -1;
-    int client, server;
-
-    overlapping_network(f);
-    task = lab_listen(f->c[1], 0, 80);
-    lab_kern_stop(&f->lab, 0);
-    on_node(f, "ip address add 10.0.0.2/24 broadcast + dev swgw; ip route flush table 21335");
-    client = lab_connect(f->lab.nodes[0].ns, LOOPBACK, 8080);
-    server = lab_accept(task, NULL);
-    lab_kern_start(&f->lab, 0);
-    apply(f);
-    assert_true(lab_reaches(f->lab.nodes[0].ns, GATEWAY, 80, remote, NULL));
-    on_node(f, "ip address show swgw | grep -q 10.0.0.2/24;"
-               "! ip -4 route show table all dev swgw | grep -v 21335");
-    assert_true(lab_echo(client, server));
-    close(client);
-    close(server);
-    for (int i = 0; i < 500 && lab_run(f->lab.nodes[0].ns, "ip address | grep -q 10.0.0.2/24") == 0;
-         i++)
-        check_routing(f);
-    on_node(f, "! ip address show swgw | grep 10.0.0.2/24");
-    assert_published(f, task);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -193,7 +165,6 @@ int main(void)
         T(rules_move_before_those_of_a_vpn_and_go_with_the_network),
         T(established_flows_fail_closed_without_the_routing_rule),
         T(host_connects_to_tasks_without_a_route_or_with_the_documented_rule),
-        T(link_of_an_earlier_version_is_adopted_with_its_connections),
     };
 
     sw_log_init("test_ingress_route", SW_LOG_ERROR);
