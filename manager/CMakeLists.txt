@@ -10,6 +10,7 @@ foreach(dir view
             https/certs https/acme https/policy https
             backup/volume_restore backup/cluster_restore backup/scheduled/policy backup/data_places backup/scheduled
             dispatcher
+            migrate
             status/problems status/alerts status/why status/visualizer
             api/control api api/metrics
             daemon)

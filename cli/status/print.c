@@ -476,14 +476,6 @@ static size_t select_data(json_t *sorted, const json_t *items, enum protection p
     return n;
 }
 
-static void print_unreported(const struct page *p, const json_t *nodes)
-{
-    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
-
-    add_names(p, &text, "anonymous volumes are unknown on nodes with an earlier version: ", nodes);
-    print_line(p, "", &text);
-}
-
 static struct unprotected print_data(const struct page *p, const json_t *items)
 {
     static const char *const names[PROTECTIONS] = {
@@ -503,7 +495,6 @@ static struct unprotected print_data(const struct page *p, const json_t *items)
     print_line(p, "Data", &text);
     print_rows(p, sorted, js_len(p->report, "Problems") > 0 ? ROWS_SHOWN : DATA_SHOWN,
                describe_data);
-    print_unreported(p, js_get(p->report, "Data.UnreportedNodes"));
     for (size_t i = 0; i < counts[UNPROTECTED]; i++)
         unprotected.bind_mounts += is_equal(json_array_get(sorted, i), "Type", "bind");
     unprotected.volumes = (int64_t)counts[UNPROTECTED] - unprotected.bind_mounts;

@@ -177,17 +177,32 @@ int sw_text_clean_strict(struct sw_buf *text, struct sw_err *err)
     return 0;
 }
 
+static uint32_t utf16_unit(const uint8_t *p, bool big)
+{
+    return (uint32_t)p[!big] << 8 | p[big];
+}
+
+/* iconv(3) would load a module, which the confined manager cannot. Source: RFC 2781 and RFC 3629. */
 int sw_text_clean_stored(struct sw_buf *text, struct sw_err *err)
 {
-    bool narrow = text->len >= 2 && text->len % 2 == 0 && memcmp(text->data, "\xff\xfe", 2) == 0;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf wide = SW_BUF_INIT;
+    const bool big = text->len >= 2 && (text->data[0] == 0 || text->data[0] == 0xfe);
 
-    for (size_t i = 2; narrow && i < text->len; i += 2)
-        narrow = text->data[i] < 0x80 && text->data[i + 1] == 0;
-    if (narrow) {
-        text->len = text->len / 2 - 1;
-        for (size_t i = 0; i < text->len; i++)
-            text->data[i] = text->data[2 * i + 2];
-        text->data[text->len] = '\0';
+    if (text->len < 2 || text->len % 2 != 0 ||
+        (utf16_unit(text->data, big) > 0xff && utf16_unit(text->data, big) != 0xfeff))
+        return sw_text_clean(text, err);
+    wide = *text;
+    sw_buf_init(text);
+    for (size_t i = 0; i < wide.len; i += 2) {
+        uint32_t c = utf16_unit(wide.data + i, big);
+        unsigned more;
+
+        if (c >> 10 == 0x36 && i + 2 < wide.len) /* a high surrogate */
+            c = 0x10000 + ((c & 0x3ff) << 10) + (utf16_unit(wide.data + (i += 2), big) & 0x3ff);
+        more = (unsigned)((c >= 0x80) + (c >= 0x800) + (c >= 0x10000));
+        sw_buf_putc(text, (char)(more == 0 ? c : 0xff80u >> more | c >> 6 * more));
+        while (more-- > 0)
+            sw_buf_putc(text, (char)(0x80 | (c >> 6 * more & 0x3f)));
     }
     return sw_text_clean(text, err);
 }

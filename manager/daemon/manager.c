@@ -282,6 +282,7 @@ static int build_core(struct manager *m, struct sw_err *err)
     m->problems = problem_monitor_new(m->view);
     problem_monitor_set_leader(m->problems, false, sw_now_ns() / SW_NS_PER_MS);
     manager_loops_new(m);
+    m->migration = manager_migration_new(m);
     return 0;
 }
 
@@ -440,6 +441,7 @@ void manager_stop(struct manager *m)
     sw_timer_fini(&m->keys.timer);
     sw_timer_fini(&m->write_timer);
     discovery_free(sw_steal(m->discovery));
+    runner_stop(m->migration);
     runner_stop(m->runner);
     alerts_stop(m->alerts);
     leader_announce_free(m->leader_announce);
@@ -511,6 +513,7 @@ void manager_free(struct manager *m)
     api_free(m->api);
     ca_free(m->ca);
     proposer_free(m->proposer);
+    runner_free(m->migration);
     runner_free(m->runner);
     problem_monitor_free(m->problems);
     store_free(m->store);

@@ -9,12 +9,9 @@
 #include "common/base/time.h"
 #include "common/log/log.h"
 #include "manager/daemon/manager_priv.h"
-#include "manager/view/level.h"
 #include "proto/pb.h"
 
 #define AGAIN_MS 1000
-
-static const struct level_feature rotation = { "a new data key", SW_LEVEL_ROTATION, false };
 
 static Swarm__V1__Keyring *copy_ring(const struct manager *m)
 {
@@ -99,9 +96,9 @@ int manager_keys_follow(struct manager *m, struct sw_err *err)
     }
     if (m->keys.fetched == keyring_generation(next->latest))
         keyring_show(next);
-    /* A follower may not know of a removal yet, so it takes the holders from the leader's keyring.
-     * At feature level 0 keyrings are not exchanged. */
-    if (m->consensus != NULL && (m->leading || next->feature_level == SW_LEVEL_FIRST))
+    /* A follower may not know of a removal yet, so it takes the holders from the leader's keyring,
+     * unless it has none at all. */
+    if (m->consensus != NULL && (m->leading || next->n_holders == 0))
         add_members(m, next);
     return commit_ring(m, &next, err);
 }
@@ -114,8 +111,6 @@ int manager_keys_rotate(struct manager *m, struct sw_err *err)
 
     if (!m->leading)
         return sw_err_set(err, SW_E_NO_LEADER, "this manager does not lead");
-    if (level_check(m->view, &rotation, err) < 0)
-        return err->code;
     next = copy_ring(m);
     if (keyring_rotate(next, err) < 0)
         return err->code;
@@ -143,33 +138,24 @@ static void on_written(void *arg, uint64_t index, const struct sw_err *err)
     manager_keys_update_soon(m, err->code == 0 || err->code == SW_E_SEQUENCE ? 0 : AGAIN_MS);
 }
 
-static void fill_cluster(const struct manager *m, Swarm__V1__Cluster *c)
-{
-    const Swarm__V1__Keyring *ring = m->keys.secrets->keyring;
-
-    c->feature_level = SW_MAX(c->feature_level, ring->feature_level);
-    if (keyring_generation(ring->latest) <= keyring_generation(c->unlock_key))
-        return;
-    pb_free(c->unlock_key);
-    c->unlock_key = pb_clone(ring->latest);
-    c->spec->autolock = keyring_locks(ring->latest);
-}
-
-/* Updates the cluster object if the keyring is ahead of it. That happens after the first data key
- * rotation, after init, and after --force-new-cluster on a manager whose log was behind. */
+/* Updates the cluster object if the keyring has a newer unlock key. That happens after init, and after
+ * --force-new-cluster on a manager whose log was behind. */
 static int write_cluster(struct manager *m, struct sw_err *err)
 {
     const Swarm__V1__Keyring *ring = m->keys.secrets->keyring;
     const Swarm__V1__Cluster *c = view_cluster(m->view);
+    Swarm__V1__Cluster *edit;
     struct txn *x;
     int r;
 
     if (c == NULL || m->keys.writing ||
-        (c->feature_level >= ring->feature_level &&
-         keyring_generation(c->unlock_key) >= keyring_generation(ring->latest)))
+        keyring_generation(c->unlock_key) >= keyring_generation(ring->latest))
         return 0;
     x = txn_new(proposer_keys(m->proposer), sw_now_ns(), proposer_random());
-    fill_cluster(m, txn_edit(x, view_object(m->view, c->meta->key)));
+    edit = txn_edit(x, view_object(m->view, c->meta->key));
+    pb_free(edit->unlock_key);
+    edit->unlock_key = pb_clone(ring->latest);
+    edit->spec->autolock = keyring_locks(ring->latest);
     r = proposer_propose_all(m->proposer, x, on_written, m, err);
     m->keys.writing = r == 0;
     return r;
@@ -217,8 +203,7 @@ const ProtobufCMessage *manager_keys_preface(void *arg, uint64_t member, uint64_
     const Swarm__V1__Keyring *ring = m->keys.secrets->keyring;
     struct consensus_status st;
 
-    if (*edition == m->keys.edition || ring->feature_level == SW_LEVEL_FIRST ||
-        m->consensus == NULL)
+    if (*edition == m->keys.edition || m->consensus == NULL)
         return NULL;
     /* Only the leader sends encrypted data, and only it knows for sure who is still a member. */
     consensus_status(m->consensus, &st);
@@ -244,17 +229,11 @@ int manager_keys_on_preface(void *arg, const uint8_t *bytes, size_t len, struct 
 
 int manager_keys_hand_out(struct manager *m, Swarm__V1__RaftJoinReply *reply)
 {
-    const Swarm__V1__SealKey *key;
     struct sw_err err;
 
     if (manager_keys_follow(m, &err) < 0)
         return err.code;
     reply->keyring = copy_ring(m);
-    if (reply->keyring->feature_level > SW_LEVEL_FIRST)
-        return 0;
-    key = keyring_sealing(reply->keyring);
-    reply->data_key_id = key->id;
-    pb_set_bytes(&reply->data_key, key->key.data, key->key.len);
     return 0;
 }
 
@@ -277,17 +256,12 @@ int manager_keys_make(struct manager *m, const Swarm__V1__UnlockKey *lock, struc
         return err->code;
     keyring_commit(ring, lock);
     keyring_show(ring);
-    ring->feature_level = lock != NULL ? SW_LEVEL_ROTATION : SW_LEVEL_FIRST;
     return begin_with(m, ring, err);
 }
 
 int manager_keys_take(struct manager *m, const Swarm__V1__RaftJoinReply *reply, struct sw_err *err)
 {
-    SW_CLEANUP(keyring_free_ptr) Swarm__V1__Keyring *first = NULL;
-
-    if (reply->keyring != NULL)
-        return begin_with(m, reply->keyring, err);
-    return keyring_first(&first, &reply->data_key, err) < 0 ? err->code : begin_with(m, first, err);
+    return begin_with(m, reply->keyring, err);
 }
 
 int manager_keys_start(struct manager *m, struct sw_err *err)

@@ -3,7 +3,6 @@
 
 #include <string.h>
 
-#include "common/base/level.h"
 #include "common/rpc/node_list.h"
 #include "manager/trust/ca/ca.h"
 #include "manager/view/node_index.h"
@@ -109,8 +108,7 @@ int manager_members_may_admit(const Swarm__V1__ManagerSetup *setup, const struct
 {
     struct sw_rpc_peer now = *peer;
 
-    if (sw_node_list_verify(setup->revoked, &now, err) < 0 ||
-        (reply->managers == NULL && setup->feature_level > SW_LEVEL_FIRST))
+    if (sw_node_list_verify(setup->revoked, &now, err) < 0 || reply->managers == NULL)
         return sw_err_set(err, SW_E_UNAVAILABLE, "%s is no longer a manager", peer->address);
     return 0;
 }

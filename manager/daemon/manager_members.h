@@ -8,8 +8,8 @@
  * as the list, a node in the list is therefore treated as a Raft member whatever the store says.
  * A node that is not in the list was demoted or removed, and is refused even though an empty or old
  * store would accept it. For this check the list comes with a node list (ManagerFile.managers),
- * which also has the managers that are joining and the revoked keys. Earlier builds neither sent
- * nor stored one.
+ * which also has the managers that are joining and the revoked keys. The files of the first builds have
+ * none.
  *
  * Whoever became a manager while this one was away is in neither, and may be the leader, too. It
  * shows by its certificate: issued after everything known here, it can't have been withdrawn by
@@ -79,8 +79,7 @@ bool manager_members_is_later(const struct view *view, int64_t opened_ns,
                               const struct sw_rpc_peer *peer);
 
 /** manager_members_may_admit() - check whether a manager that joins by @setup may trust @reply from
- * @peer. The reply is refused if @peer was removed, or if it has no list of managers although the
- * feature level rules out earlier builds.
+ * @peer. The reply is refused if @peer was removed, or if it has no list of managers.
  * Return: 0; SW_E_UNAVAILABLE, in which case another manager should be asked. */
 int manager_members_may_admit(const Swarm__V1__ManagerSetup *setup, const struct sw_rpc_peer *peer,
                               const Swarm__V1__RaftJoinReply *reply, struct sw_err *err);

@@ -102,6 +102,7 @@ struct manager {
     struct pull_queue *pull_queue;
     size_t located;        /* number of requests to locate an image so far */
     struct runner *runner; /* owns the state of the loops in manager_loops.c */
+    struct runner *migration;
     struct driver *driver;
     struct roles *roles;
     struct leader_announce *leader_announce;
@@ -132,8 +133,9 @@ struct manager {
 
     bool backing_up;
     bool leading;
-    bool dropping;                  /* the nodes of lost managers are being removed */
-    bool lingering;                 /* removing them failed and was postponed */
+    bool taken_over; /* the dispatcher and the loops of this term have been started */
+    bool dropping;   /* the nodes of lost managers are being removed */
+    bool lingering;  /* removing them failed and was postponed */
     struct sw_timer restored_timer; /* writes Cluster.restored_ns */
     uint64_t leader_id;
     char leader_addr[SW_RPC_ADDRESS_MAX];
@@ -235,6 +237,10 @@ int manager_restore(struct manager *m, struct sw_err *err);
 int manager_file_load(const char *dir, Swarm__V1__ManagerFile **out, struct sw_err *err);
 int manager_file_save(const char *dir, const Swarm__V1__ManagerFile *f, struct sw_err *err);
 
+/* migration_loop.c */
+/* manager_migration_new() - the runner of the migration's loop; release it with runner_free(). */
+struct runner *manager_migration_new(struct manager *m);
+
 /* manager_keys.c */
 /* manager_keys_make() - generate the keys for a new log in m->file. @lock is the unlock key, or
  * NULL for no autolock. */
@@ -301,6 +307,8 @@ int manager_excluded_check_file(const struct manager *m, struct sw_err *err);
 /* manager_raft.c */
 /* Begins to load the log; a later failure goes to manager_setup_failed(). Return: 0 or an error. */
 int manager_raft_open(struct manager *m, struct sw_err *err);
+/* manager_take_over() - start the work of a leader, once in a term, when the state has been migrated. */
+void manager_take_over(struct manager *m);
 /* manager_on_discover() - the handler of METHOD_LOCAL_DISCOVER; @arg is the manager. */
 void manager_on_discover(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg);
 /* manager_raft_members() - the member ids of the latest configuration. Return: their number. */

@@ -11,6 +11,7 @@
 #include "common/log/log.h"
 #include "manager/daemon/manager_members.h"
 #include "manager/daemon/manager_priv.h"
+#include "manager/migrate/migrate.h"
 #include "manager/status/problems/monitor.h"
 #include "manager/trust/ca/cert_status.h"
 #include "manager/view/node_index.h"
@@ -72,13 +73,21 @@ void manager_on_discover(struct sw_rpc_stream *s, const uint8_t *bytes, size_t l
 
 /* ---- leadership ------------------------------------------------------------------------------ */
 
-static void start_dispatcher(struct manager *m)
+void manager_take_over(struct manager *m)
 {
     unsigned delay_ms;
     uint64_t failed = consensus_failed_leader(m->consensus, &delay_ms);
 
+    if (m->taken_over)
+        return;
+    m->taken_over = true;
     dispatcher_start(m->dispatcher);
     dispatcher_leader_failed(m->dispatcher, failed, delay_ms * SW_NS_PER_MS);
+    if (!m->file->force_new_cluster) /* otherwise manager_drop_others() starts them */
+        runner_set_leading(m->runner, true);
+    leader_announce_start(m->leader_announce);
+    manager_drop_others(m);
+    api_leader_found(m->api);
 }
 
 static void on_leader(void *arg, bool is_leader, uint64_t term)
@@ -88,16 +97,14 @@ static void on_leader(void *arg, bool is_leader, uint64_t term)
     log_info("raft leadership %s term=%llu", is_leader ? "gained" : "lost",
              (unsigned long long)term);
     m->leading = is_leader;
+    m->taken_over = false;
+    runner_set_leading(m->migration, is_leader);
     if (is_leader) {
         if (m->excluded.opened_ns == 0)
             m->excluded.opened_ns = view_time(m->view);
         manager_keys_update(m);
-        start_dispatcher(m);
-        if (!m->file->force_new_cluster) /* otherwise manager_drop_others() starts them */
-            runner_set_leading(m->runner, true);
-        leader_announce_start(m->leader_announce);
-        manager_drop_others(m);
-        api_leader_found(m->api);
+        if (!migrate_is_needed(m->view)) /* otherwise the migration's loop does it */
+            manager_take_over(m);
     } else {
         if (m->leader_announce != NULL)
             leader_announce_stop(m->leader_announce);

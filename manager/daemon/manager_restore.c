@@ -15,6 +15,7 @@
 #include "common/log/log.h"
 #include "manager/backup/cluster_restore/restore.h"
 #include "manager/daemon/manager_priv.h"
+#include "manager/migrate/migrate.h"
 #include "manager/trust/ca/bootstrap.h"
 #include "proto/pb.h"
 
@@ -45,6 +46,18 @@ static int apply_offline(struct manager *m, struct txn *x, struct sw_err *err)
     if (r == 0)
         *err = refusal;
     return err->code;
+}
+
+static int migrate(struct manager *m, struct sw_err *err)
+{
+    for (bool more = true; more;) {
+        struct txn *x = offline_txn(m);
+
+        more = migrate_step(m->view, sw_now_ns(), x);
+        if (apply_offline(m, x, err) < 0)
+            return err->code;
+    }
+    return 0;
 }
 
 /* The lost manager may have renewed its key or been demoted after the backup. Workers would then
@@ -108,6 +121,8 @@ static int load(struct manager *m, struct sw_err *err)
     sw_buf_fini(&file);
     if (r == 0)
         r = store_restore(m->store, b.state.data, b.state.len, err);
+    if (r == 0)
+        r = migrate(m, err);
     if (r < 0)
         return r;
     return s->bootstrap != NULL ? become_new_cluster(m, err) : adopt_identity(m, err);

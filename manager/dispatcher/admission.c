@@ -9,6 +9,7 @@
 #include "common/log/log.h"
 #include "manager/dispatcher/liveness.h"
 #include "manager/dispatcher/session.h"
+#include "manager/view/node/release.h"
 #include "manager/view/predicates.h"
 #include "proto/machine.h"
 #include "proto/pb.h"
@@ -81,7 +82,6 @@ static void refuse(struct candidate *c, Swarm__V1__Machine *first)
     note_conflict(c->s);
     down.duplicate_of = first;
     (void)sw_rpc_stream_send_msg(c->stream, &down.base, &err);
-    /* A node of an earlier version only shows this error, and keeps trying. */
     (void)machine_duplicate_error(first, c->peer.role == SW_ROLE_MANAGER, &err);
     sw_rpc_stream_fail(c->stream, &err);
     candidate_free(c);
@@ -90,6 +90,9 @@ static void refuse(struct candidate *c, Swarm__V1__Machine *first)
 static void accept_candidate(struct candidate *c)
 {
     struct admission *a = &c->s->admission;
+    const Swarm__V1__NodeDescription *said = c->request->description;
+    const Swarm__V1__Node *n = view_node(c->s->d->view, c->s->node)->n;
+    struct sw_err too_old;
 
     /* An older stream of the same machine must not replace this one later. */
     sw_list_each_safe(l, &a->candidates)
@@ -105,9 +108,17 @@ static void accept_candidate(struct candidate *c)
     a->machine = sw_steal(c->machine);
     a->warned = false;
     a->conflict_until_ns = 0;
-    if (c->waited_ms > 0)
-        sw_rpc_stream_resume(c->stream);
-    c->admit(c->s, c->stream, &c->peer, sw_steal(c->request));
+    if (release_admit(c->s->d->view, said != NULL ? said : n->description, &too_old) < 0) {
+        too_old.code = SW_E_PERMISSION; /* the only refusal that a node shows to its user */
+        session_close(c->s, &too_old);
+        lease_on_refused(c->s);
+        register_refused(c->s, too_old.msg);
+        sw_rpc_stream_fail(c->stream, &too_old);
+    } else {
+        if (c->waited_ms > 0)
+            sw_rpc_stream_resume(c->stream);
+        c->admit(c->s, c->stream, &c->peer, sw_steal(c->request));
+    }
     candidate_free(c);
 }
 
@@ -121,8 +132,6 @@ static void on_probe_reply(void *arg, const void *reply, const struct sw_err *er
 
     if (err == NULL)
         first = machine_unpack(bytes->data, bytes->len);
-    else if (err->code == SW_E_UNSUPPORTED) /* the answer of an earlier version */
-        first = pb_clone(c->s->admission.machine);
     if (first == NULL)
         return; /* the next check asks again */
     if (machine_equal(first, c->machine))

@@ -32,7 +32,6 @@
 #include "common/rules/https/health.h"
 #include "manager/dispatcher/liveness.h"
 #include "manager/dispatcher/session.h"
-#include "manager/view/level.h"
 #include "manager/view/predicates.h"
 
 #define CHECK_MS  200
@@ -66,6 +65,7 @@
 #define LIVENESS_LEAD_NS   (2600 * SW_NS_PER_MS)
 #define ANSWER_VALID_NS    (3800 * SW_NS_PER_MS) /* three further pings */
 #define REPORT_WAIT_MAX_NS (4 * SW_NS_PER_S)
+#define REFUSED_NS         (30 * SW_NS_PER_S) /* several attempts of a node that is refused */
 /* Nothing restarts the failed tasks of a disconnected node, so it must not keep them forever. */
 #define DISCONNECTED_MAX_NS (90 * SW_NS_PER_S)
 static_assert(SW_SHUTDOWN_DELAY_MAX_S * SW_NS_PER_S < DISCONNECTED_MAX_NS,
@@ -270,6 +270,12 @@ void lease_on_close(struct session *s, const struct sw_err *err)
     if (s->lease.state == LEASE_SHORT || s->lease.state == LEASE_PROBED)
         session_touch(s);
     s->lease.interval_ns = 0;
+}
+
+void lease_on_refused(struct session *s)
+{
+    stop_liveness(&s->lease);
+    schedule(s, LEASE_FULL, clock_ns(&s->d->leases) + SW_MAX(REFUSED_NS, full_ns(s->d)));
 }
 
 void lease_retry(struct session *s)
@@ -551,9 +557,8 @@ void dispatcher_leader_failed(struct dispatcher *d, uint64_t raft_id, int64_t de
         struct session *s = sw_list_entry(l, struct session, link);
         const struct view_node *n = view_node(d->view, s->node);
 
-        /* Earlier versions take up to 6 s to notice that their leader is silent. */
         if (n != NULL && n->n->manager != NULL && n->n->manager->raft_id == raft_id &&
-            level_of_node(n->n) >= SW_LEVEL_SCALE && s->lease.state == LEASE_GRACE)
+            s->lease.state == LEASE_GRACE)
             schedule(s, LEASE_GRACE, SW_MIN(due_ns, s->lease.due_ns));
     }
 }

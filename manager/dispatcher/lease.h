@@ -101,6 +101,8 @@ void session_touch(struct session *s);
 void lease_on_heartbeat(struct session *s, const Swarm__V1__Heartbeat *heartbeat);
 /** lease_on_close() - the stream has ended. @err is NULL if either side ended it on purpose. */
 void lease_on_close(struct session *s, const struct sw_err *err);
+/** lease_on_refused() - the node is too old for a session. It counts as alive while it keeps asking. */
+void lease_on_refused(struct session *s);
 /** lease_is_responsive() - true if the node has a session and its heartbeats are not overdue. */
 bool lease_is_responsive(const struct session *s);
 /** lease_retry() - the down or disconnected state could not be written: try again at the next

@@ -25,8 +25,6 @@
 #define KEYS_BYTES_MAX 4096
 /* A full description, plus the rest of the node. */
 #define BURST_BYTES (WRITE_LIMIT_BYTES + WRITE_LIMIT_BYTES / 4)
-/* Without patches, even a small change costs a full description. */
-#define BURST_WHOLE (9 * WRITE_LIMIT_BYTES)
 /* One renewal per 5 s, which is how often a refused node retries. */
 #define RENEWAL_BYTES  (WRITE_LIMIT_BYTES / 2)
 #define RENEWALS_BURST 30
@@ -195,10 +193,8 @@ static void drop_excess_keys(struct session *s)
 
 void register_describe(struct session *s, Swarm__V1__NodeDescription *d)
 {
-    const struct view_node *n = view_node(s->d->view, s->node);
     struct sw_err err;
 
-    description_keep_plugin_volumes(d, n != NULL ? n->n->description : NULL);
     if (description_fit(d, &err) < 0) {
         warn_once(s, &err);
         pb_free(sw_steal(d));
@@ -242,26 +238,17 @@ static uint64_t ended_serial(const Swarm__V1__Node *n)
 static bool may_write(const struct session *s, const Swarm__V1__Node *was,
                       const Swarm__V1__Node *now, size_t bytes)
 {
-    bool whole = level_of_cluster(s->d->view) < SW_LEVEL_NAMES;
-
     return !is_worker(was) || was->status == NULL || was->status->state != now->status->state ||
            ended_serial(was) != ended_serial(now) ||
-           write_limit_allows(&s->writes, bytes, whole ? BURST_WHOLE : BURST_BYTES);
+           write_limit_allows(&s->writes, bytes, BURST_BYTES);
 }
 
-/* The feature level is raised when the node's images change, or when it has written so much that
- * patches are needed. It thus rises through use of the swarm, not through the upgrade itself.
- * Return: 0 if the write is in progress, or a negative error. */
+/* Return: 0 if the write is in progress, or a negative error. */
 static int propose(struct session *s, const Swarm__V1__Node *was, Swarm__V1__Node *now,
                    size_t bytes, struct sw_err *err)
 {
     struct txn *x = txn_new(proposer_keys(s->d->proposer), sw_now_ns(), proposer_random());
-    bool used = (s->up && !description_same_images(was->description, now->description)) ||
-                (is_worker(was) && !write_limit_allows(&s->writes, bytes, 4 * WRITE_LIMIT_BYTES));
-    struct sw_err not_yet;
 
-    if (used && level_of_cluster(s->d->view) < SW_LEVEL_NAMES)
-        (void)level_use(s->d->view, &names_feature, x, &not_yet);
     if (is_worker(was))
         write_limit_charge(&s->writes, bytes);
     txn_update(x, VIEW_NODE, now);
@@ -363,6 +350,42 @@ static void on_down(void *arg, uint64_t index, const struct sw_err *err)
     register_node(s); /* it may have come back meanwhile */
 }
 
+/* A deferred update would mark the node ready again. */
+static void drop_updates(struct session *s)
+{
+    pb_free(sw_steal(s->request));
+    pb_free(sw_steal(s->said));
+    image_index_update(s->d, s->node);
+}
+
+static void ignore_outcome(void *arg, uint64_t index, const struct sw_err *err)
+{
+    (void)arg;
+    (void)index;
+    (void)err;
+}
+
+/* The node repeats its request, and with it a write that has failed. */
+void register_refused(struct session *s, const char *why)
+{
+    const struct view_node *n = view_node(s->d->view, s->node);
+    const Swarm__V1__NodeState state = node_is_down(n->n)
+                                           ? SWARM__V1__NODE_STATE__NODE_DOWN
+                                           : SWARM__V1__NODE_STATE__NODE_DISCONNECTED;
+    struct sw_err ignored;
+    struct txn *x;
+
+    drop_updates(s);
+    if (s->writing || (node_state(n->n) == state && strcmp(n->n->status->message, why) == 0) ||
+        !write_limit_allows(&s->writes, RENEWAL_BYTES, BURST_BYTES))
+        return;
+    write_limit_charge(&s->writes, RENEWAL_BYTES);
+    log_warn("node refused node=%s: %s", n->o->id, why);
+    x = txn_new(proposer_keys(s->d->proposer), sw_now_ns(), proposer_random());
+    (void)set_status(txn_edit_node(x, n), state, why);
+    (void)proposer_propose_all(s->d->proposer, x, ignore_outcome, NULL, &ignored);
+}
+
 void register_down(struct session *s)
 {
     bool down = s->lease.state != LEASE_DISCONNECTED;
@@ -382,9 +405,7 @@ void register_down(struct session *s)
     }
     if (n->n->status != NULL && strcmp(n->n->status->message, SW_NODE_LEFT) == 0)
         message = SW_NODE_LEFT;
-    pb_free(sw_steal(s->request)); /* a deferred update would mark the node ready again */
-    pb_free(sw_steal(s->said));
-    image_index_update(s->d, s->node);
+    drop_updates(s);
     log_info("node %s node=%s hostname=%s: %s", down ? "down" : "disconnected", n->o->id,
              node_hostname(n->n), message);
     x = txn_new(proposer_keys(s->d->proposer), sw_now_ns(), proposer_random());

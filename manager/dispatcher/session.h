@@ -101,5 +101,8 @@ void register_node(struct session *s); /* READY, address, description, keys */
  * register_node(). */
 void register_describe(struct session *s, Swarm__V1__NodeDescription *d);
 void register_down(struct session *s); /* the lease ran out: DOWN, or DISCONNECTED (lease.h) */
+/* register_refused() - the node runs a release that is too old. Unless it is down, it becomes
+ * DISCONNECTED, so that it keeps its tasks and gets no others. */
+void register_refused(struct session *s, const char *why);
 
 #endif

@@ -14,7 +14,6 @@
 #include "common/base/time.h"
 #include "common/log/log.h"
 #include "manager/leader/roles_priv.h"
-#include "manager/view/level.h"
 #include "proto/pb.h"
 
 #define DIAL_MS     5000
@@ -124,7 +123,7 @@ static void write_node(struct join *j)
     if (n != NULL && (n->n->role != SWARM__V1__NODE_ROLE__MANAGER ||
                       n->n->spec->desired_role != SWARM__V1__NODE_ROLE__MANAGER)) {
         (void)sw_err_set(&err, SW_E_PRECONDITION, "this node is to be a worker");
-    } else if (n != NULL && level_admit_manager(r->o.view, n->n->description, &err) == 0) {
+    } else if (n != NULL) {
         (void)sw_err_set(&err, -ENOMEM, "add a manager");
         copy = x != NULL ? txn_edit_node(x, n) : NULL;
     }

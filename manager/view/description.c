@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "common/base/level.h"
 #include "common/rules/plugin_name.h"
 #include "manager/view/problems.h"
 #include "proto/pb.h"
@@ -69,37 +68,6 @@ int description_fit(Swarm__V1__NodeDescription *d, struct sw_err *err)
     return 0;
 }
 
-static bool has_volume(const Swarm__V1__NodeDescription *d, const char *name)
-{
-    for (size_t i = 0; i < d->n_volumes; i++) {
-        if (strcmp(d->volumes[i]->name, name) == 0)
-            return true;
-    }
-    return false;
-}
-
-void description_keep_plugin_volumes(Swarm__V1__NodeDescription *now,
-                                     const Swarm__V1__NodeDescription *was)
-{
-    Swarm__V1__NodeDescription without_images;
-    size_t size;
-
-    if (now == NULL || was == NULL || now->feature_level >= SW_LEVEL_PLUGINS)
-        return;
-    without_images = *now;
-    without_images.n_images = 0;
-    size = size_of(&without_images);
-    for (size_t i = 0; i < was->n_volumes; i++) {
-        const Swarm__V1__NodeVolume *v = was->volumes[i];
-
-        if (v->driver[0] == '\0' || has_volume(now, v->name))
-            continue;
-        size += protobuf_c_message_get_packed_size(&v->base) + 5; /* with its tag and length */
-        if (size <= DESCRIPTION_BYTES_MAX)
-            pb_add(&now->n_volumes, &now->volumes, pb_clone(v));
-    }
-}
-
 bool description_hostname_is_plain(const char *hostname)
 {
     bool plain = isalnum((unsigned char)hostname[0]);
@@ -126,40 +94,6 @@ bool description_has_image(const Swarm__V1__NodeDescription *d, const char *refe
             return true;
     }
     return false;
-}
-
-static bool is_name(const Swarm__V1__NodeDescription *d, size_t i)
-{
-    return strchr(d->images[i], '/') != NULL;
-}
-
-/* Current builds list an image's digest first, then its names. Builds without ports_at_start list
- * the names first, and so do some later builds at feature level 0. For those, the order can only be
- * inferred from the first and last entries. */
-const char *description_digest_of(const Swarm__V1__NodeDescription *d, size_t i)
-{
-    bool names_first = !d->ports_at_start || is_name(d, 0);
-
-    if (!is_name(d, i) ||
-        (!names_first && d->feature_level == SW_LEVEL_FIRST && !is_name(d, d->n_images - 1)))
-        return NULL;
-    while (i < d->n_images && is_name(d, i))
-        i = names_first ? i + 1 : i - 1;
-    return i < d->n_images ? d->images[i] : NULL;
-}
-
-bool description_same_images(const Swarm__V1__NodeDescription *a,
-                             const Swarm__V1__NodeDescription *b)
-{
-    size_t n = a != NULL ? a->n_images : 0;
-
-    if (n != (b != NULL ? b->n_images : 0))
-        return false;
-    for (size_t i = 0; i < n; i++) {
-        if (strcmp(a->images[i], b->images[i]) != 0)
-            return false;
-    }
-    return true;
 }
 
 /* A shallow copy of the fields that description_is_awaited() compares. */

@@ -18,11 +18,6 @@
  * Return: 0; SW_E_INVALID if it is too large even without images, or has too many standalone
  * endpoints. */
 int description_fit(Swarm__V1__NodeDescription *d, struct sw_err *err);
-/** description_keep_plugin_volumes() - if @now comes from a version without plugins, copy the plugin
- * volumes of @was into it, as far as they fit. Otherwise their tasks would get empty local volumes on
- * other nodes. Either may be NULL. Call description_fit() next. */
-void description_keep_plugin_volumes(Swarm__V1__NodeDescription *now,
-                                     const Swarm__V1__NodeDescription *was);
 /** description_hostname() - the hostname, borrowed; "" if @d is NULL. */
 const char *description_hostname(const Swarm__V1__NodeDescription *d);
 /** description_hostname_is_plain() - true if @hostname, which its node chooses, is safe in a
@@ -33,14 +28,6 @@ bool description_is_full(const Swarm__V1__NodeDescription *d);
 /** description_has_image() - true if @d lists @reference, a full name or a digest. @d may be
  * NULL. */
 bool description_has_image(const Swarm__V1__NodeDescription *d, const char *reference);
-/** description_digest_of() - the digest that belongs to the name d->images[@i].
- * Return: the digest, borrowed; NULL if that entry is not a name or the list's order is
- * ambiguous. */
-const char *description_digest_of(const Swarm__V1__NodeDescription *d, size_t i);
-/** description_same_images() - true if both list the same images in the same order. Either may be
- * NULL. */
-bool description_same_images(const Swarm__V1__NodeDescription *a,
-                             const Swarm__V1__NodeDescription *b);
 /** description_is_awaited() - true if something is waiting for the change from @was to @now: a
  * standalone container for its address, a task for its volume, other nodes for this node's
  * address, the scheduler for its problems, a floating address for its HTTPS ports, or a root rotation for this node. */

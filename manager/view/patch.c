@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "manager/view/level.h"
 #include "manager/view/txn.h"
 #include "proto/pb.h"
 
@@ -179,8 +178,8 @@ static Swarm__V1__NodePatch *patch_of(const struct view *v, const Swarm__V1__Nod
     Swarm__V1__Node before;
     Swarm__V1__Node after = without_description(n);
 
-    if (level_of_cluster(v) < SW_LEVEL_NAMES || stored == NULL || n->description == NULL ||
-        stored->n->description == NULL || stored->n->meta->version != n->meta->version)
+    if (stored == NULL || n->description == NULL || stored->n->description == NULL ||
+        stored->n->meta->version != n->meta->version)
         return NULL;
     before = without_description(stored->n);
     p = pb_new(&swarm__v1__node_patch__descriptor);

@@ -13,8 +13,8 @@
 
 #include "manager/view/view.h"
 
-/** patch_shrink() - replace the node updates in @txn with patches. An update is left whole below
- * SW_LEVEL_NAMES, if the patch would not be smaller, or if memory runs out. */
+/** patch_shrink() - replace the node updates in @txn with patches. An update is left whole
+ * if the patch would not be smaller, or if memory runs out. */
 void patch_shrink(const struct view *v, Swarm__V1__Transaction *txn);
 
 /** patch_bytes() - the size in the log of an update to @n, a changed copy of a stored node. */

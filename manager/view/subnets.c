@@ -27,12 +27,6 @@ const Swarm__V1__IpamConfig *network_config6(const Swarm__V1__NetworkSpec *spec)
     return config_of(spec, true, 0);
 }
 
-bool network_needs_new_nodes(const Swarm__V1__NetworkSpec *spec)
-{
-    return spec != NULL && strcmp(spec->driver, "overlay") == 0 &&
-           (spec->ipv6 || network_config4(spec, 1) != NULL);
-}
-
 size_t network_subnet_count(const Swarm__V1__Network *n)
 {
     return n->subnet_len != 0 ? 1 + n->n_more_subnets : 0;

@@ -18,8 +18,6 @@
 const Swarm__V1__IpamConfig *network_config4(const Swarm__V1__NetworkSpec *spec, size_t i);
 /** network_config6() - the IPAM configuration of the IPv6 subnet. Borrowed; NULL if there is none. */
 const Swarm__V1__IpamConfig *network_config6(const Swarm__V1__NetworkSpec *spec);
-/** network_needs_new_nodes() - whether nodes below SW_LEVEL_NETWORK cannot be on this network. */
-bool network_needs_new_nodes(const Swarm__V1__NetworkSpec *spec);
 
 /** network_subnet_count() - 0 until the allocator has given @n its first subnet. */
 size_t network_subnet_count(const Swarm__V1__Network *n);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * batch.h - working copies of the records that one step or request changes. Later decisions see
- * earlier ones, and only records that end up different are written. Private to this folder. Pure. */
+ * earlier ones, and only records that end up different are written. Private to this folder and manager/migrate. Pure. */
 #ifndef SWARM_MANAGER_VOLUME_BATCH_H
 #define SWARM_MANAGER_VOLUME_BATCH_H
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * edit.h - the elementary changes of a volume's record. They keep its invariants: a node has at
- * most one copy, and a slot uses at most one. Private to this folder. Pure.
+ * most one copy, and a slot uses at most one. Private to this folder and manager/migrate. Pure.
  *
  * Every record here is a copy that may be changed (batch.h), and owns what is added to it. */
 #ifndef SWARM_MANAGER_VOLUME_EDIT_H

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * holders.h - an index from the name of a volume to the nodes that report one with local data.
- * Private to this folder. Pure. */
+ * Private to this folder and manager/migrate. Pure. */
 #ifndef SWARM_MANAGER_VOLUME_HOLDERS_H
 #define SWARM_MANAGER_VOLUME_HOLDERS_H
 

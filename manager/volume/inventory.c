@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "common/rules/service/project_volume.h"
-#include "manager/view/level.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/edit.h"
 #include "manager/volume/folder.h"
@@ -161,10 +160,8 @@ static void compare_with_node(const struct volume_batch *b, Swarm__V1__Volume *r
     if (move != NULL && lags_behind(move, copy, reported))
         return;
     if (reported == NULL) {
-        /* An earlier node does not say whether a user has removed the volume. */
-        if (level_of_node(node->n) >= SW_LEVEL_DATA &&
-            ((copy->listed && local_volume_list_is_complete(node)) ||
-             loss_on(node, copy) == VOLUME_LOSS(REMOVED_BY_USER)))
+        if ((copy->listed && local_volume_list_is_complete(node)) ||
+            loss_on(node, copy) == VOLUME_LOSS(REMOVED_BY_USER))
             note_absence(b, record, copy);
     } else if (reported->identity != NULL && copy->identity != NULL &&
                reported->identity->id != copy->identity->id &&

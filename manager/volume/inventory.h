@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * inventory.h - bring the list of copies in a record in line with what the nodes report. Private to
- * this folder. Pure. */
+ * this folder and manager/migrate. Pure. */
 #ifndef SWARM_MANAGER_VOLUME_INVENTORY_H
 #define SWARM_MANAGER_VOLUME_INVENTORY_H
 

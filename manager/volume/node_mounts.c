@@ -6,13 +6,6 @@
 #include "common/rules/service/volume.h"
 #include "manager/view/service_labels.h"
 
-#include "common/base/level.h"
-
-bool node_mounts_are_reported(const Swarm__V1__Node *n)
-{
-    return n != NULL && n->description != NULL && n->description->feature_level >= SW_LEVEL_MOUNTS;
-}
-
 /* A truncated list ends with an entry without a service. */
 bool node_mounts_are_truncated(const Swarm__V1__Node *n)
 {

@@ -11,8 +11,6 @@
 
 #define MOUNT_CONTENT(x) SWARM__V1__MOUNT_CONTENT__MOUNT_##x
 
-/** node_mounts_are_reported() - false if @n, which may be NULL, runs a version that reports none. */
-bool node_mounts_are_reported(const Swarm__V1__Node *n);
 /** node_mounts_are_truncated() - true if @n has more entries than it can report. */
 bool node_mounts_are_truncated(const Swarm__V1__Node *n);
 /** node_mount_at() - the entry @i of @n, which may be NULL. Return: NULL after the last. */

@@ -2,7 +2,6 @@
 #include "manager/volume/policy.h"
 
 #include "common/base/macro.h"
-#include "manager/view/level.h"
 #include "manager/view/node/reboot.h"
 #include "manager/view/predicates.h"
 #include "manager/view/service_labels.h"
@@ -10,19 +9,15 @@
 #include "manager/volume/restored.h"
 #include "proto/pb.h"
 
-/* Setting a default raises the level. Before that, these labels of the cluster have no meaning. */
 static const char *cluster_default(const struct view *v, const char *key)
 {
-    if (level_of_cluster(v) < SW_LEVEL_DATA)
-        return NULL;
     return view_label(view_annotations(VIEW_CLUSTER, view_cluster(v)), key);
 }
 
 bool volume_policy_defaults_changed(const Swarm__V1__Cluster *before,
                                     const Swarm__V1__Cluster *after)
 {
-    return before == NULL || after == NULL || before->feature_level != after->feature_level ||
-           !pb_equal(before->spec, after->spec);
+    return before == NULL || after == NULL || !pb_equal(before->spec, after->spec);
 }
 
 bool volume_policy_follows(const Swarm__V1__ServiceSpec *spec)

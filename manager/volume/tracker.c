@@ -7,7 +7,6 @@
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "manager/volume/folder.h"
-#include "manager/volume/migrate.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/usage.h"
@@ -20,7 +19,6 @@
 
 static void work_fini(struct volume_work *w)
 {
-    keys_fini(&w->slot_records);
     keys_fini(&w->tasks);
     sw_strs_fini(&w->names);
     sw_map_fini(&w->queued);
@@ -40,7 +38,6 @@ void volume_tracker_fini(struct volume_tracker *t)
     volume_batch_fini(&t->batch);
     work_fini(&t->todo);
     work_fini(&t->proposed);
-    sw_map_fini(&t->slot_records);
     sw_map_fini(&t->requested);
     *t = (struct volume_tracker){ 0 };
 }
@@ -151,27 +148,19 @@ static void note_node(struct volume_tracker *t, const struct view_change *c)
     }
     note_folders(t, c->key, was, is, false);
     note_folders(t, c->key, is, was, true);
-    /* These also concern copies that the node does not list, and the slot records. */
-    t->wants_sweep |=
-        c->after == NULL || t->slot_records.len > 0 || (t->has_folders && !same_state) ||
-        (c->before != NULL &&
-         (was->feature_level != is->feature_level || was->n_problems != is->n_problems));
+    /* These also concern copies that the node does not list. */
+    t->wants_sweep |= c->after == NULL || (t->has_folders && !same_state) ||
+                      (c->before != NULL && was->n_problems != is->n_problems);
 }
 
 static void note_record(struct volume_tracker *t, const struct view_change *c)
 {
     const Swarm__V1__Volume *record = c->after;
 
-    if (record == NULL) {
-        (void)sw_map_del(&t->slot_records, c->key);
-    } else if (record->name[0] != '\0') {
-        work_add_name(&t->todo, record->name);
-        t->has_folders |= folder_is_name(record->name);
-    } else if (c->before == NULL) {
-        sw_map_set(&t->slot_records, c->key, t);
-        keys_push(&t->todo.slot_records, c->key);
-    }
-    t->wants_sweep |= t->slot_records.len > 0;
+    if (record == NULL)
+        return;
+    work_add_name(&t->todo, record->name);
+    t->has_folders |= folder_is_name(record->name);
 }
 
 static void note_moves(struct volume_tracker *t, const Swarm__V1__Cluster *c)
@@ -258,14 +247,11 @@ void volume_tracker_retry(struct volume_tracker *t)
 {
     uint64_t key;
 
-    while (keys_pop(&t->proposed.slot_records, &key))
-        keys_push(&t->todo.slot_records, key);
     while (keys_pop(&t->proposed.tasks, &key))
         keys_push(&t->todo.tasks, key);
     for (size_t i = 0; i < t->proposed.names.n; i++)
         work_add_name(&t->todo, t->proposed.names.v[i]);
     work_fini(&t->proposed);
-    t->wants_sweep |= t->slot_records.len > 0;
 }
 
 void volume_tracker_restart_waits(struct volume_tracker *t)
@@ -274,19 +260,6 @@ void volume_tracker_restart_waits(struct volume_tracker *t)
 }
 
 /* ---- a step ---------------------------------------------------------------------------------- */
-
-static void import_slot_records(struct volume_tracker *t)
-{
-    uint64_t key;
-
-    for (size_t n = 0; n < ITEMS_PER_STEP && keys_pop(&t->todo.slot_records, &key); n++) {
-        const struct view_object *o = view_object(t->batch.view, key);
-
-        if (o != NULL)
-            volume_migrate_import(&t->batch, &t->holders, o->msg);
-        keys_push(&t->proposed.slot_records, key);
-    }
-}
 
 /* The key of a service stands for all of its tasks, and a task without a node for the one that it replaces. */
 static void apply_tasks(struct volume_tracker *t, const struct txn *x)
@@ -341,7 +314,7 @@ static void check_names(struct volume_tracker *t)
     }
 }
 
-static void sweep(struct volume_tracker *t, struct txn *x)
+static void sweep(struct volume_tracker *t)
 {
     if (t->wants_sweep && !t->sweeping) {
         t->wants_sweep = false;
@@ -357,10 +330,7 @@ static void sweep(struct volume_tracker *t, struct txn *x)
             return;
         t->swept = o->key;
         record = o->msg;
-        if (record->name[0] != '\0')
-            volume_inventory_update(&t->batch, &t->holders, record->name);
-        else
-            volume_migrate_retire(t->batch.view, o, x);
+        volume_inventory_update(&t->batch, &t->holders, record->name);
     }
 }
 
@@ -373,22 +343,18 @@ void volume_tracker_begin(struct volume_tracker *t, const struct view *v, int64_
         t->awake_ns = now_ns;
     work_fini(&t->proposed);
     volume_unreported_update(&t->unreported, v);
-    import_slot_records(t);
-    if (t->todo.slot_records.n > 0)
-        return;
     apply_tasks(t, x);
     for (size_t i = 0; i < t->batch.n_records; i++)
         work_add_name(&t->todo, t->batch.records[i]->name);
     if (t->todo.tasks.n > 0)
         return;
     check_names(t);
-    if (t->proposed.slot_records.n == 0) /* all imports are stored */
-        sweep(t, x);
+    sweep(t);
 }
 
 bool volume_tracker_is_behind(const struct volume_tracker *t)
 {
-    return t->todo.slot_records.n > 0 || t->todo.tasks.n > 0 || t->todo.names.n > 0;
+    return t->todo.tasks.n > 0 || t->todo.names.n > 0;
 }
 
 bool volume_tracker_end(struct volume_tracker *t, struct txn *x)

@@ -2,7 +2,7 @@
  * tracker.h - the control loop that keeps the records of volumes up to date.
  *
  * It runs inside a step of the scheduler, between volume_tracker_begin() and volume_tracker_end(), so that
- * each placement sees the ones before it. A new leader first imports the slot records, then replays the tasks,
+ * each placement sees the ones before it. A new leader first replays the tasks,
  * then checks each record against the nodes. After that it looks only at what has changed.
  *
  * Pure: time comes with the call, changes go into the collection. One thread. */
@@ -15,7 +15,7 @@
 #include "manager/volume/unreported.h"
 
 struct volume_work {
-    struct keys slot_records, tasks;
+    struct keys tasks;
     struct sw_strs names; /* of volumes to compare with the nodes, or of their services */
     struct sw_map queued; /* the same names */
 };
@@ -28,7 +28,6 @@ struct volume_tracker { /* {0} is a new one; the members are private to this fol
     struct volume_batch batch;
     struct volume_work todo;
     struct volume_work proposed; /* of the last step, which is repeated if that is refused */
-    struct sw_map slot_records;  /* keys of those that exist */
     bool has_folders;            /* or had; a node does not list all of its own */
     bool wants_sweep, sweeping;
     uint64_t swept; /* while sweeping: the key of the last record that was checked */

@@ -18,7 +18,6 @@
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
-#include "manager/view/level.h"
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "manager/volume/edit.h"
@@ -176,16 +175,14 @@ static bool has_never_started(const struct view *v, const Swarm__V1__VolumeCopy 
     return is_shown;
 }
 
-/* A node of an earlier version lists no writers. The copy may also have been moved from one. */
+/* A copy that a release before 1.7 has written lists no writers, also after it is moved. */
 static bool may_lack_writers(const struct view *v, const Swarm__V1__VolumeCopy *copy)
 {
     const uint64_t restored_ns = view_cluster(v)->restored_ns;
 
     return copy->identity->n_writers == 0 &&
            (copy->since_ns < restored_ns ||
-            (copy->used_ns > restored_ns &&
-             (copy->identity->move != 0 ||
-              level_of_node(view_node(v, copy->node)->n) < SW_LEVEL_AVAILABILITY)));
+            (copy->used_ns > restored_ns && copy->identity->move != 0));
 }
 
 bool volume_writers_is_only_assigned(const struct view *v, const Swarm__V1__Volume *record,

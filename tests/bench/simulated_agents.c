@@ -25,11 +25,11 @@
 #include "agent/net/netd/netd_client.h"
 #include "common/base/alloc.h"
 #include "common/base/fd.h"
-#include "common/base/level.h"
 #include "common/base/map.h"
 #include "common/base/time.h"
 #include "common/crypto/secret.h"
 #include "common/log/log.h"
+#include "common/rules/node/release.h"
 #include "proto/pb.h"
 
 #define STATE(x) SWARM__V1__TASK_STATE__TASK_##x
@@ -319,7 +319,7 @@ static Swarm__V1__NodeDescription *describe(void *arg)
     d->data_workers = 1;
     d->ports_at_start = true;
     d->reloads_files = true;
-    d->feature_level = SW_LEVEL_OWN;
+    d->feature_level = SW_RELEASE;
     add_plugin(d, "Log", "json-file");
     add_plugin(d, "Network", "overlay");
     add_plugin(d, "Network", "bridge");

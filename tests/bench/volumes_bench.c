@@ -10,8 +10,8 @@
 #include <stdlib.h>
 #include <time.h>
 
-#include "common/base/level.h"
 #include "common/base/time.h"
+#include "common/rules/node/release.h"
 #include "proto/pb.h"
 #include "tests/sim/model.h"
 
@@ -47,7 +47,7 @@ static void report_volumes(struct model *m)
         Swarm__V1__NodeDescription *d = txn_edit_node(x, t->node)->description;
         Swarm__V1__NodeVolume *v = pb_new(&swarm__v1__node_volume__descriptor);
 
-        d->feature_level = SW_LEVEL_OWN;
+        d->feature_level = SW_RELEASE;
         v->name = sw_strdup(t->t->volume->claims[0]->name);
         pb_add(&d->n_volumes, &d->volumes, v);
     }

@@ -7,7 +7,6 @@
 #include <stdlib.h>
 
 #include "common/base/alloc.h"
-#include "common/base/level.h"
 #include "manager/view/description.h"
 #include "manager/view/patch.h"
 #include "proto/pb.h"
@@ -36,8 +35,6 @@ static Swarm__V1__Node *node(const uint8_t *data, size_t size)
         n->description = pb_clone(said); /* like the leader */
     if (n->description == NULL)
         n->description = pb_new(&swarm__v1__node_description__descriptor);
-    for (size_t i = 0; i < n->description->n_images; i++)
-        (void)description_digest_of(n->description, i);
     return n;
 }
 
@@ -56,7 +53,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct sw_err err;
 
     cluster->meta = meta(CLUSTER);
-    cluster->feature_level = SW_LEVEL_NAMES;
     (void)view_load(v, VIEW_CLUSTER, cluster);
     (void)view_load(v, VIEW_NODE, node(data, size / 2));
     c->action = SWARM__V1__CHANGE__ACTION__UPDATE;

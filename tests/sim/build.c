@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/rules/node/release.h"
 #include "proto/pb.h"
 #include "tests/sim/model.h"
 
@@ -217,6 +218,7 @@ uint64_t model_node(struct model *m, const char *name, int64_t nano_cpus, int64_
     n->description->resources->nano_cpus = nano_cpus;
     n->description->resources->memory_bytes = memory_bytes;
     n->description->ports_at_start = true;
+    n->description->feature_level = SW_RELEASE;
     return model_create(m, VIEW_NODE, n);
 }
 

@@ -438,6 +438,11 @@ struct txn *model_begin(struct model *m)
     return x;
 }
 
+void model_apply(struct model *m, Swarm__V1__Transaction *t)
+{
+    (void)apply(m, t, true);
+}
+
 void model_commit(struct model *m, struct txn *x)
 {
     Swarm__V1__Transaction *t;

@@ -66,7 +66,8 @@ void model_new_leader(struct model *m);
 bool model_is_quiet(struct model *m);
 
 struct txn *model_begin(struct model *m);
-void model_commit(struct model *m, struct txn *x); /* must apply; frees @x */
+void model_commit(struct model *m, struct txn *x);            /* must apply; frees @x */
+void model_apply(struct model *m, Swarm__V1__Transaction *t); /* must apply; @t is borrowed */
 
 /* ---- what a dispatcher writes ---------------------------------------------------------------- */
 

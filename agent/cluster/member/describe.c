@@ -18,12 +18,12 @@
 #include "agent/volume/describe.h"
 #include "agent/volume/plugin/client/plugin.h"
 #include "common/base/alloc.h"
-#include "common/base/level.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
 #include "common/base/user_ns.h"
 #include "common/base/version.h"
 #include "common/rules/log_driver.h"
+#include "common/rules/node/release.h"
 #include "proto/pb.h"
 #include "proto/pb_limits.h"
 
@@ -192,7 +192,7 @@ static void fill_description(struct member *m, Swarm__V1__NodeDescription *d)
     d->ports_at_start = true;
     d->reloads_files = true;
     d->ipv6 = access("/proc/sys/net/ipv6", F_OK) == 0;
-    d->feature_level = SW_LEVEL_OWN;
+    d->feature_level = SW_RELEASE;
     if (node != NULL) {
         address_host(node->advertise_addr, host, sizeof(host));
         address_join(host, address_peer_port(node), peer, sizeof(peer));

@@ -222,7 +222,6 @@ static void apply_join_reply(struct member *m, const Swarm__V1__JoinReply *reply
     m->node = m->member_request.entering;
     m->member_request.entering = NULL;
     m->node->node_key = reply->node_key;
-    m->node->feature_level = reply->feature_level;
     if (reply->data_path_port != 0 && reply->data_path_port < UINT16_MAX)
         m->node->data_port = reply->data_path_port;
     m->node->manager = reply->role == SWARM__V1__NODE_ROLE__MANAGER;

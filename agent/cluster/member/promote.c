@@ -39,7 +39,6 @@ int promote_setup(struct member *m, Swarm__V1__ManagerSetup__Mode mode,
     int r;
 
     s->mode = mode;
-    s->feature_level = m->node->feature_level;
     if (m->node->revoked != NULL)
         s->revoked = pb_clone(m->node->revoked);
     pb_set_string(&s->visualizer_addr, m->o.visualizer_addr);

@@ -113,7 +113,6 @@ static int install_certificate(struct member *m, const Swarm__V1__JoinReply *r, 
     if (sw_identity_certify(&id, fresh ? m->fresh : m->identity, &cert, &trust, err) < 0)
         return err->code;
     m->keeps_keys = false;
-    m->node->feature_level = r->feature_level;
     if (fresh)
         m->files.made_under = m->files.lock;
     if (member_files_save(&m->files, id, m->node, &disk) < 0) {

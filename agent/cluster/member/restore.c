@@ -10,13 +10,13 @@
 #include <sys/stat.h>
 
 #include "agent/cluster/member/member_priv.h"
-#include "common/base/level.h"
 #include "common/crypto/backup.h"
 #include "common/crypto/secret.h"
 #include "common/io/file.h"
 #include "common/json/member.h"
 #include "common/log/log.h"
 #include "common/rules/name.h"
+#include "common/rules/node/release.h"
 #include "proto/pb.h"
 
 struct restore { /* in secret memory */
@@ -110,12 +110,10 @@ static int open_backup(struct restore *r, const struct member_backup *given, jso
     if (sw_backup_open(given->file, given->len, r->key, &b, err) < 0 ||
         pb_unpack(&swarm__v1__backup_head__descriptor, b.head.data, b.head.len, &head, err) < 0)
         return err->code;
-    if (head->feature_level > SW_LEVEL_OWN)
-        return sw_err_set(
-            err, SW_E_PRECONDITION,
-            "the backup uses feature level %u, but this version of swarm supports only "
-            "level %d: upgrade it",
-            head->feature_level, SW_LEVEL_OWN);
+    if (head->feature_level > SW_RELEASE)
+        return sw_err_set(err, SW_E_PRECONDITION,
+                          "the backup needs a later release than swarm " SW_RELEASE_NAME
+                          ": upgrade this node");
     if (json_object_set_new(body, "DataPathPort", json_integer(head->data_path_port)) < 0)
         return sw_err_set(err, SW_E_INVALID, "an address is not valid text");
     if (given->backup_id != NULL &&

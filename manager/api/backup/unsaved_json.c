@@ -45,14 +45,12 @@ static void on_place(void *list, const struct data_place *p)
                                                 "Services", services, "Reason", why_text(reason)));
 }
 
-static void on_gap(void *list, const struct view_node *node, enum data_places_gap gap)
+static void on_gap(void *list, const struct view_node *node)
 {
-    (void)json_array_append_new(
-        list, json_pack("{s:s,s:o,s:s,s:s}", "NodeID", node->o->id, "Hostname", why_hostname(node),
-                        "Type", "unknown", "Reason",
-                        gap == DATA_PLACES_TRUNCATED
-                            ? "it has more volumes or mounts than it can report"
-                            : "it reports no anonymous volumes until it is upgraded"));
+    (void)json_array_append_new(list,
+                                json_pack("{s:s,s:o,s:s,s:s}", "NodeID", node->o->id, "Hostname",
+                                          why_hostname(node), "Type", "unknown", "Reason",
+                                          "it has not reported all of its volumes and mounts"));
 }
 
 json_t *api_backup_unsaved_json(const struct view *v)

@@ -9,7 +9,6 @@
 #include "manager/api/control/submit.h"
 #include "manager/https/certs/exposure.h"
 #include "manager/trust/ca/cert_status.h"
-#include "manager/view/level.h"
 #include "manager/view/node/reboot.h"
 #include "manager/view/predicates.h"
 #include "proto/pb.h"
@@ -55,9 +54,6 @@ static int update_check(const struct control *c, const Swarm__V1__Node *n,
             err, SW_E_PRECONDITION,
             "rpc error: code = FailedPrecondition desc = attempting to demote the last "
             "manager of the swarm");
-    if (n->spec->desired_role == SWARM__V1__NODE_ROLE__WORKER &&
-        next->desired_role == SWARM__V1__NODE_ROLE__MANAGER)
-        return level_admit_manager(c->view, n->description, err);
     return 0;
 }
 

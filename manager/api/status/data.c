@@ -80,12 +80,11 @@ static void on_place(void *arg, const struct data_place *p)
     api_list_add(((struct writing *)arg)->list, item);
 }
 
-static void on_gap(void *arg, const struct view_node *node, enum data_places_gap gap)
+static void on_gap(void *arg, const struct view_node *node)
 {
     const struct status_data *s = ((struct writing *)arg)->s;
 
-    (void)json_array_append_new(gap == DATA_PLACES_TRUNCATED ? s->incomplete : s->unreported,
-                                why_hostname(node));
+    (void)json_array_append_new(s->incomplete, why_hostname(node));
 }
 
 bool status_data_step(struct status_data *s, struct api_list *l)
@@ -95,15 +94,13 @@ bool status_data_step(struct status_data *s, struct api_list *l)
 
     if (s->incomplete == NULL) {
         s->incomplete = json_array();
-        s->unreported = json_array();
         status_write_member(l, "Backups", api_backup_summary_json(l->a));
         status_open_list(l, "Data", "Items");
     }
     examined = data_places_step(&s->places, l->a->view, &visitor);
     l->work += examined * WORK_OF_PLACE;
     if (examined == 0)
-        status_close_list(l, json_pack("{s:O,s:O}", "IncompleteNodes", s->incomplete,
-                                       "UnreportedNodes", s->unreported));
+        status_close_list(l, json_pack("{s:O}", "IncompleteNodes", s->incomplete));
     return examined > 0;
 }
 
@@ -111,5 +108,4 @@ void status_data_fini(struct status_data *s)
 {
     data_places_fini(&s->places);
     json_decref(s->incomplete);
-    json_decref(s->unreported);
 }

@@ -52,7 +52,6 @@ void status_routes_fini(struct status_routes *s);
 struct status_data {
     struct data_places places;
     json_t *incomplete; /* the nodes that have too many volumes or mounts to report */
-    json_t *unreported; /* those that run a version which reports no mounts */
 };
 
 bool status_data_step(struct status_data *s, struct api_list *l);

@@ -215,7 +215,7 @@ static void add_anonymous_volumes(const struct former *f, const struct view_task
         add_anonymous(f, t, m->target, m->ended ? MOUNT_CONTENT(EMPTY) : m->content);
         sw_strs_add(&reported, m->target);
     }
-    if (node_mounts_are_reported(f->node->n) && !node_mounts_are_truncated(f->node->n))
+    if (!node_mounts_are_truncated(f->node->n))
         return;
     for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
         if (data_mount_kind(c->mounts[i]) == DATA_MOUNT_ANONYMOUS && !c->mounts[i]->read_only &&

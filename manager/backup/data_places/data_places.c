@@ -369,9 +369,7 @@ static size_t visit_node(struct data_places *list, const struct view *v,
     for (size_t i = 0; i < s.n; i++)
         visitor->on_place(visitor->arg, &s.order[i]->place);
     if (d != NULL && (!local_volume_list_is_complete(node) || node_mounts_are_truncated(node->n)))
-        visitor->on_gap(visitor->arg, node, DATA_PLACES_TRUNCATED);
-    if (node->n_tasks > 0 && !node_mounts_are_reported(node->n))
-        visitor->on_gap(visitor->arg, node, DATA_PLACES_UNREPORTED);
+        visitor->on_gap(visitor->arg, node);
     free_entries(&s.entries);
     sw_free(s.order);
     sw_map_fini(&s.reported);

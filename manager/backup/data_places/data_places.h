@@ -32,15 +32,10 @@ struct data_place {            /* borrowed for the call; a string is NULL where 
     int64_t saved_ns;                        /* when this data was last saved; 0: never */
 };
 
-enum data_places_gap {
-    DATA_PLACES_TRUNCATED,  /* the node has more volumes or mounts than it can report */
-    DATA_PLACES_UNREPORTED, /* it runs a version that reports no mounts */
-};
-
 struct data_places_visitor {
     void (*on_place)(void *arg, const struct data_place *place);
-    /** on_gap() - places on @node may be missing. */
-    void (*on_gap)(void *arg, const struct view_node *node, enum data_places_gap gap);
+    /** on_gap() - @node has not reported all of its volumes and mounts. */
+    void (*on_gap)(void *arg, const struct view_node *node);
     void *arg;
 };
 

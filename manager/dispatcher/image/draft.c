@@ -76,7 +76,8 @@ void draft_apply_report(struct draft *d, const struct claimant *who,
 
 void draft_leave(struct draft *d, const char *name, const char *digest)
 {
-    claims_leave(draft_edit(d, name), digest);
+    if (sw_strmap_get(&d->stored, name) == NULL)
+        claims_leave(draft_edit(d, name), digest);
 }
 
 static bool is_of_use(const struct view *v, const row *r, const struct sw_map *held)

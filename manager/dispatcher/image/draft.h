@@ -19,7 +19,7 @@ void draft_fini(struct draft *d);
 /** draft_apply_report() - apply a report that @who has exactly the names in @list. See claims_take(). */
 void draft_apply_report(struct draft *d, const struct claimant *who,
                         const Swarm__V1__ImageNames *list);
-/** draft_leave() - apply claims_leave() to the row of @name. */
+/** draft_leave() - apply claims_leave() to the row of @name, unless that is stored already. */
 void draft_leave(struct draft *d, const char *name, const char *digest);
 
 /** draft_put() - move the changes into @x.

@@ -14,8 +14,6 @@
 
 #define RETRY_MS 200
 
-const struct level_feature names_feature = { "storing image names", SW_LEVEL_NAMES, false };
-
 typedef Swarm__V1__GivenName given;
 typedef Swarm__V1__ImageName row;
 
@@ -32,8 +30,6 @@ struct names {
     struct view_observer observer;
     struct sw_timer timer;
     struct sw_list report; /* struct report, in order of arrival; the last one wins */
-    /* name -> given, owned. Followers collect these too, since they may become the leader. */
-    struct sw_map rescued;
     bool leading;
     bool writing;
     bool full; /* the last write dropped names because the table is full */
@@ -43,11 +39,6 @@ struct names {
 static bool is_manager(const Swarm__V1__Node *n)
 {
     return n != NULL && n->role == SWARM__V1__NODE_ROLE__MANAGER;
-}
-
-static bool table_is_empty(const struct names *all)
-{
-    return view_count(all->view, VIEW_IMAGE_NAME) == 0;
 }
 
 static void write_soon(struct names *all, uint64_t ms)
@@ -63,36 +54,6 @@ static const given *find_given(const Swarm__V1__ImageNames *list, const char *na
             return list->names[i];
     }
     return NULL;
-}
-
-/* ---- names in descriptions ------------------------------------------------------------------- */
-
-/* Saves the names in the description of @n, except those that are in its report @still. */
-static void rescue(struct names *all, const Swarm__V1__Node *n, const Swarm__V1__ImageNames *still)
-{
-    const Swarm__V1__NodeDescription *d = n->description;
-
-    for (size_t i = 0; d != NULL && i < d->n_images; i++) {
-        const char *digest = description_digest_of(d, i);
-        given *g;
-
-        if (digest == NULL || find_given(still, d->images[i]) != NULL ||
-            sw_strmap_get(&all->rescued, d->images[i]) != NULL)
-            continue;
-        g = pb_new(&swarm__v1__given_name__descriptor);
-        pb_set_string(&g->name, d->images[i]);
-        pb_set_string(&g->digest, digest);
-        sw_strmap_set(&all->rescued, g->name, g);
-    }
-}
-
-static void forget_rescued(struct names *all)
-{
-    given *g;
-
-    for (size_t it = 0; (g = sw_map_next(&all->rescued, &it)) != NULL;)
-        pb_free(g);
-    sw_map_fini(&all->rescued);
 }
 
 /* ---- reports from managers ------------------------------------------------------------------- */
@@ -135,8 +96,6 @@ void names_on_report(struct names *all, uint64_t node, Swarm__V1__ImageNames *li
         sw_list_del(&t->link);
     } else {
         t = sw_calloc(1, sizeof(*t));
-        if (table_is_empty(all))
-            rescue(all, n->n, list);
     }
     sw_list_push_back(&all->report, &t->link);
     pb_free(t->list);
@@ -150,7 +109,6 @@ void names_on_report(struct names *all, uint64_t node, Swarm__V1__ImageNames *li
 row *names_claims(const struct names *all, const char *name)
 {
     row *r;
-    const given *rescued = sw_strmap_get(&all->rescued, name);
     const row *stored = NULL;
 
     sw_list_each(l, view_list(all->view, VIEW_IMAGE_NAME))
@@ -161,8 +119,6 @@ row *names_claims(const struct names *all, const char *name)
             stored = one;
     }
     r = stored != NULL ? pb_clone(stored) : claims_new(name);
-    if (rescued != NULL)
-        claims_leave(r, rescued->digest);
     sw_list_each(l, &all->report)
     {
         const struct report *t = sw_list_entry(l, struct report, link);
@@ -176,11 +132,7 @@ row *names_claims(const struct names *all, const char *name)
 
 static void draft_all(struct draft *d, struct names *all)
 {
-    const given *g;
-
     draft_init(d, all->view);
-    for (size_t it = 0; (g = sw_map_next(&all->rescued, &it)) != NULL;)
-        draft_leave(d, g->name, g->digest);
     sw_list_each(l, &all->report)
     {
         struct report *t = sw_list_entry(l, struct report, link);
@@ -209,7 +161,6 @@ static void on_written(void *arg, uint64_t index, const struct sw_err *err)
         log_debug("writing image names failed: %s", err->msg);
         write_again(all);
     } else {
-        forget_rescued(all);
         write_soon(all, 0); /* reports that arrived meanwhile */
     }
 }
@@ -219,9 +170,9 @@ static bool is_due(const struct names *all)
     sw_list_each(l, &all->report)
     {
         if (sw_list_entry(l, struct report, link)->unwritten)
-            return level_of_cluster(all->view) >= SW_LEVEL_NAMES || all->rescued.len > 0;
+            return true;
     }
-    return all->rescued.len > 0;
+    return false;
 }
 
 /* Return: 0 if a proposal is in progress; SW_E_NOT_MODIFIED; the errors of the proposer. */
@@ -231,13 +182,6 @@ static int propose(struct names *all, struct sw_err *err)
     struct txn *x = txn_new(proposer_keys(all->proposer), sw_now_ns(), proposer_random());
     size_t refused;
 
-    sw_list_each(l, view_list(all->view, VIEW_NODE))
-    {
-        const Swarm__V1__Node *n = sw_list_entry(l, struct view_object, link)->msg;
-
-        if (table_is_empty(all) && is_manager(n) && report_of(all, n->meta->key) == NULL)
-            rescue(all, n, NULL);
-    }
     draft_all(&d, all);
     refused = draft_put(&d, NAMES_MAX, x);
     if (refused > 0 && !all->full)
@@ -246,30 +190,6 @@ static int propose(struct names *all, struct sw_err *err)
                  NAMES_MAX, refused);
     all->full = refused > 0;
     return proposer_propose_all(all->proposer, x, on_written, all, err);
-}
-
-static void on_raised(void *arg, uint64_t index, const struct sw_err *err)
-{
-    struct names *all = arg;
-
-    (void)index;
-    all->writing = false;
-    if (all->freed)
-        sw_free(all);
-    else
-        write_soon(all, err->code == 0 ? 0 : RETRY_MS);
-}
-
-/* The level is raised in a transaction of its own, because the rows may need several and none may
- * be committed before it. */
-static int raise_level(struct names *all, struct sw_err *err)
-{
-    struct txn *x = txn_new(proposer_keys(all->proposer), sw_now_ns(), proposer_random());
-
-    if (level_use(all->view, &names_feature, x, err) == 0)
-        return proposer_propose_all(all->proposer, x, on_raised, all, err);
-    txn_free(x);
-    return err->code;
 }
 
 static void on_timer(void *arg)
@@ -281,11 +201,9 @@ static void on_timer(void *arg)
     if (!is_due(all))
         return;
     all->writing = true;
-    r = level_of_cluster(all->view) < SW_LEVEL_NAMES ? raise_level(all, &err) : propose(all, &err);
+    r = propose(all, &err);
     all->writing = r == 0;
-    if (r == SW_E_NOT_MODIFIED)
-        forget_rescued(all);
-    else if (r < 0 && r != SW_E_PRECONDITION)
+    if (r < 0 && r != SW_E_NOT_MODIFIED)
         write_again(all);
 }
 
@@ -296,22 +214,8 @@ static void on_change(void *arg, const struct view *v, const struct view_change 
     struct names *all = arg;
 
     (void)v;
-    if (c->kind == VIEW_NODE && is_manager(c->before) && !is_manager(c->after)) {
+    if (c->kind == VIEW_NODE && is_manager(c->before) && !is_manager(c->after))
         report_free(report_of(all, c->key));
-        if (table_is_empty(all))
-            rescue(all, c->before, NULL);
-    }
-    if (c->kind == VIEW_IMAGE_NAME && !all->leading)
-        forget_rescued(all);
-    if (c->kind == VIEW_CLUSTER || (c->kind == VIEW_NODE && all->rescued.len > 0))
-        write_soon(all, 0); /* the feature level has risen, or now can */
-}
-
-static void on_reset(void *arg, const struct view *v)
-{
-    (void)v;
-    if (!table_is_empty(arg))
-        forget_rescued(arg);
 }
 
 void names_lead(struct names *all, bool leading)
@@ -319,7 +223,6 @@ void names_lead(struct names *all, bool leading)
     all->leading = leading;
     sw_timer_stop(&all->timer);
     sw_list_each_safe(l, &all->report) report_free(sw_list_entry(l, struct report, link));
-    write_soon(all, 0);
 }
 
 struct names *names_new(struct uv_loop_s *loop, struct view *view, struct proposer *proposer)
@@ -330,9 +233,7 @@ struct names *names_new(struct uv_loop_s *loop, struct view *view, struct propos
     all->view = view;
     all->proposer = proposer;
     sw_list_init(&all->report);
-    sw_map_init(&all->rescued);
-    all->observer =
-        (struct view_observer){ .on_change = on_change, .on_reset = on_reset, .arg = all };
+    all->observer = (struct view_observer){ .on_change = on_change, .arg = all };
     view_observe(view, &all->observer);
     return all;
 }
@@ -342,7 +243,6 @@ void names_free(struct names *all)
     if (all == NULL)
         return;
     names_lead(all, false);
-    forget_rescued(all);
     view_unobserve(&all->observer);
     sw_timer_fini(&all->timer);
     all->freed = true;

@@ -7,23 +7,18 @@
  * complete rather than queued, so a name that was assigned while there was no leader arrives with
  * the next session. Lookups already reflect reports that have not been written yet.
  *
- * The table needs SW_LEVEL_NAMES. While it is empty, names are stored only in the managers' node
- * descriptions, as in earlier builds. They are migrated ("rescued") from there when the first rows
- * are written, and before they would be lost: when a manager is demoted, removed, or restored on
- * another machine. Everything runs on the loop thread. */
+ * Everything runs on the loop thread. */
 #ifndef SWARM_MANAGER_DISPATCHER_IMAGE_NAMES_H
 #define SWARM_MANAGER_DISPATCHER_IMAGE_NAMES_H
 
 #include "manager/leader/proposer.h"
-#include "manager/view/level.h"
+#include "manager/view/view.h"
 #include "swarm/v1/dispatcher.pb-c.h"
 
 #define NAMES_MAX 10000
 
 struct uv_loop_s;
 struct names; /* opaque */
-
-extern const struct level_feature names_feature;
 
 /** names_new() - all arguments are borrowed. */
 struct names *names_new(struct uv_loop_s *loop, struct view *view, struct proposer *proposer);
@@ -33,7 +28,6 @@ void names_lead(struct names *all, bool leading);
 
 /**
  * names_on_report() - handle a report of all image names on @node. Reports from workers are ignored.
- * Call it before the node's description is written.
  * @list:    owned; NULL if the node sent none
  * @opening: true for the first message of a session
  */

@@ -41,7 +41,7 @@ struct exclusive {
     struct view_loader services;
     struct keys outdated; /* services that may need exclusive_amend() */
     size_t n_outdated;
-    bool awaits_upgrade; /* one of them was dropped, because a manager is not upgraded */
+    bool awaits_upgrade; /* one of them was dropped, because a node is not upgraded */
 };
 
 static void load_services(struct exclusive *e)
@@ -138,7 +138,7 @@ static void note_default(void *arg, const struct view_change *c)
 {
     struct exclusive *e = arg;
 
-    if (c->kind == VIEW_NODE && e->awaits_upgrade)
+    if (c->kind == VIEW_CLUSTER && e->awaits_upgrade)
         load_services(e);
     if (c->after == NULL)
         return;

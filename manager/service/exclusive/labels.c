@@ -4,12 +4,11 @@
 #include <string.h>
 
 #include "common/base/macro.h"
-#include "common/base/version.h"
 #include "common/rules/limit.h"
 #include "common/rules/service/exclusive.h"
 #include "common/rules/settings/settings.h"
 #include "manager/view/exclusive.h"
-#include "manager/view/level.h"
+#include "manager/view/node/release.h"
 #include "manager/view/node_index.h"
 #include "manager/view/predicates.h"
 #include "manager/view/rollout.h"
@@ -21,9 +20,6 @@
 #include "proto/data_mount.h"
 
 #define UPDATE(x) SWARM__V1__UPDATE_STATUS__STATE__##x
-
-static const struct level_feature feature = { "the label " SW_LABEL_EXCLUSIVE, SW_LEVEL_DATA,
-                                              false };
 
 static int64_t setting(const Swarm__V1__ServiceSpec *spec, const char *key)
 {
@@ -90,10 +86,8 @@ static bool is_default(const struct view *v, const Swarm__V1__ServiceSpec *spec,
 static bool is_in_effect(const struct view *v, const Swarm__V1__ServiceSpec *spec)
 {
     const bool has_label = view_label(spec->annotations, SW_LABEL_EXCLUSIVE) != NULL;
-    struct sw_err ignored;
 
-    return (has_label ? setting(spec, SW_LABEL_EXCLUSIVE) != 0 : is_default(v, spec, NULL, NULL)) &&
-           (level_of_cluster(v) >= feature.level || level_check(v, &feature, &ignored) == 0);
+    return has_label ? setting(spec, SW_LABEL_EXCLUSIVE) != 0 : is_default(v, spec, NULL, NULL);
 }
 
 void exclusive_resolve(const struct view *v, Swarm__V1__ServiceSpec *spec)
@@ -124,26 +118,13 @@ bool exclusive_is_outdated(const struct view *v, const struct view_service *s,
                                    : is_default(v, spec, s, node);
 }
 
-/* A leader of an earlier version may take the tasks for outdated, and replace them. */
-static bool managers_are_upgraded(const struct view *v)
-{
-    sw_list_each(l, view_managers(v))
-    {
-        const Swarm__V1__NodeDescription *d =
-            sw_list_entry(l, struct view_node, of_managers)->n->description;
-
-        if (d == NULL || strverscmp(d->engine_version, sw_version) < 0)
-            return false;
-    }
-    return true;
-}
-
 bool exclusive_amend(const struct view *v, const struct view_service *s, struct txn *x)
 {
     Swarm__V1__Service *edit;
     struct sw_err ignored;
 
-    if (!managers_are_upgraded(v) || level_use(v, &feature, x, &ignored) < 0)
+    /* A leader of 1.9 may take the tasks for outdated, and replace them. */
+    if (release_check(v, "", &ignored) < 0)
         return false;
     edit = txn_edit_service(x, s);
     rollout_amend(edit);
@@ -151,12 +132,6 @@ bool exclusive_amend(const struct view *v, const struct view_service *s, struct 
         exclusive_service(s->s) ? 0 : setting(edit->spec, SW_LABEL_EXCLUSIVE_LEASE);
     txn_mark(x);
     return true;
-}
-
-int exclusive_use(const struct view *v, const Swarm__V1__ServiceSpec *spec, struct txn *x,
-                  struct sw_err *err)
-{
-    return exclusive_lease_ns(spec->task) != 0 ? level_use(v, &feature, x, err) : 0;
 }
 
 /* ---- start-first ----------------------------------------------------------------------------- */

@@ -8,8 +8,7 @@
 #include "common/base/strs.h"
 #include "manager/view/txn.h"
 
-/** exclusive_resolve() - derive the field of the valid @spec. It stays 0 while a manager would ignore
- * it; label_settings_use() refuses a new, valid label in that case. */
+/** exclusive_resolve() - derive the field of the valid @spec. */
 void exclusive_resolve(const struct view *v, Swarm__V1__ServiceSpec *spec);
 
 /** exclusive_lease_is_unused() - true if @spec has a lease, but neither the label nor the default that
@@ -21,12 +20,8 @@ bool exclusive_lease_is_unused(const struct view *v, const Swarm__V1__ServiceSpe
 bool exclusive_is_outdated(const struct view *v, const struct view_service *s,
                            const struct view_node *node);
 /** exclusive_amend() - add the correction of the outdated @s to @x. It replaces no task.
- * Return: false if that must wait until all managers are upgraded. */
+ * Return: false if that must wait until all nodes are upgraded. */
 bool exclusive_amend(const struct view *v, const struct view_service *s, struct txn *x);
-
-/** exclusive_use() - level_use(), if the resolved @spec is exclusive. Return: as level_use(). */
-int exclusive_use(const struct view *v, const Swarm__V1__ServiceSpec *spec, struct txn *x,
-                  struct sw_err *err);
 
 /** exclusive_check_order() - refuse start-first in the named @spec if it gives a mount a second writer,
  * unless the label swarm.exclusive is set. @was: the specification that @spec replaces, or NULL. If it has

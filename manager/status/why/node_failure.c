@@ -82,8 +82,6 @@ static void add_volume(struct node_failure *r, const Swarm__V1__Volume *v)
     for (size_t i = 0; i < v->n_copies; i++)
         if (v->copies[i]->n_users + v->copies[i]->n_departed > 0 && !v->copies[i]->no_data)
             add_copy(r, v->copies[i]->node, v->name);
-    for (size_t i = 0; v->name[0] == '\0' && i < v->n_names; i++) /* a slot record */
-        add_copy(r, v->node, v->names[i]);
     r->cost += OBJECT_COST * (1 + v->n_copies);
 }
 

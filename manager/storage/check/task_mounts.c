@@ -272,8 +272,8 @@ static bool is_reported(const Swarm__V1__Node *n, const char *service,
     return false;
 }
 
-/* A report lacks a mount of @t if it is truncated, if it is older than the task, or if the node runs an earlier
- * version. Only the node knows of an image's VOLUME. Those with data come first in a report, so they are missing
+/* A report lacks a mount of @t if it is truncated, or older than the task.
+ * Only the node knows of an image's VOLUME. Those with data come first in a report, so they are missing
  * only if it is truncated among them. */
 static void check_unreported(const struct data_change *c, const struct view_task *t,
                              struct data_answer *a)
@@ -293,8 +293,6 @@ static void check_unreported(const struct data_change *c, const struct view_task
         unknown.service = spec->annotations->name;
         unknown.target = mount->target;
         unknown.host_path = path;
-        unknown.incomplete =
-            data_mount_kind(mount) == DATA_MOUNT_ANONYMOUS && !node_mounts_are_reported(n);
         if (!mount->read_only && node_mount_may_have_data(&unknown) &&
             !is_reported(n, unknown.service, mount))
             check_mount(c, t->service, t->node, &unknown, a);

@@ -39,8 +39,7 @@ static int check_path(const struct view *v, const struct view_node *node, const 
             return refuse(service, m->target, path, found, err);
         reported = true;
     }
-    if (reported ||
-        (!runs && node_mounts_are_reported(node->n) && !node_mounts_are_truncated(node->n)))
+    if (reported || (!runs && !node_mounts_are_truncated(node->n)))
         return 0;
     return refuse(service, m->target, path, NULL, err);
 }

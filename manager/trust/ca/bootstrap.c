@@ -3,9 +3,9 @@
 
 #include <errno.h>
 
-#include "common/base/level.h"
 #include "common/base/time.h"
 #include "common/crypto/token.h"
+#include "common/rules/node/release.h"
 #include "proto/pb.h"
 
 static Swarm__V1__Meta *meta_with_id(const struct sw_id *id)
@@ -72,14 +72,6 @@ Swarm__V1__ClusterSpec *bootstrap_spec(void)
     return s;
 }
 
-static void add_more_pools(Swarm__V1__Cluster *c, const Swarm__V1__Bootstrap *b)
-{
-    for (size_t i = 0; i < b->n_more_pools; i++) {
-        pb_add(&c->n_more_pools, &c->more_pools, pb_clone(b->more_pools[i]));
-        c->feature_level = SW_LEVEL_NETWORK; /* an earlier manager would ignore the pool */
-    }
-}
-
 static int add_cluster(struct txn *x, const Swarm__V1__Bootstrap *b, const struct sw_id *id,
                        int64_t now_ns)
 {
@@ -96,9 +88,9 @@ static int add_cluster(struct txn *x, const Swarm__V1__Bootstrap *b, const struc
     c->subnet_len = b->subnet_len != 0 ? b->subnet_len : 24;
     c->data_path_port = b->data_path_port != 0 ? b->data_path_port : 4789;
     c->spec_base = 1;
-    add_more_pools(c, b);
-    if (c->spec->default_log_driver != NULL)
-        c->feature_level = SW_LEVEL_PLUGINS;
+    c->feature_level = SW_RELEASE;
+    for (size_t i = 0; i < b->n_more_pools; i++)
+        pb_add(&c->n_more_pools, &c->more_pools, pb_clone(b->more_pools[i]));
     if (fill_root(c->root_ca, b) < 0 || add_epoch(c, now_ns) < 0) {
         pb_free(c);
         return -ENOMEM;
@@ -211,7 +203,6 @@ int bootstrap_successor(struct txn *x, const Swarm__V1__Cluster *former,
     pb_free(c->root_ca);
     c->root_ca = pb_new(&swarm__v1__root_ca__descriptor);
     c->root_ca->force_rotate = c->spec->force_rotate;
-    c->feature_level = SW_MAX(c->feature_level, (uint32_t)SW_LEVEL_AVAILABILITY);
     if (fill_root(c->root_ca, b) < 0 || add_epoch(c, sw_now_ns()) < 0 ||
         txn_create(x, VIEW_CLUSTER, sw_steal(c)) == 0 ||
         add_node(x, b, self, manager->raft_id, manager->advertise_addr) < 0)

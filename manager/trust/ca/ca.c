@@ -14,7 +14,7 @@
 #include "manager/trust/ca/cert_status.h"
 #include "manager/trust/ca/subnet_check.h"
 #include "manager/view/description.h"
-#include "manager/view/level.h"
+#include "manager/view/node/release.h"
 #include "proto/pb.h"
 
 struct ca {
@@ -110,7 +110,7 @@ static int fill_reply(struct grant *g, Swarm__V1__JoinReply *r)
     pb_set_bytes(&r->cluster_id, c->meta->id.data, c->meta->id.len);
     cert_status_roots(g->ca->o.view, &r->n_roots, &r->roots, &r->succession);
     r->data_path_port = c->data_path_port;
-    r->feature_level = c->feature_level;
+    r->feature_level = c->feature_level; /* only 1.9 reads it */
     return g->ca->o.managers(g->ca->o.arg, &r->n_managers, &r->managers);
 }
 
@@ -250,10 +250,8 @@ static int admit(struct ca *ca, struct grant *g, const Swarm__V1__JoinRequest *r
                           "rpc error: code = InvalidArgument desc = A valid join token is "
                           "necessary to join this cluster");
     if (description_fit(req->description, err) < 0 ||
-        level_admit_node(ca->o.view, req->description, err) < 0 ||
+        release_admit(ca->o.view, req->description, err) < 0 ||
         subnet_check(ca->o.view, req->description, err) < 0)
-        return err->code;
-    if (role == SW_ROLE_MANAGER && level_admit_manager(ca->o.view, req->description, err) < 0)
         return err->code;
     sw_id_random(&g->node_id);
     r = issue(ca, g, &req->request, role, 1, err);
@@ -377,23 +375,10 @@ void ca_on_join_forward(struct sw_rpc_stream *s, const uint8_t *bytes, size_t le
 
 /* ---- renewal --------------------------------------------------------------------------------- */
 
-/* Chooses between the request for new keys and the one for the current keys. A leader of an earlier
- * build would not notice that the node uses new keys, and would accept revoked ones. New keys are
- * therefore granted only if no such build is a manager, and granting them raises the feature level
- * so that none can become one. */
-static const ProtobufCBinaryData *choose_request(const struct grant *g, struct txn *x)
-{
-    static const struct level_feature new_keys = { "a new node key", SW_LEVEL_ROTATION, false };
-    struct sw_err err;
-
-    if (g->renewal->fresh.len > 0 && level_use(g->ca->o.view, &new_keys, x, &err) == 0)
-        return &g->renewal->fresh;
-    return &g->renewal->request;
-}
-
 static int renew_node(struct grant *g, struct txn *x, struct view_node *node, struct sw_err *err)
 {
-    const ProtobufCBinaryData *wish = choose_request(g, x);
+    const ProtobufCBinaryData *wish =
+        g->renewal->fresh.len > 0 ? &g->renewal->fresh : &g->renewal->request;
     Swarm__V1__Node *n = txn_edit_node(x, node);
     Swarm__V1__NodeCertificate *c = n->certificate;
     enum sw_role role;

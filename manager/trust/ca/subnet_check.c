@@ -3,7 +3,6 @@
 
 #include <string.h>
 
-#include "common/base/level.h"
 #include "manager/view/node_index.h"
 #include "manager/view/subnets.h"
 
@@ -57,11 +56,6 @@ int subnet_check(const struct view *v, const Swarm__V1__NodeDescription *d, stru
         return err->code;
     if (n == NULL || d == NULL)
         return 0;
-    if (n->n_more_subnets > 0 && d->feature_level < SW_LEVEL_SCALE)
-        return sw_err_set(err, SW_E_PRECONDITION,
-                          "the swarm's ingress network has several subnets, which needs a newer "
-                          "version of swarm (feature level %d) on this node: upgrade it first",
-                          SW_LEVEL_SCALE);
     for (size_t i = 0; i < network_subnet_count(n); i++) {
         const Swarm__V1__SiteSubnet *s = network_hidden_route(d, network_subnet(n, i));
 

@@ -1,1 +1,1 @@
-swarm_library(manager_keys USES swarm_base swarm_proto swarm_crypto manager_consensus)
+swarm_library(manager_keys USES swarm_base swarm_rules swarm_proto swarm_crypto manager_consensus)

@@ -4,10 +4,10 @@
 #include <string.h>
 
 #include "common/base/id.h"
-#include "common/base/level.h"
 #include "common/base/macro.h"
 #include "common/crypto/secret.h"
 #include "common/crypto/token.h"
+#include "common/rules/node/release.h"
 #include "proto/pb.h"
 
 static void wipe(ProtobufCBinaryData *key)
@@ -68,7 +68,6 @@ int keyring_rotate(Swarm__V1__Keyring *ring, struct sw_err *err)
     while (id == 0)
         sw_random(&id, sizeof(id));
     ring->n_holders = 0;
-    ring->feature_level = SW_MAX(ring->feature_level, (uint32_t)SW_LEVEL_ROTATION);
     append(ring, id, NULL);
     return 0;
 }
@@ -126,6 +125,7 @@ int keyring_first(Swarm__V1__Keyring **out, const ProtobufCBinaryData *key, stru
 {
     SW_CLEANUP(keyring_free_ptr) Swarm__V1__Keyring *ring = pb_new(&swarm__v1__keyring__descriptor);
 
+    ring->feature_level = SW_RELEASE_PREVIOUS;
     append(ring, 1, key);
     if (keyring_check(ring, err) < 0)
         return err->code;
@@ -156,12 +156,10 @@ int keyring_check(const Swarm__V1__Keyring *ring, struct sw_err *err)
     bool sound = ring != NULL && ring->n_keys > 0 && is_unlock_key(ring->latest) &&
                  is_unlock_key(ring->shown);
 
-    if (ring != NULL && ring->feature_level > SW_LEVEL_OWN)
-        return sw_err_set(
-            err, SW_E_UNSUPPORTED,
-            "this swarm uses feature level %u, and this version of swarm supports level "
-            "%d: upgrade it",
-            ring->feature_level, SW_LEVEL_OWN);
+    if (ring != NULL && ring->feature_level > SW_RELEASE)
+        return sw_err_set(err, SW_E_UNSUPPORTED,
+                          "this cluster needs a later release than swarm " SW_RELEASE_NAME
+                          ": upgrade this node");
     for (size_t i = 0; sound && i < ring->n_keys; i++)
         sound = ring->keys[i]->id != 0 && ring->keys[i]->key.len == SW_KEY_BYTES &&
                 (i == 0 || compare(ring->keys[i - 1], ring->keys[i]) < 0);

@@ -41,15 +41,14 @@ SW_DEFINE_CLEANUP(keyring_free, Swarm__V1__Keyring *);
 
 /** keyring_check() - validate a keyring that was read or received, before any other function uses
  * it.
- * Return: 0; SW_E_CORRUPT; SW_E_UNSUPPORTED if its feature level is above that of this build. */
+ * Return: 0; SW_E_CORRUPT; SW_E_UNSUPPORTED if its cluster needs a later release. */
 int keyring_check(const Swarm__V1__Keyring *ring, struct sw_err *err);
 /** keyring_merge() - merge a copy of @other into @ring. */
 void keyring_merge(Swarm__V1__Keyring *ring, const Swarm__V1__Keyring *other);
 
 /** keyring_sealing() - the current data key, which encrypts new data. Borrowed. */
 const Swarm__V1__SealKey *keyring_sealing(const Swarm__V1__Keyring *ring);
-/** keyring_rotate() - generate a new current data key, with no holders yet. All managers must
- * support SW_LEVEL_ROTATION.
+/** keyring_rotate() - generate a new current data key, with no holders yet.
  * Return: 0; SW_E_EXHAUSTED at KEYRING_KEYS_MAX. */
 int keyring_rotate(Swarm__V1__Keyring *ring, struct sw_err *err);
 /** keyring_add_holders() - record that these @n Raft members receive the current data key. */

@@ -4,9 +4,10 @@
 #include <assert.h>
 #include <errno.h>
 
-#include "common/base/level.h"
+#include "common/base/macro.h"
 #include "common/crypto/seal.h"
 #include "common/crypto/secret.h"
+#include "common/rules/node/release.h"
 #include "proto/pb.h"
 
 #define PURPOSE "swarm/v1 manager secrets"
@@ -69,10 +70,12 @@ int vault_get(const Swarm__V1__ManagerFile *file, const uint8_t *unlock_key,
     if (r != 0)
         return r;
     assert(s != NULL);
-    r = keyring_check(s->keyring, err);
-    if (r == 0)
-        *out = sw_steal(s);
-    return r;
+    if (keyring_check(s->keyring, err) < 0)
+        return err->code;
+    /* Managers of older releases refuse such a keyring, and with it every Raft message that follows. */
+    s->keyring->feature_level = SW_MAX(s->keyring->feature_level, SW_RELEASE_PREVIOUS);
+    *out = sw_steal(s);
+    return 0;
 }
 
 static int put_locked(Swarm__V1__ManagerFile *file, const Swarm__V1__ManagerSecrets *s,
@@ -96,17 +99,6 @@ static int put_locked(Swarm__V1__ManagerFile *file, const Swarm__V1__ManagerSecr
     return 0;
 }
 
-static void put_open(Swarm__V1__ManagerFile *file, const Swarm__V1__ManagerSecrets *s)
-{
-    const Swarm__V1__SealKey *key = keyring_sealing(s->keyring);
-
-    file->secrets = pb_clone(s);
-    if (s->keyring->feature_level > SW_LEVEL_FIRST)
-        return;
-    file->data_key_id = key->id;
-    pb_set_bytes(&file->data_key, key->key.data, key->key.len);
-}
-
 static void move_keys(Swarm__V1__ManagerFile *to, const Swarm__V1__ManagerFile *from)
 {
     to->data_key = from->data_key;
@@ -126,7 +118,7 @@ int vault_put(Swarm__V1__ManagerFile *file, const Swarm__V1__ManagerSecrets *s, 
     if (keyring_locks(s->keyring->shown))
         r = put_locked(spare, s, err);
     else
-        put_open(spare, s);
+        spare->secrets = pb_clone(s);
     if (r == 0) {
         move_keys(file, spare);
         move_keys(spare, &before);

@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  * vault.h - how a manager's keys are stored in manager.pb.
  *
- *   feature level 0   unencrypted; the single data key is also in the field that earlier builds read
- *   higher level      unencrypted; an earlier build finds no key and refuses to start
- *   autolock          wrapped with the unlock key that was shown, and with a newer one if any
+ * With autolock they are wrapped with the unlock key that was shown, and with a newer one if any.
+ * Otherwise they are not encrypted. The files of the first builds have only one data key.
  *
  * The unlock key protects only this file, so changing it takes one atomic rename. The log and the
  * node's identity are encrypted with keys that are stored here. */

@@ -67,8 +67,7 @@ const Swarm__V1__Resource *resource_changed(const struct view_change *c, enum re
 
 /* ---- writing: @name and @payload are copied ---- */
 
-/** resource_create() - add a resource. Call level_use() with SW_LEVEL_AVAILABILITY first, unless the
- * cluster has that level. The transaction fails with SW_E_CONFLICT if the name is taken.
+/** resource_create() - add a resource. The transaction fails with SW_E_CONFLICT if the name is taken.
  * Return: the new key. */
 uint64_t resource_create(struct txn *x, enum resource_type type, const char *name,
                          const void *payload);

@@ -15,8 +15,8 @@
 #include <cmocka.h>
 
 #include "agent/net/address/election.h"
-#include "common/base/level.h"
 #include "common/base/parse.h"
+#include "common/rules/node/release.h"
 #include "manager/service/address/request.h"
 #include "proto/pb.h"
 #include "tests/sim/model.h"
@@ -173,8 +173,7 @@ static void start(void)
         nodes[i].mac = model_random(&m);
         nodes[i].phase_ms = STEP_MS * model_below(&m, ELECTION_TICK_MS / STEP_MS);
         x = model_begin(&m);
-        txn_edit_node(x, view_node(m.view, nodes[i].key))->description->feature_level =
-            SW_LEVEL_OWN;
+        txn_edit_node(x, view_node(m.view, nodes[i].key))->description->feature_level = SW_RELEASE;
         model_commit(&m, x);
     }
     x = model_begin(&m);

@@ -16,9 +16,9 @@
 
 #include <cmocka.h>
 
-#include "common/base/level.h"
 #include "common/base/macro.h"
 #include "common/base/parse.h"
+#include "common/rules/node/release.h"
 #include "manager/backup/cluster_restore/restore.h"
 #include "manager/volume/record.h"
 #include "proto/pb.h"
@@ -53,7 +53,7 @@ static uint64_t add_machine(const char *prefix, uint64_t number)
     uint64_t key = model_node(m, name, 64000000000, 64000000000);
     struct txn *x = model_begin(m);
 
-    txn_edit_node(x, view_node(m->view, key))->description->feature_level = SW_LEVEL_OWN;
+    txn_edit_node(x, view_node(m->view, key))->description->feature_level = SW_RELEASE;
     model_commit(m, x);
     return key;
 }

@@ -10,9 +10,9 @@
 #include "agent/cluster/worker/resources.h"
 #include "agent/cluster/worker/sample.h"
 #include "agent/net/netd/netd_client.h"
-#include "common/base/level.h"
 #include "common/base/version.h"
 #include "common/crypto/token.h"
+#include "common/rules/node/release.h"
 #include "proto/pb.h"
 #include "tests/sim/system/acme.h"
 #include "tests/sim/system/backups.h"
@@ -67,7 +67,7 @@ Swarm__V1__NodeDescription *agent_describe(void *node)
     d->data_port = DATA_PORT;
     d->data_workers = 1;
     d->ports_at_start = true;
-    d->feature_level = SW_LEVEL_OWN;
+    d->feature_level = SW_RELEASE;
     (void)pb_set_string(&d->hostname, n->host.name);
     (void)pb_set_string(&d->os, "linux");
     (void)pb_set_string(&d->arch, "x86_64");

@@ -171,7 +171,7 @@ static void mounts_are_listed_and_only_those_with_data_count_as_unprotected(void
     };
 
     (void)state;
-    js_set(r.summary.body, "Data", parse("{'Items':[],'UnreportedNodes':['old']}"));
+    js_set(r.summary.body, "Data", parse("{'Items':[]}"));
     for (size_t i = 0; i < sizeof(items) / sizeof(items[0]); i++) {
         json_t *item = parse("%s", items[i]);
 
@@ -184,7 +184,6 @@ static void mounts_are_listed_and_only_those_with_data_count_as_unprotected(void
            "            n:/srv/db    not protected: bind mount of db, dump; content unknown\n"
            "            n:/data      empty: anonymous volume of redis\n"
            "            n:/srv/logs  disposable: bind mount\n"
-           "          anonymous volumes are unknown on nodes with an earlier version: old\n"
            "\n"
            "No problems, but 1 volume is not protected, 1 bind mount is not protected.\n");
 }

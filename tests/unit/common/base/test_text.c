@@ -121,7 +121,10 @@ static void stored_labels_and_secrets_are_read_as_in_release_1_9(void **state)
     assert_string_equal(sw_text_trim_stored(text), "a\u00a0 b");
     assert_string_equal(sw_text_trim_stored(none), "");
     EXPECT(sw_text_clean_stored, "\xff\xfex\0:\0y\0\r\0\n\0", 0, "x:y\n");
-    EXPECT(sw_text_clean_stored, "\xff\xfex\0\xdc\0", SW_E_INVALID, "line 1: " SW_TEXT_ZERO_BYTE);
+    EXPECT(sw_text_clean_stored, "x\0\xdc\0", 0, "x\u00dc");
+    EXPECT(sw_text_clean_stored, "\xfe\xff\0x\x20\xac\xd8\x3d\xde\0", 0, "x\u20ac\U0001f600");
+    EXPECT(sw_text_clean_stored, "\0x\0y", 0, "xy");
+    EXPECT(sw_text_clean_stored, "\u00dc:y", 0, "\u00dc:y");
 }
 
 int main(void)

@@ -402,7 +402,7 @@ static void each_volume_is_listed_with_what_protects_it(void **state)
            "'Replication':'protected','SavedAt':'2096-10-02T07:06:40Z','Services':[],"
            "'Type':'volume'},"
            "{'Content':'unknown','Name':'recreated','Protection':[],'Replication':'single',"
-           "'Services':[],'Type':'volume'}],'UnreportedNodes':[]}");
+           "'Services':[],'Type':'volume'}]}");
 }
 
 static Swarm__V1__Mount *add_mount(Swarm__V1__Service *s, const char *source, const char *target)
@@ -429,14 +429,16 @@ static Swarm__V1__NodeMount *report_mount(Swarm__V1__Node *n, const char *target
     return m;
 }
 
-static void mounts_on_an_earlier_version_are_listed_from_the_tasks_as_unknown(void **state)
+static void unreported_mounts_are_listed_from_the_tasks_as_unknown(void **state)
 {
     uint64_t key = add_node("node1", 1);
     Swarm__V1__Service *s = build_service("db", 2);
     struct txn *x = model_begin(&f.m);
+    Swarm__V1__NodeDescription *d;
 
     (void)state;
-    edit_node(x, key)->description->feature_level = 11;
+    d = edit_node(x, key)->description;
+    pb_add(&d->n_mounts, &d->mounts, pb_new(&swarm__v1__node_mount__descriptor));
     model_commit(&f.m, x);
     (void)add_mount(s, "/srv/db", "/db");
     (void)add_mount(s, "", "/cache");
@@ -445,12 +447,11 @@ static void mounts_on_an_earlier_version_are_listed_from_the_tasks_as_unknown(vo
     build_label(s, "swarm.mount./cache", "disposable");
     (void)model_create(&f.m, VIEW_SERVICE, s);
     model_run(&f.m);
-    expect("Data", "{'IncompleteNodes':[],'Items':["
+    expect("Data", "{'IncompleteNodes':['node1'],'Items':["
                    "{'Content':'unknown','Hostname':'node1','Name':'/srv/db','Protection':[],"
                    "'Services':['db'],'Type':'bind'},"
                    "{'Content':'unknown','Declared':'disposable','Hostname':'node1',"
-                   "'Name':'/cache','Protection':[],'Services':['db'],'Type':'anonymous'}],"
-                   "'UnreportedNodes':['node1']}");
+                   "'Name':'/cache','Protection':[],'Services':['db'],'Type':'anonymous'}]}");
 }
 
 static void reported_mounts_are_listed_with_their_content(void **state)
@@ -492,8 +493,7 @@ static void reported_mounts_are_listed_with_their_content(void **state)
                    "{'Content':'data','Hostname':'node1','Name':'/srv/init','Protection':[],"
                    "'Services':['db'],'Type':'bind','Unchanged':true},"
                    "{'Content':'data','Ended':true,'Hostname':'node1','Name':'/data',"
-                   "'Protection':[],'Services':['db'],'Type':'anonymous','Volume':'abc'}],"
-                   "'UnreportedNodes':[]}");
+                   "'Protection':[],'Services':['db'],'Type':'anonymous','Volume':'abc'}]}");
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -511,7 +511,7 @@ int main(void)
         TEST(replica_of_a_global_service_is_selected_by_its_node),
         TEST(many_tasks_are_counted_over_several_turns),
         TEST(each_volume_is_listed_with_what_protects_it),
-        TEST(mounts_on_an_earlier_version_are_listed_from_the_tasks_as_unknown),
+        TEST(unreported_mounts_are_listed_from_the_tasks_as_unknown),
         TEST(reported_mounts_are_listed_with_their_content),
     };
 

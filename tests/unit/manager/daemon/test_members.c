@@ -404,8 +404,6 @@ static void joiner_ignores_replies_from_removed_or_outdated_managers(void **stat
     Swarm__V1__NodeList managers = SWARM__V1__NODE_LIST__INIT;
     Swarm__V1__NodeList revoked = SWARM__V1__NODE_LIST__INIT;
 
-    assert_int_equal(manager_members_may_admit(&told, &peer, &reply, &f->err), 0);
-    told.feature_level = 1;
     assert_int_equal(manager_members_may_admit(&told, &peer, &reply, &f->err), SW_E_UNAVAILABLE);
     reply.managers = &managers;
     told.revoked = &revoked;

@@ -9,6 +9,7 @@
 #include <uv.h>
 
 #include "common/base/alloc.h"
+#include "common/rules/node/release.h"
 #include "manager/dispatcher/session.h"
 #include "proto/machine.h"
 #include "proto/pb.h"
@@ -25,6 +26,7 @@ struct agent {
     struct sw_rpc_method method;
     bool silent; /* it answers no call */
     bool refused;
+    bool too_old;
     int error;
 };
 
@@ -103,7 +105,6 @@ static void disconnect(struct agent *a)
     pb_free(sw_steal(a->machine));
 }
 
-/* An empty @boot_id stands for an earlier version, which lacks METHOD_COMPARE_MACHINE. */
 static void open_session(struct agent *a, const char *boot_id, const char *addr)
 {
     static const struct sw_rpc_stream_cb cb = { .on_message = on_message, .on_close = on_close };
@@ -111,7 +112,7 @@ static void open_session(struct agent *a, const char *boot_id, const char *addr)
     Swarm__V1__NodeDescription description = SWARM__V1__NODE_DESCRIPTION__INIT;
     const struct sw_rpc_open open = { .method = f.method.method, .cb = &cb, .arg = a };
     struct test_rpc_end leader = { .methods = &f.method, .n_methods = 1 };
-    struct test_rpc_end node = { .methods = &a->method, .n_methods = boot_id[0] != '\0' };
+    struct test_rpc_end node = { .methods = &a->method, .n_methods = 1 };
     struct sw_rpc_stream *stream;
     struct sw_err err;
 
@@ -129,6 +130,7 @@ static void open_session(struct agent *a, const char *boot_id, const char *addr)
     test_rpc_pair(&f.loop, &leader, &node, a->ends);
     run_loop();
     description.peer_addr = a->machine->peer_addr;
+    description.feature_level = a->too_old ? SW_RELEASE_PREVIOUS - 1 : SW_RELEASE;
     request.description = &description;
     request.machine_boot_id = a->machine->boot_id;
     assert_int_equal(sw_rpc_stream_open(&stream, a->ends[1], &open, &err), 0);
@@ -199,16 +201,6 @@ static void copy_with_the_same_boot_id_is_refused(void **state)
     open_session(second, "a", NEW);
     pass(100);
     assert_true(second->refused);
-}
-
-static void copy_of_an_earlier_version_is_refused(void **state)
-{
-    (void)state;
-    open_session(first, "", OLD);
-    open_session(second, "", NEW);
-    pass(100);
-    assert_true(second->refused);
-    assert_true(has_session(first));
 }
 
 static void restarted_agent_is_admitted_at_once(void **state)
@@ -295,6 +287,29 @@ static void lost_leadership_ends_the_wait(void **state)
     assert_int_equal(second->error, SW_E_UNAVAILABLE);
 }
 
+static void old_release_is_refused_and_keeps_its_tasks_while_it_retries(void **state)
+{
+    const Swarm__V1__Node *n;
+
+    (void)state;
+    first->too_old = true;
+    for (unsigned i = 0; i < 40; i++) {
+        first->error = 0;
+        open_session(first, "a", OLD);
+        assert_int_equal(first->error, SW_E_PERMISSION);
+        pass(5000);
+        n = view_node(f.m.view, f.node)->n;
+        assert_int_equal(n->status->state, NODE_STATE(DISCONNECTED));
+        assert_non_null(strstr(n->status->message, "upgrade to 1.9 first"));
+        assert_int_equal(n->description->feature_level, SW_RELEASE);
+    }
+    assert_int_equal(proposals.attempts, 2); /* the first session, and the first refusal */
+    first->too_old = false;
+    open_session(first, "a", OLD);
+    assert_true(has_session(first));
+    assert_int_equal(view_node(f.m.view, f.node)->n->status->state, NODE_STATE(READY));
+}
+
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -302,7 +317,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         T(copy_is_refused_while_the_first_machine_answers),
         T(copy_with_the_same_boot_id_is_refused),
-        T(copy_of_an_earlier_version_is_refused),
         T(restarted_agent_is_admitted_at_once),
         T(rebooted_machine_is_admitted_when_its_old_connection_is_reset),
         T(reboot_with_a_new_address_keeps_the_node_ready),
@@ -311,6 +325,7 @@ int main(void)
         T(copy_that_is_first_after_an_election_is_refused),
         T(node_that_is_down_moves_without_delay),
         T(lost_leadership_ends_the_wait),
+        T(old_release_is_refused_and_keeps_its_tasks_while_it_retries),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -184,15 +184,6 @@ static void heartbeat_for(struct fixture *f, unsigned ms)
     }
 }
 
-static void use_patches(struct fixture *f)
-{
-    struct txn *x = model_begin(&f->m);
-    struct sw_err err;
-
-    assert_int_equal(level_use(f->m.view, &names_feature, x, &err), 0);
-    model_commit(&f->m, x);
-}
-
 static void a_workers_description_is_written_once_in_ten_seconds(void **state)
 {
     struct fixture *f = *state;
@@ -226,7 +217,6 @@ static void a_container_does_not_wait_for_its_address(void **state)
 {
     struct fixture *f = *state;
 
-    use_patches(f);
     dispatcher_start(f->d);
     for (unsigned i = 0; i <= 30; i++) {
         report_description(f, with_standalone_endpoints(description(0, 880), i));
@@ -241,25 +231,12 @@ static void node_writes_are_rate_limited(void **state)
 {
     struct fixture *f = *state;
 
-    use_patches(f);
     dispatcher_start(f->d);
     for (unsigned i = 1; i <= 300; i++) {
         report_description(f, with_standalone_endpoints(description(i * 1000, 1000), i));
         heartbeat_for(f, 200);
     }
     assert_int_equal(proposals.attempts, 1 + 6);
-}
-
-static void heavy_writes_raise_the_level_that_enables_patches(void **state)
-{
-    struct fixture *f = *state;
-
-    dispatcher_start(f->d);
-    report_description(f, description(0, 880));
-    assert_int_equal(level_of_cluster(f->m.view), SW_LEVEL_FIRST);
-    for (unsigned i = 1; i <= 5; i++)
-        report_description(f, with_standalone_endpoints(description(0, 880), i));
-    assert_int_equal(level_of_cluster(f->m.view), SW_LEVEL_NAMES);
 }
 
 static void certificate_renewals_are_rate_limited(void **state)
@@ -316,7 +293,6 @@ int main(void)
         T(a_workers_description_is_written_once_in_ten_seconds),
         T(a_container_does_not_wait_for_its_address),
         T(node_writes_are_rate_limited),
-        T(heavy_writes_raise_the_level_that_enables_patches),
         T(certificate_renewals_are_rate_limited),
         T(oversized_description_is_truncated_or_ignored),
         T(deferred_update_does_not_revive_a_down_node),

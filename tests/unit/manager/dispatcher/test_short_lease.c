@@ -11,7 +11,6 @@
 
 #include "common/base/alloc.h"
 #include "manager/dispatcher/session.h"
-#include "manager/view/level.h"
 #include "proto/pb.h"
 #include "tests/lib/test_clock.h"
 #include "tests/lib/test_rpc_pair.h"
@@ -179,12 +178,11 @@ static void close_stream(int code)
     lease_on_close(session(), &err);
 }
 
-static void make_manager(uint32_t level)
+static void make_manager(void)
 {
     struct txn *x = model_begin(&f.m);
     Swarm__V1__Node *n = txn_edit_node(x, view_node(f.m.view, f.node));
 
-    n->description->feature_level = level;
     if (n->manager == NULL)
         n->manager = pb_new(&swarm__v1__manager_status__descriptor);
     n->manager->raft_id = RAFT_ID;
@@ -285,7 +283,7 @@ static void answers_are_not_queued_for_a_node_that_does_not_read(void **state)
 static void killed_agent_of_a_reachable_manager_has_the_full_lease(void **state)
 {
     (void)state;
-    make_manager(SW_LEVEL_SCALE);
+    make_manager();
     f.manager_is_reachable = true;
     start_with_node();
     close_stream(SW_E_UNAVAILABLE);
@@ -381,19 +379,10 @@ static void lease_does_not_expire_while_the_manager_is_stalled(void **state)
 static void node_of_a_failed_leader_has_a_short_grace_period(void **state)
 {
     (void)state;
-    make_manager(SW_LEVEL_SCALE);
+    make_manager();
     dispatcher_start(f.d);
     dispatcher_leader_failed(f.d, RAFT_ID, 400 * SW_NS_PER_MS);
     assert_int_equal(ms_until_down(), 2800 + 3 * 400);
-}
-
-static void failed_leader_of_an_earlier_version_keeps_the_long_grace_period(void **state)
-{
-    (void)state;
-    make_manager(SW_LEVEL_NAMES);
-    dispatcher_start(f.d);
-    dispatcher_leader_failed(f.d, RAFT_ID, 0);
-    assert_int_equal(ms_until_down(), 13200);
 }
 
 /* All connections are reset under the same leader, and 20 nodes return each second. */
@@ -437,7 +426,7 @@ static void many_nodes_return_slowly_and_then_cost_nothing(void **state)
     size_t back = 0;
 
     (void)state;
-    make_manager(SW_LEVEL_SCALE);
+    make_manager();
     x = model_begin(&f.m);
     for (size_t i = 0; i < n - 1; i++) {
         Swarm__V1__Node *node = pb_new(&swarm__v1__node__descriptor);
@@ -494,7 +483,6 @@ int main(void)
         T(raised_heartbeat_period_turns_the_short_lease_off),
         T(lease_does_not_expire_while_the_manager_is_stalled),
         T(node_of_a_failed_leader_has_a_short_grace_period),
-        T(failed_leader_of_an_earlier_version_keeps_the_long_grace_period),
         T(nodes_that_reconnect_slowly_are_kept),
         T(many_nodes_return_slowly_and_then_cost_nothing),
     };

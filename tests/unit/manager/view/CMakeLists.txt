@@ -1,7 +1,7 @@
 swarm_test(test_txn SOURCES test_txn.c USES sim_model)
 swarm_test(test_origin SOURCES test_origin.c USES sim_model)
 swarm_test(test_refs SOURCES test_refs.c USES sim_model)
-swarm_test(test_level SOURCES test_level.c USES sim_model)
+swarm_test(test_view_release SOURCES test_view_release.c USES sim_model)
 swarm_test(test_node_index SOURCES test_node_index.c USES sim_model)
 swarm_test(test_view_indexes SOURCES test_indexes.c USES manager_view)
 swarm_test(test_spec_compare SOURCES test_spec_compare.c USES manager_view)

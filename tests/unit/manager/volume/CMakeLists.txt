@@ -1,4 +1,4 @@
-foreach(topic disposable folder inventory migrate outage project rejoin restore sharing use)
+foreach(topic disposable folder inventory outage project rejoin restore sharing use)
   swarm_test(test_volume_${topic} SOURCES test_volume_${topic}.c fixture.c USES sim_model manager_volume_move manager_volume_use)
 endforeach()
 target_link_libraries(test_volume_folder PRIVATE manager_problems)

@@ -3,7 +3,6 @@
 #ifndef SWARM_TESTS_UNIT_MANAGER_VOLUME_DEFAULTS_H
 #define SWARM_TESTS_UNIT_MANAGER_VOLUME_DEFAULTS_H
 
-#include "common/base/level.h"
 #include "proto/pb.h"
 #include "tests/sim/model.h"
 
@@ -14,8 +13,6 @@ static inline void set_cluster_default(struct model *model, const char *key, con
     Swarm__V1__Cluster *c = txn_edit(x, view_after(model->view, VIEW_CLUSTER, 0));
     Swarm__V1__Label *label = pb_new(&swarm__v1__label__descriptor);
 
-    if (c->feature_level < SW_LEVEL_DATA)
-        c->feature_level = SW_LEVEL_DATA;
     if (c->spec->annotations == NULL)
         c->spec->annotations = pb_new(&swarm__v1__annotations__descriptor);
     pb_set_string(&label->key, key);

@@ -22,12 +22,7 @@ Swarm__V1__Cluster *edit_cluster(struct txn *x)
 
 uint64_t join(const char *name)
 {
-    uint64_t node = model_node(&m, name, 4000000000, 1ll << 33);
-    struct txn *x = model_begin(&m);
-
-    describe(x, node)->feature_level = SW_LEVEL_DATA;
-    model_commit(&m, x);
-    return node;
+    return model_node(&m, name, 4000000000, 1ll << 33);
 }
 
 int setup(void **state)

@@ -10,7 +10,6 @@
 
 #include <cmocka.h>
 
-#include "common/base/level.h"
 #include "manager/volume/record.h"
 #include "proto/pb.h"
 #include "tests/sim/model.h"

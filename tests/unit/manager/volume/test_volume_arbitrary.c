@@ -233,8 +233,6 @@ static uint64_t join_upgraded(const char *hostname)
     const uint64_t node = join(hostname);
     struct txn *x = model_begin(&m);
 
-    describe(x, node)->feature_level = SW_LEVEL_OWN;
-    edit_cluster(x)->feature_level = SW_LEVEL_OWN;
     model_commit(&m, x);
     return node;
 }

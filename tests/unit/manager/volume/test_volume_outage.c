@@ -117,7 +117,6 @@ static void cluster_default_applies_to_services_without_the_label(void **state)
     set_state(n[0], NODE_STATE(DOWN));
     x = model_begin(&m);
     c = edit_cluster(x);
-    c->feature_level = SW_LEVEL_DATA;
     l->key = sw_strdup("swarm.lost-volume");
     l->value = sw_strdup("new");
     pb_add(&c->spec->annotations->n_labels, &c->spec->annotations->labels, l);

@@ -1328,14 +1328,12 @@ static void slot_returns_to_its_lost_run_if_its_new_volume_was_moved_before_a_st
 
 static void slot_that_never_started_beside_a_reader_waits_for_its_lost_run(void **state)
 {
-    struct txn *x = model_begin(&m);
     Swarm__V1__Service *s = mounting(build_service("db", 1), "data");
+    struct txn *x;
     uint64_t web;
     uint64_t db;
 
     (void)state;
-    describe(x, n[0])->feature_level = SW_LEVEL_AVAILABILITY;
-    model_commit(&m, x);
     restore_without(n[2], NULL);
     pass(60);
     report(n[0], "data", IDENTITY(.id = 101));

@@ -15,19 +15,9 @@ static json_t *manifest;
 static Swarm__V1__VolumeRestore request, *r;
 static struct sw_err err;
 
-static void set_level(uint64_t node, uint32_t level)
-{
-    struct txn *x = model_begin(&m);
-
-    describe(x, node)->feature_level = level;
-    model_commit(&m, x);
-}
-
 static int begin(void **state)
 {
     (void)setup(state);
-    for (size_t i = 0; i < 3; i++)
-        set_level(n[i], SW_LEVEL_AVAILABILITY);
     manifest = json_pack("{s:s,s:b,s:[]}", "ID", "b1", "Complete", true, "Volumes");
     swarm__v1__volume_restore__init(&request);
     return 0;
@@ -100,14 +90,14 @@ static void restore_in_place_keeps_the_task(void **state)
     assert_int_equal(task(db, 1)->meta->key, before);
 }
 
-static void task_follows_all_its_volumes_to_an_upgraded_node(void **state)
+static void task_follows_all_its_volumes_to_an_active_node(void **state)
 {
     const uint64_t db = create(mounting(mounting(build_service("db", 1), "wal"), "cache"), "wait");
 
     (void)state;
     saved(n[0], "data", "current");
     saved(n[0], "wal", "current");
-    set_level(n[1], SW_LEVEL_DATA);
+    model_node_availability(&m, n[1], SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_PAUSE);
     set_state(n[0], DOWN);
     assert_string_equal(plan("data"), "n2");
     assert_int_equal(r->n_volumes, 3);
@@ -276,9 +266,6 @@ static void path_is_restored_only_into_the_current_copy_or_a_new_volume(void **s
     saved(n[0], "data", "current");
     saved(n[0], "wal", "current");
     request.path = path;
-    assert_refused("data", "node n0 must be upgraded");
-    for (size_t i = 0; i < 3; i++)
-        set_level(n[i], SW_LEVEL_BACKUPS);
     assert_string_equal(plan("data"), "n0");
     assert_int_equal(r->n_volumes, 1);
     set_state(n[0], DOWN);
@@ -293,7 +280,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(restore_in_place_keeps_the_task),
-        TEST(task_follows_all_its_volumes_to_an_upgraded_node),
+        TEST(task_follows_all_its_volumes_to_an_active_node),
         TEST(volume_that_was_not_named_is_not_rolled_back),
         TEST(after_a_failover_the_data_replaces_the_empty_successor),
         TEST(doubt_is_a_refusal_and_a_partial_backup_a_warning),

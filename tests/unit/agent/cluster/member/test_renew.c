@@ -79,7 +79,6 @@ static void answer(struct member *m, const struct sw_root_key *root)
     memcpy(wish.static_key, keys->dh.public_key, SW_KEY_BYTES);
     assert_int_equal(sw_cert_issue(&cert, root, &wish, &grant, &err), 0);
     assert_int_equal(pb_set_bytes(&r->certificate, cert.bytes, cert.len), 0);
-    r->feature_level = 1;
     r->n_roots = 1;
     r->roots = &record;
     assert_int_equal(pb_pack(r, &bytes), 0);
@@ -125,7 +124,6 @@ static void renewal_needs_a_trusted_root_and_saves_new_keys_first(void **state)
     answer(m, &f->w.root);
     assert_false(member_files_exposed(&m->files));
     assert_memory_not_equal(m->identity->dh.public_key, f->w.worker->dh.public_key, SW_KEY_BYTES);
-    assert_int_equal(node.feature_level, 1);
 
     sw_timer_fini(&m->renew);
     session_free(m->session);

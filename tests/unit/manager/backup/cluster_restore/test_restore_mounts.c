@@ -3,6 +3,7 @@
 #include "common/rules/node/release.h"
 #include "common/rules/service/backup_mount.h"
 #include "manager/backup/cluster_restore/restore.h"
+#include "manager/migrate/migrate.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/folder.h"
 #include "tests/unit/manager/volume/fixture.h"
@@ -66,8 +67,6 @@ static void plan(size_t n_machines)
     model_new_leader(&m);
     for (size_t i = 0; i < n_machines; i++) {
         machines[i] = join((const char *[]){ "new0", "new1", "new2" }[i]);
-        describe(x = model_begin(&m), machines[i])->feature_level = SW_RELEASE;
-        model_commit(&m, x);
     }
     assert_int_equal(restore_plan(m.view, given, x = model_begin(&m), &err), 0);
     model_commit(&m, x);
@@ -325,6 +324,8 @@ static void set_level(uint64_t node, uint32_t level)
     struct txn *x = model_begin(&m);
 
     describe(x, node)->feature_level = level;
+    model_commit(&m, x);
+    (void)migrate_step(m.view, m.now_ns, x = model_begin(&m));
     model_commit(&m, x);
 }
 

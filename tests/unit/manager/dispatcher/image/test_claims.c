@@ -12,6 +12,7 @@
 #include "common/base/alloc.h"
 #include "manager/dispatcher/image/holders.h"
 #include "manager/dispatcher/session.h"
+#include "manager/migrate/migrate.h"
 #include "proto/pb.h"
 #include "tests/unit/manager/dispatcher/proposals.h"
 
@@ -40,21 +41,19 @@ static void settle(struct fixture *f)
     }
 }
 
-static void set_node(struct fixture *f, unsigned i, Swarm__V1__NodeRole role, uint32_t level)
+static void set_node(struct fixture *f, unsigned i, Swarm__V1__NodeRole role)
 {
     struct txn *x = model_begin(&f->m);
     Swarm__V1__Node *n = txn_edit_node(x, view_node(f->m.view, f->node[i]));
 
     n->role = role;
-    n->description->feature_level = level;
-    n->description->ports_at_start = level > SW_LEVEL_FIRST;
     assert_int_equal(pb_set_string(&n->description->peer_addr, n->description->hostname), 0);
     model_commit(&f->m, x);
 }
 
 static void demote(struct fixture *f, unsigned i)
 {
-    set_node(f, i, SWARM__V1__NODE_ROLE__WORKER, SW_LEVEL_OWN);
+    set_node(f, i, SWARM__V1__NODE_ROLE__WORKER);
     settle(f);
 }
 
@@ -75,7 +74,7 @@ static void lists(struct fixture *f, unsigned i, const char *images)
     model_commit(&f->m, x);
 }
 
-static int setup_early(void **state)
+static int setup(void **state)
 {
     static struct fixture f;
     struct dispatcher_options o = { .loop = &f.loop };
@@ -88,27 +87,12 @@ static int setup_early(void **state)
     proposals.m = &f.m;
     for (unsigned i = 0; i < NODES; i++) {
         f.node[i] = model_node(&f.m, (const char *[]){ "a", "b", "w" }[i], 1000000000, 1 << 30);
-        set_node(&f, i, i == WORKER ? SWARM__V1__NODE_ROLE__WORKER : SWARM__V1__NODE_ROLE__MANAGER,
-                 SW_LEVEL_OWN);
+        set_node(&f, i, i == WORKER ? SWARM__V1__NODE_ROLE__WORKER : SWARM__V1__NODE_ROLE__MANAGER);
     }
     o.view = f.m.view;
     assert_int_equal(dispatcher_new(&f.d, &o, &err), 0);
     names_lead(f.d->names, true);
     *state = &f;
-    return 0;
-}
-
-static int setup(void **state)
-{
-    struct fixture *f;
-    struct sw_err err;
-    struct txn *x;
-
-    setup_early(state);
-    f = *state;
-    x = model_begin(&f->m);
-    assert_int_equal(level_use(f->m.view, &names_feature, x, &err), 0);
-    model_commit(&f->m, x);
     return 0;
 }
 
@@ -333,64 +317,26 @@ static void full_table_evicts_unused_names(void **state)
     assert_string_equal(stored(f), "v1:");
 }
 
-/* ---- state written by earlier builds ---- */
-
-static void an_upgrade_alone_writes_nothing(void **state)
+static void names_in_an_old_description_outlast_the_manager(void **state)
 {
     struct fixture *f = *state;
-
-    lists(f, A, "v1 " WEB);
-    REPORTS(f, A, .digest = "v1", .at = 10, .opening = true);
-    assert_int_equal(proposals.attempts, 0);
-    assert_string_equal(ask(f, WEB, true), "v1: a");
-}
-
-static void names_of_an_earlier_build_wait_for_the_last_upgrade(void **state)
-{
-    struct fixture *f = *state;
-
-    set_node(f, A, SWARM__V1__NODE_ROLE__MANAGER, SW_LEVEL_FIRST);
-    set_node(f, B, SWARM__V1__NODE_ROLE__MANAGER, SW_LEVEL_ROTATION);
-    lists(f, A, "v0 " WEB " v1 v2"); /* these builds list names before their digest */
-    lists(f, WORKER, "v0 v1 v2");
-    assert_string_equal(ask(f, WEB, true), ": a");
-    model_node_remove(&f->m, f->node[A]);
-    settle(f);
-    assert_int_equal(rows(f), 0);
-    assert_string_equal(ask(f, WEB, true), "v1: w");
-    set_node(f, B, SWARM__V1__NODE_ROLE__MANAGER, SW_LEVEL_OWN);
-    settle(f);
-    assert_int_equal(level_of_cluster(f->m.view), SW_LEVEL_NAMES);
-    assert_int_equal(rows(f), 1);
-    assert_string_equal(stored(f), "v1: w");
-}
-
-static void names_in_the_description_of_a_restored_manager_are_kept(void **state)
-{
-    struct fixture *f = *state;
+    struct txn *x;
 
     lists(f, A, "v0 v1 " WEB " v2");
     lists(f, WORKER, "v0 v1 v2");
+    x = model_begin(&f->m);
+    assert_true(migrate_step(f->m.view, 0, x));
+    model_commit(&f->m, x);
     REPORTS(f, A, .digest = NULL, .opening = true);
     lists(f, A, "");
     assert_int_equal(rows(f), 1);
     assert_string_equal(stored(f), "v1: w");
 }
 
-static void names_of_an_offline_manager_are_migrated_with_the_first_rows(void **state)
-{
-    struct fixture *f = *state;
-
-    lists(f, A, "v1 docker.io/library/db:1");
-    REPORTS(f, B, .digest = "v2", .at = 10);
-    assert_int_equal(rows(f), 2);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-#define T(x)     cmocka_unit_test_setup_teardown(x, setup, teardown)
-#define EARLY(x) cmocka_unit_test_setup_teardown(x, setup_early, teardown)
+#define T(x) cmocka_unit_test_setup_teardown(x, setup, teardown)
         T(name_resolves_before_it_is_written_and_is_written_once),
         T(names_from_workers_are_ignored),
         T(name_outlives_its_manager_while_a_node_has_the_image),
@@ -402,10 +348,7 @@ int main(void)
         T(restoring_a_manager_deletes_no_name),
         T(failed_write_is_retried),
         T(full_table_evicts_unused_names),
-        EARLY(an_upgrade_alone_writes_nothing),
-        EARLY(names_of_an_earlier_build_wait_for_the_last_upgrade),
-        EARLY(names_in_the_description_of_a_restored_manager_are_kept),
-        T(names_of_an_offline_manager_are_migrated_with_the_first_rows),
+        T(names_in_an_old_description_outlast_the_manager),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

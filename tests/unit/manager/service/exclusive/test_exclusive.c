@@ -11,9 +11,8 @@
 #include <cmocka.h>
 
 #include "common/base/alloc.h"
-#include "common/base/level.h"
 #include "common/base/macro.h"
-#include "common/base/version.h"
+#include "common/rules/node/release.h"
 #include "manager/service/exclusive/exclusive.h"
 #include "manager/service/exclusive/labels.h"
 #include "manager/view/exclusive.h"
@@ -47,16 +46,6 @@ static void elect(void)
     model_settle(&m);
 }
 
-static uint64_t add_node(const char *name, uint32_t level)
-{
-    uint64_t node = model_node(&m, name, 0, 0);
-    struct txn *x = model_begin(&m);
-
-    txn_edit_node(x, view_node(m.view, node))->description->feature_level = level;
-    model_commit(&m, x);
-    return node;
-}
-
 static int setup(void **state)
 {
     (void)state;
@@ -64,9 +53,8 @@ static int setup(void **state)
     leases = exclusive_new(m.view, m.now_ns);
     m.watch = watch;
     m.step = step;
-    (void)add_node("old", SW_LEVEL_OPERATIONS);
-    (void)add_node("a", SW_LEVEL_DATA);
-    (void)add_node("b", SW_LEVEL_DATA);
+    (void)model_node(&m, "a", 0, 0);
+    (void)model_node(&m, "b", 0, 0);
     return 0;
 }
 
@@ -536,29 +524,29 @@ static void scaling_changes_the_default_and_keeps_the_first_task(void **state)
     assert_false(exclusive_task(view_task(m.view, newest(service))));
 }
 
-static void set_manager_version(uint64_t node, const char *version)
+static void set_release(uint64_t node, uint32_t release)
 {
     struct txn *x = model_begin(&m);
-    Swarm__V1__Node *n = txn_edit_node(x, view_node(m.view, node));
+    Swarm__V1__Cluster *c = txn_edit(x, view_after(m.view, VIEW_CLUSTER, 0));
 
-    n->role = n->spec->desired_role = SWARM__V1__NODE_ROLE__MANAGER;
-    pb_set_string(&n->description->engine_version, version);
+    c->feature_level = release;
+    txn_edit_node(x, view_node(m.view, node))->description->feature_level = release;
     model_commit(&m, x);
 }
 
 static void
-stored_service_becomes_exclusive_without_a_restart_when_all_managers_are_upgraded(void **state)
+stored_service_becomes_exclusive_without_a_restart_when_all_nodes_are_upgraded(void **state)
 {
-    const uint64_t manager = add_node("c", SW_LEVEL_DATA);
+    const uint64_t last = model_node(&m, "c", 0, 0);
     uint64_t service, old;
 
     (void)state;
-    set_manager_version(manager, "1.0.0");
+    set_release(last, SW_RELEASE_PREVIOUS);
     old = newest(service = model_create(&m, VIEW_SERVICE, on_nfs(build_service("db", 1))));
     model_run(&m);
     elect();
     assert_false(is_exclusive(service));
-    set_manager_version(manager, sw_version);
+    set_release(last, SW_RELEASE);
     assert_true(is_exclusive(service));
     model_run(&m);
     assert_int_equal(newest(service), old);
@@ -651,7 +639,7 @@ int main(void)
         CASE(report_of_a_node_is_not_compared_with_all_tasks_of_a_service),
         CASE(only_a_single_writer_on_network_storage_is_exclusive_by_default),
         CASE(scaling_changes_the_default_and_keeps_the_first_task),
-        CASE(stored_service_becomes_exclusive_without_a_restart_when_all_managers_are_upgraded),
+        CASE(stored_service_becomes_exclusive_without_a_restart_when_all_nodes_are_upgraded),
         CASE(folder_that_its_node_finds_on_a_file_server_makes_the_service_exclusive),
         CASE(start_first_with_a_writable_volume_is_refused),
     };

@@ -10,7 +10,6 @@
 #include <cmocka.h>
 
 #include "common/base/alloc.h"
-#include "common/base/level.h"
 #include "manager/leader/proposer.h"
 #include "manager/view/patch.h"
 #include "manager/view/rollout.h"
@@ -83,7 +82,7 @@ static void set_images(Swarm__V1__NodeDescription *d, unsigned n, unsigned step,
     }
 }
 
-static void begin_cluster(uint32_t level)
+static void begin_cluster(void)
 {
     Swarm__V1__Cluster *c = pb_new(&swarm__v1__cluster__descriptor);
     Swarm__V1__Node *n = pb_new(&swarm__v1__node__descriptor);
@@ -94,7 +93,6 @@ static void begin_cluster(uint32_t level)
     assert_int_equal(store_new(&f.store, f.view, &err), 0);
     assert_int_equal(proposer_new(&f.proposer, f.store, f.view, NULL, NULL, &err), 0);
     proposer_attach(f.proposer, (struct consensus *)&f);
-    c->feature_level = level;
     n->description = pb_new(&swarm__v1__node_description__descriptor);
     n->description->hostname = sw_strdup("a rather long name");
     set_images(n->description, 800, 1, 400);
@@ -136,7 +134,7 @@ static void only_what_changed_is_in_the_log(void **state)
     SW_CLEANUP(pb_free_ptr) Swarm__V1__Node *n = NULL;
 
     (void)state;
-    begin_cluster(SW_LEVEL_NAMES);
+    begin_cluster();
     n = copy();
     set_images(n->description, 800, 1, 800); /* one more, in the middle */
     assert_in_range(write_node(n), 73, 200);
@@ -166,7 +164,7 @@ static void unknown_fields_are_preserved(void **state)
     struct sw_err err;
 
     (void)state;
-    begin_cluster(SW_LEVEL_NAMES);
+    begin_cluster();
     n = copy();
     assert_int_equal(pb_pack(n->description, &bytes), 0);
     sw_buf_add(&bytes, later, sizeof(later) - 1);
@@ -193,7 +191,7 @@ static void a_patch_of_another_version_is_refused(void **state)
     SW_CLEANUP(pb_free_ptr) Swarm__V1__Node *n = NULL;
 
     (void)state;
-    begin_cluster(SW_LEVEL_NAMES);
+    begin_cluster();
     n = copy();
     set_images(n->description, 800, 1, 3);
     (void)write_node(n);
@@ -214,7 +212,7 @@ static void out_of_memory_fails_the_apply_instead_of_skipping_it(void **state)
         int r;
 
         test_heap_init(&heap);
-        begin_cluster(SW_LEVEL_NAMES);
+        begin_cluster();
         x = begin();
         txn_edit_node(x, view_node(f.view, f.node))->data_epoch = 7;
         assert_int_equal(proposer_propose_all(f.proposer, x, on_done, NULL, &err), 0);
@@ -231,17 +229,6 @@ static void out_of_memory_fails_the_apply_instead_of_skipping_it(void **state)
     }
 }
 
-static void earlier_builds_get_whole_nodes(void **state)
-{
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__Node *n = NULL;
-
-    (void)state;
-    begin_cluster(SW_LEVEL_ROTATION);
-    n = copy();
-    n->data_epoch = 7;
-    assert_true(write_node(n) > 799 * 73);
-}
-
 static void patches_of_one_entry_expand_to_a_bounded_size(void **state)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__Transaction *t = NULL;
@@ -249,7 +236,7 @@ static void patches_of_one_entry_expand_to_a_bounded_size(void **state)
     struct txn *x;
 
     (void)state;
-    begin_cluster(SW_LEVEL_NAMES);
+    begin_cluster();
     x = begin();
     txn_edit_node(x, view_node(f.view, f.node))->data_epoch = 7;
     assert_int_equal(txn_take(x, &t), 0);
@@ -287,7 +274,7 @@ static void update_of_a_large_service_names_the_limit_and_removal_works(void **s
     struct txn *x;
 
     (void)state;
-    begin_cluster(SW_LEVEL_NAMES);
+    begin_cluster();
     web = view_service(f.view, create_service(900000));
     x = begin();
     edit = txn_edit_service(x, web);
@@ -311,7 +298,7 @@ static void control_loops_can_add_a_status_to_the_largest_service(void **state)
     struct txn *x;
 
     (void)state;
-    begin_cluster(SW_LEVEL_NAMES);
+    begin_cluster();
     web = view_service(f.view, create_service((2 << 20) - 100));
     x = begin();
     txn_edit_service(x, web)->allocation_error = sw_asprintf("%500s", "");
@@ -331,7 +318,6 @@ int main(void)
         T(unknown_fields_are_preserved),
         T(a_patch_of_another_version_is_refused),
         cmocka_unit_test(out_of_memory_fails_the_apply_instead_of_skipping_it),
-        T(earlier_builds_get_whole_nodes),
         T(patches_of_one_entry_expand_to_a_bounded_size),
         T(update_of_a_large_service_names_the_limit_and_removal_works),
         T(control_loops_can_add_a_status_to_the_largest_service),

@@ -329,8 +329,6 @@ static void anonymous_volume_is_named_before_an_update_and_a_removal(void **stat
     Swarm__V1__Service *none;
 
     (void)state;
-    /* The node runs a version that reports no mounts. */
-    expect(ask((struct data_change){ .service = view_service(m.view, db) }), "may have data");
     report_mount(db, "", (Swarm__V1__NodeMount){ .content = MOUNT_CONTENT(UNKNOWN) });
     assert_string_equal(ask((struct data_change){ .service = view_service(m.view, db) }), "");
     report_mount(db, "", (Swarm__V1__NodeMount){ .incomplete = true });

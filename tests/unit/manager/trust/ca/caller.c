@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/unit/manager/trust/ca/caller.h"
+#include "common/rules/node/release.h"
 
 #include "tests/lib/test_crypto.h"
 #include "tests/lib/test_rpc_pair.h"
@@ -238,7 +239,10 @@ void answered(struct fixture *f)
 void ask_join(struct fixture *f, const char *secret)
 {
     Swarm__V1__JoinRequest req = SWARM__V1__JOIN_REQUEST__INIT;
+    Swarm__V1__NodeDescription description = SWARM__V1__NODE_DESCRIPTION__INIT;
 
+    description.feature_level = SW_RELEASE;
+    req.description = &description;
     req.token_secret = (char *)(uintptr_t)secret;
     req.request.data = f->request;
     req.request.len = f->request_len;

@@ -2,7 +2,6 @@
  * Which certificates are accepted after key renewals, root rotations and node removals. */
 #include "manager/leader/rotation.h"
 #include "manager/trust/ca/cert_status.h"
-#include "manager/view/level.h"
 #include "tests/unit/manager/trust/ca/caller.h"
 
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -103,35 +102,6 @@ static void first_use_of_a_new_key_revokes_all_others(void **state)
     (void)renewed(f, &first); /* over a connection that was opened earlier */
     assert_int_equal(f->err.code, SW_E_PERMISSION);
     assert_int_equal(renewed(f, &own).serial, 4);
-}
-
-static void keys_stay_while_a_manager_is_of_an_earlier_build(void **state)
-{
-    struct fixture *f = *state;
-    struct sw_cert first = member(f, SW_ROLE_MANAGER, NODE_STATE(READY));
-    struct sw_cert next = renewed(f, &first);
-
-    assert_int_equal(level_of_node(stored(f)), SW_LEVEL_FIRST);
-    assert_int_equal(next.serial, 2);
-    assert_memory_equal(next.static_key, first.static_key, SW_KEY_BYTES);
-    assert_int_equal(level_of_cluster(f->m.view), SW_LEVEL_FIRST);
-}
-
-static void after_a_new_key_no_earlier_build_becomes_a_manager(void **state)
-{
-    struct fixture *f = *state;
-    struct sw_cert first = member(f, SW_ROLE_WORKER, NODE_STATE(READY));
-
-    dial(f, &first.node_id, SW_ROLE_WORKER);
-    ask_renewal(f); /* an earlier build asks only for its current keys */
-    assert_int_equal(f->err.code, 0);
-    assert_int_equal(level_of_cluster(f->m.view), SW_LEVEL_FIRST);
-    (void)renewed(f, &first);
-    assert_int_equal(f->reply->feature_level, SW_LEVEL_ROTATION);
-    dial(f, NULL, SW_ROLE_NONE);
-    ask_join(f, secret_of(f, SW_ROLE_MANAGER));
-    assert_int_equal(f->err.code, SW_E_PRECONDITION);
-    joined(f, SW_ROLE_WORKER);
 }
 
 static void restored_store_accepts_later_certificates(void **state)
@@ -241,8 +211,6 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         T(first_use_of_a_new_key_revokes_all_others),
-        T(keys_stay_while_a_manager_is_of_an_earlier_build),
-        T(after_a_new_key_no_earlier_build_becomes_a_manager),
         T(restored_store_accepts_later_certificates),
         T(thirty_nodes_renew_at_a_time),
         T(managers_renew_one_by_one_and_are_waited_for),

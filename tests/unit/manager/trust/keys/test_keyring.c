@@ -127,22 +127,21 @@ static void concurrent_rotations_converge(void **state)
     assert_false(keyring_has_holder(a, 1));
 }
 
-static void earlier_builds_find_their_key_until_there_is_a_second(void **state)
+static void file_with_only_a_data_key_opens(void **state)
 {
     SW_CLEANUP(vault_free_ptr) Swarm__V1__ManagerSecrets *s = NULL;
 
     (void)state;
-    (void)opens(a);
-    assert_int_equal(file->data_key_id, 1);
-    vault_free(sw_steal(file->secrets)); /* as earlier builds write the file */
+    file->data_key_id = 1;
+    pb_set_bytes(&file->data_key, a->keys[0]->key.data, a->keys[0]->key.len);
     assert_int_equal(vault_get(file, NULL, &s, &err), 0);
     assert_true(pb_equal(s->keyring, a));
-    assert_int_equal(keyring_rotate(a, &err), 0);
+    assert_int_equal(s->keyring->feature_level, 15);
     (void)opens(a);
     assert_int_equal(file->data_key.len, 0);
 }
 
-static void later_level_short_key_and_too_many_keys_are_refused(void **state)
+static void later_release_short_key_and_too_many_keys_are_refused(void **state)
 {
     (void)state;
     b->keys[0]->key.len--;
@@ -164,10 +163,9 @@ int main(void)
                                         teardown),
         cmocka_unit_test_setup_teardown(a_locked_file_has_no_key_in_the_clear, setup, teardown),
         cmocka_unit_test_setup_teardown(concurrent_rotations_converge, setup, teardown),
-        cmocka_unit_test_setup_teardown(earlier_builds_find_their_key_until_there_is_a_second,
+        cmocka_unit_test_setup_teardown(file_with_only_a_data_key_opens, setup, teardown),
+        cmocka_unit_test_setup_teardown(later_release_short_key_and_too_many_keys_are_refused,
                                         setup, teardown),
-        cmocka_unit_test_setup_teardown(later_level_short_key_and_too_many_keys_are_refused, setup,
-                                        teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "manager/volume/migrate.h"
+#include "manager/migrate/conversions.h"
 
 #include <string.h>
 
 #include "common/base/macro.h"
 #include "common/base/parse.h"
 #include "common/base/time.h"
-#include "manager/view/level.h"
 #include "manager/volume/edit.h"
+#include "manager/volume/inventory.h"
 #include "manager/volume/moving_volume.h"
 #include "proto/pb.h"
 
@@ -53,8 +53,9 @@ static Swarm__V1__VolumeCopy *copy_for(const struct volume_batch *b, Swarm__V1__
     return copy;
 }
 
-void volume_migrate_import(struct volume_batch *b, const struct volume_holders *h,
-                           const Swarm__V1__Volume *old)
+/* Binds the slot of @old to its copies, unless it is bound already. */
+static void import(struct volume_batch *b, const struct volume_holders *h,
+                   const Swarm__V1__Volume *old)
 {
     for (size_t i = 0; i < old->n_names; i++) {
         Swarm__V1__Volume *record;
@@ -73,24 +74,48 @@ void volume_migrate_import(struct volume_batch *b, const struct volume_holders *
     }
 }
 
-void volume_migrate_retire(const struct view *v, const struct view_object *o, struct txn *x)
+static void index_holders(const struct view *v, struct volume_holders *h)
 {
-    static const struct level_feature feature = { "recording volumes", SW_LEVEL_DATA, false };
-    const Swarm__V1__Volume *old = o->msg;
-    const Swarm__V1__VolumeCopy *copy = NULL;
-    struct sw_err ignored;
+    sw_list_each(l, view_list(v, VIEW_NODE))
+    {
+        const Swarm__V1__Node *n = sw_list_entry(l, struct view_object, link)->msg;
 
-    for (size_t i = 0; copy == NULL && i < old->n_names; i++)
-        copy = volume_copy_of(volume_record(v, old->names[i]), slot_of(old));
-    if (copy == NULL || level_check(v, &feature, &ignored) == 0) {
-        txn_delete(x, VIEW_VOLUME, old);
-    } else if (copy->node != 0 && copy->node != old->node) {
-        Swarm__V1__Volume *edit = txn_edit(x, o);
-
-        edit->node = copy->node;
-        edit->moved = true;
-        edit->task = view_next_key(v) - 1;
-        pb_set_string(&edit->hostname, copy->hostname);
+        for (size_t i = 0; n->description != NULL && i < n->description->n_volumes; i++) {
+            if (!n->description->volumes[i]->mounted)
+                volume_holders_add(h, n->description->volumes[i]->name, n->meta->key);
+        }
     }
-    txn_mark(x);
+}
+
+/* Return: the first slot record after the key @after, or NULL. Unlike other records, it has no name. */
+static const Swarm__V1__Volume *next_slot_record(const struct view *v, uint64_t after)
+{
+    for (const struct view_object *o; (o = view_after(v, VIEW_VOLUME, after)) != NULL;
+         after = o->key) {
+        if (((const Swarm__V1__Volume *)o->msg)->name[0] == '\0')
+            return o->msg;
+    }
+    return NULL;
+}
+
+void convert_slot_records(const struct view *v, int64_t now_ns, struct txn *x)
+{
+    SW_CLEANUP(volume_holders_fini) struct volume_holders holders = { 0 };
+    struct volume_batch batch = { .view = v, .now_ns = now_ns };
+    const Swarm__V1__Volume *first = next_slot_record(v, 0);
+    const size_t before = txn_len(x);
+    const Swarm__V1__Volume *old;
+
+    if (first == NULL)
+        return;
+    index_holders(v, &holders);
+    for (old = first; old != NULL; old = next_slot_record(v, old->meta->key))
+        import(&batch, &holders, old);
+    volume_batch_write(&batch, x, true);
+    if (txn_len(x) > before)
+        return;
+    for (old = first; old != NULL; old = next_slot_record(v, old->meta->key)) {
+        txn_delete(x, VIEW_VOLUME, old);
+        txn_mark(x);
+    }
 }

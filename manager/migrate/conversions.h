@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * conversions.h - the conversions of formats before 1.9. Private to this folder. Pure.
+ *
+ * Each adds changes to @x while @v has anything in its old format, and none afterwards. */
+#ifndef SWARM_MANAGER_MIGRATE_CONVERSIONS_H
+#define SWARM_MANAGER_MIGRATE_CONVERSIONS_H
+
+#include "manager/view/txn.h"
+
+/** convert_slot_records() - before level 8, a record said where a slot last ran. Bind that slot to the
+ * copies of its volumes on that node, and then delete the record. */
+void convert_slot_records(const struct view *v, int64_t now_ns, struct txn *x);
+
+/** convert_image_names() - before level 2, only the managers' descriptions had the names of images. */
+void convert_image_names(const struct view *v, struct txn *x);
+
+/** convert_mount_lists() - before level 12, a node did not list its mounts. Mark its list as truncated,
+ * so that it does not say that the node has no data. */
+void convert_mount_lists(const struct view *v, struct txn *x);
+
+#endif

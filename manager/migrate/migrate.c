@@ -1,0 +1,69 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/migrate/migrate.h"
+
+#include <string.h>
+
+#include "manager/migrate/conversions.h"
+#include "manager/view/node/release.h"
+#include "proto/pb.h"
+
+/* 1.9 moves volumes in a drain only if the cluster has this label, which it hides. */
+#define INITIAL_DRAIN_LABEL "swarm-initial-drain-volume"
+
+bool migrate_is_needed(const struct view *v)
+{
+    const Swarm__V1__Cluster *c = view_cluster(v);
+
+    return c != NULL && c->feature_level < SW_RELEASE;
+}
+
+static uint32_t release_of(const Swarm__V1__Node *n)
+{
+    return n != NULL && n->description != NULL ? n->description->feature_level : 0;
+}
+
+bool migrate_is_affected(const struct view_change *c)
+{
+    return c->kind == VIEW_NODE &&
+           (c->after == NULL || release_of(c->before) != release_of(c->after));
+}
+
+static void remove_label(Swarm__V1__Annotations *a, const char *key)
+{
+    for (size_t i = 0; a != NULL && i < a->n_labels; i++) {
+        if (strcmp(a->labels[i]->key, key) != 0)
+            continue;
+        pb_free(a->labels[i]);
+        memmove(&a->labels[i], &a->labels[i + 1], (--a->n_labels - i) * sizeof(void *));
+        return;
+    }
+}
+
+bool migrate_step(const struct view *v, int64_t now_ns, struct txn *x)
+{
+    const Swarm__V1__Cluster *c = view_cluster(v);
+    Swarm__V1__Cluster *edit;
+    struct sw_err mixed;
+
+    if (!migrate_is_needed(v))
+        return false;
+
+    /* The number does not show whether these are done, because a leader of 1.9 raises it too. */
+    convert_slot_records(v, now_ns, x);
+    convert_image_names(v, x);
+    convert_mount_lists(v, x);
+    if (txn_len(x) > 0)
+        return true;
+    if (c->feature_level < SW_RELEASE_PREVIOUS) {
+        edit = txn_edit(x, view_object(v, c->meta->key));
+        edit->feature_level = SW_RELEASE_PREVIOUS;
+        return true;
+    }
+
+    if (release_check(v, "", &mixed) == 0) {
+        edit = txn_edit(x, view_object(v, c->meta->key));
+        remove_label(edit->spec != NULL ? edit->spec->annotations : NULL, INITIAL_DRAIN_LABEL);
+        edit->feature_level = SW_RELEASE;
+    }
+    return false;
+}
