@@ -1,83 +1,32 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The current programs open the state directories of earlier releases. slow_upgrade.py upgrades running clusters."""
+"""The current programs open the state directories of earlier releases, which states/README.md lists.
+test_upgrade_backups.py restores their backups, and slow_upgrade.py upgrades running clusters."""
+import contextlib
+import hashlib
 import json
 import os
-import shutil
+import pathlib
+import signal
+import ssl
 import subprocess
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from helpers import frozen
-from helpers.clocks import Clocks
+from helpers import frozen, project_folder
+from helpers.cli import swarm
 from helpers.floating_addresses import ip
-from helpers.lab import TOP, Lab, wait_for
+from helpers.https_lab import Https
+from helpers.lab import wait_for
 from helpers.registry_habits import PROFILES, HabitRegistry
+from helpers.task_files import inside
 from helpers.webhooks import serve
-
-STATES = os.path.join(TOP, "tests/integration/states")
-
-
-def missing(then, now, path=""):
-    """Lists values of "then" that differ in "now". New fields are allowed, and lists may be in another order."""
-    if isinstance(then, dict) and isinstance(now, dict):
-        return sum((missing(v, now.get(k), f"{path}.{k}") for k, v in then.items()), [])
-    if isinstance(then, list) and isinstance(now, list) and len(then) == len(now):
-        left = list(now)
-        for i, one in enumerate(then):
-            same = next((n for n in left if not missing(one, n)), None)
-            if same is None:
-                return sum((missing(a, b, f"{path}[{i}]") for a, b in zip(then, now)), [])
-            left.remove(same)
-        return []
-    return [] if then == now or then in (None, "", []) else [f"{path}: {now!r}, was {then!r}"]
-
-
-def unpack(lab, commit):
-    """Replaces the node's state, and rewrites the old lab's name in paths and cgroup names to that of this lab.
-
-    The state is always that of an earlier boot, even if this machine has written it since its last one."""
-    with open("/proc/sys/kernel/random/boot_id", "rb") as f:
-        boot_id = f.read().strip()
-    state = f"/var/lib/swarm-lab/{lab.name}/1"
-    shutil.rmtree(state)
-    os.mkdir(state)
-    subprocess.run(["tar", "-C", state, "--xattrs", "--xattrs-include=trusted.*", "-xJf",
-                    f"{STATES}/state-{commit}.tar.xz"], check=True, timeout=60, stdin=subprocess.DEVNULL)
-    with open(state + "/seen.json") as f:
-        old_name = json.load(f).get("lab", frozen.STATE)
-    for folder, _, files in os.walk(state):
-        for path in (os.path.join(folder, f) for f in files):
-            with open(path, "rb") as f:
-                data = f.read()
-            rewritten = data.replace(old_name.encode(), lab.name.encode()).replace(boot_id, boot_id[::-1])
-            if rewritten != data:
-                with open(path, "wb") as f:
-                    f.write(rewritten)
-    with open(state + "/seen.json") as f:
-        return json.load(f)
-
-
-@pytest.fixture
-def opened(commit):
-    lab = Lab("state")
-    lab.name = lab.env["LAB"] = lab.name[:len(frozen.STATE)]  # "t10-stat": string lengths are stored too
-    clocks = Clocks(lab)
-    try:
-        lab.up(1, join=False)
-        lab.run("kill", 1, "all")
-        then = unpack(lab, commit)
-        then.pop("lab", None)
-        clocks.start(1, then.pop("now") + 60 - int(time.time()))  # the stored certificates expire after 90 days
-        yield lab, then
-    finally:
-        lab.down()
-        shutil.rmtree(clocks.dir)
 
 
 def check_standalone_state(lab, then):
     wait_for("the restart policy", lambda: frozen.seen_standalone(lab)["restarting"]["Running"])
-    assert missing(then, frozen.seen_standalone(lab)) == []
+    assert frozen.missing(then, frozen.seen_standalone(lab)) == []
     network = lab.api("GET", "/containers/restarting/json")["NetworkSettings"]
     assert network["Networks"]["local"]["IPAddress"] == "10.45.0.9"
     assert network["Ports"]["80/tcp"][0]["HostPort"] == "8071"
@@ -114,7 +63,7 @@ def check_settings_take_effect(lab):
     lab.update("yearly", lambda spec: spec["Labels"].update({"swarm.cron": "* * * * * *"}))
     wait_for("a run", lambda: frozen.running_job_tasks(lab, "yearly"))
     lab.api("POST", "/services/suspended/start")
-    root = f"/proc/{lab.container_pid(lab.wait_running('suspended', 1)[0], 1)}/root"
+    root = inside(lab.wait_running("suspended", 1)[0], "")
     shm = os.statvfs(root + "/dev/shm")
     assert shm.f_blocks * shm.f_frsize == 8 << 20
     assert os.stat(root + "/dev/extra").st_rdev == os.stat("/dev/zero").st_rdev
@@ -123,34 +72,191 @@ def check_settings_take_effect(lab):
     assert lab.service("revised")["Spec"]["TaskTemplate"]["ContainerSpec"]["Env"] == ["VERSION=1"]
 
 
-@pytest.mark.parametrize("commit", frozen.COMMITS)
-def test_old_state_directory_opens_without_loss(opened, commit):
-    lab, then = opened
-    if commit == frozen.FIRST:  # it recorded no boot ID, so its containers count as lost
-        wait_for("new tasks", lambda: len({t["ID"] for t in lab.running("steady")} - set(then["tasks"])) == 2)
-    else:
-        check_standalone_state(lab, then.pop("standalone"))
+def check_objects(lab, then):
+    def has_new_process(task):
+        return lab.container_pid(task, 1) == task["Status"]["ContainerStatus"]["PID"]
+
+    if "standalone" in then:
+        check_standalone_state(lab, then["standalone"])
         wait_for("the same tasks with new processes", lambda: set(then["tasks"]) == {
-            t["ID"] for t in lab.running("steady") if lab.container_pid(t, 1) == t["Status"]["ContainerStatus"]["PID"]})
-    records, availability = then.pop("records", None), then.pop("availability", None)
-    then["swarm"].pop("InitialDrainVolume", None)  # it said "move", which is the default of every cluster
+            t["ID"] for t in lab.running("steady") if has_new_process(t)})
+    else:  # the first version recorded no boot ID, so its containers count as lost
+        wait_for("new tasks", lambda: len({t["ID"] for t in lab.running("steady")} - set(then["tasks"])) == 2)
+    frozen.wait_migrated(lab)
     now = frozen.seen(lab, frozen.WITH_PROXY)
-    for container in (s["Spec"]["TaskTemplate"]["ContainerSpec"] for s in now["services"]):
-        if commit == frozen.FOURTH and "PROXY_FORMAT=2" in container.get("Env", []):  # added to replace its proxies
-            container["Env"].remove("PROXY_FORMAT=2")
-    assert missing(then, now) == []
-    if commit not in (frozen.FIRST, frozen.SECOND):
-        assert missing(records, frozen.seen_records(lab)) == []
+    assert frozen.missing({kind: then[kind] for kind in now}, now) == []
+    if "records" in then:
+        assert frozen.missing(then["records"], frozen.seen_records(lab)) == []
         check_settings_take_effect(lab)
-    if commit not in (frozen.FIRST, frozen.SECOND, frozen.THIRD):
-        assert missing(availability, frozen.seen_availability(lab)) == []
-        wait_for("the floating address", lambda: f" {frozen.FLOATING_ADDRESS}/" in ip(lab, 1, "address"))
+    if "availability" in then:
+        assert frozen.missing(then["availability"], frozen.seen_availability(lab)) == []
+        wait_for("the floating address", lambda: any(f" {frozen.FLOATING_ADDRESS}/" in ip(lab, node, "address")
+                                                     for node in range(1, len(then["nodes"]) + 1)))
         wait_for("the proxy", lambda: lab.running("swarm-proxy"))
-    lab.docker("service", "update", "--detach", "--replicas", "1", "keyed")  # created before tasks supported secrets
-    keyed = f"/proc/{lab.container_pid(lab.wait_running('keyed', 1)[0], 1)}/root"
-    steady = f"/proc/{lab.container_pid(lab.running('steady')[0], 1)}/root"
-    for path, text in ((keyed + "/run/secrets/key", "the secret"), (keyed + "/words", "the config"),
-                       (steady + "/data/file", "written before")):
-        with open(path) as f:
-            assert f.read() == text
-    check_push_is_valid(lab, "pause:1")
+    frozen.check_secret_and_config(lab)
+    assert frozen.read(lab.running("steady")[0], "/data/file") == "written before"
+
+
+@pytest.mark.parametrize("commit", frozen.COMMITS)
+def test_old_state_directory_opens_without_loss(commit):
+    with frozen.stopped_lab(1) as lab:
+        then = frozen.unpack(lab, f"state-{commit}", "1")
+        frozen.start(lab, 1, then)
+        check_objects(lab, then)
+        check_push_is_valid(lab, "pause:1")
+
+
+# ---- a manager and a worker ----
+
+@contextlib.contextmanager
+def stopped_cluster(name):
+    with frozen.stopped_lab(2) as lab:
+        then = frozen.unpack(lab, name)
+        for node in 1, 2:
+            frozen.mount_host_folder(lab, node)
+        with frozen.plugin(lab):
+            yield lab, then
+
+
+def check_volumes(lab, then):
+    """The tasks find their files after the start, and so do the tasks that replace them."""
+    frozen.wait_files(lab, [row for row in then["files"] if row[0] != "idle"])
+    with contextlib.suppress(AssertionError):
+        wait_for("the nodes' reports", lambda: not frozen.missing(then["volumes"], frozen.seen_volumes(lab)))
+    assert frozen.missing(then["volumes"], frozen.seen_volumes(lab)) == []
+    for node in 1, 2:
+        unused = lab.api("GET", "/volumes/unused", node=node)["Mountpoint"]
+        assert pathlib.Path(unused, "file").read_text() == f"node{node}"
+        task, = lab.running(f"anonymous{node}")
+        with open(f"/proc/{task['Status']['ContainerStatus']['PID']}/mounts") as mounts:
+            assert {"/tmpfs", "/memory"} <= {line.split()[1] for line in mounts if line.split()[2] == "tmpfs"}
+
+    kept = [row for row in then["files"] if not row[0].startswith("anonymous")]  # a new task gets new ones
+    services = {row[0] for row in kept} - {"idle"}
+    former = {task["ID"] for name in services for task in lab.running(name)}
+    for name in services:
+        lab.update(name, lambda spec: spec["TaskTemplate"].update(ForceUpdate=1))
+    swarm(lab, "service", "scale", "--detach", "idle=1")
+    frozen.wait_files(lab, kept, but_not_in=former)
+
+
+def check_port_stays_open(lab):
+    """A database's port without an address would now be published on the loopback address only."""
+    for node in 1, 2:
+        wait_for(f"the port on node{node}", lambda: lab.get(node, 5432, seconds=1) == "served")
+
+
+def check_route_with_utf16_secret(lab):
+    https = Https(lab)
+    https.tls = ssl._create_unverified_context()  # this process has today's date
+    https.expect("guarded.test/", "served", headers=frozen.basic_auth(frozen.LOGIN))
+    for headers in {}, frozen.basic_auth(frozen.LOGIN + "x"):
+        assert https.get("guarded.test/", headers=headers).status == 401
+
+
+def check_project(lab, then):
+    """Deploying the same files again loses nothing, and changed ones arrive."""
+    full = "availability" in then
+    folder = frozen.data_folder(lab) / "project"
+    project_folder.commit(folder, {name: (folder / name).read_bytes() for name in ("compose.yaml", *frozen.PROJECT)})
+    frozen.check_project_files(lab, full)
+    swarm(lab, "deploy", "shop", cwd=folder)
+    frozen.check_project_files(lab, full)
+    if full:
+        project_folder.write(folder, {"conf/site.conf": "second", "uploads/seed": "changed", "web/built": "again"})
+        swarm(lab, "deploy", "shop", cwd=folder)
+        web, = lab.running("shop_web")
+        assert [frozen.read(web, path) for path in ("/conf/site.conf", "/uploads/seed", "/built")] == \
+            ["second", "changed", "again"]
+    frozen.wait_files(lab, [row for row in then["files"] if row[0].startswith("shop_")])
+
+
+def check_cluster(lab, then):
+    frozen.wait_migrated(lab)
+    check_objects(lab, then)
+    check_port_stays_open(lab)
+    check_volumes(lab, then)
+    check_project(lab, then)
+    if "availability" in then:
+        former_copy = lab.api("GET", "/volumes/chosen")["Mountpoint"]
+        assert pathlib.Path(former_copy, "file").read_text() == "/data/file of chosen on node1"
+        check_route_with_utf16_secret(lab)
+
+
+@pytest.mark.parametrize("name", frozen.CLUSTERS)
+def test_old_cluster_opens_without_loss(name):
+    with stopped_cluster(name) as (lab, then):
+        for node in 2, 1:
+            frozen.start(lab, node, then)
+        check_cluster(lab, then)
+
+
+def start_and_kill(lab, node, then, text, delay):
+    """Kills swarmd and its manager that many seconds after they have logged the text."""
+    def start():
+        with contextlib.suppress(AssertionError):  # it may be killed before it answers
+            frozen.start(lab, node, then)
+
+    with ThreadPoolExecutor() as pool:
+        former = len(lab.log(node))
+        pool.submit(start)
+        swarmd = wait_for("swarmd", lambda: lab.pid("swarmd", node), every=0.001)
+        wait_for(text, lambda: text in lab.log(node)[former:], 60, every=0.001)
+        time.sleep(delay)
+        children = pathlib.Path(f"/proc/{swarmd}/task/{swarmd}/children").read_text().split()
+        os.kill(swarmd, signal.SIGKILL)
+        for pid in children:
+            with contextlib.suppress(OSError):
+                if os.readlink(f"/proc/{pid}/exe").endswith("/swarm-manager"):
+                    os.kill(int(pid), signal.SIGKILL)
+    lab.run("kill", node, "swarm-manager", check=False)  # one that was being started
+    wait_for("the end of swarmd", lambda: not lab.pid("swarmd", node))
+
+
+@pytest.mark.parametrize("name", frozen.CLUSTERS)
+def test_old_cluster_opens_after_its_first_starts_were_killed(name):
+    of_swarmd = [("", 0), ("swarmd: ", 0), ("swarmd: ", 0.01), ("adopting containers", 0), ("netd connected", 0.1)]
+    of_leader = [("raft leadership gained", delay) for delay in (0, 0.003, 0.01, 0.03, 0.3)]
+    with stopped_cluster(name) as (lab, then):
+        for node, moments in (2, of_swarmd), (1, of_swarmd + of_leader):
+            for moment in moments:
+                start_and_kill(lab, node, then, *moment)
+            frozen.start(lab, node, then)
+        check_cluster(lab, then)
+
+
+# ---- a replicated volume ----
+
+def digests(folder):
+    return [hashlib.sha256((folder / name).read_bytes()).digest() for name in ("data.img", "meta.img")]
+
+
+def check_image_files(image, folder):
+    """Follows "Mounting a copy without swarm" in the manual."""
+    script = f"""cp {image} {folder}/copy.img; mkdir -p {folder}/mnt; mount -o loop,nodev {folder}/copy.img {folder}/mnt
+        cd {folder}/mnt/_data; cat link; echo; stat -c '%u:%g %a' folder; cat folder/numbers"""
+    out = subprocess.run(["unshare", "--mount", "sh", "-ec", script], check=True, timeout=60, text=True,
+                         stdout=subprocess.PIPE).stdout
+    assert out.splitlines() == ["written before", "70:71 750", *map(str, range(1, 20001))]
+
+
+@pytest.mark.parametrize("name", frozen.REPLICATED)
+def test_old_replicated_volume_keeps_its_copies_on_nodes_without_drbd(name, tmp_path):
+    """The case replicated_frozen of tests/machine opens the same archive with DRBD."""
+    with frozen.stopped_lab(3) as lab:
+        then = frozen.unpack(lab, name)
+        volume = then["volume"]
+        copies = [frozen.data_folder(lab) / f"{node}/replicated/{volume['ID']}" for node in (2, 3)]
+        before = [digests(copy) for copy in copies]
+        for node, address in zip((2, 3), then["addresses"]):
+            ip(lab, node, "address", "add", address + "/24", "dev", "eth0")
+        for node in 1, 2, 3:
+            frozen.start(lab, node, then)
+        frozen.wait_migrated(lab)
+        now = lab.api("GET", "/replicated-volumes/mirrored")
+        assert (now["ID"], now["Size"]) == (volume["ID"], 16 << 20)
+        assert now["Primary"]["NodeID"] in {volume[role]["NodeID"] for role in ("Primary", "Standby")}
+        assert [digests(copy) for copy in copies] == before
+        for copy in copies:
+            assert (copy / "name").read_text() == "mirrored\n"
+            check_image_files(copy / "data.img", tmp_path)
