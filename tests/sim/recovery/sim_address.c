@@ -16,7 +16,6 @@
 
 #include "agent/net/address/election.h"
 #include "common/base/parse.h"
-#include "common/rules/node/release.h"
 #include "manager/service/address/request.h"
 #include "proto/pb.h"
 #include "tests/sim/model.h"
@@ -172,9 +171,6 @@ static void start(void)
                                   .order = pb_new(&swarm__v1__address_order__descriptor) };
         nodes[i].mac = model_random(&m);
         nodes[i].phase_ms = STEP_MS * model_below(&m, ELECTION_TICK_MS / STEP_MS);
-        x = model_begin(&m);
-        txn_edit_node(x, view_node(m.view, nodes[i].key))->description->feature_level = SW_RELEASE;
-        model_commit(&m, x);
     }
     x = model_begin(&m);
     CHECK(address_add(m.view, ADDRESS, &settings, m.now_ns, x, &err) == 0);
@@ -343,35 +339,11 @@ static void address_stays_and_has_a_problem_if_the_network_filters_arp(void **st
     }
 }
 
-static void node_that_cannot_hold_it_gets_no_order_and_is_not_believed(void **state)
-{
-    Swarm__V1__AddressReport claim = SWARM__V1__ADDRESS_REPORT__INIT;
-    Swarm__V1__FloatingAddress *a;
-    uint64_t older;
-
-    (void)state;
-    start();
-    older = model_node(&m, "older", 1, 1);
-    (void)settle();
-    a = pb_clone(address_record(m.view, resource()));
-    assert_string_equal(address_unfit(a, view_node(m.view, older)), "needs an upgrade");
-    assert_null(address_orders(m.view, older));
-    claim.holds = true;
-    claim.epoch = a->epoch;
-    address_apply_report(a, older, &claim, m.now_ns);
-    claim.epoch--;
-    address_apply_report(a, a->standbys[0], &claim, m.now_ns);
-    assert_true(pb_equal(a, address_record(m.view, resource())));
-    pb_free(a);
-    finish();
-}
-
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(address_has_one_holder_after_any_faults),
         cmocka_unit_test(address_stays_and_has_a_problem_if_the_network_filters_arp),
-        cmocka_unit_test(node_that_cannot_hold_it_gets_no_order_and_is_not_believed),
     };
 
     if (argc > 1)

@@ -308,7 +308,7 @@ void scenario_cron(void)
     scenario_form_cluster();
     view_observe(cluster.committed, &observer);
     undisturbed = true;
-    for (size_t i = 0; i < JOBS; i++) /* they race to raise the feature level */
+    for (size_t i = 0; i < JOBS; i++)
         create_job(&jobs[i], i);
     sim_run(SIM_S(15));
     undisturbed = false;

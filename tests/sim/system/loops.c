@@ -265,6 +265,8 @@ struct runner *__wrap_runner_new(const struct runner_options *o)
 {
     struct runner_options copy = *o;
 
+    if (strcmp(o->rows[0].name, "migration") == 0) /* it has a runner of its own */
+        return __real_runner_new(o);
     if (o->n_rows > ROWS_MAX)
         sim_fail("the table of loops has more than %d rows", ROWS_MAX);
     for (; n_rows < o->n_rows; n_rows++) {
