@@ -351,7 +351,6 @@ static void take_over_sockets(struct agent *a)
 {
     const struct socket_holder_options o = { .loop = a->loop,
                                              .libexec_dir = a->o.libexec_dir,
-                                             .state_dir = a->o.state_dir,
                                              .run_dir = a->o.run_dir,
                                              .on_started = on_program_started,
                                              .arg = a };

@@ -194,7 +194,7 @@ static void on_started(struct container *c, const Swarm__V1__ShimStarted *m)
         c->events.started(c, m->pid, m->started_ns, c->events.data);
 }
 
-/* The exit code identifies a command that cannot be run. Shims of every version send it. */
+/* The exit code identifies a command that cannot be run. */
 static int failure_code(const Swarm__V1__ShimFailed *f)
 {
     if (f->exit_code == CONTAINER_EXIT_NOT_FOUND || f->exit_code == CONTAINER_EXIT_CANNOT)
@@ -209,7 +209,6 @@ static void on_event(const Swarm__V1__ShimEvent *ev, void *arg)
 
     switch (ev->kind_case) {
     case SWARM__V1__SHIM_EVENT__KIND_CREATED:
-        c->supports_lease = ev->created->supports_lease;
         on_created(c, ev->created->pid);
         break;
     case SWARM__V1__SHIM_EVENT__KIND_STARTED:
@@ -493,9 +492,6 @@ int container_set_lease(struct container *c, int64_t stop_at_ns, int64_t kill_at
     Swarm__V1__ShimRequest req = SWARM__V1__SHIM_REQUEST__INIT;
     Swarm__V1__ShimLease lease = SWARM__V1__SHIM_LEASE__INIT;
 
-    if (!c->supports_lease)
-        return sw_err_set(err, SW_E_UNSUPPORTED,
-                          "the installed swarm-shim is too old for exclusive tasks");
     lease.stop_at_ns = stop_at_ns;
     lease.kill_at_ns = kill_at_ns;
     req.kind_case = SWARM__V1__SHIM_REQUEST__KIND_LEASE;

@@ -429,7 +429,7 @@ int container_stop(struct container *c, int signo, int64_t grace_ms, struct sw_e
  * container_set_lease() - let the shim stop the container unless this is called again in time
  * @stop_at_ns, @kill_at_ns: when it sends the stop signal and SIGKILL, by boottime_ns()
  *
- * Return: 0; SW_E_UNSUPPORTED if the shim is of an earlier version; SW_E_CONFLICT if it has ended.
+ * Return: 0; SW_E_CONFLICT if it has ended.
  */
 int container_set_lease(struct container *c, int64_t stop_at_ns, int64_t kill_at_ns,
                         struct sw_err *err);

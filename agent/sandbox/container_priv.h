@@ -22,8 +22,7 @@ struct container {
     pid_t shim; /* 0 when not our child */
     pid_t pid;
     struct container_exit exit;
-    bool adopted; /* the shim was there before us */
-    bool supports_lease;
+    bool adopted;             /* the shim was there before us */
     bool paused;              /* set by container_set_paused() */
     int64_t paused_at_ns;     /* monotonic: when @paused was last set */
     int64_t paused_before_ns; /* the duration of all earlier pauses */

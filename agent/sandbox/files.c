@@ -135,8 +135,6 @@ int files_rewrite(const struct container *c, const struct container_file *files,
 {
     SW_CLEANUP(sw_close_ptr) int dir = open_through_shim(c);
 
-    if (dir == -ENOENT || dir == -ENOTDIR)
-        return sw_err_set(err, SW_E_UNSUPPORTED, "an earlier version started its container");
     if (dir < 0)
         return sw_err_errno(err, -dir, "open the files in memory");
     for (size_t i = 0; i < n; i++) {

@@ -26,7 +26,7 @@ int files_mount(const struct container_spec *spec, int *out, struct sw_err *err)
  * The files are overwritten in place, so a concurrent reader may see a mix of old and new data.
  * Unchanged files are not written.
  *
- * Return: 0; SW_E_UNSUPPORTED if the shim is too old to keep the file system open; -errno.
+ * Return: 0; -errno.
  */
 int files_rewrite(const struct container *c, const struct container_file *files, size_t n,
                   struct sw_err *err);

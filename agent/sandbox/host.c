@@ -146,14 +146,7 @@ void host_reap(struct container_host *h, pid_t pid)
 int host_cgroup(const struct container_host *h, const char *id, struct cgroup *out,
                 struct sw_err *err)
 {
-    struct cgroup old;
-    int r = cgroup_init(out, h->cgroup_root, h->cgroup_parent, id, err);
-
-    if (r == 0 && id[0] != '\0' && strcmp(h->cgroup_parent, HOST_CGROUP) != 0 &&
-        !cgroup_exists(out) && cgroup_init(&old, h->cgroup_root, HOST_CGROUP, id, err) == 0 &&
-        cgroup_exists(&old))
-        *out = old;
-    return r;
+    return cgroup_init(out, h->cgroup_root, h->cgroup_parent, id, err);
 }
 
 int host_cgroup_of(const struct container_host *h, const char *id, int dir, struct cgroup *out,

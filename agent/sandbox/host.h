@@ -50,8 +50,7 @@ struct container_host {
 int host_spawn(struct container_host *host, const char *bundle, int control, int files, pid_t *pid,
                struct sw_err *err);
 void host_reap(struct container_host *host, pid_t pid);
-/** host_cgroup() - the cgroup of container @id, or of the parent if @id is "". Also finds a
- * container that an earlier version put below "swarm". */
+/** host_cgroup() - the cgroup of container @id, or of the parent if @id is "". */
 int host_cgroup(const struct container_host *host, const char *id, struct cgroup *out,
                 struct sw_err *err);
 /** host_cgroup_of() - like host_cgroup(), but uses the cgroup parent recorded in the bundle

@@ -3,7 +3,7 @@
  *
  * Unlike "docker pause", such a pause must not outlive swarmd. While it lasts, the bundle has the file
  * WIRE_THAW. The shim thaws the container if it finds that file when swarmd has disconnected. The next
- * swarmd does the same, for shims of earlier releases. Holds are counted, so operations may overlap.
+ * swarmd does the same, in case it is faster. Holds are counted, so operations may overlap.
  * Loop thread only. */
 #ifndef SWARM_AGENT_SANDBOX_PAUSE_HOLD_H
 #define SWARM_AGENT_SANDBOX_PAUSE_HOLD_H

@@ -507,8 +507,8 @@ bool spec_is_of_this_boot(const struct container_host *host, const char *bundle)
     Swarm__V1__ShimSpec *m = spec_read(bundle);
     bool same;
 
-    /* Earlier versions recorded no boot ID. An unreadable file was damaged by a power failure. */
-    same = m != NULL && (m->boot_id[0] == '\0' || strcmp(m->boot_id, host->boot_id) == 0);
+    /* An unreadable file was damaged by a power failure. */
+    same = m != NULL && strcmp(m->boot_id, host->boot_id) == 0;
     if (m != NULL)
         swarm__v1__shim_spec__free_unpacked(m, NULL);
     return same;

@@ -92,13 +92,13 @@ static void wait_for_shims(struct stop_all *h, int64_t limit_ms)
     }
 }
 
-/* Kill the processes that a dead shim left behind. Their cgroup is below the node's parent, the
- * container's own parent, or "swarm", which earlier versions used. */
+/* Kill the processes that a dead shim left behind. Their cgroup is below the node's parent or
+ * the container's own. */
 static void kill_rest(int dir, const char *id, const char *parent)
 {
     char own[128];
     ssize_t n = readlinkat(dir, WIRE_CGROUP, own, sizeof(own) - 1);
-    const char *const parents[] = { parent, "swarm", n > 0 ? own : parent };
+    const char *const parents[] = { parent, n > 0 ? own : parent };
     struct cgroup cg;
     struct sw_err err;
 

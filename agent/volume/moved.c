@@ -6,8 +6,8 @@
  * file with the target's hostname. Only its existence matters, so its contents are not synced.
  *
  * Only a task that was placed here for the volume's data is rejected. Other tasks and standalone
- * containers create the volume as usual. TaskVolume.expected is checked against this marker too. A leader
- * below feature level 8 sends only that, and a restored one sets it for a task that may have run already. */
+ * containers create the volume as usual. TaskVolume.expected is checked against this marker too. A restored
+ * leader sets it for a task that may have run already. */
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>

@@ -3,7 +3,6 @@
 import contextlib
 import os
 import signal
-import socket
 import stat
 
 import pytest
@@ -110,13 +109,11 @@ def test_requests_fail_when_swarmd_stays_down_and_the_socket_is_kept(lab):
     assert os.stat(lab.sock(1)).st_ino == inode and answers(lab.mounted)
 
 
-def test_new_socket_is_mounted_after_a_version_without_swarm_socket(lab):
-    holder(lab)
-    stop_swarmd(lab)
-    # This is how such a version begins. It does not start if anything listens on its socket.
-    with open(f"/var/lib/swarm-lab/{lab.name}/1/lock", "w"), socket.socket(socket.AF_UNIX) as s:
-        with pytest.raises(ConnectionRefusedError):
-            s.connect(lab.sock(1))
+def test_new_socket_is_mounted_after_both_processes_were_killed(lab):
+    pid = holder(lab)
+    stop_swarmd(lab, "KILL")
+    os.kill(pid, signal.SIGKILL)
+    wait_for("swarm-socket to exit", lambda: lab.pid("swarm-socket", 1) is None)
     lab.run("start", 1)
     wait_for("the API in the container", lambda: answers(lab.mounted))
     with open(f"/proc/{lab.client_pid}/mountinfo") as f:

@@ -3,7 +3,7 @@
  * whether the cluster has data under that name.
  *
  * Compose creates a volume before its container, so one that exists but is empty is checked too. Without a
- * session, with an earlier leader, or after two seconds without an answer, nothing is found. */
+ * session, or after two seconds without an answer, nothing is found. */
 #ifndef SWARM_AGENT_API_CREATE_REMOTE_VOLUMES_H
 #define SWARM_AGENT_API_CREATE_REMOTE_VOLUMES_H
 

@@ -58,8 +58,6 @@ static void on_failed(void *arg, struct http_request *req, enum tunnel_progress 
 {
     if (progress == TUNNEL_RESPONDING)
         http_abort(req);
-    else if (err->code == SW_E_UNSUPPORTED)
-        http_reply_error(req, 501, "the managers must be upgraded to serve the read-only API");
     else
         retry_or_fail(arg, req, err->msg);
 }

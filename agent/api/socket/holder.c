@@ -136,10 +136,8 @@ static void on_process_exit(void *arg, int64_t status, int signo)
 static int process_spawn(struct socket_holder *h, int stdin_fd, int control, struct sw_err *err)
 {
     char program[PATH_MAX];
-    char lock[PATH_MAX];
     char count[24];
-    const char *argv[] = { program, "--control", h->control_path, "--lock",
-                           lock,    "--sockets", count,           NULL };
+    const char *argv[] = { program, "--control", h->control_path, "--sockets", count, NULL };
     int fds[1 + SOCKET_HELD_MAX] = { control };
     const struct sw_helper_options o = { .loop = h->o.loop,
                                          .argv = argv,
@@ -150,7 +148,6 @@ static int process_spawn(struct socket_holder *h, int stdin_fd, int control, str
                                          .arg = h };
 
     (void)snprintf(program, sizeof(program), "%s/swarm-socket", h->o.libexec_dir);
-    (void)snprintf(lock, sizeof(lock), "%s/lock", h->o.state_dir);
     (void)snprintf(count, sizeof(count), "%zu", h->n_held);
     for (size_t i = 0; i < h->n_held; i++)
         fds[1 + i] = h->held[i].fd;

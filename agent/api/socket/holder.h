@@ -17,7 +17,6 @@ struct socket_holder; /* opaque */
 struct socket_holder_options { /* all borrowed; they must outlive the holder */
     struct uv_loop_s *loop;
     const char *libexec_dir; /* contains swarm-socket */
-    const char *state_dir;
     const char *run_dir;
     void (*on_started)(void *arg, int pid); /* a swarm-socket process was started */
     void *arg;

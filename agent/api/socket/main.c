@@ -24,7 +24,6 @@
 
 struct options {
     const char *control;
-    const char *lock;
     int64_t sockets;
     int64_t wait_s;
 };
@@ -35,11 +34,6 @@ static const struct sw_opt rows[] = {
       .at = offsetof(struct options, control),
       .arg = "PATH",
       .help = "Path of the control socket, which is descriptor 3" },
-    { .name = "lock",
-      .type = SW_OPT_STRING,
-      .at = offsetof(struct options, lock),
-      .arg = "FILE",
-      .help = "Lock file of swarmd's state directory" },
     { .name = "sockets",
       .type = SW_OPT_INT,
       .at = offsetof(struct options, sockets),
@@ -69,27 +63,6 @@ static const struct sw_conf conf = {
 };
 
 static int n_sockets;
-
-/* The sockets must be closed before the exit releases the lease. */
-static void on_lease_break(int signo)
-{
-    (void)signo;
-    for (int i = 0; i < n_sockets; i++)
-        (void)close(SOCKET_FIRST_FD + i);
-    _exit(0);
-}
-
-/* A swarmd from before this program refuses to start while its socket is in use. Unlike later
- * versions it opens the lock file for writing, which breaks a read lease and waits for its release
- * (fcntl(2)). Without leases, a downgrade needs "swarmd --stop-all". */
-static void exit_when_older_swarmd_starts(const char *lock)
-{
-    int fd = open(lock, O_RDONLY | O_CLOEXEC); /* stays open: it holds the lease */
-
-    (void)signal(SIGIO, on_lease_break);
-    if (fd >= 0)
-        (void)fcntl(fd, F_SETLEASE, F_RDLCK);
-}
 
 static void wait_for_eof(int fd)
 {
@@ -167,7 +140,7 @@ int main(int argc, char **argv)
 
     if (!sw_conf_program(&conf, sw_version, argc, argv, &o, &status))
         return status;
-    if (o.control == NULL || o.lock == NULL) {
+    if (o.control == NULL) {
         (void)fputs("swarm-socket: this program is started by swarmd\n"
                     "See 'swarm-socket --help'.\n",
                     stderr);
@@ -175,7 +148,6 @@ int main(int argc, char **argv)
     }
     n_sockets = (int)o.sockets;
     (void)signal(SIGPIPE, SIG_IGN);
-    exit_when_older_swarmd_starts(o.lock);
     control_file = open(o.control, O_PATH | O_CLOEXEC);
     status = control_file < 0 ? sw_err_errno(&err, errno, "open '%s'", o.control)
                               : sw_confine_privileges(&nobody, &err);

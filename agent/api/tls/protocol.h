@@ -23,13 +23,13 @@ struct tls_validity {
 
 /* From swarm-tls to swarmd: */
 /* The files are loaded, and connections are accepted. The text is the struct tls_validity of each enum
- * tls_cert_file, as decimal numbers that are separated by spaces. An earlier swarm-tls sends no text. */
+ * tls_cert_file, as decimal numbers that are separated by spaces. */
 #define TLS_READY  'r'
 #define TLS_FAILED 'f' /* followed by an error message; the process exits */
 /* Carries a socket with the plaintext of an authenticated client. The text is the client's IP
  * address, a space, and the common name of its certificate. */
 #define TLS_CLIENT 'c'
-/* The same for a read-only client. A swarmd that does not know this type closes the socket. */
+/* The same for a read-only client. */
 #define TLS_READ_ONLY_CLIENT 'o'
 /* From swarmd to swarm-tls: */
 #define TLS_RETIRE 'q' /* stop accepting, and exit when the last connection has closed */

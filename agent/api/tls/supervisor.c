@@ -201,7 +201,6 @@ static int spawn(struct run *r, int theirs, struct sw_err *err)
 {
     const struct tls_supervisor *d = r->d;
     char count[16];
-    /* The last option is omitted unless it is needed, because an earlier swarm-tls refuses it. */
     const char *read_only = d->o.read_only_ca != NULL ? "--tlscacert-read-only" : NULL;
     const char *argv[] = { d->program,        "--sockets",   count,          "--tlscacert",
                            d->o.ca,           "--tlscert",   d->o.cert,      "--tlskey",

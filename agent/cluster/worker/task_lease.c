@@ -71,8 +71,6 @@ static void on_granted(struct unit *u, int64_t sent_ns)
         return;
     if (r == 0)
         u->lease.stop_at_ns = stop_at_ns;
-    else if (r == SW_E_UNSUPPORTED)
-        task_on_broken(u->task, err.msg);
     if (r < 0 || !unit_has_process(u))
         sw_timer_start(&u->step, 0);
 }

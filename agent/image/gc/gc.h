@@ -10,7 +10,7 @@
  *
  * Superseded builds go however empty the disk is: those that were deployed (image.deployed_in) and have
  * no tag any more. Such a build may exist nowhere else, so only the cluster state that once needed it
- * can release it. A restored state, another cluster and a leader of an earlier release cannot.
+ * can release it. A restored state and another cluster cannot.
  *
  * Loop thread only. */
 #ifndef SWARM_AGENT_IMAGE_GC_GC_H

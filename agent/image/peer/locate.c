@@ -52,7 +52,7 @@ static bool pin(const char *reference, const Swarm__V1__LocateImageReply *r,
     return true;
 }
 
-/* Return: the keys of the peers; NULL if the leader is of a version that does not relay. */
+/* Return: the keys of the peers; NULL unless there is one for each address. */
 static const uint64_t *nodes_of(const Swarm__V1__LocateImageReply *r)
 {
     return r->n_peer_nodes == r->n_peer_addrs ? r->peer_nodes : NULL;

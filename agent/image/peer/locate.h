@@ -3,9 +3,9 @@
  *
  *   LOCATE call to the leader --digest, addresses--> query or fetch from each peer in turn --> done
  *
- * The leader maps the tag to a digest, and peers are asked for that digest. A leader of an older
- * release returns no digest. Only then are the peers asked for the tag, and in that case they are
- * managers. */
+ * The leader maps the tag to a digest, and peers are asked for that digest. If no manager claims the
+ * tag, the leader returns no digest. Only then are the peers asked for the tag, and in that case they
+ * are managers. */
 #ifndef SWARM_AGENT_IMAGE_PEER_LOCATE_H
 #define SWARM_AGENT_IMAGE_PEER_LOCATE_H
 

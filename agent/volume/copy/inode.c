@@ -67,7 +67,7 @@ int copy_inode_open(struct copy_inode *out, int dir, const char *name, struct sw
 /* The values of these depend on the node's policy, keys or file system, not on the volume. XFS lists
  * each POSIX ACL a second time, in its own format, as trusted.SGI_ACL_FILE or _DEFAULT. Btrfs
  * shows "chattr +c" as btrfs.compression. */
-bool copy_xattr_is_node_specific(const char *name)
+static bool is_node_specific(const char *name)
 {
     return strcmp(name, "security.selinux") == 0 || strcmp(name, "security.evm") == 0 ||
            strcmp(name, "security.ima") == 0 || strncmp(name, "trusted.SGI_ACL_", 16) == 0 ||
@@ -138,7 +138,7 @@ static int read_xattrs(const struct copy_inode *i, Swarm__V1__CopyEntry *m, stru
     int r = len < 0 ? (int)len : 0;
 
     for (const char *name = names; r == 0 && name < names + len; name += strlen(name) + 1) {
-        if (!copy_xattr_is_node_specific(name))
+        if (!is_node_specific(name))
             r = add_xattr(i->fd, name, m);
     }
     if (r < 0)
@@ -158,14 +158,14 @@ static int replace_xattrs(int fd, const Swarm__V1__CopyEntry *m, struct sw_err *
     if (len < 0)
         return sw_err_errno(err, (int)-len, "list the extended attributes");
     for (const char *name = names; name < names + len; name += strlen(name) + 1) {
-        if (!copy_xattr_is_node_specific(name) && removexattr(copy_fd_path(fd, path), name) < 0 &&
+        if (!is_node_specific(name) && removexattr(copy_fd_path(fd, path), name) < 0 &&
             errno != ENODATA)
             return sw_err_errno(err, errno, "remove the extended attribute %s", name);
     }
     for (size_t i = 0; i < m->n_xattrs; i++) {
         const Swarm__V1__CopyXattr *x = m->xattrs[i];
 
-        if (!copy_xattr_is_node_specific(x->name) &&
+        if (!is_node_specific(x->name) &&
             setxattr(copy_fd_path(fd, path), x->name, x->value.data, x->value.len, 0) < 0) {
             (void)sw_err_errno(err, errno, "set the extended attribute %s", x->name);
             return sw_user_ns_explain(SW_USER_NS_XATTR, err);

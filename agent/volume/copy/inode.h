@@ -34,9 +34,6 @@ const char *copy_fd_path(int fd, char out[COPY_FD_PATH_MAX]);
  */
 int copy_inode_open(struct copy_inode *out, int dir, const char *name, struct sw_err *err);
 
-/** copy_xattr_is_node_specific() - whether the extended attribute @name is neither read nor set. */
-bool copy_xattr_is_node_specific(const char *name);
-
 /** copy_inode_describe() - the metadata and access time of @i, without a name. Release @out with
  * pb_free(). Return: 0; -errno. */
 int copy_inode_describe(const struct copy_inode *i, Swarm__V1__CopyEntry **out, struct sw_err *err);

@@ -66,7 +66,7 @@ static int check_room(const struct copy_receiver *r, uint64_t needed, struct sw_
 
 /* ---- the start of a connection --------------------------------------------------------------- */
 
-/* The source sends no identity if it is of an earlier version. */
+/* An anonymous volume has no identity on the source. */
 static void set_move(Swarm__V1__VolumeIdentity **identity, uint64_t move)
 {
     if (*identity != NULL &&

@@ -18,8 +18,6 @@ static int differs(const char *what, struct sw_err *err)
 int copy_hash_portable(const struct copy_context *c, const Swarm__V1__CopyEntry *m,
                        uint8_t out[SW_KEYED_HASH_BYTES], struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr)
-    Swarm__V1__CopyXattr **xattrs = sw_calloc(m->n_xattrs + 1, sizeof(Swarm__V1__CopyXattr *));
     const int64_t mtime_s = (int64_t)m->mtime_s;
     Swarm__V1__CopyEntry portable = *m;
 
@@ -27,13 +25,6 @@ int copy_hash_portable(const struct copy_context *c, const Swarm__V1__CopyEntry 
     if (mtime_s <= INT32_MIN || mtime_s >= INT32_MAX) {
         portable.mtime_s = (uint64_t)(mtime_s < 0 ? INT32_MIN : INT32_MAX);
         portable.mtime_ns = 0;
-    }
-    /* A source of an earlier version sends attributes that are not set here. */
-    portable.xattrs = xattrs;
-    portable.n_xattrs = 0;
-    for (size_t i = 0; i < m->n_xattrs; i++) {
-        if (!copy_xattr_is_node_specific(m->xattrs[i]->name))
-            xattrs[portable.n_xattrs++] = m->xattrs[i];
     }
     return copy_hash_metadata(c, &portable, out, err);
 }

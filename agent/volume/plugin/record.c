@@ -2,8 +2,8 @@
  * record.c - the file of each stored volume. A volume's name may contain slashes, so the file is named
  * by its SHA-256 digest.
  *
- * A symbolic link to that file occupies the path that a local volume of the same name would have. After
- * a downgrade, a version without plugins therefore fails to create an empty volume there. */
+ * A symbolic link to that file occupies the path that a local volume of the same name would have. No
+ * empty volume can therefore be created there, even if the file is unreadable. */
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>

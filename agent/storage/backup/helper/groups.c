@@ -22,9 +22,9 @@ struct group {
     Swarm__V1__Capture *capture;      /* or NULL */
     size_t capture_bytes;
     char captured_at[SW_RFC3339_MAX];
-    int64_t ready_ns; /* monotonic */
-    bool held;        /* the node has the capture */
-    bool again;       /* it has failed only because of the other groups, or of an earlier leader */
+    int64_t ready_ns;      /* monotonic */
+    bool held;             /* the node has the capture */
+    bool again;            /* it has failed only because of the other groups */
     struct sw_err failure; /* its code is 0 if there is none */
 };
 
@@ -32,7 +32,6 @@ struct saver {
     const struct groups_options *o;
     struct operation *op;
     bool direct;
-    bool can_confirm;
     char batch_id[SW_ID_CHARS + 1];
     struct group *groups;
     size_t n_groups;
@@ -144,7 +143,7 @@ static void capture(struct saver *s, struct group *g)
     Swarm__V1__CaptureRequest *request = pb_new(&swarm__v1__capture_request__descriptor);
     json_auto_t *body = NULL;
 
-    request->confirm = s->can_confirm;
+    request->confirm = true;
     pb_set_string(&request->batch, s->batch_id);
     g->failure.code = 0;
     g->again = false;
@@ -170,11 +169,7 @@ static bool confirm(struct saver *s, struct group *g)
     SW_CLEANUP(sw_free_ptr)
     char *path = sw_asprintf("/nodes/%s/captures/%s/confirm", s->o->node_id, g->capture->id);
 
-    if (describe(s, g, path, NULL) == SW_E_NOT_FOUND) { /* the leader does not know the route */
-        s->can_confirm = false;
-        g->again = true;
-    }
-    if (g->failure.code != 0 || (!g->capture->confirm && g->capture->attempt == attempt))
+    if (describe(s, g, path, NULL) != 0 || (!g->capture->confirm && g->capture->attempt == attempt))
         return false;
     sw_rfc3339(sw_now_ns(), g->captured_at);
     return true;
@@ -293,8 +288,6 @@ static void read_files(struct saver *s, struct reading *r)
     if (code == 0 || code == SW_E_CONFLICT || code == SW_E_UNAVAILABLE || code == SW_E_CANCELED)
         return;
     s->direct = false;
-    if (code == SW_E_NOT_FOUND || code == SW_E_UNSUPPORTED) /* during an upgrade */
-        return;
     (void)sw_err_wrap(&failure, "its volumes were sent as archives");
     s->o->warn(s->o->arg, failure.msg);
 }
@@ -507,7 +500,6 @@ int groups_save(const struct groups_options *o, const Swarm__V1__CapturePlan *pl
     struct saver s = { .o = o,
                        .op = o->op,
                        .direct = o->direct,
-                       .can_confirm = true,
                        .groups = sw_calloc(plan->n_groups + 1, sizeof(struct group)),
                        .spool.op = o->op };
     struct sw_id id;

@@ -18,9 +18,7 @@
 
 int inside_load(struct inside *in, struct operation *op, struct sw_err *err)
 {
-    const int r = engine_call(op, "GET", "/snapshots/hosts", NULL, &in->hosts, err);
-
-    return r == SW_E_NOT_FOUND ? 0 : r;
+    return engine_call(op, "GET", "/snapshots/hosts", NULL, &in->hosts, err);
 }
 
 void inside_fini(struct inside *in)

@@ -11,7 +11,7 @@ struct inside {      /* {0} knows only this machine */
     json_t *answers; /* by name, so that each is resolved once */
 };
 
-/** inside_load() - ask the leader for the cluster's names and addresses. An earlier one knows none.
+/** inside_load() - ask the leader for the cluster's names and addresses.
  * Return: 0; the errors of engine_call(). */
 int inside_load(struct inside *in, struct operation *op, struct sw_err *err);
 void inside_fini(struct inside *in);

@@ -61,11 +61,8 @@ int restore_room_prepare(struct operation *op, const char *restore_path,
             manifest_restore_bytes(volumes[i]->item);
     sizes->has_discard = true;
     r = n > 0 ? ask(op, path, sizes, &answer, err) : 0;
-    if (r == SW_E_NOT_FOUND && op->request->discard)
-        return sw_err_set(err, SW_E_UNSUPPORTED,
-                          "--discard needs an upgrade of the volume's node and of the managers");
     if (r < 0)
-        return r == SW_E_NOT_FOUND ? 0 : r;
+        return r;
     note_discarded(answer, discarded);
     if (answer == NULL || answer->enough)
         return 0;

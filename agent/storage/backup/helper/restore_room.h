@@ -12,8 +12,7 @@
  * @discarded:    returned, also on failure: the names of those whose files are discarded, for a message; or NULL
  *
  * Nothing is discarded until each of them has been read from the repository without an error.
- * Return: 0, also if the node is too old to tell; SW_E_CONFLICT for lack of room; the
- * errors of engine_send() and item_verify().
+ * Return: 0; SW_E_CONFLICT for lack of room; the errors of engine_send() and item_verify().
  */
 int restore_room_prepare(struct operation *op, const char *restore_path,
                          Swarm__V1__BackupRequestVolume *const *volumes, size_t n, char **discarded,

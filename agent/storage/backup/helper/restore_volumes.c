@@ -36,7 +36,7 @@ static int check_archive(struct operation *op, const Swarm__V1__BackupRequestVol
                            "volume %s was not replaced (restore it with --name, and move "
                            "the files to the program's directory)",
                            v->name);
-    return r == SW_E_NOT_FOUND ? 0 : r; /* an earlier version lacks the route */
+    return r;
 }
 
 /* Return: as restore_room_prepare(). */

@@ -182,7 +182,7 @@ static int check_room(const char *root, const struct volume_replacement *r, stru
     return need.allocated_bytes < fs.f_bavail * fs.f_frsize && need.inodes < fs.f_ffree;
 }
 
-/* Earlier versions delete the directory "import" after a failover. It takes a block, so step 4 does without. */
+/* The directory "import" takes a block, so step 4 does without. */
 static int stage(const struct drbd_device *d, const char *from, bool has_room, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *dir = path_of(d, "import");

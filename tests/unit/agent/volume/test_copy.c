@@ -47,7 +47,6 @@ struct fixture {
     struct copy_receiver *receiver;
     uint64_t random;
     atomic_bool stop;
-    Swarm__V1__CopyXattr *scripted_xattr; /* of each entry in receive_script(); or NULL */
     struct sw_err err;
 };
 
@@ -677,8 +676,6 @@ static int receive_script(struct fixture *f, Swarm__V1__VolumeRecord *record, ui
         m.uid = getuid();
         m.gid = getgid();
         m.patch = s.patch;
-        m.xattrs = &f->scripted_xattr;
-        m.n_xattrs = f->scripted_xattr != NULL;
         assert_int_equal(copy_wire_put_msg(&wire, s.type, &m, &f->err), 0);
     }
     assert_int_equal(copy_wire_flush(&wire, &f->err), 0);
@@ -736,19 +733,6 @@ static void driver_options_and_volumes_that_do_not_fit_are_refused(void **state)
     assert_int_equal(receive_script(f, &record, 0, NULL, 0), SW_E_PROTOCOL);
 }
 
-static void btrfs_property_from_an_earlier_version_is_skipped(void **state)
-{
-    const struct scripted end = { COPY_END, "", 0, NULL, false };
-    Swarm__V1__CopyXattr xattr = SWARM__V1__COPY_XATTR__INIT;
-    struct fixture *f = *state;
-
-    xattr.name = (char[]){ "btrfs.compression" };
-    xattr.value = (ProtobufCBinaryData){ 4, (uint8_t[]){ "zlib" } };
-    f->scripted_xattr = &xattr;
-    /* The script ends after the target has verified its disk. */
-    assert_int_equal(receive_script(f, NULL, 0, &end, 1), SW_E_UNAVAILABLE);
-}
-
 /* tmpfs stores any time, unlike ext4 and XFS, so the usual source and target are swapped. */
 static void times_outside_the_range_of_the_target_are_clamped(void **state)
 {
@@ -794,7 +778,6 @@ int main(void)
         T(mount_point_in_the_volume_is_refused),
         T(sender_cannot_reach_files_outside_the_copy),
         T(driver_options_and_volumes_that_do_not_fit_are_refused),
-        T(btrfs_property_from_an_earlier_version_is_skipped),
         T(times_outside_the_range_of_the_target_are_clamped),
     };
 

@@ -186,7 +186,7 @@ static int create_local_without_plugins(void)
     return r;
 }
 
-static void downgrade_creates_no_local_volume_of_the_same_name(void **state)
+static void link_prevents_a_local_volume_of_the_same_name(void **state)
 {
     (void)state;
     assert_int_equal(result_after(0, plugin_volumes_create(f.all, f.spec, done, NULL)), 0);
@@ -354,7 +354,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         T(mount_waits_a_moment_after_an_unmount),
         T(restart_unmounts_only_for_owners_that_are_gone),
-        T(downgrade_creates_no_local_volume_of_the_same_name),
+        T(link_prevents_a_local_volume_of_the_same_name),
         T(refused_mount_gets_no_unmount),
         T(timed_out_mount_gets_an_unmount_and_is_a_problem),
         T(mount_that_is_canceled_while_it_waits_is_not_sent),

@@ -13,8 +13,7 @@ bool direct_is_possible(const struct operation *op, const json_t *node, const ch
  * direct_call() - POST @request to @path with the key, and pass its progress messages on
  * @result: returned; may be NULL
  *
- * Return: 0; the error of the node's operation; the errors of engine_send(). Among those, an earlier
- * version causes SW_E_NOT_FOUND or SW_E_UNSUPPORTED.
+ * Return: 0; the error of the node's operation; the errors of engine_send().
  */
 int direct_call(struct operation *op, const char *path, Swarm__V1__BackupRequest *request,
                 json_t **result, struct sw_err *err);

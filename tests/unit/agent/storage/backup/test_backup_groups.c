@@ -26,7 +26,7 @@
 #define SCRIPT(...) ((const char *const[]){ __VA_ARGS__, NULL })
 
 static struct {
-    const char *const *script; /* the answers to captures and confirmations; "404" is that status */
+    const char *const *script; /* the answers to captures and confirmations */
     int save_error;
     unsigned snapshots;
     Swarm__V1__ManifestEntry previous; /* of every volume, if it has a snapshot */
@@ -52,7 +52,7 @@ static json_t *parse(const char *quoted)
 int __wrap_engine_call(struct operation *op, const char *method, const char *path,
                        const json_t *body, json_t **out, struct sw_err *err)
 {
-    (void)op;
+    (void)op, (void)err;
     if (strcmp(method, "DELETE") == 0) {
         sw_buf_printf(&node.log, "release(%s) ", strrchr(path, '/') + 2);
         return 0;
@@ -64,9 +64,7 @@ int __wrap_engine_call(struct operation *op, const char *method, const char *pat
                       sw_json_text(json_array_get(json_object_get(body, "Volumes"), 0), "Name"),
                       json_is_true(json_object_get(body, "Confirm")) ? "" : ",final");
     assert_non_null(*node.script);
-    if (strcmp(*node.script++, "404") == 0)
-        return sw_err_set(err, SW_E_NOT_FOUND, "page not found");
-    *out = parse(node.script[-1]);
+    *out = parse(*node.script++);
     return 0;
 }
 
@@ -256,15 +254,6 @@ static void busy_group_is_captured_again_after_the_others(void **state)
            "b=snapshot2 ");
 }
 
-static void leader_without_confirmation_causes_a_final_capture(void **state)
-{
-    (void)state;
-    node.save_error = SW_E_NOT_FOUND;
-    expect("[['a']]", SCRIPT(CAPTURE("a", CONFIRM, ""), "404", SMALL("a")),
-           "capture(a) files(a) archive(a) confirm release(a) capture(a,final) archive(a) "
-           "release(a) a=archive ");
-}
-
 static void node_whose_restic_fails_sends_archives_from_then_on(void **state)
 {
     (void)state;
@@ -286,7 +275,6 @@ int main(void)
         TEST(only_the_paused_pass_is_reported),
         TEST(copy_that_replaces_a_read_in_place_is_read),
         TEST(busy_group_is_captured_again_after_the_others),
-        TEST(leader_without_confirmation_causes_a_final_capture),
         TEST(node_whose_restic_fails_sends_archives_from_then_on),
     };
 

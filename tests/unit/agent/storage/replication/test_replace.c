@@ -158,8 +158,7 @@ static bool crash_and_continue(int steps, unsigned free_blocks)
         assert_string_equal(list("second/_data"), "old written");
     } else {
         if (t.marker.incomplete) {
-            assert_string_equal(list("mnt/_data"),
-                                "absent"); /* which earlier versions refuse too */
+            assert_string_equal(list("mnt/_data"), "absent");
             assert_int_equal(restore("r", "second", false), 0);
         }
         assert_string_equal(list("mnt"), "_data restore.r.first");
