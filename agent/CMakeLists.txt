@@ -11,7 +11,7 @@ foreach(dir base/problem base/disk base/hook base/event base/software
             cluster/task cluster/session cluster/worker cluster/mounts cluster/diagnose cluster/member cluster/adapters
             build build/buildkit
             api/tls api/socket api/audit api/metrics api
-            daemon/dockerd daemon/preflight daemon)
+            daemon/dockerd daemon/preflight daemon/upgrade daemon)
     set(SWARM_MODULE_OPTIONS ${SWARM_SMALL})
     if(dir IN_LIST quick)
         set(SWARM_MODULE_OPTIONS)

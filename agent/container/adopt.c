@@ -340,8 +340,7 @@ static void adopt_one(struct ctr *ctr)
     mark_lost(ctr);
 }
 
-/* A container is unclaimed if it belonged to a build step, or if an older version of swarmd has
- * removed or replaced its task. */
+/* A container is unclaimed if it belonged to a build step, or if no task's row names it. */
 static void drop_unclaimed(struct ctr_table *table)
 {
     sw_list_each_safe(l, &table->list)

@@ -106,14 +106,6 @@ struct ctr *ctr_from_record(struct ctr_table *table, const char *id, Swarm__V1__
     return ctr;
 }
 
-struct ctr *ctr_import(struct ctr_table *table, const char *id, Swarm__V1__ContainerRecord *r)
-{
-    struct ctr *ctr = ctr_from_record(table, id, r);
-
-    (void)ctr_save(ctr); /* on failure, the next swarmd imports it again */
-    return ctr;
-}
-
 void *ctr_owner_arg(const struct ctr *ctr, const struct ctr_ops *ops)
 {
     return ctr->ops == ops ? ctr->arg : NULL;

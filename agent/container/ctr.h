@@ -214,9 +214,6 @@ struct ctr *ctr_new(struct ctr_table *table, Swarm__V1__ContainerConfig *spec,
 void ctr_claim(struct ctr *ctr, const struct ctr_ops *ops, void *arg);
 /** ctr_owner_arg() - the @arg of the owner if that has @ops; otherwise NULL. */
 void *ctr_owner_arg(const struct ctr *ctr, const struct ctr_ops *ops);
-/** ctr_import() - add a container that an earlier version recorded only in the table of tasks. Call
- * before ctr_table_start(). @r: owned. */
-struct ctr *ctr_import(struct ctr_table *table, const char *id, Swarm__V1__ContainerRecord *r);
 
 /** ctr_prepare() - fetch the image and the files, create the sandbox and attach the network.
  * Succeeds at once in CTR_PREPARED, and fails in any other stage but CTR_IDLE. */

@@ -1,9 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * ctr_table.c - the table of all containers of a node: state directories, loading and lookups. */
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #include "agent/container/ctr_priv.h"
 #include "agent/container/log/log_driver.h"
@@ -14,15 +12,12 @@
 #include "proto/pb.h"
 
 /* What containers write there, set-user-id programs and device nodes too, is for nobody else on
- * this machine. An earlier version left them open. */
+ * this machine. */
 static int make_private(const char *data_dir, const char *name, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/%s", data_dir, name);
-    int r = sw_dir_make(path, 0700, err);
 
-    if (r == 0 && chmod(path, 0700) < 0)
-        r = sw_err_errno(err, errno, "protect '%s'", path);
-    return r;
+    return sw_dir_make(path, 0700, err);
 }
 
 static void load_record(void *arg, const char *id, Swarm__V1__ContainerRecord *record)

@@ -3,9 +3,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <limits.h>
-#include <stdio.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "agent/base/problem/problem.h"
@@ -23,33 +20,16 @@ int node_db_failed(sqlite3 *sql, struct sw_err *err, const char *what)
                       sql != NULL ? sqlite3_errmsg(sql) : "no memory");
 }
 
-/* Records contain environment variables, and therefore passwords. SQLite gives new -wal and -shm
- * files the mode of the database, but an earlier version may have left readable ones. */
-static int make_private(const char *path)
-{
-    static const char *const more[] = { "-wal", "-shm" };
-    int fd = open(path, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
-    char name[PATH_MAX];
-    int r;
-
-    if (fd < 0)
-        return -1;
-    r = fchmod(fd, 0600);
-    (void)close(fd);
-    for (size_t i = 0; i < 2 && r == 0; i++) {
-        (void)snprintf(name, sizeof(name), "%s%s", path, more[i]);
-        if (chmod(name, 0600) < 0 && errno != ENOENT)
-            r = -1;
-    }
-    return r;
-}
-
 int node_db_open(sqlite3 **out, const char *path, struct sw_err *err)
 {
+    /* Records contain environment variables, and therefore passwords. SQLite gives its other files
+     * the mode of this one. */
+    const int fd = open(path, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
     sqlite3 *sql = NULL;
 
-    if (make_private(path) < 0)
+    if (fd < 0)
         return sw_err_errno(err, errno, "open %s", path);
+    (void)close(fd);
     if (sqlite3_open_v2(path, &sql,
                         SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX,
                         NODE_DB_VFS) != SQLITE_OK ||

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * record.h - the table "containers" of the node's database, with one record for each container.
- * Private to the folder. */
+ * Private to the folder and to the migration. */
 #ifndef SWARM_AGENT_CONTAINER_RECORD_H
 #define SWARM_AGENT_CONTAINER_RECORD_H
 

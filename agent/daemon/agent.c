@@ -43,6 +43,7 @@
 #include "agent/container/policy.h"
 #include "agent/container/standalone.h"
 #include "agent/daemon/listeners.h"
+#include "agent/daemon/upgrade/upgrade.h"
 #include "agent/https/acme/acme.h"
 #include "agent/image/gc/gc.h"
 #include "agent/image/image.h"
@@ -948,10 +949,9 @@ int agent_new(struct agent **out, uv_loop_t *loop, const struct agent_options *o
               struct sw_err *err)
 {
     struct agent *a = sw_calloc(1, sizeof(*a));
+    const struct upgrade_node node = { a->hostname, o->state_dir, o->run_dir, o->libexec_dir };
     int r;
 
-    if (a == NULL)
-        return sw_err_set(err, -ENOMEM, "start the node agent");
     a->loop = loop;
     a->o = *o;
     if (o->hostname != NULL)
@@ -965,13 +965,17 @@ int agent_new(struct agent **out, uv_loop_t *loop, const struct agent_options *o
     sw_timer_init(&a->tidy, loop, on_tidy, a);
     sw_timer_init(&a->end, loop, on_end, a);
     sw_timer_init(&a->hold, loop, release_api, a);
-    r = net_probe(err);
+    r = upgrade_check(&node, err);
+    if (r == 0)
+        r = net_probe(err);
     if (r == 0)
         r = sw_dir_make(o->state_dir, 0711, err);
     if (r == 0)
         r = sw_dir_make(o->run_dir, 0711, err);
     if (r == 0)
         take_over_sockets(a);
+    if (r == 0)
+        r = upgrade_migrate(&node, err);
     if (r == 0)
         a->syncer = sw_syncer_new(loop);
     if (r == 0)

@@ -20,6 +20,7 @@
 #include "common/base/macro.h"
 #include "common/base/time.h"
 #include "common/io/file.h"
+#include "common/io/unixsock.h"
 #include "common/log/log.h"
 
 #define KILL_MS 10000 /* how long to wait for a killed container */
@@ -169,6 +170,30 @@ int container_stop_all(const char *bundles, const char *cgroup_parent, int64_t l
     if (r == 0)
         r = each_bundle(bundles, visit_kill_rest, (void *)(uintptr_t)cgroup_parent, err);
     return r < 0 ? r : (int)h.ran;
+}
+
+/* ---- the running shims ---- */
+
+struct shim_search {
+    void (*visit)(void *arg, const char *id, pid_t shim);
+    void *arg;
+};
+
+static void visit_shim(void *arg, int dir, const char *id)
+{
+    const struct shim_search *s = arg;
+    SW_CLEANUP(sw_close_ptr) int fd = shimlink_connect(dir);
+    struct sw_unix_cred peer;
+    struct sw_err ignored;
+
+    if (fd >= 0 && sw_unix_cred(fd, &peer, &ignored) == 0)
+        s->visit(s->arg, id, peer.pid);
+}
+
+int container_each_shim(const char *bundles, void (*visit)(void *arg, const char *id, pid_t shim),
+                        void *arg, struct sw_err *err)
+{
+    return each_bundle(bundles, visit_shim, &(struct shim_search){ visit, arg }, err);
 }
 
 /* ---- the users of one file system ---- */

@@ -23,6 +23,11 @@
 int container_stop_all(const char *bundles, const char *cgroup_parent, int64_t limit_ms,
                        struct sw_err *err);
 
+/** container_each_shim() - visit the containers in @bundles whose shims are running, without waiting for
+ * them. Return: 0; negative if @bundles cannot be read. */
+int container_each_shim(const char *bundles, void (*visit)(void *arg, const char *id, pid_t shim),
+                        void *arg, struct sw_err *err);
+
 /**
  * container_kill_users() - send SIGKILL to all processes of the containers that mount a subdirectory of
  * the file system on @device

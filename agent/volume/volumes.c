@@ -74,8 +74,8 @@ static int read_record(const char *dir, Swarm__V1__VolumeRecord **out)
     return 0;
 }
 
-/* A volume from an earlier version has no record. Its directory contains only "_data", so the
- * directory's modification time is the volume's creation time. */
+/* The directory of a volume that never had a record contains only "_data", so its modification time is
+ * the volume's creation time. */
 static Swarm__V1__VolumeRecord *make_record(const struct stat *st)
 {
     Swarm__V1__VolumeRecord *record = pb_new(&swarm__v1__volume_record__descriptor);

@@ -78,10 +78,8 @@ def check_objects(lab, then):
 
     if "standalone" in then:
         check_standalone_state(lab, then["standalone"])
-        wait_for("the same tasks with new processes", lambda: set(then["tasks"]) == {
-            t["ID"] for t in lab.running("steady") if has_new_process(t)})
-    else:  # the first version recorded no boot ID, so its containers count as lost
-        wait_for("new tasks", lambda: len({t["ID"] for t in lab.running("steady")} - set(then["tasks"])) == 2)
+    wait_for("the same tasks with new processes", lambda: set(then["tasks"]) == {
+        t["ID"] for t in lab.running("steady") if has_new_process(t)})
     frozen.wait_migrated(lab)
     now = frozen.seen(lab, frozen.WITH_PROXY)
     assert frozen.missing({kind: then[kind] for kind in now}, now) == []

@@ -67,7 +67,7 @@ IMPURE = {  # file -> header it may include nevertheless, and why
 }
 ONLY = {"nghttp2/nghttp2.h": "common/grpc", "raft.h": "manager/state/consensus", "sodium.h": "common/crypto",
         "nettle/sha2.h": "common/crypto", "pcre2.h": "common/base",
-        "sqlite3.h": ("manager/state/store", "agent/container", "agent/cluster/worker")}
+        "sqlite3.h": ("manager/state/store", "agent/container", "agent/cluster/worker", "agent/daemon/upgrade")}
 
 INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)[>"]', re.M)
 MARKERS = ["TO" + "DO", "FIX" + "ME", "X" * 3, "HA" + "CK"]

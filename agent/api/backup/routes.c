@@ -4,8 +4,6 @@
 #include "agent/api/backup/priv.h"
 #include "agent/container/policy.h"
 #include "common/base/alloc.h"
-#include "common/io/remove.h"
-#include "common/log/log.h"
 
 static const struct http_route routes[] = {
     { "GET", "/nodes/{id}/files", backup_on_node_files, HTTP_BODY_WHOLE, 0 },
@@ -49,24 +47,12 @@ int backup_read_body(const struct http_request *req, const struct codec *c, void
     return http_body_json(req, false, &body, err) < 0 ? err->code : codec_decode(c, body, out, err);
 }
 
-/* An earlier version cached manifests there with the hooks of all nodes. The helper cannot remove them,
- * because it may never run again on a former manager. */
-static void remove_former_cache(const struct agent_api *a)
-{
-    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/snapshot/manifests", a->state_dir);
-    struct sw_err err;
-
-    if (sw_remove_tree(path, &err) < 0)
-        log_warn("former cache of manifests not removed: %s", err.msg);
-}
-
 int node_backup_new(struct node_backup **out, const struct agent_api *a, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) struct node_backup *b = sw_calloc(1, sizeof(*b));
 
     if (http_router_add(a->task_router, routes, SW_ARRAY_LEN(routes), b, err) < 0)
         return err->code;
-    remove_former_cache(a);
     b->a = a;
     b->volumes_dir = sw_asprintf("%s/volumes", a->state_dir);
     b->dropped = json_object();

@@ -6,6 +6,7 @@
 #include <limits.h>
 #include <poll.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -251,6 +252,32 @@ void socket_holder_free(struct socket_holder *h)
     sw_helper_close(h->process);
     sw_timer_fini(&h->restart.timer);
     sw_free(h);
+}
+
+/* SO_PEERCRED would give the swarmd that created the control socket, so this takes the sender of the
+ * handover. The kernel drops the descriptors, for which the buffer has no room (unix(7)). */
+pid_t socket_holder_find(const char *run_dir)
+{
+    SW_CLEANUP(sw_close_ptr)
+    int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    struct sockaddr_un address = { .sun_family = AF_UNIX };
+    struct pollfd reply = { .fd = fd, .events = POLLIN };
+    _Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(struct ucred))];
+    struct msghdr m = { .msg_iov = &(struct iovec){ (char[1]){ 0 }, 1 },
+                        .msg_iovlen = 1,
+                        .msg_control = control,
+                        .msg_controllen = sizeof(control) };
+    const struct cmsghdr *c;
+    struct ucred sender;
+
+    (void)snprintf(address.sun_path, sizeof(address.sun_path), "%s/" SOCKET_CONTROL_NAME, run_dir);
+    if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_PASSCRED, &(int){ 1 }, sizeof(int)) < 0 ||
+        connect(fd, (struct sockaddr *)&address, sizeof(address)) < 0 ||
+        poll(&reply, 1, HANDOVER_MS) != 1 || recvmsg(fd, &m, 0) != 1 ||
+        (c = CMSG_FIRSTHDR(&m)) == NULL || c->cmsg_type != SCM_CREDENTIALS)
+        return 0;
+    memcpy(&sender, c + 1, sizeof(sender));
+    return sender.pid;
 }
 
 void socket_holder_stop(const char *run_dir)

@@ -52,6 +52,10 @@ const char *socket_holder_path(const struct socket_holder *h, size_t i);
  * If that is not running, the files are removed. NULL is legal. */
 void socket_holder_free(struct socket_holder *h);
 
+/** socket_holder_find() - the process ID of the swarm-socket that the previous swarmd has left, or 0. That
+ * process keeps its sockets. Blocks like socket_holder_new(). */
+pid_t socket_holder_find(const char *run_dir);
+
 /** socket_holder_stop() - remove the sockets of a swarmd that has exited, which makes its
  * swarm-socket exit. Blocks like socket_holder_new(). */
 void socket_holder_stop(const char *run_dir);

@@ -12,64 +12,25 @@
 #include "common/rules/service/project_labels.h"
 #include "proto/pb.h"
 
-struct reading {
-    struct worker *w;
-    bool complete;
-};
-
 /* ---- containers ------------------------------------------------------------------------------ */
-
-/* Versions without the table "containers" kept everything that is needed in the task's row. */
-static Swarm__V1__ContainerRecord *record_of(const struct unit *u, const char *image_id)
-{
-    const Swarm__V1__TaskStatus *s = u->old_status;
-    SW_CLEANUP(pb_free_ptr)
-    Swarm__V1__ContainerRecord *r = pb_new(&swarm__v1__container_record__descriptor);
-    struct template_node node = unit_node(u->w);
-    struct sw_err err;
-
-    /* A template may refer to a service label that has since been removed. It is then left
-     * unexpanded. */
-    if (translate_task(&r->spec, u->old_task, &node, &err) < 0 &&
-        translate_task(&r->spec, u->old_task, NULL, &err) < 0)
-        return NULL;
-    pb_set_string(&r->image, image_id);
-    for (size_t i = 0; s != NULL && i < s->n_host_ports; i++)
-        pb_add(&r->n_ports, &r->ports, pb_clone(s->host_ports[i]));
-    return sw_steal(r);
-}
-
-static int claim_ctr(struct unit *u, const char *id, const char *image_id)
-{
-    Swarm__V1__ContainerRecord *r;
-    struct ctr_info info;
-
-    u->ctr = ctr_table_find(u->w->o.ctr_table, id);
-    if (u->ctr == NULL) {
-        r = record_of(u, image_id);
-        u->ctr = r != NULL ? ctr_import(u->w->o.ctr_table, id, r) : NULL;
-    }
-    if (u->ctr == NULL)
-        return SW_E_INVALID;
-    ctr_claim(u->ctr, &unit_ctr_ops, u);
-    ctr_get_info(u->ctr, &info);
-    volume_wait_add(u, info.spec);
-    return 0;
-}
 
 static void visit(void *arg, Swarm__V1__AssignedTask *t, Swarm__V1__TaskStatus *s,
                   const char *container_id, const char *image_id)
 {
-    struct reading *r = arg;
-    struct unit *u = unit_new(r->w, t->key);
+    struct worker *w = arg;
+    struct unit *u = unit_new(w, t->key);
+    struct ctr_info info;
 
+    (void)image_id; /* only the migration needs it */
     u->old_task = t;
     u->signals_due = t->signals_due;
     u->old_status = s;
-    if (container_id[0] != '\0' && claim_ctr(u, container_id, image_id) < 0) {
-        r->complete = false;
-        unit_free(u);
-    }
+    u->ctr = ctr_table_find(w->o.ctr_table, container_id);
+    if (u->ctr == NULL)
+        return; /* it has none, or its removal was interrupted */
+    ctr_claim(u->ctr, &unit_ctr_ops, u);
+    ctr_get_info(u->ctr, &info);
+    volume_wait_add(u, info.spec);
 }
 
 /* ---- state machines -------------------------------------------------------------------------- */
@@ -169,12 +130,10 @@ static void on_adopted(void *arg)
 
 void adopt_all(struct worker *w)
 {
-    struct reading r = { w, true };
     struct sw_err err;
+    const bool complete = db_each(&w->db, visit, w, &err) == 0;
 
-    if (db_each(&w->db, visit, &r, &err) < 0) {
+    if (!complete)
         log_error("%s; unknown containers are left alone", err.msg);
-        r.complete = false;
-    }
-    ctr_table_start(w->o.ctr_table, r.complete, on_adopted, w);
+    ctr_table_start(w->o.ctr_table, complete, on_adopted, w);
 }

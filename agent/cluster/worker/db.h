@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * db.h - the table "tasks" of the node's database: each assigned task with its last status and its
- * container. Private to the folder. */
+ * container. Private to the folder and to the migration. */
 #ifndef SWARM_AGENT_CLUSTER_WORKER_DB_H
 #define SWARM_AGENT_CLUSTER_WORKER_DB_H
 

@@ -582,15 +582,6 @@ struct ctr *ctr_new(struct ctr_table *t, Swarm__V1__ContainerConfig *spec,
     return c;
 }
 
-struct ctr *ctr_import(struct ctr_table *t, const char *id, Swarm__V1__ContainerRecord *record)
-{
-    struct ctr *c = ctr_new(t, sw_steal(record->spec), NULL, NULL);
-
-    (void)snprintf(c->id, sizeof(c->id), "%s", id);
-    pb_free(record);
-    return c;
-}
-
 void ctr_reset(struct ctr *c)
 {
     c->awaits_restart = true;

@@ -8,6 +8,7 @@ foreach(t ctr adoption connect standalone restart events volumes races random)
     swarm_test(test_container_${t} SOURCES test_${t}.c ${world}/world.c ${world}/fake_net.c USES agent_worker test_lib)
     swarm_test_clock(test_container_${t})
 endforeach()
+target_link_libraries(test_container_adoption PRIVATE agent_upgrade)
 target_link_options(test_container_random PRIVATE -Wl,--wrap=ctr_go,--wrap=sw_random,--wrap=node_db_run)
 
 # This test has its own container_proxy().

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "agent/container/ctr.h"
+#include "agent/daemon/upgrade/upgrade.h"
 #include "common/io/file.h"
 #include "proto/pb.h"
 #include "tests/unit/agent/cluster/worker/world.h"
@@ -195,7 +196,17 @@ static void changed_port_is_saved_for_the_next_swarmd(void **state)
 
 /* ---- other versions -------------------------------------------------------------------------- */
 
-/* Earlier versions had only the table of tasks. */
+static void migrate_and_begin(struct world *w)
+{
+    const struct upgrade_node node = { .hostname = "node1", .state_dir = w->dir };
+    struct sw_err err;
+
+    assert_int_equal(upgrade_migrate(&node, &err), 0);
+    world_begin(w);
+    world_settle(w);
+}
+
+/* Version 0.1 had only the table of tasks. */
 static void containers_are_imported_from_an_older_database(void **state)
 {
     struct world *w = *state;
@@ -203,7 +214,10 @@ static void containers_are_imported_from_an_older_database(void **state)
     publish(w);
     (void)world_run(w);
     for (unsigned i = 0; i < 2; i++) { /* the second time, the new record is used */
-        restart(w, i == 0 ? "DROP TABLE containers" : NULL);
+        world_end(w);
+        if (i == 0)
+            sql(w, "DROP TABLE containers", NULL);
+        migrate_and_begin(w);
         world_expect_calls(w, "readopt 6/32768->80, ");
         world_expect_states(w, "");
         expect_stage(w, 0, CTR_RUNNING, 0);
@@ -221,21 +235,9 @@ static void exit_before_the_upgrade_is_reported(void **state)
     world_end(w);
     world_exit(sandbox, 3);
     sql(w, "DROP TABLE containers", NULL);
-    world_begin(w);
-    world_settle(w);
+    migrate_and_begin(w);
     world_expect_states(w, "FAILED, ");
     assert_int_equal(w->exit_code, 3);
-}
-
-static void an_older_version_finds_the_container_of_each_task(void **state)
-{
-    struct world *w = *state;
-
-    (void)world_run(w);
-    world_end(w);
-    sql(w, "SELECT container FROM tasks WHERE key = 7", w->sandbox[0].id);
-    sql(w, "SELECT image FROM tasks WHERE key = 7", "sha256:1");
-    world_begin(w);
 }
 
 /* An older version does not know the table of containers and updates only the tasks. */
@@ -249,7 +251,9 @@ static void container_replaced_by_an_older_version_is_removed(void **state)
     sandbox->handle = NULL;
     memset(sandbox->id, 'f', CONTAINER_ID_CHARS);
     w->n_sandboxes++;
-    restart(w, "UPDATE tasks SET container = replace(hex(zeroblob(32)), '0', 'f')");
+    world_end(w);
+    sql(w, "UPDATE tasks SET container = replace(hex(zeroblob(32)), '0', 'f')", NULL);
+    migrate_and_begin(w);
     world_expect_calls(w, "readopt, sweep, remove, ");
     world_expect_states(w, "");
     assert_null(ctr_table_find(w->ctr_table, w->sandbox[0].id));
@@ -285,7 +289,6 @@ int main(void)
         WORLD_CASE(changed_port_is_saved_for_the_next_swarmd),
         WORLD_CASE(containers_are_imported_from_an_older_database),
         WORLD_CASE(exit_before_the_upgrade_is_reported),
-        WORLD_CASE(an_older_version_finds_the_container_of_each_task),
         WORLD_CASE(container_replaced_by_an_older_version_is_removed),
         WORLD_CASE(nothing_is_removed_while_a_record_is_unreadable),
     };

@@ -15,6 +15,7 @@
 
 #include "agent/cluster/worker/db.h"
 #include "agent/cluster/worker/worker.h"
+#include "agent/daemon/upgrade/upgrade.h"
 #include "common/io/file.h"
 #include "common/io/remove.h"
 
@@ -61,7 +62,9 @@ static void open_worker(struct fixture *f)
                                          .data_dir = f->dir,
                                          .hostname = "node1" };
     struct worker_options o = { .loop = &f->loop, .hostname = "node1" };
+    const struct upgrade_node node = { .hostname = "node1", .state_dir = f->dir };
 
+    assert_int_equal(upgrade_migrate(&node, &f->err), 0);
     assert_int_equal(ctr_table_new(&f->ctr_table, &b, &f->err), 0);
     o.ctr_table = f->ctr_table;
     assert_int_equal(worker_new(&f->worker, &o, &f->err), 0);
