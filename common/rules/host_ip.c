@@ -25,7 +25,6 @@ int sw_host_ip_parse(const char *text, struct sw_ip *out, struct sw_err *err)
     return 0;
 }
 
-/* Nodes of earlier versions do not serve ::1, and treat a label with it as 127.0.0.1. */
 int sw_host_ip_check_ingress(struct sw_ip ip, struct sw_err *err)
 {
     if (!sw_ip_equal(ip, (struct sw_ip){ 16, { [15] = 1 } }))

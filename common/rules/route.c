@@ -16,8 +16,6 @@
 #define PATH_CHARS    SECRET_CHARS "~"
 #define DNS_LABEL_MAX 63
 
-/* Headers are options instead of labels of their own, so that an earlier leader finds the route
- * invalid and does not serve it without them. */
 enum option {
     PORT,
     STRIP,

@@ -125,7 +125,7 @@ static const struct http_exchange_ops ops = { op_start, op_write, op_read, op_en
 
 static void begin(struct serve *s, const Swarm__V1__ApiRequest *m)
 {
-    struct http_header headers[8]; /* earlier releases take the first 4 */
+    struct http_header headers[8];
     struct http_exchange_head head = {
         .method = m->method,
         .target = m->target,

@@ -68,15 +68,12 @@ def certificate(folder, name, *hosts):
 
 
 class Rig:
-    def __init__(self, program, folder, config=None, verifier=False):
-        """config: a file to use instead of the present haproxy.cfg. verifier: whether to start swarm-htpasswd."""
+    def __init__(self, program, folder, verifier=False):
+        """verifier: whether to start swarm-htpasswd."""
         self.folder, self.driver = folder, None
         self.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         self.tls.check_hostname, self.tls.verify_mode = False, ssl.CERT_NONE
         subprocess.run([DRIVER, BACKENDS], cwd=folder, check=True, timeout=10)
-        if config:
-            spare = (folder / "haproxy.cfg").read_text().partition("backend b0\n")[1:]
-            (folder / "haproxy.cfg").write_text(config.read_text() + "".join(spare))
         command = [*([VERIFIER, "verifier"] if verifier else []), program, "-dMglobal", "-f", "haproxy.cfg"]
         with open(folder / "access.log", "w") as log:
             self.process = subprocess.Popen(command, cwd=folder, stdout=log, env={

@@ -29,7 +29,6 @@ from helpers.proxy_app import App, WebSocket
 H2C, HTTPS = HTTP_ALLOW, HTTP_ONLY = 1, 2
 CURL = ["curl", "-sSk", "--noproxy", "*", "--max-time", "120", "--resolve", "a.test:443:127.0.0.1"]
 HEALTH = "/.well-known/swarm/health"
-PREVIOUS_CONFIG = pathlib.Path(__file__).parent / "states/haproxy-3719a298.cfg"
 
 
 @pytest.fixture(scope="module", params=["system", pytest.param("debian13", marks=pytest.mark.slow)])
@@ -731,21 +730,6 @@ def test_adoption_changes_only_what_differs(rig, cert):
     assert "del map routes stale.test/" in rig.update(**state)
     assert rig.get(sni="new.test").status == 200 and names(rig) == {12}
     assert "unfinished" not in rig.command("show ssl cert")
-
-
-@pytest.mark.parametrize("rig", [{"config": PREVIOUS_CONFIG}], indirect=True, ids=["previous"])
-def test_process_of_the_previous_release_ignores_no_restriction(rig, cert):
-    rig.table(nodes=[{"key": 1, "data_addr": "127.1.0.1"}])
-    default = {**cert, "name": "*", "hosts": []}
-    lines = rig.update(options={"proxy_protocol": ["127.0.0.0/8"]}, certificates=[default], routes=[
-        route("a.test/in", request_headers=headers(x="")), route("a.test/out", response_headers=headers(x="a")),
-        route("a.test/hash", users=["bob:b"], auth_hashes=[{"user": "ann", "hash": sha1_hash("a")}]),
-        route("*"), route("*/admin", users=[])])
-    assert "outdated" in lines
-    for path, status in {"/": 200, "/in": 503, "/IN": 400, "/out": 503, "/hash": 401}.items():
-        assert rig.get(path, basic("ann:a")).status == status, path
-    assert [rig.get(path, host="one").status for path in ("/admin", "/ADMIN")] == [401, 400]
-    assert rig.get("/", "X-Forwarded-For: 192.0.2.9").seen["x-forwarded-for"] == "127.0.0.1"
 
 
 @pytest.mark.slow

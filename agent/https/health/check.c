@@ -105,21 +105,6 @@ static int fetch_both(const struct health_check *c, struct sw_ip ip, bool is_tas
     return draining ? HEALTH_RESPONSE_DRAINING : 0;
 }
 
-static bool has_earlier_proxy(const struct health_check *c)
-{
-    struct sw_err ignored;
-
-    for (size_t i = 0; i < c->proxies.n; i++) {
-        const struct sw_ip ip = c->proxies.v[i].ip4;
-
-        if (health_connect((struct health_target){ ip, SW_HTTP_DRAIN_PORT, true }, &ignored) ==
-                -ECONNREFUSED &&
-            health_connect((struct health_target){ ip, 80, true }, &ignored) == 0)
-            return true;
-    }
-    return false;
-}
-
 static struct health_result result(Swarm__V1__HttpsHealth__State state, const char *error)
 {
     struct health_result r = { .state = state };
@@ -142,8 +127,6 @@ static struct health_result failure(const struct health_check *c, const struct s
         return result(HEALTH_STATE(UNKNOWN), err->msg);
     if (c->conflict[0] != '\0')
         return port_taken(c);
-    if (err->code == SW_E_PROTOCOL && has_earlier_proxy(c))
-        return result(HEALTH_STATE(UNKNOWN), "a proxy of an earlier version has no health check");
     return result(HEALTH_STATE(FAILING), err->msg);
 }
 

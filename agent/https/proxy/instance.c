@@ -171,7 +171,6 @@ struct proxy_instance *proxy_instance_new(struct proxy *p, const struct proxy_in
     (void)snprintf(path, sizeof(path), "/proc/%d", o->pid);
     i->proc_fd = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC); /* if this fails, each job does */
     i->proxy = p;
-    i->since_ns = sw_mono_ns();
     i->o = *o;
     proxy_plan_init(&i->plan, &p->desired, o->backends);
     sw_timer_init(&i->timer, p->o.loop, plan_batch, i);

@@ -27,7 +27,6 @@ struct proxy_instance {
     bool stopping;
     unsigned failures; /* batches in a row */
     int64_t failing_since_ns;
-    int64_t since_ns; /* monotonic: when the process was started or adopted */
 
     struct proxy_stats *stats; /* as last reported; or NULL */
     struct sw_work *stats_job; /* or NULL */
@@ -37,10 +36,9 @@ struct proxy_stream {
     struct sw_rpc_stream *rpc;       /* NULL: none */
     Swarm__V1__HttpsUpdate **pieces; /* of an update that is not complete */
     size_t n_pieces;
-    uint64_t sequence;      /* of the last complete update */
-    uint64_t version;       /* proxy.version after it */
-    uint64_t applied;       /* HttpsReport.applied */
-    uint64_t outdated_task; /* likewise */
+    uint64_t sequence; /* of the last complete update */
+    uint64_t version;  /* proxy.version after it */
+    uint64_t applied;  /* HttpsReport.applied */
 };
 
 struct proxy_probes {

@@ -5,11 +5,7 @@
 #include "agent/base/problem/problem.h"
 #include "agent/https/proxy/container.h"
 #include "agent/https/proxy/priv.h"
-#include "common/base/time.h"
 #include "common/rules/route.h"
-
-/* The leader replaces the proxies when the last of their nodes has been upgraded. */
-#define UPGRADE_NS (1800 * SW_NS_PER_S)
 
 #define RESTART "run \"swarm service restart " SW_PROXY_SERVICE "\""
 
@@ -26,13 +22,10 @@ static const char *describe_outdated(const struct proxy *p, const struct proxy_i
 {
     if (was_replaced(i, "exe"))
         return "HAProxy was updated, but the previous version is still running: " RESTART;
-    if (i->plan.listed && i->plan.actual.outdated && sw_mono_ns() - i->since_ns > UPGRADE_NS)
-        return "the HTTPS proxy still has the configuration of an earlier release: upgrade the "
-               "other nodes, or " RESTART;
     if (proxy_items_get(&p->desired.items, PROXY_VALUE, PROXY_HAS_HASHES) != NULL &&
         was_replaced(i, "root/" PROXY_VERIFIER))
         return "the HTTPS proxy still verifies passwords with the previous " PROXY_VERIFIER
-               ": when all nodes are upgraded, " RESTART;
+               ": " RESTART;
     return NULL;
 }
 

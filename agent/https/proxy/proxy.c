@@ -75,17 +75,6 @@ static void update_busy(struct proxy *p)
         send_busy(p);
 }
 
-static void update_outdated_task(struct proxy *p)
-{
-    const struct proxy_instance *i = proxy_serving(p);
-    const uint64_t task = i != NULL && i->plan.listed && i->plan.actual.outdated ? i->o.task : 0;
-
-    if (task == p->stream.outdated_task)
-        return;
-    p->stream.outdated_task = task;
-    proxy_stream_report(p);
-}
-
 void proxy_progressed(struct proxy *p)
 {
     uint64_t applied = p->version;
@@ -103,8 +92,6 @@ void proxy_progressed(struct proxy *p)
         uploaded = SW_MIN(uploaded, i->uploaded);
     }
     update_busy(p);
-    if (p->stream.sequence != 0)
-        update_outdated_task(p);
     if (uploaded >= p->stream.version && p->stream.applied != p->stream.sequence) {
         p->stream.applied = p->stream.sequence;
         proxy_stream_report(p);

@@ -42,7 +42,6 @@ void proxy_stream_report_requests(struct proxy *p, Swarm__V1__HttpsRequests *con
     for (size_t i = 0; i < n; i++)
         pb_add(&report->n_requests, &report->requests, requests[i]);
     report->applied = p->stream.applied;
-    report->outdated_task = p->stream.outdated_task;
     proxy_probes_describe(p, report);
     if (p->stream.rpc != NULL && sw_rpc_stream_send_msg(p->stream.rpc, &report->base, &err) < 0)
         proxy_stream_close(p); /* the leader opens another */

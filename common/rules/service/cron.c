@@ -10,8 +10,6 @@
 #include "common/base/text.h"
 #include "common/rules/calendar/tzif.h"
 
-/* Other spellings are not accepted, because a leader of an earlier release would take the job for
- * one without a schedule and run it. */
 static int fail_zone(const char *key, const char *value, struct sw_label_err *e)
 {
     char copy[65];

@@ -42,21 +42,9 @@ static void get_key(struct http_request *req, void *arg)
 static void get_images(struct http_request *req, void *arg)
 {
     struct api *a = arg;
-    json_t *list;
 
-    if (!enter(a, req))
-        return;
-    list = a->o.unpublished_images(a->o.arg);
-    /* An earlier swarm-snapshot would save these too. */
-    for (size_t i = json_array_size(list); !http_query_bool(req, "pulled", false) && i-- > 0;) {
-        SW_CLEANUP(pb_free_ptr) Swarm__V1__BackupImage *image = NULL;
-        struct sw_err err;
-
-        if (codec_decode(&backup_image_codec, json_array_get(list, i), &image, &err) == 0 &&
-            image->pulled)
-            (void)json_array_remove(list, i);
-    }
-    http_reply_json(req, 200, list);
+    if (enter(a, req))
+        http_reply_json(req, 200, a->o.unpublished_images(a->o.arg));
 }
 
 /* The setup asks before there is a schedule. */

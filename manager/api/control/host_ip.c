@@ -187,8 +187,8 @@ int host_ip_decide(const struct view *v, Swarm__V1__ServiceSpec *spec,
         return 0;
     if (find_bypass(v, spec, &why) || closed_ports_find_undecided(v, spec, &why))
         return sw_err_set(err, SW_E_INVALID, "%s", sw_buf_str(&why));
-    /* A node that does not report its firewall could close a port by being upgraded. */
-    if (current == NULL || closed_ports_earlier_node(v) != NULL)
+    /* A node that has not looked yet may find a firewall, which would then close the port. */
+    if (current == NULL || !closed_ports_are_known(v))
         return 0;
     replaces_tasks = !spec_same_task(spec->task, current->task);
     for (size_t i = 0; i < e->n_ports; i++) {

@@ -12,7 +12,7 @@
  *
  * The changes are added to @x without txn_mark(), so they are applied atomically.
  *
- * Return: 0; SW_E_PRECONDITION if a manager or node is too old to support it.
+ * Return: 0; SW_E_INVALID; SW_E_PRECONDITION for a signal if a service has the content in a variable.
  */
 int rotate_content(const struct view *v, const struct view_object *o,
                    const struct control_data_update *u, struct txn *x, struct sw_err *err);

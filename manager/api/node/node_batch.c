@@ -59,8 +59,7 @@ static void on_reply(void *arg, const void *reply, const struct sw_err *failed)
     if (c->request.unreachable)
         set_error(c->result, "disconnected", failed->msg);
     else if (failed != NULL)
-        set_error(c->result, failed->code == SW_E_UNSUPPORTED ? "unsupported" : "failed",
-                  failed->msg);
+        set_error(c->result, "failed", failed->msg);
     else if (c->batch->kind->decode(&answer, &err) < 0)
         set_error(c->result, "failed", err.msg);
     c->batch->pending--;

@@ -2,8 +2,8 @@
  * node_batch.h - a request that the leader passes on to several nodes at once, over their sessions.
  *
  * The request is {"Nodes": [{"ID"}...]}. The response is {"Nodes": [...]}, in the same order. An
- * element has "ID", and either the node's reply, or "Error" and a "Reason": "disconnected",
- * "unsupported" (the node runs an earlier release) or "failed". */
+ * element has "ID", and either the node's reply, or "Error" and a "Reason": "disconnected" or
+ * "failed". */
 #ifndef SWARM_MANAGER_API_NODE_NODE_BATCH_H
 #define SWARM_MANAGER_API_NODE_NODE_BATCH_H
 

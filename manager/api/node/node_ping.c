@@ -62,9 +62,7 @@ static void on_report(void *arg, const void *reply, const struct sw_err *failed)
     if (failed != NULL) {
         struct sw_err err = *failed;
 
-        (void)sw_err_wrap(&err, err.code == SW_E_UNSUPPORTED
-                                    ? "the node must be upgraded to probe its paths"
-                                    : "the node cannot probe its paths");
+        (void)sw_err_wrap(&err, "the node cannot probe its paths");
         http_reply_err(p->req, &err);
         return;
     }

@@ -142,11 +142,6 @@ static void report_failure(struct api *a, struct http_request *req, enum tunnel_
                          peer, err->msg);
     } else if (err->code == SW_E_NO_LEADER) {
         api_put_off(a, req, err);
-    } else if (err->code == SW_E_UNSUPPORTED) {
-        http_reply_error(req, 501,
-                         "%s runs an earlier version of swarm, without access to tasks from other "
-                         "nodes: upgrade it, or run the command on the task's node",
-                         peer);
     } else {
         http_reply_error(req, 503, "cannot reach %s: %s", peer, err->msg);
     }

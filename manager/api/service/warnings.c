@@ -36,8 +36,7 @@
 #define SSH_PORT           22
 #define SSH_WARNING                                                                                \
     "The service publishes port 22. On a node that runs an SSH server, that server keeps the "     \
-    "port, "                                                                                       \
-    "unless the node runs an earlier version of swarm."
+    "port."
 #define AUTOSCALE_WARNING                                                                          \
     "The service is autoscaled, so it keeps its number of replicas, within swarm.autoscale.min "   \
     "and swarm.autoscale.max."

@@ -11,8 +11,8 @@
 #include "manager/view/update/creation.h"
 #include "proto/pb.h"
 
-/* A deadline that is overdue by more than this has passed under a leader of an earlier release, or
- * without a leader. The service may have worked since then. */
+/* A deadline that is overdue by more than this has passed without a leader. The service may have
+ * worked since then. */
 #define OVERDUE_NS (600 * SW_NS_PER_S)
 
 /* Return: since when the slot's task runs; 1 if it has completed and is not restarted; otherwise 0. */

@@ -122,16 +122,6 @@ static bool fits_in_place(struct attempt *a, const struct view_task *vt, uint32_
     return fits;
 }
 
-/* A generic resource can be assigned to only one task. So can a host-mode port, on nodes without
- * ports_at_start. */
-static bool can_be_prepared(const struct attempt *a, uint32_t node)
-{
-    const Swarm__V1__NodeDescription *d = a->s->nodes.rare[node].msg->description;
-
-    return a->spec->n_generic == 0 &&
-           (a->spec->n_host_ports == 0 || (d != NULL && d->ports_at_start));
-}
-
 /* A task that waits for its predecessor to end can be prepared next to it, since the two never run
  * at once. Where that is not possible, the orchestrator stops the predecessor first.
  * Return: true if the task was assigned. */
@@ -142,7 +132,7 @@ static bool try_in_place(struct attempt *a, const struct view_task *vt)
     if (current(a, vt)->desired != SWARM__V1__TASK_STATE__TASK_READY ||
         !fits_in_place(a, vt, &node))
         return false;
-    if (can_be_prepared(a, node)) {
+    if (a->spec->n_generic == 0) { /* a generic resource can be assigned to only one task */
         assign(a, vt, node, true);
         return true;
     }

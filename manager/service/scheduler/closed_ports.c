@@ -67,16 +67,16 @@ void closed_ports_roll_back(Swarm__V1__ServiceSpec *spec, const Swarm__V1__Servi
 
 /* ---- nodes ----------------------------------------------------------------------------------- */
 
-const Swarm__V1__NodeDescription *closed_ports_earlier_node(const struct view *v)
+bool closed_ports_are_known(const struct view *v)
 {
     sw_list_each(l, view_list(v, VIEW_NODE))
     {
         const Swarm__V1__Node *n = sw_list_entry(l, struct view_object, link)->msg;
 
         if (n->description != NULL && n->description->firewall == NULL)
-            return n->description;
+            return false;
     }
-    return NULL;
+    return true;
 }
 
 /* Return: the first node that has a firewall and may serve @p, whatever its address; or NULL. */
@@ -140,7 +140,6 @@ void closed_ports_choices(const Swarm__V1__PortConfig *p, struct sw_buf *out)
 bool closed_ports_find(const struct view *v, const Swarm__V1__ServiceSpec *spec, struct sw_buf *out)
 {
     const Swarm__V1__EndpointSpec *e = spec != NULL ? spec->endpoint : NULL;
-    const Swarm__V1__NodeDescription *earlier;
     size_t n = 0;
 
     for (size_t i = 0; e != NULL && i < e->n_ports && n < PORTS_SHOWN; i++) {
@@ -161,9 +160,6 @@ bool closed_ports_find(const struct view *v, const Swarm__V1__ServiceSpec *spec,
                       node->firewall->name, node->hostname);
         closed_ports_edit(p, true, out);
     }
-    if (n > 0 && (earlier = closed_ports_earlier_node(v)) != NULL)
-        sw_buf_printf(out, ". No firewall closes it on %.40s until that node is upgraded",
-                      earlier->hostname);
     return n > 0;
 }
 

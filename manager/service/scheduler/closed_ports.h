@@ -24,9 +24,8 @@ const Swarm__V1__PortConfig *closed_ports_same_in(const Swarm__V1__ServiceSpec *
  * is open in @current. */
 void closed_ports_roll_back(Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *current);
 
-/** closed_ports_earlier_node() - the first node that does not report whether it has a firewall.
- * Borrowed from @v; or NULL. */
-const Swarm__V1__NodeDescription *closed_ports_earlier_node(const struct view *v);
+/** closed_ports_are_known() - false while a node has not looked for a firewall since its swarmd started. */
+bool closed_ports_are_known(const struct view *v);
 
 /** closed_ports_find() - true if a firewall closes a port of the resolved @spec. The ports, a node and
  * the remedy are described in @out, which may be NULL. */

@@ -82,7 +82,7 @@ static void add_no_failover(struct resource_search *s, const Swarm__V1__Resource
     const char *state = replicated_volume_state(s->view, record);
     SW_CLEANUP(sw_free_ptr) char *what = sw_asprintf("it is %s", state);
 
-    /* A leader of an earlier release does not clear the time. */
+    /* An earlier release may have left the time set. */
     if (since_ms != 0 && replicated_volume_may_not_fail_over(s->view, record))
         resource_problem_defer(
             s, add_with_advice(s, "volume-no-failover", r, since_ms, what),

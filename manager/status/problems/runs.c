@@ -7,7 +7,7 @@
 #include "manager/view/cron_job.h"
 #include "manager/view/job/cron_history.h"
 
-/* A leader below feature level 9 records only the message. */
+/* Runs that an earlier release has stored have only the message. */
 static bool is_due_to_stop(const Swarm__V1__CronRun *run)
 {
     return run->cause == CRON_CAUSE(SERVICE_STOPPED) ||

@@ -6,21 +6,13 @@
 
 #include "common/http/docker.h"
 
-static int format_of(const struct spans *s)
-{
-    if (spans_has_kind(s, "skipped"))
-        return HISTORY_FORMAT_RUNS;
-    return spans_has_kind(s, "volume") || spans_has_kind(s, "drain") ? HISTORY_FORMAT_VOLUMES
-                                                                     : HISTORY_FORMAT;
-}
-
 int history_encode(const struct history *h, struct sw_buf *out)
 {
-    http_json_append(
-        out, json_pack("{s:i,s:I,s:I,s:b,s:I,s:I,s:o,s:o}", "format", format_of(h->spans), "saved",
-                       (json_int_t)h->saved_ms, "index", (json_int_t)h->index, "output", h->output,
-                       "leader", (json_int_t)h->leader, "leaderSince", (json_int_t)h->leader_ms,
-                       "spans", spans_save(h->spans), "changes", changes_json(h->changes, 0)));
+    http_json_append(out, json_pack("{s:i,s:I,s:I,s:b,s:I,s:I,s:o,s:o}", "format", HISTORY_FORMAT,
+                                    "saved", (json_int_t)h->saved_ms, "index", (json_int_t)h->index,
+                                    "output", h->output, "leader", (json_int_t)h->leader,
+                                    "leaderSince", (json_int_t)h->leader_ms, "spans",
+                                    spans_save(h->spans), "changes", changes_json(h->changes, 0)));
     sw_buf_putc(out, '\n');
     past_save(h->past, out);
     return sw_buf_failed(out) ? -ENOMEM : 0;
@@ -37,7 +29,7 @@ int history_decode(struct history *h, const struct sw_buf *text, int64_t alive_m
     json_t *spans, *changes;
     int output, r;
 
-    if (end == NULL || format < HISTORY_FORMAT || format > HISTORY_FORMAT_RUNS)
+    if (end == NULL || format < 1 || format > HISTORY_FORMAT)
         return sw_err_set(err, SW_E_CORRUPT, "unknown format");
     if (json_unpack(head, "{s:I,s:I,s:b,s:I,s:I,s:o,s:o}", "saved", &saved, "index", &index,
                     "output", &output, "leader", &leader, "leaderSince", &leader_ms, "spans",

@@ -9,12 +9,9 @@
 #include "manager/status/visualizer/changes.h"
 #include "manager/status/visualizer/spans.h"
 
-/* Raise it when an earlier page could not show what is saved, such as a new kind of problem. */
-#define HISTORY_FORMAT 1
-/* The same, with a problem of the kind "volume" or "drain". The page of a manager below feature level 8
- * fails on those, so after a downgrade such a file must be discarded. */
-#define HISTORY_FORMAT_VOLUMES 2
-#define HISTORY_FORMAT_RUNS    3 /* likewise for the kind "skipped" */
+/* Raise it when the previous release's page could not show what is saved. The lower ones have the
+ * same layout. */
+#define HISTORY_FORMAT 3
 
 struct history {
     struct past *past; /* all borrowed */

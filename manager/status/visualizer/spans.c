@@ -115,16 +115,6 @@ void spans_expire(struct spans *s, int64_t now_ms)
     }
 }
 
-bool spans_has_kind(const struct spans *s, const char *kind)
-{
-    sw_list_each(l, &s->list)
-    {
-        if (strcmp(sw_list_entry(l, struct span, link)->kind, kind) == 0)
-            return true;
-    }
-    return false;
-}
-
 static json_t *list_json(const struct spans *s, bool with_problems)
 {
     json_t *list = json_array();

@@ -29,8 +29,6 @@ void spans_fini(struct spans *s);
 void spans_update(struct spans *s, const json_t *problems, int64_t now_ms);
 /** spans_expire() - discard spans that ended more than an hour ago. spans_update() does so too. */
 void spans_expire(struct spans *s, int64_t now_ms);
-/** spans_has_kind() - true if any span, open or ended, is of @kind. */
-bool spans_has_kind(const struct spans *s, const char *kind);
 /** spans_json() - all spans. Return: an array to release with json_decref(); NULL if out of
  * memory. */
 json_t *spans_json(const struct spans *s);

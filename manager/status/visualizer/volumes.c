@@ -65,22 +65,6 @@ static void add_current(json_t *list, const struct view *v, const Swarm__V1__Ser
     }
 }
 
-/* A leader below feature level 8 writes only these. */
-static void add_slot_records(json_t *list, const struct view *v, const char *service)
-{
-    for (unsigned slot = 1; slot <= VOLUMES_SLOTS_MAX && has_room(list); slot++) {
-        const struct view_object *o;
-        const Swarm__V1__Volume *record;
-        char name[128];
-
-        (void)snprintf(name, sizeof(name), "%.100s.%u", service, slot);
-        o = view_by_name(v, VIEW_VOLUME, name);
-        record = o != NULL ? o->msg : NULL;
-        for (size_t i = 0; record != NULL && i < record->n_names && has_room(list); i++)
-            add_once(list, record->names[i], record->node, record->hostname, false);
-    }
-}
-
 static void add_replicated(json_t *list, const struct view *v, const Swarm__V1__Service *s,
                            const Swarm__V1__Mount *m)
 {
@@ -119,8 +103,6 @@ void volumes_put(json_t *service, const struct view *v, const Swarm__V1__Service
             add_once(list, c->mounts[i]->source, 0, NULL, false);
         } else {
             add_current(list, v, s);
-            if (json_array_size(list) == 0)
-                add_slot_records(list, v, state_service_name(s));
             break;
         }
     }

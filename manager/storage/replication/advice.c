@@ -88,8 +88,7 @@ static void advise_on_unavailable(const struct review *w, const struct replica_i
     }
 }
 
-static void advise_on_working(const struct review *w, const struct replica_input *in,
-                              struct sw_buf *out)
+static void advise_on_working(const struct review *w, struct sw_buf *out)
 {
     const Swarm__V1__ReplicatedVolume *record = w->record;
     const Swarm__V1__ReplicaConfig c = replica_in_effect(record->config);
@@ -108,10 +107,6 @@ static void advise_on_working(const struct review *w, const struct replica_input
         sw_buf_printf(
             out, "check the data and both disks, then run \"swarm volume verify --discard %s\"",
             w->volume->name);
-    else if (paired && !c.proven && in->primary != NULL && in->standby != NULL &&
-             !replica_can_compare(in))
-        sw_buf_printf(out, "upgrade %s and %s, so that their copies can be compared",
-                      record->primary_hostname, record->standby_hostname);
     else if (record->pinned)
         sw_buf_printf(out,
                       "change the constraints of its services to allow %s, or another node that "
@@ -130,6 +125,6 @@ void advice_update(struct review *w)
     if (has_data && replicated_volume_is_lost(w->record))
         advise_on_unavailable(w, &in, &text);
     else if (has_data)
-        advise_on_working(w, &in, &text);
+        advise_on_working(w, &text);
     pb_set_string(&w->record->next_step, sw_buf_str(&text));
 }

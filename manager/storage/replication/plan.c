@@ -348,14 +348,12 @@ static int check_move(struct review *w, const struct replica_input *in, struct s
     return choose_check(w, record->move_to, err);
 }
 
-/* An older node does not check. */
 static bool has_checked_move(const struct review *w, const Swarm__V1__ReplicatedVolume *m,
                              uint64_t node)
 {
     const Swarm__V1__ReplicaReport *copy = replicator_copy(w->r, node, m->id);
 
-    return copy != NULL &&
-           (!copy->proves || (copy->move_checked && copy->move_obstacle[0] == '\0'));
+    return copy != NULL && copy->move_checked && copy->move_obstacle[0] == '\0';
 }
 
 static bool can_switch(const struct review *w, const Swarm__V1__ReplicatedVolume *m,

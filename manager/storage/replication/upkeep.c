@@ -145,7 +145,6 @@ void upkeep_note_transition(struct review *w, const Swarm__V1__ReplicaConfig *be
 
 int upkeep_verify(struct review *w, struct sw_err *err)
 {
-    const struct replica_input in = review_reports(w);
     Swarm__V1__ReplicatedVolume *record = w->record;
 
     if (!replicated_volume_is_paired(record) || record->degraded[0] != '\0' ||
@@ -153,9 +152,6 @@ int upkeep_verify(struct review *w, struct sw_err *err)
         return sw_err_set(err, SW_E_PRECONDITION, "volume %s does not have two working copies: %s",
                           w->volume->name,
                           record->unavailable[0] != '\0' ? record->unavailable : record->degraded);
-    if ((in.primary != NULL && !in.primary->proves) || (in.standby != NULL && !in.standby->proves))
-        return sw_err_set(err, SW_E_PRECONDITION, "upgrade %s and %s first, which have volume %s",
-                          record->primary_hostname, record->standby_hostname, w->volume->name);
     record->verify_requested = true;
     return 0;
 }
@@ -178,8 +174,6 @@ int upkeep_repair(struct review *w, struct sw_err *err)
     if (copy == NULL || !choose_is_ready(w->r->view, record->config->primary))
         return sw_err_set(err, SW_E_PRECONDITION, "the primary of volume %s is not ready",
                           w->volume->name);
-    if (!copy->proves)
-        return sw_err_set(err, SW_E_PRECONDITION, "upgrade %s first", record->primary_hostname);
     if (!copy->mount_fails)
         return sw_err_set(err, SW_E_PRECONDITION,
                           "no damage of the file system of volume %s is known", w->volume->name);

@@ -13,7 +13,6 @@
 #define KEY_MAX            1024
 #define NAME_MAX_CHARS     48
 #define FORCED_MAINTENANCE 1 /* a bit of srv_admin_state */
-#define NO_SUCH_MAP        "Unknown map identifier"
 
 const char *proxy_map_name(enum proxy_kind kind)
 {
@@ -117,10 +116,6 @@ static bool read_map_entry(struct proxy_actual *a, enum proxy_kind kind, char *l
     unsigned backend;
     char *f[3];
 
-    if (kind >= PROXY_CLUSTER && strncmp(line, NO_SUCH_MAP, strlen(NO_SUCH_MAP)) == 0) {
-        a->outdated = true;
-        return true;
-    }
     if (!split(line, " ", f, SW_ARRAY_LEN(f)) || !proxy_is_word(f[1], KEY_MAX, "-._~*/:") ||
         strncmp(f[0], "0x", 2) != 0)
         return false;

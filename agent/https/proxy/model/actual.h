@@ -24,7 +24,6 @@ struct proxy_actual {
     unsigned backends;
     struct sw_map draining; /* the disabled servers that may still have requests */
     struct sw_map rejected; /* the certificates that HAProxy has refused */
-    bool outdated;          /* the process runs the haproxy.cfg of feature level 13 or earlier */
 };
 
 /** proxy_actual_init() - an empty state for that number of backends. Release it with proxy_actual_fini(). */

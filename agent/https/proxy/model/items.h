@@ -31,8 +31,7 @@ enum proxy_kind {
     /* "HOST/PATH/" in lower case: RANK, which is higher for a more specific route. If PATH is not empty,
      * also "HOST:" with the highest rank that the host can have. */
     PROXY_PROTECTED,
-    PROXY_ROUTE, /* "HOST/PATH/": "ID:FLAGS:TARGET:RANK:PATH:SALT:REDIRECT:SERVICE" */
-    /* An outdated process lacks these two maps. */
+    PROXY_ROUTE,   /* "HOST/PATH/": "ID:FLAGS:TARGET:RANK:PATH:SALT:REDIRECT:SERVICE" */
     PROXY_CLUSTER, /* a CIDR from which containers can connect: "ingress" or "node" */
     PROXY_SENDER, /* a CIDR that sends the PROXY protocol: "address" if it has only one, or "subnet" */
     PROXY_KINDS

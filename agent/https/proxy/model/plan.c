@@ -121,12 +121,6 @@ static void add_to_map(struct pass *x, struct difference d)
     (void)proxy_actual_set(x->actual, d.kind, d.key, d.wanted);
 }
 
-static void add_to_new_map(struct pass *x, struct difference d)
-{
-    if (!x->actual->outdated)
-        add_to_map(x, d);
-}
-
 static void remove_from_map(struct pass *x, struct difference d)
 {
     if (d.wanted != NULL || strcmp(d.key, READY) == 0)
@@ -152,7 +146,7 @@ static void replace_default_certificate(struct pass *x, struct difference d)
 {
     SW_CLEANUP(sw_free_ptr) char *digest = sw_strndup(d.wanted, strcspn(d.wanted, "\n"));
 
-    if (x->actual->outdated || (d.entry != NULL && strcmp(d.entry->value, digest) == 0))
+    if (d.entry != NULL && strcmp(d.entry->value, digest) == 0)
         return;
     upload(x, d);
     (void)proxy_actual_set(x->actual, d.kind, d.key, digest);
@@ -386,8 +380,8 @@ static const struct {
     { PROXY_SERVER, add_server, remove_server },
     { PROXY_VALUE, add_to_map, remove_from_map },
     { PROXY_TRUSTED, add_to_map, remove_from_map },
-    { PROXY_CLUSTER, add_to_new_map, remove_from_map },
-    { PROXY_SENDER, add_to_new_map, remove_from_map },
+    { PROXY_CLUSTER, add_to_map, remove_from_map },
+    { PROXY_SENDER, add_to_map, remove_from_map },
     { PROXY_ALLOWED, add_to_map, remove_from_map },
     { PROXY_PROTECTED, add_to_map, remove_from_map },
     { PROXY_ROUTE, add_to_map, remove_from_map },

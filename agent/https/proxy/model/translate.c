@@ -201,8 +201,6 @@ static void write_flags(struct sw_buf *out, const Swarm__V1__HttpsRoute *r)
     } flags[] = {
         { 'x', true }, /* field() fails on an empty field */
         { 'a', r->n_allow > 0 },
-        /* An outdated process would ignore the headers, and takes any "b" for a blocked route. */
-        { 'b', r->n_request_headers + r->n_response_headers > 0 },
         { 'c', r->sticky },
         { 'e', r->n_request_headers > 0 },
         { 'f', r->n_response_headers > 0 },

@@ -173,8 +173,7 @@ void backup_record_run(const struct view *v, const struct backup_outcome *o, str
     resource_put(x, v, RESOURCE_BACKUP_STATUS, "", s);
 }
 
-/* Missed parts are made up for, but all of the data is read only once. A manager of an earlier version
- * knows no such operation, and reads the part after each backup instead. */
+/* Missed parts are made up for, but all of the data is read only once.  */
 void backup_record_check(const struct view *v, const struct sw_err *failed, int64_t now_ns,
                          struct txn *x)
 {
@@ -182,7 +181,7 @@ void backup_record_check(const struct view *v, const struct sw_err *failed, int6
     const int64_t oldest_ns = now_ns - (BACKUP_CHECK_PARTS - 1) * BACKUP_CHECK_PERIOD_NS;
 
     s->check_ns = now_ns;
-    if (failed == NULL || failed->code == SW_E_UNSUPPORTED) {
+    if (failed == NULL) {
         s->check_part++;
         s->check_due_ns =
             SW_MAX(SW_MIN(s->check_due_ns != 0 ? s->check_due_ns : s->backup_ns, now_ns),

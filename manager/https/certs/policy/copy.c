@@ -3,7 +3,7 @@
  * that the user has removed.
  *
  * The host's record gets a copy. Nothing that later happens to the source can thus leave the host without
- * a certificate, and a leader of an earlier version serves the copy like any issued certificate. */
+ * a certificate. */
 #include <stdio.h>
 #include <string.h>
 

@@ -164,15 +164,6 @@ static void ask_for_task(struct answer *a, const char *task_id)
     turns();
 }
 
-static void node_with_an_earlier_version_is_named(void **state)
-{
-    struct answer a;
-
-    (void)state;
-    ask_for_task(&a, t.task[0]->o->id);
-    answer_is(&a, 501, "node a runs an earlier version of swarm");
-}
-
 static void node_that_is_down_is_named(void **state)
 {
     struct answer a;
@@ -262,7 +253,6 @@ int main(void)
         T(container_is_found_by_name_and_by_id),
         T(container_id_that_two_tasks_report_is_ambiguous),
         T(tasks_of_the_managers_own_node_are_not_found),
-        T(node_with_an_earlier_version_is_named),
         T(node_that_is_down_is_named),
         T(disconnected_node_is_not_waited_for),
         T(unknown_task_has_no_container),

@@ -135,8 +135,6 @@ static void settle(void)
         printf("busy %" PRIu64 "\n", task);
     if (plan.actual.rejected.len > 0)
         puts("rejected");
-    if (plan.actual.outdated)
-        puts("outdated");
     puts("end");
     (void)fflush(stdout);
 }

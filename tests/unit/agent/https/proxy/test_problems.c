@@ -18,7 +18,6 @@
 #include "proto/pb.h"
 
 #define VERIFIER "root/swarm-htpasswd"
-#define HOUR_NS  (3600 * SW_NS_PER_S)
 
 struct fixture {
     struct proxy proxy;
@@ -51,8 +50,7 @@ static int setup(void **state)
 {
     static struct fixture f;
 
-    f = (struct fixture){ .dir = "/tmp/test_proxy.XXXXXX",
-                          .instance = { .ready = true, .since_ns = sw_mono_ns() } };
+    f = (struct fixture){ .dir = "/tmp/test_proxy.XXXXXX", .instance = { .ready = true } };
     assert_non_null(mkdtemp(f.dir));
     f.instance.proc_fd = open(f.dir, O_PATH | O_CLOEXEC);
     assert_int_equal(mkdirat(f.instance.proc_fd, "root", 0700), 0);
@@ -119,16 +117,6 @@ static void replaced_haproxy_is_reported_at_once_and_until_it_stops(void **state
     assert_false(is_outdated(f));
 }
 
-static void earlier_configuration_is_not_reported_during_an_upgrade(void **state)
-{
-    struct fixture *f = *state;
-
-    f->instance.plan.listed = f->instance.plan.actual.outdated = true;
-    assert_false(is_outdated(f));
-    f->instance.since_ns -= HOUR_NS;
-    assert_true(is_outdated(f));
-}
-
 static void replaced_verifier_is_reported_while_a_route_uses_it(void **state)
 {
     struct fixture *f = *state;
@@ -147,7 +135,6 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         T(replaced_haproxy_is_reported_at_once_and_until_it_stops),
-        T(earlier_configuration_is_not_reported_during_an_upgrade),
         T(replaced_verifier_is_reported_while_a_route_uses_it),
     };
 

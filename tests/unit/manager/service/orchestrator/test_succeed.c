@@ -144,7 +144,7 @@ static void run_a_while(struct fixture *f)
     model_run(&f->m);
 }
 
-/* The node runs a version without ports_at_start. */
+/* The node has one GPU. */
 static void start_first_falls_back_where_both_do_not_fit(void **state)
 {
     struct fixture *f = *state;
@@ -152,12 +152,16 @@ static void start_first_falls_back_where_both_do_not_fit(void **state)
     struct txn *x = model_begin(&f->m);
     struct view_object *n0 =
         sw_list_entry(view_list(f->m.view, VIEW_NODE)->next, struct view_object, link);
+    Swarm__V1__Resources *has = txn_edit_node(x, view_as_node(n0))->description->resources;
+    Swarm__V1__GenericResource *gpu = pb_new(&swarm__v1__generic_resource__descriptor);
     uint64_t edge;
 
-    txn_edit_node(x, view_as_node(n0))->description->ports_at_start = false;
+    pb_set_string(&gpu->kind, "gpu");
+    pb_set_string(&gpu->value, "A");
+    pb_add(&has->n_generic, &has->generic, gpu);
     model_commit(&f->m, x);
 
-    build_publish(s, 443, 443, true);
+    build_generic(s, "gpu", 1);
     edge = bound_to_n0(f, s, ORDER(START_FIRST));
     change_image(f, edge, "nginx:2");
     run_a_while(f);

@@ -330,21 +330,6 @@ static void expect_volume_of_db(struct fixture *f, void (*record)(struct fixture
         json_object_get(json_array_get(json_object_get(j, "services"), 0), "volumes"), expected));
 }
 
-static void write_slot_records(struct fixture *f)
-{
-    for (int slot = 1; slot <= 3; slot += 2) {
-        Swarm__V1__Volume *record = pb_new(&swarm__v1__volume__descriptor);
-
-        record->annotations = pb_new(&swarm__v1__annotations__descriptor);
-        record->annotations->name = sw_asprintf("db.%d", slot);
-        record->service = sw_strdup("db");
-        record->hostname = sw_strdup("n1");
-        record->node = f->node;
-        assert_int_equal(pb_add(&record->n_names, &record->names, sw_strdup("data")), 0);
-        (void)model_create(&f->m, VIEW_VOLUME, record);
-    }
-}
-
 static void run_tasks(struct fixture *f)
 {
     model_run(&f->m);
@@ -353,11 +338,6 @@ static void run_tasks(struct fixture *f)
 static void service_is_sent_again_when_its_volume_gets_a_node(void **state)
 {
     expect_volume_of_db(*state, run_tasks);
-}
-
-static void slot_records_of_an_earlier_leader_are_shown(void **state)
-{
-    expect_volume_of_db(*state, write_slot_records);
 }
 
 int main(void)
@@ -375,7 +355,6 @@ int main(void)
         CASE(a_restored_snapshot_asks_for_the_whole_state),
         CASE(a_new_leader_is_told),
         CASE(usage_is_told_when_it_moved),
-        CASE(slot_records_of_an_earlier_leader_are_shown),
         CASE(service_is_sent_again_when_its_volume_gets_a_node),
     };
 

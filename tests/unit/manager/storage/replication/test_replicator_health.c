@@ -17,7 +17,7 @@
 
 static uint64_t db;
 static struct { /* what the nodes add to their reports */
-    bool is_old[DRBD_NODES], hangs[DRBD_NODES];
+    bool hangs[DRBD_NODES];
     const char *obstacle[DRBD_NODES], *mount_error[DRBD_NODES];
     bool is_slow, is_damaged, is_repairable;
     uint64_t marked, marked_pairing;
@@ -31,8 +31,6 @@ static void edit_report(int n, const Swarm__V1__ReplicaOrder *order, Swarm__V1__
 {
     const char *error = faults.is_damaged ? "e2fsck failed" : faults.mount_error[n];
 
-    r->proves = !faults.is_old[n];
-    r->closed = r->proves ? r->closed : 0;
     if (!w.volumes[0].drbd.with_memory)
         r->position_kib = faults.position_kib[n];
     r->earlier_kib = r->position_kib - SW_MIN(r->position_kib, 100u);
@@ -211,15 +209,8 @@ static void volume_of_an_older_leader_is_unverified_until_it_is_compared(void **
     const uint64_t running = task(db)->meta->key;
 
     (void)state;
-    faults.is_old[1] = true;
-    world_run(&w, 1);
-    let_an_older_leader_write();
-    world_run(&w, 10);
-    assert_state("unverified n0 n1");
-    assert_contains(record("data")->next_step, "upgrade n0 and n1");
-    assert_int_equal(request(REPLICATOR_VERIFY, "data", -1, 0), SW_E_PRECONDITION);
-    faults.is_old[1] = false;
     faults.is_slow = true;
+    let_an_older_leader_write();
     world_run(&w, 60);
     assert_state("unverified n0 n1");
     faults.is_slow = false;
@@ -254,19 +245,6 @@ static void reboot_that_expires_during_a_comparison_moves_nothing_later(void **s
     faults.is_slow = false;
     world_run(&w, 20);
     assert_state("protected n0 n1");
-}
-
-static void volume_with_older_nodes_still_fails_over(void **state)
-{
-    (void)state;
-    faults.is_old[0] = faults.is_old[1] = true;
-    world_run(&w, 1);
-    let_an_older_leader_write();
-    world_run(&w, 5);
-    power(0, false, 10);
-    assert_int_equal(runs_on(db), 1);
-    power(0, true, 10);
-    assert_state("protected n1 n0");
 }
 
 static void copies_are_compared_every_30_days(void **state)
@@ -420,16 +398,6 @@ static void marks_of_a_comparison_that_nobody_ordered_are_repaired(void **state)
     world_run(&w, 10);
     assert_state("protected n0 n1");
     assert_int_equal(record("data")->differing_blocks, 1000);
-}
-
-static void older_standby_that_never_synchronizes_is_replaced(void **state)
-{
-    (void)state;
-    faults.is_old[1] = true;
-    w.nodes[1].stuck = REPLICA_CONNECT;
-    drbd_break_link(&w.volumes[0].drbd, 1);
-    world_run(&w, 590);
-    assert_state("protected n0 n2");
 }
 
 /* ---- a primary that cannot serve ---- */
@@ -732,7 +700,6 @@ int main(void)
         DEPLOYED(volume_of_an_older_leader_is_unverified_until_it_is_compared),
         DEPLOYED(unverified_standby_does_not_take_over),
         DEPLOYED(reboot_that_expires_during_a_comparison_moves_nothing_later),
-        DEPLOYED(volume_with_older_nodes_still_fails_over),
         DEPLOYED(copies_are_compared_every_30_days),
         DEPLOYED(node_has_one_scheduled_comparison_at_a_time),
         DEPLOYED(difference_is_kept_repaired_and_reported_until_it_is_discarded),
@@ -742,7 +709,6 @@ int main(void)
         DEPLOYED(damaged_primary_repairs_no_standby),
         DEPLOYED(unverified_standby_that_is_far_ahead_is_not_overwritten),
         DEPLOYED(marks_of_a_comparison_that_nobody_ordered_are_repaired),
-        DEPLOYED(older_standby_that_never_synchronizes_is_replaced),
         DEPLOYED(file_system_error_stops_the_tasks_for_a_remount),
         DEPLOYED(damaged_file_system_waits_for_a_repair),
         DEPLOYED(hanging_disk_fails_over_but_not_back),
