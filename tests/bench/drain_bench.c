@@ -13,7 +13,6 @@
 
 #include "common/base/macro.h"
 #include "common/base/parse.h"
-#include "common/rules/node/release.h"
 #include "manager/storage/move/forecast.h"
 #include "manager/storage/move/left_behind.h"
 #include "manager/storage/move/orders.h"
@@ -101,15 +100,12 @@ static void list_volumes(const struct view *v, Swarm__V1__NodeDescription *d)
 static void describe_nodes(struct model *m)
 {
     struct txn *x = model_begin(m);
-    Swarm__V1__Cluster *c = txn_edit(x, view_object(m->view, view_cluster(m->view)->meta->key));
 
-    c->feature_level = SW_RELEASE;
     sw_list_each(l, view_list(m->view, VIEW_NODE))
     {
         const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
         Swarm__V1__NodeDescription *d = txn_edit_node(x, node)->description;
 
-        d->feature_level = SW_RELEASE;
         if (node->n_tasks > 0)
             list_volumes(m->view, d);
     }

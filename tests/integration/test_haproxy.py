@@ -169,7 +169,7 @@ def test_headers_of_a_route_are_set_and_removed_as_they_are_written(rig):
         route("a.test/respond", hsts=True,
               response_headers=headers(x_text=text, server="", strict_transport_security="a")),
         route("b.test", request_headers=large), route("c.test", response_headers=large),
-        route("d.test", blocked=True, blocked_below_level=1000)])
+        route("d.test", blocked=True)])
     for method in "GET", "POST":
         seen = rig.get("/app", basic("ann:a"), "X-Text: a", "X-TEXT: b", "X_Text: c", "X_User: d",
                        "X.User: e", method=method).seen

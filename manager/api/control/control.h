@@ -52,6 +52,9 @@ struct control_service_update {
     uint64_t to; /* with @rollback: this version of the history instead; @version is then ignored */
     const char *author;  /* for the history; copied. NULL: unknown */
     const char *dropped; /* see manager/volume/rename.h; copied */
+    /* Only the mode, ForceUpdate with its image digest, and the credentials are taken from @spec. The
+     * stored specification gets no new defaults. */
+    bool only_scales;
 };
 int control_service_update(struct control *c, const struct control_service_update *u,
                            control_done *done, void *arg, struct sw_err *err);

@@ -513,6 +513,7 @@ struct update {
     uint64_t to;
     char *author;
     char *dropped;
+    bool only_scales;
 };
 
 static void update_free(void *op)
@@ -624,6 +625,30 @@ static int complete_rollback(struct control *c, const struct view_service *vs,
     return r;
 }
 
+/* Replaces the requested @next by the stored specification with its count and its ForceUpdate. */
+static int complete_scaling(struct control *c, const struct view_service *vs,
+                            Swarm__V1__ServiceSpec **next, struct sw_err *err)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *given = *next;
+    const Swarm__V1__ServiceSpec *was = vs->s->spec;
+    Swarm__V1__ServiceSpec *spec = *next = pb_clone(was);
+
+    if (given->mode_case != SWARM__V1__SERVICE_SPEC__MODE__NOT_SET) {
+        pb_free(spec->replicated); /* all members of the union are message pointers */
+        spec->replicated = pb_clone(given->replicated);
+        spec->mode_case = given->mode_case;
+    }
+    if (given->task->force_update != was->task->force_update) {
+        spec->task->force_update = given->task->force_update;
+        pb_set_string(&spec->task->container->image_digest, given->task->container->image_digest);
+    }
+    pb_set_string(&spec->registry_auth, given->registry_auth);
+    if (check(c, spec, was, vs->o->key, err) < 0)
+        return err->code;
+    rotate_settle(c->view, vs->s, spec->task);
+    return 0;
+}
+
 /* An automatic rollback can begin between a client's read and its update, and Docker's client does
  * not retry. If the update only repeats the one that failed, it is ordered before the rollback, where
  * it changes nothing. */
@@ -669,8 +694,9 @@ static int update_make(struct control *c, void *op, const struct view_object *o,
     }
     if (r < 0)
         return r;
-    r = u->rollback ? complete_rollback(c, vs, next, err)
-                    : complete_update(c, vs->s, o->key, next, err);
+    r = u->rollback      ? complete_rollback(c, vs, next, err)
+        : u->only_scales ? complete_scaling(c, vs, &next, err)
+                         : complete_update(c, vs->s, o->key, next, err);
     if (r < 0)
         return r;
     keep_auth(vs->s->spec, next);
@@ -699,9 +725,10 @@ int control_service_update(struct control *c, const struct control_service_updat
     char *author = sw_strdup(u->author != NULL ? u->author : "");
     struct update *op = sw_malloc(sizeof(*op));
 
-    *op = (struct update){ u->version, u->rollback,
-                           u->spec,    u->to,
-                           author,     u->dropped != NULL ? sw_strdup(u->dropped) : NULL };
+    *op = (struct update){ u->version,    u->rollback,
+                           u->spec,       u->to,
+                           author,        u->dropped != NULL ? sw_strdup(u->dropped) : NULL,
+                           u->only_scales };
     return control_change(c, &how, u->what, op, done, arg, err);
 }
 

@@ -15,6 +15,7 @@
 #include "manager/api/service/label_mistakes.h"
 #include "manager/api/service/move_status.h"
 #include "manager/api/service/runtime_filter.h"
+#include "manager/api/service/scaling.h"
 #include "manager/api/service/task_counts.h"
 #include "manager/api/service/warnings.h"
 #include "manager/api/service/zones.h"
@@ -25,6 +26,7 @@
 #include "manager/status/problems/runs.h"
 #include "manager/status/why/text.h"
 #include "manager/status/why/why.h"
+#include "manager/view/node/release.h"
 #include "manager/view/service_labels.h"
 #include "manager/view/status.h"
 #include "manager/volume/local_volume.h"
@@ -310,6 +312,45 @@ static void one_replica(Swarm__V1__ServiceSpec *s)
     s->replicated->replicas = 1;
 }
 
+/* Until every node has this release, a service can only be scaled, restarted or rolled back.
+ * @u is the update that @req asks for, or NULL if it has a new service. */
+static int check_release(const struct api *a, struct http_request *req,
+                         struct control_service_update *u, struct sw_err *err)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs warnings = { 0 };
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *spec = NULL;
+    int r = release_check(a->view, u != NULL ? "changing a service" : "a deploy", err);
+    struct view_object *o;
+
+    if (r == 0 || u == NULL)
+        return r;
+    if (u->rollback)
+        return 0;
+    if (view_find(a->view, VIEW_SERVICE, u->what, &o, err) < 0 ||
+        read_spec(a, req, view_as_service(o)->s->spec, &spec, &warnings, err) < 0)
+        return err->code;
+    u->only_scales = scaling_is_only_change(a, view_as_service(o), spec);
+    return u->only_scales ? 0 : r;
+}
+
+/* api_enter() for a request with a specification. A follower checks before it forwards, because a
+ * leader of the previous release would accept the request and apply other defaults, such as all
+ * addresses for the port of a database. Just after its start, its view lacks the nodes. */
+static bool enter_with_spec(struct api *a, struct http_request *req,
+                            struct control_service_update *u)
+{
+    const bool forwards = !a->o.is_leader(a->o.arg) && a->o.has_leader(a->o.arg);
+    struct sw_err err;
+
+    if (forwards ? http_refuse(req) || !api_await_state(a, req) : !api_enter(a, req))
+        return false;
+    if (check_release(a, req, u, &err) < 0) {
+        http_reply_err(req, &err);
+        return false;
+    }
+    return !forwards || api_enter(a, req);
+}
+
 /* Return: true if @req is answered. */
 static bool refuse_labels(const struct api *a, struct http_request *req,
                           const Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *was)
@@ -331,7 +372,7 @@ static void create(struct http_request *req, void *arg)
     struct api_write *w;
     struct sw_err err;
 
-    if (!api_enter(a, req))
+    if (!enter_with_spec(a, req, NULL))
         return;
     if (read_spec(a, req, NULL, &spec, &warnings, &err) < 0) {
         http_reply_err(req, &err);
@@ -354,7 +395,10 @@ static void update(struct http_request *req, void *arg)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs warnings = { 0 };
     const char *rollback = http_query(req, "rollback");
-    struct control_service_update u = { .author = http_author(req),
+    struct control_service_update u = { .what = http_arg(req, "id"),
+                                        .rollback =
+                                            rollback != NULL && strcmp(rollback, "previous") == 0,
+                                        .author = http_author(req),
                                         .dropped = http_query(req, "dropped") };
     struct api *a = arg;
     struct view_object *o = NULL;
@@ -362,11 +406,9 @@ static void update(struct http_request *req, void *arg)
     struct sw_err err;
     int r;
 
-    if (!api_enter(a, req))
+    if (!enter_with_spec(a, req, &u))
         return;
     api_report_name_of_id(a, req, VIEW_SERVICE);
-    u.what = http_arg(req, "id");
-    u.rollback = rollback != NULL && strcmp(rollback, "previous") == 0;
     r = api_version_of(req, "service", &u.version, &err);
     if (r == 0)
         r = view_find(a->view, VIEW_SERVICE, u.what, &o, &err);
@@ -400,13 +442,12 @@ static void preview(struct http_request *req, void *arg)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs ignored = { 0 };
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *spec = NULL;
-    bool project = http_query_bool(req, "project", false);
     const struct view_object *stored;
     struct api *a = arg;
     struct sw_err err;
     json_t *answer;
 
-    if (!api_enter(a, req))
+    if (!enter_with_spec(a, req, NULL))
         return;
     if (read_spec(a, req, NULL, &spec, &ignored, &err) < 0) {
         http_reply_err(req, &err);
@@ -419,7 +460,7 @@ static void preview(struct http_request *req, void *arg)
         a, (struct data_change){ .next = spec,
                                  .dropped = http_query(req, "dropped"),
                                  .prunes = http_query_bool(req, "prune", false) });
-    if (project)
+    if (http_query_bool(req, "project", false)) /* the client of 1.9 asks */
         (void)json_object_set_new(answer, "Project", json_true());
     http_reply_json(req, 200, answer);
 }

@@ -12,6 +12,7 @@
 #include "common/template/service.h"
 #include "manager/backup/cluster_restore/mounts.h"
 #include "manager/service/scheduler/constraint.h"
+#include "manager/view/node/release.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/record.h"
 #include "manager/volume/replicated/record.h"
@@ -128,7 +129,7 @@ static int list_machines(struct plan *p, struct sw_err *err)
     }
     if (p->n_machines == 0)
         return sw_err_set(err, SW_E_PRECONDITION, "the cluster has no node");
-    return 0;
+    return release_check(p->view, "a restore", err);
 }
 
 static int compare_formers(const void *left, const void *right)

@@ -92,6 +92,11 @@ static bool is_in_effect(const struct view *v, const Swarm__V1__ServiceSpec *spe
 
 void exclusive_resolve(const struct view *v, Swarm__V1__ServiceSpec *spec)
 {
+    struct sw_err mixed;
+
+    /* A leader of the previous release does not know the default, and would replace the tasks. */
+    if (release_check(v, "", &mixed) < 0)
+        return;
     spec->task->container->exclusive_lease_ns =
         is_in_effect(v, spec) ? setting(spec, SW_LABEL_EXCLUSIVE_LEASE) : 0;
 }

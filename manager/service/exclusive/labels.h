@@ -8,7 +8,7 @@
 #include "common/base/strs.h"
 #include "manager/view/txn.h"
 
-/** exclusive_resolve() - derive the field of the valid @spec. */
+/** exclusive_resolve() - derive the field of the valid @spec. It stays as it is while the cluster is mixed. */
 void exclusive_resolve(const struct view *v, Swarm__V1__ServiceSpec *spec);
 
 /** exclusive_lease_is_unused() - true if @spec has a lease, but neither the label nor the default that

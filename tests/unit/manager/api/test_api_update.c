@@ -11,6 +11,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/rules/node/release.h"
 #include "manager/api/api.h"
 #include "manager/api/codec/spec_codec.h"
 #include "manager/https/policy/proxy_service.h"
@@ -593,6 +594,159 @@ static void proxy_is_listed_only_for_our_client_or_on_request(void **state)
     assert_int_not_equal(count_as("test", "/tasks", "\"service\":[\"swarm-proxy\"]"), 0);
 }
 
+/* ---- a cluster with a node of the previous release ---- */
+
+#define MIXED       "needs swarm 2.0 on every node, and it is missing on a:"
+#define NEW_SERVICE "{\"Name\":\"new\",\"TaskTemplate\":{\"ContainerSpec\":{\"Image\":\"a\"}}}"
+
+static void set_release(uint64_t key, uint32_t release)
+{
+    struct txn *x = model_begin(&f.m);
+    Swarm__V1__Cluster *c = txn_edit(x, view_after(f.m.view, VIEW_CLUSTER, 0));
+
+    c->feature_level = txn_edit_node(x, view_node(f.m.view, key))->description->feature_level =
+        release;
+    model_commit(&f.m, x);
+}
+
+/* As 1.9 stored it. This release would close its first port, and make it exclusive. */
+static uint64_t a_database(void)
+{
+    Swarm__V1__Service *s = build_service("db", 1);
+    Swarm__V1__ContainerSpec *c = s->spec->task->container;
+    Swarm__V1__Mount *m = pb_new(&swarm__v1__mount__descriptor);
+
+    build_publish(s, 5432, 5432, false);
+    build_publish(s, 9187, 9187, false);
+    pb_set_string(&s->spec->endpoint->ports[1]->host_ip, "127.0.0.1");
+    pb_set_string(&s->spec->task->runtime, "container");
+    m->type = SWARM__V1__MOUNT__TYPE__VOLUME;
+    m->has_volume_options = true;
+    pb_set_string(&m->source, "data");
+    pb_set_string(&m->target, "/data");
+    pb_set_string(&m->volume_driver, "rexray");
+    pb_add(&c->n_mounts, &c->mounts, m);
+    return model_create(&f.m, VIEW_SERVICE, s);
+}
+
+/* Reads the service db with @query, and posts its specification with the members of @changes. Like Docker's
+ * client, it drops HostIP. */
+static void change_database(const char *query, const char *changes, int status, const char *text)
+{
+    json_auto_t *patch = json_loads(changes, 0, NULL);
+    SW_CLEANUP(sw_free_ptr) char *body = NULL;
+    json_auto_t *service = NULL;
+    json_t *spec, *port;
+    struct answer a;
+    size_t i;
+
+    answer_ask(&a, t.router, "GET", query, NULL);
+    service = json_loads(sw_buf_str(&a.body), 0, NULL);
+    answer_is(&a, 200, "");
+    spec = json_object_get(service, "Spec");
+    json_array_foreach(json_object_get(json_object_get(spec, "EndpointSpec"), "Ports"), i,
+                       port)(void) json_object_del(port, "HostIP");
+    assert_int_equal(json_object_update_recursive(spec, patch), 0);
+    body = json_dumps(spec, 0);
+    post("/services/db/update", view_by_name(f.m.view, VIEW_SERVICE, "db")->key, body, status,
+         text);
+}
+
+static void services_are_created_and_changed_only_when_every_node_is_upgraded(void **state)
+{
+    static const char *const changes[] = {
+        "{\"Labels\":{\"a\":\"b\"}}",
+        "{\"Mode\":{\"Replicated\":{\"Replicas\":2}},\"TaskTemplate\":{\"ContainerSpec\":{"
+        "\"Image\":\"b\"}}}",
+        "{\"EndpointSpec\":{\"Ports\":[{\"TargetPort\":6379,\"PublishedPort\":6379}]}}",
+    };
+    const uint64_t manager = a_manager();
+
+    (void)state;
+    set_release(manager, SW_RELEASE_PREVIOUS);
+    (void)a_database();
+    post("/services/create", manager, NEW_SERVICE, 400, "a deploy " MIXED);
+    post("/services/preview", manager, NEW_SERVICE, 400, "a deploy " MIXED);
+    for (size_t i = 0; i < SW_ARRAY_LEN(changes); i++)
+        change_database("/services/db", changes[i], 400, "changing a service " MIXED);
+    set_release(manager, SW_RELEASE);
+    post("/services/create", manager, NEW_SERVICE, 201, "");
+    change_database("/services/db", changes[2], 200, "");
+}
+
+static void scaling_and_restarts_store_no_new_default_in_a_mixed_cluster(void **state)
+{
+    const uint64_t db = a_database();
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__ServiceSpec *expected = pb_clone(view_service(f.m.view, db)->s->spec);
+    struct answer a;
+    char target[96];
+
+    (void)state;
+    set_release(a_manager(), SW_RELEASE_PREVIOUS);
+    change_database("/services/db", "{\"TaskTemplate\":{\"ForceUpdate\":1}}", 200, "");
+    expected->task->force_update = 1;
+    assert_true(pb_equal(view_service(f.m.view, db)->s->spec, expected));
+    change_database("/services/db?insertDefaults=true",
+                    "{\"Mode\":{\"Replicated\":{\"Replicas\":0}}}", 200, "");
+    expected->replicated->replicas = 0;
+    assert_true(pb_equal(view_service(f.m.view, db)->s->spec, expected));
+
+    (void)snprintf(target, sizeof(target), "/services/db/update?rollback=previous&version=%llu",
+                   (unsigned long long)version_of(db));
+    answer_ask(&a, t.router, "POST", target, "{}");
+    decide();
+    answer_is(&a, 200, "");
+    expected->replicated->replicas = 1;
+    assert_true(pb_equal(view_service(f.m.view, db)->s->spec, expected));
+}
+
+/* The follower has no connection to the leader here, so it must not try to forward the requests. */
+static void follower_loads_its_view_and_refuses_before_it_forwards(void **state)
+{
+    static const char *const targets[] = { "/services/create", "/services/preview",
+                                           "/services/db/update?version=1" };
+    struct answer a[SW_ARRAY_LEN(targets)];
+
+    (void)state;
+    t.follower = t.loading = true;
+    for (size_t i = 0; i < SW_ARRAY_LEN(targets); i++) {
+        answer_ask(&a[i], t.router, "POST", targets[i], NEW_SERVICE);
+        assert_non_null(a[i].req);
+    }
+    set_release(a_manager(), SW_RELEASE_PREVIOUS);
+    (void)a_database();
+    t.loading = false;
+    for (size_t i = 0; i < SW_ARRAY_LEN(targets); i++) {
+        for (int n = 0; n < 100 && a[i].req != NULL; n++)
+            (void)uv_run(&t.loop, UV_RUN_ONCE);
+        answer_is(&a[i], 400, MIXED);
+    }
+}
+
+static void follower_without_a_leader_does_not_judge_by_its_incomplete_view(void **state)
+{
+    struct answer a;
+
+    (void)state;
+    t.follower = t.leaderless = t.loading = true;
+    set_release(a_manager(), SW_RELEASE_PREVIOUS);
+    answer_ask(&a, t.router, "POST", "/services/create", NEW_SERVICE);
+    assert_non_null(a.req);
+    api_stop(t.api);
+    answer_is(&a, 503, "does not have a leader");
+}
+
+static void swarm_shows_its_release(void **state)
+{
+    struct answer a;
+
+    (void)state;
+    set_release(a_manager(), SW_RELEASE_PREVIOUS);
+    answer_ask(&a, t.router, "GET", "/swarm", NULL);
+    answer_is(&a, 200, "\"Release\":15");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -608,6 +762,11 @@ int main(void)
         T(changing_a_stored_unsupported_field_is_reported),
         T(unusable_values_are_refused),
         T(unsupported_fields_are_dropped_with_a_warning),
+        T(services_are_created_and_changed_only_when_every_node_is_upgraded),
+        T(scaling_and_restarts_store_no_new_default_in_a_mixed_cluster),
+        T(follower_loads_its_view_and_refuses_before_it_forwards),
+        T(follower_without_a_leader_does_not_judge_by_its_incomplete_view),
+        T(swarm_shows_its_release),
         T(many_mounts_get_a_warning),
         T(large_specification_gets_a_warning),
         T(repeated_update_changes_previous_spec_but_not_the_rollback_target),

@@ -12,7 +12,6 @@
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/rules/label.h"
-#include "common/rules/node/release.h"
 #include "manager/api/api.h"
 #include "manager/backup/scheduled/policy/status.h"
 #include "manager/status/problems/monitor.h"
@@ -471,7 +470,6 @@ static void reported_mounts_are_listed_with_their_content(void **state)
     model_run(&f.m);
     x = model_begin(&f.m);
     n = edit_node(x, key);
-    n->description->feature_level = SW_RELEASE;
     report_volume(n, "rows-1")->content = MOUNT_CONTENT(EMPTY);
     report_volume(n, "folder")->mounted = true;
     pb_set_string(&report_mount(n, "/folder", "/srv/f", MOUNT_CONTENT(HAS_DATA))->volume, "folder");

@@ -9,7 +9,6 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "common/rules/node/release.h"
 #include "manager/view/rollout.h"
 #include "manager/view/spec_history.h"
 #include "proto/pb.h"

@@ -7,7 +7,6 @@
 
 #include <cmocka.h>
 
-#include "common/rules/node/release.h"
 #include "manager/api/control/host_ip.h"
 #include "manager/view/spec_compare.h"
 #include "proto/pb.h"
@@ -121,7 +120,6 @@ static void set_firewall(uint64_t node, const char *name)
     struct txn *x = model_begin(&f.m);
     Swarm__V1__NodeDescription *d = txn_edit_node(x, view_node(f.m.view, node))->description;
 
-    d->feature_level = SW_RELEASE;
     pb_free(sw_steal(d->firewall));
     if (name != NULL) {
         d->firewall = pb_new(&swarm__v1__node_firewall__descriptor);

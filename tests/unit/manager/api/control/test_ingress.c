@@ -9,7 +9,6 @@
 
 #include <cmocka.h>
 
-#include "common/rules/node/release.h"
 #include "manager/trust/ca/subnet_check.h"
 #include "proto/pb.h"
 #include "tests/unit/manager/api/control/fake.h"
@@ -98,7 +97,6 @@ static int join_from(uint32_t subnet, uint32_t len, struct sw_err *err)
     s.subnet = subnet;
     s.subnet_len = len;
     s.link = (char *)(uintptr_t) "eth0";
-    d.feature_level = SW_RELEASE;
     d.n_site_subnets = 1;
     d.site_subnets = &list;
     return subnet_check(f.m.view, &d, err);
@@ -122,7 +120,6 @@ static void node_whose_subnet_collides_with_a_network_is_refused(void **state)
 
 static void added_subnet_counts_for_new_networks_and_nodes(void **state)
 {
-    Swarm__V1__NodeDescription earlier = SWARM__V1__NODE_DESCRIPTION__INIT;
     Swarm__V1__NetworkSpec *spec = ingress_spec("inside", "10.200.7.0/24");
     struct outcome o = { 0 };
     struct sw_err err = { 0 };
@@ -132,7 +129,6 @@ static void added_subnet_counts_for_new_networks_and_nodes(void **state)
     (void)model_network(&f.m, "shop", NULL);
     is_refused(control_network_enlarge(&f.c, "shop", "", on_done, &o, &err), &err, SW_E_INVALID,
                "network shop is not the ingress network; no other network can be enlarged");
-    assert_int_equal(subnet_check(f.m.view, &earlier, &err), 0);
     assert_int_equal(control_network_enlarge(&f.c, "ingress", "10.200.0.0/16", on_done, &o, &err),
                      0);
     decide();
@@ -142,7 +138,6 @@ static void added_subnet_counts_for_new_networks_and_nodes(void **state)
                "rpc error: code = InvalidArgument desc = subnet 10.200.7.0/24 overlaps with "
                "network ingress");
     assert_int_equal(join_from(0x0ac80700, 24, &err), SW_E_CONFLICT);
-    assert_int_equal(subnet_check(f.m.view, &earlier, &err), SW_E_PRECONDITION);
 }
 
 #define T(fn) cmocka_unit_test_setup_teardown(fn, fake_setup, fake_teardown)

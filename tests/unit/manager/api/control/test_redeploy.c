@@ -9,7 +9,6 @@
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
-#include "common/rules/node/release.h"
 #include "manager/view/rollout.h"
 #include "manager/view/update/attempt.h"
 #include "proto/pb.h"
@@ -114,11 +113,7 @@ static void create(Swarm__V1__Service *s, Swarm__V1__UpdateConfig__FailureAction
 
 static void add_node(const char *name)
 {
-    uint64_t key = model_node(&f.m, name, 1000000000, 1);
-    struct txn *x = model_begin(&f.m);
-
-    txn_edit_node(x, view_node(f.m.view, key))->description->feature_level = SW_RELEASE;
-    model_commit(&f.m, x);
+    (void)model_node(&f.m, name, 1000000000, 1);
 }
 
 static uint64_t node(const char *name)

@@ -61,6 +61,28 @@ static void restore(size_t n_machines, uint64_t saved_on)
     finish();
 }
 
+static void plan_is_refused_while_a_machine_runs_the_previous_release(void **state)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Restore *manifest = pb_new(&swarm__v1__restore__descriptor);
+    struct txn *x = model_begin(&m);
+    Swarm__V1__Cluster *c;
+    uint64_t machine;
+
+    (void)state;
+    restore_convert(m.view, "backup", m.now_ns, x);
+    model_commit(&m, x);
+    model_new_leader(&m);
+    machine = join("new0");
+    x = model_begin(&m);
+    c = txn_edit(x, view_after(m.view, VIEW_CLUSTER, 0));
+    c->feature_level = describe(x, machine)->feature_level = SW_RELEASE_PREVIOUS;
+    model_commit(&m, x);
+    assert_int_equal(restore_plan(m.view, manifest, x = model_begin(&m), &err), SW_E_PRECONDITION);
+    txn_free(x);
+    assert_non_null(
+        strstr(err.msg, "a restore needs swarm 2.0 on every node, and it is missing on new0"));
+}
+
 /* Return: the number of nodes that meet both constraints. */
 static unsigned count_nodes(const char *first, const char *second)
 {
@@ -262,6 +284,7 @@ static void restore_that_a_backup_had_is_not_continued(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        T(plan_is_refused_while_a_machine_runs_the_previous_release),
         T(machine_meets_the_constraints_of_each_node_but_no_mixture),
         T(constraints_survive_a_second_restore),
         T(slots_keep_their_numbers),

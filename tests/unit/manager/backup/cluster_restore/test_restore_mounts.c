@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
  * Bind mounts, anonymous volumes and the copies of replicas in the restore of a cluster. */
-#include "common/rules/node/release.h"
 #include "common/rules/service/backup_mount.h"
 #include "manager/backup/cluster_restore/restore.h"
 #include "manager/migrate/migrate.h"
@@ -361,7 +360,6 @@ static void anonymous_volume_with_unknown_content_holds_its_task(void **state)
     const uint64_t db = start_with_anonymous("db", "/data", NULL);
 
     (void)state;
-    set_level(n[2], SW_RELEASE);
     report_mount(n[2], "", SWARM__V1__MOUNT_CONTENT__MOUNT_UNKNOWN);
     restore(1);
     assert_waits(db, 1, "did not report whether it had data");
@@ -372,7 +370,6 @@ static void anonymous_volume_that_was_empty_holds_nothing(void **state)
     const uint64_t db = start_with_anonymous("db", "/data", NULL);
 
     (void)state;
-    set_level(n[2], SW_RELEASE);
     report_mount(n[2], "", SWARM__V1__MOUNT_CONTENT__MOUNT_EMPTY);
     restore(1);
     assert_int_equal(count_running(db), 1);

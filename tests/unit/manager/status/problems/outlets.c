@@ -13,7 +13,6 @@
 #include "cli/status/status.h"
 #include "common/base/alloc.h"
 #include "common/json/member.h"
-#include "common/rules/node/release.h"
 #include "manager/api/metrics/problems.h"
 #include "manager/status/alerts/policy/findings.h"
 #include "manager/status/alerts/policy/format.h"
@@ -109,13 +108,8 @@ int outlets_setup(void **state)
     (void)state;
     world = (struct world){ .nodes_obey = true };
     model_init(&world.m, 1);
-    for (size_t i = 0; i < 2; i++) {
+    for (size_t i = 0; i < 2; i++)
         world.nodes[i] = model_node(&world.m, i == 0 ? "n0" : "n1", 4000000000, 1LL << 33);
-        edit_node(world.nodes[i])->description->feature_level = SW_RELEASE;
-        commit();
-    }
-    edit_cluster()->feature_level = SW_RELEASE;
-    commit();
     stored = pb_new(&swarm__v1__alerts__descriptor);
     pb_set_bytes(&hook->id, (const uint8_t[SW_ID_BYTES]){ 1 }, SW_ID_BYTES);
     pb_add(&stored->n_webhooks, &stored->webhooks, hook);

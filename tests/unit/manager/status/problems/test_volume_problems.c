@@ -7,7 +7,6 @@
 
 #include <cmocka.h>
 
-#include "common/rules/node/release.h"
 #include "manager/status/problems/diverged.h"
 #include "manager/status/problems/failed_drain.h"
 #include "manager/status/problems/problems.h"
@@ -33,19 +32,10 @@ static void on_change(void *arg, struct model *model, const struct view_change *
 
 static int setup(void **state)
 {
-    Swarm__V1__Cluster *c;
-    struct txn *x;
-
     (void)state;
     model_init(&m, 6);
     n[0] = model_node(&m, "n0", 4000000000, 1ll << 33);
     n[1] = model_node(&m, "n1", 4000000000, 1ll << 33);
-    x = model_begin(&m);
-    for (size_t i = 0; i < 2; i++)
-        txn_edit_node(x, view_node(m.view, n[i]))->description->feature_level = SW_RELEASE;
-    c = txn_edit(x, view_object(m.view, view_cluster(m.view)->meta->key));
-    c->feature_level = SW_RELEASE;
-    model_commit(&m, x);
     failures = (struct failures){ 0 };
     problems = problems_new(m.view, &failures);
     m.watch = on_change;

@@ -2,7 +2,6 @@
 #include <stdio.h>
 
 #include "common/rules/label.h"
-#include "common/rules/node/release.h"
 #include "manager/storage/check/check.h"
 #include "manager/volume/node_mounts.h"
 #include "manager/volume/rename.h"
@@ -115,7 +114,6 @@ static void report_mount(uint64_t service, const char *host_path, Swarm__V1__Nod
     while (d->n_mounts > 0)
         pb_free(d->mounts[--d->n_mounts]);
     pb_add(&d->n_mounts, &d->mounts, mount);
-    d->feature_level = SW_RELEASE;
     model_commit(&m, x);
 }
 

@@ -8,7 +8,6 @@
 #include <cmocka.h>
 
 #include "common/base/alloc.h"
-#include "common/rules/node/release.h"
 #include "manager/volume/local_volume.h"
 #include "proto/pb.h"
 
@@ -31,7 +30,6 @@ static bool interfere(void *arg, struct model *m)
 void world_init(struct world *w, uint64_t seed)
 {
     static const char *const names[NODES] = { "n0", "n1", "n2" };
-    struct txn *x;
 
     *w = (struct world){ 0 };
     model_init(&w->m, seed);
@@ -43,13 +41,6 @@ void world_init(struct world *w, uint64_t seed)
     w->m.arg = w;
     for (unsigned i = 0; i < NODES; i++)
         w->nodes[i].key = model_node(&w->m, names[i], 4000000000, 1ll << 33);
-    x = model_begin(&w->m);
-    for (unsigned i = 0; i < NODES; i++)
-        txn_edit_node(x, view_node(w->m.view, w->nodes[i].key))->description->feature_level =
-            SW_RELEASE;
-    ((Swarm__V1__Cluster *)txn_edit(x, view_object(w->m.view, view_cluster(w->m.view)->meta->key)))
-        ->feature_level = SW_RELEASE;
-    model_commit(&w->m, x);
 }
 
 void world_fini(struct world *w)

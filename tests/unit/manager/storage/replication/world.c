@@ -5,7 +5,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "common/rules/node/release.h"
 #include "manager/volume/replicated/tasks.h"
 #include "proto/pb.h"
 
@@ -45,14 +44,9 @@ static void mark(void *arg, uint64_t key)
 static void join(struct world *w, int n)
 {
     char name[] = { 'n', (char)('0' + n), '\0' };
-    struct txn *x;
 
     w->nodes[n].key = model_node(&w->m, name, 4000000000, 1 << 30);
     w->marked[n] = true;
-    x = model_begin(&w->m);
-    txn_edit_node(x, view_node(w->m.view, w->nodes[n].key))->description->feature_level =
-        SW_RELEASE;
-    model_commit(&w->m, x);
 }
 
 static void *edit_first(struct world *w, struct txn *x, enum view_kind kind)
@@ -67,7 +61,6 @@ void world_init(struct world *w, uint64_t seed)
     memset(w, 0, sizeof(*w));
     model_init(&w->m, seed);
     x = model_begin(&w->m);
-    ((Swarm__V1__Cluster *)edit_first(w, x, VIEW_CLUSTER))->feature_level = SW_RELEASE;
     ((Swarm__V1__Network *)edit_first(w, x, VIEW_NETWORK))->spec->encrypted = true;
     model_commit(&w->m, x);
     for (int n = 0; n < DRBD_NODES; n++) {
