@@ -3,7 +3,7 @@
  *
  * A session has at most one unanswered request. A report is accepted only as the answer to it, and
  * only with as many entries. That bounds the work of a node in one turn of its loop, and what a
- * faulty node can make the leader do. A node of an earlier version never answers. */
+ * faulty node can make the leader do. */
 #ifndef SWARM_MANAGER_DISPATCHER_TASK_USAGE_H
 #define SWARM_MANAGER_DISPATCHER_TASK_USAGE_H
 

@@ -196,7 +196,9 @@ void member_facts(const struct member *m, struct member_facts *out)
 {
     *out = (struct member_facts){ .state = m->state,
                                   .belongs = member_active_belongs(m),
-                                  .stranded = member_active_is_stranded(m),
+                                  /* A leader of an unsupported release has answered. */
+                                  .stranded = member_active_is_stranded(m) &&
+                                              m->trouble.code != SW_E_UNSUPPORTED,
                                   .trouble = m->trouble.msg };
     if (!out->belongs)
         return;
