@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/container/volume_servers.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -9,6 +8,7 @@
 #include <uv.h>
 
 #include "common/base/alloc.h"
+#include "common/base/ip.h"
 #include "common/base/macro.h"
 #include "common/io/timer.h"
 #include "common/rules/plugin_name.h"
@@ -31,13 +31,6 @@ static const char *address_of(const char *o)
     return NULL;
 }
 
-static bool is_address(const char *s)
-{
-    uint8_t ignored[16];
-
-    return inet_pton(AF_INET, s, ignored) == 1 || inet_pton(AF_INET6, s, ignored) == 1;
-}
-
 bool volume_servers_name(const Swarm__V1__Mount *m, char name[VOLUME_SERVERS_NAME_MAX])
 {
     const char *type = data_mount_option(m, "type");
@@ -57,7 +50,7 @@ bool volume_servers_name(const Swarm__V1__Mount *m, char name[VOLUME_SERVERS_NAM
         return false;
     memcpy(name, at, n);
     name[n] = '\0';
-    return !is_address(name);
+    return !sw_ip_parse(name, &(struct sw_ip){ 0 });
 }
 
 char *volume_servers_options(const Swarm__V1__Mount *m, const char *address)

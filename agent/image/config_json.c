@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/image/config_json.h"
 
-#include <ctype.h>
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
 #include "common/base/alloc.h"
+#include "common/base/id.h"
 #include "common/base/parse.h"
 #include "common/base/text.h"
 
@@ -33,18 +33,10 @@ static const char *const history_keys[] = { "author",     "comment",     "create
 /* The UTF-16 code unit of the escape at @s, or -1 if there is none. */
 static long escaped_unit(const char *s)
 {
-    char hex[5] = "";
-    const char *at = hex;
-    int64_t unit;
+    uint8_t unit[2];
 
-    if (s[0] != '\\' || s[1] != 'u')
-        return -1;
-    for (size_t i = 0; i < 4; i++) {
-        if (!isxdigit((unsigned char)s[2 + i]))
-            return -1;
-        hex[i] = s[2 + i];
-    }
-    return sw_int_scan(&at, 16, &unit) == 0 ? unit : -1;
+    return s[0] == '\\' && s[1] == 'u' && sw_hex_parse(s + 2, unit, 2) ? unit[0] << 8 | unit[1]
+                                                                       : -1;
 }
 
 static bool is_surrogate_pair(const char *s)

@@ -6,17 +6,10 @@
 #include <stdio.h>
 #include <string.h>
 
-static bool is_hex(const char *s, size_t n)
-{
-    for (size_t i = 0; i < n; i++)
-        if (!((s[i] >= '0' && s[i] <= '9') || (s[i] >= 'a' && s[i] <= 'f')))
-            return false;
-    return true;
-}
-
 bool image_digest_is_valid(const char *s)
 {
-    return strlen(s) == IMAGE_DIGEST_LEN && strncmp(s, "sha256:", 7) == 0 && is_hex(s + 7, 64);
+    return strlen(s) == IMAGE_DIGEST_LEN && strncmp(s, "sha256:", 7) == 0 &&
+           strspn(s + 7, "0123456789abcdef") == 64;
 }
 
 const char *image_id_prefix(const char *s)
@@ -26,7 +19,7 @@ const char *image_id_prefix(const char *s)
     if (strncmp(s, "sha256:", 7) == 0)
         s += 7;
     n = strlen(s);
-    return n > 0 && n <= 64 && is_hex(s, n) ? s : NULL;
+    return n > 0 && n <= 64 && strspn(s, "0123456789abcdef") >= n ? s : NULL;
 }
 
 /* host ( . host )* [ :port ], or [v6][:port] */

@@ -14,6 +14,7 @@
 
 #include "agent/sandbox/container_priv.h"
 #include "agent/sandbox/fdio.h"
+#include "agent/sandbox/spec_parts.h"
 #include "common/base/alloc.h"
 #include "common/io/unixsock.h"
 
@@ -267,19 +268,6 @@ static int open_pipes(struct container_exec *x, bool in, int theirs[3], size_t *
 
 /* ---- life ---- */
 
-static char **texts(const char *const *list, size_t *n)
-{
-    *n = 0;
-    while (list != NULL && list[*n] != NULL)
-        (*n)++;
-    return (char **)(uintptr_t)list;
-}
-
-static char *text(const char *s)
-{
-    return (char *)(uintptr_t)(s != NULL ? s : "");
-}
-
 static int send_request(struct container_exec *x, const struct container_exec_options *o,
                         const int *fds, size_t n, struct sw_err *err)
 {
@@ -287,10 +275,10 @@ static int send_request(struct container_exec *x, const struct container_exec_op
     Swarm__V1__ShimExec m = SWARM__V1__SHIM_EXEC__INIT;
 
     m.id = x->id;
-    m.argv = texts(o->argv, &m.n_argv);
-    m.env = texts(o->env, &m.n_env);
-    m.cwd = text(o->cwd);
-    m.user = text(o->user);
+    m.argv = spec_texts(o->argv, &m.n_argv);
+    m.env = spec_texts(o->env, &m.n_env);
+    m.cwd = spec_text(o->cwd);
+    m.user = spec_text(o->user);
     m.tty = o->tty && !o->discard;
     m.discard = o->discard;
     m.privileged = o->privileged;

@@ -72,6 +72,11 @@ bool js_bool(const json_t *root, const char *path)
     return json_is_true(js_get(root, path));
 }
 
+bool js_is(const json_t *root, const char *path, const char *s)
+{
+    return strcmp(js_str(root, path), s) == 0;
+}
+
 size_t js_len(const json_t *root, const char *path)
 {
     const json_t *v = js_get(root, path);

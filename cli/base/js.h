@@ -19,7 +19,8 @@ const char *js_str(const json_t *root, const char *path); /* borrowed, "" when a
 int64_t js_int(const json_t *root, const char *path);
 double js_num(const json_t *root, const char *path);
 bool js_bool(const json_t *root, const char *path);
-size_t js_len(const json_t *root, const char *path); /* of an array or object */
+bool js_is(const json_t *root, const char *path, const char *s); /* js_str() equals @s */
+size_t js_len(const json_t *root, const char *path);             /* of an array or object */
 
 /** js_set() - put @value (owned) at @path, making the objects on the way. */
 void js_set(json_t *root, const char *path, json_t *value);

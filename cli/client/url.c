@@ -5,33 +5,22 @@
 #include <string.h>
 
 #include "cli/render/gojson.h"
-#include "common/base/parse.h"
-
-static void escape(struct sw_buf *b, const char *s, const char *keep)
-{
-    for (; *s != '\0'; s++) {
-        unsigned char c = (unsigned char)*s;
-
-        if (isalnum(c) || strchr("-_.~", c) != NULL || strchr(keep, c) != NULL)
-            sw_buf_putc(b, (char)c);
-        else
-            sw_buf_printf(b, "%%%02X", c);
-    }
-}
+#include "common/base/id.h"
+#include "common/base/text.h"
 
 void url_path(struct sw_buf *b, const char *before, const char *name, const char *after)
 {
     sw_buf_puts(b, before);
-    escape(b, name, "/:@");
+    sw_text_percent_encode(b, name, strlen(name), "-_.~/:@");
     sw_buf_puts(b, after);
 }
 
 void url_query(struct sw_buf *b, const char *key, const char *value)
 {
     sw_buf_putc(b, strchr(sw_buf_str(b), '?') != NULL ? '&' : '?');
-    escape(b, key, "");
+    sw_text_percent_encode(b, key, strlen(key), "-_.~");
     sw_buf_putc(b, '=');
-    escape(b, value, "");
+    sw_text_percent_encode(b, value, strlen(value), "-_.~");
 }
 
 void url_unescape(char *s)
@@ -39,14 +28,9 @@ void url_unescape(char *s)
     char *out = s;
 
     for (; *s != '\0'; s++) {
-        char hex[3] = { s[0] == '%' ? s[1] : '\0', '\0', '\0' };
+        uint8_t byte;
 
-        if (isxdigit((unsigned char)hex[0]) && isxdigit((unsigned char)s[2])) {
-            const char *at = hex;
-            uint64_t byte = 0;
-
-            hex[1] = s[2];
-            (void)sw_uint_scan(&at, 16, &byte);
+        if (*s == '%' && sw_hex_parse(s + 1, &byte, 1)) {
             *out++ = (char)byte;
             s += 2;
         } else {

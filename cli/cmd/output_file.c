@@ -19,23 +19,17 @@
 #include "common/base/fd.h"
 #include "common/base/macro.h"
 #include "common/base/parse.h"
+#include "common/base/path.h"
 #include "common/base/time.h"
 
 #define SYMLINKS_MAX 40 /* path_resolution(7) */
 
 /* ---- paths ---- */
 
-static const char *last_component(const char *path)
-{
-    const char *slash = strrchr(path, '/');
-
-    return slash != NULL ? slash + 1 : path;
-}
-
 /* Return: the path of @name in the directory of @path; release with sw_free(). */
 static char *sibling(const char *path, const char *name)
 {
-    return sw_asprintf("%.*s%s", (int)(last_component(path) - path), path, name);
+    return sw_asprintf("%.*s%s", (int)(sw_path_base(path) - path), path, name);
 }
 
 static int open_parent(const char *path, int flags, mode_t mode)
@@ -57,7 +51,7 @@ static int descriptor_of(const char *path, unsigned depth)
 
     if (realpath(parent, dir) != NULL &&
         (strcmp(dir, "/dev/fd") == 0 || text_prefix(dir, "/proc/")))
-        return sw_uint_parse(last_component(path), INT_MAX, &n) == 0 ? (int)n : -1;
+        return sw_uint_parse(sw_path_base(path), INT_MAX, &n) == 0 ? (int)n : -1;
     if (depth == SYMLINKS_MAX || readlink(path, target, sizeof(target) - 1) < 0)
         return -1;
     next = *target == '/' ? sw_strdup(target) : sibling(path, target);

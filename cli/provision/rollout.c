@@ -5,11 +5,6 @@
 
 #include "cli/base/order.h"
 
-static bool is(const json_t *object, const char *path, const char *value)
-{
-    return strcmp(js_str(object, path), value) == 0;
-}
-
 static const char *hostname(const json_t *node)
 {
     return js_str(node, "Description.Hostname");
@@ -22,13 +17,13 @@ static bool is_manager(const json_t *node)
 
 static bool is_reachable(const json_t *node)
 {
-    return is(node, "ManagerStatus.Reachability", "reachable");
+    return js_is(node, "ManagerStatus.Reachability", "reachable");
 }
 
 const json_t *rollout_find(const json_t *nodes, const char *id)
 {
     for (size_t i = 0; i < json_array_size(nodes); i++)
-        if (is(json_array_get(nodes, i), "ID", id))
+        if (js_is(json_array_get(nodes, i), "ID", id))
             return json_array_get(nodes, i);
     return NULL;
 }
@@ -38,7 +33,7 @@ int rollout_check_node(const json_t *node, const char *version, struct sw_err *e
     const char *running = js_str(node, "Description.Engine.EngineVersion");
     const json_t *problems = js_get(node, "Status.Problems");
 
-    if (!is(node, "Status.State", "ready"))
+    if (!js_is(node, "Status.State", "ready"))
         return sw_err_set(err, SW_E_UNAVAILABLE, "its state is \"%s\"",
                           js_str(node, "Status.State"));
     if (version != NULL && strcmp(running, version) != 0)
@@ -49,7 +44,7 @@ int rollout_check_node(const json_t *node, const char *version, struct sw_err *e
         if (js_len(problem, "Prevents") > 0)
             return sw_err_set(err, SW_E_UNAVAILABLE, "%s", js_str(problem, "Message"));
     }
-    if (is(node, "Spec.Role", "manager") && !is_reachable(node))
+    if (js_is(node, "Spec.Role", "manager") && !is_reachable(node))
         return sw_err_set(
             err, SW_E_UNAVAILABLE,
             "the leader does not reach its manager yet; if this lasts, check that the "
@@ -67,11 +62,11 @@ int rollout_check_paths(const json_t *report, const json_t *nodes, bool all, siz
     for (size_t i = 0; i < json_array_size(paths); i++) {
         const json_t *path = json_array_get(paths, i);
 
-        if (!is(rollout_find(nodes, js_str(path, "NodeID")), "Status.State", "ready"))
+        if (!js_is(rollout_find(nodes, js_str(path, "NodeID")), "Status.State", "ready"))
             continue;
-        if (is(path, "Path", "direct") || is(path, "Path", "relayed"))
+        if (js_is(path, "Path", "direct") || js_is(path, "Path", "relayed"))
             working++;
-        else if (!is(path, "Path", "not probed") && failed == NULL)
+        else if (!js_is(path, "Path", "not probed") && failed == NULL)
             failed = path;
     }
     if (failed != NULL && (all || working == 0))

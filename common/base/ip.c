@@ -31,6 +31,15 @@ struct sw_ip_text sw_ip_text(struct sw_ip ip)
     return t;
 }
 
+struct sw_ip_text sw_mac_text(const uint8_t mac[6])
+{
+    struct sw_ip_text t;
+
+    (void)snprintf(t.s, sizeof(t.s), "%02x:%02x:%02x:%02x:%02x:%02x", mac[0], mac[1], mac[2],
+                   mac[3], mac[4], mac[5]);
+    return t;
+}
+
 bool sw_ip_equal(struct sw_ip a, struct sw_ip b)
 {
     return a.len == b.len && memcmp(a.b, b.b, a.len) == 0;

@@ -28,7 +28,8 @@ struct sw_ip_text {
 /** sw_ip_parse() - parse an address; @s may be NULL. Return: false if @s is not an address, and
  * @out is then empty. */
 bool sw_ip_parse(const char *s, struct sw_ip *out);
-struct sw_ip_text sw_ip_text(struct sw_ip ip); /* "" for an empty address */
+struct sw_ip_text sw_ip_text(struct sw_ip ip);       /* "" for an empty address */
+struct sw_ip_text sw_mac_text(const uint8_t mac[6]); /* in lower case, with colons */
 bool sw_ip_equal(struct sw_ip a, struct sw_ip b);
 bool sw_ip_is_link_local(struct sw_ip ip); /* in 169.254.0.0/16 or fe80::/10 */
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "common/base/text.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <string.h>
 
@@ -58,6 +59,26 @@ void sw_text_repair(char *s)
             ; /* skip the continuation bytes */
     }
     *to = '\0';
+}
+
+bool sw_text_starts(const char *s, const char *part)
+{
+    return strncmp(s, part, strlen(part)) == 0;
+}
+
+bool sw_text_ends(const char *s, const char *part)
+{
+    return strlen(s) >= strlen(part) && strcmp(s + strlen(s) - strlen(part), part) == 0;
+}
+
+void sw_text_percent_encode(struct sw_buf *out, const char *s, size_t n, const char *keep)
+{
+    for (; n > 0; n--, s++) {
+        if (isalnum((unsigned char)*s) || (*s != '\0' && strchr(keep, *s) != NULL))
+            sw_buf_putc(out, *s == ' ' ? '+' : *s);
+        else
+            sw_buf_printf(out, "%%%02X", (unsigned char)*s);
+    }
 }
 
 char *sw_text_trim(char *s)

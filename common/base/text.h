@@ -35,6 +35,14 @@ bool sw_text_is_utf8(const char *s);
  * accept only valid UTF-8, so use this on text that was truncated or comes from outside. */
 void sw_text_repair(char *s);
 
+/** sw_text_starts(), sw_text_ends() - whether @s begins or ends with @part. */
+bool sw_text_starts(const char *s, const char *part);
+bool sw_text_ends(const char *s, const char *part);
+
+/** sw_text_percent_encode() - append the @n bytes at @s, as "%2F" unless they are letters, digits or
+ * in @keep (RFC 3986, section 2.1). If @keep has a space, that becomes "+", as in forms. */
+void sw_text_percent_encode(struct sw_buf *out, const char *s, size_t n, const char *keep);
+
 /** sw_text_trim() - strip spaces and tabs from both ends, in place. Return: the start of the text. */
 char *sw_text_trim(char *s);
 /** sw_text_hides() - true if @s contains an invisible space. */

@@ -15,6 +15,16 @@
 int64_t sw_now_ns(void);  /* CLOCK_REALTIME, nanoseconds since 1970 */
 int64_t sw_mono_ns(void); /* CLOCK_MONOTONIC, nanoseconds */
 
+static inline int64_t sw_now_ms(void)
+{
+    return sw_now_ns() / SW_NS_PER_MS;
+}
+
+static inline int64_t sw_mono_ms(void)
+{
+    return sw_mono_ns() / SW_NS_PER_MS;
+}
+
 #define SW_RFC3339_MAX 40
 /** sw_rfc3339() - "2026-11-24T17:04:44.123456789Z", trailing zeros of the fraction dropped.
  * @ns == 0 is "never": "0001-01-01T00:00:00Z", as the Engine API has it. */

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "common/base/path.h"
 #include "common/base/roff.h"
 #include "common/conf/source.h"
 
@@ -30,13 +31,6 @@ static const char *config_path(const struct sw_conf *conf)
     const struct sw_opt *row = sw_conf_find(conf, "config");
 
     return row != NULL ? row->def : NULL;
-}
-
-static const char *base_name(const char *path)
-{
-    const char *slash = strrchr(path, '/');
-
-    return slash != NULL ? slash + 1 : path;
 }
 
 static void put_see_also(struct sw_buf *out)
@@ -82,7 +76,7 @@ void sw_conf_man_file(const struct sw_conf *conf, const char *version, struct sw
     if (path == NULL)
         return;
     sw_buf_printf(&brief, "options of %s", conf->program);
-    sw_roff_head(out, base_name(path), "5", sw_buf_str(&brief), version);
+    sw_roff_head(out, sw_path_base(path), "5", sw_buf_str(&brief), version);
     sw_buf_printf(out,
                   ".SH SYNOPSIS\n.I %s\n.SH DESCRIPTION\nLines of the form\n.PP\n.RS\n"
                   "name = value\n.RE\n.PP\nA value may be quoted. A # at the start of a line or "

@@ -8,13 +8,9 @@
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/base/text.h"
 
 #define UNNAMED "__unnamed__" /* the name that BuildKit uses */
-
-static bool begins(const char *s, const char *with)
-{
-    return strncmp(s, with, strlen(with)) == 0;
-}
 
 enum address_kind address_kind(const char *word)
 {
@@ -22,10 +18,10 @@ enum address_kind address_kind(const char *word)
     size_t n = strcspn(word, "?#");
 
     for (size_t i = 0; i < SW_ARRAY_LEN(ours); i++) {
-        if (begins(word, ours[i]))
+        if (sw_text_starts(word, ours[i]))
             return ADDRESS_REPOSITORY;
     }
-    if (!begins(word, "http://") && !begins(word, "https://"))
+    if (!sw_text_starts(word, "http://") && !sw_text_starts(word, "https://"))
         return ADDRESS_NONE;
     return n > 4 && strncmp(word + n - 4, ".git", 4) == 0 ? ADDRESS_REPOSITORY : ADDRESS_FILE;
 }

@@ -8,6 +8,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/parse.h"
+#include "common/base/path.h"
 #include "common/base/time.h"
 #include "common/dockerfile/env_index.h"
 #include "common/dockerfile/port.h"
@@ -132,28 +133,10 @@ static int set_workdir(json_t *config, const struct instruction *in)
 {
     const char *old = json_string_value(json_object_get(config, "WorkingDir"));
     const char *dir = in->args.v[0];
-    SW_CLEANUP(sw_free_ptr)
-    char *path = *dir == '/' ? sw_strdup(dir) : sw_asprintf("%s/%s", old != NULL ? old : "", dir);
-    SW_CLEANUP(sw_buf_fini) struct sw_buf clean = SW_BUF_INIT;
-    char *rest = path;
+    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("/%s/%s", old != NULL ? old : "", dir);
+    SW_CLEANUP(sw_free_ptr) char *clean = sw_path_clean(path);
 
-    if (*dir == '/')
-        return put(config, "WorkingDir", json_string(dir));
-    for (char *part = strsep(&rest, "/"); part != NULL; part = strsep(&rest, "/")) {
-        if (*part == '\0' || strcmp(part, ".") == 0)
-            continue;
-        if (strcmp(part, "..") != 0) {
-            sw_buf_printf(&clean, "/%s", part);
-            continue;
-        }
-        while (clean.len > 0 && clean.data[--clean.len] != '/')
-            ;
-        if (clean.data != NULL)
-            clean.data[clean.len] = '\0';
-    }
-    if (sw_buf_failed(&clean))
-        sw_out_of_memory();
-    return put(config, "WorkingDir", json_string(clean.len > 0 ? sw_buf_str(&clean) : "/"));
+    return put(config, "WorkingDir", json_string(*dir == '/' ? dir : clean));
 }
 
 static int set_time(json_t *health, const char *key, const struct instruction *in, const char *flag)

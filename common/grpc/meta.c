@@ -9,6 +9,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/base64.h"
+#include "common/base/id.h"
 #include "common/grpc/priv.h"
 
 struct record {
@@ -96,22 +97,14 @@ char *meta_escape(const char *text)
     return out;
 }
 
-static int digit(char c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    c |= 32;
-    return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
-
 char *meta_unescape(const char *text)
 {
     char *out = sw_strdup(text);
     char *to = out;
 
     for (const char *s = out; *s != '\0'; s++) {
-        int high = *s == '%' ? digit(s[1]) : -1;
-        int low = high >= 0 ? digit(s[2]) : -1;
+        int high = *s == '%' ? sw_hex_digit(s[1]) : -1;
+        int low = high >= 0 ? sw_hex_digit(s[2]) : -1;
 
         if (low < 0 || (high == 0 && low == 0)) {
             *to++ = *s;

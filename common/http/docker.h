@@ -74,7 +74,7 @@ bool docker_filters_prefix(const struct docker_filters *f, const char *key, cons
 bool docker_filters_part(const struct docker_filters *f, const char *key, const char *value);
 /**
  * docker_filters_labels() - every "k" or "k=v" under @key must hold; lookup() returns a label's
- * value or NULL.
+ * value or NULL. Without lookup(), @labels is a JSON object.
  */
 bool docker_filters_labels(const struct docker_filters *f, const char *key,
                            const char *(*lookup)(const void *labels, const char *name),

@@ -168,6 +168,11 @@ bool docker_filters_part(const struct docker_filters *f, const char *key, const 
     return n == 0;
 }
 
+static const char *json_label(const void *labels, const char *name)
+{
+    return json_string_value(json_object_get(labels, name));
+}
+
 bool docker_filters_labels(const struct docker_filters *f, const char *key,
                            const char *(*lookup)(const void *labels, const char *name),
                            const void *labels)
@@ -178,7 +183,8 @@ bool docker_filters_labels(const struct docker_filters *f, const char *key,
     for (size_t i = 0; i < n; i++) {
         const char *eq = strchr(v[i], '=');
         char *name = eq == NULL ? NULL : sw_strndup(v[i], (size_t)(eq - v[i]));
-        const char *have = lookup(labels, name == NULL ? v[i] : name);
+        const char *have =
+            (lookup != NULL ? lookup : json_label)(labels, name == NULL ? v[i] : name);
 
         sw_free(name);
         if (have == NULL || (eq != NULL && strcmp(have, eq + 1) != 0))

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "common/base/id.h"
 #include "common/base/macro.h"
 #include "common/base/parse.h"
 
@@ -216,12 +217,8 @@ static int parse_chunk_head(struct http_parser *p, const char *line, struct sw_e
     if (digits == 0 || digits > 15 || (line[digits] != '\0' && line[digits] != ';'))
         return bad(err, "chunk size");
     p->left = 0;
-    for (size_t i = 0; i < digits; i++) {
-        char c = line[i];
-        unsigned v = c <= '9' ? (unsigned)(c - '0') : (unsigned)((c | 32) - 'a' + 10);
-
-        p->left = p->left << 4 | v;
-    }
+    for (size_t i = 0; i < digits; i++)
+        p->left = p->left << 4 | (unsigned)sw_hex_digit(line[i]);
     p->state = p->left == 0 ? PARSE_TRAILER : PARSE_CHUNK_DATA;
     return 0;
 }

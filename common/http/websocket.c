@@ -1,83 +1,30 @@
 /* SPDX-License-Identifier: Apache-2.0
- * Source: RFC 6455 sections 4.2.2 and 5.2; RFC 3174 for SHA-1. The hash has no security role here;
- * it only shows that the server speaks WebSocket. */
+ * Source: RFC 6455 sections 4.2.2 and 5.2. SHA-1 has no security role here; it only
+ * shows that the server speaks WebSocket. */
 #include "common/http/websocket.h"
 
 #include <stdio.h>
 #include <string.h>
+
+#include <nettle/sha1.h>
 
 #include "common/base/base64.h"
 #include "common/base/macro.h"
 
 /* ---- the handshake --------------------------------------------------------------------------- */
 
-static uint32_t rotate(uint32_t x, unsigned n)
-{
-    return x << n | x >> (32 - n);
-}
-
-static void sha1_block(uint32_t h[5], const uint8_t *p)
-{
-    static const uint32_t k[] = { 0x5a827999, 0x6ed9eba1, 0x8f1bbcdc, 0xca62c1d6 };
-    uint32_t a = h[0];
-    uint32_t b = h[1];
-    uint32_t c = h[2];
-    uint32_t d = h[3];
-    uint32_t e = h[4];
-    uint32_t w[80];
-
-    for (size_t i = 0; i < 80; i++) {
-        uint32_t f = i < 20   ? (b & c) | (~b & d)
-                     : i < 40 ? b ^ c ^ d
-                     : i < 60 ? (b & c) | (b & d) | (c & d)
-                              : b ^ c ^ d;
-        uint32_t next;
-
-        if (i < 16)
-            w[i] = (uint32_t)p[4 * i] << 24 | (uint32_t)p[4 * i + 1] << 16 |
-                   (uint32_t)p[4 * i + 2] << 8 | p[4 * i + 3];
-        else
-            w[i] = rotate(w[i - 3] ^ w[i - 8] ^ w[i - 14] ^ w[i - 16], 1);
-        next = rotate(a, 5) + f + e + k[i / 20] + w[i];
-        e = d;
-        d = c;
-        c = rotate(b, 30);
-        b = a;
-        a = next;
-    }
-    h[0] += a;
-    h[1] += b;
-    h[2] += c;
-    h[3] += d;
-    h[4] += e;
-}
-
-/* @len must be at most 119, so that the text and its padding fit in two blocks. */
-static void sha1(const char *text, size_t len, uint8_t out[20])
-{
-    uint32_t h[5] = { 0x67452301, 0xefcdab89, 0x98badcfe, 0x10325476, 0xc3d2e1f0 };
-    uint8_t blocks[128] = { 0 };
-    size_t end = len < 56 ? 64 : 128;
-
-    memcpy(blocks, text, len);
-    blocks[len] = 0x80;
-    blocks[end - 2] = (uint8_t)(len * 8 >> 8);
-    blocks[end - 1] = (uint8_t)(len * 8);
-    for (size_t i = 0; i < end; i += 64)
-        sha1_block(h, blocks + i);
-    for (size_t i = 0; i < 20; i++)
-        out[i] = (uint8_t)(h[i / 4] >> (24 - 8 * (i % 4)));
-}
-
 bool websocket_accept(const char *key, char out[WEBSOCKET_ACCEPT_MAX])
 {
-    uint8_t digest[20];
+    uint8_t digest[SHA1_DIGEST_SIZE];
+    struct sha1_ctx hash;
     char text[64];
 
     if (key == NULL || strlen(key) != 24) /* base64 of 16 bytes */
         return false;
     (void)snprintf(text, sizeof(text), "%s258EAFA5-E914-47DA-95CA-C5AB0DC85B11", key);
-    sha1(text, strlen(text), digest);
+    sha1_init(&hash);
+    sha1_update(&hash, strlen(text), (const uint8_t *)text);
+    sha1_digest(&hash, sizeof(digest), digest);
     sw_base64_format(digest, sizeof(digest), out);
     return true;
 }

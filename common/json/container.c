@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "common/base/path.h"
 #include "common/json/member.h"
 #include "common/json/table.h"
 #include "common/rules/plugin_name.h"
@@ -64,26 +65,6 @@ static int write_driver(const void *msg, json_t *o, const char *name)
     return driver != NULL && json_object_size(driver) == 0 ? 0 : json_object_set(o, name, driver);
 }
 
-/* Go's filepath.IsLocal(): the path is relative, and ".." does not lead above its start. */
-static bool is_local(const char *path)
-{
-    size_t depth = 0;
-
-    if (path[0] == '/')
-        return false;
-    for (const char *p = path; *p != '\0'; p += strcspn(p, "/"), p += strspn(p, "/")) {
-        size_t len = strcspn(p, "/");
-
-        if (len == 2 && memcmp(p, "..", 2) == 0) {
-            if (depth-- == 0)
-                return false;
-        } else if (len != 1 || *p != '.') {
-            depth++;
-        }
-    }
-    return true;
-}
-
 static int read_subpath(void *msg, const json_t *v, struct sw_err *err)
 {
     const char *path = json_string_value(v);
@@ -93,7 +74,7 @@ static int read_subpath(void *msg, const json_t *v, struct sw_err *err)
         return codec_type_error(v, NULL, "string", err);
     if (path[0] == '\0')
         return 0;
-    if (!is_local(path) && !codec_was_taken(NULL, v))
+    if (!sw_path_is_local(path) && !codec_was_taken(NULL, v))
         return sw_err_set(
             err, SW_E_INVALID,
             "invalid mount config: subpath must be a relative path within the volume");

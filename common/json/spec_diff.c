@@ -7,6 +7,7 @@
 #include "common/base/alloc.h"
 #include "common/base/compare.h"
 #include "common/base/macro.h"
+#include "common/base/text.h"
 #include "common/base/time.h"
 #include "common/json/member.h"
 
@@ -60,11 +61,6 @@ struct diff {
 static json_t *unconst(const json_t *v)
 {
     return (json_t *)(uintptr_t)v;
-}
-
-static bool starts_with(const char *text, const char *prefix)
-{
-    return strncmp(text, prefix, strlen(prefix)) == 0;
 }
 
 static bool path_ends_with(const char *path, const char *components)
@@ -272,8 +268,9 @@ bool spec_diff_replaces_tasks(const json_t *changes)
     for (size_t i = 0; i < json_array_size(changes); i++) {
         const char *path = sw_json_text(json_array_get(changes, i), "Path");
 
-        if (starts_with(path, "EndpointSpec.") ||
-            (starts_with(path, "TaskTemplate.") && !starts_with(path, "TaskTemplate.Placement.")))
+        if (sw_text_starts(path, "EndpointSpec.") ||
+            (sw_text_starts(path, "TaskTemplate.") &&
+             !sw_text_starts(path, "TaskTemplate.Placement.")))
             return true;
     }
     return false;
@@ -286,10 +283,10 @@ static const char *short_path(const char *path)
     static const char *const prefixes[] = { "TaskTemplate.ContainerSpec.", "TaskTemplate.",
                                             "Mode.Replicated.", "Mode.ReplicatedJob." };
 
-    if (starts_with(path, "TaskTemplate.ContainerSpec.Labels"))
+    if (sw_text_starts(path, "TaskTemplate.ContainerSpec.Labels"))
         return path + strlen("TaskTemplate."); /* the service has Labels too */
     for (size_t i = 0; i < SW_ARRAY_LEN(prefixes); i++) {
-        if (starts_with(path, prefixes[i]))
+        if (sw_text_starts(path, prefixes[i]))
             return path + strlen(prefixes[i]);
     }
     return path;
@@ -343,7 +340,7 @@ static bool is_confidential(const char *path)
                                          "LogDriver.Options[" };
 
     for (size_t i = 0; i < SW_ARRAY_LEN(names); i++) {
-        if (starts_with(path, names[i]))
+        if (sw_text_starts(path, names[i]))
             return true;
     }
     return strstr(path, "Labels[") != NULL || strstr(path, "DriverConfig.Options[") != NULL;
@@ -372,8 +369,9 @@ static int option_len(const json_t *argument, char end)
     const char *text = json_is_string(argument) ? json_string_value(argument) : "";
     size_t len = strspn(text, "abcdefghijklmnopqrstuvwxyz-.");
 
-    return starts_with(text, "--") && len > 2 && len < OPTION_LEN_MAX && text[len] == end ? (int)len
-                                                                                          : 0;
+    return sw_text_starts(text, "--") && len > 2 && len < OPTION_LEN_MAX && text[len] == end
+               ? (int)len
+               : 0;
 }
 
 /* Names the arguments that differ by their position, and by the option that they are the value of. */

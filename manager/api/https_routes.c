@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/base/time.h"
+#include "common/json/codec.h"
 #include "common/json/member.h"
 #include "common/rules/host_ip.h"
 #include "common/rules/https/health.h"
@@ -98,15 +99,6 @@ static json_t *nodes_json(const struct api *a)
     return all;
 }
 
-static json_t *strings_json(char *const *strings, size_t n)
-{
-    json_t *j = json_array();
-
-    for (size_t i = 0; i < n; i++)
-        (void)json_array_append_new(j, json_string(strings[i]));
-    return j;
-}
-
 static void inspect(struct http_request *req, void *arg)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs warnings = { 0 };
@@ -131,9 +123,9 @@ static void inspect(struct http_request *req, void *arg)
         req, 200,
         json_pack("{s:b,s:o,s:s,s:o,s:o,s:b,s:o,s:I,s:o,s:o,s:o}", "Enabled", s->enabled, "ACME",
                   cert_settings_json(acme), "Directory", cert_directory(acme), "TrustedProxies",
-                  strings_json(s->trusted_proxies, s->n_trusted_proxies), "HostIPs",
-                  strings_json(s->host_ips, s->n_host_ips), "AccessLog", s->access_log,
-                  "ProxyProtocol", strings_json(s->proxy_protocol, s->n_proxy_protocol),
+                  codec_strings(s->n_trusted_proxies, s->trusted_proxies), "HostIPs",
+                  codec_strings(s->n_host_ips, s->host_ips), "AccessLog", s->access_log,
+                  "ProxyProtocol", codec_strings(s->n_proxy_protocol, s->proxy_protocol),
                   "ShutdownDelay", (json_int_t)https_shutdown_delay_ns(s), "Nodes", nodes_json(a),
                   "Proxies", proxies_json(a), "Warnings", api_warnings_json(&warnings)));
 }

@@ -17,11 +17,6 @@
 #define SLOW_WRITE_MS  1000 /* another write would probably block the loop */
 #define FILE_MAX_BYTES 4096
 
-static int64_t wall_ms(void)
-{
-    return sw_now_ns() / SW_NS_PER_MS;
-}
-
 static char *record_path(const struct manager *m)
 {
     return sw_asprintf("%s/unwritable.pb", m->run_dir);
@@ -77,7 +72,7 @@ void manager_writable_failed(struct manager *m, const struct sw_err *err)
 {
     if (m->file == NULL || !write_check_is_disk_error(err->code))
         return;
-    write_check_failed(&m->write_check, wall_ms(), err->msg);
+    write_check_failed(&m->write_check, sw_now_ms(), err->msg);
     save_record(m);
 }
 
@@ -85,7 +80,7 @@ static void check(struct manager *m, const struct consensus_status *st)
 {
     const struct write_check before = m->write_check;
 
-    write_check_update(&m->write_check, st, m->state_dir, sw_mono_ns() / SW_NS_PER_MS, wall_ms());
+    write_check_update(&m->write_check, st, m->state_dir, sw_mono_ns() / SW_NS_PER_MS, sw_now_ms());
     if (strcmp(before.error, m->write_check.error) == 0)
         return;
     if (m->write_check.since_ms != 0)

@@ -42,11 +42,6 @@ struct https {
     struct leader *leader; /* or NULL */
 };
 
-static int64_t mono_ms(void)
-{
-    return sw_mono_ns() / SW_NS_PER_MS;
-}
-
 static void wake(void *arg)
 {
     leader_loop_wake(((struct leader *)arg)->https->loop, 0);
@@ -69,13 +64,13 @@ static void mark_status(void *arg, uint64_t service)
     add_unwritten(l, service);
     if (l->write_ms != 0)
         return;
-    l->write_ms = mono_ms() + WRITE_DELAY_MS;
+    l->write_ms = sw_mono_ms() + WRITE_DELAY_MS;
     leader_loop_wake(l->https->loop, WRITE_DELAY_MS);
 }
 
 static void refresh(struct leader *l)
 {
-    l->check_ms = mono_ms() + REFRESH_MS;
+    l->check_ms = sw_mono_ms() + REFRESH_MS;
     route_outcomes_evaluate(&l->outcomes);
     if (sw_now_ns() / SW_NS_PER_MS < l->refresh_ms)
         return;
@@ -125,7 +120,7 @@ static void on_outcome(void *arg, const struct sw_err *err)
         return;
     for (size_t i = 0; i < l->n_batch; i++)
         add_unwritten(l, l->batch[i]);
-    l->write_ms = mono_ms();
+    l->write_ms = sw_mono_ms();
 }
 
 /* ---- running --------------------------------------------------------------------------------- */
@@ -133,7 +128,7 @@ static void on_outcome(void *arg, const struct sw_err *err)
 static int64_t step(void *arg, struct txn *x)
 {
     struct leader *l = ((struct https *)arg)->leader;
-    const int64_t now_ms = mono_ms();
+    const int64_t now_ms = sw_mono_ms();
     int64_t due_ms;
     bool poll;
 
@@ -197,7 +192,7 @@ static void start(void *arg)
     h->leader = l;
     l->https = h;
     l->awaits_reports = true;
-    l->check_ms = mono_ms() + REFRESH_MS;
+    l->check_ms = sw_mono_ms() + REFRESH_MS;
     proxy_state_init(&l->state);
     l->table = route_table_new(
         &(struct route_table_options){ h->o.view, &l->state, want_certificate, mark_status, l });

@@ -72,11 +72,6 @@ struct runner {
 
 /* ---- wake-ups -------------------------------------------------------------------------------- */
 
-static int64_t mono_ms(void)
-{
-    return sw_mono_ns() / SW_NS_PER_MS;
-}
-
 static bool may_step(const struct leader_loop *l)
 {
     return l->running && (l->pending == 0 || l->ops->steps_while_proposing);
@@ -88,7 +83,7 @@ void leader_loop_wake(struct leader_loop *l, int64_t delay_ms)
 
     if (!l->running || delay_ms == LEADER_LOOP_NEVER)
         return;
-    now_ms = mono_ms();
+    now_ms = sw_mono_ms();
     due_ms = now_ms + SW_MIN(delay_ms, (int64_t)DELAY_MAX_MS);
     if (due_ms >= l->due_ms && sw_timer_is_running(&l->timer))
         return;

@@ -9,41 +9,18 @@
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/base/macro.h"
+#include "common/base/path.h"
 #include "common/base/text.h"
 #include "common/base/time.h"
 
 bool archive_path_clean(const char *path, char out[PATH_MAX])
 {
-    size_t len = 0;
+    SW_CLEANUP(sw_free_ptr) char *clean = sw_path_join("/", path);
 
-    while (*path != '\0') {
-        size_t n = strcspn(path, "/");
-
-        if (n == 2 && memcmp(path, "..", 2) == 0) {
-            while (len > 0 && out[--len] != '/')
-                continue;
-        } else if (n > 0 && !(n == 1 && *path == '.')) {
-            if (len + n + 2 > PATH_MAX || n > NAME_MAX)
-                return false;
-            out[len++] = '/';
-            memcpy(out + len, path, n);
-            len += n;
-        }
-        path += n;
-        path += *path == '/';
-    }
-    if (len == 0)
-        out[len++] = '/';
-    out[len] = '\0';
-    return true;
-}
-
-static bool ends_with(const char *s, const char *end)
-{
-    size_t n = strlen(s);
-    size_t m = strlen(end);
-
-    return n >= m && strcmp(s + n - m, end) == 0;
+    for (const char *slash = clean; slash != NULL; slash = strchr(slash + 1, '/'))
+        if (strcspn(slash + 1, "/") > NAME_MAX)
+            return false;
+    return snprintf(out, PATH_MAX, "%s", clean) < PATH_MAX;
 }
 
 /* Whether the last component is ".", as in "/a/." and "./". */
@@ -65,7 +42,7 @@ bool archive_path_read(struct archive_path *out, const char *path)
         return false;
     name = strrchr(out->folder, '/') + 1;
     (void)snprintf(out->as, sizeof(out->as), "%s", dot ? "." : name);
-    if (dot || ends_with(path, "/") || *name == '\0') { /* follows a symlink to a directory */
+    if (dot || sw_text_ends(path, "/") || *name == '\0') { /* follows a symlink to a directory */
         strcpy(out->name, ".");
         return true;
     }

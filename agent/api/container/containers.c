@@ -6,13 +6,7 @@
 #include "agent/api/container/inspect.h"
 #include "agent/api/container/list_filter.h"
 #include "common/base/alloc.h"
-
-static const char *str(const json_t *o, const char *key)
-{
-    const char *s = json_string_value(json_object_get(o, key));
-
-    return s == NULL ? "" : s;
-}
+#include "common/json/member.h"
 
 /* Gets the ID of the container that the filter @key names, or "" if the filter is not given.
  * Errors: see api_container_find(). */
@@ -64,7 +58,7 @@ static int query_read(struct query *q, const struct http_request *req, struct sw
 /* What docker ps shows without -a. */
 static bool is_up(const json_t *c)
 {
-    const char *state = str(c, "State");
+    const char *state = sw_json_text(c, "State");
 
     return strcmp(state, "running") == 0 || strcmp(state, "paused") == 0 ||
            strcmp(state, "restarting") == 0;
@@ -109,7 +103,7 @@ static void selection_add(struct selection *s, json_t *c)
 static bool select_one(void *arg, json_t *c)
 {
     struct selection *s = arg;
-    const char *id = str(c, "Id");
+    const char *id = sw_json_text(c, "Id");
 
     if (strcmp(id, s->since) == 0)
         return false;
@@ -165,7 +159,7 @@ static void on_inspect(struct http_request *req, void *arg)
     if (api_container_inspect(a, id, &o, &err) < 0)
         http_reply_err(req, &err);
     else {
-        (void)json_object_set_new(o, "ExecIDs", execs_of(a->execs, str(o, "Id")));
+        (void)json_object_set_new(o, "ExecIDs", execs_of(a->execs, sw_json_text(o, "Id")));
         inspect_networks_for_version(req, o);
         api_reply_sized(req, a, o);
     }

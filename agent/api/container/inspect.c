@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  * inspect.c - the responses to GET /containers/json and GET /containers/{id}/json, and the lookup
  * of a container by name or ID. The JSON follows recorded responses of dockerd. */
-#include <arpa/inet.h>
 #include <errno.h>
 #include <limits.h>
+#include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,6 +17,7 @@
 #include "agent/sandbox/core/log/logfile.h"
 #include "agent/sandbox/isolation.h"
 #include "common/base/alloc.h"
+#include "common/base/ip.h"
 #include "common/base/parse.h"
 #include "common/base/time.h"
 #include "common/json/container.h"
@@ -47,13 +48,6 @@ static void status_text(const struct container_view *t, char out[96])
 
 /* ---- networks and ports ---------------------------------------------------------------------- */
 
-static const char *address(uint32_t addr, char out[INET_ADDRSTRLEN])
-{
-    struct in_addr in = { htonl(addr) };
-
-    return inet_ntop(AF_INET, &in, out, INET_ADDRSTRLEN);
-}
-
 static const char *protocol_name(Swarm__V1__PortConfig__Protocol p)
 {
     return p == SWARM__V1__PORT_CONFIG__PROTOCOL__UDP
@@ -71,7 +65,6 @@ static void bind_port(json_t *o, const Swarm__V1__PortConfig *p)
 {
     char key[32];
     char port[12] = ""; /* on a routed network */
-    char ip[INET_ADDRSTRLEN];
     json_t *at;
 
     (void)snprintf(key, sizeof(key), "%u/%s", p->target, protocol_name(p->protocol));
@@ -84,7 +77,7 @@ static void bind_port(json_t *o, const Swarm__V1__PortConfig *p)
     }
     (void)json_array_append_new(
         at, json_pack("{s:s,s:s}", "HostIp",
-                      p->host_ip[0] != '\0' ? p->host_ip : address(p->host_addr, ip), "HostPort",
+                      p->host_ip[0] != '\0' ? p->host_ip : sw_ip4_text(p->host_addr).s, "HostPort",
                       port));
     if (p->ip6)
         (void)json_array_append_new(at, json_pack("{s:s,s:s}", "HostIp", "::", "HostPort", port));

@@ -86,10 +86,7 @@ static json_t *endpoint_json(const struct container_view *t, const char *network
     uint32_t gateway = i == NULL ? 0 : i->gateway != 0 ? i->gateway : i->dead_end;
     char mac[18] = "";
 
-    if (i != NULL)
-        (void)snprintf(mac, sizeof(mac), "%02x:%02x:%02x:%02x:%02x:%02x", i->mac[0], i->mac[1],
-                       i->mac[2], i->mac[3], i->mac[4], i->mac[5]);
-    else if (at != NULL)
+    if (at != NULL)
         (void)snprintf(mac, sizeof(mac), "%.17s", at->mac);
     return json_pack(
         "{s:o,s:o,s:o,s:s,s:o,s:I,s:s,s:s,s:s,s:s,s:i,s:s,s:s,s:i,s:o}", "IPAMConfig",
@@ -98,8 +95,8 @@ static json_t *endpoint_json(const struct container_view *t, const char *network
             ? or_null(codec_strings(at->n_links, at->links))
             : json_null(),
         "Aliases", at != NULL ? or_null(codec_strings(at->n_aliases, at->aliases)) : json_null(),
-        "MacAddress", mac, "DriverOpts", driver_opts_json(at), "GwPriority",
-        (json_int_t)(at != NULL ? at->gw_priority : 0), "NetworkID",
+        "MacAddress", i != NULL ? sw_mac_text(i->mac).s : mac, "DriverOpts", driver_opts_json(at),
+        "GwPriority", (json_int_t)(at != NULL ? at->gw_priority : 0), "NetworkID",
         i != NULL || t->started_ns != 0 ? network_id : "", "EndpointID",
         i != NULL ? t->container_id : "", "Gateway", gateway != 0 ? sw_ip4_text(gateway).s : "",
         "IPAddress", i != NULL && i->addr != 0 ? sw_ip4_text(i->addr).s : "", "IPPrefixLen",

@@ -9,6 +9,7 @@
 #include "common/base/map.h"
 #include "common/base/pattern.h"
 #include "common/http/docker.h"
+#include "common/json/member.h"
 
 struct list_filter {
     const struct docker_filters *f;
@@ -17,18 +18,6 @@ struct list_filter {
     struct sw_map images;
     struct sw_map ancestors; /* those that the filter names */
 };
-
-static const char *str(const json_t *o, const char *key)
-{
-    const char *s = json_string_value(json_object_get(o, key));
-
-    return s == NULL ? "" : s;
-}
-
-static const char *label_of(const void *labels, const char *name)
-{
-    return json_string_value(json_object_get(labels, name));
-}
 
 /* A name filter is an expression, tried with and without the slash. */
 static bool name_matches(const struct list_filter *l, const json_t *names)
@@ -80,7 +69,7 @@ static bool is_descendant(const struct list_filter *l, const char *id)
  * this name now and its descendants, or the name that the list shows ("web:1@sha256:..."). */
 static bool ancestor_matches(const struct list_filter *l, const json_t *c)
 {
-    const char *image = str(c, "Image");
+    const char *image = sw_json_text(c, "Image");
     size_t n;
     const char *const *v = docker_filters_get(l->f, "ancestor", &n);
 
@@ -90,7 +79,7 @@ static bool ancestor_matches(const struct list_filter *l, const json_t *c)
         if (strncmp(image, v[i], len) == 0 && (image[len] == '\0' || image[len] == '@'))
             return true;
     }
-    return n == 0 || is_descendant(l, str(c, "ImageID"));
+    return n == 0 || is_descendant(l, sw_json_text(c, "ImageID"));
 }
 
 /* An empty value, as from an unset shell variable, matches no ID. */
@@ -116,7 +105,7 @@ static bool network_matches(const struct docker_filters *f, const json_t *c)
     json_object_foreach((json_t *)(uintptr_t)of, name, n)
     {
         if (docker_filters_match(f, "network", name) ||
-            id_matches(f, "network", str(n, "NetworkID")))
+            id_matches(f, "network", sw_json_text(n, "NetworkID")))
             return true;
     }
     return values == 0;
@@ -131,10 +120,11 @@ static bool volume_matches(const struct docker_filters *f, const json_t *c)
     docker_filters_get(f, "volume", &values);
     json_array_foreach(json_object_get(c, "Mounts"), i, m)
     {
-        const char *source = str(m, str(m, "Name")[0] != '\0' ? "Name" : "Source");
+        const char *source =
+            sw_json_text(m, sw_json_text(m, "Name")[0] != '\0' ? "Name" : "Source");
 
         if ((source[0] != '\0' && docker_filters_match(f, "volume", source)) ||
-            docker_filters_match(f, "volume", str(m, "Destination")))
+            docker_filters_match(f, "volume", sw_json_text(m, "Destination")))
             return true;
     }
     return values == 0;
@@ -144,7 +134,7 @@ static bool health_matches(const struct docker_filters *f, const json_t *c)
 {
     const json_t *h = json_object_get(c, "Health");
 
-    return docker_filters_match(f, "health", h == NULL ? "none" : str(h, "Status"));
+    return docker_filters_match(f, "health", h == NULL ? "none" : sw_json_text(h, "Status"));
 }
 
 /* "Exited (3) 5 minutes ago" */
@@ -154,7 +144,7 @@ static bool exited_matches(const struct docker_filters *f, const json_t *c)
     size_t n;
 
     docker_filters_get(f, "exited", &n);
-    return n == 0 || (sscanf(str(c, "Status"), "Exited (%15[0-9])", code) == 1 &&
+    return n == 0 || (sscanf(sw_json_text(c, "Status"), "Exited (%15[0-9])", code) == 1 &&
                       docker_filters_match(f, "exited", code));
 }
 
@@ -198,7 +188,8 @@ static bool port_matches(const struct docker_filters *f, const char *key, const 
     json_array_foreach(json_object_get(c, "Ports"), i, p)
     {
         for (size_t k = 0; k < n; k++)
-            if (port_fits(v[k], json_integer_value(json_object_get(p, member)), str(p, "Type")))
+            if (port_fits(v[k], json_integer_value(json_object_get(p, member)),
+                          sw_json_text(p, "Type")))
                 return true;
     }
     return false;
@@ -221,10 +212,10 @@ bool list_filter_matches(const struct list_filter *l, const json_t *c)
     const struct docker_filters *f = l->f;
     const json_t *labels = json_object_get(c, "Labels");
 
-    return id_matches(f, "id", str(c, "Id")) &&
-           docker_filters_match(f, "status", str(c, "State")) &&
+    return id_matches(f, "id", sw_json_text(c, "Id")) &&
+           docker_filters_match(f, "status", sw_json_text(c, "State")) &&
            name_matches(l, json_object_get(c, "Names")) && ancestor_matches(l, c) &&
-           is_task_matches(f, labels) && docker_filters_labels(f, "label", label_of, labels) &&
+           is_task_matches(f, labels) && docker_filters_labels(f, "label", NULL, labels) &&
            docker_filters_match(f, "isolation", "default") && network_matches(f, c) &&
            volume_matches(f, c) && exited_matches(f, c) && ports_match(f, c) &&
            health_matches(f, c);

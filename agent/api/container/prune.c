@@ -79,11 +79,6 @@ static void on_pruned(void *arg, const struct sw_err *err)
     finish_if_done(p);
 }
 
-static const char *label_of(const void *labels, const char *name)
-{
-    return json_string_value(json_object_get(labels, name));
-}
-
 /* A summary has whole seconds, so the exact time is looked up within the second of the limit. */
 static bool is_old_enough(const struct prune *p, const json_t *c)
 {
@@ -105,8 +100,8 @@ static bool is_wanted(const struct prune *p, const json_t *c)
 
     (void)docker_filters_get(p->f, "label!", &without);
     return (strcmp(state, "exited") == 0 || strcmp(state, "created") == 0) &&
-           docker_filters_labels(p->f, "label", label_of, labels) &&
-           (without == 0 || !docker_filters_labels(p->f, "label!", label_of, labels)) &&
+           docker_filters_labels(p->f, "label", NULL, labels) &&
+           (without == 0 || !docker_filters_labels(p->f, "label!", NULL, labels)) &&
            is_old_enough(p, c);
 }
 

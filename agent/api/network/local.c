@@ -80,15 +80,13 @@ static void add_member(void *arg, const struct net_local_member *m)
 {
     const struct net_iface *i = m->iface;
     struct sw_prefix p = sw_prefix4(i->addr, i->prefix_len);
-    char mac[18];
 
-    (void)snprintf(mac, sizeof(mac), "%02x:%02x:%02x:%02x:%02x:%02x", i->mac[0], i->mac[1],
-                   i->mac[2], i->mac[3], i->mac[4], i->mac[5]);
-    (void)json_object_set_new(
-        arg, m->container_id,
-        json_pack("{s:s,s:s,s:s,s:s,s:s}", "Name", m->container_name, "EndpointID", m->container_id,
-                  "MacAddress", mac, "IPv4Address", i->addr != 0 ? sw_prefix_text(p).s : "",
-                  "IPv6Address", i->ip6.ip.len != 0 ? sw_prefix_text(i->ip6).s : ""));
+    (void)json_object_set_new(arg, m->container_id,
+                              json_pack("{s:s,s:s,s:s,s:s,s:s}", "Name", m->container_name,
+                                        "EndpointID", m->container_id, "MacAddress",
+                                        sw_mac_text(i->mac).s, "IPv4Address",
+                                        i->addr != 0 ? sw_prefix_text(p).s : "", "IPv6Address",
+                                        i->ip6.ip.len != 0 ? sw_prefix_text(i->ip6).s : ""));
 }
 
 json_t *network_local_json(const struct net *net, const Swarm__V1__NetworkTable *t, bool members)

@@ -123,11 +123,6 @@ static bool begin_long_list(const char *body, size_t len, struct sw_buf *out, vo
 
 static const struct http_relay_ops list_ops = { begin_long_list, on_managers_list, list_wait_free };
 
-static const char *label_of(const void *labels, const char *name)
-{
-    return json_string_value(json_object_get(labels, name));
-}
-
 static bool custom_matches(const struct agent_api *a, const struct docker_filters *f,
                            const json_t *n)
 {
@@ -143,7 +138,7 @@ static bool custom_matches(const struct agent_api *a, const struct docker_filter
            docker_filters_match(f, "driver", t->local->driver) &&
            docker_filters_match(f, "scope", t->local->swarm_scope ? "swarm" : "local") &&
            docker_filters_match(f, "type", "custom") &&
-           docker_filters_labels(f, "label", label_of, json_object_get(n, "Labels")) &&
+           docker_filters_labels(f, "label", NULL, json_object_get(n, "Labels")) &&
            (asked == 0 || dangling == (net_local_members(a->net, t->key, NULL, NULL) == 0));
 }
 

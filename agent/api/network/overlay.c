@@ -78,15 +78,12 @@ static void add_member(void *arg, const struct container_view *w)
 
     for (size_t i = 0; r != NULL && i < r->n_ifaces; i++) {
         const struct net_iface *f = &r->ifaces[i];
-        char mac[18];
         json_t *o;
 
         if (f->network != m->t->key)
             continue;
-        (void)snprintf(mac, sizeof(mac), "%02x:%02x:%02x:%02x:%02x:%02x", f->mac[0], f->mac[1],
-                       f->mac[2], f->mac[3], f->mac[4], f->mac[5]);
         o = json_pack("{s:s,s:s,s:s,s:s}", "Name", w->name, "EndpointID", w->container_id,
-                      "MacAddress", mac, "IPv6Address",
+                      "MacAddress", sw_mac_text(f->mac).s, "IPv6Address",
                       f->ip6.ip.len != 0 ? sw_prefix_text(f->ip6).s : "");
         (void)json_object_set_new(
             o, "IPv4Address", json_string(sw_prefix_text(sw_prefix4(f->addr, f->prefix_len)).s));

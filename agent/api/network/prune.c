@@ -45,11 +45,6 @@ static void finish(struct prune *p)
     sw_free(p);
 }
 
-static const char *label_of(const void *labels, const char *name)
-{
-    return json_string_value(json_object_get(labels, name));
-}
-
 static bool is_wanted(const struct prune *p, const json_t *n)
 {
     const json_t *labels = json_object_get(n, "Labels");
@@ -58,8 +53,8 @@ static bool is_wanted(const struct prune *p, const json_t *n)
     size_t without;
 
     (void)docker_filters_get(p->f, "label!", &without);
-    return docker_filters_labels(p->f, "label", label_of, labels) &&
-           (without == 0 || !docker_filters_labels(p->f, "label!", label_of, labels)) &&
+    return docker_filters_labels(p->f, "label", NULL, labels) &&
+           (without == 0 || !docker_filters_labels(p->f, "label!", NULL, labels)) &&
            (p->until_ns == INT64_MAX ||
             (created != NULL && sw_rfc3339_parse(created, &made_ns) && made_ns < p->until_ns));
 }

@@ -13,6 +13,7 @@
 #include "agent/sandbox/core/inroot.h"
 #include "common/base/alloc.h"
 #include "common/base/fd.h"
+#include "common/base/path.h"
 #include "common/io/file.h"
 
 #define LINKS_MAX 40
@@ -78,26 +79,9 @@ static int search(int root, const char *path, const char *rest, struct sw_strs *
 /* Normalizes "./a//b/../c/" to "a/c". A ".." at the root is ignored. */
 static char *plain_path(const char *word)
 {
-    SW_CLEANUP(sw_free_ptr) char *copy = sw_strdup(word);
-    char *out = sw_calloc(1, strlen(word) + 1);
-    char *rest = copy;
-    size_t n = 0;
+    SW_CLEANUP(sw_free_ptr) char *clean = sw_path_join("/", word);
 
-    for (char *part = strsep(&rest, "/"); part != NULL; part = strsep(&rest, "/")) {
-        if (*part == '\0' || strcmp(part, ".") == 0)
-            continue;
-        if (strcmp(part, "..") == 0) {
-            while (n > 0 && out[--n] != '/')
-                ;
-            out[n] = '\0';
-            continue;
-        }
-        if (n > 0)
-            out[n++] = '/';
-        strcpy(out + n, part);
-        n += strlen(part);
-    }
-    return out;
+    return sw_strdup(clean + 1);
 }
 
 int sources_find(int root, const char *word, struct sw_strs *out, struct sw_err *err)

@@ -8,6 +8,7 @@
 
 #include "agent/net/address/interface.h"
 #include "agent/net/net.h"
+#include "common/base/id.h"
 #include "common/base/macro.h"
 #include "common/base/parse.h"
 #include "common/io/hostport.h"
@@ -40,8 +41,7 @@ static bool is_stable6(struct sw_ip ip)
     char line[128];
     char hex[33];
 
-    for (size_t i = 0; i < ip.len; i++)
-        (void)snprintf(hex + 2 * i, 3, "%02x", ip.b[i]);
+    sw_hex(ip.b, ip.len, hex);
     while (f != NULL && fgets(line, sizeof(line), f) != NULL) {
         const char *at = line + strlen(hex);
 

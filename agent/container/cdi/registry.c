@@ -13,13 +13,6 @@
 
 #define NAME_CHARS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-"
 
-static bool has_suffix(const char *path, const char *suffix)
-{
-    const char *dot = strrchr(path, '.');
-
-    return dot != NULL && strcmp(dot, suffix) == 0;
-}
-
 static bool is_made_of(const char *text, const char *chars)
 {
     return text != NULL && text[0] != '\0' && text[strspn(text, chars)] == '\0';
@@ -89,7 +82,7 @@ int cdi_add(struct cdi_registry *r, const char *path, const char *text, size_t l
     json_t *device;
     size_t i;
 
-    if (!has_suffix(path, ".json")) {
+    if (!sw_text_ends(path, ".json")) {
         if (cdi_yaml_load(&file, text, len, err) < 0)
             return err->code;
     } else if ((file = json_loadb(text, len, 0, &where)) == NULL) {
@@ -115,7 +108,7 @@ static int add_file(struct cdi_registry *r, const char *dir, const char *name, s
 
     if (stat(path, &st) < 0 || !S_ISREG(st.st_mode)) /* reading a FIFO would block */
         return 0;
-    if (has_suffix(name, ".yml")) /* Docker does not read it either */
+    if (sw_text_ends(name, ".yml")) /* Docker does not read it either */
         result =
             sw_err_set(&why, SW_E_INVALID, "ignored, because the name must end in .yaml or .json");
     else
@@ -144,8 +137,8 @@ static int add_directory(struct cdi_registry *r, const char *dir, struct sw_err 
         return 0;
     }
     while (result == 0 && (e = readdir(d)) != NULL)
-        if (has_suffix(e->d_name, ".json") || has_suffix(e->d_name, ".yaml") ||
-            has_suffix(e->d_name, ".yml"))
+        if (sw_text_ends(e->d_name, ".json") || sw_text_ends(e->d_name, ".yaml") ||
+            sw_text_ends(e->d_name, ".yml"))
             result = add_file(r, dir, e->d_name, err);
     (void)closedir(d);
     return result;

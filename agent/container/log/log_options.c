@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/container/log/log_options.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <jansson.h>
 #include <stdlib.h>
@@ -13,6 +12,7 @@
 #include "common/base/buf.h"
 #include "common/base/macro.h"
 #include "common/base/pattern.h"
+#include "common/base/text.h"
 #include "common/base/units.h"
 #include "common/log/log.h"
 #include "common/rules/log_driver.h"
@@ -271,20 +271,6 @@ static int by_key(const void *a, const void *b)
 }
 
 /* Encodes like Go's url.QueryEscape(), which clients decode. */
-static void escape(struct sw_buf *b, const char *s, size_t n)
-{
-    for (size_t i = 0; i < n; i++) {
-        unsigned char c = (unsigned char)s[i];
-
-        if (isalnum(c) || strchr("-_.~", c) != NULL)
-            sw_buf_putc(b, (char)c);
-        else if (c == ' ')
-            sw_buf_putc(b, '+');
-        else
-            sw_buf_printf(b, "%%%02X", c);
-    }
-}
-
 static char *join(struct pairs *p)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf all = SW_BUF_INIT;
@@ -294,9 +280,9 @@ static char *join(struct pairs *p)
     for (size_t i = 0; i < p->n; i++) {
         SW_CLEANUP(sw_buf_fini) struct sw_buf one = SW_BUF_INIT;
 
-        escape(&one, p->v[i].key, p->v[i].n);
+        sw_text_percent_encode(&one, p->v[i].key, p->v[i].n, "-_.~ ");
         sw_buf_putc(&one, '=');
-        escape(&one, p->v[i].value, strlen(p->v[i].value));
+        sw_text_percent_encode(&one, p->v[i].value, strlen(p->v[i].value), "-_.~ ");
         if (all.len + one.len >= LOG_ATTRIBUTES_MAX)
             continue;
         if (all.len > 0)

@@ -8,24 +8,15 @@
 
 #include "agent/container/logger/format.h"
 #include "common/base/parse.h"
+#include "common/base/text.h"
 #include "common/base/time.h"
 
-/* Length of the UTF-8 character at @p, or 0 if it is invalid (RFC 3629, section 4). */
+/* sw_text_char_len() for a text that is not terminated. */
 static size_t utf8_char_len(const unsigned char *p, size_t left)
 {
-    size_t n = p[0] < 0x80 ? 1 : p[0] >= 0xf0 ? 4 : p[0] >= 0xe0 ? 3 : 2;
+    char next[5] = "";
 
-    if (n == 1)
-        return 1;
-    if (p[0] < 0xc2 || p[0] > 0xf4 || left < n || (p[0] == 0xe0 && p[1] < 0xa0) ||
-        (p[0] == 0xed && p[1] > 0x9f) || (p[0] == 0xf0 && p[1] < 0x90) ||
-        (p[0] == 0xf4 && p[1] > 0x8f))
-        return 0;
-    for (size_t i = 1; i < n; i++) {
-        if ((p[i] & 0xc0) != 0x80)
-            return 0;
-    }
-    return n;
+    return *p < 0x80 ? 1 : sw_text_char_len(memcpy(next, p, left < 4 ? left : 4));
 }
 
 /* Append @s as a JSON string. Each byte that is not valid UTF-8 becomes U+FFFD. */

@@ -20,18 +20,13 @@
 #define RESPONSE_BYTES 2048
 #define REQUEST        "GET " SW_HEALTH_PATH " HTTP/1.0\r\n\r\n"
 
-static int64_t now_ms(void)
-{
-    return sw_mono_ns() / SW_NS_PER_MS;
-}
-
 static int wait_for(int fd, short events, int64_t deadline_ms, struct sw_err *err)
 {
     struct pollfd p = { .fd = fd, .events = events };
     int n;
 
     do
-        n = poll(&p, 1, (int)SW_MAX(deadline_ms - now_ms(), 0));
+        n = poll(&p, 1, (int)SW_MAX(deadline_ms - sw_mono_ms(), 0));
     while (n < 0 && errno == EINTR);
     return n > 0 ? 0 : sw_err_set(err, SW_E_DEADLINE, "no answer in time");
 }
@@ -70,7 +65,7 @@ static int open_connection(struct health_target to, int64_t deadline_ms, struct 
 
 int health_connect(struct health_target to, struct sw_err *err)
 {
-    SW_CLEANUP(sw_close_ptr) int fd = open_connection(to, now_ms() + CONNECT_MS, err);
+    SW_CLEANUP(sw_close_ptr) int fd = open_connection(to, sw_mono_ms() + CONNECT_MS, err);
 
     return fd < 0 ? fd : 0;
 }
@@ -120,7 +115,7 @@ static int fetch_tls(int fd, const char *program, struct sw_err *err)
 
 int health_fetch(struct health_target to, const char *tls_program, struct sw_err *err)
 {
-    const int64_t deadline_ms = now_ms() + FETCH_MS;
+    const int64_t deadline_ms = sw_mono_ms() + FETCH_MS;
     SW_CLEANUP(sw_close_ptr) int fd = open_connection(to, deadline_ms, err);
 
     if (fd < 0)

@@ -56,11 +56,6 @@ struct update_job {
     bool may_redirect;
 };
 
-static int64_t mono_ms(void)
-{
-    return sw_mono_ns() / SW_NS_PER_MS;
-}
-
 static bool must_drain(const Swarm__V1__HttpsHealthOrder *order)
 {
     return order != NULL && order->drain;
@@ -102,8 +97,8 @@ static void update_problem(struct https_health *h)
     if (r->state != HEALTH_STATE(FAILING) || r->port_taken || must_drain(h->order))
         h->failing_ms = 0;
     else if (h->failing_ms == 0)
-        h->failing_ms = mono_ms();
-    if (h->failing_ms != 0 && mono_ms() - h->failing_ms >= PROBLEM_MS)
+        h->failing_ms = sw_mono_ms();
+    if (h->failing_ms != 0 && sw_mono_ms() - h->failing_ms >= PROBLEM_MS)
         problem_set(PROBLEM, 0, PROBLEM_WARNING, "%s", r->error);
     else
         problem_clear(PROBLEM, 0);
@@ -125,10 +120,11 @@ static void check_done(void *arg, void *data, const struct sw_err *err)
         h->may_redirect = true;
         update_soon(h);
     }
-    if (health_verdict_add(&h->verdict, r, mono_ms()))
+    if (health_verdict_add(&h->verdict, r, sw_mono_ms()))
         h->o.on_change(h->o.arg);
     update_problem(h);
-    sw_timer_start(&h->check_timer, health_verdict_pause_ms(&h->verdict, interval_ms, mono_ms()));
+    sw_timer_start(&h->check_timer,
+                   health_verdict_pause_ms(&h->verdict, interval_ms, sw_mono_ms()));
 }
 
 static void start_check(void *arg)

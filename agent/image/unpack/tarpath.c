@@ -4,40 +4,19 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/alloc.h"
+#include "common/base/path.h"
+
 #define WH     ".wh."
 #define WH_WH  ".wh..wh."
 #define OPAQUE ".wh..wh..opq"
 
 bool tarpath_clean(const char *in, char *out, size_t size)
 {
-    size_t len = 0;
+    SW_CLEANUP(sw_free_ptr) char *clean = sw_path_join(".", in);
 
-    if (size == 0)
-        return false;
-    while (*in != '\0') {
-        size_t n = strcspn(in, "/");
-
-        if (n == 2 && in[0] == '.' && in[1] == '.') {
-            if (len == 0)
-                return false;
-            while (len > 0 && out[len - 1] != '/')
-                len--;
-            if (len > 0)
-                len--;
-        } else if (n > 0 && !(n == 1 && in[0] == '.')) {
-            if (len + n + 2 > size)
-                return false;
-            if (len > 0)
-                out[len++] = '/';
-            memcpy(out + len, in, n);
-            len += n;
-        }
-        in += n;
-        while (*in == '/')
-            in++;
-    }
-    out[len] = '\0';
-    return true;
+    return sw_path_is_local(clean) &&
+           (size_t)snprintf(out, size, "%s", strcmp(clean, ".") != 0 ? clean : "") < size;
 }
 
 enum tarpath_kind tarpath_kind(const char *path, char *target, size_t size)

@@ -10,6 +10,7 @@
 #include "agent/net/address/election.h"
 #include "agent/net/address/handover.h"
 #include "agent/net/address/probe.h"
+#include "common/base/ip.h"
 #include "common/io/work.h"
 #include "common/log/log.h"
 #include "proto/pb.h"
@@ -296,7 +297,7 @@ static void report(struct address_candidate *c)
     pb_set_string(&r->failure, failure_of(c));
     r->unanswered = !has_hook(c) && election_is_unanswered(&c->election, c->order);
     if (election_is_blocked(&c->election, c->order))
-        r->occupant = sw_strdup(address_mac_text(c->other).s);
+        r->occupant = sw_strdup(sw_mac_text(c->other.b).s);
     /* The outcome of an adoption or a conflict is known after the next probes. */
     if ((!has_hook(c) && c->election.holds && !r->holds) || pb_equal(r, c->reported))
         return;

@@ -6,6 +6,7 @@
 #include "agent/net/netlink/nft.h"
 #include "common/base/alloc.h"
 #include "common/base/id.h"
+#include "common/base/ip.h"
 
 #define TABLE_PREFIX    "netdev swarm_handover_"
 #define CONNECTIONS_MAX 262144
@@ -71,9 +72,9 @@ static void add_rules(struct sw_buf *b, const char *t, const char *family, struc
     sw_buf_printf(b,
                   "add rule %s from %s daddr @active %s saddr . tcp sport . tcp dport != @own "
                   "meta pkttype host ether saddr != %s ",
-                  t, family, family, address_mac_text(previous).s);
-    sw_buf_printf(b, "ether saddr set %s ether daddr set %s fwd to iif\n", address_mac_text(own).s,
-                  address_mac_text(previous).s);
+                  t, family, family, sw_mac_text(previous.b).s);
+    sw_buf_printf(b, "ether saddr set %s ether daddr set %s fwd to iif\n", sw_mac_text(own.b).s,
+                  sw_mac_text(previous.b).s);
 }
 
 int address_handover_start(struct sw_ip ip, const struct address_interface *interface,

@@ -7,6 +7,7 @@
 #include "agent/net/address/election.h"
 #include "agent/net/address/probe.h"
 #include "common/base/alloc.h"
+#include "common/base/ip.h"
 #include "common/base/macro.h"
 #include "common/log/log.h"
 #include "common/rules/floating_address.h"
@@ -53,7 +54,7 @@ static bool offer_tick(struct offer *o)
     o->request.action = ADDRESS_REMOVE;
     (void)address_interface_apply(&o->request, &o->interface, &ignored);
     log_info("floating address handed over addr=%s to=%s", sw_ip_text(ip).s,
-             address_mac_text(other.mac).s);
+             sw_mac_text(other.mac.b).s);
     return true;
 }
 

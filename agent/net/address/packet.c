@@ -24,15 +24,6 @@ static const uint8_t arp_header[ARP_OPERATION] = { 0, 1, 8, 0, 6, 4, 0 };
 
 static const uint8_t offer_marker[MARKER_BYTES] = { 2, 's', 'w', 'o', 'f', 'r' };
 
-struct address_mac_text address_mac_text(struct address_mac mac)
-{
-    struct address_mac_text text;
-
-    (void)snprintf(text.s, sizeof(text.s), "%02x:%02x:%02x:%02x:%02x:%02x", mac.b[0], mac.b[1],
-                   mac.b[2], mac.b[3], mac.b[4], mac.b[5]);
-    return text;
-}
-
 size_t address_packet_build(enum address_packet kind, struct sw_ip ip, struct address_mac mac,
                             uint8_t out[ADDRESS_PACKET_MAX])
 {

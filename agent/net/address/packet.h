@@ -17,13 +17,6 @@ struct address_mac {
     uint8_t b[6];
 };
 
-struct address_mac_text {
-    char s[sizeof("00:00:00:00:00:00")];
-};
-
-/** address_mac_text() - @mac in lower case, with colons. */
-struct address_mac_text address_mac_text(struct address_mac mac);
-
 enum address_packet {
     ADDRESS_PROBE,
     ADDRESS_ANNOUNCEMENT,

@@ -107,8 +107,7 @@ static void antispoof_elements(struct sw_buf *b, const struct kern_cont *c)
         if (group == 0)
             continue;
         choose_mac(p->mac, p->addr, m);
-        (void)snprintf(key, sizeof(key), "%u . %02x:%02x:%02x:%02x:%02x:%02x", group, m[0], m[1],
-                       m[2], m[3], m[4], m[5]);
+        (void)snprintf(key, sizeof(key), "%u . %.17s", group, sw_mac_text(m).s);
         /* The source 0.0.0.0 is used by DHCP and by ARP probes (RFC 5227). */
         sw_buf_printf(b, "add element " T "macs { %s }\n", key);
         sw_buf_printf(b, "add element " T "own { %s . %s, %s . 0.0.0.0 }\n", key,

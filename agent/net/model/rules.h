@@ -12,6 +12,7 @@
 #include "agent/net/model/balancer.h"
 #include "agent/net/model/table.h"
 #include "common/base/buf.h"
+#include "common/base/ip.h"
 
 enum { RULES_IP4, RULES_IP6, RULES_FAMILIES };
 
@@ -23,11 +24,8 @@ struct rules_balancers {
 };
 void rules_balancers_fini(struct rules_balancers *lb);
 
-struct rules_mac_text {
-    char s[18];
-};
-struct rules_mac_text rules_mac_text(uint32_t addr); /* the MAC that is derived from @addr */
-const char *rules_proto_name(uint8_t proto); /* of IPPROTO_TCP, IPPROTO_UDP or IPPROTO_SCTP */
+struct sw_ip_text rules_mac_text(uint32_t addr); /* the MAC that is derived from @addr */
+const char *rules_proto_name(uint8_t proto);     /* of IPPROTO_TCP, IPPROTO_UDP or IPPROTO_SCTP */
 
 /* ------------------------------------------------------------------ in a container's namespace */
 

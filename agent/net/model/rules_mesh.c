@@ -219,15 +219,12 @@ void rules_mesh(struct sw_buf *b, struct rules_balancers *lb, const struct table
 
 /* ---------------------------------------------------------------------------------- isolation */
 
-struct rules_mac_text rules_mac_text(uint32_t addr)
+struct sw_ip_text rules_mac_text(uint32_t addr)
 {
-    struct rules_mac_text text;
     uint8_t m[6];
 
     link_mac_of(addr, m);
-    (void)snprintf(text.s, sizeof(text.s), "%02x:%02x:%02x:%02x:%02x:%02x", m[0], m[1], m[2], m[3],
-                   m[4], m[5]);
-    return text;
+    return sw_mac_text(m);
 }
 
 void rules_isolation_base(struct sw_buf *b, const char *uplink, uint32_t own_addr)

@@ -33,11 +33,6 @@ struct conn { /* freed when its poll handle has closed */
 
 /* -------------------------------------------------------------------------------------- tables */
 
-static int64_t now_ms(void)
-{
-    return sw_mono_ns() / SW_NS_PER_MS;
-}
-
 static int64_t now_us(void)
 {
     return sw_mono_ns() / SW_NS_PER_US;
@@ -414,8 +409,8 @@ static void on_tick(void *arg)
     if (netd_keyring_check_rollback(c->keys))
         netd_control_event(c, SWARM__V1__NETD_EVENT__KIND__ROLLED_BACK, 0, 0, "");
     tick_paths(c);
-    netd_workers_beat(c->workers, netd_keyring_liveness(c->keys, now_ms(), report_liveness, c));
-    if (netd_keyring_expire(c->keys, now_ms()))
+    netd_workers_beat(c->workers, netd_keyring_liveness(c->keys, sw_mono_ms(), report_liveness, c));
+    if (netd_keyring_expire(c->keys, sw_mono_ms()))
         c->dirty = true;
     settle_paths(c);
     sw_timer_start(&c->tick, TICK_MS);

@@ -41,11 +41,6 @@ static const struct sw_state states[] = {
 };
 _Static_assert(SW_ARRAY_LEN(states) == SHIM_STATES, "one row per state");
 
-int64_t shim_now_ms(void)
-{
-    return sw_mono_ns() / SW_NS_PER_MS;
-}
-
 void shim_go(struct shim *s, enum shim_state next)
 {
     if ((states[s->state].next & SW_BIT(next)) == 0)
@@ -304,11 +299,11 @@ static void finish(struct shim *s)
         event_failed(s);
     else
         event_exited(s);
-    for (int64_t end = shim_now_ms() + SHIM_LINGER_MS; !ctl_flushed(s);) {
+    for (int64_t end = sw_mono_ms() + SHIM_LINGER_MS; !ctl_flushed(s);) {
         struct pollfd fds[80];
         size_t n;
 
-        s->now_ms = shim_now_ms();
+        s->now_ms = sw_mono_ms();
         if (s->now_ms >= end)
             break;
         n = ctl_poll(s, fds);
@@ -382,7 +377,7 @@ static void turn(struct shim *s, struct pollfd *fds)
     n += proxy_poll(s, fds + n);
     if (poll(fds, n, timeout_ms(s)) < 0)
         return;
-    s->now_ms = shim_now_ms();
+    s->now_ms = sw_mono_ms();
 
     if (fds[1].revents != 0 && s->sync >= 0)
         (void)sync_read(s);
@@ -551,7 +546,7 @@ int main(int argc, char **argv)
     s.out[0].fd = s.out[1].fd = -1;
     sw_list_init(&s.conns);
     sw_list_init(&s.execs);
-    s.now_ms = shim_now_ms();
+    s.now_ms = sw_mono_ms();
     s.shelter_at_ms = s.now_ms + SHIM_SHELTER_MS;
     (void)ctl_adopt(&s, SHIM_CONTROL_FD);
     s.bundle = open(argv[1], O_RDONLY | O_DIRECTORY | O_CLOEXEC);

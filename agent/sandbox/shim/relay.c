@@ -19,6 +19,7 @@
 #include "common/base/alloc.h"
 #include "common/base/list.h"
 #include "common/base/macro.h"
+#include "common/base/time.h"
 
 /* Each flow takes one of about 28,000 ephemeral ports. */
 #define TCP_FLOWS_MAX 16384
@@ -218,7 +219,7 @@ static void tcp_on_event(struct relay *r, struct end *e)
 
 static void udp_mark_used(struct relay *r, struct flow *f)
 {
-    f->used_ms = shim_now_ms();
+    f->used_ms = sw_mono_ms();
     sw_list_del(&f->link);
     sw_list_push_back(&r->udp.list, &f->link);
 }
@@ -230,7 +231,7 @@ static void udp_expire(struct relay *r, size_t keep)
     {
         struct flow *f = sw_list_entry(l, struct flow, link);
 
-        if (r->udp.n <= keep && shim_now_ms() - f->used_ms < UDP_IDLE_MS)
+        if (r->udp.n <= keep && sw_mono_ms() - f->used_ms < UDP_IDLE_MS)
             break;
         flow_free(&r->udp, f);
     }

@@ -119,7 +119,6 @@ void shim_go(struct shim *s, enum shim_state next);
 void shim_fail(struct shim *s, int code, int exit_code, const char *msg);
 void shim_start(struct shim *s);
 void shim_stop(struct shim *s, int signo, int64_t grace_ms);
-int64_t shim_now_ms(void);
 void shim_leave_unit_cgroup(struct shim *s);
 
 /* ---- lease.c ---- */

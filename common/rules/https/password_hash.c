@@ -6,6 +6,7 @@
 
 #include "common/base/macro.h"
 #include "common/base/parse.h"
+#include "common/base/text.h"
 
 #define DIGITS  "0123456789"
 #define LETTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
@@ -23,11 +24,6 @@
 #define YESCRYPT_SALT_MAX 86
 
 enum finding { VALID, DAMAGED, TOO_COSTLY };
-
-static bool starts_with(const char *text, const char *prefix)
-{
-    return strncmp(text, prefix, strlen(prefix)) == 0;
-}
 
 /* ---- methods; each function gets the text after the prefix ----------------------------------- */
 
@@ -62,7 +58,7 @@ static enum finding check_sha_crypt(const char *text, size_t digest_chars)
 {
     uint64_t rounds = 0;
 
-    if (starts_with(text, "rounds=")) {
+    if (sw_text_starts(text, "rounds=")) {
         text += strlen("rounds=");
         if (*text < '1' || *text > '9' || sw_uint_scan(&text, 10, &rounds) < 0 || rounds < 1000 ||
             *text != '$')
@@ -89,7 +85,7 @@ static enum finding check_yescrypt(const char *text)
     size_t i = 0;
     size_t salt;
 
-    while (i < SW_ARRAY_LEN(costs) && !starts_with(text, costs[i]))
+    while (i < SW_ARRAY_LEN(costs) && !sw_text_starts(text, costs[i]))
         i++;
     if (i == SW_ARRAY_LEN(costs))
         return TOO_COSTLY;
@@ -144,7 +140,7 @@ static const struct method {
 static const struct method *method_of(const char *hash)
 {
     for (size_t i = 0; i < SW_ARRAY_LEN(methods); i++) {
-        if (starts_with(hash, methods[i].prefix))
+        if (sw_text_starts(hash, methods[i].prefix))
             return &methods[i];
     }
     return NULL;
@@ -211,17 +207,17 @@ bool sw_password_is_hash(const char *text)
 
     text += strspn(text, "!");
     /* "$y$tem" is a plausible password, so yescrypt needs a digest like the other methods below. */
-    if (method_of(text) != NULL && !starts_with(text, "$y$"))
+    if (method_of(text) != NULL && !sw_text_starts(text, "$y$"))
         return true;
     rest = after_scheme(text, "{}"); /* RFC 2307, section 5.3 */
     if (rest != NULL)
-        return strlen(rest) >= DES_CHARS && !starts_with(text, "{PLAIN}");
+        return strlen(rest) >= DES_CHARS && !sw_text_starts(text, "{PLAIN}");
     for (size_t i = 0; i < SW_ARRAY_LEN(prefixes); i++) {
-        if (starts_with(text, prefixes[i]))
+        if (sw_text_starts(text, prefixes[i]))
             return has_digest(text + strlen(prefixes[i]));
     }
     return has_digest(after_scheme(text, "$$")) || is_htdigest(text) ||
-           (starts_with(text, "JDJ") && strlen(text) == CADDY_HASH_CHARS);
+           (sw_text_starts(text, "JDJ") && strlen(text) == CADDY_HASH_CHARS);
 }
 
 bool sw_password_contains_hash(const char *text)
@@ -232,7 +228,7 @@ bool sw_password_contains_hash(const char *text)
         if (rest != NULL && *c == '$')
             return has_digest(rest); /* which covers all later "$" */
         if (rest != NULL && strspn(rest, BASE64 "._-=") >= DIGEST_CHARS_MIN &&
-            !starts_with(c, "{PLAIN}"))
+            !sw_text_starts(c, "{PLAIN}"))
             return true;
     }
     return false;

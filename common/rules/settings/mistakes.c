@@ -6,14 +6,10 @@
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/base/strs.h"
+#include "common/base/text.h"
 #include "common/rules/service/cron.h"
 #include "common/rules/settings/spelling.h"
 #include "common/rules/shown_text.h"
-
-static bool begins_with(const char *key, const char *prefix)
-{
-    return strncmp(key, prefix, strlen(prefix)) == 0;
-}
 
 /* The keys of crazy-max/swarm-cronjob and of several autoscalers. AMEST/swarm-autoscaler shares two keys
  * with ours, and is enabled by the label swarm.autoscale. */
@@ -21,9 +17,9 @@ static bool is_of_other_tool(const struct sw_labels *l, const char *key)
 {
     static const char autoscale[] = SW_SETTING_PREFIX "autoscale";
 
-    return begins_with(key, SW_SETTING_PREFIX "cronjob.") ||
-           begins_with(key, SW_SETTING_PREFIX "autoscaler") ||
-           (begins_with(key, autoscale) && sw_label_get(l, autoscale) != NULL);
+    return sw_text_starts(key, SW_SETTING_PREFIX "cronjob.") ||
+           sw_text_starts(key, SW_SETTING_PREFIX "autoscaler") ||
+           (sw_text_starts(key, autoscale) && sw_label_get(l, autoscale) != NULL);
 }
 
 /* Return: the setting that the unknown @label clearly means, or NULL. Other letters than the
@@ -37,7 +33,7 @@ static const struct sw_setting *meant_by(struct sw_label label, unsigned places,
     struct sw_labels alone;
 
     /* With a key such as swarm.cron.schedule, the job would run at once. */
-    if (s == NULL && begins_with(label.key, SW_CRON "."))
+    if (s == NULL && sw_text_starts(label.key, SW_CRON "."))
         s = sw_setting_find(SW_CRON);
     if (s == NULL || (s->places & places) == 0)
         return NULL;

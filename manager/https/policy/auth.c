@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/base64.h"
+#include "common/base/id.h"
 #include "common/base/text.h"
 #include "common/crypto/secret.h"
 #include "common/rules/https/password_hash.h"
@@ -180,8 +181,7 @@ static void set_salt(Swarm__V1__HttpsRoute *route, const Swarm__V1__Secret *secr
 {
     char salt[2 * SW_ID_BYTES + 1];
 
-    for (size_t i = 0; i < SW_ID_BYTES; i++)
-        (void)snprintf(salt + 2 * i, 3, "%02x", secret->meta->id.data[i]);
+    sw_hex(secret->meta->id.data, SW_ID_BYTES, salt);
     pb_set_string(&route->auth_salt, salt);
 }
 

@@ -77,11 +77,6 @@ struct alerts {
 
 static void run_local(void *arg);
 
-static int64_t wall_ms(void)
-{
-    return sw_now_ns() / SW_NS_PER_MS;
-}
-
 /* Return: NULL if there is no webhook, or alerts are held. */
 static const Swarm__V1__Alerts *stored_state(const struct view *v)
 {
@@ -212,7 +207,7 @@ static void on_confirmed(void *arg, int status, uint64_t index, int result)
     (void)result;
     a->confirming = false;
     if (status == 0 && may_ping(a))
-        alert_pinger_start(&a->heartbeats->pinger, cluster_state(a), wall_ms());
+        alert_pinger_start(&a->heartbeats->pinger, cluster_state(a), sw_now_ms());
     leader_loop_wake(a->loop, status == 0 ? 0 : RETRY_MS);
 }
 
@@ -302,7 +297,7 @@ static Swarm__V1__Alerts *step_cluster(struct alerts *a, bool may_commit, int64_
 static int64_t step(void *arg, struct txn *x)
 {
     struct alerts *a = arg;
-    const int64_t now_ms = wall_ms();
+    const int64_t now_ms = sw_now_ms();
     Swarm__V1__Alerts *next;
     int64_t due_ms = 0;
 
@@ -423,7 +418,7 @@ bool alerts_is_reporting(const struct alerts *a)
         return true;
     for (size_t i = 0; i < own->n_webhooks; i++) {
         if (alert_webhook_by_id(webhooks, &own->webhooks[i]->id) != NULL &&
-            alert_outbox_next(own, own->webhooks[i], wall_ms(), &ignored) != NULL)
+            alert_outbox_next(own, own->webhooks[i], sw_now_ms(), &ignored) != NULL)
             return true;
     }
     return false;
@@ -434,7 +429,7 @@ bool alerts_is_reporting(const struct alerts *a)
 static void run_local(void *arg)
 {
     struct alerts *a = arg;
-    const int64_t now_ms = wall_ms();
+    const int64_t now_ms = sw_now_ms();
     int64_t due_ms = 0;
 
     if (update_own_webhooks(a) < 0)
@@ -458,7 +453,7 @@ void alerts_set_leader(struct alerts *a, bool has_leader)
     if (has_leader)
         a->leaderless_ms = 0;
     else if (a->leaderless_ms == 0)
-        a->leaderless_ms = wall_ms();
+        a->leaderless_ms = sw_now_ms();
     alerts_changed(a);
 }
 

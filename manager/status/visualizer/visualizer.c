@@ -67,16 +67,6 @@ struct visualizer {
     uint16_t port;
 };
 
-static int64_t wall_ms(void)
-{
-    return sw_now_ns() / SW_NS_PER_MS;
-}
-
-static int64_t mono_ms(void)
-{
-    return sw_mono_ns() / SW_NS_PER_MS;
-}
-
 /* ---- requests -------------------------------------------------------------------------------- */
 
 static void security(struct http_request *req)
@@ -228,12 +218,12 @@ static void on_push(void *arg)
     struct visualizer *v = arg;
     unsigned earlier_slices = v->push_slices++;
 
-    if (hub_push(v->hub, mono_ms())) {
+    if (hub_push(v->hub, sw_mono_ms())) {
         sw_turn_ask(&v->push_more);
         return;
     }
     v->push_slices = 0;
-    v->pushed_ms = mono_ms() + (int64_t)earlier_slices * PUSH_SLICE_MS;
+    v->pushed_ms = sw_mono_ms() + (int64_t)earlier_slices * PUSH_SLICE_MS;
     if (earlier_slices > 0) /* for the changes and viewers that came meanwhile */
         wake(v);
 }
@@ -244,7 +234,7 @@ static void on_beat(void *arg)
 
     feed_expire(v->feed);
     history_file_beat(v->history_file);
-    hub_beat(v->hub, mono_ms());
+    hub_beat(v->hub, sw_mono_ms());
     sw_timer_start(&v->beat, BEAT_MS);
 }
 
@@ -267,13 +257,13 @@ static void wake(void *arg)
     if (v->hub == NULL || hub_count(v->hub) == 0 || v->push_slices > 0 ||
         sw_timer_is_running(&v->push))
         return;
-    wait_ms = v->pushed_ms + COALESCE_MS - mono_ms();
+    wait_ms = v->pushed_ms + COALESCE_MS - sw_mono_ms();
     sw_timer_start(&v->push, wait_ms > 0 ? (uint64_t)wait_ms : 0);
 }
 
 static uint64_t judge_pause_ms(const struct visualizer *v)
 {
-    return (uint64_t)SW_MAX(v->judge_rest_ms - mono_ms(), 0) + JUDGE_MS;
+    return (uint64_t)SW_MAX(v->judge_rest_ms - sw_mono_ms(), 0) + JUDGE_MS;
 }
 
 static void on_judge(void *arg)
@@ -287,7 +277,7 @@ static void on_judge(void *arg)
         sw_turn_ask(&v->judge_more);
         return;
     }
-    v->judge_rest_ms = mono_ms() + (int64_t)v->judge_slices * JUDGE_SLICE_MS;
+    v->judge_rest_ms = sw_mono_ms() + (int64_t)v->judge_slices * JUDGE_SLICE_MS;
     v->judge_slices = 0;
     v->unjudged = false;
     if (again_ms > 0)
@@ -343,7 +333,7 @@ int visualizer_new(struct visualizer **out, const struct visualizer_options *o, 
                                           .request_ms = REQUEST_MS,
                                           .answer_ms = ANSWER_MS };
     struct visualizer *v = sw_calloc(1, sizeof(*v));
-    struct feed_options feed = { o->view, wall_ms, on_changed, v };
+    struct feed_options feed = { o->view, sw_now_ms, on_changed, v };
 
     if (v == NULL)
         return sw_err_set(err, -ENOMEM, "create the visualizer");

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/id.h"
 #include "common/rules/task_status.h"
 #include "manager/storage/replication/loop.h"
 #include "manager/storage/replication/request.h"
@@ -27,8 +28,7 @@ static void set_random(const struct replicator *r, char **field, size_t n_bytes)
     char text[2 * SECRET_BYTES + 1];
 
     r->random->fill(r->random->arg, bytes, n_bytes);
-    for (size_t i = 0; i < n_bytes; i++)
-        (void)snprintf(text + 2 * i, 3, "%02x", bytes[i]);
+    sw_hex(bytes, n_bytes, text);
     pb_set_string(field, text);
 }
 

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "agent/https/acme/helper/jws.h"
+#include "common/base/id.h"
 #include "common/base/macro.h"
 #include "common/rules/route.h"
 #include "common/rules/shown_text.h"
@@ -130,8 +131,7 @@ static void set_fingerprint(Swarm__V1__TlsKeyPair *pair, X509 *leaf)
     char hex[2 * sizeof(digest) + 1];
 
     x509_require(X509_digest(leaf, EVP_sha256(), digest, NULL) == 1);
-    for (size_t i = 0; i < sizeof(digest); i++)
-        (void)snprintf(hex + 2 * i, 3, "%02x", digest[i]);
+    sw_hex(digest, sizeof(digest), hex);
     pb_set_string(&pair->fingerprint, hex);
 }
 

@@ -8,6 +8,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/base/map.h"
+#include "common/base/text.h"
 #include "common/json/member.h"
 #include "common/rules/shown_text.h"
 
@@ -18,11 +19,6 @@
 
 #define ANY_OF(...) ((const char *const[]){ __VA_ARGS__, NULL })
 
-static bool begins_with(const char *text, const char *prefix)
-{
-    return strncmp(text, prefix, strlen(prefix)) == 0;
-}
-
 static bool contains(const char *text, const char *const *phrases)
 {
     while (*phrases != NULL && strcasestr(text, *phrases) == NULL)
@@ -32,7 +28,7 @@ static bool contains(const char *text, const char *const *phrases)
 
 static bool says_full(const char *text)
 {
-    return (begins_with(text, "Save(") || begins_with(text, FATAL)) &&
+    return (sw_text_starts(text, "Save(") || sw_text_starts(text, FATAL)) &&
            contains(text, ANY_OF("no space left", "quota exceeded", "507 Insufficient Storage",
                                  "minimum free drive threshold", "cap exceeded"));
 }
@@ -40,7 +36,7 @@ static bool says_full(const char *text)
 /* An append-only server does delete locks. */
 static bool says_append_only(const char *text)
 {
-    return begins_with(text, "Remove(") && !begins_with(text, "Remove(<lock/") &&
+    return sw_text_starts(text, "Remove(") && !sw_text_starts(text, "Remove(<lock/") &&
            contains(text, ANY_OF("403 Forbidden", "Access Denied"));
 }
 
@@ -54,7 +50,7 @@ static bool says_s3_key_is_refused(const char *text)
 /* restic 0.14 fails at once in these cases, whereas 0.18 keeps repeating the request. */
 static bool says_bucket_is_unusable(const char *text)
 {
-    return begins_with(text, "Stat(<config/>)") &&
+    return sw_text_starts(text, "Stat(<config/>)") &&
            (says_s3_key_is_refused(text) || contains(text, ANY_OF("bucket does not exist")));
 }
 
@@ -118,7 +114,7 @@ static bool note_file_error(struct diagnostics *d, const char *text)
 {
     static const char gone[] = ": no such file or directory";
     const size_t len = strlen(text);
-    const bool about_file = begins_with(text, "error: ") || begins_with(text, "scan: ");
+    const bool about_file = sw_text_starts(text, "error: ") || sw_text_starts(text, "scan: ");
 
     if (about_file && len > strlen(gone) && strcmp(text + len - strlen(gone), gone) == 0 &&
         strstr(text, "(<data/") == NULL) {
@@ -126,7 +122,7 @@ static bool note_file_error(struct diagnostics *d, const char *text)
         return true;
     }
     d->unreadable |=
-        begins_with(text, "error: ") || strstr(text, " does not exist, skipping") != NULL;
+        sw_text_starts(text, "error: ") || strstr(text, " does not exist, skipping") != NULL;
     return false;
 }
 

@@ -2,7 +2,6 @@
 #include "agent/storage/backup/helper/jail.h"
 
 #include <assert.h>
-#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/capability.h>
@@ -22,6 +21,7 @@
 #include "common/base/fd.h"
 #include "common/base/macro.h"
 #include "common/base/strs.h"
+#include "common/base/text.h"
 #include "common/confine/confine.h"
 #include "common/io/file.h"
 #include "common/json/member.h"
@@ -268,16 +268,6 @@ static int enter_root(const struct operation *op, const char *directory,
     return chroot(".") < 0 ? sw_err_errno(err, errno, "chroot") : 0;
 }
 
-static void add_percent_encoded(struct sw_buf *out, const char *s)
-{
-    for (; *s != '\0'; s++) {
-        if (isalnum((unsigned char)*s))
-            sw_buf_putc(out, *s);
-        else
-            sw_buf_printf(out, "%%%02X", (unsigned char)*s);
-    }
-}
-
 /* Before 0.16.1, restic takes the credentials of a REST server only from the URL. */
 static char *repository_variable(const json_t *key)
 {
@@ -289,9 +279,10 @@ static char *repository_variable(const json_t *key)
     sw_buf_puts(&out, BACKUP_KEY_REPOSITORY "=");
     if (*user != '\0' && slashes != NULL && !backup_key_has_userinfo(key)) {
         sw_buf_add(&out, rest, (size_t)(slashes + 2 - rest));
-        add_percent_encoded(&out, user);
+        sw_text_percent_encode(&out, user, strlen(user), "");
         sw_buf_putc(&out, ':');
-        add_percent_encoded(&out, sw_json_text(key, BACKUP_KEY_REST_PASSWORD));
+        sw_text_percent_encode(&out, sw_json_text(key, BACKUP_KEY_REST_PASSWORD),
+                               strlen(sw_json_text(key, BACKUP_KEY_REST_PASSWORD)), "");
         sw_buf_putc(&out, '@');
         rest = slashes + 2;
     }

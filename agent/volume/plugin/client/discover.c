@@ -6,6 +6,7 @@
 
 #include "agent/volume/plugin/client/plugin_priv.h"
 #include "common/base/alloc.h"
+#include "common/base/text.h"
 #include "common/io/file.h"
 #include "common/rules/plugin_name.h"
 
@@ -34,13 +35,6 @@ static char *find_file(const char *dir, const char *name)
     return NULL;
 }
 
-static bool has_extension(const char *path, const char *extension)
-{
-    const char *dot = strrchr(path, '.');
-
-    return dot != NULL && strcmp(dot, extension) == 0;
-}
-
 static bool is_file_name(const char *name)
 {
     return sw_plugin_name_is_valid(name) && sw_driver_is_plugin(name) && strchr(name, '/') == NULL;
@@ -50,11 +44,11 @@ static int read_address(const char *path, struct plugin_address *out, struct sw_
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
 
-    if (has_extension(path, ".sock"))
+    if (sw_text_ends(path, ".sock"))
         return plugin_address_unix(path, out, err);
     if (sw_file_read(path, SPEC_MAX_BYTES, &text, err) < 0)
         return err->code = SW_E_UNSUPPORTED;
-    if (plugin_decode_spec(sw_buf_str(&text), has_extension(path, ".json"), out, err) < 0)
+    if (plugin_decode_spec(sw_buf_str(&text), sw_text_ends(path, ".json"), out, err) < 0)
         return sw_err_wrap(err, "%s", path);
     return 0;
 }
@@ -81,7 +75,7 @@ static void add_entry(const char *dir, const char *entry, struct sw_strs *out)
     SW_CLEANUP(sw_free_ptr) char *path = NULL;
 
     for (size_t i = 0; i < SW_ARRAY_LEN(kinds); i++) {
-        if (has_extension(entry, kinds[i].extension))
+        if (sw_text_ends(entry, kinds[i].extension))
             name[strlen(entry) - strlen(kinds[i].extension)] = '\0';
     }
     path = is_file_name(name) ? find_file(dir, name) : NULL;

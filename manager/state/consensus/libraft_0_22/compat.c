@@ -36,6 +36,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/text.h"
 #include "common/io/work.h"
 #include "manager/state/consensus/libraft_0_22/driver.h"
 
@@ -43,11 +44,6 @@
 #define INFLIGHT_ENTRIES 2048u /* sent to one follower and not acknowledged */
 
 /* ---- failed writes (G5) ---------------------------------------------------------------------- */
-
-static bool starts_with(const char *text, const char *prefix)
-{
-    return strncmp(text, prefix, strlen(prefix)) == 0;
-}
 
 /* The disk layer does not say why it could not create a file. */
 static void creation_failed(struct consensus *c, const char *what)
@@ -66,11 +62,11 @@ static void on_disk_trace(struct raft_tracer *tracer, int type, const void *data
 
     if (type != RAFT_TRACER_DIAGNOSTIC)
         return;
-    if (starts_with(info->diagnostic.message, "retry failed write")) {
+    if (sw_text_starts(info->diagnostic.message, "retry failed write")) {
         cons_disk_failed(c, RAFT_IOERR, "write the raft log");
-    } else if (starts_with(info->diagnostic.message, "retry snapshot write")) {
+    } else if (sw_text_starts(info->diagnostic.message, "retry snapshot write")) {
         creation_failed(c, "write a raft snapshot");
-    } else if (starts_with(info->diagnostic.message, "retry creating segment")) {
+    } else if (sw_text_starts(info->diagnostic.message, "retry creating segment")) {
         /* Segments are created in advance, so this matters only when a write needs one. */
         if (c->driver->lacks_segment)
             creation_failed(c, "write the raft log");
