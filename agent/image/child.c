@@ -113,8 +113,6 @@ static int wait_ready(struct child *c, struct sw_err *err)
     SW_CLEANUP(sw_free_ptr) struct frame *f = sw_malloc(sizeof(*f));
     int r;
 
-    if (f == NULL)
-        return sw_err_set(err, -ENOMEM, "start archive reader");
     r = child_read(c, -1, f, err);
     return r == 0 && f->type != FRAME_READY
                ? sw_err_set(err, SW_E_PROTOCOL, "archive reader sent an unexpected frame")

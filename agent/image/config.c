@@ -53,8 +53,6 @@ static int take_array(char ***out, size_t *n, const json_t *a)
     if (!json_is_array(a))
         return 0;
     v = sw_calloc(json_array_size(a) + 1, sizeof(*v));
-    if (v == NULL)
-        return -ENOMEM;
     *out = v;
     for (size_t i = 0; i < json_array_size(a); i++) {
         const char *s = json_string_value(json_array_get(a, i));
@@ -74,8 +72,6 @@ static int take_keys(char ***out, size_t *n, json_t *o, bool values)
     if (!json_is_object(o))
         return 0;
     v = sw_calloc(json_object_size(o) + 1, sizeof(*v));
-    if (v == NULL)
-        return -ENOMEM;
     *out = v;
     for (void *it = json_object_iter(o); it != NULL; it = json_object_iter_next(o, it)) {
         const char *value = json_string_value(json_object_iter_value(it));

@@ -119,8 +119,6 @@ static struct image *decode_image(json_t *o)
     json_int_t manifest_size, config_size, created, tagged;
     json_t *layers, *names, *digests;
 
-    if (img == NULL)
-        return NULL;
     if (json_unpack(o, "{s:s, s:s, s:s, s:I, s:I, s:I, s:I, s:s, s:s, s:o, s:o, s:o}", "id", &id,
                     "manifest", &manifest, "manifestType", &type, "manifestSize", &manifest_size,
                     "configSize", &config_size, "created", &created, "tagged", &tagged, "arch",

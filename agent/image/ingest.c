@@ -176,8 +176,6 @@ int image_ingest(struct image_store *s, struct image_ingest **out,
     struct op_options op = { ingest_run, in, ingest_free, &ingest_cb, in, OP_PEER, NULL, false };
     int r;
 
-    if (in == NULL)
-        return sw_err_set(err, -ENOMEM, "ingest image");
     in->opt = *opt;
     in->opt.ref = NULL;
     if (opt->ref != NULL) {

@@ -59,8 +59,6 @@ static int add_file(struct load *l, const char *path, const char *link, struct s
         l->files = grown;
     }
     f = sw_calloc(1, sizeof(*f));
-    if (f == NULL)
-        return sw_err_set(err, -ENOMEM, "read archive");
     f->blob.fd = -1;
     l->files[l->n_files++] = f;
     f->path = sw_strdup(path);

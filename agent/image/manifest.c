@@ -85,8 +85,6 @@ static int parse_items(struct manifest *m, const json_t *items, struct sw_err *e
         return sw_err_set(err, SW_E_INVALID, "more than %zu %s", max,
                           m->is_index ? "manifests" : "layers");
     m->items = sw_calloc(n + 1, sizeof(*m->items));
-    if (m->items == NULL)
-        return sw_err_set(err, -ENOMEM, "read manifest");
     for (; m->n_items < n; m->n_items++) {
         int r = parse_desc(&m->items[m->n_items], json_array_get(items, m->n_items), err);
 
@@ -212,8 +210,6 @@ int archive_rows_parse(struct archive_row **out, size_t *n_out, const char *json
         return sw_err_set(err, SW_E_INVALID, "manifest.json: a list of images is expected");
     }
     rows = sw_calloc(n + 1, sizeof(*rows));
-    if (rows == NULL)
-        r = sw_err_set(err, -ENOMEM, "read manifest.json");
     for (size_t i = 0; r == 0 && i < n; i++)
         r = parse_row(&rows[i], json_array_get(root, i), err);
     json_decref(root);

@@ -150,10 +150,6 @@ static void op_thread(void *arg)
     struct stage *stage = sw_malloc(sizeof(*stage));
     int r;
 
-    if (stage == NULL) {
-        sw_err_set(&op->err, -ENOMEM, "image operation");
-        return;
-    }
     r = stage_open(stage, op->store, op->cancel_fd, &op->err);
     if (op->lent)
         stage->child = op->child;

@@ -256,8 +256,6 @@ static int end_packer(struct child *c, int r, struct sw_err *err)
     SW_CLEANUP(sw_free_ptr) struct frame *f = sw_malloc(sizeof(*f));
     struct sw_err why;
 
-    if (f == NULL)
-        return r < 0 ? r : sw_err_set(err, -ENOMEM, "save image");
     if (child_read(c, -1, f, &why) == 0 && f->type == FRAME_DONE)
         return r < 0 ? r : child_wait(c, -1, err);
     if (r == 0 || r == -EPIPE)
@@ -426,8 +424,6 @@ static char *repo_digest_of(const struct image_store *store, const struct image 
 static int copy_images(struct image_save *s, const char *const *names, size_t n, struct sw_err *err)
 {
     s->images = sw_calloc(n + 1, sizeof(*s->images));
-    if (s->images == NULL)
-        return sw_err_set(err, -ENOMEM, "save image");
     for (size_t i = 0; i < n; i++) {
         struct image *img = NULL;
         const char *by_name;
@@ -456,8 +452,6 @@ int image_save(struct image_store *store, struct image_save **out, const char *c
     int fds[2] = { -1, -1 };
     int r;
 
-    if (s == NULL)
-        return sw_err_set(err, -ENOMEM, "save image");
     s->store = store;
     s->cb = cb;
     s->arg = arg;

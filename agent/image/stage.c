@@ -576,8 +576,6 @@ int stage_image(struct stage *s, const struct stage_image *what, struct image **
     if (stage_layers(s, what, err) < 0)
         return err->code;
     img = sw_calloc(1, sizeof(*img));
-    if (img == NULL)
-        return sw_err_set(err, -ENOMEM, "add image");
     strcpy(img->id, m->config.digest);
     strcpy(img->manifest, what->manifest_digest);
     img->manifest_size = what->manifest_size;

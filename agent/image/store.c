@@ -95,10 +95,6 @@ struct image *store_add(struct image_store *s, struct image *img)
         return have;
     }
     grown = sw_realloc(s->images, (s->n_images + 1) * sizeof(struct image *));
-    if (grown == NULL) {
-        image_free(img);
-        return NULL;
-    }
     s->images = grown;
     while (at < s->n_images && grown[at]->created_ns > img->created_ns)
         at++;
@@ -189,8 +185,6 @@ int image_store_open(struct image_store **out, struct uv_loop_s *loop,
     struct image_store *s = sw_calloc(1, sizeof(*s));
     int r;
 
-    if (s == NULL)
-        return sw_err_set(err, -ENOMEM, "open image store");
     s->loop = loop;
     s->opt = *opt;
     s->dir = sw_strdup(opt->dir);

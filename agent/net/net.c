@@ -177,8 +177,6 @@ int net_new(struct net **out, struct uv_loop_s *loop, const struct net_options *
     struct net *net = sw_calloc(1, sizeof(*net));
     int r;
 
-    if (net == NULL)
-        return sw_err_set(err, -ENOMEM, "node network");
     net->loop = loop;
     net->cb = *cb;
     sw_list_init(&net->jobs);

@@ -172,13 +172,7 @@ static void cont_fail(struct net_cont *c, const struct sw_err *err)
 static void cont_attach(struct net_cont *c)
 {
     struct attach_job *a = sw_calloc(1, sizeof(*a));
-    struct sw_err err;
 
-    if (a == NULL) {
-        sw_err_set(&err, -ENOMEM, "attach");
-        cont_fail(c, &err);
-        return;
-    }
     cont_go(c, CONT_ATTACHING);
     a->c = c;
     a->resolver = c->net->netd.client != NULL;

@@ -113,8 +113,6 @@ static struct net_readopt *readopt_new(const struct net_attach *list, size_t n)
 {
     struct net_readopt *run = sw_calloc(1, sizeof(*run));
 
-    if (run == NULL)
-        return NULL;
     run->all = sw_calloc(n + 1, sizeof(*run->all));
     for (size_t i = 0; run->all != NULL && i < n; i++) {
         run->all[i].run = run;
@@ -199,10 +197,6 @@ void net_counters(struct net *net, const char *container_id,
 {
     struct counters_job *c = sw_calloc(1, sizeof(*c));
 
-    if (c == NULL) {
-        log_error("counters not read container=%.12s error=out of memory", container_id);
-        return;
-    }
     c->id = sw_strdup(container_id);
     c->cb = cb;
     c->arg = arg;

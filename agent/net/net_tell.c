@@ -159,10 +159,6 @@ static void taps_open(struct net *net, struct net_table *t)
 {
     struct taps_job *f = sw_calloc(1, sizeof(*f));
 
-    if (f == NULL) {
-        log_error("TAP queues not opened error=out of memory");
-        return;
-    }
     f->key = t->key;
     f->round = net->netd.round;
     f->n = SW_MIN(net->netd.workers, NETD_WORKERS_MAX);

@@ -277,8 +277,6 @@ static int container_make(struct container **out, struct container_host *host, c
     SW_CLEANUP(container_free_ptr) struct container *c = sw_calloc(1, sizeof(*c));
     int r;
 
-    if (c == NULL)
-        return sw_err_set(err, -ENOMEM, "container");
     c->host = host;
     c->dir = -1;
     /* the shim may still know execs of an agent before us: never use their numbers again */

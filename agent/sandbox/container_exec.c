@@ -225,8 +225,6 @@ static int open_terminal(struct container_exec *x, int theirs[3], size_t *n, str
     int r;
 
     x->wait = sw_calloc(1, sizeof(*x->wait));
-    if (x->wait == NULL)
-        return sw_err_set(err, -ENOMEM, "exec");
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) < 0) {
         r = sw_err_errno(err, errno, "exec");
         sw_free(x->wait);
@@ -306,8 +304,6 @@ int container_exec(struct container_exec **out, struct container *c,
     if (o->argv == NULL || o->argv[0] == NULL)
         return sw_err_set(err, SW_E_INVALID, "No exec command specified");
     x = sw_calloc(1, sizeof(*x));
-    if (x == NULL)
-        return sw_err_set(err, -ENOMEM, "exec");
     x->c = c;
     x->id = ++c->next_exec;
     x->wait_fd = -1;

@@ -70,8 +70,6 @@ static int add_entry(struct container_log *l, const struct logfile_head *h, cons
         size_t cap = l->entries_cap != 0 ? 2 * l->entries_cap : 64;
         void *more = sw_realloc(l->entries, cap * sizeof(*l->entries));
 
-        if (more == NULL)
-            return -ENOMEM;
         l->entries = more;
         l->entries_cap = cap;
     }
@@ -258,8 +256,6 @@ int container_log_open(struct container_log **out, struct container_host *host, 
 {
     struct container_log *l = sw_calloc(1, sizeof(*l));
 
-    if (l == NULL)
-        return sw_err_set(err, -ENOMEM, "open log");
     l->loop = host->loop;
     l->opts = *opts;
     l->dir = open(bundle, O_RDONLY | O_DIRECTORY | O_CLOEXEC);

@@ -94,8 +94,6 @@ int container_remove(struct container_host *host, const char *id, const char *bu
     struct remove_job *job = sw_calloc(1, sizeof(*job));
     int r;
 
-    if (job == NULL)
-        return sw_err_set(err, -ENOMEM, "remove container");
     job->done = done;
     job->data = data;
     job->bundle = sw_strdup(bundle);
@@ -179,8 +177,6 @@ int container_host_sweep(struct container_host *host, bool (*known)(const char *
     struct sweep_job *job = sw_calloc(1, sizeof(*job));
     int r;
 
-    if (job == NULL)
-        return sw_err_set(err, -ENOMEM, "sweep containers");
     job->known = known;
     job->done = done;
     job->data = data;

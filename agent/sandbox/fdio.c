@@ -61,10 +61,6 @@ int fdio_new(struct fdio **out, struct uv_loop_s *loop, int fd, bool reads,
     struct fdio *io = sw_calloc(1, sizeof(*io));
     int r;
 
-    if (io == NULL) {
-        (void)close(fd);
-        return sw_err_set(err, -ENOMEM, "watch descriptor");
-    }
     r = uv_poll_init(loop, &io->poll, fd); /* also makes it non-blocking */
     if (r < 0) {
         (void)close(fd);

@@ -224,8 +224,6 @@ int host_filter(struct container_host *h, uint64_t capabilities, const struct sw
         }
     }
     f = sw_calloc(1, sizeof(*f));
-    if (f == NULL)
-        return sw_err_set(err, -ENOMEM, "compile seccomp filter");
     f->capabilities = capabilities;
     r = seccomp_compile(NULL, capabilities, &f->program, NULL, err);
     if (r < 0) {
@@ -326,8 +324,6 @@ int container_host_new(struct container_host **out, struct uv_loop_s *loop,
     struct container_host *h = sw_calloc(1, sizeof(*h));
     int r;
 
-    if (h == NULL)
-        return sw_err_set(err, -ENOMEM, "prepare for containers");
     h->loop = loop;
     h->shim = -1;
     sw_list_init(&h->filters);

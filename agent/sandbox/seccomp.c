@@ -583,8 +583,6 @@ int seccomp_compile(const char *json, uint64_t capabilities, struct sw_buf *out,
     json_t *doc;
     int r;
 
-    if (p == NULL)
-        return sw_err_set(err, -ENOMEM, "compile seccomp filter");
     if (json != NULL && sw_json_check_size(json, strlen(json), "the seccomp profile", err) < 0)
         return err->code;
     p->capabilities = capabilities;

@@ -107,10 +107,6 @@ int shimlink_new(struct shimlink **out, struct uv_loop_s *loop, int fd,
     struct fdio_events ev = { .data = on_data, .end = on_end, .arg = l };
     int r;
 
-    if (l == NULL) {
-        (void)close(fd);
-        return sw_err_set(err, -ENOMEM, "connect to swarm-shim");
-    }
     l->events = *events;
     r = fdio_new(&l->io, loop, fd, true, &ev, err);
     if (r < 0) {

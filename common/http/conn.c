@@ -411,8 +411,6 @@ void *conn_on_uri(void *cls, const char *uri, struct MHD_Connection *mhd)
     if (l->server->closing) /* the handlers' state may have been freed already */
         return NULL;
     c = sw_calloc(1, sizeof(*c));
-    if (c == NULL)
-        return NULL;
     c->target = sw_strdup(uri);
     if (c->target == NULL) {
         sw_free(c);

@@ -70,8 +70,6 @@ int http_fetch(struct uv_loop_s *loop, const struct http_daemon *to, const char 
     struct http_call *c;
     int r;
 
-    if (f == NULL)
-        return sw_err_set(err, -ENOMEM, "fetch '%s'", target);
     sw_buf_init(&f->body);
     f->max = max;
     f->done = done;

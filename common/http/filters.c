@@ -46,8 +46,6 @@ static int parse_values(struct filter *k, json_t *v, struct sw_err *err)
     if (!json_is_object(v) && !json_is_array(v) && !json_is_null(v))
         return bad(err, k->key);
     k->values = sw_calloc(n + 1, sizeof(*k->values));
-    if (k->values == NULL)
-        return sw_err_set(err, -ENOMEM, "parse filters");
     for (size_t i = 0; i < json_array_size(v); i++) {
         const char *s = json_string_value(json_array_get(v, i));
 
@@ -74,8 +72,6 @@ static bool is_allowed(const char *key, const char *const *allowed)
 static int parse_keys(struct docker_filters *f, const char *const *allowed, struct sw_err *err)
 {
     f->keys = sw_calloc(json_object_size(f->root) + 1, sizeof(*f->keys));
-    if (f->keys == NULL)
-        return sw_err_set(err, -ENOMEM, "parse filters");
     for (void *it = json_object_iter(f->root); it != NULL;
          it = json_object_iter_next(f->root, it)) {
         struct filter *k = &f->keys[f->n++];
@@ -98,8 +94,6 @@ int docker_filters_parse(struct docker_filters **out, const char *text, const ch
     json_error_t je;
     int r = 0;
 
-    if (f == NULL)
-        return sw_err_set(err, -ENOMEM, "parse filters");
     if (text != NULL && *text != '\0') {
         f->root = json_loads(text, JSON_DECODE_ANY, &je);
         if (f->root == NULL)

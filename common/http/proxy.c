@@ -274,10 +274,6 @@ void http_proxy(struct http_request *req, struct uv_loop_s *loop,
     const char *body;
     size_t body_len;
 
-    if (p == NULL) {
-        http_abort(req);
-        return;
-    }
     sw_buf_init(&p->body);
     p->req = req;
     p->loop = loop;

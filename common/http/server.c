@@ -180,10 +180,6 @@ static struct listener *listener_new(struct http_server *s, const char *path, st
 {
     struct listener *l = sw_calloc(1, sizeof(*l));
 
-    if (l == NULL) {
-        sw_err_set(err, -ENOMEM, "create http listener");
-        return NULL;
-    }
     l->server = s;
     l->quiesced_fd = -1;
     sw_list_init(&l->conns);

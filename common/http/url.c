@@ -44,8 +44,6 @@ static int parse_params(struct http_url *u, char *query, struct sw_err *err)
     if (n > PARAMS_MAX)
         return sw_err_set(err, SW_E_INVALID, "too many query parameters");
     u->params = sw_calloc(n, sizeof(*u->params));
-    if (u->params == NULL)
-        return sw_err_set(err, -ENOMEM, "parse query");
     for (char *p = strtok_r(query, "&", &save); p != NULL; p = strtok_r(NULL, "&", &save)) {
         char *eq = strchr(p, '=');
         char *value = p + strlen(p);

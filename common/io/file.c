@@ -71,8 +71,6 @@ int sw_file_write(const char *path, const void *bytes, size_t n, mode_t mode, st
     const char *what;
     int r;
 
-    if (tmp == NULL)
-        return sw_err_set(err, -ENOMEM, "write '%s'", path);
     r = write_temporary(tmp, bytes, n, mode, &what);
     if (r == 0 && rename(tmp, path) < 0) {
         r = -errno;

@@ -115,10 +115,6 @@ static int find_left_over(struct sw_trash *t)
             strncmp(e->d_name, t->prefix, strlen(t->prefix)) != 0)
             continue;
         it = sw_calloc(1, sizeof(*it));
-        if (it == NULL) {
-            r = -ENOMEM;
-            break;
-        }
         (void)snprintf(it->name, sizeof(it->name), "%s", e->d_name);
         add(t, it);
     }
@@ -133,8 +129,6 @@ int sw_trash_new(struct sw_trash **out, const char *path, const char *prefix, si
     struct sw_trash *t = sw_calloc(1, sizeof(*t));
     int r;
 
-    if (t == NULL)
-        return sw_err_set(err, -ENOMEM, "make '%s'", path);
     t->prefix = prefix;
     t->limit = limit != 0 ? limit : SIZE_MAX;
     t->refs = 1;
@@ -194,8 +188,6 @@ static int move(struct sw_trash *t, const char *path, struct item *it)
 
         (void)snprintf(it->name, sizeof(it->name), "%s%" PRIu64, t->prefix, t->next++);
         to = sw_asprintf("%s/%s", t->path, it->name);
-        if (to == NULL)
-            return -ENOMEM;
         if (renameat2(AT_FDCWD, path, AT_FDCWD, to, RENAME_NOREPLACE) == 0)
             return 0;
         if (errno != EEXIST)
@@ -209,8 +201,6 @@ int sw_trash_put(struct sw_trash *t, const char *path)
     struct item *it = sw_calloc(1, sizeof(*it));
     int r;
 
-    if (it == NULL)
-        return -ENOMEM;
     (void)pthread_mutex_lock(&t->lock);
     r = t->len < t->limit ? move(t, path, it) : -EBUSY;
     if (r == 0) {

@@ -67,8 +67,6 @@ int sw_rpc_call(struct sw_rpc_conn *conn, const struct sw_rpc_call *call, struct
     struct sw_rpc_stream *s;
     int r;
 
-    if (c == NULL)
-        return sw_err_set(err, -ENOMEM, "no memory for a call");
     *c = (struct call){ call->done, call->arg };
     r = sw_rpc_stream_open(&s, conn, &open, err);
     if (r < 0) {

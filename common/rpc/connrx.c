@@ -246,8 +246,6 @@ static int handshake_over(struct sw_rpc_conn *c, struct sw_err *err)
     rpc_handshake_peer(c->hs, &c->peer);
     if (c->dialer && c->peer.purpose == SW_RPC_JOIN) {
         c->root = sw_memdup(rpc_handshake_root(c->hs), sizeof(*c->root));
-        if (c->root == NULL)
-            r = sw_err_set(err, -ENOMEM, "no memory for a connection");
     }
     rpc_handshake_free(c->hs);
     c->hs = NULL;

@@ -580,8 +580,6 @@ static struct sw_rpc_server *server_new(const struct sw_rpc_listen *o, bool is_u
 {
     struct sw_rpc_server *s = sw_calloc(1, sizeof(*s));
 
-    if (s == NULL)
-        return NULL;
     if (o->limits != NULL)
         s->limits = *o->limits;
     s->budgets = is_unix ? NULL : budgets_new(&s->limits);

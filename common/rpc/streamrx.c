@@ -206,10 +206,6 @@ void rpc_stream_peer_status(struct sw_rpc_stream *s, const struct sw_err *status
         return;
     }
     s->status = sw_memdup(status, sizeof(*status));
-    if (s->status == NULL) {
-        rpc_stream_finish(s, status); /* at the price of the messages before it */
-        return;
-    }
     s->rx_status = true;
 }
 

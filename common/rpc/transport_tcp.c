@@ -166,10 +166,6 @@ static int tcp_write(struct transport *base, uint8_t *bytes, size_t n)
     }
     n -= written;
     w = sw_calloc(1, sizeof(*w));
-    if (w == NULL) {
-        sw_free(bytes);
-        return -ENOMEM;
-    }
     w->uv.data = w;
     w->tcp = t;
     w->bytes = bytes;
@@ -205,8 +201,6 @@ static struct tcp *tcp_new(struct uv_loop_s *loop)
 {
     struct tcp *t = sw_calloc(1, sizeof(*t));
 
-    if (t == NULL)
-        return NULL;
     t->base.ops = &tcp_ops;
     (void)uv_tcp_init(loop, &t->uv); /* without flags it only fills the struct */
     t->uv.data = t;

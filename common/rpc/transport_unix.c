@@ -167,10 +167,6 @@ static int unix_write(struct transport *base, uint8_t *bytes, size_t n)
     struct unix_write *w = sw_calloc(1, sizeof(*w));
     int r;
 
-    if (w == NULL) {
-        sw_free(bytes);
-        return -ENOMEM;
-    }
     w->bytes = bytes;
     w->n = n;
     sw_list_push_back(&t->writes, &w->link);

@@ -29,8 +29,6 @@ int api_new(struct api **out, const struct api_options *o, struct sw_err *err)
 {
     struct api *a = sw_calloc(1, sizeof(*a));
 
-    if (a == NULL)
-        return sw_err_set(err, -ENOMEM, "create the API");
     a->o = *o;
     a->control = o->control;
     a->view = o->control->view;

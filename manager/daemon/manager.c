@@ -396,8 +396,6 @@ int manager_new(struct manager **out, uv_loop_t *loop, const struct manager_opti
     struct manager *m = sw_calloc(1, sizeof(*m));
     struct sw_err later;
 
-    if (m == NULL)
-        return sw_err_set(err, -ENOMEM, "start the manager");
     m->loop = loop;
     m->state_dir = o->state_dir;
     m->run_dir = o->run_dir;

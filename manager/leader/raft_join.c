@@ -194,11 +194,6 @@ void roles_on_raft_join(struct sw_rpc_stream *s, const uint8_t *bytes, size_t le
         return;
     }
     j = sw_calloc(1, sizeof(*j));
-    if (j == NULL) {
-        (void)sw_err_set(&err, -ENOMEM, "add a manager");
-        sw_rpc_stream_fail(s, &err);
-        return;
-    }
     j->r = r;
     j->stream = s;
     j->node_id = sw_rpc_stream_peer(s)->node_id;

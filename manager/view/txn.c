@@ -335,10 +335,6 @@ int txn_take(struct txn *x, Swarm__V1__Transaction **out)
     if (t == NULL)
         return -ENOMEM;
     t->changes = sw_calloc(cut - x->taken, sizeof(*t->changes));
-    if (t->changes == NULL) {
-        pb_free(t);
-        return -ENOMEM;
-    }
     for (size_t i = x->taken; i < cut; i++) {
         if (x->items[i].change != NULL)
             t->changes[n++] = x->items[i].change;

@@ -327,10 +327,6 @@ static void save_start(struct http_request *req, const struct agent_api *a,
     struct saving *s = sw_calloc(1, sizeof(*s));
     struct sw_err err = { 0 };
 
-    if (s == NULL) {
-        http_reply_error(req, 500, "out of memory");
-        return;
-    }
     s->req = req;
     if (check_names(req, a, names, &err) < 0 ||
         image_save(a->images, &s->save, (const char *const *)names->v, names->n, &save_cb, s,

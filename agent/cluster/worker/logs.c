@@ -144,13 +144,7 @@ static const struct sw_rpc_stream_cb reader_cb = { on_message, NULL, on_writable
 void worker_on_logs(struct sw_rpc_stream *s, void *arg)
 {
     struct reader *r = sw_calloc(1, sizeof(*r));
-    struct sw_err err;
 
-    if (r == NULL) {
-        (void)sw_err_set(&err, -ENOMEM, "open a log");
-        sw_rpc_stream_fail(s, &err);
-        return;
-    }
     r->w = arg;
     r->stream = s;
     sw_rpc_stream_set_cb(s, &reader_cb, r);

@@ -20,8 +20,6 @@ int worker_new(struct worker **out, const struct worker_options *o, struct sw_er
     struct worker *w = sw_calloc(1, sizeof(*w));
     int r;
 
-    if (w == NULL)
-        return sw_err_set(err, -ENOMEM, "create the worker");
     w->o = *o;
     sw_list_init(&w->units);
     sw_list_init(&w->unlisted);

@@ -196,8 +196,6 @@ int image_ask(struct image_fetcher *f, const struct image_fetch_options *opt,
     if (opt->n_addresses == 0)
         return sw_err_set(err, SW_E_NOT_FOUND, "No such image: %s", opt->reference);
     q = sw_calloc(1, sizeof(*q));
-    if (q == NULL)
-        return sw_err_set(err, -ENOMEM, "ask for an image");
     q->f = f;
     q->done = done;
     q->arg = arg;

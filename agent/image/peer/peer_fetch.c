@@ -512,8 +512,6 @@ static struct transfer *transfer_new(struct image_fetcher *f, const struct image
 {
     struct transfer *t = sw_calloc(1, sizeof(*t));
 
-    if (t == NULL)
-        return NULL;
     t->reference = sw_strdup(opt->reference);
     peer_list_init(&t->peers, opt);
     t->f = f;

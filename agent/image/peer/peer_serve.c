@@ -19,14 +19,6 @@
 
 /* ---- what an image consists of --------------------------------------------------------------- */
 
-static void fail(struct sw_rpc_stream *s, int code, const char *text)
-{
-    struct sw_err err;
-
-    sw_err_set(&err, code, "%s", text);
-    sw_rpc_stream_fail(s, &err);
-}
-
 static void reply_image(struct sw_rpc_stream *stream, const struct image *img,
                         const char *reference, uint64_t index_size)
 {
@@ -35,10 +27,6 @@ static void reply_image(struct sw_rpc_stream *stream, const struct image *img,
     char id[IMAGE_DIGEST_LEN + 1];
     char manifest[IMAGE_DIGEST_LEN + 1];
 
-    if (platform == NULL) {
-        fail(stream, -ENOMEM, "out of memory");
-        return;
-    }
     strcpy(id, img->id);
     strcpy(manifest, img->manifest);
     reply.id = id;
@@ -229,10 +217,6 @@ static void on_blob_get(struct sw_rpc_stream *stream, void *arg)
 {
     struct blob_send *b = sw_calloc(1, sizeof(*b));
 
-    if (b == NULL) {
-        fail(stream, -ENOMEM, "out of memory");
-        return;
-    }
     b->store = arg;
     b->stream = stream;
     b->fd = -1;

@@ -67,8 +67,6 @@ static int cont_networks(const struct kern *k, struct kern_cont *c, const struct
     int r = 0;
 
     c->ports = sw_calloc(a->n_attachments + 1, sizeof(*c->ports));
-    if (c->ports == NULL)
-        return sw_err_set(err, -ENOMEM, "attach");
     for (size_t i = 0; i < a->n_attachments && r == 0; i++) {
         r = attach_port(k, &c->ports[i], &a->attachments[i], err);
         c->n_ports += r == 0;
@@ -83,8 +81,6 @@ static int cont_new(struct kern *k, const struct kern_spec *s, struct kern_cont 
     struct kern_cont *c = sw_calloc(1, sizeof(*c));
     int r;
 
-    if (c == NULL)
-        return sw_err_set(err, -ENOMEM, "attach");
     c->ns = -1;
     c->dirty = true;
     c->bridge = a->bridge;

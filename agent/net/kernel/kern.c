@@ -81,8 +81,6 @@ int kern_new(struct kern **out, const struct kern_options *o, struct sw_err *err
     struct kern *k = sw_calloc(1, sizeof(*k));
     int r;
 
-    if (k == NULL)
-        return sw_err_set(err, -ENOMEM, "node network");
     k->overlay = -1;
     k->home = -1;
     k->probe_socket = -1;
@@ -412,11 +410,6 @@ int kern_apply(struct kern *k, Swarm__V1__NetworkTableDiff *const *diffs, size_t
     size_t n_d = 0;
     int first = 0;
 
-    if (d == NULL) {
-        for (size_t i = 0; i < n; i++)
-            kern_net_needs_copy(k, diffs[i]->key);
-        return sw_err_set(err, -ENOMEM, "network tables");
-    }
     for (size_t i = 0; i < n; i++) {
         int r = kern_index_change(k, diffs[i], &d[n_d], &one);
 

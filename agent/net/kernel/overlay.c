@@ -422,8 +422,6 @@ static int overlay_entries_scan(struct kern *k, struct kern_net *n, const struct
     struct link_entries e = { &s, overlay_scan_neigh, overlay_scan_fdb, overlay_scan_flood };
     int r;
 
-    if (seen == NULL)
-        return sw_err_set(err, -ENOMEM, "forwarding entries");
     r = link_entries_list(&k->over, n->bridge, n->uplink, &e, err);
     if (r == 0 && sw_buf_failed(&s.gone))
         r = sw_err_set(err, -ENOMEM, "forwarding entries");

@@ -266,11 +266,6 @@ static int request_send(struct netd_client *c, Swarm__V1__NetdRequest *req, cons
     struct pending *p = sw_calloc(1, sizeof(*p));
     int r;
 
-    if (p == NULL) {
-        for (size_t i = 0; i < n_fds; i++)
-            (void)close(fds[i]);
-        return sw_err_set(err, -ENOMEM, "message to swarm-netd");
-    }
     req->seq = ++c->seq;
     req->fds = (uint32_t)n_fds;
     r = request_pack(c, req, fds, n_fds, err);
@@ -346,10 +341,6 @@ static int conn_new(struct netd_client *c, struct sw_err *err)
     if (r < 0)
         return r;
     n = sw_calloc(1, sizeof(*n));
-    if (n == NULL) {
-        (void)close(fd);
-        return sw_err_set(err, -ENOMEM, "connect to swarm-netd");
-    }
     r = uv_poll_init(c->loop, &n->poll, fd);
     if (r < 0) {
         (void)close(fd);
@@ -428,8 +419,6 @@ int netd_client_new(struct netd_client **out, struct uv_loop_s *loop, const char
     if (n >= sizeof(c->path))
         return sw_err_set(err, -ENAMETOOLONG, "socket '%s'", path);
     c = sw_calloc(1, sizeof(*c));
-    if (c == NULL)
-        return sw_err_set(err, -ENOMEM, "client of swarm-netd");
     c->loop = loop;
     c->watch = *watch;
     memcpy(c->path, path, n + 1);

@@ -106,10 +106,6 @@ int control_cluster_update(struct control *c, const struct control_cluster_updat
     const Swarm__V1__Cluster *cluster = view_cluster(c->view);
     struct control_cluster_update *op = sw_calloc(1, sizeof(*op));
 
-    if (op == NULL) {
-        pb_free(u->spec);
-        return sw_err_set(err, -ENOMEM, "out of memory");
-    }
     *op = *u;
     if (cluster == NULL) {
         update_free(op);

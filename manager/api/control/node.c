@@ -101,10 +101,6 @@ int control_node_update(struct control *c, const char *what, uint64_t version,
     static const struct control_change how = { VIEW_NODE, update_make, update_free };
     struct update *u = sw_calloc(1, sizeof(*u));
 
-    if (u == NULL) {
-        pb_free(spec);
-        return sw_err_set(err, -ENOMEM, "out of memory");
-    }
     *u = (struct update){ version, spec };
     return control_change(c, &how, what, u, done, arg, err);
 }

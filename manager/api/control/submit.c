@@ -104,11 +104,6 @@ int control_change(struct control *c, const struct control_change *how, const ch
     struct request *r = sw_calloc(1, sizeof(*r));
     int rc;
 
-    if (r == NULL) {
-        if (op != NULL)
-            how->release(op);
-        return sw_err_set(err, -ENOMEM, "out of memory");
-    }
     *r = (struct request){ .c = c, .how = how, .op = op, .done = done, .arg = arg };
     rc = attempt(r, what, err);
     if (rc < 0)

@@ -16,10 +16,6 @@ void alloc_claim(struct allocator *a, struct claim c)
         size_t cap = a->cap_claims != 0 ? a->cap_claims * 2 : 64;
         struct claim *grown = sw_realloc(a->claims, cap * sizeof(*grown));
 
-        if (grown == NULL) {
-            a->stale = true;
-            return;
-        }
         a->claims = grown;
         a->cap_claims = cap;
     }

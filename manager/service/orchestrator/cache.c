@@ -245,10 +245,6 @@ static void count_version(struct orchestrator *o, struct svc *s, uint64_t versio
 
     if (v == NULL) {
         v = sw_realloc(s->versions, (s->n_versions + 1) * sizeof(*v));
-        if (v == NULL) {
-            o->stale = true;
-            return;
-        }
         s->versions = v;
         v = &s->versions[s->n_versions++];
         *v = (struct version){ .version = version };
@@ -432,10 +428,6 @@ void cache_mark_node(struct orchestrator *o, struct node_mark mark)
         size_t cap = o->cap_nodes != 0 ? o->cap_nodes * 2 : 16;
         struct node_mark *grown = sw_realloc(o->nodes, cap * sizeof(*grown));
 
-        if (grown == NULL) {
-            o->stale = true;
-            return;
-        }
         o->nodes = grown;
         o->cap_nodes = cap;
     }
@@ -600,10 +592,6 @@ static void timer_push(struct orchestrator *o, struct timer t)
         size_t cap = o->cap_timers != 0 ? o->cap_timers * 2 : 16;
         struct timer *grown = sw_realloc(o->timers, cap * sizeof(*grown));
 
-        if (grown == NULL) {
-            o->stale = true;
-            return;
-        }
         o->timers = grown;
         o->cap_timers = cap;
     }

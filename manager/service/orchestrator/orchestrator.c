@@ -15,8 +15,6 @@ struct orchestrator *orchestrator_new(void)
 {
     struct orchestrator *o = sw_calloc(1, sizeof(*o));
 
-    if (o == NULL)
-        return NULL;
     cache_clear(o);
     o->stale = true;
     return o;

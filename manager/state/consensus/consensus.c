@@ -412,8 +412,6 @@ int cons_create(struct consensus **out, const struct consensus_options *o,
     if (r < 0)
         return r;
     c = sw_calloc(1, sizeof(*c));
-    if (c == NULL)
-        return sw_err_set(err, -ENOMEM, "open raft");
     *out = c;
     c->o = *o;
     cons_dir_init(&c->dir);

@@ -293,8 +293,6 @@ static int io_append(struct raft_io *io, struct raft_io_append *req,
     struct sw_err err;
     int r;
 
-    if (w == NULL)
-        return checked(c, RAFT_NOMEM, "write the raft log");
     for (unsigned i = 0; i < n; i++) {
         if (entries[i].buf.len % 8 != 0 && cons_guard_on(c, 8))
             cons_fatal(c, SW_E_INTERNAL, "raft entry of %zu bytes", entries[i].buf.len);

@@ -151,8 +151,6 @@ static struct link *get_link(struct raft_peers *p, uint64_t member, const char *
 
     if (k == NULL) {
         k = sw_calloc(1, sizeof(*k));
-        if (k == NULL)
-            return NULL;
         k->p = p;
         k->member = member;
         k->since_ms = uv_now(p->o.loop);
@@ -202,8 +200,6 @@ static struct channel *new_channel(struct raft_peers *p, struct link *to)
 {
     struct channel *ch = sw_calloc(1, sizeof(*ch));
 
-    if (ch == NULL)
-        return NULL;
     ch->p = p;
     ch->to = to;
     sw_list_init(&ch->waiting);

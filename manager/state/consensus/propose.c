@@ -95,8 +95,6 @@ int consensus_barrier(struct consensus *c, consensus_done_cb *done, void *arg, s
     if (r < 0)
         return r;
     w = sw_calloc(1, sizeof(*w));
-    if (w == NULL)
-        return sw_err_set(err, -ENOMEM, "barrier");
     w->done = done;
     w->arg = arg;
     sw_list_push_back(&c->prop.barrier_queue, &w->link);

@@ -32,8 +32,6 @@ struct hub *hub_new(struct feed *feed, void (*wake)(void *arg), void *arg)
 {
     struct hub *h = sw_calloc(1, sizeof(*h));
 
-    if (h == NULL)
-        return NULL;
     h->feed = feed;
     h->wake = wake;
     h->arg = arg;

@@ -335,8 +335,6 @@ int visualizer_new(struct visualizer **out, const struct visualizer_options *o, 
     struct visualizer *v = sw_calloc(1, sizeof(*v));
     struct feed_options feed = { o->view, sw_now_ms, on_changed, v };
 
-    if (v == NULL)
-        return sw_err_set(err, -ENOMEM, "create the visualizer");
     v->on_poll = o->poll;
     v->is_loaded = o->is_loaded;
     v->poll_arg = o->arg;

@@ -275,11 +275,6 @@ static void join(struct ca *ca, struct sw_rpc_stream *s, const Swarm__V1__JoinRe
     struct sw_err err;
     int r;
 
-    if (g == NULL) {
-        (void)sw_err_set(&err, -ENOMEM, "admit a node");
-        sw_rpc_stream_fail(s, &err);
-        return;
-    }
     g->ca = ca;
     g->stream = s;
     r = admit(ca, g, req, addr, &err);
