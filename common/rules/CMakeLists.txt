@@ -1,1 +1,2 @@
-swarm_library(swarm_rules SUBDIRS calendar https node service settings tls NODE_ONLY signal_name.c USES swarm_base)
+swarm_library(swarm_rules SUBDIRS calendar filter https node service settings tls NODE_ONLY signal_name.c
+              USES swarm_base PkgConfig::PCRE2)

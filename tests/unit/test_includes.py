@@ -66,7 +66,7 @@ IMPURE = {  # file -> header it may include nevertheless, and why
     "agent/net/netd/packet/keymem.c": "pthread.h",  # locked pages for keys, shared by the workers
 }
 ONLY = {"nghttp2/nghttp2.h": "common/grpc", "raft.h": "manager/state/consensus", "sodium.h": "common/crypto",
-        "nettle/sha2.h": "common/crypto", "pcre2.h": "common/base",
+        "nettle/sha2.h": "common/crypto", "pcre2.h": "common/rules",
         "sqlite3.h": ("manager/state/store", "agent/container", "agent/cluster/worker", "agent/daemon/upgrade")}
 
 INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)[>"]', re.M)

@@ -7,9 +7,9 @@
 #include "agent/image/image.h"
 #include "common/base/alloc.h"
 #include "common/base/map.h"
-#include "common/base/pattern.h"
 #include "common/http/docker.h"
 #include "common/json/member.h"
+#include "common/rules/filter/pattern.h"
 
 struct list_filter {
     const struct docker_filters *f;

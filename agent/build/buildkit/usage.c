@@ -9,8 +9,8 @@
 #include "agent/build/buildkit/records.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
-#include "common/base/pattern.h"
 #include "common/base/time.h"
+#include "common/rules/filter/pattern.h"
 #include "proto/pb.h"
 
 struct asking {

@@ -11,7 +11,7 @@
 #include "cli/render/gojson.h"
 #include "cli/render/human.h"
 #include "common/base/macro.h"
-#include "common/base/pattern.h"
+#include "common/rules/filter/pattern.h"
 #include "common/rules/shown_text.h"
 
 static const struct table_column columns[] = {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "common/base/pattern.h"
+#include "common/rules/filter/pattern.h"
 
 #include <string.h>
 

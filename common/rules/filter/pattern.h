@@ -4,8 +4,8 @@
  * PCRE2 accepts nearly all of Go's syntax, which Docker's filters have. Unlike Go, it backtracks, so
  * all expressions and texts of one request share a limit of about a tenth of a second. The first
  * error is kept, and nothing matches after it: call sw_patterns_check() before using the results. */
-#ifndef SWARM_COMMON_BASE_PATTERN_H
-#define SWARM_COMMON_BASE_PATTERN_H
+#ifndef SWARM_COMMON_RULES_FILTER_PATTERN_H
+#define SWARM_COMMON_RULES_FILTER_PATTERN_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,11 +1,11 @@
-// uses: swarm_base
+// uses: swarm_rules
 /* SPDX-License-Identifier: Apache-2.0
  * Regular expressions of filters. The input is an expression, a space, and the text to match. */
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/base/pattern.h"
+#include "common/rules/filter/pattern.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "common/base/macro.h"
-#include "common/base/pattern.h"
+#include "common/rules/filter/pattern.h"
 
 #define NAME "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
 
