@@ -113,7 +113,7 @@ static int begin_snapshot(struct backup *b)
 
     if (sw_identity_encode(m->identity, &identity, &b->err) < 0)
         return b->err.code;
-    head.feature_level = view_cluster(m->view)->feature_level;
+    head.release = view_cluster(m->view)->release;
     head.made_ns = (uint64_t)sw_now_ns();
     head.identity = (ProtobufCBinaryData){ identity.len, identity.data };
     head.data_path_port = view_cluster(m->view)->data_path_port;

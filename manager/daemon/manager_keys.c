@@ -91,7 +91,7 @@ int manager_keys_follow(struct manager *m, struct sw_err *err)
     const Swarm__V1__Cluster *c = view_cluster(m->view);
 
     if (c != NULL) {
-        next->feature_level = SW_MAX(next->feature_level, c->feature_level);
+        next->release = SW_MAX(next->release, c->release);
         keyring_commit(next, c->unlock_key);
     }
     if (m->keys.fetched == keyring_generation(next->latest))

@@ -26,7 +26,7 @@ static const char *digest_of(const Swarm__V1__NodeDescription *d, size_t i)
 {
     bool names_first = !d->ports_at_start || is_name(d, 0);
 
-    if (!is_name(d, i) || (!names_first && d->feature_level == 0 && !is_name(d, d->n_images - 1)))
+    if (!is_name(d, i) || (!names_first && d->release == 0 && !is_name(d, d->n_images - 1)))
         return NULL;
     while (i < d->n_images && is_name(d, i))
         i = names_first ? i + 1 : i - 1;
@@ -38,7 +38,7 @@ void convert_image_names(const struct view *v, struct txn *x)
 {
     SW_CLEANUP(draft_fini) struct draft table = { 0 };
 
-    if (view_cluster(v)->feature_level >= LEVEL_WITH_NAME_TABLE)
+    if (view_cluster(v)->release >= LEVEL_WITH_NAME_TABLE)
         return;
     draft_init(&table, v);
     sw_list_each(l, view_managers(v))
@@ -61,8 +61,7 @@ void convert_mount_lists(const struct view *v, struct txn *x)
         const struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
         Swarm__V1__NodeDescription *d = n->n->description;
 
-        if (d == NULL || d->feature_level >= LEVEL_WITH_MOUNT_LISTS ||
-            node_mounts_are_truncated(n->n))
+        if (d == NULL || d->release >= LEVEL_WITH_MOUNT_LISTS || node_mounts_are_truncated(n->n))
             continue;
         d = txn_edit_node(x, n)->description;
         pb_add(&d->n_mounts, &d->mounts, pb_new(&swarm__v1__node_mount__descriptor));

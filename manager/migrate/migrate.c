@@ -14,12 +14,12 @@ bool migrate_is_needed(const struct view *v)
 {
     const Swarm__V1__Cluster *c = view_cluster(v);
 
-    return c != NULL && c->feature_level < SW_RELEASE;
+    return c != NULL && c->release < SW_RELEASE;
 }
 
 static uint32_t release_of(const Swarm__V1__Node *n)
 {
-    return n != NULL && n->description != NULL ? n->description->feature_level : 0;
+    return n != NULL && n->description != NULL ? n->description->release : 0;
 }
 
 bool migrate_is_affected(const struct view_change *c)
@@ -54,16 +54,16 @@ bool migrate_step(const struct view *v, int64_t now_ns, struct txn *x)
     convert_mount_lists(v, x);
     if (txn_len(x) > 0)
         return true;
-    if (c->feature_level < SW_RELEASE_PREVIOUS) {
+    if (c->release < SW_RELEASE_PREVIOUS) {
         edit = txn_edit(x, view_object(v, c->meta->key));
-        edit->feature_level = SW_RELEASE_PREVIOUS;
+        edit->release = SW_RELEASE_PREVIOUS;
         return true;
     }
 
     if (release_check(v, "", &mixed) == 0) {
         edit = txn_edit(x, view_object(v, c->meta->key));
         remove_label(edit->spec != NULL ? edit->spec->annotations : NULL, INITIAL_DRAIN_LABEL);
-        edit->feature_level = SW_RELEASE;
+        edit->release = SW_RELEASE;
     }
     return false;
 }

@@ -111,7 +111,7 @@ static bool was_moved_to(const Swarm__V1__Volume *record, const Swarm__V1__Volum
     if (identity_of(other)->move <=
         SW_MAX(other->last_move, SW_MAX(copy->last_move, identity_of(copy)->move)))
         return false;
-    if (copy->identity == NULL) /* as in a backup from before feature level 8 */
+    if (copy->identity == NULL) /* as in a backup from before 1.7 */
         return copy->node == 0 && copy->n_users + copy->n_departed > 0 &&
                !is_recorded_elsewhere(record, other);
     /* Each earlier move or rejoin may have left an outdated entry with the same ID. */
@@ -373,7 +373,7 @@ static int64_t unavailable_since_ns(const struct view *v, const Swarm__V1__Volum
     return (int64_t)(node != NULL ? node->n->status->since_ns : copy->since_ns);
 }
 
-/* Nodes below feature level 8 report no identity, so the hostname has to do. */
+/* Nodes before 1.7 reported no identity, so the hostname has to do. */
 static bool is_same_data(const Swarm__V1__VolumeCopy *copy, const Swarm__V1__VolumeCopy *other)
 {
     if (copy->identity == NULL)

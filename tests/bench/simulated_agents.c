@@ -319,7 +319,7 @@ static Swarm__V1__NodeDescription *describe(void *arg)
     d->data_workers = 1;
     d->ports_at_start = true;
     d->reloads_files = true;
-    d->feature_level = SW_RELEASE;
+    d->release = SW_RELEASE;
     add_plugin(d, "Log", "json-file");
     add_plugin(d, "Network", "overlay");
     add_plugin(d, "Network", "bridge");

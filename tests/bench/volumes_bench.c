@@ -47,7 +47,7 @@ static void report_volumes(struct model *m)
         Swarm__V1__NodeDescription *d = txn_edit_node(x, t->node)->description;
         Swarm__V1__NodeVolume *v = pb_new(&swarm__v1__node_volume__descriptor);
 
-        d->feature_level = SW_RELEASE;
+        d->release = SW_RELEASE;
         v->name = sw_strdup(t->t->volume->claims[0]->name);
         pb_add(&d->n_volumes, &d->volumes, v);
     }

@@ -218,7 +218,7 @@ uint64_t model_node(struct model *m, const char *name, int64_t nano_cpus, int64_
     n->description->resources->nano_cpus = nano_cpus;
     n->description->resources->memory_bytes = memory_bytes;
     n->description->ports_at_start = true;
-    n->description->feature_level = SW_RELEASE;
+    n->description->release = SW_RELEASE;
     return model_create(m, VIEW_NODE, n);
 }
 

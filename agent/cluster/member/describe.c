@@ -192,7 +192,7 @@ static void fill_description(struct member *m, Swarm__V1__NodeDescription *d)
     d->ports_at_start = true;
     d->reloads_files = true;
     d->ipv6 = access("/proc/sys/net/ipv6", F_OK) == 0;
-    d->feature_level = SW_RELEASE;
+    d->release = SW_RELEASE;
     if (node != NULL) {
         address_host(node->advertise_addr, host, sizeof(host));
         address_join(host, address_peer_port(node), peer, sizeof(peer));

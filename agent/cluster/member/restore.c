@@ -110,7 +110,7 @@ static int open_backup(struct restore *r, const struct member_backup *given, jso
     if (sw_backup_open(given->file, given->len, r->key, &b, err) < 0 ||
         pb_unpack(&swarm__v1__backup_head__descriptor, b.head.data, b.head.len, &head, err) < 0)
         return err->code;
-    if (head->feature_level > SW_RELEASE)
+    if (head->release > SW_RELEASE)
         return sw_err_set(err, SW_E_PRECONDITION,
                           "the backup needs a later release than swarm " SW_RELEASE_NAME
                           ": upgrade this node");

@@ -200,8 +200,6 @@ static int do_plain(struct netd_control *c, const Swarm__V1__NetdRequest *m, str
     case SWARM__V1__NETD_REQUEST__WHAT_SET_TABLE:
         c->dirty = true;
         return netd_networks_set_table(c->networks, m->set_table, err);
-    case SWARM__V1__NETD_REQUEST__WHAT_SET_PEERS:
-        return sw_err_set(err, SW_E_UNSUPPORTED, "swarm-netd takes the peers as differences");
     case SWARM__V1__NETD_REQUEST__WHAT_NEW_EPOCH:
         return do_new_epoch(c, m->new_epoch, a, err);
     case SWARM__V1__NETD_REQUEST__WHAT_DNS_DETACH:

@@ -88,7 +88,7 @@ static int add_cluster(struct txn *x, const Swarm__V1__Bootstrap *b, const struc
     c->subnet_len = b->subnet_len != 0 ? b->subnet_len : 24;
     c->data_path_port = b->data_path_port != 0 ? b->data_path_port : 4789;
     c->spec_base = 1;
-    c->feature_level = SW_RELEASE;
+    c->release = SW_RELEASE;
     for (size_t i = 0; i < b->n_more_pools; i++)
         pb_add(&c->n_more_pools, &c->more_pools, pb_clone(b->more_pools[i]));
     if (fill_root(c->root_ca, b) < 0 || add_epoch(c, now_ns) < 0) {

@@ -110,7 +110,7 @@ static int fill_reply(struct grant *g, Swarm__V1__JoinReply *r)
     pb_set_bytes(&r->cluster_id, c->meta->id.data, c->meta->id.len);
     cert_status_roots(g->ca->o.view, &r->n_roots, &r->roots, &r->succession);
     r->data_path_port = c->data_path_port;
-    r->feature_level = c->feature_level; /* only 1.9 reads it */
+    r->release = c->release; /* only 1.9 reads it */
     return g->ca->o.managers(g->ca->o.arg, &r->n_managers, &r->managers);
 }
 

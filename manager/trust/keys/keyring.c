@@ -125,7 +125,7 @@ int keyring_first(Swarm__V1__Keyring **out, const ProtobufCBinaryData *key, stru
 {
     SW_CLEANUP(keyring_free_ptr) Swarm__V1__Keyring *ring = pb_new(&swarm__v1__keyring__descriptor);
 
-    ring->feature_level = SW_RELEASE_PREVIOUS;
+    ring->release = SW_RELEASE_PREVIOUS;
     append(ring, 1, key);
     if (keyring_check(ring, err) < 0)
         return err->code;
@@ -156,7 +156,7 @@ int keyring_check(const Swarm__V1__Keyring *ring, struct sw_err *err)
     bool sound = ring != NULL && ring->n_keys > 0 && is_unlock_key(ring->latest) &&
                  is_unlock_key(ring->shown);
 
-    if (ring != NULL && ring->feature_level > SW_RELEASE)
+    if (ring != NULL && ring->release > SW_RELEASE)
         return sw_err_set(err, SW_E_UNSUPPORTED,
                           "this cluster needs a later release than swarm " SW_RELEASE_NAME
                           ": upgrade this node");
@@ -184,5 +184,5 @@ void keyring_merge(Swarm__V1__Keyring *ring, const Swarm__V1__Keyring *other)
         keyring_add_holders(ring, other->holders, other->n_holders);
     take_newer(&ring->latest, other->latest);
     take_newer(&ring->shown, other->shown);
-    ring->feature_level = SW_MAX(ring->feature_level, other->feature_level);
+    ring->release = SW_MAX(ring->release, other->release);
 }

@@ -73,7 +73,7 @@ int vault_get(const Swarm__V1__ManagerFile *file, const uint8_t *unlock_key,
     if (keyring_check(s->keyring, err) < 0)
         return err->code;
     /* Managers of older releases refuse such a keyring, and with it every Raft message that follows. */
-    s->keyring->feature_level = SW_MAX(s->keyring->feature_level, SW_RELEASE_PREVIOUS);
+    s->keyring->release = SW_MAX(s->keyring->release, SW_RELEASE_PREVIOUS);
     *out = sw_steal(s);
     return 0;
 }

@@ -6,7 +6,7 @@
 
 static uint32_t release_of(const Swarm__V1__NodeDescription *d)
 {
-    return d != NULL ? d->feature_level : 0;
+    return d != NULL ? d->release : 0;
 }
 
 int release_check(const struct view *v, const char *what, struct sw_err *err)
@@ -14,7 +14,7 @@ int release_check(const struct view *v, const char *what, struct sw_err *err)
     SW_CLEANUP(sw_strs_fini) struct sw_strs missing = { 0 };
     const Swarm__V1__Cluster *c = view_cluster(v);
 
-    if (c != NULL && c->feature_level >= SW_RELEASE)
+    if (c != NULL && c->release >= SW_RELEASE)
         return 0;
     sw_list_each(l, view_list(v, VIEW_NODE))
     {

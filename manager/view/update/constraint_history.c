@@ -46,7 +46,7 @@ static void add_former_hashes(struct sw_map *set, const Swarm__V1__Service *s)
 {
     for (size_t i = 0; i < s->n_former_constraints; i++)
         sw_map_set(set, s->former_constraints[i], set);
-    /* Leaders below feature level 8 do not maintain that list. */
+    /* Releases before 1.7 did not maintain that list. */
     add_hashes(set, s->previous_spec);
     for (size_t i = 0; i < s->n_spec_history; i++) {
         SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *spec = spec_history_spec(s, i);

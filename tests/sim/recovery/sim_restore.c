@@ -18,7 +18,6 @@
 
 #include "common/base/macro.h"
 #include "common/base/parse.h"
-#include "common/rules/node/release.h"
 #include "manager/backup/cluster_restore/restore.h"
 #include "manager/volume/record.h"
 #include "proto/pb.h"
@@ -50,12 +49,8 @@ static bool finished, released;
 static uint64_t add_machine(const char *prefix, uint64_t number)
 {
     SW_CLEANUP(sw_free_ptr) char *name = sw_asprintf("%s%d", prefix, (int)number);
-    uint64_t key = model_node(m, name, 64000000000, 64000000000);
-    struct txn *x = model_begin(m);
 
-    txn_edit_node(x, view_node(m->view, key))->description->feature_level = SW_RELEASE;
-    model_commit(m, x);
-    return key;
+    return model_node(m, name, 64000000000, 64000000000);
 }
 
 static void report_volume(uint64_t node, const char *name)

@@ -67,7 +67,7 @@ Swarm__V1__NodeDescription *agent_describe(void *node)
     d->data_port = DATA_PORT;
     d->data_workers = 1;
     d->ports_at_start = true;
-    d->feature_level = SW_RELEASE;
+    d->release = SW_RELEASE;
     (void)pb_set_string(&d->hostname, n->host.name);
     (void)pb_set_string(&d->os, "linux");
     (void)pb_set_string(&d->arch, "x86_64");

@@ -604,8 +604,7 @@ static void set_release(uint64_t key, uint32_t release)
     struct txn *x = model_begin(&f.m);
     Swarm__V1__Cluster *c = txn_edit(x, view_after(f.m.view, VIEW_CLUSTER, 0));
 
-    c->feature_level = txn_edit_node(x, view_node(f.m.view, key))->description->feature_level =
-        release;
+    c->release = txn_edit_node(x, view_node(f.m.view, key))->description->release = release;
     model_commit(&f.m, x);
 }
 

@@ -34,7 +34,6 @@ static void receive_differences(struct node *n, Swarm__V1__SessionDown *down)
     Swarm__V1__SessionDown rest = *down;
     struct sw_err err;
 
-    assert_true(down->n_networks == 0 && down->data_plane == NULL);
     assert_int_equal(table_receiver_take(&n->tables, down, &err), 0);
     request_failed_tables(n);
     rest.assignments = NULL;

@@ -130,7 +130,7 @@ static void open_session(struct agent *a, const char *boot_id, const char *addr)
     test_rpc_pair(&f.loop, &leader, &node, a->ends);
     run_loop();
     description.peer_addr = a->machine->peer_addr;
-    description.feature_level = a->too_old ? SW_RELEASE_PREVIOUS - 1 : SW_RELEASE;
+    description.release = a->too_old ? SW_RELEASE_PREVIOUS - 1 : SW_RELEASE;
     request.description = &description;
     request.machine_boot_id = a->machine->boot_id;
     assert_int_equal(sw_rpc_stream_open(&stream, a->ends[1], &open, &err), 0);
@@ -301,7 +301,7 @@ static void old_release_is_refused_and_keeps_its_tasks_while_it_retries(void **s
         n = view_node(f.m.view, f.node)->n;
         assert_int_equal(n->status->state, NODE_STATE(DISCONNECTED));
         assert_non_null(strstr(n->status->message, "upgrade to 1.9 first"));
-        assert_int_equal(n->description->feature_level, SW_RELEASE);
+        assert_int_equal(n->description->release, SW_RELEASE);
     }
     assert_int_equal(proposals.attempts, 2); /* the first session, and the first refusal */
     first->too_old = false;

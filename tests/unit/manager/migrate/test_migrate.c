@@ -18,7 +18,7 @@ static unsigned migrate(void)
 
         txn_free(x);
         assert_in_range(count, 0, 1000);
-        assert_true(is_old || view_cluster(m.view)->feature_level >= 15);
+        assert_true(is_old || view_cluster(m.view)->release >= 15);
         if (is_done) {
             assert_false(is_old);
             model_new_leader(&m);
@@ -44,7 +44,7 @@ static void set_release(uint64_t node, uint32_t release)
 {
     struct txn *x = model_begin(&m);
 
-    describe(x, node)->feature_level = release;
+    describe(x, node)->release = release;
     model_commit(&m, x);
 }
 
@@ -55,12 +55,12 @@ static void number_rises_to_15_at_once_and_to_16_with_the_last_node(void **state
     set_cluster_default(&m, "room", "cellar");
     set_release(n[2], 15);
     assert_int_equal(migrate(), 1);
-    assert_int_equal(view_cluster(m.view)->feature_level, 15);
+    assert_int_equal(view_cluster(m.view)->release, 15);
     assert_int_equal(view_cluster(m.view)->spec->annotations->n_labels, 2); /* for a downgrade */
     assert_int_equal(migrate(), 0);
     set_release(n[2], 16);
     assert_int_equal(migrate(), 1);
-    assert_int_equal(view_cluster(m.view)->feature_level, 16);
+    assert_int_equal(view_cluster(m.view)->release, 16);
     assert_int_equal(view_cluster(m.view)->spec->annotations->n_labels, 1);
     assert_string_equal(view_label(view_cluster(m.view)->spec->annotations, "room"), "cellar");
     assert_false(migrate_is_needed(m.view));
@@ -122,7 +122,7 @@ static void image_names_of_the_first_release_precede_their_digest(void **state)
 
     (void)state;
     node->role = node->spec->desired_role = SWARM__V1__NODE_ROLE__MANAGER;
-    node->description->feature_level = 0;
+    node->description->release = 0;
     node->description->ports_at_start = false;
     for (size_t i = 0; i < SW_ARRAY_LEN(images); i++)
         pb_add(&node->description->n_images, &node->description->images, sw_strdup(images[i]));

@@ -33,7 +33,7 @@ static uint64_t add(const char *name, uint32_t release)
     uint64_t key = model_node(&m, name, 1, 1);
     struct txn *x = model_begin(&m);
 
-    txn_edit_node(x, view_node(m.view, key))->description->feature_level = release;
+    txn_edit_node(x, view_node(m.view, key))->description->release = release;
     model_commit(&m, x);
     return key;
 }
@@ -42,7 +42,7 @@ static int admit(uint32_t release)
 {
     Swarm__V1__NodeDescription d = SWARM__V1__NODE_DESCRIPTION__INIT;
 
-    d.feature_level = release;
+    d.release = release;
     return release_admit(m.view, &d, &err);
 }
 

@@ -32,11 +32,8 @@ static void plan(size_t n_machines, const Swarm__V1__Restore *manifest)
     restore_convert(m.view, "backup", m.now_ns, x);
     model_commit(&m, x);
     model_new_leader(&m);
-    for (size_t i = 0; i < n_machines; i++) {
+    for (size_t i = 0; i < n_machines; i++)
         machines[i] = join((const char *[]){ "new0", "new1", "new2" }[i]);
-        describe(x = model_begin(&m), machines[i])->feature_level = SW_RELEASE;
-        model_commit(&m, x);
-    }
     assert_int_equal(restore_plan(m.view, manifest, x = model_begin(&m), &err), 0);
     model_commit(&m, x);
 }
@@ -75,7 +72,7 @@ static void plan_is_refused_while_a_machine_runs_the_previous_release(void **sta
     machine = join("new0");
     x = model_begin(&m);
     c = txn_edit(x, view_after(m.view, VIEW_CLUSTER, 0));
-    c->feature_level = describe(x, machine)->feature_level = SW_RELEASE_PREVIOUS;
+    c->release = describe(x, machine)->release = SW_RELEASE_PREVIOUS;
     model_commit(&m, x);
     assert_int_equal(restore_plan(m.view, manifest, x = model_begin(&m), &err), SW_E_PRECONDITION);
     txn_free(x);

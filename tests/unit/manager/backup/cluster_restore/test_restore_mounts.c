@@ -322,7 +322,7 @@ static void set_level(uint64_t node, uint32_t level)
 {
     struct txn *x = model_begin(&m);
 
-    describe(x, node)->feature_level = level;
+    describe(x, node)->release = level;
     model_commit(&m, x);
     (void)migrate_step(m.view, m.now_ns, x = model_begin(&m));
     model_commit(&m, x);

@@ -529,8 +529,8 @@ static void set_release(uint64_t node, uint32_t release)
     struct txn *x = model_begin(&m);
     Swarm__V1__Cluster *c = txn_edit(x, view_after(m.view, VIEW_CLUSTER, 0));
 
-    c->feature_level = release;
-    txn_edit_node(x, view_node(m.view, node))->description->feature_level = release;
+    c->release = release;
+    txn_edit_node(x, view_node(m.view, node))->description->release = release;
     model_commit(&m, x);
 }
 

@@ -241,7 +241,7 @@ void ask_join(struct fixture *f, const char *secret)
     Swarm__V1__JoinRequest req = SWARM__V1__JOIN_REQUEST__INIT;
     Swarm__V1__NodeDescription description = SWARM__V1__NODE_DESCRIPTION__INIT;
 
-    description.feature_level = SW_RELEASE;
+    description.release = SW_RELEASE;
     req.description = &description;
     req.token_secret = (char *)(uintptr_t)secret;
     req.request.data = f->request;

@@ -136,7 +136,7 @@ static void file_with_only_a_data_key_opens(void **state)
     pb_set_bytes(&file->data_key, a->keys[0]->key.data, a->keys[0]->key.len);
     assert_int_equal(vault_get(file, NULL, &s, &err), 0);
     assert_true(pb_equal(s->keyring, a));
-    assert_int_equal(s->keyring->feature_level, 15);
+    assert_int_equal(s->keyring->release, 15);
     (void)opens(a);
     assert_int_equal(file->data_key.len, 0);
 }
@@ -146,7 +146,7 @@ static void later_release_short_key_and_too_many_keys_are_refused(void **state)
     (void)state;
     b->keys[0]->key.len--;
     assert_int_equal(keyring_check(b, &err), SW_E_CORRUPT);
-    b->feature_level = 1000;
+    b->release = 1000;
     assert_int_equal(keyring_check(b, &err), SW_E_UNSUPPORTED);
     for (int i = 1; i < KEYRING_KEYS_MAX; i++)
         assert_int_equal(keyring_rotate(a, &err), 0);
