@@ -583,7 +583,7 @@ const struct sw_problem_kind sw_problem_kinds[] = {
       .check = "versions",
       .subject = "The cluster",
       .predicate = "has nodes of different versions",
-      .meaning = "Not all nodes have been upgraded, so new features are refused. "
+      .meaning = "Not all nodes have been upgraded, so deploys may be refused. "
                  "Pending for a week.",
       .remedy = "Run \"swarm node upgrade --all\" with the package of the newest version.",
       .command = "swarm node ls",

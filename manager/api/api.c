@@ -164,7 +164,7 @@ bool api_enter(struct api *a, struct http_request *req)
         return false;
     }
     if (!a->o.has_leader(a->o.arg))
-        (void)snprintf(reason, sizeof(reason), "%s", API_NO_LEADER_TEXT);
+        (void)snprintf(reason, sizeof(reason), "%s", api_no_leader(a).msg);
     else if (forward(a, req, &err) < 0)
         (void)snprintf(reason, sizeof(reason), "rpc error: code = Unavailable desc = %s", err.msg);
     else

@@ -170,6 +170,9 @@ extern const size_t api_address_routes_n;
 extern const struct http_route api_restore_routes[];
 extern const size_t api_restore_routes_n;
 
+/** api_no_leader() - the error while there is no leader. It names a manager that is too old. */
+struct sw_err api_no_leader(const struct api *a);
+
 extern const struct http_route api_service_routes[], api_task_routes[], api_node_routes[],
     api_network_routes[], api_swarm_routes[], api_secret_routes[];
 extern const size_t api_service_routes_n, api_task_routes_n, api_node_routes_n,

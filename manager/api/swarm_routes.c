@@ -9,6 +9,7 @@
 #include "manager/api/status/route.h"
 #include "manager/leader/rotation.h"
 #include "manager/trust/ca/ca.h"
+#include "manager/view/node/release.h"
 #include "manager/view/node_index.h"
 #include "proto/pb.h"
 
@@ -31,6 +32,18 @@ static json_t *pool_json(const Swarm__V1__Cluster *c)
         (void)json_array_append_new(list, json_string(sw_prefix_text(pool).s));
     }
     return list;
+}
+
+struct sw_err api_no_leader(const struct api *a)
+{
+    struct sw_err too_old, err;
+
+    if (a->o.self != NULL && release_check_managers(a->view, a->o.self(a->o.arg), &too_old) < 0)
+        (void)sw_err_set(&err, SW_E_NO_LEADER, "%s As far as this manager knows, %s.",
+                         API_NO_LEADER_TEXT, too_old.msg);
+    else
+        (void)sw_err_set(&err, SW_E_NO_LEADER, "%s", API_NO_LEADER_TEXT);
+    return err;
 }
 
 static json_t *swarm_json(const struct api *a, bool tokens)
@@ -174,7 +187,7 @@ static json_t *info_json(const struct api *a)
     if (c != NULL)
         (void)json_object_set_new(o, "Cluster", swarm_json(a, false));
     if (!a->o.has_leader(a->o.arg))
-        (void)json_object_set_new(o, "Error", json_string(API_NO_LEADER_TEXT));
+        (void)json_object_set_new(o, "Error", json_string(api_no_leader(a).msg));
     if (api_lock_state(a) == API_KEY_UNSEEN)
         (void)json_object_set_new(
             o, "Warnings",

@@ -21,7 +21,7 @@ struct waiter {
     struct http_request *req;
     int64_t deadline_ns;
     int status; /* of the answer at the deadline */
-    char reason[256];
+    char reason[SW_ERR_MSG_MAX];
 };
 
 struct api_waiting {

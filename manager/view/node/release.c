@@ -3,6 +3,7 @@
 
 #include "common/base/alloc.h"
 #include "manager/view/description.h"
+#include "manager/view/node_index.h"
 
 static uint32_t release_of(const Swarm__V1__NodeDescription *d)
 {
@@ -38,4 +39,17 @@ int release_admit(const struct view *v, const Swarm__V1__NodeDescription *d, str
     return sw_release_admit(hostname[0] != '\0' ? hostname : "the node", release_of(d),
                             release_check(v, "", &mixed) == 0 ? SW_RELEASE : SW_RELEASE_PREVIOUS,
                             err);
+}
+
+int release_check_managers(const struct view *v, struct sw_id self, struct sw_err *err)
+{
+    sw_list_each(l, view_managers(v))
+    {
+        const struct view_node *n = sw_list_entry(l, struct view_node, of_managers);
+
+        if (n != view_node_by_id(v, self.b) && n->n->description != NULL &&
+            release_of(n->n->description) < SW_RELEASE_PREVIOUS)
+            return release_admit(v, n->n->description, err);
+    }
+    return 0;
 }

@@ -18,4 +18,8 @@ int release_check(const struct view *v, const char *what, struct sw_err *err);
  * connect. Return: as sw_release_admit(). */
 int release_admit(const struct view *v, const Swarm__V1__NodeDescription *d, struct sw_err *err);
 
+/** release_check_managers() - check that no manager but @self last reported a release that is too
+ * old, because such managers and this one cannot elect a leader. Return: as sw_release_admit(). */
+int release_check_managers(const struct view *v, struct sw_id self, struct sw_err *err);
+
 #endif
