@@ -20,6 +20,12 @@ endif()
 add_test(NAME sim_cluster COMMAND sim_cluster --seed 1 --seeds ${sim_seeds} --steps 60)
 set_tests_properties(sim_cluster PROPERTIES TIMEOUT 1200 LABELS sim COST 30) # CTest starts the tests with a COST first
 
+find_package(Python3 COMPONENTS Interpreter)
+if(Python3_FOUND AND NOT SWARM_SANITIZE)
+    add_test(NAME sim_homes COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/homes/check.py)
+    set_tests_properties(sim_homes PROPERTIES TIMEOUT 1200 LABELS sim)
+endif()
+
 add_subdirectory(history)
 add_subdirectory(recovery)
 add_subdirectory(replication)
