@@ -11,6 +11,7 @@ import os
 import pathlib
 import shutil
 import signal
+import ssl
 import subprocess
 import sys
 import tempfile
@@ -19,12 +20,14 @@ import time
 from helpers import cli, earlier, project_folder, snapshots
 from helpers.cli import swarm
 from helpers.clocks import Clocks
+from helpers.https_lab import Https
 from helpers.lab import Lab, wait_for
 from helpers.mock_volume_plugin import MockVolumePlugin, plugin_dir
 from helpers.own_names import TOP, own_folder
 from helpers.task_files import QUICK, inside
 
 STATES = os.path.join(TOP, "tests/integration/states")
+RELEASE = 16  # SW_RELEASE
 FIRST, SECOND, THIRD, FOURTH, FIFTH = COMMITS = ("2f81214", "7a342ee", "17b1dbc", "3719a298", "23352ca7")
 CLUSTERS = ("cluster-7031de1b-basic", "cluster-7031de1b-full")
 REPLICATED = ("replicated-7031de1b",)
@@ -403,12 +406,13 @@ def missing(then, now, path=""):
 
 
 def wait_migrated(lab):
-    """Waits until every node has reported the current version."""
+    """Waits until every node has reported the current version, and the cluster has its number."""
     def versions():
         return {n["Status"]["State"] == "ready" and n["Description"]["Engine"]["EngineVersion"] for n in lab.nodes()}
 
     own = subprocess.check_output([cli.BIN + "/swarmd", "--config", "/dev/null", "--version"], text=True, timeout=30)
     wait_for("the nodes", lambda: versions() == {own.split()[1]}, 60)
+    wait_for("the release", lambda: lab.api("GET", "/swarm")["Release"] == RELEASE)
 
 
 def read(task, path):
@@ -447,6 +451,20 @@ def check_project_files(lab, full):
 
 def basic_auth(login):
     return {"Authorization": "Basic " + base64.b64encode(login.encode()).decode()}
+
+
+def check_port_stays_open(lab, nodes):
+    """A database's port without an address would now be published on the loopback address only."""
+    for node in range(1, nodes + 1):
+        wait_for(f"the port on node{node}", lambda: lab.get(node, 5432, seconds=1) == "served")
+
+
+def check_route_with_utf16_secret(lab):
+    https = Https(lab)
+    https.tls = ssl._create_unverified_context()  # this process has today's date
+    https.expect("guarded.test/", "served", headers=basic_auth(LOGIN))
+    for headers in {}, basic_auth(LOGIN + "x"):
+        assert https.get("guarded.test/", headers=headers).status == 401
 
 
 # ---- the archives ----

@@ -7,7 +7,6 @@ import json
 import os
 import pathlib
 import signal
-import ssl
 import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -17,7 +16,6 @@ import pytest
 from helpers import frozen, project_folder
 from helpers.cli import swarm
 from helpers.floating_addresses import ip
-from helpers.https_lab import Https
 from helpers.lab import wait_for
 from helpers.registry_habits import PROFILES, HabitRegistry
 from helpers.task_files import inside
@@ -138,20 +136,6 @@ def check_volumes(lab, then):
     frozen.wait_files(lab, kept, but_not_in=former)
 
 
-def check_port_stays_open(lab):
-    """A database's port without an address would now be published on the loopback address only."""
-    for node in 1, 2:
-        wait_for(f"the port on node{node}", lambda: lab.get(node, 5432, seconds=1) == "served")
-
-
-def check_route_with_utf16_secret(lab):
-    https = Https(lab)
-    https.tls = ssl._create_unverified_context()  # this process has today's date
-    https.expect("guarded.test/", "served", headers=frozen.basic_auth(frozen.LOGIN))
-    for headers in {}, frozen.basic_auth(frozen.LOGIN + "x"):
-        assert https.get("guarded.test/", headers=headers).status == 401
-
-
 def check_project(lab, then):
     """Deploying the same files again loses nothing, and changed ones arrive."""
     full = "availability" in then
@@ -172,13 +156,13 @@ def check_project(lab, then):
 def check_cluster(lab, then):
     frozen.wait_migrated(lab)
     check_objects(lab, then)
-    check_port_stays_open(lab)
+    frozen.check_port_stays_open(lab, 2)
     check_volumes(lab, then)
     check_project(lab, then)
     if "availability" in then:
         former_copy = lab.api("GET", "/volumes/chosen")["Mountpoint"]
         assert pathlib.Path(former_copy, "file").read_text() == "/data/file of chosen on node1"
-        check_route_with_utf16_secret(lab)
+        frozen.check_route_with_utf16_secret(lab)
 
 
 @pytest.mark.parametrize("name", frozen.CLUSTERS)

@@ -52,6 +52,10 @@ def test_old_backup_file_is_restored(name):
         if "records" in then:
             assert frozen.missing({**then["records"], "audit": []}, frozen.seen_records(lab)) == []
         frozen.check_secret_and_config(lab)
+        if name in frozen.CLUSTERS:
+            frozen.check_port_stays_open(lab, 1)
+        if name.endswith("-full"):
+            frozen.check_route_with_utf16_secret(lab)
 
 
 @pytest.mark.parametrize("name", [f"state-{frozen.FOURTH}", f"state-{frozen.FIFTH}",
@@ -75,3 +79,5 @@ def test_old_repository_is_restored(name):
             swarm(lab, "service", "scale", "--detach", "idle=1")
             frozen.wait_files(lab, [row for row in then["files"] if not row[0].startswith(not_saved)])
             frozen.check_project_files(lab, True)
+            frozen.check_port_stays_open(lab, 2)
+            frozen.check_route_with_utf16_secret(lab)
