@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/base/text.h"
 #include "cli/client/api_fields.h"
 #include "cli/client/client_priv.h"
 
@@ -13,7 +14,9 @@
 #include "cli/render/escape.h"
 #include "cli/render/gojson.h"
 #include "common/base/macro.h"
+#include "common/base/parse.h"
 #include "common/base/time.h"
+#include "common/rules/node/release.h"
 
 #define ERROR_BODY_MAX (1u << 20)
 #define REPEATS_MAX    2 /* of a request, on other managers */
@@ -51,10 +54,12 @@ int client_new(struct client **out, const struct client_options *opt, struct sw_
 
 int client_clone(struct client **out, struct client *c, struct sw_err *err)
 {
-    if (failover_connect(c, err) < 0)
+    if (failover_connect(c, err) < 0 ||
+        client_create(out, &(struct client_options){ c->host, c->product, c->version, c->tls },
+                      &c->policy, c->ssh, err) < 0)
         return err->code;
-    return client_create(out, &(struct client_options){ c->host, c->product, c->version, c->tls },
-                         &c->policy, c->ssh, err);
+    (*out)->any_release = c->any_release;
+    return 0;
 }
 
 void client_free(struct client *c)
@@ -74,6 +79,8 @@ void client_free(struct client *c)
     sw_free(c->product);
     sw_free(c->version);
     sw_free(c->server_version);
+    sw_free(c->server);
+    sw_free(c->release);
     sw_free(c->path_stat);
     sw_free(c->warning);
     sw_free(c->message);
@@ -93,6 +100,43 @@ const char *client_api_version(const struct client *c)
 bool client_has_answered(const struct client *c)
 {
     return c->server_version[0] != '\0';
+}
+
+bool client_may_be_swarmd(const struct client *c)
+{
+    return !client_has_answered(c) || (c->server != NULL && (text_prefix(c->server, "Docker/") ||
+                                                             strcmp(c->server, "swarm") == 0));
+}
+
+void client_allow_any_release(struct client *c)
+{
+    c->any_release = true;
+}
+
+const char *client_release_header(void)
+{
+    static char text[sizeof(SW_RELEASE_HEADER) + 12];
+
+    if (text[0] == '\0')
+        (void)snprintf(text, sizeof(text), SW_RELEASE_HEADER ": %u", SW_RELEASE);
+    return text;
+}
+
+int client_check_release(const struct client *c, const char *path, struct sw_err *err)
+{
+    const char *version =
+        c->server != NULL && text_prefix(c->server, "Docker/") ? c->server + strlen("Docker/") : "";
+
+    if (c->any_release || strcmp(path, "/version") == 0 || strcmp(path, "/info") == 0)
+        return 0;
+    if (c->release != NULL)
+        return sw_release_check_client(SW_RELEASE, (uint32_t)sw_uint_or(c->release, SW_RELEASE),
+                                       err);
+    /* A swarmd before 2.0 has only its version, which no dockerd has had in this form. */
+    if ((strstr(version, "+git") != NULL || text_prefix(version, "0.1.0 ")) &&
+        sw_release_of_version(version) < SW_RELEASE)
+        return sw_release_check_client(SW_RELEASE, sw_release_of_version(version), err);
+    return 0;
 }
 
 const char *client_message(const struct client *c)
@@ -243,9 +287,15 @@ static size_t on_header(char *line, size_t size, size_t n, void *arg)
         char **value;
     } known[] = { { "Api-Version:", &c->server_version },
                   { "X-Docker-Container-Path-Stat:", &c->path_stat },
-                  { "Warning:", &c->warning } };
+                  { "Warning:", &c->warning },
+                  { "Server:", &c->server },
+                  { SW_RELEASE_HEADER ":", &c->release } };
 
     n *= size;
+    if (n > 5 && strncmp(line, "HTTP/", 5) == 0) { /* the daemon may have been replaced */
+        sw_free(sw_steal(c->server));
+        sw_free(sw_steal(c->release));
+    }
     for (size_t i = 0; i < SW_ARRAY_LEN(known); i++) {
         size_t from = strlen(known[i].name);
 
@@ -317,6 +367,7 @@ static void set_body(struct transfer *t)
     CURL *curl = t->c->curl;
 
     t->headers = curl_slist_append(t->headers, "Expect:");
+    t->headers = curl_slist_append(t->headers, client_release_header());
     if (s->registry_auth != NULL)
         set_header(t, "X-Registry-Auth", s->registry_auth);
     if (s->header != NULL)
@@ -453,7 +504,7 @@ int client_prepare(struct client *c, struct transfer *t, const struct client_str
     SW_CLEANUP(sw_free_ptr) char *prefix = NULL;
 
     t->c = c;
-    if (client_negotiate(c, err) < 0)
+    if (client_negotiate(c, err) < 0 || client_check_release(c, s->path, err) < 0)
         return err->code;
     prefix = cli_printf("/v%s", s->version != NULL ? s->version : c->version);
     prepare(c, t, s, prefix, err);

@@ -28,8 +28,11 @@ struct client {
     char *product;
     char *version; /* negotiated, NULL before */
     char *server_version;
-    char *path_stat; /* path stat header of the last response, or NULL */
-    char *warning;   /* Warning header of the last response, or NULL */
+    char *server;     /* the Server header of the last response, or NULL */
+    char *release;    /* likewise its header with swarmd's release */
+    bool any_release; /* see client_allow_any_release() */
+    char *path_stat;  /* path stat header of the last response, or NULL */
+    char *warning;    /* Warning header of the last response, or NULL */
     char *message;
     char curl_error[CURL_ERROR_SIZE];
 };
@@ -56,6 +59,11 @@ int client_create(struct client **out, const struct client_options *opt,
 /** client_get_unversioned() - GET @path without an API version, and negotiate the version from the
  * answer. @out and the result are those of client_call(). */
 int client_get_unversioned(struct client *c, const char *path, json_t **out, struct sw_err *err);
+/** client_release_header() - the request header with this client's release, as "Name: value". */
+const char *client_release_header(void);
+/** client_check_release() - check that the daemon that has last answered is near enough to this client's
+ * release for a request for @path. Return: 0; SW_E_PRECONDITION. */
+int client_check_release(const struct client *c, const char *path, struct sw_err *err);
 /** client_fail() - set @err, and keep the whole @text (owned) for client_message(). Return: @code. */
 int client_fail(struct client *c, struct sw_err *err, int code, char *text);
 

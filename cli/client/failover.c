@@ -287,6 +287,8 @@ static void take_connection(struct client *c, struct client *from)
     swap_text(&c->base, &from->base);
     swap_text(&c->socket, &from->socket);
     swap_text(&c->server_version, &from->server_version);
+    swap_text(&c->server, &from->server);
+    swap_text(&c->release, &from->release);
     if (c->version == NULL)
         c->version = sw_steal(from->version);
 }

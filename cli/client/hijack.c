@@ -147,8 +147,8 @@ static int send_request(struct hijack *h, const char *path, const char *headers,
     sw_buf_printf(&out,
                   "POST /v%s%s HTTP/1.1\r\nHost: localhost\r\nUser-Agent: " CLIENT_AGENT "\r\n"
                   "Content-Length: %zu\r\nContent-Type: application/json\r\nConnection: Upgrade\r\n"
-                  "%s\r\n",
-                  client_api_version(h->c), path, text.len, headers);
+                  "%s\r\n%s\r\n",
+                  client_api_version(h->c), path, text.len, client_release_header(), headers);
     sw_buf_add(&out, text.data, text.len);
     return send_all(h, &out) ? 0 : sw_err_set(err, SW_E_UNAVAILABLE, CLOSED);
 }
@@ -187,7 +187,8 @@ int hijack_request(struct hijack **out, struct client *c, const char *path, cons
 {
     struct hijack *h = NULL;
 
-    if (client_negotiate(c, err) < 0 || hijack_dial(&h, c, err) < 0)
+    if (client_negotiate(c, err) < 0 || client_check_release(c, path, err) < 0 ||
+        hijack_dial(&h, c, err) < 0)
         return err->code;
     if (send_request(h, path, headers, body, err) < 0) {
         hijack_close(h);

@@ -66,8 +66,8 @@ int client_later(struct later **out, struct client *c, const char *method, const
 
     l->path = cli_strdup(path);
     l->s = (struct client_stream){ .method = method, .path = l->path, .upload_fd = -1 };
-    if (client_negotiate(c, err) < 0 || client_clone(&l->c, c, err) < 0 ||
-        client_prepare(l->c, &l->t, &l->s, err) < 0)
+    if (client_negotiate(c, err) < 0 || client_check_release(c, path, err) < 0 ||
+        client_clone(&l->c, c, err) < 0 || client_prepare(l->c, &l->t, &l->s, err) < 0)
         return err->code;
     l->multi = curl_multi_init();
     if (l->multi == NULL || curl_multi_add_handle(l->multi, l->c->curl) != CURLM_OK)
@@ -135,7 +135,7 @@ int client_together(struct client *c, const char *method, const struct strv *pat
 
         errs[i].code = 0;
         p->s = (struct client_stream){ .method = method, .path = paths->v[i], .upload_fd = -1 };
-        r = client_clone(&p->c, c, err);
+        r = client_check_release(c, paths->v[i], err) < 0 ? err->code : client_clone(&p->c, c, err);
         if (r == 0)
             r = client_prepare(p->c, &p->t, &p->s, &errs[i]);
         if (r == 0)

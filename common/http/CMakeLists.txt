@@ -1,1 +1,1 @@
-swarm_library(swarm_http USES swarm_base swarm_log swarm_io PkgConfig::UV PkgConfig::MHD PkgConfig::JANSSON)
+swarm_library(swarm_http USES swarm_base swarm_log swarm_io swarm_rules PkgConfig::UV PkgConfig::MHD PkgConfig::JANSSON)

@@ -1,12 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <assert.h>
 #include <errno.h>
+#include <fnmatch.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/macro.h"
+#include "common/base/parse.h"
 #include "common/http/docker.h"
 #include "common/http/request.h"
+#include "common/rules/node/release.h"
 
 struct route_set {
     const struct http_route *routes;
@@ -262,6 +266,23 @@ static bool check_version(struct http_request *req, const char *text)
     return true;
 }
 
+/* Reads and the probe of the data path pass, because "swarm version" and "node upgrade" need them. From
+ * 2.0 on, the client itself refuses its other commands. */
+static bool check_release(struct http_request *req)
+{
+    const char *text = http_header(req, SW_RELEASE_HEADER);
+    /* The client of release 15 sends no number. */
+    const uint64_t release = text != NULL ? sw_uint_or(text, 0) : 15;
+    struct sw_err err;
+
+    if (!http_is_from_own_client(req) || method_fits("GET", req->method) ||
+        fnmatch("/nodes/*/ping", req->path, FNM_PATHNAME) == 0 ||
+        sw_release_check_client((uint32_t)SW_MIN(release, UINT32_MAX), SW_RELEASE, &err) == 0)
+        return true;
+    http_reply_error(req, 400, "%s", err.msg);
+    return false;
+}
+
 bool router_route(struct http_request *req, struct sw_err *err)
 {
     char text[16] = "";
@@ -283,12 +304,20 @@ bool router_route(struct http_request *req, struct sw_err *err)
         }
         strip_slash(req);
         strip_version(req, text, sizeof(text));
+        if (!check_release(req))
+            return false;
     }
     return find(req) && (text[0] == '\0' || check_version(req, text));
 }
 
 void router_headers(const struct http_router *r, struct http_request *req)
 {
+    if (r->engine && http_is_from_own_client(req)) {
+        char number[12];
+
+        snprintf(number, sizeof(number), "%u", SW_RELEASE);
+        http_set_header(req, SW_RELEASE_HEADER, number);
+    }
     if (r->engine) {
         http_set_header(req, "Api-Version", DOCKER_API_VERSION);
         http_set_header(req, "Docker-Experimental", "false");

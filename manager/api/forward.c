@@ -7,6 +7,7 @@
 
 #include "common/base/alloc.h"
 #include "common/http/docker.h"
+#include "common/rules/node/release.h"
 #include "proto/pb.h"
 #include "swarm/v1/dispatcher.pb-c.h"
 
@@ -168,6 +169,7 @@ static int send_request(struct forward *f, struct sw_err *err)
     add_header(f, m, DOCKER_IMAGE_DIGEST_HEADER);
     add_header(f, m, DOCKER_AUTH_HEADER);
     add_header(f, m, "User-Agent");
+    add_header(f, m, SW_RELEASE_HEADER);
     add_header(f, m, DOCKER_AUTHOR_HEADER);
     add_header(f, m, DOCKER_IMAGE_VOLUMES_HEADER);
     return sw_rpc_stream_send_msg(f->stream, &m->base, err);

@@ -34,7 +34,7 @@ LAYERS = {
     "common/conf": ["common/base"],
     "common/confine": ["common/base"],
     "common/io": ["common/base", "common/log"],
-    "common/http": ["common/base", "common/log", "common/io"],
+    "common/http": ["common/base", "common/log", "common/io", "common/rules/node"],
     "proto": ["common/base"],
     "common/crypto": ["common/base", "common/log", "common/io", "proto"],
     "common/rpc": ["common/base", "common/log", "common/io", "common/crypto", "proto"],

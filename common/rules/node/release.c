@@ -35,6 +35,23 @@ int sw_release_admit(const char *who, uint32_t release, uint32_t cluster, struct
     return 0;
 }
 
+int sw_release_check_client(uint32_t client, uint32_t daemon, struct sw_err *err)
+{
+    if (daemon < SW_RELEASE_PREVIOUS)
+        return sw_release_admit("the daemon", daemon, 0, err);
+    if (daemon > client && daemon - client > 1)
+        return sw_err_set(err, SW_E_PRECONDITION,
+                          "this client is more than one release older than the daemon: install "
+                          "the client of the version that \"swarm version\" shows for the server");
+    if (client > daemon && client - daemon > 1)
+        return sw_err_set(
+            err, SW_E_PRECONDITION,
+            "this client is more than one release newer than the daemon: upgrade the "
+            "cluster one release at a time with \"swarm node upgrade --all PACKAGE\", "
+            "or use a client of its release");
+    return 0;
+}
+
 int sw_release_refuse(const char *what, const struct sw_strs *missing, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf names = SW_BUF_INIT;

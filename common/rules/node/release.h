@@ -17,6 +17,9 @@
 #define SW_RELEASE_PREVIOUS      15u
 #define SW_RELEASE_PREVIOUS_NAME "1.9"
 
+/* In the requests of the program "swarm" and the answers of the API, from 2.0 on. */
+#define SW_RELEASE_HEADER "Swarm-Release"
+
 /** sw_release_of_version() - the number of a version of swarm, such as "1.9.0+git20270104". It is 0
  * for any version before the previous release, and SW_RELEASE + 1 for any after this one. */
 uint32_t sw_release_of_version(const char *version);
@@ -24,6 +27,10 @@ uint32_t sw_release_of_version(const char *version);
 /** sw_release_admit() - check that @who, which runs @release, can be a node of a cluster that has
  * the number @cluster. Return: 0; SW_E_PRECONDITION, with what to do. */
 int sw_release_admit(const char *who, uint32_t release, uint32_t cluster, struct sw_err *err);
+
+/** sw_release_check_client() - check that a client with the number @client is at most one release away
+ * from a daemon with the number @daemon. Return: 0; SW_E_PRECONDITION, with what to do. */
+int sw_release_check_client(uint32_t client, uint32_t daemon, struct sw_err *err);
 
 /** sw_release_refuse() - say that @what, such as "a deploy", must wait until the nodes named in
  * @missing are upgraded. Return: SW_E_PRECONDITION. */
