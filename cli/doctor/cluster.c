@@ -7,6 +7,7 @@
 
 #include "cli/base/order.h"
 #include "cli/doctor/judge.h"
+#include "common/rules/node/release.h"
 
 /* ---- quorum ---- */
 
@@ -202,6 +203,14 @@ void judge_cluster(struct judge *j)
                                               "PACKAGE is the .deb file of the newest version.",
                                           .fix = "swarm node upgrade --all PACKAGE",
                                           .on_manager = true };
+    static const struct finding waited_for = {
+        SEVERITY_WARNING,
+        "versions",
+        "Deploys are refused until these nodes run swarm " SW_RELEASE_NAME,
+        .advice = "Upgrade them, or remove those that are gone for good.",
+        .fix = "swarm node upgrade --all PACKAGE",
+        .on_manager = true
+    };
     const char *newest = newest_version(j->nodes);
     bool suspected = false;
     json_t *node;
@@ -212,12 +221,16 @@ void judge_cluster(struct judge *j)
         return;
     json_array_foreach(j->nodes, i, node)
     {
+        const char *version = version_of(node);
+
         if (node_has_left(j, node))
             continue;
         if (node_is_down(node))
             judge_down(j, node, &suspected);
-        if (version_of(node)[0] != '\0' && strcmp(version_of(node), newest) != 0)
-            report_add(j, &older, node, "%s, and the newest is %s", version_of(node), newest);
+        if (*version != '\0' && sw_release_of_version(version) < SW_RELEASE)
+            report_add(j, &waited_for, node, "%s", version);
+        else if (*version != '\0' && strcmp(version, newest) != 0)
+            report_add(j, &older, node, "%s, and the newest is %s", version, newest);
     }
     judge_quorum(j);
     judge_keys(j);

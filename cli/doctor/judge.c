@@ -147,21 +147,11 @@ static void judge_without_facts(struct judge *j, const json_t *node)
     static const struct finding disconnected = { SEVERITY_UNCHECKED, "nodes",
                                                  "Nodes that are disconnected",
                                                  .inspect = "swarm doctor --local" };
-    static const struct finding old = {
-        SEVERITY_UNCHECKED,
-        "versions",
-        "Nodes that are too old to run the checks",
-        .advice = "The node and the managers need a version that has \"swarm doctor\".",
-        .fix = "swarm node upgrade --all PACKAGE",
-        .on_manager = true
-    };
     static const struct finding failed = { SEVERITY_UNCHECKED, "nodes", "Nodes that did not answer",
                                            .inspect = "swarm doctor --local" };
 
     if (node_is_down(node))
         report_add(j, node_is_disconnected(node) ? &disconnected : &down, node, "%s", "");
-    else if (is_equal(node, "Reason", "unsupported"))
-        report_add(j, &old, node, "version %s", js_str(node, "Description.Engine.EngineVersion"));
     else
         report_add(j, &failed, node, "%s", js_str(node, "Error"));
 }

@@ -184,9 +184,6 @@ static const struct remedy of_problems[] = {
     { "no-address", .finding = { SEVERITY_WARNING, "nodes", "A network has no address for the node",
                                  .advice = "Enlarge the network, or replace it with a larger one.",
                                  .inspect = "swarm network inspect ingress", .on_manager = true } },
-    { "old-version",
-      .finding = { SEVERITY_ERROR, "versions", "The node is too old for a feature that is in use",
-                   .fix = "swarm node upgrade --all PACKAGE", .on_manager = true } },
 };
 
 static const struct remedy *find_remedy(const struct remedy *table, size_t n, const json_t *item)

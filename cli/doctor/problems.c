@@ -243,11 +243,6 @@ static void judge_volume_wait(struct judge *j, const json_t *service)
 
 static void judge_completeness(struct judge *j, const json_t *list)
 {
-    static const struct finding old = {
-        SEVERITY_UNCHECKED, "problems", "The problems of services, volumes, routes and backups",
-        .advice = "This node and the leader need a version that has \"swarm status\".",
-        .fix = "swarm node upgrade --all PACKAGE"
-    };
     static const struct finding failed = { SEVERITY_UNCHECKED, "problems",
                                            "The problems of services, volumes, routes and backups",
                                            .inspect = "swarm status" };
@@ -261,9 +256,7 @@ static void judge_completeness(struct judge *j, const json_t *list)
     };
     const json_t *error = js_get(j->facts, "Errors.Problems");
 
-    if (js_bool(list, "Unsupported"))
-        report_add(j, &old, NULL, "%s", "");
-    else if (!json_is_array(js_get(list, "Problems")) && (error != NULL || has_cluster(j)))
+    if (!json_is_array(js_get(list, "Problems")) && (error != NULL || has_cluster(j)))
         report_add(j, &failed, NULL, "%s", js_text(error));
     else if (js_get(list, "Problems") != NULL && !js_bool(list, "Current"))
         report_add(j, &outdated, NULL, "%s", "");

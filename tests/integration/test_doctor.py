@@ -257,7 +257,6 @@ OPTIONAL_ROUTES = [("/https", [], "HTTPS"), ("/routes", [], "Routes"), ("/restor
 
 def test_problems_that_cannot_be_listed_are_unchecked(tmp_path):
     assert mock_outcome(tmp_path, {"/problems": 503}) == (2, ["problems"], ["Problems"])
-    assert mock_outcome(tmp_path, {"/problems": 404}) == (2, ["problems"], [])
 
 
 @pytest.mark.parametrize("path, checks, member", OPTIONAL_ROUTES)
@@ -275,7 +274,7 @@ def test_worker_is_not_asked_for_the_cluster_state(tmp_path):
 
 
 def test_large_swarm_is_asked_in_batches(tmp_path):
-    """A mock manager has 500 nodes of an earlier version."""
+    """A mock manager has 500 nodes that do not answer."""
     nodes = [{"ID": f"id{i}", "Description": {"Hostname": f"node{i}"}, "Status": {"State": "ready"}}
              for i in range(500)]
     batches = []
@@ -283,7 +282,7 @@ def test_large_swarm_is_asked_in_batches(tmp_path):
     def respond(path, body):
         if path == "/nodes/diagnose":
             batches.append(body["Nodes"])
-            return {"Nodes": [{"ID": n["ID"], "Reason": "unsupported"} for n in body["Nodes"]]}
+            return {"Nodes": [{"ID": n["ID"], "Reason": "failed"} for n in body["Nodes"]]}
         if path == "/problems":
             return {"Problems": [], "Current": True}
         return nodes if path == "/nodes" else {"Swarm": {"ControlAvailable": True}}

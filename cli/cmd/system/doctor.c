@@ -104,14 +104,9 @@ static void collect_without_daemon(const struct cli *cli, json_t *facts, const s
 
 /* ---- one node ---- */
 
-static bool is_absent_route(const struct sw_err *err)
-{
-    return err->code == SW_E_NOT_FOUND || err->code == SW_E_UNSUPPORTED;
-}
-
 static void set_error(json_t *node, const struct sw_err *err)
 {
-    js_set_str(node, "Reason", is_absent_route(err) ? "unsupported" : "failed");
+    js_set_str(node, "Reason", "failed");
     js_set_str(node, "Error", err->msg);
 }
 
@@ -222,14 +217,12 @@ static void collect_node_failure(struct client *c, json_t *facts, bool one_node)
     path = cli_printf("/nodes/failure/impact%s%s", id[0] != '\0' ? "?node=" : "", id);
     if (client_call(c, "GET", path, NULL, &answer, &err) == 0)
         js_set(facts, "NodeFailure", answer);
-    else if (is_absent_route(&err))
-        js_set_str(facts, "NodeFailure.Error", "the leader runs an earlier version");
     else
         js_set_str(facts, "NodeFailure.Error", err.msg);
 }
 
-/* A route is absent if the leader runs an earlier version, if backups are not scheduled, or if the
- * cluster was not restored. None of these is an error. */
+/* A route is absent if backups are not scheduled, or if the cluster was not restored.
+ * Neither is an error. */
 static void collect_optional(struct client *c, json_t *facts, const char *name, const char *path)
 {
     json_t *answer = NULL;
@@ -237,7 +230,7 @@ static void collect_optional(struct client *c, json_t *facts, const char *name, 
 
     if (client_call(c, "GET", path, NULL, &answer, &err) == 0)
         js_set(facts, name, answer);
-    else if (!is_absent_route(&err))
+    else if (err.code != SW_E_NOT_FOUND && err.code != SW_E_UNSUPPORTED)
         js_put(js_obj(facts, "Errors"), name, err.msg);
 }
 
@@ -257,18 +250,11 @@ static void collect_restic(struct client *c, json_t *facts)
         if (js_get(node, "ManagerStatus") == NULL || js_get(node, "Facts") == NULL ||
             (*only != '\0' && strcmp(only, js_str(node, "ID")) != 0))
             continue;
-        if (snapshot_call(c, "probe", body, NULL, NULL, &err) == 0 || is_absent_route(&err))
+        if (snapshot_call(c, "probe", body, NULL, NULL, &err) == 0)
             continue;
         js_set_str(node, "Restic.Error", err.msg);
         js_set_bool(node, "Restic.Unusable", err.code == SW_E_PRECONDITION || err.code == -EIO);
     }
-}
-
-static void collect_problems(struct client *c, json_t *facts)
-{
-    collect_optional(c, facts, "Problems", "/problems");
-    if (js_get(facts, "Problems") == NULL && js_get(facts, "Errors.Problems") == NULL)
-        js_set_bool(facts, "Problems.Unsupported", true);
 }
 
 static void collect_data(struct client *c, json_t *facts)
@@ -348,7 +334,7 @@ static int collect(struct cli *cli, const struct args *args, json_t *facts, stru
         if (collect_nodes(cli, &args->pos, details, nodes, err) < 0)
             return err->code;
         js_set_bool(facts, "OnlyNamedNodes", args->pos.n > 0 && !details);
-        collect_problems(c, facts);
+        collect_optional(c, facts, "Problems", "/problems");
         if (args->pos.n == 0 || details)
             collect_data(c, facts);
         if (details)
@@ -362,7 +348,7 @@ static int collect(struct cli *cli, const struct args *args, json_t *facts, stru
                           "this node is not part of a swarm, so it knows no nodes");
     collect_own_node(c, details, facts);
     if (js_bool(facts, "NoLeader") && !details && !args_bool(args, "local"))
-        collect_problems(c, facts);
+        collect_optional(c, facts, "Problems", "/problems");
     return 0;
 }
 

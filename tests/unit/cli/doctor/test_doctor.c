@@ -71,7 +71,7 @@ static void make_swarm(int nodes, int managers)
         json_array_append_new(
             js_get(facts, "Nodes"),
             parse("{'ID':'id%d','Selected':true,'Status':{'State':'ready','Addr':'host%d'},"
-                  "'Description':{'Hostname':'node%d','Engine':{'EngineVersion':'1.9.0'}},"
+                  "'Description':{'Hostname':'node%d','Engine':{'EngineVersion':'2.0.0'}},"
                   "'Clock':{'Offset':0.0,'Uncertainty':0.001},'Facts':{'Time':%lld,'Problems':[],"
                   "'VXLAN':{'Paths':[]},"
                   "'Machine':{'Items':[]},'Network':{'DataPort':4789,'Chains':[]},"
@@ -382,19 +382,22 @@ static void two_managers_are_a_warning(void **state)
     expect("Findings", "warning quorum: swarm node demote id2");
 }
 
-static void old_node_is_unchecked_but_its_problems_are_shown(void **state)
+static void nodes_of_the_previous_release_are_named_as_those_that_deploys_wait_for(void **state)
 {
+    static const char *const cases[][2] = {
+        { "'1.9.0+git20270104'", "Deploys are refused until these nodes run swarm 2.0" },
+        { "'2.0.0'", "Nodes run an older version than others" },
+    };
+
     (void)state;
-    js_del(node(4), "Facts");
-    set(4, "Reason", "'unsupported'");
-    expect("Unchecked", "unchecked versions node4: swarm node upgrade --all PACKAGE");
-    assert_int_equal(doctor_status(report), DOCTOR_INCOMPLETE);
-    assert_int_equal(js_int(report, "NodesChecked"), 3);
     for (int n = 1; n <= 3; n++)
-        set(n, "Description.Engine.EngineVersion", "'1.10.0'");
-    set(4, "Status.Problems", "[{'Kind':'disk-full','Message':'full'}]");
-    expect("Findings", "error disk node4: swarm system df\n"
-                       "warning versions node4: swarm node upgrade --all PACKAGE");
+        set(n, "Description.Engine.EngineVersion", "'2.0.1'");
+    for (size_t i = 0; i < 2; i++) {
+        set(4, "Description.Engine.EngineVersion", cases[i][0]);
+        expect("Findings", "warning versions node4: swarm node upgrade --all PACKAGE");
+        assert_string_equal(js_str(json_array_get(js_get(report, "Findings"), 0), "Summary"),
+                            cases[i][1]);
+    }
 }
 
 static void expect_member(size_t finding, const char *member, const char *expected)
@@ -497,7 +500,6 @@ static void node_that_has_left_is_to_be_removed(void **state)
 static void list_that_is_absent_outdated_or_truncated_is_unchecked(void **state)
 {
     static const char *const cases[][2] = {
-        { "{'Unsupported':true}", "unchecked problems: swarm node upgrade --all PACKAGE" },
         { "null", "unchecked problems: swarm status" },
         { "{'Problems':[],'Current':false}", "unchecked problems: swarm status" },
         { "{'Problems':[],'Current':true,'Truncated':true}",
@@ -698,7 +700,7 @@ int main(void)
         TEST(disconnected_node_is_not_called_down),
         TEST(closed_port_of_the_only_manager_is_inferred),
         TEST(two_managers_are_a_warning),
-        TEST(old_node_is_unchecked_but_its_problems_are_shown),
+        TEST(nodes_of_the_previous_release_are_named_as_those_that_deploys_wait_for),
         TEST(every_kind_of_problem_is_one_finding_with_a_command_of_the_client),
         TEST(problems_keep_the_checks_that_they_had_before_the_list),
         TEST(wait_for_a_volume_is_one_finding_before_and_after_it_is_listed),
