@@ -208,25 +208,13 @@ const json_t *reboot_next(const json_t *nodes, const struct strv *pending,
 
 /* ---- refusals and warnings ------------------------------------------------------------------- */
 
-/* A node of an earlier release does not describe its software, but reports this problem. */
-static bool has_problem(const json_t *node, const char *kind)
-{
-    const json_t *problems = js_get(node, "Status.Problems");
-
-    for (size_t i = 0; i < json_array_size(problems); i++) {
-        if (is(json_array_get(problems, i), "Kind", kind))
-            return true;
-    }
-    return false;
-}
-
 static int check_kernel(const json_t *node, const json_t *volume, struct strv *warnings,
                         struct sw_err *err)
 {
     const json_t *has_drbd = js_get(node, "Description.Software.NextKernelDRBD");
     const char *kernel = js_str(node, "Description.Software.NextKernel");
 
-    if (json_is_false(has_drbd) || (has_drbd == NULL && has_problem(node, "drbd-module")))
+    if (json_is_false(has_drbd))
         return sw_err_set(err, SW_E_PRECONDITION,
                           "its next kernel%s%s has no module drbd, which volume %s needs: run "
                           "'" SW_INSTALL_COMMAND "'",
@@ -334,9 +322,9 @@ int reboot_check_allowed(const struct reboot_cluster *c, const json_t *node, str
             js_get(node, "ManagerStatus") != NULL && count_managers(c->nodes) < 5 ? "workers"
                                                                                   : "other nodes");
     if (*js_str(node, "Status.BootID") == '\0')
-        return sw_err_set(err, SW_E_PRECONDITION,
-                          "its boot ID is not known, because it or the leader runs an earlier "
-                          "version: run 'swarm node upgrade --all'");
+        return sw_err_set(
+            err, SW_E_PRECONDITION,
+            "its boot ID is not known, so the end of its reboot could not be detected");
     r = rollout_check_quorum(c->nodes, node, err);
     if (r < 0)
         return r;

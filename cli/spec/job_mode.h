@@ -2,7 +2,7 @@
  * job_mode.h - the job mode that the label swarm.cron implies in a stack file.
  *
  * The managers apply the same rule (manager/api/service/job_mode.h). The client needs it to compare a
- * file with a service, and for a leader of an earlier release. */
+ * file with a service. */
 #ifndef SWARM_CLI_SPEC_JOB_MODE_H
 #define SWARM_CLI_SPEC_JOB_MODE_H
 

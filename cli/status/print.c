@@ -660,8 +660,7 @@ static struct unprotected print_summary(const struct page *p)
         print_stacks(p, js_get(r, "Stacks"));
     print_routes(p, js_get(r, "Routes"));
     print_backups(p, js_get(r, "Backups"));
-    if (js_get(r, "Alerts") != NULL) /* an earlier leader does not say */
-        print_alerts(p, js_get(r, "Alerts"));
+    print_alerts(p, js_get(r, "Alerts"));
     return print_data(p, js_get(r, "Data.Items"));
 }
 

@@ -17,9 +17,6 @@ static char *reason_of(const struct sw_err *err)
 {
     const char *text = err->msg + (text_prefix(err->msg, FROM_DAEMON) ? strlen(FROM_DAEMON) : 0);
 
-    if (err->code == SW_E_NOT_FOUND || err->code == SW_E_UNSUPPORTED)
-        return cli_strdup("this node or the leader runs an earlier version. Use \"swarm node ls\" "
-                          "and \"swarm service ls\".");
     if (err->code == 0)
         return cli_strdup("the response is not understood");
     return cli_strndup(text, strcspn(text, "\n"));

@@ -59,7 +59,6 @@ def test_task_that_is_not_restarted_is_reported(tmp_path, command, status):
     assert r.returncode == status and "succeeded, but task db.1 is not running" in r.stderr and "exit 3" in r.stderr
 
 
-@pytest.mark.parametrize("lists", ([400], [[task("running")], []]), ids=("older leader", "removed service"))
-def test_command_succeeds_without_tasks_to_wait_for(tmp_path, lists):
-    r = run(tmp_path, CONVERT, *lists)
+def test_command_succeeds_if_the_service_was_removed(tmp_path):
+    r = run(tmp_path, CONVERT, [task("running")], [])
     assert (r.returncode, r.stdout, r.stderr) == (0, "data\n", "")

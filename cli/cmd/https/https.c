@@ -29,13 +29,6 @@ static const struct table table = {
     "Hostname",
 };
 
-static int explain(int r, struct sw_err *err)
-{
-    return r == SW_E_NOT_FOUND ? sw_err_set(err, SW_E_UNSUPPORTED,
-                                            "the managers do not support HTTPS; upgrade them first")
-                               : r;
-}
-
 static void print_field(const char *name, const char *value)
 {
     if (value[0] != '\0')
@@ -82,7 +75,7 @@ static json_t *row_of(json_t *by_node, const json_t *object)
     return row;
 }
 
-/* An earlier manager lists only the proxies. The error of a proxy is the more specific one. */
+/* The error of a proxy is the more specific one. */
 static json_t *rows_of(const json_t *s)
 {
     json_auto_t *by_node = json_object();
@@ -136,7 +129,7 @@ static int print_status(const json_t *s, const struct args *args, struct sw_err 
 
 static int get_raw(struct cli *cli, const char *name, struct sw_buf *raw, struct sw_err *err)
 {
-    return explain(inspect_path(cli, "/", name, "", raw, err), err);
+    return inspect_path(cli, "/", name, "", raw, err);
 }
 
 static int https_status(struct cli *cli, const struct args *args, struct sw_err *err)
@@ -147,8 +140,7 @@ static int https_status(struct cli *cli, const struct args *args, struct sw_err 
     strv_add(&names, "https");
     if (args_set(args, "format"))
         return cmd_inspect_names(cli, &names, args_str(args, "format"), get_raw, NULL, err);
-    return explain(cli_get(cli, "/https", &s, err), err) < 0 ? err->code
-                                                             : print_status(s, args, err);
+    return cli_get(cli, "/https", &s, err) < 0 ? err->code : print_status(s, args, err);
 }
 
 struct starting {
@@ -243,7 +235,7 @@ static int https_enable(struct cli *cli, const struct args *args, struct sw_err 
     if (args_set(args, "access-log"))
         js_set_bool(body, "AccessLog", args_bool(args, "access-log"));
     if (acme_options_read(args, js_obj(body, "ACME"), err) < 0 ||
-        explain(cmd_post(cli, "/https/enable", body, err), err) < 0)
+        cmd_post(cli, "/https/enable", body, err) < 0)
         return err->code;
     node_programs_warn(cli, SOFTWARE_HAPROXY);
     return args_bool(args, "detach") ? 0 : wait_for_proxies(cli, args, err);
@@ -253,7 +245,7 @@ static int https_disable(struct cli *cli, const struct args *args, struct sw_err
 {
     json_auto_t *routes = NULL;
 
-    if (explain(cli_get(cli, "/routes", &routes, err), err) < 0)
+    if (cli_get(cli, "/routes", &routes, err) < 0)
         return err->code;
     for (size_t i = 0; i < json_array_size(routes) && !args_bool(args, "force"); i++) {
         const json_t *route = json_array_get(routes, i);

@@ -59,9 +59,6 @@ static int check_unused(struct cli *cli, const char *service, const char *name, 
 
     filters_set(filters, "name", name);
     r = cmd_list(cli, "/routes", filters, &found, err);
-    if (r == SW_E_NOT_FOUND)
-        return sw_err_set(err, SW_E_UNSUPPORTED,
-                          "the managers do not support routes; upgrade them first");
     for (size_t i = 0; r == 0 && i < json_array_size(found); i++) {
         const char *other = js_str(json_array_get(found, i), "ServiceName");
 

@@ -278,8 +278,7 @@ int volume_ls_all_nodes(struct cli *cli, const struct args *args, struct sw_err 
     js_set_str(body, "Filters", sw_buf_str(&text));
     if (all_nodes_ask(cli, "/nodes/volumes", body, &nodes, err) < 0)
         return err->code;
-    if (shows_state(args) && volume_copies_get(cli, NULL, &copies, err) < 0 &&
-        err->code != SW_E_UNSUPPORTED)
+    if (shows_state(args) && volume_copies_get(cli, NULL, &copies, err) < 0)
         return err->code;
     add_rows(rows, nodes, copies, &selection);
     if (add_replicated(cli, rows, &selection, err) < 0 || sw_patterns_check(names, err) < 0)

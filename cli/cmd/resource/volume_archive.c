@@ -52,16 +52,6 @@ static int locate_locally(const json_t *info, const char *ref, struct sw_buf *ur
     return 0;
 }
 
-/* A release without these routes responds with Docker's text for an unknown path, and with the same
- * status as for a missing volume. */
-static int explain_missing_route(int r, const char *where, struct sw_err *err)
-{
-    if (r == SW_E_NOT_FOUND && strstr(err->msg, ": page not found") != NULL)
-        return sw_err_set(err, SW_E_UNSUPPORTED,
-                          "export and import need a newer release of swarm on %s", where);
-    return r;
-}
-
 /* Appends the path of the volume @ref to @url. @create: it need not exist. */
 static int locate(struct cli *cli, const char *ref, bool create, struct sw_buf *url,
                   struct sw_err *err)
@@ -79,7 +69,7 @@ static int locate(struct cli *cli, const char *ref, bool create, struct sw_buf *
     if (cli_get(cli, sw_buf_str(&query), &found, err) < 0) {
         if (err->code == SW_E_UNAVAILABLE && (is_no_manager(err) || names_this_node(info, ref)))
             return locate_locally(info, ref, url, err);
-        return explain_missing_route(err->code, "this manager and on the leader", err);
+        return err->code;
     }
     if (!create)
         cmd_warnings(found);
@@ -93,9 +83,7 @@ static int transfer(struct cli *cli, const struct client_stream *s, struct sw_er
 {
     struct client *c = NULL;
 
-    if (cli_client(cli, &c, err) < 0)
-        return err->code;
-    return explain_missing_route(client_stream(c, s, err), "the volume's node", err);
+    return cli_client(cli, &c, err) < 0 ? err->code : client_stream(c, s, err);
 }
 
 /* ---- export ---------------------------------------------------------------------------------- */

@@ -12,18 +12,12 @@
 #define REMOVAL_REPORT_MS 10000
 #define IMPORT_REPORT_MS  60000
 
-/* An earlier release responds to an unknown path with the same status as to a missing volume. */
 static int call(struct cli *cli, const char *method, const char *path, const json_t *body,
                 json_t **out, struct sw_err *err)
 {
     struct client *c = NULL;
 
-    if (cli_client(cli, &c, err) == 0 && client_call(c, method, path, body, out, err) == 0)
-        return 0;
-    if (err->code == SW_E_NOT_FOUND && strstr(err->msg, ": page not found") != NULL)
-        return sw_err_set(err, SW_E_UNSUPPORTED,
-                          "this needs a newer release of swarm on this manager and on the leader");
-    return err->code;
+    return cli_client(cli, &c, err) < 0 ? err->code : client_call(c, method, path, body, out, err);
 }
 
 /* Return: the NAME of @ref; NULL with @err. */

@@ -7,7 +7,7 @@
 #include "cli/cmd/common.h"
 
 /** volume_copies_get() - the copies of the volume @name, or of all volumes if it is NULL.
- * @out: returned, json_decref(). The error is SW_E_UNSUPPORTED if the leader is an earlier release. */
+ * @out: returned, json_decref(). */
 int volume_copies_get(struct cli *cli, const char *name, json_t **out, struct sw_err *err);
 
 /** volume_copy_remove() - "volume rm" for the copy @ref. */

@@ -33,7 +33,7 @@ bool volume_is_replicated(struct cli *cli, const char *name);
 int volume_replicated_move(struct cli *cli, const struct args *args, const char *node,
                            struct sw_err *err);
 /** volume_replicated_list() - the states of all of them, with control characters escaped. @out: returned;
- * NULL if the leader is of an earlier release. */
+ * NULL if the daemon is not swarmd. */
 int volume_replicated_list(struct cli *cli, json_t **out, struct sw_err *err);
 /** volume_replicated_wait() - wait until each of them that has a standby has two connected copies. It fails after
  * @timeout_ns without progress. */

@@ -198,7 +198,7 @@ int volume_restore_run(struct cli *cli, const struct args *args, struct sw_err *
     if (args_set(args, "path") &&
         json_object_set_new(body, "Path", json_string(args_str(args, "path"))) < 0)
         return sw_err_set(err, SW_E_INVALID, "--path is not valid UTF-8: restore its directory");
-    if (args_bool(args, "discard")) /* earlier managers refuse the member */
+    if (args_bool(args, "discard"))
         js_set_bool(body, "Discard", true);
     if (!args_set(args, "name"))
         volume_tasks_record(&tasks, cli, args, args->pos.n);

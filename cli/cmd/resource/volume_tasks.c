@@ -87,8 +87,7 @@ void volume_tasks_record(struct volume_tasks *t, struct cli *cli, const struct a
     url_query(&t->url, "filters", sw_buf_str(&text));
     t->quiet = args_bool(args, "quiet");
     t->slots = json_object();
-    if (list_slots(t, cli, &slots, &ignored) == SW_E_INVALID) /* an older leader lacks the filter */
-        sw_buf_clear(&t->url);
+    (void)list_slots(t, cli, &slots, &ignored);
     json_object_foreach(slots, key, task)
     {
         if (is_running(task))

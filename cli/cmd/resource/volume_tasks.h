@@ -17,7 +17,7 @@ struct volume_tasks {  /* initialize with zeros, and release with volume_tasks_f
 };
 
 /** volume_tasks_record() - before the operation, record the running tasks of the volumes in the first
- * @n arguments, each [NODE/]NAME. It does nothing with --detach, or if the leader is too old to list them. */
+ * @n arguments, each [NODE/]NAME. It does nothing with --detach. */
 void volume_tasks_record(struct volume_tasks *t, struct cli *cli, const struct args *args,
                          size_t n);
 /**

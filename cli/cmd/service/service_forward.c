@@ -59,7 +59,7 @@ static int add_listener(struct forward *f, struct sw_err *err)
     return 0;
 }
 
-/* A missing permission or an earlier daemon fails the command, and not each later connection. */
+/* A missing permission fails the command, and not each later connection. */
 static int check_access(struct forward *f, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf path = SW_BUF_INIT;
@@ -70,9 +70,6 @@ static int check_access(struct forward *f, struct sw_err *err)
         return err->code;
     url_query(&path, "check", "1");
     r = cmd_post(f->cli, sw_buf_str(&path), NULL, err);
-    if (r == SW_E_NOT_FOUND && strstr(err->msg, ": page not found") != NULL)
-        return sw_err_set(err, SW_E_UNSUPPORTED, "the manager%s must be upgraded to forward ports",
-                          f->operand != NULL ? " or the task's node" : "");
     client_set_timeout(f->relay.client, REQUEST_MS);
     return r;
 }

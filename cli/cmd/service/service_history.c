@@ -159,10 +159,10 @@ int service_run_history(struct cli *cli, const struct args *args, struct sw_err 
 
     url_path(&url, "/services/", args->pos.v[0], "/history");
     if (cmd_list(cli, sw_buf_str(&url), NULL, &entries, err) < 0)
-        return service_explain_missing_route(cli, args->pos.v[0], "history", err);
-    /* A move is not a version, so only the default table has it. An earlier release has no moves. */
+        return err->code;
+    /* A move is not a version, so only the default table has it. */
     if (!args_set(args, "format") && !args_bool(args, "quiet") &&
-        cli_get(cli, "/nodes/volumes/moves", &moves, err) < 0 && err->code != SW_E_NOT_FOUND)
+        cli_get(cli, "/nodes/volumes/moves", &moves, err) < 0)
         return err->code;
     json_array_foreach(entries, i, entry)
     {

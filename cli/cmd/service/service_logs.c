@@ -200,14 +200,14 @@ static int build_query(struct sw_buf *url, const struct args *args, struct sw_er
     return 0;
 }
 
-/* An earlier leader accepts "until" and ignores it. It refuses this request, which selects no stream. */
+/* dockerd accepts "until" and ignores it. It refuses this request, which selects no stream. */
 static int check_until(struct cli *cli, const char *path, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *url = cli_printf("%s?check-until=1", path);
     const int r = cli_get(cli, url, NULL, err);
 
     if (r == SW_E_INVALID)
-        return sw_err_set(err, SW_E_UNSUPPORTED, "the leader must be upgraded to support --until");
+        return sw_err_set(err, SW_E_UNSUPPORTED, "this daemon does not support --until");
     return r;
 }
 
@@ -252,7 +252,6 @@ int service_print_stack_logs(struct cli *cli, const struct args *args, const jso
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     struct logs l = { .cli = cli, .args = args };
-    int r;
 
     for (size_t i = 0; i < json_array_size(services); i++) {
         const json_t *s = json_array_get(services, i);
@@ -262,10 +261,5 @@ int service_print_stack_logs(struct cli *cli, const struct args *args, const jso
                             strlen(js_str(s, args_bool(args, "no-resolve") ? "ID" : "Spec.Name")));
     }
     url_path(&url, "/stacks/", args->pos.v[0], "/logs");
-    r = print_logs(&l, &url, err);
-    if (r == SW_E_NOT_FOUND && strstr(err->msg, ": page not found") != NULL)
-        return sw_err_set(err, SW_E_UNSUPPORTED,
-                          "this manager or the leader must be upgraded to merge the logs of a "
-                          "stack; use \"swarm service logs\" until then");
-    return r;
+    return print_logs(&l, &url, err);
 }

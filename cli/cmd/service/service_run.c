@@ -44,17 +44,12 @@ static int start(struct run *r, struct client *c, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     json_auto_t *answer = NULL;
-    struct sw_err ignored;
 
     url_path(&url, "/services/", r->id, "/run");
-    if (client_call(c, "POST", sw_buf_str(&url), NULL, &answer, err) == 0) {
-        r->iteration = js_int(answer, "JobIteration.Index");
-        return 0;
-    }
-    if (err->code == SW_E_NOT_FOUND && cmd_get(r->cli, "/services/", r->id, &answer, &ignored) == 0)
-        return sw_err_set(err, SW_E_UNSUPPORTED,
-                          "a manager runs an earlier version without \"service run\"; upgrade it");
-    return err->code;
+    if (client_call(c, "POST", sw_buf_str(&url), NULL, &answer, err) < 0)
+        return err->code;
+    r->iteration = js_int(answer, "JobIteration.Index");
+    return 0;
 }
 
 /* @out: returned, json_decref(). */

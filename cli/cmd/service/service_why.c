@@ -156,14 +156,7 @@ void service_why_text(struct sw_buf *out, json_t *report, int64_t now_ns)
 
 static int fetch(struct cli *cli, const char *name, struct sw_buf *raw, struct sw_err *err)
 {
-    int r = inspect_path(cli, "/services/", name, "/why", raw, err);
-    json_auto_t *service = NULL;
-    struct sw_err ignored;
-
-    if (r == SW_E_NOT_FOUND && cmd_get(cli, "/services/", name, &service, &ignored) == 0)
-        return sw_err_set(err, SW_E_UNSUPPORTED,
-                          "a manager runs an earlier version without \"service why\"; upgrade it");
-    return r;
+    return inspect_path(cli, "/services/", name, "/why", raw, err);
 }
 
 int service_why_run(struct cli *cli, const struct args *args, struct sw_err *err)

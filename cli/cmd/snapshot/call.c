@@ -79,11 +79,7 @@ int snapshot_call(struct client *c, const char *operation, const json_t *body,
     };
 
     if (client_stream(c, &s, err) < 0 && !r.in_progress)
-        return err->code == SW_E_NOT_FOUND && strstr(err->msg, ": page not found") != NULL
-                   ? sw_err_set(
-                         err, SW_E_UNSUPPORTED,
-                         "this needs a newer release of swarm on this node and on the leader")
-                   : err->code;
+        return err->code;
     if (r.result == NULL)
         return sw_err_set(err, SW_E_UNAVAILABLE,
                           "the operation was interrupted: the leader has changed, or the "

@@ -433,11 +433,8 @@ static int show_holds(struct cli *cli, struct sw_err *err)
         return err->code;
     json_array_foreach(js_get(status, "Missing"), i, volume)
     {
-        const bool described = js_get(volume, "Subject") != NULL; /* not by an earlier leader */
-
-        restore_say(stderr, "WARNING: %s%s of %s %s", described ? "" : "volume ",
-                    js_str(volume, described ? "Subject" : "Name"), js_str(volume, "Hostname"),
-                    js_str(volume, "Reason"));
+        restore_say(stderr, "WARNING: %s of %s %s", js_str(volume, "Subject"),
+                    js_str(volume, "Hostname"), js_str(volume, "Reason"));
     }
     if (js_len(status, "Held") > 0)
         restore_say(stdout, "Note: %s.", js_str(status, "Problem"));

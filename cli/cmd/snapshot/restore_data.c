@@ -285,7 +285,6 @@ static int get_restore(struct cli *cli, const char *path, Swarm__V1__RestoreRepl
                : codec_decode(&restore_reply_codec, reply, out, err);
 }
 
-/* A node of an earlier version cannot tell. */
 static int check_room(struct cli *cli, const Swarm__V1__ManifestEntry *entry, const json_t *planned,
                       const char *id, struct sw_err *err)
 {
@@ -301,7 +300,7 @@ static int check_room(struct cli *cli, const Swarm__V1__ManifestEntry *entry, co
 
     if (client_call(cli->client, "POST", path, body, &answer, err) < 0 ||
         codec_decode(&room_reply_codec, answer, &room, err) < 0)
-        return err->code == SW_E_NOT_FOUND ? 0 : err->code;
+        return err->code;
     if (!room->enough)
         return sw_err_set(err, SW_E_CONFLICT, "%s; free some space, or choose another node",
                           room->reason);

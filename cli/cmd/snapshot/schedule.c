@@ -357,7 +357,6 @@ static int update(struct cli *cli, struct client *c, const struct args *args, js
     if (args->pos.n > 0 && args->pos.v[0][0] != '/')
         node_programs_warn(cli, SOFTWARE_RESTIC);
     js_set_str(body, "NodeID", js_str(info, "Swarm.NodeID"));
-    /* An earlier leader ignores an unknown parameter, but refuses an unknown member. */
     if (snapshot_call(c, must_exist ? "schedule?must-exist=1" : "schedule", body, NULL, &status,
                       err) < 0)
         return err->code;

@@ -38,8 +38,6 @@ static void add_node(struct ways *all, struct cli *cli, const char *id, const ch
     if (cli_get(cli, sw_buf_str(&url), &reply, &err) < 0 ||
         codec_decode(&capture_plan_codec, reply, &plan, &err) < 0)
         add(all, "unknown", err.msg, node, NULL);
-    else if (!plan->has_ways && plan->n_groups > 0)
-        add(all, "unknown", "an earlier version, which needs room for a copy", node, NULL);
     for (size_t i = 0; plan != NULL && i < plan->n_ways; i++) {
         const Swarm__V1__CaptureWay *each = plan->ways[i];
         const char *warning = each->warning;

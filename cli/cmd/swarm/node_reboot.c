@@ -571,8 +571,7 @@ static int check_reported(void *arg, struct sw_err *err)
         if (node == NULL || js_get(node, "Description.Software.RebootRequired") != NULL)
             continue;
         (void)sw_err_set(err, SW_E_PRECONDITION,
-                         "%s does not report whether a reboot is due: run 'swarm node upgrade "
-                         "--all', or omit --if-needed",
+                         "%s does not report whether a reboot is due: omit --if-needed",
                          hostname(node));
         return POLL_PENDING;
     }

@@ -73,19 +73,12 @@ static int check_paths(struct waiting *w, struct sw_err *err)
     json_auto_t *nodes = NULL;
     struct client *c = NULL;
     size_t reached = 0;
-    int r;
 
     url_path(&url, "/nodes/", w->node->id, "/ping");
     if (cli_client(w->cli, &c, err) < 0 || cli_get(w->cli, "/nodes", &nodes, err) < 0)
         return err->code;
-    r = client_call(c, "POST", sw_buf_str(&url), NULL, &report, err);
-    if (r == SW_E_UNSUPPORTED ||
-        (r == SW_E_NOT_FOUND && rollout_find(nodes, w->node->id) != NULL)) {
-        sw_buf_puts(w->paths, "the data path was not checked, because the leader or the node "
-                              "runs a version without 'node ping'");
-        return 0;
-    }
-    if (r < 0 || rollout_check_paths(report, nodes, w->node->all_paths, &reached, err) < 0)
+    if (client_call(c, "POST", sw_buf_str(&url), NULL, &report, err) < 0 ||
+        rollout_check_paths(report, nodes, w->node->all_paths, &reached, err) < 0)
         return err->code;
     if (js_len(report, "Paths") == 0 && json_array_size(nodes) > 1 && ++w->empty < EMPTY_PINGS)
         return sw_err_set(err, SW_E_UNAVAILABLE, "the node has not received its peers");

@@ -68,8 +68,7 @@ static int request(struct cli *cli, const char *path, struct backup *b, struct s
     int r = cli_client(cli, &c, err) < 0 ? err->code : client_stream(c, &s, err);
 
     if (r == SW_E_NOT_FOUND)
-        return sw_err_set(err, r,
-                          "this daemon does not support backups: it is Docker or an older swarmd");
+        return sw_err_set(err, r, "this daemon does not support backups: it is not swarmd");
     return r;
 }
 

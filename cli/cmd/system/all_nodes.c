@@ -47,7 +47,6 @@ static int list_nodes(struct cli *cli, json_t *nodes, struct sw_err *err)
 
         js_set_str(node, "ID", js_str(one, "ID"));
         js_set_str(node, "Hostname", *hostname != '\0' ? hostname : js_str(one, "ID"));
-        js_set_str(node, "Version", js_str(one, "Description.Engine.EngineVersion"));
         json_array_append_new(nodes, node);
     }
     natural_sort(nodes, "Hostname");
@@ -64,13 +63,8 @@ int all_nodes_ask(struct cli *cli, const char *path, json_t *body, json_t **out,
         return err->code;
     while (asked < json_array_size(nodes) && ask_batch(c, path, body, nodes, asked, err) == 0)
         asked += BATCH_NODES;
-    if (asked == 0 && json_array_size(nodes) > 0) {
-        if (err->code != SW_E_NOT_FOUND && err->code != SW_E_UNSUPPORTED)
-            return err->code;
-        return sw_err_set(err, SW_E_UNSUPPORTED,
-                          "--all-nodes needs a newer release of swarm on this manager and on the "
-                          "leader");
-    }
+    if (asked == 0 && json_array_size(nodes) > 0)
+        return err->code;
     for (; asked < json_array_size(nodes); asked++) {
         js_set_str(json_array_get(nodes, asked), "Reason", "failed");
         js_set_str(json_array_get(nodes, asked), "Error", err->msg);
@@ -104,14 +98,8 @@ int all_nodes_report(const json_t *nodes)
     (void)fflush(stdout);
     json_array_foreach(nodes, i, node)
     {
-        SW_CLEANUP(sw_free_ptr)
-        char *why = strcmp(js_str(node, "Reason"), "unsupported") == 0
-                        ? cli_printf("skipped, its release (%s) does not support --all-nodes",
-                                     js_str(node, "Version"))
-                        : cli_strdup(js_str(node, "Error"));
-
         if (!all_nodes_answered(node))
-            print_line(node, why);
+            print_line(node, js_str(node, "Error"));
         json_array_foreach(js_get(node, "Warnings"), k, warning) print_line(node, js_text(warning));
         status |= !all_nodes_answered(node) || js_len(node, "Warnings") > 0;
     }

@@ -69,7 +69,7 @@ static bool is_overtaken(const struct change *c, const json_t *service, const js
     return !is_same_spec(js_get(c->after, "Spec"), js_get(service, "Spec"));
 }
 
-/* An earlier leader has no "Failure". */
+/* dockerd has no "Failure". */
 static const char *rollback_cause(const json_t *service, const json_t *last)
 {
     if (*js_str(service, "UpdateStatus.Failure") != '\0')

@@ -70,7 +70,7 @@ int drain_record(struct cli *cli, const char *name, json_t **out, struct sw_err 
     return 0;
 }
 
-/* ---- for a leader without verdicts ----------------------------------------------------------- */
+/* ---- for dockerd, and for more replicas than fit into a URL ---------------------------------- */
 
 /* Return: borrowed until the next call. */
 static struct replicas *replicas_of(struct drain *d, const char *id)

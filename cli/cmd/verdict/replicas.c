@@ -50,7 +50,7 @@ bool replicas_match(const struct replicas *r, const json_t *service)
     return r->version == 0 || r->version == js_int(service, "Version.Index");
 }
 
-/* ---- for a leader without verdicts ----------------------------------------------------------- */
+/* ---- for dockerd, and for more replicas than fit into a URL ---------------------------------- */
 
 static bool is_global(const json_t *service)
 {

@@ -2,7 +2,7 @@
  * replicas.h - whether the tasks of a service are as its specification asks. Pure.
  *
  * common/rules/service/verdict.h decides. The leader runs it, and replicas_accept() takes the result. For
- * a leader that cannot, replicas_judge() runs it on the lists of Docker's API. Only failures during the
+ * dockerd, replicas_judge() runs it on the lists of Docker's API. Only failures during the
  * wait end it, because the command may have removed the cause of earlier ones. */
 #ifndef SWARM_CLI_CMD_VERDICT_REPLICAS_H
 #define SWARM_CLI_CMD_VERDICT_REPLICAS_H

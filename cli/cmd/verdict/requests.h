@@ -12,11 +12,11 @@ int verdict_get_nodes(struct cli *cli, json_t **out, struct sw_err *err);
  * or "false" to select them by their specification, or NULL. */
 int verdict_get_tasks(struct cli *cli, const char *key, const char *id, const char *up_to_date,
                       json_t **out, struct sw_err *err);
-/** verdict_get_extension() - GET @path, which dockerd and earlier leaders lack. @out is then NULL. */
+/** verdict_get_extension() - GET @path, which dockerd lacks. @out is then NULL. */
 int verdict_get_extension(struct cli *cli, const char *path, const json_t *filters, json_t **out,
                           struct sw_err *err);
 /** verdict_get() - the leader's verdict at @url, to which the query is appended. @since and @slots (service
- * ID -> slot -> true) may be NULL. @out is NULL if the leader has none, or @slots do not fit into a URL. */
+ * ID -> slot -> true) may be NULL. @out is NULL if the daemon is dockerd, or @slots do not fit into a URL. */
 int verdict_get(struct cli *cli, struct sw_buf *url, const char *since, json_t *slots, json_t **out,
                 struct sw_err *err);
 /** verdict_get_replicas() - set @out by the leader's verdict, or else by replicas_judge(). That needs

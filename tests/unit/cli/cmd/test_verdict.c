@@ -120,7 +120,7 @@ static void verdict_applies_only_to_its_version_of_the_service(void **state)
     assert_true(replicas_match(&f->replicas, f->service));
     set(f, "Version", "{'Index':7}");
     assert_false(replicas_match(&f->replicas, f->service));
-    (void)after(f, 0); /* with an earlier leader */
+    (void)after(f, 0); /* with dockerd */
     assert_true(replicas_match(&f->replicas, f->service));
 }
 

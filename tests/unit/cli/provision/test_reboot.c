@@ -176,7 +176,7 @@ static void node_that_is_down_or_has_no_boot_id_is_refused(void **state)
 {
     (void)state;
     js_del(node('d'), "Status.BootID");
-    assert_says(allowed('d'), SW_E_PRECONDITION, "node upgrade");
+    assert_says(allowed('d'), SW_E_PRECONDITION, "its boot ID is not known");
     js_set_str(node('d'), "Status.State", "down");
     assert_says(allowed('d'), SW_E_PRECONDITION,
                 "\"down\": repair or remove it, or name only the other nodes");
@@ -189,15 +189,10 @@ static void node_that_is_down_or_has_no_boot_id_is_refused(void **state)
 
 static void kernel_without_drbd_is_refused_only_where_a_copy_is(void **state)
 {
-    json_t *problems = NULL;
-
     (void)state;
     load(&c.volumes, VOLUME);
     assert_int_equal(allowed('c'), 0);
     assert_non_null(strstr(warnings.v[0], "it is not known"));
-    load(&problems, "[{'Kind':'drbd-module'}]");
-    js_set(node('c'), "Status.Problems", problems);
-    assert_says(allowed('c'), SW_E_PRECONDITION, "has no module drbd, which volume db needs");
     for (const char *id = "ab"; *id != '\0'; id++) {
         js_set_bool(node(*id), "Description.Software.NextKernelDRBD", false);
         js_set_str(node(*id), "Description.Software.NextKernel", "6.8.0");

@@ -44,6 +44,7 @@ static int setup(void **state)
         "'Managers':{'Total':3,'Quorum':2,'Leader':'node1','Reachable':3,'MayFail':1},"
         "'FullestDisk':{'Hostname':'node2','MountPoint':'/','UsedPercent':40,'Available':6e9},"
         "'Services':{'Unconverged':[],'Converged':5,'Jobs':1},'Stacks':{'Total':2},"
+        "'Alerts':{'Webhooks':2},"
         "'Routes':{'Failing':[],'Working':2},'Backups':{'State':'scheduled',"
         "'LastCompleteAt':'2026-03-02T09:00:00Z','NextRunAt':'2026-03-02T15:00:00Z'},'Data':{'"
         "Items':["
@@ -106,6 +107,7 @@ static void healthy_cluster_is_shown_on_a_few_lines(void **state)
         "Stacks    2 as specified\n"
         "Routes    2 working\n"
         "Backups   scheduled; the last complete one was 3 hours ago, the next is in 3 hours\n"
+        "Alerts    2 webhooks\n"
         "Data      1 backed up, 1 replicated and backed up:\n"
         "            node2/files  backed up 3 hours ago\n"
         "            db           replicated (protected), backed up 3 hours ago\n"
@@ -225,16 +227,16 @@ static void remedies_are_left_out_until_all_problems_fit_the_screen(void **state
         add(r.problems.body, "Problems",
             parse("{'Summary':'S%d','Detail':'D','Remedy':'R%d','Command':'c'}", i, i));
     add(r.problems.body, "Pending", parse("{'Summary':'P'}"));
-    screen_lines = 32;
+    screen_lines = 33;
     expect(STATUS_PROBLEMS, "R6\n          $ c\nPENDING   P\n\n6 problems.\n");
-    assert_int_equal(count_lines(100), 32);
+    assert_int_equal(count_lines(100), 33);
 
-    screen_lines = 24;
+    screen_lines = 25;
     expect(STATUS_PROBLEMS, "R2\n          $ c\n"
                             "ERROR     S3: D\nERROR     S4: D\nERROR     S5: D\nERROR     S6: D\n"
                             "PENDING   P\n\n"
                             "6 problems. For all remedies, run \"swarm status --all\".\n");
-    assert_int_equal(count_lines(100), 24);
+    assert_int_equal(count_lines(100), 25);
 
     screen_lines = 5;
     expect(STATUS_PROBLEMS, "R1\n          $ c\nERROR     S2: D\nERROR     S3: D\n");
@@ -285,7 +287,7 @@ static void node_without_a_summary_says_why(void **state)
         { "'LocalNodeState':'inactive'", "not part of a swarm" },
         { "'LocalNodeState':'locked'", "swarm unlock" },
         { "'LocalNodeState':'active'", "only a running manager knows it" },
-        { "'LocalNodeState':'active','ControlAvailable':true,'Nodes':4", "an earlier version" },
+        { "'LocalNodeState':'active','ControlAvailable':true,'Nodes':4", "page not found" },
     };
 
     (void)state;
