@@ -233,6 +233,11 @@ const char *cmd_getenv(void *unused, const char *name)
     return getenv(name);
 }
 
+bool cmd_is_swarmd(const json_t *info)
+{
+    return strcmp(js_str(info, "DefaultRuntime"), "swarm-shim") == 0;
+}
+
 void cmd_warnings(const json_t *answer)
 {
     size_t i;

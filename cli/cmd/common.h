@@ -119,5 +119,7 @@ bool cmd_confirm(const char *question);
 const char *cmd_getenv(void *unused, const char *name); /* an env_lookup */
 /** cmd_print() - a JSON string list, one a line, to standard error: warnings of an answer. */
 void cmd_warnings(const json_t *answer);
+/** cmd_is_swarmd() - whether @info, the answer to GET /info, is that of swarmd. */
+bool cmd_is_swarmd(const json_t *info);
 
 #endif

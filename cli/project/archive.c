@@ -332,8 +332,6 @@ static int put_file(struct walk *w, const char *path, const struct stat *st, str
             is_binary || (strv_has(&w->tree->git.listed, path) && !is_tracked(w, path));
     if (strv_has(&w->tree->upload, path))
         w->out->names_binary |= is_binary;
-    else
-        w->out->may_have_database |= is_binary && !sw_project_is_asset(path);
     memset(data + size, 0, tar_padding(size));
     if (size > strlen(PROJECT_LFS_START) && text_prefix((const char *)data, PROJECT_LFS_START) &&
         !strv_has(&w->tree->upload, path))
@@ -441,7 +439,6 @@ static int put_mount_point(struct walk *w, const char *path, struct sw_err *err)
     if (!strv_has(&w->tree->unsent, path))
         return project_contains_any(path, &w->tree->unsent) ? put_directory(w, path, NULL, err) : 0;
     strv_take(&w->out->unsent, project_relative(w->tree->plan->dir, path));
-    w->out->may_have_database = true;
     return put_header(
         w, path, (struct tar_entry){ .type = TAR_FILE, .mode = 0644, .uid = SW_PROJECT_UID_UNSENT },
         err);

@@ -32,8 +32,6 @@ struct project_archive { /* {0} is empty */
     bool may_be_data;    /* it is a single file that is binary, or untracked in a Git repository */
     bool needs_upload;   /* it has files that are selected only because of --upload */
     bool names_binary;   /* --upload names one of its binary files */
-    bool
-        may_have_database; /* it has another binary file that is no picture or the like, or @unsent */
     char *first_untracked;  /* of the untracked files that need no option; relative */
     bool sends_private;     /* it has one of @private_files */
     bool withholds_private; /* it lacks one only because that is private */

@@ -3,15 +3,13 @@
 
 #include <string.h>
 
-#include "cli/base/order.h"
 #include "cli/spec/labels.h"
 #include "common/rules/host_ip.h"
 #include "common/rules/label.h"
 #include "common/rules/service/exclusive.h"
 #include "common/rules/service/volume.h"
 
-#define FIRST_VERSION "1.9.0+git20270105000000"
-#define NAMES_MAX     20
+#define NAMES_MAX 20
 
 enum change { WAITS, MOVES, EXCLUSIVE, HEALTH, ORDER, DATABASE_PORT, OTHER_PORT, LABELS, CHANGES };
 
@@ -36,11 +34,6 @@ static const char *const texts[CHANGES] = {
         "but the next deploy is refused until you set swarm.host-ip.PORT to * or 127.0.0.1",
     [LABELS] = "The next deploy is refused until these labels are corrected",
 };
-
-bool notice_applies(const char *from, const char *to)
-{
-    return natural_compare(from, FIRST_VERSION) < 0 && natural_compare(to, FIRST_VERSION) >= 0;
-}
 
 /* Return: the service's label @key, otherwise the cluster's, otherwise "". */
 static const char *setting(const json_t *cluster, const json_t *spec, const char *key)

@@ -1,15 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0
- * notice.h - what an upgrade from 1.9.0 or earlier changes in a given cluster. Pure.
+ * notice.h - what an upgrade from 1.9 to 2.0 changes in a given cluster. Pure.
  *
- * The managers still run the earlier version, so this reads only what its API returns. The rules are
+ * The managers still run 1.9, so this reads only what its API returns. The rules are
  * those of deploy/docs/changelog.md. */
 #ifndef SWARM_CLI_PROVISION_NOTICE_H
 #define SWARM_CLI_PROVISION_NOTICE_H
 
 #include "cli/base/js.h"
-
-/** notice_applies() - true if the changes lie between the package versions @from and @to. */
-bool notice_applies(const char *from, const char *to);
 
 /** notice_list() - add a paragraph to @out for each change that concerns the cluster.
  * @cluster, @services: borrowed, the answers to GET /swarm and GET /services */

@@ -44,27 +44,6 @@ static void check(struct labeled o, const json_t *spec, const json_t *service,
     sw_labels_check(&labels, place, &(struct sw_label_check){ on_mistake, &o, NULL, &parent });
 }
 
-static void note_key(json_t *keys, const char *key, const struct yn *at)
-{
-    SW_CLEANUP(sw_free_ptr) char *position = position_of(at);
-
-    if (at != NULL)
-        js_put(keys, key, position);
-}
-
-static void note_keys(json_t *keys, const struct yn *service, const struct yn *labels)
-{
-    for (const struct sw_setting *s = sw_settings; s->key != NULL; s++) {
-        const struct yn *label = yn_get(labels, s->key);
-
-        if (s->stack_key != NULL && yn_get(yn_at(service, "deploy.labels"), s->key) == NULL)
-            note_key(keys, s->stack_key, label != NULL ? label : yn_get(service, s->stack_key));
-    }
-    note_key(keys, "gpus", yn_at(service, "deploy.resources.reservations.devices"));
-    note_key(keys, "gpus", yn_get(service, "gpus"));
-    note_key(keys, "ports", yn_get(service, "ports"));
-}
-
 void check_service_labels(struct convert *x, const struct yn *service, const struct yn *labels,
                           const json_t *spec)
 {
@@ -75,7 +54,6 @@ void check_service_labels(struct convert *x, const struct yn *service, const str
     check((struct labeled){ x, labels }, as_new, NULL, SW_ON_SERVICE);
     check((struct labeled){ x, yn_get(service, "labels") },
           js_get(spec, "TaskTemplate.ContainerSpec"), spec, SW_ON_CONTAINER);
-    note_keys(js_obj(notes_of(x, name), "keys"), service, labels);
     for (size_t i = 0; i < labels->n; i++) {
         SW_CLEANUP(sw_free_ptr) char *position = position_of(labels->items[i].value);
 

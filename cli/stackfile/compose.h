@@ -38,9 +38,7 @@ void compose_fini(struct compose *c);
  * @out: returned, {"networks": [create bodies], "external": [network names], "secrets": [specs],
  *       "configs": [specs], "services": [specs, secrets and configs without ids],
  *       "places": {"service st_web": "stack.yml:3: services.web", ...},
- *       "settings": {"st_web": {"places": {label: "stack.yml:9"},
- *                               "keys": {"shm_size": "stack.yml:7", ...}}, ...}}
- *       "keys" has those that can need a feature level, unless deploy.labels has the same setting.
+ *       "settings": {"st_web": {"places": {label: "stack.yml:9"}}, ...}}
  *       "refusals", if present, has texts with file and line; the result must then not be deployed.
  *       A project may also have "always_pulled": [service names].
  * Return: 0; SW_E_INVALID. */

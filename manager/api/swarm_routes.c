@@ -60,9 +60,9 @@ static json_t *swarm_json(const struct api *a, bool tokens)
     (void)json_object_set_new(o, "DefaultAddrPool", pool_json(c));
     (void)json_object_set_new(o, "SubnetSize", json_integer(c->subnet_len));
     (void)json_object_set_new(o, "DataPathPort", json_integer(c->data_path_port));
+    (void)json_object_set_new(o, "Release", json_integer(c->release)); /* an extension */
     if (!tokens)
         return o;
-    (void)json_object_set_new(o, "Release", json_integer(c->release)); /* an extension */
     if (ca_token(a->view, SW_ROLE_WORKER, worker, &err) == 0 &&
         ca_token(a->view, SW_ROLE_MANAGER, manager, &err) == 0)
         (void)json_object_set_new(o, "JoinTokens",

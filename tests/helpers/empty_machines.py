@@ -123,19 +123,19 @@ def server_programs():
     return archive
 
 
-def built_version():
-    return run(BIN / "swarmd", "--config", "/dev/null", "--version", text=True).split()[1]
+def built_version(programs=BIN):
+    return run(programs / "swarmd", "--config", "/dev/null", "--version", text=True).split()[1]
 
 
-def make_package(folder, version, broken=False):
+def make_package(folder, version, broken=False, programs=BIN):
     """Packages the programs under a version that has the length of their own. A broken swarmd exits at once."""
-    own = built_version().encode()
+    own = built_version(programs).encode()
     assert len(version) == len(own)
     path = folder / f"swarmd_{version}_{ARCH}.deb"
     folder.mkdir(exist_ok=True)
     with tempfile.TemporaryDirectory(dir=folder) as work:
-        programs = ["swarm", "swarmd", *(p.name for p in BIN.glob("swarm-*"))]
-        files = {f"usr/bin/{p}": (BIN / p).read_bytes().replace(own, version.encode()) for p in programs}
+        names = ["swarm", "swarmd", *(p.name for p in programs.glob("swarm-*"))]
+        files = {f"usr/bin/{p}": (programs / p).read_bytes().replace(own, version.encode()) for p in names}
         if broken:
             files["usr/bin/swarmd"] = BROKEN_SWARMD.format(version).encode()
         files["etc/swarm/swarmd.conf"] = pathlib.Path(TOP, "deploy/systemd/swarmd.conf").read_bytes()

@@ -174,17 +174,6 @@ def test_upgrade_repairs_that_node_first_and_restarts_no_task(lab, machines):
 
 
 @step(test_upgrade_repairs_that_node_first_and_restarts_no_task)
-def test_upgrade_first_says_which_defaults_change(lab, machines):
-    earlier = make_package(machines.share / "earlier", later_version(-1)).name
-    output = machines.client(f"swarm node upgrade --allow-downgrade /mnt/share/earlier/{earlier} node3")
-    assert "changes defaults" not in output
-    machines.client("swarm service create -d --name ledger --replicas 0 --mount src=ledger,dst=/data nginx")
-    output = machines.client("swarm node upgrade /mnt/share/current node3")
-    notice = output[:output.index("installing the package")]
-    assert "without their volumes after ten minutes: ledger.\n" in notice and "metadata service" in notice
-
-
-@step(test_upgrade_repairs_that_node_first_and_restarts_no_task)
 def test_upgrade_does_not_restart_a_manager_that_the_quorum_needs(lab, machines):
     lab.run("kill", 3, "all")
     wait_for("node3's absence", lambda: nodes(lab)["node3"]["ManagerStatus"]["Reachability"] == "unreachable")

@@ -89,11 +89,11 @@ int service_send(struct cli *cli, const char *path, const json_t *spec, const ch
 int service_post(struct cli *cli, const char *path, const json_t *spec, const char *auth,
                  json_t **answer, struct sw_err *err);
 
-/** service_explain_missing_route() - @err is the failure of a request of "service @command" for the
- * service @name. If an earlier version has answered that it has no such route, say so in @err.
- * Return: err->code. */
-int service_explain_missing_route(struct cli *cli, const char *name, const char *command,
-                                  struct sw_err *err);
+/** service_check_deploy() - check that every node has this release, before a service is created or its
+ * specification is changed. A leader of the previous release would accept the request and apply its own
+ * defaults. @info: the borrowed answer to GET /info, or NULL to ask.
+ * Return: 0; SW_E_PRECONDITION, which names the nodes; an error of the client. */
+int service_check_deploy(struct cli *cli, const json_t *info, struct sw_err *err);
 
 /** task_has_ended() - true if the observed state of @task is final. */
 bool task_has_ended(const json_t *task);

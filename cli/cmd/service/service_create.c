@@ -304,7 +304,8 @@ int service_run_create(struct cli *cli, const struct args *args, struct sw_err *
     SW_CLEANUP(verdict_fini) struct verdict verdict = { 0 };
     bool resolved = true;
 
-    if (verdict_check_options(args, err) < 0 || build(cli, args, spec, err) < 0)
+    if (verdict_check_options(args, err) < 0 || build(cli, args, spec, err) < 0 ||
+        service_check_deploy(cli, NULL, err) < 0)
         return err->code;
     set_image(spec);
     tagged = cli_strdup(js_str(spec, CONTAINER "Image"));

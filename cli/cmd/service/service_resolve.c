@@ -7,6 +7,7 @@
 #include "cli/base/text.h"
 #include "cli/client/auth.h"
 #include "cli/cmd/service/service.h"
+#include "cli/provision/skew.h"
 #include "cli/spec/imageref.h"
 #include "cli/spec/platform.h"
 #include "cli/spec/ports.h"
@@ -129,7 +130,7 @@ static bool has_host_ip_label(const json_t *spec)
     return false;
 }
 
-/* dockerd and earlier versions of swarmd ignore host addresses. */
+/* dockerd ignores host addresses. */
 static int confirm_host_ip(struct cli *cli, const char *service, struct sw_err *err)
 {
     json_auto_t *stored = NULL;
@@ -142,6 +143,34 @@ static int confirm_host_ip(struct cli *cli, const char *service, struct sw_err *
                       "the ports of service %s are published on all addresses: this manager does "
                       "not support host addresses",
                       js_str(stored, "Spec.Name"));
+}
+
+/* A proxy of the socket may allow only the routes of services. @out then stays NULL. */
+static int get_if_allowed(struct cli *cli, const char *path, json_t **out, struct sw_err *err)
+{
+    const int r = cli_get(cli, path, out, err);
+
+    return r == SW_E_FORBIDDEN ? 0 : r;
+}
+
+/* GET /swarm has the number too, but the audit log records it because of the join tokens. */
+int service_check_deploy(struct cli *cli, const json_t *info, struct sw_err *err)
+{
+    json_auto_t *asked = NULL;
+    json_auto_t *nodes = NULL;
+    struct client *c = NULL;
+
+    if (info == NULL) {
+        if (cli_client(cli, &c, err) < 0 || client_negotiate(c, err) < 0 ||
+            (client_may_be_swarmd(c) && get_if_allowed(cli, "/info", &asked, err) < 0))
+            return err->code;
+        info = asked;
+    }
+    if (!cmd_is_swarmd(info) || !js_bool(info, "Swarm.ControlAvailable") ||
+        skew_is_over(js_get(info, "Swarm.Cluster")))
+        return 0;
+    return get_if_allowed(cli, "/nodes", &nodes, err) < 0 ? err->code
+                                                          : skew_check_deploy(nodes, err);
 }
 
 int service_post(struct cli *cli, const char *path, const json_t *spec, const char *auth,

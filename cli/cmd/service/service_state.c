@@ -109,23 +109,6 @@ static int wait_stopped(struct cli *cli, const struct wait_request *request, str
     return 0;
 }
 
-/* A 404 can also be about the service or one of its versions. All of these routes were added
- * together with /history, so that one shows whether they exist. */
-int service_explain_missing_route(struct cli *cli, const char *name, const char *command,
-                                  struct sw_err *err)
-{
-    SW_CLEANUP(sw_buf_fini) struct sw_buf history = SW_BUF_INIT;
-    json_auto_t *service = NULL;
-    struct sw_err ignored;
-
-    if (err->code != SW_E_NOT_FOUND || cmd_get(cli, "/services/", name, &service, &ignored) < 0 ||
-        inspect_path(cli, "/services/", name, "/history", &history, &ignored) != SW_E_NOT_FOUND)
-        return err->code;
-    return sw_err_set(err, SW_E_UNSUPPORTED,
-                      "a manager runs an earlier version without \"service %s\"; upgrade it",
-                      command);
-}
-
 /* Sends the request for all services before it waits for any. @verb: the last part of the path. */
 static int act(struct cli *cli, const struct args *args, const char *verb, wait_function *wait)
 {
@@ -150,7 +133,6 @@ static int act(struct cli *cli, const struct args *args, const char *verb, wait_
              cmd_get(cli, "/services/", args->pos.v[i], &before, &err) < 0) ||
             cli_client(cli, &c, &err) < 0 ||
             client_call(c, "POST", sw_buf_str(&url), NULL, &answer, &err) < 0) {
-            (void)service_explain_missing_route(cli, args->pos.v[i], verb + strlen("/"), &err);
             cli_report(cli, &err);
             status = 1;
             continue;

@@ -13,6 +13,7 @@
 #include "cli/spec/mounts.h"
 #include "cli/spec/parts.h"
 #include "cli/spec/ports.h"
+#include "common/base/macro.h"
 #include "common/rules/service/autoscale.h"
 
 #define CONTAINER "TaskTemplate.ContainerSpec."
@@ -139,6 +140,25 @@ static int check_rollback(const struct args *args, struct sw_err *err)
     return 0;
 }
 
+/* Scaling, restarts and rollbacks go on while the nodes have different releases. */
+static bool is_deploy(const struct args *args)
+{
+    static const char *const others[] = {
+        "detach",   "force",    "max-concurrent", "no-resolve-image", "quiet",
+        "replicas", "rollback", "wait",           "wait-timeout",     "with-registry-auth"
+    };
+
+    for (size_t i = 0; i < args->n_options; i++) {
+        bool is_other = false;
+
+        for (size_t k = 0; k < SW_ARRAY_LEN(others); k++)
+            is_other |= strcmp(args->options[i].name, others[k]) == 0;
+        if (args->values[i].set && !is_other)
+            return true;
+    }
+    return false;
+}
+
 static int new_mode(json_t *spec, const struct args *args, struct sw_err *err)
 {
     bool job = js_get(spec, "Mode.ReplicatedJob") != NULL;
@@ -197,7 +217,8 @@ static int update_once(struct cli *cli, const struct args *args, char **unresolv
     spec = js_obj(service, "Spec");
     if (new_command(spec, args, err) < 0 || service_flags(spec, args, err) < 0 ||
         new_mode(spec, args, err) < 0 || service_edit(cli, spec, args, err) < 0 ||
-        service_label_check(spec, args, err) < 0 || route_flags(cli, spec, args, err) < 0)
+        service_label_check(spec, args, err) < 0 || route_flags(cli, spec, args, err) < 0 ||
+        (is_deploy(args) && service_check_deploy(cli, NULL, err) < 0))
         return err->code;
     if (args_bool(args, "with-registry-auth"))
         auth = service_auth(spec);
@@ -252,7 +273,7 @@ static int rollback_to(struct cli *cli, const char *name, uint64_t version, stru
     url_query(&url, "to", number);
     if (cli_client(cli, &c, err) < 0 ||
         client_call(c, "POST", sw_buf_str(&url), NULL, &answer, err) < 0)
-        return service_explain_missing_route(cli, name, "rollback --to", err);
+        return err->code;
     cmd_warnings(answer);
     return 0;
 }

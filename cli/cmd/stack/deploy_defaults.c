@@ -4,11 +4,9 @@
 
 #include "cli/base/text.h"
 #include "cli/cmd/stack/stack_deploy.h"
-#include "cli/provision/notice.h"
 #include "cli/render/escape.h"
 #include "cli/spec/ports.h"
 #include "cli/stackfile/single_host.h"
-#include "common/base/version.h"
 #include "common/rules/host_ip.h"
 #include "common/rules/service/volume.h"
 
@@ -84,16 +82,10 @@ int deploy_set_defaults(struct deploy *d, struct sw_err *err)
     return 0;
 }
 
-/* What the cluster does with a port that has no address. */
-struct port_defaults {
-    bool apply;        /* false: the leader has an earlier version, which opens every such port */
-    bool has_firewall; /* some node has one, and no node has an earlier version, which ignores it */
-};
-
 /* Return: a sentence about @port, for sw_free(); NULL if it is published on loopback. */
-static char *describe_port(const json_t *spec, const json_t *port, struct port_defaults how)
+static char *describe_port(const json_t *spec, const json_t *port, bool has_firewall)
 {
-    const char *text = how.apply ? ports_host_ip_of(spec, port) : ports_given_host_ip(spec, port);
+    const char *text = ports_host_ip_of(spec, port);
     SW_CLEANUP(sw_free_ptr) char *address = cli_strdup(sw_ip_text(sw_host_ip_of(text)).s);
     SW_CLEANUP(sw_free_ptr)
     char *number = cli_printf("Port %lld", (long long)js_int(port, "PublishedPort"));
@@ -102,16 +94,16 @@ static char *describe_port(const json_t *spec, const json_t *port, struct port_d
 
     if (text_prefix(address, "127.") || strcmp(address, "::1") == 0)
         return NULL;
-    return cli_printf(
-        "%s becomes public on %s%s: %s, port %lld/%s",
-        js_int(port, "PublishedPort") != 0 ? number : "A free port",
-        *address != '\0' ? address : nodes,
-        how.has_firewall && ports_has_default(spec, port) ? " without a firewall" : "",
-        js_str(spec, "Name"), (long long)js_int(port, "TargetPort"), js_str(port, "Protocol"));
+    return cli_printf("%s becomes public on %s%s: %s, port %lld/%s",
+                      js_int(port, "PublishedPort") != 0 ? number : "A free port",
+                      *address != '\0' ? address : nodes,
+                      has_firewall && ports_has_default(spec, port) ? " without a firewall" : "",
+                      js_str(spec, "Name"), (long long)js_int(port, "TargetPort"),
+                      js_str(port, "Protocol"));
 }
 
 /* Return: an object whose keys are the sentences about the ports of @spec, which may be NULL. */
-static json_t *public_ports(const json_t *spec, struct port_defaults how)
+static json_t *public_ports(const json_t *spec, bool has_firewall)
 {
     json_t *all = json_object();
     const json_t *port;
@@ -119,7 +111,7 @@ static json_t *public_ports(const json_t *spec, struct port_defaults how)
 
     json_array_foreach(js_get(spec, PORTS), i, port)
     {
-        SW_CLEANUP(sw_free_ptr) char *text = describe_port(spec, port, how);
+        SW_CLEANUP(sw_free_ptr) char *text = describe_port(spec, port, has_firewall);
 
         if (text != NULL)
             json_object_set_new(all, text, json_true());
@@ -127,39 +119,29 @@ static json_t *public_ports(const json_t *spec, struct port_defaults how)
     return all;
 }
 
-static struct port_defaults read_port_defaults(const struct deploy *d)
+static bool some_node_has_firewall(const struct deploy *d)
 {
-    struct port_defaults how = { 0 };
     json_auto_t *nodes = NULL;
-    bool all_report = true;
     struct sw_err ignored;
-    const json_t *node;
-    size_t i;
 
     (void)client_call(d->client, "GET", "/nodes", NULL, &nodes, &ignored);
-    json_array_foreach(nodes, i, node)
-    {
-        bool reports =
-            !notice_applies(js_str(node, "Description.Engine.EngineVersion"), sw_version);
-
-        all_report &= reports;
-        how.apply |= reports && js_bool(node, "ManagerStatus.Leader");
-        how.has_firewall |= *js_str(node, "Description.Firewall") != '\0';
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        if (*js_str(json_array_get(nodes, i), "Description.Firewall") != '\0')
+            return true;
     }
-    how.has_firewall &= all_report;
-    return how;
+    return false;
 }
 
 void deploy_print_ports(const struct deploy *d)
 {
-    const struct port_defaults how = read_port_defaults(d);
+    const bool has_firewall = some_node_has_firewall(d);
     const json_t *spec;
     size_t i;
 
     json_array_foreach(js_get(d->wanted, "services"), i, spec)
     {
-        json_auto_t *before = public_ports(stored_spec(d, spec), how);
-        json_auto_t *after = public_ports(spec, how);
+        json_auto_t *before = public_ports(stored_spec(d, spec), has_firewall);
+        json_auto_t *after = public_ports(spec, has_firewall);
         const char *text;
         json_t *ignored;
 

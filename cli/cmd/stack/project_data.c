@@ -112,12 +112,7 @@ bool project_data_check(struct deploy *d, const struct project_tree *t, const js
             continue;
         r = ask_node(d, copy, m, &a->tar, &paths, &why);
         /* After any other failure, the node still protects the data when it applies the archive. */
-        if (r == SW_E_NOT_FOUND && a->may_have_database && !js_bool(copy, "NoData"))
-            stack_refuse(d,
-                         "%s: node %s is too old to tell whether this mount would replace data\n"
-                         "  Run \"swarm node upgrade\" first.",
-                         m->place, js_str(copy, "Hostname"));
-        else if (r < 0 && r != SW_E_NOT_FOUND && a->names_binary && !js_bool(copy, "NoData"))
+        if (r < 0 && r != SW_E_NOT_FOUND && a->names_binary && !js_bool(copy, "NoData"))
             stack_refuse(d, "%s: --upload cannot replace data: %s", m->place, why.msg);
         json_array_foreach(paths, k, each)
         {

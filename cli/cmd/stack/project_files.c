@@ -53,42 +53,6 @@ static void find_mounts(const struct deploy *d, struct project_plan *plan)
     }
 }
 
-static bool has_project_mount(const json_t *service)
-{
-    const json_t *mount;
-    size_t i;
-
-    json_array_foreach(js_get(service, "Spec." PROJECT_MOUNTS), i, mount)
-    {
-        if (*label_of(js_get(mount, "VolumeOptions"), SW_LABEL_PROJECT_PATH) != '\0')
-            return true;
-    }
-    return false;
-}
-
-/* Like the leader, it lets a deployed service be updated after an older node has joined. */
-static int check_level(struct deploy *d, const struct project_plan *plan, struct sw_err *err)
-{
-    const struct project_mount *m = plan->mounts;
-    json_auto_t *answer = NULL;
-    int r;
-
-    while (has_project_mount(json_object_get(d->services, js_str(m->spec, "Name")))) {
-        if (++m == plan->mounts + plan->n_mounts)
-            return 0;
-    }
-    /* An earlier leader ignores the parameter. */
-    r = client_call(d->client, "POST", "/services/preview?project=1", m->spec, &answer, err);
-    if (r < 0 && r != SW_E_NOT_FOUND)
-        return sw_err_wrap(err, "%s", m->place);
-    if (js_bool(answer, "Project"))
-        return 0;
-    return sw_err_set(
-        err, SW_E_UNSUPPORTED,
-        "%s: a relative mount needs a newer version of swarm on every node: upgrade the cluster",
-        m->place);
-}
-
 static void read_option(struct deploy *d, const struct project_tree *tree, const char *option,
                         struct strv *paths)
 {
@@ -442,8 +406,10 @@ int project_files_prepare(struct deploy *d, struct sw_err *err)
         escape_print_line(stdout, "%s", plan.notes.v[i]);
     if (plan.n_mounts == 0)
         return 0;
-    if (check_level(d, &plan, err) < 0 || parts_deployed(d, &deployed, err) < 0 ||
-        read_tree(d, deployed, &tree, err) < 0)
+    if (!d->is_swarmd) /* dockerd would mount empty volumes */
+        return sw_err_set(err, SW_E_UNSUPPORTED, "%s: a relative mount needs swarmd",
+                          plan.mounts[0].place);
+    if (parts_deployed(d, &deployed, err) < 0 || read_tree(d, deployed, &tree, err) < 0)
         return err->code;
     /* A database that runs only in development has written there too. */
     for (size_t i = 0; i < d->inactive_writable.n; i++) {

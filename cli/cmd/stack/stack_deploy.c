@@ -214,22 +214,21 @@ static void print_warning(const struct deploy *d, const char *service, const cha
 }
 
 /* As service_send(). */
-static int send_service(const struct deploy *d, struct stack_post post, json_t **answer,
-                        struct sw_err *err)
+static int send_service(const struct deploy *d, const char *path, const json_t *spec,
+                        const char *auth, json_t **answer, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     const json_t *warning;
     size_t i;
     int r;
 
-    sw_buf_puts(&url, post.path);
-    stack_name_dropped(d, post.spec, &url);
-    post.path = sw_buf_str(&url);
-    r = stack_post_service(d, &post, answer, err);
+    sw_buf_puts(&url, path);
+    stack_name_dropped(d, spec, &url);
+    r = service_post(d->cli, sw_buf_str(&url), spec, auth, answer, err);
     if (r == 0)
-        stack_add_preview(*answer, json_object_get(d->previews, js_str(post.spec, "Name")));
+        stack_add_preview(*answer, json_object_get(d->previews, js_str(spec, "Name")));
     json_array_foreach(js_get(*answer, "Warnings"), i, warning)
-        print_warning(d, js_str(post.spec, "Name"), js_text(warning));
+        print_warning(d, js_str(spec, "Name"), js_text(warning));
     return r;
 }
 
@@ -267,9 +266,7 @@ static int update_service(struct deploy *d, json_t *spec, const json_t *old, con
                    js_int(now, "Spec.TaskTemplate.ForceUpdate") + force);
         url_path(&url, "/services/", js_str(old, "ID"), "/update");
         url_query(&url, "version", version);
-        r = send_service(d,
-                         (struct stack_post){ sw_buf_str(&url), spec, js_get(now, "Spec"), auth },
-                         &answer, err);
+        r = send_service(d, sw_buf_str(&url), spec, auth, &answer, err);
         if (r == 0)
             expect(d, verdict, js_str(old, "ID"), spec, now, answer);
         if (!cmd_lost_race(r, err, &tries))
@@ -295,8 +292,7 @@ static int put_service(struct deploy *d, json_t *spec, struct verdict *verdict, 
         printf("Creating service %s\n", name);
         fflush(stdout);
         stack_pin_image(d, spec, NULL, auth);
-        if (send_service(d, (struct stack_post){ "/services/create", spec, NULL, auth }, &answer,
-                         err) < 0)
+        if (send_service(d, "/services/create", spec, auth, &answer, err) < 0)
             return stack_fail(d, "service", name, "create", err);
         strv_add(&d->ids, js_str(answer, "ID"));
         expect(d, verdict, js_str(answer, "ID"), spec, NULL, answer);

@@ -17,6 +17,8 @@ struct deploy {
     char *project_dir;  /* absolute; NULL unless @as_project */
     char *project_name; /* likewise; @stack points to it */
     json_t *wanted;     /* the result of compose_convert(); "relative" is adapt_relative_mounts() */
+    bool is_swarmd;     /* the daemon is not dockerd */
+    bool must_wait;     /* some node lacks this release, so changes are only shown */
     json_t *services;   /* name -> existing service of the stack */
     json_t *networks;   /* name -> existing network of the stack */
     json_t *cluster;    /* for compare_service() */
@@ -147,7 +149,7 @@ int stack_check_generated(struct deploy *d, struct sw_err *err);
 /** stack_put_generated() - create the secret unless it exists, or else update its labels. Options
  * that differ only cause a warning. @spec is borrowed.
  * Return: 0, also if another deploy has just created it; the API's error, which is SW_E_UNSUPPORTED
- * if the leader is too old. */
+ * if the daemon is not swarmd. */
 int stack_put_generated(struct deploy *d, json_t *spec, struct sw_err *err);
 /** stack_explain_generated() - for "stack config": say on standard error what a deploy does with the
  * generated secrets. Return: 0; SW_E_INVALID for their options. */
@@ -166,20 +168,6 @@ json_t *stack_preview(const struct deploy *d, const char *name, const json_t *sp
 json_t *stack_preview_new_services(const struct deploy *d);
 /** stack_add_preview() - add the findings of @preview (may be NULL) to the @answer of a request. */
 void stack_add_preview(json_t *answer, const json_t *preview);
-
-/* ---- stack_levels.c -------------------------------------------------------------------------- */
-
-struct stack_post {
-    const char *path;
-    const json_t *spec;
-    const json_t *stored; /* the specification that it replaces, or NULL */
-    const char *auth;     /* X-Registry-Auth, or NULL */
-};
-
-/** stack_post_service() - service_post(), but keys of the file that the nodes do not support yet are
- * left out with a warning. @answer: must point to NULL; returned, possibly also with an error. */
-int stack_post_service(const struct deploy *d, const struct stack_post *post, json_t **answer,
-                       struct sw_err *err);
 
 /* ---- stack_build.c --------------------------------------------------------------------------- */
 

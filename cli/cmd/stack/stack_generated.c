@@ -41,8 +41,6 @@ static int create(struct deploy *d, const json_t *spec, struct sw_err *err)
     r = client_call(d->client, "POST", "/secrets/create", spec, NULL, err);
     if (r == 0 || r == SW_E_CONFLICT) /* another deploy was faster */
         return 0;
-    if (r == SW_E_UNSUPPORTED)
-        (void)sw_err_wrap(err, "the leader cannot generate secrets; upgrade the managers");
     return stack_fail(d, "secret", name, "generate", err);
 }
 
@@ -60,7 +58,6 @@ int stack_put_generated(struct deploy *d, json_t *spec, struct sw_err *err)
     difference = stack_generated_difference(spec, old);
     if (difference != NULL)
         compose_warn(&stack_world, "secret %s: %s", name, difference);
-    /* An earlier leader would refuse the driver, so an unchanged secret is not sent. */
     if (js_len(spec, "Labels") + js_len(old, "Spec.Labels") == 0 ||
         json_equal(js_get(spec, "Labels"), js_get(old, "Spec.Labels")))
         return 0;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cli/base/text.h"
+#include "cli/cmd/service/service.h"
 #include "cli/cmd/stack/project_files.h"
 #include "cli/cmd/stack/project_inputs.h"
 #include "cli/cmd/stack/stack_deploy.h"
@@ -14,6 +15,20 @@
 #include "common/base/macro.h"
 #include "common/rules/service/cron.h"
 
+/* The differences can be shown meanwhile. The checks of the leader and the nodes cannot be trusted. */
+static int check_release(struct deploy *d, const json_t *info, struct sw_err *err)
+{
+    const int r = service_check_deploy(d->cli, info, err);
+
+    if (r != SW_E_PRECONDITION ||
+        (d->run != stack_diff && !(d->as_project && args_bool(d->args, "dry-run"))))
+        return r;
+    escape_printf(stderr, "WARNING: %s. Until then, the cluster does not check these changes.\n",
+                  err->msg);
+    d->must_wait = true;
+    return 0;
+}
+
 static int check_manager(struct deploy *d, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *init = command_say(d->cli, "swarm init");
@@ -22,8 +37,9 @@ static int check_manager(struct deploy *d, struct sw_err *err)
 
     if (cli_get(d->cli, "/info", &info, err) < 0)
         return err->code;
+    d->is_swarmd = cmd_is_swarmd(info);
     if (js_bool(info, "Swarm.ControlAvailable"))
-        return 0;
+        return check_release(d, info, err);
     return sw_err_set(
         err, SW_E_UNAVAILABLE,
         "this node is not a swarm manager. Use \"%s\" or \"%s\" to connect this node to swarm and "

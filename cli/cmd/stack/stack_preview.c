@@ -30,6 +30,8 @@ json_t *stack_preview(const struct deploy *d, const char *name, const json_t *sp
     struct sw_err err;
     int r;
 
+    if (d->must_wait)
+        return NULL;
     if (spec == NULL)
         url_path(&url, "/services/", name, "/preview-removal");
     else
@@ -41,7 +43,7 @@ json_t *stack_preview(const struct deploy *d, const char *name, const json_t *sp
                     &err);
     if (r == SW_E_INVALID || r == SW_E_UNSUPPORTED) /* the specification cannot be decoded */
         return json_pack("{s:s}", "Refusal", cli_error(d->cli, &err));
-    if (r < 0 && r != SW_E_NOT_FOUND) /* an earlier release does not have the routes */
+    if (r < 0 && r != SW_E_NOT_FOUND) /* dockerd does not have the routes */
         escape_printf(stderr, "cannot check the placement of service %s: %s\n", name, err.msg);
     return preview;
 }

@@ -315,7 +315,8 @@ static int install(void *arg, size_t index, struct sw_err *err)
 
     if (*first->facts.version != '\0' && first->member)
         plan = (struct setup_plan){ .version = first->facts.version,
-                                    .manager_login = in->destinations.v[0] };
+                                    .manager_login = in->destinations.v[0],
+                                    .nodes = in->nodes };
     /* With --replication, DRBD is not optional. */
     if (setup_install_replication(h->machine, in->args, err) < 0)
         return err->code;

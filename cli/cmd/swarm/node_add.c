@@ -8,6 +8,7 @@
 #include "cli/cmd/swarm/swarm.h"
 #include "cli/provision/destination.h"
 #include "cli/provision/rollout.h"
+#include "cli/provision/skew.h"
 #include "cli/render/escape.h"
 #include "common/base/time.h"
 
@@ -134,7 +135,8 @@ static int install(struct add *a, struct machine *m, const struct facts *facts, 
     int64_t manager_ns = cmd_time(a->info, "SystemTime") + (sw_mono_ns() - a->info_mono_ns);
     int64_t data_port = js_int(a->info, "Swarm.Cluster.DataPathPort");
     const struct setup_plan plan = { .version = js_str(a->info, "ServerVersion"),
-                                     .manager_login = manager_login };
+                                     .manager_login = manager_login,
+                                     .nodes = nodes };
     SW_CLEANUP(strv_fini) struct strv ports = { 0 };
 
     if (facts_check_clock(facts, manager_ns / SW_NS_PER_S, "the manager", err) < 0)
@@ -195,6 +197,8 @@ static int make_member(struct add *a, struct machine *m, struct facts *facts, st
     address = js_str(leader, "ManagerStatus.Addr");
     if (*address == '\0')
         return sw_err_set(err, SW_E_UNAVAILABLE, "the swarm has no leader");
+    if (a->args == NULL && skew_check_machine(nodes, facts->version, err) < 0)
+        return err->code;
     r = a->args != NULL ? install(a, m, facts, nodes, err) : check_connection(a, m, leader, err);
     if (r < 0 || join(a, m, address, err) < 0)
         return err->code;
@@ -276,7 +280,7 @@ int node_add_machines(struct cli *cli, const struct args *args, struct setup *s,
         cli_get(cli, "/info", &a.info, err) < 0)
         return err->code;
     a.info_mono_ns = sw_mono_ns();
-    if (strcmp(js_str(a.info, "DefaultRuntime"), "swarm-shim") != 0)
+    if (!cmd_is_swarmd(a.info))
         return sw_err_set(err, SW_E_UNSUPPORTED, "the daemon at %s is not swarmd", cli->host);
     for (size_t i = 0; i < destinations->n; i++)
         if (add_machine(&a, destinations->v[i], logins != NULL ? &logins[i] : NULL, err) < 0)

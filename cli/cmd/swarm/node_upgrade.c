@@ -8,12 +8,14 @@
 
 #include "cli/base/order.h"
 #include "cli/base/text.h"
+#include "cli/client/poll.h"
 #include "cli/cmd/resource/volume_replicated.h"
 #include "cli/cmd/swarm/node_login.h"
 #include "cli/provision/destination.h"
 #include "cli/provision/notice.h"
 #include "cli/provision/package.h"
 #include "cli/provision/rollout.h"
+#include "cli/provision/skew.h"
 #include "cli/render/escape.h"
 
 const struct option node_upgrade_options[] = {
@@ -31,6 +33,9 @@ const char node_upgrade_more[] =
     "upgrades the current node. Before each node, it waits until every replicated\n"
     "volume has two current copies.\n"
     "\n"
+    "The package must be at most one release away from every node. A downgrade to the\n"
+    "previous release is possible only while some node still runs it.\n"
+    "\n"
     "Each node downloads and verifies its package from the release directory that this\n"
     "client came from, unless PACKAGE names a .deb or a directory of them. Packages for\n"
     "other architectures are taken from the same directory.\n"
@@ -47,9 +52,10 @@ struct upgrade {
     struct cli *cli;
     const struct args *args;
     struct setup setup;
+    json_t *cluster, *nodes;        /* as they were before the first pass */
     char release_version[FACT_MAX]; /* "" until a node has verified the release */
     struct strv pending;            /* node IDs */
-    bool has_notice;                /* the upgrade of one of them changes defaults */
+    bool has_notice;                /* one of them gets this release */
     struct target *targets;         /* one for each pending node, in the same order */
 };
 
@@ -59,6 +65,8 @@ static void upgrade_fini(struct upgrade *u)
         machine_free(u->targets[i].machine);
     sw_free(u->targets);
     strv_fini(&u->pending);
+    json_decref(u->cluster);
+    json_decref(u->nodes);
     setup_fini(&u->setup);
 }
 
@@ -124,12 +132,15 @@ static int choose_package(struct upgrade *u, struct machine *m, const struct fac
     } else if (check_release(u, m, err) < 0) {
         return err->code;
     }
+    if (skew_check_node("it", facts->version, version, err) < 0 ||
+        skew_check_package(u->nodes, u->cluster, version, err) < 0)
+        return err->code;
     if (natural_compare(version, facts->package) < 0 && !args_bool(u->args, "allow-downgrade"))
         return sw_err_set(err, SW_E_PRECONDITION,
                           "the package has version %s, which is older than the installed %s: use "
                           "--allow-downgrade",
                           version, facts->package);
-    u->has_notice |= notice_applies(facts->package, version);
+    u->has_notice |= skew_is_upgrade(facts->package, version);
     return 0;
 }
 
@@ -194,12 +205,12 @@ static int read_operands(struct upgrade *u, struct strv *ids, struct sw_err *err
 static int prepare_all(struct upgrade *u, struct sw_err *err)
 {
     SW_CLEANUP(strv_fini) struct strv ids = { 0 };
-    json_auto_t *nodes = NULL;
     const json_t *node;
 
-    if (read_operands(u, &ids, err) < 0 || cli_get(u->cli, "/nodes", &nodes, err) < 0)
+    if (read_operands(u, &ids, err) < 0 || cli_get(u->cli, "/nodes", &u->nodes, err) < 0 ||
+        cli_get(u->cli, "/swarm", &u->cluster, err) < 0)
         return err->code;
-    while ((node = rollout_next(nodes, &ids)) != NULL) {
+    while ((node = rollout_next(u->nodes, &ids)) != NULL) {
         if (prepare(u, node, err) < 0)
             return sw_err_wrap(err, "no node was upgraded: %s", hostname(node));
         strv_remove(&ids, sw_strs_index(&ids, js_str(node, "ID")));
@@ -210,16 +221,16 @@ static int prepare_all(struct upgrade *u, struct sw_err *err)
 static int print_notice(struct upgrade *u, struct sw_err *err)
 {
     SW_CLEANUP(strv_fini) struct strv changes = { 0 };
-    json_auto_t *cluster = NULL;
     json_auto_t *services = NULL;
 
-    if (cli_get(u->cli, "/swarm", &cluster, err) < 0 ||
-        cli_get(u->cli, "/services", &services, err) < 0)
+    if (cli_get(u->cli, "/services", &services, err) < 0)
         return sw_err_wrap(err, "no node was upgraded");
-    notice_list(cluster, services, &changes);
+    notice_list(u->cluster, services, &changes);
     printf("This upgrade changes defaults; the changelog has all of them. In this cluster:\n");
     for (size_t i = 0; i < changes.n; i++)
         escape_print_line(stdout, "- %s.", changes.v[i]);
+    printf("Deploys are refused until the last node is upgraded. After that, a downgrade is not "
+           "possible.\n");
     (void)fflush(stdout);
     return 0;
 }
@@ -283,18 +294,54 @@ static int upgrade_next(struct upgrade *u, struct sw_err *err)
     return 0;
 }
 
+static int check_raised(void *cli, struct sw_err *err)
+{
+    json_auto_t *cluster = NULL;
+
+    if (cli_get(cli, "/swarm", &cluster, err) < 0)
+        return poll_request_failed(err);
+    if (skew_is_over(cluster))
+        return 0;
+    (void)sw_err_set(err, SW_E_DEADLINE, "the leader has not recorded the new release");
+    return POLL_PENDING;
+}
+
+static int report_deploys(struct upgrade *u, struct sw_err *err)
+{
+    const struct poll_options poll = { .client = u->cli->client,
+                                       .check = check_raised,
+                                       .arg = u->cli,
+                                       .deadline_ns = poll_deadline(u->setup.timeout_ns) };
+    json_auto_t *nodes = NULL;
+    struct sw_err mixed;
+
+    if (node_wait_list(u->cli, u->setup.timeout_ns, &nodes, err) < 0)
+        return err->code;
+    if (skew_check_deploy(nodes, &mixed) < 0) {
+        escape_printf(stdout, "Note: %s.\n", mixed.msg);
+        return 0;
+    }
+    if (poll_until(&poll, err) < 0)
+        return sw_err_wrap(err, "every node is upgraded, but the upgrade is not complete");
+    printf("The upgrade is complete, and deploys work again.\n");
+    return 0;
+}
+
 int node_upgrade_run(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     SW_CLEANUP(upgrade_fini) struct upgrade u = { .cli = cli, .args = args };
+    struct client *c = NULL;
     size_t total;
 
-    if (setup_init(&u.setup, args, err) < 0 || prepare_all(&u, err) < 0 ||
-        (u.has_notice && print_notice(&u, err) < 0))
+    if (setup_init(&u.setup, args, err) < 0 || cli_client(cli, &c, err) < 0)
+        return err->code;
+    client_allow_any_release(c);
+    if (prepare_all(&u, err) < 0 || (u.has_notice && print_notice(&u, err) < 0))
         return err->code;
     total = u.pending.n;
     while (u.pending.n > 0)
         if (upgrade_next(&u, err) < 0)
             return sw_err_wrap(err, "the upgrade stopped after %zu of %zu nodes",
                                total - u.pending.n, total);
-    return 0;
+    return skew_is_over(u.cluster) ? 0 : report_deploys(&u, err);
 }

@@ -11,6 +11,7 @@
 #include "cli/provision/destination.h"
 #include "cli/provision/package.h"
 #include "cli/provision/password.h"
+#include "cli/provision/skew.h"
 #include "cli/render/escape.h"
 #include "common/base/fd.h"
 #include "common/base/time.h"
@@ -141,24 +142,31 @@ size_t setup_print_failures(const struct strv *names, const struct sw_err *resul
     return failed;
 }
 
-static int start_installed(struct machine *m, const struct facts *facts, struct sw_err *err)
+static int start_installed(struct machine *m, const struct facts *facts,
+                           const struct setup_plan *plan, struct sw_err *err)
 {
+    if (skew_check_machine(plan->nodes, facts->unpackaged ? facts->version : facts->package, err) <
+        0)
+        return err->code;
     machine_say(m, "swarmd %s is already installed",
                 facts->unpackaged ? "(without the package)" : facts->package);
     return machine_step(m, MACHINE_WORDS("start"), NULL, NULL, err);
 }
 
 static int install_named_file(struct setup *s, struct machine *m, const struct facts *facts,
-                              struct sw_err *err)
+                              const struct setup_plan *plan, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf package = SW_BUF_INIT;
-    struct package_name name;
+    struct package_name name = { 0 };
     const char *path = NULL;
 
     if (source_choose_named(&s->packages, facts->arch, &path, err) < 0)
         return err->code;
-    if (package_name_parse(path, &name) && strcmp(name.version, facts->package) == 0)
-        return start_installed(m, facts, err);
+    (void)package_name_parse(path, &name); /* it was chosen by its name */
+    if (strcmp(name.version, facts->package) == 0)
+        return start_installed(m, facts, plan, err);
+    if (skew_check_package(plan->nodes, NULL, name.version, err) < 0)
+        return err->code;
     machine_say(m, "using %s", path);
     if (source_read(path, &package, err) < 0)
         return err->code;
@@ -189,7 +197,9 @@ static int install_release(struct setup *s, struct machine *m, const struct setu
     later = natural_compare(version, plan->version) > 0;
     if (s->release.named || package_has_program(version, plan->version) ||
         (later && plan->or_later))
-        return release_install(&s->release, m, version, false, err);
+        return skew_check_package(plan->nodes, NULL, version, err) < 0
+                   ? err->code
+                   : release_install(&s->release, m, version, false, err);
     return sw_err_set(err, SW_E_NOT_FOUND,
                       "the release has version %s, not %s (to use it, %sname it with --release)",
                       version, plan->version, later ? "upgrade the swarm first or " : "");
@@ -226,11 +236,11 @@ int setup_install(struct setup *s, struct machine *m, const struct facts *facts,
     if (setup_check_package(s, facts, err) < 0)
         return err->code;
     if (s->packages.n > 0)
-        return install_named_file(s, m, facts, err);
+        return install_named_file(s, m, facts, plan, err);
     if (s->release.named)
         return install_release(s, m, plan, err);
     if (*facts->package != '\0' || facts->unpackaged)
-        return start_installed(m, facts, err);
+        return start_installed(m, facts, plan, err);
     if (s->release.url == NULL)
         return install_found_file(s, m, facts, plan, err);
     r = install_release(s, m, plan, err);

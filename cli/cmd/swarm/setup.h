@@ -63,10 +63,11 @@ struct setup_plan {
     const char *version;       /* to install if the user has named no package or release */
     bool or_later;             /* a release with a later version is also accepted */
     const char *manager_login; /* the SSH destination of a manager; may be NULL */
+    const json_t *nodes;       /* of the swarm that it will join; NULL for a new one */
 };
 
 /** setup_install() - install swarmd, unless it is there and no package or release was named, and
- * start it. Return: as release_check(), source_find() and machine_step(). */
+ * start it. Return: as skew_check_package(), release_check(), source_find() and machine_step(). */
 int setup_install(struct setup *s, struct machine *m, const struct facts *facts,
                   const struct setup_plan *plan, struct sw_err *err);
 

@@ -4,6 +4,7 @@
 
 #include "cli/adopt/adopt.h"
 #include "cli/cmd/common.h"
+#include "cli/cmd/service/service.h"
 
 #define DOCKER_SOCKET "unix:///var/run/docker.sock"
 
@@ -82,6 +83,8 @@ int adopt_run(struct cli *cli, const struct args *args, struct sw_err *err)
         printf("There is nothing to copy.\n");
     if (n.final + n.drafts == 0 || args_bool(args, "dry-run"))
         return n.failed > 0;
+    if (service_check_deploy(cli, NULL, err) < 0)
+        return err->code;
     if (!args_bool(args, "yes") && !cmd_confirm("Go ahead?"))
         return sw_err_set(err, SW_E_CANCELED,
                           "nothing was done; use --yes to skip the confirmation");

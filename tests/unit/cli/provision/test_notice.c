@@ -49,17 +49,6 @@ static void expect(const char *cluster_text, const char *services_text, const ch
 #define EXPECT(cluster, services, ...)                                                             \
     expect(cluster, services, (const char *[]){ __VA_ARGS__, NULL })
 
-static void only_an_upgrade_across_the_change_has_a_notice(void **state)
-{
-    (void)state;
-    assert_true(notice_applies("1.9.0", "1.10.0"));
-    assert_true(
-        notice_applies("1.9.0+git20270104214452.3836.7031de1", "1.9.0+git20270105083000.3870.a"));
-    assert_false(notice_applies("1.8.0", "1.9.0"));
-    assert_false(notice_applies("1.10.0", "1.11.0"));
-    assert_false(notice_applies("1.10.0", "1.9.0"));
-}
-
 static void volumes_are_named_unless_a_setting_decides(void **state)
 {
     const char *services = "[" MOUNTING("db", "", VOLUME "," VOLUME) "," MOUNTING(
@@ -114,7 +103,6 @@ static void wrong_labels_are_named(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_an_upgrade_across_the_change_has_a_notice),
         cmocka_unit_test(volumes_are_named_unless_a_setting_decides),
         cmocka_unit_test(one_replica_on_network_storage_is_named),
         cmocka_unit_test(start_first_with_data_is_named),
