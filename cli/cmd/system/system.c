@@ -61,7 +61,7 @@ static void complete(json_t *server)
     engine = json_object();
     js_set_str(engine, "Name", "Engine");
     js_set_str(engine, "Version", js_str(server, "Version"));
-    json_object_set(engine, "Details", server);
+    json_object_set_new(engine, "Details", json_deep_copy(server));
     json_array_append_new(js_arr(server, "Components"), engine);
 }
 
