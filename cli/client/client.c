@@ -102,10 +102,10 @@ bool client_has_answered(const struct client *c)
     return c->server_version[0] != '\0';
 }
 
-bool client_may_be_swarmd(const struct client *c)
+bool client_may_be_old_swarmd(const struct client *c)
 {
-    return !client_has_answered(c) || (c->server != NULL && (text_prefix(c->server, "Docker/") ||
-                                                             strcmp(c->server, "swarm") == 0));
+    return !client_has_answered(c) ||
+           (c->release == NULL && c->server != NULL && text_prefix(c->server, "Docker/"));
 }
 
 void client_allow_any_release(struct client *c)

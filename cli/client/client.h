@@ -51,9 +51,9 @@ int client_negotiate(struct client *c, struct sw_err *err);
 const char *client_api_version(const struct client *c);
 /** client_has_answered() - whether a daemon has answered any request of @c. */
 bool client_has_answered(const struct client *c);
-/** client_may_be_swarmd() - false if the last answer shows that the daemon is not swarmd. One before 2.0
- * cannot be told from dockerd by its headers. */
-bool client_may_be_swarmd(const struct client *c);
+/** client_may_be_old_swarmd() - false if the last answer shows that the daemon is no swarmd before 2.0. Its
+ * headers may be the same as dockerd's. */
+bool client_may_be_old_swarmd(const struct client *c);
 /** client_allow_any_release() - do not refuse a swarmd that is more than one release away. Without this,
  * only /version and /info are requested from it, and all else fails with SW_E_PRECONDITION. */
 void client_allow_any_release(struct client *c);

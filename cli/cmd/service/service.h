@@ -91,7 +91,8 @@ int service_post(struct cli *cli, const char *path, const json_t *spec, const ch
 
 /** service_check_deploy() - check that every node has this release, before a service is created or its
  * specification is changed. A leader of the previous release would accept the request and apply its own
- * defaults. @info: the borrowed answer to GET /info, or NULL to ask.
+ * defaults. @info: the borrowed answer to GET /info, or NULL if only one request follows, which a daemon of this
+ * release refuses by itself.
  * Return: 0; SW_E_PRECONDITION, which names the nodes; an error of the client. */
 int service_check_deploy(struct cli *cli, const json_t *info, struct sw_err *err);
 

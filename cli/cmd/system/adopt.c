@@ -66,6 +66,7 @@ int adopt_run(struct cli *cli, const struct args *args, struct sw_err *err)
     SW_CLEANUP(adopt_free_ptr) struct adopt *a = NULL;
     struct adopt_options o = { .names = &args->pos, .no_start = args_bool(args, "no-start") };
     bool stop = args_bool(args, "stop");
+    json_auto_t *info = NULL;
     struct adopt_count n;
 
     if (cli_client(cli, &o.here, err) < 0 || client_new(&there, &from, err) < 0)
@@ -83,7 +84,7 @@ int adopt_run(struct cli *cli, const struct args *args, struct sw_err *err)
         printf("There is nothing to copy.\n");
     if (n.final + n.drafts == 0 || args_bool(args, "dry-run"))
         return n.failed > 0;
-    if (service_check_deploy(cli, NULL, err) < 0)
+    if (cli_get(cli, "/info", &info, err) < 0 || service_check_deploy(cli, info, err) < 0)
         return err->code;
     if (!args_bool(args, "yes") && !cmd_confirm("Go ahead?"))
         return sw_err_set(err, SW_E_CANCELED,
