@@ -22,7 +22,7 @@ STACK = "services:\n  app:\n    image: busybox:1\n    command: sleep 100000\n   
 
 
 def waits_for(*names):
-    return f"a deploy needs swarm 2.0 on every node, and it is missing on {', '.join(names)}: "
+    return f"needs swarm 2.0 on every node, and it is missing on {', '.join(names)}: "
 
 
 @pytest.fixture(scope="module")
@@ -49,7 +49,7 @@ def expect_deploys_to_wait(lab, share, node, *missing):
         assert run(*command, fails=True).stderr.count(waits_for(*missing)) == 1
     for command in ("deploy", "--dry-run", "new"), ("stack", "diff", "-c", "compose.yaml", "new"):
         shown = run(*command)
-        assert "new_app" in shown.stdout and "WARNING: " + waits_for(*missing) in shown.stderr
+        assert "new_app" in shown.stdout and "WARNING: a deploy " + waits_for(*missing) in shown.stderr
     assert objects() == before
     run("service", "scale", "-d", "web=2")
     run("service", "update", "-d", "--replicas", "1", "--force", "web")
