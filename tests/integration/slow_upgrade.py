@@ -4,12 +4,16 @@
 Run pytest with -s to see the numbers of requests and commits."""
 import concurrent.futures
 import contextlib
+import datetime
+import functools
 import os
 import pathlib
 import shutil
 import signal
 import socket
+import sys
 import threading
+import time
 
 import pytest
 
@@ -52,7 +56,7 @@ class Cluster(Lab):
         super().__init__("upgrade")
         self.folder = pathlib.Path(own_folder("upgrade"))
         self.folder.chmod(0o755)  # the manager's user must be able to execute the programs
-        self.installed = {}
+        self.installed, self.unlock_key = {}, None
 
     def form(self, commit, managers=MANAGERS, workers=(WORKER,), spares=()):
         """All nodes get the image first, because a new one raises a cluster of 1.9 to level 2."""
@@ -117,9 +121,6 @@ class Cluster(Lab):
                     and (number not in self.managers or node["ManagerStatus"]["Reachability"] == "reachable"))
         wait_for(f"nodes {numbers}", lambda: all(map(is_ready, numbers)), 90, 0.2)
 
-    def wait_down(self, number):
-        wait_for(f"node {number} is down", lambda: self.node(number)["Status"]["State"] == "down", 90, 0.2)
-
     def replace_leader(self, successor):
         """A leader that exits transfers the leadership to the follower with the longest log."""
         leader = wait_for("a leader", self.leader)
@@ -135,6 +136,8 @@ class Cluster(Lab):
             wait_for("another manager", lambda: self.manager_pid(leader) not in (None, old), 60)
         finally:
             os.kill(stopped, signal.SIGCONT)
+        if self.unlock_key:
+            unlock(self, leader, self.unlock_key)
 
     def elect(self, successor):
         for _ in range(5):
@@ -189,6 +192,8 @@ def lab():
     try:
         yield lab
     finally:
+        for node in lab.installed:  # pytest shows this after a failure
+            print(f"---- node{node}\n{lab.log(node)[-20000:]}", file=sys.stderr)
         lab.down()
         shutil.rmtree(lab.folder)
 
@@ -201,11 +206,14 @@ def repeated(actions):
     def repeat(action):
         count = 0
         while not stop.wait(0.05):
-            action()
+            try:
+                action()
+            except (OSError, AssertionError) as e:
+                failures.append(f"{datetime.datetime.now(datetime.UTC)} {action.args[1]}: {e!r}")
             count += 1
         return count
 
-    stop = threading.Event()
+    stop, failures = threading.Event(), []
     with concurrent.futures.ThreadPoolExecutor(len(actions)) as pool:
         threads = [pool.submit(repeat, action) for action in actions]
         try:
@@ -214,17 +222,15 @@ def repeated(actions):
             stop.set()
     counts = [thread.result() for thread in threads]
     print("requests:", sum(counts))
-    assert all(counts)
+    assert all(counts) and not failures, "\n".join(failures)
 
 
-def requester(netns, address):
-    def request():
-        with netns:
-            connection = socket.create_connection(address, 30, source_address=("0.0.0.0", 0))
-        with connection:
-            connection.sendall(b"GET /hostname HTTP/1.0\r\n\r\n")
-            assert b" 200 " in connection.recv(4096), address
-    return request
+def request(netns, address):
+    with netns:
+        connection = socket.create_connection(address, 30, source_address=("0.0.0.0", 0))
+    with connection, connection.makefile("rb") as reply:
+        connection.sendall(b"GET /hostname HTTP/1.0\r\n\r\n")
+        assert b" 200 " in reply.read()
 
 
 @contextlib.contextmanager
@@ -242,7 +248,7 @@ def undisturbed(lab):
         before, tasks = lab.containers(*NODES), {task["ID"] for task in lab.api("GET", "/tasks")}
         assert len(before) == len(NODES) + 1
         db.start_bench()
-        with repeated([requester(*route) for route in routes]), Writer(lab, MANAGERS, pause_s=0.3) as writer:
+        with repeated([functools.partial(request, *route) for route in routes]), Writer(lab, MANAGERS, pause_s=0.3) as writer:
             yield
         assert db.bench.poll() is None, "pgbench has lost its connections"
         print("commits:", db.check(), "configs:", len(writer.done))
@@ -252,15 +258,14 @@ def undisturbed(lab):
 
 
 def autolock(lab):
-    key = KEY.search(lab.docker("swarm", "update", "--autolock").stdout)[0]
+    lab.unlock_key = KEY.search(lab.docker("swarm", "update", "--autolock").stdout)[0]
     wait_for("sealed identities", lambda: all("is sealed" in lab.log(node) for node in MANAGERS), 60)
-    return key
 
 
-def check_locked_after_a_reboot(lab, key):
+def check_locked_after_a_reboot(lab):
     lab.run("kill", 3, "all")
     lab.start(3, lab.installed[3])
-    unlock(lab, 3, key)
+    unlock(lab, 3, lab.unlock_key)
     wait_for("its manager", lambda: lab.nodes(3), 60)
 
 
@@ -269,7 +274,8 @@ def check_locked_after_a_reboot(lab, key):
 def test_upgrade_disturbs_nothing(lab, order, locked):
     """Without autolock, the cluster is at level 0."""
     lab.form(PREVIOUS, spares=[SPARE])
-    key = autolock(lab) if locked else None
+    if locked:
+        autolock(lab)
     with undisturbed(lab):
         assert (lab.level() > 0) == locked
         if order == "workers first":
@@ -287,13 +293,14 @@ def test_upgrade_disturbs_nothing(lab, order, locked):
         lab.wait_upgraded()
     lab.deploy("shop")
     if locked:
-        check_locked_after_a_reboot(lab, key)
+        check_locked_after_a_reboot(lab)
 
 
 @pytest.mark.parametrize("locked", [True, False])
 def test_downgrade_halfway_disturbs_nothing(lab, locked):
     lab.form(PREVIOUS, spares=[SPARE])
-    key = autolock(lab) if locked else None
+    if locked:
+        autolock(lab)
     with undisturbed(lab):
         assert (lab.level() > 0) == locked
         for node in WORKER, 1:
@@ -305,7 +312,7 @@ def test_downgrade_halfway_disturbs_nothing(lab, locked):
         lab.elect(1)
     lab.deploy("shop", program=f"{programs(PREVIOUS)}/swarm")
     if locked:
-        check_locked_after_a_reboot(lab, key)
+        check_locked_after_a_reboot(lab)
 
 
 # ---- a cluster of both releases ----
@@ -404,9 +411,12 @@ def test_raft_snapshots_pass_in_both_directions(lab):
 # ---- releases that are refused ----
 
 def check_refused_with_its_tasks(lab, node, containers, message):
-    wait_for("the refusal", lambda: message in lab.log(node), 90)
-    lab.wait_down(node)
+    wait_for("the refusal", lambda: message in swarm_info(lab, node)["Error"], 90)
+    wait_for("its status", lambda: message in lab.node(node)["Status"].get("Message", ""))
+    tasks = {task["ID"] for task in lab.running("web")}
+    time.sleep(20)  # the tasks of a node that is silent for so long are replaced
     assert containers and lab.containers(node) == containers
+    assert {task["ID"] for task in lab.tasks("web", desired_state="running")} == tasks
 
 
 def test_previous_release_is_refused_after_the_upgrade(lab):
@@ -450,7 +460,9 @@ def test_node_that_is_too_old_is_refused(lab):
 
     lab.install(2, PREVIOUS)  # as the message advises
     lab.wait_ready(2)
-    lab.wait_running("web", 1, 60)
+    lab.change(2)
+    lab.wait_upgraded()
+    assert lab.containers(2) == containers
 
 
 def test_manager_changes_nothing_in_a_running_cluster_that_is_too_old(lab):
@@ -460,12 +472,11 @@ def test_manager_changes_nothing_in_a_running_cluster_that_is_too_old(lab):
     before = lab.level(), lab.objects(), lab.containers(1, 2, WORKER), lab.api("GET", "/swarm")["Spec"]
     lab.run("kill", 3, "all")
     lab.start(3, CURRENT)
-    wait_for("its manager", lambda: lab.manager_pid(3) and "'unreachable'" not in str(lab.nodes()), 60)
-    for _ in range(2):
-        lab.replace_leader(3)
-        wait_for("a leader of the old release", lambda: lab.leader([1, 2]) in (1, 2), 90)
-        lab.wait_ready(1, 2, WORKER)
-    assert IS_TOO_OLD in lab.log(3)
+    wait_for("the refusal of its Raft messages", lambda: "supports level 14: upgrade it" in lab.log(1), 60)
+    old = lab.manager_pid(1)
+    os.kill(old, signal.SIGTERM)
+    wait_for("an election", lambda: lab.manager_pid(1) not in (None, old) and lab.leader([1]) in (1, 2), 60)
+    lab.wait_ready(1, 2, WORKER)
     assert (lab.level(), lab.objects(), lab.containers(1, 2, WORKER), lab.api("GET", "/swarm")["Spec"]) == before
 
     lab.run("kill", 3, "all")
