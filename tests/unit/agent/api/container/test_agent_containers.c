@@ -115,8 +115,8 @@ static void containers_are_filtered(void **state)
         { "/containers/json?all=1&limit=1", 1 },
         { "/containers/json?limit=-1&all=1&size=0&trunc_cmd=0", 2 },
         { "/containers/json?all=1&filters=%7B%22name%22%3A%5B%22%5Eweb%22%5D%7D", 1 },
-        /* "(.*)\\1": Go has no back-references either */
-        { "/containers/json?all=1&filters=%7B%22name%22%3A%5B%22(.*)%5C%5C1%22%5D%7D", 0 },
+        /* "(web": as in Docker, a malformed expression matches nothing */
+        { "/containers/json?all=1&filters=%7B%22name%22%3A%5B%22(web%22%5D%7D", 0 },
         { "/containers/json?filters=%7B%22status%22%3A%5B%22exited%22%5D%7D", 1 },
         { "/containers/json?all=1&filters=%7B%22id%22%3A%5B%22def%22%5D%7D", 1 },
         { "/containers/json?all=1&filters=%7B%22is-task%22%3A%5B%22true%22%5D%7D", 1 },
