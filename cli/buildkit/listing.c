@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cli/spec/mounts.h"
+#include "common/base/path.h"
 #include "common/io/file.h"
 
 #define LINKS_MAX 40 /* longest chain of symbolic links, as in the kernel */
@@ -25,7 +25,7 @@ struct walk {
 static void want(struct walk *w, const char *path)
 {
     SW_CLEANUP(sw_free_ptr) char *rooted = cli_printf("/%s", path);
-    SW_CLEANUP(sw_free_ptr) char *clean = mounts_clean_path(rooted);
+    SW_CLEANUP(sw_free_ptr) char *clean = sw_path_clean(rooted);
 
     if (!strv_has(&w->wanted, clean + 1))
         strv_add(&w->wanted, clean + 1);

@@ -12,8 +12,8 @@
 #include "cli/cmd/output_file.h"
 #include "cli/render/escape.h"
 #include "cli/render/human.h"
-#include "cli/spec/mounts.h"
 #include "cli/spec/parts.h"
+#include "common/base/path.h"
 #include "common/base/time.h"
 
 int cmd_check_timeout(const char *value, struct sw_err *err)
@@ -186,7 +186,7 @@ char *cmd_absolute(const char *path)
     SW_CLEANUP(sw_free_ptr) char *joined = cli_printf("%s/%s", cwd != NULL ? cwd : "", path);
 
     free(cwd);
-    return mounts_clean_path(joined);
+    return sw_path_clean(joined);
 }
 
 int cmd_read(const char *path, size_t max, struct sw_buf *out, struct sw_err *err)

@@ -61,7 +61,7 @@ static void judge_quorum(struct judge *j)
             continue;
         managers++;
         follower = js_bool(m, "Leader") ? follower : node;
-        reachable += !is_equal(m, "Reachability", "unreachable");
+        reachable += !js_is(m, "Reachability", "unreachable");
     }
     if (reachable < managers && reachable <= managers / 2 + 1)
         report_add(j, &at_risk, NULL, "%zu of %zu managers are reachable", reachable, managers);

@@ -139,9 +139,9 @@ static json_t *without_private_names(json_t *facts)
         {
             (void)json_object_del(problem, "Command"); /* its words are not confidential */
             (void)json_object_del(problem, "Summary");
-            if (is_equal(problem, "Object", "host") || is_equal(problem, "Object", "webhook"))
+            if (js_is(problem, "Object", "host") || js_is(problem, "Object", "webhook"))
                 (void)json_object_del(problem, "Name");
-            if (is_equal(problem, "Object", "webhook") || is_equal(problem, "Kind", "node-left"))
+            if (js_is(problem, "Object", "webhook") || js_is(problem, "Kind", "node-left"))
                 (void)json_object_del(problem, "Detail");
         }
     }
@@ -234,7 +234,7 @@ static const char *why_incomplete(const json_t *facts, const json_t *node)
         return NULL;
     if (node_is_down(node))
         return "it is down or disconnected" RUN_THERE;
-    if (is_equal(node, "Reason", "failed") || js_get(details, "Error") != NULL)
+    if (js_is(node, "Reason", "failed") || js_get(details, "Error") != NULL)
         return "the request for its log and system state failed";
     if (details == NULL)
         return "it or the leader runs a version that cannot send the log and system state";

@@ -17,7 +17,7 @@ static void add_command(struct strv *commands, char *command)
 
 static const char *iptables_of(const json_t *chain)
 {
-    return is_equal(chain, "Family", "ip6") ? "ip6tables" : "iptables";
+    return js_is(chain, "Family", "ip6") ? "ip6tables" : "iptables";
 }
 
 /* Return: "FAMILY TABLE CHAIN", to be released with sw_free(); NULL if a name is not a plain word.
@@ -38,8 +38,8 @@ static bool filters_nodes(const json_t *node, const json_t *chain, const char *h
 {
     bool ip6 = strchr(js_str(node, "Facts.Swarm.Addr"), ':') != NULL;
 
-    return is_equal(chain, "Hook", hook) && !is_equal(chain, "Family", ip6 ? "ip" : "ip6") &&
-           !(is_equal(chain, "Tool", "firewalld") && strcmp(hook, "output") == 0);
+    return js_is(chain, "Hook", hook) && !js_is(chain, "Family", ip6 ? "ip" : "ip6") &&
+           !(js_is(chain, "Tool", "firewalld") && strcmp(hook, "output") == 0);
 }
 
 bool firewall_filters(const json_t *node, const char *hook)
@@ -64,17 +64,17 @@ static void open_in_chain(struct strv *commands, const json_t *chain, unsigned p
                           const char *protocol)
 {
     SW_CLEANUP(sw_free_ptr) char *nft = nft_chain(chain);
-    bool in = is_equal(chain, "Hook", "input");
+    bool in = js_is(chain, "Hook", "input");
 
-    if (is_equal(chain, "Tool", "ufw")) /* "prepend" puts it before any deny rule */
+    if (js_is(chain, "Tool", "ufw")) /* "prepend" puts it before any deny rule */
         add_command(commands,
                     cli_printf("ufw prepend allow %s%u/%s", in ? "" : "out ", port, protocol));
-    else if (is_equal(chain, "Tool", "firewalld"))
+    else if (js_is(chain, "Tool", "firewalld"))
         add_command(
             commands,
             cli_printf("firewall-cmd --add-port=%u/%s && firewall-cmd --permanent --add-port=%u/%s",
                        port, protocol, port, protocol));
-    else if (is_equal(chain, "Tool", "iptables"))
+    else if (js_is(chain, "Tool", "iptables"))
         add_command(commands, cli_printf("%s -I %s -p %s --dport %u -j ACCEPT", iptables_of(chain),
                                          in ? "INPUT" : "OUTPUT", protocol, port));
     else if (nft != NULL)
@@ -100,10 +100,10 @@ static char *accept_forwarding(const json_t *chain)
 {
     SW_CLEANUP(sw_free_ptr) char *nft = nft_chain(chain);
 
-    if (is_equal(chain, "Tool", "firewalld"))
+    if (js_is(chain, "Tool", "firewalld"))
         return cli_strdup("firewall-cmd --permanent --zone=trusted --add-interface=swgw "
                           "--add-interface=swe+ --add-interface=swn+ && firewall-cmd --reload");
-    if (is_equal(chain, "Tool", "iptables"))
+    if (js_is(chain, "Tool", "iptables"))
         return cli_printf(
             "for name in swgw swe+ swn+; do for side in -i -o; do %s -I FORWARD $side "
             "$name -j ACCEPT; done; done",
@@ -143,7 +143,7 @@ void judge_forwarding(struct judge *j, const json_t *node)
             .inspect = "nft list ruleset"
         };
 
-        if (is_equal(chain, "Hook", "forward"))
+        if (js_is(chain, "Hook", "forward"))
             report_add(j, &f, node, "chain %s %s %s", js_str(chain, "Family"),
                        js_str(chain, "Table"), js_str(chain, "Name"));
     }

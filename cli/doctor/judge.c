@@ -103,7 +103,7 @@ static void judge_membership(struct judge *j, const json_t *node)
         return;
     if (js_bool(swarm, "Locked"))
         report_add(j, &locked, node, "%s", "");
-    else if (!is_equal(swarm, "ManagerError", ""))
+    else if (!js_is(swarm, "ManagerError", ""))
         report_add(j, &manager, node, "%s", js_str(swarm, "ManagerError"));
     else if (js_bool(swarm, "Manager") && js_get(node, "Status") == NULL &&
              !js_bool(j->facts, "Info.Swarm.ControlAvailable"))
@@ -212,7 +212,7 @@ json_t *doctor_judge(const json_t *facts)
     }
     json_array_foreach(j.nodes, i, node)
     {
-        if (!is_equal(node, "ID", ""))
+        if (!js_is(node, "ID", ""))
             json_object_set(by_id, js_str(node, "ID"), node);
     }
     judge_ports(&j);

@@ -46,8 +46,6 @@ json_t *report_finish(const struct judge *j);
 json_t *report_text(const char *text);
 /** is_word() - true if @s has no special meaning for a shell, for nft, or as an option. */
 bool is_word(const char *s);
-/** is_equal() - true if the member @path of @object is the string @value. */
-bool is_equal(const json_t *object, const char *path, const char *value);
 const char *node_name(const json_t *node); /* borrowed */
 /** has_cluster() - false if the facts are those of one node only. */
 bool has_cluster(const struct judge *j);

@@ -193,7 +193,7 @@ static const struct remedy *find_remedy(const struct remedy *table, size_t n, co
                                                             .inspect = SHOW_LOG } };
 
     for (size_t i = 0; i < n; i++)
-        if (is_equal(item, "Kind", table[i].kind))
+        if (js_is(item, "Kind", table[i].kind))
             return &table[i];
     return &unknown;
 }
@@ -224,11 +224,11 @@ static bool is_reported_as_problem(const json_t *node, const json_t *item)
     const json_t *p;
     size_t i;
 
-    if (!is_equal(item, "Kind", "disk-space") && !is_equal(item, "Kind", "disk-inodes"))
+    if (!js_is(item, "Kind", "disk-space") && !js_is(item, "Kind", "disk-inodes"))
         return false;
     json_array_foreach(js_get(node, "Facts.Problems"), i, p)
     {
-        if (is_equal(p, "Kind", "disk-filling") || is_equal(p, "Kind", "disk-full"))
+        if (js_is(p, "Kind", "disk-filling") || js_is(p, "Kind", "disk-full"))
             return true;
     }
     return false;
@@ -266,8 +266,8 @@ void judge_problems(struct judge *j, const json_t *node)
     json_array_foreach(own, i, p) judge_problem(j, node, p);
     json_array_foreach(js_get(node, "Status.Problems"), i, p)
     {
-        if (own == NULL || is_equal(p, "Kind", "no-address") ||
-            is_equal(p, "Kind", "old-version") || is_equal(p, "Kind", "more-problems"))
+        if (own == NULL || js_is(p, "Kind", "no-address") || js_is(p, "Kind", "old-version") ||
+            js_is(p, "Kind", "more-problems"))
             judge_problem(j, node, p);
     }
 }

@@ -38,7 +38,7 @@ static json_t *unschedulable_list(const json_t *entries)
 
 static bool is_reachable_manager(const json_t *node)
 {
-    return is_equal(node, "ManagerStatus.Reachability", "reachable");
+    return js_is(node, "ManagerStatus.Reachability", "reachable");
 }
 
 /* A manager whose reachability is "unknown" does not vote yet. */
@@ -51,7 +51,7 @@ static bool quorum_needs_all_reachable(const json_t *nodes)
     json_array_foreach(nodes, i, node)
     {
         reachable += is_reachable_manager(node);
-        unreachable += is_equal(node, "ManagerStatus.Reachability", "unreachable");
+        unreachable += js_is(node, "ManagerStatus.Reachability", "unreachable");
     }
     return reachable <= (reachable + unreachable) / 2 + 1;
 }
@@ -187,10 +187,10 @@ void doctor_print_node_failure(struct sw_buf *out, const json_t *report)
     size_t n = js_len(advice, "Nodes");
     size_t affected;
 
-    if (n == 0 && is_equal(advice, "Error", ""))
+    if (n == 0 && js_is(advice, "Error", ""))
         return;
     sw_buf_puts(out, "ADVICE What if a node dies?\n");
-    if (!is_equal(advice, "Error", ""))
+    if (!js_is(advice, "Error", ""))
         sw_buf_printf(out, "  - Unknown: %s\n", js_str(advice, "Error"));
     affected = print_worst_nodes(out, advice);
     if (affected > NODES_SHOWN)

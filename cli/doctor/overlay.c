@@ -36,7 +36,7 @@ static bool is_unreachable_manager(const json_t *node, const json_t *path)
 
     json_array_foreach(js_get(node, "Facts.Connections.Targets"), i, c)
     {
-        if (colon != NULL && !is_equal(c, "Result", "open") &&
+        if (colon != NULL && !js_is(c, "Result", "open") &&
             strncmp(js_str(c, "Addr"), addr, (size_t)(colon - addr) + 1) == 0)
             return true;
     }
@@ -72,7 +72,7 @@ static bool is_narrow(const struct judge *j, const json_t *node, const json_t *p
     int64_t expected = SW_MIN(interface_mtu(node), (int64_t)MTU_PROBED);
     int64_t mtu = js_int(path, "MTU");
 
-    if (!is_equal(peer, "Reason", "failed"))
+    if (!js_is(peer, "Reason", "failed"))
         expected = SW_MIN(expected, interface_mtu(peer));
     return !js_bool(path, "Relayed") && js_int(path, "Received") > 0 && mtu > 0 && mtu < expected;
 }
@@ -221,8 +221,7 @@ static void judge_path_problems(struct judge *j, const json_t *node, bool all_di
 
     json_array_foreach(own != NULL ? own : js_get(node, "Status.Problems"), i, p)
     {
-        if (!all_direct &&
-            (is_equal(p, "Kind", "data-path") || is_equal(p, "Kind", "data-path-relayed")))
+        if (!all_direct && (js_is(p, "Kind", "data-path") || js_is(p, "Kind", "data-path-relayed")))
             report_blocked(j, node, node, js_str(p, "Message"));
     }
 }

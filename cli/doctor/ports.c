@@ -85,7 +85,7 @@ static void judge_unknown_target(struct judge *j, const json_t *source, const js
     json_auto_t *target = node_at(addr);
     SW_CLEANUP(sw_free_ptr) char *detail = NULL;
 
-    if (is_equal(connection, "Result", "refused")) {
+    if (js_is(connection, "Result", "refused")) {
         report_add(j, &refused, target, "%s", "");
         return;
     }
@@ -121,7 +121,7 @@ static void judge_connection(struct judge *j, const json_t *source, const json_t
         detail = cli_printf("connection to %s: %s", node_name(target), result);
         ports_report_closed(j, source, addr_port(addr), "tcp", OUTBOUND, detail);
     } else if (!(manager && strcmp(result, "refused") == 0 && !firewall_filters(target, "input") &&
-                 is_equal(target, "ManagerStatus.Reachability", "unreachable"))) {
+                 js_is(target, "ManagerStatus.Reachability", "unreachable"))) {
         /* In the excluded case swarm-manager is not running, which cluster.c reports. A finding for
          * a target that was not selected is shown if it affects a source that was. */
         json_auto_t *shown = json_copy((json_t *)(uintptr_t)target);

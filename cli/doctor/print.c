@@ -55,22 +55,22 @@ static void print_nodes(struct sw_buf *out, const json_t *nodes)
 
 static const char *place(const json_t *f)
 {
-    if (is_equal(f, "RunOn", "manager"))
+    if (js_is(f, "RunOn", "manager"))
         return "a manager";
     return js_len(f, "Nodes") == 1 ? "that node" : "each of these nodes";
 }
 
 static void print_finding(struct sw_buf *out, const json_t *f)
 {
-    const char *label = is_equal(f, "Severity", "error")     ? "ERROR"
-                        : is_equal(f, "Severity", "warning") ? "WARNING"
-                                                             : "NOT CHECKED";
+    const char *label = js_is(f, "Severity", "error")     ? "ERROR"
+                        : js_is(f, "Severity", "warning") ? "WARNING"
+                                                          : "NOT CHECKED";
 
     sw_buf_printf(out, "%s [%s] %s\n", label, js_str(f, "Check"), js_str(f, "Summary"));
-    if (!is_equal(f, "Detail", ""))
+    if (!js_is(f, "Detail", ""))
         sw_buf_printf(out, "  - %s\n", js_str(f, "Detail"));
     print_nodes(out, js_get(f, "Nodes"));
-    if (!is_equal(f, "Advice", ""))
+    if (!js_is(f, "Advice", ""))
         sw_buf_printf(out, "  %s\n", js_str(f, "Advice"));
     sw_buf_printf(out, "  To %s, run on %s:\n      %s\n\n",
                   js_bool(f, "Fixes") ? "fix it" : "find out more", place(f), js_str(f, "Command"));

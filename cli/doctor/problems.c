@@ -40,7 +40,7 @@ const json_t *problem_of_node(const struct judge *j, const json_t *node, const c
         json_array_foreach(js_get(j->facts, pending ? "Problems.Pending" : "Problems.Problems"), i,
                            problem)
         {
-            if (!is_equal(problem, "Kind", kind) || node_of(j, problem) != node)
+            if (!js_is(problem, "Kind", kind) || node_of(j, problem) != node)
                 continue;
             *is_pending = pending;
             return problem;
@@ -55,12 +55,12 @@ static bool is_forwarding_diagnosed(const json_t *node, const json_t *problem)
     const json_t *chain;
     size_t i;
 
-    if (!is_equal(problem, "Kind", "forwarding-blocked") &&
-        !is_equal(problem, "Kind", "forwarding-filtered"))
+    if (!js_is(problem, "Kind", "forwarding-blocked") &&
+        !js_is(problem, "Kind", "forwarding-filtered"))
         return false;
     json_array_foreach(js_get(node, "Facts.Network.Chains"), i, chain)
     {
-        if (is_equal(chain, "Hook", "forward"))
+        if (js_is(chain, "Hook", "forward"))
             return true;
     }
     return js_bool(node, "Facts.Network.ForwardingOff");
@@ -71,13 +71,13 @@ static bool is_diagnosed(const struct judge *j, const json_t *problem)
 {
     const json_t *node = node_of(j, problem);
 
-    if (is_equal(problem, "Kind", "quorum-lost"))
+    if (js_is(problem, "Kind", "quorum-lost"))
         return js_bool(j->facts, "NoLeader");
-    if (is_equal(problem, "Kind", "versions-mixed"))
+    if (js_is(problem, "Kind", "versions-mixed"))
         return has_cluster(j);
-    if (is_equal(problem, "Kind", "node-down") || is_equal(problem, "Kind", "node-disconnected"))
+    if (js_is(problem, "Kind", "node-down") || js_is(problem, "Kind", "node-disconnected"))
         return node_is_down(node);
-    if (is_equal(problem, "Kind", "node-impaired") || is_equal(problem, "Kind", "node-warning"))
+    if (js_is(problem, "Kind", "node-impaired") || js_is(problem, "Kind", "node-warning"))
         return js_len(node, "Status.Problems") + js_len(node, "Facts.Problems") > 0;
     return is_forwarding_diagnosed(node, problem);
 }
@@ -100,7 +100,7 @@ static const char *check_of(const struct sw_problem_kind *k, const json_t *probl
 
     if (js_get(problem, "RunStartedAt") != NULL)
         return "jobs";
-    if (is_equal(problem, "Kind", "replicas-waiting") &&
+    if (js_is(problem, "Kind", "replicas-waiting") &&
         (text_prefix(detail, "waiting for volume ") || text_prefix(detail, "waiting for folder ") ||
          text_prefix(detail, SW_TASK_WAIT_REPLICA)))
         return "volumes";
@@ -123,7 +123,7 @@ static void choose_command(struct finding *f, const struct sw_problem_kind *k, c
 /* Return: release with sw_free(); NULL if @node is not known. */
 static char *removal_of(const json_t *node)
 {
-    const char *force = is_equal(node, "Status.State", "down") ? "" : "--force ";
+    const char *force = js_is(node, "Status.State", "down") ? "" : "--force ";
     const char *id = js_str(node, "ID");
 
     if (!is_word(id) || js_get(node, "Status") == NULL)
@@ -175,7 +175,7 @@ bool judge_reported_problem(struct judge *j, const json_t *node, const json_t *r
 static void add_unknown(struct judge *j, const json_t *problem, const json_t *node, bool is_pending)
 {
     const struct finding f = {
-        is_pending || is_equal(problem, "Severity", "warning") ? SEVERITY_WARNING : SEVERITY_ERROR,
+        is_pending || js_is(problem, "Severity", "warning") ? SEVERITY_WARNING : SEVERITY_ERROR,
         "problems", "The managers report a problem that this client does not know",
         .inspect = "swarm status", .on_manager = true
     };
@@ -186,8 +186,8 @@ static void add_unknown(struct judge *j, const json_t *problem, const json_t *no
 /* If nodes were named, the problems of applications are left out. */
 static bool is_selected(const struct judge *j, const json_t *problem)
 {
-    return !js_bool(j->facts, "OnlyNamedNodes") || is_equal(problem, "Object", "node") ||
-           is_equal(problem, "Kind", "ca-rotation-unfinished");
+    return !js_bool(j->facts, "OnlyNamedNodes") || js_is(problem, "Object", "node") ||
+           js_is(problem, "Kind", "ca-rotation-unfinished");
 }
 
 static void judge_listed(struct judge *j, const json_t *problem, bool is_pending)
@@ -198,7 +198,7 @@ static void judge_listed(struct judge *j, const json_t *problem, bool is_pending
 
     if (!is_selected(j, problem) || is_diagnosed(j, problem))
         return;
-    if (node == NULL && is_equal(problem, "Object", "node")) {
+    if (node == NULL && js_is(problem, "Object", "node")) {
         node = unlisted = json_object();
         js_set_str(unlisted, "ID", js_str(problem, "ID"));
         js_set_str(unlisted, "Description.Hostname", js_str(problem, "Name"));
@@ -217,7 +217,7 @@ static bool is_listed(const json_t *problems, const char *kind, const char *id)
 
     json_array_foreach(problems, i, problem)
     {
-        if (is_equal(problem, "Kind", kind) && is_equal(problem, "ID", id))
+        if (js_is(problem, "Kind", kind) && js_is(problem, "ID", id))
             return true;
     }
     return false;

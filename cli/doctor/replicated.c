@@ -7,8 +7,8 @@
 /* A repair of a damaged file system needs no other node. */
 static bool waits_for_nodes(const json_t *volume)
 {
-    return !is_equal(volume, "State", "damaged") &&
-           (js_bool(volume, "Frozen") || !is_equal(volume, "Unavailable", ""));
+    return !js_is(volume, "State", "damaged") &&
+           (js_bool(volume, "Frozen") || !js_is(volume, "Unavailable", ""));
 }
 
 bool replicated_waits_for_node(const struct judge *j, const json_t *node)
@@ -18,8 +18,8 @@ bool replicated_waits_for_node(const struct judge *j, const json_t *node)
 
     json_array_foreach(js_get(j->facts, "ReplicatedVolumes"), i, volume)
     {
-        if (waits_for_nodes(volume) && (is_equal(volume, "Primary.NodeID", js_str(node, "ID")) ||
-                                        is_equal(volume, "Standby.NodeID", js_str(node, "ID"))))
+        if (waits_for_nodes(volume) && (js_is(volume, "Primary.NodeID", js_str(node, "ID")) ||
+                                        js_is(volume, "Standby.NodeID", js_str(node, "ID"))))
             return true;
     }
     return false;

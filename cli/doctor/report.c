@@ -21,11 +21,6 @@ bool is_word(const char *s)
     return n > 0 && n <= WORD_MAX && s[n] == '\0' && s[0] != '-' && s[0] != '.';
 }
 
-bool is_equal(const json_t *object, const char *path, const char *value)
-{
-    return strcmp(js_str(object, path), value) == 0;
-}
-
 const char *node_name(const json_t *node)
 {
     const char *name = js_str(node, "Description.Hostname");
@@ -47,13 +42,13 @@ bool node_has_left(const struct judge *j, const json_t *node)
 
 bool node_is_down(const json_t *node)
 {
-    return is_equal(node, "Reason", "disconnected") ||
-           (js_get(node, "Status") != NULL && !is_equal(node, "Status.State", "ready"));
+    return js_is(node, "Reason", "disconnected") ||
+           (js_get(node, "Status") != NULL && !js_is(node, "Status.State", "ready"));
 }
 
 bool node_is_disconnected(const json_t *node)
 {
-    return is_equal(node, "Status.State", "disconnected");
+    return js_is(node, "Status.State", "disconnected");
 }
 
 /* Control characters could move the cursor or fake a line of the report, and some other Unicode
@@ -173,7 +168,7 @@ json_t *report_finish(const struct judge *j)
 
         json_object_foreach(j->found, key, value)
         {
-            if (is_equal(value, "Severity", severity_names[s]))
+            if (js_is(value, "Severity", severity_names[s]))
                 json_array_append_new(list, finished(value));
         }
     }

@@ -40,7 +40,7 @@ void doctor_print_blocked_ports(struct sw_buf *out, const json_t *facts)
     for (size_t i = json_array_size(findings); i-- > 0;) {
         const json_t *f = json_array_get(findings, i);
 
-        if (!is_equal(f, "Check", "ports") && !is_equal(f, "Check", "firewall"))
+        if (!js_is(f, "Check", "ports") && !js_is(f, "Check", "firewall"))
             json_array_remove(findings, i);
     }
     if (json_array_size(findings) == 0)

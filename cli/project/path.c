@@ -5,8 +5,8 @@
 
 #include "cli/base/text.h"
 #include "cli/client/digest.h"
-#include "cli/spec/mounts.h"
 #include "common/base/id.h"
+#include "common/base/path.h"
 
 #define WHOLE_PROJECT "__project"
 #define DIGEST_CHARS  16
@@ -48,7 +48,7 @@ char *project_join(const char *dir, const char *rest)
 {
     SW_CLEANUP(sw_free_ptr) char *joined = cli_printf("%s/%s", dir, rest);
 
-    return mounts_clean_path(joined);
+    return sw_path_clean(joined);
 }
 
 char *project_relative(const char *dir, const char *path)

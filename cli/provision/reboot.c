@@ -9,15 +9,10 @@
 #include "common/rules/node/software.h"
 #include "common/rules/task_status.h"
 
-static bool is(const json_t *object, const char *path, const char *value)
-{
-    return strcmp(js_str(object, path), value) == 0;
-}
-
 /* True if the member at @path is the ID of @node. */
 static bool names(const json_t *object, const char *path, const json_t *node)
 {
-    return is(object, path, js_str(node, "ID"));
+    return js_is(object, path, js_str(node, "ID"));
 }
 
 static const char *hostname(const json_t *node)
@@ -54,20 +49,20 @@ static bool is_job(const json_t *task)
 
 static bool is_wanted(const json_t *task)
 {
-    return is(task, "DesiredState", "running") || is(task, "DesiredState", "ready");
+    return js_is(task, "DesiredState", "running") || js_is(task, "DesiredState", "ready");
 }
 
 static bool runs(const json_t *task)
 {
-    return is(task, "Status.State", "running");
+    return js_is(task, "Status.State", "running");
 }
 
 /* True from its assignment until its end. */
 static bool is_on_its_node(const json_t *task)
 {
-    return runs(task) || is(task, "Status.State", "assigned") ||
-           is(task, "Status.State", "accepted") || is(task, "Status.State", "preparing") ||
-           is(task, "Status.State", "ready") || is(task, "Status.State", "starting");
+    return runs(task) || js_is(task, "Status.State", "assigned") ||
+           js_is(task, "Status.State", "accepted") || js_is(task, "Status.State", "preparing") ||
+           js_is(task, "Status.State", "ready") || js_is(task, "Status.State", "starting");
 }
 
 /* Return: the path in reboot_before.slots; release with sw_free(). */
@@ -148,15 +143,15 @@ void reboot_before_init(struct reboot_before *b, const struct reboot_cluster *c,
     const json_t *proxy = https_entry(c, "Proxies", node);
     /* An earlier run has taken the node out of service, so its state says nothing. */
     const bool should_serve =
-        js_get(node, "Reboot") != NULL && is(node, "Spec.Availability", "active");
+        js_get(node, "Reboot") != NULL && js_is(node, "Spec.Availability", "active");
     const json_t *task;
     size_t i;
 
     *b = (struct reboot_before){
         .boot_id = cli_strdup(js_str(node, is_resumed ? "Reboot.BootID" : "Status.BootID")),
         .slots = json_object(),
-        .served_ports = is(ports, "Ports", "serving") || should_serve,
-        .served_proxy = is(proxy, "State", "serving") || should_serve,
+        .served_ports = js_is(ports, "Ports", "serving") || should_serve,
+        .served_proxy = js_is(proxy, "State", "serving") || should_serve,
     };
     json_array_foreach(c->tasks, i, task)
     {
@@ -179,13 +174,13 @@ void reboot_before_fini(struct reboot_before *b)
 
 bool reboot_is_under_way(const json_t *node)
 {
-    return is(node, "Reboot.Stage", "returned") ||
-           (is(node, "Reboot.Stage", "stopping") && !is(node, "Status.State", "ready"));
+    return js_is(node, "Reboot.Stage", "returned") ||
+           (js_is(node, "Reboot.Stage", "stopping") && !js_is(node, "Status.State", "ready"));
 }
 
 bool reboot_is_local(const json_t *node, const char *boot_id)
 {
-    return *boot_id != '\0' && is(node, "Status.BootID", boot_id);
+    return *boot_id != '\0' && js_is(node, "Status.BootID", boot_id);
 }
 
 const json_t *reboot_next(const json_t *nodes, const struct strv *pending,
@@ -229,8 +224,8 @@ static int check_standby(const struct reboot_cluster *c, const json_t *volume, s
 {
     const json_t *standby = rollout_find(c->nodes, js_str(volume, "Standby.NodeID"));
 
-    if (standby == NULL || is(standby, "Spec.Availability", "active") ||
-        is(volume, "State", "pinned"))
+    if (standby == NULL || js_is(standby, "Spec.Availability", "active") ||
+        js_is(volume, "State", "pinned"))
         return 0;
     return sw_err_set(err, SW_E_PRECONDITION,
                       "volume %s cannot be handed over, because its standby is drained or paused: "
@@ -267,7 +262,7 @@ static int check_volumes(const struct reboot_cluster *c, const json_t *node, str
 
     json_array_foreach(c->volumes, i, volume)
     {
-        if (is(volume, "State", "orphaned"))
+        if (js_is(volume, "State", "orphaned"))
             continue;
         if (names(volume, "Primary.NodeID", node) && check_standby(c, volume, err) < 0)
             return err->code;
@@ -285,7 +280,7 @@ static bool has_last_proxy(const struct reboot_cluster *c, const json_t *node)
 
     json_array_foreach(js_get(c->https, "Proxies"), i, proxy)
     {
-        if (!is(proxy, "State", "serving") && !is(proxy, "State", "updating"))
+        if (!js_is(proxy, "State", "serving") && !js_is(proxy, "State", "updating"))
             continue;
         if (!names(proxy, "NodeID", node))
             return false;
@@ -301,8 +296,8 @@ static bool has_worker_for_proxy(const struct reboot_cluster *c)
 
     json_array_foreach(c->nodes, i, node)
     {
-        if (is(node, "Spec.Role", "worker") && is(node, "Status.State", "ready") &&
-            is(node, "Spec.Availability", "active") && https_entry(c, "Proxies", node) == NULL)
+        if (js_is(node, "Spec.Role", "worker") && js_is(node, "Status.State", "ready") &&
+            js_is(node, "Spec.Availability", "active") && https_entry(c, "Proxies", node) == NULL)
             return true;
     }
     return false;
@@ -315,7 +310,7 @@ int reboot_check_allowed(const struct reboot_cluster *c, const json_t *node, str
 
     /* While one manager is down, rebooting another keeps the quorum only with five or more managers.
      * With fewer, the advice is therefore limited to the workers. */
-    if (!is(node, "Status.State", "ready"))
+    if (!js_is(node, "Status.State", "ready"))
         return sw_err_set(
             err, SW_E_PRECONDITION, "its state is \"%s\": repair or remove it, or name only the %s",
             js_str(node, "Status.State"),
@@ -349,8 +344,8 @@ int reboot_check_allowed(const struct reboot_cluster *c, const json_t *node, str
 
 static bool has_ended(const json_t *operation)
 {
-    return is(operation, "Stage", "complete") || is(operation, "Stage", "aborted") ||
-           is(operation, "Stage", "failed");
+    return js_is(operation, "Stage", "complete") || js_is(operation, "Stage", "aborted") ||
+           js_is(operation, "Stage", "failed");
 }
 
 /* Such a volume may be unable to move or fail over, and a reboot makes its comparison begin again. */
@@ -363,7 +358,7 @@ static int check_verified(const struct reboot_cluster *c, const json_t *node, st
     {
         const char *next = js_str(volume, "NextStep");
 
-        if (is(volume, "State", "unverified") &&
+        if (js_is(volume, "State", "unverified") &&
             (names(volume, "Primary.NodeID", node) || names(volume, "Standby.NodeID", node)))
             return pending(err, "volume %s is unverified until its copies have been compared%s%s",
                            js_str(volume, "Name"), *next != '\0' ? ": " : "", next);
@@ -383,7 +378,7 @@ int reboot_check_idle(const struct reboot_cluster *c, const json_t *node,
         if (each != node && js_get(each, "Reboot") != NULL)
             return pending(err, "node %s is being rebooted", hostname(each));
     }
-    if (is(c->backups, "State", "running"))
+    if (js_is(c->backups, "State", "running"))
         return pending(err, "a backup is running");
     json_array_foreach(c->restores, i, each)
     {
@@ -429,16 +424,16 @@ static int check_handed_over(const struct reboot_cluster *c, const json_t *node,
         const char *why = js_str(each, "MoveError");
 
         if (names(each, "Primary.NodeID", node) && !js_bool(each, "StaysForReboot") &&
-            !is(each, "State", "orphaned"))
+            !js_is(each, "State", "orphaned"))
             return pending(err, "volume %s has not been handed over%s%s", js_str(each, "Name"),
                            *why != '\0' ? ": " : "", why);
     }
     /* An address that no other node can hold has a problem, and stays. */
     json_array_foreach(c->addresses, i, each)
     {
-        if (is(each, "Problem", "") &&
-            (is(each, "State", "pending") ||
-             (is(each, "State", "active") && names(each, "Holder.NodeID", node))))
+        if (js_is(each, "Problem", "") &&
+            (js_is(each, "State", "pending") ||
+             (js_is(each, "State", "active") && names(each, "Holder.NodeID", node))))
             return pending(err, "address %s has not been handed over", js_str(each, "Address"));
     }
     return 0;
@@ -449,16 +444,16 @@ int reboot_check_prepared(const struct reboot_cluster *c, const json_t *node,
 {
     if (js_get(node, "Reboot") == NULL)
         return sw_err_set(err, SW_E_PRECONDITION, "its reboot has expired or was canceled");
-    if (!is(node, "Reboot.Error", ""))
+    if (!js_is(node, "Reboot.Error", ""))
         return sw_err_set(err, SW_E_PRECONDITION, "%s: see 'swarm service why'",
                           js_str(node, "Reboot.Error"));
-    if (!is(node, "Status.BootID", b->boot_id))
+    if (!js_is(node, "Status.BootID", b->boot_id))
         return sw_err_set(err, SW_E_PRECONDITION, "something else has rebooted it");
-    if (!is(node, "Status.State", "ready"))
+    if (!js_is(node, "Status.State", "ready"))
         return pending(err, "its state is \"%s\"", js_str(node, "Status.State"));
     if (check_obstacles(c, node, err) < 0)
         return err->code;
-    if (is(node, "Reboot.Stage", "preparing"))
+    if (js_is(node, "Reboot.Stage", "preparing"))
         return pending(err, "tasks are moving to other nodes");
     if (check_tasks_ended(c, node, err) != 0 || check_verified(c, node, err) != 0 ||
         check_handed_over(c, node, err) != 0 || check_replacements(c, node, b, err) != 0)
@@ -472,9 +467,9 @@ int reboot_check_returned(const struct reboot_cluster *c, const json_t *node,
                           const struct reboot_before *b, struct sw_err *err)
 {
     (void)c;
-    if (!is(node, "Status.BootID", b->boot_id))
+    if (!js_is(node, "Status.BootID", b->boot_id))
         return rollout_check_node(node, NULL, err) < 0 ? REBOOT_PENDING : 0;
-    if (!is(node, "Status.State", "ready"))
+    if (!js_is(node, "Status.State", "ready"))
         return pending(err, "it has not returned");
     /* The leader removes the record of a node that goes on running. */
     if (js_get(node, "Reboot") == NULL)
@@ -493,11 +488,11 @@ int reboot_check_serving(const struct reboot_cluster *c, const json_t *node,
         return r;
     if (c->waiting[0] != '\0')
         return pending(err, "%s", c->waiting);
-    if (b->served_proxy && proxy != NULL && !is(proxy, "State", "serving"))
+    if (b->served_proxy && proxy != NULL && !js_is(proxy, "State", "serving"))
         return pending(err, "the state of its proxy is \"%s\"", js_str(proxy, "State"));
-    if (b->served_ports && ports != NULL && !is(ports, "Ports", "serving") &&
-        !is(ports, "Ports", "unused") && !json_is_false(js_get(ports, "Checked")))
+    if (b->served_ports && ports != NULL && !js_is(ports, "Ports", "serving") &&
+        !js_is(ports, "Ports", "unused") && !json_is_false(js_get(ports, "Checked")))
         return pending(err, "it does not serve ports 80 and 443%s%s",
-                       is(ports, "Error", "") ? "" : ": ", js_str(ports, "Error"));
+                       js_is(ports, "Error", "") ? "" : ": ", js_str(ports, "Error"));
     return 0;
 }

@@ -6,7 +6,7 @@
 
 #include "cli/base/text.h"
 #include "cli/spec/hostconfig.h"
-#include "cli/spec/mounts.h"
+#include "common/base/path.h"
 #include "common/base/text.h"
 #include "common/base/time.h"
 
@@ -17,7 +17,7 @@ char *normalize_path(const char *path, const char *dir)
     if (*path == '/')
         return cli_strdup(path);
     joined = cli_printf("%s/%s", dir, path);
-    return mounts_clean_path(joined);
+    return sw_path_clean(joined);
 }
 
 /* ---- scalars --------------------------------------------------------------------------------- */

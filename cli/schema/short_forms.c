@@ -10,10 +10,10 @@
 
 #include "cli/base/text.h"
 #include "cli/schema/command_line.h"
-#include "cli/spec/mounts.h"
 #include "cli/spec/ports.h"
 #include "cli/yaml/yaml.h"
 #include "common/base/macro.h"
+#include "common/base/path.h"
 
 static void set_if_not_empty(struct yn *map, const char *key, const char *text)
 {
@@ -399,7 +399,7 @@ static int add_mount(const struct normalizer *x, const struct yn *item, struct y
     yn_append(list, mount);
     if (x->format == STACK_FILE)
         return 0;
-    target = mounts_clean_path(yn_text(yn_get(mount, "target")));
+    target = sw_path_clean(yn_text(yn_get(mount, "target")));
     if (*target == '/')
         set_if_not_empty(mount, "target", target);
     if (item->kind == YN_MAP)

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "cli/base/text.h"
-#include "cli/spec/mounts.h"
+#include "common/base/path.h"
 
 const char *copy_split(const char *s, char **container)
 {
@@ -30,7 +30,7 @@ static bool ends_in_dot(const char *path)
 
 void copy_cut(const char *path, char **folder, char **last)
 {
-    SW_CLEANUP(sw_free_ptr) char *clean = mounts_clean_path(path);
+    SW_CLEANUP(sw_free_ptr) char *clean = sw_path_clean(path);
     const char *slash = strrchr(clean, '/');
 
     if (ends_in_dot(path)) {
@@ -49,7 +49,7 @@ char *copy_clean(const char *folder, const char *path)
 {
     SW_CLEANUP(sw_free_ptr)
     char *whole = *path == '/' ? cli_strdup(path) : cli_printf("%s/%s", folder, path);
-    SW_CLEANUP(sw_free_ptr) char *clean = mounts_clean_path(whole);
+    SW_CLEANUP(sw_free_ptr) char *clean = sw_path_clean(whole);
     const char *slash = text_suffix(clean, "/") ? "" : "/";
 
     if (ends_in_dot(path))

@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "cli/base/text.h"
-#include "cli/spec/mounts.h"
 #include "common/base/macro.h"
+#include "common/base/path.h"
 #include "common/rules/device.h"
 
 /* ---- volumes --------------------------------------------------------------------------------- */
@@ -54,7 +54,7 @@ int bind_parse(const char *s, const char *cwd, char **bind, struct sw_err *err)
         return 0;
     if (*parts.v[0] == '.') {
         SW_CLEANUP(sw_free_ptr) char *joined = cli_printf("%s/%s", cwd, parts.v[0]);
-        SW_CLEANUP(sw_free_ptr) char *source = mounts_clean_path(joined);
+        SW_CLEANUP(sw_free_ptr) char *source = sw_path_clean(joined);
 
         *bind = cli_printf("%s%s", source, strchr(s, ':'));
     } else {

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cli/base/text.h"
+#include "common/base/path.h"
 
 /* What one field of a mount did. */
 struct mount {
@@ -23,36 +24,6 @@ static void mount_fini(struct mount *m)
     json_decref(m->bind);
     json_decref(m->tmpfs);
     json_decref(m->image);
-}
-
-char *mounts_clean_path(const char *path)
-{
-    SW_CLEANUP(strv_fini) struct strv parts = { 0 };
-    SW_CLEANUP(strv_fini) struct strv kept = { 0 };
-    SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
-    bool rooted = *path == '/';
-
-    text_split(path, '/', &parts);
-    for (size_t i = 0; i < parts.n; i++) {
-        const char *p = parts.v[i];
-
-        if (*p == '\0' || strcmp(p, ".") == 0)
-            continue;
-        if (strcmp(p, "..") != 0) {
-            strv_add(&kept, p);
-        } else if (kept.n > 0 && strcmp(kept.v[kept.n - 1], "..") != 0) {
-            strv_remove(&kept, kept.n - 1);
-        } else if (!rooted) {
-            strv_add(&kept, p);
-        }
-    }
-    if (rooted)
-        sw_buf_putc(&b, '/');
-    for (size_t i = 0; i < kept.n; i++)
-        sw_buf_printf(&b, i > 0 ? "/%s" : "%s", kept.v[i]);
-    if (b.len == 0)
-        sw_buf_putc(&b, '.');
-    return cli_take(&b);
 }
 
 static json_t *part(json_t **p)
@@ -150,7 +121,7 @@ static void set_source(struct mount *m, const char *value)
          strcmp(value, "..") == 0)) {
         SW_CLEANUP(sw_free_ptr) char *joined = cli_printf("%s/%s", m->cwd, value);
 
-        m->source = mounts_clean_path(joined);
+        m->source = sw_path_clean(joined);
     } else {
         m->source = cli_strdup(value);
     }

@@ -11,7 +11,5 @@
  * @out: returned, release with json_decref() */
 int mounts_parse(const char *s, const char *cwd, json_t **out, struct sw_err *err);
 int mounts_check(const char *s, struct sw_err *err);
-/** mounts_clean_path() - "/a/./b/../c" -> "/a/c", as Go's path.Clean. Returned. */
-char *mounts_clean_path(const char *path);
 
 #endif

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "cli/base/text.h"
-#include "cli/spec/mounts.h"
 #include "cli/stackfile/adapt_priv.h"
+#include "common/base/path.h"
 
 static const struct refused_key bind_keys[] = {
     { "recursive", "enabled", "a stack's bind mounts are always recursive" },
@@ -128,7 +128,7 @@ void adapt_mounts(const struct adapter *a)
 
 static bool is_relative(const struct yn *source, const char *dir)
 {
-    SW_CLEANUP(sw_free_ptr) char *path = mounts_clean_path(yn_text(source));
+    SW_CLEANUP(sw_free_ptr) char *path = sw_path_clean(yn_text(source));
     size_t len = strlen(dir);
 
     /* With a project in "/", every path of the nodes would be inside it. */

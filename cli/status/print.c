@@ -30,11 +30,6 @@ struct page {
 
 /* ---- lines ---- */
 
-static bool is_equal(const json_t *object, const char *path, const char *value)
-{
-    return strcmp(js_str(object, path), value) == 0;
-}
-
 static const char *plural(int64_t n)
 {
     return n == 1 ? "" : "s";
@@ -165,8 +160,8 @@ static void print_own_node(const struct page *p, const json_t *node)
     int64_t running = js_int(node, "ContainersRunning");
 
     sw_buf_printf(&text, "%s: %s", js_str(node, "Hostname"),
-                  is_equal(node, "State", "inactive") ? "not in a swarm"
-                  : is_equal(node, "State", "worker")
+                  js_is(node, "State", "inactive") ? "not in a swarm"
+                  : js_is(node, "State", "worker")
                       ? "in a swarm, without a running manager of its own"
                       : js_str(node, "State"));
     if (js_get(node, "ContainersRunning") != NULL)
@@ -245,7 +240,7 @@ static void describe_service(const struct page *p, const json_t *s, struct sw_bu
     sw_buf_printf(state, "%lld/%lld running", (long long)js_int(s, "RunningTasks"),
                   (long long)js_int(s, "DesiredTasks"));
     for (size_t i = 0; i < SW_ARRAY_LEN(updates); i++) {
-        if (is_equal(s, "UpdateState", updates[i][0]))
+        if (js_is(s, "UpdateState", updates[i][0]))
             sw_buf_printf(state, ", %s",
                           js_bool(s, "AwaitsPromotion") ? "awaiting promotion" : updates[i][1]);
     }
@@ -311,7 +306,7 @@ static void print_routes(const struct page *p, const json_t *routes)
 /* The cluster records only its own runs, and a restore drops that record. The repository is not read. */
 static bool may_have_unrecorded_backups(const json_t *backups)
 {
-    return !is_equal(backups, "State", "off") && time_ns(backups, "LastCompleteAt") == 0;
+    return !js_is(backups, "State", "off") && time_ns(backups, "LastCompleteAt") == 0;
 }
 
 static void print_backups(const struct page *p, const json_t *backups)
@@ -321,7 +316,7 @@ static void print_backups(const struct page *p, const json_t *backups)
     int64_t next_ns = time_ns(backups, "NextRunAt");
 
     sw_buf_puts(&text, js_str(backups, "State"));
-    if (is_equal(backups, "State", "off"))
+    if (js_is(backups, "State", "off"))
         sw_buf_puts(&text, "; see \"swarm snapshot schedule --help\"");
     else if (complete_ns != 0)
         add_span(&text, "; the last complete one was ", p->now_ns - complete_ns, " ago");
@@ -357,8 +352,8 @@ static enum protection protection_of(const json_t *item)
     if (js_bool(item, "External"))
         return EXTERNAL;
     /* A named volume is meant for data, even while it has none. */
-    if (is_equal(item, "Declared", "disposable") ||
-        (is_equal(item, "Content", "empty") && !is_equal(item, "Type", "volume")))
+    if (js_is(item, "Declared", "disposable") ||
+        (js_is(item, "Content", "empty") && !js_is(item, "Type", "volume")))
         return WITHOUT_DATA;
     if (js_array_has(js_get(item, "Protection"), "backup"))
         return replicated ? BOTH : ONLY_BACKED_UP;
@@ -394,7 +389,7 @@ static void describe_mount_backup(const struct page *p, const json_t *item, stru
 
 static void describe_mount(const struct page *p, const json_t *item, struct sw_buf *state)
 {
-    sw_buf_puts(state, is_equal(item, "Type", "bind") ? "bind mount" : "anonymous volume");
+    sw_buf_puts(state, js_is(item, "Type", "bind") ? "bind mount" : "anonymous volume");
     add_names(p, state, js_bool(item, "Ended") ? " of an ended task of " : " of ",
               js_get(item, "Services"));
     if (p->all && js_get(item, "Volume") != NULL)
@@ -421,7 +416,7 @@ static void describe_data(const struct page *p, const json_t *item, struct sw_bu
 {
     if (js_get(item, "Hostname") != NULL)
         sw_buf_printf(name, "%s%s", js_str(item, "Hostname"),
-                      is_equal(item, "Type", "volume") ? "/" : ":");
+                      js_is(item, "Type", "volume") ? "/" : ":");
     sw_buf_puts(name, js_str(item, "Name"));
     if (protection_of(item) == EXTERNAL) {
         sw_buf_puts(state, "on other storage, which swarm does not protect");
@@ -432,16 +427,16 @@ static void describe_data(const struct page *p, const json_t *item, struct sw_bu
     else if (protection_of(item) == UNCHANGED)
         sw_buf_puts(state, "unchanged by its tasks: ");
     else if (protection_of(item) == WITHOUT_DATA)
-        sw_buf_puts(state, is_equal(item, "Declared", "disposable") ? "disposable: " : "empty: ");
-    if (is_equal(item, "Type", "volume"))
+        sw_buf_puts(state, js_is(item, "Declared", "disposable") ? "disposable: " : "empty: ");
+    if (js_is(item, "Type", "volume"))
         describe_volume(p, item, state);
     else
         describe_mount(p, item, state);
-    if (is_equal(item, "Declared", "shared"))
+    if (js_is(item, "Declared", "shared"))
         sw_buf_puts(state, "; shared");
     if (protection_of(item) == UNPROTECTED && js_get(item, "Hostname") != NULL &&
-        js_get(item, "Content") != NULL && !is_equal(item, "Content", "data"))
-        sw_buf_puts(state, is_equal(item, "Content", "empty") ? "; empty" : "; content unknown");
+        js_get(item, "Content") != NULL && !js_is(item, "Content", "data"))
+        sw_buf_puts(state, js_is(item, "Content", "empty") ? "; empty" : "; content unknown");
     if (js_bool(item, "NodeDown"))
         sw_buf_puts(state, "; its node is down");
 }
@@ -496,7 +491,7 @@ static struct unprotected print_data(const struct page *p, const json_t *items)
     print_rows(p, sorted, js_len(p->report, "Problems") > 0 ? ROWS_SHOWN : DATA_SHOWN,
                describe_data);
     for (size_t i = 0; i < counts[UNPROTECTED]; i++)
-        unprotected.bind_mounts += is_equal(json_array_get(sorted, i), "Type", "bind");
+        unprotected.bind_mounts += js_is(json_array_get(sorted, i), "Type", "bind");
     unprotected.volumes = (int64_t)counts[UNPROTECTED] - unprotected.bind_mounts;
     return unprotected;
 }
@@ -519,7 +514,7 @@ static void print_alerts(const struct page *p, const json_t *alerts)
 
 static bool is_warning(const json_t *problem)
 {
-    return is_equal(problem, "Severity", "warning");
+    return js_is(problem, "Severity", "warning");
 }
 
 /* Only a warning is cut after @lines: the end of a detail often says what to do. */
@@ -531,7 +526,7 @@ static void print_cause(const struct page *p, const json_t *problem, size_t line
     sw_buf_puts(&text, js_str(problem, js_get(problem, "Summary") != NULL ? "Summary" : "Kind"));
     if (since_ns != 0)
         add_span(&text, ", for ", p->now_ns - since_ns, "");
-    if (!is_equal(problem, "Detail", ""))
+    if (!js_is(problem, "Detail", ""))
         sw_buf_printf(&text, ": %s", js_str(problem, "Detail"));
     print_text(p, is_warning(problem) ? "WARNING" : "ERROR", sw_buf_str(&text),
                is_warning(problem) ? lines : SIZE_MAX);
@@ -541,7 +536,7 @@ static void print_problem(const struct page *p, const json_t *problem)
 {
     print_cause(p, problem, TEXT_LINES + 1);
     print_text(p, "", js_str(problem, "Remedy"), is_warning(problem) ? TEXT_LINES + 1 : SIZE_MAX);
-    if (is_equal(problem, "Command", ""))
+    if (js_is(problem, "Command", ""))
         return;
     sw_buf_printf(p->out, "%*s$ ", (int)LABEL_COLUMNS, "");
     escape_value(p->out, js_str(problem, "Command")); /* not wrapped, so that it can be copied */

@@ -10,11 +10,11 @@
 #include "cli/project/path.h"
 #include "cli/schema/command_line.h"
 #include "cli/spec/imageref.h"
-#include "cli/spec/mounts.h"
 #include "cli/spec/platform.h"
 #include "cli/spec/ports.h"
 #include "cli/yaml/dotenv.h"
 #include "cli/yaml/interp.h"
+#include "common/base/path.h"
 
 static const char *lookup(void *arg, const char *name)
 {
@@ -58,7 +58,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     sw_free(text);
     text = imageref_undigested(s);
     sw_free(text);
-    text = mounts_clean_path(s);
+    text = sw_path_clean(s);
     sw_free(text);
     sw_free(project_volume_path("s", s));
     parse_git_output(data, size < 512 ? size : 512);

@@ -7,9 +7,9 @@
 #include "cli/cmd/container/container_body.h"
 #include "cli/cmd/container/container_create.h"
 #include "cli/cmd/container/container_socket.h"
-#include "cli/spec/mounts.h"
 #include "common/base/macro.h"
 #include "common/base/parse.h"
+#include "common/base/path.h"
 #include "common/base/time.h"
 
 /* Returns the ID of the service's first container (borrowed). If there is none, returns the service
@@ -136,7 +136,7 @@ static bool is_declared(json_t *volumes, const char *target)
 
     json_object_foreach(volumes, path, nothing)
     {
-        SW_CLEANUP(sw_free_ptr) char *clean = mounts_clean_path(path);
+        SW_CLEANUP(sw_free_ptr) char *clean = sw_path_clean(path);
 
         if (strcmp(clean, target) == 0)
             return true;

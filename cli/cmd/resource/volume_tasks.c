@@ -11,26 +11,21 @@
 #include "cli/render/progress.h"
 #include "common/base/time.h"
 
-static bool has(const json_t *task, const char *path, const char *value)
-{
-    return strcmp(js_str(task, path), value) == 0;
-}
-
 static bool is_wanted(const json_t *task)
 {
-    return !has(task, "DesiredState", "shutdown");
+    return !js_is(task, "DesiredState", "shutdown");
 }
 
 static bool is_running(const json_t *task)
 {
-    return is_wanted(task) && has(task, "Status.State", "running");
+    return is_wanted(task) && js_is(task, "Status.State", "running");
 }
 
 /* A task that failed is shut down in the transaction that creates its replacement, if it gets one. */
 static bool has_failed_permanently(const json_t *task)
 {
     return !is_wanted(task) &&
-           (has(task, "Status.State", "failed") || has(task, "Status.State", "rejected"));
+           (js_is(task, "Status.State", "failed") || js_is(task, "Status.State", "rejected"));
 }
 
 static char *slot_name(const char *service, const json_t *task)
@@ -56,7 +51,7 @@ static int list_slots(const struct volume_tasks *t, struct cli *cli, json_t **ou
         SW_CLEANUP(sw_free_ptr) char *key = slot_name(js_str(task, "ServiceID"), task);
         const json_t *other = json_object_get(*out, key);
 
-        if (js_get(task, "JobIteration") != NULL || has(task, "DesiredState", "remove"))
+        if (js_get(task, "JobIteration") != NULL || js_is(task, "DesiredState", "remove"))
             continue;
         if (other == NULL || (is_wanted(task) != is_wanted(other)
                                   ? is_wanted(task)
@@ -141,7 +136,7 @@ static int check(void *arg, struct sw_err *err)
         const char *service;
 
         if (known == NULL &&
-            !(*w->node_id != '\0' && has(task, "NodeID", w->node_id) && is_wanted(task)))
+            !(*w->node_id != '\0' && js_is(task, "NodeID", w->node_id) && is_wanted(task)))
             continue;
         if (is_running(task) && *js_text(known) == '\0') /* it has no progress line to update */
             continue;

@@ -6,8 +6,8 @@
 #include "cli/base/text.h"
 #include "cli/cmd/stack/stack.h"
 #include "cli/composefile/project.h"
-#include "cli/spec/mounts.h"
 #include "cli/yaml/dotenv.h"
+#include "common/base/path.h"
 
 #define FILE_MAX_BYTES (16u << 20)
 
@@ -56,9 +56,9 @@ static char *folder(const char *first)
     if (strcmp(first, "-") == 0 || slash == NULL)
         return cli_strdup(cwd);
     if (*first == '/')
-        return mounts_clean_path(slash == first ? "/" : dir);
+        return sw_path_clean(slash == first ? "/" : dir);
     joined = cli_printf("%s/%s", cwd, dir);
-    return mounts_clean_path(joined);
+    return sw_path_clean(joined);
 }
 
 static const char *lookup(void *arg, const char *name)

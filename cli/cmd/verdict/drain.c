@@ -33,11 +33,6 @@ struct drain {
     int64_t blocked_ns, ready_ns;
 };
 
-static bool has(const json_t *object, const char *path, const char *value)
-{
-    return strcmp(js_str(object, path), value) == 0;
-}
-
 /* On a node that is already drained, the tasks that it has stopped count too, so that a second wait
  * gives the same result. */
 static void note_slots(json_t *slots, const json_t *tasks, bool stopped_too)
@@ -52,7 +47,7 @@ static void note_slots(json_t *slots, const json_t *tasks, bool stopped_too)
             cli_printf("%s.%lld", js_str(task, "ServiceID"), (long long)js_int(task, "Slot"));
 
         if (js_int(task, "Slot") != 0 && js_get(task, "JobIteration") == NULL &&
-            (!task_has_ended(task) || (stopped_too && has(task, "Status.State", "shutdown"))))
+            (!task_has_ended(task) || (stopped_too && js_is(task, "Status.State", "shutdown"))))
             js_set_bool(slots, path, true);
     }
 }
@@ -66,7 +61,7 @@ int drain_record(struct cli *cli, const char *name, json_t **out, struct sw_err 
         verdict_get_tasks(cli, "node", js_str(node, "ID"), NULL, &tasks, err) < 0)
         return err->code;
     *out = json_object();
-    note_slots(*out, tasks, has(node, "Spec.Availability", "drain"));
+    note_slots(*out, tasks, js_is(node, "Spec.Availability", "drain"));
     return 0;
 }
 
@@ -115,7 +110,7 @@ static void describe_volumes(struct sw_drain *in, const char *node, const json_t
 
     json_array_foreach(replicated, i, each)
     {
-        if (!has(each, "Primary.NodeID", node) || has(each, "State", "orphaned"))
+        if (!js_is(each, "Primary.NodeID", node) || js_is(each, "State", "orphaned"))
             continue;
         in->volume = js_str(each, "Name");
         in->volume_state = js_str(each, js_get(each, "MoveError") != NULL ? "MoveError" : "State");
@@ -123,8 +118,8 @@ static void describe_volumes(struct sw_drain *in, const char *node, const json_t
     }
     json_array_foreach(moves, i, each)
     {
-        if (!has(each, "Source.NodeID", node) || has(each, "Stage", "complete") ||
-            has(each, "Stage", "aborted"))
+        if (!js_is(each, "Source.NodeID", node) || js_is(each, "Stage", "complete") ||
+            js_is(each, "Stage", "aborted"))
             continue;
         in->is_moving = true;
         in->volume = js_text(json_array_get(js_get(each, "Volumes"), 0));
@@ -135,8 +130,8 @@ static void describe_volumes(struct sw_drain *in, const char *node, const json_t
 static int examine_lists(struct drain *d, const json_t *node, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf reason = SW_BUF_INIT;
-    struct sw_drain in = { .is_drained = has(node, "Spec.Availability", "drain"),
-                           .is_down = has(node, "Status.State", "down"),
+    struct sw_drain in = { .is_drained = js_is(node, "Spec.Availability", "drain"),
+                           .is_down = js_is(node, "Status.State", "down"),
                            .error = json_string_value(js_get(node, "Status.DrainError")) };
     json_auto_t *replicated = NULL;
     json_auto_t *moves = NULL;

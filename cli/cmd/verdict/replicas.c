@@ -8,27 +8,23 @@
 #include "common/base/macro.h"
 #include "common/rules/service/volume.h"
 
-static bool has(const json_t *object, const char *path, const char *value)
-{
-    return strcmp(js_str(object, path), value) == 0;
-}
-
 enum finding_state replicas_accept(struct replicas *r, const json_t *verdict, int64_t now_ns,
                                    struct finding *out)
 {
-    const bool ready = has(verdict, "State", "ready");
-    const bool failed = has(verdict, "State", "failed");
-    const bool lacks_data = has(verdict, "Cause", "without-data");
+    const bool ready = js_is(verdict, "State", "ready");
+    const bool failed = js_is(verdict, "State", "failed");
+    const bool lacks_data = js_is(verdict, "Cause", "without-data");
     /* These failures may end when the orchestrator acts, a moment after a request. */
-    const bool may_end = has(verdict, "Cause", "not-restarted") || has(verdict, "Cause", "paused");
+    const bool may_end =
+        js_is(verdict, "Cause", "not-restarted") || js_is(verdict, "Cause", "paused");
     /* The leader itself has waited before it calls a drain blocked. */
     const bool is_blocked =
-        has(verdict, "Cause", "blocked") && js_get(verdict, "ServiceID") != NULL;
+        js_is(verdict, "Cause", "blocked") && js_get(verdict, "ServiceID") != NULL;
     json_t *task = js_get(verdict, "FailedTask");
 
     /* A failed task explains most, so it is kept when the leader has deleted it. */
     if (ready || task != NULL || !r->suspect_has_failed || lacks_data ||
-        !has(verdict, "ServiceID", js_str(r->suspect, "ServiceID"))) {
+        !js_is(verdict, "ServiceID", js_str(r->suspect, "ServiceID"))) {
         r->suspect_has_failed = task != NULL && !ready;
         json_decref(r->suspect);
         r->suspect =
@@ -60,7 +56,7 @@ static bool is_global(const json_t *service)
 
 static bool is_wanted(const json_t *task)
 {
-    return !has(task, "DesiredState", "shutdown") && !has(task, "DesiredState", "remove");
+    return !js_is(task, "DesiredState", "shutdown") && !js_is(task, "DesiredState", "remove");
 }
 
 static const json_t *node_of(const struct replicas_input *in, const json_t *task)
@@ -79,21 +75,21 @@ static bool completes(const json_t *service)
 {
     const json_t *policy = js_get(service, "Spec.TaskTemplate.RestartPolicy");
 
-    return converge_is_job(service) || has(policy, "Condition", "none") ||
-           has(policy, "Condition", "on-failure");
+    return converge_is_job(service) || js_is(policy, "Condition", "none") ||
+           js_is(policy, "Condition", "on-failure");
 }
 
 static bool is_obsolete(const struct replicas_input *in, const json_t *task)
 {
-    return has(task, "DesiredState", "remove") ||
+    return js_is(task, "DesiredState", "remove") ||
            js_int(task, "JobIteration.Index") !=
                js_int(in->service, "JobStatus.JobIteration.Index");
 }
 
 static bool has_failed(const struct replicas_input *in, const json_t *task)
 {
-    return has(task, "Status.State", "failed") || has(task, "Status.State", "rejected") ||
-           (has(task, "Status.State", "complete") && !completes(in->service));
+    return js_is(task, "Status.State", "failed") || js_is(task, "Status.State", "rejected") ||
+           (js_is(task, "Status.State", "complete") && !completes(in->service));
 }
 
 static int64_t number_of(const json_t *numbers, const char *replica)
@@ -130,7 +126,8 @@ static void remember(struct replicas *r, const struct replicas_input *in, json_t
         if (current && !is_obsolete(in, task) && age / SW_NS_PER_MS < SW_LOOP_WINDOW_MS)
             increment(age <= SW_SETTLE_NS ? r->failures : r->earlier, replica);
     }
-    if (!has(task, "Status.State", "running") || !has(node_of(in, task), "Status.State", "ready"))
+    if (!js_is(task, "Status.State", "running") ||
+        !js_is(node_of(in, task), "Status.State", "ready"))
         js_del(known, "RunningSince");
     else if (js_get(known, "RunningSince") == NULL)
         js_set_int(known, "RunningSince", in->now_ns - age);
@@ -184,7 +181,7 @@ static json_t *follow_tasks(struct replicas *r, const struct replicas_input *in)
     /* With a task history limit of 0 or 1, a task that fails is deleted before a poll sees its state. */
     json_object_foreach(r->tasks, id, known)
     {
-        if (json_object_get(tasks, id) == NULL && !has(known, "Replica", ""))
+        if (json_object_get(tasks, id) == NULL && !js_is(known, "Replica", ""))
             increment(r->failures, js_str(known, "Replica"));
     }
     json_decref(r->tasks);
@@ -205,10 +202,10 @@ static struct sw_verdict_service describe_service(const struct replicas_input *i
         .is_global = is_global(s),
         .is_job = converge_is_job(s),
         .completes = completes(s),
-        .never_restarts = has(s, "Spec.TaskTemplate.RestartPolicy.Condition", "none"),
+        .never_restarts = js_is(s, "Spec.TaskTemplate.RestartPolicy.Condition", "none"),
         .limits_attempts = js_int(s, "Spec.TaskTemplate.RestartPolicy.MaxAttempts") > 0,
-        .is_updating = has(s, "UpdateStatus.State", "updating") ||
-                       has(s, "UpdateStatus.State", "rollback_started"),
+        .is_updating = js_is(s, "UpdateStatus.State", "updating") ||
+                       js_is(s, "UpdateStatus.State", "rollback_started"),
         .awaits_promotion = js_bool(s, "UpdateStatus.AwaitsPromotion"),
         .monitor_ns =
             js_int(s, rollback ? "Spec.RollbackConfig.Monitor" : "Spec.UpdateConfig.Monitor"),
@@ -220,8 +217,8 @@ static struct sw_verdict_service describe_service(const struct replicas_input *i
 static enum sw_task_phase phase_of(const struct replicas_input *in, const json_t *task)
 {
     if (!task_has_ended(task))
-        return has(task, "Status.State", "running") ? SW_PHASE_RUNNING : SW_PHASE_STARTING;
-    if (has(task, "Status.State", "complete"))
+        return js_is(task, "Status.State", "running") ? SW_PHASE_RUNNING : SW_PHASE_STARTING;
+    if (js_is(task, "Status.State", "complete"))
         return SW_PHASE_COMPLETE;
     return has_failed(in, task) ? SW_PHASE_FAILED : SW_PHASE_STOPPED;
 }
@@ -239,10 +236,10 @@ static void add_task(struct sw_verdict *v, const struct replicas *r,
         .is_obsolete = is_obsolete(in, task),
         .is_outdated = js_bool(known, "Outdated"),
         .is_recent = js_bool(known, "FailedRecently"),
-        .has_error = !has(task, "Status.Err", ""),
+        .has_error = !js_is(task, "Status.Err", ""),
         .is_without_data = has_left_data(in, task),
-        .node_is_ready = has(node_of(in, task), "Status.State", "ready"),
-        .node_is_active = has(node_of(in, task), "Spec.Availability", "active"),
+        .node_is_ready = js_is(node_of(in, task), "Status.State", "ready"),
+        .node_is_active = js_is(node_of(in, task), "Spec.Availability", "active"),
         .uptime_ns = in->now_ns - js_int(known, "RunningSince"),
         .failures = (unsigned)number_of(r->failures, replica),
         .earlier_failures = (unsigned)number_of(r->earlier, replica),

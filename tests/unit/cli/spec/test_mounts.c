@@ -72,27 +72,9 @@ static void forms(void **state)
     }
 }
 
-static void paths_are_cleaned(void **state)
-{
-    static const char *const rows[][2] = { { "/a/./b/../c", "/a/c" },
-                                           { "/..", "/" },
-                                           { "a/../..", ".." },
-                                           { "", "." },
-                                           { "//a//", "/a" } };
-
-    (void)state;
-    for (size_t i = 0; i < 5; i++) {
-        char *got = mounts_clean_path(rows[i][0]);
-
-        assert_string_equal(got, rows[i][1]);
-        sw_free(got);
-    }
-}
-
 int main(void)
 {
-    const struct CMUnitTest tests[] = { cmocka_unit_test(forms),
-                                        cmocka_unit_test(paths_are_cleaned) };
+    const struct CMUnitTest tests[] = { cmocka_unit_test(forms) };
 
     js_setup();
     return cmocka_run_group_tests(tests, NULL, NULL);
