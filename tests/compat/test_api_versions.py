@@ -290,8 +290,9 @@ def test_list_filters(lab):
 
     lab.docker("create", "--name", "Shop-12", *FOREVER)
     assert names(name=[r"(?i)^shop-\d+$"]) == ["/Shop-12"] and not names(name=[r"^shop-\d+$"])
-    for command in ("ps",), ("volume", "ls"):
-        assert "invalid filter 'name'" in lab.docker(*command, "-f", "name=-[0-9]{2}", check=False).stderr
+    assert names(name=["^Shop-[0-9]{2}$"]) == ["/Shop-12"]
+    with pytest.raises(ApiError, match="400: a regular expression has more than 256 bytes"):
+        names(name=["a" * 257])
     for key in ("status", "health", "exited"):
         with pytest.raises(ApiError, match=f"400: invalid filter '{key}=bogus'"):
             names(**{key: ["bogus"]})

@@ -110,7 +110,7 @@ static size_t compile_steps(const char *expr)
 static bool is_malformed(const char *expr, int code)
 {
     return code == PCRE2_ERROR_END_BACKSLASH || code == PCRE2_ERROR_MISSING_SQUARE_BRACKET ||
-           code == PCRE2_ERROR_CLASS_RANGE_ORDER ||
+           code == PCRE2_ERROR_CLASS_RANGE_ORDER || code == PCRE2_ERROR_BAD_SUBPATTERN_REFERENCE ||
            code == PCRE2_ERROR_MISSING_CLOSING_PARENTHESIS ||
            code == PCRE2_ERROR_UNMATCHED_CLOSING_PARENTHESIS ||
            (code == PCRE2_ERROR_QUANTIFIER_INVALID && strspn(expr, "*+?") > 0);

@@ -59,7 +59,7 @@ static void syntax_is_that_of_go(void **state)
 
 static void malformed_expression_matches_nothing(void **state)
 {
-    static const char *const malformed[] = { "*web*", "a[b", "a\\", "(a", "a)", "[z-a]" };
+    static const char *const malformed[] = { "*web*", "a[b", "a\\", "(a", "a)", "[z-a]", "(a)\\1" };
 
     (void)state;
     for (size_t i = 0; i < SW_ARRAY_LEN(malformed); i++)
@@ -72,7 +72,6 @@ static void unsupported_expression_is_an_error(void **state)
 
     (void)state;
     assert_int_equal(count("[\\w-.]", "a", 1), SW_E_INVALID); /* valid in Go */
-    assert_int_equal(count("(a)\\1", "aa", 1), SW_E_INVALID);
     assert_int_equal(count("((a{1000}){1000}){1000}", "a", 1), SW_E_INVALID);
     memset(longest, 'a', SW_PATTERN_MAX);
     assert_int_equal(count(longest, longest, 1), 1);
