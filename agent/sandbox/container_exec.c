@@ -30,7 +30,7 @@ struct container_exec {
     int wait_fd;
     struct sw_timer drain;
     unsigned rows, cols;
-    bool tty, started, has_exited, told, input_done, paused;
+    bool tty, started, has_exited, told, paused;
     int exit_code;
     struct sw_err failure;
     struct sw_buf early; /* input from before the terminal came */
