@@ -34,6 +34,16 @@ Docker Engine API, so that the docker client and compose files work with it.
 %install
 cp -a %{_topdir}/files/. %{buildroot}
 
+# The new swarmd would refuse to start (agent/daemon/upgrade/README.md). The first RPM package was that of 1.7.
+%pre
+case $(swarmd --version 2>/dev/null):$(systemctl is-active swarm-node.service 2>/dev/null) in
+"swarmd 1."[78].*:active)
+    echo "swarmd: $(uname -n) runs a release before swarm 1.9, which does not work with 2.0: upgrade to 1.9 first," \
+        "or stop swarm there, install 2.0 and reboot" >&2
+    exit 1
+    ;;
+esac
+
 # $1 is the number of versions of the package that are installed after this step.
 %post
 systemd-sysusers swarm.conf || exit

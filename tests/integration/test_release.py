@@ -124,6 +124,23 @@ def test_rpm_and_its_repository_are_signed(release, tmp_path):
     run("gpgv", "--keyring", release / "swarm.gpg", "repomd.xml.asc", "repomd.xml", cwd=release / "rpm/repodata")
 
 
+@pytest.mark.parametrize("installed, unit, refused", [
+    ("1.8.0+git1", "active", True), ("1.7.0+git1", "active", True), ("1.8.0+git1", "inactive", False),
+    ("1.9.0+git1", "active", False), ("2.0.0", "active", False), (None, None, False),
+])
+def test_rpm_refuses_a_running_node_that_is_too_old(tmp_path, installed, unit, refused):
+    script = run("rpmspec", "--query", "--queryformat=%{PREIN}", "--define=swarm_version 1", "--define=swarm_license X",
+                 TOP / "deploy/releaselib/swarmd.spec")
+    outputs = {"uname": "n1", "swarmd": f"swarmd {installed}", "systemctl": unit} if installed else {}
+    for name, output in outputs.items():
+        (tmp_path / name).write_text(f"#!/bin/sh\necho {output}\n")
+        (tmp_path / name).chmod(0o755)
+    r = subprocess.run(["/bin/sh", "-c", script], env={"PATH": tmp_path}, capture_output=True, text=True, timeout=10)
+    message = ("swarmd: n1 runs a release before swarm 1.9, which does not work with 2.0: upgrade to 1.9 first, "
+               "or stop swarm there, install 2.0 and reboot\n")
+    assert (r.returncode, r.stderr) == ((1, message) if refused else (0, ""))
+
+
 def test_rpm_requires_the_shared_libraries_by_soname(release, linked, tmp_path):
     required = run("rpm", "--dbpath", tmp_path, "-qp", "--requires", *release.glob("rpm/*.rpm")).splitlines()
     assert {f"{row['file']}()(64bit)" for row in linked if row["linkage"] == "shared"} <= set(required)
