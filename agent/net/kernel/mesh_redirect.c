@@ -13,7 +13,7 @@
  * all other frames to them, so a missing filter or map entry only costs time.
  *
  * The maps are device maps, from which the kernel removes deleted interfaces. The filters therefore
- * stay correct under an earlier swarmd that does not know them. A restarted swarmd replaces them.
+ * stay correct while swarmd is not running. A restarted swarmd replaces them.
  *
  * To capture the redirected traffic, use swgw or the task's interface, not the bridge. */
 #include <arpa/inet.h>
