@@ -153,3 +153,18 @@ def test_client_sends_nothing_but_version_to_a_daemon_of_a_distant_release(tmp_p
         assert daemon.taken() == [] and run("version").returncode == 0
     finally:
         daemon.shutdown()
+
+
+@pytest.mark.parametrize("runtime", ["runc", "swarm-shim"])
+def test_defaults_for_volumes_are_not_sent_to_dockerd(tmp_path, runtime):
+    daemon = FakeDaemon(str(tmp_path / "socket"), [("GET /info", {"DefaultRuntime": runtime})])
+    try:
+        r = subprocess.run([SWARM, "-H", daemon.host, "update", "--lost-volume", "wait"], capture_output=True,
+                           text=True, timeout=30)
+    finally:
+        daemon.shutdown()
+    sent = [path for method, path, _, _ in daemon.taken() if method == "POST"]
+    if runtime == "runc":
+        assert (r.returncode, sent) == (1, []) and "--lost-volume needs swarmd" in r.stderr
+    else:
+        assert (r.returncode, sent) == (0, ["/swarm/update"])

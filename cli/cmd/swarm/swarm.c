@@ -282,11 +282,12 @@ static int run_leave(struct cli *cli, const struct args *args, struct sw_err *er
 }
 
 /* Sets the cluster's label @key from the option of the same name. An empty value removes it. */
-static int set_volume_default(json_t *cluster, const struct args *args, const char *key,
-                              struct sw_err *err)
+static int set_volume_default(struct cli *cli, json_t *cluster, const struct args *args,
+                              const char *key, struct sw_err *err)
 {
     const char *option = key + strlen("swarm.");
     const struct sw_label label = { key, args_str(args, option) };
+    json_auto_t *info = NULL;
     struct sw_label_err invalid;
 
     if (!args_set(args, option))
@@ -297,6 +298,10 @@ static int set_volume_default(json_t *cluster, const struct args *args, const ch
     }
     if (sw_volume_default_check(label, &invalid) < 0)
         return sw_err_set(err, SW_E_INVALID, "--%s: %.400s", option, invalid.err.msg);
+    if (cli_get(cli, "/info", &info, err) < 0)
+        return err->code;
+    if (!cmd_is_swarmd(info)) /* dockerd would store the label and ignore it */
+        return sw_err_set(err, SW_E_UNSUPPORTED, "--%s needs swarmd", option);
     js_put(js_obj(cluster, "Spec.Labels"), key, label.value);
     return 0;
 }
@@ -315,8 +320,8 @@ static int run_update(struct cli *cli, const struct args *args, struct sw_err *e
         return err->code;
     was_locked = js_bool(cluster, "Spec.EncryptionConfig.AutoLockManagers");
     swarm_settings(js_obj(cluster, "Spec"), args);
-    if (set_volume_default(cluster, args, SW_LABEL_LOST_VOLUME, err) < 0 ||
-        set_volume_default(cluster, args, SW_LABEL_DRAIN_VOLUME, err) < 0)
+    if (set_volume_default(cli, cluster, args, SW_LABEL_LOST_VOLUME, err) < 0 ||
+        set_volume_default(cli, cluster, args, SW_LABEL_DRAIN_VOLUME, err) < 0)
         return err->code;
     if (swarm_update(cli, cluster, args_bool(args, "rotate-data-keys") ? "DataKeys" : "", err) < 0)
         return err->code;
