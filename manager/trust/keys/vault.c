@@ -12,6 +12,13 @@
 
 #define PURPOSE "swarm/v1 manager secrets"
 
+/* Managers of older releases refuse such a keyring, and with it every Raft message that follows. A
+ * manager that joins them therefore never gets a vote. */
+static void raise_release(Swarm__V1__Keyring *ring)
+{
+    ring->release = SW_MAX(ring->release, SW_RELEASE_PREVIOUS);
+}
+
 int vault_new(Swarm__V1__ManagerSecrets **out, const Swarm__V1__Keyring *ring, struct sw_err *err)
 {
     static const uint8_t room[SW_KEY_BYTES];
@@ -22,6 +29,7 @@ int vault_new(Swarm__V1__ManagerSecrets **out, const Swarm__V1__Keyring *ring, s
         return r;
     s = pb_new(&swarm__v1__manager_secrets__descriptor);
     s->keyring = pb_clone(ring);
+    raise_release(s->keyring);
     pb_set_bytes(&s->identity_key, room, sizeof(room));
     sw_random(s->identity_key.data, s->identity_key.len);
     *out = s;
@@ -72,8 +80,7 @@ int vault_get(const Swarm__V1__ManagerFile *file, const uint8_t *unlock_key,
     assert(s != NULL);
     if (keyring_check(s->keyring, err) < 0)
         return err->code;
-    /* Managers of older releases refuse such a keyring, and with it every Raft message that follows. */
-    s->keyring->release = SW_MAX(s->keyring->release, SW_RELEASE_PREVIOUS);
+    raise_release(s->keyring);
     *out = sw_steal(s);
     return 0;
 }

@@ -141,6 +141,17 @@ static void file_with_only_a_data_key_opens(void **state)
     assert_int_equal(file->data_key.len, 0);
 }
 
+/* Otherwise it would get a vote among older managers, and lose them at its first restart. */
+static void joining_manager_raises_the_release_of_its_keyring(void **state)
+{
+    SW_CLEANUP(vault_free_ptr) Swarm__V1__ManagerSecrets *s = NULL;
+
+    (void)state;
+    a->release = 14;
+    assert_int_equal(vault_new(&s, a, &err), 0);
+    assert_int_equal(s->keyring->release, 15);
+}
+
 static void later_release_short_key_and_too_many_keys_are_refused(void **state)
 {
     (void)state;
@@ -164,6 +175,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_locked_file_has_no_key_in_the_clear, setup, teardown),
         cmocka_unit_test_setup_teardown(concurrent_rotations_converge, setup, teardown),
         cmocka_unit_test_setup_teardown(file_with_only_a_data_key_opens, setup, teardown),
+        cmocka_unit_test_setup_teardown(joining_manager_raises_the_release_of_its_keyring, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(later_release_short_key_and_too_many_keys_are_refused,
                                         setup, teardown),
     };
