@@ -152,6 +152,12 @@ static void judge_down(struct judge *j, const json_t *node, bool *suspected)
                   "\"swarm volume restore\". Both can lose the latest writes.",
         .fix = "systemctl start swarmd"
     };
+    static const struct finding too_old = {
+        SEVERITY_ERROR, "nodes", "A node is refused, because its release is too old",
+        .advice = "Its tasks are neither updated nor replaced while its swarmd runs.",
+        .inspect = "swarm version"
+    };
+    const char *message = js_str(node, "Status.Message");
     bool autolock = js_bool(j->facts, "Info.Swarm.Cluster.Spec.EncryptionConfig.AutoLockManagers");
     const struct finding *f = replicated_waits_for_node(j, node) ? &awaited : &silent;
     bool is_pending = false;
@@ -164,6 +170,10 @@ static void judge_down(struct judge *j, const json_t *node, bool *suspected)
     found = node_is_disconnected(node) && f != &locked ? *disconnected_finding(j, node) : *f;
     (void)problem_of_node(j, node, node_is_disconnected(node) ? "node-disconnected" : "node-down",
                           &is_pending);
+    if (node_is_disconnected(node) && sw_release_is_refusal(message)) {
+        report_add(j, &too_old, node, "%s", message);
+        return;
+    }
     if (is_pending)
         found.severity = SEVERITY_WARNING;
     report_add(j, &found, node, "%s", js_str(node, "Status.Addr"));

@@ -495,8 +495,10 @@ const struct sw_problem_kind sw_problem_kinds[] = {
       .subject = "Node",
       .predicate = "is disconnected",
       .meaning = "The machine is running, but its swarmd does not answer. Its tasks are kept for "
-                 "90 seconds, during which this is pending; then the node is down.",
-      .remedy = "Start swarmd on it, and check that it reaches the managers.",
+                 "90 seconds, during which this is pending; then the node is down. A node whose "
+                 "release is too old is refused, and keeps its tasks.",
+      .remedy = "Start swarmd on it, and check that it reaches the managers. If it is refused, "
+                "upgrade it.",
       .command = "swarm doctor" },
     { .name = "clock-wrong",
       .severity = SW_PROBLEM_WARNING,

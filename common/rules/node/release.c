@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "common/rules/node/release.h"
 
+#include <string.h>
+
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/rules/node/software.h"
@@ -50,6 +52,11 @@ int sw_release_check_client(uint32_t client, uint32_t daemon, struct sw_err *err
             "cluster one release at a time with \"swarm node upgrade --all PACKAGE\", "
             "or use a client of its release");
     return 0;
+}
+
+bool sw_release_is_refusal(const char *message)
+{
+    return strstr(message, " install " SW_RELEASE_NAME " ") != NULL;
 }
 
 int sw_release_refuse(const char *what, const struct sw_strs *missing, struct sw_err *err)

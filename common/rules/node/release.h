@@ -3,10 +3,11 @@
  *
  * Nodes report their number, and the cluster stores the one that all of its nodes have. A node or a
  * client works with its own release and the previous one. No feature has a number of its own: what
- * the previous release would misread waits until the cluster has SW_RELEASE (manager/view/release.h). */
+ * the previous release would misread waits for SW_RELEASE (manager/view/node/release.h). */
 #ifndef SWARM_COMMON_RULES_NODE_RELEASE_H
 #define SWARM_COMMON_RULES_NODE_RELEASE_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "common/base/err.h"
@@ -31,6 +32,9 @@ int sw_release_admit(const char *who, uint32_t release, uint32_t cluster, struct
 /** sw_release_check_client() - check that a client with the number @client is at most one release away
  * from a daemon with the number @daemon. Return: 0; SW_E_PRECONDITION, with what to do. */
 int sw_release_check_client(uint32_t client, uint32_t daemon, struct sw_err *err);
+
+/** sw_release_is_refusal() - true if @message, from the status of a node, is one of sw_release_admit(). */
+bool sw_release_is_refusal(const char *message);
 
 /** sw_release_refuse() - say that @what, such as "a deploy", must wait until the nodes named in
  * @missing are upgraded. Return: SW_E_PRECONDITION. */

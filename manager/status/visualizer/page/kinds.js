@@ -41,7 +41,7 @@ export const KINDS = {
   "service-degraded": {"severity": "warning", "object": "service", "subject": "Service", "predicate": "has too few healthy tasks", "remedy": "Find out why its tasks wait or fail, and remove the cause."},
   "waiting": {"severity": "warning", "object": "service", "subject": "Service", "predicate": "has replicas that cannot start", "remedy": "Provide what they wait for, or change the service."},
   "node-left": {"severity": "warning", "object": "node", "subject": "Node", "predicate": "has left the swarm", "remedy": "Remove the entry with \"swarm node rm\" and its ID, after \"swarm node demote\" if it was a manager."},
-  "node-disconnected": {"severity": "warning", "object": "node", "subject": "Node", "predicate": "is disconnected", "remedy": "Start swarmd on it, and check that it reaches the managers."},
+  "node-disconnected": {"severity": "warning", "object": "node", "subject": "Node", "predicate": "is disconnected", "remedy": "Start swarmd on it, and check that it reaches the managers. If it is refused, upgrade it."},
   "clock-wrong": {"severity": "warning", "object": "node", "subject": "Node", "predicate": "has a wrong clock", "remedy": "Run \"timedatectl set-ntp true\" on the node."},
   "warning": {"severity": "warning", "object": "node", "subject": "Node", "predicate": "has a warning", "remedy": "Remove the cause that the node names."},
   "https-address-missing": {"severity": "warning", "object": "cluster", "subject": "The cluster", "predicate": "serves HTTPS on no address", "remedy": "Name an address of a node's interface, which behind NAT is the private one."},

@@ -10,6 +10,7 @@
 #include <cmocka.h>
 
 #include "cli/doctor/doctor.h"
+#include "common/rules/node/release.h"
 #include "common/rules/problem_kinds.h"
 
 #define NOW       INT64_C(1800000000000000000)
@@ -363,6 +364,26 @@ static void disconnected_node_is_not_called_down(void **state)
     expect("Findings", "error nodes node2: swarm doctor --local");
 }
 
+static void refused_node_is_to_be_upgraded_and_not_started(void **state)
+{
+    (void)state;
+    for (uint32_t release = SW_RELEASE_PREVIOUS - 1; release < SW_RELEASE; release++) {
+        char quoted[SW_ERR_MSG_MAX + 2];
+        const json_t *finding;
+        struct sw_err why;
+
+        assert_int_equal(sw_release_admit("node2", release, SW_RELEASE, &why), SW_E_PRECONDITION);
+        (void)snprintf(quoted, sizeof(quoted), "'%s'", why.msg);
+        make_swarm(3, 1);
+        take_down(2, "open");
+        set(2, "Status.State", "'disconnected'");
+        set(2, "Status.Message", quoted);
+        expect("Findings", "error nodes node2: swarm version");
+        finding = json_array_get(js_get(report, "Findings"), 0);
+        assert_string_equal(js_str(json_array_get(js_get(finding, "Nodes"), 0), "Detail"), why.msg);
+    }
+}
+
 static void closed_port_of_the_only_manager_is_inferred(void **state)
 {
     (void)state;
@@ -698,6 +719,7 @@ int main(void)
         TEST(expired_and_overdue_certificates_are_found),
         TEST(node_that_is_down_causes_no_findings_on_others),
         TEST(disconnected_node_is_not_called_down),
+        TEST(refused_node_is_to_be_upgraded_and_not_started),
         TEST(closed_port_of_the_only_manager_is_inferred),
         TEST(two_managers_are_a_warning),
         TEST(nodes_of_the_previous_release_are_named_as_those_that_deploys_wait_for),
