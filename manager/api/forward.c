@@ -148,8 +148,8 @@ static void add_header(struct forward *f, Swarm__V1__ApiRequest *m, const char *
     pb_add(&m->n_headers, &m->headers, l);
 }
 
-/* A leader of an earlier release would refuse an API version that is newer than its own. The prefix
- * is therefore left out; the node agent adapts the few responses that depend on the version. */
+/* A leader of the previous release would refuse an API version that is newer than its own. The
+ * prefix is therefore left out; the node agent adapts the few responses that depend on the version. */
 static const char *without_version(const char *target)
 {
     size_t n = strncmp(target, "/v", 2) == 0 ? strspn(target + 2, "0123456789.") : 0;

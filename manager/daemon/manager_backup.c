@@ -184,11 +184,6 @@ static void poll_backup(void *arg)
             (void)sw_err_set(&b->err, SW_E_UNAVAILABLE, "it is starting, stopping or catching up");
         (void)sw_err_wrap(&b->err, "this manager may not have the latest state");
         finish(b);
-    } else if (b->err.code == SW_E_UNSUPPORTED) {
-        (void)sw_err_set(&b->err, SW_E_PRECONDITION,
-                         "a backup needs a newer version of swarm on the leader: upgrade %s",
-                         b->m->leader_addr);
-        finish(b);
     } else if (!is_ready(b)) {
         if (b->index != 0 || (b->m->leading ? ask_quorum(b) : ask_leader(b)) < 0)
             sw_timer_start(&b->timer, POLL_MS);

@@ -18,7 +18,7 @@ struct https_options { /* all borrowed */
      * election, it is called for all hosts. */
     void (*want_certificate)(void *arg, const char *host, bool wanted);
     /** Functions of manager/api/control that add updates of services to @x: of the proxy if it is too
-     * small for @n_backends , and of @s if it has routes but is not on the ingress network. */
+     * small for @n_backends, and of @s if it has routes but is not on the ingress network. */
     void (*resize_proxy)(const struct view *v, size_t n_backends, struct txn *x);
     void (*attach_service)(const struct view *v, const struct view_service *s, struct txn *x);
     void *arg;

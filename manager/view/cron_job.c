@@ -88,7 +88,7 @@ void cron_job_respecify(Swarm__V1__Service *s, const Swarm__V1__ServiceSpec *was
 
 uint64_t cron_job_last_success_ns(const Swarm__V1__CronStatus *status)
 {
-    /* The records come first, because a leader of an earlier release writes only those. */
+    /* The records come first, because earlier releases stored only those. */
     for (size_t i = status->n_runs; i-- > 0;) {
         if (status->runs[i]->state == CRON_RUN(COMPLETE))
             return SW_MAX(status->runs[i]->ended_ns, status->last_success_ns);

@@ -32,7 +32,7 @@ Swarm__V1__TaskState status_state(const Swarm__V1__Task *t)
 
 Swarm__V1__TaskState status_current_state(const Swarm__V1__Task *t)
 {
-    /* A node that was downgraded meanwhile clears only `stopping`. */
+    /* Earlier releases may have stored `restarting` without `stopping`. */
     if (status_state(t) == SWARM__V1__TASK_STATE__TASK_RUNNING && t->status->restarting &&
         t->status->stopping)
         return SWARM__V1__TASK_STATE__TASK_STARTING;

@@ -47,7 +47,7 @@ Swarm__V1__Service *control_respecify(struct txn *x, const struct view_service *
 
 /** control_autolock() - add to @x the change of the unlock key that @u implies: create, rotate or
  * remove it.
- * Return: 0; the errors of   control.prepare_lock(). */
+ * Return: 0; the errors of control.prepare_lock(). */
 int control_autolock(struct control *c, const struct control_cluster_update *u, struct txn *x,
                      struct sw_err *err);
 

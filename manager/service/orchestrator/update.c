@@ -404,7 +404,7 @@ static void roll_back(struct orch_step *x, struct svc *s, const char *message, c
     rollout_record(edit, view_service(x->view, s->key), &change);
 }
 
-/* A leader of an earlier release does not know the target, and may have deleted its revisions. */
+/* A release before 1.9 did not know the target, and may have deleted its revisions. */
 static void replace_deleted_revisions(const struct view *v, Swarm__V1__TaskSpec *t)
 {
     for (size_t i = 0; i < revision_refs(t); i++) {

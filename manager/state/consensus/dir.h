@@ -4,7 +4,7 @@
  *   lock     flock()ed while open: libraft itself takes none, and two processes destroy the log
  *   member   "<member id>\n", so that a directory is not opened as somebody else
  *   mark     the last entry known to be stored; compared at start with what was loaded. A second
- *            record has the last entry that was applied; earlier builds neither read nor change it
+ *            record has the last entry that was applied
  *   reserve  disk space given back when the disk is full
  *   log/     libraft's segments, snapshots, term and vote
  *

@@ -15,7 +15,7 @@ static const struct quotation {
     const char *replacement;
 } quotations[] = {
     { "exec: \"", " \t\n=:", "********\"" }, /* a command line that was given as one word */
-    { "template \"", "=", "********\"" },    /* nodes below level 9 quote a whole variable */
+    { "template \"", "=", "********\"" },    /* a stored error may quote a whole variable */
     /* A plugin's message may quote the options of the volume. */
     { ": VolumeDriver.", " ", "failed (see \"service ps --no-trunc\")" },
 };

@@ -2,7 +2,7 @@
  * conversion.h - why the leader has canceled the conversion of a volume. Pure.
  *
  * A volume that stays local has no record, so the reason is kept in one of its own. That is a REMOVING
- * record without nodes, which a leader of an earlier release simply deletes. */
+ * record without nodes. */
 #ifndef SWARM_MANAGER_VOLUME_REPLICATED_CONVERSION_H
 #define SWARM_MANAGER_VOLUME_REPLICATED_CONVERSION_H
 

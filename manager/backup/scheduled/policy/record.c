@@ -173,7 +173,7 @@ void backup_record_run(const struct view *v, const struct backup_outcome *o, str
     resource_put(x, v, RESOURCE_BACKUP_STATUS, "", s);
 }
 
-/* Missed parts are made up for, but all of the data is read only once.  */
+/* Missed parts are made up for, but all of the data is read only once. */
 void backup_record_check(const struct view *v, const struct sw_err *failed, int64_t now_ns,
                          struct txn *x)
 {
