@@ -5,12 +5,13 @@ Run pytest with -s to see the numbers of requests and commits."""
 import concurrent.futures
 import contextlib
 import datetime
-import functools
 import os
 import pathlib
+import re
 import shutil
 import signal
 import socket
+import subprocess
 import sys
 import threading
 import time
@@ -26,7 +27,6 @@ from helpers.lab import Lab, wait_for
 from helpers.managers import snapshots_every
 from helpers.moving_database import Database
 from helpers.own_names import own_folder
-from helpers.protobuf_text import message_class
 from helpers.task_files import QUICK, inside
 from helpers.upgrades import install
 from helpers.writers import Writer
@@ -150,13 +150,12 @@ class Cluster(Lab):
     def level(self):
         """The API of 1.9 does not show the cluster's number, but a node that joins stores it."""
         self.join(SPARE, "Worker").check_returncode()
-        stored = message_class("local", "NodeFile").FromString(
-            pathlib.Path(f"/var/lib/swarm-lab/{self.name}/{SPARE}/node.pb").read_bytes())
+        with open(f"/var/lib/swarm-lab/{self.name}/{SPARE}/node.pb", "rb") as f:
+            stored = subprocess.check_output(["protoc", "--decode_raw"], stdin=f, text=True, timeout=30)
         node_id = swarm_info(self, SPARE)["NodeID"]
         self.docker("swarm", "leave", node=SPARE)
         self.docker("node", "rm", "--force", node_id)
-        assert stored.managers
-        return getattr(stored, stored.DESCRIPTOR.fields_by_number[21].name)
+        return int(dict(re.findall(r"^(\d+): (.*)", stored, re.M)).get("21", 0))  # NodeFile.feature_level
 
     def release(self):
         return self.api("GET", "/swarm").get("Release")
@@ -201,21 +200,21 @@ def lab():
 # ---- under load ----
 
 @contextlib.contextmanager
-def repeated(actions):
-    """Repeats each action in a thread of its own during the block. None may fail."""
-    def repeat(action):
+def requesting(routes):
+    """Sends requests during the block, from each network namespace to its address. None may fail."""
+    def repeat(netns, address):
         count = 0
         while not stop.wait(0.05):
             try:
-                action()
+                request(netns, address)
             except (OSError, AssertionError) as e:
-                failures.append(f"{datetime.datetime.now(datetime.UTC)} {action.args[1]}: {e!r}")
+                failures.append(f"{datetime.datetime.now(datetime.UTC)} {address}: {e!r}")
             count += 1
         return count
 
     stop, failures = threading.Event(), []
-    with concurrent.futures.ThreadPoolExecutor(len(actions)) as pool:
-        threads = [pool.submit(repeat, action) for action in actions]
+    with concurrent.futures.ThreadPoolExecutor(len(routes)) as pool:
+        threads = [pool.submit(repeat, *route) for route in routes]
         try:
             yield
         finally:
@@ -237,7 +236,8 @@ def request(netns, address):
 def undisturbed(lab):
     """Runs a site and a database under load. No task may restart, no request fail and no commit be lost."""
     lab.docker("network", "create", "-d", "overlay", "inner")
-    lab.serve("site", "--mode", "global", "--network", "inner", "--publish", "8086:80")
+    lab.serve("site", "--mode", "global", "--network", "inner", "--publish", "8086:80",
+              "--constraint", f"node.hostname!=node{SPARE}")
     pids = [task["Status"]["ContainerStatus"]["PID"] for task in lab.wait_running("site", len(NODES), 60)]
     wait_for("the published port", lambda: all(lab.get(node, 8086, "/hostname") for node in NODES))
     wait_for("all tasks in DNS", lambda: all(len(ask(pid, "tasks.site")[1]) == len(NODES) for pid in pids))
@@ -248,7 +248,7 @@ def undisturbed(lab):
         before, tasks = lab.containers(*NODES), {task["ID"] for task in lab.api("GET", "/tasks")}
         assert len(before) == len(NODES) + 1
         db.start_bench()
-        with repeated([functools.partial(request, *route) for route in routes]), Writer(lab, MANAGERS, pause_s=0.3) as writer:
+        with requesting(routes), Writer(lab, MANAGERS, pause_s=0.3) as writer:
             yield
         assert db.bench.poll() is None, "pgbench has lost its connections"
         print("commits:", db.check(), "configs:", len(writer.done))
@@ -473,6 +473,7 @@ def test_manager_changes_nothing_in_a_running_cluster_that_is_too_old(lab):
     lab.run("kill", 3, "all")
     lab.start(3, CURRENT)
     wait_for("the refusal of its Raft messages", lambda: "supports level 14: upgrade it" in lab.log(1), 60)
+    wait_for("the advice", lambda: IS_TOO_OLD in refused(lab, "GET", "/nodes", node=3)[1], 60)
     old = lab.manager_pid(1)
     os.kill(old, signal.SIGTERM)
     wait_for("an election", lambda: lab.manager_pid(1) not in (None, old) and lab.leader([1]) in (1, 2), 60)
