@@ -44,7 +44,10 @@ static struct sw_identity *identity(void *arg)
 
 static struct sw_id self(void *arg)
 {
-    return ((struct manager *)arg)->identity->cert.node_id;
+    const struct manager *m = arg;
+
+    /* The API is served before swarmd has sent the identity. */
+    return m->identity != NULL ? m->identity->cert.node_id : (struct sw_id){ 0 };
 }
 
 static const char *reachability(void *arg, uint64_t raft_id)

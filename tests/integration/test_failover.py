@@ -1,13 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 """Failures are detected from evidence, and healthy nodes are kept. tests/bench/failover.py measures the times."""
+import contextlib
 import os
 import signal
+import subprocess
 import time
 
 import pytest
 
+from helpers.cli import BIN
 from helpers.delayed_switch import round_trip
-from helpers.lab import make_lab, wait_for
+from helpers.lab import UnixHTTP, make_lab, wait_for
 
 MANAGERS = (1, 2, 3)
 WORKER = 4
@@ -90,3 +93,18 @@ def test_nothing_is_given_up_with_a_round_trip_of_200_ms(lab):
         time.sleep(6)  # longer than the grace period of the old leader's node
         assert logged(lab, "node down") == before[1]
         assert logged(lab, "node disconnected") == before[3]
+
+
+def test_manager_answers_before_swarmd_has_set_it_up(tmp_path):
+    def nodes():
+        with contextlib.closing(UnixHTTP(f"{tmp_path}/manager.sock", 30)) as connection:
+            connection.request("GET", "/v1.44/nodes")
+            return connection.getresponse().read().decode()
+
+    manager = subprocess.Popen([f"{BIN}/swarm-manager", "--config", os.devnull, "--state-dir", tmp_path / "state",
+                                "--run-dir", tmp_path], stdin=subprocess.DEVNULL)
+    try:
+        assert "does not have a leader" in wait_for("an answer", nodes, 10)
+    finally:
+        manager.kill()
+        manager.wait(30)
