@@ -260,6 +260,15 @@ int attach_inside(struct kern *k, struct kern_cont *c, const struct net_attach *
     return adopt && k->node_hold ? 0 : inside_rules(k, c, err);
 }
 
+static bool lacks_local_address(const struct kern_cont *c, const struct net_attach *a)
+{
+    for (size_t i = 0; i < c->n_ports; i++) {
+        if (c->ports[i].net->t->local != NULL && c->ports[i].inner_name[0] == '\0')
+            return true;
+    }
+    return c->egress_addr == 0 && choose_egress(c, a);
+}
+
 /* Everything for which the thread has to be in the container's namespace. */
 static int cont_inside(struct kern *k, struct kern_cont *c, const struct kern_spec *s,
                        struct sw_err *err)
@@ -268,6 +277,9 @@ static int cont_inside(struct kern *k, struct kern_cont *c, const struct kern_sp
 
     if (r == 0 && s->adopt)
         r = readopt_links(k, c, err);
+    /* An address that looks free may belong to a container that is adopted later. */
+    if (r == 0 && s->adopt && lacks_local_address(c, s->a))
+        r = sw_err_set(err, SW_E_UNAVAILABLE, "an interface is missing, so it is attached again");
     c->has_table = s->adopt || s->a->again;
     if (r == 0)
         r = attach_inside(k, c, s->a, s->adopt, err);

@@ -406,6 +406,27 @@ static void a_container_that_died_with_swarmd_is_cleaned_up(void **state)
     node_attach(&f->n[1], &a); /* and its id is free again */
 }
 
+static void adoption_does_not_give_out_the_address_of_a_later_container(void **state)
+{
+    struct fixture *f = *state;
+    struct node_attach list[] = { wish(f, 2), wish(f, 1) };
+    const char *dir = f->lab.nodes[1].dir;
+
+    start_network(f);
+    table_on_disk(f);
+    node_kill(&f->n[1]);
+    assert_int_equal(lab_run(f->c[2], "ip link delete eth1"),
+                     0); /* as if its attach was interrupted */
+    node_of(f, 1);
+    node_readopt(&f->n[1], list, 2);
+    (void)node_try_attach(&f->n[1], &list[0]);
+    for (unsigned i = 1; i <= 2; i++)
+        assert_int_equal(
+            lab_run(f->c[i], "ip -o -4 address show eth1 | awk '{print $4}' >>%s/addresses", dir),
+            0);
+    assert_int_equal(lab_run(f->c[1], "test $(sort -u %s/addresses | wc -l) = 2", dir), 0);
+}
+
 static void an_attach_waits_for_its_table_and_detach_removes_everything(void **state)
 {
     struct fixture *f = *state;
@@ -483,6 +504,7 @@ int main(void)
         T(a_netd_that_hangs_is_replaced),
         T(everything_goes_on_while_swarmd_is_dead_and_after_its_return),
         T(a_container_that_died_with_swarmd_is_cleaned_up),
+        T(adoption_does_not_give_out_the_address_of_a_later_container),
         T(another_address_while_swarmd_was_away_means_other_sockets),
         T(an_attach_waits_for_its_table_and_detach_removes_everything),
         T(the_nodes_own_namespace_is_never_taken_for_a_containers),

@@ -63,7 +63,9 @@ static void container_adopted_after_a_detach_is_still_checked(void **state)
 {
     struct fixture *f = *state;
     struct net_attachment at = { .network = NET, .addr = ADDR(0) };
-    struct net_attach a = { .container_id = "c0", .attachments = &at, .n_attachments = 1 };
+    struct net_attach a = {
+        .container_id = "c0", .attachments = &at, .n_attachments = 1, .egress = NET_EGRESS_NEVER
+    };
     struct kern_spec s = { .a = &a, .adopt = true };
     struct kern_cont *c = NULL;
 
