@@ -141,6 +141,17 @@ def test_rpm_refuses_a_running_node_that_is_too_old(tmp_path, installed, unit, r
     assert (r.returncode, r.stderr) == ((1, message) if refused else (0, ""))
 
 
+@pytest.mark.parametrize("installed, new, active, refused", [
+    ("1.8.0+git1", "2.0.0", "true", True), ("1.8.0+git1", "2.0.0", "false", False),
+    ("1.8.0+git1", "1.9.0+git1", "true", False), ("1.9.0+git1", "2.0.0", "true", False), ("", "2.0.0", "true", False),
+])
+def test_tarball_does_not_replace_a_running_node_that_is_too_old(installed, new, active, refused):
+    functions = run("sed", "-n", "/^is_older()/p; /^check_running_release()/,/^}/p", TOP / "deploy/install")
+    script = f'{functions}\ndie() {{ echo "$*"; exit 1; }}\nsystemctl() {{ {active}; }}\ncheck_running_release "$@"'
+    r = subprocess.run(["/bin/sh", "-c", script, "-", installed, new], capture_output=True, text=True, timeout=10)
+    assert (r.returncode, "upgrade to 1.9 first" in r.stdout, r.stderr) == (int(refused), refused, "")
+
+
 def test_rpm_requires_the_shared_libraries_by_soname(release, linked, tmp_path):
     required = run("rpm", "--dbpath", tmp_path, "-qp", "--requires", *release.glob("rpm/*.rpm")).splitlines()
     assert {f"{row['file']}()(64bit)" for row in linked if row["linkage"] == "shared"} <= set(required)
