@@ -33,5 +33,5 @@ target_compile_definitions(test_net PRIVATE SWARM_NETD_PROGRAM="$<TARGET_FILE:sw
 add_dependencies(test_net swarm-netd)
 swarm_test(test_net_large SOURCES test_net_large.c lab.c USES agent_net agent_netd_client swarm_crypto)
 target_compile_definitions(test_net_large PRIVATE SWARM_NETD_PROGRAM="$<TARGET_FILE:swarm-netd>")
-target_link_options(test_net_large PRIVATE -Wl,--wrap=netd_client_request)
+target_link_options(test_net_large PRIVATE -Wl,--wrap=netd_client_request,--wrap=net_node_silent)
 add_dependencies(test_net_large swarm-netd)

@@ -54,6 +54,16 @@ int __real_netd_client_request(struct netd_client *c, Swarm__V1__NetdRequest *re
                                struct sw_err *err);
 __typeof__(__real_netd_client_request) __wrap_netd_client_request;
 
+/* The peers do not exist, so swarm-netd reports them after some seconds. That is not the cost of a change. */
+__typeof__(net_node_silent) __real_net_node_silent, __wrap_net_node_silent;
+
+void __wrap_net_node_silent(struct net *net, uint64_t node, enum kern_reach reach)
+{
+    (void)net;
+    (void)node;
+    (void)reach;
+}
+
 int __wrap_netd_client_request(struct netd_client *c, Swarm__V1__NetdRequest *req, const int *fds,
                                size_t n_fds, netd_client_reply_fn *reply, void *ctx,
                                struct sw_err *err)
@@ -354,10 +364,10 @@ static void silent_node_changes_only_the_services_that_have_other_backends(void 
     struct cost spent;
 
     (void)state;
-    net_node_silent(f.net, 100, KERN_SILENT);
+    __real_net_node_silent(f.net, 100, KERN_SILENT);
     spent = settle();
     assert_memory_equal(&spent, &nothing, sizeof(spent));
-    net_node_silent(f.net, NODES, KERN_NO_PATH); /* enough for an encrypted network */
+    __real_net_node_silent(f.net, NODES, KERN_NO_PATH); /* enough for an encrypted network */
     spent = settle();
     assert_memory_equal(&spent, &one_transaction, sizeof(spent));
 }

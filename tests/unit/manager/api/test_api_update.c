@@ -655,8 +655,8 @@ static void services_are_created_and_changed_only_when_every_node_is_upgraded(vo
 {
     static const char *const changes[] = {
         "{\"Labels\":{\"a\":\"b\"}}",
-        "{\"Mode\":{\"Replicated\":{\"Replicas\":2}},\"TaskTemplate\":{\"ContainerSpec\":{"
-        "\"Image\":\"b\"}}}",
+        ("{\"Mode\":{\"Replicated\":{\"Replicas\":2}},\"TaskTemplate\":{\"ContainerSpec\":{"
+         "\"Image\":\"b\"}}}"),
         "{\"EndpointSpec\":{\"Ports\":[{\"TargetPort\":6379,\"PublishedPort\":6379}]}}",
     };
     const uint64_t manager = a_manager();
