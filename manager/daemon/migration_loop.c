@@ -4,6 +4,7 @@
 #include "manager/daemon/manager_priv.h"
 
 #include "common/base/time.h"
+#include "common/log/log.h"
 #include "manager/leader/runner.h"
 #include "manager/migrate/migrate.h"
 
@@ -22,6 +23,14 @@ static bool on_change(void *arg, const struct view_change *c)
     return migrate_is_affected(c);
 }
 
+/* The whole cluster may be waiting for this loop. A conflict is resolved by the next step. */
+static void on_outcome(void *arg, const struct sw_err *err)
+{
+    (void)arg;
+    if (err->code != 0 && err->code != SW_E_SEQUENCE)
+        log_warn("migration of the stored state postponed: %s", err->msg);
+}
+
 static void *create(void *manager, struct leader_loop *loop)
 {
     (void)loop;
@@ -35,9 +44,11 @@ static void keep(void *manager)
 
 struct runner *manager_migration_new(struct manager *m)
 {
-    static const struct leader_loop_ops ops = {
-        .is_needed = migrate_is_needed, .on_change = on_change, .step = step, .free = keep
-    };
+    static const struct leader_loop_ops ops = { .is_needed = migrate_is_needed,
+                                                .on_change = on_change,
+                                                .step = step,
+                                                .on_outcome = on_outcome,
+                                                .free = keep };
     static const struct leader_loop_row row = { "migration", &ops, create };
 
     return runner_new(&(struct runner_options){ .loop = m->loop,
