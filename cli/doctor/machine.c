@@ -266,8 +266,7 @@ void judge_problems(struct judge *j, const json_t *node)
     json_array_foreach(own, i, p) judge_problem(j, node, p);
     json_array_foreach(js_get(node, "Status.Problems"), i, p)
     {
-        if (own == NULL || js_is(p, "Kind", "no-address") || js_is(p, "Kind", "old-version") ||
-            js_is(p, "Kind", "more-problems"))
+        if (own == NULL || js_is(p, "Kind", "no-address") || js_is(p, "Kind", "more-problems"))
             judge_problem(j, node, p);
     }
 }

@@ -66,7 +66,7 @@ int rollout_check_paths(const json_t *report, const json_t *nodes, bool all, siz
             continue;
         if (js_is(path, "Path", "direct") || js_is(path, "Path", "relayed"))
             working++;
-        else if (!js_is(path, "Path", "not probed") && failed == NULL)
+        else if (failed == NULL)
             failed = path;
     }
     if (failed != NULL && (all || working == 0))

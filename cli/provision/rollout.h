@@ -22,7 +22,7 @@ int rollout_check_node(const json_t *node, const char *version, struct sw_err *e
  * @all:     every peer must be reached; otherwise one is enough
  * @reached: set to the number of peers that answered the probes
  *
- * Peers that are not Ready are ignored, and so are those that were not probed.
+ * Peers that are not Ready are ignored.
  *
  * Return: 0; SW_E_UNAVAILABLE, which names a peer that was not reached.
  */

@@ -269,7 +269,6 @@ static void paths_to_ready_peers_must_work(void **state)
 {
     (void)state;
     assert_int_equal(probe("direct,relayed,unreachable", true), 2);
-    assert_int_equal(probe("not probed", true), 0);
     assert_fails_with(probe("direct,unknown", true), "path to 1 is \"unknown\"");
     assert_int_equal(probe("direct,unreachable", false), 1);
     assert_fails_with(probe("unreachable,no key", false), "path to 0 is \"unreachable\"");
