@@ -11,7 +11,7 @@ static const char *const tables[VIEW_KINDS] = {
     [VIEW_RESOURCE] = "resources",
 };
 
-/* Only snapshots have rows in the table of tasks, and the unique index on their ids. */
+/* Only snapshots have rows in the table of tasks. */
 static const char fixed_schema[] =
     "CREATE TABLE position(one INTEGER PRIMARY KEY CHECK(one = 1), idx INTEGER NOT NULL,"
     " next_key INTEGER NOT NULL);"

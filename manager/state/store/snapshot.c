@@ -189,10 +189,8 @@ static int open_database(struct store_snapshot *snap)
                              SQLITE_DESERIALIZE_FREEONCLOSE | SQLITE_DESERIALIZE_RESIZEABLE);
     if (rc == SQLITE_OK)
         rc = sqlite3_file_control(snap->db, "main", SQLITE_FCNTL_SIZE_LIMIT, &limit);
-    /* With temporary files, which are memfiles, SQLite sorts without one allocation per row. */
     if (rc == SQLITE_OK)
-        rc = sqlite3_exec(snap->db, "PRAGMA journal_mode = OFF; PRAGMA temp_store = FILE; BEGIN",
-                          NULL, NULL, NULL);
+        rc = sqlite3_exec(snap->db, "PRAGMA journal_mode = OFF; BEGIN", NULL, NULL, NULL);
     if (rc == SQLITE_OK)
         rc = prepare_insert(snap->db, 1, &snap->insert_one);
     if (rc == SQLITE_OK)
@@ -254,9 +252,7 @@ static int finish(struct store_snapshot *snap)
     char sql[192];
     int rc;
 
-    /* Sorting the random ids once is faster than inserting each into an index. */
     (void)sqlite3_snprintf(sizeof(sql), sql,
-                           "CREATE UNIQUE INDEX tasks_id ON tasks(id);"
                            "UPDATE position SET idx = %lld, next_key = %lld; COMMIT",
                            (long long)snap->index, (long long)snap->next_key);
     rc = sqlite3_exec(snap->db, sql, NULL, NULL, NULL);

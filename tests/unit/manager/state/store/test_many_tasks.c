@@ -388,7 +388,7 @@ static int64_t query(sqlite3 *db, const char *sql)
     return value;
 }
 
-/* Earlier builds continue to work in the database that they receive. */
+/* The previous release reads it too. */
 static void a_snapshot_is_a_complete_database_of_format_1(void **state)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf snap = SW_BUF_INIT;
@@ -407,9 +407,6 @@ static void a_snapshot_is_a_complete_database_of_format_1(void **state)
     assert_int_equal(query(db, "SELECT count(*) FROM tasks JOIN addrs ON owner = key WHERE version "
                                "= 2 AND length(data) > 1000 AND status IS NOT NULL"),
                      300);
-    assert_int_equal(
-        sqlite3_exec(db, "UPDATE tasks SET id = (SELECT min(id) FROM tasks)", NULL, NULL, NULL),
-        SQLITE_CONSTRAINT);
     assert_int_equal(sqlite3_close(db), SQLITE_OK);
 }
 
