@@ -117,7 +117,7 @@ void upkeep_plan(struct review *w, struct replica_input *in)
         w->volume->marked_blocks = in->primary->marked_blocks;
     if (c.verify != 0)
         note_comparing(w);
-    else if (replica_can_compare(in))
+    else if (replica_both_reported(in))
         in->wants_verify = w->record->verify_requested || is_due(w);
     if (has_marks)
         judge(w, c.keep, waited_ns, in);

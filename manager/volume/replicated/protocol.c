@@ -52,9 +52,9 @@ bool replica_is_rolled_back(const Swarm__V1__ReplicaConfig *c,
            (status == REPLICA_STATUS(READY) || status == REPLICA_STATUS(CURRENT));
 }
 
-bool replica_can_compare(const struct replica_input *in)
+bool replica_both_reported(const struct replica_input *in)
 {
-    return in->primary != NULL && in->primary->proves && in->standby != NULL && in->standby->proves;
+    return in->primary != NULL && in->standby != NULL;
 }
 
 bool replica_is_compared(const Swarm__V1__ReplicaConfig *c, const Swarm__V1__ReplicaReport *primary)
@@ -106,8 +106,6 @@ static bool continue_alone(Swarm__V1__ReplicaConfig *c, const Swarm__V1__Replica
     c->ended = report->closed_kib != 0 ? report->closed : 0;
     c->primary_kib = report->closed_kib;
     c->standby_kib = c->ended != 0 ? report->acknowledged_kib : 0;
-    if (!report->proves)
-        c->min_paired = 0;
     return enter(c, REPLICA_STATE(SINGLE));
 }
 
@@ -118,13 +116,11 @@ static bool fail_over(Swarm__V1__ReplicaConfig *c, const struct replica_input *i
 }
 
 /* Rule 14: a copy that closes its pairing in this state proves nothing by that. */
-static bool recover(Swarm__V1__ReplicaConfig *c, const struct replica_input *in)
+static bool recover(Swarm__V1__ReplicaConfig *c)
 {
     (void)enter(c, REPLICA_STATE(RECOVERING));
     c->proven = false;
-    /* A node that has not reported is taken to know this, because DRBD's choice cannot be undone. */
-    c->compare = (in->primary == NULL || in->primary->proves) &&
-                 (in->standby == NULL || in->standby->proves);
+    c->compare = true;
     return true;
 }
 
@@ -180,7 +176,7 @@ static bool creating(Swarm__V1__ReplicaConfig *c, const struct replica_input *in
 /* Rules 14 and 18: the primary's bitmap lists all that the standby lacks. */
 static bool may_sync_partly(const Swarm__V1__ReplicaConfig *c, const struct replica_input *in)
 {
-    return c->proven && !c->accept_outdated && !in->recreate_standby && replica_can_compare(in) &&
+    return c->proven && !c->accept_outdated && !in->recreate_standby &&
            in->standby->closed == c->pairing && !has_lost_position(c, in->standby) &&
            (c->ended != c->pairing || in->standby->closed_kib >= c->standby_kib);
 }
@@ -210,12 +206,12 @@ static bool single(Swarm__V1__ReplicaConfig *c, const struct replica_input *in)
         return keep_marked_blocks(c);
     if (c->recreate == 0 && !may_sync_partly(c, in)) {
         c->recreate = ++c->epoch;
-        c->keep_image = replica_can_compare(in) && !in->recreate_standby;
+        c->keep_image = !in->recreate_standby;
         return true;
     }
     (void)enter(c, REPLICA_STATE(SYNCING));
     c->basis = basis;
-    c->compare = replica_can_compare(in);
+    c->compare = true;
     return true;
 }
 
@@ -225,7 +221,7 @@ static bool syncing(Swarm__V1__ReplicaConfig *c, const struct replica_input *in)
 
     /* Rule 18: until the seal, DRBD reconnects to a node that was rolled back, and trusts its bitmap. */
     if (has_lost_position(c, in->primary))
-        return recover(c, in);
+        return recover(c);
     if (status == REPLICA_STATUS(READY) && has_lost_position(c, in->standby) && !c->doubted)
         return exclude_standby(c);
     if (status == REPLICA_STATUS(READY))
@@ -234,7 +230,7 @@ static bool syncing(Swarm__V1__ReplicaConfig *c, const struct replica_input *in)
         return continue_alone(c, in->primary);
     /* Rule 8: the resynchronization may have ended, and the primary's disk may have failed then. */
     if (status == REPLICA_STATUS(DETACHED))
-        return recover(c, in);
+        return recover(c);
     if (in->standby_down || in->timed_out || in->wanted_standby != c->standby ||
         replica_status(c, in->standby) == REPLICA_STATUS(DETACHED))
         return disconnect(c);
@@ -246,22 +242,11 @@ static bool compare_copies(Swarm__V1__ReplicaConfig *c, const struct replica_inp
 {
     const bool marked = in->primary->marked_blocks != 0;
 
-    if (c->verify == 0 && marked && !replica_can_compare(in)) {
-        c->proven = false;
-        c->doubted = true;
-        return disconnect(c);
-    }
     if (c->verify == 0) {
-        if (!replica_can_compare(in) || (c->proven && !in->wants_verify && !marked))
+        if (c->proven && !in->wants_verify && !marked)
             return false;
         c->verify = ++c->epoch;
         c->doubted = !c->proven;
-        return true;
-    }
-    if (!replica_can_compare(in) && c->keep == 0) { /* a node was downgraded */
-        c->verify = 0;
-        c->proven = c->doubted = false;
-        c->epoch++;
         return true;
     }
     if (marked && c->keep == 0)
@@ -292,7 +277,7 @@ static bool check_and_continue(Swarm__V1__ReplicaConfig *c, const struct replica
     /* Data that was lost in a reconnect before the seal also makes the positions differ. So this must not
      * make the volume depend on a standby that may be gone. */
     if (!in->standby_down && is_behind && replica_status(c, in->standby) == REPLICA_STATUS(CURRENT))
-        return recover(c, in);
+        return recover(c);
     if (!in->standby_down && in->awaits_standby && (is_behind || in->standby == NULL))
         return false;
     return continue_alone(c, in->primary);
@@ -307,7 +292,7 @@ static bool protected_pair(Swarm__V1__ReplicaConfig *c, const struct replica_inp
                  !in->primary_down && !in->standby_down;
 
     if (replica_is_rolled_back(c, in->primary))
-        return recover(c, in);
+        return recover(c);
     if (replica_is_rolled_back(c, in->standby) && (c->proven || !c->doubted))
         return exclude_standby(c);
     if (primary == REPLICA_STATUS(CURRENT) && !in->primary_down)
@@ -317,7 +302,7 @@ static bool protected_pair(Swarm__V1__ReplicaConfig *c, const struct replica_inp
         return fail_over(c, in);
     if (primary == REPLICA_STATUS(DETACHED) &&
         (standby == REPLICA_STATUS(DETACHED) || (standby == REPLICA_STATUS(CURRENT) && c->doubted)))
-        return recover(c, in);
+        return recover(c);
     /* A standby that is down is no reason: its kernel may still be replicating. */
     if (primary_lost ? !in->standby_down : in->wanted_standby != c->standby)
         return disconnect(c);
@@ -377,7 +362,7 @@ static bool recovering(Swarm__V1__ReplicaConfig *c, const struct replica_input *
         return fail_over(c, in);
     /* A node connects once in each epoch. */
     return in->timed_out && !in->primary_down && !in->standby_down &&
-           !(c->compare && replica_can_compare(in)) && recover(c, in);
+           !(c->compare && replica_both_reported(in)) && recover(c);
 }
 
 static bool make_transition(Swarm__V1__ReplicaConfig *c, const struct replica_input *in)

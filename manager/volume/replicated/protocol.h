@@ -49,8 +49,8 @@ bool replica_is_rolled_back(const Swarm__V1__ReplicaConfig *c,
 /** replica_is_diverged() - true if the copy in @report (may be NULL) refuses @c because of rule 12. */
 bool replica_is_diverged(const Swarm__V1__ReplicaConfig *c, const Swarm__V1__ReplicaReport *report);
 
-/** replica_can_compare() - true if both nodes of @in have reported, and know proofs and comparisons. */
-bool replica_can_compare(const struct replica_input *in);
+/** replica_both_reported() - true if @in has a report of each node, of any epoch. */
+bool replica_both_reported(const struct replica_input *in);
 /** replica_is_compared() - true if the comparison that @c orders has ended according to @primary, which
  * may be NULL. */
 bool replica_is_compared(const Swarm__V1__ReplicaConfig *c,

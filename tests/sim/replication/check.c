@@ -275,7 +275,7 @@ static bool walk(struct search *search, uint64_t seed, bool liveness)
 struct options {
     uint64_t limits[EVENT_KINDS];
     uint64_t walks, seed;
-    bool paired, safety, memory, new_leader;
+    bool paired, safety, memory, new_leader, old_data;
 };
 
 static bool parse_options(char **argv, struct options *o)
@@ -289,7 +289,6 @@ static bool parse_options(char **argv, struct options *o)
         { "--set-backs", &o->limits[EVENT_SET_BACK], 99 },
         { "--corruptions", &o->limits[EVENT_CORRUPTION], 99 },
         { "--comparisons", &o->limits[EVENT_COMPARISON], 99 },
-        { "--downgrades", &o->limits[EVENT_DOWNGRADE], 99 },
         { "--walks", &o->walks, UINT32_MAX },
         { "--seed", &o->seed, UINT32_MAX },
     };
@@ -307,6 +306,8 @@ static bool parse_options(char **argv, struct options *o)
             o->memory = true;
         else if (strcmp(*argv, "--new-leader") == 0)
             o->new_leader = true;
+        else if (strcmp(*argv, "--old-data") == 0)
+            o->old_data = true;
         else if (strcmp(*argv, "--safety") == 0)
             o->safety = true;
         else if (i == SW_ARRAY_LEN(numbers) || *++argv == NULL ||
@@ -325,7 +326,7 @@ int main(int argc, char **argv)
     if (argc < 1 || !parse_options(argv + 1, &o)) {
         fprintf(stderr, "usage: check_replication [--faults N] [--restore] [--replacements N] "
                         "[--set-backs N [--memory [--new-leader]]]\n    [--corruptions N] "
-                        "[--comparisons N] [--downgrades N] "
+                        "[--comparisons N] [--old-data] "
                         "[--walks N [--seed N]] [--paired] [--safety]\n");
         return 2;
     }
@@ -334,6 +335,7 @@ int main(int argc, char **argv)
     search.initial.starts_paired = o.paired || o.limits[EVENT_RESTORE] > 0;
     search.initial.drbd.with_memory = o.memory;
     search.initial.loses_reports = o.new_leader;
+    search.initial.stores_old_data = o.old_data;
     if (o.walks == 0) {
         ok = explore(&search, !o.safety);
         printf("%zu states\n", search.visited.n);

@@ -100,7 +100,6 @@ void drbd_report(const struct drbd *d, int n, Swarm__V1__ReplicaReport *r)
     const struct drbd_files *f = &d->files[n];
     const struct drbd_kernel *k = &d->kernel[n];
 
-    r->proves = true;
     r->paired = f->paired;
     r->closed = f->closed;
     if (d->with_memory) {

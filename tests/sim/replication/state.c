@@ -12,7 +12,6 @@
 
 #include "common/base/macro.h"
 #include "manager/volume/replicated/protocol.h"
-#include "proto/replica_config.h"
 
 enum { ORDER_NONE, ORDER_HOLD, ORDER_GIVEN };
 
@@ -26,8 +25,6 @@ struct order {
 static const Swarm__V1__ReplicaOrder *order_of(const struct state *s, int n, struct order *o)
 {
     o->config = config_unpack(&s->agents[n].order);
-    if (s->agents[n].is_older)
-        o->config = replica_without_proofs(&o->config);
     o->order = (Swarm__V1__ReplicaOrder){ .config = &o->config,
                                           .node = (uint64_t)n + 1,
                                           .hold = s->agents[n].order_kind == ORDER_HOLD,
@@ -41,7 +38,7 @@ static struct replica_decision decide(const struct state *s, int n)
     struct replica_facts facts = drbd_facts(&s->drbd, n);
     struct order o;
 
-    if (s->agents[n].is_older) /* so it never stores that */
+    if (s->stores_old_data) /* so it closes no pairing */
         facts.closed = facts.paired;
     return replica_decide(order_of(s, n, &o), &facts);
 }
@@ -86,7 +83,7 @@ static bool work(struct state *s, int n)
         }
     }
     drbd_run(&s->drbd, n, &d, order_of(s, n, &o), a->order.primary + a->order.standby - n - 2);
-    if (d.step == REPLICA_ACCEPT) /* an older node also stores the fields that it does not know */
+    if (d.step == REPLICA_ACCEPT)
         s->drbd.files[n].accepted = a->order;
     set_step(a, (struct replica_decision){ 0 });
     return true;
@@ -154,11 +151,11 @@ static bool send_report(struct state *s, int n)
         return false;
     r.status = decide(s, n).status;
     if (r.status == REPLICA_STATUS(WORKING) && !a->report.is_present && !s->unconfirmed &&
-        !a->is_older && !s->drbd.with_memory)
+        !s->drbd.with_memory)
         return false; /* it would be forgotten at once */
     if (s->drbd.kernel[n].lacks_keys && rejoins_overlay(s, n))
         s->drbd.kernel[n].lacks_keys = false;
-    if (!a->is_older)
+    if (!s->stores_old_data)
         drbd_report(&s->drbd, n, &r);
     a->report = (struct packed_report){ .accepted = s->drbd.files[n].accepted,
                                         .paired = (uint32_t)r.paired,
@@ -172,7 +169,6 @@ static bool send_report(struct state *s, int n)
                                         .carried = (uint8_t)r.carried_kib,
                                         .closed_position = (uint8_t)r.closed_kib,
                                         .has_image = s->drbd.files[n].size_mib != 0,
-                                        .proves = r.proves,
                                         .is_present = true };
     return true;
 }
@@ -222,7 +218,7 @@ static bool replay_order(struct state *s, int n)
            s->drbd.files[n].accepted.epoch > s->backup.epoch;
 }
 
-/* ---- disks that change by themselves, and older releases ------------------------------------- */
+/* ---- disks that change by themselves --------------------------------------------------------- */
 
 static bool snapshot(struct state *s, int n)
 {
@@ -302,30 +298,16 @@ static bool corrupt(struct state *s, int n)
     return is_member(&s->config, n) && s->drbd.has_data && s->drbd.files[n].size_mib != 0;
 }
 
-static bool downgrade(struct state *s, int n)
+/* All programs restart, so only what is stored remains, and the state of the kernels. */
+static bool upgrade(struct state *s, int unused)
 {
-    s->agents[n].is_older = true;
-    return s->agents[n].step == REPLICA_WAIT;
-}
-
-static bool upgrade(struct state *s, int n)
-{
-    s->agents[n].is_older = false;
-    return s->agents[n].step == REPLICA_WAIT;
-}
-
-static bool set_older_leader(struct state *s, int is_older)
-{
-    s->leader_is_older = is_older;
+    (void)unused;
+    s->stores_old_data = false;
+    for (struct agent *a = s->agents; a < s->agents + DRBD_NODES; a++) {
+        set_step(a, (struct replica_decision){ 0 });
+        a->report = (struct packed_report){ 0 };
+    }
     return true;
-}
-
-static bool has_older(const struct state *s)
-{
-    const struct packed_config *c = &s->config;
-
-    return s->leader_is_older || (c->primary != 0 && s->agents[c->primary - 1].is_older) ||
-           (c->standby != 0 && s->agents[c->standby - 1].is_older);
 }
 
 /* ---- the leader ------------------------------------------------------------------------------ */
@@ -346,7 +328,6 @@ static const Swarm__V1__ReplicaReport *report_of(const struct state *s, uint64_t
     r->report = (Swarm__V1__ReplicaReport){ .accepted = &r->accepted,
                                             .status = p->status,
                                             .image_bytes = p->has_image,
-                                            .proves = p->proves && !s->leader_is_older,
                                             .paired = p->paired,
                                             .closed = p->closed,
                                             .verified = p->verified,
@@ -354,7 +335,7 @@ static const Swarm__V1__ReplicaReport *report_of(const struct state *s, uint64_t
                                             .generation = p->generation,
                                             .parent = p->parent,
                                             .position_kib = p->position };
-    if (s->drbd.with_memory && r->report.proves) {
+    if (s->drbd.with_memory && !s->stores_old_data) {
         r->report.has_positions = true;
         r->report.carried_kib = p->carried;
         r->report.closed_kib = p->closed_position;
@@ -369,7 +350,7 @@ static const Swarm__V1__ReplicaReport *report_of(const struct state *s, uint64_t
 
 static void store_config(struct state *s, Swarm__V1__ReplicaConfig *c)
 {
-    if (s->leader_is_older)
+    if (s->stores_old_data)
         c->proof_epoch = 0;
     s->config = config_pack(c);
 }
@@ -405,13 +386,13 @@ enum input {
     VERIFY
 };
 
-/* An older leader needs no proof for a partial resynchronization, also with a replaced standby. */
-static void assume_proofs(Swarm__V1__ReplicaConfig *c, struct report r[2])
+/* An old record may order a partial resynchronization without proof, also of a replaced standby. */
+static void assume_proofs(struct state *s, Swarm__V1__ReplicaConfig *c, struct report r[2])
 {
-    *c = replica_without_proofs(c);
+    if (c->accept_outdated && c->standby != 0 && s->drbd.files[c->standby - 1].paired != 0)
+        s->agents[c->standby - 1].was_set_back = true;
     c->proven = true;
     c->accept_outdated = false;
-    r[0].report.proves = r[1].report.proves = c->state == REPLICA_STATE(SINGLE);
     r[1].report.closed = c->pairing;
 }
 
@@ -446,15 +427,15 @@ static bool lead(struct state *s, int input)
         .may_pair = true,
         .recreate_standby = input == RECREATE || s->drbd.refused,
         .wants_verify =
-            input == VERIFY || (c.state == REPLICA_STATE(SINGLE) && !s->leader_is_older),
+            !s->stores_old_data && (input == VERIFY || c.state == REPLICA_STATE(SINGLE)),
         .may_repair = true,
         .wants_switch = (input == SWITCH) != (c.state == REPLICA_STATE(SWITCHING)),
     };
 
     if (s->unconfirmed)
         return input == NOTHING && confirm(s);
-    if (s->leader_is_older)
-        assume_proofs(&c, r);
+    if (s->stores_old_data)
+        assume_proofs(s, &c, r);
     if (!replica_advance(&c, &in) || (input == VERIFY && c.verify != c.epoch))
         return false;
     if (s->config.primary != 0)
@@ -523,7 +504,7 @@ static bool restore(struct state *s, int unused)
 /* README.md gives the reasons. set_back() has excused the loss of the only complete copy. */
 static void excuse_losses(struct state *s)
 {
-    s->lacks_proofs |= has_older(s) || s->unconfirmed;
+    s->lacks_proofs |= s->stores_old_data || s->unconfirmed;
     for (int n = 0; n < DRBD_NODES; n++) {
         const bool lags = s->agents[(n + 1) % DRBD_NODES].position_lags ||
                           s->agents[(n + 2) % DRBD_NODES].position_lags ||
@@ -589,8 +570,7 @@ static bool counts(const struct state *s, int n)
     const Swarm__V1__ReplicaConfig c = config_unpack(&s->config);
     struct report r;
 
-    return !s->agents[n].report.proves ||
-           (c.pairing != 0 && s->agents[n].set_back_pairing == c.pairing) ||
+    return (c.pairing != 0 && s->agents[n].set_back_pairing == c.pairing) ||
            replica_status(&c, report_of(s, (uint64_t)n + 1, &r)) != REPLICA_STATUS(WORKING);
 }
 
@@ -652,8 +632,7 @@ bool state_is_healthy(const struct state *s)
     if (!is_protected(s))
         return false;
     k = &s->drbd.kernel[s->config.primary - 1];
-    return k->in_use && !k->suspended && is_replicating(s) &&
-           (has_older(s) || (is_proven(s) && s->config.verify == 0));
+    return k->in_use && !k->suspended && is_replicating(s) && is_proven(s) && s->config.verify == 0;
 }
 
 /* ---- events ---------------------------------------------------------------------------------- */
@@ -702,10 +681,7 @@ static const struct event {
     { "set_back", set_back, 0, EVENT_SET_BACK },
     EACH_NODE(corrupt, EVENT_CORRUPTION),
     LEADER(VERIFY, EVENT_COMPARISON),
-    EACH_NODE(downgrade, EVENT_DOWNGRADE),
-    EACH_NODE(upgrade, EVENT_FREE),
-    { "downgrade leader", set_older_leader, true, EVENT_DOWNGRADE },
-    { "upgrade leader", set_older_leader, false, EVENT_FREE },
+    { "upgrade", upgrade, 0, EVENT_FREE },
 };
 
 static_assert(SW_ARRAY_LEN(events) <= 64, "a set of events is a uint64_t");
@@ -730,8 +706,8 @@ bool state_allows(const struct state *s, unsigned event)
         return s->left[e->kind] > 0;
     if (e->apply == snapshot || e->apply == back_up)
         return s->left[e->apply == snapshot ? EVENT_SET_BACK : EVENT_RESTORE] > 0;
-    if (e->apply == upgrade || e->apply == set_older_leader)
-        return e->apply == upgrade ? s->agents[e->argument].is_older : s->leader_is_older;
+    if (e->apply == upgrade)
+        return s->stores_old_data;
     if (e->apply == create_alone)
         return s->config.epoch == 0 && !s->starts_paired;
     if (e->apply == lag)
@@ -759,6 +735,8 @@ bool state_apply(struct state *next, const struct state *s, unsigned event, cons
 
 void state_end_faults(struct state *s)
 {
+    if (s->stores_old_data)
+        (void)upgrade(s, 0);
     memset(s->left, 0, sizeof(s->left));
     s->drbd.files[DRBD_NODES] = (struct drbd_files){ 0 };
     s->drbd.kernel[DRBD_NODES] = (struct drbd_kernel){ 0 };

@@ -17,7 +17,6 @@ enum event_kind {
     EVENT_SET_BACK,
     EVENT_CORRUPTION,
     EVENT_COMPARISON,
-    EVENT_DOWNGRADE,
     EVENT_KINDS
 };
 
@@ -26,9 +25,9 @@ struct packed_report { /* a ReplicaReport */
     uint32_t paired, closed, verified;
     uint16_t generation, parent;
     uint8_t status, position, marked_blocks;
-    bool has_image, proves;
-    bool is_present;
+    bool has_image, is_present;
     uint8_t carried, closed_position;
+    uint8_t unused;
 };
 
 struct agent {
@@ -41,11 +40,9 @@ struct agent {
     bool force, discard;
     uint8_t order_kind;
     bool has_session; /* with the present leader */
-    bool is_older;    /* its release does not know rules 14 to 17 */
     bool was_set_back;
     bool position_lags;
     bool has_old_report; /* one that its next session is assumed to replace; see README.md */
-    uint8_t unused[3];
 };
 
 struct state {
@@ -60,11 +57,11 @@ struct state {
     bool has_backup;
     bool unconfirmed;
     bool disk_has_failed;
-    bool leader_is_older;
-    bool lacks_proofs;  /* an older release or a restore, since the copies were last proven equal */
-    bool starts_paired; /* the volume is not created without a standby */
-    bool loses_reports; /* a rollback also replaces the leader */
-    uint8_t unused[2];
+    bool stores_old_data; /* as a release without rules 14 to 18 has, until the event "upgrade" */
+    bool lacks_proofs;    /* old data or a restore, since the copies were last proven equal */
+    bool starts_paired;   /* the volume is not created without a standby */
+    bool loses_reports;   /* a rollback also replaces the leader */
+    uint8_t unused[3];
 };
 
 /** state_events() - the number of events, at most 64. */
@@ -75,7 +72,7 @@ bool state_allows(const struct state *s, unsigned event);
  * from `left` and the options. @violation is set to the guarantee that the event breaks, or to NULL.
  * Return: false if the event is not possible in @s. @next is then undefined. */
 bool state_apply(struct state *next, const struct state *s, unsigned event, const char **violation);
-/** state_end_faults() - allow only free events from now on. */
+/** state_end_faults() - allow only free events from now on, and upgrade if that is still due. */
 void state_end_faults(struct state *s);
 /** state_recover() - the next state on a fair schedule without faults. @violation: as above.
  * Return: false if there is none; @s is then unchanged. */

@@ -297,8 +297,9 @@ static struct replica_decision protected_copy(const Swarm__V1__ReplicaOrder *o,
     return d;
 }
 
-/* Rule 8. With an older node, both connect as secondaries and discard nothing. DRBD's generation
- * identifiers show whether one of them has continued without the other's disk. */
+/* Rule 8. A record that was stored for a node before 1.9 may lack `compare`. Then both connect as
+ * secondaries and discard nothing. DRBD's generation identifiers show whether one of them has
+ * continued without the other's disk. */
 static struct replica_decision recovering(const Swarm__V1__ReplicaOrder *o,
                                           const struct replica_facts *f)
 {
