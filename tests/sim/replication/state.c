@@ -352,6 +352,7 @@ static void store_config(struct state *s, Swarm__V1__ReplicaConfig *c)
 {
     if (s->stores_old_data)
         c->proof_epoch = 0;
+    s->drbd_has_decided |= s->stores_old_data && c->state == REPLICA_STATE(RECOVERING);
     s->config = config_pack(c);
 }
 
@@ -542,7 +543,7 @@ static const char *check_equality(struct state *s)
         return "the copies of a protected volume differ";
     if (!drbd_is_complete(&s->drbd, c->primary - 1))
         return NULL;
-    s->drbd.may_lose = s->lacks_proofs = false;
+    s->drbd.may_lose = s->lacks_proofs = s->drbd_has_decided = false;
     for (struct agent *a = s->agents; a < s->agents + DRBD_NODES; a++)
         a->was_set_back = a->position_lags = false;
     return NULL;
@@ -621,7 +622,7 @@ bool state_needs_promotion(const struct state *s)
     if (c->state != REPLICA_STATE(SINGLE))
         return false;
     if (primary->report.status == REPLICA_STATUS(UNUSABLE))
-        return primary->was_set_back || s->drbd.may_lose;
+        return primary->was_set_back || s->drbd.may_lose || s->drbd_has_decided;
     return primary->report.status == REPLICA_STATUS(SET_BACK) && primary->was_set_back;
 }
 

@@ -57,11 +57,12 @@ struct state {
     bool has_backup;
     bool unconfirmed;
     bool disk_has_failed;
-    bool stores_old_data; /* as a release without rules 14 to 18 has, until the event "upgrade" */
-    bool lacks_proofs;    /* old data or a restore, since the copies were last proven equal */
-    bool starts_paired;   /* the volume is not created without a standby */
-    bool loses_reports;   /* a rollback also replaces the leader */
-    uint8_t unused[3];
+    bool stores_old_data;  /* as a release without rules 14 to 18 has, until the event "upgrade" */
+    bool lacks_proofs;     /* old data or a restore, since the copies were last proven equal */
+    bool starts_paired;    /* the volume is not created without a standby */
+    bool loses_reports;    /* a rollback also replaces the leader */
+    bool drbd_has_decided; /* in RECOVERING, since the copies were last proven equal */
+    uint8_t unused[2];
 };
 
 /** state_events() - the number of events, at most 64. */
