@@ -10,6 +10,7 @@
 #include "cli/project/path.h"
 #include "cli/schema/command_line.h"
 #include "cli/spec/imageref.h"
+#include "cli/spec/mounts.h"
 #include "cli/spec/platform.h"
 #include "cli/spec/ports.h"
 #include "cli/yaml/dotenv.h"
