@@ -42,7 +42,7 @@ static void expect(int r, const char *words)
 
 static void deploy_waits_for_every_node_including_those_that_are_down(void **state)
 {
-    json_auto_t *mixed = NODES(PREVIOUS, OURS, "-" OLD, "");
+    json_auto_t *mixed = NODES(PREVIOUS, OURS, ("-" OLD), "");
     json_auto_t *upgraded = NODES(OURS, "2.1.0");
 
     (void)state;
