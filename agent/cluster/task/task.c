@@ -196,10 +196,15 @@ static void adopt(struct task *t, const struct task_adopt *a)
     case TASK_FOUND_STARTED:
         t->phase = STARTED;
         t->healthy = a->healthy;
+        if (t->status->pid == 0 && a->pid != 0) { /* swarmd ended before it had seen the start */
+            t->status->pid = a->pid;
+            t->status->timestamp_ns = 0;
+            t->unreported = true;
+        }
         t->again = t->status->restarting && t->status->stopping;
         if (t->again)
             break;
-        t->unreported = t->status->stopping; /* the health check decides again */
+        t->unreported |= t->status->stopping; /* the health check decides again */
         t->status->stopping = t->status->restarting = false;
         break;
     case TASK_FOUND_EXITED:

@@ -66,6 +66,7 @@ enum task_found {
 struct task_adopt {
     enum task_found found;
     bool healthy; /* or has no health check */
+    int pid;      /* TASK_FOUND_STARTED */
     int exit_code;
     bool with_node;  /* TASK_FOUND_EXITED: the shim was killed too, so the exit code is unknown */
     const char *why; /* as of task_on_exited(); borrowed for the call */

@@ -68,6 +68,7 @@ static void describe_ctr(struct unit *u, const struct ctr_info *i, struct task_a
         out->found = TASK_FOUND_PREPARED;
     } else if (i->stage == CTR_RUNNING) {
         out->found = TASK_FOUND_STARTED;
+        out->pid = i->pid;
         out->healthy = i->health == NULL && !i->spec->https_proxy;
     } else if (i->stage == CTR_DEAD && i->exit->interrupted && !has_ended(u)) {
         if (i->exit->started && !resumes(u->old_task)) {

@@ -402,6 +402,20 @@ static void adopted_running_task_goes_on(void **state)
     assert_string_equal(f->states, "COMPLETE ");
 }
 
+static void start_that_swarmd_has_not_seen_is_reported_with_its_pid(void **state)
+{
+    struct fixture *f = *state;
+    Swarm__V1__TaskStatus s = SWARM__V1__TASK_STATUS__INIT;
+    struct task_adopt a = { .found = TASK_FOUND_STARTED, .healthy = true, .pid = 77, .status = &s };
+
+    s.state = STATE(RUNNING);
+    s.restarting = s.stopping = true;
+    s.timestamp_ns = 5;
+    begin(f, STATE(RUNNING), &a);
+    assert_non_null(strstr(f->states, "RUNNING"));
+    assert_int_equal(task_status(f->t)->pid, 77);
+}
+
 static void a_running_task_whose_container_is_gone_failed(void **state)
 {
     struct fixture *f = *state;
@@ -656,6 +670,7 @@ int main(void)
         T(a_container_that_does_not_die_is_killed_again),
         T(desired_never_goes_back),
         T(adopted_running_task_goes_on),
+        T(start_that_swarmd_has_not_seen_is_reported_with_its_pid),
         T(a_running_task_whose_container_is_gone_failed),
         T(a_container_of_no_use_is_stopped_and_its_task_fails),
         T(an_exit_while_the_agent_was_away_is_reported),
