@@ -25,7 +25,7 @@ static void visit(void *arg, Swarm__V1__AssignedTask *t, Swarm__V1__TaskStatus *
     u->old_task = t;
     u->signals_due = t->signals_due;
     u->old_status = s;
-    u->ctr = ctr_table_find(w->o.ctr_table, container_id);
+    u->ctr = container_id[0] != '\0' ? ctr_table_find(w->o.ctr_table, container_id) : NULL;
     if (u->ctr == NULL)
         return; /* it has none, or its removal was interrupted */
     ctr_claim(u->ctr, &unit_ctr_ops, u);
