@@ -414,7 +414,7 @@ def check_refused_with_its_tasks(lab, node, containers, message):
     wait_for("the refusal", lambda: message in swarm_info(lab, node)["Error"], 90)
     wait_for("its status", lambda: message in lab.node(node)["Status"].get("Message", ""))
     tasks = {task["ID"] for task in lab.running("web")}
-    time.sleep(20)  # the tasks of a node that is silent for so long are replaced
+    time.sleep(20)  # nothing must happen, so there is no event; a node that is down loses its tasks sooner
     assert containers and lab.containers(node) == containers
     assert {task["ID"] for task in lab.tasks("web", desired_state="running")} == tasks
 

@@ -264,7 +264,7 @@ class Manager:
         return [machine for machine, token in self.other_copies(volume).items() if token in tokens]
 
     def may_be_written(self, volume: Volume, home: Home) -> bool:
-        """Exception A: whether an unwritten home must stay for now. A restored state may lack the task."""
+        """Exception A: whether an unwritten home cannot be replaced yet. A restored state may lack the task."""
         if home.machine not in self.up or self.fault is Fault.UNWRITTEN_TOO_EARLY:
             return False
         copy = self.copy_on(volume, home.machine)
