@@ -7,12 +7,10 @@
 #include "cli/client/digest.h"
 #include "common/base/id.h"
 #include "common/base/path.h"
+#include "common/rules/service/volume_name.h"
 
 #define WHOLE_PROJECT "__project"
 #define DIGEST_CHARS  16
-/* A restore keeps the former files in a volume whose name continues with this, and needs room for it. */
-#define KEPT_INFIX     ".replaced-"
-#define NAME_CHARS_MAX 160
 
 const char *project_below(const char *dir, const char *path)
 {
@@ -65,12 +63,6 @@ char *project_relative(const char *dir, const char *path)
     return cli_printf("%s%s", up.len > 0 ? sw_buf_str(&up) : ".", project_below(base, path));
 }
 
-static bool is_plain(const char *p)
-{
-    return (*p >= 'a' && *p <= 'z') || (*p >= 'A' && *p <= 'Z') || (*p >= '0' && *p <= '9') ||
-           (*p == '.' && !text_prefix(p, KEPT_INFIX));
-}
-
 /* The name of a stack has no dot, and that of a declared volume continues with "_". The encoding is
  * reversible because, after "stack rm", the managers know only the names of the volumes. */
 char *project_volume_name(const char *stack, const char *relative)
@@ -81,18 +73,11 @@ char *project_volume_name(const char *stack, const char *relative)
     if (strcmp(relative, ".") == 0)
         return cli_printf("%s." WHOLE_PROJECT, stack);
     sw_buf_printf(&name, "%s.", stack);
-    for (const char *p = relative + (text_prefix(relative, "./") ? 2 : 0); *p != '\0'; p++) {
-        if (*p == '/')
-            sw_buf_puts(&name, "--");
-        else if (is_plain(p) || ((*p == '-' || *p == '_') && is_plain(p + 1)))
-            sw_buf_putc(&name, *p);
-        else
-            sw_buf_printf(&name, "__%02x", (unsigned char)*p);
-    }
-    if (name.len <= NAME_CHARS_MAX)
+    sw_volume_name_add_path(&name, relative + (text_prefix(relative, "./") ? 2 : 0));
+    if (name.len <= SW_VOLUME_PATH_NAME_MAX)
         return cli_take(&name);
     digest = digest_hex(relative);
-    return cli_printf("%.*s__x%.*s", NAME_CHARS_MAX - DIGEST_CHARS - 3, sw_buf_str(&name),
+    return cli_printf("%.*s__x%.*s", SW_VOLUME_PATH_NAME_MAX - DIGEST_CHARS - 3, sw_buf_str(&name),
                       DIGEST_CHARS, digest);
 }
 

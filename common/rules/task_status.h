@@ -30,6 +30,22 @@
 #define SW_TASK_VOLUME_MISSING " is missing on this node"
 #define SW_TASK_VOLUME_MOVED   " was moved to "
 
+/* TaskStatus.reason. The numbers are stored, so they never change. */
+enum sw_task_reason {
+    SW_REASON_NONE = 0,
+    /* The task waits for a local volume; tests/sim/homes/model.py defines these. */
+    SW_REASON_VOLUME_NOT_REPORTED = 1,
+    SW_REASON_VOLUME_HELD = 2,
+    SW_REASON_VOLUME_SPLIT = 3,
+    SW_REASON_VOLUME_DOWN = 4,
+    SW_REASON_VOLUME_MISSING = 5,
+    SW_REASON_VOLUME_OCCUPIED = 6,
+    SW_REASON_VOLUME_STOPPING = 7,
+    SW_REASON_VOLUME_NODE_REFUSES = 8, /* the home is drained, excluded, paused or full */
+    SW_REASON_VOLUME_MOVING = 9,
+    SW_REASON_VOLUME_MOVE_FAILED = 10, /* a node of the move has not released it, or is down */
+};
+
 #define SW_TASK_PROBE_OUTPUT_MAX 512 /* bytes of TaskProbe.output */
 
 #endif
