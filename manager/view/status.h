@@ -9,7 +9,7 @@
 #include "swarm/v1/objects.pb-c.h"
 
 /**
- * status_write() - set state, time, message and error; the rest of the status stays
+ * status_write() - set state, time, message and error, and clear the reason; the rest stays
  * @t: being edited; its status may be NULL
  *
  * Return: 0 or -ENOMEM.

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/rules/task_status.h"
 #include "manager/service/scheduler/policy/affinity.h"
 #include "manager/service/scheduler/policy/restore_hold.h"
 #include "manager/service/scheduler/rejections.h"
@@ -70,15 +71,21 @@ static void assign(struct attempt *a, const struct view_task *vt, uint32_t node,
     assign_with(a, vt, node, in_place, NULL);
 }
 
-/* Sets the task's error to @why, unless the first @compared bytes are the same already. */
-static void explain(struct attempt *a, const struct view_task *vt, const char *why, size_t compared)
+/* Sets the task's error to @why, unless @reason and the first @compared bytes are the same already. */
+static void explain(struct attempt *a, const struct view_task *vt, enum sw_task_reason reason,
+                    const char *why, size_t compared)
 {
     const Swarm__V1__Task *t = current(a, vt);
+    const bool same_text = t->status != NULL && strncmp(t->status->err, why, compared) == 0;
+    Swarm__V1__Task *edit;
 
-    if (t->status != NULL && strncmp(t->status->err, why, compared) == 0)
+    if (same_text && t->status->reason == (uint32_t)reason)
         return;
-    (void)status_write(txn_edit_task(a->txn, vt), SWARM__V1__TASK_STATE__TASK_PENDING, a->now_ns,
-                       "pending task scheduling", why);
+    edit = txn_edit_task(a->txn, vt);
+    if (!same_text) /* otherwise an earlier release wrote it, and the wait keeps its start time */
+        (void)status_write(edit, SWARM__V1__TASK_STATE__TASK_PENDING, a->now_ns,
+                           "pending task scheduling", why);
+    edit->status->reason = (uint32_t)reason;
     txn_mark(a->txn);
 }
 
@@ -164,9 +171,10 @@ static void keep_waiting(struct attempt *a, const struct view_task *vt, uint64_t
     }
 }
 
-static void wait_because(struct attempt *a, const struct view_task *vt, const char *why)
+static void wait_because(struct attempt *a, const struct view_task *vt, enum sw_task_reason reason,
+                         const char *why)
 {
-    explain(a, vt, why, SIZE_MAX);
+    explain(a, vt, reason, why, SIZE_MAX);
     keep_waiting(a, vt, 0);
 }
 
@@ -186,7 +194,7 @@ static void try_preassigned(struct attempt *a, const struct view_task *vt)
         return;
     filter_explain(&a->f, &why);
     (void)shortage_summarize(&a->f, node, node + 1, &why);
-    wait_because(a, vt, sw_buf_str(&why));
+    wait_because(a, vt, SW_REASON_NONE, sw_buf_str(&why));
 }
 
 static void bind_to_data(struct attempt *a, const struct view_task *vt)
@@ -244,7 +252,7 @@ static void try_primary(struct attempt *a, const struct view_task *vt, uint64_t 
         return;
     sw_buf_printf(&why, "its replicated volume is on %s, which %s", view_node_name(n),
                   filter_types[k].phrase);
-    wait_because(a, vt, sw_buf_str(&why));
+    wait_because(a, vt, SW_REASON_NONE, sw_buf_str(&why));
 }
 
 /* A task that fails stays with its folder, because it might succeed with an empty one. One that is rejected does not.
@@ -268,7 +276,7 @@ static bool try_folder_node(struct attempt *a, const struct view_task *vt,
         return true;
     if (!current(a, vt)->in_place || !fits_in_place(a, vt, &node))
         return false;
-    wait_because(a, vt, "waiting for the previous task to release its resources");
+    wait_because(a, vt, SW_REASON_NONE, "waiting for the previous task to release its resources");
     return true;
 }
 
@@ -323,7 +331,7 @@ static bool try_volume_node(struct attempt *a, const struct view_task *vt, uint6
 
         (void)shortage_summarize(&a->f, node, node + 1, &why);
     }
-    wait_because(a, vt, sw_buf_str(&why));
+    wait_because(a, vt, SW_REASON_NONE, sw_buf_str(&why));
     return true;
 }
 
@@ -438,7 +446,7 @@ static void explain_group(struct attempt *a, const struct view_task **todo, size
         bool ordinary =
             predecessor(a, todo[i]) == NULL && !local_data_any(a->svc->msg, a->spec->task);
 
-        explain(a, todo[i], sw_buf_str(&why), compared);
+        explain(a, todo[i], SW_REASON_NONE, sw_buf_str(&why), compared);
         keep_waiting(a, todo[i], ordinary ? hash : 0);
     }
     a->full = hash == a->spec->why_hash;
@@ -512,7 +520,7 @@ size_t attempt_run(struct attempt *a, size_t budget)
             continue;
         sw_map_set(&seen, key, p);
         if (is_held(a, vt, &primary, &why))
-            wait_because(a, vt, sw_buf_str(&why));
+            wait_because(a, vt, SW_REASON_NONE, sw_buf_str(&why));
         else if (t->node != 0)
             try_preassigned(a, vt);
         else if (!try_volume_node(a, vt, primary, &looked) && !try_followed_node(a, vt) &&
