@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Checks model.py, the specification of volumes with one home, which manager/volume does not implement yet.
+"""Checks model.py, the specification of volumes with one home.
 
   tests/sim/homes/check.py                              the directed histories, the faults, and 2,000 random histories
   tests/sim/homes/check.py --seeds 100000               more of them
@@ -24,12 +24,13 @@ UPLOADS = Volume("uploads", ties_when_written=True)
 CACHE = Volume("cache", ties_when_written=True)
 DB = Replica("db.1", (DATA,))
 WEB = Replica("web.1", (UPLOADS,))
+READER = Replica("reader.1", (DATA,), read_only=True)
 APP = Replica("app.1", (DATA, UPLOADS))
 
 LAYOUTS = (
     (DB,),
     (WEB,),
-    (DB, Replica("job.1", (DATA,)), Replica("reader.1", (DATA,), read_only=True)),
+    (DB, Replica("job.1", (DATA,)), READER),
     (WEB, Replica("web.2", (UPLOADS,)), Replica("job.1", (UPLOADS,))),
     (APP,),
     (DB, WEB, APP),
@@ -60,6 +61,7 @@ OPTIONAL_EVENTS = (
     ("use", 3, "volume machine"),
     ("follow_advice", 5, "volume machine"),
     ("end_wait", 5, "volume machine"),
+    ("release_hold", 3, "volume"),
     ("import_archive", 3, "volume machine flag"),
     ("move", 9, "volume machine end"),
     ("prune", 6, "machine"),
@@ -175,7 +177,43 @@ def backup_is_older_than_the_volume(cluster: Cluster) -> None:
     cluster.connect(1)
     cluster.run(DB, 1)
     cluster.connect_all()
+    expect(cluster, DATA, 0)
+
+
+def two_copies_without_a_home_hold(cluster: Cluster) -> None:
+    cluster.run(DB, 0)
+    cluster.move(DATA, 1, MoveEnd.SOURCE_FAILS)
+    cluster.restore(0)
+    cluster.connect_all()
     expect(cluster, DATA, Wait(Reason.HELD, 0))
+
+
+def reader_creates_no_home(cluster: Cluster) -> None:
+    cluster.launch(READER, 0)
+    cluster.connect(0)
+    cluster.run(DB, 1)
+    expect(cluster, DATA, 1)
+
+
+def running_task_gets_the_token_of_a_restore(cluster: Cluster) -> None:
+    cluster.run(DB, 0)
+    cluster.backup()
+    cluster.restore(1)
+    cluster.connect_all()
+    require(all(task.wanted for task in cluster.manager.tasks.values()), "the task was withdrawn")
+    token = cluster.manager.homes((DATA,))[DATA].token
+    require(cluster.machines[0].copies[DATA.name].token == token, "the copy has the former token")
+
+
+def older_copy_follows_a_failed_move(cluster: Cluster) -> None:
+    """The source has the only copy of the second write."""
+    cluster.run(DB, 2)
+    cluster.move(DATA, 0, MoveEnd.SOURCE_FAILS)
+    cluster.connect(2)
+    cluster.run(DB, 0)
+    cluster.move(DATA, 1, MoveEnd.TARGET_FAILS)
+    cluster.end_wait(DATA, 2)
+    cluster.prune(0)
 
 
 def machine_joins_again(cluster: Cluster) -> None:
@@ -253,12 +291,16 @@ DIRECTED: dict[Callable[[Cluster], None], tuple[Fault, ...]] = {
     import_after_a_trial_needs_a_decision: (),
     import_without_a_session_holds: (Fault.REPORT_CHOOSES, Fault.NO_VETO),
     backup_is_older_than_the_volume: (Fault.RESTORE_DOES_NOT_WAIT,),
+    two_copies_without_a_home_hold: (),
+    reader_creates_no_home: (),
+    running_task_gets_the_token_of_a_restore: (),
     machine_joins_again: (),
     move_joins_a_split_group: (),
     old_copy_is_written_between_two_restores: (Fault.RESTORE_KEEPS_TOKEN,),
     backup_has_a_task_that_has_not_started: (Fault.RESTORE_KEEPS_TASKS,),
-    empty_home_follows_a_failed_move: (Fault.EMPTY_HOME_KEEPS_RETIRED,),
-    failed_move_returns_to_an_unwritten_copy: (Fault.MOVE_KEEPS_ID,),
+    empty_home_follows_a_failed_move: (Fault.NEW_HOME_KEEPS_RETIRED,),
+    older_copy_follows_a_failed_move: (Fault.NEW_HOME_KEEPS_RETIRED,),
+    failed_move_returns_to_an_unwritten_copy: (Fault.MOVE_IS_NOT_COMPARED,),
 }
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import enum
 from collections import Counter
 
-from model import Copy, Decision, Fault, Machine, Manager, Reason, Record, Replica, Report, Task, Volume, Wait, Write
+from model import Decision, Fault, Machine, Manager, Reason, Record, Replica, Report, Task, Volume, Wait, Write
 from oracle import Oracle, require
 
 MACHINES = 3
@@ -63,6 +63,9 @@ class Cluster:
     def disconnect(self, machine: int) -> None:
         """The machine is declared down. It may still start the tasks that it has, and these may write."""
         self.lose_report(machine)
+        for task in self.manager.tasks.values():
+            if task.machine == machine and task.id in self.machines[machine].ended:
+                self.oracle.on_unreported_end(task)
         self.manager.mark_down(machine)
         for volume in self.volumes:
             self.oracle.note_unobserved(volume.name, machine)
@@ -145,6 +148,10 @@ class Cluster:
         if machine in self.manager.up:
             self._decided(self.manager.end_wait(self.manager.group(volume), machine), "end of a limited wait")
 
+    def release_hold(self, volume: Volume) -> None:
+        """swarm.lost-volume is "new" or a duration."""
+        self._decided(self.manager.release_hold(volume), "hold that was released")
+
     def import_archive(self, volume: Volume, machine: int, use: bool = False) -> None:
         """The command "volume import". On a machine that has no session it decides nothing."""
         node = self.machines[machine]
@@ -190,8 +197,8 @@ class Cluster:
             if end is MoveEnd.TARGET_FAILS:
                 self.oracle.failed_moves.add(moved)
             elif home.written:
-                writes = self.machines[source].writes(moved.name)
-                self.machines[target].copies[moved.name] = Copy(moved, new.id, new.token, writes)
+                copy = self.machines[source].copies[moved.name]
+                self.machines[target].copies[moved.name] = copy._replace(move=new.move)
                 if end is MoveEnd.COMPLETE:
                     self._delete(moved, source)
         self.connect(source)

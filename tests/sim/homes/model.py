@@ -1,28 +1,31 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The specification of local volumes with one home each. manager/volume does not implement it yet.
+"""The specification of local volumes with one home each, which manager/volume implements.
 
 A volume has one home, or one for each slot if the service asks to spread its replicas. Volumes that are mounted by the
 same tasks form a group, which is placed and decided as a whole. A job is a service like any other.
 
 Rules:
 
-1. The record names a machine, a copy ID and a random token before the first task. Every task that mounts the volume
-   runs there. Its node checks the ID, and stores the token in the copy before the start. No two machines share an ID.
+1. The record names a machine, a copy and a random token before the first writer. A copy is named by its ID and its
+   last move. Every task that mounts the volume runs there. Its node checks the ID, and stores the token of a writer in
+   the copy before the start. A volume without a home takes its only written copy when a task is placed.
 2. Only a decision changes the home: a move, "volume use", an import through a manager, or the end of a wait that the
-   user has limited. A decision issues a new token. So does a restore of the state, which also withdraws the tasks that
-   carry the old one. A token is retired only if its data was moved, or was shown to a user who chose other data.
-3. A report can stop tasks, but never chooses a copy. A written copy that is not the home's, and whose token is not
-   retired, holds the group until the next decision. A prune deletes a written copy only if its token is retired, and
-   only while the home has its own.
+   user has limited. A decision issues a new token. So does a restore of the state, which gives it to the running tasks
+   and withdraws the others. A copy is retired only if its data was moved, or was shown to a user who chose other data.
+   That lasts until it has another token.
+3. A report can stop tasks, but never chooses a copy. A written copy that is not the home's, and is not retired, holds
+   the group until the next decision. A prune deletes a written copy only if it is retired, and only while the home has
+   its own.
 4. After a restore of the state, nothing is placed until each known machine has reported or has been removed.
 
 Exceptions:
 
 A. To rule 2: a home that is not known to be written is replaced without a decision once its tasks have ended, or its
-   machine is down. Its token is not retired, so a write that is reported later holds the group by rule 3. This does not
+   machine is down. Its copy is not retired, so a write that is reported later holds the group by rule 3. This does not
    apply to an ordinary named volume for which a writer has been assigned.
-B. To rule 3: a decision that starts a volume empty, or that no person has made, marks the other tokens as diverged.
-   Their copies are reported and never pruned, but hold nothing. An empty home also makes the retired tokens diverged.
+B. To rule 3: a decision that starts a volume empty, or that no person has made, marks the other copies as diverged,
+   including the retired ones. They are reported and never pruned, but hold nothing. If the wait is limited, a copy that
+   would hold the group is marked at once.
 
 Machine is what a node does, and Manager what the leader does. Manager sees reports, but never the writes themselves.
 """
@@ -46,8 +49,8 @@ class Fault(enum.Enum):
     UNWRITTEN_TOO_EARLY = enum.auto()
     UNWRITTEN_WAITS = enum.auto()
     FAILOVER_RETIRES_TOKEN = enum.auto()
-    EMPTY_HOME_KEEPS_RETIRED = enum.auto()
-    MOVE_KEEPS_ID = enum.auto()
+    NEW_HOME_KEEPS_RETIRED = enum.auto()
+    MOVE_IS_NOT_COMPARED = enum.auto()
 
 
 class Volume(NamedTuple):
@@ -75,6 +78,7 @@ class Copy(NamedTuple):
     id: int
     token: int
     writes: frozenset[Write] = frozenset()
+    move: int = 0
 
 
 class ReportedCopy(NamedTuple):
@@ -83,11 +87,13 @@ class ReportedCopy(NamedTuple):
     token: int
     written: bool
     in_use: bool
+    move: int
 
 
 class Report(NamedTuple):
     """The state of a machine at one instant, so it has every write of the tasks that it reports as ended."""
     copies: dict[str, ReportedCopy]
+    running: frozenset[int]
     ended: frozenset[int]
 
 
@@ -97,20 +103,25 @@ class Home(NamedTuple):
     token: int
     ties: bool = False  # exception A no longer applies
     written: bool = False  # the node must have the copy, and may not create it
+    move: int = 0
+
+
+Mark = tuple[int, int]  # a machine, and the token of its copy
 
 
 class Record(NamedTuple):
     home: Home | None = None
-    retired: frozenset[int] = frozenset()
-    diverged: frozenset[int] = frozenset()
+    retired: frozenset[Mark] = frozenset()
+    diverged: frozenset[Mark] = frozenset()
 
 
 class Task(NamedTuple):
     id: int
     replica: Replica
     machine: int
-    claims: dict[Volume, Home]
+    claims: dict[Volume, Home]  # a reader's have the token 0, and also the ID 0 if there is no home
     wanted: bool = True
+    has_run: bool = False
 
 
 class Reason(enum.Enum):
@@ -153,20 +164,23 @@ class Machine:
         return [task for task in tasks if any(volume.name == name for volume in task.claims)]
 
     def receive(self, assigned: list[Task]) -> None:
-        """Applies the complete list of this machine's tasks."""
+        """Applies the complete list of this machine's tasks. One that has run is never started again."""
         self.ended &= {task.id for task in assigned}
         new = [task for task in assigned if task.id not in self.running and task.id not in self.ended]
-        self.delivered = {task.id: task for task in new if task.wanted}
-        self.ended.update(task.id for task in new if not task.wanted)
+        self.delivered = {task.id: task for task in new if task.wanted and not task.has_run}
+        self.ended.update(task.id for task in new if task.id not in self.delivered)
+        for task in assigned:
+            if task.id in self.running and task.claims != self.running[task.id].claims:
+                self.store(task)
 
     def accepts(self, volume: Volume, claim: Home) -> bool:
-        """The check of a claim. An unwritten copy that no container uses may be given another ID."""
+        """The check of a claim. An unwritten copy that no writer uses may be given another ID."""
         copy = self.copies.get(volume.name)
         if copy is None:
             return not claim.written
-        if copy.id == claim.id:
+        if claim.id in (0, copy.id):
             return bool(copy.writes) or not claim.written
-        mounted = any(task.id in self.running for task in self.tasks(volume.name))
+        mounted = any(task.id in self.running and not task.replica.read_only for task in self.tasks(volume.name))
         return not claim.written and not copy.writes and not mounted
 
     def start(self, task: Task) -> bool:
@@ -175,10 +189,16 @@ class Machine:
         if not all(self.accepts(volume, claim) for volume, claim in task.claims.items()):
             self.ended.add(task.id)
             return False
-        for volume, claim in task.claims.items():
-            self.copies[volume.name] = Copy(volume, claim.id, claim.token, self.writes(volume.name))
-        self.running[task.id] = task
+        self.store(task)
         return True
+
+    def store(self, task: Task) -> None:
+        for volume, claim in task.claims.items():
+            copy = self.copies.setdefault(volume.name, Copy(volume, claim.id or unique(), 0))
+            if claim.token != 0:
+                move = copy.move if copy.id == claim.id else 0
+                self.copies[volume.name] = Copy(volume, claim.id, claim.token, copy.writes, move)
+        self.running[task.id] = task
 
     def end(self, task: Task) -> None:
         del self.running[task.id]
@@ -196,13 +216,15 @@ class Machine:
     def import_archive(self, volume: Volume) -> Write:
         """Replaces the content. The node chooses a new token, because the old one may be retired."""
         old = self.copies.get(volume.name)
-        self.copies[volume.name] = Copy(volume, old.id if old and old.volume == volume else unique(), unique())
+        if old is None or old.volume != volume:
+            old = Copy(volume, unique(), 0)
+        self.copies[volume.name] = old._replace(token=unique(), writes=frozenset())
         return self.write(volume)
 
     def report(self) -> Report:
-        copies = {name: ReportedCopy(copy.volume, copy.id, copy.token, bool(copy.writes), bool(self.tasks(name)))
-                  for name, copy in self.copies.items()}
-        return Report(copies, frozenset(self.ended))
+        copies = {name: ReportedCopy(c.volume, c.id, c.token, bool(c.writes), bool(self.tasks(name)), c.move)
+                  for name, c in self.copies.items()}
+        return Report(copies, frozenset(self.running), frozenset(self.ended))
 
 
 @dataclass
@@ -243,6 +265,8 @@ class Manager:
         copy = self.copy_on(volume, machine)
         if home is None or copy is None:
             return False
+        if home.move != copy.move and self.fault is not Fault.MOVE_IS_NOT_COMPARED:
+            return False
         return (home.machine, home.id) == (machine, copy.id) and (copy.written or not home.written)
 
     def other_copies(self, volume: Volume) -> dict[int, int]:
@@ -255,13 +279,11 @@ class Manager:
         if self.fault is Fault.NO_VETO:
             return []
         record = self.records[volume]
-        return [machine for machine, token in self.other_copies(volume).items()
-                if token not in record.retired and token not in record.diverged]
+        return [mark[0] for mark in self.other_copies(volume).items() if mark not in record.retired | record.diverged]
 
     def diverged(self, volume: Volume) -> list[int]:
         """Exception B: the machines that are reported as having data that the home lacks."""
-        tokens = self.records[volume].diverged
-        return [machine for machine, token in self.other_copies(volume).items() if token in tokens]
+        return [mark[0] for mark in self.other_copies(volume).items() if mark in self.records[volume].diverged]
 
     def may_be_written(self, volume: Volume, home: Home) -> bool:
         """Exception A: whether an unwritten home cannot be replaced yet. A restored state may lack the task."""
@@ -282,10 +304,19 @@ class Manager:
 
     # Placement
 
+    def take_only_copy(self, volume: Volume) -> None:
+        """Rule 1, for a volume without a home."""
+        found = [(machine, self.reports[machine][volume.name]) for machine in self.other_copies(volume)]
+        if self.records[volume].home is None and len(found) == 1:
+            machine, copy = found[0]
+            self.set_home(volume, Home(machine, copy.id, unique(), ties=True, written=True, move=copy.move))
+
     def locate(self, group: Group, preferred: int) -> int | Wait:
         """The machine for the next task of the group, or what it waits for. `preferred` is the scheduler's choice."""
         if self.awaited:
             return Wait(Reason.NOT_REPORTED, min(self.awaited))
+        for volume in group:
+            self.take_only_copy(volume)
         holders = [machine for volume in group for machine in self.holders(volume)]
         if holders:
             return Wait(Reason.HELD, holders[0])
@@ -317,19 +348,29 @@ class Manager:
             if machine.reason is Reason.STOPPING:
                 self.stop_group(group)
             return machine
+        if replica.read_only:
+            homes = {volume: home for volume, home in self.homes(group).items() if home.machine == machine}
+            claims = {v: homes.get(v, Home(machine, 0, 0))._replace(token=0) for v in replica.volumes}
+        else:
+            self.write_homes(replica, machine)
+            claims = self.homes(replica.volumes)
+        task = Task(unique(), replica, machine, claims)
+        self.tasks[task.id] = task
+        return task
+
+    def write_homes(self, replica: Replica, machine: int) -> None:
+        """Readers that were placed elsewhere while there was no home are stopped."""
+        group = self.group(replica.volumes[0])
+        self.stop([t for t in self.tasks.values() if t.replica.volumes[0] in group and t.machine != machine])
         for volume in group:
             home = self.records[volume].home
             if home and home.machine != machine and self.fault is Fault.FAILOVER_RETIRES_TOKEN:
-                self.retire(volume, {home.token})
+                self.retire(volume, {(home.machine, home.token)})
             if home is None or home.machine != machine:
                 home = Home(machine, unique(), unique())
-            if volume in replica.volumes and not replica.read_only:
-                if not volume.ties_when_written or self.fault is Fault.UNWRITTEN_WAITS:
-                    home = home._replace(ties=True)
+            if volume in replica.volumes and (not volume.ties_when_written or self.fault is Fault.UNWRITTEN_WAITS):
+                home = home._replace(ties=True)
             self.set_home(volume, home)
-        task = Task(unique(), replica, machine, self.homes(replica.volumes))
-        self.tasks[task.id] = task
-        return task
 
     def deploy(self, replica: Replica) -> bool:
         """Adds a replica, unless it would join volumes that are tied to different machines."""
@@ -354,6 +395,8 @@ class Manager:
         self.up |= {machine}
         self.awaited -= {machine}
         self.reports[machine] = report.copies
+        for task_id in report.running & self.tasks.keys():
+            self.tasks[task_id] = self.tasks[task_id]._replace(has_run=True)
         for task_id in report.ended:
             self.tasks.pop(task_id, None)
         for copy in report.copies.values():
@@ -380,11 +423,13 @@ class Manager:
     # Decisions (rule 2)
 
     def set_home(self, volume: Volume, home: Home) -> None:
-        self.records[volume] = self.records[volume]._replace(home=home)
-
-    def retire(self, volume: Volume, tokens: set[int]) -> None:
         record = self.records[volume]
-        self.records[volume] = Record(record.home, record.retired | tokens, record.diverged - tokens)
+        own = {mark for mark in record.retired | record.diverged if mark[0] == home.machine and home.written}
+        self.records[volume] = Record(home, record.retired - own, record.diverged - own)
+
+    def retire(self, volume: Volume, marks: set[Mark]) -> None:
+        record = self.records[volume]
+        self.records[volume] = Record(record.home, record.retired | marks, record.diverged - marks)
 
     def decide(self, volume: Volume, machine: int, by_user: bool) -> Decision:
         """Makes the machine's copy the home, or a new one if it has no written copy."""
@@ -394,22 +439,21 @@ class Manager:
             others.add((old.machine, old.token))
             if copy := self.copy_on(volume, old.machine):
                 others.add((old.machine, copy.token))
-        tokens = {token for _, token in others}
         copy = self.copy_on(volume, machine)
         has_data = copy is not None and copy.written
         if copy and has_data:
-            self.set_home(volume, Home(machine, copy.id, unique(), ties=True, written=True))
+            self.set_home(volume, Home(machine, copy.id, unique(), ties=True, written=True, move=copy.move))
         elif old and old.machine == machine and not old.written:
             self.set_home(volume, old._replace(token=unique()))
         else:
             self.set_home(volume, Home(machine, unique(), unique()))
         record = self.records[volume]
         if has_data and by_user:
-            self.retire(volume, tokens)
-        elif has_data or self.fault is Fault.EMPTY_HOME_KEEPS_RETIRED:
-            self.records[volume] = record._replace(diverged=record.diverged | (tokens - record.retired))
+            self.retire(volume, others)
+        elif self.fault is Fault.NEW_HOME_KEEPS_RETIRED:
+            self.records[volume] = record._replace(diverged=record.diverged | (others - record.retired))
         else:
-            self.records[volume] = Record(record.home, frozenset(), record.diverged | record.retired | tokens)
+            self.records[volume] = Record(record.home, frozenset(), record.diverged | record.retired | others)
         return Decision(volume, frozenset(other for other, _ in others), outdated=has_data and by_user)
 
     def can_use(self, group: Group, machine: int) -> bool:
@@ -425,17 +469,28 @@ class Manager:
         return [self.decide(volume, machine, by_user=True) for volume in group]
 
     def end_wait(self, group: Group, machine: int) -> list[Decision]:
-        """The time of swarm.lost-volume is over. This keeps a home that is available, and never chooses a copy."""
+        """The time of swarm.lost-volume is over. This keeps a home that is available. Otherwise `machine` is the
+        scheduler's choice, which may have an older copy."""
         wait = self.locate(group, machine)
         if not isinstance(wait, Wait) or wait.reason in (Reason.NOT_REPORTED, Reason.STOPPING):
             return []
         available = [home.machine for volume, home in self.homes(group).items()
                      if home.written and home.machine in self.up and self.is_home(volume, home.machine)]
         machine = (*available, machine)[0]
-        if not all(self.is_home(volume, machine) or self.is_vacant(volume, machine) for volume in group):
+        if not self.can_use(group, machine):
             return []
         self.stop_group(group)
         return [self.decide(volume, machine, by_user=False) for volume in group]
+
+    def release_hold(self, volume: Volume) -> list[Decision]:
+        """Exception B, for a limited wait. The home stays as it is, so it must not be the one that holds."""
+        record = self.records[volume]
+        holders = self.holders(volume)
+        if record.home is None or not holders or record.home.machine in holders:
+            return []
+        marks = {mark for mark in self.other_copies(volume).items() if mark[0] in holders}
+        self.records[volume] = record._replace(diverged=record.diverged | marks)
+        return [Decision(volume, frozenset(holders), outdated=False)]
 
     def may_import(self, volume: Volume, machine: int) -> bool:
         """Whether an import becomes the home without --use. Otherwise it is refused, except into the home's copy."""
@@ -459,13 +514,11 @@ class Manager:
         return homes
 
     def commit_move(self, volume: Volume, home: Home, target: int) -> Home:
-        """Retires the token that the frozen source has. The target installs its copy with a new ID and token."""
+        """Retires the frozen source. The target installs a copy with the same ID and token, and another `move`."""
         copy = self.copy_on(volume, home.machine)
         if copy and home.written:
-            self.retire(volume, {copy.token})
-        moved = home._replace(machine=target, token=unique())
-        if self.fault is not Fault.MOVE_KEEPS_ID:
-            moved = moved._replace(id=unique())
+            self.retire(volume, {(home.machine, copy.token)})
+        moved = home._replace(machine=target, token=unique(), move=unique() if home.written else 0)
         self.set_home(volume, moved)
         return moved
 
@@ -475,7 +528,7 @@ class Manager:
         token = self.other_copies(volume).get(machine)
         if self.awaited or record.home is None or record.home.machine not in self.up or self.holders(volume):
             return None
-        return token if token in record.retired and self.is_home(volume, record.home.machine) else None
+        return token if (machine, token) in record.retired and self.is_home(volume, record.home.machine) else None
 
     # Backups
 
@@ -489,8 +542,11 @@ class Manager:
         if self.fault is not Fault.RESTORE_DOES_NOT_WAIT:
             new.awaited = new.members
         if self.fault is not Fault.RESTORE_KEEPS_TASKS:
-            new.stop(list(new.tasks.values()))
+            new.stop([task for task in new.tasks.values() if not task.has_run])
         if self.fault is not Fault.RESTORE_KEEPS_TOKEN:
             for volume, home in new.homes(tuple(new.records)).items():
                 new.set_home(volume, home._replace(token=unique()))
+        for task in list(new.tasks.values()):
+            if task.wanted and task.has_run and not task.replica.read_only:
+                new.tasks[task.id] = task._replace(claims=new.homes(task.replica.volumes))
         return new

@@ -64,6 +64,10 @@ class Oracle:
         if self.machines[machine].tasks(name) or self.machines[machine].writes(name) - self.reported:
             self.unobserved.add((name, machine))
 
+    def on_unreported_end(self, task: Task) -> None:
+        """The leader cannot tell whether the task has written."""
+        self.unobserved.update((volume.name, task.machine) for volume in task.claims if not task.replica.read_only)
+
     def on_decision(self, decision: Decision, chosen: int) -> None:
         name = decision.volume.name
         writes = self.given_up if decision.outdated else self.left_behind
@@ -97,10 +101,11 @@ class Oracle:
         written = any(write.volume in group for write in self.writes)
         tied = written or not self.named_with_writer.isdisjoint(group)
         unobserved = any((volume.name, wait.machine) in self.unobserved for volume in group)
+        has_unknown_copy = self.restored or any(name == v.name for name, _ in self.unobserved for v in group)
         has_cause = {
             Reason.NOT_REPORTED: wait.machine in self.unreported_since_restore,
             Reason.HELD: written and (self.restored or unobserved),
-            Reason.SPLIT: tied and self.joined_in_use,
+            Reason.SPLIT: tied and (self.joined_in_use or (len(group) > 1 and has_unknown_copy)),
             Reason.DOWN: tied and wait.machine not in up,
             Reason.MISSING: written and (self.restored or not self.failed_moves.isdisjoint(group)),
             Reason.OCCUPIED: written or group[0].slot != 0,
