@@ -169,7 +169,7 @@ static void write_restored(void *arg)
     edit = txn_edit(x, view_object(m->view, cluster->meta->key));
     list_lost_managers(m, edit, now_ns);
     edit->restored_ns = (uint64_t)now_ns;
-    volume_restored_require_volumes(m->view, x);
+    volume_restored_renew(m->view, now_ns, x);
     /* Only a new object stores the gap in the keys, which must survive a restart. */
     volume_batch_consume_key(m->view, x);
     if (proposer_propose_all(m->proposer, x, on_restored_written, m, &err) < 0)

@@ -31,6 +31,15 @@ static void on_outcome(void *arg, const struct sw_err *err)
         log_warn("migration of the stored state postponed: %s", err->msg);
 }
 
+/* The last conversion may have ended the need for this loop before another step. */
+static void stop(void *arg)
+{
+    struct manager *m = arg;
+
+    if (m->leading && !migrate_is_needed(m->view))
+        manager_take_over(m);
+}
+
 static void *create(void *manager, struct leader_loop *loop)
 {
     (void)loop;
@@ -48,6 +57,7 @@ struct runner *manager_migration_new(struct manager *m)
                                                 .on_change = on_change,
                                                 .step = step,
                                                 .on_outcome = on_outcome,
+                                                .stop = stop,
                                                 .free = keep };
     static const struct leader_loop_row row = { "migration", &ops, create };
 

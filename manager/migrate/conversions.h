@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * conversions.h - the conversions of formats before 1.9. Private to this folder. Pure.
+ * conversions.h - the conversions of earlier formats. Private to this folder. Pure.
  *
  * Each adds changes to @x while @v has anything in its old format, and none afterwards. */
 #ifndef SWARM_MANAGER_MIGRATE_CONVERSIONS_H
@@ -10,6 +10,12 @@
 /** convert_slot_records() - before level 8, a record said where a slot last ran. Bind that slot to the
  * copies of its volumes on that node, and then delete the record. */
 void convert_slot_records(const struct view *v, int64_t now_ns, struct txn *x);
+
+/** convert_volume_records() - 1.9 chose among the copies of a volume by epochs. Make each copy that slots are bound to a
+ * home, and mark the others so that none holds the volume. 1.9 can read the result. */
+void convert_volume_records(const struct view *v, int64_t now_ns, struct txn *x);
+/** convert_volume_records_is_needed() - true if a record is in that format. It reads all records. */
+bool convert_volume_records_is_needed(const struct view *v);
 
 /** convert_image_names() - before level 2, only the managers' descriptions had the names of images. */
 void convert_image_names(const struct view *v, struct txn *x);

@@ -14,7 +14,7 @@ bool migrate_is_needed(const struct view *v)
 {
     const Swarm__V1__Cluster *c = view_cluster(v);
 
-    return c != NULL && c->release < SW_RELEASE;
+    return c != NULL && (c->release < SW_RELEASE || convert_volume_records_is_needed(v));
 }
 
 static uint32_t release_of(const Swarm__V1__Node *n)
@@ -50,6 +50,8 @@ bool migrate_step(const struct view *v, int64_t now_ns, struct txn *x)
 
     /* The number does not show whether these are done, because a leader of 1.9 raises it too. */
     convert_slot_records(v, now_ns, x);
+    if (txn_len(x) == 0) /* both edit the records */
+        convert_volume_records(v, now_ns, x);
     convert_image_names(v, x);
     convert_mount_lists(v, x);
     if (txn_len(x) > 0)
@@ -60,7 +62,7 @@ bool migrate_step(const struct view *v, int64_t now_ns, struct txn *x)
         return true;
     }
 
-    if (release_check(v, "", &mixed) == 0) {
+    if (c->release < SW_RELEASE && release_check(v, "", &mixed) == 0) {
         edit = txn_edit(x, view_object(v, c->meta->key));
         remove_label(edit->spec != NULL ? edit->spec->annotations : NULL, INITIAL_DRAIN_LABEL);
         edit->release = SW_RELEASE;

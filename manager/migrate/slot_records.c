@@ -5,7 +5,6 @@
 
 #include "common/base/macro.h"
 #include "common/base/parse.h"
-#include "common/base/time.h"
 #include "manager/volume/edit.h"
 #include "manager/volume/inventory.h"
 #include "manager/volume/moving_volume.h"
@@ -67,8 +66,6 @@ static void import(struct volume_batch *b, const struct volume_holders *h,
         record = volume_inventory_open(b, h, old->names[i]);
         copy = copy_for(b, record, old);
         copy->has_data = true;
-        copy->epoch = SW_MAX(copy->epoch, old->meta->updated_ns / SW_NS_PER_MS);
-        record->epoch = SW_MAX(record->epoch, copy->epoch);
         copy->used_ns = SW_MAX(copy->used_ns, old->meta->updated_ns);
         volume_edit_bind(NULL, copy, slot_of(old));
     }
@@ -101,7 +98,7 @@ static const Swarm__V1__Volume *next_slot_record(const struct view *v, uint64_t 
 void convert_slot_records(const struct view *v, int64_t now_ns, struct txn *x)
 {
     SW_CLEANUP(volume_holders_fini) struct volume_holders holders = { 0 };
-    struct volume_batch batch = { .view = v, .now_ns = now_ns };
+    struct volume_batch batch = { .view = v, .now_ns = now_ns, .txn = x };
     const Swarm__V1__Volume *first = next_slot_record(v, 0);
     const size_t before = txn_len(x);
     const Swarm__V1__Volume *old;
@@ -111,7 +108,7 @@ void convert_slot_records(const struct view *v, int64_t now_ns, struct txn *x)
     index_holders(v, &holders);
     for (old = first; old != NULL; old = next_slot_record(v, old->meta->key))
         import(&batch, &holders, old);
-    volume_batch_write(&batch, x, true);
+    volume_batch_write(&batch, true);
     if (txn_len(x) > before)
         return;
     for (old = first; old != NULL; old = next_slot_record(v, old->meta->key)) {

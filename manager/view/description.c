@@ -10,8 +10,6 @@
 #include "proto/pb.h"
 
 #define IMAGE_BYTES_MAX 512 /* longest image reference */
-/* Epochs are about milliseconds since 1970. The leader must be able to issue a higher one. */
-#define VOLUME_EPOCH_MAX (UINT64_C(1) << 53)
 
 static size_t size_of(const Swarm__V1__NodeDescription *d)
 {
@@ -35,8 +33,6 @@ static void fit_volumes(Swarm__V1__NodeDescription *d)
         if (v->mounted || v->identity->id == 0 ||
             protobuf_c_message_get_packed_size(&v->identity->base) > VOLUME_IDENTITY_BYTES_MAX)
             pb_free(sw_steal(v->identity));
-        else if (v->identity->stamp != NULL && v->identity->stamp->epoch > VOLUME_EPOCH_MAX)
-            pb_free(sw_steal(v->identity->stamp));
     }
 }
 

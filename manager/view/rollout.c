@@ -9,7 +9,6 @@
 #include "manager/view/spec_history.h"
 #include "manager/view/status.h"
 #include "manager/view/update/attempt.h"
-#include "manager/view/update/constraint_history.h"
 #include "manager/view/update/creation.h"
 #include "proto/pb.h"
 
@@ -87,9 +86,6 @@ void rollout_record(Swarm__V1__Service *edit, const struct view_service *was,
                     const Swarm__V1__SpecChange *change)
 {
     edit->promoted_version = stays_promoted(edit, was, change->action) ? edit->spec_version : 0;
-    constraint_history_record(edit, was->s,
-                              change->action == SPEC_ACTION(ROLLBACK) ||
-                                  change->action == SPEC_ACTION(AUTOMATIC_ROLLBACK));
     spec_history_record(edit, was->s, change);
     update_attempt_record(edit, was, change);
 }

@@ -119,6 +119,14 @@ static void fill_meta(struct txn *x, void *msg)
     any->meta->updated_ns = x->now_ns;
 }
 
+uint64_t txn_random_u64(const struct txn *x)
+{
+    uint64_t number;
+
+    x->rnd->fill(x->rnd->arg, &number, sizeof(number));
+    return number;
+}
+
 uint64_t txn_create(struct txn *x, enum view_kind kind, void *msg)
 {
     Swarm__V1__Change *c = append(x);

@@ -38,6 +38,8 @@ void txn_free(struct txn *x);
 uint64_t txn_next_key(const struct txn *x); /* the leader's counter afterwards */
 size_t txn_len(const struct txn *x);        /* changes so far */
 void txn_mark(struct txn *x);
+/** txn_random_u64() - a number from the source of the IDs of new objects. */
+uint64_t txn_random_u64(const struct txn *x);
 
 /**
  * txn_create() - add a new object

@@ -39,30 +39,52 @@ Swarm__V1__Volume *volume_batch_edit(struct volume_batch *b, const char *name)
     return record;
 }
 
-/* Rules 4 and 6. @stored may be NULL. One that is inconsistent already is no mistake of this step. */
-static void assert_record_follows(const Swarm__V1__Volume *stored, const Swarm__V1__Volume *next)
+uint64_t volume_batch_random(const struct volume_batch *b)
 {
-    assert(stored == NULL || next->epoch >= stored->epoch);
-    assert(volume_record_is_consistent(next) || !volume_record_is_consistent(stored));
+    return b->txn != NULL ? txn_random_u64(b->txn) | 1 : 1;
 }
 
-void volume_batch_write(struct volume_batch *b, struct txn *x, bool separately)
+/* Return: true if b->txn now owns @record. */
+static bool submit(const struct volume_batch *b, Swarm__V1__Volume *record)
+{
+    const Swarm__V1__Volume *stored = volume_record(b->view, record->name);
+
+    if (record->n_copies + record->n_image_volumes == 0) {
+        if (stored != NULL)
+            txn_delete(b->txn, VIEW_VOLUME, stored);
+        return false;
+    }
+    if (stored != NULL && pb_equal(stored, record))
+        return false;
+    /* Invariant 1. A record that is inconsistent already is no mistake of this step. */
+    assert(volume_record_is_consistent(record) || !volume_record_is_consistent(stored));
+    if (stored == NULL)
+        (void)txn_create(b->txn, VIEW_VOLUME, record);
+    else
+        txn_update(b->txn, VIEW_VOLUME, record);
+    return true;
+}
+
+static bool is_pinned(const struct volume_batch *b, const Swarm__V1__Volume *record)
+{
+    return sw_strmap_get(&b->pinned, record->name) != NULL;
+}
+
+void volume_batch_pin(struct volume_batch *b, const char *name)
+{
+    Swarm__V1__Volume *record = sw_strmap_get(&b->by_name, name);
+
+    if (record != NULL && record->n_copies > 0 && !is_pinned(b, record) && submit(b, record))
+        sw_strmap_set(&b->pinned, record->name, record);
+}
+
+void volume_batch_write(struct volume_batch *b, bool separately)
 {
     for (size_t i = 0; i < b->n_records; i++) {
-        const Swarm__V1__Volume *stored = volume_record(b->view, b->records[i]->name);
-
-        if (b->records[i]->n_copies == 0) {
-            if (stored != NULL)
-                txn_delete(x, VIEW_VOLUME, stored);
-        } else if (stored == NULL) {
-            assert_record_follows(NULL, b->records[i]);
-            (void)txn_create(x, VIEW_VOLUME, sw_steal(b->records[i]));
-        } else if (!pb_equal(stored, b->records[i])) {
-            assert_record_follows(stored, b->records[i]);
-            txn_update(x, VIEW_VOLUME, sw_steal(b->records[i]));
-        }
+        if (is_pinned(b, b->records[i]) || submit(b, b->records[i]))
+            b->records[i] = NULL;
         if (separately)
-            txn_mark(x);
+            txn_mark(b->txn);
     }
     volume_batch_fini(b);
 }
@@ -77,8 +99,13 @@ void volume_batch_consume_key(const struct view *v, struct txn *x)
 
 void volume_batch_fini(struct volume_batch *b)
 {
-    while (b->n_records > 0)
-        pb_free(b->records[--b->n_records]);
+    while (b->n_records > 0) {
+        Swarm__V1__Volume *record = b->records[--b->n_records];
+
+        if (record != NULL && !is_pinned(b, record))
+            pb_free(record);
+    }
+    sw_map_fini(&b->pinned);
     sw_free(sw_steal(b->records));
     sw_map_fini(&b->by_name);
 }

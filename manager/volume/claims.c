@@ -1,267 +1,279 @@
 /* SPDX-License-Identifier: Apache-2.0
- * claims.c - write an answer of placement.c into the task: its claims, its note, or why it is pending.
+ * claims.c - carry out an answer of placement.c: write the homes, and the task's claims, its note, or why it
+ * is pending.
  *
  * Clients show only the first 30 characters of a message by default. */
 #include <assert.h>
 #include <string.h>
 
+#include "common/base/macro.h"
 #include "common/base/time.h"
-#include "common/rules/task_status.h"
 #include "manager/view/predicates.h"
+#include "manager/volume/decide.h"
 #include "manager/volume/edit.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/placement.h"
 #include "manager/volume/policy.h"
-#include "manager/volume/usage.h"
-#include "manager/volume/writers.h"
+#include "manager/volume/project.h"
 #include "proto/pb.h"
 
-static const char *tense(const struct volume_need *n)
+/* ---- waits ----------------------------------------------------------------------------------- */
+
+static const char *tense(const Swarm__V1__VolumeCopy *home)
 {
-    if (n->is_unreported)
-        return "may be";
-    return n->copy != NULL && n->copy->loss > VOLUME_LOSS(NODE_REMOVED) ? "was" : "is";
+    return home != NULL && home->loss > VOLUME_LOSS(NODE_REMOVED) ? "was" : "is";
 }
 
-static void explain_move(const Swarm__V1__VolumeMove *move, const struct volume_need *n,
+static void explain_move(const Swarm__V1__VolumeMove *move, const struct volume_wait *w,
                          struct sw_buf *out)
 {
     if (move->stage == MOVE_STAGE(ABORTING))
         sw_buf_printf(
             out,
             "waiting for volume %s: its move to %s was aborted, and %s has not released it yet",
-            n->name, move->target_hostname, move->source_hostname);
+            w->need->name, move->target_hostname, move->source_hostname);
     else if (moving_volume_holds_tasks(move))
-        sw_buf_printf(out, SW_TASK_WAIT_MOVE "%s from %s to %s", n->name, move->source_hostname,
-                      move->target_hostname);
+        sw_buf_printf(out, SW_TASK_WAIT_MOVE "%s from %s to %s", w->need->name,
+                      move->source_hostname, move->target_hostname);
     else
-        sw_buf_printf(out, "waiting for volume %s: it is on %s, which %s, and its move %s", n->name,
-                      n->hostname, n->why,
-                      moving_volume_is_active(move) ? "has not ended" : "had only just ended");
-}
-
-static bool has_candidate(const struct volume_need *n)
-{
-    for (size_t i = 0; n->record != NULL && i < n->record->n_copies; i++) {
-        if (n->record->copies[i]->candidate)
-            return true;
-    }
-    return false;
-}
-
-static void advise(const struct volume_need *n, struct sw_buf *out)
-{
-    /* A folder cannot be moved, but the volumes that are apart from it can. */
-    if (folder_is_name(n->name) &&
-        (n->advice == NULL || strcmp(n->advice, VOLUME_ADVICE_MOVE) != 0))
         sw_buf_printf(out,
-                      "; to run elsewhere, stop the service, copy the folder to another node and "
-                      "run \"swarm volume use NODE/%s\"",
-                      n->name);
-    else if (n->advice != NULL)
-        sw_buf_printf(out, "; %s", n->advice);
-    else if (has_candidate(n))
-        sw_buf_puts(
-            out, "; another node now has a copy: run \"swarm volume use\" to continue with that");
+                      "waiting for volume %s: it is on %s, which %s, and its move %s; if that node "
+                      "will not return, run \"swarm node rm --force %s\"",
+                      w->need->name, w->hostname, w->why,
+                      moving_volume_is_active(move) ? "has not ended" : "had only just ended",
+                      w->hostname);
 }
 
-void volume_answer_explain(const struct volume_answer *a, struct sw_buf *out)
+static void explain_home(const struct volume_wait *w, struct sw_buf *out)
 {
-    const struct volume_need *n = a->cause;
+    const char *name = w->need->name;
     char limit[SW_DURATION_MAX];
 
-    if (a->move != NULL) {
-        explain_move(a->move, n, out);
-        return;
-    }
-    if (a->awaits_report) {
-        sw_buf_printf(out,
-                      "waiting for volume %s: a task that" SW_TASK_WAIT_STOPPING
-                      " may write to it on %s",
-                      n->name, n->hostname);
-        if (n->why != NULL)
-            sw_buf_printf(out, ", which %s", n->why);
-        return;
-    }
-    if (n->why == NULL) {
-        sw_buf_printf(
-            out, "waiting for %s %s: a node may still report it, because " SW_TASK_WAIT_RESTORE,
-            folder_noun(n->name), n->name);
-        return;
-    }
-    sw_buf_printf(out, "waiting for %s %s: it %s on %s%s %s", folder_noun(n->name), n->name,
-                  tense(n), n->hostname != NULL ? n->hostname : "a machine",
-                  n->hostname != NULL ? ", which" : " that", n->why);
-    if (n->wait_ns == SW_LOST_VOLUME_WAIT) {
+    sw_buf_printf(out, "it %s on %s, which %s", tense(w->need->home), w->hostname, w->why);
+    if (w->limit_ns == SW_LOST_VOLUME_WAIT) {
         sw_buf_puts(out, " (" SW_LABEL_LOST_VOLUME "=wait)");
-    } else if (n->wait_ns != 0) {
-        sw_duration_format(n->wait_ns, limit);
+    } else if (w->limit_ns != 0) {
+        sw_duration_format(w->limit_ns, limit);
         sw_buf_printf(
             out,
             "; after %s the task may start elsewhere without its data (" SW_LABEL_LOST_VOLUME ")",
             limit);
     }
-    advise(n, out);
+    if (w->reason == SW_REASON_VOLUME_DOWN || w->reason == SW_REASON_VOLUME_MISSING)
+        sw_buf_printf(out, "; to start without the data, run \"swarm volume use --empty NODE/%s\"",
+                      name);
+    else if (folder_is_name(name))
+        sw_buf_printf(
+            out, "; to run elsewhere, copy the folder and run \"swarm volume use NODE/%s\"", name);
+    else
+        sw_buf_printf(out, "; to run elsewhere, run \"swarm volume move %s NODE\"", name);
 }
 
-static Swarm__V1__VolumeClaim *claim_new(const struct volume_need *n, uint64_t node, int64_t now_ns)
+void volume_answer_explain(const struct volume_answer *a, struct sw_buf *out)
+{
+    const struct volume_wait *w = &a->wait;
+    const char *name = w->need->name;
+
+    if (a->move != NULL) {
+        explain_move(a->move, w, out);
+        return;
+    }
+    sw_buf_printf(out, "waiting for %s %s: ", folder_noun(name), name);
+    if (w->reason == SW_REASON_VOLUME_NOT_REPORTED)
+        sw_buf_printf(out,
+                      "%s may have it, and has not reported since the swarm was restored; if that "
+                      "node will not return, run \"swarm node rm --force %s\"",
+                      w->hostname, w->hostname);
+    else if (w->reason == SW_REASON_VOLUME_HELD && w->need->home != NULL)
+        sw_buf_printf(out,
+                      "it %s on %s, but %s has other data; choose one with \"swarm volume use "
+                      "NODE/%s\"",
+                      tense(w->need->home), w->need->home->hostname, w->hostname, name);
+    else if (w->reason == SW_REASON_VOLUME_HELD)
+        sw_buf_printf(out,
+                      "it has no current copy, and %s has one that may be out of date; choose one "
+                      "with \"swarm volume use NODE/%s\"",
+                      w->hostname, name);
+    else if (w->reason == SW_REASON_VOLUME_OCCUPIED)
+        sw_buf_printf(out,
+                      "it is needed on %s, which has other data under that name; to continue with "
+                      "that, run \"swarm volume use %s/%s\"",
+                      w->hostname, w->hostname, name);
+    else if (w->reason == SW_REASON_VOLUME_STOPPING)
+        sw_buf_printf(out, "a task that is still stopping may write to it on %s%s%s", w->hostname,
+                      w->why != NULL ? ", which " : "", w->why != NULL ? w->why : "");
+    else
+        explain_home(w, out);
+}
+
+/* ---- records --------------------------------------------------------------------------------- */
+
+static struct volume_slot slot_of(const struct volume_answer *a)
+{
+    return (struct volume_slot){ a->question.task->service->o->name, a->question.task->t->slot };
+}
+
+/* The answer points into the stored record or into the working copy, whose entries have the same positions. */
+static Swarm__V1__VolumeCopy *in_record(Swarm__V1__Volume *record, const struct volume_need *n,
+                                        const Swarm__V1__VolumeCopy *copy)
+{
+    for (size_t i = 0; copy != NULL && i < n->record->n_copies; i++) {
+        if (n->record->copies[i] == copy) {
+            assert(i < record->n_copies && record->copies[i]->node == copy->node);
+            return record->copies[i];
+        }
+    }
+    return NULL;
+}
+
+void volume_answer_release(const struct volume_answer *a, struct volume_tracker *t)
+{
+    for (const struct volume_need *n = a->needs; n < a->needs + a->volumes.n; n++) {
+        const Swarm__V1__VolumeCopy *copies[] = { n->home, n->bound };
+
+        for (size_t i = 0; i < SW_ARRAY_LEN(copies); i++) {
+            Swarm__V1__VolumeCopy *copy;
+
+            if (copies[i] == NULL || copies[i]->has_data || copies[i]->n_users == 0 ||
+                copies[i]->leaving || copies[i]->node == a->node)
+                continue;
+            copy = in_record(volume_batch_edit(&t->batch, n->name), n, copies[i]);
+            copy->leaving = true;
+            copy->successor = a->node;
+            /* The others must then choose a node on which this task can run too. */
+            if (n->bound == NULL)
+                volume_edit_bind(NULL, copy, slot_of(a));
+        }
+    }
+}
+
+void volume_answer_bind(const struct volume_answer *a, struct volume_tracker *t)
+{
+    /* The stopping task may still have the port or the memory that this one needs. */
+    if (a->verdict != VOLUME_GO && a->verdict != VOLUME_CROWDED)
+        return;
+    for (const struct volume_need *n = a->needs; n < a->needs + a->volumes.n; n++) {
+        if (n->is_tied && n->home->node == a->node && n->home->n_users > 0 &&
+            volume_copy_of(n->record, slot_of(a)) == NULL && slot_of(a).number <= VOLUME_SLOTS_MAX)
+            volume_edit_bind(NULL, in_record(volume_batch_edit(&t->batch, n->name), n, n->home),
+                             slot_of(a));
+    }
+}
+
+/* A reader needs no home of its own, but its group may have a writer that is placed later. */
+static bool needs_home(const struct volume_answer *a, const struct volume_need *n,
+                       const struct view_node *node)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs group = { 0 };
+    const Swarm__V1__NodeVolume *reported = local_volume_on(node, n->name);
+
+    if ((reported != NULL && reported->mounted) || folder_is_exempt(node, n->name) ||
+        slot_of(a).number > VOLUME_SLOTS_MAX)
+        return false;
+    if (n->home != NULL || (n->flags & LOCAL_WRITABLE))
+        return true;
+    volume_group_names(a->question.task->service->s->spec, &group);
+    return sw_strs_has(&group, n->name);
+}
+
+/* Rules 1 and 2. Return: the home of @n, which is on @node. */
+static const Swarm__V1__VolumeCopy *settle(const struct volume_answer *a, struct volume_tracker *t,
+                                           const struct volume_need *n,
+                                           const struct view_node *node)
+{
+    const struct volume_slot slot = slot_of(a);
+    const bool is_ordinary = (n->flags & LOCAL_ORDINARY) != 0;
+    struct volume_batch *b = &t->batch;
+    Swarm__V1__VolumeCopy *former, *here;
+    Swarm__V1__Volume *record;
+    bool is_new;
+
+    if (n->home != NULL && n->home == n->bound && n->home->node == node->o->key &&
+        !n->home->leaving && n->home->token != 0 && !(is_ordinary && n->home->ties_when_written) &&
+        volume_holder(n->record, n->home->slot) == NULL)
+        return n->home;
+    record = volume_inventory_open(b, &t->holders, n->name);
+    former = in_record(record, n, n->home);
+    here = volume_edit_add_copy(record, node, b->now_ns);
+    is_new = here->n_users == 0;
+    if (is_new || here->token == 0)
+        volume_decide_home(b, record, here);
+    if (is_new)
+        here->slot = volume_slot_key(a->question.task->service->s->spec, slot.number);
+    if (former != NULL && former != here) {
+        /* Invariant 2. */
+        assert(n->left != NULL || !n->is_tied);
+        volume_decide_leave(former, here);
+    }
+    if (volume_copy_of(record, slot) != here)
+        volume_edit_bind(volume_copy_of(record, slot), here, slot);
+    here->leaving = false;
+    here->successor = 0;
+    if (is_ordinary) {
+        here->has_data = true;
+        here->ties_when_written = false;
+    }
+    if (n->left != NULL && former != here) {
+        volume_edit_diverge(former, here, b->now_ns);
+        volume_decide_others(b, record, here, VOLUME_OTHERS_DIVERGE);
+    } else if (is_new ||
+               volume_policy_wait_ns(b->view, NULL, record, here) != SW_LOST_VOLUME_WAIT) {
+        volume_decide_others(b, record, here, VOLUME_OTHERS_UNDECIDED);
+    }
+    volume_batch_pin(b, n->name);
+    return here;
+}
+
+static Swarm__V1__VolumeClaim *claim_new(const struct volume_need *n,
+                                         const Swarm__V1__VolumeCopy *home)
 {
     Swarm__V1__VolumeClaim *claim = pb_new(&swarm__v1__volume_claim__descriptor);
-    const Swarm__V1__VolumeCopy *here = volume_copy_on(n->record, node);
-    bool arrives = n->hostname != NULL && n->node == node;
 
     pb_set_string(&claim->name, n->name);
-    claim->must_exist = arrives && n->must_exist;
-    claim->left = !arrives && n->verdict == VOLUME_LEAVE;
-    claim->epoch = arrives && n->is_bound ? n->copy->epoch : volume_epoch_after(n->record, now_ns);
-    /* Otherwise an empty volume would be taken for the current copy of the other slots. */
-    claim->must_exist |= claim->left && here != NULL && here->n_users > 0 && here->has_data;
-    claim->must_exist &= !folder_is_name(n->name); /* the node would look for a volume */
-    if (claim->must_exist && here != NULL)
-        claim->id = volume_copy_id(here);
-    if (here != NULL && here->n_users > 0) {
-        claim->stamp = here->stamp != NULL ? pb_clone(here->stamp) : NULL;
-    } else if (claim->left && n->copy != NULL && volume_copy_lineage(n->copy) != 0) {
-        claim->stamp = pb_new(&swarm__v1__volume_stamp__descriptor);
-        claim->stamp->lineage = volume_copy_lineage(n->copy);
-        claim->stamp->epoch = claim->epoch;
-        claim->stamp->failover = true;
+    claim->left = n->left != NULL;
+    if (home == NULL || folder_is_name(n->name))
+        return claim;
+    /* Invariant 3. */
+    assert(home->token != 0 && home->n_users > 0 && !home->outdated);
+    claim->must_exist = home->written;
+    claim->id = home->id;
+    if (n->flags & LOCAL_WRITABLE) {
+        claim->token = home->token;
+        claim->slot = home->slot;
     }
     return claim;
 }
 
-/* Rules 1 and 4. */
-static void assert_claim_protects_data(const struct volume_need *n, uint64_t node,
-                                       const Swarm__V1__VolumeClaim *claim)
-{
-    const Swarm__V1__VolumeCopy *here = volume_copy_on(n->record, node);
-
-    if (n->is_bound && here != NULL && n->copy == here && here->has_data &&
-        !folder_is_name(n->name))
-        assert(claim->must_exist && claim->id == volume_copy_id(here) && !claim->left);
-    if (claim->left && n->record != NULL)
-        assert(claim->epoch > n->record->epoch || claim->epoch == UINT64_MAX);
-}
-
-static char *describe_departure(const struct volume_need *n, const struct view_task *task,
-                                const struct view_node *node)
-{
-    const Swarm__V1__VolumeCopy *here = volume_copy_on(n->record, node->o->key);
-
-    if (here != NULL &&
-        volume_users_have(here->departed, here->n_departed,
-                          (struct volume_slot){ task->service->o->name, task->t->slot }))
-        return sw_asprintf(
-            "returned to its earlier %s %s: what it has written since %s on %s, which %s",
-            folder_noun(n->name), n->name, tense(n), n->hostname, n->why);
-    return sw_asprintf(
-        "started with %s %s %s: its data %s on %s, which %s",
-        folder_is_name(n->name) || local_volume_on(node, n->name) != NULL ? "another" : "an empty",
-        folder_noun(n->name), n->name, tense(n), n->hostname, n->why);
-}
-
-/* From now on, the task may write. That must count as a use after the restore even before it is reported,
- * and if the clock has been set back. */
-static void note_use_after_restore(struct volume_batch *b, const char *name, uint64_t node)
-{
-    const Swarm__V1__VolumeCopy *copy = volume_copy_on(volume_batch_get(b, name), node);
-    uint64_t restored_ns = view_cluster(b->view)->restored_ns;
-
-    if (copy != NULL && copy->has_data && copy->used_ns < restored_ns)
-        volume_copy_on(volume_batch_edit(b, name), node)->used_ns = restored_ns;
-}
-
-void volume_answer_defer(const struct volume_answer *a, struct volume_tracker *t,
-                         const struct view_task *task)
-{
-    const struct volume_slot slot = { task->service->o->name, task->t->slot };
-    struct volume_batch *b = &t->batch;
-
-    for (const struct volume_need *n = a->needs; n < a->needs + a->volumes.n; n++) {
-        const struct view_node *node = view_node(b->view, n->node);
-        Swarm__V1__VolumeCopy *copy;
-        Swarm__V1__Volume *record;
-
-        if (!n->was_written || n->is_bound || node == NULL ||
-            view_cluster(b->view)->restored_ns == 0)
-            continue;
-        record = volume_inventory_open(b, &t->holders, n->name);
-        copy = volume_edit_add_copy(record, node, b->now_ns);
-        if (volume_copy_of(record, slot) == NULL)
-            volume_writers_bind(record, copy, slot, b->now_ns);
-    }
-}
-
-void volume_answer_bind(const struct volume_answer *a, struct volume_tracker *t,
-                        const struct view_task *task)
-{
-    if (task->service == NULL || task->service->s->n_renamed_from > 0)
-        return; /* placement.c makes it wait, even if a drain would leave the data */
-    /* The stopping task may still have the port or the memory that this one needs. */
-    if ((a->verdict != VOLUME_GO && a->verdict != VOLUME_CROWDED) ||
-        task->t->slot > VOLUME_SLOTS_MAX)
-        return;
-    for (const struct volume_need *n = a->needs; n < a->needs + a->volumes.n; n++) {
-        const struct volume_slot slot = { task->service->o->name, task->t->slot };
-
-        if (n->node == a->node && n->must_exist && n->copy != NULL && n->copy->has_data &&
-            n->copy->n_users > 0 && volume_copy_of(n->record, slot) == NULL)
-            volume_edit_bind(NULL, volume_copy_on(volume_batch_edit(&t->batch, n->name), n->node),
-                             slot);
-    }
-}
-
 void volume_answer_apply(const struct volume_answer *a, struct volume_tracker *t,
-                         const struct view_task *task, Swarm__V1__Task *edit)
+                         Swarm__V1__Task *edit)
 {
+    const struct view_node *node = view_node(t->batch.view, edit->node);
     Swarm__V1__TaskVolume *placed;
-    const struct view_node *home = view_node(t->batch.view, a->folder_node);
-    /* After an outage or a drain, only the problem tells of the folder. */
-    const bool leaves_folder = home != NULL && home->o->key != edit->node && edit->by_update &&
-                               !volume_node_is_down(home) &&
-                               mode_replicas(task->service->s->spec) == 1;
 
-    if ((a->volumes.n == 0 && !leaves_folder) || !volume_policy_follows(task->service->s->spec))
+    if (a->volumes.n == 0 || !volume_policy_follows(a->question.task->service->s->spec))
         return;
     pb_free(edit->volume);
     edit->volume = placed = pb_new(&swarm__v1__task_volume__descriptor);
     for (const struct volume_need *n = a->needs; n < a->needs + a->volumes.n; n++) {
-        Swarm__V1__VolumeClaim *claim = claim_new(n, edit->node, t->batch.now_ns);
+        Swarm__V1__VolumeClaim *claim;
 
-        assert_claim_protects_data(n, edit->node, claim);
-        if (!local_volume_is_read_only(task->service->s->spec, n->name) &&
-            (edit->slot <= VOLUME_WRITER_SLOT_MAX || a->volumes.of_slot))
-            claim->slot_hash =
-                volume_writer_hash((struct volume_slot){ task->service->o->name, edit->slot });
+        if (n->left != NULL && !placed->left) {
+            const Swarm__V1__VolumeCopy *here = volume_copy_on(n->record, edit->node);
+
+            placed->left = true;
+            placed->note = sw_asprintf(
+                "started with %s %s %s: its data %s on %s, which %s",
+                folder_is_name(n->name) || (here != NULL && here->listed) ? "another" : "an empty",
+                folder_noun(n->name), n->name, tense(n->home), n->home->hostname, n->left);
+        }
+        claim = claim_new(n, needs_home(a, n, node) ? settle(a, t, n, node) : NULL);
         if (claim->must_exist && placed->expected[0] == '\0')
             pb_set_string(&placed->expected, n->name);
-        if (claim->left && !placed->left) {
-            placed->left = true;
-            placed->note = describe_departure(n, task, view_node(t->batch.view, edit->node));
-        }
         pb_add(&placed->n_claims, &placed->claims, claim);
+        volume_tracker_note_placed(t, n->name, edit->node);
     }
-    if (!placed->left && leaves_folder) {
-        placed->left = true;
-        placed->note =
-            sw_asprintf("started with another folder %s: its data is on %s, where it cannot run",
-                        a->folder, view_node_name(home));
-    }
-    if (!placed->left && a->cause != NULL && a->cause->node == edit->node)
-        placed->note = sw_asprintf("placed on %s, which has %s %s", a->cause->hostname,
-                                   folder_noun(a->cause->name), a->cause->name);
-    for (const struct volume_need *n = a->needs;
-         n < a->needs + a->volumes.n && placed->note[0] == '\0'; n++) {
-        const Swarm__V1__VolumeCopy *here = volume_copy_on(n->record, edit->node);
-
-        if (here != NULL && here->outdated)
-            placed->note = sw_asprintf("started with an outdated copy of %s %s",
-                                       folder_noun(n->name), n->name);
-    }
-    (void)volume_usage_apply(&t->batch, &t->holders, NULL, task, edit, false);
-    for (size_t i = 0; i < placed->n_claims; i++) {
-        if (!local_volume_is_read_only(task->service->s->spec, placed->claims[i]->name))
-            note_use_after_restore(&t->batch, placed->claims[i]->name, edit->node);
-    }
+    if (!placed->left && a->wait.need != NULL && a->node == edit->node)
+        placed->note = sw_asprintf("placed on %s, which has %s %s", view_node_name(node),
+                                   folder_noun(a->wait.need->name), a->wait.need->name);
 }

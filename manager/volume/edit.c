@@ -4,58 +4,36 @@
 #include <assert.h>
 #include <string.h>
 
-#include "common/base/macro.h"
-#include "common/base/time.h"
 #include "manager/view/predicates.h"
 #include "proto/pb.h"
 
-#define EPOCH_AHEAD_MAX_MS 86400000
-
-/* The clock makes sure that a store which was restored from a backup reuses no epoch. */
-uint64_t volume_epoch_after(const Swarm__V1__Volume *record, int64_t now_ns)
+/* A former home may still receive the last token that was issued for it. */
+static bool was_used_since(const Swarm__V1__VolumeCopy *copy, const Swarm__V1__VolumeIdentity *is)
 {
-    const uint64_t last = record != NULL ? SW_MIN(record->epoch, UINT64_MAX - 1) : 0;
+    const Swarm__V1__VolumeIdentity *was = copy->identity;
 
-    return SW_MAX(last + 1, (uint64_t)(now_ns / SW_NS_PER_MS));
+    if (copy->token != 0 && is->token == copy->token)
+        return false;
+    if (was == NULL) /* the record has only the claim, or nothing if a task had none */
+        return is->token != 0 && copy->id != 0 && is->id != copy->id;
+    return is->id != was->id || is->move != was->move || is->token != was->token ||
+           is->imported_ns != was->imported_ns;
 }
 
-void volume_edit_new_epoch(Swarm__V1__Volume *record, Swarm__V1__VolumeCopy *copy, int64_t now_ns)
-{
-    copy->epoch = record->epoch = volume_epoch_after(record, now_ns);
-}
-
-void volume_edit_set_stamp(Swarm__V1__VolumeCopy *copy, const Swarm__V1__VolumeStamp *stamp)
-{
-    pb_free(copy->stamp);
-    copy->stamp = stamp != NULL ? pb_clone(stamp) : NULL;
-}
-
-void volume_edit_learn(Swarm__V1__Volume *record, Swarm__V1__VolumeCopy *copy,
-                       const Swarm__V1__NodeVolume *reported, int64_t now_ns)
+void volume_edit_learn(Swarm__V1__VolumeCopy *copy, const Swarm__V1__NodeVolume *reported)
 {
     const Swarm__V1__VolumeIdentity *identity = reported->identity;
-    const uint64_t max_epoch =
-        SW_MAX(record->epoch, (uint64_t)(now_ns / SW_NS_PER_MS) + EPOCH_AHEAD_MAX_MS);
 
     copy->listed = true;
     if (identity == NULL || pb_equal(identity, copy->identity))
         return;
-    if (copy->identity != NULL && copy->identity->imported_ns != identity->imported_ns) {
-        copy->since_ns = (uint64_t)now_ns;
-        copy->outdated = false;
+    if (copy->n_users == 0 && was_used_since(copy, identity)) {
+        volume_edit_set_outdated(copy, false);
+        copy->slot = identity->slot;
+        copy->has_data = false;
     }
     pb_free(copy->identity);
     copy->identity = pb_clone(identity);
-    /* A node must not be able to take the epochs far ahead of the clock. */
-    if (identity->stamp != NULL && identity->stamp->epoch > max_epoch)
-        pb_free(sw_steal(copy->identity->stamp));
-    if (copy->identity->stamp != NULL)
-        record->epoch = SW_MAX(record->epoch, copy->identity->stamp->epoch);
-    for (size_t i = 0; i < identity->n_writers; i++) {
-        if (identity->writers[i]->epoch > max_epoch)
-            copy->identity->writers[i]->epoch = 0;
-        record->epoch = SW_MAX(record->epoch, copy->identity->writers[i]->epoch);
-    }
 }
 
 Swarm__V1__VolumeCopy *volume_edit_add_copy(Swarm__V1__Volume *record, const struct view_node *node,
@@ -71,8 +49,12 @@ Swarm__V1__VolumeCopy *volume_edit_add_copy(Swarm__V1__Volume *record, const str
     copy->since_ns = (uint64_t)now_ns;
     pb_set_string(&copy->hostname, view_node_name(node));
     reported = local_volume_on(node, record->name);
-    if (reported != NULL)
-        volume_edit_learn(record, copy, reported, now_ns);
+    if (node->n->description != NULL)
+        copy->machine_id = node->n->description->machine_id;
+    if (reported != NULL) {
+        volume_edit_learn(copy, reported);
+        copy->slot = reported->identity != NULL ? reported->identity->slot : 0;
+    }
     pb_add(&record->n_copies, &record->copies, copy);
     return copy;
 }
@@ -126,16 +108,6 @@ static void remove_slot(Swarm__V1__VolumeUser **users, size_t *n, struct volume_
     }
 }
 
-void volume_edit_unbind(Swarm__V1__VolumeCopy *copy, struct volume_slot slot)
-{
-    remove_slot(copy->users, &copy->n_users, slot);
-}
-
-void volume_edit_accept(Swarm__V1__VolumeCopy *copy, struct volume_slot slot)
-{
-    remove_slot(copy->departed, &copy->n_departed, slot);
-}
-
 void volume_edit_depart(Swarm__V1__VolumeCopy *copy, struct volume_slot slot, int64_t now_ns)
 {
     if (volume_users_have(copy->users, copy->n_users, slot))
@@ -143,8 +115,26 @@ void volume_edit_depart(Swarm__V1__VolumeCopy *copy, struct volume_slot slot, in
     if (copy->n_departed == 0)
         copy->departed_ns = (uint64_t)now_ns;
     copy->outdated = false;
-    copy->unwritten = false;
     add_slot(&copy->departed, &copy->n_departed, slot);
+}
+
+void volume_edit_diverge(Swarm__V1__VolumeCopy *copy, const Swarm__V1__VolumeCopy *home,
+                         int64_t now_ns)
+{
+    for (size_t i = 0; i < home->n_users; i++) {
+        const Swarm__V1__VolumeUser *user = home->users[i];
+
+        for (size_t k = 0; k < user->n_slots; k++)
+            volume_edit_depart(copy, (struct volume_slot){ user->service, user->slots[k] }, now_ns);
+    }
+}
+
+void volume_edit_set_outdated(Swarm__V1__VolumeCopy *copy, bool outdated)
+{
+    copy->outdated = outdated;
+    copy->departed_ns = 0;
+    while (copy->n_departed > 0)
+        volume_edit_remove_user(copy->departed, &copy->n_departed, 0);
 }
 
 void volume_edit_bind(Swarm__V1__VolumeCopy *from, Swarm__V1__VolumeCopy *to,
@@ -152,44 +142,20 @@ void volume_edit_bind(Swarm__V1__VolumeCopy *from, Swarm__V1__VolumeCopy *to,
 {
     assert(from != to);
     to->outdated = false;
-    to->candidate = false;
     add_slot(&to->users, &to->n_users, slot);
-    volume_edit_accept(to, slot);
+    remove_slot(to->departed, &to->n_departed, slot);
     if (from != NULL)
-        volume_edit_unbind(from, slot);
+        remove_slot(from->users, &from->n_users, slot);
 }
 
-void volume_edit_bind_user(Swarm__V1__VolumeCopy *from, size_t i, Swarm__V1__VolumeCopy *to)
+void volume_edit_bind_all(Swarm__V1__VolumeCopy *from, Swarm__V1__VolumeCopy *to)
 {
-    const Swarm__V1__VolumeUser *user = from->users[i];
-
     assert(from != to);
-    for (size_t k = 0; k < user->n_slots; k++)
-        volume_edit_bind(NULL, to, (struct volume_slot){ user->service, user->slots[k] });
-    volume_edit_remove_user(from->users, &from->n_users, i);
-}
-
-void volume_edit_hand_over(Swarm__V1__Volume *record, Swarm__V1__VolumeCopy *from,
-                           Swarm__V1__VolumeCopy *to, int64_t now_ns)
-{
-    to->outdated = from->outdated;
-    while (from->n_users > 0)
-        volume_edit_bind_user(from, 0, to);
-    while (from->n_departed > 0) {
-        const Swarm__V1__VolumeUser *user = from->departed[0];
+    while (from->n_users > 0) {
+        const Swarm__V1__VolumeUser *user = from->users[0];
 
         for (size_t k = 0; k < user->n_slots; k++)
-            volume_edit_depart(to, (struct volume_slot){ user->service, user->slots[k] },
-                               (int64_t)from->departed_ns);
-        volume_edit_remove_user(from->departed, &from->n_departed, 0);
+            volume_edit_bind(NULL, to, (struct volume_slot){ user->service, user->slots[k] });
+        volume_edit_remove_user(from->users, &from->n_users, 0);
     }
-    to->has_data = from->has_data || !from->outdated;
-    to->unwritten = false;
-    to->no_data &= from->no_data;
-    to->used_ns = SW_MAX(to->used_ns, from->used_ns);
-    to->last_move = SW_MAX(to->last_move, from->last_move);
-    volume_edit_set_stamp(to, from->stamp);
-    volume_edit_new_epoch(record, to, now_ns);
-    from->epoch = to->epoch;
-    from->outdated = true;
 }

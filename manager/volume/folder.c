@@ -1,20 +1,10 @@
-/* SPDX-License-Identifier: Apache-2.0
- * folder.c - see folder.h.
- *
- * A folder has no identity, so it is lost only with its node and is not recognized after a
- * rejoin. no_data says that its node last reported it as unchanged or empty.
- *
- * - An *awaited* folder, for which a label asks, is bound, left and chosen like a volume. Its
- *   claims never have must_exist, so nodes of any version ignore them.
- * - Any other is *preferred*: the scheduler tries its node first. It has no claim, so the last
- *   task that has run binds the slot. Only the departure of a service's only replica is
- *   recorded. */
+/* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/volume/folder.h"
 
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "common/rules/service/backup_mount.h"
+#include "common/rules/service/container_path.h"
 #include "manager/view/predicates.h"
 #include "manager/view/service_labels.h"
 #include "manager/volume/name_patterns.h"
@@ -72,35 +62,23 @@ enum sw_mount_use folder_mount_use(const Swarm__V1__Annotations *service, const 
     return sw_mount_use(&labels, m->target);
 }
 
+static bool is_declared(const Swarm__V1__Annotations *service, const char *target)
+{
+    for (size_t i = 0; service != NULL && i < service->n_labels; i++) {
+        if (sw_mount_label_is_for(service->labels[i]->key, target))
+            return true;
+    }
+    return false;
+}
+
 const char *folder_path(const Swarm__V1__Annotations *service, const Swarm__V1__Mount *m)
 {
     const char *path = !m->read_only ? data_mount_host_path(m) : NULL;
 
-    return path != NULL && folder_is_name(path) && folder_mount_use(service, m) == SW_MOUNT_DATA
-               ? path
-               : NULL;
-}
-
-/* A task that left a path which is backed up would start without its data, also after a restore. */
-const char *folder_of_mount(const Swarm__V1__Annotations *service, const Swarm__V1__Mount *m)
-{
-    const struct sw_labels labels = service_labels_only(service);
-    const char *label = view_label(service, SW_LABEL_LOST_VOLUME);
-    const bool is_awaited = label != NULL ? sw_lost_volume_ns(label) != 0
-                                          : sw_mount_asks_for_backup(&labels, m->target);
-
-    return is_awaited ? folder_path(service, m) : NULL;
-}
-
-bool folder_any(const Swarm__V1__ServiceSpec *service, const Swarm__V1__TaskSpec *task)
-{
-    const Swarm__V1__ContainerSpec *c = service != NULL && task != NULL ? task->container : NULL;
-
-    for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
-        if (folder_of_mount(service->annotations, c->mounts[i]) != NULL)
-            return volume_policy_follows(service);
-    }
-    return false;
+    if (path == NULL || !folder_is_name(path) || folder_mount_use(service, m) != SW_MOUNT_DATA)
+        return NULL;
+    return !sw_container_path_is_temporary(m->target) || is_declared(service, m->target) ? path
+                                                                                         : NULL;
 }
 
 bool folder_is_exempt(const struct view_node *node, const char *name)
@@ -119,47 +97,37 @@ bool folder_is_exempt(const struct view_node *node, const char *name)
     return false;
 }
 
-bool folder_may_have_data(const struct view *v, const struct view_node *node,
-                          const Swarm__V1__NodeMount *m)
+static bool has_folder_at(const Swarm__V1__ServiceSpec *spec, const char *target)
 {
-    const struct view_service *s = view_as_service(view_by_name(v, VIEW_SERVICE, m->service));
-    const struct sw_labels labels = service_labels(s != NULL ? s->s->spec : NULL);
-    const Swarm__V1__Volume *record;
-    char name[FOLDER_NAME_BYTES];
+    const Swarm__V1__ContainerSpec *c = spec->task->container;
 
-    if (!m->unchanged || m->remote)
-        return node_mount_may_have_data(m);
-    record = volume_record(v, folder_name_of_report(s, node, m, name));
-    return (record != NULL && record->chosen_epoch != 0) ||
-           sw_mount_asks_for_backup(&labels, m->target);
+    for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
+        if (sw_container_path_equal(c->mounts[i]->target, target))
+            return folder_path(spec->annotations, c->mounts[i]) != NULL;
+    }
+    return false;
 }
 
-void folder_update_content(const struct view *v, const Swarm__V1__Volume *record,
-                           Swarm__V1__VolumeCopy *copy)
+bool folder_is_written(const struct view *v, const struct view_node *node, const char *name,
+                       bool of_removed)
 {
-    const struct view_node *node = view_node(v, copy->node);
+    char reported[FOLDER_NAME_BYTES];
     const Swarm__V1__NodeMount *m;
-    char name[FOLDER_NAME_BYTES];
 
     for (size_t i = 0; (m = node_mount_at(node->n, i)) != NULL; i++) {
-        const struct view_service *s = view_as_service(view_by_name(v, VIEW_SERVICE, m->service));
+        const struct view_service *s;
 
-        if ((m->content == MOUNT_CONTENT(UNKNOWN) && !m->incomplete) ||
-            (volume_users_find(copy->users, copy->n_users, m->service) == NULL &&
-             volume_users_find(copy->departed, copy->n_departed, m->service) == NULL) ||
-            strcmp(folder_name_of_report(s, node, m, name), record->name) != 0)
+        /* A path that is waiting for its first search has not been changed yet. */
+        if (!node_mount_may_have_data(m) ||
+            (m->content == MOUNT_CONTENT(UNKNOWN) && !m->incomplete))
             continue;
-        /* The user of an awaited folder expects data there, which the next report may show. */
-        copy->no_data = !folder_may_have_data(v, node, m) &&
-                        (m->unchanged || s == NULL || !folder_any(s->s->spec, s->s->spec->task));
-        if (!copy->no_data)
-            return;
+        s = view_as_service(view_by_name(v, VIEW_SERVICE, m->service));
+        if (strcmp(folder_name_of_report(s, node, m, reported), name) == 0 &&
+            (s != NULL ? volume_policy_follows(s->s->spec) && has_folder_at(s->s->spec, m->target)
+                       : of_removed))
+            return true;
     }
-}
-
-bool folder_may_be_left(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__VolumeCopy *copy)
-{
-    return copy != NULL && copy->no_data && local_volume_any(spec->task);
+    return false;
 }
 
 const Swarm__V1__VolumeCopy *folder_copy_of(const struct view *v, const char *path,
@@ -192,18 +160,14 @@ bool folder_holds_task(const struct view *v, const struct view_task *t)
 
     if (t->node == NULL || t->service == NULL || !volume_policy_follows(t->service->s->spec))
         return false;
-    local_data_of(t, &data);
-    for (size_t i = 0;
-         i < data.n + (mode_replicas(t->service->s->spec) == 1 ? data.n_preferred : 0); i++) {
-        const Swarm__V1__VolumeCopy *bound;
+    local_data_of(v, t, &data);
+    for (size_t i = 0; i < data.n; i++) {
+        const Swarm__V1__VolumeCopy *home =
+            volume_copy_of(volume_record(v, data.names[i]),
+                           (struct volume_slot){ t->service->o->name, t->t->slot });
 
-        if (!folder_is_name(data.names[i]) || folder_is_exempt(t->node, data.names[i]))
-            continue;
-        bound = folder_copy_of(v, data.names[i],
-                               (struct volume_slot){ t->service->o->name, t->t->slot });
-        if (bound == NULL ||
-            (bound->node == t->t->node &&
-             (i < data.n ? !folder_may_be_left(t->service->s->spec, bound) : !bound->no_data)))
+        if (folder_is_name(data.names[i]) && home != NULL && home->has_data &&
+            home->node == t->t->node)
             return true;
     }
     return false;
@@ -214,15 +178,15 @@ int folder_check_move(const struct view *v, const struct view_service *s, uint64
 {
     SW_CLEANUP(local_volumes_fini) struct local_volumes data = { 0 };
 
-    if (folder_any(s->s->spec, s->s->spec->task))
-        local_data_of_slot(s->s->spec, s->o->id, slot, &data);
+    if (volume_policy_follows(s->s->spec))
+        local_data_of_slot(v, s->s->spec, s->o->id, slot, &data);
     for (size_t i = 0; i < data.n; i++) {
         const Swarm__V1__VolumeCopy *bound =
             folder_is_name(data.names[i])
                 ? folder_copy_of(v, data.names[i], (struct volume_slot){ s->o->name, slot })
                 : NULL;
 
-        if (bound != NULL && bound->node != target && !bound->no_data)
+        if (bound != NULL && bound->node != target && bound->has_data)
             return sw_err_set(err, SW_E_PRECONDITION,
                               "service %s also has data in folder %s on %s: stop the service, copy "
                               "it to the target and run \"swarm volume use NODE/%s\" first",

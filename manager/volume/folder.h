@@ -2,9 +2,8 @@
  * folder.h - the paths of the host that tie a slot to its node.
  *
  * A *folder* is a writable bind mount, or a volume that is bound to a path, unless swarm.mount.PATH declares it
- * disposable or shared. It has a record like a volume's, whose name is the path. It is *awaited* like a volume if the
- * service's own swarm.lost-volume or its backup asks for that, and otherwise only *preferred*. folder.c lists the
- * differences. Pure. */
+ * disposable or shared, or it is mounted at a temporary path. It has a record like a volume's, whose name is the
+ * path. It has neither an ID nor a token, so it is lost only with its node, and it is never moved. Pure. */
 #ifndef SWARM_MANAGER_VOLUME_FOLDER_H
 #define SWARM_MANAGER_VOLUME_FOLDER_H
 
@@ -39,25 +38,15 @@ enum sw_mount_use folder_mount_use(const Swarm__V1__Annotations *service,
 /** folder_path() - the path of @m if it is a folder, borrowed and with its templates; otherwise NULL. @service may be
  * NULL. The caller checks volume_policy_follows(). */
 const char *folder_path(const Swarm__V1__Annotations *service, const Swarm__V1__Mount *m);
-/** folder_of_mount() - likewise, if the folder is awaited. */
-const char *folder_of_mount(const Swarm__V1__Annotations *service, const Swarm__V1__Mount *m);
-/** folder_any() - true if a task with @task, of a service that now has @service, has an awaited folder. Either may be NULL. */
-bool folder_any(const Swarm__V1__ServiceSpec *service, const Swarm__V1__TaskSpec *task);
 
 /** folder_is_exempt() - true if @node (may be NULL) reports that the folder @name is a socket or a device, or is on a
  * network file system. It then ties no task to that node. */
 bool folder_is_exempt(const struct view_node *node, const char *name);
 
-/** folder_may_have_data() - as node_mount_may_have_data(). But files that a user has chosen or wants backed up may have
- * been copied or restored there, so they are data even if no task has changed them on that node. */
-bool folder_may_have_data(const struct view *v, const struct view_node *node,
-                          const Swarm__V1__NodeMount *m);
-/** folder_update_content() - set @copy->no_data from what its node, which must exist, reports for the services that
- * have used it. It stays as it is while the node has no answer. */
-void folder_update_content(const struct view *v, const Swarm__V1__Volume *record,
-                           Swarm__V1__VolumeCopy *copy);
-/** folder_may_be_left() - true if @copy (may be NULL) has no data, and the tasks of @spec have a volume to follow. */
-bool folder_may_be_left(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__VolumeCopy *copy);
+/** folder_is_written() - true if @node reports that a task has changed the folder @name. A global service
+ * does not count, nor does one that was removed unless @of_removed is set. */
+bool folder_is_written(const struct view *v, const struct view_node *node, const char *name,
+                       bool of_removed);
 
 /** folder_data_mount() - a mount of @task that is a folder on @node.
  * Each argument may be NULL. Return: the mount, borrowed; NULL if there is none. */
@@ -65,8 +54,7 @@ const Swarm__V1__Mount *folder_data_mount(const Swarm__V1__Annotations *service,
                                           const Swarm__V1__TaskSpec *task,
                                           const struct view_node *node);
 
-/** folder_holds_task() - true if an awaited folder, or one with the only replica's data, ties @t to its node. That ends when a user chooses the folder of
- * another node. @t may have ended. */
+/** folder_holds_task() - true if a folder with data ties @t to its node. @t may have ended. */
 bool folder_holds_task(const struct view *v, const struct view_task *t);
 /** folder_copy_of() - the entry of the node on which @slot has the folder at @path, borrowed; NULL if none is recorded.
  * @path has no templates. The entry's node is 0 if that was removed. */

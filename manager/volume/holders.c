@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "manager/volume/record.h"
 
 struct entry {
     uint64_t *nodes;
@@ -25,6 +26,7 @@ void volume_holders_fini(struct volume_holders *h)
     while ((e = sw_map_next(&h->by_name, &it)) != NULL)
         entry_free(e);
     sw_map_fini(&h->by_name);
+    sw_map_fini(&h->by_machine);
 }
 
 void volume_holders_add(struct volume_holders *h, const char *name, uint64_t node)
@@ -63,4 +65,19 @@ size_t volume_holders_of(const struct volume_holders *h, const char *name, const
 
     *nodes = e != NULL ? e->nodes : NULL;
     return e != NULL ? e->n : 0;
+}
+
+void volume_holders_note_machine(struct volume_holders *h, uint64_t machine, uint64_t node)
+{
+    if (machine != 0 && (uintptr_t)sw_map_get(&h->by_machine, machine) < node)
+        sw_map_set(&h->by_machine, machine, (void *)(uintptr_t)node);
+}
+
+const struct view_node *volume_holders_rejoined(const struct volume_holders *h,
+                                                const struct view *v, uint64_t machine,
+                                                uint64_t node)
+{
+    const uint64_t newest = (uintptr_t)sw_map_get(&h->by_machine, machine);
+
+    return newest > node && volume_node_is_down(view_node(v, node)) ? view_node(v, newest) : NULL;
 }

@@ -3,63 +3,32 @@
 
 #include <string.h>
 
+#include "common/base/time.h"
 #include "common/rules/service/project_volume.h"
 #include "manager/view/predicates.h"
+#include "manager/volume/decide.h"
 #include "manager/volume/edit.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/moving_volume.h"
+#include "manager/volume/node_mounts.h"
 #include "manager/volume/policy.h"
-#include "manager/volume/project.h"
-#include "manager/volume/recognize.h"
-#include "manager/volume/usage.h"
-#include "manager/volume/writers.h"
 #include "proto/pb.h"
 
 #define MISSING_KEPT_NS   (86400 * SW_NS_PER_S)
+#define REPORT_DELAY_NS   (60 * SW_NS_PER_S) /* far more than the rate limit of descriptions causes */
 #define UNUSED_COPIES_MAX 1024
 #define REMOVED_USERS_MAX 16 /* of one copy; such a service may be created again */
 
-static void add_reported(const struct volume_batch *b, const struct volume_holders *h,
-                         Swarm__V1__Volume *record)
+struct inventory {
+    const struct volume_batch *batch;
+    const struct view *view;
+    const struct volume_holders *holders;
+    Swarm__V1__Volume *record;
+};
+
+static uint64_t machine_of(const struct view_node *node)
 {
-    SW_CLEANUP(sw_map_fini) struct sw_map known = { 0 };
-    const uint64_t *nodes;
-    size_t n = volume_holders_of(h, record->name, &nodes);
-    size_t unused = 0;
-
-    for (size_t i = 0; i < record->n_copies; i++) {
-        sw_map_set(&known, record->copies[i]->node, record);
-        unused += record->copies[i]->n_users == 0;
-    }
-    for (size_t i = 0; i < n && unused < UNUSED_COPIES_MAX; i++) {
-        if (sw_map_get(&known, nodes[i]) == NULL) {
-            (void)volume_edit_add_copy(record, view_node(b->view, nodes[i]), b->now_ns);
-            unused++;
-        }
-    }
-}
-
-Swarm__V1__Volume *volume_inventory_open(struct volume_batch *b, const struct volume_holders *h,
-                                         const char *name)
-{
-    Swarm__V1__Volume *record = volume_batch_edit(b, name);
-
-    if (record->n_copies == 0)
-        add_reported(b, h, record);
-    return record;
-}
-
-/* ---- losing copies --------------------------------------------------------------------------- */
-
-static void lose(const struct volume_batch *b, Swarm__V1__VolumeCopy *copy,
-                 Swarm__V1__VolumeCopy__Loss loss)
-{
-    /* The new since_ns no longer shows that the entry is from a backup, which may lack a writer. */
-    copy->unwritten = volume_copy_was_only_read(b->view, copy);
-    copy->loss = loss;
-    copy->former_node = copy->node;
-    copy->node = 0;
-    copy->since_ns = (uint64_t)b->now_ns;
+    return node->n->description != NULL ? node->n->description->machine_id : 0;
 }
 
 static bool lists_as_removed(const struct view_node *node, uint64_t entry)
@@ -73,102 +42,230 @@ static bool lists_as_removed(const struct view_node *node, uint64_t entry)
     return false;
 }
 
-static bool was_deleted_unwritten(const struct view_node *node, const Swarm__V1__VolumeCopy *copy)
+static void lose(const struct inventory *x, Swarm__V1__VolumeCopy *copy,
+                 Swarm__V1__VolumeCopy__Loss loss)
 {
-    return copy->identity != NULL &&
-           lists_as_removed(node, SW_REMOVED_UNWRITTEN(copy->identity->id));
+    copy->loss = loss;
+    copy->former_node = copy->node;
+    copy->node = 0;
+    copy->since_ns = (uint64_t)x->batch->now_ns;
 }
 
-static Swarm__V1__VolumeCopy__Loss loss_on(const struct view_node *node,
-                                           const Swarm__V1__VolumeCopy *copy)
+/* ---- a home ---------------------------------------------------------------------------------- */
+
+/* A node keeps the ID of a directory that it already had, and 1.9 always chooses its own. */
+static bool is_copy_of_home(const Swarm__V1__VolumeCopy *home, const Swarm__V1__VolumeIdentity *is)
 {
-    return lists_as_removed(node, volume_copy_id(copy)) || was_deleted_unwritten(node, copy)
-               ? VOLUME_LOSS(REMOVED_BY_USER)
-               : VOLUME_LOSS(MISSING);
+    if (is == NULL || home->id == 0 || (is->id == home->id && is->move == home->last_move))
+        return true;
+    return !home->written && (!volume_identity_is_used(is) || is->token == home->token);
 }
 
-/* Just after a restore, a user may choose a node that has not yet reported that its copy was replaced.
- * The choice then holds for the copy that is there. */
-static bool was_chosen_before_report(const struct view *v, const Swarm__V1__VolumeCopy *copy,
-                                     const Swarm__V1__VolumeIdentity *reported)
+/* The statuses of earlier tasks no longer count, because since_ns changes. */
+static void untie(const struct inventory *x, Swarm__V1__VolumeCopy *home)
 {
-    uint64_t restored_ns = view_cluster(v)->restored_ns;
-
-    return restored_ns != 0 && copy->used_ns <= restored_ns && copy->stamp != NULL &&
-           copy->stamp->epoch >= restored_ns / SW_NS_PER_MS && reported->stamp != NULL &&
-           reported->stamp->epoch < copy->stamp->epoch;
+    home->has_data = home->written = false;
+    home->ties_when_written = true;
+    home->since_ns = (uint64_t)x->batch->now_ns;
 }
 
-/* A node deletes a project volume that has no data and is not in use. The leader may have missed the report
- * that it was empty. */
-static void note_absence(const struct volume_batch *b, Swarm__V1__Volume *record,
-                         Swarm__V1__VolumeCopy *copy)
+static void note_present(const struct inventory *x, Swarm__V1__VolumeCopy *home,
+                         const Swarm__V1__NodeVolume *reported)
 {
-    const struct view_node *node = view_node(b->view, copy->node);
+    const bool is_empty = reported->content == MOUNT_CONTENT(EMPTY);
 
-    copy->no_data |= was_deleted_unwritten(node, copy);
-    if (!copy->no_data || !volume_project_is_recreated(b->view, record, copy)) {
-        lose(b, copy, loss_on(node, copy));
+    volume_edit_learn(home, reported);
+    if (reported->identity != NULL) {
+        home->id = reported->identity->id;
+        home->last_move = reported->identity->move;
+    }
+    /* An empty report may be older than the status of a task that wrote, but not than another report. */
+    if (home->ties_when_written && is_empty && home->written)
+        untie(x, home);
+    else if (home->ties_when_written
+                 ? !is_empty
+                 : volume_identity_is_used(reported->identity) || home->used_ns != 0)
+        home->has_data = home->written = true;
+}
+
+static void compare_home(const struct inventory *x, Swarm__V1__VolumeCopy *home,
+                         const struct view_node *node, const Swarm__V1__NodeVolume *reported)
+{
+    if (reported != NULL && is_copy_of_home(home, reported->identity)) {
+        note_present(x, home, reported);
         return;
     }
-    /* The slots stay bound, and the entry now stands for the new volume. */
-    pb_free(sw_steal(copy->identity));
-    copy->listed = false;
-    while (copy->n_departed > 0)
-        volume_edit_remove_user(copy->departed, &copy->n_departed, 0);
-    volume_project_update(b->view, record, copy);
+    /* The target of a move, or of a restore on new machines, has yet to list its copy. */
+    if (moving_volume_find(x->view, x->record->name, home->node) != NULL ||
+        (home->written && !home->listed &&
+         x->batch->now_ns < (int64_t)home->since_ns + REPORT_DELAY_NS))
+        return;
+    if (lists_as_removed(node, home->id)) {
+        lose(x, home, VOLUME_LOSS(REMOVED_BY_USER));
+        return;
+    }
+    /* A node deletes a project volume that has no data and is not in use. */
+    if (home->written && reported == NULL && lists_as_removed(node, SW_REMOVED_UNWRITTEN(home->id)))
+        untie(x, home);
+    if (reported != NULL || (home->written && local_volume_list_is_complete(node))) {
+        lose(x, home, VOLUME_LOSS(MISSING));
+    } else if (!home->written) {
+        home->listed = false;
+        pb_free(sw_steal(home->identity));
+    }
 }
 
-/* True if a node's list may not show what @move has done to @copy. Otherwise the list is recorded, because tasks
- * write to the copy while a move waits for its other node. */
-static bool lags_behind(const Swarm__V1__VolumeMove *move, const Swarm__V1__VolumeCopy *copy,
-                        const Swarm__V1__NodeVolume *reported)
+/* ---- any copy -------------------------------------------------------------------------------- */
+
+static void compare_other(Swarm__V1__VolumeCopy *copy, const struct view_node *node,
+                          const Swarm__V1__NodeVolume *reported)
 {
-    if (moving_volume_holds_tasks(move) || reported == NULL || reported->identity == NULL)
-        return true;
-    if (copy->identity == NULL)
-        return move->committed_key != 0;
-    return reported->identity->id != copy->identity->id ||
-           reported->identity->move != copy->identity->move;
+    volume_edit_learn(copy, reported);
+    if (reported->content != MOUNT_CONTENT(EMPTY))
+        copy->has_data |= volume_identity_is_used(reported->identity);
+    else if (node_is_ready(node->n)) /* otherwise a task may have written since the report */
+        copy->has_data = false;
 }
 
-static void compare_with_node(const struct volume_batch *b, Swarm__V1__Volume *record,
-                              Swarm__V1__VolumeCopy *copy, bool of_project)
+static void compare_with_node(const struct inventory *x, Swarm__V1__VolumeCopy *copy)
 {
-    const struct view_node *node = view_node(b->view, copy->node);
-    const Swarm__V1__NodeVolume *reported = local_volume_on(node, record->name);
-    const Swarm__V1__VolumeMove *move = moving_volume_find(b->view, record->name, copy->node);
+    const char *name = x->record->name;
+    const struct view_node *node = view_node(x->view, copy->node);
+    const Swarm__V1__NodeVolume *reported = local_volume_on(node, name);
 
     if (node == NULL) {
-        copy->has_data |=
-            copy->n_users + copy->n_departed > 0; /* a start may not have been reported */
-        lose(b, copy, VOLUME_LOSS(NODE_REMOVED));
+        lose(x, copy, VOLUME_LOSS(NODE_REMOVED));
         return;
     }
     if (strcmp(copy->hostname, view_node_name(node)) != 0)
         pb_set_string(&copy->hostname, view_node_name(node));
-    if (folder_is_name(record->name))
-        folder_update_content(b->view, record, copy);
-    else if (of_project || copy->no_data)
-        volume_project_update(b->view, record, copy);
-    /* When a node goes down or returns, only the volumes that it lists are compared. */
-    copy->down_ns = reported != NULL && volume_node_is_down(node) ? node->n->status->since_ns : 0;
-    /* Its tasks go when the node is removed. Just after a restore, they are those of the backup. */
-    if (volume_node_is_down(node) &&
-        node->n->status->since_ns > view_cluster(b->view)->restored_ns + VOLUME_RESTORE_SETTLED_NS)
-        copy->used_ns = (uint64_t)volume_copy_last_used_ns(b->view, record, copy, b->now_ns);
-    if (move != NULL && lags_behind(move, copy, reported))
+    if (machine_of(node) != 0)
+        copy->machine_id = machine_of(node);
+    copy->down_ns = volume_node_is_down(node) ? node->n->status->since_ns : 0;
+    if (volume_node_is_down(node) && copy->n_users > 0 &&
+        copy->down_ns > view_cluster(x->view)->restored_ns) /* its tasks go when it is removed */
+        copy->used_ns =
+            (uint64_t)volume_copy_last_used_ns(x->view, x->record, copy, x->batch->now_ns);
+    if (folder_is_name(name)) {
+        if (folder_is_written(x->view, node, name,
+                              copy->n_users > 0 || !volume_has_current_copy(x->record))) {
+            copy->has_data = true;
+            copy->written = copy->n_users > 0;
+        }
+    } else if (copy->n_users > 0) {
+        compare_home(x, copy, node, reported);
+    } else if (reported != NULL) {
+        compare_other(copy, node, reported);
+    }
+    /* All writers that were assigned to an ordinary volume have ended without running. */
+    if (copy->n_users > 0 && copy->has_data && !copy->ties_when_written && !copy->written &&
+        copy->used_ns == 0 && copy->node != 0 && node_is_ready(node->n) &&
+        !local_volume_is_in_use(x->view, node, name))
+        untie(x, copy);
+    copy->leaving &= copy->n_users > 0 && !copy->has_data;
+}
+
+static void add_reported(const struct inventory *x)
+{
+    SW_CLEANUP(sw_map_fini) struct sw_map known = { 0 };
+    const uint64_t *nodes;
+    size_t n = volume_holders_of(x->holders, x->record->name, &nodes);
+    size_t unused = 0;
+
+    for (size_t i = 0; n > 0 && i < x->record->n_copies; i++) {
+        sw_map_set(&known, x->record->copies[i]->node, x->record);
+        unused += x->record->copies[i]->n_users == 0;
+    }
+    for (size_t i = 0; i < n && unused < UNUSED_COPIES_MAX; i++) {
+        const struct view_node *node = view_node(x->view, nodes[i]);
+
+        /* The former node of a machine that has joined again still has its last report. */
+        if (sw_map_get(&known, nodes[i]) != NULL ||
+            volume_holders_rejoined(x->holders, x->view, machine_of(node), nodes[i]) != NULL)
+            continue;
+        sw_map_set(&known, nodes[i], x->record);
+        compare_with_node(x, volume_edit_add_copy(x->record, node, x->batch->now_ns));
+        unused++;
+    }
+}
+
+void volume_inventory_add(const struct volume_batch *b, const struct volume_holders *h,
+                          Swarm__V1__Volume *record)
+{
+    add_reported(&(struct inventory){ b, b->view, h, record });
+}
+
+Swarm__V1__Volume *volume_inventory_open(struct volume_batch *b, const struct volume_holders *h,
+                                         const char *name)
+{
+    Swarm__V1__Volume *record = volume_batch_edit(b, name);
+
+    if (record->n_copies == 0)
+        volume_inventory_add(b, h, record);
+    return record;
+}
+
+/* ---- finding a copy again -------------------------------------------------------------------- */
+
+/* Return: the present node of the machine of @copy if that is not copy->node; otherwise NULL. */
+static const struct view_node *machine_node(const struct inventory *x,
+                                            const Swarm__V1__VolumeCopy *copy)
+{
+    const uint64_t last = copy->node != 0 ? copy->node : copy->former_node;
+    const struct view_node *node =
+        volume_holders_rejoined(x->holders, x->view, copy->machine_id, last);
+    const uint64_t *nodes;
+    size_t n = volume_holders_of(x->holders, x->record->name, &nodes);
+
+    /* 1.9 reports no machine_id. */
+    for (size_t i = 0; copy->machine_id == 0 && copy->identity != NULL && i < n; i++) {
+        const struct view_node *other = view_node(x->view, nodes[i]);
+
+        if (nodes[i] > last && volume_node_is_down(view_node(x->view, last)) &&
+            strcmp(view_node_name(other), copy->hostname) == 0)
+            node = other;
+    }
+    return node == NULL && copy->node == 0 ? view_node(x->view, last) : node;
+}
+
+/* True if a user has created or imported @is in place of the missing copy of @home. */
+static bool is_replacement(const Swarm__V1__VolumeCopy *home, const Swarm__V1__VolumeIdentity *is)
+{
+    return is != NULL && is->id != home->id &&
+           (is->imported_ns != 0 ? is->imported_ns > home->used_ns && is->move == 0
+                                 : is->requested && !volume_identity_is_used(is));
+}
+
+static void find_again(const struct inventory *x, Swarm__V1__VolumeCopy *copy)
+{
+    const struct view_node *node = machine_node(x, copy);
+    const Swarm__V1__NodeVolume *reported = local_volume_on(node, x->record->name);
+    Swarm__V1__VolumeCopy *there = node != NULL ? volume_copy_on(x->record, node->o->key) : NULL;
+    bool is_replaced = false;
+
+    if (node == NULL ||
+        (there != NULL && (there->n_users + there->n_departed > 0 || there->outdated)))
         return;
-    if (reported == NULL) {
-        if ((copy->listed && local_volume_list_is_complete(node)) ||
-            loss_on(node, copy) == VOLUME_LOSS(REMOVED_BY_USER))
-            note_absence(b, record, copy);
-    } else if (reported->identity != NULL && copy->identity != NULL &&
-               reported->identity->id != copy->identity->id &&
-               !was_chosen_before_report(b->view, copy, reported->identity)) {
-        note_absence(b, record, copy);
-    } else {
-        volume_edit_learn(record, copy, reported, b->now_ns);
+    if (copy->loss > VOLUME_LOSS(NODE_REMOVED)) {
+        if (reported == NULL || reported->identity == NULL)
+            return;
+        is_replaced = is_replacement(copy, reported->identity);
+        if (!is_replaced && !is_copy_of_home(copy, reported->identity))
+            return;
+    }
+    if (there != NULL) { /* it says no more than the report, and is forgotten below */
+        there->node = 0;
+        there->has_data = false;
+        there->loss = VOLUME_LOSS(MISSING);
+    }
+    copy->node = node->o->key;
+    copy->former_node = 0;
+    copy->loss = VOLUME_LOSS(NONE);
+    if (is_replaced) {
+        copy->id = 0;
+        copy->written = false;
+        volume_decide_home(x->batch, x->record, copy);
+        volume_decide_others(x->batch, x->record, copy, VOLUME_OTHERS_DIVERGE);
     }
 }
 
@@ -191,100 +288,136 @@ static bool prune_users(const struct view *v, Swarm__V1__VolumeUser **users, siz
 
 /* A service that was created after the last use never had the data. This is the case when the report of
  * "volume rm" arrives after the next "stack deploy". */
-static bool is_awaited(const struct view *v, const Swarm__V1__Volume *record,
-                       const Swarm__V1__VolumeCopy *copy)
+static bool is_awaited(const struct inventory *x, const Swarm__V1__VolumeCopy *copy)
 {
-    for (size_t i = 0; i < copy->n_users; i++) {
-        const struct view_service *s = volume_user_service(v, record, copy->users[i]);
+    for (size_t i = 0; copy->has_data && i < copy->n_users; i++) {
+        const struct view_service *s = volume_user_service(x->view, x->record, copy->users[i]);
 
         if (s != NULL && s->s->meta->created_ns <= copy->used_ns &&
-            volume_policy_wait_ns(v, s->s->spec, NULL, NULL) == SW_LOST_VOLUME_WAIT)
+            volume_policy_wait_ns(x->view, s->s->spec, NULL, NULL) == SW_LOST_VOLUME_WAIT)
             return true;
     }
     return false;
 }
 
-/* Drops the users that no longer matter. Return: false if the whole entry does not. */
-static bool tidy(const struct view *v, int64_t now_ns, const Swarm__V1__Volume *record,
-                 Swarm__V1__VolumeCopy *copy)
+static bool has_user(const struct inventory *x, const Swarm__V1__VolumeCopy *copy)
 {
-    const struct view_node *node = view_node(v, copy->node);
-    const Swarm__V1__NodeVolume *reported = local_volume_on(node, record->name);
-    bool has_service = prune_users(v, copy->users, &copy->n_users);
-    bool was_left = prune_users(v, copy->departed, &copy->n_departed);
+    for (size_t i = 0; i < copy->n_users; i++) {
+        if (volume_user_service(x->view, x->record, copy->users[i]) != NULL)
+            return true;
+    }
+    return false;
+}
 
-    if (node == NULL && copy->no_data && !folder_is_name(record->name))
-        return false;
+/* @has_service: a service that exists has or had data in one of the copies. */
+static bool is_needed(const struct inventory *x, Swarm__V1__VolumeCopy *copy, bool has_service)
+{
+    const char *name = x->record->name;
+    const struct view_node *node = view_node(x->view, copy->node);
+    const Swarm__V1__NodeVolume *reported = local_volume_on(node, name);
+
     if (copy->loss == VOLUME_LOSS(REMOVED_BY_USER))
-        return is_awaited(v, record, copy);
-    /* Users may try "stack rm" and "stack deploy" when a task waits for a missing volume. */
-    if (copy->loss == VOLUME_LOSS(MISSING) && copy->n_users > 0 &&
-        now_ns < (int64_t)copy->since_ns + MISSING_KEPT_NS)
-        return copy->has_data;
-    if (node == NULL) /* a move that is undone needs the entry of its source */
-        return copy->has_data && (has_service || was_left ||
-                                  moving_volume_find(v, record->name, copy->former_node) != NULL);
-    if ((reported != NULL && reported->mounted) || folder_is_exempt(node, record->name))
+        return is_awaited(x, copy);
+    if ((reported != NULL && reported->mounted) || folder_is_exempt(node, name))
         return false;
-    if (moving_volume_find(v, record->name, copy->node) != NULL)
+    if (moving_volume_find(x->view, name, node != NULL ? copy->node : copy->former_node) != NULL &&
+        (node != NULL || copy->has_data))
         return true;
     if (!copy->has_data && copy->n_users > 0) {
-        if (volume_node_is_down(node) || local_volume_is_in_use(node, record->name))
+        if (has_user(x, copy) || local_volume_is_in_use(x->view, node, name))
             return true;
-        while (copy->n_users > 0) /* their tasks have ended without running */
+        while (copy->n_users > 0)
             volume_edit_remove_user(copy->users, &copy->n_users, 0);
     }
-    if (reported != NULL || (copy->has_data && folder_is_name(record->name) &&
-                             (!copy->no_data || now_ns < (int64_t)copy->used_ns + MISSING_KEPT_NS)))
+    /* Users may try "stack rm" and "stack deploy" when a task waits for a missing volume. */
+    if (copy->loss == VOLUME_LOSS(MISSING))
+        return copy->n_users > 0 &&
+               (has_service || x->batch->now_ns < (int64_t)copy->since_ns + MISSING_KEPT_NS);
+    if (node == NULL)
+        return copy->has_data && has_service;
+    if (copy->n_users > 0 || reported != NULL)
         return true;
-    if (copy->has_data &&
-        (has_service || (was_left && !copy->listed) || !local_volume_list_is_complete(node)))
-        return true;
-    return local_volume_is_in_use(node, record->name);
+    return copy->has_data &&
+           (folder_is_name(name) || !node_is_ready(node->n) ||
+            !local_volume_list_is_complete(node) || local_volume_is_in_use(x->view, node, name));
 }
 
-/* A record that says no more than the nodes' own lists is not kept. */
-static bool is_informative(const Swarm__V1__Volume *record)
+static void forget(const struct inventory *x)
 {
+    Swarm__V1__Volume *record = x->record;
+    bool is_informative = moving_volume_find(x->view, record->name, 0) != NULL;
+    bool has_service = false;
+
     for (size_t i = 0; i < record->n_copies; i++) {
+        has_service |= prune_users(x->view, record->copies[i]->users, &record->copies[i]->n_users);
+        has_service |=
+            prune_users(x->view, record->copies[i]->departed, &record->copies[i]->n_departed);
+    }
+    for (size_t i = record->n_copies; i-- > 0;) {
         const Swarm__V1__VolumeCopy *copy = record->copies[i];
 
-        if (copy->n_users > 0 || copy->n_departed > 0 || copy->outdated || copy->has_data ||
-            !copy->listed || copy->successor != 0)
-            return true;
+        if (!is_needed(x, record->copies[i], has_service))
+            volume_edit_remove_copy(record, i);
+        else
+            is_informative |= copy->n_users + copy->n_departed > 0 || copy->outdated;
     }
-    return false;
+    /* A record that says no more than the nodes' own lists is not kept. */
+    while (!is_informative && record->n_copies > 0)
+        volume_edit_remove_copy(record, record->n_copies - 1);
+}
+
+/* Users who have limited the wait for their data do not want a task to wait for a person either. */
+static void end_limited_holds(const struct inventory *x)
+{
+    for (size_t i = 0; volume_holder(x->record, 0) != NULL && i < x->record->n_copies; i++) {
+        const Swarm__V1__VolumeCopy *home = x->record->copies[i];
+
+        if (home->n_users > 0 && home->node != 0 && volume_holder(x->record, home->slot) != NULL &&
+            has_user(x, home) &&
+            volume_policy_wait_ns(x->view, NULL, x->record, home) != SW_LOST_VOLUME_WAIT)
+            volume_decide_others(x->batch, x->record, home, VOLUME_OTHERS_UNDECIDED);
+    }
+}
+
+static void forget_paths(struct volume_batch *b, const struct volume_holders *h, const char *name)
+{
+    Swarm__V1__Volume *record;
+    const uint64_t *nodes;
+
+    if (view_by_name(b->view, VIEW_SERVICE, name + 1) != NULL ||
+        volume_holders_of(h, name, &nodes) > 0)
+        return;
+    record = volume_batch_edit(b, name);
+    while (record->n_image_volumes > 0)
+        sw_free(record->image_volumes[--record->n_image_volumes]);
 }
 
 void volume_inventory_update(struct volume_batch *b, const struct volume_holders *h,
                              const char *name)
 {
     const Swarm__V1__VolumeMove *move = moving_volume_find(b->view, name, 0);
-    Swarm__V1__Volume *record;
-    bool of_project;
+    struct inventory x = { b, b->view, h, NULL };
 
     if (move == NULL && volume_batch_get(b, name) == NULL)
         return;
-    record = volume_batch_edit(b, name);
-    of_project = volume_record_is_of_project(b->view, record);
-    /* A rejoin gives a new epoch to a copy that a writer may have left in this step. */
-    volume_usage_rebind_followers(b->view, record, b->now_ns);
-    if (move != NULL && view_node(b->view, move->source) != NULL)
-        (void)volume_edit_add_copy(record, view_node(b->view, move->source), b->now_ns);
-    for (size_t i = 0; i < record->n_copies; i++) {
-        if (record->copies[i]->node != 0)
-            compare_with_node(b, record, record->copies[i], of_project);
-    }
-    add_reported(b, h, record);
-    volume_recognize(b->view, record, b->now_ns);
-    volume_writers_reconcile(b->view, record, b->now_ns);
-    volume_usage_rebind_followers(b->view, record, b->now_ns);
-    for (size_t i = record->n_copies; i-- > 0;) {
-        if (!tidy(b->view, b->now_ns, record, record->copies[i]))
-            volume_edit_remove_copy(record, i);
-    }
-    if (move != NULL || is_informative(record))
+    if (local_volume_is_paths_name(name)) {
+        forget_paths(b, h, name);
         return;
-    while (record->n_copies > 0)
-        volume_edit_remove_copy(record, record->n_copies - 1);
+    }
+    x.record = volume_batch_edit(b, name);
+    for (size_t i = 0; i < x.record->n_copies; i++) {
+        Swarm__V1__VolumeCopy *copy = x.record->copies[i];
+
+        if (copy->node != 0)
+            compare_with_node(&x, copy);
+        if (!volume_copy_is_unavailable(x.view, copy))
+            continue;
+        find_again(&x, copy);
+        if (copy->node != 0)
+            compare_with_node(&x, copy);
+    }
+    add_reported(&x);
+    if (move == NULL)
+        end_limited_holds(&x);
+    forget(&x);
 }

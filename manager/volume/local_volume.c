@@ -7,11 +7,16 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/rules/service/backup_mount.h"
+#include "common/rules/service/container_path.h"
+#include "common/rules/service/volume_name.h"
 #include "common/template/service.h"
 #include "manager/view/predicates.h"
+#include "manager/view/service_labels.h"
 #include "manager/view/status.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/policy.h"
+#include "manager/volume/project.h"
 #include "proto/data_mount.h"
 #include "proto/pb.h"
 
@@ -58,127 +63,216 @@ static bool depends_on_slot(const char *source, const struct sw_template *values
            (strstr(source, "{{") != NULL && !expand(source, &any_slot, &name));
 }
 
+struct collector {
+    const Swarm__V1__Annotations *service; /* or NULL */
+    struct sw_template values;
+    uint64_t slot;
+    const Swarm__V1__TaskData *only; /* if not NULL, only the paths that it has as written count */
+    struct local_volumes *out;
+};
+
+static bool is_wanted(const struct collector *c, const char *target)
+{
+    for (size_t i = 0; c->only != NULL && i < c->only->n_written; i++) {
+        if (sw_container_path_equal(c->only->written[i], target))
+            return true;
+    }
+    return c->only == NULL;
+}
+
+static void add(struct local_volumes *l, const char *name, unsigned flags)
+{
+    size_t i = 0;
+
+    while (i < l->n && strcmp(l->names[i], name) != 0)
+        i++;
+    if (i == l->n) {
+        pb_add(&l->n, &l->names, sw_strdup(name));
+        l->flags = sw_realloc(l->flags, l->n * sizeof(*l->flags));
+        l->flags[i] = 0;
+    }
+    l->flags[i] |= flags;
+}
+
 /* A name that depends on the task or its node is left out. */
-static void add_volume(struct local_volumes *l, const char *source, bool is_disposable,
-                       const struct sw_template *values)
+static void add_volume(const struct collector *c, const Swarm__V1__Mount *m)
 {
     SW_CLEANUP(sw_free_ptr) char *name = NULL;
+    unsigned flags = 0;
 
-    if (!expand(source, values, &name) || name[0] == '\0' || strlen(name) > NAME_CHARS_MAX ||
-        folder_is_name(name) || local_volumes_has(l, name))
+    if (!expand(m->source, &c->values, &name) || name[0] == '\0' || strlen(name) > NAME_CHARS_MAX ||
+        folder_is_name(name) || local_volume_is_paths_name(name))
         return;
-    if (is_disposable) {
-        pb_add(&l->n_disposable, &l->disposable, sw_steal(name));
+    if (folder_mount_use(c->service, m) == SW_MOUNT_DISPOSABLE) {
+        pb_add(&c->out->n_disposable, &c->out->disposable, sw_steal(name));
         return;
     }
-    pb_add(&l->n, &l->names, sw_steal(name));
-    l->of_slot |= depends_on_slot(source, values);
+    if (!m->read_only)
+        flags = LOCAL_WRITABLE | (volume_mount_is_of_project(m) ? 0 : LOCAL_ORDINARY);
+    if (depends_on_slot(m->source, &c->values)) {
+        flags |= LOCAL_OF_SLOT;
+        c->out->of_slot = true;
+    }
+    add(c->out, name, flags);
 }
 
-/* A path that depends on the node is the same for all tasks there, so it is recorded with its template. */
-static void add_folder(struct local_volumes *l, const char *source, bool is_awaited,
-                       const struct sw_template *values)
+static void add_slot_volume(const struct collector *c, const char *target)
 {
+    const struct sw_labels labels = service_labels_only(c->service);
+    SW_CLEANUP(sw_free_ptr) char *name = NULL;
+
+    if (c->service == NULL || !is_wanted(c, target) || !sw_slot_volume_applies(&labels, target))
+        return;
+    name = sw_slot_volume_name(c->service->name, target, c->slot);
+    add(c->out, name, LOCAL_WRITABLE | LOCAL_OF_SLOT);
+    c->out->of_slot = true;
+}
+
+/* A path that depends on the node is the same for all tasks there, so it is recorded with its template. Files that a
+ * user wants backed up are data even if no task has changed them. */
+static void add_folder(const struct collector *c, const Swarm__V1__Mount *m)
+{
+    const struct sw_labels labels = service_labels_only(c->service);
+    const char *source = folder_path(c->service, m);
     SW_CLEANUP(sw_free_ptr) char *path = NULL;
-    bool is_first = l->n == 0 || !folder_is_name(l->names[l->n - 1]);
     char name[FOLDER_NAME_BYTES];
 
-    if (!expand(source, values, &path) &&
+    if (source == NULL || !is_wanted(c, m->target))
+        return;
+    if (!expand(source, &c->values, &path) &&
         (strstr(source, ".Task.ID") != NULL || strstr(source, ".Task.Name") != NULL))
         return;
-    if (local_volumes_has(l, folder_name(path != NULL ? path : source, name)))
-        return;
-    l->names = sw_realloc(l->names, (l->n + l->n_preferred + 1) * sizeof(*l->names));
-    l->names[l->n + l->n_preferred] = sw_strdup(name);
-    if (!is_awaited) {
-        l->n_preferred++;
-        return;
-    }
-    l->n++;
-    l->folders_of_slot =
-        (is_first || l->folders_of_slot) && path != NULL && depends_on_slot(source, values);
+    add(c->out, folder_name(path != NULL ? path : source, name),
+        LOCAL_WRITABLE | (sw_mount_asks_for_backup(&labels, m->target) ? LOCAL_ORDINARY : 0) |
+            (path != NULL && depends_on_slot(source, &c->values) ? LOCAL_OF_SLOT : 0));
 }
 
-static void collect(const Swarm__V1__TaskSpec *spec, const Swarm__V1__Annotations *service,
-                    const char *service_id, uint64_t slot, bool with_folders,
-                    struct local_volumes *out)
+char *local_volume_paths_name(const char *service)
 {
-    const Swarm__V1__ContainerSpec *c = spec != NULL ? spec->container : NULL;
-    char number[24];
-    const struct sw_template values = {
-        .service_id = service_id,
-        .service_name = service != NULL ? service->name : NULL,
-        .task_slot = number,
-        .labels = service != NULL ? service->labels : NULL,
-        .n_labels = service != NULL ? service->n_labels : 0,
-    };
-
-    *out = (struct local_volumes){ 0 };
-    if (c == NULL || c->n_mounts == 0)
-        return;
-    (void)snprintf(number, sizeof(number), "%llu", (unsigned long long)slot);
-    for (size_t i = 0; i < c->n_mounts; i++) {
-        const Swarm__V1__Mount *m = c->mounts[i];
-
-        if (data_mount_kind(m) == DATA_MOUNT_NAMED)
-            add_volume(out, m->source, folder_mount_use(service, m) == SW_MOUNT_DISPOSABLE,
-                       &values);
-    }
-    for (int awaited = 1; with_folders && awaited >= 0; awaited--) {
-        for (size_t i = 0; i < c->n_mounts; i++) {
-            const char *path = (awaited ? folder_of_mount : folder_path)(service, c->mounts[i]);
-
-            if (path != NULL)
-                add_folder(out, path, awaited, &values);
-        }
-    }
+    return sw_asprintf("@%s", service);
 }
 
-static void collect_of_task(const struct view_task *t, bool with_folders, struct local_volumes *out)
+static const Swarm__V1__Volume *paths_of(const struct view *v,
+                                         const Swarm__V1__Annotations *service)
+{
+    char name[VOLUME_OBJECT_NAME_BYTES] = "@";
+
+    if (v == NULL || service == NULL || view_count(v, VIEW_VOLUME) == 0)
+        return NULL;
+    return volume_record(v, strncat(name, service->name, sizeof(name) - 2));
+}
+
+static bool has_mount_at(const Swarm__V1__ContainerSpec *c, const char *target)
+{
+    for (size_t i = 0; i < c->n_mounts; i++) {
+        if (sw_container_path_equal(c->mounts[i]->target, target))
+            return true;
+    }
+    return false;
+}
+
+static bool is_sourceless(const Swarm__V1__Mount *m)
+{
+    return data_mount_kind(m) == DATA_MOUNT_ANONYMOUS && !m->read_only &&
+           !volume_mount_is_of_project(m);
+}
+
+static void collect(const struct view *v, const Swarm__V1__TaskSpec *spec, const char *service_id,
+                    bool with_folders, struct collector c)
+{
+    const Swarm__V1__ContainerSpec *container = spec != NULL ? spec->container : NULL;
+    const Swarm__V1__Volume *paths = paths_of(v, c.service);
+    char number[24];
+
+    *c.out = (struct local_volumes){ 0 };
+    if (container == NULL || (container->n_mounts == 0 && paths == NULL))
+        return;
+    (void)snprintf(number, sizeof(number), "%llu", (unsigned long long)c.slot);
+    c.values = (struct sw_template){
+        .service_id = service_id,
+        .service_name = c.service != NULL ? c.service->name : NULL,
+        .task_slot = number,
+        .labels = c.service != NULL ? c.service->labels : NULL,
+        .n_labels = c.service != NULL ? c.service->n_labels : 0,
+    };
+    for (size_t i = 0; i < container->n_mounts; i++) {
+        const Swarm__V1__Mount *m = container->mounts[i];
+
+        if (data_mount_kind(m) == DATA_MOUNT_NAMED && is_wanted(&c, m->target))
+            add_volume(&c, m);
+        else if (is_sourceless(m))
+            add_slot_volume(&c, m->target);
+    }
+    for (size_t i = 0; paths != NULL && i < paths->n_image_volumes; i++) {
+        if (!has_mount_at(container, paths->image_volumes[i]))
+            add_slot_volume(&c, paths->image_volumes[i]);
+    }
+    for (size_t i = 0; with_folders && i < container->n_mounts; i++)
+        add_folder(&c, container->mounts[i]);
+}
+
+static void collect_of_task(const struct view *v, const struct view_task *t, bool with_folders,
+                            const Swarm__V1__TaskData *only, struct local_volumes *out)
 {
     char id[SW_ID_CHARS + 1];
 
-    collect(view_task_spec(t, NULL), view_task_service(t), view_task_service_id(t, id), t->t->slot,
-            with_folders, out);
+    collect(v, view_task_spec(t, NULL), view_task_service_id(t, id), with_folders,
+            (struct collector){
+                .service = view_task_service(t), .slot = t->t->slot, .only = only, .out = out });
 }
 
-void local_volumes_of(const struct view_task *t, struct local_volumes *out)
+void local_volumes_of(const struct view *v, const struct view_task *t, struct local_volumes *out)
 {
-    collect_of_task(t, false, out);
+    collect_of_task(v, t, false, NULL, out);
 }
 
-void local_volumes_of_slot(const Swarm__V1__ServiceSpec *spec, const char *service_id,
-                           uint64_t slot, struct local_volumes *out)
+void local_data_of(const struct view *v, const struct view_task *t, struct local_volumes *out)
 {
-    collect(spec->task, spec->annotations, service_id, slot, false, out);
+    collect_of_task(v, t, true, NULL, out);
 }
 
-void local_data_of(const struct view_task *t, struct local_volumes *out)
+void local_data_written_by(const struct view *v, const struct view_task *t,
+                           const Swarm__V1__TaskStatus *status, struct local_volumes *out)
 {
-    collect_of_task(t, true, out);
+    *out = (struct local_volumes){ 0 };
+    if (status != NULL && status->data != NULL && status->data->n_written > 0)
+        collect_of_task(v, t, true, status->data, out);
 }
 
-void local_data_of_slot(const Swarm__V1__ServiceSpec *spec, const char *service_id, uint64_t slot,
-                        struct local_volumes *out)
+void local_volumes_of_slot(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                           const char *service_id, uint64_t slot, struct local_volumes *out)
 {
-    collect(spec->task, spec->annotations, service_id, slot, true, out);
+    collect(v, spec->task, service_id, false,
+            (struct collector){ .service = spec->annotations, .slot = slot, .out = out });
 }
 
-bool local_data_any(const Swarm__V1__Service *service, const Swarm__V1__TaskSpec *task)
+void local_data_of_slot(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                        const char *service_id, uint64_t slot, struct local_volumes *out)
 {
-    return local_volume_any(task) ||
-           (service != NULL && folder_data_mount(service->spec->annotations, task, NULL) != NULL &&
-            volume_policy_follows(service->spec));
+    collect(v, spec->task, service_id, true,
+            (struct collector){ .service = spec->annotations, .slot = slot, .out = out });
 }
 
-bool local_data_is_of_slot(const struct local_volumes *l, const char *name)
+bool local_data_any(const struct view *v, const Swarm__V1__Service *service,
+                    const Swarm__V1__TaskSpec *task)
 {
-    return folder_is_name(name) ? l->folders_of_slot : l->of_slot;
+    const Swarm__V1__ContainerSpec *c = task != NULL ? task->container : NULL;
+
+    if (local_volume_any(task))
+        return true;
+    if (c == NULL || service == NULL || !volume_policy_follows(service->spec))
+        return false;
+    for (size_t i = 0; i < c->n_mounts; i++) {
+        if (is_sourceless(c->mounts[i]) ||
+            folder_path(service->spec->annotations, c->mounts[i]) != NULL)
+            return true;
+    }
+    return paths_of(v, service->spec->annotations) != NULL;
 }
 
 bool local_volumes_has(const struct local_volumes *l, const char *name)
 {
-    return volume_names_include(l->names, l->n + l->n_preferred, name);
+    return volume_names_include(l->names, l->n, name);
 }
 
 bool local_volume_is_follower(const Swarm__V1__ServiceSpec *spec, const char *name)
@@ -189,17 +283,21 @@ bool local_volume_is_follower(const Swarm__V1__ServiceSpec *spec, const char *na
 bool local_volume_is_read_only(const Swarm__V1__ServiceSpec *spec, const char *name)
 {
     const Swarm__V1__ContainerSpec *c = spec->task->container;
+    bool is_read = false;
 
     for (size_t i = 0; i < c->n_mounts; i++) {
         const char *source = c->mounts[i]->source;
-        size_t literal =
-            strcspn(source, "{"); /* a template may stand for any name with its prefix */
+        /* A template may stand for any name with its prefix. */
+        size_t literal = strcspn(source, "{");
 
-        if (data_mount_kind(c->mounts[i]) == DATA_MOUNT_NAMED && !c->mounts[i]->read_only &&
-            strncmp(source, name, literal + (source[literal] == '\0')) == 0)
+        if (data_mount_kind(c->mounts[i]) != DATA_MOUNT_NAMED ||
+            strncmp(source, name, literal + (source[literal] == '\0')) != 0)
+            continue;
+        if (!c->mounts[i]->read_only)
             return false;
+        is_read = true;
     }
-    return !folder_is_name(name);
+    return is_read;
 }
 
 bool local_volume_task_has_run(const Swarm__V1__Task *t)
@@ -211,31 +309,39 @@ bool local_volume_task_has_run(const Swarm__V1__Task *t)
                                  t->status->state == SWARM__V1__TASK_STATE__TASK_COMPLETE);
 }
 
-bool local_volume_may_lack_claim(const struct view_task *t)
+Swarm__V1__VolumeClaim *local_volume_claim(const Swarm__V1__Task *t, const char *name)
 {
-    const Swarm__V1__TaskSpec *spec = view_task_spec(t, NULL);
-
-    return spec != NULL && spec->container != NULL &&
-           spec->container->n_mounts > (t->t->volume != NULL ? t->t->volume->n_claims : 0);
+    for (size_t i = 0; t->volume != NULL && i < t->volume->n_claims; i++) {
+        if (strcmp(t->volume->claims[i]->name, name) == 0)
+            return t->volume->claims[i];
+    }
+    return NULL;
 }
 
-bool local_volume_is_mounted_by(const struct view_task *t, const char *name)
+/* A task has no claim for what it did not follow when it was placed, nor for the first VOLUMEs of its service. */
+static bool may_lack_claim(const struct view_task *t)
+{
+    const Swarm__V1__TaskSpec *spec = view_task_spec(t, NULL);
+    const Swarm__V1__TaskData *data = t->t->status != NULL ? t->t->status->data : NULL;
+
+    return spec != NULL && spec->container != NULL &&
+           spec->container->n_mounts + (data != NULL ? data->n_image_volumes : 0) >
+               (t->t->volume != NULL ? t->t->volume->n_claims : 0);
+}
+
+bool local_volume_is_mounted_by(const struct view *v, const struct view_task *t, const char *name)
 {
     SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
-    const Swarm__V1__TaskVolume *placed = t->t->volume;
 
-    /* The claims have the names without templates. */
-    for (size_t i = 0; placed != NULL && i < placed->n_claims; i++) {
-        if (strcmp(placed->claims[i]->name, name) == 0)
-            return true;
-    }
-    if (local_volume_may_lack_claim(t))
-        collect_of_task(t, folder_is_name(name), &volumes);
+    if (local_volume_claim(t->t, name) != NULL)
+        return true;
+    if (may_lack_claim(t))
+        collect_of_task(v, t, folder_is_name(name), NULL, &volumes);
     return local_volumes_has(&volumes, name) ||
            volume_names_include(volumes.disposable, volumes.n_disposable, name);
 }
 
-bool local_volume_is_in_use(const struct view_node *node, const char *name)
+bool local_volume_is_in_use(const struct view *v, const struct view_node *node, const char *name)
 {
     if (node == NULL)
         return false;
@@ -243,7 +349,7 @@ bool local_volume_is_in_use(const struct view_node *node, const char *name)
     for (struct sw_list *l = node->tasks.prev; l != &node->tasks; l = l->prev) {
         const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
 
-        if (!status_ended(t->t) && local_volume_is_mounted_by(t, name))
+        if (!status_ended(t->t) && local_volume_is_mounted_by(v, t, name))
             return true;
     }
     return false;
@@ -262,9 +368,10 @@ bool local_volume_list_is_complete(const struct view_node *node)
 
 void local_volumes_fini(struct local_volumes *l)
 {
-    for (size_t i = 0; i < l->n + l->n_preferred; i++)
+    for (size_t i = 0; i < l->n; i++)
         sw_free(l->names[i]);
     sw_free(l->names);
+    sw_free(l->flags);
     for (size_t i = 0; i < l->n_disposable; i++)
         sw_free(l->disposable[i]);
     sw_free(l->disposable);

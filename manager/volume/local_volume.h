@@ -9,34 +9,51 @@
  * options. @spec may be NULL. */
 bool local_volume_any(const Swarm__V1__TaskSpec *spec);
 
+enum local_volume_flag {
+    LOCAL_WRITABLE = 1,
+    LOCAL_ORDINARY = 2, /* it ties its tasks even before anything is known to be written */
+    LOCAL_OF_SLOT = 4,  /* its name contains the slot number */
+};
+
 struct local_volumes { /* {0} is the empty list */
     char **names;
+    unsigned *flags; /* for each of @names */
     size_t n;
-    size_t n_preferred;   /* folders that are not awaited; they follow in @names */
-    bool of_slot;         /* one of the volumes' names contains the slot number */
-    bool folders_of_slot; /* all of the folders' paths do */
-    char **disposable;    /* volumes that are mounted, but are not among @names */
+    bool of_slot;      /* one of the volumes' names contains the slot number */
+    char **disposable; /* volumes that are mounted, but are not among @names */
     size_t n_disposable;
 };
 
-/** local_volumes_of() - the local volumes of @t, with templates expanded. A volume that is named
- * after its task or node is left out, since no later task can return to it. So is one that
+/** local_volumes_of() - the named volumes and the slot volumes of @t, with templates expanded. A volume that is
+ * named after its task or node is left out, since no later task can return to it. So is one that
  * the service declares disposable. Release @out with local_volumes_fini(). */
-void local_volumes_of(const struct view_task *t, struct local_volumes *out);
+void local_volumes_of(const struct view *v, const struct view_task *t, struct local_volumes *out);
 /** local_volumes_of_slot() - likewise for a task of @spec in @slot. @service_id may be NULL. */
-void local_volumes_of_slot(const Swarm__V1__ServiceSpec *spec, const char *service_id,
-                           uint64_t slot, struct local_volumes *out);
+void local_volumes_of_slot(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                           const char *service_id, uint64_t slot, struct local_volumes *out);
 /** local_data_of(), local_data_of_slot() - likewise, followed by the folders (folder.h). */
-void local_data_of(const struct view_task *t, struct local_volumes *out);
-void local_data_of_slot(const Swarm__V1__ServiceSpec *spec, const char *service_id, uint64_t slot,
-                        struct local_volumes *out);
-/** local_data_any() - true if @task has a local volume or any folder. @service may be NULL. */
-bool local_data_any(const Swarm__V1__Service *service, const Swarm__V1__TaskSpec *task);
-/** local_data_is_of_slot() - true if @name, which is in @l, is to be treated as one slot's own. */
-bool local_data_is_of_slot(const struct local_volumes *l, const char *name);
+void local_data_of(const struct view *v, const struct view_task *t, struct local_volumes *out);
+void local_data_of_slot(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                        const char *service_id, uint64_t slot, struct local_volumes *out);
+/** local_data_written_by() - those of local_data_of() that @status, the last one of @t, says may be written. */
+void local_data_written_by(const struct view *v, const struct view_task *t,
+                           const Swarm__V1__TaskStatus *status, struct local_volumes *out);
+/** local_data_any() - true if local_data_of() may find anything for @task. @service may be NULL. If @v is NULL,
+ * the VOLUMEs of the image do not count. */
+bool local_data_any(const struct view *v, const Swarm__V1__Service *service,
+                    const Swarm__V1__TaskSpec *task);
 void local_volumes_fini(struct local_volumes *l);
-/** local_volumes_has() - true if @name is in @l, also as a preferred folder. */
 bool local_volumes_has(const struct local_volumes *l, const char *name);
+
+/** local_volume_paths_name() - the name of the record that lists the VOLUMEs of the images of @service.
+ * Return: release with sw_free(). */
+char *local_volume_paths_name(const char *service);
+static inline bool local_volume_is_paths_name(const char *name)
+{
+    return name[0] == '@';
+}
+/** local_volume_claim() - the claim of @t for @name, borrowed; or NULL. */
+Swarm__V1__VolumeClaim *local_volume_claim(const Swarm__V1__Task *t, const char *name);
 
 /** local_volume_is_read_only() - true unless @spec may mount the volume @name for writing. False for a folder. */
 bool local_volume_is_read_only(const Swarm__V1__ServiceSpec *spec, const char *name);
@@ -45,13 +62,10 @@ bool local_volume_is_read_only(const Swarm__V1__ServiceSpec *spec, const char *n
 bool local_volume_is_follower(const Swarm__V1__ServiceSpec *spec, const char *name);
 /** local_volume_task_has_run() - true if the task's process may have started and written data. */
 bool local_volume_task_has_run(const Swarm__V1__Task *t);
-/** local_volume_may_lack_claim() - true if @t has more mounts than claims. The labels at the time of its placement may
- * have left a volume without one. */
-bool local_volume_may_lack_claim(const struct view_task *t);
 /** local_volume_is_mounted_by() - true if @name is one of the local volumes or folders of @t. */
-bool local_volume_is_mounted_by(const struct view_task *t, const char *name);
+bool local_volume_is_mounted_by(const struct view *v, const struct view_task *t, const char *name);
 /** local_volume_is_in_use() - true if a task on @node (may be NULL) that has not ended mounts @name. The time is proportional to the node's tasks. */
-bool local_volume_is_in_use(const struct view_node *node, const char *name);
+bool local_volume_is_in_use(const struct view *v, const struct view_node *node, const char *name);
 /** local_volume_list_is_complete() - true if @node has reported all of its volumes. */
 bool local_volume_list_is_complete(const struct view_node *node);
 

@@ -60,11 +60,12 @@ const char *moving_volume_among(const Swarm__V1__VolumeMove *move, char *const *
     return NULL;
 }
 
-bool moving_volume_is_used_by(const Swarm__V1__VolumeMove *move, const struct view_task *t)
+bool moving_volume_is_used_by(const struct view *v, const Swarm__V1__VolumeMove *move,
+                              const struct view_task *t)
 {
     SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
 
-    local_volumes_of(t, &volumes);
+    local_volumes_of(v, t, &volumes);
     return moving_volume_among(move, volumes.names, volumes.n) != NULL ||
            moving_volume_among(move, volumes.disposable, volumes.n_disposable) != NULL;
 }
@@ -75,7 +76,7 @@ const Swarm__V1__VolumeMove *moving_volume_of_task(const struct view *v, const s
 
     for (size_t i = 0; (move = moving_volume_at(v, i)) != NULL; i++) {
         if (move->source == t->t->node && moving_volume_is_active(move) &&
-            moving_volume_is_used_by(move, t))
+            moving_volume_is_used_by(v, move, t))
             return move;
     }
     return NULL;

@@ -30,7 +30,8 @@ bool moving_volume_lost_node(const Swarm__V1__VolumeMove *move, const struct vie
 /** moving_volume_among() - the first of the @n @names that @move includes, or NULL. */
 const char *moving_volume_among(const Swarm__V1__VolumeMove *move, char *const *names, size_t n);
 /** moving_volume_is_used_by() - true if @t, on whichever node, mounts a volume of @move. */
-bool moving_volume_is_used_by(const Swarm__V1__VolumeMove *move, const struct view_task *t);
+bool moving_volume_is_used_by(const struct view *v, const Swarm__V1__VolumeMove *move,
+                              const struct view_task *t);
 /** moving_volume_of_task() - the active move that takes a volume of @t from its node, or NULL. */
 const Swarm__V1__VolumeMove *moving_volume_of_task(const struct view *v, const struct view_task *t);
 /** moving_volume_includes() - true if the volume @name is part of @move. */

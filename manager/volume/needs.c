@@ -76,11 +76,12 @@ static const struct view_service *first_user(const struct view *v, const Swarm__
     return NULL;
 }
 
-static bool declares_disposable(const struct view_service *s, uint64_t slot, const char *name)
+static bool declares_disposable(const struct view *v, const struct view_service *s, uint64_t slot,
+                                const char *name)
 {
     SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
 
-    local_volumes_of_slot(s->s->spec, s->o->id, slot, &volumes);
+    local_volumes_of_slot(v, s->s->spec, s->o->id, slot, &volumes);
     return volume_names_include(volumes.disposable, volumes.n_disposable, name);
 }
 
@@ -94,7 +95,7 @@ static const struct view_service *former_writer(const struct view *v, const char
         const struct view_service *s =
             view_as_service(view_by_name(v, VIEW_SERVICE, user->service));
 
-        if (s != NULL && user->n_slots > 0 && !declares_disposable(s, user->slots[0], name))
+        if (s != NULL && user->n_slots > 0 && !declares_disposable(v, s, user->slots[0], name))
             return s;
     }
     return NULL;

@@ -28,40 +28,48 @@ bool volume_policy_follows(const Swarm__V1__ServiceSpec *spec)
            (label == NULL || sw_setting_value(SW_LABEL_FOLLOW_VOLUME, label));
 }
 
-static int64_t wait_ns_or(const struct view *v, const Swarm__V1__ServiceSpec *spec,
-                          const Swarm__V1__Volume *record, const Swarm__V1__VolumeCopy *copy,
-                          int64_t default_ns)
+bool volume_policy_spreads(const Swarm__V1__ServiceSpec *spec)
 {
-    const char *label = view_label(spec->annotations, SW_LABEL_LOST_VOLUME);
-    int64_t wait_ns;
+    const Swarm__V1__Placement *p = spec->task->placement;
 
-    if (volume_restored_is_unused(v, copy) ||
-        (copy != NULL && node_reboot_of(v, copy->node) != NULL))
-        return SW_LOST_VOLUME_WAIT;
+    for (size_t i = 0; spec->endpoint != NULL && i < spec->endpoint->n_ports; i++) {
+        const Swarm__V1__PortConfig *port = spec->endpoint->ports[i];
+
+        if (port->mode == SWARM__V1__PORT_CONFIG__MODE__HOST && port->published != 0)
+            return true;
+    }
+    return p != NULL && (p->max_replicas != 0 || p->n_spread > 0);
+}
+
+/* Return: -1 if @spec (may be NULL) leaves the decision to other services. */
+static int64_t own_wait_ns(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__Volume *record,
+                           int64_t default_ns)
+{
+    const char *label = spec != NULL ? view_label(spec->annotations, SW_LABEL_LOST_VOLUME) : NULL;
+
     if (label != NULL)
         return sw_lost_volume_ns(label);
-    label = cluster_default(v, SW_LABEL_LOST_VOLUME);
-    wait_ns = label != NULL ? sw_lost_volume_ns(label) : default_ns;
-    for (size_t i = 0; copy != NULL && i < copy->n_users; i++) {
-        const struct view_service *s = volume_user_service(v, record, copy->users[i]);
-
-        label = s != NULL ? view_label(s->s->spec->annotations, SW_LABEL_LOST_VOLUME) : NULL;
-        if (label != NULL)
-            wait_ns = SW_MAX(wait_ns, sw_lost_volume_ns(label));
-    }
-    return wait_ns;
+    return spec == NULL || (record != NULL && local_volume_is_follower(spec, record->name))
+               ? -1
+               : default_ns;
 }
 
 int64_t volume_policy_wait_ns(const struct view *v, const Swarm__V1__ServiceSpec *spec,
                               const Swarm__V1__Volume *record, const Swarm__V1__VolumeCopy *copy)
 {
-    return wait_ns_or(v, spec, record, copy, sw_lost_volume_ns(NULL));
-}
+    const int64_t default_ns = sw_lost_volume_ns(cluster_default(v, SW_LABEL_LOST_VOLUME));
+    int64_t wait_ns = own_wait_ns(spec, record, default_ns);
 
-bool volume_policy_awaits_blank(const struct view *v, const Swarm__V1__ServiceSpec *spec,
-                                const Swarm__V1__Volume *record, const Swarm__V1__VolumeCopy *copy)
-{
-    return wait_ns_or(v, spec, record, copy, 0) == SW_LOST_VOLUME_WAIT;
+    if (volume_restored_is_unused(v, copy) ||
+        (copy != NULL && node_reboot_of(v, copy->node) != NULL))
+        return SW_LOST_VOLUME_WAIT;
+    for (size_t i = 0; copy != NULL && i < copy->n_users; i++) {
+        const struct view_service *s = volume_user_service(v, record, copy->users[i]);
+
+        if (s != NULL)
+            wait_ns = SW_MAX(wait_ns, own_wait_ns(s->s->spec, record, default_ns));
+    }
+    return wait_ns >= 0 ? wait_ns : default_ns;
 }
 
 bool volume_policy_drain_moves(const struct view *v, const Swarm__V1__ServiceSpec *spec)
@@ -82,19 +90,21 @@ bool volume_policy_drain_moves_copy(const struct view *v, const Swarm__V1__Servi
                                     const Swarm__V1__Volume *record,
                                     const Swarm__V1__VolumeCopy *copy)
 {
+    bool has_writer = false;
+
     if (!volume_policy_drain_moves(v, spec))
         return false;
     if (copy == NULL || view_label(spec->annotations, SW_LABEL_DRAIN_VOLUME) != NULL ||
         !local_volume_is_follower(spec, record->name))
         return true;
-    if (volume_copy_was_only_read(v, copy))
-        return false;
     for (size_t i = 0; i < copy->n_users; i++) {
         const struct view_service *s = volume_user_service(v, record, copy->users[i]);
 
-        if (s != NULL && !local_volume_is_follower(s->s->spec, record->name) &&
-            volume_policy_drain_moves(v, s->s->spec))
+        if (s == NULL || local_volume_is_follower(s->s->spec, record->name))
+            continue;
+        if (volume_policy_drain_moves(v, s->s->spec))
             return true;
+        has_writer = true;
     }
-    return !volume_copy_has_writer(v, record, copy);
+    return !has_writer;
 }

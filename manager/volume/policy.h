@@ -11,20 +11,20 @@
  * global services and jobs, and with swarm.follow-volume=false. */
 bool volume_policy_follows(const Swarm__V1__ServiceSpec *spec);
 
+/** volume_policy_spreads() - true if @spec asks to spread its replicas, so that each slot has a home of its own. */
+bool volume_policy_spreads(const Swarm__V1__ServiceSpec *spec);
+
 /**
- * volume_policy_wait_ns() - how long a task of @spec waits for a node that is down
- * @record, @copy: the volume and its copy on that node; both may be NULL
+ * volume_policy_wait_ns() - how long the tasks wait for a home that is unavailable
+ * @spec:          of the service that asks; may be NULL
+ * @record, @copy: the volume and that home; both may be NULL
  *
- * A service without the label waits at least as long as every other user of @copy, so that it does not
- * start on an empty volume while they wait for the data. Every service waits for a planned reboot.
+ * All users of a home leave it together, so the longest wait counts. Jobs and readers without the label go by
+ * the others. Every service waits for a planned reboot, and for a restored copy that it has not used yet.
  * Return: as sw_lost_volume_ns().
  */
 int64_t volume_policy_wait_ns(const struct view *v, const Swarm__V1__ServiceSpec *spec,
                               const Swarm__V1__Volume *record, const Swarm__V1__VolumeCopy *copy);
-/** volume_policy_awaits_blank() - true if the task waits for @copy even if volume_copy_is_blank(). The default
- * alone does not make it wait, because there is no data to lose. */
-bool volume_policy_awaits_blank(const struct view *v, const Swarm__V1__ServiceSpec *spec,
-                                const Swarm__V1__Volume *record, const Swarm__V1__VolumeCopy *copy);
 
 /** volume_policy_defaults_changed() - true if the two versions of the cluster object may have different defaults. Either may be NULL. */
 bool volume_policy_defaults_changed(const Swarm__V1__Cluster *before,
@@ -32,8 +32,8 @@ bool volume_policy_defaults_changed(const Swarm__V1__Cluster *before,
 /** volume_policy_drain_moves() - true if a drain moves the volumes of @spec. That is the default, unless
  * swarm.lost-volume is "new". */
 bool volume_policy_drain_moves(const struct view *v, const Swarm__V1__ServiceSpec *spec);
-/** volume_policy_drain_moves_copy() - likewise for @copy of @record; both may be NULL. A follower without the
- * label has the setting of the service that writes, and needs no copy that nobody has written. */
+/** volume_policy_drain_moves_copy() - likewise for the home @copy of @record; both may be NULL. A job or a reader
+ * without the label has the setting of the services that write. */
 bool volume_policy_drain_moves_copy(const struct view *v, const Swarm__V1__ServiceSpec *spec,
                                     const Swarm__V1__Volume *record,
                                     const Swarm__V1__VolumeCopy *copy);

@@ -12,9 +12,6 @@
 #include "manager/volume/folder.h"
 #include "manager/volume/policy.h"
 
-#define TASKS_SEARCHED_MAX 256
-#define FIRST_DEPLOY_NS    (UINT64_C(600) * 1000000000)
-
 /* The store compares names without case, but volumes differ by it. The name is therefore followed by
  * a slash, which no slot record has, and one bit for the case of each character. */
 void volume_object_name(const char *name, char out[VOLUME_OBJECT_NAME_BYTES])
@@ -100,18 +97,6 @@ bool volume_node_is_down(const struct view_node *node)
     return node == NULL || node_is_down(node->n);
 }
 
-bool volume_node_has_slot(const struct view_node *node, const Swarm__V1__Task *t)
-{
-    sw_list_each(l, &node->tasks)
-    {
-        const Swarm__V1__Task *other = sw_list_entry(l, struct view_task, of_node)->t;
-
-        if (other->service == t->service && other->slot == t->slot && !status_ended(other))
-            return true;
-    }
-    return false;
-}
-
 /* ---- users ----------------------------------------------------------------------------------- */
 
 Swarm__V1__VolumeUser *volume_users_find(Swarm__V1__VolumeUser *const *users, size_t n,
@@ -158,7 +143,7 @@ const struct view_service *volume_user_service(const struct view *v,
 
     if (s == NULL || user->n_slots == 0 || !volume_policy_follows(s->s->spec))
         return NULL;
-    local_data_of_slot(s->s->spec, o->id, user->slots[0], &volumes);
+    local_data_of_slot(v, s->s->spec, o->id, user->slots[0], &volumes);
     return local_volumes_has(&volumes, record->name) ? s : NULL;
 }
 
@@ -209,13 +194,78 @@ bool volume_has_current_copy(const Swarm__V1__Volume *record)
     return false;
 }
 
+uint64_t volume_slot_key(const Swarm__V1__ServiceSpec *spec, uint64_t slot)
+{
+    return volume_policy_spreads(spec) ? slot + mode_is_replicated_job(spec) : 0;
+}
+
+Swarm__V1__VolumeCopy *volume_home_among(const Swarm__V1__Volume *record,
+                                         const Swarm__V1__ServiceSpec *spec, uint64_t slot,
+                                         const struct volume_node_filter *f)
+{
+    const char *service = spec->annotations->name;
+    const uint64_t key = volume_slot_key(spec, slot);
+    Swarm__V1__VolumeCopy *bound = volume_copy_of(record, (struct volume_slot){ service, slot });
+    Swarm__V1__VolumeCopy *best = NULL;
+    unsigned best_rank = 0;
+
+    if (bound != NULL && (bound->has_data || key != 0))
+        return bound;
+    /* There are several if replicas are spread, or were spread by 1.9. */
+    for (size_t i = 0; record != NULL && i < record->n_copies; i++) {
+        Swarm__V1__VolumeCopy *home = record->copies[i];
+        const bool is_own = volume_users_find(home->users, home->n_users, service) != NULL;
+        bool is_allowed;
+        unsigned rank;
+
+        if (home->n_users == 0 || (key != 0 && is_own))
+            continue;
+        is_allowed = f == NULL || f->allows(f->arg, home->node);
+        /* A path of the host is another directory on each machine, so constraints may keep services apart. */
+        if (!is_allowed && !is_own && (folder_is_name(record->name) || key != 0))
+            continue;
+        rank =
+            1u + 8u * is_own + 4u * is_allowed + 2u * (home->has_data != 0) + (home->slot == key);
+        if (rank > best_rank) {
+            best = home;
+            best_rank = rank;
+        }
+    }
+    return best;
+}
+
+Swarm__V1__VolumeCopy *volume_home_for(const Swarm__V1__Volume *record,
+                                       const Swarm__V1__ServiceSpec *spec, uint64_t slot)
+{
+    return volume_home_among(record, spec, slot, NULL);
+}
+
+bool volume_copy_holds(const Swarm__V1__VolumeCopy *copy)
+{
+    return copy->has_data && copy->n_users == 0 && copy->n_departed == 0 && !copy->outdated;
+}
+
+bool volume_copy_concerns(const Swarm__V1__VolumeCopy *copy, uint64_t key)
+{
+    return key == 0 || copy->slot == key;
+}
+
+const Swarm__V1__VolumeCopy *volume_holder(const Swarm__V1__Volume *record, uint64_t key)
+{
+    for (size_t i = 0; record != NULL && i < record->n_copies; i++) {
+        if (volume_copy_holds(record->copies[i]) && volume_copy_concerns(record->copies[i], key))
+            return record->copies[i];
+    }
+    return NULL;
+}
+
 const char *volume_copy_state(const Swarm__V1__VolumeCopy *copy)
 {
     if (copy->n_users > 0)
         return "current";
-    if (copy->n_departed > 0 && !(copy->no_data && copy->listed)) /* folders are not listed */
-        return "diverged";
-    return copy->outdated ? "outdated" : "unused";
+    if (copy->outdated)
+        return "outdated";
+    return copy->has_data ? "diverged" : "unused";
 }
 
 uint64_t volume_copy_id(const Swarm__V1__VolumeCopy *copy)
@@ -223,14 +273,18 @@ uint64_t volume_copy_id(const Swarm__V1__VolumeCopy *copy)
     return copy->identity != NULL ? copy->identity->id : 0;
 }
 
-uint64_t volume_copy_lineage(const Swarm__V1__VolumeCopy *copy)
+bool volume_identity_is_used(const Swarm__V1__VolumeIdentity *identity)
 {
-    return copy->stamp != NULL ? copy->stamp->lineage : volume_copy_id(copy);
+    return identity != NULL &&
+           (identity->token != 0 || identity->imported_ns != 0 || identity->move != 0 ||
+            identity->stamp != NULL || identity->n_writers > 0);
 }
 
-bool volume_copy_is_chosen(const Swarm__V1__Volume *record, const Swarm__V1__VolumeCopy *copy)
+bool volume_is_unwritten_on(const struct view *v, const struct view_node *node, const char *name)
 {
-    return !copy->outdated && copy->stamp != NULL && copy->stamp->epoch == record->chosen_epoch;
+    const Swarm__V1__VolumeCopy *copy = volume_copy_on(volume_record(v, name), node->o->key);
+
+    return copy != NULL && copy->n_users > 0 && !copy->has_data;
 }
 
 bool volume_copy_is_unavailable(const struct view *v, const Swarm__V1__VolumeCopy *copy)
@@ -238,119 +292,14 @@ bool volume_copy_is_unavailable(const struct view *v, const Swarm__V1__VolumeCop
     return volume_node_is_down(view_node(v, copy->node));
 }
 
-bool volume_user_is_scaled_away(const struct view_service *s, const Swarm__V1__VolumeUser *user)
-{
-    bool has_others = false;
-
-    if (s->n_tasks > TASKS_SEARCHED_MAX || !mode_is_replicated(s->s->spec))
-        return false;
-    sw_list_each(l, &s->tasks)
-    {
-        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
-        size_t at = volume_user_position(user, t->slot);
-
-        if (t->desired >= SWARM__V1__TASK_STATE__TASK_REMOVE)
-            continue;
-        if (at < user->n_slots && user->slots[at] == t->slot)
-            return false;
-        has_others = true;
-    }
-    return has_others;
-}
-
-bool volume_copy_is_valuable(const Swarm__V1__VolumeCopy *copy, const struct view_node *node,
-                             const char *name)
-{
-    const Swarm__V1__NodeVolume *reported = local_volume_on(node, name);
-
-    return (copy != NULL && copy->has_data) ||
-           (reported != NULL && reported->identity != NULL &&
-            (reported->identity->imported_ns != 0 || reported->identity->stamp != NULL ||
-             reported->identity->move != 0 || reported->identity->n_writers > 0));
-}
-
-bool volume_copy_was_only_read(const struct view *v, const Swarm__V1__VolumeCopy *copy)
-{
-    /* Despite its name, this field does not mark an unwritten project volume: no_data does.
-     * A restored store may have missed a writer. */
-    return copy->unwritten && copy->since_ns > view_cluster(v)->restored_ns &&
-           (copy->identity == NULL || copy->identity->imported_ns == 0);
-}
-
-bool volume_copy_is_placeholder(const struct view *v, const Swarm__V1__Volume *record,
-                                const Swarm__V1__VolumeCopy *copy)
-{
-    if (copy->identity != NULL && (copy->identity->requested || copy->identity->imported_ns != 0))
-        return false;
-    if (copy->has_data && !volume_copy_was_only_read(v, copy))
-        return false;
-    for (size_t i = 0; i < copy->n_users; i++) {
-        const struct view_service *s = volume_user_service(v, record, copy->users[i]);
-
-        if (s == NULL || !local_volume_is_follower(s->s->spec, record->name))
-            return false;
-        /* Later on, it probably serves files that a user has put there. */
-        if (!mode_is_replicated_job(s->s->spec) &&
-            s->s->meta->created_ns + FIRST_DEPLOY_NS < (uint64_t)view_time(v))
-            return false;
-    }
-    return copy->n_users > 0 && copy->n_departed == 0;
-}
-
-bool volume_copy_is_blank(const struct view *v, const Swarm__V1__Volume *record,
-                          const Swarm__V1__VolumeCopy *copy)
-{
-    const Swarm__V1__NodeVolume *reported;
-
-    if (copy == NULL || !volume_copy_was_only_read(v, copy))
-        return false;
-    reported = local_volume_on(view_node(v, copy->node), record->name);
-    if (reported == NULL || reported->content == SWARM__V1__MOUNT_CONTENT__MOUNT_UNKNOWN)
-        return volume_copy_is_placeholder(v, record, copy);
-    /* A writer that is bound there may have started since the report. */
-    for (size_t i = 0; i < copy->n_users; i++) {
-        const struct view_service *s = volume_user_service(v, record, copy->users[i]);
-
-        if (s == NULL || !local_volume_is_read_only(s->s->spec, record->name))
-            return false;
-    }
-    return reported->content == SWARM__V1__MOUNT_CONTENT__MOUNT_EMPTY;
-}
-
-/* It may have the name of an earlier user of the copy, but does not run (rename.h). */
-static bool waits_for_former_name(const struct view *v, const struct view_service *s)
-{
-    for (size_t i = 0; i < s->s->n_renamed_from; i++) {
-        if (view_service(v, s->s->renamed_from[i]) != NULL)
-            return true;
-    }
-    return false;
-}
-
-bool volume_copy_has_writer(const struct view *v, const Swarm__V1__Volume *record,
-                            const Swarm__V1__VolumeCopy *copy)
-{
-    for (size_t i = 0; i < copy->n_users; i++) {
-        const struct view_service *s = volume_user_service(v, record, copy->users[i]);
-
-        if (s != NULL && !local_volume_is_follower(s->s->spec, record->name) &&
-            !volume_user_is_scaled_away(s, copy->users[i]))
-            return true;
-    }
-    return false;
-}
-
 bool volume_copy_has_replicas(const struct view *v, const Swarm__V1__Volume *record,
                               const Swarm__V1__VolumeCopy *copy, const char *except)
 {
     for (size_t i = 0; i < copy->n_users; i++) {
-        const struct view_service *s;
+        const struct view_service *s = volume_user_service(v, record, copy->users[i]);
 
-        if (strcmp(copy->users[i]->service, except) == 0)
-            continue;
-        s = volume_user_service(v, record, copy->users[i]);
         if (s != NULL && !mode_is_replicated_job(s->s->spec) &&
-            !volume_user_is_scaled_away(s, copy->users[i]) && !waits_for_former_name(v, s))
+            strcmp(copy->users[i]->service, except) != 0)
             return true;
     }
     return false;
@@ -398,7 +347,7 @@ int64_t volume_copy_last_used_ns(const struct view *v, const Swarm__V1__Volume *
          l = l->prev) {
         const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
 
-        if (end_of_use_ns(t->t) > end_ns && local_volume_is_mounted_by(t, record->name))
+        if (end_of_use_ns(t->t) > end_ns && local_volume_is_mounted_by(v, t, record->name))
             end_ns = end_of_use_ns(t->t);
     }
     return last_used_ns(node, copy, end_ns, now_ns);
@@ -415,7 +364,8 @@ static void index_use(struct sw_map *by_name, const char *name, const Swarm__V1_
     use->end_ns = SW_MAX(use->end_ns, end_of_use_ns(t));
 }
 
-static struct sw_map *index_node(struct volume_use_index *x, const struct view_node *node)
+static struct sw_map *index_node(struct volume_use_index *x, const struct view *v,
+                                 const struct view_node *node)
 {
     struct sw_map *by_name = sw_map_get(&x->by_node, node->o->key);
 
@@ -429,8 +379,7 @@ static struct sw_map *index_node(struct volume_use_index *x, const struct view_n
         const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
 
         x->n_tasks++;
-        if (local_volume_may_lack_claim(t))
-            local_volumes_of(t, &volumes);
+        local_volumes_of(v, t, &volumes);
         for (size_t i = 0; i < volumes.n; i++)
             index_use(by_name, volumes.names[i], t->t);
         for (size_t i = 0; i < volumes.n_disposable; i++)
@@ -450,7 +399,7 @@ int64_t volume_use_index_last_ns(struct volume_use_index *x, const struct view *
 
     if (node == NULL)
         return (int64_t)copy->used_ns;
-    use = sw_strmap_get(index_node(x, node), record->name);
+    use = sw_strmap_get(index_node(x, v, node), record->name);
     return last_used_ns(node, copy, use != NULL ? use->end_ns : 0, now_ns);
 }
 

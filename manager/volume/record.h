@@ -29,41 +29,49 @@ bool volume_record_is_consistent(const Swarm__V1__Volume *record);
 
 /** volume_copy_on() - the copy on the node with the key @node, or NULL. @record may be NULL. */
 Swarm__V1__VolumeCopy *volume_copy_on(const Swarm__V1__Volume *record, uint64_t node);
-/** volume_copy_of() - the copy that is current for @slot, or NULL. @record may be NULL. */
+/** volume_copy_of() - the home that @slot is bound to, or NULL. @record may be NULL. */
 Swarm__V1__VolumeCopy *volume_copy_of(const Swarm__V1__Volume *record, struct volume_slot slot);
-/** volume_has_current_copy() - true if any slot is bound to a copy. @record may be NULL. */
+/** volume_has_current_copy() - true if the volume has a home. @record may be NULL. */
 bool volume_has_current_copy(const Swarm__V1__Volume *record);
-/** volume_copy_state() - "current", "diverged", "outdated" or "unused". Static. */
+
+/** volume_slot_key() - the VolumeCopy.slot of a new home for @slot of @spec. */
+uint64_t volume_slot_key(const Swarm__V1__ServiceSpec *spec, uint64_t slot);
+
+struct volume_node_filter {
+    bool (*allows)(const void *arg, uint64_t node);
+    const void *arg;
+};
+
+/** volume_home_among() - the home that @slot of @spec has, or has to join; NULL if it needs a new one. @record may be NULL.
+ * @f: the nodes that its constraints allow; NULL: all */
+Swarm__V1__VolumeCopy *volume_home_among(const Swarm__V1__Volume *record,
+                                         const Swarm__V1__ServiceSpec *spec, uint64_t slot,
+                                         const struct volume_node_filter *f);
+/** volume_home_for() - likewise, without regard to constraints. */
+Swarm__V1__VolumeCopy *volume_home_for(const Swarm__V1__Volume *record,
+                                       const Swarm__V1__ServiceSpec *spec, uint64_t slot);
+
+/** volume_copy_holds() - true if @copy has data, is not a home, and no decision covers it. */
+bool volume_copy_holds(const Swarm__V1__VolumeCopy *copy);
+/** volume_copy_concerns() - true if @copy may have the data of a slot with the volume_slot_key() @key. */
+bool volume_copy_concerns(const Swarm__V1__VolumeCopy *copy, uint64_t key);
+/** volume_holder() - a copy of @record (may be NULL) that holds the slots with @key, or NULL. */
+const Swarm__V1__VolumeCopy *volume_holder(const Swarm__V1__Volume *record, uint64_t key);
+/** volume_copy_state() - "current", "diverged" (also if it holds), "outdated" or "unused". Static. */
 const char *volume_copy_state(const Swarm__V1__VolumeCopy *copy);
 /** volume_copy_id() - its VolumeIdentity.id; 0 if that is not known. */
 uint64_t volume_copy_id(const Swarm__V1__VolumeCopy *copy);
-/** volume_copy_lineage() - the VolumeStamp.lineage of a copy that replaces it; 0 if not known. */
-uint64_t volume_copy_lineage(const Swarm__V1__VolumeCopy *copy);
-/** volume_copy_is_chosen() - true if it has the data that the last "volume use" has chosen. */
-bool volume_copy_is_chosen(const Swarm__V1__Volume *record, const Swarm__V1__VolumeCopy *copy);
+/** volume_identity_is_used() - true if a task with a claim may have written to the copy with @identity (may be
+ * NULL), or a user has imported it. */
+bool volume_identity_is_used(const Swarm__V1__VolumeIdentity *identity);
+/** volume_is_unwritten_on() - true if the volume @name has a home without data on @node. */
+bool volume_is_unwritten_on(const struct view *v, const struct view_node *node, const char *name);
 /** volume_copy_is_unavailable() - true if it is lost, or its node is down or was removed. */
 bool volume_copy_is_unavailable(const struct view *v, const Swarm__V1__VolumeCopy *copy);
-/** volume_copy_has_writer() - true if it is current for a replica that writes to it. */
-bool volume_copy_has_writer(const struct view *v, const Swarm__V1__Volume *record,
-                            const Swarm__V1__VolumeCopy *copy);
-/** volume_copy_has_replicas() - true if it is current for a replicated service that exists and is not
+/** volume_copy_has_replicas() - true if it is the home of a replicated service that exists and is not
  * named @except. */
 bool volume_copy_has_replicas(const struct view *v, const Swarm__V1__Volume *record,
                               const Swarm__V1__VolumeCopy *copy, const char *except);
-/** volume_copy_is_valuable() - true if a task has used the volume @name on @node, or a user has imported or
- * chosen it. @copy is its entry; both may be NULL. */
-bool volume_copy_is_valuable(const Swarm__V1__VolumeCopy *copy, const struct view_node *node,
-                             const char *name);
-/** volume_copy_was_only_read() - true if it was created for a read-only mount, and no writer is known to have run with it. */
-bool volume_copy_was_only_read(const struct view *v, const Swarm__V1__VolumeCopy *copy);
-/** volume_copy_is_placeholder() - true if only followers (local_volume.h) use it, and nothing has written to it. That
- * happens when they are placed before the service that writes. False if a replicated follower is older than ten minutes. */
-bool volume_copy_is_placeholder(const struct view *v, const Swarm__V1__Volume *record,
-                                const Swarm__V1__VolumeCopy *copy);
-/** volume_copy_is_blank() - true if it was only read, and is not worth waiting for: its node has found it empty, or has
- * not looked and it is a placeholder. @copy may be NULL. */
-bool volume_copy_is_blank(const struct view *v, const Swarm__V1__Volume *record,
-                          const Swarm__V1__VolumeCopy *copy);
 /** volume_copy_last_used_ns() - when a task last used it: @now_ns if one does, 0 if none has. The time
  * is proportional to the tasks of its node. */
 int64_t volume_copy_last_used_ns(const struct view *v, const Swarm__V1__Volume *record,
@@ -94,8 +102,6 @@ size_t volume_user_position(const Swarm__V1__VolumeUser *user, uint64_t number);
 const struct view_service *volume_user_service(const struct view *v,
                                                const Swarm__V1__Volume *record,
                                                const Swarm__V1__VolumeUser *user);
-/** volume_user_is_scaled_away() - true if @s, the service of @user, now has only other slots. Always false for a service with hundreds of tasks. */
-bool volume_user_is_scaled_away(const struct view_service *s, const Swarm__V1__VolumeUser *user);
 
 struct volume_visit {
     const Swarm__V1__Volume *record;
@@ -111,8 +117,5 @@ bool volume_visit_users(const struct view *v, uint64_t node,
 
 /** volume_node_is_down() - true if @node is down, or NULL because it was removed. */
 bool volume_node_is_down(const struct view_node *node);
-/** volume_node_has_slot() - true if a task in the slot of @t is on @node and has not ended. The time is
- * proportional to the tasks of @node. */
-bool volume_node_has_slot(const struct view_node *node, const Swarm__V1__Task *t);
 
 #endif

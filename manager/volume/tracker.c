@@ -12,7 +12,6 @@
 #include "manager/volume/usage.h"
 #include "proto/pb.h"
 
-#define REQUESTED_MAX   10000
 #define ITEMS_PER_STEP  2000 /* of each kind of work */
 #define COPIES_PER_ITEM 256
 #define SWEPT_PER_STEP  200
@@ -38,7 +37,8 @@ void volume_tracker_fini(struct volume_tracker *t)
     volume_batch_fini(&t->batch);
     work_fini(&t->todo);
     work_fini(&t->proposed);
-    sw_map_fini(&t->requested);
+    sw_map_fini(&t->placed);
+    sw_strs_fini(&t->paths);
     *t = (struct volume_tracker){ 0 };
 }
 
@@ -79,7 +79,7 @@ static void note_folders(struct volume_tracker *t, uint64_t node,
             work_add_name(&t->todo, name);
             work_add_name(&t->todo, m->service);
         }
-        if (m->remote || m->content != SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA)
+        if (m->remote || m->unchanged || m->content != SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA)
             continue;
         volume_holders_remove(&t->holders, name, node);
         if (is_present)
@@ -87,36 +87,35 @@ static void note_folders(struct volume_tracker *t, uint64_t node,
     }
 }
 
-/* What a node lists in its first report after a restore may be of any age. */
-static bool has_reported_before(const Swarm__V1__Node *was, const Swarm__V1__Node *is)
-{
-    return was != NULL && is != NULL && was->status != NULL && is->status != NULL &&
-           was->status->restored_ns != 0 && was->status->restored_ns == is->status->restored_ns;
-}
-
 static uint64_t restored_ns_of(const Swarm__V1__Node *n)
 {
     return n != NULL && n->status != NULL ? n->status->restored_ns : 0;
 }
 
-static bool lists_copy(const Swarm__V1__NodeDescription *d, uint64_t id)
+static void note_volume(struct volume_tracker *t, uint64_t node,
+                        const Swarm__V1__NodeVolume *volume, bool is_present)
 {
-    for (size_t i = 0; i < d->n_volumes; i++) {
-        if (d->volumes[i]->identity != NULL && d->volumes[i]->identity->id == id)
-            return true;
-    }
-    return false;
-}
+    void (*change)(struct volume_holders *, const char *, uint64_t) =
+        is_present ? volume_holders_add : volume_holders_remove;
+    const Swarm__V1__VolumeIdentity *identity = volume->identity;
+    SW_CLEANUP(sw_free_ptr) char *paths = NULL;
 
-/* @copy may be NULL. */
-static void note_requested(struct volume_tracker *t, const struct view_change *c,
-                           const Swarm__V1__VolumeIdentity *copy)
-{
-    if (copy == NULL || !copy->requested || copy->id == 0 || t->requested.len >= REQUESTED_MAX ||
-        !has_reported_before(c->before, c->after) ||
-        lists_copy(description_of(c->before), copy->id))
+    /* Such a name is not that of a volume, but would refer to another kind of record. */
+    if (folder_is_name(volume->name) || local_volume_is_paths_name(volume->name))
         return;
-    sw_map_set(&t->requested, copy->id, t);
+    work_add_name(&t->todo, volume->name);
+    if (volume->mounted)
+        return;
+    change(&t->holders, volume->name, node);
+    if (identity == NULL || identity->service[0] == '\0')
+        return;
+    paths = local_volume_paths_name(identity->service);
+    change(&t->holders, paths, node);
+    work_add_name(&t->todo, paths);
+    if (is_present) {
+        sw_strs_add(&t->paths, identity->service);
+        sw_strs_add(&t->paths, identity->target);
+    }
 }
 
 static void note_node(struct volume_tracker *t, const struct view_change *c)
@@ -124,6 +123,8 @@ static void note_node(struct volume_tracker *t, const struct view_change *c)
     const Swarm__V1__NodeDescription *was = description_of(c->before);
     const Swarm__V1__NodeDescription *is = description_of(c->after);
     bool same_state = node_is_down(c->before) == node_is_down(c->after) &&
+                      node_is_ready(c->before) == node_is_ready(c->after) &&
+                      was->machine_id == is->machine_id &&
                       restored_ns_of(c->before) == restored_ns_of(c->after) &&
                       strcmp(was->hostname, is->hostname) == 0;
     size_t common = same_state ? SW_MIN(was->n_volumes, is->n_volumes) : 0;
@@ -135,22 +136,15 @@ static void note_node(struct volume_tracker *t, const struct view_change *c)
     while (head + tail < common &&
            pb_equal(was->volumes[was->n_volumes - 1 - tail], is->volumes[is->n_volumes - 1 - tail]))
         tail++;
-    for (size_t i = head; i < was->n_volumes - tail; i++) {
-        if (!was->volumes[i]->mounted)
-            volume_holders_remove(&t->holders, was->volumes[i]->name, c->key);
-        work_add_name(&t->todo, was->volumes[i]->name);
-    }
-    for (size_t i = head; i < is->n_volumes - tail; i++) {
-        if (!is->volumes[i]->mounted)
-            volume_holders_add(&t->holders, is->volumes[i]->name, c->key);
-        work_add_name(&t->todo, is->volumes[i]->name);
-        note_requested(t, c, is->volumes[i]->identity);
-    }
+    for (size_t i = head; i < was->n_volumes - tail; i++)
+        note_volume(t, c->key, was->volumes[i], false);
+    for (size_t i = head; i < is->n_volumes - tail; i++)
+        note_volume(t, c->key, is->volumes[i], true);
+    volume_holders_note_machine(&t->holders, is->machine_id, c->key);
     note_folders(t, c->key, was, is, false);
     note_folders(t, c->key, is, was, true);
     /* These also concern copies that the node does not list. */
-    t->wants_sweep |= c->after == NULL || (t->has_folders && !same_state) ||
-                      (c->before != NULL && was->n_problems != is->n_problems);
+    t->wants_sweep |= c->after == NULL || !same_state || was->n_problems != is->n_problems;
 }
 
 static void note_record(struct volume_tracker *t, const struct view_change *c)
@@ -160,7 +154,9 @@ static void note_record(struct volume_tracker *t, const struct view_change *c)
     if (record == NULL)
         return;
     work_add_name(&t->todo, record->name);
-    t->has_folders |= folder_is_name(record->name);
+    /* The tasks that have these volumes may need homes now. A new tracker gets all tasks anyway. */
+    if (local_volume_is_paths_name(record->name))
+        keys_push(&t->todo.tasks, c->key);
 }
 
 static void note_moves(struct volume_tracker *t, const Swarm__V1__Cluster *c)
@@ -177,8 +173,8 @@ static bool changes_interest(const Swarm__V1__Service *was, const Swarm__V1__Ser
 {
     if (was == NULL || is == NULL)
         return is == NULL;
-    return was->spec_version != is->spec_version && local_data_any(was, was->spec->task) &&
-           (!local_data_any(is, is->spec->task) ||
+    return was->spec_version != is->spec_version && local_data_any(NULL, was, was->spec->task) &&
+           (!local_data_any(NULL, is, is->spec->task) ||
             !pb_equal(was->spec->annotations, is->spec->annotations));
 }
 
@@ -188,21 +184,14 @@ static bool may_follow_more(const Swarm__V1__Service *was, const Swarm__V1__Serv
     if (was == NULL || is == NULL || !volume_policy_follows(is->spec))
         return false;
     return !volume_policy_follows(was->spec) ||
-           (local_data_any(is, was->spec->task) &&
-            !pb_equal(was->spec->annotations, is->spec->annotations));
+           !pb_equal(was->spec->annotations, is->spec->annotations);
 }
 
 static void note_service(struct volume_tracker *t, const struct view_change *c)
 {
     const Swarm__V1__Service *was = c->before;
     const Swarm__V1__Service *is = c->after;
-    SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
 
-    /* A follower that is created again may be bound to a copy that the writer has left since. */
-    if (was == NULL && is != NULL)
-        local_volumes_of_slot(is->spec, NULL, 1, &volumes);
-    for (size_t i = 0; i < volumes.n; i++)
-        work_add_name(&t->todo, volumes.names[i]);
     t->wants_sweep |= changes_interest(was, is);
     if (may_follow_more(was, is))
         keys_push(&t->todo.tasks, c->key);
@@ -227,9 +216,9 @@ void volume_tracker_note(struct volume_tracker *t, const struct view_change *c)
 static unsigned progress_of(const Swarm__V1__Task *task)
 {
     if (task == NULL || task->node == 0)
-        return task != NULL && task->replaces != 0;
-    return 2u + (local_volume_task_has_run(task) ? 2u : !status_wanted(task)) +
-           3u * status_ended(task);
+        return 0;
+    return 1u + local_volume_task_has_run(task) + 2u * status_ended(task) +
+           4u * (task->status != NULL && task->status->data != NULL);
 }
 
 void volume_tracker_note_task(struct volume_tracker *t, const Swarm__V1__Task *before,
@@ -261,26 +250,45 @@ void volume_tracker_restart_waits(struct volume_tracker *t)
 
 /* ---- a step ---------------------------------------------------------------------------------- */
 
-/* The key of a service stands for all of its tasks, and a task without a node for the one that it replaces. */
-static void apply_tasks(struct volume_tracker *t, const struct txn *x)
+static void add_paths(struct volume_tracker *t, const struct view_task *vt,
+                      const Swarm__V1__TaskStatus *status)
+{
+    const Swarm__V1__TaskData *data = status != NULL ? status->data : NULL;
+
+    for (size_t i = 0; data != NULL && vt->service != NULL && i < data->n_image_volumes; i++) {
+        if (volume_policy_follows(vt->service->s->spec))
+            t->has_new_paths |= volume_usage_add_path(
+                &t->batch, vt->service->s->spec->annotations->name, data->image_volumes[i]);
+    }
+}
+
+/* The key of a service, or of the record of its images' paths, stands for all of its tasks. */
+static const struct view_service *service_for(const struct view *v, uint64_t key)
+{
+    const struct view_object *o = view_object(v, key);
+
+    if (o != NULL && o->kind == VIEW_VOLUME)
+        return view_as_service(
+            view_by_name(v, VIEW_SERVICE, ((const Swarm__V1__Volume *)o->msg)->name + 1));
+    return view_service(v, key);
+}
+
+static void apply_tasks(struct volume_tracker *t)
 {
     uint64_t key;
 
     for (size_t n = 0; n < ITEMS_PER_STEP && keys_pop(&t->todo.tasks, &key); n++) {
-        const struct view_service *s = view_service(t->batch.view, key);
+        const struct view_service *s = service_for(t->batch.view, key);
         const struct view_task *vt = view_task(t->batch.view, key);
-        const bool is_pending = vt != NULL && vt->t->node == 0;
 
-        if (is_pending)
-            vt = view_task(t->batch.view, vt->t->replaces);
         if (s != NULL) {
             sw_list_each(l, &s->tasks)
                 keys_push(&t->todo.tasks, sw_list_entry(l, struct view_task, of_service)->o->key);
-        } else if (vt != NULL && !(is_pending && local_volume_task_has_run(vt->t))) {
-            const Swarm__V1__Task *edited = txn_peek(x, vt->o->key);
+        } else if (vt != NULL) {
+            const Swarm__V1__Task *edited = txn_peek(t->batch.txn, key);
 
-            n += volume_usage_apply(&t->batch, &t->holders, x, vt, edited != NULL ? edited : vt->t,
-                                    is_pending) /
+            add_paths(t, vt, vt->t->status);
+            n += volume_usage_apply(&t->batch, &t->holders, vt, edited != NULL ? edited : vt->t) /
                  COPIES_PER_ITEM;
             keys_push(&t->proposed.tasks, key);
         }
@@ -339,11 +347,17 @@ void volume_tracker_begin(struct volume_tracker *t, const struct view *v, int64_
 {
     t->batch.view = v;
     t->batch.now_ns = now_ns;
+    t->batch.txn = x;
+    t->has_new_paths = false;
     if (t->awake_ns == 0)
         t->awake_ns = now_ns;
     work_fini(&t->proposed);
     volume_unreported_update(&t->unreported, v);
-    apply_tasks(t, x);
+    for (size_t i = 0; i < t->paths.n; i += 2)
+        t->has_new_paths |= volume_usage_add_path(&t->batch, t->paths.v[i], t->paths.v[i + 1]);
+    if (!t->has_new_paths) /* otherwise they stay, in case the transaction is refused */
+        sw_strs_fini(&t->paths);
+    apply_tasks(t);
     for (size_t i = 0; i < t->batch.n_records; i++)
         work_add_name(&t->todo, t->batch.records[i]->name);
     if (t->todo.tasks.n > 0)
@@ -354,13 +368,30 @@ void volume_tracker_begin(struct volume_tracker *t, const struct view *v, int64_
 
 bool volume_tracker_is_behind(const struct volume_tracker *t)
 {
-    return t->todo.tasks.n > 0 || t->todo.names.n > 0;
+    return t->todo.tasks.n > 0 || t->todo.names.n > 0 || t->has_new_paths;
 }
 
-bool volume_tracker_end(struct volume_tracker *t, struct txn *x)
+static uint64_t placed_key(const char *name, uint64_t node)
+{
+    return sw_hash_bytes(name, strlen(name)) ^ sw_hash_u64(node);
+}
+
+void volume_tracker_note_placed(struct volume_tracker *t, const char *name, uint64_t node)
+{
+    sw_map_set(&t->placed, placed_key(name, node), t);
+}
+
+bool volume_tracker_has_placed(const struct volume_tracker *t, const char *name, uint64_t node)
+{
+    return sw_map_get(&t->placed, placed_key(name, node)) != NULL;
+}
+
+bool volume_tracker_end(struct volume_tracker *t)
 {
     for (size_t i = 0; i < t->batch.n_records; i++)
         work_add_name(&t->proposed, t->batch.records[i]->name);
-    volume_batch_write(&t->batch, x, true);
+    volume_batch_write(&t->batch, true);
+    t->batch.txn = NULL;
+    sw_map_fini(&t->placed);
     return volume_tracker_is_behind(t) || t->wants_sweep || t->sweeping;
 }

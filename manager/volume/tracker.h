@@ -23,12 +23,14 @@ struct volume_work {
 struct volume_tracker { /* {0} is a new one; the members are private to this folder */
     struct volume_holders holders;
     struct volume_unreported unreported;
-    struct sw_map
-        requested; /* IDs of the copies that this leader has seen a user create since a restore */
     struct volume_batch batch;
+    struct sw_map
+        placed; /* hashes of the volumes and nodes of the tasks that this step has assigned */
+    struct sw_strs
+        paths; /* pairs of a service and a VOLUME of its image, which nodes have reported */
+    bool has_new_paths; /* this step has recorded one */
     struct volume_work todo;
     struct volume_work proposed; /* of the last step, which is repeated if that is refused */
-    bool has_folders;            /* or had; a node does not list all of its own */
     bool wants_sweep, sweeping;
     uint64_t swept; /* while sweeping: the key of the last record that was checked */
     int64_t
@@ -48,12 +50,16 @@ void volume_tracker_retry(struct volume_tracker *t);
 /** volume_tracker_restart_waits() - the clock has jumped ahead, which must not end the wait for a node. */
 void volume_tracker_restart_waits(struct volume_tracker *t);
 
-/** volume_tracker_begin() - do a bounded part of the noted work. @v is borrowed until the end of the step. */
+/** volume_tracker_begin() - do a bounded part of the noted work. @v and @x are borrowed until the end of the step. */
 void volume_tracker_begin(struct volume_tracker *t, const struct view *v, int64_t now_ns,
                           struct txn *x);
 /** volume_tracker_is_behind() - true if the records are not up to date, so no task with a volume may be placed. */
 bool volume_tracker_is_behind(const struct volume_tracker *t);
-/** volume_tracker_end() - add the changed records to @x. Return: true if another step is needed. */
-bool volume_tracker_end(struct volume_tracker *t, struct txn *x);
+/** volume_tracker_note_placed(), volume_tracker_has_placed() - this step has assigned a task with the volume @name
+ * to the node with the key @node, which the view does not show yet. */
+void volume_tracker_note_placed(struct volume_tracker *t, const char *name, uint64_t node);
+bool volume_tracker_has_placed(const struct volume_tracker *t, const char *name, uint64_t node);
+/** volume_tracker_end() - add the changed records to the transaction of the step. Return: true if another step is needed. */
+bool volume_tracker_end(struct volume_tracker *t);
 
 #endif

@@ -177,7 +177,7 @@ static const char *copy_state_of(const Swarm__V1__VolumeCopy *copy)
     if (copy == NULL)
         return "";
     /* Only project volumes are meant. Folders are not listed. */
-    return copy->no_data && copy->listed ? "unwritten" : volume_copy_state(copy);
+    return !copy->has_data && copy->listed ? "unwritten" : volume_copy_state(copy);
 }
 
 /* @id: owned. It and @origin may be NULL. */
@@ -187,7 +187,7 @@ static json_t *copy_json(const Swarm__V1__VolumeCopy *copy, char *id, const char
                             .copy_state = CODEC_TEXT(copy_state_of(copy)), .copy_id = id,
                             .copy_origin = CODEC_TEXT(origin));
 
-    if (copy != NULL && copy->no_data && copy->listed)
+    if (copy != NULL && !copy->has_data && copy->listed)
         (void)json_object_set_new(j, "StateIfWritten", json_string(volume_copy_state(copy)));
     sw_free(id);
     return j;
@@ -212,7 +212,7 @@ static void add_folders(json_t *by_name, const struct view *v, const struct view
     const Swarm__V1__ContainerSpec *c = spec->task->container;
 
     for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
-        const char *source = folder_of_mount(spec->annotations, c->mounts[i]);
+        const char *source = folder_path(spec->annotations, c->mounts[i]);
         SW_CLEANUP(sw_free_ptr) char *path = source != NULL ? data_places_expand(t, source) : NULL;
         SW_CLEANUP(sw_free_ptr) char *name = NULL;
         const Swarm__V1__Volume *record;

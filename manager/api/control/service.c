@@ -26,7 +26,6 @@
 #include "manager/service/autoscaler/policy.h"
 #include "manager/service/exclusive/labels.h"
 #include "manager/service/scheduler/closed_ports.h"
-#include "manager/storage/use/use.h"
 #include "manager/view/cron_job.h"
 #include "manager/view/predicates.h"
 #include "manager/view/rollout.h"
@@ -700,8 +699,6 @@ static int update_make(struct control *c, void *op, const struct view_object *o,
     if (r < 0)
         return r;
     keep_auth(vs->s->spec, next);
-    if (!u->rollback)
-        (void)volume_use_by_constraint(c->view, vs, next, sw_now_ns(), x, NULL);
     autoscale_keep_count(vs->s->spec, next);
     change.action = u->rollback ? SPEC_ACTION(ROLLBACK) : SPEC_ACTION(UPDATE);
     change.restored = u->to;

@@ -139,7 +139,7 @@ static void step_status(struct service_list *l)
         return;
     }
     s = view_service(l->list.a->view, l->tasks.owner);
-    if (s != NULL && local_data_any(s->s, s->s->spec->task) &&
+    if (s != NULL && local_data_any(l->list.a->view, s->s, s->s->spec->task) &&
         !diverged_index_load(&l->diverged, l->list.a->view))
         return;
     view_cursor_close(&l->tasks);

@@ -187,7 +187,8 @@ static bool volume_matches(struct task_list *l, const struct view_task *t)
 
     l->list.work += n * API_WORK_OBJECT;
     for (size_t i = 0; i < n; i++) {
-        if (local_volume_is_mounted_by(t, names[i]) || replicated_task_mount(t, names[i]) != NULL)
+        if (local_volume_is_mounted_by(l->list.a->view, t, names[i]) ||
+            replicated_task_mount(t, names[i]) != NULL)
             return true;
     }
     return n == 0;

@@ -42,7 +42,7 @@ static json_t *copy_json(const struct view *v, struct volume_use_index *uses,
                               json_string(node != NULL ? volume_copy_state(copy) : "lost"));
     (void)json_object_set_new(j, "Services", services);
     (void)json_object_set_new(j, "InUse", json_boolean(used_ns == now_ns));
-    if (copy->no_data)
+    if (!copy->has_data)
         (void)json_object_set_new(j, "NoData", json_true());
     /* Until a task runs with a restored copy, its stored time is a marker and not a real use. */
     if (used_ns > (volume_restored_is_unused(v, copy) ? (int64_t)copy->used_ns : 0))

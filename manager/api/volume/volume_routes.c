@@ -125,7 +125,7 @@ static json_t *other_data_warnings(const struct view *v, const char *ref,
         const Swarm__V1__VolumeCopy *copy = record->copies[i];
 
         if (copy->node != found->node->o->key && copy->n_users + copy->n_departed > 0 &&
-            !copy->no_data)
+            copy->has_data)
             sw_strs_take(
                 &lines,
                 sw_asprintf("using volume %s on %s, which lacks the data of the %s copy on %s", ref,
@@ -199,11 +199,11 @@ static void on_inspect(struct http_request *req, void *arg)
         api_tunnel_to_node(arg, req, n);
 }
 
-static const char *removal_advice(const struct view_node *n, const char *name)
+static const char *removal_advice(const struct view *v, const struct view_node *n, const char *name)
 {
     if (volume_node_is_down(n))
         return "it cannot be removed while its node is down";
-    if (local_volume_is_in_use(n, name))
+    if (local_volume_is_in_use(v, n, name))
         return "it is in use, so stop its services first";
     return "use --force to remove its data";
 }
@@ -220,7 +220,7 @@ static int check_not_current(const struct view *v, const struct view_node *n, co
         if (s != NULL)
             return sw_err_set(err, SW_E_CONFLICT, "%s/%s is the current copy for service %s: %s",
                               api_node_name(n), name, s->s->spec->annotations->name,
-                              removal_advice(n, name));
+                              removal_advice(v, n, name));
     }
     return 0;
 }

@@ -143,7 +143,7 @@ static void convert_volume(struct conversion *c, const struct view_object *o)
                 ->copy;
 
         kept->outdated = copy->outdated;
-        kept->no_data = copy->no_data;
+        kept->has_data = copy->has_data;
         for (size_t k = 0; k < copy->n_users; k++)
             pb_add(&kept->n_users, &kept->users, pb_clone(copy->users[k]));
         for (size_t k = 0; k < copy->n_departed; k++)

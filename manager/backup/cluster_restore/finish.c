@@ -3,33 +3,34 @@
 #include <string.h>
 
 #include "common/base/macro.h"
+#include "manager/backup/cluster_restore/homes.h"
 #include "manager/backup/cluster_restore/labels.h"
 #include "manager/backup/cluster_restore/mounts.h"
 #include "manager/service/scheduler/policy/restore_hold.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/record.h"
-#include "manager/volume/restored.h"
 #include "proto/pb.h"
 
-static bool service_lacks(const struct view_service *s, const Swarm__V1__MissingVolume *m)
+static bool service_lacks(const struct view *v, const struct view_service *s,
+                          const Swarm__V1__MissingVolume *m)
 {
     if (mode_is_global(s->s->spec))
-        return restore_hold_lacks(m, s, 0, m->node);
+        return restore_hold_lacks(v, m, s, 0, m->node);
     if (!m->external && volume_users_find(m->users, m->n_users, s->o->name) == NULL)
-        return m->mount != NULL && restore_hold_lacks(m, s, 1, 0); /* it may read the path */
+        return m->mount != NULL && restore_hold_lacks(v, m, s, 1, 0); /* it may read the path */
     sw_list_each(l, &s->tasks)
     {
-        if (restore_hold_lacks(m, s, sw_list_entry(l, struct view_task, of_service)->t->slot, 0))
+        if (restore_hold_lacks(v, m, s, sw_list_entry(l, struct view_task, of_service)->t->slot, 0))
             return true;
     }
-    return restore_hold_lacks(m, s, s->s->job_status != NULL ? 0 : 1, 0);
+    return restore_hold_lacks(v, m, s, s->s->job_status != NULL ? 0 : 1, 0);
 }
 
 static bool is_needed(const struct view *v, const Swarm__V1__MissingVolume *m)
 {
     sw_list_each(l, view_list(v, VIEW_SERVICE))
     {
-        if (service_lacks(view_as_service(sw_list_entry(l, struct view_object, link)), m))
+        if (service_lacks(v, view_as_service(sw_list_entry(l, struct view_object, link)), m))
             return true;
     }
     return false;
@@ -153,7 +154,7 @@ int restore_finish(const struct view *v, uint32_t generation, int64_t now_ns, st
     for (size_t i = 0; i < r->n_volumes; i++) {
         const Swarm__V1__RestoreVolume *volume = r->volumes[i];
 
-        if (volume->copy->no_data) /* the project's files are in the state */
+        if (!volume->copy->has_data) /* the project's files are in the state */
             continue;
         if (volume->displaced || volume->mount != NULL ||
             volume->state == RESTORE_VOLUME(MISSING) || volume->state == RESTORE_VOLUME(EXTERNAL))

@@ -6,12 +6,12 @@
 
 #include "common/rules/service/backup_mount.h"
 #include "common/rules/service/container_path.h"
+#include "manager/backup/cluster_restore/homes.h"
 #include "manager/backup/data_places/data_places.h"
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/policy.h"
-#include "manager/volume/restored.h"
 #include "proto/pb.h"
 
 struct former {
@@ -102,7 +102,7 @@ static void add_bind(const struct former *f, const struct view_task *t, const Sw
         return;
     pb_set_string(&mount->mount->source, source);
     mount->mount->followed |=
-        volume_policy_follows(spec) && folder_of_mount(spec->annotations, m) != NULL;
+        volume_policy_follows(spec) && folder_path(spec->annotations, m) != NULL;
     volume_restored_add_user(mount->copy, slot_of(t));
 }
 
@@ -112,7 +112,7 @@ static bool is_awaited(const struct view *v, const Swarm__V1__Volume *record,
     for (size_t i = 0; i < copy->n_users; i++) {
         const struct view_service *s = volume_user_service(v, record, copy->users[i]);
 
-        if (s != NULL && folder_any(s->s->spec, s->s->spec->task))
+        if (s != NULL)
             return true;
     }
     return false;

@@ -110,7 +110,7 @@ static void read_manifest(Swarm__V1__Restore *r, const Swarm__V1__Restore *given
     }
     /* The state was saved first. A project volume is current in the manifest only if it had data by then. */
     for (size_t i = 0; i < r->n_volumes; i++)
-        r->volumes[i]->copy->no_data &= !r->volumes[i]->current;
+        r->volumes[i]->copy->has_data |= r->volumes[i]->current;
 }
 
 /* ---- nodes ---- */
@@ -350,12 +350,12 @@ static enum precedence precedence_of(const struct plan *p, const Swarm__V1__Rest
 {
     const Swarm__V1__VolumeCopy *copy = volume->copy;
 
-    for (size_t i = 0; !copy->no_data && i < copy->n_users; i++) {
+    for (size_t i = 0; copy->has_data && i < copy->n_users; i++) {
         if (copy->users[i]->slots[0] <= 1 &&
             view_by_name(p->view, VIEW_SERVICE, copy->users[i]->service) != NULL)
             return FIRST_SLOT;
     }
-    if (copy->n_users > 0 && !copy->no_data)
+    if (copy->n_users > 0 && copy->has_data)
         return OTHER_SLOT;
     if (copy->outdated || copy->n_departed > 0)
         return OUTDATED;

@@ -125,7 +125,7 @@ static void add_volume(struct node_search *s, const Swarm__V1__NodeVolume *volum
     const bool external = volume->mounted || volume->driver[0] != '\0';
     struct data_place *p;
 
-    if (is_replaced(s, volume->name) || volume_project_has_no_data(s->view, s->node, volume->name))
+    if (is_replaced(s, volume->name) || volume_is_unwritten_on(s->view, s->node, volume->name))
         return;
     p = place_of(s, volume->name, external ? DATA_MOUNT_EXTERNAL : DATA_MOUNT_NAMED);
     p->volume = volume->name;

@@ -377,7 +377,7 @@ static int add_companions_of(struct plan *p, const struct item *item,
         const struct volume_slot slot = { user->service, user->slots[k] };
         SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
 
-        local_volumes_of_slot(s->s->spec, s->o->id, slot.number, &volumes);
+        local_volumes_of_slot(p->v, s->s->spec, s->o->id, slot.number, &volumes);
         for (size_t i = 0; i < volumes.n; i++) {
             const Swarm__V1__VolumeCopy *copy =
                 volume_copy_of(volume_record(p->v, volumes.names[i]), slot);
@@ -460,7 +460,7 @@ static int check_not_stale(const struct plan *p, const char *reference,
     for (size_t i = 0; i < record->n_copies; i++) {
         const Swarm__V1__VolumeCopy *copy = record->copies[i];
 
-        if (copy->n_users + copy->n_departed > 0 && !copy->no_data &&
+        if (copy->n_users + copy->n_departed > 0 && copy->has_data &&
             !same(entry->hostname, copy->hostname))
             return sw_err_set(
                 err, SW_E_CONFLICT,

@@ -488,16 +488,21 @@ static void note_cluster(struct orchestrator *o, const Swarm__V1__Cluster *befor
         o->history_limit = c->spec->task_history_limit;
 }
 
-/* Tasks stop when another copy of their volume becomes current (volume_move.c). */
+/* Tasks stop when their volume gets another home or is held (volume_move.c). */
 static void note_volume(struct orchestrator *o, const Swarm__V1__Volume *before,
                         const Swarm__V1__Volume *after)
 {
-    for (size_t i = 0; before != NULL && after != NULL && i < before->n_copies; i++) {
-        const Swarm__V1__VolumeCopy *copy = before->copies[i];
+    const Swarm__V1__Volume *records[] = { before, after };
 
-        if (volume_usage_may_overrule(before, after, i))
+    if (after == NULL || !volume_usage_may_stop(before, after))
+        return;
+    for (size_t k = before == NULL; k < SW_ARRAY_LEN(records); k++) {
+        for (size_t i = 0; i < records[k]->n_copies; i++) {
+            const Swarm__V1__VolumeCopy *copy = records[k]->copies[i];
+
             cache_mark_node(o, (struct node_mark){ copy->node != 0 ? copy->node : copy->former_node,
                                                    true, false });
+        }
     }
 }
 

@@ -55,7 +55,7 @@ static void scale_up(struct orch_step *x, struct svc *s, uint64_t missing)
 }
 
 /* Slots are filled from the lowest number, so the highest has the newest data, and scaling up returns to it. */
-static bool slots_have_data(const struct view_task *t)
+static bool slots_have_data(const struct view *v, const struct view_task *t)
 {
     SW_CLEANUP(local_volumes_fini) struct local_volumes data = { 0 };
 
@@ -63,7 +63,7 @@ static bool slots_have_data(const struct view_task *t)
         return false;
     if (exclusive_service(t->service->s) && mode_replicas(t->service->s->spec) == 1)
         return true; /* the first task may be the only one that has a lease */
-    local_data_of_slot(t->service->s->spec, t->service->o->id, t->t->slot, &data);
+    local_data_of_slot(v, t->service->s->spec, t->service->o->id, t->t->slot, &data);
     for (size_t i = 0; i < data.n; i++) {
         if (!local_volume_is_read_only(t->service->s->spec, data.names[i]))
             return true;
@@ -78,7 +78,7 @@ static struct removal_candidate candidate_of(struct orch_step *x, struct slot *s
     uint32_t n = slot_entries(x, slot, &e);
     unsigned wanted = 0;
 
-    if (n > 0 && slots_have_data(e[0].vt))
+    if (n > 0 && slots_have_data(x->view, e[0].vt))
         return c; /* candidates without a node are ordered by their number */
     for (uint32_t i = 0; i < n; i++) {
         if (!status_wanted(e[i].t))

@@ -56,7 +56,7 @@ bool succeed_may_return(const struct orch_step *x, const struct svc *s, const st
 {
     return slot_node_dead(x, old->t) && status_wanted(old->t) && is_placed(old->t) &&
            !status_ended(old->t) && !update_start_first(s) &&
-           (!old->clean || local_data_any(s->msg, view_task_spec(old->vt, NULL)) ||
+           (!old->clean || local_data_any(x->view, s->msg, view_task_spec(old->vt, NULL)) ||
             replicated_mounts_any(view_task_spec(old->vt, NULL)));
 }
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * volume_move.c - stops the tasks whose volumes are about to be moved, or whose copy is no longer
- * the current one (manager/volume), or that need not start without their data after all.
+ * volume_move.c - stops the tasks whose volumes are about to be moved, have their home elsewhere, or are held
+ * (manager/volume).
  *
  * The replacement is created in the same transaction, and the scheduler holds it until the volumes
  * can be used again. It is not a restart: no restart policy, delay or limit applies. */
@@ -9,7 +9,6 @@
 #include "manager/service/orchestrator/step.h"
 #include "manager/service/scheduler/volume_drain.h"
 #include "manager/view/predicates.h"
-#include "manager/volume/folder.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/replicated/tasks.h"
 #include "manager/volume/usage.h"
@@ -48,67 +47,19 @@ static bool stop_if_needed(struct slot_eval *v, struct entry *e)
 {
     const Swarm__V1__VolumeMove *move = moving_volume_of_task(v->x->view, e->vt);
     SW_CLEANUP(sw_free_ptr) char *note = NULL;
-    const Swarm__V1__Volume *record;
 
     if (move != NULL && !moving_volume_stops_tasks(move))
         move = NULL;
     if (move != NULL)
         note =
             sw_asprintf("stopped to move volume %s to %s", move->volumes[0], move->target_hostname);
-    else if (volume_usage_is_overruled(v->x->view, e->vt, &record))
-        note = sw_asprintf("stopped because another copy of %s %s is now current",
-                           folder_noun(record->name), record->name);
     else
+        note = volume_usage_stop_reason(v->x->view, e->vt);
+    if (note == NULL)
         note = replicated_task_stop_reason(v->x->view, e->vt);
     if (note == NULL)
         return false;
     stop_with_note(v, e, note, move != NULL ? move->id : 0);
-    return true;
-}
-
-/* Return: the earlier task on the node with the data that @e is about to leave, if that node is back; or NULL. */
-static const struct entry *returned_predecessor(const struct slot_eval *v, const struct entry *e)
-{
-    const uint64_t node = task_is_live(e->t) ? volume_usage_failed_node(v->x->view, e->vt) : 0;
-
-    /* The earlier task cannot continue once it has lost its lease or its replicated volume. */
-    if (node == 0 || e->t->lease != NULL || replicated_mounts_any(view_task_spec(e->vt, NULL)))
-        return NULL;
-    for (const struct entry *old = v->e; old < e; old++) {
-        if (old->t->node == node && task_is_live(old->t) && !old->unfit &&
-            !slot_node_lost(v->x, old->t) && node_is_ready(old->vt->node->n))
-            return old;
-    }
-    return NULL;
-}
-
-/* slot.c drops a replacement only for a running task of the same specification. One without the data must be
- * dropped in an update too, which then needs another task. Return: true if that was created. */
-static bool cancel_failover(struct slot_eval *v)
-{
-    struct task_plan plan = { .slot = v->slot->id,
-                              .desired = SWARM__V1__TASK_STATE__TASK_READY,
-                              .moved = true };
-    bool has_clean = false;
-
-    for (struct entry *e = v->e; e < v->e + v->n; e++) {
-        const struct entry *old = returned_predecessor(v, e);
-
-        if (old == NULL) {
-            has_clean |= e->clean && task_is_live(e->t);
-            continue;
-        }
-        stop_with_note(v, e, "stopped because the node with its data has returned", 0);
-        if (e->clean) {
-            plan.replaces = old->vt->o->key;
-            plan.by_update = update_waits_for(v, e);
-        }
-    }
-    if (plan.replaces == 0 || has_clean)
-        return false;
-    task_create(v->x, v->svc, &plan);
-    v->created = true;
-    v->slot->class = SLOT_LIVE;
     return true;
 }
 
@@ -134,7 +85,7 @@ bool volume_move_evaluate(struct slot_eval *v)
             stopped = e;
     }
     if (stopped == NULL || replaced)
-        return cancel_failover(v);
+        return false;
     stopped->leaves = true; /* so it keeps its version while a failed update is paused */
     plan.replaces = stopped->vt->o->key;
     plan.spec_version = replicated_task_is_converted(v->x->view, stopped->vt)

@@ -14,7 +14,6 @@
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "manager/volume/local_volume.h"
-#include "manager/volume/project.h"
 #include "manager/volume/rename.h"
 #include "manager/volume/replicated/mount.h"
 #include "manager/volume/replicated/tasks.h"
@@ -56,7 +55,7 @@ static void assign_with(struct attempt *a, const struct view_task *vt, uint32_t 
     t->in_place |= in_place;
     if (answer == NULL)
         volume_affinity_find(&a->s->volumes, &a->f, vt, a->now_ns, &asked);
-    volume_answer_apply(answer != NULL ? answer : &asked, &a->s->volumes, vt, t);
+    volume_answer_apply(answer != NULL ? answer : &asked, &a->s->volumes, t);
     nodes_generic_pick(&a->s->nodes, node, a->spec, &t->n_assigned_generic, &t->assigned_generic);
     (void)status_write(t, SWARM__V1__TASK_STATE__TASK_ASSIGNED, a->now_ns,
                        preassigned ? "scheduler confirmed task can run on preassigned node"
@@ -204,7 +203,7 @@ static void bind_to_data(struct attempt *a, const struct view_task *vt)
     if (volume_tracker_is_behind(&a->s->volumes))
         return;
     volume_affinity_find(&a->s->volumes, &a->f, vt, a->now_ns, &answer);
-    volume_answer_bind(&answer, &a->s->volumes, vt);
+    volume_answer_bind(&answer, &a->s->volumes);
 }
 
 /* Return: true if the task has to wait, whichever node has room. Otherwise @primary is the node of its replicated
@@ -253,86 +252,6 @@ static void try_primary(struct attempt *a, const struct view_task *vt, uint64_t 
     sw_buf_printf(&why, "its replicated volume is on %s, which %s", view_node_name(n),
                   filter_types[k].phrase);
     wait_because(a, vt, SW_REASON_NONE, sw_buf_str(&why));
-}
-
-/* A task that fails stays with its folder, because it might succeed with an empty one. One that is rejected does not.
- * Return: false if the task cannot run there. */
-static bool try_folder_node(struct attempt *a, const struct view_task *vt,
-                            const struct volume_answer *answer)
-{
-    const struct view_task *old = predecessor(a, vt);
-    uint32_t node = nodes_find(&a->s->nodes, answer->folder_node);
-
-    if (node == NODES_NONE ||
-        rejections_include(a->spec, a->now_ns - SCHED_FAILURE_WINDOW_NS, vt->t->slot, node))
-        return false;
-    if (filter_node(&a->f, node)) {
-        assign_with(a, vt, node, false, answer);
-        return true;
-    }
-    if (old == NULL || old->t->node != answer->folder_node)
-        return false;
-    if (try_in_place(a, vt))
-        return true;
-    if (!current(a, vt)->in_place || !fits_in_place(a, vt, &node))
-        return false;
-    wait_because(a, vt, SW_REASON_NONE, "waiting for the previous task to release its resources");
-    return true;
-}
-
-static bool fits_anywhere(struct attempt *a)
-{
-    for (uint32_t i = 0; i < a->s->nodes.n; i++) {
-        if (filter_node(&a->f, i))
-            return true;
-    }
-    return false;
-}
-
-/* Return: false if no volume ties the task to a node, so that it is placed normally. */
-static bool try_volume_node(struct attempt *a, const struct view_task *vt, uint64_t primary,
-                            size_t *cost)
-{
-    SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
-    SW_CLEANUP(volume_answer_fini) struct volume_answer answer = { 0 };
-    const struct view_task *old;
-
-    if (local_data_any(a->svc->msg, a->spec->task) && volume_tracker_is_behind(&a->s->volumes)) {
-        a->s->volume_retry_ns = sched_earlier(a->s->volume_retry_ns, a->now_ns);
-        keep_waiting(a, vt, 0);
-        return true;
-    }
-    volume_affinity_find(&a->s->volumes, &a->f, vt, a->now_ns, &answer);
-    *cost += answer.n_copies / COPIES_PER_TASK;
-    if (answer.verdict <= VOLUME_GO && primary != 0) {
-        try_primary(a, vt, primary, &answer);
-        return true;
-    }
-    if (answer.verdict <= VOLUME_GO) {
-        if (answer.node != 0)
-            assign_with(a, vt, nodes_find(&a->s->nodes, answer.node), false, &answer);
-        return answer.node != 0 || try_folder_node(a, vt, &answer);
-    }
-    old = predecessor(a, vt);
-    if (answer.verdict == VOLUME_CROWDED && old != NULL && old->t->node == answer.node &&
-        try_in_place(a, vt))
-        return true;
-    if (answer.awaits_report && old != NULL && status_wanted(old->t) && !current(a, vt)->in_place) {
-        if (answer.verdict == VOLUME_CROWDED && !fits_anywhere(a))
-            return false; /* the predecessor continues, and the task gets the usual explanation */
-        txn_edit_task(a->txn, vt)->in_place =
-            true; /* the orchestrator then stops the predecessor */
-    }
-    a->s->volume_retry_ns = sched_earlier(a->s->volume_retry_ns, answer.retry_ns);
-    volume_answer_explain(&answer, &why);
-    volume_answer_defer(&answer, &a->s->volumes, vt);
-    if (answer.verdict == VOLUME_CROWDED) {
-        uint32_t node = nodes_find(&a->s->nodes, answer.node);
-
-        (void)shortage_summarize(&a->f, node, node + 1, &why);
-    }
-    wait_because(a, vt, SW_REASON_NONE, sw_buf_str(&why));
-    return true;
 }
 
 /* Return: true if the task was assigned to the node of its predecessor, for the sake of other
@@ -443,8 +362,8 @@ static void explain_group(struct attempt *a, const struct view_task **todo, size
     compared = n > REFRESHED_TASKS_MAX && stable_len < why.len ? stable_len : why.len + 1;
     hash = sw_hash_bytes(why.data, stable_len) | 1;
     for (size_t i = 0; i < n; i++) {
-        bool ordinary =
-            predecessor(a, todo[i]) == NULL && !local_data_any(a->svc->msg, a->spec->task);
+        bool ordinary = predecessor(a, todo[i]) == NULL &&
+                        !local_data_any(a->f.view, a->svc->msg, a->spec->task);
 
         explain(a, todo[i], SW_REASON_NONE, sw_buf_str(&why), compared);
         keep_waiting(a, todo[i], ordinary ? hash : 0);
@@ -469,18 +388,123 @@ static void place_group(struct attempt *a, const struct view_task **todo, size_t
         explain_group(a, todo, left);
 }
 
-/* The first task of a volume group is placed at once, because it decides the node of the others. */
-static bool try_first_of_volume_group(struct attempt *a, const struct view_task *vt)
-{
-    const uint32_t most = a->most;
-    bool placed;
+/* ---- tasks with local volumes ---------------------------------------------------------------- */
 
-    if (vt->service == NULL || !volume_group_exists(vt->service->s->spec))
+/* Return: true if the task could get new homes on some node. Otherwise @answer becomes the wait for one that only its
+ * volumes rule out, if there is one. @avoided gets those nodes, unless it is NULL. */
+static bool can_leave(struct attempt *a, struct volume_answer *answer, uint32_t *avoided,
+                      size_t *n_avoided)
+{
+    uint32_t refused = NODES_NONE;
+    bool found = false;
+
+    a->s->places.evaluated += a->s->nodes.n;
+    for (uint32_t i = 0; i < a->s->nodes.n && (avoided != NULL || !found); i++) {
+        if (volume_answer_allows(answer, a->s->nodes.rare[i].key)) {
+            found = found || filter_node(&a->f, i);
+        } else if (filter_node(&a->f, i)) {
+            refused = i;
+            if (avoided != NULL)
+                avoided[(*n_avoided)++] = i;
+        }
+    }
+    if (!found && refused != NODES_NONE)
+        volume_answer_refuse(answer, a->s->nodes.rare[refused].key);
+    return found;
+}
+
+/* The task is placed alone, because it decides the node of all others with its volumes.
+ * Return: false if @answer has become a wait. */
+static bool place_alone(struct attempt *a, const struct view_task *vt, struct volume_answer *answer)
+{
+    SW_CLEANUP(sw_free_ptr) uint32_t *avoided = sw_calloc(a->s->nodes.n + 1, sizeof(*avoided));
+    const uint32_t most = a->most;
+    size_t n_avoided = 0;
+    bool placed = false;
+
+    if (can_leave(a, answer, avoided, &n_avoided)) {
+        a->most = UINT32_MAX;
+        placed = n_avoided == 0 && (try_followed_node(a, vt) || place_elsewhere(a, &vt, 1) > 0);
+        a->f.avoided = avoided;
+        a->f.n_avoided = n_avoided;
+        placed = placed || place_beside(a, &vt, 1) > 0;
+        a->f.avoided = NULL;
+        a->f.n_avoided = 0;
+        a->most = most;
+    } else if (answer->verdict == VOLUME_WAIT) {
         return false;
-    a->most = UINT32_MAX;
-    placed = place_elsewhere(a, &vt, 1) > 0 || place_beside(a, &vt, 1) > 0;
-    a->most = most;
-    return placed;
+    }
+    if (!placed)
+        explain_group(a, &vt, 1);
+    return true;
+}
+
+/* The task has to leave homes without data, whose tasks may still write. They are stopped only if that helps.
+ * Return: false if the task waits as @answer says. */
+static bool release_homes(struct attempt *a, const struct view_task *vt,
+                          struct volume_answer *answer, uint64_t primary, struct sw_buf *why)
+{
+    const struct view_task *old = predecessor(a, vt);
+
+    if (answer->node == 0 && primary == 0) {
+        if (old != NULL && status_wanted(old->t) && old->t->move_to == 0 && try_in_place(a, vt))
+            return true;
+        if (!can_leave(a, answer, NULL, NULL) && answer->may_release) {
+            explain_group(a, &vt, 1);
+            return true;
+        }
+    }
+    volume_answer_explain(answer, why);
+    if (answer->may_release)
+        volume_answer_release(answer, &a->s->volumes);
+    return false;
+}
+
+/* Return: false if its volumes leave the choice of a node to the scheduler. */
+static bool try_volume_node(struct attempt *a, const struct view_task *vt, uint64_t primary,
+                            size_t *cost)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
+    SW_CLEANUP(volume_answer_fini) struct volume_answer answer = { 0 };
+    const struct view_task *old = predecessor(a, vt);
+
+    if (local_data_any(a->f.view, a->svc->msg, a->spec->task) &&
+        volume_tracker_is_behind(&a->s->volumes)) {
+        a->s->volume_retry_ns = sched_earlier(a->s->volume_retry_ns, a->now_ns);
+        keep_waiting(a, vt, 0);
+        return true;
+    }
+    volume_affinity_find(&a->s->volumes, &a->f, vt, a->now_ns, &answer);
+    *cost += answer.n_copies / COPIES_PER_TASK;
+    a->s->volume_retry_ns = sched_earlier(a->s->volume_retry_ns, answer.retry_ns);
+    if (answer.verdict <= VOLUME_GO && primary != 0 && !volume_answer_allows(&answer, primary))
+        volume_answer_refuse(&answer, primary);
+    if (answer.verdict <= VOLUME_GO && primary != 0) {
+        try_primary(a, vt, primary, &answer);
+        return true;
+    }
+    if (answer.verdict == VOLUME_GO) {
+        assign_with(a, vt, nodes_find(&a->s->nodes, answer.node), false, &answer);
+        return true;
+    }
+    if (answer.verdict == VOLUME_ANYWHERE && answer.is_independent)
+        return false;
+    if (answer.verdict <= VOLUME_LEAVE && place_alone(a, vt, &answer))
+        return true;
+    if (answer.verdict == VOLUME_CROWDED && old != NULL && old->t->node == answer.node &&
+        try_in_place(a, vt))
+        return true;
+    if (!answer.may_release)
+        volume_answer_explain(&answer, &why);
+    else if (release_homes(a, vt, &answer, primary, &why))
+        return true;
+    if (answer.verdict == VOLUME_CROWDED) {
+        uint32_t node = nodes_find(&a->s->nodes, answer.node);
+
+        (void)shortage_summarize(&a->f, node, node + 1, &why);
+    }
+    wait_because(a, vt, answer.wait.reason, sw_buf_str(&why));
+    return true;
 }
 
 /* Tasks that have waited go before new ones. */
@@ -523,8 +547,7 @@ size_t attempt_run(struct attempt *a, size_t budget)
             wait_because(a, vt, SW_REASON_NONE, sw_buf_str(&why));
         else if (t->node != 0)
             try_preassigned(a, vt);
-        else if (!try_volume_node(a, vt, primary, &looked) && !try_followed_node(a, vt) &&
-                 (n > 0 || !try_first_of_volume_group(a, vt)))
+        else if (!try_volume_node(a, vt, primary, &looked) && !try_followed_node(a, vt))
             todo[n++] = vt;
     }
     if (n == 0)

@@ -64,10 +64,13 @@ struct inspect_volume inspect_volume(const struct scheduler *s, const struct vie
     if (affinity.verdict == VOLUME_ANYWHERE ||
         (affinity.verdict == VOLUME_LEAVE && !inspect_waits_for_volume(t->t)))
         return found;
-    found.node = affinity.cause->node;
+    /* A task without data is not tied to the node that it stays on. */
+    if (affinity.verdict == VOLUME_GO && !affinity.wait.need->is_tied)
+        return found;
+    found.node = affinity.verdict == VOLUME_LEAVE ? affinity.wait.need->home->node : affinity.node;
     if (affinity.move == NULL && view_node(v, found.node) == NULL)
         found.node = INSPECT_VOLUME_LOST;
-    (void)snprintf(found.name, sizeof(found.name), "%s", affinity.cause->name);
+    (void)snprintf(found.name, sizeof(found.name), "%s", affinity.wait.need->name);
     return found;
 }
 

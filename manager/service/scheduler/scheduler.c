@@ -209,7 +209,8 @@ static bool may_have_volumes(const struct scheduler *s, const Swarm__V1__Task *t
 {
     const struct spec *p = specs_lookup(&s->specs, t->service, t->spec_version);
 
-    return t->volume != NULL || (p != NULL && local_data_any(p->svc->msg, p->task));
+    return t->volume != NULL || (t->status != NULL && t->status->data != NULL) ||
+           (p != NULL && local_data_any(NULL, p->svc->msg, p->task));
 }
 
 /* True for most new statuses of a running task. */
@@ -401,13 +402,13 @@ static int64_t unblock(struct scheduler *s, int64_t now_ns)
 }
 
 /* A task with a local volume waits for the next step, which sees this one's records of volumes. */
-static void enqueue_drafts(struct scheduler *s, const struct txn *txn)
+static void enqueue_drafts(struct scheduler *s, const struct view *v, const struct txn *txn)
 {
     const struct view_task *draft;
 
     for (size_t i = 0; (draft = txn_draft_at(txn, i)) != NULL; i++) {
         if (status_state(draft->t) == SWARM__V1__TASK_STATE__TASK_PENDING &&
-            !local_data_any(draft->service != NULL ? draft->service->s : NULL,
+            !local_data_any(v, draft->service != NULL ? draft->service->s : NULL,
                             view_task_spec(draft, NULL)) &&
             !replicated_mounts_any(view_task_spec(draft, NULL)))
             enqueue(s, draft->t);
@@ -544,7 +545,7 @@ int64_t scheduler_step(struct scheduler *s, const struct view *v, int64_t now_ns
         s->volume_retry_ns = 0;
         s->event = true;
     }
-    enqueue_drafts(s, txn);
+    enqueue_drafts(s, v, txn);
     s->event |= stopping_writers_expire(&s->writers, now_ns);
     wake = unblock(s, now_ns);
     order_by_affinity(s);
@@ -552,7 +553,7 @@ int64_t scheduler_step(struct scheduler *s, const struct view *v, int64_t now_ns
     place_all(s, &a);
     wake = sched_earlier(wake, mover_step(s, v, now_ns, txn));
     wake = sched_earlier(wake, reboots_step(s, v, now_ns, txn));
-    if (volume_tracker_end(&s->volumes, txn) || !sw_list_empty(&s->dirty))
+    if (volume_tracker_end(&s->volumes) || !sw_list_empty(&s->dirty))
         return now_ns;
     return sched_earlier(wake, sched_earlier(s->volume_retry_ns, s->writers.deadline_ns));
 }

@@ -49,16 +49,11 @@ static void fit(const void *arg, const struct volume_question *q, uint64_t node,
     uint32_t i = nodes_find(f->nodes, node);
     enum filter refusal = filter_refusal(f, i);
 
-    *out = (struct volume_fit){
-        .has_failed =
-            specs_failures(f->svc, f->spec->version, i, q->now_ns - SCHED_FAILURE_WINDOW_NS) > 0,
-        .n_tasks = f->nodes->active[i],
-    };
+    *out = (struct volume_fit){ 0 };
     if (replicated_mounts_any(f->spec->task) && is_tied_elsewhere(q, node)) {
         bool failover = replicated_task_fails_over(q->view, q->task, node);
 
-        out->excluded = out->refusal = out->refusal_if_active =
-            failover ? FORMER_PRIMARY : NOT_PRIMARY;
+        out->excluded = out->refusal = failover ? FORMER_PRIMARY : NOT_PRIMARY;
         out->is_apart = filter_allows(f, i) && !failover;
         out->has_failed_over = filter_allows(f, i) && failover;
         return;
@@ -66,16 +61,9 @@ static void fit(const void *arg, const struct volume_question *q, uint64_t node,
     if (refusal == FILTERS)
         return;
     out->refusal = filter_types[refusal].phrase;
-    out->refusal_if_active = first_refusal(f, i, FILTERS);
-    if (is_displaced(f, q->task, i))
-        out->displaced = filter_types[FILTER_MAX_REPLICAS].phrase;
-    if (!filter_allows(f, i)) {
-        struct filter_run later = *f;
-
-        later.spec = specs_find(f->svc, q->task->service->s->spec_version);
+    out->is_displaced = is_displaced(f, q->task, i);
+    if (!filter_allows(f, i))
         out->excluded = filter_types[FILTER_CONSTRAINTS].phrase;
-        out->allowed_later = later.spec != NULL && filter_allows(&later, i);
-    }
 }
 
 /* A task is restarted on a node that excludes it, but a service does not start there anew. Nor does an update that
@@ -118,19 +106,14 @@ static bool awaits_move(const void *arg, const struct volume_question *q,
     return true;
 }
 
-static bool has_replica(const void *arg, uint64_t node)
-{
-    const struct filter_run *f = arg;
-
-    return specs_count(f->svc, nodes_find(f->nodes, node)) > 0;
-}
-
 void volume_affinity_find(const struct volume_tracker *volumes, const struct filter_run *f,
                           const struct view_task *t, int64_t now_ns, struct volume_answer *out)
 {
-    const struct volume_question q = { f->view, t, now_ns, fit, awaits_move, has_replica, f };
+    const struct volume_question q = {
+        f->view, t, now_ns, fit, awaits_move, volume_drain_allows, f
+    };
 
-    *out = (struct volume_answer){ 0 };
-    if (t->t->node == 0 && local_data_any(f->svc->msg, f->spec->task))
+    *out = (struct volume_answer){ .is_independent = true };
+    if (t->t->node == 0 && local_data_any(f->view, f->svc->msg, f->spec->task))
         volume_place(volumes, &q, out);
 }

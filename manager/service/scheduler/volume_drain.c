@@ -3,7 +3,6 @@
 
 #include "manager/service/scheduler/constraint.h"
 #include "manager/view/predicates.h"
-#include "manager/volume/folder.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/project.h"
@@ -28,9 +27,26 @@ bool volume_drain_applies(const struct view_node *node, const Swarm__V1__Node *n
 
     if (node_is_drained(n))
         return true;
-    /* The constraints may have selected another copy, to which the service is then bound. */
+    /* A service does not take a copy along that it has never used. */
     return !volume_drain_allows(s->s->spec->task, n) &&
            (copy == NULL || volume_users_find(copy->users, copy->n_users, s->o->name) != NULL);
+}
+
+/* Services that are to run together also leave together. */
+static bool group_has_data(const struct volume_batch *b, const struct view_node *node,
+                           const struct view_service *s)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs group = { 0 };
+
+    volume_group_names(s->s->spec, &group);
+    for (size_t i = 0; i < group.n; i++) {
+        const Swarm__V1__VolumeCopy *home =
+            volume_copy_on(volume_batch_get(b, group.v[i]), node->o->key);
+
+        if (home != NULL && home->n_users > 0 && home->has_data)
+            return true;
+    }
+    return false;
 }
 
 static bool wants_move(const struct volume_batch *b, const struct view_node *node,
@@ -39,21 +55,12 @@ static bool wants_move(const struct volume_batch *b, const struct view_node *nod
     const struct view *v = b->view;
     const Swarm__V1__Volume *record = volume_batch_get(b, name);
     const Swarm__V1__VolumeCopy *copy = volume_copy_on(record, node->o->key);
-    const Swarm__V1__NodeVolume *there;
 
-    if (!volume_policy_drain_moves_copy(v, s->s->spec, record, copy) ||
-        !volume_drain_applies(node, next, s, copy) ||
-        volume_project_may_be_left(v, s->s->spec, record, copy))
+    if (copy == NULL || copy->n_users == 0 || !volume_drain_applies(node, next, s, copy) ||
+        !volume_policy_drain_moves_copy(v, s->s->spec, record, copy))
         return false;
-    /* A folder cannot be moved, so its tasks stay. So do those of a service that has been renamed. */
-    if (folder_is_name(name))
-        return copy != NULL && !folder_may_be_left(s->s->spec, copy) &&
-               (volume_users_find(copy->users, copy->n_users, s->o->name) != NULL ||
-                (s->s->n_renamed_from > 0 && copy->has_data));
-    there = local_volume_on(node, name);
-    if (copy == NULL && there == NULL && volume_is_of_project(s->s->spec->task, name))
-        return false;                        /* the node has deleted it */
-    return there == NULL || !there->mounted; /* NFS and the like are not moved */
+    /* A folder cannot be moved, so its tasks stay. A slot volume without data does not exist yet. */
+    return copy->has_data || (copy->listed && group_has_data(b, node, s));
 }
 
 bool volume_drain_wants(const struct view *v, const struct view_node *node,
@@ -95,9 +102,9 @@ bool volume_drain_keeps_task(const struct view *v, const struct view_task *t)
             return true;
     }
     if (t->node == NULL || t->service == NULL ||
-        !local_data_any(t->service->s, view_task_spec(t, NULL)))
+        !local_data_any(v, t->service->s, view_task_spec(t, NULL)))
         return false;
-    local_data_of(t, &volumes);
+    local_data_of(v, t, &volumes);
     return volume_drain_awaits(&(struct volume_batch){ .view = v }, t->node, NULL, t->service,
                                &volumes);
 }

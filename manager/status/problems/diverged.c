@@ -152,7 +152,7 @@ struct diverged diverged_find(const struct diverged_index *x, const struct view 
             const Swarm__V1__VolumeUser *user =
                 volume_users_find(copy->departed, copy->n_departed, e->service);
 
-            if (user == NULL || copy->no_data || volume_user_service(v, record, user) == NULL)
+            if (user == NULL || !copy->has_data || volume_user_service(v, record, user) == NULL)
                 continue;
             add_slots(&seen, user, slots, max);
             if (d.n_copies++ == 0 || is_earlier(record, copy, &d)) {
@@ -283,12 +283,12 @@ static bool is_undecided(const Swarm__V1__Volume *record, const struct view_task
     if (current == NULL)
         return !is_preferred;
     for (size_t i = 0; i < record->n_copies; i++) {
-        if (!record->copies[i]->no_data &&
+        if (record->copies[i]->has_data &&
             volume_users_have(record->copies[i]->departed, record->copies[i]->n_departed, slot))
             return true;
     }
     if (is_preferred)
-        return current->node != t->t->node && !current->no_data;
+        return current->node != t->t->node && current->has_data;
     /* The record shows a departure only after the task has run. */
     for (size_t i = 0; i < placed->n_claims; i++) {
         if (strcmp(placed->claims[i]->name, record->name) == 0)
@@ -310,12 +310,8 @@ static const char *stored_note(const struct view *v, const struct view_task *t)
         return t->t->volume->note;
     if (!volume_policy_follows(t->service->s->spec))
         return NULL;
-    local_data_of(t, &volumes);
-    /* A preferred folder concerns only the update that has left it. */
+    local_data_of(v, t, &volumes);
     n = volumes.n;
-    if (t->t->spec_version == t->service->s->spec_version &&
-        t->t->spec_version != t->service->s->repeated_version)
-        n += volumes.n_preferred;
     for (size_t i = 0; i < n; i++) {
         const Swarm__V1__Volume *record = volume_record(v, volumes.names[i]);
 
@@ -333,7 +329,7 @@ static bool holds_for_former_node(const struct view *v, const struct view_task *
     SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
     const struct volume_slot slot = { t->service->o->name, t->t->slot };
 
-    local_data_of(t, &volumes);
+    local_data_of(v, t, &volumes);
     for (size_t i = 0; i < volumes.n; i++) {
         const Swarm__V1__Volume *record = volume_record(v, volumes.names[i]);
 

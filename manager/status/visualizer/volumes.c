@@ -58,7 +58,7 @@ static void add_current(json_t *list, const struct view *v, const Swarm__V1__Ser
     for (unsigned slot = 0; more && slot <= VOLUMES_SLOTS_MAX && has_room(list); slot++) {
         SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
 
-        local_volumes_of_slot(s->spec, o->id, slot, &volumes);
+        local_volumes_of_slot(v, s->spec, o->id, slot, &volumes);
         for (size_t i = 0; i < volumes.n; i++)
             add_copies(list, volume_record(v, volumes.names[i]), o->name);
         more = volumes.of_slot;

@@ -19,7 +19,7 @@ static const struct view_node *source_of_pending(const struct view *v, const str
     SW_CLEANUP(local_volumes_fini) struct local_volumes data = { 0 };
     const struct volume_slot slot = { t->service->o->name, t->t->slot };
 
-    local_data_of(t, &data);
+    local_data_of(v, t, &data);
     for (size_t i = 0; i < data.n; i++) {
         const Swarm__V1__VolumeCopy *copy = volume_copy_of(volume_record(v, data.names[i]), slot);
         const struct view_node *node = copy != NULL ? view_node(v, copy->node) : NULL;
@@ -65,7 +65,7 @@ enum awaited_move awaited_move_explain(const struct view *v, const struct view_s
     const struct view_node *source = NULL;
     SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
 
-    if (s->s->spec->task->placement != NULL && local_data_any(s->s, s->s->spec->task))
+    if (s->s->spec->task->placement != NULL && local_data_any(v, s->s, s->s->spec->task))
         source = find_source(v, s, &why);
     if (source == NULL)
         return AWAITED_MOVE_NONE;

@@ -23,10 +23,12 @@ static void advise_on_node(const struct view_node *node, const char *volume, str
     if (volume_node_is_down(node))
         sw_buf_puts(out, "bring that node back");
     else if (node_is_drained(view_node_msg(node)))
-        sw_buf_puts(out, "make that node active, or " VOLUME_ADVICE_MOVE);
+        sw_buf_puts(out, "make that node active, or "
+                         "run \"swarm volume move\"");
     else
         sw_buf_puts(out, "the task starts when that node accepts it; to start it "
-                         "elsewhere, " VOLUME_ADVICE_MOVE);
+                         "elsewhere, "
+                         "run \"swarm volume move\"");
 }
 
 /* If other replicas have their own copies, the name of the volume alone does not select one in the backup. */

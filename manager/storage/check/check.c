@@ -62,8 +62,8 @@ static void check_bounds(const struct data_change *c, struct data_answer *a)
 {
     const Swarm__V1__ServiceSpec *next = c->next;
     const Swarm__V1__ServiceSpec *was = c->service != NULL ? c->service->s->spec : next;
-    const bool has_too_many_slots = mode_replicas(was) > CHECK_SLOTS_MAX &&
-                                    (local_volume_any(next->task) || folder_any(next, next->task));
+    const bool has_too_many_slots =
+        mode_replicas(was) > CHECK_SLOTS_MAX && local_volume_any(next->task);
     const bool moves = !pb_equal(was->task->placement, next->task->placement);
 
     if (c->service != NULL && !moves &&
@@ -100,7 +100,6 @@ static void check_service(const struct data_change *request, struct data_answer 
     else
         rename_continue(c.view, &stored, c.service->s, c.dropped);
     check_former_volumes(&c, a);
-    check_constraints(&c, &stored, a);
     check_sharing(&c, &stored, a);
     check_task_mounts(&c, a);
     check_bounds(&c, a);

@@ -98,8 +98,7 @@ static const char *holder_of(const struct view *v, const char *volume)
     for (size_t i = 0; record != NULL && i < record->n_copies; i++) {
         const Swarm__V1__VolumeCopy *copy = record->copies[i];
 
-        if (copy->n_users > 0 && copy->has_data && !copy->no_data &&
-            copy->loss == VOLUME_LOSS(NONE))
+        if (copy->n_users > 0 && copy->has_data && copy->loss == VOLUME_LOSS(NONE))
             return copy->hostname;
     }
     return NULL;

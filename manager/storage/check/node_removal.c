@@ -26,7 +26,7 @@ static void removal_fini(struct removal *r)
 static void name_copy(struct removal *r, const char *volume, const char *kind, const char *result)
 {
     sw_strmap_set(&r->named, volume, r);
-    if (volume_project_has_no_data(r->view, r->node, volume))
+    if (volume_is_unwritten_on(r->view, r->node, volume))
         return;
     (void)check_warn(r->answer,
                      sw_asprintf("node %s has %s copy of %s %s%s", view_node_name(r->node),

@@ -17,9 +17,6 @@ const char *check_warn(struct data_answer *a, char *line);
 /** check_is_declared() - true if the labels of @spec say that its tasks may leave the mount at @target. */
 bool check_is_declared(const Swarm__V1__ServiceSpec *spec, const char *target, bool is_host_path);
 
-/* @stored: the service as it would be stored, with only its specification and former names. */
-void check_constraints(const struct data_change *c, const Swarm__V1__Service *stored,
-                       struct data_answer *a);
 void check_sharing(const struct data_change *c, const Swarm__V1__Service *stored,
                    struct data_answer *a);
 

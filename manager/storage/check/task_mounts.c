@@ -76,7 +76,7 @@ static bool is_evicted(const struct data_change *c, const struct view_service *s
     stored.spec = &spec;
     next.spec = &node_spec;
     next.role = c->next_node != NULL ? node_spec.desired_role : next.role;
-    local_volumes_of_slot(&spec, s->o->id, 1, &volumes);
+    local_volumes_of_slot(c->view, &spec, s->o->id, 1, &volumes);
     return volume_policy_follows(&spec) && !volume_drain_applies(node, NULL, s, NULL) &&
            volume_drain_applies(node, &next, &then, NULL) &&
            !volume_drain_awaits(&(struct volume_batch){ .view = c->view }, node, &next, &then,
@@ -180,7 +180,7 @@ static void check_path(const struct data_change *c, const struct view_service *s
             warn_of_own_options(c, node, m->volume, m->target, a);
     } else if (was_mounted && !mounts_path(spec, m->host_path)) {
         (void)check_warn(a, sw_asprintf("%s, which it no longer mounts", data));
-    } else if (was_mounted && !folder_any(spec, spec->task) && is_evicted(c, s, node)) {
+    } else if (was_mounted && !volume_policy_follows(spec) && is_evicted(c, s, node)) {
         (void)check_warn(
             a, sw_asprintf("%s, and its task may start elsewhere without it. To return to it, undo "
                            "this change and run \"swarm volume use %s/%s\", which gives up what "
@@ -201,8 +201,7 @@ static void check_path_of_dropped(const struct data_change *c, const struct view
 
     if (!mounts_path(c->next, m->host_path) || !volume_policy_follows(c->next) ||
         local_volume_any(c->next->task) || !allows_other_node(c, node) ||
-        (folder_any(c->next, c->next->task) &&
-         volume_record(c->view, folder_name_of_report(s, node, m, name)) != NULL))
+        (volume_record(c->view, folder_name_of_report(s, node, m, name)) != NULL))
         return;
     (void)check_warn(a, sw_asprintf("%s, but service %s may start on another node%s%s", data,
                                     c->next->annotations->name,
@@ -218,7 +217,7 @@ static void check_mount(const struct data_change *c, const struct view_service *
     const bool is_known = m->content == MOUNT_CONTENT(HAS_DATA);
     SW_CLEANUP(sw_free_ptr) char *data = NULL;
 
-    if (!folder_may_have_data(c->view, node, m) ||
+    if (!node_mount_may_have_data(m) ||
         check_is_declared(c->next != NULL ? c->next : s->s->spec, m->target, is_path))
         return;
     data =

@@ -49,7 +49,7 @@ static void node_search_fini(struct node_search *n)
 static bool may_exclude(const Swarm__V1__Service *s)
 {
     return s != NULL && s->spec->task != NULL && s->spec->task->placement != NULL &&
-           s->spec->task->placement->n_constraints > 0 && local_data_any(s, s->spec->task);
+           s->spec->task->placement->n_constraints > 0 && volume_policy_follows(s->spec);
 }
 
 static bool same_labels(const Swarm__V1__NodeDescription *a, const Swarm__V1__NodeDescription *b)
@@ -284,7 +284,7 @@ static bool try_task(struct node_search *n, const struct view_task *t)
 
     if (!is_due(n) || t->service == NULL || !task_is_live(t->t))
         return false;
-    local_data_of(t, &volumes);
+    local_data_of(n->step->view, t, &volumes);
     for (size_t i = 0; i < volumes.n; i++) {
         if (volume_drain_wants(n->step->view, t->node, NULL, t->service, volumes.names[i]) &&
             (local_volume_task_has_run(t->t) || local_volume_on(t->node, volumes.names[i]) != NULL))

@@ -85,7 +85,7 @@ static enum drain_outcome outcome_of(struct forecast *f, const struct volume_vis
 
     if (moving_volume_find(q->view, at->record->name, at->copy->node) != NULL)
         return DRAIN_MOVES;
-    local_data_of_slot(spec, at->service->o->id, at->user->slots[0], &volumes);
+    local_data_of_slot(q->view, spec, at->service->o->id, at->user->slots[0], &volumes);
     if (volume_drain_awaits(&(struct volume_batch){ .view = q->view }, q->node, &f->next,
                             at->service, &volumes))
         return outcome_of_move(f, at->record->name, why);
@@ -112,8 +112,7 @@ static bool visit_user(void *arg, const struct volume_visit *at)
         !volume_drain_applies(q->node, &f->next, at->service, at->copy))
         return false;
     if (!folder_is_name(result.volume) &&
-        (!plan_node_stores(q->view, q->node, result.volume) || at->copy->no_data ||
-         volume_copy_was_only_read(q->view, at->copy)))
+        (!plan_node_stores(q->view, q->node, result.volume) || !at->copy->has_data))
         return false;
     if (node_is_drained(&f->next) && mode_is_replicated_job(at->service->s->spec) &&
         volume_copy_has_replicas(q->view, at->record, at->copy, ""))
@@ -132,7 +131,7 @@ static bool visit_folders(struct forecast *f, const struct view_task *t)
 
     if (!task_is_live(t->t) || !folder_holds_task(q->view, t))
         return false;
-    local_data_of(t, &data);
+    local_data_of(q->view, t, &data);
     for (size_t i = 0; i < data.n; i++) {
         struct volume_visit at = { .record = volume_record(q->view, data.names[i]),
                                    .service = t->service };

@@ -64,16 +64,16 @@ static void add_former(struct survey *s, const struct view_task *t)
     if (t->service == NULL || !local_volume_task_has_run(t->t) ||
         !mode_is_replicated(t->service->s->spec))
         return;
-    local_volumes_of(t, &volumes);
+    local_volumes_of(s->view, t, &volumes);
     for (size_t i = 0; i < volumes.n; i++) {
         const Swarm__V1__VolumeCopy *copy =
             volume_copy_on(volume_record(s->view, volumes.names[i]), t->t->node);
 
-        if (sw_strmap_get(&s->seen, volumes.names[i]) != NULL || (copy != NULL && copy->no_data))
+        if (sw_strmap_get(&s->seen, volumes.names[i]) != NULL || (copy != NULL && !copy->has_data))
             continue;
         if (moving_volume_of_task(s->view, t) != NULL || volume_drain_keeps_task(s->view, t))
             add_volume(s, &s->moving, volumes.names[i], t->service);
-        else if (copy == NULL || !(copy->outdated || volume_copy_was_only_read(s->view, copy)))
+        else if (copy == NULL || !copy->outdated)
             add_volume(s, &s->left, volumes.names[i], t->service);
     }
 }

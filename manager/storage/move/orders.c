@@ -20,17 +20,18 @@ static const struct {
     [MOVE_STAGE(DISCARDING)] = { MOVE_STEP(RELEASE), MOVE_STEP(DISCARD) },
 };
 
-static bool will_follow(const Swarm__V1__VolumeMove *move, const struct view_task *t)
+static bool will_follow(const struct view *v, const Swarm__V1__VolumeMove *move,
+                        const struct view_task *t)
 {
     return move->stage == MOVE_STAGE(COPYING) && t->t->node == move->source && t->service != NULL &&
-           task_is_live(t->t) && moving_volume_is_used_by(move, t);
+           task_is_live(t->t) && moving_volume_is_used_by(v, move, t);
 }
 
 bool volume_move_needs_image(const struct view *v, uint64_t node, const struct view_task *t)
 {
     const Swarm__V1__VolumeMove *move = moving_volume_of_task(v, t);
 
-    return move != NULL && move->target == node && will_follow(move, t);
+    return move != NULL && move->target == node && will_follow(v, move, t);
 }
 
 /* The replacement of @t gets the service's current specification. */
@@ -52,14 +53,14 @@ static void add_image(Swarm__V1__VolumeMoveOrder *order, const struct view_task 
     pb_add(&order->n_images, &order->images, pb_clone(&image));
 }
 
-static void add_images(Swarm__V1__VolumeMoveOrder *order, const Swarm__V1__VolumeMove *move,
-                       const struct view_node *source)
+static void add_images(const struct view *v, Swarm__V1__VolumeMoveOrder *order,
+                       const Swarm__V1__VolumeMove *move, const struct view_node *source)
 {
     sw_list_each(l, &source->tasks)
     {
         const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
 
-        if (order->n_images < IMAGES_MAX && will_follow(move, t))
+        if (order->n_images < IMAGES_MAX && will_follow(v, move, t))
             add_image(order, t);
     }
 }
@@ -85,7 +86,7 @@ static void add_order(Swarm__V1__VolumeMoveOrders *orders, const struct view *v,
         order.peer_addr = peer->n->description->peer_addr;
     copy = pb_clone(&order);
     if (!is_source && peer != NULL)
-        add_images(copy, move, peer);
+        add_images(v, copy, move, peer);
     pb_add(&orders->n_moves, &orders->moves, copy);
 }
 

@@ -8,6 +8,7 @@
 #include "manager/view/status.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/node_mounts.h"
+#include "manager/volume/policy.h"
 #include "proto/data_mount.h"
 
 /* @found: NULL if the node has not reported the mount. @path: NULL for an anonymous volume. */
@@ -23,8 +24,8 @@ static int refuse(const char *service, const char *target, const char *path,
 }
 
 /* The node has expanded the templates of @m, so it may report one path for each task. */
-static int check_path(const struct view *v, const struct view_node *node, const char *service,
-                      const Swarm__V1__Mount *m, bool runs, struct sw_err *err)
+static int check_path(const struct view_node *node, const char *service, const Swarm__V1__Mount *m,
+                      bool runs, struct sw_err *err)
 {
     const char *path = data_mount_host_path(m);
     const Swarm__V1__NodeMount *found;
@@ -35,7 +36,7 @@ static int check_path(const struct view *v, const struct view_node *node, const 
             (strcmp(found->host_path, path) != 0 &&
              (found->ended || strcmp(found->target, m->target) != 0)))
             continue;
-        if (folder_may_have_data(v, node, found))
+        if (node_mount_may_have_data(found))
             return refuse(service, m->target, path, found, err);
         reported = true;
     }
@@ -47,6 +48,7 @@ static int check_path(const struct view *v, const struct view_node *node, const 
 int other_mounts_check(const struct view *v, const struct view_node *node,
                        const struct view_service *s, const struct view_task *t, struct sw_err *err)
 {
+    (void)v;
     const Swarm__V1__ServiceSpec *spec = s->s->spec;
     const Swarm__V1__ContainerSpec *c = spec->task->container;
     const Swarm__V1__NodeMount *anonymous = node_mount_anonymous_data(node->n, spec);
@@ -55,9 +57,8 @@ int other_mounts_check(const struct view *v, const struct view_node *node,
     for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
         const Swarm__V1__Mount *m = c->mounts[i];
 
-        if (folder_path(spec->annotations, m) != NULL &&
-            folder_of_mount(spec->annotations, m) == NULL &&
-            check_path(v, node, spec->annotations->name, m, runs, err) < 0)
+        if (folder_path(spec->annotations, m) != NULL && !volume_policy_follows(spec) &&
+            check_path(node, spec->annotations->name, m, runs, err) < 0)
             return err->code;
     }
     return anonymous != NULL

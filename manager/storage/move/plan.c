@@ -107,7 +107,7 @@ static bool add_slot(void *arg, const struct volume_visit *at)
         u->key = sw_steal(key);
         sw_strmap_set(&from->by_slot, u->key, u);
         if (s != NULL)
-            local_volumes_of_slot(s->s->spec, s->o->id, slot, &u->volumes);
+            local_volumes_of_slot(from->view, s->s->spec, s->o->id, slot, &u->volumes);
     }
     if (s == NULL)
         pb_add(&u->volumes.n, &u->volumes.names, sw_strdup(at->record->name));
@@ -134,7 +134,7 @@ static void find_users(struct move_source *from)
         const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
 
         if (is_user(from, t))
-            local_volumes_of(t, &add_user(from, t->service, t)->volumes);
+            local_volumes_of(from->view, t, &add_user(from, t->service, t)->volumes);
     }
     (void)volume_visit_users(from->view, from->node->o->key, add_slot, from);
     for (size_t i = 0; i < from->n_users; i++)
@@ -382,7 +382,7 @@ static int check_existing(const struct move_plan *p, const struct view_node *tar
                           "node %s already has a volume named %s, which is current for service %s",
                           node_hostname(target->n), name, copy->users[0]->service);
     if (there->content == SWARM__V1__MOUNT_CONTENT__MOUNT_EMPTY &&
-        !local_volume_is_in_use(target, name))
+        !local_volume_is_in_use(p->view, target, name))
         return 0;
     if (copy != NULL && copy->n_departed > 0)
         return sw_err_set(

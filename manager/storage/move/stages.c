@@ -16,7 +16,7 @@
 #include "manager/storage/move/transfer.h"
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"
-#include "manager/volume/recognize.h"
+#include "manager/volume/record.h"
 
 /* How long a move waits for its tasks to run again. */
 #define RESUME_NS (30 * SW_NS_PER_S)
@@ -101,7 +101,7 @@ const struct view_task *stages_blocking_task(const struct view *v,
         if (!task_is_live(t->t) || t->service == NULL ||
             (move->stage == MOVE_STAGE(COPYING) && !mode_is_replicated_job(t->service->s->spec)))
             continue;
-        if (moving_volume_is_used_by(move, t))
+        if (moving_volume_is_used_by(v, move, t))
             return t;
     }
     return NULL;
@@ -109,18 +109,18 @@ const struct view_task *stages_blocking_task(const struct view *v,
 
 /* ---- before the commit ----------------------------------------------------------------------- */
 
-/* A commit would hide an earlier move that the record has yet to learn. */
-static int check_missed_moves(const struct move *m, struct sw_err *err)
+/* The source's data may not be what the user wants to keep, as after a restore that has lost an earlier move. */
+static int check_not_held(const struct move *m, struct sw_err *err)
 {
     for (size_t i = 0; i < m->record->n_volumes; i++) {
-        const char *name = m->record->volumes[i];
-        const Swarm__V1__VolumeCopy *moved =
-            volume_recognize_missed_move(volume_record(m->s->view, name), m->record->source);
+        const Swarm__V1__Volume *record = volume_record(m->s->view, m->record->volumes[i]);
+        const Swarm__V1__VolumeCopy *home = volume_copy_on(record, m->record->source);
+        const Swarm__V1__VolumeCopy *holder =
+            home != NULL && home->n_users > 0 ? volume_holder(record, home->slot) : NULL;
 
-        if (moved != NULL)
-            return sw_err_set(err, SW_E_CONFLICT,
-                              "volume %s was moved to %s before the swarm was restored", name,
-                              moved->hostname);
+        if (holder != NULL && holder->node != m->record->target)
+            return sw_err_set(err, SW_E_CONFLICT, "%s has other data in volume %s",
+                              holder->hostname, record->name);
     }
     return 0;
 }
@@ -162,7 +162,7 @@ static bool is_still_possible(const struct move *m)
     if (r == 0 && move->for_drain) /* a task may have begun to write to a folder */
         r = target_check_mounts(&plan, &err);
     if (r == 0)
-        r = check_missed_moves(m, &err);
+        r = check_not_held(m, &err);
     if (r < 0)
         abort_move(m, err.msg);
     return r == 0;
@@ -355,15 +355,15 @@ static void on_committed(const struct move *m)
         transfer_undo(m->s->view, move, m->s->now_ns, m->s->txn);
 }
 
-static bool has_starting_task(const Swarm__V1__VolumeMove *move, const struct view_service *service,
-                              uint64_t node)
+static bool has_starting_task(const struct view *v, const Swarm__V1__VolumeMove *move,
+                              const struct view_service *service, uint64_t node)
 {
     sw_list_each(l, &service->tasks)
     {
         const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
 
         if (status_state(t->t) < SWARM__V1__TASK_STATE__TASK_RUNNING && status_wanted(t->t) &&
-            (t->t->node == 0 || t->t->node == node) && moving_volume_is_used_by(move, t))
+            (t->t->node == 0 || t->t->node == node) && moving_volume_is_used_by(v, move, t))
             return true;
     }
     return false;
@@ -380,7 +380,7 @@ static bool is_settled(const struct move *m, const struct view_node *home)
     for (size_t i = 0; i < move->n_services; i++) {
         const struct view_object *o = view_by_name(m->s->view, VIEW_SERVICE, move->services[i]);
 
-        if (o != NULL && has_starting_task(move, view_as_service(o), home->o->key))
+        if (o != NULL && has_starting_task(m->s->view, move, view_as_service(o), home->o->key))
             return false;
     }
     return true;

@@ -11,6 +11,7 @@ struct volume_use_request { /* the strings are borrowed */
     uint64_t node;    /* key of the node with the chosen copy */
     const char *from; /* hostname of the copy to replace, if replicas have several; or NULL */
     int64_t now_ns;
+    bool empty; /* the volumes that the node lacks start empty there */
 };
 
 /**
@@ -24,19 +25,5 @@ struct volume_use_request { /* the strings are borrowed */
  */
 int volume_use(const struct view *v, const struct volume_use_request *request, struct txn *x,
                struct sw_strs *notes, struct sw_err *err);
-
-/**
- * volume_use_by_constraint() - call volume_use() if the update of @s to @next adds a new constraint
- * that leads away from its current copy and to exactly one other, which is diverged or was imported
- * during an outage. Not for a rollback.
- * @x, @notes: as above; @notes may be NULL
- *
- * Return: the copy that was current until now, borrowed from @v; NULL if nothing changes.
- */
-const Swarm__V1__VolumeCopy *volume_use_by_constraint(const struct view *v,
-                                                      const struct view_service *s,
-                                                      const Swarm__V1__ServiceSpec *next,
-                                                      int64_t now_ns, struct txn *x,
-                                                      struct sw_strs *notes);
 
 #endif

@@ -85,7 +85,7 @@ static const Swarm__V1__Resource *mounted_as_local(const struct view *v, const s
     const Swarm__V1__Resource *r = NULL;
 
     if (replicated_volumes_exist(v))
-        local_volumes_of(t, &local);
+        local_volumes_of(v, t, &local);
     for (size_t i = 0; r == NULL && i < local.n; i++)
         r = resource_find(v, RESOURCE_REPLICATED_VOLUME, local.names[i]);
     return r;

@@ -115,7 +115,7 @@ static void add_database(int number, const struct view_node *some_node)
 
         if (t == NULL || t->node == NULL)
             continue;
-        local_volumes_of(t, &mounted);
+        local_volumes_of(m->view, t, &mounted);
         replicas[n_replicas++] =
             (struct replica){ key, slot, back_up(t->node, mounted.names[0]), 0, limited };
     }

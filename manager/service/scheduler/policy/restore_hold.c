@@ -29,8 +29,8 @@ bool restore_hold_uses_storage(const Swarm__V1__TaskSpec *spec)
 }
 
 /* Any other mount at the path would give the slot an empty volume, or that of another slot. */
-static bool lacks_anonymous(const Swarm__V1__RestoreMount *mount, const struct view_service *s,
-                            uint64_t slot)
+static bool lacks_anonymous(const struct view *v, const Swarm__V1__RestoreMount *mount,
+                            const struct view_service *s, uint64_t slot)
 {
     const Swarm__V1__ContainerSpec *c = s->s->spec->task->container;
     const struct sw_labels labels = service_labels(s->s->spec);
@@ -39,7 +39,7 @@ static bool lacks_anonymous(const Swarm__V1__RestoreMount *mount, const struct v
     for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
         if (sw_container_path_equal(c->mounts[i]->target, mount->target) &&
             data_mount_kind(c->mounts[i]) != DATA_MOUNT_ANONYMOUS) {
-            local_volumes_of_slot(s->s->spec, s->o->id, slot, &mounted);
+            local_volumes_of_slot(v, s->s->spec, s->o->id, slot, &mounted);
             break;
         }
     }
@@ -71,8 +71,8 @@ static bool lacks_bind(const Swarm__V1__RestoreMount *mount, const Swarm__V1__Se
     return false;
 }
 
-static bool lacks_mount(const Swarm__V1__MissingVolume *m, const struct view_service *s,
-                        uint64_t slot, uint64_t node)
+static bool lacks_mount(const struct view *v, const Swarm__V1__MissingVolume *m,
+                        const struct view_service *s, uint64_t slot, uint64_t node)
 {
     const bool global = mode_is_global(s->s->spec);
     const bool is_user =
@@ -81,7 +81,7 @@ static bool lacks_mount(const Swarm__V1__MissingVolume *m, const struct view_ser
     if (global && (node == 0 || node != m->node))
         return false;
     if (m->mount->target[0] != '\0')
-        return is_user && lacks_anonymous(m->mount, s, slot);
+        return is_user && lacks_anonymous(v, m->mount, s, slot);
     return lacks_bind(m->mount, s->s->spec, is_user);
 }
 
@@ -95,13 +95,13 @@ void restore_hold_subject(const Swarm__V1__MissingVolume *m, struct sw_buf *out)
         sw_buf_printf(out, "bind mount %s", m->mount->host_path);
 }
 
-bool restore_hold_lacks(const Swarm__V1__MissingVolume *m, const struct view_service *s,
-                        uint64_t slot, uint64_t node)
+bool restore_hold_lacks(const struct view *v, const Swarm__V1__MissingVolume *m,
+                        const struct view_service *s, uint64_t slot, uint64_t node)
 {
     SW_CLEANUP(local_volumes_fini) struct local_volumes mounted = { 0 };
 
     if (m->mount != NULL)
-        return lacks_mount(m, s, slot, node);
+        return lacks_mount(v, m, s, slot, node);
     /* The name of this volume is derived from its former node. */
     if (node != 0 && node == m->node &&
         volume_users_have(m->users, m->n_users, (struct volume_slot){ s->o->name, 0 }))
@@ -110,7 +110,7 @@ bool restore_hold_lacks(const Swarm__V1__MissingVolume *m, const struct view_ser
                                    : !volume_users_have(m->users, m->n_users,
                                                         (struct volume_slot){ s->o->name, slot })))
         return false;
-    local_volumes_of_slot(s->s->spec, s->o->id, slot, &mounted);
+    local_volumes_of_slot(v, s->s->spec, s->o->id, slot, &mounted);
     return local_volumes_has(&mounted, m->name);
 }
 
@@ -144,7 +144,7 @@ bool restore_hold_applies(const struct view *v, const struct view_task *t, struc
     for (size_t i = 0; i < h->n_missing; i++) {
         const Swarm__V1__MissingVolume *m = h->missing[i];
 
-        if (restore_hold_lacks(m, t->service, t->t->slot, t->t->node)) {
+        if (restore_hold_lacks(v, m, t->service, t->t->slot, t->t->node)) {
             restore_hold_subject(m, why);
             sw_buf_printf(why, " of %s %s; ", m->hostname, m->reason);
             return held_until_release(HOLD_MISSING_DATA, why);

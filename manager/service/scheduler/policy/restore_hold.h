@@ -13,8 +13,8 @@ bool restore_hold_applies(const struct view *v, const struct view_task *t, struc
 bool restore_hold_uses_storage(const Swarm__V1__TaskSpec *spec);
 /** restore_hold_lacks() - true if the task of @s in @slot would use the data of @m. @node is the key of
  * the node for a global service, and otherwise 0. */
-bool restore_hold_lacks(const Swarm__V1__MissingVolume *m, const struct view_service *s,
-                        uint64_t slot, uint64_t node);
+bool restore_hold_lacks(const struct view *v, const Swarm__V1__MissingVolume *m,
+                        const struct view_service *s, uint64_t slot, uint64_t node);
 /** restore_hold_subject() - append "volume NAME", "bind mount PATH" or "anonymous volume at PATH". */
 void restore_hold_subject(const Swarm__V1__MissingVolume *m, struct sw_buf *out);
 

@@ -26,7 +26,7 @@ void deleted_copies_note(struct deleted_copies *d, const struct view *v,
     for (size_t i = 0; record != NULL && i < record->n_copies; i++) {
         const Swarm__V1__VolumeCopy *copy = record->copies[i];
 
-        for (size_t k = 0; k < copy->n_departed && !copy->no_data && was_removed_by_user(v, copy);
+        for (size_t k = 0; k < copy->n_departed && copy->has_data && was_removed_by_user(v, copy);
              k++) {
             const struct view_object *o = view_by_name(v, VIEW_SERVICE, copy->departed[k]->service);
             struct deleted_copy *e = &d->v[d->next];

@@ -3,7 +3,6 @@
 #include "tests/unit/manager/volume/fixture.h"
 
 #include "manager/storage/use/use.h"
-#include "manager/view/update/constraint_history.h"
 #include "manager/volume/folder.h"
 
 struct model m;
@@ -167,7 +166,7 @@ const char *state_on(uint64_t node)
 const char *use(uint64_t node, const char *from)
 {
     static struct sw_err err;
-    const struct volume_use_request request = { "data", node, from, m.now_ns };
+    const struct volume_use_request request = { "data", node, from, m.now_ns, false };
     struct txn *x = model_begin(&m);
 
     if (volume_use(m.view, &request, x, NULL, &err) < 0) {
@@ -181,17 +180,12 @@ const char *use(uint64_t node, const char *from)
 
 void constrain(uint64_t service, const char *constraint, bool rollback)
 {
-    const struct view_service *was = view_service(m.view, service);
     Swarm__V1__Service *s = model_edit(&m, service);
-    struct txn *x = model_begin(&m);
 
+    (void)rollback;
     pb_free(sw_steal(s->spec->task->placement));
     if (constraint != NULL)
         build_constraint(s, constraint);
-    if (!rollback)
-        (void)volume_use_by_constraint(m.view, was, s->spec, m.now_ns, x, NULL);
-    model_commit(&m, x);
-    constraint_history_record(s, was->s, rollback);
     model_update(&m, s);
     run();
 }

@@ -75,7 +75,7 @@ static bool has_running_user(struct world *w, const struct node *n, unsigned vol
         const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
         SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
 
-        local_volumes_of(t, &volumes);
+        local_volumes_of(w->m.view, t, &volumes);
         for (size_t i = 0; i < volumes.n; i++)
             found |=
                 status_state(t->t) == TASK_STATE(RUNNING) && index_of(volumes.names[i]) == volume;
@@ -88,7 +88,7 @@ static bool write_volumes(struct world *w, struct node *n, const struct view_tas
 {
     SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
 
-    local_volumes_of(t, &volumes);
+    local_volumes_of(w->m.view, t, &volumes);
     if (t->t->volume != NULL && t->t->volume->expected[0] != '\0')
         assert_false(n->copies[index_of(t->t->volume->expected)].moved_away);
     for (size_t i = 0; i < volumes.n; i++) {

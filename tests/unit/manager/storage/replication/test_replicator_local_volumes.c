@@ -8,6 +8,7 @@
 
 #include "common/base/alloc.h"
 #include "manager/service/scheduler/inspect.h"
+#include "manager/volume/decide.h"
 #include "manager/volume/edit.h"
 #include "manager/volume/record.h"
 #include "proto/pb.h"
@@ -187,9 +188,8 @@ static void move_local_volume(int to)
     Swarm__V1__VolumeCopy *target =
         volume_edit_add_copy(local, view_node(w.m.view, w.nodes[to].key), w.m.now_ns);
 
-    volume_edit_hand_over(
-        local, volume_edit_add_copy(local, view_node(w.m.view, w.nodes[0].key), w.m.now_ns), target,
-        w.m.now_ns);
+    volume_decide_move(&(struct volume_batch){ .view = w.m.view, .now_ns = w.m.now_ns, .txn = x },
+                       volume_copy_on(local, w.nodes[0].key), target, 0);
     model_commit(&w.m, x);
     world_list_local(&w, to, "files");
     world_list_local(&w, 0, NULL);
