@@ -5,6 +5,7 @@
 
 #include "common/base/macro.h"
 #include "common/base/parse.h"
+#include "manager/view/predicates.h"
 #include "manager/volume/edit.h"
 #include "manager/volume/inventory.h"
 #include "manager/volume/moving_volume.h"
@@ -52,6 +53,24 @@ static Swarm__V1__VolumeCopy *copy_for(const struct volume_batch *b, Swarm__V1__
     return copy;
 }
 
+/* That a slot had left its data was noted only in its task. */
+static bool has_left_data(const struct view *v, const Swarm__V1__Volume *old)
+{
+    const struct view_service *s = view_as_service(view_by_name(v, VIEW_SERVICE, old->service));
+
+    if (s == NULL)
+        return false;
+    sw_list_each(l, &s->tasks)
+    {
+        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
+
+        if (t->slot == slot_of(old).number && t->node == old->node && task_is_live(t) &&
+            t->volume != NULL && t->volume->left)
+            return true;
+    }
+    return false;
+}
+
 /* Binds the slot of @old to its copies, unless it is bound already. */
 static void import(struct volume_batch *b, const struct volume_holders *h,
                    const Swarm__V1__Volume *old)
@@ -68,6 +87,11 @@ static void import(struct volume_batch *b, const struct volume_holders *h,
         copy->has_data = true;
         copy->used_ns = SW_MAX(copy->used_ns, old->meta->updated_ns);
         volume_edit_bind(NULL, copy, slot_of(old));
+        /* Which copy it has left is known only if there is just one other. */
+        for (size_t k = 0; record->n_copies == 2 && k < 2; k++) {
+            if (record->copies[k]->n_users == 0 && has_left_data(b->view, old))
+                volume_edit_depart(record->copies[k], slot_of(old), b->now_ns);
+        }
     }
 }
 

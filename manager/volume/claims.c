@@ -45,12 +45,13 @@ static void explain_move(const Swarm__V1__VolumeMove *move, const struct volume_
                       w->hostname);
 }
 
-static void explain_home(const struct volume_wait *w, struct sw_buf *out)
+static void explain_home(const struct volume_wait *w, const char *detail, struct sw_buf *out)
 {
     const char *name = w->need->name;
     char limit[SW_DURATION_MAX];
 
-    sw_buf_printf(out, "it %s on %s, which %s", tense(w->need->home), w->hostname, w->why);
+    sw_buf_printf(out, "it %s on %s, which %s%s", tense(w->need->home), w->hostname, w->why,
+                  detail);
     if (w->limit_ns == SW_LOST_VOLUME_WAIT) {
         sw_buf_puts(out, " (" SW_LABEL_LOST_VOLUME "=wait)");
     } else if (w->limit_ns != 0) {
@@ -70,7 +71,7 @@ static void explain_home(const struct volume_wait *w, struct sw_buf *out)
         sw_buf_printf(out, "; to run elsewhere, run \"swarm volume move %s NODE\"", name);
 }
 
-void volume_answer_explain(const struct volume_answer *a, struct sw_buf *out)
+void volume_answer_explain(const struct volume_answer *a, const char *detail, struct sw_buf *out)
 {
     const struct volume_wait *w = &a->wait;
     const char *name = w->need->name;
@@ -104,7 +105,7 @@ void volume_answer_explain(const struct volume_answer *a, struct sw_buf *out)
         sw_buf_printf(out, "a task that is still stopping may write to it on %s%s%s", w->hostname,
                       w->why != NULL ? ", which " : "", w->why != NULL ? w->why : "");
     else
-        explain_home(w, out);
+        explain_home(w, detail, out);
 }
 
 /* ---- records --------------------------------------------------------------------------------- */
@@ -190,7 +191,8 @@ static const Swarm__V1__VolumeCopy *settle(const struct volume_answer *a, struct
     bool is_new;
 
     if (n->home != NULL && n->home == n->bound && n->home->node == node->o->key &&
-        !n->home->leaving && n->home->token != 0 && !(is_ordinary && n->home->ties_when_written) &&
+        !n->home->leaving && n->home->token != 0 &&
+        (!is_ordinary || (n->home->has_data && !n->home->ties_when_written)) &&
         volume_holder(n->record, n->home->slot) == NULL)
         return n->home;
     record = volume_inventory_open(b, &t->holders, n->name);

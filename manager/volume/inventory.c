@@ -65,7 +65,6 @@ static bool is_copy_of_home(const Swarm__V1__VolumeCopy *home, const Swarm__V1__
 static void untie(const struct inventory *x, Swarm__V1__VolumeCopy *home)
 {
     home->has_data = home->written = false;
-    home->ties_when_written = true;
     home->since_ns = (uint64_t)x->batch->now_ns;
 }
 
@@ -161,7 +160,7 @@ static void compare_with_node(const struct inventory *x, Swarm__V1__VolumeCopy *
     if (copy->n_users > 0 && copy->has_data && !copy->ties_when_written && !copy->written &&
         copy->used_ns == 0 && copy->node != 0 && node_is_ready(node->n) &&
         !local_volume_is_in_use(x->view, node, name))
-        untie(x, copy);
+        copy->has_data = false;
     copy->leaving &= copy->n_users > 0 && !copy->has_data;
 }
 

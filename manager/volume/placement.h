@@ -93,8 +93,9 @@ bool volume_answer_allows(const struct volume_answer *a, uint64_t node);
  * not allowed. Turn @a into the wait for that. */
 void volume_answer_refuse(struct volume_answer *a, uint64_t node);
 
-/** volume_answer_explain() - append the reason why the task is pending (claims.c). */
-void volume_answer_explain(const struct volume_answer *a, struct sw_buf *out);
+/** volume_answer_explain() - append the reason why the task is pending. @detail follows the reason why a node is
+ * crowded (claims.c). */
+void volume_answer_explain(const struct volume_answer *a, const char *detail, struct sw_buf *out);
 /** volume_answer_release() - the task can run elsewhere, so have the tasks of its homes without data stopped. This
  * ends the validity of @a (claims.c). */
 void volume_answer_release(const struct volume_answer *a, struct volume_tracker *t);

@@ -454,7 +454,7 @@ static bool release_homes(struct attempt *a, const struct view_task *vt,
             return true;
         }
     }
-    volume_answer_explain(answer, why);
+    volume_answer_explain(answer, "", why);
     if (answer->may_release)
         volume_answer_release(answer, &a->s->volumes);
     return false;
@@ -465,6 +465,7 @@ static bool try_volume_node(struct attempt *a, const struct view_task *vt, uint6
                             size_t *cost)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf shortage = SW_BUF_INIT;
     SW_CLEANUP(volume_answer_fini) struct volume_answer answer = { 0 };
     const struct view_task *old = predecessor(a, vt);
 
@@ -494,15 +495,15 @@ static bool try_volume_node(struct attempt *a, const struct view_task *vt, uint6
     if (answer.verdict == VOLUME_CROWDED && old != NULL && old->t->node == answer.node &&
         try_in_place(a, vt))
         return true;
-    if (!answer.may_release)
-        volume_answer_explain(&answer, &why);
-    else if (release_homes(a, vt, &answer, primary, &why))
-        return true;
     if (answer.verdict == VOLUME_CROWDED) {
         uint32_t node = nodes_find(&a->s->nodes, answer.node);
 
-        (void)shortage_summarize(&a->f, node, node + 1, &why);
+        (void)shortage_summarize(&a->f, node, node + 1, &shortage);
     }
+    if (!answer.may_release)
+        volume_answer_explain(&answer, sw_buf_str(&shortage), &why);
+    else if (release_homes(a, vt, &answer, primary, &why))
+        return true;
     wait_because(a, vt, answer.wait.reason, sw_buf_str(&why));
     return true;
 }
