@@ -87,25 +87,6 @@ def test_lost_volume_label_decides_between_waiting_and_an_empty_volume(lab):
     wait_content(lab, "restored", "/data/log", "node2\n")
 
 
-def test_by_default_only_a_task_without_data_leaves_a_node_that_fails():
-    lab = make_lab("defaults", 2, managers=1)
-    try:
-        lab.docker("node", "update", "--availability", "pause", "node1")
-        create(lab, "db")
-        for name, mount in (("web", "type=tmpfs,target=/cache"),
-                            ("reader", "type=bind,source=/usr,target=/host,readonly")):
-            lab.docker("service", "create", *QUICK, "--name", name, "--mount", mount, "busybox:1", "sleep", "100000")
-            lab.wait_running(name, 1)
-        wait_content(lab, "db", "/data/log", "node2\n")
-        lab.docker("node", "update", "--availability", "active", "node1")
-        lab.run("kill", 2, "all")
-        wait_for("web and reader on node1", lambda: all(
-            1 in [lab.number_of(t["NodeID"]) for t in lab.running(name)] for name in ("web", "reader")), 30)
-        wait_for("the reason", lambda: "waiting for volume db-data" in ps(lab, "db"))
-    finally:
-        lab.down()
-
-
 def test_data_in_the_volume_of_an_image_is_reported_and_outlasts_its_task(lab):
     def status():
         return json.loads(swarm(lab, "status", "--format", "json", check=False).stdout)

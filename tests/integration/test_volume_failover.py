@@ -1,0 +1,101 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A mount without data does not tie a task to its node: the task fails over without any command or label."""
+import json
+
+import pytest
+
+from helpers.cli import swarm
+from helpers.lab import wait_for
+from helpers.node_folders import lab_with_folders
+from helpers.project_folder import commit
+from helpers.task_files import QUICK, wait_content
+
+IMAGE = "FROM busybox:1\nRUN mkdir /data && echo sample >/data/sample\nVOLUME /data /var/cache/app\n"
+DISPOSABLE = "--label", "swarm.mount./data=disposable"
+READ, WRITE = "cat /data/* || true", "echo rows >/data/rows"
+
+
+@pytest.fixture
+def lab(tmp_path):
+    with lab_with_folders("nodata", 2, tmp_path) as made:
+        yield made
+
+
+def command(script):
+    return ["sh", "-ec", f"{script}; touch /ready; exec sleep 100000"]
+
+
+def create_services(lab, folder):
+    """Returns their names."""
+    def bind(name, *options):
+        for node in "12":
+            (folder / node / name).mkdir()
+            (folder / node / name / "init.sql").write_text("select 1\n")
+        return "--mount", ",".join([f"type=bind,source={folder}/own/{name},target=/data", *options])
+
+    services = {
+        "read-only-volume": (READ, "--mount", "source=read-only,target=/data,readonly", "busybox:1"),
+        "read-only-folder": (READ, *bind("read-only", "readonly"), "busybox:1"),
+        "unwritten-image-volume": (READ, "app:1"),
+        "unwritten-sourceless": (READ, "--mount", "target=/data", "busybox:1"),
+        "unwritten-folder": (READ, *bind("unwritten"), "busybox:1"),
+        "temporary-tmpfs": (WRITE, "--mount", "type=tmpfs,target=/data", "busybox:1"),
+        "temporary-image-volume": ("echo page >/var/cache/app/page", "app:1"),
+        "temporary-sourceless": ("echo page >/tmp/page", "--mount", "target=/tmp", "busybox:1"),
+        "disposable-volume": (WRITE, *DISPOSABLE, "--mount", "source=disposable,target=/data", "busybox:1"),
+        "disposable-image-volume": (WRITE, *DISPOSABLE, "app:1"),
+        "disposable-folder": (WRITE, *DISPOSABLE, *bind("disposable"), "busybox:1"),
+    }
+    for name, (script, *arguments) in services.items():
+        swarm(lab, "service", "create", *QUICK, "--restart-delay", "10ms", "--name", name, *arguments, *command(script))
+    return list(services)
+
+
+def deploy_project(lab, folder):
+    """Returns the names of its services."""
+    def service(script, mount, **labels):
+        return {"image": "busybox:1", "command": command(script), "stop_grace_period": "0s", "volumes": [mount],
+                "deploy": {"labels": labels, "update_config": {"monitor": "1ms"}}}
+
+    services = {"read-only": service(READ, "./read-only:/data:ro"),
+                "unwritten": service(READ, "./unwritten:/data"),
+                "disposable": service(WRITE, "./disposable:/data", **{"swarm.mount./data": "disposable"})}
+    commit(folder, {"compose.yaml": json.dumps({"services": services}),
+                    **{f"{name}/conf": "conf\n" for name in ("read-only", "unwritten", "disposable")}})
+    swarm(lab, "deploy", "project", cwd=folder)
+    return [f"project_{name}" for name in services]
+
+
+def nodes_of(lab, name):
+    return [lab.number_of(task["NodeID"]) for task in lab.running(name)]
+
+
+@pytest.mark.parametrize("event", ["outage", "drain"])
+def test_tasks_without_data_fail_over_by_themselves(lab, tmp_path, event):
+    swarm(lab, "build", "-q", "-t", "app:1", "-", stdin=IMAGE)
+    swarm(lab, "node", "update", "--availability", "pause", "node1")
+    names = create_services(lab, tmp_path) + deploy_project(lab, tmp_path / "project")
+    swarm(lab, "service", "create", *QUICK, "--name", "db", "--mount", "source=db,target=/data", "busybox:1",
+          *command(WRITE))
+    for name in *names, "db":
+        wait_content(lab, name, "/ready", "")
+        assert nodes_of(lab, name) == [2]
+    swarm(lab, "node", "update", "--availability", "active", "node1")
+
+    if event == "outage":
+        lab.run("kill", 2, "all")
+    else:
+        swarm(lab, "node", "update", "--availability", "drain", "--wait", "--wait-timeout", "120s", "node2")
+    for name in names:
+        wait_for(f"{name} on node1", lambda: nodes_of(lab, name) == [1], 60)
+        wait_content(lab, name, "/ready", "")
+
+    # For comparison, the service with data waits or is moved.
+    if event == "outage":
+        wait_for("db to wait", lambda: "volume db" in swarm(lab, "service", "ps", "--no-trunc", "db").stdout)
+    else:
+        wait_for("db on node1", lambda: nodes_of(lab, "db") == [1], 60)
+    moves = swarm(lab, "volume", "moves").stdout.splitlines()[1:]
+    assert len(moves) == (event == "drain"), moves
+    problems = json.loads(swarm(lab, "status", "--format", "json", check=False).stdout)["Problems"] or []
+    assert [p for p in problems if p["Kind"] in ("volume-diverged", "drain-blocked")] == []
