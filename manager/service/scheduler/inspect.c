@@ -99,6 +99,13 @@ uint32_t inspect_count(const struct scheduler *s, uint64_t service, uint64_t nod
     return svc != NULL && i != NODES_NONE ? specs_count(svc, i) : 0;
 }
 
+uint32_t inspect_count_all(const struct scheduler *s, uint64_t node)
+{
+    uint32_t i = nodes_find(&s->nodes, node);
+
+    return i != NODES_NONE ? s->nodes.active[i] : 0;
+}
+
 bool inspect_allows(const struct scheduler *s, const struct view *v, uint64_t service,
                     uint64_t node)
 {

@@ -43,6 +43,8 @@ struct inspect_volume inspect_volume(const struct scheduler *s, const struct vie
                                      const struct view_task *t, int64_t now_ns);
 /** inspect_count() - the number of the service's tasks that are assigned to @node and wanted. */
 uint32_t inspect_count(const struct scheduler *s, uint64_t service, uint64_t node);
+/** inspect_count_all() - likewise for the tasks of all services. */
+uint32_t inspect_count_all(const struct scheduler *s, uint64_t node);
 /** inspect_allows() - true if the constraints and platforms of @service allow the node with the key @node. */
 bool inspect_allows(const struct scheduler *s, const struct view *v, uint64_t service,
                     uint64_t node);

@@ -3,6 +3,7 @@
 
 #include "common/base/macro.h"
 #include "manager/service/scheduler/constraint.h"
+#include "manager/service/scheduler/inspect.h"
 #include "manager/storage/move/other_mounts.h"
 #include "manager/view/node/reboot.h"
 #include "manager/view/predicates.h"
@@ -52,20 +53,22 @@ struct target_attempts target_find_attempts(const struct move_plan *p)
     return a;
 }
 
-static bool has_failed_on(const struct move_plan *p, const struct view_node *target)
+/* The tasks of another drain's move count before they arrive, or both drains would choose the same node. */
+static uint64_t rank_of(const struct move_plan *p, const struct scheduler *scheduler,
+                        const struct view_node *node)
 {
     const Swarm__V1__VolumeMove *move;
+    uint64_t rank = inspect_count_all(scheduler, node->o->key);
 
     for (size_t i = 0; (move = moving_volume_at(p->view, i)) != NULL; i++) {
-        if (move->target == target->o->key && is_failed_attempt(p, move))
-            return true;
+        if (move->target != node->o->key)
+            continue;
+        if (is_failed_attempt(p, move))
+            rank |= UINT64_C(1) << 32;
+        else if (move->stage <= MOVE_STAGE(COMMITTED))
+            rank += move->n_services;
     }
-    return false;
-}
-
-static uint64_t rank_of(const struct move_plan *p, const struct view_node *node)
-{
-    return (uint64_t)has_failed_on(p, node) << 32 | node->n_tasks;
+    return rank;
 }
 
 /* Parses the constraints of the first user that has any. @out stays empty otherwise. */
@@ -102,7 +105,7 @@ static int choose_node(const struct move_plan *p, struct scheduler *scheduler,
         if (node == p->source || !node_is_ready(view_node_msg(node)) ||
             node_reboot_is_planned(node->n) || !node_is_active(node->n) ||
             (explained && !constraint_match(&constraints, node->n)) ||
-            (best != NULL && rank_of(p, node) >= rank_of(p, best)))
+            (best != NULL && rank_of(p, scheduler, node) >= rank_of(p, scheduler, best)))
             continue;
         if (plan_check_target(p, scheduler, node, &why) == 0) {
             if (out == NULL)

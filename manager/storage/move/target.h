@@ -8,9 +8,9 @@
 /**
  * target_choose() - find the node to which a drain moves the volumes of @p
  * @scheduler: as for plan_check_users()
- * @out:       set on success, borrowed from the view; NULL to check only that there is one
+ * @out:       set on success, borrowed from the view; NULL, as it must be without @scheduler, to check only that there is one
  *
- * It is the suitable node with the fewest tasks, preferably one to which no move has failed in this
+ * It is the suitable node with the fewest tasks that have not ended, preferably one to which no move has failed in this
  * drain. Unlike a user's move, a drain does not separate a task from data in its other mounts.
  * Return: 0; SW_E_PRECONDITION or SW_E_CONFLICT with the reason.
  */

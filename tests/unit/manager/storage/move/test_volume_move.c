@@ -623,6 +623,56 @@ static void drain_waits_for_a_target_and_tries_another_after_a_failure(void **st
     assert_runs_on(db, 2);
 }
 
+static uint64_t run_on(Swarm__V1__Service *s, const char *constraint)
+{
+    uint64_t key;
+
+    build_constraint(s, constraint);
+    key = model_create(&w.m, VIEW_SERVICE, s);
+    ticks(5);
+    return key;
+}
+
+static void ended_tasks_are_no_load_of_a_target(void **state)
+{
+    const uint64_t db = database(NULL);
+    const uint64_t job = run_on(build_job("ended", 4, 4), "node.hostname==n2");
+
+    (void)state;
+    (void)run_on(build_service("busy", 2), "node.hostname==n1");
+    sw_list_each(l, &view_service(w.m.view, job)->tasks) model_report(
+        &w.m, sw_list_entry(l, struct view_task, of_service)->o->key, TASK_STATE(COMPLETE));
+    set_availability(0, AVAILABILITY(DRAIN));
+    until_stage(MOVE_STAGE(COMPLETE));
+    assert_runs_on(db, 2);
+}
+
+static void tasks_that_another_move_brings_are_load_of_a_target(void **state)
+{
+    const uint64_t other = model_node(&w.m, "n3", 4 * CPU, 1ll << 33);
+    const struct volume_move_request request = { "b", other, w.nodes[1].key, 0, w.m.now_ns };
+    struct txn *x;
+    uint64_t id;
+
+    (void)state;
+    model_node_availability(&w.m, other, AVAILABILITY(PAUSE));
+    (void)database(NULL);
+    model_node_availability(&w.m, other, AVAILABILITY(ACTIVE));
+    for (unsigned i = 0; i < NODES; i++)
+        set_availability(i, AVAILABILITY(PAUSE));
+    (void)model_create(&w.m, VIEW_SERVICE, world_service(build_service("queue", 1), "b"));
+    model_run(&w.m);
+    for (unsigned i = 1; i < NODES; i++)
+        set_availability(i, AVAILABILITY(ACTIVE));
+    x = model_begin(&w.m);
+    assert_int_equal(volume_moves_start(w.moves, w.m.view, &request, x, &id, &err), 0);
+    model_commit(&w.m, x);
+    set_availability(0, AVAILABILITY(DRAIN));
+    model_advance(&w.m, MODEL_S(2));
+    assert_int_equal(world_last_move(&w)->source, w.nodes[0].key);
+    assert_int_equal(world_last_move(&w)->target, w.nodes[2].key);
+}
+
 static void blocked_drain_names_the_writer_and_the_copy_on_the_eligible_node(void **state)
 {
     Swarm__V1__Service *reader = world_service(build_service("backup", 1), "a");
@@ -1690,6 +1740,8 @@ int main(void)
         TEST(task_waits_for_a_node_that_died_after_its_last_report),
         TEST(drain_moves_the_volume_while_all_its_users_run),
         TEST(drain_waits_for_a_target_and_tries_another_after_a_failure),
+        TEST(ended_tasks_are_no_load_of_a_target),
+        TEST(tasks_that_another_move_brings_are_load_of_a_target),
         TEST(blocked_drain_names_the_writer_and_the_copy_on_the_eligible_node),
         TEST(drain_of_a_down_node_says_that_it_cannot_move_volumes),
         TEST(drain_without_a_target_stops_writing_refusals),
