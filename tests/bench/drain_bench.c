@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
  * drain_bench.c - the cost of draining a node with 1,000 volumes, in a model cluster.
  *
- * For each cluster, it prints the processor time of the slowest round of all control loops, and that of the
- * complete forecast and of the status for "node ls". An argument replaces the number of volumes.
+ * For each cluster, it prints the processor time of the slowest round of all control loops and of all rounds
+ * in 20 seconds, of the complete forecast, of the text for "node ls", and of the problems and the list of
+ * data for "status". An argument replaces the number of volumes.
  *
- * uses: sim_model manager_volume_move */
+ * uses: sim_model manager_volume_move manager_problems manager_data_places */
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,6 +14,8 @@
 
 #include "common/base/macro.h"
 #include "common/base/parse.h"
+#include "manager/backup/data_places/data_places.h"
+#include "manager/status/problems/problems.h"
 #include "manager/storage/move/forecast.h"
 #include "manager/storage/move/left_behind.h"
 #include "manager/storage/move/orders.h"
@@ -155,7 +158,8 @@ static void obey_orders(struct cluster *c, uint64_t node)
     }
 }
 
-static double slowest_round_ms(struct cluster *c)
+/* @total_ms: incremented by the time of all rounds. */
+static double slowest_round_ms(struct cluster *c, double *total_ms)
 {
     double slowest = 0;
 
@@ -170,6 +174,7 @@ static double slowest_round_ms(struct cluster *c)
         (void)model_round(&c->m);
         start = cpu_ms() - start;
         slowest = SW_MAX(slowest, start);
+        *total_ms += start;
     }
     return slowest;
 }
@@ -180,11 +185,47 @@ static bool ignore(void *arg, const struct drain_forecast *f)
     return false;
 }
 
+static void count_place(void *arg, const struct data_place *place)
+{
+    (void)place;
+    ++*(size_t *)arg;
+}
+
+static void ignore_gap(void *arg, const struct view_node *node)
+{
+    (void)arg, (void)node;
+}
+
+/* The problems are searched from the start, as by a new manager. */
+static double status_ms(const struct model *m)
+{
+    struct failures failures = { 0 };
+    struct problems *problems = problems_new(m->view, &failures);
+    struct data_places places = { 0 };
+    size_t n_places = 0;
+    const struct data_places_visitor visitor = { count_place, ignore_gap, &n_places };
+    json_t *found = NULL;
+    double ms = cpu_ms();
+
+    problems_reset(problems);
+    while (problems_find(problems, m->now_ns / MODEL_MS(1), 0, &found) == PROBLEMS_MORE)
+        continue;
+    while (data_places_step(&places, m->view, &visitor) > 0)
+        continue;
+    ms = cpu_ms() - ms;
+    assert(found != NULL && n_places > 0);
+    json_decref(found);
+    data_places_fini(&places);
+    problems_free(problems);
+    failures_fini(&failures);
+    return ms;
+}
+
 static void print(const struct shape *shape, const char *what, double ms)
 {
     static const char *const names[] = { "moving", "constrained", "full" };
 
-    printf("{\"bench\":\"drain\",\"metric\":\"%s_%u_nodes_%u_services_%s\",\"value\":%.1f,"
+    printf("{\"bench\":\"drain\",\"metric\":\"%s_%u_nodes_%u_services_%s\",\"value\":%.2f,"
            "\"unit\":\"ms\"}\n",
            names[shape->obstacle], shape->nodes, shape->services, what, ms);
     (void)fflush(stdout);
@@ -195,7 +236,7 @@ static void measure(const struct shape *shape)
     SW_CLEANUP(sw_buf_fini) struct sw_buf status = SW_BUF_INIT;
     Swarm__V1__NodeSpec next = SWARM__V1__NODE_SPEC__INIT;
     struct cluster c = { 0 };
-    double start;
+    double start, total_ms = 0;
 
     cluster_init(&c, shape);
     next.availability = AVAILABILITY(DRAIN);
@@ -204,10 +245,12 @@ static void measure(const struct shape *shape)
         .view = c.m.view, .node = view_node(c.m.view, c.source), .next = &next, .visit = ignore });
     print(shape, "forecast", cpu_ms() - start);
     model_node_availability(&c.m, c.source, AVAILABILITY(DRAIN));
-    print(shape, "round", slowest_round_ms(&c));
+    print(shape, "round", slowest_round_ms(&c, &total_ms));
+    print(shape, "all_rounds", total_ms);
     start = cpu_ms();
     left_behind_describe(c.m.view, view_node(c.m.view, c.source), &status);
-    print(shape, "status", cpu_ms() - start);
+    print(shape, "node_ls", cpu_ms() - start);
+    print(shape, "status", status_ms(&c.m));
     volume_moves_free(c.moves);
     model_fini(&c.m);
 }
