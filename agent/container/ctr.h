@@ -31,15 +31,16 @@ struct net;
 struct servers;
 struct sqlite3;
 struct sw_syncer;
+struct volume_claims;
 struct volumes;
 struct ctr_table; /* all containers of a node; opaque */
 struct ctr;       /* opaque */
 
 enum ctr_stage {
-    CTR_IDLE,           /* there is no sandbox */
-    CTR_ADOPTING,       /* loaded from the database; its shim has not reported a state yet */
-    CTR_RESOLVING,      /* its volumes wait for the DNS lookup of a file server, or for a plugin */
-    CTR_FETCHING,       /* its image is being fetched */
+    CTR_IDLE,      /* there is no sandbox */
+    CTR_ADOPTING,  /* loaded from the database; its shim has not reported a state yet */
+    CTR_RESOLVING, /* its volumes wait for the DNS lookup of a file server, a plugin or the disk */
+    CTR_FETCHING,  /* its image is being fetched */
     CTR_AWAITING_FILES, /* its owner is fetching secrets and configs */
     CTR_CREATING,       /* container_create() is in progress */
     CTR_ATTACHING,      /* net_attach() is in progress */
@@ -198,9 +199,9 @@ struct ctr_ops {
     uint64_t (*pull_task)(void *arg);
     /** probed() - a health probe has ended; health() follows if it is due. @probe: borrowed. */
     void (*probed)(void *arg, const struct ctr_probe *probe);
-    /** check_volumes() - missing named volumes are about to be created. May be NULL.
-     * Return: 0; < 0 fails the prepare operation. */
-    int (*check_volumes)(void *arg, struct sw_err *err);
+    /** check_volumes() - missing named volumes are about to be created for a task. NULL for other owners.
+     * @claims: set to those of the task. Return: 0; < 0 fails the prepare operation. */
+    int (*check_volumes)(void *arg, struct volume_claims *claims, struct sw_err *err);
     /** before_mount() - the volumes of plugins are the next step, and the prepare operation pauses until
      * ctr_mount_volumes(). If this callback is NULL, it does not pause. Return: 0; < 0 fails it. */
     int (*before_mount)(void *arg, struct sw_err *err);

@@ -177,9 +177,10 @@ struct container_events ctr_sandbox_events(struct ctr *ctr);
 
 /* prepare.c */
 struct spec;
-/** ctr_make_volumes() - create the named volumes of @c, and the directories that the mounts of @s need. */
+/** ctr_make_volumes() - create the named volumes of @c, and the directories that the mounts of @s need.
+ * @task: as for volumes_provide(). */
 int ctr_make_volumes(const struct ctr *ctr, const Swarm__V1__ContainerSpec *c, const struct spec *s,
-                     struct sw_err *err);
+                     const struct volume_claims *task, struct sw_err *err);
 /** ctr_resume_prepare() - an input that the prepare operation waited for has arrived, or has failed.
  * @err: code 0 on success. */
 void ctr_resume_prepare(struct ctr *ctr, const struct sw_err *err);

@@ -32,7 +32,7 @@ static void note_service(const struct ctr *ctr, const Swarm__V1__ContainerSpec *
 
 /* Anonymous volumes are directories in the bundle. */
 int ctr_make_volumes(const struct ctr *ctr, const Swarm__V1__ContainerSpec *c, const struct spec *s,
-                     struct sw_err *err)
+                     const struct volume_claims *task, struct sw_err *err)
 {
     const char *const *dirs;
     size_t n = spec_volumes(s, &dirs);
@@ -41,7 +41,7 @@ int ctr_make_volumes(const struct ctr *ctr, const Swarm__V1__ContainerSpec *c, c
     if (ctr->table->o.volumes != NULL && ctr_take_volumes(ctr, c, err) < 0)
         return err->code;
     if (ctr->table->o.volumes != NULL)
-        r = volumes_provide(ctr->table->o.volumes, c, err);
+        r = volumes_provide(ctr->table->o.volumes, c, task, err);
     for (size_t i = 0; r == 0 && i < n; i++)
         r = sw_dir_make(dirs[i], 0755, err);
     return r;
@@ -148,14 +148,16 @@ static int provide_volumes(struct ctr *ctr, const struct spec *spec, const char 
                            struct sw_err *err)
 {
     const Swarm__V1__ContainerSpec *c = ctr_spec(ctr)->container;
+    const bool is_task = ctr->ops->check_volumes != NULL;
+    struct volume_claims claims = { 0 };
     int r = ctr_check_compose(ctr, err);
 
     if (r == 0)
         r = sw_dir_make(bundle, 0700, err);
-    if (r == 0 && ctr->ops->check_volumes != NULL)
-        r = ctr->ops->check_volumes(ctr->arg, err);
+    if (r == 0 && is_task)
+        r = ctr->ops->check_volumes(ctr->arg, &claims, err);
     if (r == 0)
-        r = ctr_make_volumes(ctr, c, spec, err);
+        r = ctr_make_volumes(ctr, c, spec, is_task ? &claims : NULL, err);
     if (r == 0)
         note_service(ctr, c);
     return r;
@@ -271,7 +273,7 @@ void ctr_table_release_volume(struct ctr_table *table, const char *name)
 
 /* ---- image ----------------------------------------------------------------------------------- */
 
-struct ctr_fetch {
+struct ctr_fetch {   /* also the wait for volumes_admit_writer() */
     struct ctr *ctr; /* NULL if the fetch was cancelled */
 };
 
@@ -294,13 +296,19 @@ static void on_fetched(void *arg, const struct sw_err *err)
     ctr_resume_prepare(ctr, err);
 }
 
+/* Return: the argument for on_fetched(). */
+static struct ctr_fetch *pause_in(struct ctr *ctr, enum ctr_stage stage)
+{
+    ctr->fetch = sw_calloc(1, sizeof(*ctr->fetch));
+    ctr->fetch->ctr = ctr;
+    ctr_go(ctr, stage);
+    return ctr->fetch;
+}
+
 static void fetch(struct ctr *ctr, const char *image)
 {
-    struct ctr_fetch *f = sw_calloc(1, sizeof(*f));
+    struct ctr_fetch *f = pause_in(ctr, CTR_FETCHING);
 
-    f->ctr = ctr;
-    ctr->fetch = f;
-    ctr_go(ctr, CTR_FETCHING);
     if (ctr->ops->pull_task != NULL && ctr->table->o.pull_image != NULL)
         ctr->table->o.pull_image(ctr->table->o.arg, image, ctr->ops->pull_task(ctr->arg),
                                  on_fetched, f);
@@ -350,13 +358,25 @@ int ctr_with_layout(struct ctr *ctr,
     return r;
 }
 
+static void on_volumes_saved(void *arg)
+{
+    on_fetched(arg, &(struct sw_err){ 0 });
+}
+
 static int with_volumes(struct ctr *ctr, const struct image_config *image, struct sw_err *err)
 {
+    struct volumes *volumes = ctr->table->o.volumes;
     int r = ask_files(ctr, err);
 
     if (r != CTR_NO_FILES)
         return r;
-    r = create(ctr, image, err);
+    r = volumes != NULL ? volumes_admit_writer(volumes, ctr_spec(ctr)->container, err) : 0;
+    if (r == VOLUME_PENDING) {
+        volumes_wait_saved(volumes, on_volumes_saved, pause_in(ctr, CTR_RESOLVING));
+        return 0;
+    }
+    if (r == 0)
+        r = create(ctr, image, err);
     ctr_drop_files(ctr);
     return r;
 }

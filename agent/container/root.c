@@ -54,7 +54,7 @@ static void drop_missing_volumes(struct volumes *volumes, Swarm__V1__ContainerSp
 
         claim.name = m->source;
         if (m->type == SWARM__V1__MOUNT__TYPE__VOLUME && m->source[0] != '\0' &&
-            volume_check_claim(volumes, &claim, &ignored) < 0) {
+            volume_check_claim(volumes, &claim, false, &ignored) < 0) {
             c->mounts[i] = pb_new(&swarm__v1__mount__descriptor);
             pb_set_string(&c->mounts[i]->source, "/dev/null/missing");
             pb_set_string(&c->mounts[i]->target, m->target);
@@ -161,7 +161,7 @@ int ctr_files_new(struct ctr_files **out, const struct ctr *ctr, const char *pat
     if (r == 0 && stopped) /* it may never have been started */
         r = sw_dir_make(f->built.bundle, 0700, err);
     if (r == 0 && stopped)
-        r = ctr_make_volumes(ctr, f->built.ctr->container, f->built.spec, err);
+        r = ctr_make_volumes(ctr, f->built.ctr->container, f->built.spec, NULL, err);
     if (r == 0 && stopped)
         r = container_ids(ctr->table->o.host, spec_container(f->built.spec), &f->isolation.ids,
                           err);

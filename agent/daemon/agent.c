@@ -613,17 +613,20 @@ static int check_volume(void *arg, const char *name, struct sw_err *err)
 
 static int check_claim(void *arg, const Swarm__V1__VolumeClaim *claim, struct sw_err *err)
 {
-    return volume_check_claim(((struct agent *)arg)->volumes, claim, err);
+    const struct agent *a = arg;
+
+    return volume_check_claim(a->volumes, claim, task_mounts_is_unwritten(a->mounts, claim->name),
+                              err);
 }
 
-static int store_stamp(void *arg, const Swarm__V1__VolumeClaim *claim, struct sw_err *err)
+static void store_claim(void *arg, const Swarm__V1__VolumeClaim *claim)
 {
-    return volume_store_stamp(((struct agent *)arg)->volumes, claim, err);
+    volume_store_claim(((struct agent *)arg)->volumes, claim);
 }
 
-static void store_writer(void *arg, const Swarm__V1__VolumeClaim *claim)
+static int await_token(void *arg, const char *name, struct sw_err *err)
 {
-    volume_store_writer(((struct agent *)arg)->volumes, claim);
+    return volume_await_token(((struct agent *)arg)->volumes, name, err);
 }
 
 static bool may_start(void *arg, const struct worker_task *t, uint64_t waited_ms)
@@ -709,9 +712,9 @@ static int build_containers(struct agent *a, struct sw_err *err)
         .ask_content = ask_content,
         .check_volume = check_volume,
         .check_claim = check_claim,
-        .store_stamp = store_stamp,
+        .store_claim = store_claim,
+        .await_token = await_token,
         .may_start = may_start,
-        .store_writer = store_writer,
         .before_removal = keep_anonymous_volumes,
         .arg = a,
     };

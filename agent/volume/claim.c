@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/volume/claim.h"
 
+#include "common/base/alloc.h"
 #include "common/rules/task_status.h"
 #include "proto/pb.h"
-#include "proto/pb_limits.h"
 
 int volume_claim_refuse_moved(const char *name, const char *hostname, struct sw_err *err)
 {
@@ -16,19 +16,29 @@ int volume_claim_refuse_moved(const char *name, const char *hostname, struct sw_
                       name, hostname, name);
 }
 
+static bool is_other_copy(const Swarm__V1__VolumeClaim *claim, const struct volume_found *found)
+{
+    const Swarm__V1__VolumeIdentity *identity = found->identity;
+
+    if (claim->id == 0 || (identity != NULL && identity->id == claim->id))
+        return false;
+    return claim->must_exist || (found->exists && !found->empty && identity != NULL &&
+                                 identity->token != 0 && identity->token != claim->token);
+}
+
 int volume_claim_check(const Swarm__V1__VolumeClaim *claim, const struct volume_found *found,
                        struct sw_err *err)
 {
-    if (!claim->must_exist)
+    if (claim->name[0] == '/')
         return 0;
-    if (!found->exists && found->moved_to != NULL)
+    if (claim->must_exist && !found->exists && found->moved_to != NULL)
         return volume_claim_refuse_moved(claim->name, found->moved_to, err);
-    if (!found->exists)
+    if (claim->must_exist && !found->exists)
         return sw_err_set(err, SW_E_PRECONDITION,
                           "volume %s" SW_TASK_VOLUME_MISSING ": restore its directory, or choose "
                           "another copy with \"swarm volume use NODE/%s\"",
                           claim->name, claim->name);
-    if (claim->id != 0 && (found->identity == NULL || found->identity->id != claim->id))
+    if (is_other_copy(claim, found))
         return sw_err_set(err, SW_E_PRECONDITION,
                           "volume %s on this node is not the copy that the service has used: "
                           "choose a copy with \"swarm volume use NODE/%s\"",
@@ -36,38 +46,21 @@ int volume_claim_check(const Swarm__V1__VolumeClaim *claim, const struct volume_
     return 0;
 }
 
-bool volume_claim_has_newer_stamp(const Swarm__V1__VolumeClaim *claim,
-                                  const Swarm__V1__VolumeIdentity *identity)
+void volume_claim_set_token(Swarm__V1__VolumeIdentity *identity, uint64_t token)
 {
-    const uint64_t stored =
-        identity != NULL && identity->stamp != NULL ? identity->stamp->epoch : 0;
-
-    return claim->stamp != NULL && claim->stamp->epoch > stored;
+    identity->token = token;
+    identity->for_reader = false;
+    pb_free(sw_steal(identity->stamp));
+    while (identity->n_writers > 0)
+        pb_free(identity->writers[--identity->n_writers]);
+    sw_free(sw_steal(identity->writers));
 }
 
-bool volume_claim_add_writer(const Swarm__V1__VolumeClaim *claim,
-                             Swarm__V1__VolumeIdentity *identity)
+bool volume_claim_apply(const Swarm__V1__VolumeClaim *claim, Swarm__V1__VolumeIdentity *identity)
 {
-    Swarm__V1__VolumeWriter *entry = NULL;
-    Swarm__V1__VolumeWriter *oldest = NULL;
-
-    if (claim->slot_hash == 0 || claim->epoch == 0 || (claim->id != 0 && claim->id != identity->id))
+    if (claim->token == 0 || (claim->token == identity->token && claim->slot == identity->slot))
         return false;
-    for (size_t i = 0; i < identity->n_writers; i++) {
-        if (identity->writers[i]->slot_hash == claim->slot_hash)
-            entry = identity->writers[i];
-        if (oldest == NULL || identity->writers[i]->epoch < oldest->epoch)
-            oldest = identity->writers[i];
-    }
-    if (entry == NULL && identity->n_writers >= VOLUME_WRITERS_MAX)
-        entry = oldest;
-    if (entry == NULL) {
-        entry = pb_new(&swarm__v1__volume_writer__descriptor);
-        pb_add(&identity->n_writers, &identity->writers, entry);
-    }
-    if (entry->epoch >= claim->epoch)
-        return false;
-    entry->slot_hash = claim->slot_hash;
-    entry->epoch = claim->epoch;
+    volume_claim_set_token(identity, claim->token);
+    identity->slot = claim->slot;
     return true;
 }

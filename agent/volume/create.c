@@ -20,6 +20,8 @@
 #include "common/log/log.h"
 #include "proto/pb.h"
 
+#define SLOT_TEXT_MAX (VOLUME_IDENTITY_BYTES_MAX - 64) /* the rest is for the numbers */
+
 /* ---- the record ------------------------------------------------------------------------------ */
 
 bool volume_labels_are_anonymous(Swarm__V1__Label *const *labels, size_t n)
@@ -61,9 +63,7 @@ static void pack_record(const struct volume_wish *w, bool imported, struct sw_bu
     if (w->anonymous) {
         volume_add_label(&record->n_labels, &record->labels, VOLUME_ANONYMOUS, "");
     } else if (w->n_options == 0) {
-        record->identity = volume_identity_new();
-        record->identity->requested = w->requested;
-        record->identity->imported_ns = imported ? (uint64_t)record->created_ns : 0;
+        record->identity = volume_identity_new(w, imported ? record->created_ns : 0);
     }
     if (pb_pack(record, out) < 0)
         sw_out_of_memory();
@@ -150,9 +150,12 @@ static int make(struct volumes *all, const char *name, const struct sw_buf *reco
 /* ---- create ---------------------------------------------------------------------------------- */
 
 /* An empty directory must not be taken for the copy whose files have vanished. */
-static int recreate_data(struct volumes *all, struct local_volume *v, bool requested,
+static int recreate_data(struct volumes *all, struct local_volume *v, const struct volume_wish *w,
                          struct sw_err *err)
 {
+    const bool is_former_id = v->identity != NULL && v->identity->id == w->id;
+    const struct volume_wish copy = { .requested = w->requested, .id = is_former_id ? 0 : w->id };
+
     if (volume_check_not_reserved(all, v->base.name, err) < 0 ||
         volume_identity_revoke(all, v, err) < 0)
         return err->code;
@@ -163,7 +166,7 @@ static int recreate_data(struct volumes *all, struct local_volume *v, bool reque
         return sw_err_errno(err, error, "make '%s'", v->path);
     }
     v->missing = false;
-    volume_identity_renew(all, v, requested);
+    volume_identity_replace(all, v, volume_identity_new(&copy, 0));
     volumes_notify(all);
     return 0;
 }
@@ -180,7 +183,7 @@ static int create(struct volumes *all, const struct volume_wish *w, struct sw_er
                        "error looking up volume plugin %s: plugin \"%s\" not found", w->driver,
                        w->driver);
     if (r == 0 && (v = volume_refresh(all, name)) != NULL)
-        return v->missing ? recreate_data(all, v, w->requested, err) : 0;
+        return v->missing ? recreate_data(all, v, w, err) : 0;
     if (r == 0)
         r = volume_check_not_reserved(all, name, err);
     if (r == 0)
@@ -220,22 +223,75 @@ int local_volume_create(struct volumes *all, const struct volume_wish *w,
     return 0;
 }
 
-int volume_take(struct volumes *all, const char *name, const char *dir, struct sw_err *err)
+static int take(struct volumes *all, const char *name, const char *dir, const struct sw_buf *record,
+                struct sw_err *err)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf record = SW_BUF_INIT;
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/" VOLUME_RECORD, dir);
     SW_CLEANUP(sw_free_ptr) char *target = sw_asprintf("%s/%s", all->dir, name);
     struct sw_err nonfatal;
 
-    pack_record(&(struct volume_wish){ .anonymous = true }, false, &record);
-    /* If the disk is full, the volume only lacks its label. */
-    (void)volume_write_file(path, &record, &nonfatal);
+    /* If the disk is full, the volume only lacks its record. */
+    (void)volume_write_file(path, record, &nonfatal);
     if (renameat2(AT_FDCWD, dir, AT_FDCWD, target, RENAME_NOREPLACE) < 0)
         return sw_err_errno(err, errno, "move it to '%s'", all->dir);
     sync_volume(all, target);
     if (volume_load(all, name, &nonfatal) < 0)
         log_warn("volume was moved but could not be loaded volume=%s error=\"%s\"", name,
                  nonfatal.msg);
+    return 0;
+}
+
+int volume_take(struct volumes *all, const char *name, const char *dir, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf record = SW_BUF_INIT;
+
+    pack_record(&(struct volume_wish){ .anonymous = true }, false, &record);
+    return take(all, name, dir, &record, err);
+}
+
+/* The leader ignores an identity that is too large, and learns the path from the task's status too. */
+static Swarm__V1__VolumeIdentity *identity_of_slot(const struct volume_of_slot *slot)
+{
+    const Swarm__V1__VolumeClaim *claim = slot->claim;
+    Swarm__V1__VolumeIdentity *identity =
+        volume_identity_new(&(struct volume_wish){ .id = claim != NULL ? claim->id : 0 }, 0);
+
+    identity->token = claim != NULL && claim->token != 0 ? claim->token : volume_random_id();
+    identity->slot = claim != NULL ? claim->slot : 0;
+    if (strlen(slot->service) + strlen(slot->target) <= SLOT_TEXT_MAX) {
+        pb_set_string(&identity->service, slot->service);
+        pb_set_string(&identity->target, slot->target);
+    }
+    return identity;
+}
+
+int volume_take_for_slot(struct volumes *all, const struct volume_of_slot *slot, const char *dir,
+                         struct sw_err *err)
+{
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__VolumeRecord *record = pb_new(&swarm__v1__volume_record__descriptor);
+    SW_CLEANUP(sw_buf_fini) struct sw_buf packed = SW_BUF_INIT;
+    struct local_volume *v;
+
+    if (sw_name_volume(slot->name, err) < 0 ||
+        volume_check_not_reserved(all, slot->name, err) < 0 ||
+        volume_check_not_of_plugin(all, slot->name, err) < 0 ||
+        volume_check_not_replicated(all, slot->name, err) < 0)
+        return err->code;
+    if (volume_refresh(all, slot->name) != NULL)
+        return sw_err_set(err, SW_E_CONFLICT, "volume %s already exists", slot->name);
+    record->created_ns = sw_now_ns();
+    record->identity = identity_of_slot(slot);
+    if (pb_pack(record, &packed) < 0)
+        sw_out_of_memory();
+    volumes_mark_unsynced(all);
+    if (take(all, slot->name, dir, &packed, err) < 0)
+        return err->code;
+    v = local_volume_get(all, slot->name);
+    if (v != NULL && !v->recorded)
+        volume_identity_replace(all, v, sw_steal(record->identity));
+    volume_emit(all, "create", slot->name, "driver", "local");
+    volumes_notify(all);
     return 0;
 }
 
@@ -295,14 +351,37 @@ void volumes_settle(const struct volumes *all, Swarm__V1__ContainerSpec *c)
     }
 }
 
-int volumes_provide(struct volumes *all, const Swarm__V1__ContainerSpec *c, struct sw_err *err)
+static bool is_only_read(const Swarm__V1__ContainerSpec *c, const char *name)
+{
+    for (size_t i = 0; i < c->n_mounts; i++) {
+        if (!c->mounts[i]->read_only && strcmp(c->mounts[i]->source, name) == 0)
+            return false;
+    }
+    return true;
+}
+
+static struct volume_wish wish_for(const Swarm__V1__Mount *m, const Swarm__V1__ContainerSpec *c,
+                                   const struct volume_claims *task)
+{
+    struct volume_wish w = volume_wish_of(m);
+
+    w.for_reader = task != NULL && is_only_read(c, m->source);
+    for (size_t i = 0; task != NULL && i < task->n; i++) {
+        if (!task->v[i]->must_exist && strcmp(task->v[i]->name, m->source) == 0)
+            w.id = task->v[i]->id;
+    }
+    return w;
+}
+
+int volumes_provide(struct volumes *all, const Swarm__V1__ContainerSpec *c,
+                    const struct volume_claims *task, struct sw_err *err)
 {
     const struct local_volume *ignored;
     int r = 0;
 
     for (size_t i = 0; r == 0 && i < c->n_mounts; i++) {
         const Swarm__V1__Mount *m = c->mounts[i];
-        const struct volume_wish w = volume_wish_of(m);
+        const struct volume_wish w = wish_for(m, c, task);
         struct local_volume *v;
 
         if (!is_named_local_volume(m))
@@ -314,7 +393,7 @@ int volumes_provide(struct volumes *all, const Swarm__V1__ContainerSpec *c, stru
         if (v == NULL)
             r = local_volume_create(all, &w, &ignored, err);
         else if (v->missing)
-            r = recreate_data(all, v, false, err);
+            r = recreate_data(all, v, &w, err);
     }
     return r;
 }

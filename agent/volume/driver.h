@@ -61,8 +61,10 @@ struct volume_wish {
     size_t n_labels;
     Swarm__V1__Label *const *options; /* for "local": type, o, device */
     size_t n_options;
-    bool anonymous; /* @name is from volume_random_name() */
-    bool requested; /* by "volume create", not for a mount */
+    bool anonymous;  /* @name is from volume_random_name() */
+    bool requested;  /* by "volume create", not for a mount */
+    bool for_reader; /* as in VolumeIdentity */
+    uint64_t id;     /* likewise; 0: a random one */
 };
 
 /* The directories must stay until done() is called. */

@@ -4,15 +4,16 @@
  * The identity is part of the record. A volume without a readable record has it in a separate file,
  * because a new record would override the driver options in its mounts.
  *
- * - A volume that is created, or found without an identity, gets a new id. "volume create" also
- *   sets "requested".
- * - If _data is missing and is created again, the volume gets a new id.
- * - An import or a restore sets imported_ns. An existing volume keeps its id.
+ * - A volume that is created gets the id of its task's claim, or else a new one, as does a volume that
+ *   is found without an identity. "volume create" also sets "requested".
+ * - If _data is missing and is created again, the volume gets another id.
+ * - An import or a restore sets a new token and, unless it is of one path, imported_ns. An existing
+ *   volume keeps its id.
  * - A move keeps the identity, and the target sets "move". If the identity has changed during
  *   the copy, the source closes the connection at the freeze, and the next one carries it.
- * - A task that starts with a stamp of a higher epoch stores that stamp.
- * - A task that has started with write access adds its slot to the writers. It does not wait for
- *   that. */
+ * - A task that starts, or whose claim changes while it runs, stores the token of that claim.
+ * - "for_reader" is set at the creation for a task's read-only mount. A token or a writable mount
+ *   clears it. */
 #include <errno.h>
 #include <fcntl.h>
 #include <unistd.h>
@@ -25,15 +26,26 @@
 #include "common/base/time.h"
 #include "common/io/file.h"
 #include "common/log/log.h"
-#include "common/rules/service/project_volume.h"
 #include "proto/pb.h"
 
-Swarm__V1__VolumeIdentity *volume_identity_new(void)
+uint64_t volume_random_id(void)
+{
+    uint64_t id = 0;
+
+    while (id == 0)
+        sw_random(&id, sizeof(id));
+    return id;
+}
+
+Swarm__V1__VolumeIdentity *volume_identity_new(const struct volume_wish *w, int64_t imported_ns)
 {
     Swarm__V1__VolumeIdentity *identity = pb_new(&swarm__v1__volume_identity__descriptor);
 
-    while (identity->id == 0)
-        sw_random(&identity->id, sizeof(identity->id));
+    identity->id = w->id != 0 ? w->id : volume_random_id();
+    identity->requested = w->requested;
+    identity->for_reader = w->for_reader;
+    identity->imported_ns = (uint64_t)imported_ns;
+    identity->token = imported_ns != 0 ? volume_random_id() : 0;
     return identity;
 }
 
@@ -127,11 +139,10 @@ void volume_identity_load(struct volumes *all, struct local_volume *v)
     if (v->identity != NULL && is_revoked(all, v))
         v->save.revoked_id = v->identity->id;
     if (v->identity == NULL || v->identity->id == 0 || v->save.revoked_id != 0) {
-        volume_identity_renew(all, v, false);
+        volume_identity_replace(all, v, volume_identity_new(&(struct volume_wish){ 0 }, 0));
         return;
     }
     volume_removed_drop(all, v->identity->id);
-    volume_removed_drop(all, SW_REMOVED_UNWRITTEN(v->identity->id));
     v->save.written = true;
     if (all->loading && !all->unsynced)
         v->durable = pb_clone(v->identity);
@@ -152,67 +163,117 @@ bool volume_identity_was_replaced(const struct volumes *all, const struct local_
 
 /* ---- changes --------------------------------------------------------------------------------- */
 
-void volume_identity_renew(struct volumes *all, struct local_volume *v, bool requested)
+void volume_identity_replace(struct volumes *all, struct local_volume *v,
+                             Swarm__V1__VolumeIdentity *identity)
 {
-    if (!needs_identity(v))
+    if (!needs_identity(v)) {
+        pb_free(identity);
         return;
+    }
     volume_save_cancel(all, v);
     pb_free(sw_steal(v->durable));
     pb_free(v->identity);
-    v->identity = volume_identity_new();
-    v->identity->requested = requested;
+    v->identity = identity;
+    volume_removed_drop(all, identity->id);
     volume_save(all, v, false);
 }
 
-void volume_identity_note_import(struct volumes *all, struct local_volume *v)
+/* The former token may be retired, which would let a prune delete the new files. */
+void volume_identity_note_import(struct volumes *all, struct local_volume *v, bool whole)
 {
     v->missing = false;
     if (v->identity == NULL)
         return;
-    v->identity->imported_ns = (uint64_t)sw_now_ns();
+    if (whole)
+        v->identity->imported_ns = (uint64_t)sw_now_ns();
+    volume_claim_set_token(v->identity, volume_random_id());
     volume_save(all, v, false);
 }
 
 /* ---- claims ---------------------------------------------------------------------------------- */
 
-int volume_check_claim(struct volumes *all, const Swarm__V1__VolumeClaim *claim, struct sw_err *err)
+bool local_volume_is_for_reader(const struct local_volume *v)
+{
+    return v->identity != NULL && v->identity->for_reader;
+}
+
+int volume_check_claim(struct volumes *all, const Swarm__V1__VolumeClaim *claim, bool unwritten,
+                       struct sw_err *err)
 {
     const struct local_volume *v = volume_refresh(all, claim->name);
     char hostname[VOLUME_HOSTNAME_BYTES];
-    const struct volume_found found = { .exists = v != NULL ? !v->missing
-                                                            : volume_get(all, &volume_driver_plugin,
-                                                                         claim->name) != NULL,
-                                        .identity = v != NULL ? v->identity : NULL,
-                                        .moved_to = volume_moved_to(all, claim->name, hostname) };
+    struct volume_found found = { .exists = v != NULL ? !v->missing
+                                                      : volume_get(all, &volume_driver_plugin,
+                                                                   claim->name) != NULL,
+                                  .empty = unwritten,
+                                  .identity = v != NULL ? v->identity : NULL,
+                                  .moved_to = volume_moved_to(all, claim->name, hostname) };
 
+    if (volume_claim_check(claim, &found, err) == 0)
+        return 0;
+    found.empty = v != NULL && volume_path_is_empty(v->path); /* rarely needed */
     return volume_claim_check(claim, &found, err);
 }
 
-int volume_store_stamp(struct volumes *all, const Swarm__V1__VolumeClaim *claim, struct sw_err *err)
+/* Reports a failed write once. The next call makes another attempt. */
+static int await_save(struct volumes *all, struct local_volume *v, struct sw_err *err)
 {
-    struct local_volume *v = local_volume_get(all, claim->name);
-    int error;
+    const int error = v->save.error;
 
-    if (v == NULL || v->identity == NULL || !volume_claim_has_newer_stamp(claim, v->durable))
-        return 0;
-    error = v->save.stamp_error;
-    v->save.stamp_error = 0;
+    v->save.error = 0;
     if (error < 0)
-        return sw_err_errno(err, -error, "record that this copy of volume %s is current",
+        return sw_err_errno(err, -error, "record that volume %s is about to be written",
                             v->base.name);
-    if (volume_claim_has_newer_stamp(claim, v->identity)) {
-        pb_free(v->identity->stamp);
-        v->identity->stamp = pb_clone(claim->stamp);
-        v->save.new_stamp = true;
-        volume_save(all, v, false);
-    }
+    volume_saves_resume(all);
     return VOLUME_PENDING;
 }
 
-void volume_store_writer(struct volumes *all, const Swarm__V1__VolumeClaim *claim)
+void volume_store_claim(struct volumes *all, const Swarm__V1__VolumeClaim *claim)
 {
     struct local_volume *v = local_volume_get(all, claim->name);
 
-    if (v != NULL && v->identity != NULL && volume_claim_add_writer(claim, v->identity))
+    if (v != NULL && v->identity != NULL &&
+        (volume_claim_apply(claim, v->identity) || v->save.error < 0))
         volume_save(all, v, false);
+}
+
+/* It compares with the identity and not with a claim, because another task may have stored its own since. */
+int volume_await_token(struct volumes *all, const char *name, struct sw_err *err)
+{
+    struct local_volume *v = local_volume_get(all, name);
+
+    if (v == NULL || v->identity == NULL ||
+        (v->durable != NULL && v->durable->token == v->identity->token &&
+         v->durable->slot == v->identity->slot))
+        return 0;
+    return await_save(all, v, err);
+}
+
+static int clear_for_reader(struct volumes *all, struct local_volume *v, struct sw_err *err)
+{
+    const Swarm__V1__VolumeIdentity *stored = v->durable != NULL ? v->durable : v->record->identity;
+
+    if (local_volume_is_for_reader(v)) {
+        v->identity->for_reader = false;
+        volume_save(all, v, false);
+        volumes_notify(all);
+    }
+    return stored != NULL && stored->for_reader ? await_save(all, v, err) : 0;
+}
+
+int volumes_admit_writer(struct volumes *all, const Swarm__V1__ContainerSpec *c, struct sw_err *err)
+{
+    int result = 0;
+
+    for (size_t i = 0; result >= 0 && i < c->n_mounts; i++) {
+        const Swarm__V1__Mount *m = c->mounts[i];
+        struct local_volume *v = !m->read_only && volume_mount_driver(m) == &volume_driver_local
+                                     ? volume_refresh(all, m->source)
+                                     : NULL;
+        const int r = v != NULL && v->identity != NULL ? clear_for_reader(all, v, err) : 0;
+
+        if (r != 0)
+            result = r;
+    }
+    return result;
 }

@@ -21,9 +21,8 @@ struct volume_save {
     struct sw_list link; /* volumes.unsaved or volumes.failed */
     bool written;        /* the file has volume.identity, at least in the page cache */
     bool failed;         /* the last attempt has failed */
-    bool new_stamp;      /* a task waits for the stamp in volume.identity */
     uint64_t revoked_id; /* the file may still have this former id; 0: none */
-    int stamp_error;     /* -errno for the next volume_store_stamp(); or 0 */
+    int error;           /* -errno of that attempt, until a container has failed with it; or 0 */
 };
 
 struct local_volume {
@@ -48,6 +47,11 @@ const struct local_volume *local_volumes_at(const struct volumes *all,
 const struct local_volume *local_volume_find(const struct volumes *all,
                                              const char *name); /* NULL: none */
 bool local_volume_is_anonymous(const struct local_volume *v);
+/** local_volume_is_for_reader() - true if @v was created for a read-only mount of a task, and no container or
+ * import could write to it since. Whatever it contains is from an image or a project. */
+bool local_volume_is_for_reader(const struct local_volume *v);
+/** volume_path_is_empty() - true only if @path is known to be an empty directory. */
+bool volume_path_is_empty(const char *path);
 /** local_volume_set_kept() - whether the anonymous volume @name has the data of a service's former task, so
  * that a prune in a swarm spares it. This is not stored. */
 void local_volume_set_kept(struct volumes *all, const char *name, bool kept);

@@ -54,6 +54,11 @@ static uint64_t imported_ns(const struct local_volume *v)
     return v->identity != NULL ? v->identity->imported_ns : 0;
 }
 
+static uint64_t token_of(const struct local_volume *v)
+{
+    return v->identity != NULL ? v->identity->token : 0;
+}
+
 static const Swarm__V1__VolumeNeed *said_needed(const struct volumes *all, const char *name)
 {
     return all->swarm.answer != NULL ? sw_strmap_get(&all->swarm.answer->needed, name) : NULL;
@@ -65,7 +70,7 @@ static bool said_released(const struct volumes *all, const struct local_volume *
         all->swarm.answer != NULL ? sw_strmap_get(&all->swarm.answer->released, v->base.name)
                                   : NULL;
 
-    return own != NULL && own->imported_ns == imported_ns(v);
+    return own != NULL && own->imported_ns == imported_ns(v) && own->token == token_of(v);
 }
 
 /* ---- the files ------------------------------------------------------------------------------- */
@@ -298,7 +303,7 @@ char *volume_describe_removal(const struct volumes *all, const struct volume *v)
 
 /* ---- the report ------------------------------------------------------------------------------ */
 
-static void add_own(Swarm__V1__OwnVolumes *out, const char *name, uint64_t imported)
+static void add_own(Swarm__V1__OwnVolumes *out, const char *name, const struct local_volume *v)
 {
     Swarm__V1__OwnVolume *own;
 
@@ -306,14 +311,15 @@ static void add_own(Swarm__V1__OwnVolumes *out, const char *name, uint64_t impor
         return;
     own = pb_new(&swarm__v1__own_volume__descriptor);
     pb_set_string(&own->name, name);
-    own->imported_ns = imported;
+    own->imported_ns = v != NULL ? imported_ns(v) : 0;
+    own->token = v != NULL ? token_of(v) : 0;
     pb_add(&out->n_volumes, &out->volumes, own);
 }
 
 static void add_plugin_volume(void *out, const struct volume *v)
 {
     if (!v->driver->describe(v).anonymous)
-        add_own(out, v->name, 0);
+        add_own(out, v->name, NULL);
 }
 
 Swarm__V1__OwnVolumes *volumes_list_own(const struct volumes *all)
@@ -324,13 +330,13 @@ Swarm__V1__OwnVolumes *volumes_list_own(const struct volumes *all)
         const struct local_volume *v = local_volumes_at(all, i);
 
         if (may_be_needed(v))
-            add_own(out, v->base.name, imported_ns(v));
+            add_own(out, v->base.name, v);
     }
     for (size_t i = 0; i < local_volumes_count(all); i++) {
         const struct local_volume *v = local_volumes_at(all, i);
 
         if (!may_be_needed(v) && !local_volume_is_anonymous(v))
-            add_own(out, v->base.name, 0);
+            add_own(out, v->base.name, NULL);
     }
     volumes_each(all, &volume_driver_plugin, add_plugin_volume, out);
     return out;

@@ -8,7 +8,7 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 
-#include "agent/volume/volume_priv.h"
+#include "agent/volume/staging_priv.h"
 #include "common/base/alloc.h"
 #include "common/log/log.h"
 
@@ -21,6 +21,16 @@ bool volume_path_is_missing(const char *path)
     struct statx x;
 
     return statx(AT_FDCWD, path, flags, 0, &x) < 0 && (errno == ENOENT || errno == ENOTDIR);
+}
+
+/* For the same reason, a mount point or a link is not read. */
+bool volume_path_is_empty(const char *path)
+{
+    const int flags = AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT | AT_STATX_DONT_SYNC;
+    struct statx x;
+
+    return statx(AT_FDCWD, path, flags, STATX_TYPE, &x) == 0 && S_ISDIR(x.stx_mode) &&
+           (x.stx_attributes & STATX_ATTR_MOUNT_ROOT) == 0 && !volume_dir_has_entries(path);
 }
 
 /* Return: whether the table has changed. */

@@ -15,6 +15,7 @@
 #include "common/base/fd.h"
 #include "common/io/syncer.h"
 #include "common/log/log.h"
+#include "common/rules/service/project_volume.h"
 
 #define REMOVED_FILE ".removed"
 
@@ -71,11 +72,12 @@ void volume_removed_add(struct volumes *all, uint64_t id)
 
 void volume_removed_drop(struct volumes *all, uint64_t id)
 {
-    for (size_t i = 0; i < all->n_removed; i++) {
-        if (all->removed[i] == id) {
+    const size_t before = all->n_removed;
+
+    for (size_t i = before; i-- > 0;) {
+        if (all->removed[i] == id || all->removed[i] == SW_REMOVED_UNWRITTEN(id))
             delete_at(all, i);
-            store(all);
-            return;
-        }
     }
+    if (all->n_removed != before)
+        store(all);
 }

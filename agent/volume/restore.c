@@ -163,8 +163,7 @@ static int write_new_record(const struct volume_restore *r, struct sw_err *err)
     SW_CLEANUP(sw_buf_fini) struct sw_buf packed = SW_BUF_INIT;
 
     record->created_ns = sw_now_ns();
-    record->identity = volume_identity_new();
-    record->identity->imported_ns = (uint64_t)record->created_ns;
+    record->identity = volume_identity_new(&(struct volume_wish){ 0 }, record->created_ns);
     if (pb_pack(record, &packed) < 0)
         sw_out_of_memory();
     return volume_write_file(path, &packed, err);
@@ -248,6 +247,7 @@ static int exchange_path(struct volume_staging *s, const char *path, struct sw_e
     if (s->kept != NULL)
         sw_syncer_add(s->all->o.syncer, s->kept_data);
     sw_free(sw_steal(s->kept));
+    volume_identity_note_import(s->all, local_volume_get(s->all, s->name), false);
     return 0;
 }
 

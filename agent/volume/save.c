@@ -118,17 +118,6 @@ static void mark_synced(struct volumes *all)
 
 static void start_batch(struct volumes *all);
 
-/* The task that waits for a new stamp will not start, so a retry must not store that stamp. */
-static void drop_new_stamp(struct local_volume *v, int error)
-{
-    const Swarm__V1__VolumeIdentity *stored = v->durable != NULL ? v->durable : v->record->identity;
-
-    pb_free(sw_steal(v->identity->stamp));
-    if (stored != NULL && stored->id == v->identity->id && stored->stamp != NULL)
-        v->identity->stamp = pb_clone(stored->stamp);
-    v->save.stamp_error = error;
-}
-
 static void finish_item(struct volumes *all, struct save_item *item)
 {
     struct local_volume *v = item->volume;
@@ -136,7 +125,6 @@ static void finish_item(struct volumes *all, struct save_item *item)
     if (item->result == 0) {
         pb_free(v->durable);
         v->durable = sw_steal(item->identity);
-        v->save.stamp_error = 0;
         volume_identity_end_revocation(all, v);
     } else if (!v->save.failed) {
         log_warn("cannot save the identity of a volume volume=%s: %s", v->base.name,
@@ -147,9 +135,7 @@ static void finish_item(struct volumes *all, struct save_item *item)
         return; /* it has changed again meanwhile */
     /* After a failed fsync(2), only writing the file again is reliable. */
     v->save.written = !v->save.failed;
-    if (v->save.failed && v->save.new_stamp)
-        drop_new_stamp(v, item->result);
-    v->save.new_stamp = false;
+    v->save.error = item->result;
     if (v->save.failed)
         sw_list_push_back(&all->failed, &v->save.link);
 }
@@ -232,6 +218,7 @@ static void start_batch(struct volumes *all)
 void volume_save(struct volumes *all, struct local_volume *v, bool written)
 {
     v->save.written = written;
+    v->save.error = 0;
     sw_list_del(&v->save.link);
     sw_list_push_front(&all->unsaved, &v->save.link);
     start_batch(all);

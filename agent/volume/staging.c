@@ -162,7 +162,7 @@ void volume_staging_note_new_files(const struct volume_staging *s)
 
     (void)unlink(marker);
     sw_syncer_add(s->all->o.syncer, s->target_dir);
-    volume_identity_note_import(s->all, local_volume_get(s->all, s->name));
+    volume_identity_note_import(s->all, local_volume_get(s->all, s->name), true);
 }
 
 /* A plain rename fails unless the target is an empty directory, so it cannot lose a file that was

@@ -112,18 +112,21 @@ int volume_check_not_moving(const struct volumes *all, const char *name, struct 
 int volume_check_not_moved_away(const struct volumes *all, const char *name, struct sw_err *err);
 
 /** volume_check_claim() - look at the disk, and apply volume_claim_check() of claim.h. A plugin's volume
- * counts as existing, a replicated one does not. Return: as that function. */
-int volume_check_claim(struct volumes *all, const Swarm__V1__VolumeClaim *claim,
+ * counts as existing, a replicated one does not. @unwritten: the volume is known to have only a project's
+ * files. Return: as that function. */
+int volume_check_claim(struct volumes *all, const Swarm__V1__VolumeClaim *claim, bool unwritten,
                        struct sw_err *err);
 
-/** volume_store_stamp() - store the stamp of @claim (copied), unless the volume has one with at least
- * that epoch. Return: 0 if nothing remains to be synced; VOLUME_PENDING, call it again later;
- * -errno. */
-int volume_store_stamp(struct volumes *all, const Swarm__V1__VolumeClaim *claim,
-                       struct sw_err *err);
-/** volume_store_writer() - add the slot of @claim (borrowed) to the volume's writers. They are written in
- * the background, and again after an error. */
-void volume_store_writer(struct volumes *all, const Swarm__V1__VolumeClaim *claim);
+/** volume_store_claim() - give the volume of @claim (borrowed), if it exists, that token and slot. They are
+ * written in the background, and again after an error. */
+void volume_store_claim(struct volumes *all, const Swarm__V1__VolumeClaim *claim);
+/** volume_await_token() - Return: 0 if the token of the volume @name is on disk, or there is no such volume;
+ * VOLUME_PENDING, call it again later; -errno. */
+int volume_await_token(struct volumes *all, const char *name, struct sw_err *err);
+/** volumes_admit_writer() - clear `for_reader` in the volumes that @c mounts writable. Return: 0 if the container may
+ * be created in this turn of the loop; VOLUME_PENDING, call it again after volumes_wait_saved(); -errno. */
+int volumes_admit_writer(struct volumes *all, const Swarm__V1__ContainerSpec *c,
+                         struct sw_err *err);
 /** volumes_wait_saved() - call @done once, when all changed identities have been synced or have failed
  * to, or from volumes_free(). If there are none, it is called inside this call. */
 void volumes_wait_saved(struct volumes *all, void (*done)(void *arg), void *arg);
@@ -136,12 +139,28 @@ void volumes_refresh(struct volumes *all);
  * @name. It works on a full disk. Return: 0; -errno, in which case @dir was not moved. */
 int volume_take(struct volumes *all, const char *name, const char *dir, struct sw_err *err);
 
+struct volume_of_slot { /* all borrowed for the call */
+    const char *name;
+    const char *service, *target;        /* as in VolumeIdentity */
+    const Swarm__V1__VolumeClaim *claim; /* its id, token and slot are used; NULL: new ones */
+};
+/** volume_take_for_slot() - like volume_take(), but @dir becomes the named volume @slot. A container may have it
+ * mounted. Return: 0; SW_E_INVALID; SW_E_CONFLICT if the name is taken or reserved; -errno. */
+int volume_take_for_slot(struct volumes *all, const struct volume_of_slot *slot, const char *dir,
+                         struct sw_err *err);
+
 /** volumes_settle() - give the mounts of @c the driver options of the volumes that they name. Call
  * it before the container is prepared. */
 void volumes_settle(const struct volumes *all, Swarm__V1__ContainerSpec *c);
-/** volumes_provide() - create the named volumes of @c that do not exist yet. Return: as
- * local_volume_create(); SW_E_CONFLICT also if an existing one is being moved. */
-int volumes_provide(struct volumes *all, const Swarm__V1__ContainerSpec *c, struct sw_err *err);
+
+struct volume_claims { /* of a task; borrowed */
+    Swarm__V1__VolumeClaim *const *v;
+    size_t n;
+};
+/** volumes_provide() - create the named volumes of @c that do not exist yet. @task: NULL unless @c is a task's.
+ * Return: as local_volume_create(); SW_E_CONFLICT also if an existing one is being moved. */
+int volumes_provide(struct volumes *all, const Swarm__V1__ContainerSpec *c,
+                    const struct volume_claims *task, struct sw_err *err);
 
 struct volume_size {
     char *name;

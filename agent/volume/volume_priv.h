@@ -133,8 +133,10 @@ char *own_disk_find_kept(const struct volumes *all, const struct local_volume *v
 void own_disk_remove_kept(const char *path);
 
 /* identity.c */
-/** volume_identity_new() - an identity with a random id. Returned; release with pb_free(). */
-Swarm__V1__VolumeIdentity *volume_identity_new(void);
+uint64_t volume_random_id(void); /* an id or a token; never 0 */
+/** volume_identity_new() - the identity of the new volume @w. @imported_ns: 0 unless it has imported files.
+ * Returned; release with pb_free(). */
+Swarm__V1__VolumeIdentity *volume_identity_new(const struct volume_wish *w, int64_t imported_ns);
 /** volume_identity_load() - set the identity of a volume that is being loaded, creating one if needed. */
 void volume_identity_load(struct volumes *all, struct local_volume *v);
 /** volume_identity_was_replaced() - whether another program has changed the stored identity. */
@@ -144,10 +146,11 @@ bool volume_identity_was_replaced(const struct volumes *all, const struct local_
 int volume_identity_revoke(struct volumes *all, struct local_volume *v, struct sw_err *err);
 /** volume_identity_end_revocation() - remove that marker, if @v has one. */
 void volume_identity_end_revocation(struct volumes *all, struct local_volume *v);
-/** volume_identity_renew() - give @v a new identity, because its files are lost. */
-void volume_identity_renew(struct volumes *all, struct local_volume *v, bool requested);
-/** volume_identity_note_import() - record that an import has replaced the files of @v. */
-void volume_identity_note_import(struct volumes *all, struct local_volume *v);
+/** volume_identity_replace() - make @v another copy. @identity: owned. */
+void volume_identity_replace(struct volumes *all, struct local_volume *v,
+                             Swarm__V1__VolumeIdentity *identity);
+/** volume_identity_note_import() - record that an import has replaced files of @v, or with @whole all of them. */
+void volume_identity_note_import(struct volumes *all, struct local_volume *v, bool whole);
 
 /* save.c */
 void volume_saves_init(struct volumes *all);

@@ -241,6 +241,7 @@ void volume_needs_report(struct volume_needs *x, uint64_t node, const Swarm__V1_
         own = pb_new(&swarm__v1__own_volume__descriptor);
         pb_set_string(&own->name, name);
         own->imported_ns = report->volumes[i]->imported_ns;
+        own->token = report->volumes[i]->token;
         pb_add(&kept->n_volumes, &kept->volumes, own);
         sw_strmap_set(&seen, own->name, own);
         volume_holders_add(&x->nodes, name, node);

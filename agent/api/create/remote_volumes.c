@@ -1,11 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/api/create/remote_volumes.h"
 
-#include <dirent.h>
-#include <fcntl.h>
-#include <string.h>
-#include <sys/stat.h>
-
 #include "agent/cluster/member/member.h"
 #include "agent/volume/local.h"
 #include "agent/volume/need.h"
@@ -14,23 +9,6 @@
 #include "proto/volume_need_limits.h"
 
 #define DEADLINE_MS 2000
-
-/* A mount of a file server, or a link to one, is not read, because the loop must not wait for it. */
-static bool is_empty_directory(const char *path)
-{
-    const int flags = AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT | AT_STATX_DONT_SYNC;
-    unsigned entries = 0;
-    struct statx x;
-    DIR *d;
-
-    if (statx(AT_FDCWD, path, flags, STATX_TYPE, &x) < 0 || !S_ISDIR(x.stx_mode) ||
-        (x.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0 || (d = opendir(path)) == NULL)
-        return false;
-    while (entries < 3 && readdir(d) != NULL) /* "." and ".." count */
-        entries++;
-    (void)closedir(d);
-    return entries < 3;
-}
 
 static bool would_be_empty(const struct volumes *all, const Swarm__V1__Mount *m)
 {
@@ -45,7 +23,7 @@ static bool would_be_empty(const struct volumes *all, const Swarm__V1__Mount *m)
     if (v == NULL)
         return volume_find(all, m->source, VOLUME_FOR_COMMAND) == NULL;
     return v->record->n_options == 0 && !local_volume_is_anonymous(v) &&
-           (v->missing || is_empty_directory(v->path));
+           (v->missing || volume_path_is_empty(v->path));
 }
 
 static void warn(const struct remote_volumes *r, const Swarm__V1__FoundVolume *f)

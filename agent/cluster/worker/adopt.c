@@ -98,7 +98,8 @@ static void restore_task(struct unit *u)
     }
     u->task = task_new(u->old_task, &unit_ops, u, &adopt);
     if (adopt.found == TASK_FOUND_STARTED) { /* swarmd may have ended during the start */
-        unit_store_writers(u);
+        if (!task_is_ending(u->task))        /* or before it had stored a changed claim */
+            unit_store_claims(u);
         unit_proxy_started(u);
     }
     pb_free(u->old_task);

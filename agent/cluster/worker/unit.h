@@ -131,11 +131,13 @@ void unit_remove_ctr(struct unit *u);
 /** unit_check_volumes() - may the task's container be created or started with the volumes that the
  * node has now? Return: 0; the error of worker_options.check_claim(). */
 int unit_check_volumes(const struct unit *u, struct sw_err *err);
-/** unit_start_ctr() - check the volumes, store the stamps of the claims, and call ctr_start(). A
+/** unit_start_ctr() - check the volumes, store the tokens of the claims, and call ctr_start(). A
  * failure reaches task_on_started() in a later loop iteration. */
 void unit_start_ctr(struct unit *u);
-/** unit_store_writers() - note in the task's volumes that its container has started. */
-void unit_store_writers(const struct unit *u);
+/** unit_store_claims() - store the tokens of a task that was started, in the background. */
+void unit_store_claims(const struct unit *u);
+/** unit_claims_differ() - whether @next has other claims than the task. */
+bool unit_claims_differ(const struct unit *u, const Swarm__V1__AssignedTask *next);
 /** unit_cancel_start() - give up a start that has not reached ctr_start(), without answering it.
  * Return: whether there was one. */
 bool unit_cancel_start(struct unit *u);

@@ -6,6 +6,7 @@
 #include "agent/cluster/worker/unit_proxy.h"
 #include "agent/container/policy.h"
 #include "agent/https/proxy/container.h"
+#include "agent/volume/volume.h"
 #include "common/base/time.h"
 #include "common/log/log.h"
 #include "common/project/mount.h"
@@ -101,8 +102,6 @@ static void on_started(struct unit *u, int result, const struct sw_err *err)
     struct ctr_info i;
 
     ctr_get_info(u->ctr, &i);
-    if (result == 0)
-        unit_store_writers(u);
     if (result == 0)
         unit_proxy_started(u);
     task_on_started(u->task, result, i.id, i.pid, i.health == NULL && !i.spec->https_proxy, err);
@@ -217,8 +216,11 @@ static int on_creating(void *arg, const char *id, const char *image_id, struct s
                : 0;
 }
 
-static int check_volumes(void *arg, struct sw_err *err)
+static int check_volumes(void *arg, struct volume_claims *claims, struct sw_err *err)
 {
+    const Swarm__V1__AssignedTask *t = task_assigned(((struct unit *)arg)->task);
+
+    *claims = (struct volume_claims){ t->volume_claims, t->n_volume_claims };
     return unit_check_volumes(arg, err);
 }
 

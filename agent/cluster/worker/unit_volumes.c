@@ -4,11 +4,12 @@
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/rules/plugin_name.h"
+#include "proto/pb.h"
 
-#define STAMP_POLL_MS 10
-#define STAMP_WAIT_S  60
+#define TOKEN_POLL_MS 10
+#define TOKEN_WAIT_S  60
 
-/* A start that waits for a stamp to reach the disk or for may_start(), or has failed before ctr_start(). */
+/* A start that waits for a token to reach the disk or for may_start(), or has failed before ctr_start(). */
 struct delayed_start {
     struct sw_timer timer;
     int64_t since_ns;  /* by sw_mono_ns() */
@@ -97,17 +98,16 @@ static void ask_may_start(void *arg, const struct worker_task *t)
 }
 
 /* Return: 0 if the container may start; > 0 if it must wait; < 0. */
-static int check_and_stamp(const struct unit *u, int64_t waited_ns, struct sw_err *err)
+static int check_start(const struct unit *u, int64_t waited_ns, struct sw_err *err)
 {
     struct start_query q = { &u->w->o, (uint64_t)(waited_ns / SW_NS_PER_MS), true };
     const struct worker_options *o = &u->w->o;
     const Swarm__V1__AssignedTask *t = task_assigned(u->task);
     int result = unit_check_volumes(u, err);
 
-    for (size_t i = 0; result >= 0 && o->store_stamp != NULL && i < t->n_volume_claims; i++) {
-        const int r = t->volume_claims[i]->stamp != NULL
-                          ? o->store_stamp(o->arg, t->volume_claims[i], err)
-                          : 0;
+    for (size_t i = 0; result >= 0 && o->await_token != NULL && i < t->n_volume_claims; i++) {
+        const Swarm__V1__VolumeClaim *claim = t->volume_claims[i];
+        const int r = claim->token != 0 ? o->await_token(o->arg, claim->name, err) : 0;
 
         if (r != 0)
             result = r;
@@ -117,13 +117,27 @@ static int check_and_stamp(const struct unit *u, int64_t waited_ns, struct sw_er
     return q.may_start ? result : 1;
 }
 
-void unit_store_writers(const struct unit *u)
+/* A token on another copy would make the leader take that copy for the home's. */
+void unit_store_claims(const struct unit *u)
 {
     const struct worker_options *o = &u->w->o;
     const Swarm__V1__AssignedTask *t = task_assigned(u->task);
+    struct sw_err ignored;
 
-    for (size_t i = 0; o->store_writer != NULL && i < t->n_volume_claims; i++)
-        o->store_writer(o->arg, t->volume_claims[i]);
+    if (o->store_claim == NULL || check_claims(u, &ignored) < 0)
+        return;
+    for (size_t i = 0; i < t->n_volume_claims; i++)
+        o->store_claim(o->arg, t->volume_claims[i]);
+}
+
+bool unit_claims_differ(const struct unit *u, const Swarm__V1__AssignedTask *next)
+{
+    const Swarm__V1__AssignedTask *t = task_assigned(u->task);
+    bool differ = t->n_volume_claims != next->n_volume_claims;
+
+    for (size_t i = 0; !differ && i < t->n_volume_claims; i++)
+        differ = !pb_equal(t->volume_claims[i], next->volume_claims[i]);
+    return differ;
 }
 
 bool unit_cancel_start(struct unit *u)
@@ -140,10 +154,10 @@ static void on_start_timer(void *arg)
     struct unit *u = arg;
     struct sw_err err = u->delayed_start->err;
     const int64_t waited_ns = sw_mono_ns() - u->delayed_start->since_ns;
-    int r = err.code < 0 ? err.code : check_and_stamp(u, waited_ns, &err);
+    int r = err.code < 0 ? err.code : check_start(u, waited_ns, &err);
 
-    if (r > 0 && waited_ns < STAMP_WAIT_S * SW_NS_PER_S) {
-        sw_timer_start(&u->delayed_start->timer, STAMP_POLL_MS);
+    if (r > 0 && waited_ns < TOKEN_WAIT_S * SW_NS_PER_S) {
+        sw_timer_start(&u->delayed_start->timer, TOKEN_POLL_MS);
         return;
     }
     (void)unit_cancel_start(u);
@@ -154,7 +168,7 @@ static void on_start_timer(void *arg)
     if (r > 0)
         r = sw_err_set(&err, SW_E_INTERNAL,
                        "the record of a volume was not written within %d s: check the node's disk",
-                       STAMP_WAIT_S);
+                       TOKEN_WAIT_S);
     task_on_started(u->task, r, NULL, 0, false, &err);
     unit_run(u);
 }
@@ -163,8 +177,10 @@ void unit_start_ctr(struct unit *u)
 {
     struct delayed_start *d;
     struct sw_err err;
-    const int r = check_and_stamp(u, 0, &err);
+    int r;
 
+    unit_store_claims(u);
+    r = check_start(u, 0, &err);
     if (r == 0) {
         ctr_start(u->ctr);
         return;
@@ -174,5 +190,5 @@ void unit_start_ctr(struct unit *u)
         d->err = err;
     d->since_ns = sw_mono_ns();
     sw_timer_init(&d->timer, u->w->o.loop, on_start_timer, u);
-    sw_timer_start(&d->timer, r < 0 ? 0 : STAMP_POLL_MS);
+    sw_timer_start(&d->timer, r < 0 ? 0 : TOKEN_POLL_MS);
 }

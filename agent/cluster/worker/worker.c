@@ -80,11 +80,16 @@ static void assign_one(struct worker *w, const Swarm__V1__AssignedTask *t)
     Swarm__V1__AssignedTask ended;
 
     if (u != NULL) {
+        const bool new_claims = unit_claims_differ(u, t);
+
         sw_list_del(&u->unlisted);
         unit_note_revisions(u, t);
         if (task_update(u->task, t) < 0)
             log_error("no memory to update task=%s", t->id);
         unit_save(u);
+        if (new_claims && (task_status(u->task)->state == SWARM__V1__TASK_STATE__TASK_STARTING ||
+                           task_status(u->task)->state == SWARM__V1__TASK_STATE__TASK_RUNNING))
+            unit_store_claims(u);
         /* A restored leader may assign a task a second time, and has ignored its status until now. */
         if (t->state == SWARM__V1__TASK_STATE__TASK_ASSIGNED &&
             task_status(u->task)->state > SWARM__V1__TASK_STATE__TASK_RUNNING)

@@ -47,14 +47,14 @@ struct worker_options {
     /** check_claim() - compare @claim (borrowed) with the node's volume, as volume_claim_check() of
      * agent/volume/claim.h does. May be NULL. Return: 0; < 0 ends the task. */
     int (*check_claim)(void *arg, const Swarm__V1__VolumeClaim *claim, struct sw_err *err);
-    /** store_stamp() - store the stamp of @claim (borrowed) if it is newer than the volume's. May be
-     * NULL. Return: 0 if it is on disk; > 0 to be called again soon; < 0 ends the task. */
-    int (*store_stamp)(void *arg, const Swarm__V1__VolumeClaim *claim, struct sw_err *err);
+    /** store_claim() - begin to store the token and the slot of @claim (borrowed). May be NULL. */
+    void (*store_claim)(void *arg, const Swarm__V1__VolumeClaim *claim);
+    /** await_token() - has that ended for the volume @name? May be NULL.
+     * Return: 0 if it is on disk; > 0 to be called again soon; < 0 ends the task. */
+    int (*await_token)(void *arg, const char *name, struct sw_err *err);
     /** may_start() - the container of @t is prepared, and has waited for @waited_ms. May be NULL.
      * Return: false to be called again soon; it must be true after a few seconds. */
     bool (*may_start)(void *arg, const struct worker_task *t, uint64_t waited_ms);
-    /** store_writer() - a container with @claim (borrowed) has started. May be NULL. */
-    void (*store_writer)(void *arg, const Swarm__V1__VolumeClaim *claim);
     /** before_removal() - the container of @t has ended, and is about to be removed with the anonymous
      * volumes that are still in its bundle. It is not called for "rm -v". May be NULL.
      * Return: 0; < 0 if the container must stay. */

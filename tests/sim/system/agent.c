@@ -394,8 +394,7 @@ static void agent_main(void *arg)
                                       .ask_content = ask_content,
                                       .check_volume = copies_check_not_moved,
                                       .check_claim = copies_check_claim,
-                                      .store_stamp = copies_store_stamp,
-                                      .store_writer = copies_store_writer,
+                                      .store_claim = copies_store_claim,
                                       .arg = n };
     struct sw_err err;
 

@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "agent/container/layout.h"
+#include "agent/volume/volume.h"
 #include "manager/view/status.h"
 #include "proto/pb.h"
 #include "tests/sim/system/autoscale.h"
@@ -120,7 +121,7 @@ static void create(struct ctr *c)
 {
     struct sw_err err;
 
-    if (c->ops->check_volumes(c->arg, &err) < 0 ||
+    if (c->ops->check_volumes(c->arg, &(struct volume_claims){ 0 }, &err) < 0 ||
         copies_provide(c->table->node, c->spec->container, &err) < 0) {
         sim_note("task %llu: %s", (unsigned long long)c->task, err.msg);
         answer(c, CTR_PREPARE, err.code);

@@ -136,25 +136,10 @@ int copies_check_claim(void *node, const Swarm__V1__VolumeClaim *claim, struct s
     return volume_claim_check(claim, &found, err);
 }
 
-int copies_store_stamp(void *node, const Swarm__V1__VolumeClaim *claim, struct sw_err *err)
+void copies_store_claim(void *node, const Swarm__V1__VolumeClaim *claim)
 {
     struct copy *c = copy_find(node, claim->name);
 
-    (void)err;
-    if (c == NULL || !volume_claim_has_newer_stamp(claim, c->identity))
-        return 0;
-    if (sim_chance(30)) { /* otherwise the write takes another poll interval */
-        pb_free(c->identity->stamp);
-        c->identity->stamp = pb_clone(claim->stamp);
-        report_later(node);
-    }
-    return 1;
-}
-
-void copies_store_writer(void *node, const Swarm__V1__VolumeClaim *claim)
-{
-    struct copy *c = copy_find(node, claim->name);
-
-    if (c != NULL && volume_claim_add_writer(claim, c->identity))
+    if (c != NULL && volume_claim_apply(claim, c->identity))
         report_later(node);
 }

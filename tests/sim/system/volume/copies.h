@@ -36,10 +36,9 @@ void copy_delete(struct copy *c, const char *target, int64_t ordered_ns);
 void copies_describe(const struct node *n, Swarm__V1__NodeDescription *d);
 /** copies_provide() - create the missing volumes of @spec. Return: 0; SW_E_CONFLICT during a move. */
 int copies_provide(const struct node *n, const Swarm__V1__ContainerSpec *spec, struct sw_err *err);
-/** copies_check_not_moved() and the next three - for struct worker_options. */
+/** copies_check_not_moved() and the next two - for struct worker_options. */
 int copies_check_not_moved(void *node, const char *name, struct sw_err *err);
 int copies_check_claim(void *node, const Swarm__V1__VolumeClaim *claim, struct sw_err *err);
-int copies_store_stamp(void *node, const Swarm__V1__VolumeClaim *claim, struct sw_err *err);
-void copies_store_writer(void *node, const Swarm__V1__VolumeClaim *claim);
+void copies_store_claim(void *node, const Swarm__V1__VolumeClaim *claim);
 
 #endif

@@ -276,19 +276,18 @@ static void task_gets_the_anonymous_volume_that_it_names(void **state)
 
 static Swarm__V1__VolumeClaim claim;
 
-/* Makes w->task mount the volume "data", with @claim and a stamp unless @epoch is 0. */
-static struct world *begin_task(void **state, uint64_t epoch)
+/* Makes w->task mount the volume "data", with @claim and its @token. */
+static struct world *begin_task(void **state, uint64_t token)
 {
     static char name[] = "data", target[] = "/data";
-    static Swarm__V1__VolumeStamp stamp = SWARM__V1__VOLUME_STAMP__INIT;
     static Swarm__V1__Mount mount = SWARM__V1__MOUNT__INIT;
     static Swarm__V1__Mount *mounts[] = { &mount };
     static Swarm__V1__VolumeClaim *claims[] = { &claim };
     struct world *w = begin(state);
 
     swarm__v1__volume_claim__init(&claim);
-    stamp.epoch = epoch;
-    claim.stamp = epoch != 0 ? &stamp : NULL;
+    claim.token = token;
+    mount.read_only = false;
     claim.name = mount.source = name;
     mount.type = SWARM__V1__MOUNT__TYPE__VOLUME;
     mount.target = target;
@@ -365,12 +364,12 @@ static void task_gets_no_empty_volume_after_a_reboot(void **state)
     end_without_volume(w, "FAILED");
 }
 
-static void stamp_is_synced_between_prepare_and_start(void **state)
+static void token_is_synced_between_prepare_and_start(void **state)
 {
     struct world *w = begin_task(state, 5);
 
     assign(w, STATE(READY));
-    assert_null(local_volume_find(w->volumes, "data")->identity->stamp);
+    assert_int_equal(local_volume_find(w->volumes, "data")->identity->token, 0);
     assign(w, STATE(RUNNING));
     test_clock_pass(100);
     assert_null(strstr(w->calls, "start"));
@@ -378,11 +377,54 @@ static void stamp_is_synced_between_prepare_and_start(void **state)
     test_clock_pass(100);
     world_settle(w);
     assert_int_equal(w->sandbox[0].state, CONTAINER_RUNNING);
-    assert_int_equal(local_volume_find(w->volumes, "data")->durable->stamp->epoch, 5);
+    assert_int_equal(local_volume_find(w->volumes, "data")->durable->token, 5);
     end(w);
 }
 
-static void task_that_waits_for_its_stamp_can_be_stopped(void **state)
+static void running_task_stores_a_changed_claim(void **state)
+{
+    struct world *w = begin_task(state, 0);
+    const struct local_volume *v;
+
+    claim.id = 7;
+    world_run(w);
+    v = local_volume_find(w->volumes, "data");
+    assert_int_equal(v->identity->id, 7);
+    claim.must_exist = true;
+    for (claim.id = 7; claim.id <= 8; claim.id++) { /* 8 is another copy */
+        claim.token = claim.id + 10;
+        claim.slot = 2;
+        assign(w, STATE(RUNNING));
+        (void)uv_run(&loop, UV_RUN_DEFAULT);
+        assert_int_equal(v->durable->token, 17);
+        assert_int_equal(v->durable->slot, 2);
+    }
+    assert_int_equal(w->n_sandboxes, 1);
+    assert_int_equal(w->sandbox[0].state, CONTAINER_RUNNING);
+    end(w);
+}
+
+static void writer_gets_no_sandbox_while_its_volume_is_stored_as_only_read(void **state)
+{
+    struct world *w = begin_task(state, 0);
+    const struct local_volume *v;
+
+    w->container.mounts[0]->read_only = true;
+    world_run(w);
+    v = local_volume_find(w->volumes, "data");
+    assert_true(local_volume_is_for_reader(v));
+    w->container.mounts[0]->read_only = false;
+    w->task.key++;
+    assign(w, STATE(RUNNING));
+    assert_false(local_volume_is_for_reader(v));
+    assert_int_equal(w->n_sandboxes, 1);
+    (void)uv_run(&loop, UV_RUN_DEFAULT);
+    assert_false(v->durable->for_reader);
+    assert_int_equal(w->n_sandboxes, 2);
+    end(w);
+}
+
+static void task_that_waits_for_its_token_can_be_stopped(void **state)
 {
     struct world *w = begin_task(state, 5);
 
@@ -395,7 +437,7 @@ static void task_that_waits_for_its_stamp_can_be_stopped(void **state)
     end(w);
 }
 
-static void task_fails_if_its_stamp_is_not_synced_in_time(void **state)
+static void task_fails_if_its_token_is_not_synced_in_time(void **state)
 {
     struct world *w = begin_task(state, 5);
 
@@ -453,9 +495,11 @@ int main(void)
         WORLD_CASE(volume_that_is_removed_during_the_pull_is_not_created),
         WORLD_CASE(prepared_task_does_not_start_without_its_volume),
         WORLD_CASE(task_gets_no_empty_volume_after_a_reboot),
-        WORLD_CASE(stamp_is_synced_between_prepare_and_start),
-        WORLD_CASE(task_that_waits_for_its_stamp_can_be_stopped),
-        WORLD_CASE(task_fails_if_its_stamp_is_not_synced_in_time),
+        WORLD_CASE(token_is_synced_between_prepare_and_start),
+        WORLD_CASE(running_task_stores_a_changed_claim),
+        WORLD_CASE(writer_gets_no_sandbox_while_its_volume_is_stored_as_only_read),
+        WORLD_CASE(task_that_waits_for_its_token_can_be_stopped),
+        WORLD_CASE(task_fails_if_its_token_is_not_synced_in_time),
         WORLD_CASE(forgotten_task_of_a_restored_store_is_shut_down),
     };
 

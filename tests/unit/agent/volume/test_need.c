@@ -96,7 +96,7 @@ static void run_task(void)
     mount.source = TEXT("data");
     c.mounts = (Swarm__V1__Mount *[]){ &mount };
     c.n_mounts = 1;
-    assert_int_equal(volumes_provide(f.all, &c, &f.err), 0);
+    assert_int_equal(volumes_provide(f.all, &c, NULL, &f.err), 0);
     volumes_note_task(f.all, &c, "db");
 }
 
@@ -220,7 +220,22 @@ static void release_does_not_hold_for_a_later_import(void **state)
     (void)state;
     create(false);
     answer(NULL);
-    volume_identity_note_import(f.all, local_volume_get(f.all, "data"));
+    volume_identity_note_import(f.all, local_volume_get(f.all, "data"), true);
+    assert_int_equal(prune(), 0);
+    answer(NULL);
+    assert_int_equal(prune(), 1);
+}
+
+static void release_does_not_hold_for_a_later_token(void **state)
+{
+    Swarm__V1__VolumeClaim claim = SWARM__V1__VOLUME_CLAIM__INIT;
+
+    (void)state;
+    run_task();
+    answer(NULL);
+    claim.name = TEXT("data");
+    claim.token = 5;
+    volume_store_claim(f.all, &claim);
     assert_int_equal(prune(), 0);
     answer(NULL);
     assert_int_equal(prune(), 1);
@@ -308,6 +323,7 @@ int main(void)
         T(volume_that_the_leader_names_is_kept_after_a_restart),
         T(volume_of_an_earlier_version_waits_for_a_release),
         T(release_does_not_hold_for_a_later_import),
+        T(release_does_not_hold_for_a_later_token),
         T(volume_that_becomes_needed_during_a_prune_is_kept),
         T(anonymous_volume_that_a_service_names_is_kept),
         T(restore_that_lacks_the_service_does_not_release_its_volume),

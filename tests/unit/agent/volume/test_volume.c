@@ -195,7 +195,7 @@ static void labels_and_options_survive_a_restart(void **state)
                                    SWARM__V1__LABEL__INIT };
     Swarm__V1__Label *labels[] = { &label };
     Swarm__V1__Label *options[] = { &option[0], &option[1], &option[2] };
-    struct volume_wish w = { "data", "local", labels, 1, options, 3, false, false };
+    struct volume_wish w = { "data", "local", labels, 1, options, 3, false, false, false, 0 };
     struct fixture *f = *state;
     const struct local_volume *v;
     int64_t created;
@@ -592,7 +592,7 @@ static void mounts_get_the_options_of_their_volumes(void **state)
     assert_int_equal(c->mounts[0]->n_volume_driver_opts, 2);
     assert_string_equal(c->mounts[0]->volume_driver_opts[0]->value, "tmpfs");
     assert_int_equal(c->mounts[1]->n_volume_driver_opts, 0);
-    assert_int_equal(volumes_provide(f->all, c, &f->err), 0);
+    assert_int_equal(volumes_provide(f->all, c, NULL, &f->err), 0);
     assert_string_equal(names(f), "fast, new, old, ");
     assert_string_equal(local_volume_find(f->all, "new")->record->labels[0]->key, "a");
     /* A volume from an earlier version keeps the options that the mount specifies. */
@@ -678,18 +678,36 @@ static int claim(struct fixture *f, uint64_t id)
     c.name = TEXT("data");
     c.must_exist = true;
     c.id = id;
-    return volume_check_claim(f->all, &c, &f->err);
+    return volume_check_claim(f->all, &c, false, &f->err);
 }
 
-static int stamp(struct fixture *f, uint64_t epoch)
+static int store_token(struct fixture *f, uint64_t token)
 {
     Swarm__V1__VolumeClaim c = SWARM__V1__VOLUME_CLAIM__INIT;
-    Swarm__V1__VolumeStamp s = SWARM__V1__VOLUME_STAMP__INIT;
 
     c.name = TEXT("data");
-    c.stamp = &s;
-    s.epoch = epoch;
-    return volume_store_stamp(f->all, &c, &f->err);
+    c.token = token;
+    volume_store_claim(f->all, &c);
+    return volume_await_token(f->all, "data", &f->err);
+}
+
+/* Creates the volume "data" as for a task whose claim has @id. */
+static void provide(struct fixture *f, uint64_t id)
+{
+    Swarm__V1__VolumeClaim c = SWARM__V1__VOLUME_CLAIM__INIT;
+    Swarm__V1__Mount m = SWARM__V1__MOUNT__INIT;
+    Swarm__V1__ContainerSpec spec = SWARM__V1__CONTAINER_SPEC__INIT;
+
+    c.name = m.source = TEXT("data");
+    c.id = id;
+    m.type = SWARM__V1__MOUNT__TYPE__VOLUME;
+    m.read_only = true;
+    spec.mounts = (Swarm__V1__Mount *[]){ &m };
+    spec.n_mounts = 1;
+    assert_int_equal(
+        volumes_provide(f->all, &spec,
+                        &(struct volume_claims){ (Swarm__V1__VolumeClaim *[]){ &c }, 1 }, &f->err),
+        0);
 }
 
 static void move_entry(struct fixture *f, const char *from, const char *to)
@@ -731,26 +749,27 @@ static void volume_without_a_record_gets_an_id_and_is_otherwise_unchanged(void *
     assert_int_equal(local_volume_find(f->all, "data")->record->created_ns, 5 * SW_NS_PER_S);
 }
 
-static void latest_eight_writers_are_stored(void **state)
+static void stamp_and_writers_of_1_9_stay_until_a_token_is_stored(void **state)
 {
-    Swarm__V1__VolumeClaim c = SWARM__V1__VOLUME_CLAIM__INIT;
     struct fixture *f = *state;
 
     put(f, "data/_data/file", "old");
+    /* The id, a stamp with the epoch 3, and a writer with the epoch 4. */
+    put(f, "data/identity.pb",
+        "\x09\x01\x01\x01\x01\x01\x01\x01\x01\x1a\x02\x10\x03\x32\x02\x10\x04");
     restart(f);
-    c.name = TEXT("data");
-    for (uint32_t i = 0; i < 20; i++) {
-        c.epoch = c.slot_hash = 1 + i % 10;
-        volume_store_writer(f->all, &c);
-    }
-    (void)synced_id(f);
+    assert_int_equal(store_token(f, 0), 0);
+    assert_int_equal(reported(f)->stamp->epoch, 3);
+    assert_int_equal(reported(f)->writers[0]->epoch, 4);
+    assert_int_equal(store_token(f, 6), VOLUME_PENDING);
+    settle(f);
     restart(f);
-    assert_int_equal(reported(f)->n_writers, 8);
-    for (size_t i = 0; i < 8; i++)
-        assert_in_range(reported(f)->writers[i]->slot_hash, 3, 10);
+    assert_int_equal(store_token(f, 6), 0);
+    assert_int_equal(reported(f)->id, UINT64_C(0x0101010101010101));
+    assert_true(reported(f)->stamp == NULL && reported(f)->n_writers == 0);
 }
 
-static void failed_write_is_retried_without_the_stamp(void **state)
+static void failed_write_of_a_token_is_reported_and_retried(void **state)
 {
     struct fixture *f = *state;
 
@@ -758,31 +777,82 @@ static void failed_write_is_retried_without_the_stamp(void **state)
     put(f, "data/volume.pb", "\x18\x05");                          /* only created_ns */
     assert_int_equal(mkdir(at(f, "data/volume.pb.tmp"), 0700), 0); /* makes writes fail */
     restart(f);
-    assert_int_equal(stamp(f, 5), VOLUME_PENDING);
+    assert_int_equal(store_token(f, 5), VOLUME_PENDING);
     settle(f);
-    assert_true(stamp(f, 5) < 0);
+    assert_true(volume_await_token(f->all, "data", &f->err) < 0);
     assert_null(reported(f));
     assert_int_equal(claim(f, 0), 0);
     assert_int_equal(rmdir(at(f, "data/volume.pb.tmp")), 0);
     volumes_refresh(f->all);
     settle(f);
     restart(f);
-    assert_null(reported(f)->stamp);
+    assert_int_equal(reported(f)->token, 5);
     assert_int_equal(local_volume_find(f->all, "data")->record->created_ns, 5);
 }
 
-static void only_a_higher_epoch_replaces_the_stamp(void **state)
+static void new_home_refuses_only_a_copy_with_data_and_another_token(void **state)
+{
+    Swarm__V1__VolumeClaim c = SWARM__V1__VOLUME_CLAIM__INIT;
+    struct fixture *f = *state;
+
+    c.name = TEXT("data");
+    c.id = 7;
+    c.token = 8;
+    assert_int_equal(volume_check_claim(f->all, &c, false, &f->err), 0);
+    assert_int_equal(create(f, "data"), 0);
+    put(f, "data/_data/file", "of a standalone container");
+    assert_int_equal(volume_check_claim(f->all, &c, false, &f->err), 0);
+    (void)store_token(f, 8);
+    assert_int_equal(volume_check_claim(f->all, &c, false, &f->err), 0);
+    (void)store_token(f, 9);
+    assert_int_equal(volume_check_claim(f->all, &c, false, &f->err), SW_E_PRECONDITION);
+    assert_int_equal(volume_check_claim(f->all, &c, true, &f->err), 0);
+    assert_int_equal(unlink(at(f, "data/_data/file")), 0);
+    assert_int_equal(volume_check_claim(f->all, &c, false, &f->err), 0);
+    assert_int_not_equal(synced_id(f), 7);
+    c.name = TEXT("/srv/folder");
+    c.must_exist = true;
+    assert_int_equal(volume_check_claim(f->all, &c, false, &f->err), 0);
+}
+
+static void id_that_is_created_again_is_no_longer_reported_as_removed(void **state)
 {
     struct fixture *f = *state;
 
-    assert_int_equal(create(f, "data"), 0);
-    assert_int_equal(stamp(f, 6), VOLUME_PENDING);
-    assert_int_equal(stamp(f, 5), VOLUME_PENDING);
-    settle(f);
-    assert_int_equal(stamp(f, 6), 0);
+    for (unsigned unwritten = 0; unwritten < 2; unwritten++) {
+        provide(f, 7);
+        if (unwritten)
+            local_volume_remove_unwritten(f->all, local_volume_find(f->all, "data"));
+        else
+            assert_int_equal(local_volume_remove(f->all, "data", false, &f->err), 0);
+        assert_int_equal(describe(f), 0);
+        assert_int_equal(f->described->n_removed_volumes, 1);
+        provide(f, 7);
+        assert_int_equal(synced_id(f), 7);
+        assert_int_equal(f->described->n_removed_volumes, 0);
+    }
+}
+
+static void directory_of_a_slot_becomes_a_named_volume(void **state)
+{
+    Swarm__V1__VolumeClaim c = SWARM__V1__VOLUME_CLAIM__INIT;
+    const struct volume_of_slot slot = { "data", "db", "/data", &c };
+    struct fixture *f = *state;
+    SW_CLEANUP(sw_free_ptr) char *dir = sw_strdup(at(f, ".bundle"));
+
+    c.id = 7;
+    c.token = 8;
+    c.slot = 2;
+    put(f, ".bundle/_data/file", "written");
+    assert_int_equal(volume_take_for_slot(f->all, &slot, dir, &f->err), 0);
+    assert_int_equal(synced_id(f), 7);
     restart(f);
-    assert_int_equal(stamp(f, 5), 0);
-    assert_int_equal(reported(f)->stamp->epoch, 6);
+    assert_true(reported(f)->token == 8 && reported(f)->slot == 2);
+    assert_string_equal(reported(f)->service, "db");
+    assert_string_equal(reported(f)->target, "/data");
+    put(f, ".bundle/_data/other", "written");
+    assert_int_equal(volume_take_for_slot(f->all, &slot, dir, &f->err), SW_E_CONFLICT);
+    assert_true(is_there(f, "data/_data/file") && is_there(f, ".bundle/_data/other"));
 }
 
 static void pending_write_does_not_reach_a_new_volume_of_the_same_name(void **state)
@@ -792,18 +862,18 @@ static void pending_write_does_not_reach_a_new_volume_of_the_same_name(void **st
 
     assert_int_equal(create(f, "data"), 0);
     id = synced_id(f);
-    assert_int_equal(stamp(f, 6), VOLUME_PENDING);
+    assert_int_equal(store_token(f, 6), VOLUME_PENDING);
     move_entry(f, "data", ".aside");
     assert_int_equal(create(f, "data"), 0);
     assert_int_not_equal(synced_id(f), id);
     restart(f);
-    assert_null(reported(f)->stamp);
+    assert_int_equal(reported(f)->token, 0);
 }
 
-static void import_keeps_the_id_and_records_its_time(void **state)
+static void import_keeps_the_id_and_sets_its_time_and_a_new_token(void **state)
 {
     struct fixture *f = *state;
-    uint64_t ids[2], times_ns[2];
+    uint64_t ids[2], times_ns[2], tokens[2];
 
     for (size_t i = 0; i < 2; i++) {
         struct volume_staging *s = stage(f, "data", true);
@@ -813,9 +883,26 @@ static void import_keeps_the_id_and_records_its_time(void **state)
         ids[i] = synced_id(f);
         restart(f);
         times_ns[i] = reported(f)->imported_ns;
+        tokens[i] = reported(f)->token;
     }
     assert_int_equal(ids[0], ids[1]);
     assert_true(times_ns[0] != 0 && times_ns[1] > times_ns[0]);
+    assert_true(tokens[0] != 0 && tokens[1] != 0 && tokens[0] != tokens[1]);
+}
+
+static void import_into_the_volume_of_a_reader_makes_it_data(void **state)
+{
+    struct fixture *f = *state;
+    struct volume_staging *s;
+
+    provide(f, 0);
+    settle(f);
+    assert_true(reported(f)->for_reader);
+    s = stage(f, "data", true);
+    assert_int_equal(volume_staging_commit(s, &f->err), 0);
+    volume_staging_free(s);
+    settle(f);
+    assert_false(reported(f)->for_reader);
 }
 
 static void vanished_directory_is_not_reported_until_it_returns(void **state)
@@ -961,11 +1048,14 @@ int main(void)
         T(staged_files_do_not_replace_a_file_that_appeared_meanwhile),
         T(id_is_reported_only_after_it_was_synced),
         T(volume_without_a_record_gets_an_id_and_is_otherwise_unchanged),
-        T(latest_eight_writers_are_stored),
-        T(failed_write_is_retried_without_the_stamp),
-        T(only_a_higher_epoch_replaces_the_stamp),
+        T(stamp_and_writers_of_1_9_stay_until_a_token_is_stored),
+        T(failed_write_of_a_token_is_reported_and_retried),
+        T(new_home_refuses_only_a_copy_with_data_and_another_token),
+        T(id_that_is_created_again_is_no_longer_reported_as_removed),
+        T(directory_of_a_slot_becomes_a_named_volume),
+        T(import_into_the_volume_of_a_reader_makes_it_data),
         T(pending_write_does_not_reach_a_new_volume_of_the_same_name),
-        T(import_keeps_the_id_and_records_its_time),
+        T(import_keeps_the_id_and_sets_its_time_and_a_new_token),
         T(vanished_directory_is_not_reported_until_it_returns),
         T(recreated_or_replaced_directory_is_another_copy),
         T(recreated_data_does_not_get_the_former_id_after_a_restart),

@@ -286,7 +286,7 @@ static Swarm__V1__ContainerSpec *mount_for_container(const struct driver_case *c
     pb_add(&spec->n_mounts, &spec->mounts, m);
     t.used = true;
     wait_for(volumes_mount(t.api.volumes, spec, "c1", true, on_done, NULL));
-    assert_int_equal(volumes_provide(t.api.volumes, spec, &err), 0);
+    assert_int_equal(volumes_provide(t.api.volumes, spec, NULL, &err), 0);
     assert_string_equal(volume_mount_driver_name(m), c->name);
     assert_int_equal(volume_needs_mount(m), c->mounted != NULL);
     if (c->mounted != NULL)
@@ -361,9 +361,9 @@ static void replicated_volume_is_neither_claimed_nor_described(void **state)
     volume_replica_publish(t.api.volumes, &t.replica, "db");
     claim.must_exist = true;
     claim.name = TEXT("db");
-    assert_int_equal(volume_check_claim(t.api.volumes, &claim, &err), SW_E_PRECONDITION);
+    assert_int_equal(volume_check_claim(t.api.volumes, &claim, false, &err), SW_E_PRECONDITION);
     claim.name = TEXT("data");
-    assert_int_equal(volume_check_claim(t.api.volumes, &claim, &err), 0);
+    assert_int_equal(volume_check_claim(t.api.volumes, &claim, false, &err), 0);
     assert_int_equal(volumes_describe(t.api.volumes, &o, d), 0);
     assert_int_equal(d->n_volumes, 1);
     assert_string_equal(d->volumes[0]->driver, "disks:latest");

@@ -618,12 +618,17 @@ static void on_begun(void *arg)
 
 static int check_claim(void *arg, const Swarm__V1__VolumeClaim *claim, struct sw_err *err)
 {
-    return volume_check_claim(((struct world *)arg)->volumes, claim, err);
+    return volume_check_claim(((struct world *)arg)->volumes, claim, false, err);
 }
 
-static int store_stamp(void *arg, const Swarm__V1__VolumeClaim *claim, struct sw_err *err)
+static void store_claim(void *arg, const Swarm__V1__VolumeClaim *claim)
 {
-    return volume_store_stamp(((struct world *)arg)->volumes, claim, err);
+    volume_store_claim(((struct world *)arg)->volumes, claim);
+}
+
+static int await_token(void *arg, const char *name, struct sw_err *err)
+{
+    return volume_await_token(((struct world *)arg)->volumes, name, err);
 }
 
 void world_begin(struct world *w)
@@ -643,7 +648,8 @@ void world_begin(struct world *w)
     o.n_resources = 2;
     if (w->volumes != NULL) {
         o.check_claim = check_claim;
-        o.store_stamp = store_stamp;
+        o.store_claim = store_claim;
+        o.await_token = await_token;
     }
     assert_int_equal(worker_new(&w->worker, &o, &err), 0);
     worker_start(w->worker, on_begun, w);

@@ -239,7 +239,7 @@ static int use(struct node *n)
     mount.source = TEXT("data");
     spec.n_mounts = 1;
     spec.mounts = (Swarm__V1__Mount *[]){ &mount };
-    return volumes_provide(n->volumes, &spec, &n->f->err);
+    return volumes_provide(n->volumes, &spec, NULL, &n->f->err);
 }
 
 static void put(struct node *n, char byte)
@@ -378,21 +378,20 @@ static void source_remembers_the_move_until_it_has_the_volume_again(void **state
     assert_int_equal(volume_check_not_moved_away(n->volumes, "wal", &f->err), SW_E_PRECONDITION);
 }
 
-static void identity_arrives_with_a_stamp_that_was_stored_during_the_copy(void **state)
+static void identity_arrives_with_a_token_that_was_stored_during_the_copy(void **state)
 {
     struct fixture *f = *state;
     SW_CLEANUP(sw_free_ptr) char *record = sw_asprintf("%s/wal/volume.pb", f->source.dir);
     Swarm__V1__VolumeClaim claim = SWARM__V1__VOLUME_CLAIM__INIT;
-    Swarm__V1__VolumeStamp stamp = SWARM__V1__VOLUME_STAMP__INIT;
 
     assert_int_equal(unlink(record), 0);
     restart(&f->source);
     reach(&f->source, STEP(SERVE));
     reach(&f->target, STEP(COPY));
     claim.name = TEXT("data");
-    claim.stamp = &stamp;
-    stamp.epoch = 9;
-    RUN_UNTIL(f, volume_store_stamp(f->source.volumes, &claim, &f->err) == 0);
+    claim.token = 9;
+    volume_store_claim(f->source.volumes, &claim);
+    RUN_UNTIL(f, volume_await_token(f->source.volumes, "data", &f->err) == 0);
     reach(&f->source, STEP(FREEZE));
     reach(&f->target, STEP(INSTALL));
     for (size_t i = 0; i < 2; i++) {
@@ -403,7 +402,7 @@ static void identity_arrives_with_a_stamp_that_was_stored_during_the_copy(void *
         assert_int_equal(to->durable->move, MOVE_ID);
         assert_int_equal(to->recorded, from->recorded);
     }
-    assert_int_equal(local_volume_find(f->target.volumes, "data")->durable->stamp->epoch, 9);
+    assert_int_equal(local_volume_find(f->target.volumes, "data")->durable->token, 9);
 }
 
 static void abort_leaves_only_the_source(void **state)
@@ -653,7 +652,7 @@ int main(void)
         T(target_replaces_only_a_volume_that_is_empty_and_unused),
         T(target_keeps_a_volume_with_driver_options),
         T(impossible_moves_are_reported),
-        T(identity_arrives_with_a_stamp_that_was_stored_during_the_copy),
+        T(identity_arrives_with_a_token_that_was_stored_during_the_copy),
         T(final_pass_is_repeated_after_the_leader_has_gone_back_to_copying),
         cmocka_unit_test(no_sequence_of_orders_makes_an_assertion_fail),
     };

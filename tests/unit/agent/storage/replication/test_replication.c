@@ -295,7 +295,7 @@ static void container_waits_until_the_volume_is_usable(void **state)
     mount.replicated = true;
     spec.mounts = (Swarm__V1__Mount *[]){ &mount };
     spec.n_mounts = 1;
-    assert_int_equal(volumes_provide(f->volumes, &spec, &f->err), 0);
+    assert_int_equal(volumes_provide(f->volumes, &spec, NULL, &f->err), 0);
     assert_null(local_volume_find(f->volumes, "db"));
     volumes_mount(f->volumes, &spec, "c1", true, on_mounted, f);
     f->usable = true;
