@@ -258,7 +258,7 @@ const struct sw_problem_kind sw_problem_kinds[] = {
           "Check the data, and then delete the anonymous volumes with \"swarm volume rm "
           "NODE/NAME\". For a cache, the label swarm.mount.PATH=disposable lets them be deleted.",
       .command = "swarm status --all",
-      .page = "volumes.md#anonymous-volumes" },
+      .page = "volumes.md#volumes-without-a-name" },
     { .name = "update-rolled-back",
       .severity = SW_PROBLEM_WARNING,
       .object = SW_PROBLEM_OF_SERVICE,

@@ -193,12 +193,17 @@ static const Swarm__V1__VolumeCopy *settle(const struct volume_answer *a, struct
     if (n->home != NULL && n->home == n->bound && n->home->node == node->o->key &&
         !n->home->leaving && n->home->token != 0 &&
         (!is_ordinary || (n->home->has_data && !n->home->ties_when_written)) &&
-        volume_holder(n->record, n->home->slot) == NULL)
+        volume_home_holder(n->record, n->home) == NULL)
         return n->home;
     record = volume_inventory_open(b, &t->holders, n->name);
     former = in_record(record, n, n->home);
     here = volume_edit_add_copy(record, node, b->now_ns);
     is_new = here->n_users == 0;
+    /* Invariant 5. */
+    assert(former == NULL || former->n_users == 0 ||
+           (volume_home_holder(record, former) == NULL && t->unreported.node == 0) ||
+           volume_policy_wait_ns(b->view, a->question.task->service->s->spec, record, former) !=
+               SW_LOST_VOLUME_WAIT);
     if (is_new || here->token == 0)
         volume_decide_home(b, record, here);
     if (is_new)

@@ -41,7 +41,7 @@ void volume_decide_leave(Swarm__V1__VolumeCopy *from, Swarm__V1__VolumeCopy *to)
     from->successor = 0;
 }
 
-/* A copy without a slot may be that of any replica, so only the choice for the last home covers it. */
+/* A diverged copy says whose data it has, so the choice for another replica leaves it alone. */
 static bool is_covered(const Swarm__V1__Volume *record, const Swarm__V1__VolumeCopy *copy,
                        const Swarm__V1__VolumeCopy *home)
 {
@@ -59,7 +59,7 @@ static bool is_covered(const Swarm__V1__Volume *record, const Swarm__V1__VolumeC
         n_homes += record->copies[i]->n_users > 0;
     if (copy->n_departed > 0 && n_homes > 1)
         return false;
-    return volume_copy_concerns(copy, home->slot) || (n_homes <= 1 && copy->slot == 0);
+    return volume_copy_concerns(copy, home);
 }
 
 void volume_decide_others(const struct volume_batch *b, Swarm__V1__Volume *record,

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/volume/inventory.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "common/base/time.h"
@@ -368,14 +369,27 @@ static void forget(const struct inventory *x)
 /* Users who have limited the wait for their data do not want a task to wait for a person either. */
 static void end_limited_holds(const struct inventory *x)
 {
-    for (size_t i = 0; volume_holder(x->record, 0) != NULL && i < x->record->n_copies; i++) {
+    bool is_held = false;
+
+    for (size_t i = 0; i < x->record->n_copies; i++)
+        is_held |= volume_copy_holds(x->record->copies[i]);
+    for (size_t i = 0; is_held && i < x->record->n_copies; i++) {
         const Swarm__V1__VolumeCopy *home = x->record->copies[i];
 
-        if (home->n_users > 0 && home->node != 0 && volume_holder(x->record, home->slot) != NULL &&
+        if (home->n_users > 0 && home->node != 0 && volume_home_holder(x->record, home) != NULL &&
             has_user(x, home) &&
             volume_policy_wait_ns(x->view, NULL, x->record, home) != SW_LOST_VOLUME_WAIT)
             volume_decide_others(x->batch, x->record, home, VOLUME_OTHERS_UNDECIDED);
     }
+}
+
+static size_t count_homes(const Swarm__V1__Volume *record)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < record->n_copies; i++)
+        n += record->copies[i]->n_users > 0;
+    return n;
 }
 
 static void forget_paths(struct volume_batch *b, const struct volume_holders *h, const char *name)
@@ -396,6 +410,7 @@ void volume_inventory_update(struct volume_batch *b, const struct volume_holders
 {
     const Swarm__V1__VolumeMove *move = moving_volume_find(b->view, name, 0);
     struct inventory x = { b, b->view, h, NULL };
+    size_t n_homes;
 
     if (move == NULL && volume_batch_get(b, name) == NULL)
         return;
@@ -404,6 +419,7 @@ void volume_inventory_update(struct volume_batch *b, const struct volume_holders
         return;
     }
     x.record = volume_batch_edit(b, name);
+    n_homes = count_homes(x.record);
     for (size_t i = 0; i < x.record->n_copies; i++) {
         Swarm__V1__VolumeCopy *copy = x.record->copies[i];
 
@@ -418,5 +434,7 @@ void volume_inventory_update(struct volume_batch *b, const struct volume_holders
     add_reported(&x);
     if (move == NULL)
         end_limited_holds(&x);
+    /* Invariant 4. Nothing above binds a slot, and what follows only forgets. */
+    assert(count_homes(x.record) == n_homes);
     forget(&x);
 }

@@ -159,7 +159,7 @@ static const Swarm__V1__VolumeCopy *find_data(const struct placement *p, struct 
         const bool is_first = p->key == 1 || (n->flags & LOCAL_OF_SLOT);
 
         if (copy->n_users > 0 ||
-            !(volume_copy_concerns(copy, p->key) || (is_first && copy->slot == 0)))
+            !(p->key == 0 || copy->slot == p->key || (is_first && copy->slot == 0)))
             continue;
         if (!copy->has_data && !has_supplied_files(p, n, copy))
             continue;
@@ -218,7 +218,7 @@ static const Swarm__V1__VolumeCopy *find_home(const struct placement *p, struct 
     if (n->home == NULL)
         return find_data(p, n);
     n->is_tied = n->home->has_data;
-    return volume_holder(n->record, p->key);
+    return volume_home_holder(n->record, n->home);
 }
 
 /* ---- a home with data ------------------------------------------------------------------------ */

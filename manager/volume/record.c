@@ -245,15 +245,22 @@ bool volume_copy_holds(const Swarm__V1__VolumeCopy *copy)
     return copy->has_data && copy->n_users == 0 && copy->n_departed == 0 && !copy->outdated;
 }
 
-bool volume_copy_concerns(const Swarm__V1__VolumeCopy *copy, uint64_t key)
+bool volume_copy_concerns(const Swarm__V1__VolumeCopy *copy, const Swarm__V1__VolumeCopy *home)
 {
-    return key == 0 || copy->slot == key;
+    /* Replicas that are spread can share a home if there are more of them than nodes. */
+    for (size_t i = 0; i < home->n_users; i++) {
+        if (volume_users_have(&home->users[i], 1,
+                              (struct volume_slot){ home->users[i]->service, copy->slot }))
+            return true;
+    }
+    return home->slot == 0 || copy->slot == 0 || copy->slot == home->slot;
 }
 
-const Swarm__V1__VolumeCopy *volume_holder(const Swarm__V1__Volume *record, uint64_t key)
+const Swarm__V1__VolumeCopy *volume_home_holder(const Swarm__V1__Volume *record,
+                                                const Swarm__V1__VolumeCopy *home)
 {
-    for (size_t i = 0; record != NULL && i < record->n_copies; i++) {
-        if (volume_copy_holds(record->copies[i]) && volume_copy_concerns(record->copies[i], key))
+    for (size_t i = 0; i < record->n_copies; i++) {
+        if (volume_copy_holds(record->copies[i]) && volume_copy_concerns(record->copies[i], home))
             return record->copies[i];
     }
     return NULL;

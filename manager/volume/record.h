@@ -53,10 +53,11 @@ Swarm__V1__VolumeCopy *volume_home_for(const Swarm__V1__Volume *record,
 
 /** volume_copy_holds() - true if @copy has data, is not a home, and no decision covers it. */
 bool volume_copy_holds(const Swarm__V1__VolumeCopy *copy);
-/** volume_copy_concerns() - true if @copy may have the data of a slot with the volume_slot_key() @key. */
-bool volume_copy_concerns(const Swarm__V1__VolumeCopy *copy, uint64_t key);
-/** volume_holder() - a copy of @record (may be NULL) that holds the slots with @key, or NULL. */
-const Swarm__V1__VolumeCopy *volume_holder(const Swarm__V1__Volume *record, uint64_t key);
+/** volume_copy_concerns() - true if @copy may have data of the slots of @home. */
+bool volume_copy_concerns(const Swarm__V1__VolumeCopy *copy, const Swarm__V1__VolumeCopy *home);
+/** volume_home_holder() - a copy of @record that holds the slots of its home @home, or NULL. */
+const Swarm__V1__VolumeCopy *volume_home_holder(const Swarm__V1__Volume *record,
+                                                const Swarm__V1__VolumeCopy *home);
 /** volume_copy_state() - "current", "diverged" (also if it holds), "outdated" or "unused". Static. */
 const char *volume_copy_state(const Swarm__V1__VolumeCopy *copy);
 /** volume_copy_id() - its VolumeIdentity.id; 0 if that is not known. */

@@ -180,7 +180,7 @@ char *volume_usage_stop_reason(const struct view *v, const struct view_task *t)
         const uint64_t key = volume_slot_key(spec, t->t->slot);
         const Swarm__V1__VolumeCopy *home =
             volume_copy_of(record, (struct volume_slot){ t->service->o->name, t->t->slot });
-        const Swarm__V1__VolumeCopy *holder = volume_holder(record, key);
+        const Swarm__V1__VolumeCopy *holder;
 
         /* A reader may have been placed before the volume had a home. A writer without a claim is about to be bound. */
         if (home == NULL && key == 0 &&
@@ -196,6 +196,7 @@ char *volume_usage_stop_reason(const struct view *v, const struct view_task *t)
         if (home->leaving)
             return sw_asprintf("stopped because its tasks must leave %s together with %s %s",
                                home->hostname, folder_noun(name), name);
+        holder = volume_home_holder(record, home);
         if (holder != NULL)
             return sw_asprintf("stopped because %s has other data in %s %s", holder->hostname,
                                folder_noun(name), name);

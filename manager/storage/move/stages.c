@@ -116,7 +116,7 @@ static int check_not_held(const struct move *m, struct sw_err *err)
         const Swarm__V1__Volume *record = volume_record(m->s->view, m->record->volumes[i]);
         const Swarm__V1__VolumeCopy *home = volume_copy_on(record, m->record->source);
         const Swarm__V1__VolumeCopy *holder =
-            home != NULL && home->n_users > 0 ? volume_holder(record, home->slot) : NULL;
+            home != NULL && home->n_users > 0 ? volume_home_holder(record, home) : NULL;
 
         if (holder != NULL && holder->node != m->record->target)
             return sw_err_set(err, SW_E_CONFLICT, "%s has other data in volume %s",

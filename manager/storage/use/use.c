@@ -116,7 +116,7 @@ static int switch_companion(struct use *u, const char *chosen, const char *name,
 
     /* A home without data follows by itself, once its tasks have ended. */
     if (home == NULL ||
-        ((home == here || !home->has_data) && volume_holder(known, home->slot) == NULL))
+        ((home == here || !home->has_data) && volume_home_holder(known, home) == NULL))
         return 0;
     /* A folder and a volume reach another node by different commands, so neither may require the other to be there. */
     if (!u->request->empty && home != here && (folder_is_name(name) || folder_is_name(chosen)) &&
