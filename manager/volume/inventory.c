@@ -120,9 +120,13 @@ static void compare_home(const struct inventory *x, Swarm__V1__VolumeCopy *home,
 static void compare_other(Swarm__V1__VolumeCopy *copy, const struct view_node *node,
                           const Swarm__V1__NodeVolume *reported)
 {
+    /* A node of 1.9 stores no token, so it counts that the copy was a home. */
+    const bool lacks_token = copy->token != 0 && copy->ties_when_written && machine_of(node) == 0;
+
     volume_edit_learn(copy, reported);
     if (reported->content != MOUNT_CONTENT(EMPTY))
-        copy->has_data |= volume_identity_is_used(reported->identity);
+        copy->has_data |= volume_identity_is_used(reported->identity) ||
+                          (lacks_token && reported->content == MOUNT_CONTENT(HAS_DATA));
     else if (node_is_ready(node->n)) /* otherwise a task may have written since the report */
         copy->has_data = false;
 }

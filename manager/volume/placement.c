@@ -16,6 +16,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
+#include "common/rules/service/project_labels.h"
 #include "manager/view/node/reboot.h"
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"
@@ -614,6 +615,17 @@ static void wait_for_move(const struct placement *p, const char *name, const str
     }
 }
 
+static bool is_independent(const struct placement *p, const struct volume_need *n)
+{
+    for (size_t i = 0; n->record != NULL && i < n->record->n_copies; i++) {
+        if (n->record->copies[i]->has_data || n->record->copies[i] == n->home)
+            return false;
+    }
+    if (view_label(p->spec->annotations, SW_LABEL_VOLUME_GROUP) != NULL)
+        return false;
+    return !(n->flags & LOCAL_WRITABLE) || (n->flags & LOCAL_OF_SLOT) || p->key != 0;
+}
+
 static void locate(const struct placement *p)
 {
     struct volume_answer *a = p->answer;
@@ -627,7 +639,7 @@ static void locate(const struct placement *p)
         if (holder != NULL &&
             volume_policy_wait_ns(p->view, p->spec, n->record, n->home) == SW_LOST_VOLUME_WAIT)
             held = (struct volume_wait){ SW_REASON_VOLUME_HELD, n, holder->hostname, NULL, 0 };
-        a->is_independent &= n->record == NULL && ((n->flags & LOCAL_OF_SLOT) || p->key != 0);
+        a->is_independent &= is_independent(p, n);
     }
     if (wait_for_reports(p))
         return;
