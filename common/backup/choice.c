@@ -131,7 +131,7 @@ static bool has_replaced(const struct index *x, struct saved successor, struct s
 {
     const Swarm__V1__ManifestEntry *newer = successor.entry, *older = last.entry;
     const bool diverged = is(older->copy_state, "diverged");
-    const bool followed = diverged || is(older->copy_state, "current");
+    const bool followed = diverged || manifest_is_home(older);
 
     if (is(older->copy_state, "outdated") || is(older->copy_state, "unwritten") ||
         !is(older->driver, newer->driver) || (!diverged && was_there(x, newer, last.backup)))

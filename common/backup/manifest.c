@@ -157,6 +157,11 @@ int64_t manifest_restore_bytes(const Swarm__V1__ManifestEntry *item)
     return item->bytes > 0 && strcmp(item->way, "archive") != 0 ? item->bytes : item->size;
 }
 
+bool manifest_is_home(const Swarm__V1__ManifestEntry *entry)
+{
+    return strcmp(entry->copy_state, "current") == 0 || strcmp(entry->copy_state, "dangling") == 0;
+}
+
 bool manifest_has_unchecked_archive(const Swarm__V1__ManifestEntry *entry)
 {
     /* An entry with a fingerprint has the files of an earlier backup, which were unchanged. */

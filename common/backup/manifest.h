@@ -39,6 +39,8 @@ bool manifest_is_id(const char *s);
 bool manifest_has_item(const Swarm__V1__ManifestEntry *entry);
 /** manifest_has_files() - true if the item of @entry, which may be NULL, is a directory. */
 bool manifest_has_files(const Swarm__V1__ManifestEntry *entry);
+/** manifest_is_home() - true if tasks ran with the volume @entry, or would after a new deploy of a removed service. */
+bool manifest_is_home(const Swarm__V1__ManifestEntry *entry);
 /** manifest_has_unchecked_archive() - true for the output of swarm.backup.archive, if its node did not check which
  * directory it is of. */
 bool manifest_has_unchecked_archive(const Swarm__V1__ManifestEntry *entry);

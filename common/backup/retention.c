@@ -203,7 +203,7 @@ static bool supersedes(const Swarm__V1__ManifestEntry *newer, const Swarm__V1__M
 
     if (strcmp(newer->node_id, older->node_id) == 0)
         return same_id || *id == '\0';
-    return same_id && *id != '\0' && strcmp(newer->copy_state, "current") == 0 &&
+    return same_id && *id != '\0' && manifest_is_home(newer) &&
            strcmp(older->copy_state, "diverged") != 0;
 }
 

@@ -12,12 +12,11 @@ from helpers import snapshots
 from helpers.cli import swarm
 from helpers.lab import ApiError, Lab, wait_for
 from helpers.registries import INDEX, Registry
-from helpers.remedies import command
 from helpers.steps import step
 from helpers.task_files import inside
 
 NEW = 3
-ANONYMOUS = "swarm-anonymous.db.1.var.lib.db"
+SLOT_VOLUME = "db.var--lib--db.1"
 WITH_VOLUME = {"Volumes": {"/var/lib/db": {}}}
 
 
@@ -41,7 +40,7 @@ def file_of(lab, service, path, node=1):
 
 
 def deploy(lab, image):
-    for name in "shop", "uploads", "cache", "occupied":
+    for name in "shop", "uploads", "cache", "occupied", "scripts", "shared":
         write(lab.folder / "2" / name / "file", name)
     os.chown(lab.folder / "2/shop", 999, 999)
     write(lab.folder / "plain/file", "plain")
@@ -55,13 +54,16 @@ def deploy(lab, image):
     serve(lab, "plain", 1, bind(lab.folder / "plain"), saved)
     serve(lab, "occupied", 2, bind(lab.own / "occupied"), saved)
     serve(lab, "uploads", 2, bind(lab.own / "uploads"), bind(lab.own / "acme.json", "/acme.json"),
-          "--label=swarm.mount./acme.json=backup")
+          "--label=swarm.mount./acme.json=disposable")
+    serve(lab, "scripts", 2, bind(lab.own / "scripts"))
     serve(lab, "stateless", 2, bind(lab.own / "cache"), "--label=swarm.mount./data=disposable",
           bind(lab.sock(2), "/var/run/docker.sock"), bind("/proc", "/host/proc"), bind(lab.own / "shop", "/conf,ro"),
-          "--mount=target=/unused")
+          "--mount=target=/unused", bind(lab.own / "shared", "/shared"), "--label=swarm.mount./shared=shared")
     serve(lab, "db", 1, image=image)
-    for name in "shop", "nested", "plain", "occupied", "uploads", "stateless", "db":
+    for name in "shop", "nested", "plain", "occupied", "uploads", "scripts", "stateless", "db":
         lab.wait_running(name, 1)
+    for name in "cache", "shared":
+        write(lab.folder / "2" / name / "new", name)
 
 
 @pytest.fixture(scope="module")
@@ -93,7 +95,8 @@ def lab(tmp_path_factory):
             lab.key = lab.folder / "recovery.key"
             lab.setup = swarm(lab, "snapshot", "schedule", "--env-file", "-", "--cron", snapshots.NEVER, "-o", lab.key,
                               lab.server.url, stdin=f"RESTIC_PASSWORD='{snapshots.PASSWORD}'")
-            # The node has just found the anonymous volume empty. A file that is open for writing requires a pause.
+            # The node has just found these unwritten. A file that is open for writing requires a pause.
+            file_of(lab, "uploads", "/data/photo").write_text("photo")
             with file_of(lab, "db", "/var/lib/db/rows").open("wb", 0) as rows, (lab.folder / "plain/log").open("w"):
                 rows.write(b"order 1")
                 lab.creation = swarm(lab, "snapshot", "create")
@@ -110,22 +113,23 @@ def entries(lab, member="Volumes"):
     return {e["Name"].split("..")[0].split(".own.")[-1]: e for e in lab.manifest[member]}
 
 
-def test_undecided_bind_mount_is_the_only_one_that_is_named(lab):
-    for text in lab.setup.stderr, lab.creation.stderr, swarm(lab, "snapshot", "status").stdout:
+def test_unchanged_folder_is_the_only_one_that_is_named(lab):
+    for text in lab.creation.stderr, swarm(lab, "snapshot", "status").stdout:
         assert [line for line in text.splitlines() if line.startswith("Not ")] == [
-            f"Not saved:    bind mount {lab.own}/uploads of service uploads on node2: set the service label "
-            "swarm.mount./data=backup to save it, or =disposable to leave it out"]
-    assert f"- node2:{lab.own}/uploads: set the service label" in swarm(lab, "doctor", check=False).stdout
+            f"Not saved:    bind mount {lab.own}/scripts of service scripts on node2: no task has changed it; set the "
+            "service label swarm.mount./data=backup to save it, or =disposable to leave it out"]
+    assert f"- node2:{lab.own}/scripts: no task has changed it" in swarm(lab, "doctor", check=False).stdout
 
 
-def test_requested_bind_mounts_and_anonymous_data_are_saved(lab):
+def test_written_and_declared_folders_and_slot_volumes_are_saved(lab):
     saved = entries(lab)
-    assert lab.manifest["Complete"] and len(saved) == 6 and {"shop", "occupied", "log", ANONYMOUS} < set(saved)
+    assert lab.manifest["Complete"] and len(saved) == 7
+    assert {"shop", "occupied", "uploads", "log", SLOT_VOLUME} < set(saved)
     assert saved["shop"]["Group"] == saved["log"]["Group"]
     assert saved["shop"]["CopyID"] == "bind-" + saved["shop"]["NodeID"] and saved["shop"]["CopyState"] == "current"
-    assert [e["Cause"] for e in lab.manifest["Excluded"]] == ["type"]
+    assert lab.manifest["Excluded"] == []
     places = {p["Name"]: p["Protection"] for p in lab.api("GET", "/status")["Data"]["Items"]}
-    assert [places[name] for name in (f"{lab.own}/shop", "/var/lib/db", f"{lab.own}/uploads")] == \
+    assert [places[name] for name in (f"{lab.own}/uploads", SLOT_VOLUME, f"{lab.own}/scripts")] == \
         [["backup"], ["backup"], []]
     assert "bind mount of shop, backed up " in " ".join(swarm(lab, "status", "--all", check=False).stdout.split())
 
@@ -147,10 +151,11 @@ def test_pushed_image_keeps_the_digest_of_the_registry_in_an_archive(lab):
     swarm(lab, "tag", pinned, "busybox:other", node=NEW)
 
 
-def test_mount_is_restored_only_under_a_new_name(lab):
-    assert "--name" in swarm(lab, "volume", "restore", ANONYMOUS, fails=True).stderr
-    swarm(lab, "volume", "restore", "--name", "rows", ANONYMOUS)
-    assert (pathlib.Path(lab.api("GET", "/volumes/rows")["Mountpoint"]) / "rows").read_text() == "order 1"
+def test_folder_is_restored_only_under_a_new_name(lab):
+    saved = entries(lab)["uploads"]["Name"]
+    assert "--name" in swarm(lab, "volume", "restore", saved, fails=True).stderr
+    swarm(lab, "volume", "restore", "--name", "photos", saved)
+    assert (pathlib.Path(lab.api("GET", "/volumes/photos", node=2)["Mountpoint"]) / "photo").read_text() == "photo"
 
 
 def test_credentials_in_node_files_are_printed_only_on_request(lab):
@@ -160,16 +165,48 @@ def test_credentials_in_node_files_are_printed_only_on_request(lab):
     assert "hunter2" in swarm(lab, "snapshot", "inspect", "--file", "node2/swarmd.conf").stdout
 
 
-def test_label_applies_to_a_running_task(lab):
-    def is_planned():
-        return any(name.split("..")[0].endswith(".uploads")
-                   for group in lab.api("GET", "/nodes/node2/captures/plan")["Groups"] for name in group)
+def planned(lab, query=""):
+    """By the last part of their names, the causes of node2's exclusions, and None for what it would save."""
+    plan = lab.api("GET", f"/nodes/node2/captures/plan{query}")
+    causes = {name: None for group in plan["Groups"] for name in group}
+    causes.update((e["Name"], e["Cause"]) for e in plan["Excluded"])
+    return {name.split("..")[0].split(".own.")[-1]: cause for name, cause in causes.items()}
 
-    assert not is_planned()
-    swarm(lab, "service", "update", "--detach", "--label-add", "swarm.mount./data=backup", "uploads")
-    wait_for("the mount in the plan", is_planned)
-    swarm(lab, "service", "update", "--detach", "--label-rm", "swarm.mount./data", "uploads")
-    wait_for("its removal from the plan", lambda: not is_planned())
+
+def test_label_applies_to_a_running_task(lab):
+    assert "scripts" not in planned(lab)
+    swarm(lab, "service", "update", "--detach", "--label-add", "swarm.mount./data=backup", "scripts")
+    wait_for("the mount in the plan", lambda: "scripts" in planned(lab))
+    swarm(lab, "service", "update", "--detach", "--label-rm", "swarm.mount./data", "scripts")
+    wait_for("its removal from the plan", lambda: "scripts" not in planned(lab))
+
+
+def test_written_file_and_inner_file_system_cannot_be_saved(lab):
+    inner = lab.own / "uploads/disk"
+    (lab.folder / "2/uploads/disk").mkdir()
+    write(lab.folder / "2/acme.json", '{"key": 1}')
+    lab.run("exec", 2, "--", "mount", "--bind", lab.own / "cache", inner)
+    swarm(lab, "service", "update", "--detach", "--label-rm", "swarm.mount./acme.json", "uploads")
+    try:
+        wait_for("the file in the plan", lambda: planned(lab).get("acme_json") == "type")
+        device = lab.run("exec", 2, "--", "findmnt", "-no", "SOURCE", inner)
+        assert planned(lab).get("uploads.disk") == ("nested" if device.startswith("/dev/") else None)
+    finally:
+        lab.run("exec", 2, "--", "umount", inner)
+        swarm(lab, "service", "update", "--detach", "--label-add", "swarm.mount./acme.json=disposable", "uploads")
+
+
+def test_large_folder_needs_a_label_only_for_its_first_backup(lab):
+    films = [lab.folder / f"2/uploads/film{i}" for i in range(1025)]
+    films[0].write_bytes(os.urandom(10 << 20))
+    try:
+        for film in films[1:]:  # each link counts
+            os.link(films[0], film)
+        assert planned(lab)["uploads"] == "size"
+        assert planned(lab, "?saved=" + entries(lab)["uploads"]["Name"])["uploads"] is None
+    finally:
+        for film in films:
+            film.unlink(missing_ok=True)
 
 
 def test_policy_applies_to_bind_mounts_and_hooks(lab):
@@ -204,6 +241,7 @@ def test_restore_puts_bind_mounts_back(lab):
     assert file_of(lab, "shop", "/data/before", NEW).read_text() == "flushed\n"
     assert (lab.folder / "3/shop").stat().st_uid == 999
     assert file_of(lab, "plain", "/data/file", NEW).read_text() == "plain"
+    assert file_of(lab, "uploads", "/data/photo", NEW).read_text() == "photo"
     assert os.listdir(lab.folder / "3/occupied") == ["other"]
     assert [v["Name"].rsplit(".")[-1] for v in lab.api("GET", "/volumes", node=NEW)["Volumes"]
             if "bind" in v["Name"]] == ["occupied"]
@@ -217,15 +255,14 @@ def test_nested_bind_mount_is_restored_from_its_own_backup(lab):
 @step(test_restore_puts_bind_mounts_back)
 def test_tasks_without_their_data_are_held(lab):
     missing = sorted(m["Subject"] for m in lab.api("GET", "/restore", node=NEW)["Missing"])
-    assert missing == ["anonymous volume at /var/lib/db",
-                       *(f"bind mount {lab.own}/{name}" for name in ("acme.json", "occupied", "uploads"))]
+    assert missing == [f"bind mount {lab.own}/{name}" for name in ("occupied", "scripts")]
     assert all(f"WARNING: {subject} of node" in lab.restore.stderr for subject in missing)
-    wait_held(lab, "uploads", 'held until "swarm snapshot release missing-data"')
+    wait_held(lab, "scripts", 'held until "swarm snapshot release missing-data"')
     wait_held(lab, "occupied", "was restored only as volume restored-bind.")
-    mount = "source=restored-anonymous.db.1.var.lib.db,target=/var/lib/db"
-    said = wait_held(lab, "db", f"--mount-add {mount} db")
-    # The image is from a registry on node1, which node3 cannot reach under that name.
-    swarm(lab, *command(said, "service update"), "--detach", node=NEW)
+
+
+@step(test_restore_puts_bind_mounts_back)
+def test_task_gets_its_slot_volume(lab):
     assert file_of(lab, "db", "/var/lib/db/rows", NEW).read_text() == "order 1"
 
 

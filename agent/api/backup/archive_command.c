@@ -15,6 +15,7 @@
 #include "common/io/timer.h"
 #include "common/project/mount.h"
 #include "common/rules/service/container_path.h"
+#include "common/rules/service/volume_name.h"
 #include "common/rules/settings/settings.h"
 
 struct archive_command {
@@ -57,12 +58,35 @@ static void consider(struct match *m, const char *name, const char *target,
     *m = (struct match){ m->dir, name, target, mount, m->n_candidates + 1 };
 }
 
-static void consider_volumes(struct match *m, const struct writer *w, bool of_project)
+enum rank { DECLARED, OF_PROJECT, OTHER };
+
+/* The container has a named mount for a written slot volume, but the task's specification has none. */
+static enum rank rank_of(const struct writer *w, const Swarm__V1__Mount *mount)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *slot_volume =
+        w->task != NULL ? sw_slot_volume_name(w->task->service_name, mount->target, w->task->slot)
+                        : NULL;
+    const Swarm__V1__ContainerSpec *c =
+        w->task != NULL && w->task->spec != NULL ? w->task->spec->container : NULL;
+
+    if (sw_project_mount_is_named(mount))
+        return OF_PROJECT;
+    if (c == NULL || strcmp(mount->source, slot_volume) != 0)
+        return DECLARED;
+    for (size_t i = 0; i < c->n_mounts; i++) {
+        if (c->mounts[i]->source[0] != '\0' && strcmp(c->mounts[i]->target, mount->target) == 0)
+            return DECLARED;
+    }
+    return OTHER;
+}
+
+static void consider_volumes(struct match *m, const struct writer *w, enum rank rank)
 {
     for (size_t i = 0; i < w->spec->n_mounts; i++) {
         const Swarm__V1__Mount *mount = w->spec->mounts[i];
 
-        if (writer_volume(mount) != NULL && sw_project_mount_is_named(mount) == of_project)
+        if (writer_volume(mount) != NULL && rank_of(w, mount) == rank)
             consider(m, mount->source, mount->target, mount);
     }
 }
@@ -78,13 +102,14 @@ static bool is_whole_project_volume(const Swarm__V1__Mount *m)
 static struct match match_mount(const struct writer *w)
 {
     struct match m = { .dir = writer_label(w, SW_LABEL_BACKUP_ARCHIVE_DIR) };
-    bool has_named;
 
-    consider_volumes(&m, w, false);
+    consider_volumes(&m, w, DECLARED);
     if (m.dir != NULL || m.name == NULL)
-        consider_volumes(&m, w, true);
-    has_named = m.name != NULL;
-    for (size_t i = 0; i < w->mounts.n && (m.dir != NULL || !has_named); i++)
+        consider_volumes(&m, w, OF_PROJECT);
+    if (m.dir == NULL && m.name != NULL)
+        return m;
+    consider_volumes(&m, w, OTHER);
+    for (size_t i = 0; i < w->mounts.n; i++)
         consider(&m, w->mounts.v[i].name, w->mounts.v[i].target, NULL);
     return m;
 }

@@ -5,7 +5,6 @@
 #include "agent/container/policy.h"
 #include "common/base/alloc.h"
 #include "common/base/text.h"
-#include "common/rules/service/backup_mount.h"
 #include "common/rules/service/container_path.h"
 
 #define CONTENT(x) SWARM__V1__MOUNT_CONTENT__MOUNT_##x
@@ -16,54 +15,47 @@ static void exclude(struct backup_mount_plan *p, const char *cause, const char *
     (void)sw_err_set(&p->reason, SW_E_PRECONDITION, "%s", reason);
 }
 
-static void check_bind(const struct agent_api *a, const struct task_mount *m,
-                       struct backup_mount_plan *p)
+static void check(const struct agent_api *a, const struct task_mount *m,
+                  struct backup_mount_plan *p)
 {
-    if (policy_check_directory(a->policy, m->path, &p->reason) < 0)
-        p->cause = "policy";
-    else if (m->remote)
+    if (m->remote)
         exclude(p, "remote", "it is on a network file system, so its files are not on the node");
+    else if (policy_check_volume_transfer(a->policy, &p->reason) < 0 ||
+             policy_check_directory(a->policy, m->path, &p->reason) < 0)
+        p->cause = "policy";
     else if (m->is_file || m->content == CONTENT(SPECIAL))
-        exclude(p, "type", "it is not a directory; mount the directory that contains it");
+        exclude(p, "type",
+                "it is not a directory; mount the directory that contains it, or make the mount "
+                "read-only");
     else if (sw_container_path_contains(m->path, a->state_dir))
-        exclude(p, "state", "it contains the state directory of swarmd");
-}
-
-/* Return: as backup_mount_plan(). */
-static bool decide(const struct agent_api *a, const struct writers *all, const char *name,
-                   struct task_mount *m, struct backup_mount_plan *out)
-{
-    const bool off = writers_mode(all, name, NULL, 0) == SW_BACKUP_OFF;
-
-    if (off || !task_mounts_find(a->mounts, name, m))
-        return false;
-    *out = (struct backup_mount_plan){ .path = m->path };
-    if (policy_check_volume_transfer(a->policy, &out->reason) < 0)
-        out->cause = "policy";
-    else if (sw_backup_is_bind(name))
-        check_bind(a, m, out);
-    sw_text_repair(out->reason.msg);
-    return true;
+        exclude(p, "state",
+                "it contains the state directory of swarmd; mount a subdirectory, or make the "
+                "mount read-only");
+    sw_text_repair(p->reason.msg);
 }
 
 bool backup_mount_plan(const struct agent_api *a, const struct writers *all, const char *name,
                        struct backup_mount_plan *out)
 {
+    const bool declared = writers_declare_backup(all, name);
     struct task_mount m;
 
-    return volume_find(a->volumes, name, VOLUME_FOR_FILES) == NULL &&
-           decide(a, all, name, &m, out) &&
-           (sw_backup_is_bind(name) || m.content != CONTENT(EMPTY));
+    if (writers_mode(all, name, NULL, 0) == SW_BACKUP_OFF ||
+        volume_find(a->volumes, name, VOLUME_FOR_FILES) != NULL ||
+        !task_mounts_find(a->mounts, name, &m) ||
+        (!declared && (m.remote || m.content == CONTENT(SPECIAL))))
+        return false;
+    *out = (struct backup_mount_plan){ .path = m.path, .declared = declared, .written = m.written };
+    check(a, &m, out);
+    return true;
 }
 
-/* An anonymous volume that is empty by now does not make its group fail. */
 int backup_mount_source(const struct agent_api *a, const struct writers *all, const char *name,
                         char **path, struct sw_err *err)
 {
     struct backup_mount_plan plan;
-    struct task_mount m;
 
-    if (!decide(a, all, name, &m, &plan))
+    if (!backup_mount_plan(a, all, name, &plan))
         return sw_err_set(err, SW_E_NOT_FOUND, "no task on node %s has the mount %s any more",
                           a->hostname, name);
     if (plan.cause != NULL)

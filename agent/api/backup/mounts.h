@@ -1,26 +1,25 @@
 /* SPDX-License-Identifier: Apache-2.0
- * mounts.h - which bind mounts and anonymous volumes a backup saves, and where their files are.
- *
- * An anonymous volume is saved unless it is known to be empty. A path of the host is saved if a service asks
- * for that with a label. The leader names the others (manager/backup/data_places). */
+ * mounts.h - whether a backup can save a folder, which is a path of the host that a task writes to. */
 #ifndef SWARM_AGENT_API_BACKUP_MOUNTS_H
 #define SWARM_AGENT_API_BACKUP_MOUNTS_H
 
 #include "agent/api/backup/writers.h"
 
 struct backup_mount_plan {
-    const char *path;  /* of its files, borrowed until the next iteration of the loop; or NULL */
-    const char *cause; /* why it is excluded; NULL if it is not */
+    const char *path;  /* of its files, borrowed until the next iteration of the loop */
+    bool declared;     /* a service has swarm.mount.PATH=backup for it */
+    bool written;      /* it is not known to be empty or unchanged */
+    const char *cause; /* why it cannot be saved; NULL if it can */
     struct sw_err reason;
 };
 
-/** backup_mount_plan() - decide on the mount @name.
+/** backup_mount_plan() - decide on the folder that has the @name in a backup.
  * Return: false if the backup does not mention it; @out is then undefined. */
 bool backup_mount_plan(const struct agent_api *a, const struct writers *all, const char *name,
                        struct backup_mount_plan *out);
 
-/** backup_mount_source() - the directory of the mount @name, for a capture. @path: returned; release with
- * sw_free(). Return: 0; SW_E_NOT_FOUND; SW_E_PRECONDITION if it is excluded. */
+/** backup_mount_source() - the directory of the folder @name, for a capture. @path: returned; release with
+ * sw_free(). Return: 0; SW_E_NOT_FOUND; SW_E_PRECONDITION if it cannot be saved. */
 int backup_mount_source(const struct agent_api *a, const struct writers *all, const char *name,
                         char **path, struct sw_err *err);
 

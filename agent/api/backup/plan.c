@@ -2,7 +2,12 @@
  * plan.c - GET /nodes/{id}/captures/plan: the volumes to back up, in groups, and those that are left out.
  *
  * Two volumes are in one group if a container writes to both. Read-only mounts do not count, or a volume
- * with certificates would make all its users pause together. */
+ * with certificates would make all its users pause together.
+ *
+ *   examine the mounts --> survey the folders on a thread --> reply */
+#include <string.h>
+
+#include "agent/api/backup/folder_survey.h"
 #include "agent/api/backup/forecast.h"
 #include "agent/api/backup/mounts.h"
 #include "agent/api/backup/priv.h"
@@ -12,11 +17,22 @@
 #include "common/base/alloc.h"
 #include "common/base/text.h"
 #include "common/io/timer.h"
+#include "common/io/work.h"
+#include "common/rules/service/backup_mount.h"
 
 #define POLL_MS   10
 #define POLLS_MAX 2000 /* each path that hangs takes a second */
+#define SURVEY_MS 20000
+/* A media library would fill the repository, and then no backup could be made at all. */
+#define UNDECLARED_MAX_GIB 10
+
+struct survey { /* belongs to the thread; the lists have paths */
+    struct sw_strs folders, limited;
+    struct sw_strs large, inner_mounts; /* the result */
+};
 
 struct plan {
+    struct http_request *req;
     const struct agent_api *a;
     struct writers writers;
     struct sw_err policy; /* its code is 0 if transfers are allowed */
@@ -75,24 +91,124 @@ static void add_to_plan(void *arg, const struct volume *v)
     }
 }
 
-static void add_mounts(struct plan *p)
-{
-    SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
-    struct backup_mount_plan mount;
+/* ---- folders ---- */
 
-    for (size_t i = 0; i < p->writers.n; i++) {
-        for (size_t k = 0; k < p->writers.v[i].mounts.n; k++)
-            sw_strs_insert(&names, p->writers.v[i].mounts.v[k].name);
-    }
-    for (size_t i = 0; i < names.n; i++) {
-        if (!backup_mount_plan(p->a, &p->writers, names.v[i], &mount))
-            continue;
-        if (mount.cause != NULL)
-            capture_plan_exclude(p->reply, names.v[i], mount.cause, mount.reason.msg);
-        else
-            include(p, names.v[i], mount.path);
+/* @names: gets those of all folders that containers write to. */
+static void list_folders(const struct writers *all, struct sw_strs *names)
+{
+    for (size_t i = 0; i < all->n; i++) {
+        for (size_t k = 0; k < all->v[i].mounts.n; k++)
+            sw_strs_insert(names, all->v[i].mounts.v[k].name);
     }
 }
+
+static bool query_has(const struct http_request *req, const char *parameter, const char *name)
+{
+    const char *value;
+
+    for (size_t i = 0; (value = http_query_nth(req, parameter, i)) != NULL; i++) {
+        if (strcmp(value, name) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* Files that were restored or copied to this node are data, although no task has changed them here. Only the client
+ * knows of those. */
+static bool is_wanted(const struct http_request *req, const char *name,
+                      const struct backup_mount_plan *folder)
+{
+    return folder->declared || folder->written || query_has(req, "saved", name) ||
+           query_has(req, "written", name);
+}
+
+static void add_folder(struct plan *p, const char *name, const struct sw_strs *large)
+{
+    struct backup_mount_plan folder;
+
+    if (!backup_mount_plan(p->a, &p->writers, name, &folder) || !is_wanted(p->req, name, &folder))
+        return;
+    if (sw_strs_has(large, folder.path)) {
+        folder.cause = "size";
+        (void)sw_err_set(
+            &folder.reason, SW_E_PRECONDITION,
+            "it has more than %d GiB; set the service label swarm.mount.PATH=backup to "
+            "save it, or swarm.backup=off to leave it out",
+            UNDECLARED_MAX_GIB);
+    }
+    if (folder.cause != NULL)
+        capture_plan_exclude(p->reply, name, folder.cause, folder.reason.msg);
+    else
+        include(p, name, folder.path);
+}
+
+static void add_folders(struct plan *p, const struct survey *s)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
+
+    list_folders(&p->writers, &names);
+    for (size_t i = 0; i < names.n; i++)
+        add_folder(p, names.v[i], &s->large);
+    for (size_t i = 0; i < s->inner_mounts.n; i++) {
+        SW_CLEANUP(sw_free_ptr) char *name = sw_backup_bind_name(s->inner_mounts.v[i]);
+
+        if (!sw_strs_has(&names, name))
+            capture_plan_exclude(p->reply, name, "nested",
+                                 "it is another file system inside a bind mount; give it a bind "
+                                 "mount of its own");
+    }
+}
+
+static struct survey *survey_new(const struct agent_api *a, const struct http_request *req)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
+    SW_CLEANUP(writers_fini) struct writers writers = { 0 };
+    struct survey *s = sw_calloc(1, sizeof(*s));
+    struct backup_mount_plan folder;
+
+    writers_find(a, &writers);
+    list_folders(&writers, &names);
+    for (size_t i = 0; i < names.n; i++) {
+        if (!backup_mount_plan(a, &writers, names.v[i], &folder) || folder.cause != NULL ||
+            !is_wanted(req, names.v[i], &folder))
+            continue;
+        sw_strs_add(&s->folders, folder.path);
+        /* A database must not drop out of the backups because it has grown. */
+        if (!folder.declared && !query_has(req, "saved", names.v[i]))
+            sw_strs_add(&s->limited, folder.path);
+    }
+    return s;
+}
+
+static int survey_run(void *data, struct sw_err *err)
+{
+    struct survey *s = data;
+
+    (void)err;
+    for (size_t i = 0; i < s->folders.n; i++) {
+        const char *path = s->folders.v[i];
+
+        if (sw_strs_has(&s->limited, path) &&
+            folder_exceeds(path, (uint64_t)UNDECLARED_MAX_GIB << 30))
+            sw_strs_add(&s->large, path);
+        else
+            folder_inner_mounts(path, &s->inner_mounts);
+    }
+    return 0;
+}
+
+static void survey_free(void *data)
+{
+    struct survey *s = data;
+
+    sw_strs_fini(&s->folders);
+    sw_strs_fini(&s->limited);
+    sw_strs_fini(&s->large);
+    sw_strs_fini(&s->inner_mounts);
+    sw_free(s);
+}
+
+/* ---- groups ---- */
 
 static void add_volumes_of(struct plan *p, const struct writer *w, struct sw_strs *group)
 {
@@ -127,9 +243,9 @@ static Swarm__V1__CaptureGroup *take_group(struct plan *p)
     return taken;
 }
 
-static void reply_plan(struct http_request *req, struct node_backup *b)
+static void reply_plan(struct http_request *req, struct node_backup *b, const struct survey *s)
 {
-    struct plan p = { .a = b->a };
+    struct plan p = { .req = req, .a = b->a };
 
     /* A typing error in the policy is not a decision to do without backups. */
     if (policy_check(p.a->policy, NULL, &p.policy) < 0) {
@@ -143,7 +259,7 @@ static void reply_plan(struct http_request *req, struct node_backup *b)
     p.policy.code = policy_check_volume_transfer(p.a->policy, &p.policy);
     sw_text_repair(p.policy.msg);
     volumes_each(p.a->volumes, NULL, add_to_plan, &p);
-    add_mounts(&p);
+    add_folders(&p, s);
     while (json_object_size(p.included) > 0)
         pb_add(&p.reply->n_groups, &p.reply->groups, take_group(&p));
     if (http_query_bool(req, "ways", false))
@@ -155,7 +271,7 @@ static void reply_plan(struct http_request *req, struct node_backup *b)
     writers_fini(&p.writers);
 }
 
-/* ---- the request, which waits until the mounts are examined ---- */
+/* ---- the request ---- */
 
 struct pending_plan {
     struct sw_list link; /* node_backup.plans */
@@ -163,25 +279,53 @@ struct pending_plan {
     struct http_request *req;
     struct sw_timer poll;
     unsigned polls;
+    struct sw_work *survey; /* or NULL */
 };
 
 static void pending_free(struct pending_plan *p)
 {
     sw_list_del(&p->link);
     sw_timer_fini(&p->poll);
+    sw_work_abandon(p->survey);
     sw_free(p);
+}
+
+/* Without a result, all folders are saved. */
+static void on_surveyed(void *arg, void *data, const struct sw_err *err)
+{
+    struct pending_plan *p = arg;
+
+    p->survey = NULL;
+    reply_plan(p->req, p->b, err == NULL ? data : &(struct survey){ 0 });
+    pending_free(p);
+}
+
+static void start_survey(struct pending_plan *p)
+{
+    struct survey *s = survey_new(p->b->a, p->req);
+    const struct sw_work_ops job = { .work = survey_run,
+                                     .done = on_surveyed,
+                                     .free = survey_free,
+                                     .data = s,
+                                     .arg = p,
+                                     .deadline_ms = SURVEY_MS,
+                                     .what = "measure the folders" };
+    struct sw_err ignored;
+
+    if (s->folders.n > 0 && sw_work_start(&p->survey, p->b->a->loop, &job, &ignored) == 0)
+        return;
+    on_surveyed(p, s, NULL);
+    survey_free(s);
 }
 
 static void on_poll(void *arg)
 {
     struct pending_plan *p = arg;
 
-    if (task_mounts_is_examining(p->b->a->mounts) && p->polls++ < POLLS_MAX) {
+    if (task_mounts_is_examining(p->b->a->mounts) && p->polls++ < POLLS_MAX)
         sw_timer_start(&p->poll, POLL_MS);
-        return;
-    }
-    reply_plan(p->req, p->b);
-    pending_free(p);
+    else
+        start_survey(p);
 }
 
 void backup_on_plan(struct http_request *req, void *arg)

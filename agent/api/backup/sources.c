@@ -50,7 +50,7 @@ static int find(const struct agent_api *a, const struct writers *all, const char
 {
     const struct volume *v = volume_find(a->volumes, name, VOLUME_FOR_FILES);
 
-    if (v == NULL && sw_backup_is_mount(name)) {
+    if (v == NULL && sw_backup_is_bind(name)) {
         *info = (struct volume_info){ .driver = "local" };
         return backup_mount_source(a, all, name, path, err);
     }

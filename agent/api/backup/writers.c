@@ -6,7 +6,6 @@
 #include "agent/api/volume/users.h"
 #include "common/base/alloc.h"
 #include "common/rules/service/backup_mount.h"
-#include "common/rules/service/volume.h"
 #include "common/rules/settings/settings.h"
 
 const char *writer_volume(const Swarm__V1__Mount *m)
@@ -201,19 +200,35 @@ static const char *label_at(const struct writer *w, const char *target)
     return writer_label(w, SW_LABEL_BACKUP);
 }
 
-/* The label for one path overrules swarm.backup=off for all of them. */
-static enum sw_backup_mode mode_of_mount(const struct writer *w, const struct backup_mount *m)
+static enum sw_folder_backup choice_of(const struct writer *w, const struct backup_mount *m)
 {
     const struct sw_labels labels = { .n = w->task != NULL ? w->task->n_service_labels : 0,
                                       .at = service_label,
                                       .source = w->task };
-    const enum sw_backup_mode mode = sw_backup_mode(label_at(w, m->target));
 
-    if (sw_mount_asks_for_backup(&labels, m->target))
-        return mode == SW_BACKUP_OFF ? SW_BACKUP_ON : mode;
-    return m->host_path != NULL || sw_mount_use(&labels, m->target) == SW_MOUNT_DISPOSABLE
-               ? SW_BACKUP_OFF
-               : mode;
+    return w->task != NULL ? sw_folder_backup(&labels, m->target, label_at(w, m->target))
+                           : SW_FOLDER_BACKUP_OFF;
+}
+
+static enum sw_backup_mode mode_of_mount(const struct writer *w, const struct backup_mount *m)
+{
+    if (choice_of(w, m) == SW_FOLDER_BACKUP_OFF)
+        return SW_BACKUP_OFF;
+    return sw_backup_mode(label_at(w, m->target)) == SW_BACKUP_LIVE ? SW_BACKUP_LIVE : SW_BACKUP_ON;
+}
+
+bool writers_declare_backup(const struct writers *all, const char *name)
+{
+    for (size_t i = 0; i < all->n; i++) {
+        const struct writer *w = &all->v[i];
+
+        for (size_t k = 0; k < w->mounts.n; k++) {
+            if (strcmp(w->mounts.v[k].name, name) == 0 &&
+                choice_of(w, &w->mounts.v[k]) == SW_FOLDER_BACKUP_DECLARED)
+                return true;
+        }
+    }
+    return false;
 }
 
 /* The labels of an existing volume never change, so an edit of a stack file shows only in the mounts. */

@@ -43,8 +43,10 @@ const char *writer_label(const struct writer *w, const char *key);
 int64_t writers_pause_limit_ns(const struct writers *all, const struct sw_strs *names);
 
 /** writers_mode() - how the volume @name with these @labels is backed up. If the writers disagree, the safest
- * mode applies. A bind mount is off unless a service asks for its backup. */
+ * mode applies. A folder that only standalone containers mount is off. */
 enum sw_backup_mode writers_mode(const struct writers *all, const char *name,
                                  Swarm__V1__Label *const *labels, size_t n_labels);
+/** writers_declare_backup() - true if a service has swarm.mount.PATH=backup for the folder @name. */
+bool writers_declare_backup(const struct writers *all, const char *name);
 
 #endif

@@ -3,20 +3,23 @@
 
 #include <string.h>
 
-#include "agent/cluster/mounts/mounts.h"
+#include "agent/volume/local.h"
 #include "common/base/alloc.h"
 #include "common/rules/service/backup_mount.h"
 #include "proto/data_mount.h"
 
-static void add(struct backup_mounts *all, struct backup_mount m)
+/* A mount that only names a volume gets the options with which that was created on this node. */
+static const char *host_path_of(const struct agent_api *a, const Swarm__V1__Mount *m)
 {
-    all->v = sw_realloc(all->v, (all->n + 1) * sizeof(m));
-    all->v[all->n++] = m;
-}
+    const struct local_volume *volume =
+        data_mount_kind(m) == DATA_MOUNT_NAMED ? local_volume_find(a->volumes, m->source) : NULL;
+    Swarm__V1__Mount effective = *m;
 
-static void add_anonymous(void *all, const char *name, const char *target)
-{
-    add(all, (struct backup_mount){ sw_strdup(name), target, NULL });
+    if (volume != NULL) {
+        effective.volume_driver_opts = volume->record->options;
+        effective.n_volume_driver_opts = volume->record->n_options;
+    }
+    return data_mount_host_path(&effective);
 }
 
 void backup_mounts_of(const struct agent_api *a, const struct ctr_info *info,
@@ -26,13 +29,13 @@ void backup_mounts_of(const struct agent_api *a, const struct ctr_info *info,
 
     *out = (struct backup_mounts){ 0 };
     for (size_t i = 0; i < c->n_mounts; i++) {
-        const char *path = c->mounts[i]->read_only ? NULL : data_mount_host_path(c->mounts[i]);
+        const char *path = c->mounts[i]->read_only ? NULL : host_path_of(a, c->mounts[i]);
 
-        if (path != NULL)
-            add(out,
-                (struct backup_mount){ sw_backup_bind_name(path), c->mounts[i]->target, path });
+        if (path == NULL)
+            continue;
+        out->v = sw_realloc(out->v, (out->n + 1) * sizeof(*out->v));
+        out->v[out->n++] = (struct backup_mount){ sw_backup_bind_name(path), c->mounts[i]->target };
     }
-    task_mounts_each_anonymous(a->mounts, info, add_anonymous, out);
 }
 
 void backup_mounts_fini(struct backup_mounts *all)
@@ -56,7 +59,7 @@ bool backup_mount_is_written_by(const struct agent_api *a, const char *name,
 {
     SW_CLEANUP(backup_mounts_fini) struct backup_mounts all = { 0 };
 
-    if (sw_backup_is_mount(name))
+    if (sw_backup_is_bind(name))
         backup_mounts_of(a, info, &all);
     return backup_mounts_find(&all, name) != NULL;
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * backup_mounts.h - the paths of the host and the anonymous volumes that a container writes to, under their
- * names in a backup (common/rules/service/backup_mount.h). Only tasks have their anonymous volumes listed. */
+ * backup_mounts.h - the paths of the host that a container writes to, under their names in a backup
+ * (common/rules/service/backup_mount.h). */
 #ifndef SWARM_AGENT_API_VOLUME_BACKUP_MOUNTS_H
 #define SWARM_AGENT_API_VOLUME_BACKUP_MOUNTS_H
 
@@ -8,9 +8,8 @@
 #include "agent/container/ctr.h"
 
 struct backup_mount {
-    char *name;            /* owned by the list */
-    const char *target;    /* borrowed until the next iteration of the loop */
-    const char *host_path; /* likewise; NULL for an anonymous volume */
+    char *name;         /* owned by the list */
+    const char *target; /* borrowed until the next iteration of the loop */
 };
 
 struct backup_mounts {

@@ -65,7 +65,7 @@ int volume_each_user(const struct agent_api *a, const char *name, volume_user_vi
 {
     struct walk w = { a, name, visit, arg };
 
-    if (volume_find(a->volumes, name, VOLUME_FOR_FILES) == NULL && sw_backup_is_mount(name)) {
+    if (volume_find(a->volumes, name, VOLUME_FOR_FILES) == NULL && sw_backup_is_bind(name)) {
         ctr_table_each(a->ctr_table, NULL, visit_mount_writer, &w);
         return 0;
     }

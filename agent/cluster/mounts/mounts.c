@@ -414,8 +414,8 @@ void task_mounts_examine(struct task_mounts *m)
         return;
     update_table(m);
     for (size_t it = 0; (p = sw_map_next(&m->places, &it)) != NULL;) {
-        const bool open =
-            p->content == MOUNT_CONTENT(EMPTY) || p->content == MOUNT_CONTENT(UNKNOWN);
+        const bool open = p->content == MOUNT_CONTENT(EMPTY) ||
+                          p->content == MOUNT_CONTENT(UNKNOWN) || place_is_unchanged(p);
 
         if (p->of_project && p->content == MOUNT_CONTENT(EMPTY)) {
             scanner_forget(p); /* a search that is under way may have missed a write */
@@ -441,53 +441,24 @@ bool task_mounts_is_unwritten(const struct task_mounts *m, const char *volume)
     return p != NULL && p->of_project && p->examined && p->content == MOUNT_CONTENT(EMPTY);
 }
 
-static bool is_preferred(const struct place *p, const struct place *other)
-{
-    const bool empty = p->content == MOUNT_CONTENT(EMPTY);
-
-    if (p->kind == PLACE_HOST_PATH)
-        return p->examined;
-    if (empty != (other->content == MOUNT_CONTENT(EMPTY)))
-        return !empty;
-    return p->mount->created_ns > other->mount->created_ns;
-}
-
 bool task_mounts_find(const struct task_mounts *m, const char *name, struct task_mount *out)
 {
     const struct place *best = NULL;
     const struct place *p;
+    bool written = false;
 
     for (size_t it = 0; m != NULL && (p = sw_map_next(&m->places, &it)) != NULL;) {
-        if (is_of_task(p) && strcmp(p->backup_name, name) == 0 &&
-            (best == NULL || is_preferred(p, best)))
+        if (p->kind != PLACE_HOST_PATH || strcmp(p->backup_name, name) != 0)
+            continue;
+        if (best == NULL || p->examined)
             best = p;
+        written |= p->job != NULL || /* the search is slow */
+                   (p->content != MOUNT_CONTENT(EMPTY) && !place_is_unchanged(p));
     }
-    if (best == NULL)
-        return false;
-    *out = (struct task_mount){ best->path, best->content, best->remote, best->is_file };
-    if (best->content == MOUNT_CONTENT(EMPTY) && best->job != NULL) /* the search is slow */
-        out->content = MOUNT_CONTENT(UNKNOWN);
-    return true;
-}
-
-void task_mounts_each_anonymous(const struct task_mounts *m, const struct ctr_info *info,
-                                void (*visit)(void *arg, const char *name, const char *target),
-                                void *arg)
-{
-    SW_CLEANUP(sw_strs_fini) struct sw_strs targets = { 0 };
-
-    if (m == NULL)
-        return;
-    task_places_anonymous_targets(&m->finder, info, &targets);
-    for (size_t i = 0; i < targets.n; i++) {
-        char name[SW_ANONYMOUS_VOLUME_BYTES];
-        const struct place *p;
-
-        sw_anonymous_volume_name(info->id, targets.v[i], name);
-        p = sw_strmap_get(&m->places, name);
-        if (p != NULL && is_of_task(p))
-            visit(arg, p->backup_name, p->mount->target);
-    }
+    if (best != NULL)
+        *out =
+            (struct task_mount){ best->path, best->content, best->remote, best->is_file, written };
+    return best != NULL;
 }
 
 /* ---- kept volumes ---------------------------------------------------------------------------- */

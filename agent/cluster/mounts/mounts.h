@@ -14,7 +14,6 @@ struct sw_err;
 struct task_mounts; /* opaque */
 struct uv_loop_s;
 struct volumes;
-struct ctr_info;
 struct worker;
 struct worker_task;
 
@@ -51,21 +50,17 @@ struct task_mount {
     Swarm__V1__MountContent content;
     bool remote;
     bool is_file;
+    bool written; /* false if it is empty, or no task has changed it */
 };
 
 /** task_mounts_examine() - look now at the mounts of tasks that are not known to hold data, so that a backup
- * misses none. That is done when task_mounts_is_examining() is false. In these five functions, @m may be NULL. */
+ * misses none. That is done when task_mounts_is_examining() is false. In these four functions, @m may be NULL. */
 void task_mounts_examine(struct task_mounts *m);
 bool task_mounts_is_examining(const struct task_mounts *m);
 /** task_mounts_is_unwritten() - true if that has found only a project's files in the named @volume. */
 bool task_mounts_is_unwritten(const struct task_mounts *m, const char *volume);
-/** task_mounts_find() - the mount that has the @name in a backup. Of a slot's anonymous volumes, it is the newest
- * that is not empty. Return: false if there is none. */
+/** task_mounts_find() - the path of the host that has the @name in a backup. Return: false if there is none. */
 bool task_mounts_find(const struct task_mounts *m, const char *name, struct task_mount *out);
-/** task_mounts_each_anonymous() - visit the anonymous volumes of a task's container, with their names in a backup. */
-void task_mounts_each_anonymous(const struct task_mounts *m, const struct ctr_info *info,
-                                void (*visit)(void *arg, const char *name, const char *target),
-                                void *arg);
 
 /** task_mounts_release() - implements member_topic.on_desired. @paths is copied, and may be NULL. */
 void task_mounts_release(struct task_mounts *m, const Swarm__V1__ServicePaths *paths,

@@ -257,20 +257,6 @@ static void visit_task(struct visit v)
     }
 }
 
-void task_places_anonymous_targets(const struct task_places *f, const struct ctr_info *info,
-                                   struct sw_strs *out)
-{
-    const struct image_volumes *image = sw_strmap_get(&f->image_volumes, info->image_id);
-    const Swarm__V1__ContainerSpec *c = info->spec->container;
-
-    for (size_t i = 0; i < c->n_mounts; i++) {
-        if (data_mount_kind(c->mounts[i]) == DATA_MOUNT_ANONYMOUS)
-            sw_strs_insert(out, c->mounts[i]->target);
-    }
-    for (size_t i = 0; image != NULL && i < image->paths.n; i++)
-        sw_strs_insert(out, image->paths.v[i]);
-}
-
 void task_places_list(struct task_places *f, const struct worker_task *t)
 {
     visit_task((struct visit){ .f = f, .t = t });

@@ -32,9 +32,6 @@ bool task_places_may_start(struct task_places *f, const struct worker_task *t, b
 /** task_places_keep() - the container of @t is about to be removed: keep its anonymous volumes.
  * Return: 0; -errno if one is still in the bundle. */
 int task_places_keep(struct task_places *f, const struct worker_task *t, struct sw_err *err);
-/** task_places_anonymous_targets() - add the paths at which a listed task's container may have anonymous volumes. */
-void task_places_anonymous_targets(const struct task_places *f, const struct ctr_info *info,
-                                   struct sw_strs *out);
 /** task_places_trim_cache() - forget the images that no task has had since the last call. After two
  * calls in a row, the cache holds no memory. */
 void task_places_trim_cache(struct task_places *f);

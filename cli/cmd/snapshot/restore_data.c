@@ -152,7 +152,7 @@ static json_t *describe(const Swarm__V1__ManifestEntry *entry, const char *state
 {
     return json_pack("{s:s,s:s,s:s,s:I,s:b,s:s,s:s}", "Name", entry->name, "NodeID", entry->node_id,
                      "Hostname", entry->hostname, "Size", (json_int_t)entry->size, "Current",
-                     strcmp(entry->copy_state, "current") == 0, "State", state, "Reason", reason);
+                     manifest_is_home(entry), "State", state, "Reason", reason);
 }
 
 static const char *state_of_excluded(const char *cause)

@@ -9,15 +9,13 @@
 
 static char *subject_of(const json_t *place)
 {
-    const char *type = js_str(place, "Type");
     const size_t n = js_len(place, "Services");
     const char *first = js_text(json_array_get(js_get(place, "Services"), 0));
 
-    if (strcmp(type, "unknown") == 0)
+    if (strcmp(js_str(place, "Type"), "unknown") == 0)
         return sw_strdup("mounts");
-    return cli_printf("%s %s of service %s%s",
-                      strcmp(type, "bind") == 0 ? "bind mount" : "anonymous volume at",
-                      js_str(place, "Name"), first, n > 1 ? " and others" : "");
+    return cli_printf("bind mount %s of service %s%s", js_str(place, "Name"), first,
+                      n > 1 ? " and others" : "");
 }
 
 /* A global service would otherwise have one line for each node. Return: the lines, each with the set of its nodes. */

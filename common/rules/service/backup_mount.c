@@ -7,12 +7,27 @@
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/base/parse.h"
+#include "common/rules/service/backup.h"
+#include "common/rules/service/container_path.h"
+#include "common/rules/service/volume.h"
 
 #define PREFIX           "swarm-"
 #define BIND_PREFIX      PREFIX "bind"
 #define ANONYMOUS_PREFIX PREFIX "anonymous"
 #define READABLE_MAX     140 /* a restore adds suffixes, and a volume's name has 200 characters */
 #define PLAIN            "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-"
+
+/* The label for one path overrules swarm.backup=off for all of them. */
+enum sw_folder_backup sw_folder_backup(const struct sw_labels *l, const char *target,
+                                       const char *mode)
+{
+    if (sw_mount_asks_for_backup(l, target))
+        return SW_FOLDER_BACKUP_DECLARED;
+    return sw_mount_use(l, target) != SW_MOUNT_DATA || sw_backup_mode(mode) == SW_BACKUP_OFF ||
+                   sw_container_path_is_temporary(target)
+               ? SW_FOLDER_BACKUP_OFF
+               : SW_FOLDER_BACKUP_IF_WRITTEN;
+}
 
 /* FNV-1a. */
 static uint64_t hash_byte(uint64_t hash, char c)

@@ -219,7 +219,7 @@ static void add_folders(json_t *by_name, const struct view *v, const struct view
         const Swarm__V1__VolumeCopy *copy;
         char folder[FOLDER_NAME_BYTES];
 
-        if (path == NULL || backup_choice_of(spec, c->mounts[i]->target) != BACKUP_CHOICE_SAVE)
+        if (path == NULL || backup_choice_of(spec, c->mounts[i]->target) == SW_FOLDER_BACKUP_OFF)
             continue;
         record = volume_record(v, folder_name(path, folder));
         copy = volume_copy_on(record, t->node->o->key);

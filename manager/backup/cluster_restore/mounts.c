@@ -82,7 +82,7 @@ static bool path_will_change(const struct view_task *t, const char *source)
 static void add_bind(const struct former *f, const struct view_task *t, const Swarm__V1__Mount *m)
 {
     const Swarm__V1__ServiceSpec *spec = t->service->s->spec;
-    const enum backup_choice choice = backup_choice_of(spec, m->target);
+    const enum sw_folder_backup choice = backup_choice_of(spec, m->target);
     const char *source = data_mount_host_path(m);
     SW_CLEANUP(sw_free_ptr) char *expanded = data_places_expand(t, source);
     const char *path = expanded != NULL ? expanded : source;
@@ -90,13 +90,13 @@ static void add_bind(const struct former *f, const struct view_task *t, const Sw
     const Swarm__V1__VolumeCopy *bound = folder_copy_of(f->view, path, slot_of(t));
     Swarm__V1__RestoreVolume *mount;
 
-    if (choice == BACKUP_CHOICE_OFF)
+    if (choice == SW_FOLDER_BACKUP_OFF)
         return;
     mount = open_mount(f, name);
     pb_set_string(&mount->mount->host_path, path);
     if (may_have_data(f->node, path))
         mount->state = RESTORE_VOLUME(MISSING);
-    if (expanded != NULL && choice == BACKUP_CHOICE_SAVE && !path_will_change(t, source))
+    if (expanded != NULL && !path_will_change(t, source))
         mount->mount->may_install = true;
     if (!is_last_of_slot(t) || (bound != NULL && bound->node != f->node->o->key))
         return;
@@ -156,7 +156,7 @@ static void add_anonymous(const struct former *f, const struct view_task *t, con
         sw_backup_anonymous_name(t->service->s->spec->annotations->name, t->t->slot, target);
     Swarm__V1__RestoreVolume *mount;
 
-    if (backup_choice_of(t->service->s->spec, target) == BACKUP_CHOICE_OFF)
+    if (backup_choice_of(t->service->s->spec, target) == SW_FOLDER_BACKUP_OFF)
         return;
     mount = open_mount(f, name);
     pb_set_string(&mount->mount->target, target);

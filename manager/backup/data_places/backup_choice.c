@@ -4,8 +4,6 @@
 #include <string.h>
 
 #include "common/rules/service/backup.h"
-#include "common/rules/service/backup_mount.h"
-#include "common/rules/service/volume.h"
 #include "manager/view/service_labels.h"
 
 static const char *label_in(Swarm__V1__Label **labels, size_t n)
@@ -28,14 +26,9 @@ static const char *label_at(const Swarm__V1__ServiceSpec *spec, const char *targ
     return value != NULL ? value : view_label(spec->annotations, SW_LABEL_BACKUP);
 }
 
-enum backup_choice backup_choice_of(const Swarm__V1__ServiceSpec *spec, const char *target)
+enum sw_folder_backup backup_choice_of(const Swarm__V1__ServiceSpec *spec, const char *target)
 {
     const struct sw_labels labels = service_labels(spec);
 
-    if (sw_mount_asks_for_backup(&labels, target))
-        return BACKUP_CHOICE_SAVE;
-    return sw_mount_use(&labels, target) == SW_MOUNT_DISPOSABLE ||
-                   sw_backup_mode(label_at(spec, target)) == SW_BACKUP_OFF
-               ? BACKUP_CHOICE_OFF
-               : BACKUP_CHOICE_NONE;
+    return sw_folder_backup(&labels, target, label_at(spec, target));
 }

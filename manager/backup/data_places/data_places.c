@@ -85,7 +85,7 @@ static void add_writer(struct data_place *p, const struct view_service *service,
 {
     const struct sw_labels labels = service_labels(service->s->spec);
     const enum sw_mount_use use = sw_mount_use(&labels, target);
-    const enum backup_choice choice = backup_choice_of(service->s->spec, target);
+    const enum sw_folder_backup choice = backup_choice_of(service->s->spec, target);
 
     if (p->services.n == 0 || choice > p->choice) {
         p->choice = choice;
@@ -294,51 +294,26 @@ static void add_task(struct node_search *s, const struct view_task *t)
     }
 }
 
-/* ---- the backups of bind mounts and anonymous volumes ---------------------------------------- */
+/* ---- the backups of folders ------------------------------------------------------------------ */
 
-/* @saved: the node's records by name. A volume of that name would have taken the place of the mount. */
-static const Swarm__V1__SnapshotVolume *backup_of_mount(const struct node_search *s,
-                                                        const struct sw_map *saved, char *name)
-{
-    SW_CLEANUP(sw_free_ptr) char *owned = name;
-
-    return find_volume(s, owned) == NULL ? sw_strmap_get(saved, owned) : NULL;
-}
-
-/* The place stands for all running tasks of its service, of which some may have written nothing. */
-static void add_anonymous_backup(const struct node_search *s, const struct sw_map *saved,
-                                 struct data_place *p)
-{
-    sw_list_each(l, &s->node->tasks)
-    {
-        const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
-        const Swarm__V1__SnapshotVolume *backup;
-
-        if (t->service == NULL || status_ended(t->t) ||
-            strcmp(t->service->s->spec->annotations->name, p->services.v[0]) != 0)
-            continue;
-        backup = backup_of_mount(s, saved,
-                                 sw_backup_anonymous_name(p->services.v[0], t->t->slot, p->target));
-        if (backup != NULL && (p->backup == NULL || backup->saved_ns < p->backup->saved_ns))
-            set_backup(p, backup, (int64_t)t->t->meta->created_ns);
-    }
-}
-
-static void add_mount_backups(const struct node_search *s, const Swarm__V1__SnapshotNode *all)
+static void add_folder_backups(const struct node_search *s, const Swarm__V1__SnapshotNode *all)
 {
     SW_CLEANUP(sw_map_fini) struct sw_map saved = { 0 };
 
     for (size_t i = 0; i < all->n_volumes; i++) {
-        if (sw_backup_is_mount(all->volumes[i]->name))
+        /* A volume of that name would have taken the place of the folder. */
+        if (sw_backup_is_bind(all->volumes[i]->name) &&
+            find_volume(s, all->volumes[i]->name) == NULL)
             sw_strmap_set(&saved, all->volumes[i]->name, all->volumes[i]);
     }
     for (size_t i = 0; saved.len > 0 && i < s->n; i++) {
         struct data_place *p = &s->order[i]->place;
+        SW_CLEANUP(sw_free_ptr) char *name = NULL;
 
-        if (p->host_path != NULL && p->choice == BACKUP_CHOICE_SAVE)
-            set_backup(p, backup_of_mount(s, &saved, sw_backup_bind_name(p->host_path)), 0);
-        else if (p->kind == DATA_MOUNT_ANONYMOUS && !p->ended && p->choice != BACKUP_CHOICE_OFF)
-            add_anonymous_backup(s, &saved, p);
+        if (p->host_path == NULL || p->choice == SW_FOLDER_BACKUP_OFF)
+            continue;
+        name = sw_backup_bind_name(p->host_path);
+        set_backup(p, sw_strmap_get(&saved, name), 0);
     }
 }
 
@@ -365,7 +340,7 @@ static size_t visit_node(struct data_places *list, const struct view *v,
         if (t->service != NULL)
             add_task(&s, t);
     }
-    add_mount_backups(&s, saved);
+    add_folder_backups(&s, saved);
     for (size_t i = 0; i < s.n; i++)
         visitor->on_place(visitor->arg, &s.order[i]->place);
     if (d != NULL && (!local_volume_list_is_complete(node) || node_mounts_are_truncated(node->n)))

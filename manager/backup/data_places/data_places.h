@@ -24,7 +24,7 @@ struct data_place {            /* borrowed for the call; a string is NULL where 
 
     /* What protects it: */
     enum sw_mount_use use;
-    enum backup_choice choice;
+    enum sw_folder_backup choice;
     bool remote;                             /* its files are on other storage than the node's */
     const char *replication;                 /* the state of a replicated volume */
     bool has_standby;                        /* a second copy is current */

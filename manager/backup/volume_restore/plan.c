@@ -95,7 +95,7 @@ static int find_entry(const struct plan *p, const char *reference,
         sw_buf_printf(&choices, "%s%s/%s (%s)", n++ > 0 ? ", " : "",
                       strchr(reference, '/') != NULL ? entry->node_id : entry->hostname,
                       entry->name, state[0] != '\0' ? state : "unused");
-        if (strcmp(state, "current") == 0 || strcmp(state, "diverged") == 0) {
+        if (manifest_is_home(entry) || strcmp(state, "diverged") == 0) {
             used = entry;
             n_used++;
         }
@@ -477,7 +477,7 @@ static int check_not_namesake(const struct plan *p, const char *reference,
                               const Swarm__V1__ManifestEntry *entry, struct sw_err *err)
 {
     if (strchr(reference, '/') != NULL || replicated_volume_find(p->v, reference) == NULL ||
-        same(entry->driver, REPLICATED_DRIVER) || same(entry->copy_state, "current"))
+        same(entry->driver, REPLICATED_DRIVER) || manifest_is_home(entry))
         return 0;
     return sw_err_set(err, SW_E_CONFLICT,
                       "backup %s has only the unused local volume %s/%s: name that, or choose a "

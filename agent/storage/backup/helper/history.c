@@ -28,7 +28,7 @@ static char *note_of(const struct chooser *c, size_t index, const Swarm__V1__Man
                            predecessor->name);
     if (strcmp(entry->copy_state, "diverged") == 0 || strcmp(entry->copy_state, "outdated") == 0)
         return sw_asprintf("%s copy", entry->copy_state);
-    return sw_strdup("");
+    return sw_strdup(strcmp(entry->copy_state, "dangling") == 0 ? "of a removed service" : "");
 }
 
 static json_t *row_of(const struct chooser *c, size_t index, const Swarm__V1__ManifestEntry *entry)

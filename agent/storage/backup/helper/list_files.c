@@ -24,8 +24,7 @@ static int find_entry(const Swarm__V1__Manifest *m, const char *reference,
 
     for (size_t i = 0; i < m->n_volumes; i++) {
         const Swarm__V1__ManifestEntry *v = m->volumes[i];
-        const bool used =
-            strcmp(v->copy_state, "current") == 0 || strcmp(v->copy_state, "diverged") == 0;
+        const bool used = manifest_is_home(v) || strcmp(v->copy_state, "diverged") == 0;
 
         if (!backup_entry_matches(v, reference) || !manifest_has_item(v))
             continue;

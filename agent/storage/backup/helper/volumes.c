@@ -10,10 +10,12 @@
 #include "common/base/macro.h"
 #include "common/base/map.h"
 #include "common/json/member.h"
+#include "common/rules/service/backup_mount.h"
 
 #define NODE_VOLUMES_MAX  1000
 #define PLAN_MAX_BYTES    ((size_t)512 << 10)
 #define NODE_WARNINGS_MAX 20
+#define QUERY_MAX_BYTES   ((size_t)48 << 10) /* the head of a request can have 64 KiB */
 
 struct node {
     struct backup *b;
@@ -23,6 +25,7 @@ struct node {
     struct sw_map previous; /* its entries in the previous manifest, by name; borrowed */
     json_t *listed;         /* the names of its entries that the new manifest already has */
     size_t n_warnings;
+    bool is_survey; /* nothing is saved, so nothing fails */
 };
 
 static void list_entries(const struct node *n, size_t count,
@@ -55,6 +58,12 @@ static void node_fini(struct node *n)
     sw_map_fini(&n->previous);
     json_decref(n->known);
     json_decref(n->listed);
+}
+
+/* @state: a CopyState. */
+static bool is_known_as(const struct node *n, const char *name, const char *state)
+{
+    return strcmp(sw_json_text(json_object_get(n->known, name), "CopyState"), state) == 0;
 }
 
 /* @entry is owned. */
@@ -141,7 +150,21 @@ static int check_plan(const Swarm__V1__CapturePlan *plan, size_t bytes, struct s
     return 0;
 }
 
-/* A volume whose directory has vanished is lost data, not a user's choice. */
+/* True if the exclusion leaves out data of a task, and neither a label nor other storage accounts for that. */
+static bool is_omission(const struct node *n, const char *name, const char *cause)
+{
+    static const char *const accepted[] = { "label", "options", "plugin", "remote" };
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(accepted); i++) {
+        if (strcmp(cause, accepted[i]) == 0)
+            return false;
+    }
+    if (strcmp(cause, "missing") == 0 && reusable(n, name) != NULL)
+        return !is_known_as(n, name, "dangling");
+    return sw_backup_is_bind(name) || is_known_as(n, name, "current") ||
+           is_known_as(n, name, "diverged");
+}
+
 static void add_excluded(const struct node *n, const char *name, const char *cause,
                          const char *reason)
 {
@@ -149,7 +172,8 @@ static void add_excluded(const struct node *n, const char *name, const char *cau
 
     if (*name == '\0' || json_object_get(n->listed, name) != NULL)
         return;
-    if (strcmp(cause, "missing") == 0 && reusable(n, name) != NULL) {
+    (void)json_object_set(n->listed, name, json_true());
+    if (!n->is_survey && is_volume_name(name) && is_omission(n, name, cause)) {
         add_failed(n, name, reason);
         return;
     }
@@ -179,22 +203,64 @@ static bool has_unlisted(const struct node *n)
 
     json_object_foreach(n->known, name, volume)
     {
-        if (json_object_get(n->listed, name) == NULL)
+        if (json_object_get(n->listed, name) == NULL && !is_known_as(n, name, "unwritten") &&
+            !is_known_as(n, name, "dangling"))
             return true;
     }
     return false;
 }
 
+/* A node saves only the folders that its tasks mount. */
+static void fail_unlisted_folders(const struct node *n)
+{
+    const json_t *volume;
+    const char *name;
+
+    json_object_foreach(n->known, name, volume)
+    {
+        if (sw_backup_is_bind(name) && is_known_as(n, name, "current") &&
+            json_object_get(n->listed, name) == NULL)
+            add_failed(n, name,
+                       "its service has no task on the node, or the node has not been upgraded; "
+                       "start the service, or give it the label swarm.backup=off");
+    }
+}
+
+static void add_folder_parameter(struct sw_buf *path, const char *parameter, const char *name)
+{
+    if (sw_backup_is_bind(name) && is_volume_name(name) && path->len < QUERY_MAX_BYTES)
+        sw_buf_printf(path, "%c%s=%s", strchr(sw_buf_str(path), '?') != NULL ? '&' : '?', parameter,
+                      name);
+}
+
+/* The node is told which folders it has saved before, and which have data although it has seen no write. */
+static void plan_path(const struct node *n, struct sw_buf *path)
+{
+    const Swarm__V1__ManifestEntry *entry;
+    const json_t *volume;
+    const char *name;
+
+    sw_buf_printf(path, "/nodes/%s/captures/plan%s", n->id, inside_plan_query(n->b->op, n->id));
+    for (size_t it = 0; (entry = sw_map_next(&n->previous, &it)) != NULL;) {
+        if (entry->captured_at[0] != '\0')
+            add_folder_parameter(path, "saved", entry->name);
+    }
+    json_object_foreach(n->known, name, volume)
+    {
+        if (is_known_as(n, name, "current"))
+            add_folder_parameter(path, "written", name);
+    }
+}
+
 /* Adds the excluded volumes to the manifest. @out: returned. */
 static int get_plan(struct node *n, Swarm__V1__CapturePlan **out, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr)
-    char *path =
-        sw_asprintf("/nodes/%s/captures/plan%s", n->id, inside_plan_query(n->b->op, n->id));
+    SW_CLEANUP(sw_buf_fini) struct sw_buf path = SW_BUF_INIT;
     SW_CLEANUP(pb_free_ptr) Swarm__V1__CapturePlan *plan = NULL;
     json_auto_t *reply = NULL;
 
-    if (engine_call(n->b->op, "GET", path, NULL, &reply, err) < 0 ||
+    plan_path(n, &path);
+    if (engine_call(n->b->op, "GET", sw_buf_str(&path), NULL, &reply, err) < 0 ||
         codec_decode(&capture_plan_codec, reply, &plan, err) < 0 ||
         check_plan(plan, json_dumpb(reply, NULL, 0, JSON_COMPACT), err) < 0)
         return err->code;
@@ -204,6 +270,21 @@ static int get_plan(struct node *n, Swarm__V1__CapturePlan **out, struct sw_err 
                      plan->excluded[i]->reason);
     *out = sw_steal(plan);
     return 0;
+}
+
+/* Return: true if the previous backup has all that a removed service wrote to the volume @name. It is then repeated. */
+static bool repeat_dangling(const struct node *n, const char *name)
+{
+    const Swarm__V1__ManifestEntry *entry = reusable(n, name);
+    const json_t *known = json_object_get(n->known, name);
+
+    if (entry == NULL || entry->error[0] != '\0' || strcmp(entry->copy_state, "dangling") != 0 ||
+        !is_known_as(n, name, "dangling") ||
+        strcmp(entry->copy_id, sw_json_text(known, "CopyID")) != 0 ||
+        manifest_time_ns(entry->captured_at) < json_integer_value(json_object_get(known, "UsedNs")))
+        return false;
+    add_volume(n->b, pb_clone(entry));
+    return true;
 }
 
 /* Without a plan, every volume that the node is known to have has failed, unless it was excluded. */
@@ -219,9 +300,8 @@ static void fail_node(struct node *n, const char *error)
         (void)json_object_set(names, entry->name, json_true());
     json_object_foreach(n->known, name, value)
     {
-        const char *state = json_string_value(json_object_get(value, "CopyState"));
-
-        if (state != NULL && strcmp(state, "unwritten") == 0)
+        if (is_known_as(n, name, "unwritten") ||
+            (sw_backup_is_bind(name) && is_known_as(n, name, "dangling")))
             (void)json_object_del(names, name);
         else
             (void)json_object_set(names, name, json_true());
@@ -235,7 +315,8 @@ static void fail_node(struct node *n, const char *error)
     }
     json_object_foreach(names, name, value)
     {
-        if (is_volume_name(name) && json_object_get(n->listed, name) == NULL)
+        if (is_volume_name(name) && json_object_get(n->listed, name) == NULL &&
+            !repeat_dangling(n, name))
             add_failed(n, name, error);
     }
     if (json_object_size(names) == 0)
@@ -375,6 +456,8 @@ static int save_node(struct backup *b, const json_t *object, bool second_pass, s
     if (groups_save(&o, plan, err) < 0)
         return err->code;
     confirm_unwritten(&n, first);
+    if (second_pass)
+        fail_unlisted_folders(&n);
     return 0;
 }
 
@@ -486,6 +569,7 @@ int volumes_survey(struct operation *op, Swarm__V1__Manifest *report, struct sw_
         SW_CLEANUP(pb_free_ptr) Swarm__V1__CapturePlan *plan = NULL;
         struct sw_err failure;
 
+        n.is_survey = true;
         if (get_plan(&n, &plan, &failure) < 0)
             warn(&n, failure.msg);
     }

@@ -1,5 +1,6 @@
 swarm_test(test_backup_volumes SOURCES test_backup_volumes.c USES agent_snapshot_helper PkgConfig::JANSSON)
-target_link_options(test_backup_volumes PRIVATE LINKER:--wrap=engine_call LINKER:--wrap=operation_status)
+target_link_options(test_backup_volumes PRIVATE LINKER:--wrap=engine_call LINKER:--wrap=operation_status
+                    LINKER:--wrap=operation_tick)
 swarm_test(test_backup_diagnostics SOURCES test_backup_diagnostics.c USES agent_snapshot_helper)
 swarm_test(test_backup_groups SOURCES test_backup_groups.c USES agent_snapshot_helper PkgConfig::JANSSON)
 target_link_options(test_backup_groups PRIVATE LINKER:--wrap=engine_call LINKER:--wrap=direct_call LINKER:--wrap=item_save_or_spool)

@@ -5,6 +5,7 @@
 #include "manager/migrate/migrate.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/folder.h"
+#include "manager/volume/node_mounts.h"
 #include "tests/unit/manager/volume/fixture.h"
 
 #define PATH "/srv/db"
@@ -184,12 +185,14 @@ static void global_task_is_held_only_where_its_files_are_missing(void **state)
 static void path_that_only_a_node_has_named_is_not_written(void **state)
 {
     const uint64_t db = start_with_bind(build_service("db", 1), PATH, NULL);
+    const uint64_t other = n[task(db, 1)->node == n[0]];
 
     (void)state;
-    save(task(db, 1)->node, BIND);
-    save(n[1], "swarm-bind.etc.profile");
+    report_mount(other, PATH, MOUNT_CONTENT(HAS_DATA));
+    save(other, BIND);
+    save(task(db, 1)->node, "swarm-bind.etc.profile");
     assert_int_equal(restore(1), 0);
-    assert_waits(db, 1, "was restored only as volume restored-bind.srv.db on new0");
+    assert_waits(db, 1, "is not in this backup");
 }
 
 static void path_with_the_name_of_its_node_stays_in_a_volume(void **state)
