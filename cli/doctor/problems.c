@@ -96,13 +96,9 @@ static char *summary_of(const struct sw_problem_kind *k)
 /* Scripts select findings by their check, and these two cases are older than the check "services". */
 static const char *check_of(const struct sw_problem_kind *k, const json_t *problem)
 {
-    const char *detail = js_str(problem, "Detail");
-
     if (js_get(problem, "RunStartedAt") != NULL)
         return "jobs";
-    if (js_is(problem, "Kind", "replicas-waiting") &&
-        (text_prefix(detail, "waiting for volume ") || text_prefix(detail, "waiting for folder ") ||
-         text_prefix(detail, SW_TASK_WAIT_REPLICA)))
+    if (sw_reason_info(sw_reason_parse(js_str(problem, "Reason")))->is_for_volume)
         return "volumes";
     return k->check;
 }

@@ -100,7 +100,8 @@ static int check_replacements(const struct reboot_cluster *c, const json_t *node
         if (!js_bool(b->slots, slot) || !is_wanted(task) || runs(task) ||
             names(task, "NodeID", node) || !is_on_its_node(task))
             continue;
-        if (text_prefix(why, SW_TASK_WAIT_SERVICE) && slot_runs(c, slot))
+        if (sw_reason_is_dependency(sw_reason_parse(js_str(task, "Status.Reason"))) &&
+            slot_runs(c, slot))
             continue; /* the task of an update that waits for a dependency */
         return pending(err, "task %.12s is %s%s%s", js_str(task, "ID"),
                        js_str(task, "Status.State"), *why != '\0' ? ": " : "", why);

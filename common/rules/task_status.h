@@ -3,32 +3,41 @@
 #ifndef SWARM_COMMON_RULES_TASK_STATUS_H
 #define SWARM_COMMON_RULES_TASK_STATUS_H
 
+#include <stdbool.h>
+#include <stdint.h>
+
 /* The error of a task that was stopped because of its health check. */
 #define SW_TASK_UNHEALTHY "task: unhealthy container"
 /* The error of a task that is not stopped for it; see rule 7 of agent/cluster/task/README.md. */
 #define SW_TASK_NOT_HEALTHY_YET                                                                    \
     "not healthy yet, but left running because it may be importing or recovering data"
 
-/* Parts of the errors by which the managers recognize that a task's wait is planned. They must not
- * change, because they are stored, and nodes of earlier releases send them. */
-#define SW_TASK_WAIT_SERVICE      "waiting for service "
-#define SW_TASK_WAIT_CREATION     "be created"
-#define SW_TASK_WAIT_DEPENDENCIES "waiting for its dependencies"
-#define SW_TASK_WAIT_STOPPING     " is still stopping"
-#define SW_TASK_WAIT_RESTORE      "the swarm has just been restored"
-#define SW_TASK_WAIT_EXCLUSIVE    "exclusive: waiting for "
-#define SW_TASK_WAIT_MOVE         "moving volume "
-#define SW_TASK_WAIT_HOLD         "held until "
-#define SW_TASK_WAIT_REPLICA      "waiting for replicated volume "
-#define SW_TASK_REPLICA_PLANNED   "it is being "
-#define SW_TASK_REPLICA_CREATING  SW_TASK_REPLICA_PLANNED "created"
-
-/* Likewise for a wait that only the administrator can end. */
+/* Parts of the errors that 1.9 searches for. They must not change while it can lead a mixed cluster. This release
+ * decides by TaskStatus.reason. */
+#define SW_TASK_WAIT_SERVICE        "waiting for service "
+#define SW_TASK_WAIT_CREATION       "be created"
+#define SW_TASK_WAIT_ROLLBACK       "be updated after its rollback"
+#define SW_TASK_WAIT_DEPENDENCIES   "waiting for its dependencies"
+#define SW_TASK_WAIT_STOPPING       " is still stopping"
+#define SW_TASK_WAIT_RESTORE        "the swarm has just been restored"
+#define SW_TASK_WAIT_EXCLUSIVE      "exclusive: waiting for "
+#define SW_TASK_WAIT_MOVE           "moving volume "
+#define SW_TASK_WAIT_HOLD           "held until "
+#define SW_TASK_WAIT_REPLICA        "waiting for replicated volume "
+#define SW_TASK_REPLICA_PLANNED     "it is being "
+#define SW_TASK_REPLICA_CREATING    SW_TASK_REPLICA_PLANNED "created"
 #define SW_TASK_REPLICA_UNSUPPORTED "no node can hold a copy: "
 
 /* Likewise for a task that was rejected because its node lacks a volume. They follow the volume's name. */
 #define SW_TASK_VOLUME_MISSING " is missing on this node"
 #define SW_TASK_VOLUME_MOVED   " was moved to "
+
+/* Likewise in UpdateStatus. */
+#define SW_UPDATE_STOP_FIRST                                                                       \
+    "; stop-first, since the old and the new task do not fit side by side (host-mode port or "     \
+    "resources)"
+#define SW_UPDATE_DEPENDENCY   "a dependency: "
+#define SW_UPDATE_DEPLOY_FIRST "was rolled back and must be deployed first"
 
 /* TaskStatus.reason. The numbers are stored, so they never change. */
 enum sw_task_reason {
@@ -44,7 +53,51 @@ enum sw_task_reason {
     SW_REASON_VOLUME_NODE_REFUSES = 8, /* the home is drained, excluded, paused or full */
     SW_REASON_VOLUME_MOVING = 9,
     SW_REASON_VOLUME_MOVE_FAILED = 10, /* a node of the move has not released it, or is down */
+    SW_REASON_WRITER_STOPPING =
+        11, /* an earlier task that writes to its volume is still stopping */
+    /* It waits for a replicated volume. These are also the values of ReplicatedVolume.unavailable_reason. */
+    SW_REASON_REPLICA_PLANNED = 12, /* the volume is being created, moved or converted */
+    SW_REASON_REPLICA_STALLED = 13, /* likewise, but one of its nodes has a fault */
+    SW_REASON_REPLICA_UNAVAILABLE = 14,
+    SW_REASON_REPLICA_UNSUPPORTED = 15, /* no node can hold a copy */
+    /* It waits for another service. */
+    SW_REASON_DEPENDENCY = 16,
+    SW_REASON_DEPENDENCY_MISSING = 17,
+    SW_REASON_DEPENDENCY_ROLLED_BACK = 18,
+
+    SW_REASON_RESOURCE_IN_USE = 19, /* a task that is stopping has its generic resource */
+    SW_REASON_LEASE = 20, /* it is exclusive, and the leader has not granted its lease yet */
+    SW_REASON_RESTORE_HOLD = 21,
+    SW_REASON_NOT_HEALTHY_YET = 22,
+    SW_REASON_UNHEALTHY = 23,
 };
+
+/* The bits of UpdateStatus.reason, which are stored too. */
+enum sw_update_reason {
+    /* These two are replaced together with the message. */
+    SW_UPDATE_IN_PLACE = 1,      /* it says that start-first was not possible */
+    SW_UPDATE_BY_DEPENDENCY = 2, /* it says that a dependency has failed */
+    /* This one is replaced together with UpdateStatus.failure. */
+    SW_UPDATE_DEPENDENCY_ROLLED_BACK = 4,
+};
+
+enum sw_wait {
+    SW_WAIT_UNPLANNED, /* somebody must act */
+    SW_WAIT_SHORT,     /* it ends soon, or else somebody must act */
+    SW_WAIT_PLANNED,   /* it normally ends by itself */
+};
+
+struct sw_reason_info {
+    const char *name; /* in the API */
+    enum sw_wait wait;
+    bool is_for_volume;
+};
+
+/** sw_reason_info() - static. An unknown @reason is treated as SW_REASON_NONE, whose name is "". */
+const struct sw_reason_info *sw_reason_info(uint32_t reason);
+/** sw_reason_parse() - the reason with that name; SW_REASON_NONE if there is none. */
+enum sw_task_reason sw_reason_parse(const char *name);
+bool sw_reason_is_dependency(uint32_t reason);
 
 #define SW_TASK_PROBE_OUTPUT_MAX 512 /* bytes of TaskProbe.output */
 

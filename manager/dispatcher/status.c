@@ -188,6 +188,12 @@ static void stamp(Swarm__V1__TaskStatus *s, const Swarm__V1__TaskStatus *known)
         s->running_ns = s->applied_ns;
 }
 
+/* A node of 1.9 sends no code. Nor does an upgraded node, in a status that it has stored before. */
+static uint32_t reason_of(const Swarm__V1__TaskStatus *s)
+{
+    return s->reason != SW_REASON_NONE ? s->reason : status_reason_of_old_text(s->err);
+}
+
 /* Is @b the same as, or earlier than, what is known? */
 static bool is_old(const Swarm__V1__TaskStatus *known, const Swarm__V1__TaskStatus *b)
 {
@@ -195,6 +201,9 @@ static bool is_old(const Swarm__V1__TaskStatus *known, const Swarm__V1__TaskStat
         return false;
     if (b->state != known->state)
         return b->state < known->state;
+    /* An ended task is not written again for its code, because that would change the time of its end. */
+    if (b->state <= SWARM__V1__TASK_STATE__TASK_RUNNING && reason_of(b) != known->reason)
+        return false;
     return strcmp(b->message, known->message) == 0 && strcmp(b->err, known->err) == 0 &&
            strcmp(b->container_id, known->container_id) == 0 && b->pid == known->pid &&
            b->has_exit_code == known->has_exit_code && b->exit_code == known->exit_code &&
@@ -412,6 +421,7 @@ void status_queue_add(struct status_queue *q, uint64_t node, const Swarm__V1__Ta
         return; /* like most of those that a node repeats at the start of a session */
     by = reporter_get(q, node);
     copy = pb_clone(r->status);
+    copy->reason = reason_of(copy);
     refusal = cut_to_size(copy, t->t);
     if (refusal != NULL && !by->warned)
         log_warn("task status refused task=%s: %s", t->o->id, refusal);

@@ -24,4 +24,7 @@ void convert_image_names(const struct view *v, struct txn *x);
  * so that it does not say that the node has no data. */
 void convert_mount_lists(const struct view *v, struct txn *x);
 
+/** convert_reasons() - before level 16, only the texts said why a task, an update or a replicated volume waits. */
+void convert_reasons(const struct view *v, struct txn *x);
+
 #endif

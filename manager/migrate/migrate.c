@@ -54,6 +54,7 @@ bool migrate_step(const struct view *v, int64_t now_ns, struct txn *x)
         convert_volume_records(v, now_ns, x);
     convert_image_names(v, x);
     convert_mount_lists(v, x);
+    convert_reasons(v, x);
     if (txn_len(x) > 0)
         return true;
     if (c->release < SW_RELEASE_PREVIOUS) {

@@ -4,6 +4,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/rules/service/update.h"
+#include "common/rules/task_status.h"
 #include "manager/view/service_labels.h"
 #include "manager/view/spec_compare.h"
 #include "manager/view/spec_history.h"
@@ -140,6 +141,7 @@ void rollout_promote(Swarm__V1__Service *edit)
     u->started_ns = 0;
     u->awaits_promotion = false;
     pb_set_string(&u->message, "update promoted");
+    u->reason &= SW_UPDATE_DEPENDENCY_ROLLED_BACK;
 }
 
 /* ---- what earlier specifications refer to ---------------------------------------------------- */

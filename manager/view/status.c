@@ -2,6 +2,7 @@
 #include "manager/view/status.h"
 
 #include <errno.h>
+#include <fnmatch.h>
 
 #include "common/base/macro.h"
 #include "common/base/time.h"
@@ -24,6 +25,37 @@ int status_write(Swarm__V1__Task *t, Swarm__V1__TaskState state, int64_t now_ns,
     t->status->timestamp_ns = (uint64_t)now_ns;
     t->status->applied_ns = (uint64_t)now_ns;
     return 0;
+}
+
+enum sw_task_reason status_reason(const Swarm__V1__Task *t)
+{
+    /* A leader of 1.9 keeps the code when it clears the error. */
+    return t->status != NULL && t->status->err[0] != '\0' ? (enum sw_task_reason)t->status->reason
+                                                          : SW_REASON_NONE;
+}
+
+enum sw_task_reason status_reason_of_old_text(const char *err)
+{
+    static const struct {
+        const char *pattern;
+        enum sw_task_reason reason;
+    } texts[] = {
+        { SW_TASK_WAIT_SERVICE "* to " SW_TASK_WAIT_CREATION, SW_REASON_DEPENDENCY_MISSING },
+        { SW_TASK_WAIT_SERVICE "* to " SW_TASK_WAIT_ROLLBACK, SW_REASON_DEPENDENCY_ROLLED_BACK },
+        { SW_TASK_WAIT_SERVICE "* to *", SW_REASON_DEPENDENCY },
+        { SW_TASK_WAIT_DEPENDENCIES, SW_REASON_DEPENDENCY },
+        { "waiting for volume *" SW_TASK_WAIT_STOPPING, SW_REASON_WRITER_STOPPING },
+        { "waiting for *" SW_TASK_WAIT_STOPPING, SW_REASON_RESOURCE_IN_USE },
+        { SW_TASK_WAIT_EXCLUSIVE "*", SW_REASON_LEASE },
+        { SW_TASK_NOT_HEALTHY_YET, SW_REASON_NOT_HEALTHY_YET },
+        { SW_TASK_UNHEALTHY, SW_REASON_UNHEALTHY },
+    };
+
+    for (size_t i = 0; err[0] != '\0' && i < SW_ARRAY_LEN(texts); i++) {
+        if (fnmatch(texts[i].pattern, err, 0) == 0)
+            return texts[i].reason;
+    }
+    return SW_REASON_NONE;
 }
 
 Swarm__V1__TaskState status_state(const Swarm__V1__Task *t)

@@ -6,6 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "common/rules/task_status.h"
 #include "swarm/v1/objects.pb-c.h"
 
 /**
@@ -16,6 +17,12 @@
  */
 int status_write(Swarm__V1__Task *t, Swarm__V1__TaskState state, int64_t now_ns,
                  const char *message, const char *err);
+
+/** status_reason() - the code of the task's error; SW_REASON_NONE if it has no error. */
+enum sw_task_reason status_reason(const Swarm__V1__Task *t);
+/** status_reason_of_old_text() - the code that belongs to the error @err of an assigned task. Only for statuses that
+ * 1.9 has written, where they enter this release: in the dispatcher and in manager/migrate. */
+enum sw_task_reason status_reason_of_old_text(const char *err);
 
 /** status_state() - NEW when the task has no status yet. */
 Swarm__V1__TaskState status_state(const Swarm__V1__Task *t);

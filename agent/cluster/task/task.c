@@ -84,6 +84,7 @@ struct task {
     bool impatient;               /* ... which is not to go on for ever */
     int64_t stuck_ns;             /* since when preparing fails; 0: it does not */
     Swarm__V1__TaskState verdict; /* NEW: none yet */
+    enum sw_task_reason verdict_reason;
     char verdict_message[32];
     char verdict_err[SW_ERR_MSG_MAX];
 };
@@ -107,6 +108,12 @@ static void append_message(struct task *t, const char *text)
     t->unreported = true;
 }
 
+static void set_error(struct task *t, enum sw_task_reason reason, const char *err)
+{
+    pb_set_string(&t->status->err, err);
+    t->status->reason = err[0] != '\0' ? reason : SW_REASON_NONE;
+}
+
 static void set_status(struct task *t, Swarm__V1__TaskState state, const char *message,
                        const char *err)
 {
@@ -122,15 +129,16 @@ static void set_status(struct task *t, Swarm__V1__TaskState state, const char *m
     /* Without memory the texts stay as they were: the state matters more. */
     (void)pb_set_string(&t->status->message, message);
     append_message(t, sw_buf_str(&t->notices));
-    (void)pb_set_string(&t->status->err, err);
+    set_error(t, SW_REASON_NONE, err);
     t->unreported = true;
 }
 
 /* Why it does not go on. The state stays. */
-static void explain(struct task *t, const char *err)
+static void explain(struct task *t, enum sw_task_reason reason, const char *err)
 {
-    if (strcmp(t->status->err, err) == 0 || pb_set_string(&t->status->err, err) < 0)
+    if (strcmp(t->status->err, err) == 0)
         return;
+    set_error(t, reason, err);
     t->status->timestamp_ns = 0;
     t->unreported = true;
 }
@@ -155,6 +163,7 @@ static void decide(struct task *t, Swarm__V1__TaskState state, const char *messa
     if (t->verdict != STATE(NEW) || has_ended(t))
         return;
     t->verdict = state;
+    t->verdict_reason = SW_REASON_NONE;
     if (state != STATE(SHUTDOWN))
         t->status->interrupted = false; /* it has ended for a reason of its own */
     (void)snprintf(t->verdict_message, sizeof(t->verdict_message), "%s", message);
@@ -172,7 +181,7 @@ static void begin_restart(struct task *t)
     t->status->restarting = t->status->stopping = true;
     t->status->pid = 0;
     pb_set_string(&t->status->message, "starting");
-    pb_set_string(&t->status->err, "");
+    set_error(t, SW_REASON_NONE, "");
     pb_free(sw_steal(t->status->probe));
     t->status->timestamp_ns = 0;
     t->unreported = true;
@@ -283,7 +292,7 @@ int task_update(struct task *t, const Swarm__V1__AssignedTask *assigned)
     t->assigned = next;
     if ((t->held || t->restart_waits) && !task_is_ending(t)) {
         t->restart_waits = next->restart_wait[0] != '\0';
-        explain(t, next->restart_wait);
+        explain(t, SW_REASON_DEPENDENCY, next->restart_wait);
     }
     t->held = false;
     return 0;
@@ -364,7 +373,7 @@ static bool answered(struct task *t, int result, const struct sw_err *err, enum 
         if (result == SW_E_CANCELED)
             return false;
         t->impatient = back == IDLE && result != -EAGAIN;
-        explain(t, err != NULL ? err->msg : sw_err_name(result));
+        explain(t, SW_REASON_NONE, err != NULL ? err->msg : sw_err_name(result));
         return false;
     }
     refuse(t, err != NULL ? err->msg : sw_err_name(result));
@@ -410,8 +419,9 @@ void task_on_health(struct task *t, enum task_health health)
         t->healthy = true;
     } else if (health == TASK_UNHEALTHY || was_healthy) {
         t->unhealthy = true;
-    } else if (strcmp(t->status->err, SW_TASK_NOT_HEALTHY_YET) != 0) {
-        task_on_warning(t, SW_TASK_NOT_HEALTHY_YET);
+    } else if (t->status->reason != SW_REASON_NOT_HEALTHY_YET && !has_ended(t)) {
+        set_error(t, SW_REASON_NOT_HEALTHY_YET, SW_TASK_NOT_HEALTHY_YET);
+        t->unreported = true;
         pb_free(t->status->probe);
         t->status->probe = t->probe != NULL ? pb_clone(t->probe) : NULL;
     }
@@ -465,7 +475,7 @@ void task_on_warning(struct task *t, const char *what)
 {
     if (has_ended(t) || strcmp(t->status->err, what) == 0)
         return;
-    pb_set_string(&t->status->err, what);
+    set_error(t, SW_REASON_NONE, what);
     t->unreported = true; /* keeps the timestamp, which says since when the task runs */
 }
 
@@ -597,13 +607,13 @@ bool task_is_about_to_start(const struct task *t)
     return (t->phase == PREPARED || t->paused) && may_start(t) && !task_is_ending(t);
 }
 
-void task_block_start(struct task *t, const char *why)
+void task_block_start(struct task *t, enum sw_task_reason reason, const char *why)
 {
     t->blocked = why != NULL;
     if (why == NULL)
         return;
     set_status(t, STATE(READY), "prepared", "");
-    explain(t, why);
+    explain(t, reason, why);
 }
 
 void task_on_prepare_paused(struct task *t)
@@ -623,7 +633,7 @@ bool task_resume_prepare(struct task *t)
 static void run(struct task *t)
 {
     if (t->again && t->status->state == STATE(RUNNING)) { /* the same state, with a new process */
-        (void)pb_set_string(&t->status->err, "");
+        set_error(t, SW_REASON_NONE, "");
         t->status->stopping = false;
         t->status->timestamp_ns = 0;
         t->unreported = true;
@@ -663,10 +673,12 @@ static bool climb(struct task *t)
         return true;
     case STARTED:
         set_status(t, STATE(STARTING), "starting", "");
-        if (t->unhealthy)
+        if (t->unhealthy) {
             decide(t, STATE(FAILED), "started", SW_TASK_UNHEALTHY);
-        else if (t->healthy)
+            t->verdict_reason = SW_REASON_UNHEALTHY;
+        } else if (t->healthy) {
             run(t);
+        }
         return t->unhealthy;
     case PREPARING:
     case STARTING:
@@ -692,7 +704,10 @@ static bool descend(struct task *t)
         stop(t);
         return true;
     case STOPPED:
-        set_status(t, t->verdict, t->verdict_message, t->verdict_err);
+        if (!has_ended(t)) {
+            set_status(t, t->verdict, t->verdict_message, t->verdict_err);
+            t->status->reason = t->verdict_reason;
+        }
         if (!t->forgotten)
             return false;
         go(t, REMOVING);
@@ -731,7 +746,7 @@ static int64_t hold(struct task *t, int64_t now_ns)
         t->held_till_ns = now_ns + TASK_INTERRUPTED_NS;
     if (t->held && now_ns >= t->held_till_ns) {
         if (t->restart_waits && !task_is_ending(t))
-            explain(t, "");
+            explain(t, SW_REASON_NONE, "");
         t->held = t->restart_waits = false;
     }
     return t->held && t->phase == IDLE ? t->held_till_ns : 0;

@@ -34,6 +34,7 @@
 
 #include "agent/cluster/task/exec.h"
 #include "common/base/err.h"
+#include "common/rules/task_status.h"
 
 struct task; /* opaque */
 
@@ -113,9 +114,9 @@ bool task_is_ending(const struct task *t);
 /** task_is_about_to_start() - it is prepared or paused, and desired to run, but start() has not been called
  * yet. */
 bool task_is_about_to_start(const struct task *t);
-/** task_block_start() - keep a task that is about to start in READY, with @why as the error of its
+/** task_block_start() - keep a task that is about to start in READY, with @reason and @why in its
  * status. @why: copied; NULL: it may start. Call task_step() next. */
-void task_block_start(struct task *t, const char *why);
+void task_block_start(struct task *t, enum sw_task_reason reason, const char *why);
 /** task_on_prepare_paused() - the rest of prepare() must wait until the task may start, because it takes
  * something away from its predecessor. The task is reported as READY. Call task_step() next. */
 void task_on_prepare_paused(struct task *t);

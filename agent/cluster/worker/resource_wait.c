@@ -59,11 +59,11 @@ bool resource_wait_check(struct unit *u)
         (void)snprintf(why, sizeof(why),
                        "waiting for %.64s %.128s: task %.128s" SW_TASK_WAIT_STOPPING, g->kind,
                        g->value, holder->name);
-        task_block_start(u->task, why);
+        task_block_start(u->task, SW_REASON_RESOURCE_IN_USE, why);
         return true;
     }
     hold(u);
-    task_block_start(u->task, NULL);
+    task_block_start(u->task, SW_REASON_NONE, NULL);
     return false;
 }
 

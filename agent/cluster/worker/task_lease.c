@@ -191,7 +191,7 @@ bool task_lease_check(struct unit *u)
     ctr_get_info(u->ctr, &info);
     if (info.stage == CTR_DEAD) {
         /* There is nothing to start, so a start may go on and fail. */
-        task_block_start(u->task, NULL);
+        task_block_start(u->task, SW_REASON_NONE, NULL);
         if (info.exit->lease_expired)
             task_on_lease_expired(u->task);
         task_lease_remove(u);
@@ -205,9 +205,10 @@ bool task_lease_check(struct unit *u)
         return false;
     valid = boottime_ns() < u->lease.stop_at_ns;
     if (valid)
-        task_block_start(u->task, NULL);
+        task_block_start(u->task, SW_REASON_NONE, NULL);
     else
-        task_block_start(u->task, u->lease.refusal != NULL ? u->lease.refusal : "");
+        task_block_start(u->task, SW_REASON_LEASE,
+                         u->lease.refusal != NULL ? u->lease.refusal : "");
     return !valid;
 }
 

@@ -277,8 +277,8 @@ void volume_wait_check(struct unit *u)
         sw_list_push_back(&other->waiters, &user->waiting);
         (void)snprintf(why, sizeof(why), "waiting for volume %s: task %s" SW_TASK_WAIT_STOPPING,
                        v->name, task_assigned(other->unit->task)->name);
-        task_block_start(u->task, why);
+        task_block_start(u->task, SW_REASON_WRITER_STOPPING, why);
         return;
     }
-    task_block_start(u->task, NULL);
+    task_block_start(u->task, SW_REASON_NONE, NULL);
 }

@@ -368,9 +368,11 @@ static bool is_gone(const json_t *volume)
 
 static const char *conversion_failure(const json_t *volume)
 {
+    const enum sw_task_reason reason = sw_reason_parse(js_str(volume, "UnavailableReason"));
+
     if (js_get(volume, "ConversionError") != NULL)
         return js_str(volume, "ConversionError");
-    if (is_in(volume, "pending") && strcmp(unavailability(volume), SW_TASK_REPLICA_CREATING) != 0)
+    if (is_in(volume, "pending") && reason != SW_REASON_NONE && reason != SW_REASON_REPLICA_PLANNED)
         return unavailability(volume);
     return js_get(volume, "ConvertingTo") != NULL ? primary_failure(volume) : "";
 }

@@ -214,7 +214,7 @@ static int check_health(struct waiter *w, const json_t *tasks, struct sw_err *er
 
     json_array_foreach(tasks, i, task)
     {
-        if (text_prefix(js_str(task, "Status.Err"), SW_TASK_NOT_HEALTHY_YET) &&
+        if (sw_reason_parse(js_str(task, "Status.Reason")) == SW_REASON_NOT_HEALTHY_YET &&
             strcmp(js_str(task, "DesiredState"), "shutdown") != 0)
             found = task;
     }

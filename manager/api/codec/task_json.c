@@ -235,9 +235,10 @@ static void put_error(struct task_json *j, struct sw_buf *out, const Swarm__V1__
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf unhealthy = SW_BUF_INIT;
     const char *error = t->status != NULL ? t->status->err : "";
+    const enum sw_task_reason reason = status_reason(t);
 
-    if (t->status != NULL && t->status->probe != NULL &&
-        (strcmp(error, SW_TASK_UNHEALTHY) == 0 || strcmp(error, SW_TASK_NOT_HEALTHY_YET) == 0)) {
+    if ((reason == SW_REASON_UNHEALTHY || reason == SW_REASON_NOT_HEALTHY_YET) &&
+        t->status->probe != NULL) {
         sw_buf_puts(&unhealthy, error);
         describe_probe(t->status->probe, &unhealthy);
         error = sw_buf_str(&unhealthy);
@@ -248,6 +249,10 @@ static void put_error(struct task_json *j, struct sw_buf *out, const Swarm__V1__
         return;
     PUT(out, ",\"Err\":");
     put_string(j, out, error);
+    if (sw_reason_info(reason)->name[0] != '\0') { /* an extension */
+        PUT(out, ",\"Reason\":");
+        put_plain(out, sw_reason_info(reason)->name);
+    }
 }
 
 static void put_status(struct task_json *j, struct sw_buf *out, const Swarm__V1__Task *t,

@@ -21,7 +21,6 @@
 #include "manager/api/service/zones.h"
 #include "manager/api/status/verdict.h"
 #include "manager/https/policy/proxy_service.h"
-#include "manager/service/scheduler/inspect.h"
 #include "manager/status/problems/diverged.h"
 #include "manager/status/problems/runs.h"
 #include "manager/status/why/text.h"
@@ -75,10 +74,10 @@ static bool matches(const struct api_list *l, const struct view_service *s)
 /* Planned waits, such as for a move or for the creation of a replicated volume, do not count. */
 static bool waits_for_volume(const Swarm__V1__Task *t)
 {
-    return inspect_waits_for_volume(t) ||
-           (status_state(t) == SWARM__V1__TASK_STATE__TASK_PENDING && status_wanted(t) &&
-            strncmp(t->status->err, SW_TASK_WAIT_REPLICA, strlen(SW_TASK_WAIT_REPLICA)) == 0 &&
-            strstr(t->status->err, ": " SW_TASK_REPLICA_PLANNED) == NULL);
+    const struct sw_reason_info *reason = sw_reason_info(status_reason(t));
+
+    return status_state(t) == SWARM__V1__TASK_STATE__TASK_PENDING && status_wanted(t) &&
+           reason->is_for_volume && reason->wait != SW_WAIT_PLANNED;
 }
 
 static void count_task(struct service_list *l, const struct view_task *t)

@@ -22,6 +22,7 @@
 #include "manager/view/key_queue.h"
 #include "manager/view/predicates.h"
 #include "manager/view/spec_compare.h"
+#include "manager/view/status.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/replicated/record.h"
@@ -117,7 +118,7 @@ static void add_task(struct request *r, const struct view_task *t)
         return;
     in.is_outdated = is_outdated(r, t, in.phase == SW_PHASE_FAILED);
     in.is_without_data = is_without_data(r, t);
-    in.is_blocked = status != NULL && strstr(status->err, SW_TASK_REPLICA_UNSUPPORTED) != NULL;
+    in.is_blocked = status_reason(t->t) == SW_REASON_REPLICA_UNSUPPORTED;
     in.is_recent = state_task_ms(t->t) >= r->since_ms - RECENT_MARGIN_MS;
     /* running_ns is kept across a reboot. It is in the future if the clock has been set back. */
     if (status != NULL && in.phase == SW_PHASE_RUNNING)

@@ -2,6 +2,7 @@
 #include "manager/api/volume/replicated_json.h"
 
 #include "common/base/time.h"
+#include "common/rules/task_status.h"
 #include "manager/api/api_priv.h"
 #include "manager/status/why/text.h"
 #include "manager/view/predicates.h"
@@ -91,6 +92,7 @@ json_t *replicated_status_json(const struct view *v, struct replicator *r,
     set_number(o, "Epoch", record->config->epoch);
     add_copies(o, v, r, record);
     set_text(o, "Unavailable", record->unavailable);
+    set_text(o, "UnavailableReason", sw_reason_info(record->unavailable_reason)->name);
     set_text(o, "Degraded", record->degraded);
     set_text(o, "Incident", record->incident);
     set_text(o, "NextStep", record->next_step);

@@ -14,16 +14,12 @@
 #include "manager/view/service_labels.h"
 #include "manager/view/spec_compare.h"
 #include "manager/view/spec_history.h"
+#include "manager/view/status.h"
 #include "manager/view/update/attempt.h"
 #include "manager/volume/replicated/tasks.h"
 #include "proto/pb.h"
 
 #define TASK(x) SWARM__V1__TASK_STATE__TASK_##x
-#define REASON  SW_TASK_WAIT_SERVICE
-
-/* The stored statuses with these texts also record what a version has waited for. */
-#define ROLLBACK_EVENT   "be updated after its rollback"
-#define ROLLBACK_FAILURE "was rolled back and must be deployed first"
 
 #define REASON_MAX      (SW_DEPENDENCY_NAME_MAX + 64)
 #define SESSION_POLL_NS (250 * SW_NS_PER_MS)
@@ -159,7 +155,7 @@ static const Swarm__V1__SpecHistoryEntry *last_update(const Swarm__V1__Service *
 static bool is_held_by_rollback(const struct orch_step *x, const struct svc *s)
 {
     if (update_attempt_has_failed(s->msg))
-        return strstr(s->msg->update_status->failure, ROLLBACK_FAILURE) != NULL;
+        return (s->msg->update_status->reason & SW_UPDATE_DEPENDENCY_ROLLED_BACK) != 0;
     if (s->msg->repeated_version == s->msg->spec_version)
         return false;
     sw_list_each(l, &view_service(x->view, s->key)->tasks)
@@ -167,7 +163,7 @@ static bool is_held_by_rollback(const struct orch_step *x, const struct svc *s)
         const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
 
         if (t->desired == TASK(READY) && t->spec_version == s->msg->spec_version &&
-            t->status != NULL && strstr(t->status->err, ROLLBACK_EVENT) != NULL)
+            status_reason(t) == SW_REASON_DEPENDENCY_ROLLED_BACK)
             return true;
     }
     return false;
@@ -424,9 +420,11 @@ bool dependency_is_unmet(const struct slot_eval *v, const struct entry *e)
     return first_unmet(v, e) != NULL;
 }
 
-static bool has_reason(const Swarm__V1__Task *t)
+static enum sw_task_reason reason_of(const struct dependency *d)
 {
-    return t->status != NULL && strncmp(t->status->err, REASON, strlen(REASON)) == 0;
+    if (d->state.service == 0)
+        return SW_REASON_DEPENDENCY_MISSING;
+    return d->state.rolled_back ? SW_REASON_DEPENDENCY_ROLLED_BACK : SW_REASON_DEPENDENCY;
 }
 
 static const char *awaited_event(const struct dependency *d)
@@ -438,24 +436,27 @@ static const char *awaited_event(const struct dependency *d)
     if (d->state.service == 0)
         return SW_TASK_WAIT_CREATION;
     if (d->state.rolled_back)
-        return ROLLBACK_EVENT;
+        return SW_TASK_WAIT_ROLLBACK;
     return d->state.met ? "be updated" : events[d->on.condition];
 }
 
 static void format_reason(const struct dependency *d, char out[REASON_MAX])
 {
-    (void)snprintf(out, REASON_MAX, REASON "%s to %s", d->on.service, awaited_event(d));
+    (void)snprintf(out, REASON_MAX, SW_TASK_WAIT_SERVICE "%s to %s", d->on.service,
+                   awaited_event(d));
 }
 
 /* Only a READY task gets a reason. Before that, the status belongs to the scheduler and the node. */
-static void set_reason(struct slot_eval *v, struct entry *e, const char *reason)
+static void set_reason(struct slot_eval *v, struct entry *e, enum sw_task_reason reason,
+                       const char *text)
 {
     Swarm__V1__Task *t;
 
-    if (status_state(e->t) != TASK(READY) || strcmp(e->t->status->err, reason) == 0)
+    if (status_state(e->t) != TASK(READY) || strcmp(e->t->status->err, text) == 0)
         return;
     t = txn_edit_task(v->x->txn, e->vt);
-    (void)status_write(t, TASK(READY), v->x->now_ns, "prepared", reason);
+    (void)status_write(t, TASK(READY), v->x->now_ns, "prepared", text);
+    t->status->reason = reason;
     e->t = t;
 }
 
@@ -465,12 +466,12 @@ bool dependency_holds(struct slot_eval *v, struct entry *e)
     char reason[REASON_MAX];
 
     if (d == NULL) {
-        if (has_reason(e->t))
-            set_reason(v, e, "");
+        if (sw_reason_is_dependency(status_reason(e->t)))
+            set_reason(v, e, SW_REASON_NONE, "");
         return false;
     }
     format_reason(d, reason);
-    set_reason(v, e, reason);
+    set_reason(v, e, reason_of(d), reason);
     return true;
 }
 
@@ -527,7 +528,8 @@ void dependency_explain(const struct view *v, const struct view_service *s, int6
     {
         const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
 
-        if ((t->desired == TASK(READY) || t->restart_wait[0] != '\0') && has_reason(t)) {
+        if ((t->desired == TASK(READY) || t->restart_wait[0] != '\0') &&
+            sw_reason_is_dependency(status_reason(t))) {
             sw_buf_puts(out, t->status->err);
             explain_stopped(v, s, out);
             return;
@@ -684,8 +686,8 @@ enum dependency_outcome dependency_outcome(struct orch_step *x, struct svc *s,
         if (!d->state.failed || find_task(x, s, has_started, true) != 0)
             continue;
         (void)snprintf(failure, FAILURE_MAX, "service %s %s", d->on.service,
-                       d->state.rolled_back ? ROLLBACK_FAILURE : "has failed to complete");
-        return DEPENDENCY_FAILED;
+                       d->state.rolled_back ? SW_UPDATE_DEPLOY_FIRST : "has failed to complete");
+        return d->state.rolled_back ? DEPENDENCY_ROLLED_BACK : DEPENDENCY_FAILED;
     }
     return outcome;
 }

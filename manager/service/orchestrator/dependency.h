@@ -48,10 +48,15 @@ void dependency_note_service(struct orchestrator *o, struct svc *s,
  * evaluated. */
 void dependency_find_indirect(struct orch_step *x);
 
-enum dependency_outcome { DEPENDENCY_COMPLETED, DEPENDENCY_PENDING, DEPENDENCY_FAILED };
+enum dependency_outcome {
+    DEPENDENCY_COMPLETED,
+    DEPENDENCY_PENDING,
+    DEPENDENCY_FAILED,
+    DEPENDENCY_ROLLED_BACK
+};
 
 /** dependency_outcome() - the state of all services that must complete before @s is updated. Unless they
- * have, @s is evaluated again when it changes. DEPENDENCY_FAILED sets @failure, and is not returned
+ * have, @s is evaluated again when it changes. The last two outcomes set @failure, and are not returned
  * once a task of the current specification has started. */
 enum dependency_outcome dependency_outcome(struct orch_step *x, struct svc *s,
                                            char failure[FAILURE_MAX]);

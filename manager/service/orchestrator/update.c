@@ -30,6 +30,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
+#include "common/rules/task_status.h"
 #include "manager/service/autoscaler/policy.h"
 #include "manager/service/orchestrator/dependency.h"
 #include "manager/service/orchestrator/step.h"
@@ -48,8 +49,6 @@ typedef Swarm__V1__UpdateStatus__State update_state; /* a generated name, shorte
 
 #define CAUSE_MAX   (128 + FAILURE_MAX)
 #define MESSAGE_MAX (256 + CAUSE_MAX)
-
-#define DEPENDENCY_CAUSE "a dependency: " /* in the stored message, it marks a pause that can end */
 
 static update_state state_of(const struct svc *s)
 {
@@ -315,6 +314,7 @@ static Swarm__V1__Service *set_status(struct orch_step *x, struct svc *s, update
         return NULL;
     }
     u->state = state;
+    u->reason &= SW_UPDATE_DEPENDENCY_ROLLED_BACK; /* the other bits belong to the message */
     if (state == STATE(UPDATING) || state == STATE(ROLLBACK_STARTED)) {
         u->started_ns = (uint64_t)x->now_ns;
         u->completed_ns = 0;
@@ -326,9 +326,6 @@ static Swarm__V1__Service *set_status(struct orch_step *x, struct svc *s, update
 }
 
 /* Tells the user that start-first was requested but not possible. */
-static const char in_place[] = "; stop-first, since the old and the new task do not fit side by "
-                               "side (host-mode port or resources)";
-
 static void report_in_place(struct orch_step *x, struct svc *s)
 {
     const Swarm__V1__UpdateStatus *u = s->msg->update_status;
@@ -336,11 +333,12 @@ static void report_in_place(struct orch_step *x, struct svc *s)
     Swarm__V1__Service *edit;
     char message[MESSAGE_MAX];
 
-    if (!s->in_place || vs == NULL || strstr(u->message, in_place) != NULL)
+    if (!s->in_place || vs == NULL || (u->reason & SW_UPDATE_IN_PLACE) != 0)
         return;
-    (void)snprintf(message, sizeof(message), "%s%s", u->message, in_place);
+    (void)snprintf(message, sizeof(message), "%s" SW_UPDATE_STOP_FIRST, u->message);
     edit = txn_edit_service(x->txn, vs);
     pb_set_string(&edit->update_status->message, message);
+    edit->update_status->reason |= SW_UPDATE_IN_PLACE;
     txn_mark(x->txn);
 }
 
@@ -370,18 +368,21 @@ static int keep_in_history(Swarm__V1__Service *s)
 }
 
 static Swarm__V1__Service *set_failed(struct orch_step *x, struct svc *s, update_state state,
-                                      const char *message, const char *failure)
+                                      const char *message, const char *failure, uint32_t reason)
 {
     Swarm__V1__Service *edit = set_status(x, s, state, message);
 
-    if (edit != NULL)
+    if (edit != NULL) {
         pb_set_string(&edit->update_status->failure, failure);
+        edit->update_status->reason = reason;
+    }
     return edit;
 }
 
-static void roll_back(struct orch_step *x, struct svc *s, const char *message, const char *failure)
+static void roll_back(struct orch_step *x, struct svc *s, const char *message, const char *failure,
+                      uint32_t reason)
 {
-    Swarm__V1__Service *edit = set_failed(x, s, STATE(ROLLBACK_STARTED), message, failure);
+    Swarm__V1__Service *edit = set_failed(x, s, STATE(ROLLBACK_STARTED), message, failure, reason);
     Swarm__V1__SpecChange change = SWARM__V1__SPEC_CHANGE__INIT;
 
     if (edit == NULL)
@@ -432,8 +433,9 @@ static void make_target_previous(struct orch_step *x, struct svc *s)
     txn_mark(x->txn);
 }
 
-/* Rolls back or pauses. @cause completes "due to"; @failure is for UpdateStatus.failure. */
-static void fail(struct orch_step *x, struct svc *s, const char *cause, const char *failure)
+/* Rolls back or pauses. @cause completes "due to"; @failure and @reason are for UpdateStatus. */
+static void fail(struct orch_step *x, struct svc *s, const char *cause, const char *failure,
+                 uint32_t reason)
 {
     const Swarm__V1__ServiceSpec *target = update_attempt_target(s->msg);
     bool rolling_back = state_of(s) == STATE(ROLLBACK_STARTED);
@@ -453,7 +455,7 @@ static void fail(struct orch_step *x, struct svc *s, const char *cause, const ch
         }
         if (missing == NULL) {
             (void)snprintf(message, sizeof(message), "update rolled back due to %s", cause);
-            roll_back(x, s, message, failure);
+            roll_back(x, s, message, failure, reason);
             return;
         }
         (void)snprintf(message, sizeof(message),
@@ -464,7 +466,8 @@ static void fail(struct orch_step *x, struct svc *s, const char *cause, const ch
         (void)snprintf(message, sizeof(message), "%s paused due to %s",
                        wants_rollback && rolling_back ? "rollback" : "update", cause);
     }
-    (void)set_failed(x, s, rolling_back ? STATE(ROLLBACK_PAUSED) : STATE(PAUSED), message, failure);
+    (void)set_failed(x, s, rolling_back ? STATE(ROLLBACK_PAUSED) : STATE(PAUSED), message, failure,
+                     reason);
 }
 
 static void act_on_failures(struct orch_step *x, struct svc *s)
@@ -476,7 +479,7 @@ static void act_on_failures(struct orch_step *x, struct svc *s)
     failure_of_task(o != NULL ? o->msg : NULL, failure);
     (void)snprintf(cause, sizeof(cause), "failure or early termination of task %s: %s",
                    o != NULL ? o->id : "", failure);
-    fail(x, s, cause, failure);
+    fail(x, s, cause, failure, 0);
 }
 
 /* A rollback has no deadline: pausing it would leave the failed specification running.
@@ -500,33 +503,37 @@ static bool enforce_deadline(struct orch_step *x, struct svc *s)
     sw_duration_format(deadline_ns, duration);
     (void)snprintf(cause, sizeof(cause), "its deadline of %s", duration);
     failure_of_deadline(x, s, failure);
-    fail(x, s, cause, failure);
+    fail(x, s, cause, failure, 0);
     return true;
 }
 
 /* Return: true if the update has failed. */
 static bool fail_with_dependency(struct orch_step *x, struct svc *s)
 {
+    enum dependency_outcome outcome;
     char failure[FAILURE_MAX];
     char cause[CAUSE_MAX];
 
     if (state_of(s) != STATE(UPDATING) ||
-        update_config(s)->failure_action == SWARM__V1__UPDATE_CONFIG__FAILURE_ACTION__CONTINUE ||
-        dependency_outcome(x, s, failure) != DEPENDENCY_FAILED)
+        update_config(s)->failure_action == SWARM__V1__UPDATE_CONFIG__FAILURE_ACTION__CONTINUE)
         return false;
-    (void)snprintf(cause, sizeof(cause), DEPENDENCY_CAUSE "%s", failure);
-    fail(x, s, cause, failure);
+    outcome = dependency_outcome(x, s, failure);
+    if (outcome < DEPENDENCY_FAILED)
+        return false;
+    (void)snprintf(cause, sizeof(cause), SW_UPDATE_DEPENDENCY "%s", failure);
+    fail(x, s, cause, failure,
+         SW_UPDATE_BY_DEPENDENCY |
+             (outcome == DEPENDENCY_ROLLED_BACK ? SW_UPDATE_DEPENDENCY_ROLLED_BACK : 0));
     return true;
 }
 
 static void resume_after_dependency(struct orch_step *x, struct svc *s)
 {
-    static const char paused[] = "update paused due to " DEPENDENCY_CAUSE;
     char failure[FAILURE_MAX];
 
-    if (strncmp(s->msg->update_status->message, paused, strlen(paused)) == 0 &&
+    if ((s->msg->update_status->reason & SW_UPDATE_BY_DEPENDENCY) != 0 &&
         dependency_outcome(x, s, failure) == DEPENDENCY_COMPLETED)
-        (void)set_failed(x, s, STATE(UPDATING), "update in progress", "");
+        (void)set_failed(x, s, STATE(UPDATING), "update in progress", "", 0);
 }
 
 static bool exceeds_failure_ratio(const struct svc *s)
@@ -680,8 +687,10 @@ static void finish(struct orch_step *x, struct svc *s)
         return;
     }
     (void)snprintf(message, sizeof(message), "%s completed%s", rolling ? "rollback" : "update",
-                   s->in_place ? in_place : "");
+                   s->in_place ? SW_UPDATE_STOP_FIRST : "");
     edit = set_status(x, s, rolling ? STATE(ROLLBACK_COMPLETED) : STATE(COMPLETED), message);
+    if (edit != NULL && s->in_place)
+        edit->update_status->reason |= SW_UPDATE_IN_PLACE;
     /* Completion alone does not show that the specification works. */
     if (edit != NULL && !exceeds_failure_ratio(s) && has_serving_task(x, s))
         pb_free(sw_steal(edit->update_attempt));
@@ -820,7 +829,8 @@ void update_step(struct orch_step *x, struct svc *s)
     if (state == STATE(UNKNOWN))
         (void)set_status(x, s, STATE(UPDATING), "update in progress");
     else if (active && s->msg->update_status->started_ns == 0) /* see rollout_promote() */
-        (void)set_status(x, s, state, s->msg->update_status->message);
+        (void)set_failed(x, s, state, s->msg->update_status->message,
+                         s->msg->update_status->failure, s->msg->update_status->reason);
     if (active && slots_to_start(s) == 0 && !is_unfinished(s)) {
         finish(x, s);
         return;

@@ -209,18 +209,24 @@ static void bind_to_data(struct attempt *a, const struct view_task *vt)
 /* Return: true if the task has to wait, whichever node has room. Otherwise @primary is the node of its replicated
  * volumes, or 0. A task that waits for a stopping one is bound to its data meanwhile. */
 static bool is_held(struct attempt *a, const struct view_task *vt, uint64_t *primary,
-                    struct sw_buf *why)
+                    enum sw_task_reason *reason, struct sw_buf *why)
 {
     const struct view *v = a->f.view;
 
     *primary = 0;
-    if (restore_hold_applies(v, vt, why) ||
-        (vt->service != NULL && rename_holds(v, vt->service->s, why)) ||
-        replicated_mount_explain_invalid(v, vt, why))
+    *reason = SW_REASON_RESTORE_HOLD;
+    if (restore_hold_applies(v, vt, why))
         return true;
-    if ((replicated_mounts_any(a->spec->task) || local_volume_any(a->spec->task)) &&
-        !replicated_task_node(v, vt, primary, why))
+    *reason = SW_REASON_NONE;
+    if (vt->service != NULL && rename_holds(v, vt->service->s, why))
         return true;
+    if (replicated_mount_explain_invalid(v, vt, why))
+        *reason = SW_REASON_REPLICA_UNAVAILABLE;
+    else if (replicated_mounts_any(a->spec->task) || local_volume_any(a->spec->task))
+        *reason = replicated_task_wait(v, vt, primary, why);
+    if (*reason != SW_REASON_NONE)
+        return true;
+    *reason = SW_REASON_WRITER_STOPPING;
     if (current(a, vt)->node != 0 ||
         !stopping_writers_check(&a->s->writers, &a->f, vt, a->now_ns, why))
         return false;
@@ -536,6 +542,7 @@ size_t attempt_run(struct attempt *a, size_t budget)
             key < view_next_key(a->f.view) ? view_task(a->f.view, key) : txn_draft(a->txn, key);
         const Swarm__V1__Task *t = vt != NULL ? current(a, vt) : NULL;
         SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
+        enum sw_task_reason reason;
         uint64_t primary;
 
         if (t == NULL || txn_is_deleted(a->txn, key) ||
@@ -544,8 +551,8 @@ size_t attempt_run(struct attempt *a, size_t budget)
         if (sw_map_get(&seen, key) != NULL)
             continue;
         sw_map_set(&seen, key, p);
-        if (is_held(a, vt, &primary, &why))
-            wait_because(a, vt, SW_REASON_NONE, sw_buf_str(&why));
+        if (is_held(a, vt, &primary, &reason, &why))
+            wait_because(a, vt, reason, sw_buf_str(&why));
         else if (t->node != 0)
             try_preassigned(a, vt);
         else if (!try_volume_node(a, vt, primary, &looked) && !try_followed_node(a, vt))

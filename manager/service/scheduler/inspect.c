@@ -35,16 +35,12 @@ static struct filter_run run_of(const struct scheduler *s, const struct view *v,
                                 .spec = svc != NULL ? specs_find(svc, version) : NULL };
 }
 
-/* The reason is stored only as the text of volume_answer_explain(). */
 bool inspect_waits_for_volume(const Swarm__V1__Task *t)
 {
-    static const char volume[] = "waiting for volume ";
-    static const char folder[] = "waiting for folder ";
+    const struct sw_reason_info *reason = sw_reason_info(status_reason(t));
 
     return status_state(t) == SWARM__V1__TASK_STATE__TASK_PENDING && status_wanted(t) &&
-           (strncmp(t->status->err, volume, sizeof(volume) - 1) == 0 ||
-            strncmp(t->status->err, folder, sizeof(folder) - 1) == 0) &&
-           strstr(t->status->err, ": it") != NULL;
+           reason->is_for_volume && reason->wait == SW_WAIT_UNPLANNED;
 }
 
 struct inspect_volume inspect_volume(const struct scheduler *s, const struct view *v,

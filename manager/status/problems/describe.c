@@ -8,6 +8,7 @@
 #include "common/base/time.h"
 #include "common/json/member.h"
 #include "common/rules/label.h"
+#include "common/rules/task_status.h"
 #include "manager/status/problems/entry.h"
 #include "manager/status/problems/object_state.h"
 #include "manager/status/problems/text.h"
@@ -72,6 +73,7 @@ static json_t *describe(const struct view *v, const json_t *problem, const struc
     put_time(j, "RunStartedAt", sw_json_int(problem, "run"));
     text_put(j, "Summary", sw_buf_str(&summary), SIZE_MAX);
     text_put(j, "Detail", sw_json_text(problem, "error"), SIZE_MAX);
+    text_put(j, "Reason", sw_reason_info((uint32_t)sw_json_int(problem, "reason"))->name, SIZE_MAX);
     text_put(j, "Remedy", k->remedy, SIZE_MAX);
     text_put(j, "Command", sw_buf_str(&command), SIZE_MAX);
     return j;

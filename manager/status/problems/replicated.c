@@ -19,13 +19,6 @@
 /* Large volumes take days, and those of one node are compared in turn. */
 #define OVERDUE_MS ((REPLICATED_COMPARE_S + 7 * 24 * 3600) * INT64_C(1000))
 
-/* "it is being created", but not with an error after it. */
-static bool is_planned(const char *reason)
-{
-    return strncmp(reason, SW_TASK_REPLICA_PLANNED, strlen(SW_TASK_REPLICA_PLANNED)) == 0 &&
-           strchr(reason, ';') == NULL;
-}
-
 static void add_conflict(struct resource_search *s, const char *name,
                          const Swarm__V1__ReplicatedVolume *record)
 {
@@ -112,13 +105,14 @@ void replicated_examine(struct resource_search *s, const Swarm__V1__Resource *r)
 {
     const Swarm__V1__ReplicatedVolume *record = replicated_volume_of(s->view, r);
     const char *stopped = record->frozen ? "its writes are frozen" : record->unavailable;
+    const bool is_planned =
+        !record->frozen && record->unavailable_reason == SW_REASON_REPLICA_PLANNED;
     int64_t degraded_ms = state_ms(record->degraded_ns);
     int64_t blocked_ms = state_ms(record->drain_blocked_ns);
     int64_t stopped_ms = state_ms(record->unavailable_ns);
 
     if (stopped_ms != 0 &&
-        resource_problem_is_due(s, stopped_ms +
-                                       (is_planned(stopped) ? WAITS_PLANNED_MS : FAILOVER_MS)))
+        resource_problem_is_due(s, stopped_ms + (is_planned ? WAITS_PLANNED_MS : FAILOVER_MS)))
         add_with_advice(s, "unavailable", r, stopped_ms, stopped);
     if (degraded_ms != 0 && resource_problem_is_due(s, degraded_ms + FAILOVER_MS))
         add_degraded(s, r, degraded_ms);

@@ -1,17 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/status/problems/runs.h"
 
-#include <string.h>
-
 #include "manager/status/problems/object_state.h"
 #include "manager/view/cron_job.h"
 #include "manager/view/job/cron_history.h"
 
-/* Runs that an earlier release has stored have only the message. */
 static bool is_due_to_stop(const Swarm__V1__CronRun *run)
 {
-    return run->cause == CRON_CAUSE(SERVICE_STOPPED) ||
-           strcmp(run->message, "the service was stopped") == 0;
+    return run->cause == CRON_CAUSE(SERVICE_STOPPED);
 }
 
 const Swarm__V1__CronRun *runs_failed(const Swarm__V1__Service *s)

@@ -65,8 +65,10 @@ static void group_add(const struct service_scan *s, struct replica_group *g,
             g->replicas,
             json_integer((json_int_t)(state_has_slot(s->view, t) ? t->slot : t->node)));
     g->since_ms = SW_MIN(g->since_ms, since_ms);
-    if (last_ms >= g->last_ms)
+    if (last_ms >= g->last_ms) {
         g->completed = r != NULL && r->completed;
+        g->reason = r == NULL ? status_reason(t) : SW_REASON_NONE;
+    }
     group_set_error(g, last_ms, r != NULL ? r->error : state_task_error(t),
                     r != NULL ? r->exit_code : 0);
 }
@@ -94,6 +96,7 @@ static void add_group(json_t *list, const char *kind, const struct view_service 
     state_put_int(j, "last", g->last_ms);
     state_put_int(j, "exit", g->exit_code);
     state_put_int(j, "completed", g->completed);
+    state_put_int(j, "reason", g->reason);
     redact_put(j, "error", sw_buf_str(&g->error), PROBLEMS_ERROR_MAX);
 }
 
@@ -327,7 +330,7 @@ void service_scan_task(struct service_scan *s, const struct view_task *task)
         (status_state(t) < STATE(ASSIGNED) || r == NULL || r->in_loop == 0) &&
         problem_has_come(waits_due_ms(s->view, t, s->now_ms), s->now_ms, &s->due_ms)) {
         group_add(s, &s->waiting, t, NULL, waits_since_ms(t), waits_since_ms(t));
-        s->waits_for_down_node |= waits_for_down_node(t);
+        s->waits_for_down_node |= status_reason(t) == SW_REASON_VOLUME_DOWN;
     }
     if (waits_has_no_reason(s->view, t) &&
         problem_has_come(waits_stalled_ms(s->view, t), s->now_ms, &s->stalled_ms))

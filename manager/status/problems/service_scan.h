@@ -10,6 +10,7 @@
 #include <jansson.h>
 
 #include "common/base/buf.h"
+#include "common/rules/task_status.h"
 #include "manager/status/problems/anonymous.h"
 #include "manager/status/problems/diverged.h"
 #include "manager/status/problems/failures.h"
@@ -21,7 +22,8 @@ struct replica_group {
     int64_t failures;
     int64_t since_ms;
     int64_t last_ms;
-    struct sw_buf error; /* from the latest failure */
+    struct sw_buf error;        /* from the latest failure */
+    enum sw_task_reason reason; /* for @error, of a task that waits */
     int exit_code;
     bool completed; /* the latest failure was an exit with 0 */
 };

@@ -1,36 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/status/problems/waits.h"
 
-#include <fnmatch.h>
-#include <stdio.h>
-#include <string.h>
-
 #include "common/base/macro.h"
 #include "common/rules/service/depends_on.h"
 #include "common/rules/task_status.h"
 #include "manager/status/problems/nodes.h"
 #include "manager/status/problems/object_state.h"
 #include "manager/view/predicates.h"
+#include "manager/view/service_labels.h"
 #include "manager/view/status.h"
 
 #define MINUTE_MS 60000
-
-/* The reason is stored only as text, and nodes of every release write it. The first match applies. */
-static const struct {
-    const char *pattern;
-    int64_t limit_ms;
-} reasons[] = {
-    { SW_TASK_WAIT_SERVICE "* to " SW_TASK_WAIT_CREATION, WAITS_MISSING_MS },
-    { SW_TASK_WAIT_SERVICE "*", WAITS_PLANNED_MS },
-    { SW_TASK_WAIT_DEPENDENCIES, WAITS_PLANNED_MS },
-    { "*" SW_TASK_WAIT_STOPPING "*", WAITS_PLANNED_MS },
-    { "*" SW_TASK_WAIT_RESTORE, WAITS_PLANNED_MS },
-    { SW_TASK_WAIT_EXCLUSIVE "*", WAITS_PLANNED_MS },
-    { SW_TASK_WAIT_REPLICA "*: " SW_TASK_REPLICA_PLANNED "*", WAITS_PLANNED_MS },
-    { SW_TASK_WAIT_REPLICA "*", WAITS_MISSING_MS }, /* the volume has a problem of its own */
-    { SW_TASK_WAIT_MOVE "*", WAITS_PLANNED_MS },
-    { SW_TASK_WAIT_HOLD "*", WAITS_PLANNED_MS },
-};
 
 bool waits_has_reason(const Swarm__V1__Task *t)
 {
@@ -45,34 +25,46 @@ int64_t waits_since_ms(const Swarm__V1__Task *t)
     return t->status->restarting ? state_task_ms(t) : state_ms(t->meta->created_ns);
 }
 
-static bool is_for_stopped_service(const struct view *v, const char *reason)
+static bool has_stopped_dependency(const struct view *v, const Swarm__V1__Task *t)
 {
-    char name[SW_DEPENDENCY_NAME_MAX + 1];
-    const struct view_object *o;
+    const struct view_service *s = view_service(v, t->service);
+    struct sw_dependencies all;
+    struct sw_label_err ignored;
+    struct sw_labels labels;
 
-    if (strncmp(reason, SW_TASK_WAIT_SERVICE, strlen(SW_TASK_WAIT_SERVICE)) != 0)
+    if (s == NULL)
         return false;
-    reason += strlen(SW_TASK_WAIT_SERVICE);
-    (void)snprintf(name, sizeof(name), "%.*s", (int)strcspn(reason, " "), reason);
-    o = view_by_name(v, VIEW_SERVICE, name);
-    return o != NULL && view_as_service(o)->s->stopped_ns != 0;
+    labels = service_labels(s->s->spec);
+    if (sw_dependencies_parse(&labels, &all, &ignored) < 0)
+        return false;
+    for (size_t i = 0; i < all.n; i++) {
+        const struct view_object *o = view_by_name(v, VIEW_SERVICE, all.v[i].service);
+
+        if (o != NULL && view_as_service(o)->s->stopped_ns != 0)
+            return true;
+    }
+    return false;
 }
 
 static int64_t wait_limit_ms(const struct view *v, const Swarm__V1__Task *t)
 {
-    const struct view_task *old = t->in_place ? view_task(v, t->replaces) : NULL;
+    static const int64_t limits_ms[] = { [SW_WAIT_UNPLANNED] = WAITS_DEFAULT_MS,
+                                         [SW_WAIT_SHORT] = WAITS_MISSING_MS,
+                                         [SW_WAIT_PLANNED] = WAITS_PLANNED_MS };
+    const enum sw_task_reason reason = status_reason(t);
+    const struct view_task *old = view_task(v, t->replaces);
+    const bool may_run = old != NULL && !status_ended(old->t);
 
     /* It fits on no node until the task that it replaces has released its resources. */
-    if (old != NULL && !status_ended(old->t) && !view_task_is_away(old) &&
+    if (may_run && t->in_place && !view_task_is_away(old) &&
         status_state(t) == SWARM__V1__TASK_STATE__TASK_PENDING)
         return WAITS_PLANNED_MS;
-    if (is_for_stopped_service(v, state_task_error(t)))
+    /* There is no lease that could expire, so the wait lasts until that node returns or is removed. */
+    if (may_run && reason == SW_REASON_LEASE && view_task_is_away(old) && old->t->lease == NULL)
+        return WAITS_DEFAULT_MS;
+    if (sw_reason_is_dependency(reason) && has_stopped_dependency(v, t))
         return WAITS_MISSING_MS;
-    for (size_t i = 0; i < SW_ARRAY_LEN(reasons); i++) {
-        if (fnmatch(reasons[i].pattern, state_task_error(t), 0) == 0)
-            return reasons[i].limit_ms;
-    }
-    return WAITS_DEFAULT_MS;
+    return limits_ms[sw_reason_info(reason)->wait];
 }
 
 int64_t waits_due_ms(const struct view *v, const Swarm__V1__Task *t, int64_t now_ms)
@@ -83,11 +75,6 @@ int64_t waits_due_ms(const struct view *v, const Swarm__V1__Task *t, int64_t now
     if (limit_ms == WAITS_DEFAULT_MS && waits_since_ms(t) > now_ms + MINUTE_MS)
         return now_ms;
     return waits_since_ms(t) + limit_ms;
-}
-
-bool waits_for_down_node(const Swarm__V1__Task *t)
-{
-    return fnmatch("waiting for *, which is down*", state_task_error(t), 0) == 0;
 }
 
 bool waits_has_no_reason(const struct view *v, const Swarm__V1__Task *t)

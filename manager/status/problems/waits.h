@@ -16,8 +16,6 @@ bool waits_has_reason(const Swarm__V1__Task *t);
 int64_t waits_since_ms(const Swarm__V1__Task *t);
 /** waits_due_ms() - when such a task becomes a problem. Both times are in ms since 1970. */
 int64_t waits_due_ms(const struct view *v, const Swarm__V1__Task *t, int64_t now_ms);
-/** waits_for_down_node() - true if such a task waits for its data, which is on a node that is down. */
-bool waits_for_down_node(const Swarm__V1__Task *t);
 
 /** waits_has_no_reason() - true if @t, a task of a service, should run but does not, and has no error: its
  * image is being pulled, for example. Tasks of nodes that are down do not count. */

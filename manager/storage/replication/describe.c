@@ -81,16 +81,22 @@ static bool add_fault(const struct side *s, struct sw_buf *out)
     return true;
 }
 
-static void explain_unavailable(const struct review *w, const struct side *primary,
-                                const struct side *standby, struct sw_buf *out)
+/* Return: the code for the text, if one was appended. */
+static enum sw_task_reason explain_unavailable(const struct review *w, const struct side *primary,
+                                               const struct side *standby, struct sw_buf *out)
 {
     Swarm__V1__ReplicaConfig__State state = w->record->config->state;
+    enum sw_task_reason reason = SW_REASON_REPLICA_UNAVAILABLE;
+    bool has_fault;
 
     if (state == REPLICA_STATE(PENDING) && w->why.len > 0) {
-        if (!w->record->from_local && choose_none_is_supported(w))
+        if (!w->record->from_local && choose_none_is_supported(w)) {
+            reason = SW_REASON_REPLICA_UNSUPPORTED;
             sw_buf_puts(out, SW_TASK_REPLICA_UNSUPPORTED);
+        }
         sw_buf_puts(out, sw_buf_str(&w->why));
     } else if (state <= REPLICA_STATE(CREATING)) {
+        reason = SW_REASON_REPLICA_PLANNED;
         sw_buf_puts(out, SW_TASK_REPLICA_CREATING);
     } else if (!replicated_volume_is_confirmed(w->r->view, w->record)) {
         sw_buf_printf(out, "the swarm was restored, and %s has not reported its copy since",
@@ -110,10 +116,12 @@ static void explain_unavailable(const struct review *w, const struct side *prima
     } else if (w->record->remounting && !volume_node_is_down(primary->node)) {
         sw_buf_puts(out, "its file system has had an error, and is being checked");
         if (primary->copy != NULL && primary->copy->in_use)
-            return;
+            return reason;
     } else if (state == REPLICA_STATE(SWITCHING)) {
+        reason = SW_REASON_REPLICA_PLANNED;
         sw_buf_printf(out, SW_TASK_REPLICA_PLANNED "moved to %s", standby->hostname);
     } else if (w->record->to_local != 0) {
+        reason = SW_REASON_REPLICA_PLANNED;
         sw_buf_puts(out, SW_TASK_REPLICA_PLANNED "converted to a local volume");
     } else {
         /* An error does not keep tasks from a file system that is mounted. */
@@ -122,16 +130,17 @@ static void explain_unavailable(const struct review *w, const struct side *prima
                        primary->status == REPLICA_STATUS(WORKING);
 
         if (mounted || !add_fault(primary, out))
-            return;
+            return reason;
         if (state != REPLICA_STATE(PROTECTED) || (replica_in_effect(w->record->config).doubted &&
                                                   standby->status != REPLICA_STATUS(SET_BACK)))
             sw_buf_puts(out, ", and no other copy is known to be current");
         else
             (void)add_fault(standby, out);
-        return;
+        return reason;
     }
-    (void)add_fault(primary, out);
-    (void)add_fault(standby, out);
+    has_fault = add_fault(primary, out);
+    has_fault |= add_fault(standby, out);
+    return reason == SW_REASON_REPLICA_PLANNED && has_fault ? SW_REASON_REPLICA_STALLED : reason;
 }
 
 static void explain_degraded(const struct review *w, const struct side *primary,
@@ -195,12 +204,15 @@ void describe_volume(struct review *w)
     const struct side standby = side_of(w, record->config->standby, record->standby_hostname);
     const Swarm__V1__ReplicaReport *copy = primary.copy;
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    enum sw_task_reason reason;
 
     describe_file_system(w, &primary);
-    explain_unavailable(w, &primary, &standby, &text);
+    reason = explain_unavailable(w, &primary, &standby, &text);
     /* A new leader keeps what its predecessor knew until the primary has reported. */
-    if (text.len > 0 || primary.has_reported)
+    if (text.len > 0 || primary.has_reported) {
         pb_set_string(&record->unavailable, sw_buf_str(&text));
+        record->unavailable_reason = text.len > 0 ? reason : SW_REASON_NONE;
+    }
     sw_buf_clear(&text);
     explain_degraded(w, &primary, &standby, &text);
     pb_set_string(&record->degraded, sw_buf_str(&text));

@@ -43,6 +43,7 @@ Swarm__V1__ReplicatedVolume *review_new_record(const struct view *v, uint64_t si
     record->size_bytes = size_bytes != 0 ? size_bytes : REPLICATED_DEFAULT_BYTES;
     record->restored_ns = view_cluster(v)->restored_ns;
     pb_set_string(&record->unavailable, SW_TASK_REPLICA_CREATING);
+    record->unavailable_reason = SW_REASON_REPLICA_PLANNED;
     for (size_t i = 0; i < n_labels; i++)
         pb_add(&record->n_labels, &record->labels, pb_clone(labels[i]));
     return record;

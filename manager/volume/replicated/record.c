@@ -240,9 +240,8 @@ int replicated_volume_check_network(const struct view *v, struct sw_err *err)
 
 bool replicated_volume_is_lost(const Swarm__V1__ReplicatedVolume *record)
 {
-    return record != NULL && record->unavailable[0] != '\0' &&
-           strncmp(record->unavailable, SW_TASK_REPLICA_PLANNED, strlen(SW_TASK_REPLICA_PLANNED)) !=
-               0;
+    return record != NULL && (record->unavailable_reason == SW_REASON_REPLICA_UNAVAILABLE ||
+                              record->unavailable_reason == SW_REASON_REPLICA_UNSUPPORTED);
 }
 
 static void forget_copies(const struct view *v, const Swarm__V1__Resource *r, bool from_local,

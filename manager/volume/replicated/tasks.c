@@ -91,7 +91,8 @@ static const Swarm__V1__Resource *mounted_as_local(const struct view *v, const s
     return r;
 }
 
-static void explain_missing(const struct view *v, const char *name, struct sw_buf *why)
+static enum sw_task_reason explain_missing(const struct view *v, const char *name,
+                                           struct sw_buf *why)
 {
     const struct view_node *holder = replicated_volume_namesake(v, name, 0);
     const Swarm__V1__VolumeCopy *unlisted = replicated_volume_local_data(v, name);
@@ -108,8 +109,11 @@ static void explain_missing(const struct view *v, const char *name, struct sw_bu
                       unlisted->hostname, name);
     else if (replicated_volumes_count(v) >= REPLICATED_VOLUMES_MAX)
         sw_buf_printf(why, "a swarm can have at most %d", REPLICATED_VOLUMES_MAX);
-    else
+    else {
         sw_buf_puts(why, SW_TASK_REPLICA_CREATING);
+        return SW_REASON_REPLICA_PLANNED;
+    }
+    return SW_REASON_REPLICA_UNAVAILABLE;
 }
 
 /* Return: why @t can't be placed for @record, or NULL. @node: that of the task's other volumes, or 0. */
@@ -130,35 +134,46 @@ static const char *obstacle(const struct view *v, const struct view_task *t,
     return "it is not on the same node as the task's other volumes yet";
 }
 
-bool replicated_task_node(const struct view *v, const struct view_task *t, uint64_t *node,
-                          struct sw_buf *why)
+enum sw_task_reason replicated_task_wait(const struct view *v, const struct view_task *t,
+                                         uint64_t *node, struct sw_buf *why)
 {
     const Swarm__V1__Resource *as_local = mounted_as_local(v, t);
     SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
 
     *node = 0;
     if (as_local != NULL) {
+        const bool is_converted = replicated_volume_of(v, as_local)->to_local != 0;
+
         sw_buf_printf(why, SW_TASK_WAIT_REPLICA "%s: %s", as_local->name,
-                      replicated_volume_of(v, as_local)->to_local != 0
+                      is_converted
                           ? SW_TASK_REPLICA_PLANNED "converted to a local volume"
                           : "the task mounts it as a local volume; use the driver \"replicated\", "
                             "in a service that is not global");
-        return false;
+        return is_converted ? SW_REASON_REPLICA_PLANNED : SW_REASON_REPLICA_UNAVAILABLE;
     }
     replicated_task_volumes(t, &names);
     for (size_t i = 0; i < names.n; i++) {
         const Swarm__V1__ReplicatedVolume *record = replicated_volume_find(v, names.v[i]);
-        const char *reason = record != NULL ? obstacle(v, t, record, *node) : "";
+        const char *text = record != NULL ? obstacle(v, t, record, *node) : "";
 
-        if (reason != NULL) {
-            sw_buf_printf(why, SW_TASK_WAIT_REPLICA "%s: %s", names.v[i], reason);
-            if (record == NULL)
-                explain_missing(v, names.v[i], why);
-            return false;
+        if (text == NULL) {
+            *node = record->config->primary;
+            continue;
         }
-        *node = record->config->primary;
+        sw_buf_printf(why, SW_TASK_WAIT_REPLICA "%s: %s", names.v[i], text);
+        if (record == NULL)
+            return explain_missing(v, names.v[i], why);
+        return record->unavailable_reason != SW_REASON_NONE
+                   ? (enum sw_task_reason)record->unavailable_reason
+                   : SW_REASON_REPLICA_UNAVAILABLE;
     }
-    return true;
+    return SW_REASON_NONE;
+}
+
+bool replicated_task_node(const struct view *v, const struct view_task *t, uint64_t *node,
+                          struct sw_buf *why)
+{
+    return replicated_task_wait(v, t, node, why) == SW_REASON_NONE;
 }
 
 bool replicated_task_is_at_primary(const struct view *v, const struct view_task *t)

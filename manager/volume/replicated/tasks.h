@@ -6,6 +6,7 @@
 
 #include "common/base/buf.h"
 #include "common/base/strs.h"
+#include "common/rules/task_status.h"
 #include "manager/volume/replicated/record.h"
 
 /** replicated_mounts_any() - true if @spec, which may be NULL, mounts a replicated volume. */
@@ -28,6 +29,9 @@ const Swarm__V1__Mount *replicated_task_mount(const struct view_task *t, const c
  */
 bool replicated_task_node(const struct view *v, const struct view_task *t, uint64_t *node,
                           struct sw_buf *why);
+/** replicated_task_wait() - the same. Return: the code for @why, or SW_REASON_NONE if it need not wait. */
+enum sw_task_reason replicated_task_wait(const struct view *v, const struct view_task *t,
+                                         uint64_t *node, struct sw_buf *why);
 /** replicated_task_is_at_primary() - true if @t has a replicated volume whose primary is its node. Such
  * a task stays on a drained node until the roles are swapped. */
 bool replicated_task_is_at_primary(const struct view *v, const struct view_task *t);

@@ -462,8 +462,7 @@ static void problems_keep_the_checks_that_they_had_before_the_list(void **state)
     (void)state;
     add_problem("Problems", "'Kind':'crash-loop','Name':'web','Detail':'exit 1'");
     add_problem("Problems", "'Kind':'replicas-failed','Name':'dump','RunStartedAt':'x'");
-    add_problem("Problems",
-                "'Kind':'replicas-waiting','Name':'db','Detail':'waiting for volume v'");
+    add_problem("Problems", "'Kind':'replicas-waiting','Name':'db','Reason':'volume-down'");
     add_problem("Problems", "'Kind':'clock-wrong','Object':'node','ID':'id2'");
     add_problem("Pending", "'Kind':'of-a-later-version','Severity':'error','Summary':'S'");
     expect("Findings", "error services: swarm service why web\n"
@@ -486,7 +485,7 @@ static void wait_for_a_volume_is_one_finding_before_and_after_it_is_listed(void 
     expect("Findings", "warning volumes: swarm service why db");
     expect_member(0, "Detail", "db: waiting for replicated volume v");
     add_problem("Problems", "'Kind':'replicas-waiting','ID':'s2','Name':'db',"
-                            "'Detail':'waiting for volume w'");
+                            "'Reason':'volume-down','Detail':'waiting for volume w'");
     expect("Findings", "warning volumes: swarm service why db");
     expect_member(0, "Detail", "db: waiting for volume w");
 }

@@ -305,6 +305,7 @@ static void update_that_waits_for_a_dependency_is_no_replacement(void **state)
     load(&c.tasks,
          "[" TASK("web", "d", "running", "running") "," TASK("web", "b", "ready", "ready") "]");
     js_set_str(json_array_get(c.tasks, 1), "Status.Err", "waiting for service migrate to complete");
+    js_set_str(json_array_get(c.tasks, 1), "Status.Reason", "dependency");
     plan('d', "prepared");
     assert_int_equal(prepared('d'), 0);
     json_array_remove(c.tasks, 0);

@@ -8,7 +8,9 @@
 #include <cmocka.h>
 #include <uv.h>
 
+#include "common/base/macro.h"
 #include "manager/dispatcher/status.h"
+#include "manager/view/status.h"
 #include "proto/pb.h"
 #include "tests/sim/model.h"
 
@@ -168,6 +170,55 @@ static void what_a_node_said_since_is_newer_than_what_was_refused(void **state)
     assert_int_equal(fate.proposed, 2);
 }
 
+static void error_of_a_node_of_1_9_gets_its_code(void **state)
+{
+    static const struct {
+        const char *err;
+        enum sw_task_reason reason;
+    } cases[] = {
+        { "waiting for service db to become healthy", SW_REASON_DEPENDENCY },
+        { "waiting for its dependencies", SW_REASON_DEPENDENCY },
+        { "waiting for volume data: task db.1.x is still stopping", SW_REASON_WRITER_STOPPING },
+        { "waiting for gpu a: task db.1.x is still stopping", SW_REASON_RESOURCE_IN_USE },
+        { "exclusive: waiting for task x on n0 to stop", SW_REASON_LEASE },
+        { "not healthy yet, but left running because it may be importing or recovering data",
+          SW_REASON_NOT_HEALTHY_YET },
+        { "task: unhealthy container", SW_REASON_UNHEALTHY },
+        { "task: non-zero exit (1)", SW_REASON_NONE },
+    };
+
+    (void)state;
+    for (size_t i = 0; i < SW_ARRAY_LEN(cases); i++)
+        assert_int_equal(status_reason_of_old_text(cases[i].err), cases[i].reason);
+}
+
+static void repeated_status_is_written_only_if_the_stored_one_lacks_its_code(void **state)
+{
+    struct fixture *f = *state;
+    char err[] = SW_TASK_NOT_HEALTHY_YET;
+    struct txn *x = model_begin(&f->m);
+
+    for (unsigned i = 0; i < TASKS; i++) {
+        Swarm__V1__TaskStatus *s = txn_edit_task(x, view_task(f->m.view, f->task[i]))->status;
+
+        pb_set_string(&s->err, err);
+        s->reason = i == 0 ? SW_REASON_NONE : SW_REASON_NOT_HEALTHY_YET;
+    }
+    model_commit(&f->m, x);
+    for (unsigned i = 0; i < TASKS; i++) {
+        Swarm__V1__TaskStatusReport r = SWARM__V1__TASK_STATUS_REPORT__INIT;
+        Swarm__V1__TaskStatus s = *model_task(&f->m, f->task[i])->status;
+
+        s.reason = SW_REASON_NONE;
+        r.task = f->task[i];
+        r.status = &s;
+        status_queue_add(f->q, f->node, &r);
+    }
+    (void)uv_run(&f->loop, UV_RUN_DEFAULT);
+    assert_int_equal(fate.len, 1);
+    end_batch(0);
+}
+
 int main(void)
 {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -175,6 +226,8 @@ int main(void)
         T(statuses_of_one_burst_are_one_transaction),
         T(a_task_deleted_meanwhile_does_not_lose_the_others_statuses),
         T(what_a_node_said_since_is_newer_than_what_was_refused),
+        T(error_of_a_node_of_1_9_gets_its_code),
+        T(repeated_status_is_written_only_if_the_stored_one_lacks_its_code),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

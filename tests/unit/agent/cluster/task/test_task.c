@@ -81,6 +81,7 @@ static void an_unhealthy_container_is_stopped_and_failed(void **state)
     stopped(f);
     assert_int_equal(task_status(f->t)->state, STATE(FAILED));
     assert_string_equal(f->err, "task: unhealthy container");
+    assert_int_equal(task_status(f->t)->reason, SW_REASON_UNHEALTHY);
 }
 
 static void failed_task_reports_its_last_probe(void **state)
@@ -613,11 +614,13 @@ static void crash_recovery_after_a_reboot_is_not_stopped_for_its_health(void **s
     assert_string_equal(f->orders, "ps");
     assert_restarting(f, true);
     assert_non_null(strstr(f->err, "not healthy yet"));
+    assert_int_equal(task_status(f->t)->reason, SW_REASON_NOT_HEALTHY_YET);
     assert_string_equal(task_status(f->t)->probe->output, "recovering");
     task_on_health(f->t, TASK_HEALTHY);
     (void)step(f);
     assert_restarting(f, false);
     assert_string_equal(f->err, "");
+    assert_int_equal(task_status(f->t)->reason, SW_REASON_NONE);
     task_on_health(f->t, TASK_UNHEALTHY_WITH_DATA);
     (void)step(f);
     assert_string_equal(f->orders, "psk");

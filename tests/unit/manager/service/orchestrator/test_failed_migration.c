@@ -2,6 +2,7 @@
  * An update of "web" that waits for "migrate", which fails. */
 #include "tests/unit/manager/service/orchestrator/updates.h"
 
+#include "manager/migrate/conversions.h"
 #include "manager/view/job/manual_run.h"
 #include "manager/view/predicates.h"
 #include "manager/view/rollout.h"
@@ -400,6 +401,39 @@ static void rollback_of_the_migration_does_not_start_the_new_version(void **stat
     succeed(f, 2, "v:2");
 }
 
+static void pause_and_wait_that_1_9_has_stored_get_their_codes(void **state)
+{
+    struct fixture *f = *state;
+    const uint32_t flags = SW_UPDATE_BY_DEPENDENCY | SW_UPDATE_DEPENDENCY_ROLLED_BACK;
+    uint64_t waiting;
+    struct txn *x;
+
+    fail_deploy(f, web_of(build_service("web", 1)), retried_migration());
+    set_image(f, migrate, "v:1", SPEC_ACTION(ROLLBACK));
+    end(f, migrate, TASK_STATE(COMPLETE));
+    waiting = task_in(f, web, TASK_STATE(READY))->meta->key;
+    assert_int_equal(view_service(f->m.view, web)->s->update_status->reason, flags);
+    assert_int_equal(status_reason(model_task(&f->m, waiting)), SW_REASON_DEPENDENCY_ROLLED_BACK);
+
+    x = model_begin(&f->m);
+    txn_edit_service(x, view_service(f->m.view, web))->update_status->reason = 0;
+    txn_edit_task(x, view_task(f->m.view, waiting))->status->reason = 0;
+    model_commit(&f->m, x);
+    x = model_begin(&f->m);
+    convert_reasons(f->m.view, x);
+    model_commit(&f->m, x);
+    assert_int_equal(view_service(f->m.view, web)->s->update_status->reason, flags);
+    assert_int_equal(status_reason(model_task(&f->m, waiting)), SW_REASON_DEPENDENCY_ROLLED_BACK);
+    x = model_begin(&f->m);
+    convert_reasons(f->m.view, x);
+    assert_int_equal(txn_len(x), 0);
+    txn_free(x);
+
+    model_new_leader(&f->m);
+    set_image(f, migrate, "v:2", SPEC_ACTION(ROLLBACK));
+    succeed(f, 1, "v:2");
+}
+
 static void rolled_back_job_counts_only_after_it_is_deployed_again(void **state)
 {
     struct fixture *f = *state;
@@ -784,6 +818,7 @@ int main(void)
         TEST(indirect_dependent_keeps_its_version_too),
         TEST(deadline_applies_the_failure_action),
         TEST(rollback_of_the_migration_does_not_start_the_new_version),
+        TEST(pause_and_wait_that_1_9_has_stored_get_their_codes),
         TEST(rolled_back_job_counts_only_after_it_is_deployed_again),
         TEST(automatic_rollback_of_the_migration_counts_only_after_a_success),
         TEST(version_that_works_can_be_restarted_after_a_rollback_of_its_migration),

@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "common/base/alloc.h"
+#include "common/rules/task_status.h"
 #include "proto/pb.h"
 #include "tests/sim/model.h"
 
@@ -112,6 +113,7 @@ static void new_service_waits_for_the_task_of_a_removed_one(void **state)
     assert_true(waits(next, 1));
     assert_non_null(strstr(in_slot(next, 1)->status->err, "waiting for volume data: task "));
     assert_non_null(strstr(in_slot(next, 1)->status->err, " is still stopping on n0"));
+    assert_int_equal(in_slot(next, 1)->status->reason, SW_REASON_WRITER_STOPPING);
     model_new_leader(&m);
     model_advance(&m, MODEL_S(30));
     assert_true(waits(next, 1));

@@ -6,6 +6,7 @@
 
 #include <cmocka.h>
 
+#include "common/rules/task_status.h"
 #include "manager/api/control/replicated/volume.h"
 #include "manager/status/problems/resources.h"
 #include "manager/volume/replicated/conversion.h"
@@ -40,6 +41,7 @@ static void local_volume_is_converted_on_request_and_back(void **state)
     set_replicated(db, false);
     world_run(&w, 5);
     assert_contains(task(db)->status->err, "it is being converted");
+    assert_int_equal(task(db)->status->reason, SW_REASON_REPLICA_PLANNED);
     world_list_local(&w, 0, "data");
     world_run(&w, 5);
     assert_null(record("data"));

@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "common/rules/task_status.h"
 #include "manager/api/control/replicated/mounts.h"
 #include "proto/pb.h"
 #include "tests/unit/manager/storage/replication/fixture.h"
@@ -78,6 +79,7 @@ static void nodes_without_drbd_or_space_are_named(void **state)
     w.nodes[2].unsupported = "install drbd-utils";
     world_run(&w, 5);
     assert_contains(task(db)->status->err, "data: no node can hold a copy: n0: install drbd-utils");
+    assert_int_equal(task(db)->status->reason, SW_REASON_REPLICA_UNSUPPORTED);
     w.nodes[1].unsupported = NULL;
     world_run(&w, 5);
     assert_int_equal(runs_on(db), 1);
