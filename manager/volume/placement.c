@@ -99,24 +99,22 @@ enum task_filter {
     TASKS_UNFOLLOWED,        /* of global services and the like */
 };
 
-/* True if such a task on @node has not ended and mounts @name. @has_run: only if it may have started. */
+/* True if such a task on @node has not ended and mounts @name. */
 static bool has_task(const struct placement *p, uint64_t node, const char *name,
-                     enum task_filter which, bool has_run)
+                     enum task_filter which)
 {
     const struct view_node *n = view_node(p->view, node);
 
     if (n == NULL)
         return false;
-    if (which <= TASKS_OF_OTHER_SLOTS && !has_run &&
-        volume_tracker_has_placed(p->tracker, name, node))
+    if (which <= TASKS_OF_OTHER_SLOTS && volume_tracker_has_placed(p->tracker, name, node))
         return true;
     for (struct sw_list *l = n->tasks.prev; l != &n->tasks; l = l->prev) {
         const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
         const bool is_own = t->service == p->q->task->service;
         SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
 
-        if (status_ended(t->t) || (has_run && !local_volume_task_has_run(t->t)) ||
-            !local_volume_is_mounted_by(p->view, t, name) ||
+        if (status_ended(t->t) || !local_volume_is_mounted_by(p->view, t, name) ||
             (which == TASKS_UNFOLLOWED) !=
                 (t->service != NULL && !volume_policy_follows(t->service->s->spec)))
             continue;
@@ -140,8 +138,7 @@ static bool has_supplied_files(const struct placement *p, const struct volume_ne
         local_volume_on(view_node(p->view, copy->node), n->name);
 
     return reported != NULL && reported->content != MOUNT_CONTENT(EMPTY) &&
-           is_allowed(p->q, copy->node) &&
-           !has_task(p, copy->node, n->name, TASKS_UNFOLLOWED, false);
+           is_allowed(p->q, copy->node) && !has_task(p, copy->node, n->name, TASKS_UNFOLLOWED);
 }
 
 /*
@@ -269,7 +266,7 @@ static enum volume_verdict judge_excluded(const struct placement *p, struct volu
         return VOLUME_WAIT;
     /* The constraints of one service must not take the others off their data. */
     if ((w->limit_ns == 0 || (!fit->is_apart && n->home == n->bound)) &&
-        !has_task(p, n->home->node, n->name, TASKS_OF_OTHER_SERVICES, false))
+        !has_task(p, n->home->node, n->name, TASKS_OF_OTHER_SERVICES))
         return VOLUME_LEAVE;
     w->limit_ns = 0;
     return VOLUME_WAIT;
@@ -341,8 +338,7 @@ static bool go_to_data(const struct placement *p)
                 (verdict == VOLUME_GO || verdict == VOLUME_CROWDED)) {
                 /* Such as a database and its log: one is of no use without the other. */
                 verdict = judge_unavailable(p, &w, "lacks the task's other volumes", -1);
-                if (w.limit_ns != 0 ||
-                    has_task(p, n->home->node, n->name, TASKS_OF_OTHER_SERVICES, false))
+                if (w.limit_ns != 0 || has_task(p, n->home->node, n->name, TASKS_OF_OTHER_SERVICES))
                     verdict = VOLUME_WAIT;
                 w.reason = SW_REASON_VOLUME_SPLIT;
                 w.limit_ns = 0;
@@ -368,7 +364,7 @@ static bool is_active(const struct placement *p, const struct volume_need *n,
         return false;
     if (volume_copy_is_unavailable(p->view, copy) && node_reboot_of(p->view, copy->node) == NULL)
         return false;
-    return has_task(p, copy->node, n->name, TASKS_ALL, false);
+    return has_task(p, copy->node, n->name, TASKS_ALL);
 }
 
 static bool was_rejected_on(const struct placement *p, uint64_t node)
@@ -393,8 +389,8 @@ static bool stay(const struct placement *p, const struct volume_need *n, uint64_
     if (fit.refusal == NULL && (p->old == NULL || p->old->t->move_to == 0) &&
         !was_rejected_on(p, node))
         return wait_for(p->answer, VOLUME_GO, node, w);
-    /* A full node is no reason to stop other tasks, nor is an error that they do not have. */
-    if (!has_task(p, node, n->name, TASKS_OF_OTHER_SLOTS, fit.refusal == NULL) || fit.is_displaced)
+    /* A full node is no reason to stop other tasks, nor is an error that they may not have. */
+    if (!has_task(p, node, n->name, TASKS_OF_OTHER_SLOTS) || fit.is_displaced)
         return false;
     return wait_for(p->answer, fit.refusal == NULL ? VOLUME_GO : VOLUME_CROWDED, node, w);
 }
