@@ -28,6 +28,7 @@
 struct event_log;
 struct image_store;
 struct net;
+struct image_config;
 struct servers;
 struct sqlite3;
 struct sw_syncer;
@@ -144,6 +145,8 @@ void ctr_table_each(const struct ctr_table *table, const char *owner,
  * container is running or may be about to. */
 const char *ctr_table_image_user(const struct ctr_table *table, const char *id, bool *running);
 
+/** ctr_table_volumes() - Return: ctr_table_options.volumes. */
+struct volumes *ctr_table_volumes(const struct ctr_table *table);
 /** ctr_table_volume_users() - call @seen with the id of each container that is configured to mount
  * the volume @name. Return: false if the list may be incomplete because records are unreadable. */
 bool ctr_table_volume_users(const struct ctr_table *table, const char *name,
@@ -199,6 +202,9 @@ struct ctr_ops {
     uint64_t (*pull_task)(void *arg);
     /** probed() - a health probe has ended; health() follows if it is due. @probe: borrowed. */
     void (*probed)(void *arg, const struct ctr_probe *probe);
+    /** image_found() - the prepare operation has the @image, which is borrowed. It is called again after each
+     * later step that had to wait. May be NULL. */
+    void (*image_found)(void *arg, const struct image_config *image);
     /** check_volumes() - missing named volumes are about to be created for a task. NULL for other owners.
      * @claims: set to those of the task. Return: 0; < 0 fails the prepare operation. */
     int (*check_volumes)(void *arg, struct volume_claims *claims, struct sw_err *err);
@@ -235,6 +241,11 @@ void ctr_remove(struct ctr *ctr);
  * ctr_remove() that follows. Synchronous. @own: false keeps only those inherited from other
  * containers. Return: 0; -errno if a volume would be lost. */
 int ctr_keep_volumes(const struct ctr *ctr, bool own, struct sw_err *err);
+/** ctr_mount_by_name() - the next sandbox gets the named volume @name in place of the anonymous one at @target.
+ * Containers that share that one do so too. The strings are copied. */
+void ctr_mount_by_name(struct ctr *ctr, const char *target, const char *name);
+/** ctr_image() - Return: the container's image, or NULL if it has none. Release with image_config_free(). */
+struct image_config *ctr_image(const struct ctr *ctr);
 /** ctr_disable_restart() - suspend the restart policy until the container is started again. */
 void ctr_disable_restart(struct ctr *ctr);
 /** ctr_update_config() - replace and save the configuration. A new name and restart policy take

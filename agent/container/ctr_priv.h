@@ -306,10 +306,6 @@ char *ctr_read_shared_file(const struct ctr *ctr, const char *name);
 /** ctr_transfer_volumes() - before the bundle is removed, move each anonymous volume that another
  * container uses into that container's bundle. */
 void ctr_transfer_volumes(const struct ctr *ctr);
-/** ctr_take_volumes() - if @c, of the task @ctr, names an anonymous volume in the bundle of another task,
- * make that a volume of the node. An update prepares the new task while the old one runs; the rename does
- * not affect existing mounts. Return: 0; -errno, and the volume stays where it is. */
-int ctr_take_volumes(const struct ctr *ctr, const Swarm__V1__ContainerSpec *c, struct sw_err *err);
 /** ctr_find_volumes() - repair the record if swarmd exited between moving a volume and saving its
  * new location. */
 void ctr_find_volumes(struct ctr *ctr);

@@ -175,6 +175,11 @@ static bool has_volume(const Swarm__V1__ContainerSpec *c, const char *name)
     return false;
 }
 
+struct volumes *ctr_table_volumes(const struct ctr_table *table)
+{
+    return table->o.volumes;
+}
+
 bool ctr_table_volume_users(const struct ctr_table *table, const char *name,
                             void (*seen)(void *seen_arg, const char *id), void *seen_arg)
 {

@@ -38,8 +38,6 @@ int ctr_make_volumes(const struct ctr *ctr, const Swarm__V1__ContainerSpec *c, c
     size_t n = spec_volumes(s, &dirs);
     int r = 0;
 
-    if (ctr->table->o.volumes != NULL && ctr_take_volumes(ctr, c, err) < 0)
-        return err->code;
     if (ctr->table->o.volumes != NULL)
         r = volumes_provide(ctr->table->o.volumes, c, task, err);
     for (size_t i = 0; r == 0 && i < n; i++)
@@ -330,6 +328,16 @@ static char *image_wanted(const struct ctr *ctr)
                                       : sw_strdup(c->image);
 }
 
+struct image_config *ctr_image(const struct ctr *ctr)
+{
+    struct image_config *image = NULL;
+    struct sw_err ignored;
+
+    if (ctr->record->image[0] != '\0')
+        (void)image_resolve(ctr->table->o.images, ctr->record->image, &image, &ignored);
+    return image;
+}
+
 int ctr_with_layout(struct ctr *ctr,
                     int (*visit)(void *arg, const struct container_spec *spec, struct sw_err *err),
                     void *arg, struct sw_err *err)
@@ -394,6 +402,8 @@ static void with_image(struct ctr *ctr, bool may_fetch)
     }
     if (r == 0) {
         image_touch(ctr->table->o.images, config->id);
+        if (ctr->ops->image_found != NULL)
+            ctr->ops->image_found(ctr->arg, config);
         r = ctr_plugins_prepare(ctr, config, &err);
     }
     ctr->awaits_volume = r == 0 && has_held_volume(ctr);

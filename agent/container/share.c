@@ -9,8 +9,6 @@
 #include <unistd.h>
 
 #include "agent/container/ctr_priv.h"
-#include "agent/volume/local.h"
-#include "agent/volume/mounts.h"
 #include "agent/volume/volume.h"
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
@@ -319,98 +317,41 @@ int ctr_keep_volumes(const struct ctr *ctr, bool own, struct sw_err *err)
     return 0;
 }
 
-/* ---- a task names the anonymous volume of another task --------------------------------------- */
-
-static bool is_task(const struct ctr *ctr)
+static Swarm__V1__Mount *mount_at(Swarm__V1__ContainerSpec *c, const char *target)
 {
-    return ctr_spec(ctr)->options == NULL;
-}
-
-static bool has_anonymous_name(const struct ctr *owner, const char *target, const char *volume)
-{
-    char name[SW_ANONYMOUS_VOLUME_BYTES];
-
-    sw_anonymous_volume_name(owner->id, target, name);
-    return strcmp(name, volume) == 0;
-}
-
-/* The former owner may still run or be restarted, so it remains a user of the volume. */
-static void mount_by_name(struct ctr *owner, const char *volume)
-{
-    Swarm__V1__ContainerSpec *c = ctr_spec(owner)->container;
-    struct image_config *image = NULL;
-    struct sw_err ignored;
+    Swarm__V1__Mount *m;
 
     for (size_t i = 0; i < c->n_mounts; i++) {
-        if (has_anonymous_name(owner, c->mounts[i]->target, volume)) {
-            pb_set_string(&c->mounts[i]->source, volume);
-            return;
-        }
+        if (strcmp(c->mounts[i]->target, target) == 0)
+            return c->mounts[i];
     }
-    if (image_resolve(owner->table->o.images, owner->record->image, &image, &ignored) < 0)
-        return;
-    for (size_t i = 0; i < image->n_volumes; i++) {
-        Swarm__V1__Mount *m;
-
-        if (!has_anonymous_name(owner, image->volumes[i], volume))
-            continue;
-        m = pb_new(&swarm__v1__mount__descriptor);
-        m->type = SWARM__V1__MOUNT__TYPE__VOLUME;
-        pb_set_string(&m->source, volume);
-        pb_set_string(&m->target, image->volumes[i]);
-        pb_add(&c->n_mounts, &c->mounts, m);
-        break;
-    }
-    image_config_free(image);
+    m = pb_new(&swarm__v1__mount__descriptor);
+    m->type = SWARM__V1__MOUNT__TYPE__VOLUME;
+    pb_set_string(&m->target, target);
+    pb_add(&c->n_mounts, &c->mounts, m);
+    return m;
 }
 
-static int take_from(struct ctr *owner, const char *volume, struct sw_err *err)
+void ctr_mount_by_name(struct ctr *ctr, const char *target, const char *name)
 {
-    SW_CLEANUP(sw_free_ptr)
-    char *dir =
-        sw_asprintf("%s/containers/%s/volumes/%s", owner->table->data_dir, owner->id, volume);
+    char anonymous[SW_ANONYMOUS_VOLUME_BYTES];
 
-    if (volume_take(owner->table->o.volumes, volume, dir, err) < 0)
-        return sw_err_wrap(err, "cannot take volume %s from container %.12s", volume, owner->id);
-    mount_by_name(owner, volume);
-    (void)ctr_save(owner);
-    sw_list_each(l, &owner->table->list)
-    {
-        struct ctr *h = sw_list_entry(l, struct ctr, link);
-
-        if (uses_volume(h, owner->id, volume))
-            set_volume_owner(h, owner->id, volume, "");
-    }
-    return 0;
-}
-
-static struct ctr *task_with_volume(const struct ctr *ctr, const char *volume)
-{
+    pb_set_string(&mount_at(ctr_spec(ctr)->container, target)->source, name);
+    if (ctr->record->image[0] == '\0')
+        return; /* it has no record and no volumes yet */
+    (void)ctr_save(ctr);
+    sw_anonymous_volume_name(ctr->id, target, anonymous);
     sw_list_each(l, &ctr->table->list)
     {
         struct ctr *h = sw_list_entry(l, struct ctr, link);
+        const Swarm__V1__ContainerSpec *c = ctr_spec(h)->container;
 
-        if (is_task(h) && h->id[0] != '\0' && h->stage != CTR_REMOVING &&
-            volume_exists(ctr, h->id, volume))
-            return h;
+        for (size_t i = 0; i < c->n_mounts; i++) {
+            if (c->mounts[i]->volume_of[0] == '\0' || strcmp(c->mounts[i]->source, anonymous) != 0)
+                continue;
+            pb_set_string(&c->mounts[i]->volume_of, "");
+            pb_set_string(&c->mounts[i]->source, name);
+            (void)ctr_save(h);
+        }
     }
-    return NULL;
-}
-
-int ctr_take_volumes(const struct ctr *ctr, const Swarm__V1__ContainerSpec *c, struct sw_err *err)
-{
-    for (size_t i = 0; is_task(ctr) && i < c->n_mounts; i++) {
-        const Swarm__V1__Mount *m = c->mounts[i];
-        struct ctr *owner;
-
-        if (m->type != SWARM__V1__MOUNT__TYPE__VOLUME ||
-            strcmp(volume_mount_driver_name(m), volume_driver_local.name) != 0 ||
-            m->n_volume_driver_opts > 0 || strlen(m->source) != SW_ANONYMOUS_VOLUME_BYTES - 1 ||
-            local_volume_find(ctr->table->o.volumes, m->source) != NULL)
-            continue;
-        owner = task_with_volume(ctr, m->source);
-        if (owner != NULL && take_from(owner, m->source, err) < 0)
-            return err->code;
-    }
-    return 0;
 }

@@ -487,7 +487,7 @@ static int open_member(struct agent *a, struct sw_err *err)
     a->mover =
         (struct volume_mover){ a->loop, a->volumes, a->ctr_table, &a->puller, a->o.policy, NULL };
     volume_mover_init(&a->mover);
-    a->volume_needs = volume_needs_link_new(a->loop, a->volumes, a->member);
+    a->volume_needs = volume_needs_link_new(a->loop, a->volumes, a->mounts, a->member);
     build_replication(a);
     return 0;
 }
@@ -634,42 +634,21 @@ static bool may_start(void *arg, const struct worker_task *t, uint64_t waited_ms
     return task_mounts_may_start(((struct agent *)arg)->mounts, t, waited_ms);
 }
 
-static int keep_anonymous_volumes(void *arg, const struct worker_task *t, struct sw_err *err)
+static bool find_written(void *arg, const struct worker_task *t, int64_t since_ns,
+                         struct sw_strs *out)
 {
-    return task_mounts_keep(((struct agent *)arg)->mounts, t, err);
-}
-
-static void report_kept_volumes(void *arg, const Swarm__V1__ServicePaths *paths)
-{
-    member_report_topic(((const struct agent *)arg)->member, SW_TOPIC_KEPT_VOLUMES, paths);
-}
-
-static void release_kept_volumes(void *arg, const void *paths, bool new_session)
-{
-    task_mounts_release(((struct agent *)arg)->mounts, paths, new_session);
-}
-
-static void end_kept_volumes(void *arg)
-{
-    task_mounts_on_left(((struct agent *)arg)->mounts);
+    return task_mounts_find_written(((struct agent *)arg)->mounts, t, since_ns, out);
 }
 
 static void build_mounts(struct agent *a)
 {
     const struct task_mounts_options o = { .loop = a->loop,
                                            .state_dir = a->o.state_dir,
-                                           .images = a->images,
                                            .volumes = a->volumes,
                                            .on_change = describe_again,
-                                           .report = report_kept_volumes,
                                            .arg = a };
-    const struct member_topic topic = { .on_desired = release_kept_volumes,
-                                        .on_left = end_kept_volumes,
-                                        .desired_type = &swarm__v1__service_paths__descriptor,
-                                        .arg = a };
 
     a->mounts = task_mounts_new(&o);
-    member_set_topic(a->member, SW_TOPIC_KEPT_VOLUMES, &topic);
 }
 
 static bool is_plugin_sandbox(void *arg, const char *id)
@@ -715,7 +694,7 @@ static int build_containers(struct agent *a, struct sw_err *err)
         .store_claim = store_claim,
         .await_token = await_token,
         .may_start = may_start,
-        .before_removal = keep_anonymous_volumes,
+        .find_written = find_written,
         .arg = a,
     };
     int r;

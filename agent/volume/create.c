@@ -20,8 +20,6 @@
 #include "common/log/log.h"
 #include "proto/pb.h"
 
-#define SLOT_TEXT_MAX (VOLUME_IDENTITY_BYTES_MAX - 64) /* the rest is for the numbers */
-
 /* ---- the record ------------------------------------------------------------------------------ */
 
 bool volume_labels_are_anonymous(Swarm__V1__Label *const *labels, size_t n)
@@ -223,75 +221,22 @@ int local_volume_create(struct volumes *all, const struct volume_wish *w,
     return 0;
 }
 
-static int take(struct volumes *all, const char *name, const char *dir, const struct sw_buf *record,
-                struct sw_err *err)
+int volume_take(struct volumes *all, const char *name, const char *dir, struct sw_err *err)
 {
+    SW_CLEANUP(sw_buf_fini) struct sw_buf record = SW_BUF_INIT;
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/" VOLUME_RECORD, dir);
     SW_CLEANUP(sw_free_ptr) char *target = sw_asprintf("%s/%s", all->dir, name);
     struct sw_err nonfatal;
 
+    pack_record(&(struct volume_wish){ .anonymous = true }, false, &record);
     /* If the disk is full, the volume only lacks its record. */
-    (void)volume_write_file(path, record, &nonfatal);
+    (void)volume_write_file(path, &record, &nonfatal);
     if (renameat2(AT_FDCWD, dir, AT_FDCWD, target, RENAME_NOREPLACE) < 0)
         return sw_err_errno(err, errno, "move it to '%s'", all->dir);
     sync_volume(all, target);
     if (volume_load(all, name, &nonfatal) < 0)
         log_warn("volume was moved but could not be loaded volume=%s error=\"%s\"", name,
                  nonfatal.msg);
-    return 0;
-}
-
-int volume_take(struct volumes *all, const char *name, const char *dir, struct sw_err *err)
-{
-    SW_CLEANUP(sw_buf_fini) struct sw_buf record = SW_BUF_INIT;
-
-    pack_record(&(struct volume_wish){ .anonymous = true }, false, &record);
-    return take(all, name, dir, &record, err);
-}
-
-/* The leader ignores an identity that is too large, and learns the path from the task's status too. */
-static Swarm__V1__VolumeIdentity *identity_of_slot(const struct volume_of_slot *slot)
-{
-    const Swarm__V1__VolumeClaim *claim = slot->claim;
-    Swarm__V1__VolumeIdentity *identity =
-        volume_identity_new(&(struct volume_wish){ .id = claim != NULL ? claim->id : 0 }, 0);
-
-    identity->token = claim != NULL && claim->token != 0 ? claim->token : volume_random_id();
-    identity->slot = claim != NULL ? claim->slot : 0;
-    if (strlen(slot->service) + strlen(slot->target) <= SLOT_TEXT_MAX) {
-        pb_set_string(&identity->service, slot->service);
-        pb_set_string(&identity->target, slot->target);
-    }
-    return identity;
-}
-
-int volume_take_for_slot(struct volumes *all, const struct volume_of_slot *slot, const char *dir,
-                         struct sw_err *err)
-{
-    SW_CLEANUP(pb_free_ptr)
-    Swarm__V1__VolumeRecord *record = pb_new(&swarm__v1__volume_record__descriptor);
-    SW_CLEANUP(sw_buf_fini) struct sw_buf packed = SW_BUF_INIT;
-    struct local_volume *v;
-
-    if (sw_name_volume(slot->name, err) < 0 ||
-        volume_check_not_reserved(all, slot->name, err) < 0 ||
-        volume_check_not_of_plugin(all, slot->name, err) < 0 ||
-        volume_check_not_replicated(all, slot->name, err) < 0)
-        return err->code;
-    if (volume_refresh(all, slot->name) != NULL)
-        return sw_err_set(err, SW_E_CONFLICT, "volume %s already exists", slot->name);
-    record->created_ns = sw_now_ns();
-    record->identity = identity_of_slot(slot);
-    if (pb_pack(record, &packed) < 0)
-        sw_out_of_memory();
-    volumes_mark_unsynced(all);
-    if (take(all, slot->name, dir, &packed, err) < 0)
-        return err->code;
-    v = local_volume_get(all, slot->name);
-    if (v != NULL && !v->recorded)
-        volume_identity_replace(all, v, sw_steal(record->identity));
-    volume_emit(all, "create", slot->name, "driver", "local");
-    volumes_notify(all);
     return 0;
 }
 

@@ -108,14 +108,6 @@ static const char *host_directory(const struct local_volume *v)
     return bind ? device : NULL;
 }
 
-void local_volume_set_kept(struct volumes *all, const char *name, bool kept)
-{
-    struct local_volume *v = local_volume_get(all, name);
-
-    if (v != NULL)
-        v->kept = kept;
-}
-
 bool local_volume_is_anonymous(const struct local_volume *v)
 {
     return volume_labels_are_anonymous(v->record->labels, v->record->n_labels);

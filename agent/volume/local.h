@@ -30,7 +30,6 @@ struct local_volume {
     char *path;                            /* directory of its files: ".../NAME/_data" */
     const Swarm__V1__VolumeRecord *record; /* never NULL */
     bool recorded; /* false if it has no readable record, as with earlier versions */
-    bool kept;     /* see local_volume_set_kept() */
     bool missing;  /* @path did not exist when it was last checked */
     /* NULL for anonymous volumes and those with driver options. The one in @record may be older. */
     Swarm__V1__VolumeIdentity *identity;
@@ -52,9 +51,6 @@ bool local_volume_is_anonymous(const struct local_volume *v);
 bool local_volume_is_for_reader(const struct local_volume *v);
 /** volume_path_is_empty() - true only if @path is known to be an empty directory. */
 bool volume_path_is_empty(const char *path);
-/** local_volume_set_kept() - whether the anonymous volume @name has the data of a service's former task, so
- * that a prune in a swarm spares it. This is not stored. */
-void local_volume_set_kept(struct volumes *all, const char *name, bool kept);
 
 /** volume_has_other_options() - true if @m asks for a driver option that the existing volume @name lacks. */
 bool volume_has_other_options(const struct volumes *all, const char *name,

@@ -102,7 +102,7 @@ static void choose(struct volume_job *j, bool (*wanted)(void *arg, const struct 
         const struct local_volume *v = local_volumes_at(all, i);
 
         if (v->record->n_options > 0 || (wanted != NULL && !wanted(j->arg, &v->base)) ||
-            (j->prune && (v->kept || !is_unused(all, v->base.name))))
+            (j->prune && !is_unused(all, v->base.name)))
             continue;
         j->v[j->n].name = sw_strdup(v->base.name);
         paths[j->n++] = v->path;

@@ -139,16 +139,6 @@ void volumes_refresh(struct volumes *all);
  * @name. It works on a full disk. Return: 0; -errno, in which case @dir was not moved. */
 int volume_take(struct volumes *all, const char *name, const char *dir, struct sw_err *err);
 
-struct volume_of_slot { /* all borrowed for the call */
-    const char *name;
-    const char *service, *target;        /* as in VolumeIdentity */
-    const Swarm__V1__VolumeClaim *claim; /* its id, token and slot are used; NULL: new ones */
-};
-/** volume_take_for_slot() - like volume_take(), but @dir becomes the named volume @slot. A container may have it
- * mounted. Return: 0; SW_E_INVALID; SW_E_CONFLICT if the name is taken or reserved; -errno. */
-int volume_take_for_slot(struct volumes *all, const struct volume_of_slot *slot, const char *dir,
-                         struct sw_err *err);
-
 /** volumes_settle() - give the mounts of @c the driver options of the volumes that they name. Call
  * it before the container is prepared. */
 void volumes_settle(const struct volumes *all, Swarm__V1__ContainerSpec *c);

@@ -99,6 +99,10 @@ const struct sw_reason_info *sw_reason_info(uint32_t reason);
 enum sw_task_reason sw_reason_parse(const char *name);
 bool sw_reason_is_dependency(uint32_t reason);
 
+/* Limits of TaskData.image_volumes. */
+#define SW_TASK_IMAGE_VOLUMES_MAX      32
+#define SW_TASK_IMAGE_VOLUME_BYTES_MAX 255
+
 #define SW_TASK_PROBE_OUTPUT_MAX 512 /* bytes of TaskProbe.output */
 
 #endif

@@ -12,7 +12,6 @@
 #include "common/log/log.h"
 #include "manager/api/metrics/metrics.h"
 #include "manager/backup/scheduled/volume_restores.h"
-#include "manager/daemon/manager_kept_volumes.h"
 #include "manager/daemon/manager_priv.h"
 #include "manager/dispatcher/image/copies.h"
 #include "manager/status/problems/monitor.h"
@@ -205,7 +204,6 @@ void *manager_driver_new(void *manager, struct leader_loop *loop)
     manager_replicas_init(m);
     manager_volume_moves_init(m);
     manager_volume_needs_init(m);
-    m->kept_volumes = kept_volumes_new(m->view, m->dispatcher);
     return m->driver;
 }
 
@@ -468,7 +466,6 @@ void manager_stop(struct manager *m)
         on_raft_closed(m); /* it was never opened, or that failed: only its network is there */
     volume_needs_free(sw_steal(m->volume_needs));
     dispatcher_free(m->dispatcher);
-    kept_volumes_free(sw_steal(m->kept_volumes));
     sw_turn_queue_free(sw_steal(m->turns));
 }
 

@@ -96,7 +96,6 @@ struct manager {
     struct discovery *discovery; /* NULL unless Raft is running */
     struct control control;
     struct dispatcher *dispatcher;
-    struct kept_volumes *kept_volumes;
     struct volume_needs *volume_needs;
     struct node_conns conns;
     struct pull_queue *pull_queue;

@@ -20,7 +20,7 @@
 #define BATCH_BYTES_MAX (512 * 1024)
 #define LOOK_MAX        4000 /* held entries examined by one status_queue_look() */
 
-#define BYTES_MAX   4096 /* size limit of a status without its ports */
+#define BYTES_MAX   4096 /* size limit of a status without its ports and data */
 #define PORT_BYTES  128  /* allowance per port besides its name, for both address families */
 #define TEXT_BYTES  1024
 #define ID_BYTES    128
@@ -194,6 +194,21 @@ static uint32_t reason_of(const Swarm__V1__TaskStatus *s)
     return s->reason != SW_REASON_NONE ? s->reason : status_reason_of_old_text(s->err);
 }
 
+/* A node whose records are lost no longer knows them. */
+static void keep_image_volumes(Swarm__V1__TaskStatus *s, const Swarm__V1__TaskStatus *known)
+{
+    const Swarm__V1__TaskData *was = known != NULL ? known->data : NULL;
+
+    if (was == NULL || was->n_image_volumes == 0 ||
+        (s->data != NULL && s->data->n_image_volumes > 0))
+        return;
+    if (s->data == NULL)
+        s->data = pb_new(&swarm__v1__task_data__descriptor);
+    for (size_t i = 0; i < was->n_image_volumes; i++)
+        pb_add(&s->data->n_image_volumes, &s->data->image_volumes,
+               sw_strdup(was->image_volumes[i]));
+}
+
 /* Is @b the same as, or earlier than, what is known? */
 static bool is_old(const Swarm__V1__TaskStatus *known, const Swarm__V1__TaskStatus *b)
 {
@@ -208,7 +223,8 @@ static bool is_old(const Swarm__V1__TaskStatus *known, const Swarm__V1__TaskStat
            strcmp(b->container_id, known->container_id) == 0 && b->pid == known->pid &&
            b->has_exit_code == known->has_exit_code && b->exit_code == known->exit_code &&
            b->n_host_ports == known->n_host_ports && b->stopping == known->stopping &&
-           b->restarting == known->restarting && pb_equal(b->probe, known->probe);
+           b->restarting == known->restarting && pb_equal(b->probe, known->probe) &&
+           (b->data == NULL || pb_equal(b->data, known->data));
 }
 
 static size_t size_of(const Swarm__V1__TaskStatus *s)
@@ -255,6 +271,7 @@ static size_t put_into(struct status_queue *q, struct entry *e, struct txn *x)
     if (!advances_state(t->t, copy))
         write_limit_charge(&e->by->write_limit, bytes);
     stamp(copy, t->t->status);
+    keep_image_volumes(copy, t->t->status);
     txn_task_status(x, e->task, copy);
     txn_mark(x);
     (void)sw_map_del(&q->by_task, e->task);
@@ -341,10 +358,58 @@ static void cut_text(char *text, size_t max_bytes)
     text[max_bytes] = '\0';
 }
 
+static bool has_path(char *const *paths, size_t n, const char *path)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (strcmp(paths[i], path) == 0)
+            return true;
+    }
+    return false;
+}
+
+static bool is_image_volume(const char *path)
+{
+    size_t len = 0;
+
+    while ((unsigned char)path[len] >= ' ' && path[len] != 0x7f)
+        len++;
+    return path[0] == '/' && path[len] == '\0' && len <= SW_TASK_IMAGE_VOLUME_BYTES_MAX;
+}
+
+static void add_if_written(Swarm__V1__TaskData *to, const Swarm__V1__TaskData *from,
+                           const char *path)
+{
+    if (has_path(from->written, from->n_written, path) &&
+        !has_path(to->written, to->n_written, path))
+        pb_add(&to->n_written, &to->written, sw_strdup(path));
+}
+
+/* Return: the paths of @from that @t can have, or NULL if there are none. Release it with pb_free(). */
+static Swarm__V1__TaskData *valid_data(const Swarm__V1__TaskData *from, const struct view_task *t)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__TaskData *to = pb_new(&swarm__v1__task_data__descriptor);
+    const Swarm__V1__TaskSpec *spec = view_task_spec(t, NULL);
+    const Swarm__V1__ContainerSpec *c = spec != NULL ? spec->container : NULL;
+
+    for (size_t i = 0; i < from->n_image_volumes && i < SW_TASK_IMAGE_VOLUMES_MAX; i++) {
+        const char *path = from->image_volumes[i];
+
+        if (!is_image_volume(path) || has_path(to->image_volumes, to->n_image_volumes, path))
+            continue;
+        pb_add(&to->n_image_volumes, &to->image_volumes, sw_strdup(path));
+        add_if_written(to, from, path);
+    }
+    for (size_t i = 0; c != NULL && i < c->n_mounts; i++)
+        add_if_written(to, from, c->mounts[i]->target);
+    return to->n_image_volumes + to->n_written > 0 ? sw_steal(to) : NULL;
+}
+
 /* Truncates the status's texts. Return: NULL if it is acceptable, otherwise the reason for refusing
  * it. */
-static const char *cut_to_size(Swarm__V1__TaskStatus *s, const Swarm__V1__Task *t)
+static const char *cut_to_size(Swarm__V1__TaskStatus *s, const struct view_task *vt)
 {
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__TaskData *data = sw_steal(s->data);
+    const Swarm__V1__Task *t = vt->t;
     size_t max_bytes = BYTES_MAX;
 
     if (protobuf_c_enum_descriptor_get_value(&swarm__v1__task_state__descriptor, (int)s->state) ==
@@ -359,7 +424,10 @@ static const char *cut_to_size(Swarm__V1__TaskStatus *s, const Swarm__V1__Task *
         cut_text(s->probe->output, SW_TASK_PROBE_OUTPUT_MAX);
     for (size_t i = 0; i < t->n_ports; i++)
         max_bytes += 2 * strlen(t->ports[i]->name) + PORT_BYTES;
-    return size_of(s) > max_bytes ? "too long" : NULL;
+    if (size_of(s) > max_bytes)
+        return "too long";
+    s->data = data != NULL ? valid_data(data, vt) : NULL;
+    return NULL;
 }
 
 static struct reporter *reporter_get(struct status_queue *q, uint64_t node)
@@ -422,7 +490,7 @@ void status_queue_add(struct status_queue *q, uint64_t node, const Swarm__V1__Ta
     by = reporter_get(q, node);
     copy = pb_clone(r->status);
     copy->reason = reason_of(copy);
-    refusal = cut_to_size(copy, t->t);
+    refusal = cut_to_size(copy, t);
     if (refusal != NULL && !by->warned)
         log_warn("task status refused task=%s: %s", t->o->id, refusal);
     by->warned |= refusal != NULL;

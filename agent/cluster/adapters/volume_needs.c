@@ -3,6 +3,7 @@
 
 #include "agent/cluster/member/member.h"
 #include "agent/cluster/member/topic.h"
+#include "agent/cluster/mounts/mounts.h"
 #include "agent/cluster/session/session.h"
 #include "agent/volume/need.h"
 #include "common/io/timer.h"
@@ -13,6 +14,7 @@
 
 struct volume_needs_link {
     struct volumes *volumes;
+    struct task_mounts *mounts;
     struct member *member;
     struct sw_timer timer;
     Swarm__V1__OwnVolumes *sent; /* in this session; or NULL */
@@ -57,17 +59,21 @@ static void on_desired(void *arg, const void *needs, bool new_session)
     volumes_set_needs(l->volumes, needs);
     if (!new_session)
         return;
+    task_mounts_on_session(l->mounts);
     pb_free(sw_steal(l->sent));
     sw_timer_start(&l->timer, 0);
 }
 
 static void on_left(void *arg)
 {
-    volumes_set_needs(((struct volume_needs_link *)arg)->volumes, NULL);
+    const struct volume_needs_link *l = arg;
+
+    volumes_set_needs(l->volumes, NULL);
+    task_mounts_on_left(l->mounts);
 }
 
 struct volume_needs_link *volume_needs_link_new(struct uv_loop_s *loop, struct volumes *volumes,
-                                                struct member *member)
+                                                struct task_mounts *mounts, struct member *member)
 {
     struct volume_needs_link *l = sw_calloc(1, sizeof(*l));
     const struct member_topic topic = { .on_desired = on_desired,
@@ -76,6 +82,7 @@ struct volume_needs_link *volume_needs_link_new(struct uv_loop_s *loop, struct v
                                         .arg = l };
 
     l->volumes = volumes;
+    l->mounts = mounts;
     l->member = member;
     sw_timer_init(&l->timer, loop, send_report, l);
     volumes_set_swarm(volumes, swarm_state, member);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * How it works. A round updates the table of places from the tasks and volumes, lets the scanner examine
- * those that are due, trims the kept volumes, and publishes the report. The next round begins when a place
+ * those that are due, has the written slot volumes named, and publishes the report. The next round begins when a place
  * is due, or a second after a change. A node without places has no timer. */
 #include "agent/cluster/mounts/mounts.h"
 
@@ -11,25 +11,22 @@
 
 #include <uv.h>
 
-#include "agent/cluster/mounts/kept.h"
 #include "agent/cluster/mounts/path_changes.h"
 #include "agent/cluster/mounts/report.h"
 #include "agent/cluster/mounts/scanner.h"
 #include "agent/cluster/mounts/task_places.h"
 #include "agent/cluster/mounts/write_watch.h"
 #include "agent/cluster/worker/worker.h"
-#include "agent/container/ctr.h"
 #include "agent/volume/local.h"
 #include "common/base/fd.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
-#include "common/crypto/anonymous_volume.h"
 #include "common/io/file.h"
 #include "common/project/mount.h"
 #include "proto/pb.h"
 
 #define ROUND_MIN_MS   1000
-#define WRITE_DELAY_MS 250   /* from a write to a project volume until the next round */
+#define WRITE_DELAY_MS 250   /* from a write to a watched place until the next round */
 #define ROUND_MAX_MS   60000 /* the report also depends on the time */
 
 /* Each change of the report is a write to the Raft log. */
@@ -53,24 +50,15 @@ struct task_mounts {
     struct scanner scanner;
     struct sw_timer round;
     bool changed; /* since the last round began */
+    bool written; /* likewise; inotify has reported it */
     bool left;
     bool had_session;
 
     Swarm__V1__NodeDescription *published;
     uint64_t charged_ms; /* loop time up to which the rate limit is used */
-
-    Swarm__V1__ServicePaths *reported; /* NULL: nothing in this session */
-    Swarm__V1__ServicePaths *released; /* may be NULL */
 };
 
 /* ---- the table ------------------------------------------------------------------------------- */
-
-static struct place *find_named(const struct task_mounts *m, const char *volume)
-{
-    SW_CLEANUP(sw_free_ptr) char *key = sw_asprintf("/%s", volume);
-
-    return sw_strmap_get(&m->places, key);
-}
 
 /* A task counts for its project volumes even before it has a container, because its files are put there first. */
 static void list_task(void *arg, const struct worker_task *t)
@@ -81,7 +69,7 @@ static void list_task(void *arg, const struct worker_task *t)
 
     task_places_list(&m->finder, t);
     for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
-        struct place *p = find_named(m, c->mounts[i]->source);
+        struct place *p = place_find_named(&m->places, c->mounts[i]->source);
 
         if (p == NULL || !(p->of_project || sw_project_mount_is_named(c->mounts[i])))
             continue;
@@ -99,14 +87,21 @@ static void on_write(void *arg, int wd)
 
     for (size_t it = 0; (p = sw_map_next(&m->places, &it)) != NULL;) {
         /* The watches of a search that is under way are not known yet. */
-        if (!p->of_project || p->outdated ||
-            (wd >= 0 && p->job == NULL && sw_map_get(&p->watches, (uint64_t)wd) == NULL))
+        if (p->outdated ||
+            (p->job == NULL &&
+             (wd >= 0 ? sw_map_get(&p->watches, (uint64_t)wd) == NULL : p->watches.len == 0)))
             continue;
         scanner_renew(p);
-        m->changed = true;
-        if (!scanner_is_busy(&m->scanner))
+        if (!m->written && !scanner_is_busy(&m->scanner))
             sw_timer_start(&m->round, WRITE_DELAY_MS);
+        m->changed = m->written = true;
     }
+}
+
+static void start_watching(struct task_mounts *m)
+{
+    if (m->scanner.watch == NULL && m->places.len > 0)
+        m->scanner.watch = write_watch_new(m->o.loop, on_write, m);
 }
 
 /* Return: its place; NULL if it is not examined. */
@@ -119,14 +114,20 @@ static struct place *list_volume(struct task_mounts *m, const struct local_volum
         return NULL;
     if (p == NULL)
         p = place_add(&m->places, PLACE_NAMED, key, v->path, v->base.name);
-    if (p->mount->created_ns != v->record->created_ns) { /* it was removed and created again */
-        p->mount->created_ns = v->record->created_ns;
+    if (p->created_ns != v->record->created_ns) { /* it was removed and created again */
+        p->created_ns = v->record->created_ns;
         p->content = MOUNT_CONTENT(UNKNOWN);
         p->added_ms = 0;
         p->had_task = false;
         p->first_seen_ms = uv_now(m->o.loop);
         p->of_project = false;
         p->removable = false;
+        scanner_forget(p);
+    }
+    if (p->imported_ns != v->identity->imported_ns) { /* the watched directories were replaced */
+        p->imported_ns = v->identity->imported_ns;
+        p->content = MOUNT_CONTENT(UNKNOWN);
+        p->had_task = false;
         scanner_forget(p);
     }
     for (size_t i = 0; i < v->record->n_labels; i++)
@@ -143,14 +144,6 @@ static void list_project_volume(struct task_mounts *m, struct place *p)
     const bool was_removable = p->removable;
     bool awaits_task;
 
-    if (m->scanner.watch == NULL)
-        m->scanner.watch = write_watch_new(m->o.loop, on_write, m);
-    if (p->imported_ns != identity->imported_ns) { /* the watched directories were replaced */
-        p->imported_ns = identity->imported_ns;
-        p->content = MOUNT_CONTENT(UNKNOWN);
-        p->had_task = p->in_use;
-        scanner_forget(p);
-    }
     awaits_task = !p->had_task &&
                   (identity->imported_ns != 0 ||
                    (identity->move != 0 && uv_now(m->o.loop) < p->first_seen_ms + MOVED_KEPT_MS));
@@ -166,8 +159,8 @@ static void list_host_path(struct task_mounts *m, struct place *p)
 {
     if (p->listed || m->left)
         return;
-    if (p->mount->ended_ns == 0)
-        p->mount->ended_ns = sw_now_ns();
+    if (p->ended_ns == 0)
+        p->ended_ns = sw_now_ns();
     p->listed = !p->examined || uv_now(m->o.loop) < p->keep_until_ms;
 }
 
@@ -183,7 +176,6 @@ static void update_table(struct task_mounts *m)
     for (size_t i = 0; i < local_volumes_count(m->o.volumes); i++)
         (void)list_volume(m, local_volumes_at(m->o.volumes, i));
     worker_each(m->worker, list_task, m);
-    task_places_trim_cache(&m->finder);
     for (size_t it = 0; (p = sw_map_next(&m->places, &it)) != NULL;) {
         if (p->tasks != p->listed_tasks)
             scanner_renew(p);
@@ -192,14 +184,13 @@ static void update_table(struct task_mounts *m)
             list_host_path(m, p);
         if (p->of_project && p->listed)
             list_project_volume(m, p);
-        if (p->kept)
-            local_volume_set_kept(m->o.volumes, p->volume, !m->left);
-        if (p->kept ? local_volume_find(m->o.volumes, p->volume) != NULL : p->listed)
+        if (p->listed)
             continue;
         scanner_forget(p);
         place_remove(&m->places, p);
     }
     path_changes_trim(&m->changes, &m->places);
+    start_watching(m);
 }
 
 /* ---- the report ------------------------------------------------------------------------------ */
@@ -234,25 +225,18 @@ static Swarm__V1__NodeDescription *load_report(const char *state_dir)
     return report;
 }
 
+/* The placement of the next task depends on new data, so the rate limit must not delay it. */
 static bool has_new_data(const struct task_mounts *m)
 {
     const struct place *p;
 
     for (size_t it = 0; (p = sw_map_next(&m->places, &it)) != NULL;) {
-        if (p->keep_until_ms == UINT64_MAX)
-            return true;
-    }
-    return false;
-}
+        const Swarm__V1__MountContent was =
+            p->kind == PLACE_NAMED ? mount_report_content(m->published, p->volume) : p->content;
 
-/* True if a project volume that was last reported as empty may now have data. */
-static bool has_first_write(const struct task_mounts *m)
-{
-    const struct place *p;
-
-    for (size_t it = 0; (p = sw_map_next(&m->places, &it)) != NULL;) {
-        if (p->of_project && p->content != MOUNT_CONTENT(EMPTY) &&
-            mount_report_content(m->published, p->volume) == MOUNT_CONTENT(EMPTY))
+        if (p->keep_until_ms == UINT64_MAX ||
+            (was != p->content &&
+             (was == MOUNT_CONTENT(EMPTY) || p->content == MOUNT_CONTENT(HAS_DATA))))
             return true;
     }
     return false;
@@ -264,12 +248,11 @@ static uint64_t publish(struct task_mounts *m)
     SW_CLEANUP(pb_free_ptr)
     Swarm__V1__NodeDescription *report = mount_report_build(&m->places, sw_now_ns());
     const uint64_t now_ms = uv_now(m->o.loop);
-    /* The placement of the next task depends on new data, so other changes must not delay it. */
-    const uint64_t burst_ms = PUBLISH_BURST * PUBLISH_MS * (has_new_data(m) ? 2U : 1U);
+    const uint64_t burst_ms = PUBLISH_BURST * PUBLISH_MS;
 
     if (pb_equal(report, m->published))
         return UINT64_MAX;
-    if (m->charged_ms > now_ms + burst_ms && !has_first_write(m))
+    if (m->charged_ms > now_ms + burst_ms && !has_new_data(m))
         return m->charged_ms - burst_ms;
     if (m->charged_ms <= now_ms + burst_ms)
         m->charged_ms = SW_MAX(m->charged_ms, now_ms) + PUBLISH_MS;
@@ -280,21 +263,19 @@ static uint64_t publish(struct task_mounts *m)
     return UINT64_MAX;
 }
 
-static void report_kept(struct task_mounts *m)
-{
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__ServicePaths *paths = kept_paths(&m->places);
-
-    if (m->reported != NULL ? pb_equal(paths, m->reported) : paths->n_paths == 0)
-        return;
-    pb_free(m->reported);
-    m->reported = sw_steal(paths);
-    m->o.report(m->o.arg, m->reported);
-}
-
 void task_mounts_describe(const struct task_mounts *m, Swarm__V1__NodeDescription *d)
 {
-    if (m != NULL)
-        mount_report_apply(m->published, d);
+    if (m == NULL)
+        return;
+    for (size_t i = 0; i < d->n_volumes;
+         i++) { /* the listed identity is the last one that was synced */
+        Swarm__V1__VolumeIdentity *identity = d->volumes[i]->identity;
+
+        if (identity != NULL && identity->for_reader)
+            identity->for_reader =
+                local_volume_is_for_reader(local_volume_find(m->o.volumes, d->volumes[i]->name));
+    }
+    mount_report_apply(m->published, d);
 }
 
 /* ---- rounds ---------------------------------------------------------------------------------- */
@@ -303,7 +284,7 @@ static void on_round(void *arg)
 {
     struct task_mounts *m = arg;
 
-    m->changed = false;
+    m->changed = m->written = false;
     update_table(m);
     scanner_run(&m->scanner, &m->places);
 }
@@ -325,6 +306,17 @@ static void remove_unwritten_volumes(struct task_mounts *m)
     }
 }
 
+static void name_written_volumes(struct task_mounts *m)
+{
+    const struct place *p;
+
+    for (size_t it = 0; (p = sw_map_next(&m->places, &it)) != NULL;) {
+        if (p->kind == PLACE_SLOT && p->searched_ns != 0 && p->job == NULL &&
+            !place_is_unwritten(p))
+            worker_on_slot_volume_written(m->worker, p->task, p->volume);
+    }
+}
+
 static void on_scanned(void *arg)
 {
     struct task_mounts *m = arg;
@@ -334,9 +326,8 @@ static void on_scanned(void *arg)
     bool sent;
 
     path_changes_save(&m->changes);
-    kept_trim(&m->places, m->o.volumes, m->released);
-    report_kept(m);
     remove_unwritten_volumes(m);
+    name_written_volumes(m);
     due_ms = publish(m);
     sent = due_ms == UINT64_MAX && m->had_session;
     for (size_t it = 0; (p = sw_map_next(&m->places, &it)) != NULL;) {
@@ -346,7 +337,9 @@ static void on_scanned(void *arg)
     }
     if (m->changed)
         due_ms = 0;
-    if (due_ms != UINT64_MAX)
+    if (m->written)
+        sw_timer_start(&m->round, WRITE_DELAY_MS);
+    else if (due_ms != UINT64_MAX)
         sw_timer_start(&m->round, SW_MAX(due_ms, now_ms + ROUND_MIN_MS) - now_ms);
 }
 
@@ -392,18 +385,26 @@ bool task_mounts_may_start(struct task_mounts *m, const struct worker_task *t, u
     if (m->worker == NULL && !timed_out) /* the earlier tasks are not known yet */
         return false;
     may_start = task_places_may_start(&m->finder, t, timed_out);
+    start_watching(m);
     note_project_volumes(m, t->assigned->spec);
     path_changes_save(&m->changes);
     task_mounts_refresh(m);
     return may_start;
 }
 
-/* ---- backups --------------------------------------------------------------------------------- */
-
-static bool is_of_task(const struct place *p)
+bool task_mounts_find_written(struct task_mounts *m, const struct worker_task *t, int64_t since_ns,
+                              struct sw_strs *out)
 {
-    return p->backup_name != NULL && !p->kept;
+    if (t->assigned->spec == NULL || t->assigned->spec->container == NULL ||
+        t->assigned->service_name[0] == '\0' || (t->spec != NULL && t->spec->https_proxy))
+        return true;
+    if (m->worker == NULL) /* the adoption is about to end */
+        return false;
+    note_project_volumes(m, t->assigned->spec);
+    return task_places_find_written(&m->finder, t, since_ns, out);
 }
+
+/* ---- backups --------------------------------------------------------------------------------- */
 
 void task_mounts_examine(struct task_mounts *m)
 {
@@ -417,10 +418,10 @@ void task_mounts_examine(struct task_mounts *m)
         const bool open = p->content == MOUNT_CONTENT(EMPTY) ||
                           p->content == MOUNT_CONTENT(UNKNOWN) || place_is_unchanged(p);
 
-        if (p->of_project && p->content == MOUNT_CONTENT(EMPTY)) {
+        if (p->kind == PLACE_SLOT || (p->of_project && p->content == MOUNT_CONTENT(EMPTY))) {
             scanner_forget(p); /* a search that is under way may have missed a write */
             any = true;
-        } else if (is_of_task(p) && open && !p->remote && p->due_ms != UINT64_MAX) {
+        } else if (p->kind == PLACE_HOST_PATH && open && !p->remote) {
             p->due_ms = 0;
             any = true;
         }
@@ -431,12 +432,18 @@ void task_mounts_examine(struct task_mounts *m)
 
 bool task_mounts_is_examining(const struct task_mounts *m)
 {
+    const struct place *p;
+
+    for (size_t it = 0; m != NULL && (p = sw_map_next(&m->places, &it)) != NULL;) {
+        if (p->kind == PLACE_SLOT && p->job != NULL) /* a large one takes longer than the round */
+            return true;
+    }
     return m != NULL && scanner_is_busy(&m->scanner);
 }
 
 bool task_mounts_is_unwritten(const struct task_mounts *m, const char *volume)
 {
-    const struct place *p = m != NULL ? find_named(m, volume) : NULL;
+    const struct place *p = m != NULL ? place_find_named(&m->places, volume) : NULL;
 
     return p != NULL && p->of_project && p->examined && p->content == MOUNT_CONTENT(EMPTY);
 }
@@ -461,31 +468,20 @@ bool task_mounts_find(const struct task_mounts *m, const char *name, struct task
     return best != NULL;
 }
 
-/* ---- kept volumes ---------------------------------------------------------------------------- */
+/* ---- the membership -------------------------------------------------------------------------- */
 
-int task_mounts_keep(struct task_mounts *m, const struct worker_task *t, struct sw_err *err)
+void task_mounts_on_session(struct task_mounts *m)
 {
-    task_mounts_refresh(m);
-    return task_places_keep(&m->finder, t, err);
-}
-
-void task_mounts_release(struct task_mounts *m, const Swarm__V1__ServicePaths *paths,
-                         bool new_session)
-{
-    pb_free(m->released);
-    m->released = paths != NULL ? pb_clone(paths) : NULL;
     m->left = false;
     m->had_session = true;
-    if (new_session)
-        pb_free(sw_steal(m->reported));
     task_mounts_refresh(m);
 }
 
 void task_mounts_on_left(struct task_mounts *m)
 {
-    task_mounts_release(m, NULL, true);
     m->left = true;
     m->had_session = false;
+    task_mounts_refresh(m);
 }
 
 /* ---- creation -------------------------------------------------------------------------------- */
@@ -495,15 +491,12 @@ struct task_mounts *task_mounts_new(const struct task_mounts_options *o)
     struct task_mounts *m = sw_calloc(1, sizeof(*m));
 
     m->o = *o;
-    m->finder = (struct task_places){ .places = &m->places,
-                                      .changes = &m->changes,
-                                      .scanner = &m->scanner,
-                                      .images = o->images,
-                                      .volumes = o->volumes };
+    m->finder = (struct task_places){
+        .places = &m->places, .changes = &m->changes, .scanner = &m->scanner, .volumes = o->volumes
+    };
     scanner_init(&m->scanner, o->loop, on_scanned, m);
     sw_timer_init(&m->round, o->loop, on_round, m);
     m->published = load_report(o->state_dir);
-    kept_load(&m->places, o->volumes);
     path_changes_init(&m->changes, o->loop, o->state_dir, &m->places);
     return m;
 }
@@ -521,10 +514,6 @@ void task_mounts_free(struct task_mounts *m)
         place_remove(&m->places, p);
     sw_map_fini(&m->places);
     path_changes_fini(&m->changes);
-    task_places_trim_cache(&m->finder);
-    task_places_trim_cache(&m->finder);
     pb_free(m->published);
-    pb_free(m->reported);
-    pb_free(m->released);
     sw_free(m);
 }

@@ -1,16 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0
- * mounts.h - report where the tasks of this node write, and keep the data in their anonymous volumes.
+ * mounts.h - report where the tasks of this node write, and whether they have done so.
  * Loop thread only. */
 #ifndef SWARM_AGENT_CLUSTER_MOUNTS_MOUNTS_H
 #define SWARM_AGENT_CLUSTER_MOUNTS_MOUNTS_H
 
 #include <stdbool.h>
 
-#include "swarm/v1/anonymous_volume.pb-c.h"
 #include "swarm/v1/objects.pb-c.h"
 
-struct image_store;
-struct sw_err;
+struct sw_strs;
 struct task_mounts; /* opaque */
 struct uv_loop_s;
 struct volumes;
@@ -20,16 +18,13 @@ struct worker_task;
 struct task_mounts_options {
     struct uv_loop_s *loop; /* all borrowed until task_mounts_free() */
     const char *state_dir;
-    const struct image_store *images;
     struct volumes *volumes;
     /** on_change() - what task_mounts_describe() reports has changed. */
     void (*on_change)(void *arg);
-    /** report() - tell the leader the paths that have kept volumes. @paths is borrowed. */
-    void (*report)(void *arg, const Swarm__V1__ServicePaths *paths);
     void *arg;
 };
 
-/** task_mounts_new() - load the last report and the kept volumes. Release with task_mounts_free(). */
+/** task_mounts_new() - load the last report. Release with task_mounts_free(). */
 struct task_mounts *task_mounts_new(const struct task_mounts_options *o);
 void task_mounts_free(struct task_mounts *m); /* NULL is legal */
 /** task_mounts_start() - @w, which is borrowed, has adopted its containers. */
@@ -39,8 +34,9 @@ void task_mounts_start(struct task_mounts *m, struct worker *w);
 void task_mounts_refresh(struct task_mounts *m);
 /** task_mounts_may_start() - implements worker_options.may_start. */
 bool task_mounts_may_start(struct task_mounts *m, const struct worker_task *t, uint64_t waited_ms);
-/** task_mounts_keep() - implements worker_options.before_removal. */
-int task_mounts_keep(struct task_mounts *m, const struct worker_task *t, struct sw_err *err);
+/** task_mounts_find_written() - implements worker_options.find_written. */
+bool task_mounts_find_written(struct task_mounts *m, const struct worker_task *t, int64_t since_ns,
+                              struct sw_strs *out);
 /** task_mounts_describe() - add `mounts` and the contents of `volumes` to @d, which is complete
  * except for the images. It does no I/O. @m may be NULL. */
 void task_mounts_describe(const struct task_mounts *m, Swarm__V1__NodeDescription *d);
@@ -54,7 +50,8 @@ struct task_mount {
 };
 
 /** task_mounts_examine() - look now at the mounts of tasks that are not known to hold data, so that a backup
- * misses none. That is done when task_mounts_is_examining() is false. In these four functions, @m may be NULL. */
+ * misses none. That is done, and written slot volumes have their names, when task_mounts_is_examining() is
+ * false. In these four functions, @m may be NULL. */
 void task_mounts_examine(struct task_mounts *m);
 bool task_mounts_is_examining(const struct task_mounts *m);
 /** task_mounts_is_unwritten() - true if that has found only a project's files in the named @volume. */
@@ -62,10 +59,9 @@ bool task_mounts_is_unwritten(const struct task_mounts *m, const char *volume);
 /** task_mounts_find() - the path of the host that has the @name in a backup. Return: false if there is none. */
 bool task_mounts_find(const struct task_mounts *m, const char *name, struct task_mount *out);
 
-/** task_mounts_release() - implements member_topic.on_desired. @paths is copied, and may be NULL. */
-void task_mounts_release(struct task_mounts *m, const Swarm__V1__ServicePaths *paths,
-                         bool new_session);
-/** task_mounts_on_left() - the node is in no swarm, until the next task_mounts_release(). */
+/** task_mounts_on_session() - a session with the leader has begun. */
+void task_mounts_on_session(struct task_mounts *m);
+/** task_mounts_on_left() - the node is in no swarm, until the next session. */
 void task_mounts_on_left(struct task_mounts *m);
 
 #endif

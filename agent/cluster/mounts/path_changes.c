@@ -147,8 +147,8 @@ struct place *path_changes_add_place(struct path_changes *c, struct sw_map *plac
     if (p != NULL)
         return p;
     p = place_add(places, PLACE_HOST_PATH, key, path, volume[0] != '\0' ? volume : NULL);
-    pb_set_string(&p->mount->service, service);
-    pb_set_string(&p->mount->target, target);
+    p->service = sw_strdup(service);
+    p->target = sw_strdup(target);
     p->backup_name = sw_backup_bind_name(path);
     p->changes = sw_strmap_get(&c->paths, key);
     if (p->changes == NULL) {

@@ -6,32 +6,38 @@
 #include "agent/cluster/mounts/probe.h"
 #include "common/base/list.h"
 #include "common/base/map.h"
-#include "swarm/v1/anonymous_volume.pb-c.h"
 
-#define PLACES_LONGEST_USED 4 /* volumes of ended tasks that are reported and kept for one path */
-
-enum place_kind { PLACE_HOST_PATH, PLACE_ANONYMOUS, PLACE_NAMED };
+enum place_kind {
+    PLACE_HOST_PATH,
+    PLACE_SLOT, /* a slot volume that is still anonymous */
+    PLACE_NAMED
+};
 
 struct place {
     char *key;
-    char *path;                   /* on the host */
-    char *volume;                 /* its name; NULL for a bind mount */
-    Swarm__V1__KeptVolume *mount; /* the service and times, for any kind; ended_ns is 0 in use */
-    char *backup_name;            /* NULL for a named volume, and for one that was loaded as kept */
+    char *path;   /* on the host */
+    char *volume; /* its name; NULL for a bind mount */
     enum place_kind kind;
-    bool kept;   /* an anonymous volume whose container is gone */
-    bool listed; /* found by the current update of the table */
+    bool listed;           /* found by the current update of the table */
+    int64_t created_ns;    /* of a volume */
+    uint64_t imported_ns;  /* of the files of a named volume that @content describes */
+    struct sw_map watches; /* the keys are watch descriptors (write_watch.h); empty: it is polled */
+
+    /* For a slot volume: */
+    uint64_t task;
+    int64_t started_ns; /* of its container; 0: not known */
 
     /* For a named project volume, which also uses @tasks and @listed_tasks: */
     bool of_project;
     bool had_task;          /* since the start of swarmd */
     uint64_t first_seen_ms; /* loop time */
     bool in_use;
-    bool removable;        /* at the start of the round, provided that it is empty */
-    uint64_t imported_ns;  /* of the files that @content describes */
-    struct sw_map watches; /* the keys are watch descriptors (write_watch.h); empty: it is polled */
+    bool removable; /* at the start of the round, provided that it is empty */
 
     /* For a path of the host: */
+    char *service, *target;
+    char *backup_name;
+    int64_t ended_ns;            /* of its last task; 0 while it is in use */
     bool starting;               /* a task waits for the checksum */
     struct path_record *changes; /* borrowed */
     uint64_t tasks;              /* a hash of those that have not ended */
@@ -48,6 +54,7 @@ struct place {
     bool outdated;             /* a task has started or ended since the last search began */
     uint64_t added_ms, due_ms; /* loop time */
     uint64_t pending_ms;       /* since when a search has been due without a result; or 0 */
+    int64_t searched_ns;       /* by sw_mono_ns(), the beginning of the last search with a result */
     struct sw_list queue;      /* scanner.queue */
     struct scan_job *job;      /* while a thread examines it */
 };
@@ -58,10 +65,11 @@ struct place *place_add(struct sw_map *table, enum place_kind kind, const char *
                         const char *path, const char *volume);
 /** place_remove() - @p must have no job. It may be the current one of an iteration. */
 void place_remove(struct sw_map *table, struct place *p);
+/** place_find_named() - Return: the place of the named @volume, whose key is "/VOLUME"; or NULL. */
+struct place *place_find_named(const struct sw_map *table, const char *volume);
 /** place_is_unchanged() - true if @p is a path of the host with content that no task has changed. */
 bool place_is_unchanged(const struct place *p);
-/** place_compare_value() - negative if @a is the anonymous volume that is more likely to matter: it may have
- * data, or else was used longer, or else is older. Volumes in use are ordered by age. */
-int place_compare_value(const struct place *a, const struct place *b);
+/** place_is_unwritten() - true if the last search has found nothing that a task has written on this node. */
+bool place_is_unwritten(const struct place *p);
 
 #endif

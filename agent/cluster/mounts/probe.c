@@ -281,7 +281,7 @@ void mount_probe_host_path(struct mount_probe *p)
     p->has_checksum = p->target != NULL && !p->remote && compute_checksum(p, &st);
 }
 
-/* ---- anonymous volumes ----------------------------------------------------------------------- */
+/* ---- slot volumes ---------------------------------------------------------------------------- */
 
 static int64_t ns_of(struct statx_timestamp t)
 {
@@ -292,14 +292,19 @@ static int64_t ns_of(struct statx_timestamp t)
 
 /* A copy from the image keeps its mtime, which is before the creation of the volume, or after its own ctime
  * if the builder's clock was ahead. The ctime alone is no evidence, because entrypoints run chown.
- * Programs such as tar set an old mtime too, but create the file after the start. */
+ * Programs such as tar set an old mtime too, but create the file after the start. An empty file from before
+ * the start may be a mount point. */
 static bool was_written(const struct mount_probe *p, const struct statx *x)
 {
     const int64_t modified_ns = ns_of(x->stx_mtime);
 
-    return (modified_ns >= p->created_ns && modified_ns <= ns_of(x->stx_ctime)) ||
-           ((x->stx_mask & STATX_BTIME) != 0 && p->started_ns != 0 &&
-            ns_of(x->stx_btime) > p->started_ns);
+    if (!S_ISREG(x->stx_mode) && !S_ISLNK(x->stx_mode))
+        return false;
+    if (p->started_ns != 0 && (x->stx_mask & STATX_BTIME) != 0 &&
+        ns_of(x->stx_btime) > p->started_ns)
+        return true;
+    return S_ISREG(x->stx_mode) && x->stx_size > 0 && modified_ns >= p->created_ns &&
+           modified_ns <= ns_of(x->stx_ctime);
 }
 
 static Swarm__V1__MountContent examine_written(struct mount_probe *p, int dir,
@@ -311,15 +316,14 @@ static Swarm__V1__MountContent examine_written(struct mount_probe *p, int dir,
               STATX_BASIC_STATS | STATX_BTIME, &x) < 0)
         return content_after_error();
     if (!S_ISDIR(x.stx_mode))
-        return S_ISREG(x.stx_mode) && x.stx_size > 0 && was_written(p, &x) ? MOUNT_CONTENT(HAS_DATA)
-                                                                           : MOUNT_CONTENT(EMPTY);
+        return was_written(p, &x) ? MOUNT_CONTENT(HAS_DATA) : MOUNT_CONTENT(EMPTY);
     if (depth == DEPTH_MAX)
         return MOUNT_CONTENT(UNKNOWN);
     return search(p, openat(dir, e->d_name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC),
                   depth + 1, examine_written);
 }
 
-void mount_probe_anonymous(struct mount_probe *p)
+void mount_probe_slot(struct mount_probe *p)
 {
     p->content = search(p, open(p->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC), 0, examine_written);
 }

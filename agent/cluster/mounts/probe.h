@@ -14,7 +14,7 @@
 
 struct mount_probe {
     char *path;
-    /* For an anonymous volume, in nanoseconds since 1970: */
+    /* For a slot volume, in nanoseconds since 1970: */
     int64_t created_ns;
     int64_t started_ns; /* of its container; 0 if that is not known */
     size_t max_entries; /* to read; the content is unknown if that is not enough */
@@ -43,9 +43,8 @@ void mount_probe_named(struct mount_probe *p);
  * leaves out sockets, FIFOs and empty mount points. There is none after an error, beyond a limit, or if another
  * file system is mounted below the path. */
 void mount_probe_host_path(struct mount_probe *p);
-/** mount_probe_anonymous() - only a regular file counts that is not empty, and that was not just copied from
- * the image. */
-void mount_probe_anonymous(struct mount_probe *p);
+/** mount_probe_slot() - only a file or a symbolic link counts that was not just copied from the image. */
+void mount_probe_slot(struct mount_probe *p);
 
 /** mount_is_remote() - true if @path is on a network or cluster file system according to @mountinfo,
  * which is borrowed and read to its end. Source: proc_pid_mountinfo(5). */

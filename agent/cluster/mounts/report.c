@@ -17,76 +17,26 @@
 
 /* ---- building -------------------------------------------------------------------------------- */
 
-static int compare_paths(const struct place *a, const struct place *b)
+static int by_key(const void *x, const void *y)
 {
-    int order = (int)a->kind - (int)b->kind;
-
-    if (order == 0)
-        order = strcmp(a->mount->service, b->mount->service);
-    if (order == 0)
-        order = strcmp(a->mount->target, b->mount->target);
-    return order != 0 || a->kind == PLACE_ANONYMOUS ? order : strcmp(a->key, b->key);
+    return strcmp((*(struct place *const *)x)->key, (*(struct place *const *)y)->key);
 }
 
-static int by_path_and_value(const void *x, const void *y)
-{
-    const struct place *a = *(struct place *const *)x;
-    const struct place *b = *(struct place *const *)y;
-    const int order = compare_paths(a, b);
-
-    return order != 0 ? order : place_compare_value(a, b);
-}
-
-static void add_entry(Swarm__V1__NodeDescription *d, const struct place *p, bool ended)
+static void add_host_path(Swarm__V1__NodeDescription *d, const struct place *p, int64_t now_ns)
 {
     Swarm__V1__NodeMount *m = pb_new(&swarm__v1__node_mount__descriptor);
 
-    pb_set_string(&m->service, p->mount->service);
-    pb_set_string(&m->target, p->mount->target);
-    if (p->kind == PLACE_HOST_PATH)
-        pb_set_string(&m->host_path, p->path);
-    if (p->volume != NULL && (p->kind == PLACE_HOST_PATH || p->content == MOUNT_CONTENT(HAS_DATA) ||
-                              p->incomplete || (ended && p->content == MOUNT_CONTENT(UNKNOWN))))
+    pb_set_string(&m->service, p->service);
+    pb_set_string(&m->target, p->target);
+    pb_set_string(&m->host_path, p->path);
+    if (p->volume != NULL)
         pb_set_string(&m->volume, p->volume);
     m->content = p->content;
-    m->from_image = p->mount->from_image;
     m->remote = p->remote;
-    m->ended = ended;
+    m->ended = p->ended_ns != 0 && p->ended_ns <= now_ns - STEADY_NS;
     m->unchanged = place_is_unchanged(p);
     m->incomplete = p->incomplete && p->content == MOUNT_CONTENT(UNKNOWN);
     pb_add(&d->n_mounts, &d->mounts, m);
-}
-
-static bool is_in_use(const struct place *p, int64_t now_ns)
-{
-    return p->mount->ended_ns == 0 || p->mount->ended_ns > now_ns - STEADY_NS;
-}
-
-/* @v has the @n volumes of one service and path, the most valuable first. */
-static void add_anonymous(Swarm__V1__NodeDescription *d, struct place *const *v, size_t n,
-                          int64_t now_ns)
-{
-    const struct place *current = NULL; /* stands for all tasks that have not ended */
-    const struct place *empty = NULL;
-    size_t ended = 0;
-
-    for (size_t i = 0; i < n; i++) {
-        const struct place *p = v[i];
-
-        if (p->mount->ended_ns != 0 && p->content != MOUNT_CONTENT(EMPTY)) {
-            if (ended++ < PLACES_LONGEST_USED)
-                add_entry(d, p, true);
-        } else if (p->mount->ended_ns == 0 && current == NULL) {
-            current = p;
-        } else if (empty == NULL && is_in_use(p, now_ns)) {
-            empty = p;
-        }
-    }
-    if (ended >= PLACES_LONGEST_USED &&
-        (current == NULL || current->mount->created_ns > now_ns - STEADY_NS))
-        return;
-    if (current != NULL || empty != NULL)
-        add_entry(d, current != NULL ? current : empty, false);
 }
 
 static void add_named(Swarm__V1__NodeDescription *d, const struct place *p)
@@ -99,26 +49,9 @@ static void add_named(Swarm__V1__NodeDescription *d, const struct place *p)
 }
 
 /* Without an entry, the leader still knows a path of the host from the service, and takes it for data. */
-static int urgency_of(const Swarm__V1__NodeMount *m)
+static bool is_urgent(const struct place *p)
 {
-    if (m->host_path[0] == '\0' && (m->content == MOUNT_CONTENT(HAS_DATA) || m->incomplete))
-        return 0;
-    return m->remote || m->content == MOUNT_CONTENT(SPECIAL) ? 1 : m->host_path[0] != '\0' ? 2 : 3;
-}
-
-static void sort_by_urgency(Swarm__V1__NodeDescription *d)
-{
-    SW_CLEANUP(sw_free_ptr) Swarm__V1__NodeMount **all = d->mounts;
-    const size_t n = d->n_mounts;
-
-    d->mounts = NULL;
-    d->n_mounts = 0;
-    for (int urgency = 0; urgency < 4; urgency++) {
-        for (size_t i = 0; i < n; i++) {
-            if (urgency_of(all[i]) == urgency)
-                pb_add(&d->n_mounts, &d->mounts, all[i]);
-        }
-    }
+    return p->remote || p->content == MOUNT_CONTENT(SPECIAL);
 }
 
 Swarm__V1__NodeDescription *mount_report_build(const struct sw_map *places, int64_t now_ns)
@@ -129,18 +62,17 @@ Swarm__V1__NodeDescription *mount_report_build(const struct sw_map *places, int6
 
     for (size_t it = 0; (v[n] = sw_map_next(places, &it)) != NULL;)
         n++;
-    qsort(v, n, sizeof(struct place *), by_path_and_value);
-    for (size_t i = 0, end; i < n; i = end) {
-        for (end = i + 1; end < n && compare_paths(v[i], v[end]) == 0;)
-            end++;
-        if (v[i]->kind == PLACE_ANONYMOUS)
-            add_anonymous(d, v + i, end - i, now_ns);
-        else if (v[i]->kind == PLACE_HOST_PATH)
-            add_entry(d, v[i], !is_in_use(v[i], now_ns));
-        else
+    qsort(v, n, sizeof(struct place *), by_key);
+    for (size_t i = 0; i < n; i++) {
+        if (v[i]->kind == PLACE_NAMED)
             add_named(d, v[i]);
+        else if (v[i]->kind == PLACE_HOST_PATH && is_urgent(v[i]))
+            add_host_path(d, v[i], now_ns);
     }
-    sort_by_urgency(d);
+    for (size_t i = 0; i < n; i++) {
+        if (v[i]->kind == PLACE_HOST_PATH && !is_urgent(v[i]))
+            add_host_path(d, v[i], now_ns);
+    }
     return d;
 }
 
@@ -173,7 +105,11 @@ static void apply_volumes(const Swarm__V1__NodeDescription *report, size_t room,
                           Swarm__V1__NodeDescription *d)
 {
     for (size_t i = 0; i < d->n_volumes && room >= CONTENT_BYTES; i++) {
-        const Swarm__V1__MountContent content = mount_report_content(report, d->volumes[i]->name);
+        const Swarm__V1__VolumeIdentity *identity = d->volumes[i]->identity;
+        const Swarm__V1__MountContent content =
+            identity != NULL && identity->for_reader
+                ? MOUNT_CONTENT(EMPTY)
+                : mount_report_content(report, d->volumes[i]->name);
 
         if (content == MOUNT_CONTENT(UNKNOWN) || d->volumes[i]->mounted)
             continue;

@@ -8,6 +8,7 @@
 #include "common/base/alloc.h"
 #include "common/base/fd.h"
 #include "common/base/macro.h"
+#include "common/base/time.h"
 #include "common/io/work.h"
 
 #define SLOW_MS         1000
@@ -18,14 +19,15 @@
 #define MS_PER_PLACE    200    /* limits the threads that many empty places start */
 #define MS_PER_ENTRY    3      /* limits the time that is spent on a large tree */
 
-#define ENTRIES_MAX           10000 /* a task waits for the checksum of that many */
-#define ENTRIES_MAX_ANONYMOUS 1000000
+#define ENTRIES_MAX      10000 /* a task waits for the checksum of that many */
+#define ENTRIES_MAX_SLOT 1000000
 
 struct scan_job {
     struct sw_list link; /* scanner.jobs */
     struct scanner *s;
     struct place *place; /* NULL after scanner_forget() */
     struct sw_work *work;
+    int64_t begun_ns;
     bool queued; /* false for scanner_examine_now() */
 };
 
@@ -41,8 +43,8 @@ static void probe(enum place_kind kind, struct mount_probe *p)
 {
     if (kind == PLACE_HOST_PATH)
         mount_probe_host_path(p);
-    else if (kind == PLACE_ANONYMOUS)
-        mount_probe_anonymous(p);
+    else if (kind == PLACE_SLOT)
+        mount_probe_slot(p);
     else
         mount_probe_named(p);
 }
@@ -53,7 +55,8 @@ static int run_request(void *data, struct sw_err *err)
 
     (void)err;
     r->probe(r->kind, &r->p);
-    if (r->watch_fd < 0 || r->p.content != MOUNT_CONTENT(EMPTY))
+    if (r->watch_fd < 0 ||
+        !(r->kind == PLACE_HOST_PATH ? r->p.has_checksum : r->p.content == MOUNT_CONTENT(EMPTY)))
         return 0;
     if (!write_watch_add(r->watch_fd, r->p.path, &r->watches)) {
         sw_map_fini(&r->watches);
@@ -62,6 +65,7 @@ static int run_request(void *data, struct sw_err *err)
     /* Volumes with data are not walked for watches. The price is a second search, for a write in between. */
     r->p.content = MOUNT_CONTENT(UNKNOWN);
     r->p.entries = 0;
+    r->p.checksum = 0;
     r->probe(r->kind, &r->p);
     return 0;
 }
@@ -78,11 +82,6 @@ static void free_request(void *data)
     sw_free(r);
 }
 
-static bool is_final(const struct place *p)
-{
-    return p->kind == PLACE_ANONYMOUS && p->mount->ended_ns != 0;
-}
-
 static bool has_changed_data(const struct place *p)
 {
     return p->content == MOUNT_CONTENT(HAS_DATA) && !place_is_unchanged(p);
@@ -95,9 +94,8 @@ static uint64_t next_due_ms(const struct scanner *s, const struct place *p, size
 
     if (p->outdated)
         return 0;
-    if (is_final(p))
-        return UINT64_MAX;
-    if (p->of_project && p->content == MOUNT_CONTENT(EMPTY) && p->watches.len == 0)
+    if ((p->of_project || p->kind == PLACE_SLOT) && p->content == MOUNT_CONTENT(EMPTY) &&
+        p->watches.len == 0)
         wait_ms = 0;
     if (p->remote || p->content == MOUNT_CONTENT(SPECIAL) || has_changed_data(p))
         wait_ms = SETTLED_MS;
@@ -149,6 +147,7 @@ static void on_probed(void *arg, void *data, const struct sw_err *err)
         sw_map_fini(&j->place->watches);
         j->place->watches = r->watches;
         sw_map_init(&r->watches);
+        j->place->searched_ns = j->begun_ns;
         use_result(s, j->place, &r->p);
     }
     if (s->current == j || (s->current == NULL && j->queued))
@@ -170,6 +169,7 @@ static void request_checksum(const struct place *p, struct mount_probe *probe)
 /* Return: NULL if no thread can be created. */
 static struct scan_job *start_job(struct scanner *s, struct place *p)
 {
+    const int64_t begun_ns = sw_mono_ns();
     struct scan_job *j = sw_calloc(1, sizeof(*j));
     struct request *r = sw_malloc(sizeof(*r));
     const struct sw_work_ops ops = { .work = run_request,
@@ -180,16 +180,16 @@ static struct scan_job *start_job(struct scanner *s, struct place *p)
                                      .what = "examine a mount" };
     struct sw_err ignored;
 
-    *r = (struct request){ s->probe,
-                           p->kind,
-                           { .path = sw_strdup(p->path),
-                             .created_ns = p->mount->created_ns,
-                             .started_ns = p->mount->started_ns,
-                             .of_project = p->of_project,
-                             .max_entries =
-                                 p->kind == PLACE_ANONYMOUS ? ENTRIES_MAX_ANONYMOUS : ENTRIES_MAX },
-                           p->of_project ? write_watch_dup(s->watch) : -1,
-                           { 0 } };
+    *r =
+        (struct request){ s->probe,
+                          p->kind,
+                          { .path = sw_strdup(p->path),
+                            .created_ns = p->created_ns,
+                            .started_ns = p->started_ns,
+                            .of_project = p->of_project,
+                            .max_entries = p->kind == PLACE_SLOT ? ENTRIES_MAX_SLOT : ENTRIES_MAX },
+                          write_watch_dup(s->watch),
+                          { 0 } };
     request_checksum(p, &r->p);
     if (sw_work_start(&j->work, s->loop, &ops, &ignored) < 0) {
         free_request(r);
@@ -198,6 +198,7 @@ static struct scan_job *start_job(struct scanner *s, struct place *p)
     }
     j->s = s;
     j->place = p;
+    j->begun_ns = begun_ns;
     p->job = j;
     p->outdated = false;
     sw_list_push_back(&s->jobs, &j->link);
@@ -205,10 +206,10 @@ static struct scan_job *start_job(struct scanner *s, struct place *p)
     return j;
 }
 
-/* Anonymous volumes are in the state directory, so they do not hang with a file server. */
+/* Slot volumes are in the state directory, so they do not hang with a file server. */
 static bool has_thread_for(const struct scanner *s, const struct place *p)
 {
-    return s->n_jobs + (p->kind == PLACE_ANONYMOUS ? 0 : 2) < SCANNER_THREADS_MAX;
+    return s->n_jobs + (p->kind == PLACE_SLOT ? 0 : 2) < SCANNER_THREADS_MAX;
 }
 
 static void note_no_result(struct place *p, bool overdue)
@@ -272,6 +273,7 @@ void scanner_forget(struct place *p)
         p->job->place = NULL;
     p->job = NULL;
     p->examined = false;
+    p->searched_ns = 0;
     p->pending_ms = 0;
     p->due_ms = 0;
 }

@@ -12,9 +12,7 @@
 #include "common/base/alloc.h"
 #include "common/rules/service/project_files.h"
 
-#define EVENTS                                                                                     \
-    (IN_CREATE | IN_DELETE | IN_MODIFY | IN_MOVE | IN_ONESHOT | IN_ONLYDIR | IN_DONT_FOLLOW |      \
-     IN_EXCL_UNLINK)
+#define EVENTS (IN_CREATE | IN_DELETE | IN_MODIFY | IN_MOVE | IN_ONESHOT | IN_EXCL_UNLINK)
 
 struct write_watch {
     uv_poll_t poll;
@@ -80,14 +78,19 @@ int write_watch_dup(const struct write_watch *w)
 bool write_watch_add(int fd, char *path, struct sw_map *out)
 {
     char *const roots[] = { path, NULL };
-    FTS *tree = fts_open(roots, FTS_PHYSICAL | FTS_NOCHDIR | FTS_NOSTAT | FTS_XDEV, NULL);
+    FTS *tree =
+        fts_open(roots, FTS_PHYSICAL | FTS_COMFOLLOW | FTS_NOCHDIR | FTS_NOSTAT | FTS_XDEV, NULL);
     bool complete = tree != NULL;
     const FTSENT *e;
 
-    /* A directory is visited twice. A larger tree has more than the project's files. */
+    /* A directory is visited twice. A tree that is larger than a project can be is polled. */
     for (unsigned n = 0; complete && (e = fts_read(tree)) != NULL; n++) {
-        const int wd = e->fts_info == FTS_D ? inotify_add_watch(fd, e->fts_path, EVENTS) : 0;
+        int wd = 0;
 
+        if (n == 0) /* a path of the host may be a file or a symbolic link */
+            wd = inotify_add_watch(fd, e->fts_path, EVENTS);
+        else if (e->fts_info == FTS_D)
+            wd = inotify_add_watch(fd, e->fts_path, EVENTS | IN_ONLYDIR | IN_DONT_FOLLOW);
         complete = wd >= 0 && n < 3 * SW_PROJECT_ENTRIES_MAX && e->fts_info != FTS_DNR &&
                    e->fts_info != FTS_ERR;
         if (wd > 0)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * write_watch.h - notice the first write to a project volume at once. Private to the folder.
+ * write_watch.h - notice the first write to a place at once. Private to the folder.
  *
  * Each watch fires only once, so a volume with data soon causes no more events. Writes through mmap(2) are found
  * by the periodic search. Source: inotify(7). syscalls: inotify_init1, inotify_add_watch */
@@ -20,7 +20,7 @@ struct write_watch *write_watch_new(struct uv_loop_s *loop, void (*on_write)(voi
 void write_watch_free(struct write_watch *w);
 /** write_watch_dup() - a descriptor for write_watch_add(), which the caller closes; negative if @w is NULL. */
 int write_watch_dup(const struct write_watch *w);
-/** write_watch_add() - watch all directories at and below @path, and add the watch descriptors to the keys of @out.
+/** write_watch_add() - watch @path and all directories below it, and add the watch descriptors to the keys of @out.
  * It blocks. Any thread. Return: false if some are not watched. */
 bool write_watch_add(int fd, char *path, struct sw_map *out);
 

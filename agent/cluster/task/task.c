@@ -487,6 +487,35 @@ void task_add_notice(struct task *t, const char *text)
     append_message(t, text);
 }
 
+static Swarm__V1__TaskData *data_of(struct task *t)
+{
+    if (t->status->data == NULL)
+        t->status->data = pb_new(&swarm__v1__task_data__descriptor);
+    return t->status->data;
+}
+
+void task_add_image_volume(struct task *t, const char *path)
+{
+    Swarm__V1__TaskData *data = t->status->data;
+
+    for (size_t i = 0; data != NULL && i < data->n_image_volumes; i++) {
+        if (strcmp(data->image_volumes[i], path) == 0 || i + 1 == SW_TASK_IMAGE_VOLUMES_MAX)
+            return;
+    }
+    if (has_ended(t) || strlen(path) > SW_TASK_IMAGE_VOLUME_BYTES_MAX)
+        return;
+    data = data_of(t);
+    pb_add(&data->n_image_volumes, &data->image_volumes, sw_strdup(path));
+    t->unreported |= t->status->state >= STATE(READY); /* otherwise with the next state */
+}
+
+void task_add_written(struct task *t, const char *path)
+{
+    Swarm__V1__TaskData *data = data_of(t);
+
+    pb_add(&data->n_written, &data->written, sw_strdup(path));
+}
+
 void task_on_exited(struct task *t, int exit_code, const char *why)
 {
     if (task_stops_for_restart(t))

@@ -162,6 +162,10 @@ void task_on_broken(struct task *t, const char *why);
 void task_on_warning(struct task *t, const char *what);
 /** task_add_notice() - append @text, which is copied, to the message of the status from RUNNING on. */
 void task_add_notice(struct task *t, const char *text);
+/** task_add_image_volume() - add @path, which is copied, to TaskData.image_volumes, unless that has it or is full. */
+void task_add_image_volume(struct task *t, const char *path);
+/** task_add_written() - add @path, which is copied, to TaskData.written. Call it just before task_on_stopped(). */
+void task_add_written(struct task *t, const char *path);
 /** task_on_exited() - the process ended, by itself or by stop(). @why: extra text such as "out of
  * memory", or NULL. */
 void task_on_exited(struct task *t, int exit_code, const char *why);

@@ -97,6 +97,7 @@ static void restore_task(struct unit *u)
         describe_ctr(u, &i, &adopt);
     }
     u->task = task_new(u->old_task, &unit_ops, u, &adopt);
+    slot_volumes_adopt(u);
     if (adopt.found == TASK_FOUND_STARTED) { /* swarmd may have ended during the start */
         if (!task_is_ending(u->task))        /* or before it had stored a changed claim */
             unit_store_claims(u);

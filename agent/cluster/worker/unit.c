@@ -21,7 +21,7 @@ static void on_answer(void *arg)
     if ((ops & SW_BIT(CTR_PREPARE)) != 0)
         task_on_prepared(u->task, u->refusal.code, &u->refusal);
     if ((ops & SW_BIT(CTR_STOP)) != 0)
-        task_on_stopped(u->task, 0, NULL);
+        unit_on_stopped(u);
     if ((ops & SW_BIT(CTR_REMOVE)) != 0) /* a container remains if its volumes could not be kept */
         task_on_removed(u->task, u->ctr != NULL ? SW_E_UNAVAILABLE : 0, NULL);
     unit_run(u);
@@ -89,6 +89,7 @@ struct unit *unit_new(struct worker *w, uint64_t key)
     sw_list_init(&u->lease.link);
     sw_timer_init(&u->step, w->o.loop, on_step, u);
     sw_timer_init(&u->answer, w->o.loop, on_answer, u);
+    sw_timer_init(&u->examination, w->o.loop, unit_on_examination, u);
     sw_map_set(&w->by_key, key, u);
     sw_list_push_back(&w->units, &u->link);
     return u;
@@ -112,6 +113,8 @@ void unit_free(struct unit *u)
     contents_free(u->reloading);
     sw_timer_fini(&u->step);
     sw_timer_fini(&u->answer);
+    sw_timer_fini(&u->examination);
+    slot_volumes_fini(&u->slots);
     sw_list_del(&u->link);
     sw_list_del(&u->unlisted);
     if (sw_map_get(&w->by_key, u->key) == u)
@@ -132,6 +135,7 @@ void unit_run(struct unit *u)
         ctr_release_egress(u->ctr);
     if (!task_lease_check(u) && !resource_wait_check(u))
         volume_wait_check(u);
+    slot_volumes_update(u);
     if (task_resume_prepare(u->task)) {
         task_lease_remove(u); /* it is requested again when there is a shim to enforce it */
         ctr_mount_volumes(u->ctr);

@@ -12,6 +12,7 @@
 #include "agent/cluster/worker/devices.h"
 #include "agent/cluster/worker/log_tail.h"
 #include "agent/cluster/worker/resource_wait.h"
+#include "agent/cluster/worker/slot_volumes.h"
 #include "agent/cluster/worker/task_lease.h"
 #include "agent/cluster/worker/translate.h"
 #include "agent/cluster/worker/volume_wait.h"
@@ -46,6 +47,9 @@ struct unit {
     bool start_canceled;                 /* a stop has canceled @delayed_start */
     struct sw_list installations;        /* see unit_project.c */
     bool project_ended;                  /* unit_project_note_end() has acted */
+    struct slot_volumes slots;
+    struct sw_timer examination; /* see unit_end.c */
+    int64_t stopped_ns;          /* when that began, by sw_mono_ns() */
     struct task_lease lease;
     struct unit_proxy *proxy; /* see unit_proxy.h; NULL for other tasks */
     /* Loaded from the database, and kept until @task is created. */
@@ -123,7 +127,7 @@ void unit_serve_requests(struct unit *u);
 void unit_cancel_requests(struct unit *u);
 /** unit_keep_volumes() - move the anonymous volumes that are still wanted out of the bundle.
  * Return: 0; < 0 if the container must not be removed. */
-int unit_keep_volumes(const struct unit *u, struct sw_err *err);
+int unit_keep_volumes(struct unit *u, struct sw_err *err);
 /** unit_remove_ctr() - ctr_remove(), unless that is already in progress. */
 void unit_remove_ctr(struct unit *u);
 
@@ -144,6 +148,12 @@ bool unit_cancel_start(struct unit *u);
 /** unit_ran_with_volumes() - whether the managers believe that @t has started and has not ended, and
  * it mounts a named local volume. */
 bool unit_ran_with_volumes(const Swarm__V1__AssignedTask *t);
+
+/* unit_end.c */
+/** unit_on_stopped() - the container has stopped. Call task_on_stopped(), at once or after the examination of the
+ * places where the task may have written. */
+void unit_on_stopped(struct unit *u);
+void unit_on_examination(void *arg); /* the callback of unit.examination */
 
 /* unit_exec.c */
 extern const struct task_exec_ops unit_ops;

@@ -114,7 +114,7 @@ static void on_log_tail(void *arg, const char *text)
     task_set_output(u->task, text);
     log_tail_free(u->log_tail);
     u->log_tail = NULL;
-    task_on_stopped(u->task, 0, NULL);
+    unit_on_stopped(u);
     unit_run(u);
 }
 
@@ -130,7 +130,9 @@ static void on_stopped(struct unit *u, int result, const struct sw_err *err)
     }
     if (result == 0 && u->log_tail == NULL && task_is_failing(u->task))
         u->log_tail = log_tail_read(u->w->o.loop, u->ctr, on_log_tail, u);
-    if (u->log_tail == NULL)
+    if (u->log_tail == NULL && result == 0)
+        unit_on_stopped(u);
+    else if (u->log_tail == NULL)
         task_on_stopped(u->task, result, err);
 }
 
@@ -216,6 +218,11 @@ static int on_creating(void *arg, const char *id, const char *image_id, struct s
                : 0;
 }
 
+static void on_image_found(void *arg, const struct image_config *image)
+{
+    slot_volumes_prepare(arg, image);
+}
+
 static int check_volumes(void *arg, struct volume_claims *claims, struct sw_err *err)
 {
     const Swarm__V1__AssignedTask *t = task_assigned(((struct unit *)arg)->task);
@@ -295,6 +302,7 @@ const struct ctr_ops unit_ctr_ops = {
     .drop_files = drop_files,
     .pull_task = pull_task,
     .probed = on_probed,
+    .image_found = on_image_found,
     .check_volumes = check_volumes,
     .before_mount = before_mount,
 };

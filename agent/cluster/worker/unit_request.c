@@ -39,27 +39,10 @@ static void on_deadline(void *arg)
     answer(arg, &err);
 }
 
-struct keeping {
-    const struct worker_options *o;
-    int result;
-    struct sw_err *err;
-};
-
-static void call_before_removal(void *arg, const struct worker_task *t)
-{
-    struct keeping *k = arg;
-
-    k->result = k->o->before_removal(k->o->arg, t, k->err);
-}
-
-int unit_keep_volumes(const struct unit *u, struct sw_err *err)
+int unit_keep_volumes(struct unit *u, struct sw_err *err)
 {
     /* Containers with --volumes-from inherit theirs first. */
-    struct keeping k = { &u->w->o, ctr_keep_volumes(u->ctr, false, err), err };
-
-    if (k.result == 0 && k.o->before_removal != NULL)
-        unit_visit(u, call_before_removal, &k);
-    return k.result;
+    return ctr_keep_volumes(u->ctr, false, err) < 0 ? err->code : slot_volumes_keep(u, err);
 }
 
 void unit_remove_ctr(struct unit *u)

@@ -114,7 +114,7 @@ static int check_start(const struct unit *u, int64_t waited_ns, struct sw_err *e
     }
     if (result >= 0 && o->may_start != NULL)
         unit_visit(u, ask_may_start, &q);
-    return q.may_start ? result : 1;
+    return q.may_start && (result < 0 || u->slots.work == NULL) ? result : 1;
 }
 
 /* A token on another copy would make the leader take that copy for the home's. */

@@ -79,9 +79,8 @@ static struct written_volume *volume_get(struct worker *w, const char *name)
     return v;
 }
 
-static void add_mount(struct volume_user *user, const Swarm__V1__Mount *mount)
+static void add_mount(struct volume_user *user, const char *name)
 {
-    SW_CLEANUP(sw_free_ptr) char *name = name_of(user->unit, mount);
     struct volume_mount *m = &user->mounts[user->n_mounts];
 
     m->volume = volume_get(user->unit->w, name);
@@ -114,23 +113,28 @@ static void on_deadline(void *arg)
 void volume_wait_add(struct unit *u, const Swarm__V1__ContainerConfig *spec)
 {
     const Swarm__V1__ContainerSpec *c = spec->container;
+    SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
     struct volume_user *user;
-    size_t n = 0;
 
-    for (size_t i = 0; c != NULL && i < c->n_mounts; i++)
-        n += is_writable(c->mounts[i]);
-    if (n == 0)
+    volume_wait_remove(u);
+    for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
+        if (is_writable(c->mounts[i]))
+            sw_strs_take(&names, name_of(u, c->mounts[i]));
+    }
+    for (size_t i = 0; i < u->slots.n; i++) {
+        if (u->slots.v[i].applies && !u->slots.v[i].named)
+            sw_strs_add(&names, u->slots.v[i].name);
+    }
+    if (names.n == 0)
         return;
-    user = sw_calloc(1, sizeof(*user) + n * sizeof(user->mounts[0]));
+    user = sw_calloc(1, sizeof(*user) + names.n * sizeof(user->mounts[0]));
     user->unit = u;
     sw_list_init(&user->waiters);
     sw_list_init(&user->waiting);
     sw_timer_init(&user->deadline, u->w->o.loop, on_deadline, user);
     u->volumes = user;
-    for (size_t i = 0; i < c->n_mounts; i++) {
-        if (is_writable(c->mounts[i]))
-            add_mount(user, c->mounts[i]);
-    }
+    for (size_t i = 0; i < names.n; i++)
+        add_mount(user, names.v[i]);
 }
 
 void volume_wait_remove(struct unit *u)
@@ -172,7 +176,7 @@ void volume_wait_update(struct unit *u)
 
     if (user == NULL || !task_is_ending(u->task))
         return;
-    if (!unit_has_process(u)) {
+    if (!unit_has_process(u) && !slot_volumes_are_pending(u)) {
         release_waiters(user);
         return;
     }
@@ -184,6 +188,8 @@ void volume_wait_update(struct unit *u)
     grace_ms = SW_MAX(task_stop_grace_ns(u->task), 0) / SW_NS_PER_MS;
     if (task_assigned(u->task)->n_networks > 0)
         grace_ms += CTR_DRAIN_MAX_MS; /* the grace period begins with the stop signal */
+    if (slot_volumes_are_pending(u))
+        grace_ms += WORKER_EXAMINATION_MS;
     sw_timer_start(&user->deadline, (uint64_t)grace_ms + VOLUME_WAIT_KILL_MS);
 }
 

@@ -6,7 +6,8 @@
  *
  * 1. Only named volumes that both tasks mount read-write are considered. A bind mount counts as
  *    such a volume between tasks whose services have the same name. Unless it is a system path, it
- *    also does between tasks that run the same program, as after a rename.
+ *    also does between tasks that run the same program, as after a rename. A slot volume counts
+ *    under its name even while it is anonymous, and is then awaited until it has been examined.
  * 2. A task waits only for tasks that were already stopping when it became ready to start. Those
  *    wait for nothing, so there is no deadlock.
  * 3. It waits until the other container has exited, and at most until that task's stop grace period
@@ -32,7 +33,7 @@ struct unit;
 struct volume_user; /* opaque: the writable volumes of one task */
 
 /**
- * volume_wait_add() - register the writable volumes and bind mounts of a task, once
+ * volume_wait_add() - register the writable volumes and bind mounts of a task, in place of any earlier ones
  * @u:    borrowed; u->volumes is set if there are any. Release with volume_wait_remove()
  * @spec: its container, with templates expanded; the names are copied
  */

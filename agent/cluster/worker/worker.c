@@ -319,6 +319,8 @@ static void describe_container(const struct unit *u, struct worker_task *t)
     t->health_failures = i.health_failures;
     t->probes = i.probes;
     t->n_probes = i.n_probes;
+    t->slots = u->slots.v;
+    t->n_slots = t->status->state <= SWARM__V1__TASK_STATE__TASK_RUNNING ? u->slots.n : 0;
 }
 
 void unit_visit(const struct unit *u, void (*visit)(void *arg, const struct worker_task *t),

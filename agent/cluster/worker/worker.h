@@ -10,6 +10,7 @@
 #include "agent/container/cdi/cdi.h"
 #include "agent/container/ctr.h"
 #include "common/base/err.h"
+#include "common/base/strs.h"
 #include "common/rpc/rpc.h"
 #include "swarm/v1/dispatcher.pb-c.h"
 
@@ -17,6 +18,8 @@ struct proxy;
 struct uv_loop_s;
 struct worker; /* opaque */
 struct worker_task;
+
+#define WORKER_EXAMINATION_MS 5000 /* see worker_options.find_written */
 
 struct worker_options {
     struct uv_loop_s *loop;      /* all borrowed */
@@ -55,10 +58,11 @@ struct worker_options {
     /** may_start() - the container of @t is prepared, and has waited for @waited_ms. May be NULL.
      * Return: false to be called again soon; it must be true after a few seconds. */
     bool (*may_start)(void *arg, const struct worker_task *t, uint64_t waited_ms);
-    /** before_removal() - the container of @t has ended, and is about to be removed with the anonymous
-     * volumes that are still in its bundle. It is not called for "rm -v". May be NULL.
-     * Return: 0; < 0 if the container must stay. */
-    int (*before_removal)(void *arg, const struct worker_task *t, struct sw_err *err);
+    /** find_written() - the container of @t has ended before @since_ns, by sw_mono_ns(). Add to @out the paths
+     * for TaskData.written. May be NULL. Return: false to be called again soon; it must be true after
+     * WORKER_EXAMINATION_MS. */
+    bool (*find_written)(void *arg, const struct worker_task *t, int64_t since_ns,
+                         struct sw_strs *out);
     void *arg;
 };
 
@@ -116,6 +120,24 @@ bool worker_task_has_ended(const struct worker *w, const char *container_id);
 /** worker_on_logs() - on_open of METHOD_LOGS; @arg is the worker. */
 void worker_on_logs(struct sw_rpc_stream *s, void *arg);
 
+/* A writable mount without a source, or a VOLUME of the image that has no mount. */
+struct worker_slot_volume {
+    char *target; /* as assigned */
+    char *path;   /* the same, with its templates expanded */
+    char *name;   /* that it has once it is written */
+    bool applies; /* false: it stays anonymous, see sw_slot_volume_applies() */
+    bool named;   /* the container has a named volume there */
+    /* Private to the folder: */
+    bool from_image;
+    bool warned;
+    int64_t created_ns;   /* of the named volume that the sandbox has; 0: not known */
+    char image_files[17]; /* their checksum; "": not known */
+};
+
+/** worker_on_slot_volume_written() - the @task has written to its slot volume @name, which is still anonymous.
+ * That may not get its name at once, so call this again as long as it has not. */
+void worker_on_slot_volume_written(struct worker *w, uint64_t task, const char *name);
+
 /* One task with its container, for lists and inspection. Borrowed for the call. */
 struct worker_task {
     const Swarm__V1__AssignedTask *assigned;
@@ -131,6 +153,9 @@ struct worker_task {
     unsigned health_failures; /* in a row */
     const struct ctr_probe *probes; /* the latest results, oldest first */
     size_t n_probes;
+    const struct worker_slot_volume
+        *slots; /* once the image is known, and until the task has ended */
+    size_t n_slots;
 };
 void worker_each(struct worker *w, void (*visit)(void *arg, const struct worker_task *t),
                  void *arg);

@@ -624,6 +624,31 @@ const char *ctr_exit_reason(const struct container_exit *exit)
     return NULL;
 }
 
+struct volumes *ctr_table_volumes(const struct ctr_table *table)
+{
+    (void)table;
+    return NULL;
+}
+
+bool ctr_table_volume_users(const struct ctr_table *table, const char *name,
+                            void (*seen)(void *seen_arg, const char *id), void *seen_arg)
+{
+    (void)table, (void)name, (void)seen, (void)seen_arg;
+    abort(); /* only for a table with volumes */
+}
+
+void ctr_mount_by_name(struct ctr *c, const char *target, const char *name)
+{
+    (void)c, (void)target, (void)name;
+    abort(); /* likewise */
+}
+
+struct image_config *ctr_image(const struct ctr *c)
+{
+    (void)c;
+    return NULL;
+}
+
 void ctr_bundle_path(const struct ctr *c, char *out, size_t size_bytes)
 {
     (void)snprintf(out, size_bytes, "%s", c->id);

@@ -250,28 +250,6 @@ static void volume_does_not_move_to_a_container_being_removed(void **state)
     }
 }
 
-/* "docker service update --mount-add source=ANONYMOUS,target=/data" */
-static void task_gets_the_anonymous_volume_that_it_names(void **state)
-{
-    struct world *w = begin(state);
-    struct ctr *old = run(w, "");
-    char name[SW_ANONYMOUS_VOLUME_BYTES];
-    char path[400];
-    struct sw_err err;
-
-    sw_anonymous_volume_name(w->sandbox[0].id, "/data", name);
-    (void)snprintf(path, sizeof(path), "%s/%s/_data/file", in_bundle(w, 0, "volumes"), name);
-    assert_int_equal(sw_file_write(path, "kept", 4, 0600, &err), 0);
-    ctr_remove(run(w, name));
-    world_settle(w);
-    assert_int_equal(local_volume_remove(w->volumes, name, false, &err), SW_E_CONFLICT);
-    ctr_remove(old);
-    world_settle(w);
-    (void)snprintf(path, sizeof(path), "%s/file", local_volume_find(w->volumes, name)->path);
-    assert_int_equal(access(path, F_OK), 0);
-    end(w);
-}
-
 /* ---- the claims of tasks --------------------------------------------------------------------- */
 
 static Swarm__V1__VolumeClaim claim;
@@ -489,7 +467,6 @@ int main(void)
         WORLD_CASE(anonymous_volume_moves_to_a_container_that_shares_it),
         WORLD_CASE(volume_moved_just_before_a_crash_is_found),
         WORLD_CASE(volume_does_not_move_to_a_container_being_removed),
-        WORLD_CASE(task_gets_the_anonymous_volume_that_it_names),
         WORLD_CASE(container_stays_until_its_volumes_can_be_kept),
         WORLD_CASE(task_that_expects_a_missing_volume_is_rejected),
         WORLD_CASE(volume_that_is_removed_during_the_pull_is_not_created),

@@ -19,6 +19,7 @@
 #include "agent/volume/describe.h"
 #include "agent/volume/local.h"
 #include "agent/volume/replicated.h"
+#include "agent/volume/slot.h"
 #include "agent/volume/staging.h"
 #include "agent/volume/volume.h"
 #include "common/base/alloc.h"
@@ -835,23 +836,22 @@ static void id_that_is_created_again_is_no_longer_reported_as_removed(void **sta
 
 static void directory_of_a_slot_becomes_a_named_volume(void **state)
 {
-    Swarm__V1__VolumeClaim c = SWARM__V1__VOLUME_CLAIM__INIT;
-    const struct volume_of_slot slot = { "data", "db", "/data", &c };
+    Swarm__V1__VolumeIdentity c = SWARM__V1__VOLUME_IDENTITY__INIT;
+    Swarm__V1__VolumeRecord record = SWARM__V1__VOLUME_RECORD__INIT;
     struct fixture *f = *state;
     SW_CLEANUP(sw_free_ptr) char *dir = sw_strdup(at(f, ".bundle"));
 
     c.id = 7;
     c.token = 8;
     c.slot = 2;
+    record.identity = &c;
     put(f, ".bundle/_data/file", "written");
-    assert_int_equal(volume_take_for_slot(f->all, &slot, dir, &f->err), 0);
+    assert_int_equal(volume_take_named(f->all, "data", dir, &record, &f->err), 0);
     assert_int_equal(synced_id(f), 7);
     restart(f);
     assert_true(reported(f)->token == 8 && reported(f)->slot == 2);
-    assert_string_equal(reported(f)->service, "db");
-    assert_string_equal(reported(f)->target, "/data");
     put(f, ".bundle/_data/other", "written");
-    assert_int_equal(volume_take_for_slot(f->all, &slot, dir, &f->err), SW_E_CONFLICT);
+    assert_int_equal(volume_take_named(f->all, "data", dir, &record, &f->err), -EEXIST);
     assert_true(is_there(f, "data/_data/file") && is_there(f, ".bundle/_data/other"));
 }
 

@@ -1,7 +1,5 @@
 swarm_test(test_manager_members SOURCES test_members.c ${CMAKE_SOURCE_DIR}/manager/daemon/manager_members.c
     USES manager_ca sim_model)
-swarm_test(test_manager_kept_volumes SOURCES test_kept_volumes.c ${CMAKE_SOURCE_DIR}/manager/daemon/manager_kept_volumes.c
-    USES sim_model)
 swarm_test(test_manager_write_check SOURCES test_write_check.c ${CMAKE_SOURCE_DIR}/manager/daemon/write_check.c
     USES swarm_base)
 if(NOT SWARM_SANITIZE) # sanitizers make their own system calls, so such a build loads no seccomp filter

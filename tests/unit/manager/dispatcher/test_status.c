@@ -34,6 +34,7 @@ static struct {
     size_t len; /* changes of the last one */
     proposer_done *done;
     void *arg;
+    struct model *applies_to; /* or NULL */
 } fate;
 
 uint64_t proposer_keys(const struct proposer *p)
@@ -64,7 +65,10 @@ int proposer_propose_all(struct proposer *p, struct txn *x, proposer_done *done,
     fate.len = txn_len(x);
     fate.done = done;
     fate.arg = arg;
-    txn_free(x);
+    if (fate.applies_to != NULL)
+        model_commit(fate.applies_to, x);
+    else
+        txn_free(x);
     return 0;
 }
 
@@ -219,6 +223,54 @@ static void repeated_status_is_written_only_if_the_stored_one_lacks_its_code(voi
     end_batch(0);
 }
 
+static const Swarm__V1__TaskData *store_data(struct fixture *f, Swarm__V1__TaskState state,
+                                             Swarm__V1__TaskData *data)
+{
+    Swarm__V1__TaskStatusReport r = SWARM__V1__TASK_STATUS_REPORT__INIT;
+    Swarm__V1__TaskStatus s = SWARM__V1__TASK_STATUS__INIT;
+
+    s.state = state;
+    s.data = data;
+    r.task = f->task[0];
+    r.status = &s;
+    fate.applies_to = &f->m;
+    status_queue_add(f->q, f->node, &r);
+    (void)uv_run(&f->loop, UV_RUN_DEFAULT);
+    end_batch(0);
+    assert_int_equal(model_task(&f->m, f->task[0])->status->state, state);
+    return model_task(&f->m, f->task[0])->status->data;
+}
+
+static void image_volumes_are_stored_for_a_running_task_and_kept(void **state)
+{
+    Swarm__V1__TaskData data = SWARM__V1__TASK_DATA__INIT;
+    char path[] = "/data";
+
+    data.image_volumes = (char *[]){ path };
+    data.n_image_volumes = 1;
+    assert_true(pb_equal(store_data(*state, SWARM__V1__TASK_STATE__TASK_RUNNING, &data), &data));
+    assert_true(pb_equal(store_data(*state, SWARM__V1__TASK_STATE__TASK_FAILED, NULL), &data));
+}
+
+static void paths_that_a_task_cannot_have_are_dropped_but_its_end_is_stored(void **state)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__TaskData *data = pb_new(&swarm__v1__task_data__descriptor);
+    const Swarm__V1__TaskData *stored;
+
+    pb_add(&data->n_image_volumes, &data->image_volumes, sw_strdup("relative"));
+    pb_add(&data->n_image_volumes, &data->image_volumes, sw_strdup("/new\nline"));
+    pb_add(&data->n_image_volumes, &data->image_volumes, sw_asprintf("/%0255d", 0));
+    for (int i = 0; i < 1000; i++) {
+        pb_add(&data->n_image_volumes, &data->image_volumes, sw_asprintf("/%d", i));
+        pb_add(&data->n_written, &data->written, sw_strdup(i % 2 == 0 ? "/1" : "/elsewhere"));
+    }
+    stored = store_data(*state, SWARM__V1__TASK_STATE__TASK_FAILED, data);
+    assert_int_equal(stored->n_image_volumes, 29);
+    assert_string_equal(stored->image_volumes[0], "/0");
+    assert_int_equal(stored->n_written, 1);
+    assert_string_equal(stored->written[0], "/1");
+}
+
 int main(void)
 {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -228,6 +280,8 @@ int main(void)
         T(what_a_node_said_since_is_newer_than_what_was_refused),
         T(error_of_a_node_of_1_9_gets_its_code),
         T(repeated_status_is_written_only_if_the_stored_one_lacks_its_code),
+        T(image_volumes_are_stored_for_a_running_task_and_kept),
+        T(paths_that_a_task_cannot_have_are_dropped_but_its_end_is_stored),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

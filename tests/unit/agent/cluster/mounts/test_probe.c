@@ -48,14 +48,14 @@ static void write_file(const char *name, const char *text, int shift_s)
 }
 
 /* The volume was created a minute ago. */
-static Swarm__V1__MountContent anonymous(size_t max_entries, int64_t started_ns)
+static Swarm__V1__MountContent slot(size_t max_entries, int64_t started_ns)
 {
     struct mount_probe p = { .path = root,
                              .created_ns = sw_now_ns() - 60 * SW_NS_PER_S,
                              .started_ns = started_ns,
                              .max_entries = max_entries };
 
-    mount_probe_anonymous(&p);
+    mount_probe_slot(&p);
     return p.content;
 }
 
@@ -79,13 +79,13 @@ static void files_of_the_image_are_not_data_until_they_are_written(void **state)
     write_file("lock", "", 0);
     assert_int_equal(mkfifoat(dir, "fifo", 0600), 0);
     assert_int_equal(symlinkat("/", dir, "link"), 0);
-    assert_int_equal(anonymous(100, sw_now_ns() + SW_NS_PER_S), MOUNT_CONTENT(EMPTY));
-    assert_int_equal(anonymous(3, 0), MOUNT_CONTENT(UNKNOWN));
+    assert_int_equal(slot(100, sw_now_ns() + SW_NS_PER_S), MOUNT_CONTENT(EMPTY));
+    assert_int_equal(slot(3, 0), MOUNT_CONTENT(UNKNOWN));
     write_file("html/index.html", "of the task", 0);
-    assert_int_equal(anonymous(100, 0), MOUNT_CONTENT(HAS_DATA));
+    assert_int_equal(slot(100, 0), MOUNT_CONTENT(HAS_DATA));
 }
 
-static void file_that_a_task_has_unpacked_with_an_old_mtime_is_data(void **state)
+static void file_that_a_task_has_created_is_data_even_if_old_or_empty(void **state)
 {
     struct statx x;
 
@@ -94,7 +94,10 @@ static void file_that_a_task_has_unpacked_with_an_old_mtime_is_data(void **state
     assert_int_equal(statx(dir, "restored", 0, STATX_BTIME, &x), 0);
     if ((x.stx_mask & STATX_BTIME) == 0)
         skip(); /* the file system of /tmp has no creation times */
-    assert_int_equal(anonymous(100, sw_now_ns() - 30 * SW_NS_PER_S), MOUNT_CONTENT(HAS_DATA));
+    assert_int_equal(slot(100, sw_now_ns() - 30 * SW_NS_PER_S), MOUNT_CONTENT(HAS_DATA));
+    assert_int_equal(unlinkat(dir, "restored", 0), 0);
+    write_file("empty", "", 0);
+    assert_int_equal(slot(100, sw_now_ns() - 30 * SW_NS_PER_S), MOUNT_CONTENT(HAS_DATA));
 }
 
 static void project_volume_whose_files_were_discarded_is_not_empty(void **state)
@@ -226,7 +229,7 @@ int main(void)
         TEST(checksum_shows_each_kind_of_change),
         TEST(checksum_leaves_out_empty_mount_points_and_fifos),
         TEST(files_of_the_image_are_not_data_until_they_are_written),
-        TEST(file_that_a_task_has_unpacked_with_an_old_mtime_is_data),
+        TEST(file_that_a_task_has_created_is_data_even_if_old_or_empty),
         TEST(path_of_the_host_is_empty_special_or_has_data),
         TEST(project_volume_whose_files_were_discarded_is_not_empty),
         TEST(innermost_mount_decides_whether_a_path_is_remote),

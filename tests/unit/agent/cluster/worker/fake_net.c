@@ -26,6 +26,9 @@ int image_resolve(const struct image_store *s, const char *what, struct image_co
     (void)s;
     if (world.no_image)
         return sw_err_set(err, SW_E_NOT_FOUND, "no such image: %s", what);
+    image.volumes = &world.image_volume;
+    image.n_volumes = world.image_volume != NULL;
+    image.n_lower = world.image_volume == NULL;
     *out = &image;
     return 0;
 }

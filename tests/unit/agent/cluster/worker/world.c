@@ -646,6 +646,7 @@ void world_begin(struct world *w)
     o.ctr_table = w->ctr_table;
     o.resources = (const char *const[]){ "gpu=a", "gpu=b" };
     o.n_resources = 2;
+    o.find_written = w->find_written;
     if (w->volumes != NULL) {
         o.check_claim = check_claim;
         o.store_claim = store_claim;
