@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * deploy_mounts.c - Compose's meaning of host paths and anonymous volumes. A mount that is already
+ * deploy_mounts.c - Compose's meaning of host paths and mounts without a source. A mount that is already
  * deployed stays as it is, because its replacement could be empty. */
 #include <string.h>
 
@@ -81,22 +81,23 @@ static void create_host_path(const struct deploy *d, const json_t *spec, json_t 
     }
 }
 
-/* ---- anonymous volumes ----------------------------------------------------------------------- */
+/* ---- mounts without a source ----------------------------------------------------------------- */
 
-static bool is_disposable(const json_t *spec, const char *target)
+/* Return: the value of the label for the mount at @target; "" if there is none. */
+static const char *declared_use(const json_t *spec, const char *target)
 {
     const json_t *value;
     const char *key;
 
     json_object_foreach(js_get(spec, "Labels"), key, value)
     {
-        if (sw_mount_label_is_for(key, target) && strcmp(js_text(value), "disposable") == 0)
-            return true;
+        if (sw_mount_label_is_for(key, target))
+            return js_text(value);
     }
-    return false;
+    return "";
 }
 
-/* As in [".:/app", "/app/node_modules"]. A volume that is kept would hide the result of later builds. */
+/* As in [".:/app", "/app/vendor"]. A volume that is kept would hide the result of later builds. */
 static bool exposes_built_files(const struct deploy *d, const json_t *spec, const char *target)
 {
     const char *name = js_str(spec, "Name");
@@ -108,28 +109,26 @@ static bool exposes_built_files(const struct deploy *d, const json_t *spec, cons
         if (sw_container_path_contains(outer, target) && json_object_get(d->builds, name) != NULL)
             return true;
     }
-    return text_suffix(target, "/node_modules");
+    return false;
 }
 
-static void name_anonymous_volume(const struct deploy *d, const json_t *spec, json_t *mount,
-                                  const json_t *old)
+static void adapt_sourceless(const struct deploy *d, json_t *spec, json_t *mount, const json_t *old)
 {
     const char *target = js_str(mount, "Target");
     SW_CLEANUP(sw_free_ptr)
     char *prefix = project_volume_name(js_str(spec, "Name"), target + (*target == '/'));
     SW_CLEANUP(sw_free_ptr) char *name = cli_printf("%s.{{.Task.Slot}}", prefix);
+    SW_CLEANUP(sw_free_ptr) char *label = cli_printf(SW_LABEL_MOUNT "%s", target);
+    const char *use = declared_use(spec, target);
 
-    if (js_get(spec, "Mode.ReplicatedJob") != NULL || js_get(spec, "Mode.GlobalJob") != NULL ||
-        is_disposable(spec, target))
-        return;
-    if (strcmp(js_str(old, "Source"), name) != 0) {
-        if ((strcmp(js_str(old, "Type"), "volume") == 0 && *js_str(old, "Source") == '\0') ||
-            js_bool(mount, "ReadOnly") || sw_container_path_is_temporary(target) ||
-            sw_container_path_contains("/dev", target) || exposes_built_files(d, spec, target))
-            return;
+    /* Release 1.9 wrote the name into the mount, and its removal would replace the tasks. */
+    if (strcmp(js_str(old, "Source"), name) == 0 && strcmp(use, "disposable") != 0) {
+        js_set_str(mount, "Source", name);
+        js_put(js_obj(mount, "VolumeOptions.Labels"), STACK_LABEL, d->stack);
+    } else if (*use == '\0' && *js_str(mount, "Source") == '\0' && !js_bool(mount, "ReadOnly") &&
+               !text_suffix(target, "/node_modules") && exposes_built_files(d, spec, target)) {
+        js_put(js_obj(spec, "Labels"), label, "disposable");
     }
-    js_set_str(mount, "Source", name);
-    js_put(js_obj(mount, "VolumeOptions.Labels"), STACK_LABEL, d->stack);
 }
 
 void deploy_adapt_mounts(const struct deploy *d, json_t *spec)
@@ -146,7 +145,7 @@ void deploy_adapt_mounts(const struct deploy *d, json_t *spec)
         /* Named volumes and project mounts have options. */
         else if (strcmp(js_str(mount, "Type"), "volume") == 0 &&
                  js_get(mount, "VolumeOptions") == NULL)
-            name_anonymous_volume(d, spec, mount, old);
+            adapt_sourceless(d, spec, mount, old);
         /* "stack deploy" keeps a trailing slash, and its removal would replace the tasks. */
         if (old != NULL && strcmp(js_str(old, "Source"), js_str(mount, "Source")) == 0 &&
             js_get(mount, "VolumeOptions.Subpath") == NULL)

@@ -63,7 +63,7 @@ static void check_network(struct deploy *d, const json_t *wanted)
         sw_buf_puts(&text, i > 0 ? "; " : "");
         spec_diff_format(&text, change);
     }
-    /* "stack rm" is no remedy: it deletes anonymous volumes and the files that only the cluster has. */
+    /* "stack rm" is no remedy: it deletes the files that only the cluster has. */
     if (text.len > 0)
         report(d, true, "network", name,
                cli_printf("exists and cannot be changed (%s)\n"

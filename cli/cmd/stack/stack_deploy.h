@@ -80,8 +80,8 @@ int deploy_load(struct deploy *d, struct stack_files *files, struct compose *out
 /** deploy_set_defaults() - unless the files say otherwise, keep the number of replicas and make the
  * services wait for their data. Call it after project_files_prepare(). */
 int deploy_set_defaults(struct deploy *d, struct sw_err *err);
-/** deploy_adapt_mounts() - have the missing host paths of @spec created, and name its anonymous volumes
- * so that the next task gets them too. */
+/** deploy_adapt_mounts() - have the missing host paths of @spec created, and declare the mounts without a
+ * source disposable that expose the files of a build. */
 void deploy_adapt_mounts(const struct deploy *d, json_t *spec);
 /** deploy_check_shared() - warn of what another stack uses too. The mounts must be final. It refuses
  * an object that cannot be shared, and a missing external volume. */
