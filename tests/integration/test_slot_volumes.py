@@ -1,0 +1,177 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What a task writes to a VOLUME of its image stays with its slot. Until it does, the volume follows the image."""
+import json
+
+import pytest
+
+from helpers.cli import swarm
+from helpers.lab import make_lab, wait_for
+from helpers.task_files import QUICK, inside, wait_content
+
+# With $LAST, the task first writes when it is stopped or crashes, as Redis does.
+RUN = """#!/bin/sh
+end() { [ -z "$LAST" ] || [ -e /data/rows ] || echo jobs >/data/rows; exit 1; }
+trap end TERM
+touch /tmp/ready
+until [ -e /tmp/crash ]; do sleep 0.1; done
+end
+"""
+
+
+@pytest.fixture(scope="module")
+def lab(tmp_path_factory):
+    lab = make_lab("slots", 2, managers=1)
+    try:
+        folder = tmp_path_factory.mktemp("image")
+        (folder / "run").write_text(RUN)
+        (folder / "run").chmod(0o755)
+        for tag, version in ("1", 1), ("rebuilt", 1), ("2", 2), ("3", 3):
+            (folder / "Dockerfile").write_text(
+                f"FROM busybox:1\nCOPY run /bin/\nRUN mkdir /data && echo {version} >/data/version # {tag}\n"
+                'VOLUME /data\nCMD ["run"]\n')
+            swarm(lab, "build", "-q", "-t", f"queue:{tag}", folder)
+        yield lab
+    finally:
+        lab.down()
+
+
+@pytest.fixture(autouse=True)
+def clean(lab):
+    yield
+    for service in lab.api("GET", "/services"):
+        lab.api("DELETE", f"/services/{service['ID']}")
+    for node in 1, 2:
+        set_availability(lab, node, "active")
+
+
+def set_availability(lab, node, availability):
+    swarm(lab, "node", "update", "--availability", availability, f"node{node}")
+
+
+def next_task(lab, name, but_not=None):
+    """Waits until the script of the only running task has set its trap."""
+    def check():
+        task, = lab.running(name) or [None]
+        return task and task["ID"] != (but_not or {}).get("ID") and open(inside(task, "/tmp/ready")).close() is None and task
+    return wait_for(f"a new task of {name}", check, 60)
+
+
+def write(task, path, text=""):
+    with open(inside(task, path), "w") as f:
+        f.write(text)
+
+
+def volumes(lab, name):
+    return swarm(lab, "volume", "ls", "--all-nodes", "-q", "-f", f"name={name}.").stdout.split()
+
+
+class Stack:
+    def __init__(self, lab, name):
+        self.lab, self.stack, self.service = lab, name, f"{name}_queue"
+
+    def deploy(self, image="queue:1", **variables):
+        service = {"image": image, "environment": variables, "deploy": {
+            "update_config": {"monitor": "1ms"}, "restart_policy": {"delay": "10ms"}}}
+        return swarm(self.lab, "deploy", "-f", "-", self.stack, stdin=json.dumps({"services": {"queue": service}}))
+
+    def remove(self):
+        swarm(self.lab, "stack", "rm", self.stack)
+
+
+class Api:
+    def __init__(self, lab, name):
+        self.lab, self.service = lab, name
+
+    def deploy(self, **variables):
+        container = {"Image": "queue:1", "Env": [f"{key}={value}" for key, value in variables.items()]}
+        if any(s["Spec"]["Name"] == self.service for s in self.lab.api("GET", "/services")):
+            self.lab.update(self.service, lambda spec: spec["TaskTemplate"].update(ContainerSpec=container))
+        else:
+            self.lab.create(self.service, ContainerSpec=container)
+
+    def remove(self):
+        self.lab.api("DELETE", f"/services/{self.service}")
+
+
+def start_on_node2(lab, app, **variables):
+    set_availability(lab, 1, "pause")
+    app.deploy(**variables)
+    task = next_task(lab, app.service)
+    set_availability(lab, 1, "active")
+    return task
+
+
+def replace(lab, app, task, event, **variables):
+    """Returns the next task, which must have the data."""
+    if event == "crash":
+        write(task, "/tmp/crash")
+    elif event == "variable":
+        app.deploy(**variables, CHANGED="1")
+    elif event == "drain":
+        set_availability(lab, 2, "drain")
+    else:
+        app.remove()
+        app.deploy(**variables)
+    task = next_task(lab, app.service, but_not=task)
+    with open(inside(task, "/data/rows")) as f:
+        assert (event, f.read()) == (event, "jobs\n")
+    assert lab.number_of(task["NodeID"]) == (1 if event == "drain" else 2)
+    return task
+
+
+@pytest.mark.parametrize("client", [Stack, Api])
+def test_written_volume_stays_with_its_slot(lab, client):
+    app = client(lab, client.__name__.lower())
+    task = start_on_node2(lab, app)
+    write(task, "/data/rows", "jobs\n")
+    for event in "crash", "variable", "removal", "drain":
+        task = replace(lab, app, task, event)
+    wait_for("a single copy", lambda: volumes(lab, app.service) == [f"node1/{app.service}.data.1"], every=0.3)
+
+
+@pytest.mark.parametrize("client, event", [(Api, "crash"), (Api, "variable"), (Api, "removal"), (Api, "drain"),
+                                           (Stack, "variable"), (Stack, "removal")])
+def test_volume_that_is_first_written_at_the_end_of_its_task_stays(lab, client, event):
+    app = client(lab, f"{client.__name__.lower()}-{event}")
+    replace(lab, app, start_on_node2(lab, app, LAST="1"), event, LAST="1")
+
+
+def test_global_service_and_job_keep_theirs(lab):
+    count = "echo run >>/data/log; "
+    swarm(lab, "service", "create", *QUICK, "--name=agent", "--mode=global", "queue:1", "sh", "-c", count + "sleep 1000")
+    wait_content(lab, "agent", "/data/log", "run\n", "run\n")
+    swarm(lab, "service", "update", "--detach", "--force", "agent")
+    wait_content(lab, "agent", "/data/log", "run\nrun\n", "run\nrun\n")
+    swarm(lab, "service", "create", *QUICK, "--name=job", "--mode=replicated-job", "--restart-delay=10ms",
+          "--mount=target=/state", "busybox:1", "sh", "-c", "echo run >>/state/log; test $(wc -l </state/log) = 3")
+    wait_for("the third run", lambda: any(t["Status"]["State"] == "complete" for t in lab.tasks("job")), 60)
+    assert len(lab.tasks("job")) == 3
+
+
+def test_deploy_says_if_the_volume_hides_changed_files_of_the_image(lab):
+    app = Stack(lab, "site")
+    app.deploy()
+    write(next_task(lab, app.service), "/data/rows", "jobs\n")
+    wait_for("the named volume", lambda: volumes(lab, app.service), every=0.2)
+    assert "hides" not in app.deploy("queue:rebuilt").stderr
+    assert "changed its files in /data, but volume site_queue.data.1 hides them" in app.deploy("queue:2").stderr
+    wait_content(lab, app.service, "/data/version", "1\n")
+    swarm(lab, "service", "update", "--detach", "--force", "--label-add=swarm.mount./data=disposable", app.service)
+    wait_content(lab, app.service, "/data/version", "2\n")
+
+
+def test_unwritten_volume_follows_the_image_and_fails_over(lab):
+    start_on_node2(lab, Api(lab, "web"))
+    for version, order in (2, "stop-first"), (3, "start-first"):
+        swarm(lab, "service", "update", "--detach", "--no-resolve-image", "--update-order", order,
+              "--constraint-add=node.hostname==node2", f"--image=queue:{version}", "web")
+        wait_content(lab, "web", "/data/version", f"{version}\n")
+    swarm(lab, "service", "update", "--detach", "--constraint-rm=node.hostname==node2", "web")
+    assert [lab.number_of(task["NodeID"]) for task in lab.running("web")] == [2]
+    lab.run("kill", 2, "all")
+    try:
+        wait_for("the task on node1", lambda: 1 in [lab.number_of(t["NodeID"]) for t in lab.running("web")], 60)
+    finally:
+        lab.run("start", 2)
+    wait_for("node2", lambda: all(node["Status"]["State"] == "ready" for node in lab.api("GET", "/nodes")), 60)
+    assert volumes(lab, "web") == []
