@@ -243,22 +243,6 @@ const struct sw_problem_kind sw_problem_kinds[] = {
       .remedy = "Make a manager, or a worker with the label swarm.https=true, active.",
       .command = "swarm https status",
       .page = "../https.md" },
-    { .name = "volume-anonymous",
-      .severity = SW_PROBLEM_WARNING,
-      .object = SW_PROBLEM_OF_SERVICE,
-      .check = "volumes",
-      .subject = "Service",
-      .predicate = "has data in an anonymous volume",
-      .meaning = "A task has written files to an anonymous volume, such as one for the image's "
-                 "VOLUME. The next task starts without them.",
-      .remedy =
-          "To keep the data, stop the service, copy each replica's volume with \"swarm volume "
-          "export NODE/NAME | swarm volume import NODE/NEW\", add the mount, and start the "
-          "service. "
-          "Check the data, and then delete the anonymous volumes with \"swarm volume rm "
-          "NODE/NAME\". For a cache, the label swarm.mount.PATH=disposable lets them be deleted.",
-      .command = "swarm status --all",
-      .page = "volumes.md#volumes-without-a-name" },
     { .name = "update-rolled-back",
       .severity = SW_PROBLEM_WARNING,
       .object = SW_PROBLEM_OF_SERVICE,

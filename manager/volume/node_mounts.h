@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
- * node_mounts.h - read what a node has found in the paths of its host and in the anonymous volumes
- * that its tasks write to. agent/cluster/mounts/README.md says what is listed, and when. Pure.
+ * node_mounts.h - read what a node has found in the paths of its host that its tasks write to.
+ * agent/cluster/mounts/README.md says what is listed, and when. Pure.
  *
  * A path without an entry is unknown, not empty. The entries are untrusted, and may be outdated by some
- * minutes. Results are borrowed from the view. */
+ * minutes. Results are borrowed from the view. Only 1.9 sends entries without a host_path, for anonymous
+ * volumes. */
 #ifndef SWARM_MANAGER_VOLUME_NODE_MOUNTS_H
 #define SWARM_MANAGER_VOLUME_NODE_MOUNTS_H
 
@@ -16,15 +17,7 @@ bool node_mounts_are_truncated(const Swarm__V1__Node *n);
 /** node_mount_at() - the entry @i of @n, which may be NULL. Return: NULL after the last. */
 const Swarm__V1__NodeMount *node_mount_at(const Swarm__V1__Node *n, size_t i);
 
-/** node_mount_may_have_data() - true unless @m is known to be empty, special, remote or unchanged. An anonymous
- * volume that is waiting for its first search counts as empty, because each task starts with a new one. */
+/** node_mount_may_have_data() - true unless @m is known to be empty, special, remote or unchanged. */
 bool node_mount_may_have_data(const Swarm__V1__NodeMount *m);
-/** node_mount_is_anonymous_data() - true if @m is an anonymous volume to which a task has written. */
-bool node_mount_is_anonymous_data(const Swarm__V1__NodeMount *m);
-/** node_mount_anonymous_data() - an anonymous volume that may have data on @n, which may be NULL, of a task of
- * @service that has not ended. Volumes that are declared disposable do not count.
- * Return: the first one, borrowed from @n; NULL if there is none. */
-const Swarm__V1__NodeMount *node_mount_anonymous_data(const Swarm__V1__Node *n,
-                                                      const Swarm__V1__ServiceSpec *service);
 
 #endif

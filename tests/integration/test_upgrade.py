@@ -127,7 +127,7 @@ def check_volumes(lab, then):
         with open(f"/proc/{task['Status']['ContainerStatus']['PID']}/mounts") as mounts:
             assert {"/tmpfs", "/memory"} <= {line.split()[1] for line in mounts if line.split()[2] == "tmpfs"}
 
-    kept = [row for row in then["files"] if not row[0].startswith("anonymous")]  # a new task gets new ones
+    kept = then["files"]
     services = {row[0] for row in kept} - {"idle"}
     former = {task["ID"] for name in services for task in lab.running(name)}
     for name in services:

@@ -7,7 +7,7 @@
 
 #include "common/rules/service/container_path.h"
 #include "common/rules/service/volume.h"
-#include "manager/status/problems/mount_advice.h"
+#include "common/rules/service/volume_name.h"
 #include "manager/view/service_labels.h"
 #include "manager/volume/project.h"
 #include "proto/data_mount.h"
@@ -64,7 +64,7 @@ static const Swarm__V1__Mount *mount_meant_for(const Swarm__V1__ServiceSpec *spe
     const struct sw_labels labels = service_labels(spec);
     const Swarm__V1__Mount *beside = NULL;
 
-    if (sw_container_path_is_temporary(path) || has_mount_at(c, path) ||
+    if (!sw_slot_volume_applies(&labels, path) || has_mount_at(c, path) ||
         sw_mount_use(&labels, path) != SW_MOUNT_DATA)
         return NULL;
     for (size_t i = 0; i < c->n_mounts; i++) {
@@ -82,14 +82,12 @@ static const Swarm__V1__Mount *mount_meant_for(const Swarm__V1__ServiceSpec *spe
     return covers_another ? NULL : beside;
 }
 
-void image_volumes_warn(const struct view *v, const char *volumes,
-                        const Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *was,
-                        struct sw_strs *out)
+void image_volumes_warn(const char *volumes, const Swarm__V1__ServiceSpec *spec,
+                        const Swarm__V1__ServiceSpec *was, struct sw_strs *out)
 {
     json_auto_t *list = volumes != NULL ? json_loads(volumes, 0, NULL) : NULL;
     const size_t n = SW_MIN(json_array_size(list), (size_t)VOLUMES_MAX);
     const size_t limit = out->n + WARNINGS_MAX;
-    SW_CLEANUP(sw_strs_fini) struct sw_strs advised = { 0 };
     bool covers_one = false;
 
     if (n == 0 || (was != NULL && pb_equal(spec->task, was->task)))
@@ -103,18 +101,14 @@ void image_volumes_warn(const struct view *v, const char *volumes,
             !sw_container_path_is_temporary(path) && has_mount_at(spec->task->container, path);
     }
     for (size_t i = 0; i < n && out->n < limit; i++) {
-        SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
         const char *path = json_string_value(json_array_get(list, i));
         const Swarm__V1__Mount *m = mount_meant_for(spec, path, covers_one);
 
-        if (m == NULL)
-            continue;
-        sw_buf_printf(&text,
-                      "The image declares VOLUME %s, and the mount at %s does not hold what is "
-                      "written there. Each new task starts with an empty anonymous volume: ",
-                      path, m->target);
-        (void)mount_advice_describe(v, spec, path, &advised, &text);
-        sw_buf_putc(&text, '.');
-        sw_strs_add(out, sw_buf_str(&text));
+        if (m != NULL)
+            sw_strs_take(
+                out, sw_asprintf(
+                         "The image declares VOLUME %s, and the mount at %s does not hold what is "
+                         "written there. Each replica keeps that in a local volume of its own.",
+                         path, m->target));
     }
 }

@@ -275,9 +275,8 @@ static void choose_networks(json_t *body, const Swarm__V1__ServiceSpec *was,
 }
 
 /* @was is the specification being replaced, or NULL for a new service. */
-static int read_spec(const struct api *a, struct http_request *req,
-                     const Swarm__V1__ServiceSpec *was, Swarm__V1__ServiceSpec **out,
-                     struct sw_strs *warnings, struct sw_err *err)
+static int read_spec(struct http_request *req, const Swarm__V1__ServiceSpec *was,
+                     Swarm__V1__ServiceSpec **out, struct sw_strs *warnings, struct sw_err *err)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *spec = NULL;
     json_t *body;
@@ -297,7 +296,7 @@ static int read_spec(const struct api *a, struct http_request *req,
         r = take_auth(req, spec, err);
     if (r != 0)
         return r;
-    image_volumes_warn(a->view, http_header(req, DOCKER_IMAGE_VOLUMES_HEADER), spec, was, warnings);
+    image_volumes_warn(http_header(req, DOCKER_IMAGE_VOLUMES_HEADER), spec, was, warnings);
     *out = sw_steal(spec);
     return 0;
 }
@@ -326,7 +325,7 @@ static int check_release(const struct api *a, struct http_request *req,
     if (u->rollback)
         return 0;
     if (view_find(a->view, VIEW_SERVICE, u->what, &o, err) < 0 ||
-        read_spec(a, req, view_as_service(o)->s->spec, &spec, &warnings, err) < 0)
+        read_spec(req, view_as_service(o)->s->spec, &spec, &warnings, err) < 0)
         return err->code;
     u->only_scales = scaling_is_only_change(a, view_as_service(o), spec);
     return u->only_scales ? 0 : r;
@@ -373,7 +372,7 @@ static void create(struct http_request *req, void *arg)
 
     if (!enter_with_spec(a, req, NULL))
         return;
-    if (read_spec(a, req, NULL, &spec, &warnings, &err) < 0) {
+    if (read_spec(req, NULL, &spec, &warnings, &err) < 0) {
         http_reply_err(req, &err);
         return;
     }
@@ -414,7 +413,7 @@ static void update(struct http_request *req, void *arg)
     if (r == 0)
         r = proxy_service_protect(o->msg, &err);
     if (r == 0 && !u.rollback)
-        r = read_spec(a, req, view_as_service(o)->s->spec, &u.spec, &warnings, &err);
+        r = read_spec(req, view_as_service(o)->s->spec, &u.spec, &warnings, &err);
     if (r < 0) {
         http_reply_err(req, &err);
         return;
@@ -448,7 +447,7 @@ static void preview(struct http_request *req, void *arg)
 
     if (!enter_with_spec(a, req, NULL))
         return;
-    if (read_spec(a, req, NULL, &spec, &ignored, &err) < 0) {
+    if (read_spec(req, NULL, &spec, &ignored, &err) < 0) {
         http_reply_err(req, &err);
         return;
     }

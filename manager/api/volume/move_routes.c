@@ -140,7 +140,7 @@ static int read_request(const struct api *a, json_t *body, struct volume_move_re
             err, SW_E_INVALID,
             "volume %s is replicated: move it by its name alone, with a client of this release",
             volume.name);
-    /* An anonymous volume is not listed either. No later task would use it. */
+    /* An anonymous volume is not listed either. */
     if (volume.listed == NULL)
         return sw_err_set(err, SW_E_NOT_FOUND, "node %s does not report a named volume %.200s",
                           api_node_name(volume.node), volume.name);

@@ -22,7 +22,6 @@
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "manager/service/scheduler/closed_ports.h"
-#include "manager/status/problems/anonymous.h"
 #include "manager/status/problems/cluster.h"
 #include "manager/status/problems/diverged.h"
 #include "manager/status/problems/entry.h"
@@ -85,7 +84,6 @@ struct problems {
     uint64_t unseen_key;    /* all services from this key on are dirty */
     struct sw_map findings; /* service key -> struct finding, owned */
     struct diverged_index diverged;
-    struct anonymous_index anonymous;
     struct resource_problems *resources;
 
     struct cluster_problems cluster;
@@ -338,7 +336,6 @@ static struct service_scan *current_scan(struct problems *p)
     s->view = p->view;
     s->failures = p->failures;
     s->diverged = &p->diverged;
-    s->anonymous = &p->anonymous;
     s->now_ms = p->now_ms;
     s->max_replicas = p->n_replicas < REPLICAS_IN_ALL ? PROBLEMS_REPLICAS_MAX : REPLICAS_AT_LAST;
     return s;
@@ -693,7 +690,6 @@ void problems_note(struct problems *p, const struct view_change *c)
     } else if (c->kind == VIEW_NODE) {
         node_changed(p, c->before, c->after);
         mark_ports(p, c->before, c->after);
-        anonymous_index_note(&p->anonymous, c->key, c->before, c->after, mark_service_named, p);
     } else if (c->kind == VIEW_VOLUME) {
         diverged_index_note(&p->diverged, c);
         mark_departed(p, c->before);
@@ -705,9 +701,7 @@ void problems_note(struct problems *p, const struct view_change *c)
             mark_nodes(p);
     } else if (c->kind == VIEW_SERVICE &&
                (needs_search(c->before, c->after) || may_be_diverged(p, c->key) ||
-                has_port_problem(p->view, c->after) ||
-                anonymous_index_has(&p->anonymous, c->after) ||
-                sw_map_get(&p->findings, c->key) != NULL)) {
+                has_port_problem(p->view, c->after) || sw_map_get(&p->findings, c->key) != NULL)) {
         mark_service(p, c->key);
     } else if (c->kind == VIEW_SERVICE) { /* in case it gets no tasks */
         search_at(p, c->key, outage_search_ms(state_ms(view_meta(c->after)->updated_ns)));
@@ -734,7 +728,6 @@ static void forget_all(struct problems *p)
     sw_map_fini(&p->findings);
     sw_map_init(&p->findings);
     diverged_index_fini(&p->diverged);
-    anonymous_index_fini(&p->anonymous);
     resource_problems_free(p->resources);
     p->resources = resource_problems_new(p->view);
     json_decref(sw_steal(p->of_cluster));
@@ -752,7 +745,6 @@ static void forget_all(struct problems *p)
 void problems_reset(struct problems *p)
 {
     forget_all(p);
-    anonymous_index_load(&p->anonymous, p->view);
 }
 
 struct problems *problems_new(const struct view *v, struct failures *failures)

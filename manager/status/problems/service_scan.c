@@ -159,17 +159,6 @@ static void add_diverged(struct service_scan *s, json_t *list, const struct view
     text_put(j, "error", sw_buf_str(&text), DIVERGED_TEXT_MAX);
 }
 
-static void add_anonymous(struct service_scan *s, json_t *list, const struct view_service *v)
-{
-    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
-    const uint64_t since_ns = anonymous_describe(s->anonymous, s->view, v, &text);
-
-    if (since_ns != 0)
-        text_put(problem_add(list, "volume-anonymous", v->o->key, state_service_name(v->s),
-                             state_ms(since_ns)),
-                 "error", sw_buf_str(&text), PROBLEMS_ERROR_MAX);
-}
-
 static void add_failed_run(json_t *list, const struct view_service *v,
                            const struct replica_group *replicas)
 {
@@ -273,7 +262,6 @@ static void add_outage(struct service_scan *s, json_t *list, const struct view_s
 void service_scan_finish(struct service_scan *s, json_t *list, const struct view_service *v)
 {
     add_diverged(s, list, v);
-    add_anonymous(s, list, v);
     if (v->s->stopped_ns != 0)
         return;
     add_outage(s, list, v);

@@ -11,7 +11,6 @@
 
 #include "common/base/buf.h"
 #include "common/rules/task_status.h"
-#include "manager/status/problems/anonymous.h"
 #include "manager/status/problems/diverged.h"
 #include "manager/status/problems/failures.h"
 
@@ -34,7 +33,6 @@ struct service_scan {
     const struct view *view;
     struct failures *failures; /* already swept for this service */
     struct diverged_index *diverged;
-    struct anonymous_index *anonymous;
     int64_t now_ms;
     size_t max_replicas; /* how many replicas one problem lists */
 

@@ -17,7 +17,6 @@
 #include "manager/status/why/awaited_move.h"
 #include "manager/status/why/node_failure.h"
 #include "manager/status/why/notes.h"
-#include "manager/status/why/slot_volumes.h"
 #include "manager/status/why/tasks.h"
 #include "manager/status/why/text.h"
 #include "manager/status/why/volumes.h"
@@ -151,7 +150,6 @@ static void write_notes(struct why_report *r, const struct view_service *s, int6
             (void)json_array_append_new(notes, why_text(shown));
     }
     add_volume_notes(r, s, notes);
-    why_slot_volumes(s, notes);
     http_json_append(&r->out, notes);
 }
 

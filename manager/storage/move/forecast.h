@@ -8,7 +8,7 @@
 #include "manager/view/view.h"
 
 /* Follows each advice to run "swarm volume move", which unlike a drain does not check for such data. */
-#define DRAIN_MOVE_LEAVES "which leaves data in bind mounts and anonymous volumes behind"
+#define DRAIN_MOVE_LEAVES "which leaves data in bind mounts behind"
 
 enum drain_outcome {
     DRAIN_MOVES,   /* the volume is moved, and the task runs on the node until then */

@@ -11,16 +11,16 @@
 #include "manager/volume/policy.h"
 #include "proto/data_mount.h"
 
-/* @found: NULL if the node has not reported the mount. @path: NULL for an anonymous volume. */
+/* @found: NULL if the node has not reported the mount. */
 static int refuse(const char *service, const char *target, const char *path,
                   const Swarm__V1__NodeMount *found, struct sw_err *err)
 {
     return sw_err_set(
         err, SW_E_PRECONDITION,
-        "service %s %s data in %s%s; to give that data up, add the label " SW_LABEL_MOUNT
+        "service %s %s data in the host's %s; to give that data up, add the label " SW_LABEL_MOUNT
         "%s=disposable",
         service, found != NULL && found->content == MOUNT_CONTENT(HAS_DATA) ? "has" : "may have",
-        path != NULL ? "the host's " : "an anonymous volume", path != NULL ? path : "", target);
+        path, target);
 }
 
 /* The node has expanded the templates of @m, so it may report one path for each task. */
@@ -51,7 +51,6 @@ int other_mounts_check(const struct view *v, const struct view_node *node,
     (void)v;
     const Swarm__V1__ServiceSpec *spec = s->s->spec;
     const Swarm__V1__ContainerSpec *c = spec->task->container;
-    const Swarm__V1__NodeMount *anonymous = node_mount_anonymous_data(node->n, spec);
     const bool runs = t != NULL && !status_ended(t->t);
 
     for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
@@ -61,7 +60,5 @@ int other_mounts_check(const struct view *v, const struct view_node *node,
             check_path(node, spec->annotations->name, m, runs, err) < 0)
             return err->code;
     }
-    return anonymous != NULL
-               ? refuse(spec->annotations->name, anonymous->target, NULL, anonymous, err)
-               : 0;
+    return 0;
 }

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * other_mounts.h - data that no move takes along: paths of the host and anonymous volumes. Private to
- * this folder. */
+ * other_mounts.h - data that no move takes along: paths of the host. Private to this folder. */
 #ifndef SWARM_MANAGER_STORAGE_MOVE_OTHER_MOUNTS_H
 #define SWARM_MANAGER_STORAGE_MOVE_OTHER_MOUNTS_H
 

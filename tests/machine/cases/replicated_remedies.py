@@ -157,7 +157,7 @@ def mount_uploads(node):
     node.sh(f"mkdir -p /srv/uploads {STATE}/uploads && mount --bind {STATE}/uploads /srv/uploads")
 
 
-def deploy_with_a_folder_and_an_anonymous_volume(c, db):
+def deploy_with_a_folder_and_a_slot_volume(c, db):
     c.each(mount_uploads)
     primary, standby = db.deploy("16M", "--mount", "type=bind,source=/srv/uploads,target=/uploads",
                                  "--mount", "target=/cache", "--stop-grace-period", "1s")
@@ -188,9 +188,10 @@ def reboot(c, primary):
 
 @scenario
 def remedies_for_a_refused_reboot(c, db):
-    primary, standby = deploy_with_a_folder_and_an_anonymous_volume(c, db)
-    for part in "would leave /srv/uploads behind", "to have it deleted":
-        c.swarm("service", "update", "--detach", label(refused_reboot(c, primary, part), "disposable"), SERVICE)
+    primary, standby = deploy_with_a_folder_and_a_slot_volume(c, db)
+    said = refused_reboot(c, primary, "would leave /srv/uploads behind")
+    c.swarm("service", "update", "--detach", label(said, "disposable"),
+            "--label-add=swarm.mount./cache=disposable", SERVICE)
     reboot(c, primary)
     db.wait_commits(standby)
     same(standby.sh(f"swarm exec {container(standby)} sh -c 'echo /uploads/* /cache/*'"), "/uploads/* /cache/*")
@@ -199,17 +200,10 @@ def remedies_for_a_refused_reboot(c, db):
 
 @scenario
 def remedies_for_a_refused_reboot_that_keep_the_data(c, db):
-    primary, standby = deploy_with_a_folder_and_an_anonymous_volume(c, db)
-    constraint, export = f"node.hostname=={primary.name}", f"{primary.disk}.tar"
+    primary, standby = deploy_with_a_folder_and_a_slot_volume(c, db)
+    constraint = f"node.hostname=={primary.name}"
     refused_reboot(c, primary, "constrain it to this node")
     c.swarm("service", "update", "--detach", "--constraint-add", constraint, SERVICE)
-
-    refused_reboot(c, primary, "copy it to a named one")
-    c.swarm("service", "stop", SERVICE)
-    c.swarm("volume", "export", "-o", export, find(r"the data is in (\S+)", problem(c, "volume-anonymous")))
-    c.swarm("volume", "import", "-i", export, f"{primary.name}/cache")
-    c.swarm("service", "update", "--detach", "--mount-add", "source=cache,target=/cache", SERVICE)
-    c.swarm("service", "start", "--detach", SERVICE)
     db.wait_commits(primary)
     reboot(c, primary)
 

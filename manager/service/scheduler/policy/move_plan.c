@@ -15,6 +15,7 @@
 #include "manager/view/service_labels.h"
 #include "manager/view/status.h"
 #include "manager/volume/folder.h"
+#include "manager/volume/local_volume.h"
 #include "manager/volume/project.h"
 
 struct movable {
@@ -57,6 +58,25 @@ static bool is_portable(const Swarm__V1__Mount *m)
     return !m->replicated && m->volume_driver[0] != '\0' && strcmp(m->volume_driver, "local") != 0;
 }
 
+/* The specification does not show a VOLUME of the image, and a folder counts only once it is written. */
+static bool has_home_with_data(const struct view *v, const struct view_task *t)
+{
+    SW_CLEANUP(local_volumes_fini) struct local_volumes data = { 0 };
+
+    if (t->service == NULL)
+        return false;
+    local_data_of(v, t, &data);
+    for (size_t i = 0; i < data.n; i++) {
+        const Swarm__V1__VolumeCopy *home =
+            volume_copy_of(volume_record(v, data.names[i]),
+                           (struct volume_slot){ t->service->o->name, t->t->slot });
+
+        if (home != NULL && home->has_data && home->node == t->t->node)
+            return true;
+    }
+    return false;
+}
+
 bool move_plan_has_local_data(const struct view *v, const struct view_task *vt)
 {
     const Swarm__V1__ContainerSpec *c = view_task_spec(vt, NULL)->container;
@@ -68,7 +88,7 @@ bool move_plan_has_local_data(const struct view *v, const struct view_task *vt)
             folder_mount_use(view_task_service(vt), c->mounts[i]) != SW_MOUNT_DISPOSABLE)
             return true;
     }
-    return folder_holds_task(v, vt);
+    return has_home_with_data(v, vt);
 }
 
 static void find_movable(struct planner *p)

@@ -47,7 +47,7 @@ struct move_plan {
  * tasks of the service must be running. The scheduler's tables are the same afterwards. */
 void move_plan_make(struct move_plan *plan);
 
-/** move_plan_has_local_data() - true if a folder or a volume of @vt, named or anonymous, may keep its data on
+/** move_plan_has_local_data() - true if a folder or a volume of @vt may keep its data on
  * the task's node. The task's specification must be known. */
 bool move_plan_has_local_data(const struct view *v, const struct view_task *vt);
 

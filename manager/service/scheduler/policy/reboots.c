@@ -11,7 +11,6 @@
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "manager/volume/folder.h"
-#include "manager/volume/node_mounts.h"
 #include "proto/pb.h"
 
 #define UPDATE(x) SWARM__V1__UPDATE_STATUS__STATE__##x
@@ -76,8 +75,7 @@ static bool has_update_state(const Swarm__V1__Service *s, Swarm__V1__UpdateStatu
 /* Unlike a drain, a reboot ends soon, so no label is needed to keep a task with such data. */
 static bool has_undeclared_data(const struct view_task *t)
 {
-    return folder_data_mount(view_task_service(t), view_task_spec(t, NULL), t->node) != NULL ||
-           node_mount_anonymous_data(t->node->n, t->service->s->spec) != NULL;
+    return folder_data_mount(view_task_service(t), view_task_spec(t, NULL), t->node) != NULL;
 }
 
 /* The replacement would have the specification of the paused update. A task that the update has prepared

@@ -6,7 +6,6 @@
 
 #include <cmocka.h>
 
-#include "common/rules/label.h"
 #include "manager/api/service/image_volumes.h"
 #include "manager/api/service/label_mistakes.h"
 #include "proto/pb.h"
@@ -35,18 +34,10 @@ static void begin(const char *name)
     service = build_service(name, 1);
 }
 
-static void warn(const char *volumes, const Swarm__V1__ServiceSpec *was)
-{
-    struct view *v = view_new();
-
-    image_volumes_warn(v, volumes, service->spec, was, &found);
-    view_free(v);
-}
-
 static size_t warnings(const char *volumes)
 {
     sw_strs_fini(&found);
-    warn(volumes, NULL);
+    image_volumes_warn(volumes, service->spec, NULL, &found);
     return found.n;
 }
 
@@ -65,7 +56,7 @@ static int teardown(void **state)
     return 0;
 }
 
-static void mount_above_or_beside_the_volume_gets_a_warning_with_the_line_to_add(void **state)
+static void mount_above_or_beside_the_volume_gets_a_warning(void **state)
 {
     (void)state;
     assert_int_equal(warnings_for(POSTGRES, "rows", "/data"), 1);
@@ -73,17 +64,10 @@ static void mount_above_or_beside_the_volume_gets_a_warning_with_the_line_to_add
     assert_int_equal(
         warnings_for("[\"/var/lib/postgresql\"]", "/srv/db", "/var/lib/postgresql/data"), 1);
     assert_int_equal(warnings_for(POSTGRES, "db-data", "/var/lib/postgresql"), 1);
-    assert_string_equal(
-        found.v[0], "The image declares VOLUME /var/lib/postgresql/data, and the mount at "
-                    "/var/lib/postgresql does not hold what is written there. Each new task "
-                    "starts with an empty anonymous volume: add the mount "
-                    "\"source=db-data-2,target=/var/lib/postgresql/data\", or the service label "
-                    "\"swarm.mount./var/lib/postgresql/data=disposable\".");
-    begin("shop_db");
-    build_label(service, SW_LABEL_STACK, "shop");
-    (void)mount("rows", "/var/lib");
-    assert_int_equal(warnings(POSTGRES), 1);
-    assert_non_null(strstr(found.v[0], "add the volume \"db-data:/var/lib/postgresql/data\""));
+    assert_string_equal(found.v[0],
+                        "The image declares VOLUME /var/lib/postgresql/data, and the mount at "
+                        "/var/lib/postgresql does not hold what is written there. Each replica "
+                        "keeps that in a local volume of its own.");
 }
 
 static void stateless_and_correct_services_get_none(void **state)
@@ -105,7 +89,7 @@ static void label_ends_the_warning_and_scaling_does_not_repeat_it(void **state)
 {
     (void)state;
     assert_int_equal(warnings_for("[\"/data/db\"]", "rows", "/data"), 1);
-    warn("[\"/data/db\"]", service->spec);
+    image_volumes_warn("[\"/data/db\"]", service->spec, service->spec, &found);
     assert_int_equal(found.n, 1);
     build_label(service, "swarm.mount./data/db", "disposable");
     assert_int_equal(warnings("[\"/data/db\"]"), 0);
@@ -118,8 +102,6 @@ static void unknown_or_malformed_lists_are_ignored(void **state)
     (void)state;
     for (size_t i = 0; i < SW_ARRAY_LEN(lists); i++)
         assert_int_equal(warnings_for(lists[i], "rows", "/data"), 0);
-    assert_int_equal(warnings_for("[\"/data/$(id)\"]", "rows", "/data"), 1);
-    assert_non_null(strstr(found.v[0], "target=PATH"));
 }
 
 /* @text: a part of the refusal, or NULL if there must be none. */
@@ -180,7 +162,7 @@ static void mount_cannot_be_moved_away_from_its_backup_label(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(mount_above_or_beside_the_volume_gets_a_warning_with_the_line_to_add),
+        TEST(mount_above_or_beside_the_volume_gets_a_warning),
         TEST(stateless_and_correct_services_get_none),
         TEST(label_ends_the_warning_and_scaling_does_not_repeat_it),
         TEST(unknown_or_malformed_lists_are_ignored),

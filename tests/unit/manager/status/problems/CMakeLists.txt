@@ -4,7 +4,5 @@ swarm_test(test_kinds SOURCES test_kinds.c outlets.c
     USES sim_model manager_problems manager_alerts manager_metrics manager_visualizer manager_volume_move cli_doctor cli_status)
 swarm_test(test_pending SOURCES test_pending.c outlets.c
     USES sim_model manager_problems manager_alerts manager_metrics manager_visualizer cli_doctor cli_status)
-swarm_test(test_anonymous_problem SOURCES test_anonymous.c outlets.c
-    USES sim_model manager_problems manager_alerts manager_metrics manager_visualizer cli_doctor cli_status)
 swarm_test(test_outages SOURCES test_outages.c outlets.c
     USES sim_model manager_problems manager_alerts manager_metrics manager_visualizer cli_doctor cli_status)

@@ -342,19 +342,6 @@ static void leave_data(void)
     stop_node();
 }
 
-static void write_to_anonymous_volume(void)
-{
-    Swarm__V1__NodeDescription *d;
-
-    create(build_service("db", 1));
-    d = edit_node(world.nodes[0])->description;
-    pb_add(&d->n_mounts, &d->mounts, NEW(node_mount));
-    pb_set_string(&d->mounts[0]->service, "db");
-    pb_set_string(&d->mounts[0]->target, "/data");
-    d->mounts[0]->content = SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA;
-    commit();
-}
-
 static void drain_without_target(void)
 {
     struct volume_moves *moves = volume_moves_new(world.m.sched);
@@ -631,7 +618,6 @@ static const struct scenario {
     { "port-unrestricted", store_public_database, keep_port_open, 0 },
     { "route-failing", break_route, remove_object, 0 },
     { "volume-diverged", leave_data, remove_object, 0 },
-    { "volume-anonymous", write_to_anonymous_volume, remove_object, 0 },
     { "drain-blocked", drain_without_target, activate_node, 0 },
     { "volume-unavailable", harm_volume, heal_volume, 0 },
     { "volume-degraded", harm_volume, heal_volume, 0 },

@@ -814,11 +814,10 @@ static void task_that_waits_for_a_drained_node_follows_a_later_move(void **state
     set_availability(0, AVAILABILITY(DRAIN));
     wait_s(30);
     assert_int_equal(task_of(db)->node, 0);
-    assert_drain_warning(
-        "the drain leaves volumes behind, and their tasks stay pending: "
-        "a (service db), b (service queue); to move them, set the service label "
-        "swarm.drain-volume=move, or run "
-        "\"swarm volume move\", which leaves data in bind mounts and anonymous volumes behind");
+    assert_drain_warning("the drain leaves volumes behind, and their tasks stay pending: "
+                         "a (service db), b (service queue); to move them, set the service label "
+                         "swarm.drain-volume=move, or run "
+                         "\"swarm volume move\", which leaves data in bind mounts behind");
     move_until(0, 2, MOVE_STAGE(COMPLETE));
     assert_runs_on(db, 2);
     s[1] = model_edit(&w.m, queue);
@@ -1014,21 +1013,6 @@ static void task_with_a_folder_keeps_running_on_its_drained_node(void **state)
     wait_s(3600);
     assert_int_equal(task_of(db)->meta->key, first);
     assert_non_null(strstr(world_last_move(&w)->error, "/srv/files"));
-}
-
-static void task_stays_with_data_in_an_anonymous_volume(void **state)
-{
-    (void)state;
-    (void)database(NULL);
-    report_mount("", SWARM__V1__MOUNT_CONTENT__MOUNT_UNKNOWN);
-    assert_forecast(
-        AVAILABILITY(DRAIN),
-        "db/a stays: service db may have data in an anonymous volume; to give that data "
-        "up, add the label swarm.mount./files=disposable;");
-    report_mount("", SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA);
-    assert_forecast(AVAILABILITY(DRAIN),
-                    "db/a stays: service db has data in an anonymous volume; to give that data up, "
-                    "add the label swarm.mount./files=disposable;");
 }
 
 /* ---- nodes that lose a label ----------------------------------------------------------------- */
@@ -1755,7 +1739,6 @@ int main(void)
         TEST(drain_of_a_down_node_does_not_start_the_task_empty),
         TEST(task_stays_with_a_path_of_the_host_until_that_is_given_up),
         TEST(task_with_a_folder_keeps_running_on_its_drained_node),
-        TEST(task_stays_with_data_in_an_anonymous_volume),
         TEST(task_stays_on_an_excluded_node_until_its_volume_can_move),
         TEST(volume_follows_a_constraint_that_is_newer_than_its_task),
         TEST(volume_of_a_service_without_tasks_leaves_an_excluded_node),

@@ -417,22 +417,6 @@ static void constrained_task_returns_to_its_bind_mount_after_a_planned_reboot(vo
     assert_int_equal(runs_on(db), 0);
 }
 
-static void anonymous_volume_prevents_a_planned_reboot_unless_it_is_disposable(void **state)
-{
-    Swarm__V1__Service *s = service_with("db", "data");
-    uint64_t db;
-
-    (void)state;
-    pb_set_string(&add_mount(s, "", false)->target, "/cache");
-    db = deploy(s);
-    assert_reboot_obstacle("swarm.mount./cache=disposable");
-    s = model_edit(&w.m, db);
-    build_label(s, "swarm.mount./cache", "disposable");
-    model_update(&w.m, s);
-    world_run(&w, 2);
-    assert_reboot_obstacle(NULL);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -456,7 +440,6 @@ int main(void)
         TEST(new_volume_waits_for_the_node_of_the_local_one),
         TEST(planned_reboot_leaves_a_bind_mount_only_if_it_is_declared),
         TEST(constrained_task_returns_to_its_bind_mount_after_a_planned_reboot),
-        TEST(anonymous_volume_prevents_a_planned_reboot_unless_it_is_disposable),
         TEST(planned_reboot_keeps_the_task_with_its_local_volume_despite_the_label),
     };
 
