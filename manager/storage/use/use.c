@@ -330,6 +330,18 @@ static void note_outdated(struct use *u, const Swarm__V1__Volume *record)
     }
 }
 
+/* Otherwise --empty would choose old data that happens to be on the node, and retire the home's. */
+static bool starts_any_empty(const struct use *u)
+{
+    for (size_t i = 0; i < u->batch.n_records; i++) {
+        const Swarm__V1__VolumeCopy *copy = volume_copy_on(u->batch.records[i], u->node->o->key);
+
+        if (copy != NULL && !copy->has_data)
+            return true;
+    }
+    return false;
+}
+
 int volume_use(const struct view *v, const struct volume_use_request *request, struct txn *x,
                struct sw_strs *notes, struct sw_err *err)
 {
@@ -348,6 +360,12 @@ int volume_use(const struct view *v, const struct volume_use_request *request, s
         return sw_err_set(err, SW_E_PRECONDITION, "node %s is down", view_node_name(u.node));
     if (switch_volume(&u, request->volume, err) < 0)
         return err->code;
+    if (request->empty && !starts_any_empty(&u))
+        return sw_err_set(
+            err, SW_E_PRECONDITION,
+            "%s %s has data on %s: to start empty, name another node; to continue with "
+            "that data, leave out --empty",
+            folder_noun(request->volume), request->volume, view_node_name(u.node));
     for (size_t i = 0; i < u.batch.n_records; i++)
         note_outdated(&u, u.batch.records[i]);
     if (x != NULL)
