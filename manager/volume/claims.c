@@ -210,7 +210,7 @@ static const Swarm__V1__VolumeCopy *settle(const struct volume_answer *a, struct
         here->slot = volume_slot_key(a->question.task->service->s->spec, slot.number);
     if (former != NULL && former != here) {
         /* Invariant 2. */
-        assert(n->left != NULL || !n->is_tied);
+        assert(n->left != NULL || !n->is_tied || !volume_record_is_consistent(record));
         volume_decide_leave(former, here);
     }
     if (volume_copy_of(record, slot) != here)

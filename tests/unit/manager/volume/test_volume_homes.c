@@ -1,0 +1,488 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * Which tasks share a home, and when a home ties them to its machine. */
+#include "tests/unit/manager/volume/machines.h"
+
+static Swarm__V1__Service *forced(uint64_t key)
+{
+    Swarm__V1__Service *s = model_edit(&m, key);
+
+    s->spec->task->force_update++;
+    return s;
+}
+
+/* ---- one replica ---- */
+
+static void record_names_the_home_in_the_transaction_that_assigns_the_first_task(void **state)
+{
+    const uint64_t db = model_create(&m, VIEW_SERVICE, service("db", 1, NAMED));
+    const Swarm__V1__VolumeCopy *home;
+
+    (void)state;
+    for (int i = 0; i < 10 && (task(db, 1) == NULL || task(db, 1)->node == 0); i++)
+        (void)model_round(&m);
+    home = volume_copy_on(volume_record(m.view, "data"), task(db, 1)->node);
+    assert_non_null(home);
+    assert_true(home->machine_id == 1000 && home->id != 0 && home->token != 0);
+    assert_int_equal(task(db, 1)->volume->claims[0]->id, home->id);
+    assert_int_equal(task(db, 1)->volume->claims[0]->token, home->token);
+    assert_false(task(db, 1)->volume->claims[0]->must_exist);
+}
+
+static void data_survives_a_crash_an_update_scaling_and_a_new_service(void **state)
+{
+    uint64_t db = deploy_db(kind_of(state), NULL);
+
+    crowd(0);
+    end_task(db, 1, TASK_STATE(FAILED));
+    assert_runs(db, 1, 0, "rows");
+    assert_true(kind_of(state) == BIND || task(db, 1)->volume->claims[0]->must_exist);
+    update(forced(db));
+    assert_runs(db, 1, 0, "rows");
+    set_replicas(db, 0);
+    model_new_leader(&m);
+    set_replicas(db, 1);
+    assert_runs(db, 1, 0, "rows");
+    model_delete(&m, db);
+    elapse(3600);
+    db = deploy(service("db", 1, kind_of(state)));
+    assert_runs(db, 1, 0, "rows");
+}
+
+static void task_waits_for_its_data_without_limit(void **state)
+{
+    const uint64_t db = deploy_db(kind_of(state), NULL);
+
+    switch_off(0);
+    elapse(30 * 86400);
+    model_new_leader(&m);
+    elapse(3600);
+    assert_waits(db, 1, REASON(DOWN), 0, "swarm ");
+    switch_on(0);
+    assert_runs(db, 1, 0, "rows");
+}
+
+static void drain_keeps_the_task_with_its_data_until_that_is_moved(void **state)
+{
+    const uint64_t db = deploy_db(kind_of(state), NULL);
+    const uint64_t first = model_in_slot(&m, db, 1);
+
+    set_availability(0, AVAILABILITY(DRAIN));
+    elapse(3600);
+    assert_int_equal(model_in_slot(&m, db, 1), first);
+    end_task(db, 1, TASK_STATE(FAILED));
+    assert_runs(db, 1, 0, "rows");
+}
+
+static void disposable_data_and_follow_volume_false_tie_nothing(void **state)
+{
+    const uint64_t db = deploy_db(kind_of(state), NULL);
+
+    switch_off(0);
+    update(labeled(model_edit(&m, db), "swarm.mount./data", "disposable"));
+    assert_runs(db, 1, 1, "");
+    task_writes(db, 1, "cache");
+    update(labeled(labeled(model_edit(&m, db), "swarm.mount./data", NULL), "swarm.follow-volume",
+                   "false"));
+    switch_off(1);
+    assert_runs(db, 1, 2, "");
+}
+
+static void named_volume_ties_from_the_assignment_of_its_first_writer(void **state)
+{
+    uint64_t db;
+
+    (void)state;
+    machines[0].delays_starts = true;
+    db = deploy(service("db", 1, NAMED));
+    switch_off(0);
+    assert_waits(db, 1, REASON(DOWN), 0, "swarm ");
+}
+
+static void rejected_first_task_is_followed_by_one_on_another_node(void **state)
+{
+    uint64_t db;
+
+    machines[0].rejects_tasks = true;
+    db = deploy(service("db", 1, kind_of(state)));
+    for (int i = 0; i < 10; i++) /* the scheduler avoids a node after five failures */
+        elapse(6);
+    assert_runs(db, 1, 1, "");
+}
+
+static void unwritten_home_is_replaced_in_an_outage_a_drain_and_by_a_constraint(void **state)
+{
+    const uint64_t db = deploy(service("db", 1, kind_of(state)));
+
+    switch_off(0);
+    assert_runs(db, 1, 1, "");
+    set_availability(1, AVAILABILITY(DRAIN));
+    assert_runs(db, 1, 2, "");
+    switch_on(0);
+    update(only_on(model_edit(&m, db), 0));
+    assert_runs(db, 1, 0, "");
+    assert_false(task(db, 1)->volume != NULL && task(db, 1)->volume->left);
+}
+
+/* Only the task's last status tells of the write. */
+static void first_write_during_the_stop_keeps_the_home(void **state)
+{
+    const uint64_t db = deploy(service("db", 1, kind_of(state)));
+
+    machines[0].delays_stops = machines[0].delays_reports = true;
+    set_availability(0, AVAILABILITY(DRAIN));
+    model_new_leader(&m);
+    elapse(3600);
+    assert_waits(db, 1, REASON(STOPPING), 0, "");
+    task_writes(db, 1, "dump");
+    machines[0].delays_stops = false;
+    elapse(60);
+    machines[0].delays_reports = false;
+    elapse(6);
+    assert_runs(db, 1, 0, "dump");
+}
+
+static void write_that_is_reported_after_a_failover_holds_the_volume(void **state)
+{
+    const char *volume = volume_of(kind_of(state));
+    const uint64_t db = deploy(service("db", 1, kind_of(state)));
+
+    task_writes(db, 1, "early");
+    machines[0].delays_reports = true;
+    switch_off(0);
+    assert_runs(db, 1, 1, "");
+    machines[0].delays_reports = false;
+    switch_on(0);
+    assert_waits(db, 1, REASON(HELD), 0, "swarm volume use ");
+    assert_string_equal(copy_state(0, volume), "diverged");
+    assert_int_equal(use_copy(0, volume, NULL, false), 0);
+    assert_runs(db, 1, 0, "early");
+}
+
+static void update_of_a_full_node_reuses_the_reservation_of_the_old_task(void **state)
+{
+    Swarm__V1__Service *s = service("db", 1, NAMED);
+    uint64_t db;
+
+    (void)state;
+    build_reserve(s, 3000000000, 0);
+    db = deploy(s);
+    update(forced(db));
+    assert_int_equal(runs_on(db, 1), 0);
+    assert_true(task(db, 1)->by_update);
+}
+
+/* The old task has kept running while its node was unreachable. */
+static void update_during_an_outage_stops_the_old_task_first(void **state)
+{
+    const uint64_t db = deploy_db(NAMED, NULL);
+
+    (void)state;
+    switch_off(0);
+    update(forced(db));
+    model_new_leader(&m);
+    machines[0].delays_stops = true;
+    switch_on(0);
+    assert_int_equal(runs_on(db, 1), NOWHERE);
+    machines[0].delays_stops = false;
+    elapse(6);
+    assert_runs(db, 1, 0, "rows");
+}
+
+static void first_placement_takes_the_only_copy_with_data(void **state)
+{
+    (void)state;
+    create_volume(1, "data", "");
+    create_volume(2, "data", "import");
+    const uint64_t db = deploy(service("db", 1, NAMED));
+    assert_runs(db, 1, 2, "import");
+}
+
+static void record_is_deleted_when_the_service_and_the_data_are_gone(void **state)
+{
+    model_delete(&m, deploy_db(kind_of(state), NULL));
+    elapse(6);
+    remove_node(0);
+    assert_int_equal(view_count(m.view, VIEW_VOLUME), 0);
+}
+
+static void volumes_that_differ_by_case_have_their_own_homes(void **state)
+{
+    (void)state;
+    (void)deploy_db(NAMED, NULL);
+    assert_int_equal(runs_on(deploy(with(build_service("other", 1), NAMED, "Data")), 1), 1);
+}
+
+/* ---- several tasks ---- */
+
+static void replicas_and_services_that_mount_one_name_run_together(void **state)
+{
+    const uint64_t web = model_create(&m, VIEW_SERVICE, service("web", 2, kind_of(state)));
+    const uint64_t worker = deploy(service("worker", 1, kind_of(state)));
+
+    set_availability(0, AVAILABILITY(DRAIN)); /* unless it is named, the volume has no data yet */
+    task_writes(web, 2, "photo");
+    set_replicas(web, 3);
+    for (uint64_t slot = 1; slot <= 3; slot++)
+        assert_string_equal(task_reads(web, slot), "photo");
+    assert_string_equal(task_reads(worker, 1), "photo");
+}
+
+static void check_each_replica_keeps_its_own_data(Swarm__V1__Service *s)
+{
+    static const char *const texts[] = { "one", "two", "three" };
+    const uint64_t db = deploy(s);
+
+    for (int i = 0; i < 3; i++)
+        task_writes(db, i + 1, texts[i]);
+    set_replicas(db, 1);
+    assert_runs(db, 1, 0, "one");
+    crowd(1);
+    set_replicas(db, 3);
+    update(forced(db));
+    elapse(6);
+    elapse(6);
+    for (int i = 0; i < 3; i++)
+        assert_runs(db, i + 1, i, texts[i]);
+    switch_off(1);
+    assert_waits(db, 2, REASON(DOWN), 1, "swarm ");
+    assert_runs(db, 3, 2, "three");
+}
+
+static void replicas_with_a_limit_per_node_have_a_home_each(void **state)
+{
+    check_each_replica_keeps_its_own_data(one_per_node(service("db", 3, kind_of(state))));
+}
+
+static void replicas_with_a_placement_preference_have_a_home_each(void **state)
+{
+    Swarm__V1__Service *s = service("db", 3, NAMED);
+
+    (void)state;
+    build_spread(s, "node.labels.zone");
+    check_each_replica_keeps_its_own_data(s);
+}
+
+static void replicas_with_a_host_port_have_a_home_each(void **state)
+{
+    Swarm__V1__Service *s = service("db", 3, NAMED);
+
+    (void)state;
+    build_publish(s, 5432, 5432, true);
+    check_each_replica_keeps_its_own_data(s);
+}
+
+static void replicas_with_the_slot_in_the_name_have_a_home_each(void **state)
+{
+    (void)state;
+    check_each_replica_keeps_its_own_data(
+        with(build_service("db", 3), NAMED, "data{{.Task.Slot}}"));
+}
+
+static void replicas_have_a_slot_volume_each(void **state)
+{
+    check_each_replica_keeps_its_own_data(service("db", 3, kind_of(state)));
+}
+
+static void replicas_keep_their_own_data_when_the_service_no_longer_asks_to_spread(void **state)
+{
+    const uint64_t db = deploy(one_per_node(service("db", 2, NAMED)));
+
+    (void)state;
+    task_writes(db, 1, "one");
+    task_writes(db, 2, "two");
+    update(only_on(forced(db), NOWHERE));
+    elapse(6);
+    assert_runs(db, 1, 0, "one");
+    assert_runs(db, 2, 1, "two");
+}
+
+static void scaling_down_in_an_outage_keeps_the_slot_with_the_data(void **state)
+{
+    const uint64_t db = deploy(one_per_node(service("db", 1, NAMED)));
+
+    (void)state;
+    task_writes(db, 1, "rows");
+    switch_off(0);
+    set_replicas(db, 2);
+    assert_runs(db, 2, 1, "");
+    set_replicas(db, 1);
+    switch_on(0);
+    assert_runs(db, 1, 0, "rows");
+}
+
+static void global_service_has_no_home_and_its_copies_hold_nothing(void **state)
+{
+    const uint64_t db = deploy_db(NAMED, NULL);
+
+    (void)state;
+    assert_int_equal(model_count(&m, deploy(with(build_global("agent"), NAMED, "data")),
+                                 TASK_STATE(RUNNING), TASK_STATE(RUNNING)),
+                     3);
+    strcpy(on_disk(1, "data")->text, "log");
+    end_task(db, 1, TASK_STATE(FAILED));
+    assert_runs(db, 1, 0, "rows");
+    assert_string_not_equal(copy_state(1, "data"), "diverged");
+}
+
+static void each_run_of_a_job_is_at_the_home(void **state)
+{
+    const uint64_t job = deploy(with(build_job("migrate", 1, 2), NAMED, "data"));
+
+    (void)state;
+    task_writes(job, 0, "schema");
+    crowd(0);
+    end_task(job, 0, TASK_STATE(FAILED));
+    assert_runs(job, 0, 0, "schema");
+    end_task(job, 0, TASK_STATE(COMPLETE));
+    assert_runs(job, 1, 0, "schema");
+    end_task(job, 1, TASK_STATE(COMPLETE));
+    const uint64_t db = deploy(service("db", 1, NAMED));
+    assert_runs(db, 1, 0, "schema");
+    switch_off(0);
+    update(model_edit(&m, job));
+    assert_waits(job, 0, REASON(DOWN), 0, "swarm ");
+}
+
+static void reader_runs_at_the_home_without_a_token_and_waits_for_it(void **state)
+{
+    (void)state;
+    (void)deploy_db(NAMED, NULL);
+    const uint64_t web = deploy(service("web", 2, READ_ONLY));
+    assert_runs(web, 1, 0, "rows");
+    assert_runs(web, 2, 0, "rows");
+    assert_int_equal(task(web, 1)->volume->claims[0]->token, 0);
+    switch_off(0);
+    assert_waits(web, 1, REASON(DOWN), 0, "swarm ");
+}
+
+static void reader_without_a_writer_fails_over_and_later_joins_the_writer(void **state)
+{
+    const uint64_t web = deploy(service("web", 1, READ_ONLY));
+    uint64_t db;
+
+    (void)state;
+    switch_off(0);
+    assert_runs(web, 1, 1, "");
+    db = deploy(only_on(service("db", 1, NAMED), 2));
+    task_writes(db, 1, "rows");
+    elapse(6);
+    assert_runs(web, 1, 2, "rows");
+}
+
+static void reader_waits_for_files_that_a_user_has_imported(void **state)
+{
+    (void)state;
+    create_volume(2, "data", "pages");
+    const uint64_t web = deploy(service("web", 1, READ_ONLY));
+    assert_runs(web, 1, 2, "pages");
+    switch_off(2);
+    assert_waits(web, 1, REASON(DOWN), 2, "swarm ");
+}
+
+static void new_mount_gets_its_home_beside_the_data(void **state)
+{
+    const uint64_t db = deploy_db(NAMED, NULL);
+
+    (void)state;
+    crowd(0);
+    update(with(model_edit(&m, db), NAMED, "wal"));
+    assert_runs(db, 1, 0, "rows");
+    assert_string_equal(copy_state(0, "wal"), "current");
+}
+
+static void unwritten_home_follows_a_task_to_its_data(void **state)
+{
+    const uint64_t web = deploy(with(build_service("web", 1), PROJECT, "conf"));
+
+    (void)state;
+    create_volume(2, "data", "rows");
+    const uint64_t db = deploy(with(service("db", 1, NAMED), PROJECT, "conf"));
+    elapse(6);
+    assert_runs(db, 1, 2, "rows");
+    assert_int_equal(runs_on(web, 1), 2);
+}
+
+static void group_runs_on_one_machine_before_the_service_that_connects_it_exists(void **state)
+{
+    const char *const group = "swarm.volume-group";
+    const uint64_t a = deploy(labeled(service("a", 2, NAMED), group, "data,wal"));
+    const uint64_t b =
+        deploy(labeled(with(build_service("b", 1), NAMED, "wal"), group, "data,wal"));
+    const uint64_t c =
+        deploy(labeled(with(service("c", 1, NAMED), NAMED, "wal"), group, "data,wal"));
+
+    (void)state;
+    assert_true(runs_on(a, 2) == 0 && runs_on(b, 1) == 0 && runs_on(c, 1) == 0);
+}
+
+static void services_that_are_pinned_to_different_nodes_have_a_folder_each(void **state)
+{
+    const uint64_t db = deploy_db(BIND, NULL);
+    const uint64_t other = deploy(only_on(service("other", 1, BIND), 2));
+
+    (void)state;
+    task_writes(other, 1, "logs");
+    update(forced(db));
+    update(forced(other));
+    assert_runs(db, 1, 0, "rows");
+    assert_runs(other, 1, 2, "logs");
+}
+
+static void folder_on_a_network_file_system_ties_nothing(void **state)
+{
+    const uint64_t db = deploy_db(BIND, NULL);
+    struct txn *x = model_begin(&m);
+
+    (void)state;
+    describe(x, n[0])->mounts[0]->remote = true;
+    model_commit(&m, x);
+    switch_off(0);
+    elapse(600);
+    assert_int_equal(runs_on(db, 1), 1);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        M(record_names_the_home_in_the_transaction_that_assigns_the_first_task),
+        ALL_KINDS(data_survives_a_crash_an_update_scaling_and_a_new_service),
+        ALL_KINDS(task_waits_for_its_data_without_limit),
+        ALL_KINDS(drain_keeps_the_task_with_its_data_until_that_is_moved),
+        ALL_KINDS(disposable_data_and_follow_volume_false_tie_nothing),
+        M(named_volume_ties_from_the_assignment_of_its_first_writer),
+        ALL_KINDS(rejected_first_task_is_followed_by_one_on_another_node),
+        LATE_KINDS(unwritten_home_is_replaced_in_an_outage_a_drain_and_by_a_constraint),
+        LATE_KINDS(first_write_during_the_stop_keeps_the_home),
+        LATE_KINDS(write_that_is_reported_after_a_failover_holds_the_volume),
+        M(update_of_a_full_node_reuses_the_reservation_of_the_old_task),
+        M(update_during_an_outage_stops_the_old_task_first),
+        M(first_placement_takes_the_only_copy_with_data),
+        ALL_KINDS(record_is_deleted_when_the_service_and_the_data_are_gone),
+        M(volumes_that_differ_by_case_have_their_own_homes),
+        WITH(NAMED, replicas_and_services_that_mount_one_name_run_together),
+        WITH(PROJECT, replicas_and_services_that_mount_one_name_run_together),
+        WITH(BIND, replicas_and_services_that_mount_one_name_run_together),
+        WITH(NAMED, replicas_with_a_limit_per_node_have_a_home_each),
+        WITH(PROJECT, replicas_with_a_limit_per_node_have_a_home_each),
+        WITH(BIND, replicas_with_a_limit_per_node_have_a_home_each),
+        M(replicas_with_a_placement_preference_have_a_home_each),
+        M(replicas_with_a_host_port_have_a_home_each),
+        M(replicas_with_the_slot_in_the_name_have_a_home_each),
+        WITH(SOURCELESS, replicas_have_a_slot_volume_each),
+        WITH(IMAGE, replicas_have_a_slot_volume_each),
+        M(replicas_keep_their_own_data_when_the_service_no_longer_asks_to_spread),
+        M(scaling_down_in_an_outage_keeps_the_slot_with_the_data),
+        M(global_service_has_no_home_and_its_copies_hold_nothing),
+        M(each_run_of_a_job_is_at_the_home),
+        M(reader_runs_at_the_home_without_a_token_and_waits_for_it),
+        M(reader_without_a_writer_fails_over_and_later_joins_the_writer),
+        M(reader_waits_for_files_that_a_user_has_imported),
+        M(new_mount_gets_its_home_beside_the_data),
+        M(unwritten_home_follows_a_task_to_its_data),
+        M(group_runs_on_one_machine_before_the_service_that_connects_it_exists),
+        M(services_that_are_pinned_to_different_nodes_have_a_folder_each),
+        M(folder_on_a_network_file_system_ties_nothing),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
