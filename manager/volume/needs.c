@@ -4,7 +4,10 @@
 #include <string.h>
 
 #include "common/base/macro.h"
+#include "common/base/parse.h"
+#include "common/rules/service/volume_name.h"
 #include "manager/view/predicates.h"
+#include "manager/view/service_labels.h"
 #include "manager/volume/holders.h"
 #include "manager/volume/name_patterns.h"
 #include "manager/volume/policy.h"
@@ -21,7 +24,7 @@ struct volume_needs {
     void (*changed)(void *arg, uint64_t node);
     void *arg;
     struct sw_map reports;       /* key of a node -> its OwnVolumes, owned */
-    struct volume_holders nodes; /* by the names in @reports */
+    struct volume_holders nodes; /* by the names in @reports, and by their slot_owner() */
     /* The keys of services, by their patterns up to and including the first VOLUME_PATTERN_ANY. */
     struct volume_holders services;
     size_t n_wildcards; /* of those patterns, the ones that have it */
@@ -64,43 +67,6 @@ struct search {
     bool spare; /* only a service that does not follow its volumes needs this copy */
 };
 
-static const struct view_service *first_user(const struct view *v, const Swarm__V1__Volume *record,
-                                             Swarm__V1__VolumeUser *const *users, size_t n)
-{
-    for (size_t i = 0; i < n; i++) {
-        const struct view_service *s = volume_user_service(v, record, users[i]);
-
-        if (s != NULL)
-            return s;
-    }
-    return NULL;
-}
-
-static bool declares_disposable(const struct view *v, const struct view_service *s, uint64_t slot,
-                                const char *name)
-{
-    SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
-
-    local_volumes_of_slot(v, s->s->spec, s->o->id, slot, &volumes);
-    return volume_names_include(volumes.disposable, volumes.n_disposable, name);
-}
-
-/* A volume that was renamed in a stack file by mistake has the data, however many deploys follow.
- * Return: an existing service for which @copy is still recorded as current, or NULL. */
-static const struct view_service *former_writer(const struct view *v, const char *name,
-                                                const Swarm__V1__VolumeCopy *copy)
-{
-    for (size_t i = 0; copy->has_data && i < copy->n_users; i++) {
-        const Swarm__V1__VolumeUser *user = copy->users[i];
-        const struct view_service *s =
-            view_as_service(view_by_name(v, VIEW_SERVICE, user->service));
-
-        if (s != NULL && user->n_slots > 0 && !declares_disposable(v, s, user->slots[0], name))
-            return s;
-    }
-    return NULL;
-}
-
 static bool mounts(const struct view_service *s, const struct search *q)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs patterns = { 0 };
@@ -140,53 +106,93 @@ static const struct view_service *find_service(const struct search *q)
     return s;
 }
 
-/* Return: true if the record has a current copy, and all of them can be used. */
-static bool has_current_copies(const struct view *v, const Swarm__V1__Volume *record)
+/* Return: "@SERVICE" if @name has the form of a slot volume's, for sw_free(); otherwise NULL. */
+static char *slot_owner(const char *name)
+{
+    const char *first = strchr(name, '.'), *last = strrchr(name, '.');
+
+    if (first == last || last[1] == '\0' || last[1 + strspn(last + 1, "0123456789")] != '\0')
+        return NULL;
+    return sw_asprintf("@%.*s", (int)(first - name), name);
+}
+
+/* Return: the service @service if it exists, and does not declare the volume disposable. Whether it still mounts it
+ * does not matter: a volume that was renamed in a stack file by mistake has the data, however many deploys follow. */
+static const struct view_service *keeper(const struct search *q, const char *service, uint64_t slot)
+{
+    SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
+    const struct view *v = q->x->view;
+    const struct view_service *s = view_as_service(view_by_name(v, VIEW_SERVICE, service));
+    const Swarm__V1__NodeVolume *reported;
+    struct sw_labels labels;
+
+    if (s == NULL)
+        return NULL;
+    local_volumes_of_slot(v, s->s->spec, s->o->id, slot, &volumes);
+    if (local_volumes_has(&volumes, q->name))
+        return s;
+    labels = service_labels(s->s->spec);
+    reported = local_volume_on(q->node, q->name);
+    if (reported != NULL && reported->identity != NULL && reported->identity->target[0] != '\0' &&
+        !sw_slot_volume_applies(&labels, reported->identity->target))
+        return NULL;
+    return volume_names_include(volumes.disposable, volumes.n_disposable, q->name) ? NULL : s;
+}
+
+/* A restored record says nothing about the disk until the node has reported again. */
+static bool is_up(const struct view *v, const Swarm__V1__Node *n)
+{
+    const uint64_t restored_ns = view_cluster(v) != NULL ? view_cluster(v)->restored_ns : 0;
+
+    return n != NULL && !node_is_down(n) &&
+           (n->meta->created_ns > restored_ns ||
+            (n->status != NULL && n->status->restored_ns == restored_ns));
+}
+
+/* True if there is a home, all homes are up and have their data, and no choice of a copy is due. */
+static bool is_safe_at_home(const struct view *v, const Swarm__V1__Volume *record)
 {
     for (size_t i = 0; record != NULL && i < record->n_copies; i++) {
-        if (record->copies[i]->n_users > 0 && volume_copy_is_unavailable(v, record->copies[i]))
+        const Swarm__V1__VolumeCopy *copy = record->copies[i];
+        const struct view_node *node = view_node(v, copy->node);
+
+        if (copy->n_users == 0
+                ? volume_copy_holds(copy)
+                : !copy->written || !copy->listed || node == NULL || !is_up(v, node->n))
             return false;
     }
     return volume_has_current_copy(record);
 }
 
-static bool is_replaceable(const Swarm__V1__VolumeCopy *copy)
+static bool is_spare(const Swarm__V1__VolumeCopy *copy)
 {
-    const Swarm__V1__VolumeIdentity *id = copy->identity;
-
-    if (copy->n_users > 0 || copy->n_departed > 0 || id == NULL)
-        return false;
-    return copy->outdated || (!copy->has_data && !copy->candidate && id->imported_ns == 0 &&
-                              id->move == 0 && id->stamp == NULL && id->n_writers == 0);
+    return copy->n_users + copy->n_departed == 0 && copy->identity != NULL &&
+           (copy->outdated || (!copy->has_data && copy->identity->imported_ns == 0));
 }
 
-/* Return: NULL if the volume is released. */
-static Swarm__V1__VolumeNeed *judge(const struct volume_needs *x, const struct view_node *node,
-                                    const Swarm__V1__OwnVolume *own)
+/* Return: the name of a service that needs the copy, which may be "" for a diverged one; NULL if it is released. */
+static const char *needed_by(struct search q, const Swarm__V1__OwnVolume *own, const char **state)
 {
-    const Swarm__V1__Volume *record = volume_record(x->view, own->name);
-    const Swarm__V1__VolumeCopy *copy = volume_copy_on(record, node->o->key);
-    const struct search q = { x, node, own->name,
-                              copy != NULL && is_replaceable(copy) &&
-                                  copy->identity->imported_ns == own->imported_ns &&
-                                  has_current_copies(x->view, record) };
-    const struct view_service *s = find_service(&q);
-    const struct view_service *user = NULL;
-    Swarm__V1__VolumeNeed *need;
+    const Swarm__V1__Volume *record = volume_record(q.x->view, q.name);
+    const Swarm__V1__VolumeCopy *copy = volume_copy_on(record, q.node->o->key);
+    SW_CLEANUP(sw_free_ptr) char *owner = slot_owner(q.name);
+    const struct view_service *s = NULL;
 
-    if (copy != NULL)
-        user = copy->n_users > 0 ? first_user(x->view, record, copy->users, copy->n_users)
-                                 : first_user(x->view, record, copy->departed, copy->n_departed);
-    if (copy != NULL && s == NULL && user == NULL)
-        user = former_writer(x->view, own->name, copy);
-    /* No pattern matches if a template computes with the slot number. */
-    if (s == NULL && user == NULL)
-        return NULL;
-    need = pb_new(&swarm__v1__volume_need__descriptor);
-    pb_set_string(&need->name, own->name);
-    pb_set_string(&need->service, (user != NULL ? user : s)->s->spec->annotations->name);
-    pb_set_string(&need->state, user != NULL ? volume_copy_state(copy) : "");
-    return need;
+    *state = copy != NULL ? volume_copy_state(copy) : "";
+    if (copy != NULL && copy->n_users == 0 && copy->n_departed > 0)
+        return copy->departed[0]->service;
+    for (size_t i = 0; copy != NULL && s == NULL && i < copy->n_users; i++)
+        s = keeper(&q, copy->users[i]->service, copy->users[i]->slots[0]);
+    /* The record may not have the node's last import or task yet. */
+    q.spare = copy != NULL && is_spare(copy) && copy->identity->token == own->token &&
+              copy->identity->imported_ns == own->imported_ns && is_safe_at_home(q.x->view, record);
+    if (s == NULL)
+        s = find_service(&q);
+    if (s == NULL && owner != NULL && !q.spare)
+        s = keeper(&q, owner + 1, sw_uint_or(strrchr(q.name, '.') + 1, 0));
+    if (s != NULL)
+        return s->s->spec->annotations->name;
+    return copy != NULL && volume_copy_holds(copy) ? "" : NULL;
 }
 
 Swarm__V1__VolumeNeeds *volume_needs_of(struct volume_needs *x, uint64_t node)
@@ -204,24 +210,41 @@ Swarm__V1__VolumeNeeds *volume_needs_of(struct volume_needs *x, uint64_t node)
     pb_set_string(&out->cluster_id, view_object(x->view, cluster->meta->key)->id);
     out->restored_ns = cluster->restored_ns;
     for (size_t i = 0; i < report->n_volumes; i++) {
-        Swarm__V1__VolumeNeed *need = judge(x, n, report->volumes[i]);
+        const Swarm__V1__OwnVolume *own = report->volumes[i];
+        const char *state;
+        const char *service = needed_by((struct search){ x, n, own->name, false }, own, &state);
+        Swarm__V1__VolumeNeed *need;
 
-        if (need != NULL)
-            pb_add(&out->n_needed, &out->needed, need);
-        else
-            pb_add(&out->n_released, &out->released, pb_clone(report->volumes[i]));
+        if (service == NULL) {
+            pb_add(&out->n_released, &out->released, pb_clone(own));
+            continue;
+        }
+        need = pb_new(&swarm__v1__volume_need__descriptor);
+        pb_set_string(&need->name, own->name);
+        pb_set_string(&need->service, service);
+        pb_set_string(&need->state, state);
+        pb_add(&out->n_needed, &out->needed, need);
     }
     return out;
 }
 
 /* ---- reports --------------------------------------------------------------------------------- */
 
+static void index_name(struct volume_needs *x, const char *name, uint64_t node, bool add)
+{
+    SW_CLEANUP(sw_free_ptr) char *owner = slot_owner(name);
+
+    (add ? volume_holders_add : volume_holders_remove)(&x->nodes, name, node);
+    if (owner != NULL)
+        (add ? volume_holders_add : volume_holders_remove)(&x->nodes, owner, node);
+}
+
 static void forget_report(struct volume_needs *x, uint64_t node)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__OwnVolumes *report = sw_map_del(&x->reports, node);
 
     for (size_t i = 0; report != NULL && i < report->n_volumes; i++)
-        volume_holders_remove(&x->nodes, report->volumes[i]->name, node);
+        index_name(x, report->volumes[i]->name, node, false);
 }
 
 void volume_needs_report(struct volume_needs *x, uint64_t node, const Swarm__V1__OwnVolumes *report)
@@ -244,7 +267,7 @@ void volume_needs_report(struct volume_needs *x, uint64_t node, const Swarm__V1_
         own->token = report->volumes[i]->token;
         pb_add(&kept->n_volumes, &kept->volumes, own);
         sw_strmap_set(&seen, own->name, own);
-        volume_holders_add(&x->nodes, name, node);
+        index_name(x, name, node, true);
     }
     sw_map_set(&x->reports, node, kept);
 }
@@ -263,7 +286,7 @@ static void find_elsewhere(const struct volume_needs *x, uint64_t asker, Swarm__
     for (size_t i = 0; record != NULL && i < record->n_copies; i++) {
         const Swarm__V1__VolumeCopy *copy = record->copies[i];
 
-        if (copy->n_users > 0 && copy->node != 0) {
+        if (copy->n_users > 0 && copy->former_node != asker) {
             pb_set_string(&f->hostname, copy->hostname);
             pb_set_string(&f->service, copy->users[0]->service);
             return;
@@ -304,15 +327,6 @@ Swarm__V1__FindVolumesReply *volume_needs_find(const struct volume_needs *x, uin
 
 /* ---- changes of the view --------------------------------------------------------------------- */
 
-static bool has_prefix(const Swarm__V1__OwnVolumes *report, const char *prefix, size_t len)
-{
-    for (size_t i = 0; i < report->n_volumes; i++) {
-        if (strncmp(report->volumes[i]->name, prefix, len) == 0)
-            return true;
-    }
-    return false;
-}
-
 static void mark_holders(const struct volume_needs *x, const char *pattern)
 {
     const size_t literal = strcspn(pattern, VOLUME_PATTERN_ANY);
@@ -320,13 +334,15 @@ static void mark_holders(const struct volume_needs *x, const char *pattern)
     const uint64_t *nodes;
     uint64_t node;
 
-    if (pattern[literal] == '\0') {
-        for (size_t i = volume_holders_of(&x->nodes, pattern, &nodes); i-- > 0;)
-            x->changed(x->arg, nodes[i]);
-        return;
-    }
-    for (size_t it = 0; (report = sw_map_next_key(&x->reports, &it, &node)) != NULL;) {
-        if (has_prefix(report, pattern, literal))
+    for (size_t i = volume_holders_of(&x->nodes, pattern, &nodes); i-- > 0;)
+        x->changed(x->arg, nodes[i]);
+    for (size_t it = 0;
+         pattern[literal] != '\0' && (report = sw_map_next_key(&x->reports, &it, &node)) != NULL;) {
+        size_t i = 0;
+
+        while (i < report->n_volumes && strncmp(report->volumes[i]->name, pattern, literal) != 0)
+            i++;
+        if (i < report->n_volumes)
             x->changed(x->arg, node);
     }
 }
@@ -351,22 +367,25 @@ static void note_service(struct volume_needs *x, const struct view_change *c)
     SW_CLEANUP(sw_strs_fini) struct sw_strs is = { 0 };
     const Swarm__V1__Service *before = c->before;
     const Swarm__V1__Service *after = c->after;
-    bool same_policy;
+    const Swarm__V1__Annotations *service = (after != NULL ? after : before)->spec->annotations;
+    const bool same_labels =
+        before != NULL && after != NULL && pb_equal(before->spec->annotations, service);
+    SW_CLEANUP(sw_free_ptr) char *owner = sw_asprintf("@%s", service->name);
 
-    if (before != NULL && after == NULL)
-        mark_written_copies(x, before->spec->annotations->name);
+    if (after == NULL)
+        mark_written_copies(x, service->name);
+    if (!same_labels)
+        mark_holders(x, owner);
     volume_patterns_of(before, NULL, &was);
     volume_patterns_of(after, NULL, &is);
-    same_policy = before != NULL && after != NULL &&
-                  volume_policy_follows(before->spec) == volume_policy_follows(after->spec);
     for (size_t i = 0; i < was.n; i++) {
-        if (same_policy && sw_strs_has(&is, was.v[i]))
+        if (same_labels && sw_strs_has(&is, was.v[i]))
             continue;
         index_pattern(x, was.v[i], c->key, false);
         mark_holders(x, was.v[i]);
     }
     for (size_t i = 0; i < is.n; i++) {
-        if (same_policy && sw_strs_has(&was, is.v[i]))
+        if (same_labels && sw_strs_has(&was, is.v[i]))
             continue;
         index_pattern(x, is.v[i], c->key, true);
         mark_holders(x, is.v[i]);
@@ -376,8 +395,7 @@ static void note_service(struct volume_needs *x, const struct view_change *c)
 static bool has_same_verdict(const Swarm__V1__VolumeCopy *a, const Swarm__V1__VolumeCopy *b)
 {
     return a != NULL && a->n_users == b->n_users && a->n_departed == b->n_departed &&
-           is_replaceable(a) == is_replaceable(b) &&
-           (!is_replaceable(a) || a->identity->imported_ns == b->identity->imported_ns);
+           (a->n_users > 0 || pb_equal(a, b));
 }
 
 static void note_record(const struct volume_needs *x, const Swarm__V1__Volume *before,
@@ -385,26 +403,21 @@ static void note_record(const struct volume_needs *x, const Swarm__V1__Volume *b
 {
     SW_CLEANUP(sw_map_fini) struct sw_map was = { 0 };
     const Swarm__V1__VolumeCopy *gone;
-    const bool same = has_current_copies(x->view, before) == has_current_copies(x->view, after);
+    const bool same = is_safe_at_home(x->view, before) == is_safe_at_home(x->view, after);
 
     for (size_t i = 0; before != NULL && i < before->n_copies; i++)
         sw_map_set(&was, before->copies[i]->node, before->copies[i]);
     for (size_t i = 0; after != NULL && i < after->n_copies; i++) {
         const Swarm__V1__VolumeCopy *copy = after->copies[i];
 
-        if (!has_same_verdict(sw_map_del(&was, copy->node), copy) || !same || copy->outdated)
+        if (!has_same_verdict(sw_map_del(&was, copy->node), copy) || (!same && is_spare(copy)))
             x->changed(x->arg, copy->node);
     }
     for (size_t it = 0; (gone = sw_map_next(&was, &it)) != NULL;)
         x->changed(x->arg, gone->node);
 }
 
-static bool is_down(const Swarm__V1__Node *n)
-{
-    return n == NULL || node_is_down(n);
-}
-
-/* While a current copy is unavailable, the other copies of its volume are needed. */
+/* While a home is unavailable, the other copies of its volume are needed. */
 static void note_node(struct volume_needs *x, const struct view_change *c)
 {
     const Swarm__V1__Node *n = c->after != NULL ? c->after : c->before;
@@ -412,14 +425,13 @@ static void note_node(struct volume_needs *x, const struct view_change *c)
 
     if (c->after == NULL)
         forget_report(x, c->key);
-    if (d == NULL || is_down(c->before) == is_down(c->after))
+    if (d == NULL || is_up(x->view, c->before) == is_up(x->view, c->after))
         return;
     for (size_t i = 0; i < d->n_volumes; i++) {
         const Swarm__V1__Volume *record = volume_record(x->view, d->volumes[i]->name);
-        const Swarm__V1__VolumeCopy *own = volume_copy_on(record, c->key);
 
-        for (size_t k = 0; own != NULL && own->n_users > 0 && k < record->n_copies; k++) {
-            if (is_replaceable(record->copies[k]))
+        for (size_t k = 0; record != NULL && k < record->n_copies; k++) {
+            if (is_spare(record->copies[k]))
                 x->changed(x->arg, record->copies[k]->node);
         }
     }

@@ -87,7 +87,7 @@ void run(void)
 
             if (local_volume_on(t->node, claim->name) == NULL && !claim->must_exist &&
                 !folder_is_name(claim->name))
-                report(t->t->node, claim->name, IDENTITY(.id = ++last_id, .stamp = claim->stamp));
+                report(t->t->node, claim->name, IDENTITY(.id = ++last_id, .token = claim->token));
         }
     }
     model_settle(&m);

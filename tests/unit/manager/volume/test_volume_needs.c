@@ -31,6 +31,13 @@ static int teardown_needs(void **state)
     return teardown(state);
 }
 
+static uint64_t token_on(size_t i, const char *name)
+{
+    const Swarm__V1__NodeVolume *v = local_volume_on(view_node(m.view, n[i]), name);
+
+    return v != NULL && v->identity != NULL ? v->identity->token : 0;
+}
+
 /* @names are separated by spaces. */
 static void has_imported(size_t i, const char *names, uint64_t imported_ns)
 {
@@ -42,6 +49,7 @@ static void has_imported(size_t i, const char *names, uint64_t imported_ns)
 
         own->name = sw_strndup(names, strcspn(names, " "));
         own->imported_ns = imported_ns;
+        own->token = token_on(i, own->name);
         names += strlen(own->name);
         names += strspn(names, " ");
         pb_add(&all->n_volumes, &all->volumes, own);
@@ -199,26 +207,101 @@ static void diverged_copy_is_needed_until_another_one_is_chosen(void **state)
     assert_string_equal(use(n[other], NULL), "");
     assert_string_equal(needed(2), "");
     model_node_state(&m, n[other], NODE_STATE(DOWN));
-    assert_string_equal(needed(2), "data:db:"); /* it may be all that is left */
+    assert_string_equal(needed(2), "data:db:outdated"); /* it may be all that is left */
     model_node_state(&m, n[other], NODE_STATE(READY));
     assert_string_equal(needed(2), "");
     has_imported(2, "data", 5); /* the record does not have the import yet */
-    assert_string_equal(needed(2), "data:db:");
+    assert_string_equal(needed(2), "data:db:outdated");
 }
 
-static void unused_copy_is_needed_only_if_it_was_imported(void **state)
+static void diverged_copy_outlasts_its_service(void **state)
 {
+    const size_t other = diverge();
+
     (void)state;
-    (void)create(on_n2(build_service("db", 1)), NULL);
+    has(2, "data");
+    has(other, "data");
+    model_delete(&m, view_by_name(m.view, VIEW_SERVICE, "db")->key);
+    run();
+    assert_string_equal(needed(2), "data:db:diverged");
+    assert_string_equal(needed(other), "");
+}
+
+static void outdated_copy_is_not_released_for_a_token_that_the_record_lacks(void **state)
+{
+    const size_t other = diverge();
+    Swarm__V1__OwnVolume own = SWARM__V1__OWN_VOLUME__INIT;
+    Swarm__V1__OwnVolumes all = SWARM__V1__OWN_VOLUMES__INIT;
+
+    (void)state;
+    assert_string_equal(use(n[other], NULL), "");
+    has(2, "data");
+    assert_string_equal(needed(2), "");
+    own.name = (char[]){ "data" };
+    own.token = token_on(2, "data") + 1;
+    all.volumes = (Swarm__V1__OwnVolume *[]){ &own };
+    all.n_volumes = 1;
+    volume_needs_report(needs, n[2], &all);
+    marked[2] = true;
+    assert_string_equal(needed(2), "data:db:outdated");
+}
+
+static void outdated_copy_is_needed_while_the_home_lacks_its_own(void **state)
+{
+    const size_t other = diverge();
+
+    (void)state;
+    assert_string_equal(use(n[other], NULL), "");
+    has(2, "data");
+    assert_string_equal(needed(2), "");
+    vanish(n[other], false);
+    run();
+    assert_string_equal(needed(2), "data:db:outdated");
+}
+
+static void unused_copy_is_released_unless_a_choice_is_due(void **state)
+{
+    const uint64_t db = create(on_n2(build_service("db", 1)), NULL);
+    uint64_t agent;
+
+    (void)state;
     report(n[0], "data", IDENTITY(.id = 7));
-    report(n[1], "data", IDENTITY(.id = 8, .imported_ns = 5));
     run();
     has(0, "data");
-    has_imported(1, "data", 5);
     assert_string_equal(needed(0), "");
-    assert_string_equal(needed(1), "data:db:");
-    (void)add(build_global("agent"), "data");
-    assert_string_equal(needed(0), "data:agent:");
+    agent = add(build_global("agent"), "data");
+    assert_string_equal(needed(0), "data:agent:unused");
+    model_delete(&m, agent);
+    assert_string_equal(needed(0), "");
+    report(n[1], "data", IDENTITY(.id = 8, .imported_ns = 5, .token = 9));
+    run();
+    has_imported(1, "data", 5);
+    assert_string_equal(needed(0), "data:db:unused");
+    assert_string_equal(needed(1), "data:db:diverged");
+    model_delete(&m, db);
+    assert_string_equal(needed(0), "");
+    assert_string_equal(needed(1), "data::diverged");
+}
+
+static void slot_volume_is_needed_until_it_is_disposable_or_its_service_is_removed(void **state)
+{
+    Swarm__V1__Service *s;
+    uint64_t queue;
+
+    (void)state;
+    report(n[0], "queue.data.1",
+           IDENTITY(.id = 7, .token = 8, .service = (char[]){ "queue" },
+                    .target = (char[]){ "/data" }));
+    has(0, "queue.data.1 queue.logs.2 queue.1 queue.data.x");
+    assert_string_equal(needed(0), "");
+    queue = model_create(&m, VIEW_SERVICE, build_service("queue", 0));
+    assert_string_equal(needed(0), "queue.data.1:queue: queue.logs.2:queue:");
+    s = model_edit(&m, queue);
+    build_label(s, "swarm.mount./data", "disposable");
+    model_update(&m, s);
+    assert_string_equal(needed(0), "queue.logs.2:queue:");
+    model_delete(&m, queue);
+    assert_string_equal(needed(0), "");
 }
 
 static void report_is_bounded(void **state)
@@ -299,7 +382,11 @@ int main(void)
         N(volume_of_the_previous_specification_is_needed),
         N(disposable_mount_is_released_and_a_shared_one_is_not),
         N(diverged_copy_is_needed_until_another_one_is_chosen),
-        N(unused_copy_is_needed_only_if_it_was_imported),
+        N(diverged_copy_outlasts_its_service),
+        N(outdated_copy_is_not_released_for_a_token_that_the_record_lacks),
+        N(outdated_copy_is_needed_while_the_home_lacks_its_own),
+        N(unused_copy_is_released_unless_a_choice_is_due),
+        N(slot_volume_is_needed_until_it_is_disposable_or_its_service_is_removed),
         N(report_is_bounded),
         N(volumes_of_other_nodes_are_found),
         T(deletion_of_a_diverged_copy_is_remembered_for_its_alert),
