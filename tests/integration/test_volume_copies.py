@@ -156,16 +156,6 @@ def test_prune_spares_the_copy_of_a_service_until_that_is_removed(lab: Lab) -> N
             in swarm(lab, "volume", "rm", "idle", node=2).stderr)
 
 
-def test_container_gets_a_warning_if_the_data_is_on_another_node(lab: Lab) -> None:
-    assert create(lab, "home", "home", "--constraint", ON_1) == ""
-    wait_log(lab, "home", 1)
-    for _ in ("a new volume", "an empty one"):
-        assert "the data of service home is on node1" in lab.docker(
-            "run", "--rm", "-v", "home:/data", "busybox:1", "true", node=2).stderr
-    assert lab.docker("run", "--rm", "-v", "home:/data", "busybox:1", "true").stderr == ""
-    wait_for("the release of the empty volume", lambda: "home" in dangling(lab))
-
-
 def test_short_volume_name_gets_a_warning_and_an_error_with_the_reason(lab: Lab) -> None:
     assert "volume name is too short" in create(lab, "short", "v")
     wait_for("the error", lambda: "name is too short" in swarm(lab, "service", "ps", "--no-trunc", "short").stdout)

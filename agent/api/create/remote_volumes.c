@@ -10,7 +10,7 @@
 
 #define DEADLINE_MS 2000
 
-static bool would_be_empty(const struct volumes *all, const Swarm__V1__Mount *m)
+static bool may_be_namesake(const struct volumes *all, const Swarm__V1__Mount *m)
 {
     const struct local_volume *v;
 
@@ -23,23 +23,32 @@ static bool would_be_empty(const struct volumes *all, const Swarm__V1__Mount *m)
     if (v == NULL)
         return volume_find(all, m->source, VOLUME_FOR_COMMAND) == NULL;
     return v->record->n_options == 0 && !local_volume_is_anonymous(v) &&
-           (v->missing || volume_path_is_empty(v->path));
+           (!v->standalone || v->missing || volume_path_is_empty(v->path));
 }
 
-static void warn(const struct remote_volumes *r, const Swarm__V1__FoundVolume *f)
+static int check_found(const struct remote_volumes *r, const Swarm__V1__FoundVolume *f,
+                       struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *text = NULL;
 
+    if (f->replicated)
+        return sw_err_set(err, SW_E_CONFLICT,
+                          "%.200s is a replicated volume, which only services and jobs can mount",
+                          f->name);
+    if (r->warnings == NULL)
+        return 0;
     if (f->service[0] != '\0')
-        text = sw_asprintf("volume %.200s is empty on this node; the data of service %.64s is on "
-                           "%.64s: run the container there, or use \"swarm volume export\"",
-                           f->name, f->service, f->hostname);
-    else if (local_volume_find(r->api->volumes, f->name) == NULL)
-        text = sw_asprintf("volume %.200s is created empty on this node; %.64s has another volume "
-                           "of that name",
-                           f->name, f->hostname);
-    if (text != NULL)
-        (void)json_array_append_new(r->warnings, json_string(text));
+        return sw_err_set(err, SW_E_CONFLICT,
+                          "volume %.80s of service %.40s is on node %.40s: run the container "
+                          "there, or use \"swarm volume export\"",
+                          f->name, f->service, f->hostname);
+    if (local_volume_find(r->api->volumes, f->name) != NULL)
+        return 0;
+    text = sw_asprintf("volume %.200s is created empty on this node; %.64s has another volume "
+                       "of that name",
+                       f->name, f->hostname);
+    (void)json_array_append_new(r->warnings, json_string(text));
+    return 0;
 }
 
 static void on_reply(const uint8_t *bytes, size_t len, const struct sw_err *failure, void *arg)
@@ -52,16 +61,10 @@ static void on_reply(const uint8_t *bytes, size_t len, const struct sw_err *fail
     if (failure == NULL)
         (void)pb_unpack(&swarm__v1__find_volumes_reply__descriptor, bytes, len, &reply, &err);
     for (size_t i = 0; reply != NULL && i < reply->n_volumes; i++) {
-        if (reply->volumes[i]->replicated) {
-            (void)sw_err_set(
-                &err, SW_E_CONFLICT,
-                "%.200s is a replicated volume, which only services and jobs can mount",
-                reply->volumes[i]->name);
+        if (check_found(r, reply->volumes[i], &err) < 0) {
             r->done(r->arg, &err);
             return;
         }
-        if (r->warnings != NULL)
-            warn(r, reply->volumes[i]);
     }
     r->done(r->arg, NULL);
 }
@@ -97,7 +100,7 @@ bool remote_volumes_start(struct remote_volumes *r, const Swarm__V1__ContainerSp
     if (!has_session(r->api->volumes))
         return false;
     for (size_t i = 0; i < c->n_mounts && names.n < FIND_VOLUMES_MAX; i++) {
-        if (would_be_empty(r->api->volumes, c->mounts[i]))
+        if (may_be_namesake(r->api->volumes, c->mounts[i]))
             sw_strs_insert(&names, c->mounts[i]->source);
     }
     return ask_leader(r, &names);

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
- * remote_volumes.h - before a volume is created, or a standalone container gets an empty one, ask the leader
- * whether the cluster has data under that name.
+ * remote_volumes.h - before a volume or a standalone container is created, ask the leader whether the cluster
+ * has data under that name. A container is refused if the volume has its home on another node.
  *
- * Compose creates a volume before its container, so one that exists but is empty is checked too. Without a
- * session, or after two seconds without an answer, nothing is found. */
+ * Only a volume that has files, and that no service has ever needed, is not checked. An empty one is, because
+ * Compose creates a volume before its container. Without a session, or after two seconds without an answer,
+ * nothing is found, so that standalone containers do not depend on the managers. */
 #ifndef SWARM_AGENT_API_CREATE_REMOTE_VOLUMES_H
 #define SWARM_AGENT_API_CREATE_REMOTE_VOLUMES_H
 
@@ -13,9 +14,9 @@ struct sw_rpc_stream;
 
 struct remote_volumes { /* the caller fills in the first four members */
     const struct agent_api *api;
-    json_t
-        *warnings; /* a borrowed array, which gets one for each volume of another node; or NULL */
-    /** done() - @err is NULL, or SW_E_CONFLICT for a replicated volume. It may free this struct. */
+    /* For a container, a borrowed array, which gets one for each volume of another node; otherwise NULL. */
+    json_t *warnings;
+    /** done() - @err is NULL, or SW_E_CONFLICT for a replicated volume or that refusal. It may free this struct. */
     void (*done)(void *arg, const struct sw_err *err);
     void *arg;
     struct sw_rpc_stream *call;
