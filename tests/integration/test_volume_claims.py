@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A node does not create an empty volume in place of one that its tasks have used."""
+"""No task and no standalone container gets an empty or another volume in place of the one that a service has used."""
+import os
 import pathlib
 import tarfile
 
@@ -8,11 +9,12 @@ import pytest
 from helpers.cli import swarm
 from helpers.lab import make_lab, wait_for
 from helpers.task_files import QUICK, inside
+from helpers.volume_archives import archive, directory
 
 
 @pytest.fixture(scope="module")
 def lab():
-    lab = make_lab("claims", 1)
+    lab = make_lab("claims", 2)
     try:
         yield lab
     finally:
@@ -22,7 +24,7 @@ def lab():
 def start(lab, name: str, *options: str) -> tuple[str, pathlib.Path]:
     """Starts a service with a volume of the same name. Returns its container and the volume's _data."""
     swarm(lab, "service", "create", *QUICK, "--name", name, "--mount", f"src={name},dst=/data", *options,
-          "busybox:1", "sleep", "100000")
+          "--constraint", "node.hostname==node1", "busybox:1", "sleep", "100000")
     task = lab.wait_running(name, 1)[0]
     pathlib.Path(inside(task, "/data/written")).touch()
     data = pathlib.Path(lab.api("GET", f"/volumes/{name}")["Mountpoint"])
@@ -58,7 +60,84 @@ def test_import_accepts_btrfs_properties_and_files_dated_1601(lab, tmp_path):
     entry.pax_headers = {"SCHILY.xattr.btrfs.compression": "zlib"}
     with tarfile.open(tmp_path / "in.tar", "w") as archive:
         archive.addfile(entry)
-    swarm(lab, "volume", "import", "-i", str(tmp_path / "in.tar"), "old")
-    swarm(lab, "volume", "export", "-o", str(tmp_path / "out.tar"), "old")
+    swarm(lab, "volume", "import", "-i", str(tmp_path / "in.tar"), "node1/old")
+    swarm(lab, "volume", "export", "-o", str(tmp_path / "out.tar"), "node1/old")
     with tarfile.open(tmp_path / "out.tar") as archive:
         assert [m.mtime <= -2**31 for m in archive if m.isfile()] == [True]
+
+
+def unconstrained(lab, name: str, *options: str) -> None:
+    """Like start(), but the service may leave node1 afterwards."""
+    start(lab, name, *options)
+    lab.update(name, lambda spec: spec["TaskTemplate"]["Placement"].pop("Constraints"))
+    wait_for("the report", lambda: lab.api("GET", f"/nodes/volumes/locate?name=node1/{name}")["Reported"])
+
+
+def wait_states(lab, name: str, **states: str) -> None:
+    wait_for(f"the states {states}", lambda: states == {
+        c["Hostname"]: c["State"] for c in lab.api("GET", f"/nodes/volumes/copies?name={name}")})
+
+
+def wait_on_node2(lab, name: str) -> dict:
+    return wait_for("a task on node2", lambda: [t for t in lab.running(name) if lab.number_of(t["NodeID"]) == 2])[0]
+
+
+def refusal(lab, *args: str, **more) -> str:
+    return os.fsdecode(swarm(lab, *args, fails=True, **more).stderr)
+
+
+def test_standalone_container_is_refused_away_from_the_home(lab):
+    def run(volume):
+        return "run", "--rm", "--network=none", "-v", f"{volume}:/v", "busybox:1", "ls", "/v"
+
+    unconstrained(lab, "rows")
+    assert "volume rows of service rows is on node node1" in refusal(lab, *run("rows"), node=2)
+    assert "rows" not in swarm(lab, "volume", "ls", "-q", node=2).stdout.split()
+    swarm(lab, "volume", "create", "rows", node=2)
+    assert "is on node node1" in refusal(lab, *run("rows"), node=2)
+    assert swarm(lab, *run("rows"), node=1).stdout == "written\n"
+    wait_for("its prune", lambda: "rows" in swarm(lab, "volume", "prune", "-af", node=2).stdout.split())
+    for node in 1, 2:
+        assert swarm(lab, *run("scratch"), node=node).stdout == ""
+
+
+def test_import_away_from_the_data_of_a_removed_service_needs_use(lab):
+    unconstrained(lab, "trial")
+    swarm(lab, "service", "rm", "trial")
+    wait_states(lab, "trial", node1="unused")
+    said = refusal(lab, "volume", "import", "node2/trial", stdin=archive(rows=b"real"))
+    assert "has data on node1" in said and "--use" in said
+    assert "trial" not in swarm(lab, "volume", "ls", "-q", node=2).stdout.split()
+    swarm(lab, "volume", "import", "--use", "node2/trial", stdin=archive(rows=b"real"))
+    swarm(lab, "service", "create", *QUICK, "--name", "trial", "--mount", "src=trial,dst=/data", "busybox:1", "sleep",
+          "100000")
+    assert pathlib.Path(inside(wait_on_node2(lab, "trial"), "/data/rows")).read_text() == "real"
+    wait_states(lab, "trial", node1="outdated", node2="current")
+
+
+def test_import_with_use_is_refused_beforehand_if_the_service_cannot_follow(lab):
+    start(lab, "pinned")
+    assert "exclude node2" in refusal(lab, "volume", "import", "--use", "node2/pinned", stdin=archive(rows=b"real"))
+    assert "pinned" not in swarm(lab, "volume", "ls", "-q", node=2).stdout.split()
+
+
+def test_reader_gets_an_import_on_another_node(lab):
+    swarm(lab, "service", "create", *QUICK, "--name", "pages", "--mount", "src=pages,dst=/data,readonly",
+          "--constraint", "node.hostname==node1", "busybox:1", "sleep", "100000")
+    lab.wait_running("pages", 1)
+    lab.update("pages", lambda spec: spec["TaskTemplate"]["Placement"].pop("Constraints"))
+    swarm(lab, "volume", "import", "node2/pages", stdin=archive(rows=b"real"))
+    swarm(lab, "service", "update", "--detach", "--force", "pages")
+    assert pathlib.Path(inside(wait_on_node2(lab, "pages"), "/data/rows")).read_text() == "real"
+
+
+def test_use_empty_starts_anew_and_keeps_the_old_copy(lab):
+    unconstrained(lab, "anew")
+    assert "has no volume named anew" in refusal(lab, "volume", "use", "node2/anew")
+    assert "an empty volume anew on node2" in swarm(lab, "volume", "use", "--empty", "node2/anew").stdout
+    assert not pathlib.Path(inside(wait_on_node2(lab, "anew"), "/data/written")).exists()
+    wait_states(lab, "anew", node1="diverged", node2="current")
+    swarm(lab, "service", "rm", "anew")
+    wait_for("the prune of the home", lambda: "anew" in swarm(lab, "volume", "prune", "-af", node=2).stdout.split())
+    swarm(lab, "volume", "prune", "-af", node=1)
+    assert (directory(lab, "anew", 1) / "written").exists()

@@ -134,13 +134,18 @@ static const struct option import_options[] = {
     { "force", 0, OPT_BOOL, NULL,
       "Accept a volume that is in use, and kill its containers when the files are in place", NULL,
       NULL, false },
+    { "from", 0, OPT_STRING, "node", "With --use, the copy to replace, if replicas have several",
+      NULL, NULL, false },
     { "input", 'i', OPT_STRING, NULL, "Read from a file, instead of STDIN", NULL, NULL, false },
     { "replace", 0, OPT_BOOL, NULL, "Accept a volume that has files, and discard them", NULL, NULL,
       false },
-    { "use", 0, OPT_BOOL, NULL, "Make the imported copy the current one", NULL, NULL, false },
+    { "use", 0, OPT_BOOL, NULL, "Continue with the imported data, although another node has data",
+      NULL, NULL, false },
     OPTION_END,
 };
 static const struct option use_options[] = {
+    { "empty", 0, OPT_BOOL, NULL,
+      "Start the volumes that the node lacks empty, and keep the old copies", NULL, NULL, false },
     { "from", 0, OPT_STRING, "node", "Replace the copy on this node, if replicas have several",
       NULL, NULL, false },
     OPTION_END,
@@ -270,7 +275,7 @@ const struct command cmd_volume[] = {
       .summary = "Make a copy of a volume the current one",
       .more =
           "The services that use the volume restart on that node. No data is copied or deleted.\n"
-          "For a folder of the host that swarm.lost-volume covers, write NODE//PATH.",
+          "For a folder of the host, write NODE//PATH.",
       .options = use_options,
       .min = 1,
       .max = 1,

@@ -52,30 +52,28 @@ static int locate_locally(const json_t *info, const char *ref, struct sw_buf *ur
     return 0;
 }
 
-/* Appends the path of the volume @ref to @url. @create: it need not exist. */
-static int locate(struct cli *cli, const char *ref, bool create, struct sw_buf *url,
-                  struct sw_err *err)
+/* Appends the path of the volume @ref to @url. @import: the arguments of an import, or NULL.
+ * @found: returned; what the manager has answered, or NULL if this node is none. */
+static int locate(struct cli *cli, const char *ref, const struct args *import, struct sw_buf *url,
+                  json_t **found, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf query = SW_BUF_INIT;
     json_auto_t *info = NULL;
-    json_auto_t *found = NULL;
 
     if (cli_get(cli, "/info", &info, err) < 0)
         return err->code;
     sw_buf_puts(&query, "/nodes/volumes/locate");
     url_query(&query, "name", ref);
-    if (create)
-        url_query(&query, "create", "1");
-    if (cli_get(cli, sw_buf_str(&query), &found, err) < 0) {
-        if (err->code == SW_E_UNAVAILABLE && (is_no_manager(err) || names_this_node(info, ref)))
+    if ((import != NULL ? volume_import_locate(cli, ref, import, found, err)
+                        : cli_get(cli, sw_buf_str(&query), found, err)) < 0) {
+        if (err->code == SW_E_UNAVAILABLE && (import == NULL || !args_bool(import, "use")) &&
+            (is_no_manager(err) || names_this_node(info, ref)))
             return locate_locally(info, ref, url, err);
         return err->code;
     }
-    if (!create)
-        cmd_warnings(found);
-    if (strcmp(js_str(found, "NodeID"), js_str(info, "Swarm.NodeID")) != 0)
-        url_path(url, "/nodes/", js_str(found, "NodeID"), "");
-    url_path(url, "/volumes/", js_str(found, "Name"), "");
+    if (strcmp(js_str(*found, "NodeID"), js_str(info, "Swarm.NodeID")) != 0)
+        url_path(url, "/nodes/", js_str(*found, "NodeID"), "");
+    url_path(url, "/volumes/", js_str(*found, "Name"), "");
     return 0;
 }
 
@@ -133,10 +131,12 @@ int volume_export_run(struct cli *cli, const struct args *args, struct sw_err *e
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     SW_CLEANUP(output_file_fini) struct output_file out = { 0 };
+    json_auto_t *found = NULL;
 
     if (output_file_open(&out, args_str(args, "output"), OUTPUT_PRIVATE | OUTPUT_DASH, err) < 0 ||
-        locate(cli, args->pos.v[0], false, &url, err) < 0)
+        locate(cli, args->pos.v[0], NULL, &url, &found, err) < 0)
         return err->code;
+    cmd_warnings(found);
     output_file_check_tar_name(out.path);
     sw_buf_puts(&url, "/export");
     if (args_set(args, "pause"))
@@ -176,6 +176,7 @@ int volume_import_run(struct cli *cli, const struct args *args, struct sw_err *e
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     SW_CLEANUP(sw_close_ptr) int fd = -1;
+    json_auto_t *found = NULL;
     struct source source = { 0 };
     struct client_stream s = { .method = "POST",
                                .upload_fd = -1,
@@ -183,22 +184,28 @@ int volume_import_run(struct cli *cli, const struct args *args, struct sw_err *e
                                .content_type = "application/x-tar",
                                .arg = &source };
 
+    if (args_set(args, "from") && !args_bool(args, "use"))
+        return sw_err_set(err, SW_E_INVALID, "--from needs --use");
     if (args_bool(args, "use") && volume_use_check(cli, args->pos.v[0], err) < 0)
         return sw_err_wrap(err, "--use");
     if (open_input(args_str(args, "input"), &fd, err) < 0 ||
-        locate(cli, args->pos.v[0], true, &url, err) < 0)
+        locate(cli, args->pos.v[0], args, &url, &found, err) < 0)
         return err->code;
     sw_buf_puts(&url, "/import");
     if (args_bool(args, "replace"))
         url_query(&url, "replace", "1");
     if (args_bool(args, "force"))
         url_query(&url, "force", "1");
+    if (js_bool(found, "Use"))
+        url_query(&url, "use", "1");
     source.fd = fd;
     s.path = sw_buf_str(&url);
     if (transfer(cli, &s, err) < 0)
         return source.error != 0 ? sw_err_errno(err, source.error, "read the archive") : err->code;
     if (args_bool(args, "use"))
-        return volume_use_imported(cli, args->pos.v[0], err);
+        return volume_use_imported(cli, args, found, err);
+    if (js_bool(found, "Use") && volume_use_imported(cli, args, found, err) < 0)
+        return err->code;
     printf("%s\n", args->pos.v[0]);
     return 0;
 }

@@ -11,6 +11,7 @@
 #define POLL_MS           100
 #define REMOVAL_REPORT_MS 10000
 #define IMPORT_REPORT_MS  60000
+#define CONTENT_REPORT_MS 5000
 
 static int call(struct cli *cli, const char *method, const char *path, const json_t *body,
                 json_t **out, struct sw_err *err)
@@ -60,7 +61,8 @@ static int locate(struct cli *cli, const char *ref, json_t **out, struct sw_err 
 struct report {
     struct cli *cli;
     const char *ref;
-    bool exists;
+    bool (*is_awaited)(const json_t *found, const json_t *before);
+    const json_t *before;
 };
 
 static int check_report(void *arg, struct sw_err *err)
@@ -70,20 +72,26 @@ static int check_report(void *arg, struct sw_err *err)
 
     if (locate(r->cli, r->ref, &found, err) < 0)
         return poll_request_failed(err);
-    return js_bool(found, "Reported") == r->exists ? 0 : POLL_PENDING;
+    return r->is_awaited(found, r->before) ? 0 : POLL_PENDING;
 }
 
-/* A node reports its volumes a moment after a change. Errors are left to the next request. */
-static void wait_for_report(struct cli *cli, const char *ref, bool exists, unsigned timeout_ms)
+/* A node reports its volumes a moment after a change. Return: false if it has not. */
+static bool wait_for_report(struct report r, unsigned timeout_ms)
 {
-    const struct poll_options poll = { .client = cli->client,
+    const struct poll_options poll = { .client = r.cli->client,
                                        .check = check_report,
-                                       .arg = &(struct report){ cli, ref, exists },
+                                       .arg = &r,
                                        .interval_ms = POLL_MS,
                                        .deadline_ns = poll_deadline(timeout_ms * SW_NS_PER_MS) };
     struct sw_err ignored;
 
-    (void)poll_until(&poll, &ignored);
+    return poll_until(&poll, &ignored) == 0;
+}
+
+static bool is_removed(const json_t *found, const json_t *before)
+{
+    (void)before;
+    return !js_bool(found, "Reported");
 }
 
 static const char *path_of(const json_t *found, const char *query, struct sw_buf *url)
@@ -102,7 +110,7 @@ int volume_copy_remove(struct cli *cli, const char *ref, bool force, struct sw_e
         call(cli, "DELETE", path_of(found, force ? "?force=1" : "", &url), NULL, NULL, err) < 0)
         return err->code;
     /* A move to that node is refused until then. */
-    wait_for_report(cli, ref, false, REMOVAL_REPORT_MS);
+    (void)wait_for_report((struct report){ cli, ref, is_removed, NULL }, REMOVAL_REPORT_MS);
     printf("%s\n", ref);
     return 0;
 }
@@ -147,7 +155,9 @@ int volume_copy_inspect(struct cli *cli, const char *ref, struct sw_buf *raw, st
 
 /* ---- use ------------------------------------------------------------------------------------- */
 
-static int use(struct cli *cli, const char *ref, const char *from, struct sw_err *err)
+/* @shown: the copy in the output; NULL prints nothing. */
+static int use(struct cli *cli, const char *ref, const char *shown, const char *from, bool empty,
+               struct sw_err *err)
 {
     const char *slash = strchr(ref, '/');
     const char *name = slash != NULL && slash[1] == '/' ? slash + 1 : name_of(ref, err);
@@ -158,9 +168,13 @@ static int use(struct cli *cli, const char *ref, const char *from, struct sw_err
 
     js_set_str(body, "Volume", ref);
     js_set_str(body, "From", from);
+    if (empty)
+        json_object_set_new(body, "Empty", json_true());
     if (name == NULL || call(cli, "POST", "/nodes/volumes/use", body, &answer, err) < 0)
         return err->code;
-    escape_printf(stdout, "%s is the current copy\n", ref);
+    if (shown == NULL)
+        return 0;
+    escape_printf(stdout, "%s is the current copy\n", shown);
     json_array_foreach(js_get(answer, "Warnings"), i, change)
         escape_printf(stdout, "%s\n", js_text(change));
     return 0;
@@ -168,8 +182,12 @@ static int use(struct cli *cli, const char *ref, const char *from, struct sw_err
 
 int volume_use_run(struct cli *cli, const struct args *args, struct sw_err *err)
 {
-    return use(cli, args->pos.v[0], args_str(args, "from"), err);
+    const char *ref = args->pos.v[0];
+
+    return use(cli, ref, ref, args_str(args, "from"), args_bool(args, "empty"), err);
 }
+
+/* ---- import ---------------------------------------------------------------------------------- */
 
 int volume_use_check(struct cli *cli, const char *ref, struct sw_err *err)
 {
@@ -179,13 +197,63 @@ int volume_use_check(struct cli *cli, const char *ref, struct sw_err *err)
     return name != NULL ? volume_copies_get(cli, name, &copies, err) : err->code;
 }
 
-int volume_use_imported(struct cli *cli, const char *ref, struct sw_err *err)
+int volume_import_locate(struct cli *cli, const char *ref, const struct args *args, json_t **out,
+                         struct sw_err *err)
 {
-    wait_for_report(cli, ref, true, IMPORT_REPORT_MS);
-    if (use(cli, ref, "", err) < 0)
-        return sw_err_wrap(err,
-                           "%s was imported, but \"volume use\" failed (repeat only \"%s volume "
-                           "use %s\", not the import)",
-                           ref, cli->program, ref);
-    return 0;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+
+    sw_buf_puts(&url, "/nodes/volumes/locate");
+    url_query(&url, "name", ref);
+    url_query(&url, "create", "1");
+    if (args_bool(args, "use"))
+        url_query(&url, "use", "1");
+    if (args_set(args, "from"))
+        url_query(&url, "from", args_str(args, "from"));
+    return call(cli, "GET", sw_buf_str(&url), NULL, out, err);
+}
+
+/* A manager of 1.9 sends neither "Use" nor "ImportedAt". */
+static bool is_imported(const json_t *found, const json_t *before)
+{
+    if (js_get(found, "Use") == NULL)
+        return js_bool(found, "Reported");
+    return *js_str(found, "ImportedAt") != '\0' &&
+           strcmp(js_str(found, "ImportedAt"), js_str(before, "ImportedAt")) != 0;
+}
+
+static bool has_data(const json_t *found, const json_t *before)
+{
+    (void)before;
+    return !js_bool(found, "NoData");
+}
+
+static int use_imported(struct cli *cli, const struct args *args, const json_t *before,
+                        struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *ref = cli_printf("%s/%s", js_str(before, "NodeID"), js_str(before, "Name"));
+    const bool asked = args_bool(args, "use");
+    json_auto_t *found = NULL;
+
+    if (!wait_for_report((struct report){ cli, ref, is_imported, before }, IMPORT_REPORT_MS))
+        return sw_err_set(err, SW_E_DEADLINE, "the managers have not got the node's report");
+    /* The node examines the files afterwards, and the archive may have none. */
+    (void)wait_for_report((struct report){ cli, ref, has_data, NULL }, CONTENT_REPORT_MS);
+    /* A task may have written during the upload, and then only the user may choose. */
+    if (!asked && volume_import_locate(cli, ref, args, &found, err) < 0)
+        return err->code;
+    return use(cli, ref, asked ? args->pos.v[0] : NULL, args_str(args, "from"), false, err);
+}
+
+int volume_use_imported(struct cli *cli, const struct args *args, const json_t *before,
+                        struct sw_err *err)
+{
+    if (use_imported(cli, args, before, err) == 0)
+        return 0;
+    escape_printf(stderr,
+                  "%1$s/%2$s was imported, but is not the current copy, and the volume's tasks may "
+                  "wait for your choice.\nResolve the error below, and repeat only "
+                  "\"%3$s volume use %1$s/%2$s\", not the import.\n",
+                  js_str(before, "Node"), js_str(before, "Name"), cli->program);
+    return err->code;
 }

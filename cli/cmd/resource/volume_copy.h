@@ -19,7 +19,13 @@ int volume_copy_inspect(struct cli *cli, const char *ref, struct sw_buf *raw, st
 int volume_use_run(struct cli *cli, const struct args *args, struct sw_err *err);
 /** volume_use_check() - fail if "volume use" is not available for @ref, before a long import. */
 int volume_use_check(struct cli *cli, const char *ref, struct sw_err *err);
-/** volume_use_imported() - "volume use", as soon as the node has reported the copy @ref. */
-int volume_use_imported(struct cli *cli, const char *ref, struct sw_err *err);
+/** volume_import_locate() - ask a manager where to import @ref, and whether that is allowed. @args: of "volume
+ * import". @out: returned; the response of GET /nodes/volumes/locate. */
+int volume_import_locate(struct cli *cli, const char *ref, const struct args *args, json_t **out,
+                         struct sw_err *err);
+/** volume_use_imported() - "volume use", as soon as the node has reported the import. @before: the result of
+ * volume_import_locate() before it. An error says that the import itself has succeeded. */
+int volume_use_imported(struct cli *cli, const struct args *args, const json_t *before,
+                        struct sw_err *err);
 
 #endif

@@ -8,6 +8,7 @@
 struct operation {
     char *volume;
     char *from; /* or NULL */
+    bool empty;
 };
 
 static void operation_free(void *arg)
@@ -23,9 +24,11 @@ static int make(struct control *c, void *arg, const struct view_object *node, st
                 struct sw_err *err)
 {
     const struct operation *op = arg;
-    const struct volume_use_request request = {
-        .volume = op->volume, .node = node->key, .from = op->from, .now_ns = sw_now_ns()
-    };
+    const struct volume_use_request request = { .volume = op->volume,
+                                                .node = node->key,
+                                                .from = op->from,
+                                                .now_ns = sw_now_ns(),
+                                                .empty = op->empty };
 
     return volume_use(c->view, &request, x, NULL, err);
 }
@@ -42,5 +45,6 @@ int control_volume_use(struct control *c, const struct volume_use_request *reque
     op = sw_calloc(1, sizeof(*op));
     op->volume = sw_strdup(request->volume);
     op->from = request->from != NULL ? sw_strdup(request->from) : NULL;
+    op->empty = request->empty;
     return control_change(c, &how, node->o->id, op, done, arg, err);
 }

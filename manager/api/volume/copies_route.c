@@ -23,6 +23,13 @@ static json_t *location_json(const char *name, const struct view_node *node, con
                      node != NULL ? node->o->id : "", "Hostname", why_text(hostname));
 }
 
+static bool is_reported_empty(const struct view_node *node, const char *name)
+{
+    const Swarm__V1__NodeVolume *reported = local_volume_on(node, name);
+
+    return reported != NULL && reported->content == SWARM__V1__MOUNT_CONTENT__MOUNT_EMPTY;
+}
+
 static json_t *copy_json(const struct view *v, struct volume_use_index *uses,
                          const Swarm__V1__Volume *record, const Swarm__V1__VolumeCopy *copy)
 {
@@ -30,6 +37,7 @@ static json_t *copy_json(const struct view *v, struct volume_use_index *uses,
     int64_t now_ns = sw_now_ns();
     int64_t used_ns = volume_use_index_last_ns(uses, v, record, copy, now_ns);
     json_t *j = location_json(record->name, node, copy->hostname);
+    const char *state = volume_copy_state(copy);
     json_t *services = json_array();
 
     for (size_t i = 0; i < copy->n_users; i++) {
@@ -38,11 +46,13 @@ static json_t *copy_json(const struct view *v, struct volume_use_index *uses,
         if (s != NULL)
             (void)json_array_append_new(services, why_text(s->s->spec->annotations->name));
     }
-    (void)json_object_set_new(j, "State",
-                              json_string(node != NULL ? volume_copy_state(copy) : "lost"));
+    /* It stays the home, in case one of its services is created again. */
+    if (copy->n_users > 0 && json_array_size(services) == 0)
+        state = "unused";
+    (void)json_object_set_new(j, "State", json_string(node != NULL ? state : "lost"));
     (void)json_object_set_new(j, "Services", services);
     (void)json_object_set_new(j, "InUse", json_boolean(used_ns == now_ns));
-    if (!copy->has_data)
+    if (!copy->has_data && (copy->n_users > 0 || is_reported_empty(node, record->name)))
         (void)json_object_set_new(j, "NoData", json_true());
     /* Until a task runs with a restored copy, its stored time is a marker and not a real use. */
     if (used_ns > (volume_restored_is_unused(v, copy) ? (int64_t)copy->used_ns : 0))

@@ -135,6 +135,22 @@ static json_t *other_data_warnings(const struct view *v, const char *ref,
     return api_warnings_json(&lines);
 }
 
+static json_t *located_json(const struct view *v, const char *ref,
+                            const struct resolved_volume *found, bool use)
+{
+    const Swarm__V1__NodeVolume *listed = found->listed;
+    json_t *j =
+        json_pack("{s:s,s:o,s:o,s:b,s:b,s:b,s:o}", "NodeID", found->node->o->id, "Node",
+                  node_batch_text(api_node_name(found->node)), "Name", node_batch_text(found->name),
+                  "Reported", listed != NULL, "NoData",
+                  listed != NULL && listed->content == SWARM__V1__MOUNT_CONTENT__MOUNT_EMPTY, "Use",
+                  use, "Warnings", other_data_warnings(v, ref, found));
+
+    if (listed != NULL && listed->identity != NULL && listed->identity->imported_ns != 0)
+        api_set_time(j, "ImportedAt", listed->identity->imported_ns);
+    return j;
+}
+
 /* It also works without a leader, so that a manager's own volumes can be saved after a loss of
  * quorum. */
 static void on_locate(struct http_request *req, void *arg)
@@ -142,6 +158,7 @@ static void on_locate(struct http_request *req, void *arg)
     struct api *a = arg;
     const char *ref = http_query(req, "name") != NULL ? http_query(req, "name") : "";
     bool create = http_query_bool(req, "create", false);
+    bool use = http_query_bool(req, "use", false);
     struct resolved_volume found = { 0 };
     struct sw_err err;
     int r;
@@ -153,17 +170,18 @@ static void on_locate(struct http_request *req, void *arg)
     if (r == SW_E_NOT_FOUND && strchr(ref, '/') == NULL &&
         (create || view_count(a->view, VIEW_NODE) == 1))
         r = place_new(a->view, ref, &found, &err);
+    if (r == 0 && create && !use)
+        r = volume_check_import(a->view, &found, &err);
+    use |= r == VOLUME_IMPORT_NEEDS_USE;
+    if (r >= 0 && create && use)
+        r = volume_check_import_use(a->view, &found, http_query(req, "from"), &err);
     if (r < 0)
         http_reply_err(req, &err);
     else
-        http_reply_json(req, 200,
-                        json_pack("{s:s,s:o,s:o,s:b,s:o}", "NodeID", found.node->o->id, "Node",
-                                  node_batch_text(api_node_name(found.node)), "Name",
-                                  node_batch_text(found.name), "Reported", found.listed != NULL,
-                                  "Warnings", other_data_warnings(a->view, ref, &found)));
+        http_reply_json(req, 200, located_json(a->view, ref, &found, use));
 }
 
-/* ---- POST /nodes/{id}/volumes/{name}/export and import --------------------------------------- */
+/* ---- requests that the node answers ---------------------------------------------------------- */
 
 /* Return: NULL if the request has been answered. */
 static const struct view_node *find_node(struct api *a, struct http_request *req)
@@ -189,15 +207,30 @@ static void on_transfer(struct http_request *req, void *arg)
         api_tunnel_to_node(arg, req, n);
 }
 
-/* ---- GET and DELETE /nodes/{id}/volumes/{name} ----------------------------------------------- */
-
-static void on_inspect(struct http_request *req, void *arg)
+/* An import that is not the home's would stop the volume's tasks. A follower passes the request to the leader. */
+static void on_import(struct http_request *req, void *arg)
 {
-    const struct view_node *n = find_node(arg, req);
+    struct api *a = arg;
+    const struct resolved_volume target = { find_node(a, req), http_arg(req, "name"), NULL };
+    struct sw_err err;
+    int r = 0;
 
-    if (n != NULL)
-        api_tunnel_to_node(arg, req, n);
+    if (target.node == NULL)
+        return;
+    if (a->o.is_leader(a->o.arg) && !http_query_bool(req, "use", false))
+        r = volume_check_import(a->view, &target, &err);
+    if (r == VOLUME_IMPORT_NEEDS_USE)
+        r = sw_err_set(&err, SW_E_CONFLICT,
+                       "volume %.100s has its home on another node: add use=1, and then send "
+                       "POST /nodes/volumes/use",
+                       target.name);
+    if (r < 0)
+        http_reply_err(req, &err);
+    else
+        api_tunnel_to_node(a, req, target.node);
 }
+
+/* ---- DELETE /nodes/{id}/volumes/{name} ------------------------------------------------------- */
 
 static const char *removal_advice(const struct view *v, const struct view_node *n, const char *name)
 {
@@ -247,10 +280,10 @@ const struct http_route api_volume_routes[] = {
     { "GET", "/nodes/volumes/locate", on_locate, HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/volumes/use", api_on_volume_use, HTTP_BODY_WHOLE, 0 },
     { "GET", "/nodes/volumes/copies", api_on_volume_copies, HTTP_BODY_WHOLE, 0 },
-    { "GET", "/nodes/{id}/volumes/{name}", on_inspect, HTTP_BODY_WHOLE, 0 },
+    { "GET", "/nodes/{id}/volumes/{name}", on_transfer, HTTP_BODY_WHOLE, 0 },
     { "DELETE", "/nodes/{id}/volumes/{name}", on_remove, HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/{id}/volumes/{name}/export", on_transfer, HTTP_BODY_WHOLE, 0 },
-    { "POST", "/nodes/{id}/volumes/{name}/import", on_transfer, HTTP_BODY_STREAM, 0 },
+    { "POST", "/nodes/{id}/volumes/{name}/import", on_import, HTTP_BODY_STREAM, 0 },
     { "POST", "/nodes/{id}/volumes/{name}/check-project", on_transfer, HTTP_BODY_STREAM, 0 },
     { "POST", "/nodes/{id}/volumes/{name}/permit-replacing", on_transfer, HTTP_BODY_WHOLE, 0 },
 };
