@@ -6,6 +6,7 @@
 
 #include "common/base/time.h"
 #include "common/rules/service/project_volume.h"
+#include "common/rules/service/volume_name.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/decide.h"
 #include "manager/volume/edit.h"
@@ -405,6 +406,14 @@ static void forget_paths(struct volume_batch *b, const struct volume_holders *h,
         volume_holders_of(h, name, &nodes) > 0)
         return;
     record = volume_batch_edit(b, name);
+    /* The identity of a restored or imported slot volume does not name its service. */
+    for (size_t i = 0; i < record->n_image_volumes; i++) {
+        SW_CLEANUP(sw_free_ptr)
+        char *first = sw_slot_volume_name(name + 1, record->image_volumes[i], 1);
+
+        if (volume_holders_of(h, first, &nodes) > 0)
+            return;
+    }
     while (record->n_image_volumes > 0)
         sw_free(record->image_volumes[--record->n_image_volumes]);
 }

@@ -13,7 +13,8 @@
 #define FOLDER_SURVEY_ENTRIES_MAX 100000
 
 /** folder_exceeds() - true if the first FOLDER_SURVEY_ENTRIES_MAX entries below @path occupy more than @bytes on the
- * disk. It follows no link but @path itself, and enters no other file system. What cannot be read counts as empty. */
+ * disk. It follows no link but @path itself, and enters no other file system. 
+ * What cannot be read counts as empty, and a file counts once for each of its links. */
 bool folder_exceeds(const char *path, uint64_t bytes);
 
 /** folder_inner_mounts() - add to @out the mount points below @path that have a writable file system on a local disk.

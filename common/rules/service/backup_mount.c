@@ -17,6 +17,15 @@
 #define READABLE_MAX     140 /* a restore adds suffixes, and a volume's name has 200 characters */
 #define PLAIN            "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-"
 
+static bool has_mount_label(const struct sw_labels *l, const char *target)
+{
+    for (size_t i = 0; i < l->n; i++) {
+        if (sw_mount_label_is_for(l->at(l->source, i).key, target))
+            return true;
+    }
+    return false;
+}
+
 /* The label for one path overrules swarm.backup=off for all of them. */
 enum sw_folder_backup sw_folder_backup(const struct sw_labels *l, const char *target,
                                        const char *mode)
@@ -24,7 +33,7 @@ enum sw_folder_backup sw_folder_backup(const struct sw_labels *l, const char *ta
     if (sw_mount_asks_for_backup(l, target))
         return SW_FOLDER_BACKUP_DECLARED;
     return sw_mount_use(l, target) != SW_MOUNT_DATA || sw_backup_mode(mode) == SW_BACKUP_OFF ||
-                   sw_container_path_is_temporary(target)
+                   (sw_container_path_is_temporary(target) && !has_mount_label(l, target))
                ? SW_FOLDER_BACKUP_OFF
                : SW_FOLDER_BACKUP_IF_WRITTEN;
 }
@@ -100,18 +109,6 @@ bool sw_backup_anonymous_parse(const char *name, char **service, uint64_t *slot,
 char *sw_backup_restored_name(const char *name)
 {
     return sw_asprintf("restored-%s", name + (sw_backup_is_mount(name) ? strlen(PREFIX) : 0));
-}
-
-/* The slot follows the prefix and the service. A service with a dot in its name causes a hash. */
-char *sw_backup_slot_template(const char *name)
-{
-    const char *service = strchr(name, '.');
-    const char *slot = service != NULL ? strchr(service + 1, '.') : NULL;
-
-    if (slot == NULL || strstr(name, "..") != NULL)
-        return NULL;
-    slot++;
-    return sw_asprintf("%.*s{{.Task.Slot}}%s", (int)(slot - name), name, slot + strcspn(slot, "."));
 }
 
 bool sw_backup_is_bind(const char *name)

@@ -41,9 +41,6 @@ bool sw_backup_anonymous_parse(const char *name, char **service, uint64_t *slot,
 /** sw_backup_restored_name() - the volume that a restore of the cluster creates for the mount @name.
  * Release the result with sw_free(). */
 char *sw_backup_restored_name(const char *name);
-/** sw_backup_slot_template() - @name, that of an anonymous volume or of its restored copy, with {{.Task.Slot}}
- * in place of the slot. Return: NULL if it has a hash, which depends on the slot; release with sw_free(). */
-char *sw_backup_slot_template(const char *name);
 
 /** sw_backup_is_bind() - true if @name stands for a bind mount in a backup. */
 bool sw_backup_is_bind(const char *name);

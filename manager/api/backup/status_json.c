@@ -8,7 +8,7 @@
 #include "common/rules/service/backup.h"
 #include "common/rules/service/backup_mount.h"
 #include "manager/api/backup/unsaved_json.h"
-#include "manager/backup/data_places/data_places.h"
+#include "manager/backup/data_places/backup_choice.h"
 #include "manager/backup/scheduled/policy/status.h"
 #include "manager/backup/scheduled/scheduled.h"
 #include "manager/status/why/text.h"
@@ -172,23 +172,34 @@ static const char *origin_of(bool imported)
     return imported ? COPY_ORIGIN_IMPORTED : COPY_ORIGIN_CREATED;
 }
 
-static const char *copy_state_of(const Swarm__V1__VolumeCopy *copy)
+static bool has_service(const struct view *v, const Swarm__V1__Volume *record,
+                        const Swarm__V1__VolumeCopy *home)
 {
-    if (copy == NULL)
-        return "";
-    /* Only project volumes are meant. Folders are not listed. */
-    return !copy->has_data && copy->listed ? "unwritten" : volume_copy_state(copy);
+    if (folder_is_name(record->name))
+        return backup_wants_folder(v, record, home);
+    for (size_t i = 0; i < home->n_users; i++) {
+        if (view_by_name(v, VIEW_SERVICE, home->users[i]->service) != NULL)
+            return true;
+    }
+    return false;
 }
 
-/* @id: owned. It and @origin may be NULL. */
-static json_t *copy_json(const Swarm__V1__VolumeCopy *copy, char *id, const char *origin)
+/* @id: owned. It, @origin, @record and @copy may be NULL. */
+static json_t *copy_json(const struct view *v, const Swarm__V1__Volume *record,
+                         const Swarm__V1__VolumeCopy *copy, char *id, const char *origin)
 {
+    const bool is_home = copy != NULL && copy->n_users > 0;
+    const bool is_dangling = is_home && !has_service(v, record, copy);
+    const bool is_unwritten = is_home && !copy->has_data;
+    const char *state = is_dangling ? "dangling" : copy != NULL ? volume_copy_state(copy) : "";
     json_t *j = CODEC_WRITE(known_volume_codec, Swarm__V1__ManifestEntry,
-                            .copy_state = CODEC_TEXT(copy_state_of(copy)), .copy_id = id,
-                            .copy_origin = CODEC_TEXT(origin));
+                            .copy_state = CODEC_TEXT(is_unwritten ? "unwritten" : state),
+                            .copy_id = id, .copy_origin = CODEC_TEXT(origin));
 
-    if (copy != NULL && !copy->has_data && copy->listed)
-        (void)json_object_set_new(j, "StateIfWritten", json_string(volume_copy_state(copy)));
+    if (is_unwritten)
+        (void)json_object_set_new(j, "StateIfWritten", json_string(state));
+    if (is_dangling)
+        (void)json_object_set_new(j, "UsedNs", json_integer((json_int_t)copy->used_ns));
     sw_free(id);
     return j;
 }
@@ -205,32 +216,42 @@ static json_t *replicated_json(const Swarm__V1__ReplicatedVolume *volume, char *
 }
 
 /* A folder has no identity, so its node stands for one. A restore can then tell that a replica has started on
- * another node without its files, unless a user has chosen that node. */
-static void add_folders(json_t *by_name, const struct view *v, const struct view_task *t)
+ * another node without its files, which leaves the former home diverged. */
+static void add_folder(json_t *by_name, const struct view *v, const Swarm__V1__Volume *record,
+                       const struct view_node *node)
 {
-    const Swarm__V1__ServiceSpec *spec = t->service->s->spec;
-    const Swarm__V1__ContainerSpec *c = spec->task->container;
+    SW_CLEANUP(sw_free_ptr) char *name = sw_backup_bind_name(record->name);
+    const char *origin = COPY_ORIGIN_IMPORTED;
 
-    for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
-        const char *source = folder_path(spec->annotations, c->mounts[i]);
-        SW_CLEANUP(sw_free_ptr) char *path = source != NULL ? data_places_expand(t, source) : NULL;
-        SW_CLEANUP(sw_free_ptr) char *name = NULL;
-        const Swarm__V1__Volume *record;
-        const Swarm__V1__VolumeCopy *copy;
-        char folder[FOLDER_NAME_BYTES];
+    for (size_t i = 0; i < record->n_copies; i++) {
+        if (record->copies[i]->n_departed > 0)
+            origin = NULL;
+    }
+    (void)json_object_set_new(by_name, name,
+                              copy_json(v, record, volume_copy_on(record, node->o->key),
+                                        sw_asprintf("bind-%s", node->o->id), origin));
+}
 
-        if (path == NULL || backup_choice_of(spec, c->mounts[i]->target) == SW_FOLDER_BACKUP_OFF)
+/* Nodes list no folders. They list a slot volume only once they have seen a write, which may be during the backup. */
+static void add_unlisted(json_t *by_name, const struct view *v, const struct view_node *node)
+{
+    sw_list_each(l, view_list(v, VIEW_VOLUME))
+    {
+        const Swarm__V1__Volume *record = sw_list_entry(l, struct view_object, link)->msg;
+        const Swarm__V1__VolumeCopy *copy = volume_copy_on(record, node->o->key);
+
+        if (copy == NULL || json_object_get(by_name, record->name) != NULL)
             continue;
-        record = volume_record(v, folder_name(path, folder));
-        copy = volume_copy_on(record, t->node->o->key);
-        if (copy == NULL)
-            continue;
-        name = sw_backup_bind_name(path);
-        (void)json_object_set_new(by_name, name,
-                                  copy_json(copy, sw_asprintf("bind-%s", t->node->o->id),
-                                            copy->epoch != 0 && copy->epoch == record->chosen_epoch
-                                                ? COPY_ORIGIN_IMPORTED
-                                                : NULL));
+        if (folder_is_name(record->name)) {
+            if (folder_record_is_path(record))
+                add_folder(by_name, v, record, node);
+        } else if (copy->n_users > 0 && (!copy->has_data || copy->written)) {
+            (void)json_object_set_new(
+                by_name, record->name,
+                copy_json(v, record, copy,
+                          copy->id != 0 ? sw_asprintf("%llu", (unsigned long long)copy->id) : NULL,
+                          NULL));
+        }
     }
 }
 
@@ -242,13 +263,12 @@ json_t *api_backup_node_json(const struct view *v, const struct view_node *node)
     for (size_t i = 0; d != NULL && i < d->n_volumes; i++) {
         const Swarm__V1__NodeVolume *volume = d->volumes[i];
         const Swarm__V1__VolumeIdentity *identity = volume->identity;
-        const Swarm__V1__VolumeCopy *copy =
-            volume_copy_on(volume_record(v, volume->name), node->o->key);
+        const Swarm__V1__Volume *record = volume_record(v, volume->name);
 
         if (!volume->mounted && volume->driver[0] == '\0')
             (void)json_object_set_new(
                 by_name, volume->name,
-                copy_json(copy,
+                copy_json(v, record, volume_copy_on(record, node->o->key),
                           identity != NULL ? sw_asprintf("%llu", (unsigned long long)identity->id)
                                            : NULL,
                           identity != NULL ? origin_of(identity->imported_ns != 0) : NULL));
@@ -260,13 +280,7 @@ json_t *api_backup_node_json(const struct view *v, const struct view_node *node)
         if (volume != NULL && volume->config->primary == node->o->key)
             (void)json_object_set_new(by_name, r->name, replicated_json(volume, NULL, NULL));
     }
-    sw_list_each(l, &node->tasks)
-    {
-        const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
-
-        if (t->service != NULL)
-            add_folders(by_name, v, t);
-    }
+    add_unlisted(by_name, v, node);
     return by_name;
 }
 

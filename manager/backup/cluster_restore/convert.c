@@ -129,6 +129,9 @@ static void convert_volume(struct conversion *c, const struct view_object *o)
 {
     const Swarm__V1__Volume *record = o->msg;
 
+    /* It tells the scheduler which slot volumes a service has. */
+    if (local_volume_is_paths_name(record->name))
+        return;
     /* Unless the folder is restored, its tasks wait for the removed node until a user chooses another. */
     if (folder_is_name(record->name)) {
         restore_add_folder(c->view, record, c->restore, &c->volumes);
@@ -144,6 +147,7 @@ static void convert_volume(struct conversion *c, const struct view_object *o)
 
         kept->outdated = copy->outdated;
         kept->has_data = copy->has_data;
+        kept->slot = copy->slot;
         for (size_t k = 0; k < copy->n_users; k++)
             pb_add(&kept->n_users, &kept->users, pb_clone(copy->users[k]));
         for (size_t k = 0; k < copy->n_departed; k++)

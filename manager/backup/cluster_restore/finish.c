@@ -83,18 +83,16 @@ static void hold_users(const struct view *v, const Swarm__V1__Restore *r,
 {
     const Swarm__V1__FormerNode *former = restore_former_node(r, volume->node_id);
     char *reason =
-        volume->mount != NULL ? restore_mount_reason(v, r, volume) : reason_of(v, volume);
+        restore_is_folder(volume) ? restore_folder_reason(v, r, volume) : reason_of(v, volume);
     SW_CLEANUP(pb_free_ptr) Swarm__V1__MissingVolume *m = NULL;
 
     if (reason == NULL)
         return;
     m = pb_new(&swarm__v1__missing_volume__descriptor);
-    pb_set_string(&m->name, volume->name);
+    pb_set_string(&m->name, restore_volume_name(volume));
     pb_set_string(&m->hostname, volume->hostname);
     m->reason = reason;
-    m->mount = volume->mount != NULL ? pb_clone(volume->mount) : NULL;
-    if (m->mount != NULL && m->mount->target[0] != '\0' && volume->state == RESTORE_VOLUME(SAVED))
-        pb_set_string(&m->mount->source, volume->target_name);
+    m->mount = restore_is_folder(volume) ? pb_clone(volume->mount) : NULL;
     m->external = volume->state == RESTORE_VOLUME(EXTERNAL);
     if (!volume->displaced && volume->node_id[0] != '\0')
         m->node = volume->target;
@@ -154,13 +152,13 @@ int restore_finish(const struct view *v, uint32_t generation, int64_t now_ns, st
     for (size_t i = 0; i < r->n_volumes; i++) {
         const Swarm__V1__RestoreVolume *volume = r->volumes[i];
 
-        if (!volume->copy->has_data) /* the project's files are in the state */
+        if (restore_is_unwritten(volume)) /* its files come from a project or an image */
             continue;
-        if (volume->displaced || volume->mount != NULL ||
+        if (volume->displaced || restore_is_folder(volume) ||
             volume->state == RESTORE_VOLUME(MISSING) || volume->state == RESTORE_VOLUME(EXTERNAL))
             hold_users(v, r, volume, h);
     }
-    volume_restored_bind(v, r, now_ns, x);
+    restore_give_homes(v, r, now_ns, x);
     finished.backup_id = r->backup_id;
     finished.finished = true;
     resource_put(x, v, RESOURCE_RESTORE, "", &finished);

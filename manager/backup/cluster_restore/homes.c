@@ -3,16 +3,26 @@
 
 #include <string.h>
 
-#include "manager/volume/batch.h"
+#include "manager/backup/cluster_restore/mounts.h"
+#include "manager/volume/decide.h"
 #include "manager/volume/edit.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/restored.h"
 #include "proto/pb.h"
 
-void volume_restored_add_user(Swarm__V1__VolumeCopy *copy, struct volume_slot slot)
+void restore_add_user(Swarm__V1__RestoreVolume *volume, struct volume_slot slot)
 {
-    if (!volume_users_have(copy->users, copy->n_users, slot))
-        volume_edit_bind(NULL, copy, slot);
+    volume_edit_bind(NULL, volume->copy, slot);
+}
+
+bool restore_is_unwritten(const Swarm__V1__RestoreVolume *volume)
+{
+    return volume->mount == NULL && volume->copy->n_users > 0 && !volume->copy->has_data;
+}
+
+static bool is_in_place(const Swarm__V1__RestoreVolume *volume)
+{
+    return volume->state == RESTORE_VOLUME(SAVED) && !volume->displaced;
 }
 
 static Swarm__V1__Volume *edit_record(struct volume_batch *b,
@@ -20,64 +30,92 @@ static Swarm__V1__Volume *edit_record(struct volume_batch *b,
 {
     char name[FOLDER_NAME_BYTES];
 
-    return volume_batch_edit(b, volume->mount != NULL ? folder_name(volume->mount->host_path, name)
-                                                      : volume->name);
+    return volume_batch_edit(b, restore_is_folder(volume)
+                                    ? folder_name(volume->mount->host_path, name)
+                                    : restore_volume_name(volume));
 }
 
-static void bind(struct volume_batch *b, const Swarm__V1__RestoreVolume *volume)
+/* @is_present: its files are on the target under their name; otherwise the copy is lost. */
+static Swarm__V1__VolumeCopy *add_copy(const struct volume_batch *b, Swarm__V1__Volume *record,
+                                       const Swarm__V1__RestoreVolume *volume, bool is_present)
 {
     const Swarm__V1__VolumeCopy *former = volume->copy;
-    Swarm__V1__Volume *record = edit_record(b, volume);
-    Swarm__V1__VolumeCopy *copy =
-        volume_edit_add_copy(record, view_node(b->view, volume->target), b->now_ns);
+    Swarm__V1__VolumeCopy *copy;
 
+    if (is_present) {
+        copy = volume_edit_add_copy(record, view_node(b->view, volume->target), b->now_ns);
+    } else {
+        copy = pb_new(&swarm__v1__volume_copy__descriptor);
+        pb_set_string(&copy->hostname, volume->hostname);
+        copy->loss = VOLUME_LOSS(NODE_REMOVED);
+        copy->since_ns = (uint64_t)b->now_ns;
+        pb_add(&record->n_copies, &record->copies, copy);
+    }
     copy->has_data = true;
-    copy->written = former->n_users > 0;
-    copy->token = volume_batch_random(b);
-    copy->outdated = former->outdated;
+    copy->slot = former->slot;
     copy->used_ns = volume_restored_unused_ns(b->view);
-    for (size_t i = 0; i < former->n_users; i++) {
-        for (size_t k = 0; k < former->users[i]->n_slots; k++) {
-            const struct volume_slot slot = { former->users[i]->service,
-                                              former->users[i]->slots[k] };
+    if (former->n_users > 0)
+        volume_decide_home(b, record, copy);
+    for (size_t i = 0; i < former->n_departed; i++) {
+        const Swarm__V1__VolumeUser *user = former->departed[i];
 
-            if (volume_copy_of(record, slot) != copy)
-                volume_edit_bind(volume_copy_of(record, slot), copy, slot);
+        for (size_t k = 0; k < user->n_slots; k++)
+            volume_edit_depart(copy, (struct volume_slot){ user->service, user->slots[k] },
+                               b->now_ns);
+    }
+    return copy;
+}
+
+/* ---- homes ---- */
+
+/* The record of a folder still has the home on the former node. Without users, that would hold the folder. */
+static void bind_user(Swarm__V1__Volume *record, Swarm__V1__VolumeCopy *home,
+                      const Swarm__V1__VolumeUser *user)
+{
+    for (size_t k = 0; k < user->n_slots; k++) {
+        const struct volume_slot slot = { user->service, user->slots[k] };
+        Swarm__V1__VolumeCopy *former = volume_copy_of(record, slot);
+
+        if (former == home)
+            continue;
+        volume_edit_bind(former, home, slot);
+        if (former != NULL && former->slot != 0)
+            home->slot = former->slot;
+        for (size_t i = 0; former != NULL && i < record->n_copies; i++) {
+            if (record->copies[i] == former && former->n_users + former->n_departed == 0) {
+                volume_edit_remove_copy(record, i);
+                break;
+            }
         }
     }
-    for (size_t i = 0; i < former->n_departed; i++) {
-        for (size_t k = 0; k < former->departed[i]->n_slots; k++)
-            volume_edit_depart(
-                copy,
-                (struct volume_slot){ former->departed[i]->service, former->departed[i]->slots[k] },
-                b->now_ns);
-    }
 }
 
-static bool is_saved(const Swarm__V1__RestoreVolume *volume)
+static void add_home(struct volume_batch *b, const Swarm__V1__RestoreVolume *volume)
 {
-    return volume->state == SWARM__V1__RESTORE_VOLUME__STATE__SAVED;
+    Swarm__V1__Volume *record = edit_record(b, volume);
+    Swarm__V1__VolumeCopy *home = add_copy(b, record, volume, true);
+
+    home->written = true;
+    /* Its node may yet report that it is empty. The state cannot tell, because it was saved first. */
+    home->ties_when_written = restore_is_unwritten(volume);
+    for (size_t i = 0; i < volume->copy->n_users; i++)
+        bind_user(record, home, volume->copy->users[i]);
 }
 
-static bool is_missing(const Swarm__V1__RestoreVolume *volume)
-{
-    return volume->state == SWARM__V1__RESTORE_VOLUME__STATE__MISSING;
-}
-
-/* True if other slots get the name of volume number @i on its machine. */
-static bool name_is_taken(const Swarm__V1__Restore *r, size_t i)
+/* True if the slots of the missing volume number @i would join the home of other slots. */
+static bool has_other_home(const Swarm__V1__Restore *r, size_t i)
 {
     const Swarm__V1__RestoreVolume *volume = r->volumes[i];
 
-    for (size_t k = 0; is_missing(volume) && k < r->n_volumes; k++) {
+    for (size_t k = 0; k < r->n_volumes; k++) {
         const Swarm__V1__RestoreVolume *other = r->volumes[k];
 
-        if (other->target == volume->target && other->copy->n_users > 0 &&
-            (is_saved(other) || (is_missing(other) && k < i)) &&
-            strcmp(other->name, volume->name) == 0)
+        if (other->copy->n_users > 0 && strcmp(other->name, volume->name) == 0 &&
+            (other->state == RESTORE_VOLUME(SAVED) ||
+             (other->state == RESTORE_VOLUME(MISSING) && k < i)))
             return true;
     }
-    return volume->displaced;
+    return false;
 }
 
 static bool may_share(const Swarm__V1__ServiceSpec *spec, const char *name)
@@ -92,59 +130,60 @@ static bool may_share(const Swarm__V1__ServiceSpec *spec, const char *name)
     return local_volume_is_follower(spec, name);
 }
 
-static Swarm__V1__VolumeCopy *add_lost_copy(const struct volume_batch *b, Swarm__V1__Volume *record,
-                                            const char *hostname)
-{
-    Swarm__V1__VolumeCopy *copy = pb_new(&swarm__v1__volume_copy__descriptor);
-
-    pb_set_string(&copy->hostname, hostname);
-    copy->loss = VOLUME_LOSS(NODE_REMOVED);
-    copy->has_data = true;
-    copy->token = volume_batch_random(b);
-    copy->since_ns = (uint64_t)b->now_ns;
-    copy->used_ns = volume_restored_unused_ns(b->view);
-    pb_add(&record->n_copies, &record->copies, copy);
-    return copy;
-}
-
-/* Without a binding, these slots would write to the other copy as soon as their hold is released. */
-static void bind_to_lost_copy(struct volume_batch *b, const Swarm__V1__RestoreVolume *volume)
+/* Without it, these slots would write to another copy as soon as their hold is released. */
+static void add_lost_home(struct volume_batch *b, const Swarm__V1__RestoreVolume *volume)
 {
     Swarm__V1__Volume *record = edit_record(b, volume);
-    Swarm__V1__VolumeCopy *copy = NULL;
+    Swarm__V1__VolumeCopy *home = NULL;
 
     for (size_t i = 0; i < volume->copy->n_users; i++) {
         const Swarm__V1__VolumeUser *user = volume->copy->users[i];
         const struct view_service *s = volume_user_service(b->view, record, user);
 
-        for (size_t k = 0; s != NULL && !may_share(s->s->spec, record->name) && k < user->n_slots;
-             k++) {
-            const struct volume_slot slot = { user->service, user->slots[k] };
-
-            if (copy == NULL)
-                copy = add_lost_copy(b, record, volume->hostname);
-            if (volume_copy_of(record, slot) != copy)
-                volume_edit_bind(volume_copy_of(record, slot), copy, slot);
-        }
+        if (s == NULL || may_share(s->s->spec, record->name))
+            continue;
+        if (home == NULL)
+            home = add_copy(b, record, volume, false);
+        bind_user(record, home, user);
     }
 }
 
-void volume_restored_bind(const struct view *v, const Swarm__V1__Restore *r, int64_t now_ns,
-                          struct txn *x)
+/* ---- other copies ---- */
+
+/* A node gives a token to each volume that it restores, so any copy without a decision would hold the volume. Only
+ * one that did so in the former cluster is left like that. */
+static void add_other(struct volume_batch *b, const Swarm__V1__RestoreVolume *volume)
+{
+    const Swarm__V1__VolumeCopy *former = volume->copy;
+    const bool is_present = is_in_place(volume) && strcmp(volume->target_name, volume->name) == 0;
+
+    if (former->n_departed > 0 || volume_copy_holds(former))
+        (void)add_copy(b, edit_record(b, volume), volume, is_present);
+    else if (is_present &&
+             (former->outdated || volume_has_current_copy(volume_batch_get(b, volume->name))))
+        volume_edit_set_outdated(add_copy(b, edit_record(b, volume), volume, true), true);
+}
+
+void restore_give_homes(const struct view *v, const Swarm__V1__Restore *r, int64_t now_ns,
+                        struct txn *x)
 {
     struct volume_batch b = { .view = v, .now_ns = now_ns, .txn = x };
 
     for (size_t i = 0; i < r->n_volumes; i++) {
         const Swarm__V1__RestoreVolume *volume = r->volumes[i];
-        const Swarm__V1__VolumeCopy *copy = volume->copy;
 
-        if (volume->mount != NULL && !volume->mount->followed)
+        if (volume->copy->n_users == 0 || (volume->mount != NULL && !volume->mount->followed))
             continue;
-        if (copy->n_users > 0 && copy->has_data && name_is_taken(r, i))
-            bind_to_lost_copy(&b, volume);
-        else if (is_saved(volume) && !volume->displaced &&
-                 (copy->n_users + copy->n_departed > 0 || copy->outdated))
-            bind(&b, volume);
+        if (is_in_place(volume))
+            add_home(&b, volume);
+        else if (!restore_is_unwritten(volume) &&
+                 (volume->displaced || (volume->state == RESTORE_VOLUME(MISSING) &&
+                                        volume->mount == NULL && has_other_home(r, i))))
+            add_lost_home(&b, volume);
+    }
+    for (size_t i = 0; i < r->n_volumes; i++) {
+        if (r->volumes[i]->copy->n_users == 0 && r->volumes[i]->mount == NULL)
+            add_other(&b, r->volumes[i]);
     }
     volume_batch_write(&b, false);
 }

@@ -1,17 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/backup/cluster_restore/mounts.h"
 
-#include <inttypes.h>
 #include <string.h>
 
 #include "common/rules/service/backup_mount.h"
 #include "common/rules/service/container_path.h"
+#include "common/rules/service/volume_name.h"
 #include "manager/backup/cluster_restore/homes.h"
 #include "manager/backup/data_places/data_places.h"
 #include "manager/view/predicates.h"
+#include "manager/view/service_labels.h"
 #include "manager/view/status.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/policy.h"
+#include "manager/volume/usage.h"
 #include "proto/pb.h"
 
 struct former {
@@ -54,7 +56,18 @@ static bool is_last_of_slot(const struct view_task *t)
     return true;
 }
 
-/* ---- bind mounts ---- */
+bool restore_is_folder(const Swarm__V1__RestoreVolume *volume)
+{
+    return volume->mount != NULL && volume->mount->target[0] == '\0';
+}
+
+const char *restore_volume_name(const Swarm__V1__RestoreVolume *volume)
+{
+    return volume->mount == NULL || restore_is_folder(volume) ? volume->name
+                                                              : volume->mount->source;
+}
+
+/* ---- folders ---- */
 
 static bool may_have_data(const struct view_node *node, const char *path)
 {
@@ -101,18 +114,16 @@ static void add_bind(const struct former *f, const struct view_task *t, const Sw
     if (!is_last_of_slot(t) || (bound != NULL && bound->node != f->node->o->key))
         return;
     pb_set_string(&mount->mount->source, source);
-    mount->mount->followed |=
-        volume_policy_follows(spec) && folder_path(spec->annotations, m) != NULL;
-    volume_restored_add_user(mount->copy, slot_of(t));
+    mount->mount->followed |= volume_policy_follows(spec) && !path_will_change(t, source);
+    restore_add_user(mount, slot_of(t));
 }
 
+/* The record's name is then a path in the specification of a service. */
 static bool is_awaited(const struct view *v, const Swarm__V1__Volume *record,
                        const Swarm__V1__VolumeCopy *copy)
 {
-    for (size_t i = 0; i < copy->n_users; i++) {
-        const struct view_service *s = volume_user_service(v, record, copy->users[i]);
-
-        if (s != NULL)
+    for (size_t i = 0; copy->has_data && i < copy->n_users; i++) {
+        if (volume_user_service(v, record, copy->users[i]) != NULL)
             return true;
     }
     return false;
@@ -123,7 +134,7 @@ void restore_add_folder(const struct view *v, const Swarm__V1__Volume *record,
 {
     SW_CLEANUP(sw_free_ptr) char *name = sw_backup_bind_name(record->name);
 
-    for (size_t i = 0; strstr(record->name, "{{") == NULL && i < record->n_copies; i++) {
+    for (size_t i = 0; folder_record_is_path(record) && i < record->n_copies; i++) {
         const Swarm__V1__VolumeCopy *copy = record->copies[i];
         const struct former f = { v, view_node(v, copy->node), r, index };
         Swarm__V1__RestoreVolume *mount;
@@ -133,98 +144,171 @@ void restore_add_folder(const struct view *v, const Swarm__V1__Volume *record,
         mount = open_mount(&f, name);
         if (mount->mount->host_path[0] == '\0') { /* the node has no task with it any more */
             pb_set_string(&mount->mount->host_path, record->name);
+            mount->mount->may_install = true;
             if (may_have_data(f.node, record->name))
                 mount->state = RESTORE_VOLUME(MISSING);
         }
         mount->mount->followed = true;
         for (size_t k = 0; k < copy->n_users; k++) {
             for (size_t n = 0; n < copy->users[k]->n_slots; n++)
-                volume_restored_add_user(
-                    mount->copy,
-                    (struct volume_slot){ copy->users[k]->service, copy->users[k]->slots[n] });
+                restore_add_user(mount, (struct volume_slot){ copy->users[k]->service,
+                                                              copy->users[k]->slots[n] });
         }
     }
 }
 
 /* ---- anonymous volumes ---- */
 
-static void add_anonymous(const struct former *f, const struct view_task *t, const char *target,
-                          Swarm__V1__MountContent content)
+/* The manifest names them too, but not those that were never saved, and not the path of a name with a hash. One entry
+ * of the report stands for all running tasks of the service. */
+static void add_anonymous_volumes(const struct former *f, const struct view_task *t)
 {
-    SW_CLEANUP(sw_free_ptr)
-    char *name =
-        sw_backup_anonymous_name(t->service->s->spec->annotations->name, t->t->slot, target);
-    Swarm__V1__RestoreVolume *mount;
+    const char *service = t->service->s->spec->annotations->name;
+    const Swarm__V1__NodeMount *m;
 
-    if (backup_choice_of(t->service->s->spec, target) == SW_FOLDER_BACKUP_OFF)
-        return;
-    mount = open_mount(f, name);
-    pb_set_string(&mount->mount->target, target);
-    if (content == MOUNT_CONTENT(HAS_DATA)) {
-        mount->state = RESTORE_VOLUME(MISSING);
-        pb_set_string(&mount->reason, "");
-    } else if (content == MOUNT_CONTENT(UNKNOWN) && mount->state != RESTORE_VOLUME(MISSING) &&
-               status_state(t->t) == SWARM__V1__TASK_STATE__TASK_RUNNING &&
-               !sw_container_path_is_temporary(target)) {
-        mount->state = RESTORE_VOLUME(MISSING);
-        pb_set_string(&mount->reason, "its node did not report whether it had data");
+    for (size_t i = 0; (m = node_mount_at(f->node->n, i)) != NULL; i++) {
+        SW_CLEANUP(sw_free_ptr) char *name = NULL;
+        Swarm__V1__RestoreVolume *mount;
+
+        if (m->host_path[0] != '\0' || m->target[0] != '/' || strcmp(m->service, service) != 0 ||
+            !is_last_of_slot(t) ||
+            backup_choice_of(t->service->s->spec, m->target) == SW_FOLDER_BACKUP_OFF)
+            continue;
+        name = sw_backup_anonymous_name(service, t->t->slot, m->target);
+        mount = open_mount(f, name);
+        pb_set_string(&mount->mount->target, m->target);
+        if (m->content == MOUNT_CONTENT(HAS_DATA) && !m->ended)
+            mount->state = RESTORE_VOLUME(MISSING);
+        restore_add_user(mount, slot_of(t));
     }
-    volume_restored_add_user(mount->copy, slot_of(t));
 }
 
-static bool is_explained(const Swarm__V1__Restore *r, const char *name)
+/* True if another entry has the name @name and a slot that uses it. */
+static bool is_taken(const Swarm__V1__Restore *r, const char *name)
 {
     for (size_t i = 0; i < r->n_volumes; i++) {
-        if (r->volumes[i]->mount != NULL && strcmp(r->volumes[i]->name, name) == 0)
+        const Swarm__V1__RestoreVolume *other = r->volumes[i];
+
+        if (other->copy->n_users > 0 && !restore_is_unwritten(other) &&
+            strcmp(other->name, name) == 0)
             return true;
     }
     return false;
 }
 
-/* A global service has a task with the same name on each node. */
-void restore_explain_anonymous(const struct view *v, const Swarm__V1__Restore *r,
-                               Swarm__V1__RestoreVolume *volume)
+/* The state does not know it if the task was new, or the node's report was truncated. A global service has a task
+ * with the same name on each node. */
+static void explain(const struct view *v, const Swarm__V1__Restore *r,
+                    Swarm__V1__RestoreVolume *volume)
 {
     SW_CLEANUP(sw_free_ptr) char *service = NULL;
     SW_CLEANUP(sw_free_ptr) char *target = NULL;
-    const struct view_service *s;
+    const struct view_object *s;
     uint64_t slot;
 
     if (volume->mount != NULL || !sw_backup_anonymous_parse(volume->name, &service, &slot, &target))
         return;
-    s = view_as_service(view_by_name(v, VIEW_SERVICE, service));
-    if (s == NULL || s->s->job_status != NULL || (slot != 0 && is_explained(r, volume->name)))
+    s = view_by_name(v, VIEW_SERVICE, service);
+    if (s == NULL || (slot != 0 && is_taken(r, volume->name)))
         return;
     volume->mount = pb_new(&swarm__v1__restore_mount__descriptor);
     pb_set_string(&volume->mount->target, target);
-    volume_restored_add_user(volume->copy, (struct volume_slot){ s->o->name, slot });
+    restore_add_user(volume, (struct volume_slot){ s->name, slot });
 }
 
-/* One entry of the report stands for all running tasks of the service. Without a complete report, the
- * specification @c (or NULL) still names the volumes that do not come from the image. */
-static void add_anonymous_volumes(const struct former *f, const struct view_task *t,
-                                  const Swarm__V1__ContainerSpec *c)
+/* Return: the service of the anonymous @volume; NULL if it is of another kind, or the service was removed. */
+static const Swarm__V1__Service *service_of(const struct view *v,
+                                            const Swarm__V1__RestoreVolume *volume)
 {
-    SW_CLEANUP(sw_strs_fini) struct sw_strs reported = { 0 };
-    const Swarm__V1__NodeMount *m;
+    const struct view_object *o =
+        volume->mount != NULL && !restore_is_folder(volume) && volume->copy->n_users > 0
+            ? view_by_name(v, VIEW_SERVICE, volume->copy->users[0]->service)
+            : NULL;
 
-    for (size_t i = 0; (m = node_mount_at(f->node->n, i)) != NULL; i++) {
-        if (m->host_path[0] != '\0' ||
-            strcmp(m->service, t->service->s->spec->annotations->name) != 0 || !is_last_of_slot(t))
-            continue;
-        add_anonymous(f, t, m->target, m->ended ? MOUNT_CONTENT(EMPTY) : m->content);
-        sw_strs_add(&reported, m->target);
-    }
-    if (!node_mounts_are_truncated(f->node->n))
-        return;
+    return o != NULL ? o->msg : NULL;
+}
+
+static const Swarm__V1__Mount *mount_at(const Swarm__V1__Service *s, const char *target)
+{
+    const Swarm__V1__ContainerSpec *c = s->spec->task->container;
+
     for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
-        if (data_mount_kind(c->mounts[i]) == DATA_MOUNT_ANONYMOUS && !c->mounts[i]->read_only &&
-            !sw_strs_has(&reported, c->mounts[i]->target) && is_last_of_slot(t))
-            add_anonymous(f, t, c->mounts[i]->target, MOUNT_CONTENT(UNKNOWN));
+        if (sw_container_path_equal(c->mounts[i]->target, target))
+            return c->mounts[i];
+    }
+    return NULL;
+}
+
+/* In 1.9, each run of a job began with empty volumes. Return: NULL if no task would mount it; release with sw_free(). */
+static char *slot_volume_name(const Swarm__V1__Service *s, const Swarm__V1__RestoreVolume *volume)
+{
+    const struct sw_labels labels = service_labels(s->spec);
+    const char *target = volume->mount->target;
+    const Swarm__V1__Mount *m = mount_at(s, target);
+
+    if (s->job_status != NULL || !sw_slot_volume_applies(&labels, target) ||
+        (m != NULL && (data_mount_kind(m) != DATA_MOUNT_ANONYMOUS || m->read_only)))
+        return NULL;
+    return sw_slot_volume_name(s->spec->annotations->name, target,
+                               volume->copy->users[0]->slots[0]);
+}
+
+/* Then the node has examined this volume too, and found it empty. */
+static bool sibling_was_saved(const Swarm__V1__Restore *r, const Swarm__V1__RestoreVolume *mount)
+{
+    for (size_t i = 0; i < r->n_volumes; i++) {
+        const Swarm__V1__RestoreVolume *other = r->volumes[i];
+
+        if (other->state == RESTORE_VOLUME(SAVED) && other->mount != NULL &&
+            other->copy->n_users > 0 && strcmp(other->node_id, mount->node_id) == 0 &&
+            strcmp(other->mount->target, mount->mount->target) == 0 &&
+            strcmp(other->copy->users[0]->service, mount->copy->users[0]->service) == 0)
+            return true;
+    }
+    return false;
+}
+
+void restore_find_slot_volumes(const struct view *v, Swarm__V1__Restore *r)
+{
+    for (size_t i = 0; i < r->n_volumes; i++)
+        explain(v, r, r->volumes[i]);
+    for (size_t i = 0; i < r->n_volumes; i++) {
+        Swarm__V1__RestoreVolume *volume = r->volumes[i];
+        const Swarm__V1__Service *s = service_of(v, volume);
+        SW_CLEANUP(sw_free_ptr) char *name = s != NULL ? slot_volume_name(s, volume) : NULL;
+
+        if (volume->mount == NULL || restore_is_folder(volume))
+            continue;
+        if (name == NULL || is_taken(r, name)) {
+            pb_free(sw_steal(volume->mount));
+            pb_free(volume->copy);
+            volume->copy = pb_new(&swarm__v1__volume_copy__descriptor);
+            continue;
+        }
+        pb_set_string(&volume->mount->source, name);
+        volume->mount->followed = volume_policy_follows(s->spec);
+        if (volume->state == RESTORE_VOLUME(MISSING) && volume->reason[0] == '\0' &&
+            sibling_was_saved(r, volume))
+            volume->state = RESTORE_VOLUME(DISPOSABLE);
     }
 }
 
-/* Each run of a job begins with empty anonymous volumes, so it does not wait for them. */
+void restore_add_image_volumes(const struct view *v, const Swarm__V1__Restore *r, struct txn *x)
+{
+    struct volume_batch b = { .view = v, .txn = x };
+
+    for (size_t i = 0; i < r->n_volumes; i++) {
+        const Swarm__V1__Service *s = service_of(v, r->volumes[i]);
+
+        if (s != NULL && mount_at(s, r->volumes[i]->mount->target) == NULL)
+            (void)volume_usage_add_path(&b, s->spec->annotations->name,
+                                        r->volumes[i]->mount->target);
+    }
+    volume_batch_write(&b, false);
+}
+
+/* ---- the mounts of a node ---- */
+
 static void add_task(const struct former *f, const struct view_task *t)
 {
     const Swarm__V1__TaskSpec *spec =
@@ -235,8 +319,7 @@ static void add_task(const struct former *f, const struct view_task *t)
         if (!c->mounts[i]->read_only && data_mount_host_path(c->mounts[i]) != NULL)
             add_bind(f, t, c->mounts[i]);
     }
-    if (t->service->s->job_status == NULL)
-        add_anonymous_volumes(f, t, c);
+    add_anonymous_volumes(f, t);
 }
 
 void restore_add_mounts(const struct view *v, const struct view_node *node, Swarm__V1__Restore *r,
@@ -283,71 +366,47 @@ int restore_note_installed(const struct view *v, const char *node_id, const char
     return sw_err_set(err, SW_E_INVALID, "the plan has no such bind mount");
 }
 
-/* Then the node has examined this volume too, and found it empty. */
-static bool sibling_was_saved(const Swarm__V1__Restore *r, const Swarm__V1__RestoreVolume *mount)
+static bool is_inside_installed(const Swarm__V1__Restore *r, const Swarm__V1__RestoreVolume *folder)
 {
     for (size_t i = 0; i < r->n_volumes; i++) {
-        const Swarm__V1__RestoreVolume *other = r->volumes[i];
+        const Swarm__V1__RestoreVolume *outer = r->volumes[i];
 
-        if (other->state == RESTORE_VOLUME(SAVED) && other->mount != NULL &&
-            other->copy->n_users > 0 && strcmp(other->node_id, mount->node_id) == 0 &&
-            strcmp(other->mount->target, mount->mount->target) == 0 &&
-            strcmp(other->copy->users[0]->service, mount->copy->users[0]->service) == 0)
+        if (outer->mount != NULL && outer->mount->installed &&
+            strcmp(outer->node_id, folder->node_id) == 0 &&
+            sw_container_path_contains(outer->mount->host_path, folder->mount->host_path))
             return true;
     }
     return false;
 }
 
-static bool has_several_slots(const struct view *v, const char *service)
+/* Its home is then lost, and stays so after the release. */
+static bool had_data(const struct view *v, const Swarm__V1__RestoreVolume *folder)
 {
-    const struct view_object *o = view_by_name(v, VIEW_SERVICE, service);
-    const Swarm__V1__ServiceSpec *spec = o != NULL ? view_as_service(o)->s->spec : NULL;
+    const Swarm__V1__VolumeUser *user = folder->copy->users[0];
+    const Swarm__V1__VolumeCopy *home = folder_copy_of(
+        v, folder->mount->host_path, (struct volume_slot){ user->service, user->slots[0] });
 
-    return mode_replicas(spec) > 1;
+    return home != NULL && home->has_data;
 }
 
-/* A mount applies to all replicas, so its source must name the volume of each. */
-static char *anonymous_advice(const struct view *v, const Swarm__V1__RestoreVolume *mount,
-                              const char *node)
+char *restore_folder_reason(const struct view *v, const Swarm__V1__Restore *r,
+                            const Swarm__V1__RestoreVolume *folder)
 {
-    const char *service = mount->copy->users[0]->service;
-    const char *name = mount->target_name;
-    SW_CLEANUP(sw_free_ptr) char *source = NULL;
+    const char *node = view_node_name(view_node(v, folder->target));
+    SW_CLEANUP(sw_free_ptr) char *what = NULL;
 
-    if (!has_several_slots(v, service))
-        source = sw_strdup(name);
-    else if (!mount->displaced)
-        source = sw_backup_slot_template(name);
-    if (source == NULL)
-        return sw_asprintf("was restored as volume %s on %s: copy it to a volume NAME-%" PRIu64
-                           ", and mount NAME-{{.Task.Slot}} at the path",
-                           name, node, mount->copy->users[0]->slots[0]);
-    return sw_asprintf("was restored as volume %s on %s: mount that with \"swarm service "
-                       "update --mount-add source=%s,target=%s %s\"",
-                       name, node, source, mount->mount->target, service);
-}
-
-char *restore_mount_reason(const struct view *v, const Swarm__V1__Restore *r,
-                           const Swarm__V1__RestoreVolume *mount)
-{
-    const Swarm__V1__RestoreMount *m = mount->mount;
-    const char *node = view_node_name(view_node(v, mount->target));
-
-    if (mount->copy->n_users == 0 || mount->state == RESTORE_VOLUME(DISPOSABLE) || m->installed)
+    if (folder->copy->n_users == 0 || folder->state == RESTORE_VOLUME(DISPOSABLE) ||
+        folder->mount->installed)
         return NULL;
-    if (mount->state == RESTORE_VOLUME(SAVED) && m->target[0] != '\0')
-        return anonymous_advice(v, mount, node);
-    if (mount->state == RESTORE_VOLUME(SAVED))
+    if (folder->state == RESTORE_VOLUME(SAVED))
         return sw_asprintf("was restored only as volume %s on %s: copy its files to the path",
-                           mount->target_name, node);
-    if (mount->reason[0] != '\0')
-        return sw_asprintf("was not restored (%s)", mount->reason);
-    if (m->target[0] != '\0')
-        return sibling_was_saved(r, mount) ? NULL : sw_strdup("is not in this backup");
-    /* A path that depends on the node is another one on the replacement. */
-    if (m->followed && strstr(m->source, ".Node.") == NULL)
-        return sw_asprintf(
-            "is not in this backup: copy its files to %s, and run \"swarm volume use %s/%s\"", node,
-            node, m->host_path);
-    return sw_asprintf("is not in this backup: copy its files to %s", node);
+                           folder->target_name, node);
+    if (folder->reason[0] == '\0' && is_inside_installed(r, folder))
+        return NULL;
+    what = folder->reason[0] != '\0' ? sw_asprintf("was not restored (%s)", folder->reason)
+                                     : sw_strdup("is not in this backup");
+    if (had_data(v, folder))
+        return sw_asprintf("%s: copy its files to %s, and run \"swarm volume use %s/%s\"", what,
+                           node, node, folder->mount->host_path);
+    return sw_asprintf("%s: copy its files to %s", what, node);
 }

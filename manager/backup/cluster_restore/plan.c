@@ -10,6 +10,7 @@
 #include "common/rules/name.h"
 #include "common/rules/service/backup_mount.h"
 #include "common/template/service.h"
+#include "manager/backup/cluster_restore/homes.h"
 #include "manager/backup/cluster_restore/mounts.h"
 #include "manager/service/scheduler/constraint.h"
 #include "manager/view/node/release.h"
@@ -108,9 +109,9 @@ static void read_manifest(Swarm__V1__Restore *r, const Swarm__V1__Restore *given
             r->volumes[i]->mount == NULL)
             follow_moved_copy(r, r->volumes[i]);
     }
-    /* The state was saved first. A project volume is current in the manifest only if it had data by then. */
+    /* The state was saved first. A home is current in the manifest only if it had data by then. */
     for (size_t i = 0; i < r->n_volumes; i++)
-        r->volumes[i]->copy->has_data |= r->volumes[i]->current;
+        r->volumes[i]->copy->has_data |= r->volumes[i]->current && r->volumes[i]->copy->n_users > 0;
 }
 
 /* ---- nodes ---- */
@@ -316,8 +317,9 @@ static void rename_by_template(struct plan *p, const struct view_service *s, con
 /* A volume with the name of a mount would keep that mount out of later backups. Release it with sw_free(). */
 static char *preferred_name(const Swarm__V1__RestoreVolume *volume)
 {
-    return sw_backup_is_mount(volume->name) ? sw_backup_restored_name(volume->name)
-                                            : sw_strdup(volume->name);
+    const char *name = restore_volume_name(volume);
+
+    return sw_backup_is_mount(name) ? sw_backup_restored_name(name) : sw_strdup(name);
 }
 
 static void choose_targets(struct plan *p)
@@ -344,21 +346,23 @@ static void choose_targets(struct plan *p)
 }
 
 /* Which copy keeps its name if several come to one machine. */
-enum precedence { FIRST_SLOT, OTHER_SLOT, SAME_HOSTNAME, UNBOUND, OUTDATED, PRECEDENCES };
+enum precedence { FIRST_SLOT, OTHER_SLOT, DIVERGED, SAME_HOSTNAME, UNBOUND, OUTDATED, PRECEDENCES };
 
 static enum precedence precedence_of(const struct plan *p, const Swarm__V1__RestoreVolume *volume)
 {
     const Swarm__V1__VolumeCopy *copy = volume->copy;
 
-    for (size_t i = 0; copy->has_data && i < copy->n_users; i++) {
+    for (size_t i = 0; !restore_is_unwritten(volume) && i < copy->n_users; i++) {
         if (copy->users[i]->slots[0] <= 1 &&
             view_by_name(p->view, VIEW_SERVICE, copy->users[i]->service) != NULL)
             return FIRST_SLOT;
     }
-    if (copy->n_users > 0 && copy->has_data)
+    if (copy->n_users > 0 && !restore_is_unwritten(volume))
         return OTHER_SLOT;
-    if (copy->outdated || copy->n_departed > 0)
+    if (copy->outdated)
         return OUTDATED;
+    if (copy->n_users == 0 && copy->has_data)
+        return DIVERGED;
     return strcasecmp(volume->hostname, view_node_name(view_node(p->view, volume->target))) == 0
                ? SAME_HOSTNAME
                : UNBOUND;
@@ -456,14 +460,14 @@ int restore_plan(const struct view *v, const Swarm__V1__Restore *given, struct t
         return err->code;
     p.restore->generation++;
     read_manifest(p.restore, given);
-    for (size_t i = 0; i < p.restore->n_volumes; i++)
-        restore_explain_anonymous(v, p.restore, p.restore->volumes[i]);
+    restore_find_slot_volumes(v, p.restore);
     list_formers(&p);
     if (assign_nodes(&p, given, err) < 0)
         return err->code;
     choose_targets(&p);
     resolve_names(&p);
     assert_saved_copies_have_own_names(&p);
+    restore_add_image_volumes(v, p.restore, x);
     resource_put(x, v, RESOURCE_RESTORE, "", p.restore);
     return 0;
 }

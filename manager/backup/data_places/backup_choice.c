@@ -4,7 +4,9 @@
 #include <string.h>
 
 #include "common/rules/service/backup.h"
+#include "manager/view/predicates.h"
 #include "manager/view/service_labels.h"
+#include "manager/volume/folder.h"
 
 static const char *label_in(Swarm__V1__Label **labels, size_t n)
 {
@@ -31,4 +33,53 @@ enum sw_folder_backup backup_choice_of(const Swarm__V1__ServiceSpec *spec, const
     const struct sw_labels labels = service_labels(spec);
 
     return sw_folder_backup(&labels, target, label_at(spec, target));
+}
+
+/* A longer name has been cut, at the start of a UTF-8 sequence. */
+bool folder_record_is_path(const Swarm__V1__Volume *record)
+{
+    return strstr(record->name, "{{") == NULL && strlen(record->name) < FOLDER_NAME_BYTES - 5;
+}
+
+/* A template may stand for any path with its prefix. */
+static bool saves_path(const Swarm__V1__ServiceSpec *spec, const char *path)
+{
+    const Swarm__V1__ContainerSpec *c = spec->task->container;
+
+    for (size_t i = 0; i < c->n_mounts; i++) {
+        const char *source = folder_path(spec->annotations, c->mounts[i]);
+        char name[FOLDER_NAME_BYTES];
+        size_t literal;
+
+        if (source == NULL || backup_choice_of(spec, c->mounts[i]->target) == SW_FOLDER_BACKUP_OFF)
+            continue;
+        literal = strcspn(folder_name(source, name), "{");
+        if (strncmp(name, path, literal + (name[literal] == '\0')) == 0)
+            return true;
+    }
+    return false;
+}
+
+static bool has_slot(const struct view_service *s, Swarm__V1__VolumeUser *user)
+{
+    sw_list_each(l, &s->tasks)
+    {
+        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
+
+        if (volume_users_have(&user, 1, (struct volume_slot){ user->service, t->slot }))
+            return true;
+    }
+    return mode_replicas(s->s->spec) == 0;
+}
+
+bool backup_wants_folder(const struct view *v, const Swarm__V1__Volume *record,
+                         const Swarm__V1__VolumeCopy *home)
+{
+    for (size_t i = 0; i < home->n_users; i++) {
+        const struct view_service *s = volume_user_service(v, record, home->users[i]);
+
+        if (s != NULL && saves_path(s->s->spec, record->name) && has_slot(s, home->users[i]))
+            return true;
+    }
+    return false;
 }

@@ -9,5 +9,11 @@
 
 /** backup_choice_of() - for the mount at @target in the container. */
 enum sw_folder_backup backup_choice_of(const Swarm__V1__ServiceSpec *spec, const char *target);
+/** folder_record_is_path() - true if the name of @record, which is that of a folder, is its whole path on any node. */
+bool folder_record_is_path(const Swarm__V1__Volume *record);
+/** backup_wants_folder() - true if a service has a replica whose home for the folder of @record is @home, and its
+ * labels do not leave the folder out. A service without replicas counts. */
+bool backup_wants_folder(const struct view *v, const Swarm__V1__Volume *record,
+                         const Swarm__V1__VolumeCopy *home);
 
 #endif

@@ -349,7 +349,7 @@ static int add_companion(struct plan *p, const struct item *of, const char *name
     struct item item = { .name = name, .replaced = copy };
     struct sw_err absent;
 
-    if (copy == NULL || is_planned(p, name) || copy->node == p->target->o->key)
+    if (copy == NULL || !copy->has_data || is_planned(p, name) || copy->node == p->target->o->key)
         return 0;
     if (!volume_copy_is_unavailable(p->v, copy))
         return sw_err_set(
@@ -511,6 +511,24 @@ static int add_reference(struct plan *p, const char *reference, struct sw_err *e
     return add_item(p, item, err);
 }
 
+/* A restored copy beside the home would hold the volume, and so stop its tasks. */
+static int check_not_beside_home(const struct plan *p, struct sw_err *err)
+{
+    for (size_t i = 0; p->r->new_name[0] == '\0' && i < p->r->n_volumes; i++) {
+        const char *name = p->items[i].name;
+        const Swarm__V1__Volume *record = volume_record(p->v, name);
+        const Swarm__V1__VolumeCopy *there = volume_copy_on(record, p->target->o->key);
+
+        if (p->items[i].replaced == NULL && replicated_volume_find(p->v, name) == NULL &&
+            volume_has_current_copy(record) && (there == NULL || there->n_users == 0))
+            return sw_err_set(err, SW_E_CONFLICT,
+                              "tasks use another copy of %s than this one: restore it with --name, "
+                              "or replace theirs by naming its node with --node",
+                              name);
+    }
+    return 0;
+}
+
 /* A volume that has only one path of its data must never become the one that tasks use. */
 static int check_path(const struct plan *p, struct sw_err *err)
 {
@@ -580,7 +598,8 @@ int volume_restore_plan(const struct view *v, const Swarm__V1__Manifest *manifes
         if (add_reference(&p, r->references[i], err) < 0)
             return err->code;
     }
-    if (choose_target(&p, err) < 0 || check_path(&p, err) < 0 || add_companions(&p, err) < 0)
+    if (choose_target(&p, err) < 0 || check_not_beside_home(&p, err) < 0 ||
+        check_path(&p, err) < 0 || add_companions(&p, err) < 0)
         return err->code;
     for (size_t i = 0; !r->only && r->new_name[0] == '\0' && r->path[0] == '\0' && i < r->n_volumes;
          i++) {

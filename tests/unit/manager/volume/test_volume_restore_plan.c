@@ -63,7 +63,8 @@ static void carry_out(void)
             continue;
         assert_int_equal(volume_restore_activate(m.view, r, m.now_ns, NULL, &err),
                          SW_E_UNAVAILABLE);
-        report(r->node, r->volumes[i]->name, IDENTITY(.id = 900 + i, .imported_ns = m.now_ns));
+        report(r->node, r->volumes[i]->name,
+               IDENTITY(.id = 900 + i, .token = 900 + i, .imported_ns = m.now_ns));
     }
     for (int step = 0; r->stage != RESTORE_STAGE(COMPLETE); step++) {
         struct txn *x = model_begin(&m);
@@ -84,7 +85,7 @@ static void restore_in_place_keeps_the_task(void **state)
     saved(n[0], "data", "current");
     saved(n[2], "data", "unused");
     assert_refused("other", "backup b1 has no volume other");
-    assert_string_equal(plan("n2/data"), "n2");
+    assert_refused("n2/data", "tasks use another copy");
     assert_string_equal(plan("data"), "n0");
     carry_out();
     assert_int_equal(task(db, 1)->meta->key, before);
@@ -138,9 +139,13 @@ static void after_a_failover_the_data_replaces_the_empty_successor(void **state)
 
 static void replica_is_not_restored_over_another_one(void **state)
 {
-    const uint64_t db = create(build_service("db", 2), "wait");
+    Swarm__V1__Service *s = build_service("db", 2);
+    uint64_t db;
 
     (void)state;
+    s->spec->task->placement = pb_new(&swarm__v1__placement__descriptor);
+    s->spec->task->placement->max_replicas = 1;
+    db = create(s, "wait");
     saved(n[0], "data", "current");
     saved(n[1], "data", "current");
     set_state(n[0], DOWN);
@@ -219,14 +224,38 @@ static void replicated_volume_is_not_replaced_by_a_local_one_of_its_name(void **
     assert_string_equal(plan("data"), "n0");
 }
 
-static void copy_that_was_saved_before_the_service_existed_replaces_only_itself(void **state)
+static void copy_that_was_saved_before_the_service_existed_replaces_no_home_unasked(void **state)
 {
     (void)state;
     report(n[0], "data", IDENTITY(.id = 1));
     saved(n[0], "data", "");
     (void)create(on_n2(build_service("db", 1)), "wait");
     assert_string_equal(state_on(n[0]), "unused");
-    assert_string_equal(plan("n0/data"), "n0");
+    assert_refused("n0/data", "restore it with --name");
+    request.node = n[2];
+    assert_string_equal(plan("n0/data"), "n2");
+}
+
+static void unwritten_volume_of_the_same_tasks_is_left_behind(void **state)
+{
+    Swarm__V1__Service *s = mounting(build_service("db", 1), "");
+    struct txn *x;
+    uint64_t db;
+
+    (void)state;
+    pb_set_string(&s->spec->task->container->mounts[0]->target, "/spool");
+    db = create(s, "wait");
+    describe(x = model_begin(&m), n[0])->volumes[0]->content =
+        SWARM__V1__MOUNT_CONTENT__MOUNT_EMPTY;
+    assert_string_equal(describe(x, n[0])->volumes[0]->name, "db.spool.1");
+    model_commit(&m, x);
+    run();
+    saved(n[0], "data", "current");
+    set_state(n[0], DOWN);
+    assert_string_equal(plan("data"), "n1");
+    assert_int_equal(r->n_volumes, 1);
+    carry_out();
+    assert_int_equal(task(db, 1)->node, n[1]);
 }
 
 static void doubt_is_a_refusal_and_a_partial_backup_a_warning(void **state)
@@ -284,12 +313,13 @@ int main(void)
         TEST(volume_that_was_not_named_is_not_rolled_back),
         TEST(after_a_failover_the_data_replaces_the_empty_successor),
         TEST(doubt_is_a_refusal_and_a_partial_backup_a_warning),
+        TEST(unwritten_volume_of_the_same_tasks_is_left_behind),
         TEST(only_a_temporary_error_is_retried),
         TEST(path_is_restored_only_into_the_current_copy_or_a_new_volume),
         TEST(replica_is_not_restored_over_another_one),
         TEST(stale_copy_is_restored_only_by_its_full_name),
         TEST(constraints_apply_unless_the_name_is_new),
-        TEST(copy_that_was_saved_before_the_service_existed_replaces_only_itself),
+        TEST(copy_that_was_saved_before_the_service_existed_replaces_no_home_unasked),
         TEST(restore_follows_a_failover_and_names_the_node_of_the_former_files),
         TEST(replicated_volume_is_not_replaced_by_a_local_one_of_its_name),
     };

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * The nodes n0 to n2 are restored on machines named new0 and so on. */
 #include "common/rules/node/release.h"
+#include "common/rules/task_status.h"
 #include "manager/backup/cluster_restore/restore.h"
 #include "manager/backup/scheduled/policy/status.h"
 #include "manager/service/scheduler/constraint.h"
@@ -156,6 +157,97 @@ static void policy_applies_again_once_a_task_has_run(void **state)
     assert_int_equal(task(db, 1)->node, machines[first == machines[0]]);
 }
 
+static void restored_home_is_awaited_whatever_the_policy_until_a_task_has_run(void **state)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Restore *manifest = pb_new(&swarm__v1__restore__descriptor);
+    const uint64_t db = database("new");
+    uint64_t home;
+
+    (void)state;
+    add_saved(manifest, task(db, 1)->node, "data")->current = true;
+    plan(2, manifest);
+    home = restore_get(m.view)->volumes[0]->target;
+    report(home, "data", IDENTITY(.id = 7, .token = 7));
+    model_node_state(&m, home, NODE_STATE(DOWN));
+    finish();
+    pass(3600);
+    assert_int_equal(task(db, 1)->node, 0);
+    set_state(home, NODE_STATE(READY));
+    assert_int_equal(task(db, 1)->node, home);
+}
+
+/* Each copy gets a new ID and a token, as after an import. */
+static void restore_copies(size_t n_machines, size_t n_copies)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Restore *manifest = pb_new(&swarm__v1__restore__descriptor);
+
+    for (size_t i = 0; i < n_copies; i++)
+        (void)add_saved(manifest, n[i], "data");
+    plan(n_machines, manifest);
+    for (size_t i = 0; i < n_copies; i++) {
+        const Swarm__V1__RestoreVolume *volume = restore_get(m.view)->volumes[i];
+
+        report(volume->target, volume->target_name, IDENTITY(.id = 7 + i, .token = 7 + i));
+    }
+    finish();
+    run();
+}
+
+static size_t count_copies(const char *state)
+{
+    const Swarm__V1__Volume *record = volume_record(m.view, "data");
+    size_t count = 0;
+
+    for (size_t i = 0; i < record->n_copies; i++)
+        count += strcmp(volume_copy_state(record->copies[i]), state) == 0;
+    return count;
+}
+
+static uint64_t database_with_a_diverged_and_an_unused_copy(void)
+{
+    const uint64_t db = database("new");
+
+    set_state(n[0], NODE_STATE(DOWN));
+    assert_int_equal(task(db, 1)->node, n[1]);
+    set_state(n[0], NODE_STATE(READY));
+    report(n[2], "data", IDENTITY(.id = 3));
+    run();
+    return db;
+}
+
+static void diverged_copy_stays_so_and_an_unused_one_holds_nothing(void **state)
+{
+    const uint64_t db = database_with_a_diverged_and_an_unused_copy();
+
+    (void)state;
+    restore_copies(3, 3);
+    assert_int_equal(status_state(task(db, 1)), TASK_STATE(RUNNING));
+    assert_int_equal(count_copies("diverged"), 1);
+    assert_int_equal(count_copies("outdated"), 1);
+}
+
+static void diverged_copy_that_gets_another_name_stays_recorded(void **state)
+{
+    const uint64_t db = database_with_a_diverged_and_an_unused_copy();
+
+    (void)state;
+    restore_copies(1, 3);
+    assert_int_equal(status_state(task(db, 1)), TASK_STATE(RUNNING));
+    assert_non_null(local_volume_on(view_node(m.view, machines[0]), "data-from-n0"));
+    assert_int_equal(count_copies("diverged"), 1);
+}
+
+static void volume_that_was_held_is_still_held(void **state)
+{
+    const uint64_t db = database("wait");
+
+    (void)state;
+    report(n[1], "data", IDENTITY(.id = 2, .token = 2));
+    run();
+    restore_copies(2, 2);
+    assert_int_equal(task(db, 1)->status->reason, SW_REASON_VOLUME_HELD);
+}
+
 static void external_volume_is_not_replaced_by_an_empty_one(void **state)
 {
     struct txn *x;
@@ -288,6 +380,10 @@ int main(void)
         T(restore_that_a_backup_had_is_not_continued),
         T(volume_that_moved_during_the_backup_is_followed),
         T(policy_applies_again_once_a_task_has_run),
+        T(restored_home_is_awaited_whatever_the_policy_until_a_task_has_run),
+        T(diverged_copy_stays_so_and_an_unused_one_holds_nothing),
+        T(diverged_copy_that_gets_another_name_stays_recorded),
+        T(volume_that_was_held_is_still_held),
         T(external_volume_is_not_replaced_by_an_empty_one),
         T(backup_is_not_late_right_after_the_release),
         T(global_task_waits_for_a_volume_that_is_named_after_its_node),

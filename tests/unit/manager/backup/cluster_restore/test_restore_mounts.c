@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
- * Bind mounts, anonymous volumes and the copies of replicas in the restore of a cluster. */
+ * Folders, slot volumes, the anonymous volumes of 1.9, and the copies of replicas in the restore of a cluster. */
 #include "common/rules/service/backup_mount.h"
 #include "manager/backup/cluster_restore/restore.h"
-#include "manager/migrate/migrate.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/node_mounts.h"
+#include "manager/volume/usage.h"
 #include "tests/unit/manager/volume/fixture.h"
 
 #define PATH "/srv/db"
@@ -82,8 +82,12 @@ static uint64_t restore(size_t n_machines)
     for (size_t i = 0; i < restore_get(m.view)->n_volumes; i++) {
         const Swarm__V1__RestoreVolume *volume = restore_get(m.view)->volumes[i];
 
-        if (restore_install_path(volume) == NULL)
+        if (restore_install_path(volume) == NULL) {
+            if (volume->state == RESTORE_VOLUME(SAVED))
+                report(volume->target, volume->target_name,
+                       IDENTITY(.id = 900 + i, .token = 900 + i, .imported_ns = m.now_ns));
             continue;
+        }
         installed_on = volume->target;
         x = model_begin(&m);
         assert_int_equal(restore_note_installed(m.view, volume->node_id, volume->name, x, &err), 0);
@@ -132,6 +136,47 @@ static void task_follows_its_restored_bind_mount(void **state)
     assert_int_equal(task(db, 1)->node, machine);
     assert_int_equal(folder_copy_of(m.view, PATH, (struct volume_slot){ "db", 1 })->node, machine);
     assert_false(holds_is_held(m.view, HOLD_MISSING_DATA));
+}
+
+static void written_folder_is_restored_without_a_label(void **state)
+{
+    const uint64_t db = start_with_bind(build_service("db", 1), PATH, NULL);
+    uint64_t machine;
+
+    (void)state;
+    report_mount(task(db, 1)->node, PATH, MOUNT_CONTENT(HAS_DATA));
+    run();
+    save(task(db, 1)->node, BIND);
+    scale(db, 0);
+    machine = restore(3);
+    scale(db, 1);
+    assert_int_not_equal(machine, 0);
+    assert_int_equal(task(db, 1)->node, machine);
+    assert_int_equal(volume_record(m.view, PATH)->n_copies, 1);
+}
+
+static void written_folder_that_is_missing_is_awaited_after_the_release(void **state)
+{
+    const uint64_t db = start_with_bind(build_service("db", 1), PATH, NULL);
+
+    (void)state;
+    report_mount(task(db, 1)->node, PATH, MOUNT_CONTENT(HAS_DATA));
+    run();
+    restore(1);
+    assert_waits(db, 1, "and run \"swarm volume use new0//srv/db\"");
+    release_missing_data();
+    assert_waits(db, 1, "swarm volume use");
+}
+
+static void unwritten_folder_inside_a_restored_one_holds_nothing(void **state)
+{
+    const uint64_t web = start_with_bind(on_n2(build_service("web", 1)), PATH "/conf", NULL);
+
+    (void)state;
+    (void)start_with_bind(on_n2(build_service("db", 1)), PATH, "backup");
+    save(n[2], BIND);
+    restore(1);
+    assert_int_equal(count_running(web), 1);
 }
 
 static void unsaved_bind_mount_holds_its_task_until_the_release(void **state)
@@ -206,17 +251,51 @@ static void path_with_the_name_of_its_node_stays_in_a_volume(void **state)
     assert_waits(db, 1, "was restored only as volume restored-bind.srv.n0");
 }
 
-static void anonymous_data_holds_only_its_slot(void **state)
+static Swarm__V1__Service *with_volume(Swarm__V1__Service *s, const char *source,
+                                       const char *target)
+{
+    pb_set_string(&mounting(s, source)->spec->task->container->mounts[0]->target, target);
+    return s;
+}
+
+static void assert_runs_with(uint64_t service, uint64_t slot, const char *name)
+{
+    const Swarm__V1__Task *t = task(service, slot);
+
+    assert_int_equal(status_state(t), TASK_STATE(RUNNING));
+    assert_non_null(local_volume_on(view_node(m.view, t->node), name));
+    assert_true(local_volume_claim(t, name)->must_exist);
+}
+
+static void task_waits_for_the_slot_volume_of_its_image(void **state)
+{
+    const uint64_t db = model_create(&m, VIEW_SERVICE, build_service("db", 2));
+    struct txn *x = model_begin(&m);
+    struct volume_batch b = { .view = m.view, .txn = x };
+
+    (void)state;
+    assert_true(volume_usage_add_path(&b, "db", "/data"));
+    volume_batch_write(&b, false);
+    model_commit(&m, x);
+    run();
+    save(task(db, 1)->node, "db.data.1");
+    restore(3);
+    assert_runs_with(db, 1, "db.data.1");
+    assert_waits(db, 2, "volume db.data.2 of ");
+}
+
+static void anonymous_volume_of_1_9_becomes_the_slot_volume(void **state)
 {
     const uint64_t db = model_create(&m, VIEW_SERVICE, on_n2(build_service("db", 2)));
 
     (void)state;
     run();
-    report_mount(n[2], "", SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA);
+    report_mount(n[2], "", MOUNT_CONTENT(HAS_DATA));
     save(n[2], "swarm-anonymous.db.2.data");
-    restore(1);
-    assert_waits(db, 2, "source=restored-anonymous.db.{{.Task.Slot}}.data,target=/data db");
-    assert_int_equal(count_running(db), 1);
+    constrain(db, NULL, false);
+    restore(3);
+    assert_runs_with(db, 2, "db.data.2");
+    assert_int_equal(count_running(db), 2);
 }
 
 static void anonymous_data_that_an_earlier_version_left_out_holds_its_task(void **state)
@@ -225,155 +304,53 @@ static void anonymous_data_that_an_earlier_version_left_out_holds_its_task(void 
 
     (void)state;
     run();
-    report_mount(n[2], "", SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA);
+    report_mount(n[2], "", MOUNT_CONTENT(HAS_DATA));
     restore(1);
-    assert_waits(db, 1, "anonymous volume at /data of n2 is not in this backup");
+    assert_waits(db, 1, "volume db.data.1 of n2 is not in this backup");
 }
 
-static void anonymous_data_that_the_state_does_not_know_holds_its_task(void **state)
+static void anonymous_volume_is_explained_by_its_name_or_by_the_state(void **state)
+{
+    SW_CLEANUP(sw_free_ptr) char *hashed = sw_backup_anonymous_name("db", 1, "/my.data");
+    const uint64_t db = model_create(&m, VIEW_SERVICE, on_n2(build_service("db", 1)));
+    struct txn *x;
+
+    (void)state;
+    run();
+    report_mount(n[2], "", MOUNT_CONTENT(EMPTY));
+    pb_set_string(&describe(x = model_begin(&m), n[2])->mounts[0]->target, "/my.data");
+    model_commit(&m, x);
+    save(n[2], hashed);
+    save(n[2], "swarm-anonymous.db.1.var.db");
+    save(n[2], "swarm-anonymous.db");
+    restore(1);
+    assert_runs_with(db, 1, "db.my.data.1");
+    assert_runs_with(db, 1, "db.var--db.1");
+    assert_non_null(local_volume_on(view_node(m.view, machines[0]), "restored-anonymous.db"));
+}
+
+static void anonymous_volume_below_a_named_one_is_restored_unused(void **state)
+{
+    const uint64_t db =
+        model_create(&m, VIEW_SERVICE, with_volume(build_service("db", 1), "data", "/data"));
+
+    (void)state;
+    run();
+    save(task(db, 1)->node, "data");
+    save(task(db, 1)->node, "swarm-anonymous.db.1.data");
+    restore(1);
+    assert_runs_with(db, 1, "data");
+    assert_non_null(
+        local_volume_on(view_node(m.view, machines[0]), "restored-anonymous.db.1.data"));
+}
+
+static void anonymous_volume_that_was_empty_holds_nothing(void **state)
 {
     const uint64_t db = model_create(&m, VIEW_SERVICE, on_n2(build_service("db", 1)));
 
     (void)state;
     run();
-    save(n[2], "swarm-anonymous.db.1.var.db");
-    save(n[2], "swarm-anonymous.db.1.var.d_b..01234567");
-    save(n[2], "swarm-anonymous.db");
-    restore(1);
-    assert_waits(db, 1, "anonymous volume at /var/db of n2 was restored as");
-    assert_int_equal(holds_get(m.view)->n_missing, 1);
-}
-
-static Swarm__V1__Service *with_volume(Swarm__V1__Service *s, const char *source,
-                                       const char *target)
-{
-    pb_set_string(&mounting(s, source)->spec->task->container->mounts[0]->target, target);
-    return s;
-}
-
-static void mount_at_data(uint64_t service, const char *source)
-{
-    Swarm__V1__Service *s = model_edit(&m, service);
-
-    if (s->spec->task->container->n_mounts == 0)
-        (void)with_volume(s, source, "/data");
-    pb_set_string(&s->spec->task->container->mounts[0]->source, source);
-    model_update(&m, s);
-    run();
-    pass(600);
-}
-
-/* The slots 1 and 2 are on different nodes, and only the first @n_saved are in the backup. */
-static uint64_t two_replicas_with_anonymous_data(uint64_t n_saved)
-{
-    const uint64_t db = model_create(&m, VIEW_SERVICE, build_service("db", 2));
-
-    run();
-    for (uint64_t slot = 1; slot <= 2; slot++) {
-        SW_CLEANUP(sw_free_ptr) char *name = sw_backup_anonymous_name("db", slot, "/data");
-
-        report_mount(task(db, slot)->node, "", SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA);
-        if (slot <= n_saved)
-            save(task(db, slot)->node, name);
-    }
-    restore(2);
-    return db;
-}
-
-static void replica_is_not_released_by_the_volume_of_another_slot(void **state)
-{
-    const uint64_t db = two_replicas_with_anonymous_data(2);
-
-    (void)state;
-    report(machines[1], "restored-anonymous.db.1.data", IDENTITY(.id = 7));
-    report(machines[0], "restored-anonymous.db.2.data", IDENTITY(.id = 8));
-    mount_at_data(db, "restored-anonymous.db.1.data");
-    assert_waits(db, 2, "source=restored-anonymous.db.{{.Task.Slot}}.data,target=/data db");
-    mount_at_data(db, "restored-anonymous.db.{{.Task.Slot}}.data");
-    assert_int_equal(count_running(db), 2);
-    assert_int_equal(task(db, 1)->node, machines[1]);
-    assert_int_equal(task(db, 2)->node, machines[0]);
-}
-
-static void slot_template_does_not_release_a_replica_that_was_not_saved(void **state)
-{
-    const uint64_t db = two_replicas_with_anonymous_data(1);
-
-    (void)state;
-    mount_at_data(db, "restored-anonymous.db.{{.Task.Slot}}.data");
-    assert_int_equal(count_running(db), 1);
-    assert_waits(db, 2, "is not in this backup");
-}
-
-static void name_with_a_hash_gets_no_template(void **state)
-{
-    SW_CLEANUP(sw_free_ptr) char *name = sw_backup_anonymous_name("db", 2, "/my.data");
-    const uint64_t db = model_create(&m, VIEW_SERVICE, on_n2(build_service("db", 2)));
-    struct txn *x;
-
-    (void)state;
-    run();
-    report_mount(n[2], "", SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA);
-    pb_set_string(&describe(x = model_begin(&m), n[2])->mounts[0]->target, "/my.data");
-    model_commit(&m, x);
-    save(n[2], name);
-    restore(1);
-    assert_waits(db, 2, "copy it to a volume NAME-2, and mount NAME-{{.Task.Slot}}");
-}
-
-static void set_level(uint64_t node, uint32_t level)
-{
-    struct txn *x = model_begin(&m);
-
-    describe(x, node)->release = level;
-    model_commit(&m, x);
-    (void)migrate_step(m.view, m.now_ns, x = model_begin(&m));
-    model_commit(&m, x);
-}
-
-static uint64_t start_with_anonymous(const char *name, const char *target, const char *declared)
-{
-    Swarm__V1__Service *s = with_volume(on_n2(build_service(name, 1)), "", target);
-    uint64_t key;
-
-    build_label(s, "swarm.mount./data", declared);
-    key = model_create(&m, VIEW_SERVICE, s);
-    run();
-    return key;
-}
-
-static void anonymous_volume_on_a_node_without_reports_holds_its_task(void **state)
-{
-    const uint64_t db = start_with_anonymous("db", "/data", NULL);
-
-    (void)state;
-    (void)start_with_anonymous("cache", "/data", "disposable");
-    (void)start_with_anonymous("web", "/tmp", NULL);
-    set_level(n[2], 11);
-    restore(1);
-    assert_int_equal(holds_get(m.view)->n_missing, 1);
-    assert_waits(db, 1,
-                 "/data of n2 was not restored (its node did not report whether it had data)");
-    release_missing_data();
-    assert_int_equal(count_running(db), 1);
-}
-
-static void anonymous_volume_with_unknown_content_holds_its_task(void **state)
-{
-    const uint64_t db = start_with_anonymous("db", "/data", NULL);
-
-    (void)state;
-    report_mount(n[2], "", SWARM__V1__MOUNT_CONTENT__MOUNT_UNKNOWN);
-    restore(1);
-    assert_waits(db, 1, "did not report whether it had data");
-}
-
-static void anonymous_volume_that_was_empty_holds_nothing(void **state)
-{
-    const uint64_t db = start_with_anonymous("db", "/data", NULL);
-
-    (void)state;
-    report_mount(n[2], "", SWARM__V1__MOUNT_CONTENT__MOUNT_EMPTY);
+    report_mount(n[2], "", MOUNT_CONTENT(EMPTY));
     restore(1);
     assert_int_equal(count_running(db), 1);
 }
@@ -417,9 +394,18 @@ static void reader_of_an_installed_bind_mount_starts(void **state)
     assert_int_equal(count_running(web), 1);
 }
 
+/* A preference gives each replica a home, and lets them all run on one machine. */
+static Swarm__V1__Service *spread(Swarm__V1__Service *s)
+{
+    Swarm__V1__Placement *p = s->spec->task->placement = pb_new(&swarm__v1__placement__descriptor);
+
+    pb_add(&p->n_spread, &p->spread, sw_strdup("node.labels.zone"));
+    return s;
+}
+
 static uint64_t two_replicas_with_copies(bool second_is_saved, const char *declared)
 {
-    Swarm__V1__Service *s = mounting(build_service("db", 2), "data");
+    Swarm__V1__Service *s = mounting(spread(build_service("db", 2)), "data");
     SW_CLEANUP(sw_free_ptr)
     char *label = sw_asprintf("swarm.mount.%s", s->spec->task->container->mounts[0]->target);
     uint64_t db;
@@ -443,11 +429,11 @@ static void replica_does_not_share_the_copy_of_another_after_the_release(void **
     uint64_t further;
 
     (void)state;
-    assert_waits(db, 2, "another replica has the copy");
+    assert_waits(db, 2, "swarm volume use");
     further = join("further");
     report(further, "data", IDENTITY(.id = 7));
     run();
-    assert_waits(db, 2, "swarm volume use");
+    assert_int_equal(task(db, 2)->node, 0);
     assert_string_equal(use(further, NULL), "");
     run();
     assert_int_equal(task(db, 1)->node, machines[0]);
@@ -457,7 +443,7 @@ static void replica_does_not_share_the_copy_of_another_after_the_release(void **
 static void replica_whose_copy_is_missing_does_not_share_either(void **state)
 {
     (void)state;
-    assert_waits(two_replicas_with_copies(false, NULL), 2, "another replica has the copy");
+    assert_waits(two_replicas_with_copies(false, NULL), 2, "swarm volume use");
 }
 
 static void replicas_share_a_volume_that_is_declared_shared(void **state)
@@ -468,7 +454,7 @@ static void replicas_share_a_volume_that_is_declared_shared(void **state)
 
 static void only_a_project_volume_that_was_saved_with_data_holds_its_replica(void **state)
 {
-    const uint64_t web = create(mounting(build_service("web", 3), "data"), "wait");
+    const uint64_t web = create(spread(build_service("web", 3)), "wait");
     Swarm__V1__Volume *record;
     struct txn *x;
 
@@ -481,7 +467,7 @@ static void only_a_project_volume_that_was_saved_with_data_holds_its_replica(voi
     record = txn_edit(x = model_begin(&m),
                       view_object(m.view, volume_record(m.view, "data")->meta->key));
     for (size_t i = 0; i < record->n_copies; i++)
-        record->copies[i]->no_data = true;
+        record->copies[i]->has_data = false;
     model_commit(&m, x);
     restore(1);
     assert_waits(web, 2, "was restored as");
@@ -490,7 +476,7 @@ static void only_a_project_volume_that_was_saved_with_data_holds_its_replica(voi
 
 static void replicas_do_not_share_a_restored_bind_mount(void **state)
 {
-    const uint64_t db = start_with_bind(build_service("db", 2), PATH, "backup");
+    const uint64_t db = start_with_bind(spread(build_service("db", 2)), PATH, "backup");
 
     (void)state;
     save(task(db, 1)->node, BIND);
@@ -499,27 +485,27 @@ static void replicas_do_not_share_a_restored_bind_mount(void **state)
     release_missing_data();
     pass(86400);
     assert_int_equal(task(db, 1)->node, machines[0]);
-    assert_waits(db, 2, "copy the folder to another node");
+    assert_waits(db, 2, "swarm volume use");
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         T(task_follows_its_restored_bind_mount),
+        T(written_folder_is_restored_without_a_label),
+        T(written_folder_that_is_missing_is_awaited_after_the_release),
+        T(unwritten_folder_inside_a_restored_one_holds_nothing),
         T(unsaved_bind_mount_holds_its_task_until_the_release),
         T(declaring_the_path_disposable_ends_the_hold),
         T(empty_disposable_and_system_paths_hold_nothing),
         T(global_task_is_held_only_where_its_files_are_missing),
         T(path_that_only_a_node_has_named_is_not_written),
         T(path_with_the_name_of_its_node_stays_in_a_volume),
-        T(anonymous_data_holds_only_its_slot),
+        T(task_waits_for_the_slot_volume_of_its_image),
+        T(anonymous_volume_of_1_9_becomes_the_slot_volume),
         T(anonymous_data_that_an_earlier_version_left_out_holds_its_task),
-        T(anonymous_data_that_the_state_does_not_know_holds_its_task),
-        T(replica_is_not_released_by_the_volume_of_another_slot),
-        T(slot_template_does_not_release_a_replica_that_was_not_saved),
-        T(name_with_a_hash_gets_no_template),
-        T(anonymous_volume_on_a_node_without_reports_holds_its_task),
-        T(anonymous_volume_with_unknown_content_holds_its_task),
+        T(anonymous_volume_is_explained_by_its_name_or_by_the_state),
+        T(anonymous_volume_below_a_named_one_is_restored_unused),
         T(anonymous_volume_that_was_empty_holds_nothing),
         T(reader_of_a_missing_bind_mount_is_held),
         T(reader_of_an_installed_bind_mount_starts),

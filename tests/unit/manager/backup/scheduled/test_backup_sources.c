@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * What the leader tells a run about the data that cannot be saved. */
+#include "common/json/member.h"
 #include "manager/api/backup/hosts_json.h"
 #include "manager/api/backup/status_json.h"
 #include "manager/dispatcher/image/unpublished.h"
@@ -144,6 +145,54 @@ static void hosts_of_the_cluster_include_those_of_its_routes(void **state)
     assert_non_null(strstr(text, "\"a.example\",\"b.example\",\"c.example\"]"));
 }
 
+static void assert_state(uint64_t node, const char *name, const char *expected)
+{
+    json_auto_t *known = api_backup_node_json(m.view, view_node(m.view, node));
+
+    assert_string_equal(sw_json_text(json_object_get(known, name), "CopyState"), expected);
+}
+
+static void home_of_a_removed_service_is_dangling(void **state)
+{
+    const uint64_t db = database("wait");
+
+    (void)state;
+    scale(db, 0);
+    assert_state(n[0], "data", "current");
+    model_delete(&m, db);
+    run();
+    assert_state(n[0], "data", "dangling");
+}
+
+static void folder_is_current_once_written_unless_a_label_leaves_it_out(void **state)
+{
+    Swarm__V1__Service *s = mounting(build_service("db", 1), "/srv/db");
+    Swarm__V1__NodeMount *mount = pb_new(&swarm__v1__node_mount__descriptor);
+    Swarm__V1__NodeDescription *d;
+    struct txn *x;
+    uint64_t db;
+
+    (void)state;
+    s->spec->task->container->mounts[0]->type = SWARM__V1__MOUNT__TYPE__BIND;
+    pb_set_string(&s->spec->task->container->mounts[0]->target, "/data");
+    db = model_create(&m, VIEW_SERVICE, s);
+    run();
+    assert_state(n[0], "swarm-bind.srv.db", "unwritten");
+    pb_set_string(&mount->service, "db");
+    pb_set_string(&mount->target, "/data");
+    pb_set_string(&mount->host_path, "/srv/db");
+    mount->content = SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA;
+    d = describe(x = model_begin(&m), n[0]);
+    pb_add(&d->n_mounts, &d->mounts, mount);
+    model_commit(&m, x);
+    run();
+    scale(db, 0);
+    assert_state(n[0], "swarm-bind.srv.db", "current");
+    build_label(s = model_edit(&m, db), "swarm.backup", "off");
+    model_update(&m, s);
+    assert_state(n[0], "swarm-bind.srv.db", "dangling");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -151,6 +200,8 @@ int main(void)
         T(worker_tag_of_the_previous_specification_is_not_required),
         T(image_of_a_registry_is_listed_as_pulled),
         T(unlisted_image_is_expected_if_a_list_is_truncated),
+        T(home_of_a_removed_service_is_dangling),
+        T(folder_is_current_once_written_unless_a_label_leaves_it_out),
         T(hosts_of_the_cluster_include_those_of_its_routes),
         T(replicated_volume_with_data_is_lost_when_its_primary_is_removed),
     };
