@@ -113,6 +113,8 @@ def test_import_away_from_the_data_of_a_removed_service_needs_use(lab):
           "100000")
     assert pathlib.Path(inside(wait_on_node2(lab, "trial"), "/data/rows")).read_text() == "real"
     wait_states(lab, "trial", node1="outdated", node2="current")
+    swarm(lab, "volume", "import", "--use", "--replace", "node1/trial", stdin=archive(rows=b"newer"))
+    wait_states(lab, "trial", node1="current", node2="outdated")
 
 
 def test_import_with_use_is_refused_beforehand_if_the_service_cannot_follow(lab):
@@ -141,3 +143,38 @@ def test_use_empty_starts_anew_and_keeps_the_old_copy(lab):
     wait_for("the prune of the home", lambda: "anew" in swarm(lab, "volume", "prune", "-af", node=2).stdout.split())
     swarm(lab, "volume", "prune", "-af", node=1)
     assert (directory(lab, "anew", 1) / "written").exists()
+
+
+def test_import_replaces_a_home_without_data(lab):
+    swarm(lab, "service", "create", *QUICK, "--name", "queue", "--mount", "dst=/data", "--constraint",
+          "node.hostname==node1", "busybox:1", "sleep", "100000")
+    lab.wait_running("queue", 1)
+    lab.update("queue", lambda spec: spec["TaskTemplate"]["Placement"].pop("Constraints"))
+    said = swarm(lab, "volume", "import", "node2/queue.data.1", stdin=archive(rows=b"real"))
+    assert said.output == b"node2/queue.data.1\n"
+    assert pathlib.Path(inside(wait_on_node2(lab, "queue"), "/data/rows")).read_text() == "real"
+
+
+@pytest.mark.parametrize("command", ("create", "import"))
+def test_removed_home_is_replaced_on_its_node(lab, command):
+    name = f"after-{command}"
+    start(lab, name)
+    swarm(lab, "service", "scale", f"{name}=0")
+    wait_for("the removal", lambda: not swarm(lab, "volume", "rm", "-f", f"node1/{name}", check=False).returncode)
+    swarm(lab, "service", "scale", "--detach", f"{name}=1")
+    wait_for("its wait", lambda: [t for t in lab.tasks(name) if f"volume {name}" in t["Status"].get("Err", "")])
+    if command == "create":
+        swarm(lab, "volume", "create", name)
+    else:
+        swarm(lab, "volume", "import", f"node1/{name}", stdin=archive(rows=b"real"))
+    assert os.listdir(inside(lab.wait_running(name, 1)[0], "/data")) == ([] if command == "create" else ["rows"])
+    wait_states(lab, name, node1="current")
+
+
+def test_volumes_of_one_task_are_imported_one_by_one(lab):
+    unconstrained(lab, "tables", "--mount", "src=wal,dst=/wal")
+    said = refusal(lab, "volume", "import", "--use", "node2/tables", stdin=archive(rows=b"real"))
+    assert "node2/tables was imported" in said and "also use volume wal" in said
+    swarm(lab, "volume", "import", "--use", "node2/wal", stdin=archive(log=b"real"))
+    task = wait_on_node2(lab, "tables")
+    assert (os.listdir(inside(task, "/data")), os.listdir(inside(task, "/wal"))) == (["rows"], ["log"])

@@ -144,17 +144,18 @@ int volume_check_import(const struct view *v, const struct resolved_volume *targ
 int volume_check_import_use(const struct view *v, const struct resolved_volume *target,
                             const char *from, struct sw_err *err)
 {
-    const struct volume_use_request request = {
+    struct volume_use_request request = {
         .volume = target->name,
         .node = target->node->o->key,
         .from = from != NULL && from[0] != '\0' ? hostname_of(v, target->name, from) : NULL,
         .now_ns = sw_now_ns(),
-        .empty = true,
     };
 
-    return volume_has_current_copy(volume_record(v, target->name))
-               ? volume_use(v, &request, NULL, NULL, err)
-               : 0;
+    if (!volume_has_current_copy(volume_record(v, target->name)) ||
+        volume_use(v, &request, NULL, NULL, err) == 0)
+        return 0;
+    request.empty = true;
+    return volume_use(v, &request, NULL, NULL, err);
 }
 
 /* ---- the route ------------------------------------------------------------------------------- */
