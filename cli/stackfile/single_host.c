@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "common/rules/service/project_files.h"
 #include "common/rules/service/project_labels.h"
 #include "common/rules/service/volume.h"
 
@@ -16,7 +15,6 @@
 struct member {
     json_t *spec;
     struct strv volumes;
-    bool writes_declared; /* to a volume that is not a project volume */
     bool is_grouped;
 };
 
@@ -38,23 +36,35 @@ static bool is_followed_local_volume(const json_t *spec, const json_t *mount)
            (use == NULL || strcmp(use, "disposable") != 0);
 }
 
+/* The leader gives each of these replicas its own copy. */
+static bool spreads_replicas(const json_t *spec)
+{
+    bool spreads = js_int(spec, "TaskTemplate.Placement.MaxReplicas") > 0 ||
+                   js_len(spec, "TaskTemplate.Placement.Preferences") > 0;
+
+    for (size_t i = 0; i < js_len(spec, "EndpointSpec.Ports"); i++) {
+        const json_t *port = json_array_get(js_get(spec, "EndpointSpec.Ports"), i);
+
+        spreads |=
+            strcmp(js_str(port, "PublishMode"), "host") == 0 && js_int(port, "PublishedPort") != 0;
+    }
+    return spreads && js_int(spec, "Mode.Replicated.Replicas") > 1;
+}
+
 static void read_member(struct member *m, json_t *spec, const struct strv *ignored)
 {
     const json_t *mounts = js_get(spec, "TaskTemplate.ContainerSpec.Mounts");
 
     m->spec = spec;
     if (js_get(spec, "Mode.Global") != NULL || js_get(spec, "Mode.GlobalJob") != NULL ||
+        spreads_replicas(spec) ||
         !sw_setting_value(SW_LABEL_FOLLOW_VOLUME, label_of(spec, SW_LABEL_FOLLOW_VOLUME)))
         return;
     for (size_t i = 0; i < json_array_size(mounts); i++) {
         const json_t *mount = json_array_get(mounts, i);
 
-        if (!is_followed_local_volume(spec, mount) || strv_has(ignored, js_str(mount, "Source")))
-            continue;
-        sw_strs_insert(&m->volumes, js_str(mount, "Source"));
-        m->writes_declared |=
-            !js_bool(mount, "ReadOnly") &&
-            json_object_get(js_get(mount, "VolumeOptions.Labels"), SW_LABEL_PROJECT_PATH) == NULL;
+        if (is_followed_local_volume(spec, mount) && !strv_has(ignored, js_str(mount, "Source")))
+            sw_strs_insert(&m->volumes, js_str(mount, "Source"));
     }
 }
 
@@ -83,9 +93,21 @@ static bool has_constraints_of(const json_t *spec, const json_t *other)
     return true;
 }
 
-/* Whichever service is placed first must choose a node that suits the others. The constraints of two services
- * are not combined, because they may be meant to keep the two apart. */
-static void share_constraints(const json_t *group, struct strv *warnings)
+/* Return: the specification with which @spec is deployed, or NULL. */
+static const json_t *stored_spec(const json_t *deployed, const json_t *spec)
+{
+    return js_get(json_object_get(deployed, js_str(spec, "Name")), "Spec");
+}
+
+/* Such services may have separate copies, and the constraints of @other would take @spec from its node. */
+static bool runs_apart_from(const json_t *deployed, const json_t *spec, const json_t *other)
+{
+    return stored_spec(deployed, spec) != NULL &&
+           !has_constraints_of(stored_spec(deployed, spec), stored_spec(deployed, other));
+}
+
+/* Constraints that the strictest service lacks are not added to it, because together they may suit no node. */
+static void share_constraints(const json_t *group, const json_t *deployed)
 {
     const json_t *strictest = json_array_get(group, 0);
     json_t *spec;
@@ -98,15 +120,22 @@ static void share_constraints(const json_t *group, struct strv *warnings)
     }
     json_array_foreach(group, i, spec)
     {
-        if (!has_constraints_of(strictest, spec))
-            strv_take(
-                warnings,
-                sw_asprintf("services %s and %s are connected by local volumes, but have different "
-                            "constraints: on different nodes, they do not see the same files",
-                            js_str(strictest, "Name"), js_str(spec, "Name")));
-        else if (!has_constraints_of(spec, strictest))
+        if (has_constraints_of(strictest, spec) && !has_constraints_of(spec, strictest) &&
+            !runs_apart_from(deployed, spec, strictest))
             js_set(spec, CONSTRAINTS, json_deep_copy(js_get(strictest, CONSTRAINTS)));
     }
+}
+
+/* The label is needed only for the first tasks, so a stack that runs without it stays unchanged. */
+static bool needs_label(const json_t *group, const json_t *deployed)
+{
+    for (size_t i = 0; i < json_array_size(group); i++) {
+        const json_t *stored = stored_spec(deployed, json_array_get(group, i));
+
+        if (stored == NULL || label_of(stored, SW_LABEL_VOLUME_GROUP) != NULL)
+            return true;
+    }
+    return false;
 }
 
 /* Return: the name of the first one, or "". */
@@ -136,13 +165,14 @@ static void check_replicated_volumes(const json_t *group, struct strv *warnings)
         strv_take(warnings,
                   sw_asprintf(
                       "services %s and %s are connected by local volumes, but a replicated volume "
-                      "can take one to another node, where it does not see the same files",
+                      "can take one to another node, where it waits for them",
                       js_str(first, "Name"), js_str(spec, "Name")));
         return;
     }
 }
 
-void compose_group_volumes(json_t *services, const struct strv *ignored, struct strv *warnings)
+void compose_group_volumes(json_t *services, const json_t *deployed, const struct strv *ignored,
+                           struct strv *warnings)
 {
     const size_t n = json_array_size(services);
     SW_CLEANUP(sw_free_ptr) struct member *all = sw_calloc(n + 1, sizeof(*all));
@@ -157,14 +187,14 @@ void compose_group_volumes(json_t *services, const struct strv *ignored, struct 
         if (m->is_grouped)
             continue;
         add_member(group, &volumes, m, all, n);
-        if (json_array_size(group) == 1 && !m->writes_declared)
+        if (json_array_size(group) == 1)
             continue;
         names = strv_join(&volumes, ",");
-        for (size_t i = 0; i < json_array_size(group); i++) {
+        for (size_t i = 0; i < json_array_size(group) && needs_label(group, deployed); i++) {
             if (label_of(json_array_get(group, i), SW_LABEL_VOLUME_GROUP) == NULL)
                 js_put(js_obj(json_array_get(group, i), "Labels"), SW_LABEL_VOLUME_GROUP, names);
         }
-        share_constraints(group, warnings);
+        share_constraints(group, deployed);
         check_replicated_volumes(group, warnings);
     }
     for (size_t i = 0; i < n; i++)

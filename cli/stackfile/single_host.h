@@ -5,10 +5,13 @@
 
 #include "cli/base/js.h"
 
-/** compose_group_volumes() - give the @services (an array of specifications) that are connected by local volumes
- * one volume group and the same constraints. The volumes named in @ignored do not count.
+/** compose_group_volumes() - give the @services (an array of specifications) that are connected by local volumes one
+ * volume group and the strictest of their constraints, so that the first task is placed where the others can follow.
+ * Services that are deployed already get nothing that could replace their tasks.
+ * @deployed: name -> existing service; may be NULL. The volumes named in @ignored do not count.
  * Lines for the user are appended to @warnings. */
-void compose_group_volumes(json_t *services, const struct strv *ignored, struct strv *warnings);
+void compose_group_volumes(json_t *services, const json_t *deployed, const struct strv *ignored,
+                           struct strv *warnings);
 
 /** compose_add_own_names() - make the aliases of each of the @services resolve to the task itself inside its
  * containers, if a health check may use them. A task is behind its service's address only once it is healthy. */

@@ -243,9 +243,8 @@ struct api_write {
     struct http_request *req; /* NULL: already answered */
     struct sw_timer deadline;
     void (*ok)(struct http_request *req, const char *id);
-    json_t *warnings;     /* may be NULL */
-    json_t *without_data; /* may be NULL */
-    json_t *created;      /* may be NULL */
+    json_t *warnings; /* may be NULL */
+    json_t *created;  /* may be NULL */
 };
 
 static void on_deadline(void *arg)
@@ -281,35 +280,14 @@ void api_write_warn(struct api_write *w, json_t *warnings)
     json_decref(warnings);
 }
 
-void api_check_data(const struct api *a, struct data_change change, struct data_answer *out)
-{
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *completed = NULL;
-
-    change.view = a->view;
-    change.now_ns = sw_now_ns();
-    data_check(&change, out);
-    /* A specification that names its networks differs from the stored one even if it replaces no task.
-     * Completing it validates it a second time, so that is done only if the answer depends on it. */
-    if (out->warnings.n > 0 && change.service != NULL && change.next != NULL && !change.rollback)
-        completed = control_service_completed(a->control, change.service, change.next);
-    if (completed == NULL)
-        return;
-    change.next = completed;
-    data_answer_fini(out);
-    data_check(&change, out);
-}
-
 void api_write_check_data(struct api_write *w, struct data_change change)
 {
     SW_CLEANUP(data_answer_fini) struct data_answer answer = { 0 };
-    SW_CLEANUP(sw_free_ptr) char *text = NULL;
 
-    api_check_data(w->a, change, &answer);
+    change.view = w->a->view;
+    change.now_ns = sw_now_ns();
+    data_check(&change, &answer);
     api_write_warn(w, api_warnings_json(&answer.warnings));
-    if (answer.without_data != NULL) {
-        text = sw_shown_copy(answer.without_data);
-        w->without_data = json_string(text);
-    }
 }
 
 void api_write_created(struct api_write *w, json_t *body)
@@ -340,13 +318,9 @@ static void reply_committed(const struct api_write *w, const char *id)
             w->req, 201,
             json_pack("{s:s,s:O}", "Id", id, "Warning", json_array_get(w->warnings, 0)));
     else if (w->ok == api_ok_created)
-        http_reply_json(w->req, 201,
-                        json_pack("{s:s,s:O,s:O*}", "ID", id, "Warnings", w->warnings,
-                                  "WithoutData", w->without_data));
+        http_reply_json(w->req, 201, json_pack("{s:s,s:O}", "ID", id, "Warnings", w->warnings));
     else
-        http_reply_json(
-            w->req, 200,
-            json_pack("{s:O,s:O*}", "Warnings", w->warnings, "WithoutData", w->without_data));
+        http_reply_json(w->req, 200, json_pack("{s:O}", "Warnings", w->warnings));
 }
 
 void api_done(void *arg, const char *id, const struct sw_err *err)
@@ -363,7 +337,6 @@ void api_done(void *arg, const char *id, const struct sw_err *err)
     }
     sw_timer_fini(&w->deadline);
     json_decref(w->warnings);
-    json_decref(w->without_data);
     json_decref(w->created);
     sw_free(w);
 }

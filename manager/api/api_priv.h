@@ -55,9 +55,7 @@ struct api_write *api_write_new(struct api *a, struct http_request *req,
 /** api_write_warn() - add the array @warnings (owned) to the response of api_ok_created() or
  * api_ok_warnings(), unless it is empty. That of api_ok_network() gets the first one. */
 void api_write_warn(struct api_write *w, json_t *warnings);
-/** api_check_data() - data_check() for a specification as a client has sent it. The view and the time are filled in. */
-void api_check_data(const struct api *a, struct data_change change, struct data_answer *out);
-/** api_write_check_data() - add the answer of api_check_data() to the warnings of @w. */
+/** api_write_check_data() - add the warnings of data_check() to @w. The view and the time are filled in. */
 void api_write_check_data(struct api_write *w, struct data_change change);
 /** api_write_created() - respond with status 201 and @body (owned), instead of calling ok(). */
 void api_write_created(struct api_write *w, json_t *body);

@@ -1,13 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 """Changes that would leave or share a service's data: what the clients print, and what then runs."""
 import json
+import os
 
 import pytest
 
 from helpers.cli import swarm
 from helpers.lab import make_lab, wait_for
 from helpers.moving_database import DEBIAN, SERVER, Database
-from helpers.task_files import QUICK
+from helpers.remedies import obey
+from helpers.task_files import QUICK, inside, wait_content
 
 
 @pytest.fixture(scope="module")
@@ -54,20 +56,150 @@ def test_renamed_database_starts_only_when_the_old_one_is_gone(lab, tmp_path):
         swarm(lab, "stack", "rm", "shop")
 
 
-def test_renamed_volume_is_named_by_every_client_and_fails_the_wait(lab, tmp_path):
-    wait = {"swarm.lost-volume": "wait"}
-    assert not swarm(lab, "stack", "deploy", "--wait", *stack_file(tmp_path, "db", ["one:/data"], **wait), "s").stderr
-    file = stack_file(tmp_path, "db", ["two:/data"], **wait)
-    assert "its data stays in volume s_one on node" in swarm(lab, "stack", "diff", *file, "s").stdout
-    assert "stays in volume s_one" in swarm(lab, "stack", "deploy", "--wait", *file, "s", fails=True).stderr
-    wait_for("the new task", lambda: any("s_two" in str(t["Spec"]) for t in lab.running("s_db")))
-    said = lab.docker("service", "update", "-d", "--mount-add", "source=three,target=/data", "s_db").stderr
-    assert "stays in volume s_two" in said
-    wait_for("the new task", lambda: any("three" in str(t["Spec"]) for t in lab.running("s_db")))
-    file = stack_file(tmp_path, "other", ["four:/data"], **wait)
-    said = swarm(lab, "stack", "deploy", "--prune", "--wait", *file, "s", fails=True).stderr
-    assert "service s_db's data stays in volume three" in said
-    swarm(lab, "stack", "rm", "s")
+def service(*volumes, **deploy):
+    return {"image": "busybox:1", "command": ["sleep", "9999"], "volumes": volumes, "stop_grace_period": "0s",
+            "deploy": {"update_config": {"monitor": "1ms"}, **deploy}}
+
+
+def on(node):
+    return {"placement": {"constraints": [f"node.hostname==node{node}"]}}
+
+
+class Stack:
+    """Deploys with "swarm deploy", our "stack deploy" or Docker's."""
+
+    def __init__(self, lab, folder, name, client="deploy"):
+        self.lab, self.folder, self.name, self.client = lab, folder, name, client
+
+    def write(self, volumes=None, **services):
+        sources = [v.split(":")[0] for s in services.values() for v in s["volumes"] if v[0].isalpha()]
+        (self.folder / "compose.yaml").write_text(json.dumps({
+            "version": "3.8", "services": services, "volumes": volumes or {name: {} for name in sources}}))
+        return self
+
+    def run(self, *options, fails=False):
+        file = "--resolve-image", "never", "-c", str(self.folder / "compose.yaml"), *options, self.name
+        if self.client != "docker":
+            words = ["deploy"] if self.client == "deploy" else ["stack", "deploy", "--wait"]
+            return swarm(self.lab, *words, *file, fails=fails, cwd=self.folder).stderr
+        r = self.lab.docker("stack", "deploy", *file, check=False)
+        assert (r.returncode != 0) == fails, r.stderr
+        return r.stderr
+
+    def refusal(self):
+        """It is the same for a repetition and a preview, and changes nothing."""
+        def state():
+            return {s["ID"]: s["Spec"] for s in self.lab.api("GET", "/services")}
+        before = state()
+        said = self.run(fails=True)
+        assert self.run(fails=True) == said and state() == before
+        if self.client == "deploy":
+            assert self.run("--dry-run", fails=True) == said
+        elif self.client == "stack":
+            assert swarm(self.lab, "stack", "diff", "-c", self.folder / "compose.yaml", self.name,
+                         fails=True, cwd=self.folder).stderr == said
+        return said
+
+
+def write_rows(lab, name, path="/data/rows"):
+    """Returns when the leader knows of the data."""
+    lab.wait_running(name, 1)
+    with open(inside(lab.running(name)[0], path), "w") as file:
+        file.write(name)
+
+    def is_known():
+        items = json.loads(swarm(lab, "status", "--format", "json", check=False).stdout)["Data"]["Items"]
+        return any(name in item["Services"] and item["Content"] == "data" for item in items)
+    wait_for("the report of the write", is_known, every=0.2)
+
+
+def wait_empty(lab, name):
+    wait_for("an empty volume", lambda: [os.listdir(inside(t, "/data")) for t in lab.running(name)] == [[]])
+
+
+@pytest.mark.parametrize("name,client,old,new", [
+    ("docker", "docker", "one:/data", "two:/data"),
+    ("slot", "stack", "/data", "two:/data"),
+    ("path", "deploy", "./one:/data", "./two:/data"),
+    ("declared", "deploy", "./one:/data", "two:/data"),
+    ("relative", "deploy", "one:/data", "./two:/data")])
+def test_renamed_volume_is_refused_and_its_data_can_be_continued(lab, tmp_path, name, client, old, new):
+    stack = Stack(lab, tmp_path, name, client)
+    stack.write(**{name: service(old, **on(2))}).run()
+    write_rows(lab, f"{name}_{name}")
+    obey(lab, stack.write(**{name: service(new, **on(2))}).refusal(), "continue")
+    wait_content(lab, f"{name}_{name}", "/data/rows", f"{name}_{name}")
+    stack.run()
+    wait_content(lab, f"{name}_{name}", "/data/rows", f"{name}_{name}")
+    swarm(lab, "stack", "rm", name)
+
+
+def test_renamed_volume_starts_empty_on_request_and_a_rollback_returns(lab, tmp_path):
+    stack = Stack(lab, tmp_path, "fresh")
+    stack.write(app=service("unwritten:/data")).run()
+    stack.write(app=service("one:/data")).run()
+    write_rows(lab, "fresh_app")
+    obey(lab, stack.write(app=service("two:/data"), other=service()).refusal(), "start empty")
+    assert "no longer mounts volume fresh_one" in stack.run()
+    wait_empty(lab, "fresh_app")
+    swarm(lab, "service", "rollback", "fresh_app")
+    wait_content(lab, "fresh_app", "/data/rows", "fresh_app")
+    swarm(lab, "stack", "rm", "fresh")
+
+
+def test_renamed_project_is_refused_but_a_second_stack_is_not(lab, tmp_path):
+    Stack(lab, tmp_path, "first").write(blog=service("./posts:/data")).run()
+    write_rows(lab, "first_blog")
+    Stack(lab, tmp_path, "second").run()
+    swarm(lab, "stack", "rm", "--detach=false", "first", "second")
+    for remedy, name in ("start empty", "empty"), ("continue", "copied"):
+        stack = Stack(lab, tmp_path, name)
+        obey(lab, stack.refusal(), remedy)
+        stack.run()
+        assert os.path.exists(inside(lab.running(f"{name}_blog")[0], "/data/rows")) == (remedy == "continue")
+        swarm(lab, "stack", "rm", "--detach=false", name)
+
+
+@pytest.mark.parametrize("name,remedy", [("moved", "continue"), ("left", "start empty")])
+def test_services_with_data_on_two_nodes_share_a_mount_only_after_a_decision(lab, tmp_path, name, remedy):
+    stack = Stack(lab, tmp_path, name)
+    stack.write(a=service(f"./{name}-a:/data", **on(1)), b=service(f"./{name}-b:/data", **on(2))).run()
+    for key in "ab":
+        write_rows(lab, f"{name}_{key}")
+    stack.write(**{key: service(f"./{name}-{key}:/data") for key in "ab"}).run()
+    stack.write(**{key: service(f"./{name}-{key}:/data", "./uploads:/uploads") for key in "ab"})
+    obey(lab, stack.refusal(), remedy)
+    stack.run()
+    with open(inside(lab.running(f"{name}_a")[0], "/uploads/photo"), "w") as file:
+        file.write("photo")
+    wait_content(lab, f"{name}_b", "/uploads/photo", "photo")
+    wait_content(lab, f"{name}_a", "/data/rows", f"{name}_a")
+    assert os.path.exists(inside(lab.running(f"{name}_b")[0], "/data/rows")) == (remedy == "continue")
+    swarm(lab, "stack", "rm", name)
+
+
+def test_stack_is_placed_as_a_whole_and_replicas_are_named_once(lab, tmp_path):
+    stack = Stack(lab, tmp_path, "whole", "stack")
+    assert "no node meets" in stack.write(a=service("v:/data", **on(1)), b=service("v:/data", **on(2))).refusal()
+    stack.write(a=service("v:/data"), b=service("v:/data", **on(2)), c=service("w:/data", replicas=2))
+    assert "the replicas of service whole_c run on one node" in stack.run()
+    assert {lab.number_of(t["NodeID"]) for key in "ab" for t in lab.running(f"whole_{key}")} == {2}
+    assert len({t["NodeID"] for t in lab.running("whole_c")}) == 1
+    assert not stack.run()
+    swarm(lab, "stack", "rm", "whole")
+
+
+@pytest.mark.parametrize("client", ["deploy", "docker"])
+def test_staging_opens_the_volume_of_production_only_as_external(lab, tmp_path, client):
+    live, staging = Stack(lab, tmp_path, f"live-{client}", client), Stack(lab, tmp_path, f"test-{client}", client)
+    live.write({"rows": {"name": f"{client}-rows"}}, pg=service("rows:/data")).run()
+    write_rows(lab, f"{live.name}_pg")
+    assert f"belongs to stack {live.name}" in staging.refusal()
+    staging.write(pg=service("rows:/data")).run()
+    wait_empty(lab, f"{staging.name}_pg")
+    staging.write({"rows": {"name": f"{client}-rows", "external": True}}, pg=service("rows:/data")).run()
+    wait_content(lab, f"{staging.name}_pg", "/data/rows", f"{live.name}_pg")
+    swarm(lab, "stack", "rm", live.name, staging.name)
 
 
 def test_wait_fails_if_a_task_has_started_without_its_data(lab):
@@ -92,15 +224,5 @@ def test_volume_that_was_bound_to_a_folder_beforehand_is_listed_and_warned_of(la
                  "echo row >>/data/table; exec sleep 9999").stderr
     assert "swarm.lost-volume does not cover it" in said
     wait_for("the folder", lambda: str(tmp_path) in swarm(lab, "status", "--format", "json", check=False).stdout)
-    assert "does not cover it" in swarm(lab, "service", "update", "--detach", "--env-add", "A=1", "bound").stderr
     assert not swarm(lab, "service", "update", "--detach", "--mount-add", "source=bound,target=/data,"
                      f"volume-opt=type=none,volume-opt=o=bind,volume-opt=device={tmp_path}", "bound").stderr
-
-
-def test_anonymous_volume_is_named_only_by_commands_that_end_its_task(lab, tmp_path):
-    file = stack_file(tmp_path, "app", ["/data"], ("sh", "-c", "echo row >/data/table; exec sleep 9999"), top={"x": {}})
-    swarm(lab, "stack", "deploy", "--detach", *file, "anon")
-    wait_for("the report", lambda: lab.api("GET", "/services/anon_app/preview-removal")["Warnings"])
-    assert "anonymous" not in swarm(lab, "stack", "diff", *file, "anon").output
-    assert "anonymous" not in swarm(lab, "stack", "deploy", "--detach", *file, "anon").output
-    assert "start without the data" in swarm(lab, "service", "restart", "--detach", "anon_app").stderr

@@ -140,5 +140,5 @@ def test_path_with_a_node_template_is_known_by_its_report(lab: Lab, tmp_path: pa
 
 def test_second_replica_is_warned_of_once(lab: Lab) -> None:
     start_on_node2(lab, "site", "source=site")
-    assert "get their own copies of volume site" in swarm(lab, "service", "scale", "--detach", "site=2").stderr
+    assert "run on one node" in swarm(lab, "service", "scale", "--detach", "site=2").stderr
     assert swarm(lab, "service", "scale", "--detach", "site=3").stderr == ""

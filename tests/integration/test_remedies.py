@@ -19,7 +19,7 @@ from helpers.clocks import Clocks
 from helpers.fake_daemon import FakeDaemon
 from helpers.lab import Lab, make_lab, wait_for
 from helpers.node_folders import lab_with_folders
-from helpers.remedies import command, find, label, problem_text
+from helpers.remedies import command, find, label, obey, problem_text
 from helpers.task_files import QUICK, inside, wait_content
 
 ON_1, ON_2 = "node.hostname==node1", "node.hostname==node2"
@@ -189,18 +189,16 @@ def remove_copy(lab: Lab, service: str, copy: str, node: int = 1) -> None:
 # ---- new names ----
 
 def test_name_of_a_renamed_volume_or_stack_continues_with_the_data(lab: Lab) -> None:
+    """test_data_check.py runs the commands of the refusals."""
     deploy(lab, "shop", {"db": "old"}, constraint=ON_2)
     wait_log(lab, "shop_db", 2)
     wait_reported(lab, "shop_db")
-    said = deploy(lab, "shop", {"db": "new"})
-    wait_for("the new volume", lambda: any("shop_new" in str(t["Spec"]) for t in lab.running("shop_db")))
-    deploy(lab, "shop", {"db": "new"}, name=find(r'"name: (\S+)"', said))
-    wait_log(lab, "shop_db", 2, 2)
-
+    deploy(lab, "shop", {"db": "new"}, name="shop_old")
+    swarm(lab, "service", "stop", "shop_db")
+    log = (directory_of(lab, 2, "shop_old") / "log").read_text()
     swarm(lab, "stack", "rm", "shop")
-    said = deploy(lab, "store", {"db": "old"})
-    deploy(lab, "store", {"db": "old"}, name=find(r'"name: (\S+)"', said))
-    wait_log(lab, "store_db", 2, 2, 2)
+    deploy(lab, "store", {"db": "old"}, name="shop_old")
+    wait_content(lab, "store_db", "/data/log", log + "node2\n")
     assert deploy(lab, "staging", {"db": "old"}) == ""
 
 
@@ -218,24 +216,23 @@ def test_renamed_service_starts_with_the_data_after_either_remedy(lab: Lab) -> N
     wait_log(lab, "mail_c", 2, 2, 2)
 
 
-def test_constraint_brings_a_renamed_service_to_its_folder(lab: Lab, folder: pathlib.Path) -> None:
+def test_renamed_service_starts_with_its_folder(lab: Lab, folder: pathlib.Path) -> None:
     deploy(lab, "wiki", {"a": str(folder)}, constraint=ON_2)
     wait_log(lab, "wiki_a", 2)
     wait_reported(lab, "wiki_a")
     said = deploy(lab, "wiki", {"b": str(folder)})
-    deploy(lab, "wiki", {"b": str(folder)}, find(r"deploy with (--\w+)", said),
-           constraint=find(r"the constraint (\S+)", said))
+    deploy(lab, "wiki", {"b": str(folder)}, find(r"deploy with (--\w+)", said))
     wait_log(lab, "wiki_b", 2, 2)
 
 
 @pytest.mark.slow
-def test_replicas_mount_their_former_volumes_again(lab: Lab) -> None:
+def test_replicas_continue_with_copies_of_their_former_volumes(lab: Lab) -> None:
     create(lab, "parts", "source=part-{{.Task.Slot}},", "--replicas=2", SLOT_AS_NODE)
     wait_for("the logs", lambda: logs(lab, "parts") == ["1\n", "2\n"])
     wait_reported(lab, "parts", 2)
-    said = update(lab, "parts", "--mount-add", "source=piece-{{.Task.Slot}},target=/data")
-    wait_for("the new volumes", lambda: sum("piece-" in str(t["Spec"]) for t in lab.running("parts")) == 2)
-    update(lab, "parts", "--mount-add", "target=/data,source=" + find(r"mount (\S+) instead", said))
+    said = swarm(lab, "service", "update", "--mount-add", "source=piece-{{.Task.Slot}},target=/data", "parts",
+                 fails=True).stderr
+    obey(lab, said, "continue")
     wait_for("each replica with its data", lambda: logs(lab, "parts") == ["1\n1\n", "2\n2\n"])
 
 
@@ -282,17 +279,6 @@ def test_tasks_of_an_update_no_longer_write_at_the_same_time(lab: Lab, name: str
                                    if name == "exclusive"
                                    else ["--update-order=" + find(r"set the order to (\S+)\.", said)]))
     wait_content(lab, name, "/data/log", "node2\nend\nnode2\n")
-
-
-@pytest.mark.slow
-def test_return_to_one_replica_keeps_the_one_with_the_data(lab: Lab) -> None:
-    """With three replicas, the node with the data may have the most."""
-    start_on_node2(lab, "site", "source=site,")
-    assert "run one replica" in update(lab, "site", "--replicas=3")
-    wait_for("three replicas", lambda: len(logs(lab, "site")) == 3 and "".join(set(logs(lab, "site"))).count("\n") == 3)
-    first = logs(lab, "site")[0]
-    update(lab, "site", "--replicas=1")
-    wait_content(lab, "site", "/data/log", first)
 
 
 # ---- anonymous volumes ----
@@ -529,23 +515,6 @@ def test_volume_with_options_gets_them_in_its_mount_or_is_declared_shared(lab: L
     wait_log(lab, "own", 2, 2)
 
 
-@pytest.mark.slow
-def test_disposable_volume_with_options_is_left_without_a_warning(lab: Lab, top: pathlib.Path,
-                                                                  folder: pathlib.Path) -> None:
-    for node in 1, 2:
-        swarm(lab, "volume", "create", "-o", "type=none", "-o", "o=bind", "-o", f"device={folder}", "spool", node=node)
-    start_on_node2(lab, "spool", "source=spool,")
-    wait_reported(lab, "spool")
-    said = set_availability(lab, 2, "drain")
-    assert "may start elsewhere without it; if that data may be lost" in said
-    wait_log(lab, "spool", 1)
-    update(lab, "spool", label(said, "disposable"))
-    set_availability(lab, 2, "active")
-    assert "spool" not in set_availability(lab, 1, "drain")
-    wait_log(lab, "spool", 2, 2)
-    assert (top / "1" / folder.name / "log").read_text() == "node1\n"
-
-
 # ---- drains and constraints ----
 
 def test_task_that_has_left_its_volume_returns_or_keeps_the_new_copy(lab: Lab) -> None:
@@ -615,17 +584,13 @@ def test_task_whose_move_is_blocked_starts_empty_with_two_labels(lab: Lab) -> No
 
 @pytest.mark.slow
 def test_volumes_on_two_nodes_are_brought_together(lab: Lab) -> None:
-    start_on_node2(lab, "table", "source=table,", WAIT)
-    update(lab, "table", "--mount-add", "source=index,target=/data", "--constraint-add", ON_1)
-    wait_log(lab, "table", 1)
-    wait_listed(lab, "node1/index")
-    update(lab, "table", "--mount-add", "source=table,target=/table", "--constraint-rm", ON_1)
-    said = why(lab, "table", "lacks the task's other volumes")
-    volume = find(r"waiting for volume (\w+)", said)
-    target = 1 if volume == "table" else 2
-    swarm(lab, *command(said, "volume move"), volume, f"node{target}")
-    wait_log(lab, "table", 1, target)
-    wait_content(lab, "table", "/table/log", "node2\n")
+    start_on_node2(lab, "table", "source=table,")
+    create(lab, "index", "source=index,", "--constraint", ON_1)
+    wait_log(lab, "index", 1)
+    both = "--mount-add", "source=table,target=/table", "index"
+    obey(lab, swarm(lab, "service", "update", *both, fails=True).stderr, "continue")
+    swarm(lab, "service", "update", *both)
+    wait_content(lab, "index", "/table/log", "node2\nnode1\n")
 
 
 @pytest.mark.slow
@@ -635,11 +600,11 @@ def test_new_job_or_service_that_excludes_its_volume_gets_it_by_a_move(lab: Lab,
     start_on_node2(lab, volume, f"source={volume},", WAIT)
     if not is_job:
         swarm(lab, "service", "rm", volume)
-    said = swarm(lab, "service", "create", "--detach", "--no-resolve-image", "--name", name, WAIT, "--constraint", ON_1,
-                 f"--mount=source={volume},target=/data", "--mode", "replicated-job" if is_job else "replicated",
-                 "--restart-condition=none", "busybox:1", "sh", "-c", "head -n 1 /data/log >/data/seen").stderr
-    assert command(why(lab, name, "change the constraints, or"), "volume move") == command(said, "volume move")
-    swarm(lab, *command(said, "volume move"), volume, "node1")
+    words = ("service", "create", "--detach", "--no-resolve-image", "--name", name, "--constraint", ON_1,
+             f"--mount=source={volume},target=/data", "--mode", "replicated-job" if is_job else "replicated",
+             "--restart-condition=none", "busybox:1", "sh", "-c", "head -n 1 /data/log >/data/seen")
+    obey(lab, swarm(lab, *words, fails=True).stderr, "continue")
+    swarm(lab, *words)
     wait_for("the data", lambda: (directory_of(lab, 1, volume) / "seen").read_text() == "node2\n")
     if is_job:
         wait_log(lab, volume, 2, 1)

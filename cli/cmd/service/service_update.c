@@ -88,9 +88,9 @@ const struct option service_update_options[] = {
 /* Update an existing service. @extra: query behind the version, without '?'.
  * @answer: as for service_send(); may be NULL. */
 static int post_update(struct cli *cli, const json_t *service, const char *auth, const char *extra,
-                       json_t **answer, struct sw_err *err)
+                       struct sw_err *err)
 {
-    json_auto_t *unused = NULL;
+    json_auto_t *answer = NULL;
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     SW_CLEANUP(sw_free_ptr)
     char *version = cli_printf("%lld", (long long)js_int(service, "Version.Index"));
@@ -98,19 +98,17 @@ static int post_update(struct cli *cli, const json_t *service, const char *auth,
     url_path(&url, "/services/", js_str(service, "ID"), "/update");
     url_query(&url, "version", version);
     sw_buf_puts(&url, extra);
-    return service_send(cli, sw_buf_str(&url), js_get(service, "Spec"), auth,
-                        answer != NULL ? answer : &unused, err);
+    return service_send(cli, sw_buf_str(&url), js_get(service, "Spec"), auth, &answer, err);
 }
 
 /* @before: the service as it was read for the request, which has succeeded. */
 static void expect(struct verdict *v, struct cli *cli, const struct args *args,
-                   const json_t *before, const json_t *answer, bool is_rollback)
+                   const json_t *before, bool is_rollback)
 {
     verdict_expect(v, cli, args,
                    &(struct verdict_request){ .id = js_str(before, "ID"),
                                               .name = js_str(before, "Spec.Name"),
                                               .before = before,
-                                              .answer = answer,
                                               .is_rollback = is_rollback });
 }
 
@@ -207,7 +205,6 @@ static int update_once(struct cli *cli, const struct args *args, char **unresolv
     SW_CLEANUP(sw_buf_fini) struct sw_buf extra = SW_BUF_INIT;
     json_auto_t *service = NULL;
     json_auto_t *before = NULL;
-    json_auto_t *answer = NULL;
     json_t *spec;
 
     if (cmd_get(cli, "/services/", name, &service, err) < 0 ||
@@ -232,9 +229,9 @@ static int update_once(struct cli *cli, const struct args *args, char **unresolv
         sw_buf_puts(&extra, "&registryAuthFrom=spec");
     if (args_bool(args, "rollback"))
         sw_buf_puts(&extra, "&rollback=previous");
-    if (post_update(cli, service, auth, sw_buf_str(&extra), &answer, err) < 0)
+    if (post_update(cli, service, auth, sw_buf_str(&extra), err) < 0)
         return err->code;
-    expect(verdict, cli, args, before, answer, args_bool(args, "rollback"));
+    expect(verdict, cli, args, before, args_bool(args, "rollback"));
     *was = json_incref(before);
     return 0;
 }
@@ -289,9 +286,9 @@ static int rollback_once(struct cli *cli, const struct args *args, struct verdic
         cmd_get(cli, "/services/", name, &service, err) < 0)
         return err->code;
     r = args_set(args, "to") ? rollback_to(cli, name, args_uint(args, "to"), err)
-                             : post_update(cli, service, NULL, "&rollback=previous", NULL, err);
+                             : post_update(cli, service, NULL, "&rollback=previous", err);
     if (r == 0)
-        expect(verdict, cli, args, service, NULL, true);
+        expect(verdict, cli, args, service, true);
     return r;
 }
 
@@ -344,9 +341,9 @@ static int scale_once(struct cli *cli, const struct args *args, const char *name
         return sw_err_set(err, SW_E_INVALID,
                           "%s: scale can only be used with replicated or replicated-job mode",
                           name);
-    if (post_update(cli, service, NULL, "", NULL, err) < 0)
+    if (post_update(cli, service, NULL, "", err) < 0)
         return sw_err_wrap(err, "%s", name);
-    expect(verdict, cli, args, before, NULL, false);
+    expect(verdict, cli, args, before, false);
     return 0;
 }
 

@@ -8,7 +8,6 @@
 #include "cli/spec/ports.h"
 #include "cli/stackfile/single_host.h"
 #include "common/rules/host_ip.h"
-#include "common/rules/service/volume.h"
 
 #define REPLICAS "Mode.Replicated.Replicas"
 #define PORTS    "EndpointSpec.Ports"
@@ -24,46 +23,11 @@ bool deploy_writes_host_path(const json_t *mount)
            !text_suffix(js_str(mount, "Source"), ".sock");
 }
 
-/* Only a service's own label makes it wait for a folder. A service that has the label keeps it while it
- * equals the default, because any change of the specification runs a job again.
- * @by_default: the cluster's setting, or NULL. */
-static bool needs_wait_label(const json_t *spec, const json_t *stored, const char *by_default)
+void deploy_set_defaults(struct deploy *d)
 {
-    const json_t *had = json_object_get(js_get(stored, "Labels"), SW_LABEL_LOST_VOLUME);
-    const bool keeps = by_default == NULL && strcmp(js_text(had), "wait") == 0;
-    const json_t *labels = js_get(spec, "Labels");
-    const json_t *follows = json_object_get(labels, SW_LABEL_FOLLOW_VOLUME);
-    const json_t *mount;
-    size_t i;
-
-    if (json_object_get(labels, SW_LABEL_LOST_VOLUME) != NULL ||
-        (follows != NULL && !sw_setting_value(SW_LABEL_FOLLOW_VOLUME, js_text(follows))) ||
-        js_get(spec, "Mode.Global") != NULL || js_get(spec, "Mode.GlobalJob") != NULL ||
-        (by_default != NULL && sw_lost_volume_ns(by_default) != SW_LOST_VOLUME_WAIT))
-        return false;
-    json_array_foreach(js_get(spec, "TaskTemplate.ContainerSpec.Mounts"), i, mount)
-    {
-        bool is_named =
-            strcmp(js_str(mount, "Type"), "volume") == 0 && *js_str(mount, "Source") != '\0';
-
-        if (deploy_writes_host_path(mount) || (is_named && keeps))
-            return true;
-    }
-    return false;
-}
-
-int deploy_set_defaults(struct deploy *d, struct sw_err *err)
-{
-    SW_CLEANUP(strv_fini) struct strv warnings = { 0 };
-    json_auto_t *info = NULL;
-    const char *lost_volume;
     json_t *spec;
     size_t i;
 
-    if (cli_get(d->cli, "/info", &info, err) < 0)
-        return err->code;
-    lost_volume = json_string_value(
-        json_object_get(js_get(info, "Swarm.Cluster.Spec.Labels"), SW_LABEL_LOST_VOLUME));
     json_array_foreach(js_get(d->wanted, "services"), i, spec)
     {
         json_t *replicas = js_get(stored_spec(d, spec), REPLICAS);
@@ -72,14 +36,8 @@ int deploy_set_defaults(struct deploy *d, struct sw_err *err)
             js_get(spec, REPLICAS) == NULL)
             js_set(spec, REPLICAS, json_copy(replicas));
         deploy_adapt_mounts(d, spec);
-        if (needs_wait_label(spec, stored_spec(d, spec), lost_volume))
-            js_put(js_obj(spec, "Labels"), SW_LABEL_LOST_VOLUME, "wait");
     }
     compose_add_own_names(js_get(d->wanted, "services"));
-    compose_group_volumes(js_get(d->wanted, "services"), &d->files_only, &warnings);
-    for (i = 0; i < warnings.n; i++)
-        compose_warn(&stack_world, "%s", warnings.v[i]);
-    return 0;
 }
 
 /* Return: a sentence about @port, for sw_free(); NULL if it is published on loopback. */

@@ -49,7 +49,7 @@ static void report(struct deploy *d, const char *kind, const char *name, const c
         stack_refuse(d,
                      "%s is also the name of one in stack %s; choose another name for this stack",
                      object, other);
-    else if (!strv_has(warned, object))
+    else if (!strv_has(warned, object) && d->refusals.n == 0) /* one may be about this object */
         compose_warn(&stack_world, "%s is shared with stack %s", object, other);
     strv_add(warned, object);
 }

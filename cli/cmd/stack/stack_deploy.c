@@ -42,15 +42,13 @@ static int prune(struct deploy *d, struct sw_err *err)
     json_object_foreach_safe(d->services, next, name, old)
     {
         SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
-        json_auto_t *answer = NULL;
 
         if (stack_is_wanted(d, name))
             continue;
         printf("Removing service %s\n", name);
         url_path(&url, "/services/", js_str(old, "ID"), "");
-        if (client_call(d->client, "DELETE", sw_buf_str(&url), NULL, &answer, err) < 0)
+        if (client_call(d->client, "DELETE", sw_buf_str(&url), NULL, NULL, err) < 0)
             return sw_err_wrap(err, "failed to remove service %s", name);
-        cmd_warnings(answer);
         json_object_del(d->services, name);
     }
     return 0;
@@ -223,10 +221,10 @@ static int send_service(const struct deploy *d, const char *path, const json_t *
     int r;
 
     sw_buf_puts(&url, path);
-    stack_name_dropped(d, spec, &url);
+    stack_name_dropped(d, &url);
+    if (d->is_previewed)
+        url_query(&url, "previewed", "1");
     r = service_post(d->cli, sw_buf_str(&url), spec, auth, answer, err);
-    if (r == 0)
-        stack_add_preview(*answer, json_object_get(d->previews, js_str(spec, "Name")));
     json_array_foreach(js_get(*answer, "Warnings"), i, warning)
         print_warning(d, js_str(spec, "Name"), js_text(warning));
     return r;
@@ -234,7 +232,7 @@ static int send_service(const struct deploy *d, const char *path, const json_t *
 
 /* @before: the service as it was read for the request; NULL if that has created it. */
 static void expect(struct deploy *d, struct verdict *v, const char *id, const json_t *spec,
-                   const json_t *before, const json_t *answer)
+                   const json_t *before)
 {
     const char *name = js_str(spec, "Name");
 
@@ -242,7 +240,6 @@ static void expect(struct deploy *d, struct verdict *v, const char *id, const js
                    &(struct verdict_request){ .id = id,
                                               .name = name,
                                               .before = before,
-                                              .answer = answer,
                                               .until_complete = compose_must_complete(
                                                   js_get(d->wanted, "services"), name) });
 }
@@ -268,7 +265,7 @@ static int update_service(struct deploy *d, json_t *spec, const json_t *old, con
         url_query(&url, "version", version);
         r = send_service(d, sw_buf_str(&url), spec, auth, &answer, err);
         if (r == 0)
-            expect(d, verdict, js_str(old, "ID"), spec, now, answer);
+            expect(d, verdict, js_str(old, "ID"), spec, now);
         if (!cmd_lost_race(r, err, &tries))
             return r;
         json_decref(now);
@@ -295,7 +292,7 @@ static int put_service(struct deploy *d, json_t *spec, struct verdict *verdict, 
         if (send_service(d, "/services/create", spec, auth, &answer, err) < 0)
             return stack_fail(d, "service", name, "create", err);
         strv_add(&d->ids, js_str(answer, "ID"));
-        expect(d, verdict, js_str(answer, "ID"), spec, NULL, answer);
+        expect(d, verdict, js_str(answer, "ID"), spec, NULL);
         return 0;
     }
     if (!d->as_project) /* its diff has named the services that really change */
@@ -379,10 +376,8 @@ int stack_apply(struct deploy *d, struct sw_err *err)
     SW_CLEANUP(strv_fini) struct strv secrets = { 0 };
     SW_CLEANUP(strv_fini) struct strv configs = { 0 };
     SW_CLEANUP(verdict_fini) struct verdict verdict = { 0 };
-    json_auto_t *previews = args_bool(d->args, "prune") ? stack_preview_new_services(d) : NULL;
     bool wait = args_set(d->args, "detach") && !args_bool(d->args, "detach");
 
-    d->previews = previews;
     if (args_bool(d->args, "prune") && prune(d, err) < 0)
         return err->code;
     if (create_networks(d, err) < 0 || parts_upload(d, err) < 0 ||

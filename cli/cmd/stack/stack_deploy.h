@@ -25,7 +25,7 @@ struct deploy {
     json_t
         *builds;   /* service -> {"image", "build", "platform", "secrets"}; empty without --build */
     json_t *built; /* tag -> the manifest that this run built, as the API lists it */
-    json_t *previews;      /* borrowed; of stack_preview_new_services(), or NULL */
+    bool is_previewed;     /* the leader has checked the data of all services together */
     struct strv restarted; /* the compared services whose tasks are replaced */
     struct strv pinned;    /* the services that stack_pin_image() has been called for */
     struct strv ids;       /* IDs of the deployed services, to wait for */
@@ -77,9 +77,9 @@ int deploy_arguments(const struct args *typed, struct args *out, struct sw_err *
 /** deploy_load() - like stack_load(), for a project. It sets the name and the directory in @d. */
 int deploy_load(struct deploy *d, struct stack_files *files, struct compose *out,
                 struct sw_err *err);
-/** deploy_set_defaults() - unless the files say otherwise, keep the number of replicas and make the
- * services wait for their data. Call it after project_files_prepare(). */
-int deploy_set_defaults(struct deploy *d, struct sw_err *err);
+/** deploy_set_defaults() - keep the number of replicas unless the files have one, and adapt the mounts and host
+ * names. Call it after project_files_prepare(). */
+void deploy_set_defaults(struct deploy *d);
 /** deploy_adapt_mounts() - have the missing host paths of @spec created, and declare the mounts without a
  * source disposable that expose the files of a build. */
 void deploy_adapt_mounts(const struct deploy *d, json_t *spec);
@@ -157,17 +157,15 @@ int stack_explain_generated(const struct compose *c, struct sw_err *err);
 
 /* ---- stack_preview.c ------------------------------------------------------------------------- */
 
-/** stack_name_dropped() - add the parameter "dropped" to @url, a request about @spec. It names the services of
- * the stack that the files no longer have, so that the leader can tell whether @spec is one of them. */
-void stack_name_dropped(const struct deploy *d, const json_t *spec, struct sw_buf *url);
-/** stack_preview() - what the leader expects for the tasks and data of the service @name. @spec: NULL for its
- * removal. Return: for json_decref(); NULL if the leader cannot say. */
-json_t *stack_preview(const struct deploy *d, const char *name, const json_t *spec);
-/** stack_preview_new_services() - service name -> stack_preview(), for those that could take the place of one that
- * --prune is about to remove. Afterwards the leader could not compare them. Release with json_decref(). */
-json_t *stack_preview_new_services(const struct deploy *d);
-/** stack_add_preview() - add the findings of @preview (may be NULL) to the @answer of a request. */
-void stack_add_preview(json_t *answer, const json_t *preview);
+/** stack_name_dropped() - add the parameter "dropped" to @url. It names the services of the stack that the files no
+ * longer have, so that the leader can tell whether a new service replaces one of them. */
+void stack_name_dropped(const struct deploy *d, struct sw_buf *url);
+/** stack_preview() - what the leader expects for the tasks and data of the service @spec.
+ * Return: for json_decref(); NULL if the leader cannot say. */
+json_t *stack_preview(const struct deploy *d, const json_t *spec);
+/** stack_check_data() - refuse what the leader has against the volumes of all services together, and then give
+ * them their volume groups. The mounts must be final. */
+int stack_check_data(struct deploy *d, struct sw_err *err);
 
 /* ---- stack_build.c --------------------------------------------------------------------------- */
 

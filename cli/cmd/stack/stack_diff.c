@@ -145,7 +145,7 @@ static int diff_service(struct diff *x, json_t *spec, struct sw_err *err)
     bool changed;
 
     if (old == NULL) {
-        preview = stack_preview(d, name, spec);
+        preview = stack_preview(d, spec);
         print_action(x, CREATE, "service", name);
         print_preview(x, preview);
         return 0;
@@ -155,7 +155,7 @@ static int diff_service(struct diff *x, json_t *spec, struct sw_err *err)
     stack_pin_image(d, spec, old, auth);
     if (stack_compare_service(d, spec, old, &changes, err) < 0)
         return stack_fail(d, "service", name, "compare", err);
-    preview = stack_preview(d, name, spec);
+    preview = stack_preview(d, spec);
     changed = json_array_size(changes) > 0;
     if (!stopped && (reason != NULL || strv_has(&d->restarted, name) ||
                      (changed && js_bool(preview, "EvictsTasks"))))
@@ -209,10 +209,7 @@ static int diff_other_services(struct diff *x, struct sw_err *err)
         if (stack_is_wanted(x->d, name))
             continue;
         if (in_stack && args_bool(x->d->args, "prune")) {
-            json_auto_t *preview = stack_preview(x->d, name, NULL);
-
             print_action(x, REMOVE, "service", name);
-            print_preview(x, preview);
         } else if (file != NULL) {
             print_action(x, RESTART, "service", name);
             printf("        it gets the new content of %s\n", file);

@@ -234,7 +234,7 @@ static int convert(struct deploy *d, struct compose *c, struct stack_files *file
 static void validate_service(struct deploy *d, const json_t *spec)
 {
     const char *name = js_str(spec, "Name");
-    json_auto_t *preview = stack_preview(d, name, spec);
+    json_auto_t *preview = stack_preview(d, spec);
 
     /* An indented line is a remedy, and belongs to the refusal before it. */
     for (const char *at = js_str(preview, "Refusal"); *at != '\0';) {
@@ -273,8 +273,12 @@ static int check_cluster(struct deploy *d, struct sw_err *err)
         existing(d, "/networks", "Name", &d->networks, err) < 0)
         return err->code;
     imply_job_modes(d);
-    if (d->as_project && (project_files_prepare(d, err) < 0 || deploy_set_defaults(d, err) < 0 ||
-                          deploy_check_shared(d, err) < 0))
+    if (d->as_project && project_files_prepare(d, err) < 0)
+        return err->code;
+    if (d->as_project)
+        deploy_set_defaults(d);
+    if ((!d->as_docker && stack_check_data(d, err) < 0) ||
+        (d->as_project && deploy_check_shared(d, err) < 0))
         return err->code;
     if ((!d->as_docker && project_check_inputs(d, err) < 0) || stack_check_conflicts(d, err) < 0)
         return err->code;

@@ -2,80 +2,104 @@
  * stack_preview.c - ask the leader what a deploy means for the data of the services. */
 #include "cli/cmd/stack/stack_deploy.h"
 #include "cli/render/escape.h"
+#include "cli/stackfile/single_host.h"
+#include "common/base/macro.h"
 
-#define MOUNTS            "TaskTemplate.ContainerSpec.Mounts"
+#define CONTAINER         "TaskTemplate.ContainerSpec."
 #define DROPPED_BYTES_MAX 4096 /* of the names in a URL */
 
-void stack_name_dropped(const struct deploy *d, const json_t *spec, struct sw_buf *url)
+void stack_name_dropped(const struct deploy *d, struct sw_buf *url)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf names = SW_BUF_INIT;
     const char *name;
     json_t *old;
 
-    if (js_len(spec, MOUNTS) == 0)
-        return;
     json_object_foreach(d->services, name, old)
     {
-        if (js_len(old, "Spec." MOUNTS) > 0 && names.len < DROPPED_BYTES_MAX &&
-            !stack_is_wanted(d, name))
+        if (names.len < DROPPED_BYTES_MAX && !stack_is_wanted(d, name))
             sw_buf_printf(&names, "%s%s", names.len > 0 ? "," : "", name);
     }
     url_query(url, "dropped", sw_buf_str(&names));
 }
 
-json_t *stack_preview(const struct deploy *d, const char *name, const json_t *spec)
+static int post(const struct deploy *d, const char *path, const json_t *body, json_t **answer,
+                struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
-    json_t *preview = NULL;
-    struct sw_err err;
-    int r;
 
-    if (d->must_wait)
-        return NULL;
-    if (spec == NULL)
-        url_path(&url, "/services/", name, "/preview-removal");
-    else
-        sw_buf_puts(&url, "/services/preview");
-    stack_name_dropped(d, spec, &url);
+    sw_buf_puts(&url, path);
+    stack_name_dropped(d, &url);
     if (args_bool(d->args, "prune"))
         url_query(&url, "prune", "1");
-    r = client_call(d->client, spec != NULL ? "POST" : "GET", sw_buf_str(&url), spec, &preview,
-                    &err);
+    return client_call(d->client, "POST", sw_buf_str(&url), body, answer, err);
+}
+
+json_t *stack_preview(const struct deploy *d, const json_t *spec)
+{
+    json_t *preview = NULL;
+    struct sw_err err;
+    const int r = d->must_wait ? 0 : post(d, "/services/preview", spec, &preview, &err);
+
     if (r == SW_E_INVALID || r == SW_E_UNSUPPORTED) /* the specification cannot be decoded */
         return json_pack("{s:s}", "Refusal", cli_error(d->cli, &err));
-    if (r < 0 && r != SW_E_NOT_FOUND) /* dockerd does not have the routes */
-        escape_printf(stderr, "cannot check the placement of service %s: %s\n", name, err.msg);
+    if (r < 0 && r != SW_E_NOT_FOUND) /* dockerd does not have the route */
+        escape_printf(stderr, "cannot check the placement of service %s: %s\n",
+                      js_str(spec, "Name"), err.msg);
     return preview;
 }
 
-json_t *stack_preview_new_services(const struct deploy *d)
+/* The whole specifications of a large stack would not fit into one request. */
+static json_t *data_members_of(const json_t *spec)
 {
-    json_t *previews = json_object();
-    bool drops = false;
-    const char *name;
-    json_t *each;
-    size_t i;
+    static const char *const paths[] = { "Name",
+                                         "Labels",
+                                         "Mode",
+                                         "EndpointSpec",
+                                         "TaskTemplate.Placement",
+                                         CONTAINER "Image",
+                                         CONTAINER "Command",
+                                         CONTAINER "Args",
+                                         CONTAINER "Mounts" };
+    json_t *part = json_object();
 
-    json_object_foreach(d->services, name, each) drops |= !stack_is_wanted(d, name);
-    json_array_foreach(js_get(d->wanted, "services"), i, each)
-    {
-        name = js_str(each, "Name");
-        if (drops && js_len(each, MOUNTS) > 0 && json_object_get(d->services, name) == NULL)
-            (void)json_object_set_new(previews, name, stack_preview(d, name, each));
+    for (size_t i = 0; i < SW_ARRAY_LEN(paths); i++) {
+        if (js_get(spec, paths[i]) != NULL)
+            js_set(part, paths[i], json_incref(js_get(spec, paths[i])));
     }
-    return previews;
+    return part;
 }
 
-void stack_add_preview(json_t *answer, const json_t *preview)
+static int ask_leader(struct deploy *d, struct sw_err *err)
 {
-    json_t *line;
+    json_auto_t *body = json_pack("{s:[]}", "Services");
+    json_auto_t *answer = NULL;
+    const json_t *each;
     size_t i;
+    int r;
 
-    json_array_foreach(js_get(preview, "Warnings"), i, line)
-    {
-        if (!js_array_has(js_get(answer, "Warnings"), js_text(line)))
-            (void)json_array_append(js_arr(answer, "Warnings"), line);
-    }
-    if (js_get(preview, "WithoutData") != NULL)
-        js_set_str(answer, "WithoutData", js_str(preview, "WithoutData"));
+    json_array_foreach(js_get(d->wanted, "services"), i, each)
+        json_array_append_new(js_get(body, "Services"), data_members_of(each));
+    r = post(d, "/services/preview-deploy", body, &answer, err);
+    /* 1.9 lacks the route. stack_preview() reports an invalid specification, with its position. */
+    if (r == SW_E_NOT_FOUND || r == SW_E_INVALID || r == SW_E_UNSUPPORTED)
+        return 0;
+    d->is_previewed = r == 0;
+    json_array_foreach(js_get(answer, "Refusals"), i, each)
+        stack_refuse_at(d, "service", js_str(each, "Service"), "%s", js_str(each, "Message"));
+    return r;
+}
+
+int stack_check_data(struct deploy *d, struct sw_err *err)
+{
+    SW_CLEANUP(strv_fini) struct strv warnings = { 0 };
+
+    if (!d->is_swarmd)
+        return 0;
+    /* The leader gets the constraints as the files have them, so that its message names the right service. */
+    if (!d->must_wait && ask_leader(d, err) < 0)
+        return err->code;
+    compose_group_volumes(js_get(d->wanted, "services"), d->services, &d->files_only, &warnings);
+    for (size_t i = 0; d->refusals.n == 0 && i < warnings.n; i++)
+        compose_warn(&stack_world, "%s", warnings.v[i]);
+    return 0;
 }

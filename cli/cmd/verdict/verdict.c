@@ -226,9 +226,6 @@ void verdict_expect(struct verdict *v, struct cli *cli, const struct args *args,
         .began_ns = sw_mono_ns(),
     };
     (void)examine_change(cli, a, &service, &ignored);
-    if (js_get(request->answer, "WithoutData") != NULL)
-        (void)finding_set(&a->finding, FINDING_FAILED, "%s",
-                          js_str(request->answer, "WithoutData"));
     if (a->finding.state != FINDING_FAILED)
         (void)finding_set(&a->finding, FINDING_PENDING, "not examined");
 }

@@ -28,7 +28,6 @@ struct verdict_request { /* all copied */
     const char *id;      /* of the service */
     const char *name;
     const json_t *before; /* the service as read before the request; NULL if that has created it */
-    const json_t *answer; /* to the request; may be NULL */
     bool is_rollback;
     bool until_complete; /* if the service runs once, it must complete */
 };

@@ -58,10 +58,6 @@ struct control_service_update {
 };
 int control_service_update(struct control *c, const struct control_service_update *u,
                            control_done *done, void *arg, struct sw_err *err);
-/** control_service_completed() - @spec as an update of @s would store it, with the IDs of its networks and the defaults.
- * Return: release with pb_free(); NULL if the update would be refused. */
-Swarm__V1__ServiceSpec *control_service_completed(struct control *c, const struct view_service *s,
-                                                  const Swarm__V1__ServiceSpec *spec);
 int control_service_remove(struct control *c, const char *what, control_done *done, void *arg,
                            struct sw_err *err);
 

@@ -571,15 +571,6 @@ static int complete_update(struct control *c, const Swarm__V1__Service *was, uin
     return r == 0 ? host_ip_decide(c->view, next, was->spec, is_deploy, err) : r;
 }
 
-Swarm__V1__ServiceSpec *control_service_completed(struct control *c, const struct view_service *s,
-                                                  const Swarm__V1__ServiceSpec *spec)
-{
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *next = pb_clone(spec);
-    struct sw_err ignored;
-
-    return complete_update(c, s->s, s->o->key, next, &ignored) == 0 ? sw_steal(next) : NULL;
-}
-
 void control_service_refusals(struct control *c, const struct view_service *s,
                               const Swarm__V1__ServiceSpec *given, struct sw_strs *out)
 {

@@ -166,17 +166,11 @@ static void act(struct api *a, struct http_request *req, enum control_service_ac
 {
     const struct control_service_request r = { http_arg(req, "id"), action, http_author(req) };
     struct api_write *w = api_enter(a, req) ? api_write_new(a, req, api_ok_no_content) : NULL;
-    struct view_object *o;
     struct sw_err err;
 
     if (w == NULL)
         return;
     api_report_name_of_id(a, req, VIEW_SERVICE);
-    if ((action == CONTROL_SERVICE_STOP || action == CONTROL_SERVICE_RESTART) &&
-        view_find(a->view, VIEW_SERVICE, http_arg(req, "id"), &o, &err) == 0)
-        api_write_check_data(w, (struct data_change){ .service = view_as_service(o),
-                                                      .next = view_as_service(o)->s->spec,
-                                                      .ends_tasks = true });
     if (control_service_act(a->control, &r, api_done, w, &err) < 0)
         api_refuse(w, &err);
 }

@@ -10,6 +10,7 @@
 #include "common/rules/task_status.h"
 #include "manager/api/api_priv.h"
 #include "manager/api/object_name.h"
+#include "manager/api/service/data_refusals.h"
 #include "manager/api/service/image_volumes.h"
 #include "manager/api/service/job_mode.h"
 #include "manager/api/service/label_mistakes.h"
@@ -379,7 +380,8 @@ static void create(struct http_request *req, void *arg)
     api_report_name(req, spec->annotations);
     one_replica(spec);
     job_mode_imply(spec, NULL, &warnings);
-    if (!api_zones_attach(a, req, spec, NULL) || refuse_labels(a, req, spec, NULL)) {
+    if (!api_zones_attach(a, req, spec, NULL) || refuse_labels(a, req, spec, NULL) ||
+        api_refuse_for_data(a, req, spec, NULL)) {
         pb_free(spec);
         return;
     }
@@ -421,7 +423,8 @@ static void update(struct http_request *req, void *arg)
     if (u.spec != NULL)
         job_mode_imply(u.spec, view_as_service(o)->s->spec, &warnings);
     if (u.spec != NULL && (!api_zones_attach(a, req, u.spec, view_as_service(o)->s->spec) ||
-                           refuse_labels(a, req, u.spec, view_as_service(o)->s->spec))) {
+                           refuse_labels(a, req, u.spec, view_as_service(o)->s->spec) ||
+                           api_refuse_for_data(a, req, u.spec, view_as_service(o)))) {
         pb_free(u.spec);
         return;
     }
@@ -463,19 +466,21 @@ static void preview(struct http_request *req, void *arg)
     http_reply_json(req, 200, answer);
 }
 
+static void preview_deploy(struct http_request *req, void *arg)
+{
+    if (enter_with_spec(arg, req, NULL))
+        api_reply_data_refusals(arg, req);
+}
+
+/* 1.9 documents this route. A removal now keeps all data, so there is nothing to warn of. */
 static void preview_removal(struct http_request *req, void *arg)
 {
-    const struct view_object *o = api_enter(arg, req) ? api_find(arg, req, VIEW_SERVICE) : NULL;
-
-    if (o != NULL)
-        http_reply_json(
-            req, 200,
-            api_service_preview(arg, (struct data_change){ .service = view_as_service(o) }));
+    if (api_enter(arg, req) && api_find(arg, req, VIEW_SERVICE) != NULL)
+        http_reply_json(req, 200, json_pack("{s:[]}", "Warnings"));
 }
 
 static void remove_service(struct http_request *req, void *arg)
 {
-    struct view_object *o;
     struct api *a = arg;
     struct api_write *w;
     struct sw_err err;
@@ -484,8 +489,6 @@ static void remove_service(struct http_request *req, void *arg)
         return;
     api_report_name_of_id(a, req, VIEW_SERVICE);
     w = api_write_new(a, req, api_ok_empty);
-    if (view_find(a->view, VIEW_SERVICE, http_arg(req, "id"), &o, &err) == 0)
-        api_write_check_data(w, (struct data_change){ .service = view_as_service(o) });
     if (control_service_remove(a->control, http_arg(req, "id"), api_done, w, &err) < 0)
         api_refuse(w, &err);
 }
@@ -534,6 +537,7 @@ const struct http_route api_service_routes[] = {
     { "GET", "/services", list, HTTP_BODY_WHOLE, 0 },
     { "POST", "/services/create", create, HTTP_BODY_WHOLE, 0 },
     { "POST", "/services/preview", preview, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/services/preview-deploy", preview_deploy, HTTP_BODY_WHOLE, 0 },
     { "GET", "/services/{id}", inspect, HTTP_BODY_WHOLE, 0 },
     { "POST", "/services/{id}/update", update, HTTP_BODY_WHOLE, 0 },
     { "DELETE", "/services/{id}", remove_service, HTTP_BODY_WHOLE, 0 },

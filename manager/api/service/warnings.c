@@ -8,7 +8,6 @@
 #include "common/rules/host_ip.h"
 #include "common/rules/limit.h"
 #include "common/rules/port_conflict.h"
-#include "common/rules/shown_text.h"
 #include "manager/api/control/host_ip.h"
 #include "manager/api/control/refusals.h"
 #include "manager/api/control/replicated/mounts.h"
@@ -247,25 +246,20 @@ static char *find_refusals(const struct api *a, const struct view_service *s,
 json_t *api_service_preview(const struct api *a, struct data_change change)
 {
     SW_CLEANUP(data_answer_fini) struct data_answer answer = { 0 };
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *next = NULL;
-    SW_CLEANUP(sw_free_ptr) char *without_data = NULL;
-    SW_CLEANUP(sw_free_ptr) char *refusal = NULL;
-    const Swarm__V1__ServiceSpec *was = NULL;
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *next = pb_clone(change.next);
+    const struct view_service *s = service_of(a, next);
+    const Swarm__V1__ServiceSpec *was = s != NULL ? s->s->spec : NULL;
+    SW_CLEANUP(sw_free_ptr) char *refusal = find_refusals(a, s, next);
     struct sw_err ignored;
 
-    if (change.next != NULL) {
-        change.service = service_of(a, change.next);
-        was = change.service != NULL ? change.service->s->spec : NULL;
-        refusal = find_refusals(a, change.service, change.next);
-        change.next = next = pb_clone(change.next);
-        replicated_mounts_resolve(a->view, next, was, NULL);
-    }
-    api_check_data(a, change, &answer);
-    if (next != NULL && host_ip_resolve(next, was, &ignored) == 0)
+    replicated_mounts_resolve(a->view, next, was, NULL);
+    change.view = a->view;
+    change.now_ns = sw_now_ns();
+    change.service = s;
+    change.next = next;
+    data_check(&change, &answer);
+    if (host_ip_resolve(next, was, &ignored) == 0)
         host_ip_warn_of_defaults(a->view, next, was, &answer.warnings);
-    if (answer.without_data != NULL)
-        without_data = sw_shown_copy(answer.without_data);
-    return json_pack("{s:b,s:o,s:s*,s:s*}", "EvictsTasks", answer.evicts, "Warnings",
-                     api_warnings_json(&answer.warnings), "WithoutData", without_data, "Refusal",
-                     refusal);
+    return json_pack("{s:b,s:o,s:s*}", "EvictsTasks", answer.evicts, "Warnings",
+                     api_warnings_json(&answer.warnings), "Refusal", refusal);
 }

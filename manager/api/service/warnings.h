@@ -21,8 +21,8 @@ void api_service_warn(const struct api *a, struct api_write *w,
 void api_rollback_warn(const struct api *a, struct api_write *w, const struct view_service *s,
                        const Swarm__V1__ServiceSpec *spec);
 
-/** api_service_preview() - the response of the preview routes: data_check() of @change, whose view and time
- * are filled in. If it has a specification, that names the service. Release with json_decref(). */
+/** api_service_preview() - the response of POST /services/preview: data_check() of @change, whose specification names
+ * the service. Its view and time are filled in. Release with json_decref(). */
 json_t *api_service_preview(const struct api *a, struct data_change change);
 
 #endif

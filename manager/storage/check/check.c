@@ -2,117 +2,136 @@
 #include "manager/storage/check/check.h"
 
 #include "common/base/alloc.h"
+#include "common/base/macro.h"
+#include "common/rules/label.h"
 #include "manager/storage/check/parts.h"
+#include "manager/view/description.h"
 #include "manager/view/predicates.h"
-#include "manager/view/service_labels.h"
-#include "manager/volume/folder.h"
 #include "manager/volume/rename.h"
-#include "manager/volume/shared_mount.h"
-#include "proto/pb.h"
 
 void data_answer_fini(struct data_answer *a)
 {
     sw_strs_fini(&a->warnings);
 }
 
-const char *check_warn(struct data_answer *a, char *line)
+void check_refuse(const struct check_service *s, char *text)
 {
-    if (a->warnings.n > CHECK_LINES_MAX || sw_strs_has(&a->warnings, line)) {
-        sw_free(line);
-        return a->warnings.n > CHECK_LINES_MAX ? a->warnings.v[CHECK_LINES_MAX] : NULL;
+    if (s->refusals->n < CHECK_LINES_MAX && !sw_strs_has(s->refusals, text))
+        sw_strs_add(s->refusals, text);
+    sw_free(text);
+}
+
+void check_warn(struct data_answer *a, char *line)
+{
+    if (a->warnings.n <= CHECK_LINES_MAX && !sw_strs_has(&a->warnings, line))
+        sw_strs_add(&a->warnings,
+                    a->warnings.n < CHECK_LINES_MAX
+                        ? line
+                        : "more data is affected than is listed here: see \"swarm status\"");
+    sw_free(line);
+}
+
+uint64_t check_first_slot(const Swarm__V1__ServiceSpec *spec)
+{
+    return mode_is_replicated_job(spec) ? 0 : 1;
+}
+
+uint64_t check_last_slot(const Swarm__V1__ServiceSpec *spec)
+{
+    return SW_MAX(check_first_slot(spec), SW_MIN(mode_replicas(spec), (uint64_t)CHECK_SLOTS_MAX));
+}
+
+bool check_is_tied_home(const struct view *v, const Swarm__V1__VolumeCopy *copy)
+{
+    return copy != NULL && copy->n_users > 0 && copy->has_data && view_node(v, copy->node) != NULL;
+}
+
+const char *check_node_word(const struct view *v, uint64_t node)
+{
+    const struct view_node *n = view_node(v, node);
+
+    return description_hostname_is_plain(node_hostname(n->n)) ? node_hostname(n->n) : n->o->id;
+}
+
+const char *check_stack_of_mount(const Swarm__V1__Mount *m)
+{
+    const Swarm__V1__Annotations labelled = { .labels = m->volume_labels,
+                                              .n_labels = m->n_volume_labels };
+
+    return view_label(&labelled, SW_LABEL_STACK);
+}
+
+/* A shallow copy of a specification, with the name and the mode that a request may omit. */
+struct completed {
+    Swarm__V1__ServiceSpec spec;
+    Swarm__V1__Annotations annotations;
+};
+
+static const Swarm__V1__ServiceSpec *
+complete(struct completed *out, const Swarm__V1__ServiceSpec *given, const struct view_service *s)
+{
+    static char unnamed[] = "(unnamed)";
+
+    *out = (struct completed){ *given, SWARM__V1__ANNOTATIONS__INIT };
+    if (given->annotations != NULL)
+        out->annotations = *given->annotations;
+    if (out->annotations.name[0] == '\0')
+        out->annotations.name = unnamed;
+    out->spec.annotations = &out->annotations;
+    if (s != NULL && given->mode_case == SWARM__V1__SERVICE_SPEC__MODE__NOT_SET) {
+        out->spec.mode_case = s->s->spec->mode_case;
+        out->spec.replicated = s->s->spec->replicated; /* or another member of the union */
     }
-    if (a->warnings.n == CHECK_LINES_MAX) {
-        sw_free(line);
-        line = sw_strdup("more data is affected than is listed here: see \"swarm status\"");
+    return &out->spec;
+}
+
+void data_refuse(const struct data_deploy *d, struct sw_strs *out)
+{
+    SW_CLEANUP(sw_free_ptr) struct completed *specs = sw_calloc(d->n_specs + 1, sizeof(*specs));
+    SW_CLEANUP(sw_free_ptr)
+    struct check_service *all =
+        sw_calloc(d->n_specs + view_count(d->view, VIEW_SERVICE) + 1, sizeof(*all));
+    SW_CLEANUP(sw_map_fini) struct sw_map replaced = { 0 };
+    struct check_cluster k = { d, d->view, all, 0 };
+    const struct view_service *s;
+
+    for (size_t i = 0; i < d->n_specs; i++) {
+        const Swarm__V1__Annotations *a = d->specs[i]->annotations;
+
+        s = a != NULL ? view_as_service(view_by_name(d->view, VIEW_SERVICE, a->name)) : NULL;
+        all[k.n++] = (struct check_service){ complete(&specs[i], d->specs[i], s), s, &out[i] };
+        if (s != NULL)
+            sw_map_set(&replaced, s->o->key, all);
     }
-    sw_strs_take(&a->warnings, line);
-    return line;
-}
-
-bool check_is_declared(const Swarm__V1__ServiceSpec *spec, const char *target, bool is_host_path)
-{
-    const struct sw_labels labels = service_labels(spec);
-    enum sw_mount_use use = sw_mount_use(&labels, target);
-
-    return use == SW_MOUNT_DISPOSABLE || (use == SW_MOUNT_SHARED && is_host_path) ||
-           !sw_setting_value(SW_LABEL_FOLLOW_VOLUME, sw_label_get(&labels, SW_LABEL_FOLLOW_VOLUME));
-}
-
-static bool has_too_many_mounts(const Swarm__V1__ServiceSpec *spec)
-{
-    const Swarm__V1__ContainerSpec *c = spec->task->container;
-    size_t i = CHECK_MOUNTS_MAX;
-
-    while (i < c->n_mounts && !shared_mount_needs_one_writer(spec, c->mounts[i]))
-        i++;
-    return i < c->n_mounts;
-}
-
-static bool has_same_mounts(const Swarm__V1__ContainerSpec *a, const Swarm__V1__ContainerSpec *b)
-{
-    for (size_t i = 0; i < a->n_mounts && a->n_mounts == b->n_mounts; i++) {
-        if (!pb_equal(a->mounts[i], b->mounts[i]))
-            return false;
+    for (const char *rest = d->dropped; d->prunes && (s = rename_next_dropped(d->view, &rest));)
+        sw_map_set(&replaced, s->o->key, all);
+    sw_list_each(l, view_list(d->view, VIEW_SERVICE))
+    {
+        s = view_as_service(sw_list_entry(l, struct view_object, link));
+        if (sw_map_get(&replaced, s->o->key) == NULL)
+            all[k.n++] = (struct check_service){ s->s->spec, s, NULL };
     }
-    return a->n_mounts == b->n_mounts;
-}
-
-/* The parts with these bounds warn only of new mounts and of a new placement. */
-static void check_bounds(const struct data_change *c, struct data_answer *a)
-{
-    const Swarm__V1__ServiceSpec *next = c->next;
-    const Swarm__V1__ServiceSpec *was = c->service != NULL ? c->service->s->spec : next;
-    const bool has_too_many_slots =
-        mode_replicas(was) > CHECK_SLOTS_MAX && local_volume_any(next->task);
-    const bool moves = !pb_equal(was->task->placement, next->task->placement);
-
-    if (c->service != NULL && !moves &&
-        has_same_mounts(was->task->container, next->task->container))
-        return;
-    if ((moves && has_too_many_slots) || has_too_many_mounts(was) || has_too_many_mounts(next))
-        (void)check_warn(
-            a, sw_asprintf("only the first %d mounts and %d replicas of service %s were "
-                           "checked, so this change may leave or share the data of the others",
-                           CHECK_MOUNTS_MAX, CHECK_SLOTS_MAX, next->annotations->name));
-}
-
-static void check_service(const struct data_change *request, struct data_answer *a)
-{
-    Swarm__V1__Annotations named = SWARM__V1__ANNOTATIONS__INIT;
-    Swarm__V1__ServiceSpec spec = *request->next;
-    Swarm__V1__Service stored = SWARM__V1__SERVICE__INIT;
-    struct data_change c = *request;
-    char unnamed[] = "(unnamed)";
-
-    if (spec.annotations != NULL)
-        named = *spec.annotations;
-    if (named.name[0] == '\0')
-        named.name = unnamed;
-    spec.annotations = &named;
-    if (c.service != NULL && spec.mode_case == SWARM__V1__SERVICE_SPEC__MODE__NOT_SET) {
-        spec.mode_case = c.service->s->spec->mode_case;
-        spec.replicated = c.service->s->spec->replicated; /* or another member of the union */
+    for (size_t i = 0; i < d->n_specs; i++) {
+        refuse_other_stacks_volume(&k, &all[i]);
+        refuse_empty_start(&k, &all[i]);
     }
-    c.next = &spec;
-    stored.spec = &spec;
-    if (c.service == NULL)
-        rename_begin(c.view, &stored, c.dropped, c.now_ns);
-    else
-        rename_continue(c.view, &stored, c.service->s, c.dropped);
-    check_former_volumes(&c, a);
-    check_sharing(&c, &stored, a);
-    check_task_mounts(&c, a);
-    check_bounds(&c, a);
-    sw_free(stored.renamed_from);
+    /* Between the requests of a deploy, its services may well contradict each other. */
+    if (d->scope != DATA_DEPLOY_PREVIEWED)
+        refuse_apart(&k);
 }
 
 void data_check(const struct data_change *c, struct data_answer *out)
 {
+    struct data_change change = *c;
+    struct completed next;
+
     *out = (struct data_answer){ 0 };
-    if (c->node != NULL)
+    if (c->node != NULL) {
         (c->next_node != NULL ? check_node_update : check_node_removal)(c, out);
-    else if (c->next != NULL)
-        check_service(c, out);
-    else
-        check_service_removal(c, out);
+        return;
+    }
+    change.next = complete(&next, c->next, c->service);
+    warn_of_former_volumes(&change, out);
+    warn_of_placement(&change, out);
+    warn_of_sharing(&change, out);
 }

@@ -1,11 +1,29 @@
 /* SPDX-License-Identifier: Apache-2.0
- * check.h - the question before each change of a service or a node: does it delete, leave or share data?
- * README.md lists the answers. Pure. */
+ * check.h - refusals and warnings about data, before a service or a node is changed. README.md lists them. Pure. */
 #ifndef SWARM_MANAGER_STORAGE_CHECK_CHECK_H
 #define SWARM_MANAGER_STORAGE_CHECK_CHECK_H
 
 #include "common/base/strs.h"
 #include "manager/view/view.h"
+
+/* Specifications that are to be stored. Everything is borrowed. */
+struct data_deploy {
+    const struct view *view;
+    /* Each has a container, but need not be valid. It updates the service that has its name, if any. */
+    Swarm__V1__ServiceSpec *const *specs;
+    size_t n_specs;
+    const char *dropped; /* as for rename_begin() */
+    bool prunes;         /* those services will be removed first */
+    enum data_deploy_scope {
+        DATA_DEPLOY_REQUEST,   /* other services of the stack may be changed next */
+        DATA_DEPLOY_WHOLE,     /* these are all of its services */
+        DATA_DEPLOY_PREVIEWED, /* a request of a deploy whose whole has been accepted */
+    } scope;
+};
+
+/** data_refuse() - append to @out[i] each reason against @d->specs[i]. A reason has the cause in its first line,
+ * and the remedies in indented lines. README.md has the cost. */
+void data_refuse(const struct data_deploy *d, struct sw_strs *out);
 
 /* A change of either a service or a node. Everything is borrowed. */
 struct data_change {
@@ -13,11 +31,8 @@ struct data_change {
     int64_t now_ns;
 
     const struct view_service *service; /* NULL if it is being created */
-    const Swarm__V1__ServiceSpec
-        *next; /* has a container, but need not be valid; NULL: a removal */
+    const Swarm__V1__ServiceSpec *next; /* has a container, but need not be valid */
     bool rollback;
-    bool
-        ends_tasks; /* a stop or a restart: all tasks end, although @next is the current specification */
     const char *dropped; /* as for rename_begin() */
     bool prunes;         /* those services will be removed first */
 
@@ -26,13 +41,11 @@ struct data_change {
 };
 
 struct data_answer {
-    struct sw_strs warnings; /* each names the data and the way out */
-    /* One of them, if a service that must wait for its data would start on a new, empty volume; or NULL. */
-    const char *without_data;
+    struct sw_strs warnings;
     bool evicts; /* the new constraints exclude the node of a task that has not ended */
 };
 
-/** data_check() - answer for @c. Release @out with data_answer_fini(). README.md has the cost. */
+/** data_check() - the warnings for @c, which is carried out. Release @out with data_answer_fini(). */
 void data_check(const struct data_change *c, struct data_answer *out);
 void data_answer_fini(struct data_answer *a);
 

@@ -1,320 +1,596 @@
 /* SPDX-License-Identifier: Apache-2.0
- * former_volumes.c - named volumes that a service stops using, usually because a name has changed. */
+ * former_volumes.c - refuse a service that would start empty in place of existing data, usually because a name has
+ * changed.
+ *
+ * The check depends only on the stored state, so a repeated request is refused too. Both remedies create the new
+ * volume, which ends the refusal. */
+#include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
 #include "common/base/alloc.h"
+#include "common/base/macro.h"
 #include "common/rules/label.h"
+#include "common/rules/name.h"
+#include "common/rules/service/container_path.h"
+#include "common/rules/service/project_files.h"
+#include "common/rules/service/volume_name.h"
+#include "common/template/service.h"
 #include "manager/storage/check/parts.h"
 #include "manager/view/predicates.h"
+#include "manager/view/service_labels.h"
+#include "manager/volume/folder.h"
+#include "manager/volume/node_mounts.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/project.h"
-#include "manager/volume/record.h"
 #include "manager/volume/rename.h"
-#include "manager/volume/replicated/tasks.h"
+#include "manager/volume/replicated/record.h"
 #include "proto/data_mount.h"
 
-struct place { /* of a volume's data; initialize with {0} */
-    char *volume;
-    uint64_t slot;
-    const char *hostname;
-};
+#define COMMAND_SLOTS_MAX 4 /* in one message; the next request is told of the others */
 
-static void place_fini(struct place *p)
-{
-    sw_free(p->volume);
-}
-
-static bool is_named(const Swarm__V1__Mount *m)
-{
-    return data_mount_kind(m) == DATA_MOUNT_NAMED || data_mount_kind(m) == DATA_MOUNT_REPLICATED;
-}
+/* ---- names and their data -------------------------------------------------------------------- */
 
 static const Swarm__V1__Mount *mount_at(const Swarm__V1__ServiceSpec *spec, const char *target)
 {
     const Swarm__V1__ContainerSpec *c = spec->task->container;
 
     for (size_t i = 0; i < c->n_mounts; i++) {
-        if (strcmp(c->mounts[i]->target, target) == 0)
+        if (sw_container_path_equal(c->mounts[i]->target, target))
             return c->mounts[i];
     }
     return NULL;
 }
 
-/* @id: that of the service with @spec, or NULL. */
-static bool mounts_volume(const Swarm__V1__ServiceSpec *spec, const char *id,
-                          const struct place *data, bool writable)
+/* The volume or folder that @slot of @s has at @m, or at the image's VOLUME @target if @m is NULL.
+ * Return: its name, for sw_free(); NULL if the cluster does not keep what is written there. */
+static char *name_at(const struct check_service *s, const Swarm__V1__Mount *m, const char *target,
+                     uint64_t slot)
 {
-    const Swarm__V1__ContainerSpec *c = spec->task->container;
+    const struct sw_labels labels = service_labels(s->spec);
+    const enum data_mount_kind kind = m != NULL ? data_mount_kind(m) : DATA_MOUNT_ANONYMOUS;
+    const char *path = m != NULL ? folder_path(s->spec->annotations, m) : NULL;
+    SW_CLEANUP(sw_free_ptr) char *name = NULL;
+    char number[24], folder[FOLDER_NAME_BYTES];
+    const struct sw_template values = { .service_id = s->stored != NULL ? s->stored->o->id : NULL,
+                                        .service_name = s->spec->annotations->name,
+                                        .task_slot = number,
+                                        .labels = s->spec->annotations->labels,
+                                        .n_labels = s->spec->annotations->n_labels };
+    struct sw_err ignored;
 
-    for (size_t i = 0; i < c->n_mounts; i++) {
-        SW_CLEANUP(sw_free_ptr) char *name = NULL;
+    (void)snprintf(number, sizeof(number), "%" PRIu64, slot);
+    if (sw_mount_use(&labels, target) == SW_MOUNT_DISPOSABLE)
+        return NULL;
+    if (kind == DATA_MOUNT_ANONYMOUS)
+        return sw_slot_volume_applies(&labels, target) &&
+                       (m == NULL || (!m->read_only && !volume_mount_is_of_project(m)))
+                   ? sw_slot_volume_name(s->spec->annotations->name, target, slot)
+                   : NULL;
+    if ((path == NULL && kind != DATA_MOUNT_NAMED && kind != DATA_MOUNT_REPLICATED) ||
+        sw_template_expand(path != NULL ? path : m->source, &values, &name, &ignored) != 0)
+        return NULL;
+    if (path != NULL)
+        return sw_strdup(folder_name(name, folder));
+    return sw_name_volume(name, &ignored) == 0 ? sw_steal(name) : NULL;
+}
 
-        if (c->mounts[i]->type == SWARM__V1__MOUNT__TYPE__VOLUME &&
-            !(writable && c->mounts[i]->read_only))
-            name = replicated_mount_name(c->mounts[i], spec->annotations, id, data->slot);
-        if (name != NULL && strcmp(name, data->volume) == 0)
+static bool mounts(const struct check_service *s, const char *name, uint64_t slot)
+{
+    const Swarm__V1__ContainerSpec *c = s->spec->task->container;
+
+    for (size_t i = 0; i < c->n_mounts && i < CHECK_MOUNTS_MAX; i++) {
+        SW_CLEANUP(sw_free_ptr) char *own = name_at(s, c->mounts[i], c->mounts[i]->target, slot);
+
+        if (own != NULL && strcmp(own, name) == 0)
             return true;
     }
     return false;
 }
 
-/* Return: the name of a service that still writes to @data after the change, or NULL. */
-static const char *writer_of(const struct data_change *c, const struct place *data)
+/* Return: the key of the node on which tasks have written to @name, if possible those of @user; or 0. */
+static uint64_t node_with_data(const struct view *v, const char *name, struct volume_slot user)
 {
-    sw_list_each(l, view_list(c->view, VIEW_SERVICE))
-    {
-        const struct view_service *s = view_as_service(sw_list_entry(l, struct view_object, link));
-
-        if (s != c->service && mounts_volume(s->s->spec, s->o->id, data, true) &&
-            !(c->prunes && rename_is_dropped(c->view, c->dropped, s->o->key)))
-            return s->s->spec->annotations->name;
-    }
-    return NULL;
-}
-
-/* @or_may: a node with an incomplete list counts too. */
-static const char *node_that_lists(const struct view *v, const char *volume, bool or_may)
-{
-    sw_list_each(l, view_list(v, VIEW_NODE))
-    {
-        const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
-
-        if (local_volume_on(node, volume) != NULL ||
-            (or_may && node->n_tasks > 0 && !local_volume_list_is_complete(node)))
-            return view_node_name(node);
-    }
-    return NULL;
-}
-
-/* Return: the hostname of a node on which a task may have written to @volume, or NULL. */
-static const char *holder_of(const struct view *v, const char *volume)
-{
-    const Swarm__V1__ReplicatedVolume *replicated = replicated_volume_find(v, volume);
-    const Swarm__V1__Volume *record = volume_record(v, volume);
+    const Swarm__V1__ReplicatedVolume *replicated = replicated_volume_find(v, name);
+    const Swarm__V1__Volume *record = volume_record(v, name);
+    const Swarm__V1__VolumeCopy *own = volume_copy_of(record, user);
 
     if (replicated != NULL)
-        return replicated->primary_hostname[0] != '\0' ? replicated->primary_hostname : NULL;
+        return view_node(v, replicated->config->primary) != NULL ? replicated->config->primary : 0;
     for (size_t i = 0; record != NULL && i < record->n_copies; i++) {
         const Swarm__V1__VolumeCopy *copy = record->copies[i];
+        const Swarm__V1__NodeVolume *there;
 
-        if (copy->n_users > 0 && copy->has_data && copy->loss == VOLUME_LOSS(NONE))
-            return copy->hostname;
+        if ((own != NULL && copy != own) || !check_is_tied_home(v, copy))
+            continue;
+        /* An ordinary volume ties its writer before that has written anything. */
+        there = local_volume_on(view_node(v, copy->node), name);
+        if (there == NULL || there->content != MOUNT_CONTENT(EMPTY))
+            return copy->node;
+    }
+    return 0;
+}
+
+/* True if @name has data, or a user has created it. One that a mount has left empty does not count. */
+static bool exists(const struct view *v, const char *name)
+{
+    if (node_with_data(v, name, (struct volume_slot){ "", 0 }) != 0 ||
+        replicated_volume_find(v, name) != NULL)
+        return true;
+    sw_list_each(l, view_list(v, VIEW_NODE))
+    {
+        const Swarm__V1__NodeVolume *there =
+            local_volume_on(view_as_node(sw_list_entry(l, struct view_object, link)), name);
+
+        if (there != NULL && (there->content != MOUNT_CONTENT(EMPTY) ||
+                              (there->identity != NULL &&
+                               (there->identity->requested || there->identity->imported_ns != 0))))
+            return true;
+    }
+    return false;
+}
+
+/* ---- the message ----------------------------------------------------------------------------- */
+
+/* A mount whose data would be replaced by an empty volume, in some of its slots. */
+struct replacement {
+    const struct check_cluster *k;
+    const struct check_service *service;
+    const char *target;
+    const Swarm__V1__Mount *from, *to; /* NULL: a VOLUME of the image */
+    const struct view_service *owner;  /* of the data; NULL if its stack was removed */
+    char *former_stack;                /* without @owner */
+    size_t n;
+    struct {
+        uint64_t slot, node;
+        char *from, *to;
+    } slots[COMMAND_SLOTS_MAX];
+};
+
+static void replacement_fini(struct replacement *r)
+{
+    for (size_t i = 0; i < r->n; i++) {
+        sw_free(r->slots[i].from);
+        sw_free(r->slots[i].to);
+    }
+    sw_free(r->former_stack);
+}
+
+/* Adds @slot if @from, which @user has written to, has data, and nothing is in its place. */
+static void add_slot(struct replacement *r, const char *user, uint64_t slot, const char *from)
+{
+    SW_CLEANUP(sw_free_ptr) char *to = name_at(r->service, r->to, r->target, slot);
+    uint64_t node;
+
+    if (from == NULL || to == NULL || strcmp(from, to) == 0 || r->n == COMMAND_SLOTS_MAX ||
+        (r->n > 0 && strcmp(r->slots[0].to, to) == 0))
+        return;
+    /* Only its node knows what a new folder contains. Unless it may create it, it rejects a missing one. */
+    if (folder_is_name(to) && !r->to->create_mountpoint)
+        return;
+    node = node_with_data(r->k->view, from, (struct volume_slot){ user, slot });
+    if (node == 0 || mounts(r->service, from, slot) || exists(r->k->view, to))
+        return;
+    r->slots[r->n].slot = slot;
+    r->slots[r->n].node = node;
+    r->slots[r->n].from = sw_strdup(from);
+    r->slots[r->n++].to = sw_steal(to);
+}
+
+static const char *subpath_of(const Swarm__V1__Mount *m)
+{
+    return m != NULL ? m->volume_subpath : "";
+}
+
+static const char *project_path_of(const Swarm__V1__Mount *m)
+{
+    const Swarm__V1__Annotations labelled = { .labels = m->volume_labels,
+                                              .n_labels = m->n_volume_labels };
+
+    return view_label(&labelled, SW_LABEL_PROJECT_PATH);
+}
+
+/* Appends the value of a --mount option like @m, but with these members. */
+static void put_mount(struct sw_buf *out, const Swarm__V1__Mount *m, const char *target,
+                      const char *subpath, bool read_only)
+{
+    sw_buf_printf(
+        out, "%s%s%s%starget=%s%s%s%s", m->type == SWARM__V1__MOUNT__TYPE__BIND ? "type=bind," : "",
+        m->source[0] != '\0' ? "source=" : "", m->source, m->source[0] != '\0' ? "," : "", target,
+        read_only ? ",readonly" : "", *subpath != '\0' ? ",volume-subpath=" : "", subpath);
+    if (project_path_of(m) != NULL)
+        sw_buf_printf(out, ",volume-nocopy,volume-label=" SW_LABEL_PROJECT_PATH "=%s",
+                      project_path_of(m));
+}
+
+/* An archive keeps the layout of the volume. A node converts that of an ordinary volume to a project's. */
+static bool has_same_layout(const struct replacement *r)
+{
+    return !folder_is_name(r->slots[0].from) &&
+           (r->owner == NULL || strcmp(subpath_of(r->from), r->to->volume_subpath) == 0 ||
+            (*subpath_of(r->from) == '\0' && volume_mount_is_of_project(r->to) &&
+             strcmp(r->to->volume_subpath, SW_PROJECT_ROOT) == 0));
+}
+
+static void put_copy(struct sw_buf *out, const struct replacement *r, size_t i)
+{
+    const char *node = check_node_word(r->k->view, r->slots[i].node);
+    const char *from = r->slots[i].from;
+
+    if (has_same_layout(r)) {
+        sw_buf_printf(out, "swarm volume export %s/%s | swarm volume import %s/%s", node, from,
+                      node, r->slots[i].to);
+        return;
+    }
+    sw_buf_printf(
+        out,
+        "swarm service create --quiet --name copy-data --mode replicated-job --constraint "
+        "node.id==%s --mount %ssource=%s,target=/from,readonly%s%s --mount source=%s,target=/to "
+        "busybox:1 sh -c 'mkdir -p /to/%s && cp -a /from/. /to/%s' && swarm service rm copy-data",
+        view_node(r->k->view, r->slots[i].node)->o->id, folder_is_name(from) ? "type=bind," : "",
+        from, *subpath_of(r->from) != '\0' ? ",volume-subpath=" : "", subpath_of(r->from),
+        r->slots[i].to, r->to->volume_subpath, r->to->volume_subpath);
+}
+
+/* Return: the stored mount of @s that has the former volume and is about to be replaced; or NULL. A stack file
+ * renames a volume in all its services, but Docker's client sends them one at a time. */
+static const Swarm__V1__Mount *mount_to_switch(const struct replacement *r,
+                                               const struct check_service *s)
+{
+    const char *stack = check_stack_of_mount(r->to);
+    const Swarm__V1__ContainerSpec *c =
+        s->stored != NULL ? s->stored->s->spec->task->container : NULL;
+
+    if (c == NULL || s == r->service || r->from == NULL || r->from->source[0] == '\0' ||
+        stack == NULL || !mode_is_replicated(s->stored->s->spec) ||
+        (s->refusals != NULL ? mounts(s, r->slots[0].from, r->slots[0].slot)
+                             : r->k->deploy->scope == DATA_DEPLOY_WHOLE))
+        return NULL;
+    for (size_t i = 0; i < c->n_mounts; i++) {
+        const char *its_stack = view_label(s->spec->annotations, SW_LABEL_STACK);
+
+        if (strcmp(c->mounts[i]->source, r->from->source) == 0 && !c->mounts[i]->read_only &&
+            its_stack != NULL && strcmp(its_stack, stack) == 0 && s->stored != r->owner)
+            return c->mounts[i];
     }
     return NULL;
 }
 
-/* Return: true if @m, a mount of @s, has data in one of its first slots. */
-static bool find_data(const struct view *v, const struct view_service *s, const Swarm__V1__Mount *m,
-                      struct place *out)
+/* The writers are stopped for the copy, and then start with the new volume, so that no write is left behind. */
+static void put_continuation(struct sw_buf *out, const struct replacement *r)
 {
-    const Swarm__V1__ServiceSpec *spec = s->s->spec;
-    uint64_t last = strstr(m->source, "{{") != NULL ? CHECK_SLOTS_MAX : 0;
+    const bool is_own = r->owner != NULL && r->owner == r->service->stored;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf stopped = SW_BUF_INIT;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf started = SW_BUF_INIT;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf updates = SW_BUF_INIT;
 
-    for (uint64_t slot = 0; slot <= last && out->hostname == NULL; slot++) {
-        sw_free(out->volume);
-        out->slot = slot;
-        out->volume = replicated_mount_name(m, spec->annotations, s->o->id, slot);
-        if (out->volume != NULL)
-            out->hostname = holder_of(v, out->volume);
-        if (out->volume != NULL && out->hostname == NULL && !volume_policy_follows(spec))
-            out->hostname = node_that_lists(v, out->volume, true); /* it has no record */
+    if (r->owner != NULL && !is_own && mode_is_replicated(r->owner->s->spec))
+        sw_buf_printf(&stopped, " %s", r->owner->s->spec->annotations->name);
+    for (const struct check_service *s = r->k->services; s < r->k->services + r->k->n; s++) {
+        const Swarm__V1__Mount *m = s == r->service && is_own ? r->to : mount_to_switch(r, s);
+
+        if (m == NULL || !mode_is_replicated(s->spec))
+            continue;
+        sw_buf_printf(&stopped, " %s", s->spec->annotations->name);
+        if (s->stored->s->stopped_ns == 0)
+            sw_buf_printf(&started, " %s", s->spec->annotations->name);
+        sw_buf_puts(&updates, " && swarm service update --detach --mount-add ");
+        put_mount(&updates, r->to, m->target,
+                  m == r->to || strcmp(subpath_of(m), subpath_of(r->from)) == 0
+                      ? r->to->volume_subpath
+                      : subpath_of(m),
+                  m->read_only);
+        sw_buf_printf(&updates, " %s", s->spec->annotations->name);
     }
-    return out->hostname != NULL;
+    if (stopped.len > 0)
+        sw_buf_printf(out, "swarm service stop%s && ", sw_buf_str(&stopped));
+    for (size_t i = 0; i < r->n; i++) {
+        sw_buf_puts(out, i > 0 ? " && " : "");
+        put_copy(out, r, i);
+    }
+    sw_buf_puts(out, sw_buf_str(&updates));
+    if (started.len > 0)
+        sw_buf_printf(out, " && swarm service start%s", sw_buf_str(&started));
 }
 
-/* True if @m of the next specification names a volume that exists nowhere. */
-static bool is_new(const struct data_change *c, const Swarm__V1__Mount *m)
+static void put_creation(struct sw_buf *out, const struct replacement *r)
 {
-    SW_CLEANUP(sw_free_ptr) char *name = NULL;
-
-    if (!is_named(m) && strcmp(m->volume_driver, "replicated") != 0)
-        return false;
-    name = replicated_mount_name(m, c->next->annotations,
-                                 c->service != NULL ? c->service->o->id : NULL, 1);
-    return name != NULL && holder_of(c->view, name) == NULL &&
-           node_that_lists(c->view, name, false) == NULL;
+    for (size_t i = 0; i < r->n; i++) {
+        sw_buf_printf(out, "%sswarm volume create ", i > 0 ? " && " : "");
+        if (r->to != NULL && r->to->replicated)
+            sw_buf_printf(out, "--driver replicated --opt size=%s ",
+                          data_mount_option(r->to, "size"));
+        sw_buf_puts(out, r->slots[i].to);
+    }
 }
 
-/* @source is the name under which @data can be mounted. @owner is the service that has written to it, or
- * NULL if that is the one that changes. */
-static const char *warn_starts_empty(const struct data_change *c, const Swarm__V1__Mount *m,
-                                     const struct place *data, const char *source,
-                                     const char *owner, struct data_answer *a)
+/* True if a shell and the option --mount take @text as it is. */
+static bool is_plain(const char *text)
+{
+    return text[strspn(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
+                             "_.-/@+{}")] == '\0';
+}
+
+/* The scheduler does not know the VOLUME of an image before a first task, so it would miss an imported copy. An import
+ * does not create a replicated volume. */
+static bool can_copy(const struct replacement *r)
+{
+    return r->to != NULL && !r->to->replicated && !folder_is_name(r->slots[0].to) &&
+           is_plain(r->slots[0].from) && is_plain(r->to->source) && is_plain(r->target) &&
+           is_plain(r->to->volume_subpath) && is_plain(subpath_of(r->from)) &&
+           (project_path_of(r->to) == NULL || is_plain(project_path_of(r->to)));
+}
+
+static void refuse(const struct replacement *r)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
-    const Swarm__V1__TaskSpec *was = c->service != NULL ? c->service->s->spec->task : NULL;
-    const char *writer = writer_of(c, data);
+    const char *name = r->service->spec->annotations->name;
+    const char *from = r->slots[0].from, *to = r->slots[0].to;
+    const char *node = check_node_word(r->k->view, r->slots[0].node);
 
-    sw_buf_printf(&text, "service %s starts with the new, empty volume %s at %s, and ",
-                  c->next->annotations->name, m->source, m->target);
-    if (owner != NULL)
-        sw_buf_printf(&text, "service %s's", owner);
-    sw_buf_printf(&text, "%s data stays in volume %s on %s", owner != NULL ? "" : "its",
-                  data->volume, data->hostname);
-    if (writer != NULL)
-        sw_buf_printf(&text, ", which service %s still uses", writer);
-    else if (volume_mount_is_of_project(m) || volume_is_of_project(was, source))
-        sw_buf_puts(&text, ". To continue with that data, keep the former source of the mount");
+    sw_buf_printf(&text, "service %s would start with the new, empty %s %s at %s, while ", name,
+                  folder_noun(to), to, r->target);
+    if (r->owner == NULL)
+        sw_buf_printf(&text, "the data of the removed stack %s", r->former_stack);
+    else if (r->owner != r->service->stored)
+        sw_buf_printf(&text, "the data of service %s", r->owner->s->spec->annotations->name);
     else
+        sw_buf_puts(&text, "its data");
+    sw_buf_printf(&text, " is in %s %s on %s\n  To continue with the data, ", folder_noun(from),
+                  from, node);
+    if (r->owner == NULL)
+        sw_buf_printf(&text, "deploy the stack as %s", r->former_stack);
+    else if (r->owner != r->service->stored && (r->from == NULL || r->from->source[0] == '\0'))
+        sw_buf_puts(&text, "keep the name of the service");
+    else
+        sw_buf_puts(&text, "keep the former mount");
+    if (can_copy(r)) {
+        sw_buf_puts(&text, ", or run: ");
+        put_continuation(&text, r);
+    }
+    if (folder_is_name(to)) {
         sw_buf_printf(&text,
-                      ". To continue with that data, mount %s instead (in a stack file, give the "
-                      "volume \"name: %s\")",
-                      source, source);
-    return check_warn(a, sw_strdup(sw_buf_str(&text)));
+                      "\n  To start empty, or with files that you have copied there, create %s on "
+                      "%s, and run: swarm service update --mount-add ",
+                      to, node);
+        put_mount(&text, r->to, r->target, "", false);
+        sw_buf_printf(&text, " %s", name);
+    } else {
+        sw_buf_puts(&text, "\n  To start empty, run: ");
+        put_creation(&text, r);
+    }
+    check_refuse(r->service, sw_strdup(sw_buf_str(&text)));
 }
 
-/* Compares the next specification with that of @s, which is the same service or one that it replaces. */
-static void compare(const struct data_change *c, const struct view_service *s,
-                    struct data_answer *a)
+/* ---- a mount or a service with a new name ---------------------------------------------------- */
+
+/* @owner is @s as it is stored, or a service that @s replaces. @from: its mount at @target, or NULL. */
+static void compare_mount(const struct check_cluster *k, const struct check_service *s,
+                          const struct view_service *owner, const Swarm__V1__Mount *from,
+                          const char *target)
 {
-    const Swarm__V1__ContainerSpec *was = s->s->spec->task->container;
-    const bool is_own = s == c->service;
-    const char *id = is_own ? s->o->id : NULL;
+    SW_CLEANUP(replacement_fini)
+    struct replacement r = { k, s, target, from, mount_at(s->spec, target), owner, .n = 0 };
+    const struct check_service was = { owner->s->spec, owner, NULL };
+    const uint64_t last = SW_MIN(check_last_slot(s->spec), check_last_slot(was.spec));
 
-    for (size_t i = 0; i < was->n_mounts && i < CHECK_MOUNTS_MAX; i++) {
-        SW_CLEANUP(place_fini) struct place data = { 0 };
-        const Swarm__V1__Mount *m = was->mounts[i];
-        const Swarm__V1__Mount *next = mount_at(c->next, m->target);
-        const char *line;
+    /* Whether the image has a VOLUME there is known only where the service had no mount. */
+    if ((r.to == NULL && from != NULL) ||
+        (owner != s->stored && r.to != NULL && data_mount_host_path(r.to) != NULL))
+        return;
+    for (uint64_t slot = check_first_slot(was.spec); slot <= last; slot++) {
+        SW_CLEANUP(sw_free_ptr) char *name = name_at(&was, from, target, slot);
 
-        if (m->read_only || !is_named(m) || check_is_declared(s->s->spec, m->target, false) ||
-            check_is_declared(c->next, m->target, false) || !find_data(c->view, s, m, &data) ||
-            mounts_volume(c->next, id, &data, false))
-            continue;
-        if (next != NULL && is_new(c, next)) {
-            /* With the name of one slot's volume, all replicas would write to that. */
-            line = warn_starts_empty(c, next, &data,
-                                     strstr(m->source, ".Slot") != NULL ? m->source : data.volume,
-                                     is_own ? NULL : s->s->spec->annotations->name, a);
-            if (a->without_data == NULL &&
-                volume_policy_wait_ns(c->view, c->next, NULL, NULL) == SW_LOST_VOLUME_WAIT)
-                a->without_data = line;
-        } else if (is_own) {
-            (void)check_warn(a,
-                             sw_asprintf("service %s no longer mounts volume %s, whose data "
-                                         "stays on %s until you remove it",
-                                         c->next->annotations->name, data.volume, data.hostname));
-        }
+        add_slot(&r, owner->o->name, slot, name);
+    }
+    if (r.n > 0)
+        refuse(&r);
+}
+
+static void compare(const struct check_cluster *k, const struct check_service *s,
+                    const struct view_service *owner)
+{
+    const Swarm__V1__ContainerSpec *c = owner->s->spec->task->container;
+    SW_CLEANUP(sw_free_ptr) char *key = local_volume_paths_name(owner->s->spec->annotations->name);
+    const Swarm__V1__Volume *image = volume_record(k->view, key);
+
+    for (size_t i = 0; i < c->n_mounts && i < CHECK_MOUNTS_MAX; i++)
+        compare_mount(k, s, owner, c->mounts[i], c->mounts[i]->target);
+    for (size_t i = 0; image != NULL && i < image->n_image_volumes; i++) {
+        if (mount_at(owner->s->spec, image->image_volumes[i]) == NULL)
+            compare_mount(k, s, owner, NULL, image->image_volumes[i]);
     }
 }
 
 /* ---- a stack with a new name ----------------------------------------------------------------- */
 
-/* Return: what follows the name of @stack in @name, from the underscore; NULL if it has another prefix. */
+/* Return: what follows @stack in @name, from the separator; NULL if it has another prefix. */
 static const char *suffix_in(const char *stack, const char *name)
 {
-    size_t len = strlen(stack);
+    const size_t len = strlen(stack);
 
-    return strncmp(name, stack, len) == 0 && name[len] == '_' ? name + len : NULL;
+    return strncmp(name, stack, len) == 0 && (name[len] == '_' || name[len] == '.') ? name + len
+                                                                                    : NULL;
 }
 
-/* Return: the user of @record that is STACK + @service, if the volume is STACK + @volume; or NULL. */
-static const char *user_in_other_stack(const Swarm__V1__Volume *record, const char *volume,
-                                       const char *service)
+/* True if @s is deployed beside the stack @former, or beside another stack with the same service. A file is often
+ * deployed under several names on purpose. */
+static bool is_second_stack(const struct check_cluster *k, const struct check_service *s,
+                            const char *former, uint64_t former_used_ns)
 {
-    size_t len = strlen(record->name);
+    const char *stack = view_label(s->spec->annotations, SW_LABEL_STACK);
 
-    if (len <= strlen(volume) || strcmp(record->name + len - strlen(volume), volume) != 0)
-        return NULL;
-    len -= strlen(volume);
-    for (size_t i = 0; i < record->n_copies; i++) {
-        for (size_t k = 0; k < record->copies[i]->n_users; k++) {
-            const char *user = record->copies[i]->users[k]->service;
+    sw_list_each(l, view_list(k->view, VIEW_SERVICE))
+    {
+        const Swarm__V1__Service *other = sw_list_entry(l, struct view_object, link)->msg;
+        const char *its_stack = view_label(other->spec->annotations, SW_LABEL_STACK);
+        const char *key =
+            its_stack != NULL ? suffix_in(its_stack, other->spec->annotations->name) : NULL;
 
-            if (strncasecmp(user, record->name, len) == 0 && strcasecmp(user + len, service) == 0)
-                return user;
-        }
+        if (its_stack == NULL)
+            continue;
+        if (strcasecmp(its_stack, former) == 0 ||
+            (strcmp(its_stack, stack) == 0
+                 ? other->meta->created_ns < former_used_ns
+                 : key != NULL && strcmp(key, suffix_in(stack, s->spec->annotations->name)) == 0 &&
+                       rename_runs_same_program(other->spec, s->spec)))
+            return true;
+    }
+    return false;
+}
+
+/* Refuses @s if the stack @former has data in the volume that it would have at @target. @to: the mount there, or NULL. */
+static void compare_stack(const struct check_cluster *k, const struct check_service *s,
+                          const char *former, uint64_t used_ns, const Swarm__V1__Mount *to,
+                          const char *target)
+{
+    const char *stack = view_label(s->spec->annotations, SW_LABEL_STACK);
+    SW_CLEANUP(sw_free_ptr)
+    char *user = sw_asprintf("%s%s", former, suffix_in(stack, s->spec->annotations->name));
+    SW_CLEANUP(replacement_fini)
+    struct replacement r = { k, s, target, NULL, to, NULL, sw_strdup(former), .n = 0 };
+
+    for (uint64_t slot = check_first_slot(s->spec); slot <= check_last_slot(s->spec); slot++) {
+        SW_CLEANUP(sw_free_ptr) char *name = name_at(s, to, target, slot);
+        const char *suffix = name != NULL ? suffix_in(stack, name) : NULL;
+        SW_CLEANUP(sw_free_ptr)
+        char *from = suffix != NULL ? sw_asprintf("%s%s", former, suffix) : NULL;
+
+        add_slot(&r, user, slot, from);
+    }
+    for (size_t i = 0; r.n > 0 && i < k->n; i++) {
+        if (mounts(&k->services[i], r.slots[0].from, r.slots[0].slot))
+            return;
+    }
+    if (r.n > 0 && !is_second_stack(k, s, former, used_ns))
+        refuse(&r);
+}
+
+/* Return: the stack in which a service whose name ends in @key has used @copy of @record, for sw_free(); or NULL. */
+static char *former_stack_of(const Swarm__V1__Volume *record, const Swarm__V1__VolumeCopy *copy,
+                             const char *key)
+{
+    for (size_t i = 0; copy->has_data && i < copy->n_users; i++) {
+        const char *user = copy->users[i]->service;
+        const size_t len = strlen(user) - SW_MIN(strlen(user), strlen(key));
+
+        if (len > 0 && strcasecmp(user + len, key) == 0 &&
+            strncasecmp(user, record->name, len) == 0)
+            return sw_strndup(record->name, len);
     }
     return NULL;
 }
 
-/* A file is often deployed under several names on purpose, so only a volume that is no longer used counts. */
-static void check_other_stacks(const struct data_change *c, const char *stack,
-                               const Swarm__V1__Mount *m, struct data_answer *a)
+/* The mounts of @s that may be @volume of the stack @former under a new name. */
+static void compare_volume(const struct check_cluster *k, const struct check_service *s,
+                           const char *former, const char *volume, uint64_t used_ns)
 {
-    const char *service = suffix_in(stack, c->next->annotations->name);
-    const char *volume = suffix_in(stack, m->source);
+    const char *stack = view_label(s->spec->annotations, SW_LABEL_STACK);
+    const Swarm__V1__ContainerSpec *c = s->spec->task->container;
+    const char *suffix = suffix_in(former, volume);
 
-    if (service == NULL || volume == NULL || m->read_only ||
-        check_is_declared(c->next, m->target, false))
-        return;
-    sw_list_each(l, view_list(c->view, VIEW_VOLUME))
+    for (size_t i = 0; suffix != NULL && i < c->n_mounts && i < CHECK_MOUNTS_MAX; i++) {
+        const Swarm__V1__Mount *m = c->mounts[i];
+        SW_CLEANUP(sw_free_ptr) char *name = name_at(s, m, m->target, check_first_slot(s->spec));
+        const char *own = name != NULL ? suffix_in(stack, name) : NULL;
+
+        if (own != NULL && strcmp(own, suffix) == 0)
+            compare_stack(k, s, former, used_ns, m, m->target);
+    }
+}
+
+static void compare_removed_stacks(const struct check_cluster *k, const struct check_service *s,
+                                   const char *key)
+{
+    sw_list_each(l, view_list(k->view, VIEW_VOLUME))
     {
         const Swarm__V1__Volume *record = sw_list_entry(l, struct view_object, link)->msg;
-        const char *user = user_in_other_stack(record, volume, service);
-        struct place data = { .volume = record->name };
 
-        if (user == NULL || view_by_name(c->view, VIEW_SERVICE, user) != NULL)
-            continue;
-        data.hostname = holder_of(c->view, record->name);
-        if (data.hostname == NULL || writer_of(c, &data) != NULL)
-            continue;
-        if (is_new(c, m))
-            (void)warn_starts_empty(c, m, &data, data.volume, user, a);
-        return;
+        for (size_t i = 0; i < record->n_copies; i++) {
+            const Swarm__V1__VolumeCopy *copy = record->copies[i];
+            SW_CLEANUP(sw_free_ptr) char *former = former_stack_of(record, copy, key);
+            const char *target = copy->identity != NULL ? copy->identity->target : "";
+            SW_CLEANUP(sw_free_ptr)
+            char *user = former != NULL ? sw_asprintf("%s%s", former, key) : NULL;
+
+            if (former == NULL || view_by_name(k->view, VIEW_SERVICE, user) != NULL)
+                continue;
+            compare_volume(k, s, former, record->name, copy->used_ns);
+            if (*target != '\0' && mount_at(s->spec, target) == NULL)
+                compare_stack(k, s, former, copy->used_ns, NULL, target);
+        }
     }
-}
-
-/* Return: the stack that has created @record, or NULL. */
-static const char *stack_of(const Swarm__V1__ReplicatedVolume *record)
-{
-    const Swarm__V1__Annotations labelled = { .labels = record->labels,
-                                              .n_labels = record->n_labels };
-
-    return view_label(&labelled, SW_LABEL_STACK);
-}
-
-/* The record of a replicated volume does not name its former users. It may be that of an unrelated
- * application, so the advice has a condition. */
-static void check_replicated_of_other_stacks(const struct data_change *c, const char *stack,
-                                             const Swarm__V1__Mount *m, struct data_answer *a)
-{
-    const char *volume = suffix_in(stack, m->source);
-
-    if (volume == NULL || m->read_only || check_is_declared(c->next, m->target, false))
-        return;
-    replicated_volume_each(r, c->view)
+    /* The record of a replicated volume names its stack, but not its users. */
+    replicated_volume_each(r, k->view)
     {
-        const char *former = stack_of(replicated_volume_of(c->view, r));
-        const char *suffix = former != NULL ? suffix_in(former, r->name) : NULL;
+        const Swarm__V1__ReplicatedVolume *record = replicated_volume_of(k->view, r);
+        const Swarm__V1__Annotations labelled = { .labels = record->labels,
+                                                  .n_labels = record->n_labels };
 
-        if (suffix == NULL || strcmp(suffix, volume) != 0 || holder_of(c->view, r->name) == NULL)
-            continue;
-        if (!is_new(c, m))
-            return;
-        if (writer_of(c, &(struct place){ .volume = r->name }) != NULL)
-            continue;
-        (void)check_warn(
-            a,
-            sw_asprintf("service %s starts with the new, empty volume %s at %s, and no service "
-                        "writes to the replicated volume %s. If stack %s was renamed to %s, give "
-                        "the volume \"name: %s\" in the stack file to continue with that data",
-                        c->next->annotations->name, m->source, m->target, r->name, former, stack,
-                        r->name));
-        return;
+        if (view_label(&labelled, SW_LABEL_STACK) != NULL)
+            compare_volume(k, s, view_label(&labelled, SW_LABEL_STACK), r->name, 0);
     }
 }
 
-void check_former_volumes(const struct data_change *c, struct data_answer *a)
+void refuse_empty_start(const struct check_cluster *k, const struct check_service *s)
 {
-    const Swarm__V1__ContainerSpec *next = c->next->task->container;
-    const char *stack = view_label(c->next->annotations, SW_LABEL_STACK);
-    const struct view_service *s;
+    const char *stack = view_label(s->spec->annotations, SW_LABEL_STACK);
+    const char *key = stack != NULL ? suffix_in(stack, s->spec->annotations->name) : NULL;
+    const struct view_service *old;
 
-    if (c->service != NULL) {
-        compare(c, c->service, a);
+    if (!volume_policy_follows(s->spec))
+        return;
+    if (s->stored != NULL) {
+        compare(k, s, s->stored);
         return;
     }
-    for (const char *rest = c->dropped; (s = rename_next_dropped(c->view, &rest)) != NULL;) {
-        if (rename_runs_same_program(s->s->spec, c->next))
-            compare(c, s, a);
+    for (const char *rest = k->deploy->dropped; (old = rename_next_dropped(k->view, &rest));) {
+        if (rename_runs_same_program(old->s->spec, s->spec))
+            compare(k, s, old);
     }
-    for (size_t i = 0; stack != NULL && i < next->n_mounts && i < CHECK_MOUNTS_MAX; i++) {
-        const size_t before = a->warnings.n;
+    if (key != NULL)
+        compare_removed_stacks(k, s, key);
+}
 
-        check_other_stacks(c, stack, next->mounts[i], a);
-        if (a->warnings.n == before) /* a converted volume can have both records */
-            check_replicated_of_other_stacks(c, stack, next->mounts[i], a);
+/* ---- a volume that no service mounts any more ------------------------------------------------ */
+
+static bool is_mounted_by_other(const struct data_change *c, const char *name, uint64_t slot)
+{
+    sw_list_each(l, view_list(c->view, VIEW_SERVICE))
+    {
+        const struct view_service *s = view_as_service(sw_list_entry(l, struct view_object, link));
+
+        if (s != c->service && mounts(&(struct check_service){ s->s->spec, s, NULL }, name, slot))
+            return true;
+    }
+    return false;
+}
+
+void warn_of_former_volumes(const struct data_change *c, struct data_answer *a)
+{
+    const struct check_service next = { c->next, c->service, NULL };
+    const struct check_service was = { c->service != NULL ? c->service->s->spec : NULL, c->service,
+                                       NULL };
+    const Swarm__V1__ContainerSpec *old = was.spec != NULL ? was.spec->task->container : NULL;
+    const struct sw_labels labels = service_labels(c->next);
+
+    for (size_t i = 0; old != NULL && i < old->n_mounts && i < CHECK_MOUNTS_MAX; i++) {
+        const Swarm__V1__Mount *m = old->mounts[i];
+        const uint64_t slot = check_first_slot(was.spec);
+        SW_CLEANUP(sw_free_ptr) char *name = name_at(&was, m, m->target, slot);
+        const Swarm__V1__Mount *now = mount_at(c->next, m->target);
+        uint64_t node;
+
+        if (name == NULL || sw_mount_use(&labels, m->target) == SW_MOUNT_DISPOSABLE ||
+            (now != NULL && m->source[0] != '\0' && strcmp(now->source, m->source) == 0) ||
+            mounts(&next, name, slot))
+            continue;
+        node = node_with_data(c->view, name, (struct volume_slot){ c->service->o->name, slot });
+        if (node != 0 && !is_mounted_by_other(c, name, slot))
+            check_warn(a, sw_asprintf("service %s no longer mounts %s %s, whose data stays on %s "
+                                      "until you remove it",
+                                      c->next->annotations->name, folder_noun(name), name,
+                                      check_node_word(c->view, node)));
     }
 }

@@ -5,7 +5,6 @@
 #include "manager/view/predicates.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/policy.h"
-#include "manager/volume/project.h"
 #include "manager/volume/record.h"
 #include "manager/volume/replicated/record.h"
 
@@ -28,10 +27,10 @@ static void name_copy(struct removal *r, const char *volume, const char *kind, c
     sw_strmap_set(&r->named, volume, r);
     if (volume_is_unwritten_on(r->view, r->node, volume))
         return;
-    (void)check_warn(r->answer,
-                     sw_asprintf("node %s has %s copy of %s %s%s", view_node_name(r->node),
-                                 sw_strmap_get(&r->elsewhere, volume) == NULL ? "the only" : kind,
-                                 folder_noun(volume), volume, result));
+    check_warn(r->answer,
+               sw_asprintf("node %s has %s copy of %s %s%s", view_node_name(r->node),
+                           sw_strmap_get(&r->elsewhere, volume) == NULL ? "the only" : kind,
+                           folder_noun(volume), volume, result));
 }
 
 static bool name_current(void *arg, const struct volume_visit *at)
@@ -57,10 +56,24 @@ static void name_other(struct removal *r, const char *volume)
     const Swarm__V1__VolumeCopy *copy =
         volume_copy_on(volume_record(r->view, volume), r->node->o->key);
 
-    if (copy != NULL && copy->n_departed > 0)
+    if (copy != NULL && (copy->n_departed > 0 || volume_copy_holds(copy)))
         name_copy(r, volume, "a diverged", "");
     else if ((copy != NULL && copy->n_users > 0) || sw_strmap_get(&r->elsewhere, volume) == NULL)
         name_copy(r, volume, "the current", "");
+}
+
+static void name_folders(const struct data_change *c, struct data_answer *a)
+{
+    sw_list_each(l, view_list(c->view, VIEW_VOLUME))
+    {
+        const Swarm__V1__Volume *record = sw_list_entry(l, struct view_object, link)->msg;
+        const Swarm__V1__VolumeCopy *home = volume_copy_on(record, c->node->o->key);
+
+        if (folder_is_name(record->name) && check_is_tied_home(c->view, home))
+            check_warn(a,
+                       sw_asprintf("service %s has data in %s on %s, which stays on that machine",
+                                   home->users[0]->service, record->name, view_node_name(c->node)));
+    }
 }
 
 static void name_replicated(const struct data_change *c, struct data_answer *a)
@@ -70,8 +83,8 @@ static void name_replicated(const struct data_change *c, struct data_answer *a)
         const Swarm__V1__ReplicatedVolume *record = replicated_volume_of(c->view, r);
 
         if (record->config->primary == c->node->o->key && record->degraded[0] != '\0')
-            (void)check_warn(a, sw_asprintf("node %s may have the only current copy of volume %s",
-                                            record->primary_hostname, r->name));
+            check_warn(a, sw_asprintf("node %s may have the only current copy of volume %s",
+                                      record->primary_hostname, r->name));
     }
 }
 
@@ -83,7 +96,7 @@ void check_node_removal(const struct data_change *c, struct data_answer *a)
     const Swarm__V1__NodeDescription *own = node->n->description;
 
     name_replicated(c, a);
-    check_node_mounts(c, a);
+    name_folders(c, a);
     if (own == NULL)
         return;
     sw_list_each(l, view_list(v, VIEW_NODE))
@@ -100,7 +113,7 @@ void check_node_removal(const struct data_change *c, struct data_answer *a)
             name_other(&r, own->volumes[i]->name);
     }
     if (!local_volume_list_is_complete(node))
-        (void)check_warn(a, sw_asprintf("node %s has not listed all of its volumes, so it may have "
-                                        "the only copy of others",
-                                        view_node_name(node)));
+        check_warn(a, sw_asprintf("node %s has not listed all of its volumes, so it may have "
+                                  "the only copy of others",
+                                  view_node_name(node)));
 }

@@ -43,10 +43,10 @@ static bool warn(void *arg, const struct drain_forecast *f)
     SW_CLEANUP(sw_free_ptr) char *result = describe(f, v->change->node);
 
     if (f->is_new)
-        (void)check_warn(v->answer,
-                         sw_asprintf("%s %s of service %s is on %s: %s", folder_noun(f->volume),
-                                     f->volume, f->service->s->spec->annotations->name,
-                                     view_node_name(v->change->node), result));
+        check_warn(v->answer,
+                   sw_asprintf("%s %s of service %s is on %s: %s", folder_noun(f->volume),
+                               f->volume, f->service->s->spec->annotations->name,
+                               view_node_name(v->change->node), result));
     return v->answer->warnings.n > CHECK_LINES_MAX;
 }
 
@@ -57,5 +57,4 @@ void check_node_update(const struct data_change *c, struct data_answer *a)
                                           .next = c->next_node,
                                           .visit = warn,
                                           .arg = &(struct visit){ c, a } });
-    check_node_mounts(c, a);
 }

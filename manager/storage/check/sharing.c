@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0
  * sharing.c - directories to which a second service begins to write. The services of one stack share them on
- * purpose, unless the stack file has dropped one. */
+ * purpose, unless the stack file has dropped one. A volume that two stacks declare is refused. */
 #include <string.h>
 
 #include "common/base/alloc.h"
 #include "common/rules/label.h"
 #include "manager/service/scheduler/volume_drain.h"
 #include "manager/storage/check/parts.h"
+#include "manager/volume/folder.h"
 #include "manager/volume/node_mounts.h"
 #include "manager/volume/rename.h"
 #include "manager/volume/shared_mount.h"
@@ -59,11 +60,11 @@ static void check_released(const struct data_change *c, struct data_answer *a)
         SW_CLEANUP(sw_free_ptr) char *place = m != NULL ? shared_mount_describe(m) : NULL;
 
         if (m != NULL)
-            (void)check_warn(a, sw_asprintf("service %s no longer waits for service %s, and both "
-                                            "write to %s. If one replaces the other, remove the "
-                                            "old one",
-                                            s->s->spec->annotations->name,
-                                            c->next->annotations->name, place));
+            check_warn(a, sw_asprintf("service %s no longer waits for service %s, and both "
+                                      "write to %s. If one replaces the other, remove the "
+                                      "old one",
+                                      s->s->spec->annotations->name, c->next->annotations->name,
+                                      place));
     }
 }
 
@@ -89,7 +90,7 @@ static void check_mount(const struct data_change *c, const Swarm__V1__Service *n
             continue;
         if (!can_meet(c, s->s->spec, m) || only_reads(s, data_mount_host_path(m)))
             continue;
-        (void)check_warn(
+        check_warn(
             a, sw_asprintf("services %s and %s can both write to %s, which is safe only if their "
                            "programs expect that. Otherwise mount it read-only in %s, or give that "
                            "service a new, empty one",
@@ -98,22 +99,105 @@ static void check_mount(const struct data_change *c, const Swarm__V1__Service *n
     }
 }
 
-void check_sharing(const struct data_change *c, const Swarm__V1__Service *stored,
-                   struct data_answer *a)
+void warn_of_sharing(const struct data_change *c, struct data_answer *a)
 {
     const Swarm__V1__ContainerSpec *container = c->next->task->container;
     SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
+    Swarm__V1__Service stored = SWARM__V1__SERVICE__INIT;
+    Swarm__V1__ServiceSpec spec = *c->next;
 
-    if (!c->prunes && rename_holds(c->view, stored, &why))
-        (void)check_warn(
-            a, sw_asprintf("service %s is %s", c->next->annotations->name, sw_buf_str(&why)));
+    stored.spec = &spec;
+    if (c->service == NULL)
+        rename_begin(c->view, &stored, c->dropped, c->now_ns);
+    else
+        rename_continue(c->view, &stored, c->service->s, c->dropped);
+    if (!c->prunes && rename_holds(c->view, &stored, &why))
+        check_warn(a,
+                   sw_asprintf("service %s is %s", c->next->annotations->name, sw_buf_str(&why)));
     for (size_t i = 0; i < container->n_mounts && i < CHECK_MOUNTS_MAX; i++) {
         const Swarm__V1__Mount *m = container->mounts[i];
 
         if (shared_mount_needs_one_writer(c->next, m) &&
             (c->service == NULL || !shared_mount_is_written_by(c->service->s->spec, m)))
-            check_mount(c, stored, m, a);
+            check_mount(c, &stored, m, a);
     }
     if (c->service != NULL && !c->rollback)
         check_released(c, a);
+    sw_free(stored.renamed_from);
+}
+
+/* ---- the volume of another stack ------------------------------------------------------------- */
+
+/* Return: the next mount of @spec with the source of @m, from the index *@i; or NULL. */
+static const Swarm__V1__Mount *next_like(const Swarm__V1__ServiceSpec *spec,
+                                         const Swarm__V1__Mount *m, size_t *i)
+{
+    while (*i < spec->task->container->n_mounts) {
+        const Swarm__V1__Mount *other = spec->task->container->mounts[(*i)++];
+
+        if (other->type == m->type && strcmp(other->source, m->source) == 0)
+            return other;
+    }
+    return NULL;
+}
+
+static bool stack_mounts(const struct view *v, const char *stack, const Swarm__V1__Mount *m)
+{
+    sw_list_each(l, view_list(v, VIEW_SERVICE))
+    {
+        const Swarm__V1__Service *s = sw_list_entry(l, struct view_object, link)->msg;
+        const char *its_stack = next_like(s->spec, m, &(size_t){ 0 }) != NULL
+                                    ? view_label(s->spec->annotations, SW_LABEL_STACK)
+                                    : NULL;
+
+        if (its_stack != NULL && strcmp(its_stack, stack) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* Return: the other stack that declares the volume of @m in the mounts of @other, or NULL. */
+static const char *other_owner(const struct check_service *s, const Swarm__V1__Mount *m,
+                               const Swarm__V1__ServiceSpec *other)
+{
+    const enum sw_mount_use use = folder_mount_use(s->spec->annotations, m);
+    const Swarm__V1__Mount *its;
+
+    for (size_t i = 0; use != SW_MOUNT_SHARED && (its = next_like(other, m, &i)) != NULL;) {
+        const enum sw_mount_use its_use = folder_mount_use(other->annotations, its);
+        const char *owner = check_stack_of_mount(its);
+
+        if (owner != NULL && strcmp(owner, check_stack_of_mount(m)) != 0 &&
+            !(m->read_only && its->read_only) && its_use != SW_MOUNT_SHARED &&
+            !(use == SW_MOUNT_DISPOSABLE && its_use == SW_MOUNT_DISPOSABLE))
+            return owner;
+    }
+    return NULL;
+}
+
+void refuse_other_stacks_volume(const struct check_cluster *k, const struct check_service *s)
+{
+    const Swarm__V1__ContainerSpec *c = s->spec->task->container;
+
+    for (size_t i = 0; i < c->n_mounts && i < CHECK_MOUNTS_MAX; i++) {
+        const Swarm__V1__Mount *m = c->mounts[i];
+        const char *stack = check_stack_of_mount(m);
+        const char *owner = NULL;
+
+        /* A name with the service or the task in it differs between stacks. */
+        if (stack == NULL || m->source[0] == '\0' || data_mount_kind(m) == DATA_MOUNT_NONE ||
+            strstr(m->source, ".Service.") != NULL || strstr(m->source, ".Task.ID") != NULL ||
+            strstr(m->source, ".Task.Name") != NULL || stack_mounts(k->view, stack, m))
+            continue;
+        for (size_t n = k->deploy->n_specs; owner == NULL && n < k->n; n++)
+            owner = other_owner(s, m, k->services[n].spec);
+        if (owner != NULL)
+            check_refuse(s,
+                         sw_asprintf("volume %s belongs to stack %s, and service %s would open "
+                                     "it too\n"
+                                     "  To continue with that data in both stacks, declare the "
+                                     "volume with \"external: true\" in this one.\n"
+                                     "  To start empty, give the volume another \"name\", or none.",
+                                     m->source, owner, s->spec->annotations->name));
+    }
 }

@@ -48,29 +48,57 @@ static void chain_gets_one_group_and_the_constraints_of_its_member(void **state)
     js_put(js_obj(add_volume(files, "conf"), "VolumeOptions.Labels"), "swarm.project.path",
            "./conf");
     js_append_str(js_arr(b, CONSTRAINTS), "node.role==manager");
-    compose_group_volumes(all, &(struct strv){ 0 }, &warnings);
+    compose_group_volumes(all, NULL, &(struct strv){ 0 }, &warnings);
     assert_string_equal(group_of(a), "v1,v2");
     assert_string_equal(group_of(b), "v1,v2");
-    assert_string_equal(group_of(alone), "v3");
+    assert_string_equal(group_of(alone), "");
     assert_string_equal(group_of(global), "");
     assert_string_equal(group_of(files), "");
     assert_true(js_array_has(js_get(a, CONSTRAINTS), "node.role==manager"));
     assert_int_equal(js_len(alone, CONSTRAINTS) + js_len(global, CONSTRAINTS) + warnings.n, 0);
 }
 
-static void different_constraints_are_kept_with_a_warning(void **state)
+static void different_constraints_and_spread_replicas_are_left_alone(void **state)
 {
     json_auto_t *all = json_array();
     json_t *a = add_service(all, "a", "v"), *b = add_service(all, "b", "v");
-    struct strv warnings = { 0 };
+    json_t *spread = add_service(all, "spread", "v");
 
     (void)state;
     js_append_str(js_arr(a, CONSTRAINTS), "node.hostname==n1");
     js_append_str(js_arr(b, CONSTRAINTS), "node.hostname==n2");
-    compose_group_volumes(all, &(struct strv){ 0 }, &warnings);
+    js_set_int(spread, "Mode.Replicated.Replicas", 2);
+    js_set_int(spread, "TaskTemplate.Placement.MaxReplicas", 1);
+    compose_group_volumes(all, NULL, &(struct strv){ 0 }, &(struct strv){ 0 });
     assert_false(js_array_has(js_get(b, CONSTRAINTS), "node.hostname==n1"));
-    assert_int_equal(warnings.n, 1);
-    strv_fini(&warnings);
+    assert_int_equal(js_len(spread, CONSTRAINTS), 0);
+    assert_string_equal(group_of(spread), "");
+}
+
+static json_t *pair_with_one_constraint(void)
+{
+    json_t *all = json_array();
+
+    (void)add_service(all, "a", "v");
+    js_append_str(js_arr(add_service(all, "b", "v"), CONSTRAINTS), "node.hostname==n2");
+    return all;
+}
+
+static void repeated_deploy_changes_no_service(void **state)
+{
+    (void)state;
+    for (int was_grouped = 0; was_grouped < 2; was_grouped++) {
+        json_auto_t *before = pair_with_one_constraint();
+        json_auto_t *next = pair_with_one_constraint();
+        json_auto_t *deployed =
+            json_pack("{s:{s:O},s:{s:O}}", "a", "Spec", json_array_get(before, 0), "b", "Spec",
+                      json_array_get(before, 1));
+
+        if (was_grouped)
+            compose_group_volumes(before, NULL, &(struct strv){ 0 }, &(struct strv){ 0 });
+        compose_group_volumes(next, deployed, &(struct strv){ 0 }, &(struct strv){ 0 });
+        assert_true(json_equal(before, next));
+    }
 }
 
 static void replicated_volume_of_only_some_members_gets_a_warning(void **state)
@@ -81,10 +109,10 @@ static void replicated_volume_of_only_some_members_gets_a_warning(void **state)
 
     (void)state;
     js_put(js_obj(add_volume(b, "db"), "VolumeOptions.DriverConfig"), "Name", "replicated");
-    compose_group_volumes(all, &(struct strv){ 0 }, &warnings);
+    compose_group_volumes(all, NULL, &(struct strv){ 0 }, &warnings);
     assert_int_equal(warnings.n, 1);
     js_put(js_obj(add_volume(a, "db"), "VolumeOptions.DriverConfig"), "Name", "replicated");
-    compose_group_volumes(all, &(struct strv){ 0 }, &warnings);
+    compose_group_volumes(all, NULL, &(struct strv){ 0 }, &warnings);
     assert_int_equal(warnings.n, 1);
     strv_fini(&warnings);
 }
@@ -113,7 +141,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(chain_gets_one_group_and_the_constraints_of_its_member),
-        cmocka_unit_test(different_constraints_are_kept_with_a_warning),
+        cmocka_unit_test(different_constraints_and_spread_replicas_are_left_alone),
+        cmocka_unit_test(repeated_deploy_changes_no_service),
         cmocka_unit_test(replicated_volume_of_only_some_members_gets_a_warning),
         cmocka_unit_test(own_names_are_added_where_a_health_check_may_use_them),
     };

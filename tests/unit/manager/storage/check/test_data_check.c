@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "common/rules/label.h"
+#include "common/rules/service/project_files.h"
 #include "manager/storage/check/check.h"
 #include "manager/volume/node_mounts.h"
 #include "manager/volume/rename.h"
@@ -12,7 +13,6 @@
 #define DATA MOUNT_CONTENT(HAS_DATA)
 
 static char answered[16384];
-static bool without_data;
 
 /* Return: the warnings, one on each line. */
 static const char *ask(struct data_change c)
@@ -26,7 +26,6 @@ static const char *ask(struct data_change c)
     answered[0] = '\0';
     for (size_t i = 0; i < a.warnings.n; i++)
         len += (size_t)snprintf(answered + len, sizeof(answered) - len, "%s\n", a.warnings.v[i]);
-    without_data = a.without_data != NULL;
     return answered;
 }
 
@@ -38,6 +37,40 @@ static const char *ask_about(Swarm__V1__Service *s, const char *dropped)
     ask((struct data_change){ .service = view_as_service(o), .next = s->spec, .dropped = dropped });
     pb_free(s);
     return answered;
+}
+
+/* Return: the refusals of the @count @services, which are freed. */
+static const char *refusals(struct data_deploy d, Swarm__V1__Service **services, size_t count)
+{
+    Swarm__V1__ServiceSpec *specs[4];
+    struct sw_strs out[4] = { 0 };
+    size_t len = 0;
+
+    for (size_t i = 0; i < count; i++)
+        specs[i] = services[i]->spec;
+    d.view = m.view;
+    d.specs = specs;
+    d.n_specs = count;
+    data_refuse(&d, out);
+    answered[0] = '\0';
+    for (size_t i = 0; i < count; i++) {
+        for (size_t k = 0; k < out[i].n; k++)
+            len += (size_t)snprintf(answered + len, sizeof(answered) - len, "%s\n", out[i].v[k]);
+        sw_strs_fini(&out[i]);
+        pb_free(services[i]);
+    }
+    return answered;
+}
+
+static const char *request(Swarm__V1__Service *s)
+{
+    return refusals((struct data_deploy){ 0 }, &s, 1);
+}
+
+static const char *deploy_both(Swarm__V1__Service *a, Swarm__V1__Service *b)
+{
+    return refusals((struct data_deploy){ .scope = DATA_DEPLOY_WHOLE },
+                    (Swarm__V1__Service *[]){ a, b }, 2);
 }
 
 static void expect(const char *text, const char *part)
@@ -77,9 +110,71 @@ static Swarm__V1__Service *imaged(Swarm__V1__Service *s, const char *image)
     return s;
 }
 
-static Swarm__V1__Service *waiting(Swarm__V1__Service *s)
+static Swarm__V1__Service *volume_labelled(Swarm__V1__Service *s, const char *key,
+                                           const char *value)
 {
-    return labelled(s, "swarm.lost-volume", "wait");
+    Swarm__V1__Label *label = pb_new(&swarm__v1__label__descriptor);
+
+    pb_set_string(&label->key, key);
+    pb_set_string(&label->value, value);
+    pb_add(&last_mount(s)->n_volume_labels, &last_mount(s)->volume_labels, label);
+    return s;
+}
+
+/* Its stack file declares the last volume, and not as external. */
+static Swarm__V1__Service *declaring(Swarm__V1__Service *s)
+{
+    return volume_labelled(s, SW_LABEL_STACK, view_label(s->spec->annotations, SW_LABEL_STACK));
+}
+
+static Swarm__V1__Service *of_project(Swarm__V1__Service *s)
+{
+    pb_set_string(&last_mount(s)->volume_subpath, SW_PROJECT_ROOT);
+    return volume_labelled(s, SW_LABEL_PROJECT_PATH, "./data");
+}
+
+static Swarm__V1__Service *also(Swarm__V1__Service *s, const char *source)
+{
+    pb_set_string(&last_mount(mounting(s, source))->target, "/also");
+    return s;
+}
+
+static Swarm__V1__Service *reading(Swarm__V1__Service *s)
+{
+    last_mount(s)->read_only = true;
+    return s;
+}
+
+static Swarm__V1__Service *on_n0(Swarm__V1__Service *s)
+{
+    build_constraint(s, "node.hostname==n0");
+    return s;
+}
+
+static Swarm__V1__Service *replicas(Swarm__V1__Service *s, uint64_t count)
+{
+    s->spec->replicated->replicas = count;
+    return s;
+}
+
+static Swarm__V1__Service *spread(Swarm__V1__Service *s)
+{
+    build_constraint(s, "node.hostname!=none");
+    s->spec->task->placement->max_replicas = 1;
+    return s;
+}
+
+static void set_content(uint64_t node, const char *name, Swarm__V1__MountContent content)
+{
+    struct txn *x = model_begin(&m);
+    Swarm__V1__NodeDescription *d = describe(x, node);
+
+    for (size_t i = 0; i < d->n_volumes; i++) {
+        if (strcmp(d->volumes[i]->name, name) == 0)
+            d->volumes[i]->content = content;
+    }
+    model_commit(&m, x);
+    run();
 }
 
 static uint64_t deploy(Swarm__V1__Service *s, const char *dropped)
@@ -107,88 +202,148 @@ static void report_mount(uint64_t service, const char *host_path, Swarm__V1__Nod
     pb_set_string(&mount->service, view_service(m.view, service)->s->spec->annotations->name);
     pb_set_string(&mount->target, "/data");
     pb_set_string(&mount->host_path, host_path);
-    pb_set_string(&mount->volume, host_path[0] == '\0' && found.content == DATA ? "0123" : "");
     mount->content = found.content;
     mount->unchanged = found.unchanged;
-    mount->incomplete = found.incomplete;
     while (d->n_mounts > 0)
         pb_free(d->mounts[--d->n_mounts]);
     pb_add(&d->n_mounts, &d->mounts, mount);
     model_commit(&m, x);
 }
 
-/* ---- data that is left ----------------------------------------------------------------------- */
+/* ---- an empty start ------------------------------------------------------------------------- */
 
-static void renamed_volume_names_the_data_that_stays(void **state)
+static void renamed_volume_is_refused_until_the_new_one_is_created(void **state)
 {
     (void)state;
-    allow_leaving_data(&m);
     deploy(with("s_db", "s_old"), "");
-    assert_string_equal(ask_about(with("s_db", "s_old"), ""), "");
-    assert_string_equal(ask_about(with("s_db", "s_new"), ""),
-                        "service s_db starts with the new, empty volume s_new at /data, and its "
-                        "data stays in volume s_old on n0. To continue with that data, mount s_old "
-                        "instead (in a stack file, give the volume \"name: s_old\")\n");
-    assert_false(without_data);
-    ask_about(waiting(with("s_db", "s_new")), "");
-    assert_true(without_data);
+    assert_string_equal(request(with("s_db", "s_old")), "");
     assert_string_equal(
-        ask_about(labelled(with("s_db", "s_new"), "swarm.mount./data/", "disposable"), ""), "");
-}
-
-static void switch_to_an_existing_volume_is_no_start_without_data(void **state)
-{
-    (void)state;
-    deploy(with("s_db", "s_old"), "");
-    report(n[1], "imported", IDENTITY(.id = 7, .imported_ns = 1));
-    assert_string_equal(ask_about(waiting(with("s_db", "imported")), ""),
+        request(with("s_db", "s_new")),
+        "service s_db would start with the new, empty volume s_new at /data, while its data is in "
+        "volume s_old on n0\n"
+        "  To continue with the data, keep the former mount, or run: swarm service stop s_db && "
+        "swarm volume export n0/s_old | swarm volume import n0/s_new && swarm service update "
+        "--detach --mount-add source=s_new,target=/data s_db && swarm service start s_db\n"
+        "  To start empty, run: swarm volume create s_new\n");
+    report(n[1], "s_new", IDENTITY(.id = 7));
+    set_content(n[1], "s_new", MOUNT_CONTENT(EMPTY));
+    expect(request(with("s_db", "s_new")), "would start");
+    report(n[2], "s_new", IDENTITY(.id = 8, .requested = true));
+    set_content(n[2], "s_new", MOUNT_CONTENT(EMPTY));
+    assert_string_equal(request(with("s_db", "s_new")), "");
+    assert_string_equal(ask_about(with("s_db", "s_new"), ""),
                         "service s_db no longer mounts volume s_old, whose data stays on n0 until "
                         "you remove it\n");
-    assert_false(without_data);
 }
 
-static void volume_of_a_slot_is_found_by_its_template(void **state)
+static void data_that_is_unwritten_disposable_or_still_mounted_refuses_nothing(void **state)
 {
     (void)state;
-    deploy(with("s_db", "old-{{.Task.Slot}}"), "");
-    expect(ask_about(with("s_db", "new-{{.Task.Slot}}"), ""),
-           "stays in volume old-1 on n0. To continue with that data, mount old-{{.Task.Slot}} ");
+    deploy(with("s_db", "s_old"), "");
+    assert_string_equal(
+        request(labelled(with("s_db", "s_new"), "swarm.mount./data/", "disposable")), "");
+    assert_string_equal(request(also(with("s_db", "s_new"), "s_old")), "");
+    set_content(n[0], "s_old", MOUNT_CONTENT(EMPTY));
+    assert_string_equal(request(with("s_db", "s_new")), "");
+    set_content(task(deploy(of_project(with("s_web", "s.old")), ""), 1)->node, "s.old",
+                MOUNT_CONTENT(EMPTY));
+    assert_string_equal(request(of_project(with("s_web", "s.new"))), "");
 }
 
-static void volume_that_is_named_after_a_renamed_service_is_found(void **state)
+static void volume_that_another_service_mounts_is_not_called_unused(void **state)
 {
     (void)state;
-    deploy(with("s_db", "{{.Service.Name}}"), "");
-    assert_string_equal(ask_about(with("s_db", "s_db"), ""), "");
-    expect(ask_about(with("s_pg", "{{.Service.Name}}"), "s_db"), "stays in volume s_db on n0");
+    deploy(with("s_db", "data"), "");
+    deploy(with("s_dump", "data"), "");
+    assert_string_equal(ask_about(build_service("s_dump", 1), ""), "");
 }
 
-static void volume_with_another_writer_is_not_advised(void **state)
+static void all_writers_in_the_stack_are_switched_with_the_copy(void **state)
 {
     (void)state;
-    deploy(with("live_db", "live"), "");
-    deploy(with("test_db", "live"), "");
-    assert_string_equal(ask_about(with("test_db", "test"), ""),
-                        "service test_db starts with the new, empty volume test at /data, and its "
-                        "data stays in volume live on n0, which service live_db still uses\n");
+    deploy(declaring(with("s_web", "s_old")), "");
+    deploy(declaring(with("s_cron", "s_old")), "");
+    expect(request(declaring(with("s_web", "s_new"))), "swarm service stop s_web s_cron && ");
+    expect(answered, "--mount-add source=s_new,target=/data s_cron && ");
+    expect(request(with("s_web", "s_new")), "swarm service stop s_web && ");
+    expect(deploy_both(declaring(with("s_web", "s_new")), declaring(with("s_cron", "s_old"))),
+           "swarm service stop s_web && ");
 }
 
-static void renamed_stack_names_the_volume_of_the_former_one(void **state)
+static void each_slot_is_copied_on_its_own_node(void **state)
+{
+    (void)state;
+    deploy(replicas(with("s_db", "old-{{.Task.Slot}}"), 2), "");
+    expect(request(replicas(with("s_db", "new-{{.Task.Slot}}"), 2)),
+           "export n0/old-1 | swarm volume import n0/new-1 && swarm volume export n1/old-2 | ");
+    expect(answered, "swarm volume create new-1 && swarm volume create new-2\n");
+}
+
+static void mount_over_a_written_slot_volume_is_refused(void **state)
+{
+    (void)state;
+    deploy(with("s_db", ""), "");
+    expect(request(with("s_db", "named")), "export n0/s_db.data.1 | swarm volume import n0/named ");
+    assert_string_equal(request(with("s_db", "s_db.data.{{.Task.Slot}}")), "");
+}
+
+static void folder_is_copied_by_a_job_and_not_replaced_by_a_created_one(void **state)
+{
+    uint64_t db = deploy(with("s_db", "/srv/db"), "");
+    Swarm__V1__Service *created = with("s_db", "/srv/pg");
+
+    (void)state;
+    assert_string_equal(request(with("s_db", "named")), "");
+    report_mount(db, "/srv/db", (Swarm__V1__NodeMount){ .content = DATA });
+    run();
+    expect(request(with("s_db", "named")),
+           "--mount type=bind,source=/srv/db,target=/from,readonly ");
+    assert_string_equal(request(with("s_db", "/srv/pg")), "");
+    last_mount(created)->create_mountpoint = true;
+    expect(request(created), "--mount-add type=bind,source=/srv/pg,target=/data s_db\n");
+    assert_string_equal(ask((struct data_change){ .node = view_node(m.view, n[0]) }),
+                        "service s_db has data in /srv/db on n0, which stays on that machine\n");
+}
+
+static void words_that_a_shell_would_interpret_are_put_into_no_command(void **state)
+{
+    Swarm__V1__Service *old = with("s_db", "s_old"), *next = with("s_db", "s_new");
+
+    (void)state;
+    pb_set_string(&last_mount(old)->target, "/my data");
+    pb_set_string(&last_mount(next)->target, "/my data");
+    deploy(old, "");
+    expect(request(next),
+           "keep the former mount\n  To start empty, run: swarm volume create s_new");
+}
+
+static void renamed_stack_is_refused_but_a_second_one_is_not(void **state)
 {
     uint64_t db = deploy(with("old_db", "old_data"), "");
 
     (void)state;
-    assert_string_equal(ask_about(waiting(with("new_db", "new_data")), ""), "");
+    assert_string_equal(request(with("new_db", "new_data")), "");
     model_delete(&m, db);
     run();
-    expect(ask_about(with("new_db", "new_data"), ""), "service old_db's data stays in volume");
-    assert_string_equal(ask_about(with("new_web", "new_data"), ""), "");
-    assert_string_equal(ask_about(with("old_db", "old_data"), ""), "");
-    deploy(labelled(with("third_db", "old_data"), "swarm.mount./data", "shared"), "");
-    assert_string_equal(ask_about(with("new_db", "new_data"), ""), "");
+    deploy(with("new_web", "new_logs"), ""); /* Docker's client has got that far */
+    assert_string_equal(
+        request(with("new_db", "new_data")),
+        "service new_db would start with the new, empty volume new_data at /data, while the data "
+        "of "
+        "the removed stack old is in volume old_data on n0\n"
+        "  To continue with the data, deploy the stack as old, or run: swarm volume export "
+        "n0/old_data | swarm volume import n0/new_data\n"
+        "  To start empty, run: swarm volume create new_data\n");
+    assert_string_equal(request(with("new_cache", "new_data")), "");
+    assert_string_equal(request(with("old_db", "old_data")), "");
+    assert_string_equal(request(with("new_db", "old_data")), "");
+    deploy(imaged(with("other_db", "other_data"), "mysql"), "");
+    expect(request(with("new_db", "new_data")), "removed stack old");
+    deploy(with("live_db", "live_data"), "");
+    assert_string_equal(request(with("new_db", "new_data")), "");
 }
 
-static void renamed_stack_names_the_unused_replicated_volume(void **state)
+static void renamed_stack_is_refused_for_its_replicated_volume(void **state)
 {
     Swarm__V1__ReplicatedVolume record = SWARM__V1__REPLICATED_VOLUME__INIT;
     Swarm__V1__ReplicaConfig config = SWARM__V1__REPLICA_CONFIG__INIT;
@@ -203,27 +358,142 @@ static void renamed_stack_names_the_unused_replicated_volume(void **state)
     record.n_labels = old->spec->annotations->n_labels;
     (void)resource_create(x, RESOURCE_REPLICATED_VOLUME, "old_data", &record);
     model_commit(&m, x);
-    expect(ask_about(with("new_db", "new_data"), ""),
-           "If stack old was renamed to new, give the volume \"name: old_data\"");
-    assert_string_equal(ask_about(with("new_db", "new_logs"), ""), "");
-    assert_string_equal(ask_about(with("new_db", "old_data"), ""), "");
-    assert_string_equal(ask_about(with("old_db", "old_data"), ""), "");
+    expect(request(with("new_db", "new_data")), "deploy the stack as old");
+    assert_string_equal(request(with("new_db", "new_logs")), "");
+    assert_string_equal(request(with("new_db", "old_data")), "");
+    assert_string_equal(request(with("old_db", "old_data")), "");
     (void)model_create(&m, VIEW_SERVICE, old);
-    assert_string_equal(ask_about(with("new_db", "new_data"), ""), "");
+    assert_string_equal(request(with("new_db", "new_data")), "");
 }
 
-static void service_and_volume_are_renamed_together(void **state)
+static void service_that_is_renamed_with_its_volume_is_refused(void **state)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__Service *s = with("s_pg", "s_pg");
+    const struct data_deploy d = { .dropped = "s_db", .prunes = true };
 
     (void)state;
-    deploy(with("s_db", "s_db"), "");
-    expect(ask_about(with("s_pg", "s_pg"), "s_db"),
-           "service s_db's data stays in volume s_db on n0, which service s_db still uses\n");
-    expect(ask((struct data_change){ .next = s->spec, .dropped = "s_db", .prunes = true }),
-           "To continue with that data, mount s_db instead");
-    assert_string_equal(ask_about(imaged(with("s_pg", "s_pg"), "redis"), "s_db"), "");
+    deploy(with("s_db", "{{.Service.Name}}"), "");
+    expect(refusals(d, (Swarm__V1__Service *[]){ with("s_pg", "{{.Service.Name}}") }, 1),
+           "run: swarm service stop s_db && swarm volume export n0/s_db | swarm volume import "
+           "n0/s_pg\n");
+    assert_string_equal(
+        refusals(d, (Swarm__V1__Service *[]){ imaged(with("s_pg", "s_pg"), "redis") }, 1), "");
 }
+
+/* ---- one name is one volume ------------------------------------------------------------------ */
+
+static void services_with_data_on_different_nodes_cannot_share_a_volume(void **state)
+{
+    (void)state;
+    deploy(with("s_web", "a"), "");
+    deploy(with("s_cron", "b"), "");
+    assert_string_equal(
+        deploy_both(also(with("s_web", "a"), "uploads"), also(with("s_cron", "b"), "uploads")),
+        "volume b is on n1 and volume a on n0, but their tasks must run on one node because they "
+        "share volume uploads\n"
+        "  To continue with the data, run: swarm volume move n1/b n0\n"
+        "  To start empty, and keep that data unused on n1, run: swarm volume use --empty n0/b\n");
+    assert_string_equal(deploy_both(reading(also(with("s_web", "a"), "conf")),
+                                    reading(also(with("s_cron", "b"), "conf"))),
+                        "");
+    expect(request(reading(also(with("s_dump", "a"), "b"))), "swarm volume move n1/b n0");
+    assert_string_equal(request(also(with("s_web", "a"), "uploads")), "");
+    /* The new constraint moves the volume. */
+    assert_string_equal(deploy_both(also(with("s_web", "a"), "uploads"),
+                                    on_n0(also(with("s_cron", "b"), "uploads"))),
+                        "");
+}
+
+static void replicas_with_data_on_different_nodes_cannot_share_a_volume(void **state)
+{
+    (void)state;
+    deploy(replicas(with("s_db", "db-{{.Task.Slot}}"), 2), "");
+    expect(request(also(replicas(with("s_db", "db-{{.Task.Slot}}"), 2), "dumps")),
+           "swarm volume move n1/db-2 n0");
+    assert_string_equal(
+        request(spread(also(replicas(with("s_db", "db-{{.Task.Slot}}"), 2), "dumps"))), "");
+}
+
+static void constraints_must_allow_a_node_for_a_volume_but_not_for_a_folder(void **state)
+{
+    Swarm__V1__Service *later = with("s_b", "data");
+
+    (void)state;
+    expect(deploy_both(on_n0(with("s_a", "data")), on_n2(with("s_b", "data"))),
+           "services s_a, s_b must run on one node because of volume data, but no node meets");
+    assert_string_equal(deploy_both(on_n0(with("s_a", "/srv")), on_n2(with("s_b", "/srv"))), "");
+    build_constraint(later, "node.labels.later==1");
+    assert_string_equal(deploy_both(on_n0(with("s_a", "data")), later), "");
+    deploy(with("s_a", "data"), "");
+    expect(request(on_n2(with("s_b", "data"))),
+           "volume data is on n0, which the constraints of service s_b exclude\n"
+           "  To continue with the data, run: swarm volume move n0/data n2\n");
+}
+
+static void stack_can_change_the_constraints_of_its_services_one_at_a_time(void **state)
+{
+    (void)state;
+    deploy(on_n0(with("s_a", "data")), "");
+    deploy(on_n0(with("s_b", "data")), "");
+    assert_string_equal(request(on_n2(with("s_a", "data"))), "");
+    expect(ask_about(on_n2(with("s_a", "data")), ""), "stays until the volume has been moved");
+    assert_string_equal(deploy_both(on_n2(with("s_a", "data")), on_n2(with("s_b", "data"))), "");
+    expect(deploy_both(on_n2(with("s_a", "data")), on_n0(with("s_b", "data"))), "no node meets");
+    expect(request(on_n2(with("s_c", "data"))), "no node meets");
+    assert_string_equal(refusals((struct data_deploy){ .scope = DATA_DEPLOY_PREVIEWED },
+                                 (Swarm__V1__Service *[]){ on_n2(with("s_c", "data")) }, 1),
+                        "");
+}
+
+static void services_with_separate_copies_keep_deploying(void **state)
+{
+    (void)state;
+    deploy(spread(on_n0(with("s_a", "data"))), "");
+    assert_true(runs(deploy(spread(on_n2(with("s_b", "data"))), "")));
+    assert_string_equal(deploy_both(on_n0(with("s_a", "data")), on_n2(with("s_b", "data"))), "");
+    assert_string_equal(request(replicas(on_n2(with("s_b", "data")), 2)), "");
+}
+
+static void service_that_cannot_be_placed_remains_editable(void **state)
+{
+    (void)state;
+    deploy(with("s_web", "a"), "");
+    deploy(with("s_cron", "b"), "");
+    deploy(also(with("s_both", "a"), "b"), "");
+    assert_string_equal(request(replicas(also(with("s_both", "a"), "b"), 2)), "");
+}
+
+static void replicas_that_are_kept_together_are_named_once(void **state)
+{
+    (void)state;
+    deploy(with("s_web", "data"), "");
+    expect(ask_about(replicas(with("s_web", "data"), 2), ""),
+           "the replicas of service s_web run on one node, because they can write to volume data");
+    expect(ask_about(replicas(with("s_api", "/srv"), 2), ""), "=shared if it is network storage");
+    assert_string_equal(ask_about(replicas(reading(with("s_web", "data")), 2), ""), "");
+    assert_string_equal(ask_about(replicas(spread(with("s_web", "data")), 2), ""), "");
+    assert_string_equal(ask_about(replicas(on_n0(with("s_web", "data")), 2), ""), "");
+    assert_string_equal(ask_about(replicas(with("s_db", "db-{{.Task.Slot}}"), 2), ""), "");
+    deploy(replicas(with("s_two", "two"), 2), "");
+    assert_string_equal(ask_about(replicas(with("s_two", "two"), 3), ""), "");
+}
+
+static void volume_of_another_stack_must_be_external_or_shared(void **state)
+{
+    (void)state;
+    deploy(declaring(with("live_db", "db")), "");
+    expect(request(declaring(with("test_db", "db"))), "volume db belongs to stack live, and ");
+    expect(request(reading(declaring(with("test_db", "db")))), "belongs to stack live");
+    assert_string_equal(request(with("test_db", "db")), "");
+    assert_string_equal(
+        request(labelled(declaring(with("test_db", "db")), "swarm.mount./data", "shared")), "");
+    deploy(declaring(with("old_db", "db")), "");
+    assert_string_equal(request(declaring(with("old_db", "db"))), "");
+    assert_string_equal(request(declaring(with("old_dump", "db"))), "");
+    deploy(with("guest_db", "own"), "");
+    assert_string_equal(request(declaring(with("owner_db", "own"))), "");
+}
+
+/* ---- nodes ----------------------------------------------------------------------------------- */
 
 static const char *ask_about_node(Swarm__V1__NodeAvailability availability,
                                   Swarm__V1__NodeRole role)
@@ -234,115 +504,6 @@ static const char *ask_about_node(Swarm__V1__NodeAvailability availability,
     next.availability = availability;
     next.desired_role = role;
     return ask((struct data_change){ .node = node, .next_node = &next });
-}
-
-static const char *ask_about_drain(void)
-{
-    return ask_about_node(SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN,
-                          SWARM__V1__NODE_ROLE__WORKER);
-}
-
-static void folder_is_named_only_if_its_task_is_taken_off_the_node(void **state)
-{
-    static const char left[] =
-        "service s_db has data in /srv/db on n0, and its task may start elsewhere without it. To "
-        "return to it, undo this change and run \"swarm volume use n0//srv/db\", which gives up "
-        "what the task has written since; if that data may "
-        "be lost, set the service label swarm.mount./data=disposable\n";
-    uint64_t db = deploy(with("s_db", "/srv/db"), "");
-
-    (void)state;
-    report_mount(db, "/srv/db", (Swarm__V1__NodeMount){ .content = DATA });
-    assert_string_equal(ask_about(imaged(with("s_db", "/srv/db"), "postgres:17"), ""), "");
-    assert_string_equal(ask_about(on_n2(with("s_db", "/srv/db")), ""), left);
-    assert_string_equal(ask_about_drain(), left);
-    assert_string_equal(
-        ask_about(labelled(on_n2(with("s_db", "/srv/db")), "swarm.mount./data", "Shared"), ""), "");
-    assert_string_equal(ask_about(with("s_db", "/srv/pg"), ""),
-                        "service s_db has data in /srv/db on n0, which it no longer mounts\n");
-    assert_string_equal(ask((struct data_change){ .node = view_node(m.view, n[0]) }),
-                        "service s_db has data in /srv/db on n0, which stays on that machine\n");
-}
-
-static void folder_counts_unless_it_is_known_to_have_no_data(void **state)
-{
-    uint64_t db = deploy(with("s_db", "/srv/db"), "");
-
-    (void)state;
-    expect(ask_about_drain(), "service s_db may have data in /srv/db on n0"); /* no report yet */
-    report_mount(db, "/srv/db", (Swarm__V1__NodeMount){ .content = MOUNT_CONTENT(UNKNOWN) });
-    expect(ask_about_drain(), "service s_db may have data in /srv/db on n0");
-    report_mount(db, "/srv/db", (Swarm__V1__NodeMount){ .content = MOUNT_CONTENT(EMPTY) });
-    assert_string_equal(ask_about_drain(), "");
-    report_mount(db, "/srv/db", (Swarm__V1__NodeMount){ .content = DATA, .unchanged = true });
-    assert_string_equal(ask_about_drain(), "");
-}
-
-static void constraint_is_not_warned_of_an_unchanged_script_beside_a_volume(void **state)
-{
-    uint64_t db = deploy(waiting(mounting(with("s_db", "/srv/init.sql"), "data")), "");
-
-    (void)state;
-    report_mount(db, "/srv/init.sql", (Swarm__V1__NodeMount){ .content = DATA, .unchanged = true });
-    run();
-    expect(ask_about(on_n2(model_edit(&m, db)), ""), "volume data is on n0");
-    assert_null(strstr(answered, "init.sql"));
-}
-
-static void template_in_another_directory_does_not_hide_a_folder_that_is_left(void **state)
-{
-    uint64_t db = deploy(with("s_db", "/srv/db"), "");
-
-    (void)state;
-    report_mount(db, "/srv/db", (Swarm__V1__NodeMount){ .content = DATA });
-    expect(ask_about(with("s_db", "/mnt/{{.Node.Hostname}}"), ""), "which it no longer mounts");
-}
-
-static void folder_that_blocks_a_move_is_not_left(void **state)
-{
-    uint64_t db = deploy(
-        labelled(mounting(with("s_db", "/srv/db"), "data"), "swarm.drain-volume", "move"), "");
-
-    (void)state;
-    report_mount(db, "/srv/db", (Swarm__V1__NodeMount){ .content = DATA });
-    expect(ask_about_drain(), "its tasks stay there");
-    assert_null(strstr(answered, "elsewhere"));
-}
-
-static void constraint_for_a_renamed_service_is_advised_only_to_one_replica(void **state)
-{
-    uint64_t db = deploy(with("s_db", "/srv/db"), "");
-    Swarm__V1__Service *two = with("s_pg", "/srv/db");
-
-    (void)state;
-    report_mount(db, "/srv/db", (Swarm__V1__NodeMount){ .content = DATA });
-    expect(ask_about(with("s_pg", "/srv/db"), "s_db"), "constraint node.hostname==n0");
-    two->spec->replicated->replicas = 2;
-    expect(ask_about(two, "s_db"), "but service s_pg may start on another node\n");
-}
-
-static void anonymous_volume_is_named_before_an_update_and_a_removal(void **state)
-{
-    uint64_t db = deploy(with("s_db", ""), "");
-    Swarm__V1__Service *none;
-
-    (void)state;
-    report_mount(db, "", (Swarm__V1__NodeMount){ .content = MOUNT_CONTENT(UNKNOWN) });
-    assert_string_equal(ask((struct data_change){ .service = view_service(m.view, db) }), "");
-    report_mount(db, "", (Swarm__V1__NodeMount){ .incomplete = true });
-    expect(ask((struct data_change){ .service = view_service(m.view, db) }), "may have data");
-    report_mount(db, "", (Swarm__V1__NodeMount){ .content = DATA });
-    expect(ask_about(with("s_db", "named"), ""), "\"swarm volume export n0/0123\"");
-    expect(ask_about(on_n2(with("s_db", "")), ""), "its new tasks start without the data");
-    none = with("s_db", "");
-    build_constraint(none, "node.hostname==n0");
-    assert_string_equal(ask_about(none, ""), "");
-    none = with("s_db", "");
-    none->spec->replicated->replicas = 0;
-    expect(ask_about(none, ""), "the replicas that service s_db loses");
-    expect(ask((struct data_change){ .service = view_service(m.view, db) }),
-           "service s_db has data in its anonymous volume at /data on n0. Removing the service "
-           "deletes");
 }
 
 static void change_of_a_node_names_the_volumes_of_the_tasks_that_must_leave(void **state)
@@ -363,41 +524,6 @@ static void change_of_a_node_names_the_volumes_of_the_tasks_that_must_leave(void
            "the only copy of volume data: service s_db continues without that data when");
 }
 
-/* ---- bounds ---------------------------------------------------------------------------------- */
-
-static void truncate_report(uint64_t node)
-{
-    struct txn *x = model_begin(&m);
-    Swarm__V1__NodeDescription *d = describe(x, node);
-
-    pb_add(&d->n_mounts, &d->mounts, pb_new(&swarm__v1__node_mount__descriptor));
-    model_commit(&m, x);
-}
-
-static Swarm__V1__Service *on_n0(Swarm__V1__Service *s)
-{
-    build_constraint(s, "node.hostname==n0");
-    return s;
-}
-
-static void mount_that_a_truncated_report_lacks_may_have_data(void **state)
-{
-    uint64_t db = deploy(on_n0(with("s_db", "/srv/db")), "");
-    uint64_t app = deploy(on_n0(with("s_app", "/srv/app")), "");
-
-    (void)state;
-    report_mount(app, "/srv/app", (Swarm__V1__NodeMount){ .content = MOUNT_CONTENT(EMPTY) });
-    truncate_report(n[0]);
-    expect(ask_about_drain(), "service s_db may have data in /srv/db on n0");
-    assert_null(strstr(answered, "s_app"));
-    assert_string_equal(ask((struct data_change){ .service = view_service(m.view, db) }), "");
-    report_mount(app, "", (Swarm__V1__NodeMount){ .content = DATA });
-    truncate_report(n[0]);
-    expect(ask((struct data_change){ .service = view_service(m.view, db) }),
-           "about its anonymous volumes is incomplete");
-    assert_string_equal(ask_about(on_n0(with("s_db", "/srv/db")), ""), "");
-}
-
 static void node_with_an_incomplete_list_may_have_more_copies(void **state)
 {
     struct txn *x = model_begin(&m);
@@ -408,47 +534,6 @@ static void node_with_an_incomplete_list_may_have_more_copies(void **state)
     pb_set_string(&d->problems[0]->kind, "volume-list");
     model_commit(&m, x);
     expect(ask((struct data_change){ .node = view_node(m.view, n[0]) }), "has not listed all");
-}
-
-static Swarm__V1__Service *with_volumes(const char *prefix, int count)
-{
-    Swarm__V1__Service *s = waiting(build_service("many", 1));
-
-    for (int i = 0; i < count; i++) {
-        SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("/%d", i);
-        SW_CLEANUP(sw_free_ptr) char *name = sw_asprintf("%s%d", prefix, i);
-
-        pb_set_string(&last_mount(mounting(s, name))->target, path);
-    }
-    return s;
-}
-
-static void mounts_beyond_the_bound_are_warned_of_when_they_change(void **state)
-{
-    (void)state;
-    assert_string_equal(ask_about(with_volumes("a", 32), ""), "");
-    expect(ask_about(with_volumes("a", 33), ""), "only the first 32 mounts");
-    deploy(with_volumes("a", 33), "");
-    assert_string_equal(ask_about(imaged(with_volumes("a", 33), "other"), ""), "");
-    expect(ask_about(with_volumes("a", 32), ""), "only the first 32 mounts");
-    expect(ask_about(with_volumes("b", 33), ""), "more data is affected than is listed here");
-    assert_true(without_data);
-}
-
-static Swarm__V1__Service *with_replicas(uint64_t replicas)
-{
-    Swarm__V1__Service *s = with("s_db", "data");
-
-    s->spec->replicated->replicas = replicas;
-    return s;
-}
-
-static void replicas_beyond_the_bound_are_warned_of_with_a_new_constraint(void **state)
-{
-    (void)state;
-    deploy(with_replicas(65), "");
-    assert_string_equal(ask_about(imaged(with_replicas(65), "other"), ""), "");
-    expect(ask_about(on_n0(with_replicas(65)), ""), "and 64 replicas of service s_db were checked");
 }
 
 /* ---- data that is shared --------------------------------------------------------------------- */
@@ -527,25 +612,6 @@ static void renamed_service_waits_until_the_old_one_is_gone(void **state)
     run();
     assert_true(runs(pg));
     assert_int_equal(task(pg, 1)->node, node);
-}
-
-static void renamed_service_waits_if_its_constraints_exclude_the_data(void **state)
-{
-    uint64_t db = deploy(with("s_db", "data"), "");
-    Swarm__V1__Service *next;
-    uint64_t pg;
-
-    (void)state;
-    expect(ask_about(on_n2(with("s_pg", "data")), "s_db"), "exclude: its task waits");
-    pg = deploy(on_n2(with("s_pg", "data")), "s_db");
-    model_delete(&m, db);
-    next = model_edit(&m, pg); /* the deploy with --prune */
-    rename_continue(m.view, next, view_service(m.view, pg)->s, "");
-    model_update(&m, next);
-    pass(3600);
-    run();
-    assert_int_equal(task(pg, 1)->node, 0);
-    expect(task(pg, 1)->status->err, "swarm volume move");
 }
 
 static void other_program_or_a_service_of_the_file_is_no_rename(void **state)
@@ -645,32 +711,32 @@ static void renamed_service_waits_for_the_stopping_task_in_its_folder(void **sta
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        T(renamed_volume_names_the_data_that_stays),
-        T(switch_to_an_existing_volume_is_no_start_without_data),
-        T(volume_of_a_slot_is_found_by_its_template),
-        T(volume_that_is_named_after_a_renamed_service_is_found),
-        T(volume_with_another_writer_is_not_advised),
-        T(renamed_stack_names_the_volume_of_the_former_one),
-        T(renamed_stack_names_the_unused_replicated_volume),
-        T(service_and_volume_are_renamed_together),
-        T(folder_is_named_only_if_its_task_is_taken_off_the_node),
-        T(folder_counts_unless_it_is_known_to_have_no_data),
-        T(constraint_is_not_warned_of_an_unchanged_script_beside_a_volume),
-        T(template_in_another_directory_does_not_hide_a_folder_that_is_left),
-        T(folder_that_blocks_a_move_is_not_left),
-        T(constraint_for_a_renamed_service_is_advised_only_to_one_replica),
-        T(anonymous_volume_is_named_before_an_update_and_a_removal),
+        T(renamed_volume_is_refused_until_the_new_one_is_created),
+        T(data_that_is_unwritten_disposable_or_still_mounted_refuses_nothing),
+        T(volume_that_another_service_mounts_is_not_called_unused),
+        T(all_writers_in_the_stack_are_switched_with_the_copy),
+        T(each_slot_is_copied_on_its_own_node),
+        T(mount_over_a_written_slot_volume_is_refused),
+        T(folder_is_copied_by_a_job_and_not_replaced_by_a_created_one),
+        T(words_that_a_shell_would_interpret_are_put_into_no_command),
+        T(renamed_stack_is_refused_but_a_second_one_is_not),
+        T(renamed_stack_is_refused_for_its_replicated_volume),
+        T(service_that_is_renamed_with_its_volume_is_refused),
+        T(services_with_data_on_different_nodes_cannot_share_a_volume),
+        T(replicas_with_data_on_different_nodes_cannot_share_a_volume),
+        T(constraints_must_allow_a_node_for_a_volume_but_not_for_a_folder),
+        T(stack_can_change_the_constraints_of_its_services_one_at_a_time),
+        T(services_with_separate_copies_keep_deploying),
+        T(service_that_cannot_be_placed_remains_editable),
+        T(replicas_that_are_kept_together_are_named_once),
+        T(volume_of_another_stack_must_be_external_or_shared),
         T(change_of_a_node_names_the_volumes_of_the_tasks_that_must_leave),
-        T(mount_that_a_truncated_report_lacks_may_have_data),
         T(node_with_an_incomplete_list_may_have_more_copies),
-        T(mounts_beyond_the_bound_are_warned_of_when_they_change),
-        T(replicas_beyond_the_bound_are_warned_of_with_a_new_constraint),
         T(second_writer_is_warned_of_once),
         T(services_of_one_stack_share_a_volume_unless_one_is_dropped),
         T(file_that_the_other_stack_only_reads_is_not_shared),
         T(system_paths_and_separate_nodes_are_not_shared),
         T(renamed_service_waits_until_the_old_one_is_gone),
-        T(renamed_service_waits_if_its_constraints_exclude_the_data),
         T(other_program_or_a_service_of_the_file_is_no_rename),
         T(file_that_has_both_services_again_ends_the_wait),
         T(rename_by_dockers_client_is_presumed_unless_the_deploy_updates_both),
