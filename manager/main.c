@@ -20,7 +20,7 @@
 #include "common/io/loop.h"
 #include "common/io/work.h"
 #include "common/log/log.h"
-#include "common/rules/manager_removed.h"
+#include "common/rules/node/manager_removed.h"
 #include "manager/daemon/confine.h"
 #include "manager/daemon/manager.h"
 

@@ -12,7 +12,7 @@
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/log/log.h"
-#include "common/rules/node_status.h"
+#include "common/rules/node/node_status.h"
 #include "manager/dispatcher/reboot.h"
 #include "manager/dispatcher/session.h"
 #include "manager/trust/ca/cert_status.h"

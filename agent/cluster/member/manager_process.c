@@ -19,7 +19,7 @@
 #include "common/io/timer.h"
 #include "common/log/log.h"
 #include "common/rpc/rpc.h"
-#include "common/rules/manager_removed.h"
+#include "common/rules/node/manager_removed.h"
 #include "proto/pb.h"
 
 #define TRY_MS   50

@@ -6,7 +6,7 @@
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/json/member.h"
-#include "common/rules/node_status.h"
+#include "common/rules/node/node_status.h"
 #include "manager/status/problems/entry.h"
 #include "manager/status/problems/object_state.h"
 #include "manager/status/problems/problems.h"

@@ -9,7 +9,7 @@
 #include "common/crypto/secret.h"
 #include "common/log/log.h"
 #include "common/rpc/node_list.h"
-#include "common/rules/node_status.h"
+#include "common/rules/node/node_status.h"
 #include "manager/leader/rotation.h"
 #include "manager/trust/ca/cert_status.h"
 #include "manager/trust/ca/subnet_check.h"

@@ -11,7 +11,7 @@
 #include <cmocka.h>
 
 #include "common/base/alloc.h"
-#include "common/rules/node_status.h"
+#include "common/rules/node/node_status.h"
 #include "common/rules/problem_kinds.h"
 #include "manager/backup/scheduled/policy/record.h"
 #include "manager/backup/scheduled/policy/status.h"
