@@ -18,8 +18,9 @@ import time
 
 import pytest
 
-from helpers import earlier, snapshots
+from helpers import earlier, frozen, project_folder, snapshots
 from helpers.autolock import KEY, refused, swarm_info, unlock
+from helpers.busybox_images import make_images
 from helpers.cli import BIN, swarm
 from helpers.earlier import PREVIOUS, TOO_OLD
 from helpers.inside import Netns, ask
@@ -406,6 +407,243 @@ def test_raft_snapshots_pass_in_both_directions(lab):
     catch_up(2, CURRENT)
     catch_up(3, PREVIOUS)
     assert [t["ID"] for t in lab.running("web", node=3)] == [task["ID"]]
+
+
+# ---- local volumes ----
+
+HOST_FOLDER = "/var/opt"
+# Appends numbered lines to /data/log, and a last one while it stops. The host name is the container's ID.
+LOGGER = """#!/bin/sh
+trap 'echo $(hostname) end >>/data/log; exit' TERM
+while :; do echo $(hostname) $((n += 1)) >>/data/log; sleep 1 & wait; done
+"""
+LOGGING_PROJECT = """
+x-quick: &quick {deploy: {update_config: {monitor: 1ms}}}
+services:
+  written: {<<: *quick, image: "logger:1", volumes: ["./uploads:/data"]}
+  unwritten: {<<: *quick, image: "logger:1", command: sleep 100000, stop_grace_period: 0s, volumes: ["./conf:/data"]}
+"""
+
+
+class Logs:
+    """Services that write to each kind of volume, and what each of their slots has shown of it so far."""
+
+    def __init__(self, lab, nodes):
+        self.lab, self.nodes, self.seen, self.services = lab, nodes, {}, {}
+        self.state = pathlib.Path(f"/var/lib/swarm-lab/{lab.name}")
+        make_images(lab, {"logger": LOGGER}, {"logger:1": ['CMD ["/logger"]'],
+                                              "declared:1": ['CMD ["/logger"]', "VOLUME /data"]})
+        for node in nodes:
+            (self.state / f"host{node}").mkdir()
+            lab.run("exec", node, "--", "mount", "--bind", self.state / f"host{node}", HOST_FOLDER)
+
+    @contextlib.contextmanager
+    def only_on(self, *nodes):
+        """Places new tasks without a constraint, so that later only their data keeps them there."""
+        def set_others(availability):
+            for other in set(self.nodes) - set(nodes):
+                self.lab.swarm("node", "update", "--availability", availability, f"node{other}")
+
+        set_others("pause")
+        yield
+        set_others("active")
+
+    def create(self, name, mount, *options, replicas=1, image="logger:1", command=()):
+        self.lab.swarm("service", "create", *QUICK, "--stop-grace-period", "30s", "--restart-delay", "100ms", "--name",
+                       name, "--replicas", replicas, *(["--mount", mount + ",target=/data"] if mount else []), *options,
+                       image, *command)
+        self.follow(name, replicas)
+
+    def follow(self, name, replicas=1):
+        self.services[name] = replicas
+        self.check(name)
+
+    def run_job(self, name, volume, script):
+        self.lab.swarm("service", "create", "--detach", "--no-resolve-image", "--name", name, "--mode",
+                       "replicated-job", "--mount", f"source={volume},target=/data", "logger:1", "sh", "-c", script)
+
+    def tasks(self, *names):
+        return {(name, t["Slot"]): t for name in names or self.services
+                for t in self.lab.wait_running(name, self.services[name], 120)}
+
+    def places(self, *names):
+        return {slot: self.lab.number_of(task["NodeID"]) for slot, task in self.tasks(*names).items()}
+
+    def check(self, *names):
+        """Each slot has all that it had before, and each container that has stopped has left its last line."""
+        for slot, task in self.tasks(*names).items():
+            path, before = pathlib.Path(inside(task, "/data/log")), self.seen.get(slot, "")
+            text = self.seen[slot] = wait_for(f"the log of {slot}", path.read_text, 60)
+            assert text.startswith(before), slot
+            lines = [line.split() for line in text.splitlines()]
+            for container in {line[0] for line in lines}:
+                own = [line[1] for line in lines if line[0] == container]
+                numbers = [str(n + 1) for n in range(len(own))]
+                assert own == [*numbers[:-1], "end"] or (own == numbers and container == lines[-1][0]), (slot, text)
+
+    def restart(self, *names):
+        """Forces an update. Each slot stays on its node and keeps its data."""
+        before, places = self.tasks(*names), self.places(*names)
+        for name in names or self.services:
+            self.lab.update(name, lambda spec: spec["TaskTemplate"].update(
+                ForceUpdate=spec["TaskTemplate"].get("ForceUpdate", 0) + 1))
+        old = {task["ID"] for task in before.values()}
+        wait_for("new tasks", lambda: old.isdisjoint(t["ID"] for t in self.tasks(*names).values()), 180, 0.5)
+        assert self.places(*names) == places
+        self.check(*names)
+
+    def on_disk(self):
+        """The node and the text of every copy, whatever its name."""
+        return [(node, path.read_text()) for node in self.nodes
+                for pattern in ("{}/volumes/[!.]*/_data/**/log", "{}/containers/*/volumes/*/_data/log", "host{}/log")
+                for path in self.state.glob(pattern.format(node))]
+
+    def assert_still_on_disk(self, copies):
+        now = self.on_disk()
+        assert [copy for copy in copies if not any(node == copy[0] and text.startswith(copy[1])
+                                                   for node, text in now)] == []
+
+    def states(self, volume):
+        return {int(c["Hostname"][-1]): c["State"] for c in self.lab.api("GET", f"/nodes/volumes/copies?name={volume}")}
+
+    def problems(self):
+        found = self.lab.api("GET", "/problems")
+        return {(p["Kind"], p["Name"]) for p in found["Problems"] + found["Pending"] if p["Kind"].startswith("volume-")}
+
+    def start_move(self, volume, node):
+        return "/nodes/volumes/moves/" + self.lab.api("POST", "/nodes/volumes/moves",
+                                                      {"Volume": volume, "Node": f"node{node}"})["ID"]
+
+    def finish_move(self, path, service, node):
+        ended = wait_for("the end of the move", lambda: (m := self.lab.api("GET", path))["Stage"] in (
+            "complete", "aborted") and m, 180, 0.2)
+        assert (ended["Stage"], ended["Error"]) == ("complete", "")
+        assert self.places(service) == {(service, 1): node}
+        self.check(service)
+
+    def move(self, name, node):
+        self.finish_move(self.start_move(name, node), name, node)
+        wait_for("a single copy", lambda: self.states(name) == {node: "current"}, 60)
+
+
+def create_every_kind_of_volume(logs, folder):
+    lab = logs.lab
+    with logs.only_on(2):
+        logs.create("named", "source=named")
+        logs.create("declared", None, image="declared:1")
+        logs.create("sourceless", "type=volume")
+        logs.create("folder", f"type=bind,source={HOST_FOLDER}")
+        logs.run_job("job", "job", "echo run >>/data/log")
+        wait_for("the job", lambda: [t for t in lab.tasks("job") if t["Status"]["State"] == "complete"], 60)
+    logs.create("reader", "source=named,readonly", "--stop-grace-period", "0s", command=("sleep", "100000"))
+    with logs.only_on(3):
+        project_folder.commit(folder, {"compose.yaml": LOGGING_PROJECT, "uploads/seed": "", "conf/log": "project 1\n"})
+        lab.swarm("deploy", "shop", cwd=folder)
+    logs.follow("shop_written")
+    logs.follow("shop_unwritten")
+    with logs.only_on(1, 3):
+        logs.create("slots", "source=slot-{{.Task.Slot}}", replicas=2)
+        logs.create("separate", "source=separate", replicas=2)
+    assert sorted(logs.places("separate").values()) == [1, 3]
+
+
+def create_diverged_copy(logs):
+    """Its service runs on node1, and has left data on node3."""
+    logs.create("diverged", "source=diverged", "--label", "swarm.lost-volume=new", "--constraint",
+                "node.hostname==node3")
+    logs.lab.update("diverged", lambda spec: spec["TaskTemplate"].update(
+        Placement={"Constraints": ["node.hostname==node1"]}))
+    wait_for("the task on node1", lambda: logs.places("diverged") == {("diverged", 1): 1}, 60)
+    del logs.seen["diverged", 1]
+    wait_for("the problem", lambda: ("volume-diverged", "diverged") in logs.problems(), 60)
+
+
+def assert_only_the_diverged_copy_is_a_problem(logs):
+    assert logs.states("diverged") == {1: "current", 3: "diverged"}
+    wait_for("the problems", lambda: logs.problems() == {("volume-diverged", "diverged")}, 90)
+
+
+def test_every_kind_of_volume_keeps_its_data(lab, tmp_path):
+    lab.form(PREVIOUS, workers=())
+    logs = Logs(lab, MANAGERS)
+    create_every_kind_of_volume(logs, tmp_path)
+    create_diverged_copy(logs)
+    with logs.only_on(2):
+        logs.create("moving", "source=moving")
+    logs.run_job("dump", "moving", "until [ -e /data/dumped ]; do sleep 1; done")
+    wait_for("the job that delays the move", lambda: frozen.running_job_tasks(lab, "dump"), 60)
+    move = logs.start_move("moving", 3)
+    wait_for("the first pass", lambda: "the job dump" in str(lab.api("GET", move)), 60)
+
+    copies, containers, tasks = logs.on_disk(), lab.containers(*MANAGERS), logs.tasks().values()
+    assert len(copies) == 14
+    for node in 3, 1, 2:
+        lab.change(node)
+        logs.check()
+    lab.wait_upgraded()
+    assert_only_the_diverged_copy_is_a_problem(logs)
+    logs.assert_still_on_disk(copies)
+    assert lab.containers(*MANAGERS) == containers
+    assert [t["ID"] for t in logs.tasks().values()] == [t["ID"] for t in tasks]
+
+    assert lab.api("GET", move)["Stage"] == "copying"
+    (logs.state / "2/volumes/moving/_data/dumped").touch()
+    logs.finish_move(move, "moving", 3)
+    copies = logs.on_disk()
+    del logs.services["shop_unwritten"]  # it may run anywhere
+    logs.restart()
+    swarm(lab, "service", "update", "--force", "job")
+    assert (logs.state / "2/volumes/job/_data/log").read_text() == "run\nrun\n"
+    for node in MANAGERS:
+        swarm(lab, "volume", "prune", "--all", "--force", node=node)
+    logs.assert_still_on_disk([copy for copy in copies if copy[1] != "project 1\n"])
+    assert_only_the_diverged_copy_is_a_problem(logs)
+
+
+def test_volumes_follow_the_decisions_of_leaders_of_both_releases(lab):
+    """node2 and node3 run the previous release until the end. The tasks on the others get claims with tokens."""
+    lab.form(PREVIOUS)
+    logs = Logs(lab, NODES)
+    with logs.only_on(WORKER):
+        logs.create("leaving", "source=leaving", "--label", "swarm.lost-volume=new")
+    with logs.only_on(1):
+        for name in "staying", "first", "second":
+            logs.create(name, f"source={name}")
+        logs.create("declared", None, image="declared:1")
+    create_diverged_copy(logs)
+    for node in WORKER, 1:
+        lab.change(node)
+
+    def elect(node):
+        tasks = [t["ID"] for t in logs.tasks().values()]
+        lab.elect(node)
+        logs.check()
+        assert [t["ID"] for t in logs.tasks().values()] == tasks
+
+    elect(1)
+    logs.restart()
+    logs.move("first", 2)
+
+    elect(2)
+    logs.restart("staying", "first")
+    logs.move("first", 1)
+    logs.move("second", 3)
+    left = WORKER, logs.seen.pop(("leaving", 1))
+    lab.run("kill", WORKER, "all")
+    wait_for("the failover", lambda: logs.places("leaving") != {("leaving", 1): WORKER}, 120)
+    lab.start(WORKER, CURRENT)
+    lab.wait_ready(WORKER)
+
+    elect(1)
+    logs.restart()
+    for node in 2, 3:
+        lab.change(node)
+    lab.wait_upgraded()
+    logs.restart()
+    logs.assert_still_on_disk([left])
+    assert logs.states("leaving") == {logs.places()["leaving", 1]: "current", WORKER: "diverged"}
+    assert [logs.states(name) for name in ("staying", "first", "second")] == [{n: "current"} for n in (1, 1, 3)]
+    wait_for("the problems", lambda: logs.problems() == {("volume-diverged", s) for s in ("diverged", "leaving")}, 90)
 
 
 # ---- releases that are refused ----
