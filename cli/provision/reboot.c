@@ -234,26 +234,6 @@ static int check_standby(const struct reboot_cluster *c, const json_t *volume, s
                       js_str(volume, "Name"), hostname(standby));
 }
 
-const char *reboot_obstacle(const json_t *volume, const json_t *node)
-{
-    return names(volume, "Primary.NodeID", node) ? js_str(volume, "RebootObstacle") : "";
-}
-
-static int check_obstacles(const struct reboot_cluster *c, const json_t *node, struct sw_err *err)
-{
-    const json_t *volume;
-    size_t i;
-
-    json_array_foreach(c->volumes, i, volume)
-    {
-        if (*reboot_obstacle(volume, node) != '\0')
-            return sw_err_set(err, SW_E_PRECONDITION,
-                              "volume %s cannot be handed over without leaving other data behind",
-                              js_str(volume, "Name"));
-    }
-    return 0;
-}
-
 static int check_volumes(const struct reboot_cluster *c, const json_t *node, struct strv *warnings,
                          struct sw_err *err)
 {
@@ -338,7 +318,7 @@ int reboot_check_allowed(const struct reboot_cluster *c, const json_t *node, str
                 "it has the only running HTTPS proxy, so no route is served until it is back%s",
                 has_worker_for_proxy(c) ? ": to add one, give a worker the label swarm.https=true"
                                         : ""));
-    return check_obstacles(c, node, err) < 0 ? err->code : check_volumes(c, node, warnings, err);
+    return check_volumes(c, node, warnings, err);
 }
 
 /* ---- before the reboot ----------------------------------------------------------------------- */
@@ -452,8 +432,6 @@ int reboot_check_prepared(const struct reboot_cluster *c, const json_t *node,
         return sw_err_set(err, SW_E_PRECONDITION, "something else has rebooted it");
     if (!js_is(node, "Status.State", "ready"))
         return pending(err, "its state is \"%s\"", js_str(node, "Status.State"));
-    if (check_obstacles(c, node, err) < 0)
-        return err->code;
     if (js_is(node, "Reboot.Stage", "preparing"))
         return pending(err, "tasks are moving to other nodes");
     if (check_tasks_ended(c, node, err) != 0 || check_verified(c, node, err) != 0 ||

@@ -45,10 +45,6 @@ bool reboot_is_local(const json_t *node, const char *boot_id);
 const json_t *reboot_next(const json_t *nodes, const struct strv *pending,
                           const char *local_boot_id);
 
-/** reboot_obstacle() - the data that would stay behind if @node handed @volume over, and the remedy. It has paths and
- * may not fit into an error, so the checks name only the volume. Return: borrowed from @volume; "" if there is none. */
-const char *reboot_obstacle(const json_t *volume, const json_t *node);
-
 /** reboot_check_allowed() - check that @node may be rebooted.
  * @warnings: what the user should know beforehand is added
  * Return: 0; SW_E_PRECONDITION with the reason and the remedy. */

@@ -16,7 +16,6 @@ import pytest
 from helpers import snapshots
 from helpers.cli import SWARM, swarm
 from helpers.clocks import Clocks
-from helpers.fake_daemon import FakeDaemon
 from helpers.lab import Lab, make_lab, wait_for
 from helpers.node_folders import lab_with_folders
 from helpers.remedies import command, find, label, obey, problem_text
@@ -406,19 +405,6 @@ def test_blocked_move_goes_on_without_the_anonymous_volume(lab: Lab) -> None:
     update(lab, "mixed", label(problem(lab, "drain-blocked", "anonymous volume; to give that data up"), "disposable"))
     wait_log(lab, "mixed", 2, 1)
     wait_content(lab, "mixed", "/cache/log", "node1\n")
-
-
-def test_refused_reboot_prints_the_whole_label_for_a_long_path(tmp_path: pathlib.Path) -> None:
-    """Only a replicated volume has this obstacle, so the manager is a mock."""
-    path = "/directory" * 30
-    node = {"ID": "a", "Description": {"Hostname": "a.invalid"}, "Status": {"State": "ready", "BootID": "1"}}
-    obstacle = f"service db would leave {path} behind: label it swarm.mount.{path}=disposable"
-    volumes = [{"Name": name, "Primary": {"NodeID": "a"}, "RebootObstacle": obstacle} for name in ("db", "log")]
-    with FakeDaemon(str(tmp_path / "s"), [("GET /nodes", [node]), ("GET /replicated-volumes", volumes)]) as daemon:
-        result = subprocess.run([SWARM, "-H", daemon.host, "node", "reboot", "--all"], capture_output=True, text=True,
-                                timeout=60)
-        daemon.shutdown()
-    assert result.returncode == 1 and "no node was rebooted" in result.stderr and result.stderr.count(obstacle) == 1
 
 
 # ---- folders ----

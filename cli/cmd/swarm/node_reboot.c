@@ -148,20 +148,6 @@ static void warn(const char *name, const char *text)
     escape_printf(stderr, "WARNING: %s: %s\n", name, text);
 }
 
-static void warn_of_obstacles(const struct reboot_cluster *c, const json_t *node)
-{
-    SW_CLEANUP(strv_fini) struct strv said = { 0 }; /* the volumes of one service have the same */
-
-    for (size_t i = 0; i < json_array_size(c->volumes); i++) {
-        const char *text = reboot_obstacle(json_array_get(c->volumes, i), node);
-
-        if (*text == '\0' || strv_has(&said, text))
-            continue;
-        strv_add(&said, text);
-        warn(hostname(node), text);
-    }
-}
-
 /* ---- reading the cluster --------------------------------------------------------------------- */
 
 static int read_cluster(struct run *run, struct sw_err *err)
@@ -307,8 +293,6 @@ static int check_once(void *arg, struct sw_err *err)
     if (node_of(r) == NULL)
         return sw_err_set(err, SW_E_NOT_FOUND, "the node has been removed");
     result = r->check != NULL ? r->check(&r->run->cluster, node_of(r), &r->before, err) : 0;
-    if (result < 0 && r->check == reboot_check_prepared)
-        warn_of_obstacles(&r->run->cluster, node_of(r));
     return result == REBOOT_PENDING ? keep_waiting(r, err) : result;
 }
 
@@ -404,10 +388,8 @@ static int check_allowed(struct run *run, const json_t *node, bool warns, struct
 {
     SW_CLEANUP(strv_fini) struct strv warnings = { 0 };
 
-    if (reboot_check_allowed(&run->cluster, node, &warnings, err) < 0) {
-        warn_of_obstacles(&run->cluster, node);
+    if (reboot_check_allowed(&run->cluster, node, &warnings, err) < 0)
         return err->code;
-    }
     for (size_t i = 0; warns && i < warnings.n; i++)
         warn(hostname(node), warnings.v[i]);
     return 0;

@@ -81,7 +81,6 @@ json_t *replicated_status_json(const struct view *v, struct replicator *r,
                                const Swarm__V1__Resource *stored)
 {
     const Swarm__V1__ReplicatedVolume *record = replicated_volume_of(v, stored);
-    SW_CLEANUP(sw_free_ptr) char *obstacle = replicator_reboot_obstacle(r, stored->name);
     SW_CLEANUP(sw_strs_fini) struct sw_strs services = { 0 };
     json_t *o =
         json_pack("{s:s,s:s,s:s,s:b,s:b,s:[]}", "Name", stored->name, "ID", record->id, "State",
@@ -104,7 +103,6 @@ json_t *replicated_status_json(const struct view *v, struct replicator *r,
         (void)json_object_set_new(o, "LowDiskSpace", json_true());
     if (record->stays_for_reboot)
         (void)json_object_set_new(o, "StaysForReboot", json_true());
-    set_text(o, "RebootObstacle", obstacle != NULL ? obstacle : "");
     set_text(o, "MoveError", record->move_error);
     set_text(o, "ConversionError", replicated_conversion_failure(v, stored->name));
     set_text(o, "ConvertingTo",

@@ -150,7 +150,7 @@ static bool has_local_volume(const struct review *w, uint64_t node)
         const struct view_task *t = view_task(w->r->view, w->volume->tasks.v[i]);
         SW_CLEANUP(local_volumes_fini) struct local_volumes local = { 0 };
 
-        local_volumes_of(w->r->view, t, &local);
+        local_data_of(w->r->view, t, &local);
         for (size_t k = 0; t->service != NULL && k < local.n; k++) {
             const Swarm__V1__VolumeCopy *copy =
                 volume_copy_of(volume_record(w->r->view, local.names[k]),
@@ -173,7 +173,7 @@ static void find_local_data(const struct review *w, const struct view_task *t, u
     if (t == NULL || t->service == NULL || t->service->s->job_status != NULL ||
         !volume_policy_follows(t->service->s->spec))
         return;
-    local_volumes_of_slot(v, t->service->s->spec, t->service->o->id, t->t->slot, &local);
+    local_data_of_slot(v, t->service->s->spec, t->service->o->id, t->t->slot, &local);
     for (size_t i = 0; i < local.n; i++) {
         const Swarm__V1__Volume *record = volume_record(v, local.names[i]);
         const Swarm__V1__VolumeCopy *copy =

@@ -113,8 +113,8 @@ uint64_t choose_needed_bytes(const struct review *w, uint64_t node);
 int choose_check(const struct review *w, uint64_t node, struct sw_err *err);
 /** choose_check_room() - Return: 0 if the scheduler would place the group's tasks on @node; SW_E_PRECONDITION. */
 int choose_check_room(const struct review *w, uint64_t node, struct sw_err *err);
-/** choose_local_data() - a local volume with data that a task of the group must not leave without need, and
- * whose node the constraints allow. One on the primary is preferred.
+/** choose_local_data() - a local volume or folder with data that a task of the group must not leave without
+ * need, and whose node the constraints allow. One on the primary is preferred.
  * Return: its node, with @name borrowed from the view; 0 if there is none. */
 uint64_t choose_local_data(const struct review *w, const char **name);
 /** choose_none_is_supported() - true if the constraints allow some nodes, and each of them has reported that

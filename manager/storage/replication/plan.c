@@ -206,11 +206,8 @@ static bool may_move_for_reboot(struct review *w)
     w->unsettled = true;
     for (size_t i = 0; i < w->group.names.n; i++) {
         const Swarm__V1__ReplicatedVolume *m = placed_member(w, i);
-        SW_CLEANUP(sw_free_ptr)
-        char *obstacle = replicator_reboot_obstacle(w->r, w->group.names.v[i]);
 
-        if (obstacle != NULL || (m != NULL && (!replicated_volume_is_paired(m) ||
-                                               replica_in_effect(m->config).doubted)))
+        if (m != NULL && (!replicated_volume_is_paired(m) || replica_in_effect(m->config).doubted))
             return false;
     }
     return !w->group.has_running_job;

@@ -51,9 +51,6 @@ const Swarm__V1__ReplicaReport *replicator_copy(const struct replicator *r, uint
 bool replicator_is_orphan(const struct replicator *r, const Swarm__V1__ReplicaReport *copy);
 /** replicator_services() - add the names of the services that use the volume @name to @out, sorted. */
 void replicator_services(struct replicator *r, const char *name, struct sw_strs *out);
-/** replicator_reboot_obstacle() - which data a service of the volume @name would leave behind in a reboot of the
- * primary, and the remedy. Return: the text, for sw_free(); NULL if there is none. */
-char *replicator_reboot_obstacle(struct replicator *r, const char *name);
 /** replicator_lacks_reserve() - true if @node has reported less free disk space than any node should keep. */
 bool replicator_lacks_reserve(const struct replicator *r, uint64_t node);
 /** replicator_warn_of_reserve() - add a line to @out for each node on which the volume @name would leave too

@@ -157,24 +157,7 @@ def mount_uploads(node):
     node.sh(f"mkdir -p /srv/uploads {STATE}/uploads && mount --bind {STATE}/uploads /srv/uploads")
 
 
-def deploy_with_a_folder_and_a_slot_volume(c, db):
-    c.each(mount_uploads)
-    primary, standby = db.deploy("16M", "--mount", "type=bind,source=/srv/uploads,target=/uploads",
-                                 "--mount", "target=/cache", "--stop-grace-period", "1s")
-    primary.sh(f"swarm exec {container(primary)} sh -c 'echo kept | tee /uploads/file /cache/file'")
-    c.allow_ssh(primary)
-    return primary, standby
-
-
-def refused_reboot(c, primary, part):
-    c.wait_volume(VOLUME, "has an obstacle", lambda v: part in v.get("RebootObstacle", ""), 60)
-    said = c.attempt_with_ssh("node", "reboot", primary.name)[1]
-    assert "no node was rebooted" in said and part in said, said
-    return said
-
-
 def reboot(c, primary):
-    c.wait_volume(VOLUME, "has no obstacle", lambda v: not v.get("RebootObstacle"), 60)
     with ThreadPoolExecutor(1) as pool:
         client = pool.submit(c.attempt_with_ssh, "node", "reboot", primary.name)
         wait_for("the shutdown", lambda: client.done() or primary.qemu.poll() is not None, 300)
@@ -187,31 +170,20 @@ def reboot(c, primary):
 
 
 @scenario
-def remedies_for_a_refused_reboot(c, db):
-    primary, standby = deploy_with_a_folder_and_a_slot_volume(c, db)
-    said = refused_reboot(c, primary, "would leave /srv/uploads behind")
-    c.swarm("service", "update", "--detach", label(said, "disposable"),
-            "--label-add=swarm.mount./cache=disposable", SERVICE)
+def reboot_keeps_the_task_with_its_folder_and_its_slot_volume(c, db):
+    def has_data():
+        return sum(copy["State"] == "current" and not copy.get("NoData")
+                   for copy in c.get("/nodes/volumes/copies") or []) == 2
+
+    c.each(mount_uploads)
+    primary, _ = db.deploy("16M", "--mount", "type=bind,source=/srv/uploads,target=/uploads",
+                           "--mount", "target=/files", "--stop-grace-period", "1s")
+    primary.sh(f"swarm exec {container(primary)} sh -c 'echo kept | tee /uploads/file /files/file'")
+    c.allow_ssh(primary)
+    wait_for("the reports of both", has_data, 180)
     reboot(c, primary)
-    db.wait_commits(standby)
-    same(standby.sh(f"swarm exec {container(standby)} sh -c 'echo /uploads/* /cache/*'"), "/uploads/* /cache/*")
-    same(primary.sh(f"cat {STATE}/uploads/file"), "kept")
-
-
-@scenario
-def remedies_for_a_refused_reboot_that_keep_the_data(c, db):
-    primary, standby = deploy_with_a_folder_and_a_slot_volume(c, db)
-    constraint = f"node.hostname=={primary.name}"
-    refused_reboot(c, primary, "constrain it to this node")
-    c.swarm("service", "update", "--detach", "--constraint-add", constraint, SERVICE)
     db.wait_commits(primary)
-    reboot(c, primary)
-
-    problem(c, "volume-no-failover", f"change the constraints of its services to allow {standby.name}")
-    c.swarm("service", "update", "--detach", "--constraint-rm", constraint, SERVICE)
-    wait_resolved(c, "volume-no-failover")
-    db.wait_commits(primary)
-    same(primary.sh(f"swarm exec {container(primary)} cat /uploads/file /cache/file"), "kept\nkept")
+    same(primary.sh(f"swarm exec {container(primary)} cat /uploads/file /files/file"), "kept\nkept")
     assert all(commit.node is primary for commit in db.commits), "a task has run without the folder"
 
 

@@ -213,18 +213,6 @@ static void primary_whose_standby_is_paused_is_refused(void **state)
     assert_int_equal(allowed('c'), 0);
 }
 
-static void primary_whose_service_would_leave_data_behind_is_refused(void **state)
-{
-    (void)state;
-    load(&c.volumes, VOLUME);
-    js_set_str(json_array_get(c.volumes, 0), "RebootObstacle", "service app");
-    assert_says(allowed('b'), SW_E_PRECONDITION, "volume db cannot be handed over");
-    assert_string_equal(reboot_obstacle(json_array_get(c.volumes, 0), node('b')), "service app");
-    assert_int_equal(allowed('c'), 0);
-    plan('b', "prepared");
-    assert_says(prepared('b'), SW_E_PRECONDITION, "volume db cannot be handed over");
-}
-
 static void both_nodes_of_an_unverified_volume_wait_for_the_comparison(void **state)
 {
     (void)state;
@@ -371,7 +359,6 @@ int main(void)
         T(node_that_is_down_or_has_no_boot_id_is_refused),
         T(kernel_without_drbd_is_refused_only_where_a_copy_is),
         T(primary_whose_standby_is_paused_is_refused),
-        T(primary_whose_service_would_leave_data_behind_is_refused),
         T(both_nodes_of_an_unverified_volume_wait_for_the_comparison),
         T(backups_restores_moves_and_other_reboots_are_waited_for),
         T(node_is_prepared_when_it_has_handed_everything_over),

@@ -219,10 +219,10 @@ static void task_waits_for_its_local_volume_after_a_move(void **state)
     assert_int_equal(request(REPLICATOR_MOVE, "data", 1, 0), 0);
     world_run(&w, 60);
     assert_volume("data", "protected n1 n0");
-    assert_string_equal(task(db)->status->err,
-                        "waiting for volume files: it is on n0, which is not the primary of its "
-                        "replicated volume; run \"swarm volume move\", which takes only named "
-                        "volumes along");
+    assert_string_equal(
+        task(db)->status->err,
+        "waiting for volume files: it is on n0, which is not the primary of its "
+        "replicated volume; to run elsewhere, run \"swarm volume move files NODE\"");
     move_local_volume(1);
     world_run(&w, 5);
     assert_int_equal(runs_on(db), 1);
@@ -360,60 +360,53 @@ static void planned_reboot_keeps_the_task_with_its_local_volume_despite_the_labe
 static uint64_t deploy_db_with_a_bind_mount(void)
 {
     Swarm__V1__Service *s = service_with("db", "data");
+    Swarm__V1__Mount *m = add_mount(s, "/srv/uploads", false);
 
-    add_mount(s, "/srv/uploads", false)->type = SWARM__V1__MOUNT__TYPE__BIND;
+    m->type = SWARM__V1__MOUNT__TYPE__BIND;
+    pb_set_string(&m->target, "/uploads");
     return deploy(s);
 }
 
-/* @text: NULL if there must be none */
-static void assert_reboot_obstacle(const char *text)
+static void write_to_the_bind_mount(void)
 {
-    SW_CLEANUP(sw_free_ptr) char *obstacle = replicator_reboot_obstacle(w.replicator, "data");
+    struct txn *x = model_begin(&w.m);
+    Swarm__V1__NodeDescription *d =
+        txn_edit_node(x, view_node(w.m.view, w.nodes[0].key))->description;
+    Swarm__V1__NodeMount *m = pb_new(&swarm__v1__node_mount__descriptor);
 
-    assert_int_equal(obstacle != NULL, text != NULL);
-    if (obstacle != NULL)
-        assert_contains(obstacle, text);
+    pb_set_string(&m->service, "db");
+    pb_set_string(&m->target, "/uploads");
+    pb_set_string(&m->host_path, "/srv/uploads");
+    m->content = SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA;
+    pb_add(&d->n_mounts, &d->mounts, m);
+    model_commit(&w.m, x);
+    world_run(&w, 2);
 }
 
-static void planned_reboot_leaves_a_bind_mount_only_if_it_is_declared(void **state)
+static void planned_reboot_leaves_an_unwritten_folder(void **state)
 {
     uint64_t db = deploy_db_with_a_bind_mount();
-    Swarm__V1__Service *s;
 
     (void)state;
-    assert_reboot_obstacle("service db would leave /srv/uploads behind: constrain it to this node, "
-                           "which prevents its failover, or if that data is not needed, label it");
     model_reboot_plan(&w.m, w.nodes[0].key, MODEL_S(900));
     world_run(&w, 30);
-    assert_volume("data", "protected n0 n1");
-    assert_false(record("data")->stays_for_reboot);
-    s = model_edit(&w.m, db);
-    build_label(s, "swarm.mount./srv/uploads", "shared");
-    model_update(&w.m, s);
-    world_run(&w, 10);
-    assert_reboot_obstacle(NULL);
     assert_int_equal(runs_on(db), 1);
 }
 
-static void constrained_task_returns_to_its_bind_mount_after_a_planned_reboot(void **state)
+static void planned_reboot_keeps_the_task_with_its_written_folder(void **state)
 {
     uint64_t db = deploy_db_with_a_bind_mount();
-    Swarm__V1__Service *s = model_edit(&w.m, db);
 
     (void)state;
-    build_constraint(s, "node.hostname==n0");
-    model_update(&w.m, s);
-    world_run(&w, 30);
-    assert_reboot_obstacle(NULL);
+    write_to_the_bind_mount();
     model_reboot_plan(&w.m, w.nodes[0].key, MODEL_S(900));
     world_run(&w, 10);
     assert_true(record("data")->stays_for_reboot);
-    assert_reboot_obstacle(NULL);
     model_reboot_stop(&w.m, w.nodes[0].key);
     power(0, false, 120);
     world_power(&w, 0, true);
     model_reboot_return(&w.m, w.nodes[0].key);
-    world_run(&w, 30);
+    world_run(&w, 60);
     assert_int_equal(runs_on(db), 0);
 }
 
@@ -438,8 +431,8 @@ int main(void)
         TEST(local_volume_is_left_after_two_failovers_without_a_task),
         TEST(failover_no_longer_counts_once_the_node_has_returned),
         TEST(new_volume_waits_for_the_node_of_the_local_one),
-        TEST(planned_reboot_leaves_a_bind_mount_only_if_it_is_declared),
-        TEST(constrained_task_returns_to_its_bind_mount_after_a_planned_reboot),
+        TEST(planned_reboot_leaves_an_unwritten_folder),
+        TEST(planned_reboot_keeps_the_task_with_its_written_folder),
         TEST(planned_reboot_keeps_the_task_with_its_local_volume_despite_the_label),
     };
 
