@@ -373,6 +373,12 @@ static bool was_rejected_on(const struct placement *p, uint64_t node)
            status_state(p->old->t) == SWARM__V1__TASK_STATE__TASK_REJECTED;
 }
 
+/* Return: the node to which rebalancing or a planned reboot moves the slot, or 0. */
+static uint64_t wanted_node(const struct placement *p)
+{
+    return p->old != NULL ? p->old->t->move_to : 0;
+}
+
 /* Sends the task to @node, where @n has a home without data, if it can or has to run there. Return: true if so. */
 static bool stay(const struct placement *p, const struct volume_need *n, uint64_t node)
 {
@@ -386,7 +392,7 @@ static bool stay(const struct placement *p, const struct volume_need *n, uint64_
         !volume_answer_allows(p->answer, node))
         return false;
     w.hostname = view_node_name(there);
-    if (fit.refusal == NULL && (p->old == NULL || p->old->t->move_to == 0) &&
+    if (fit.refusal == NULL && (wanted_node(p) == 0 || wanted_node(p) == node) &&
         !was_rejected_on(p, node))
         return wait_for(p->answer, VOLUME_GO, node, w);
     /* A full node is no reason to stop other tasks, nor is an error that they may not have. */
@@ -452,7 +458,8 @@ static void choose_without_data(const struct placement *p)
     each_need(n, a)
     {
         if (n->home != NULL && !n->is_tied &&
-            stay(p, n, n->home->leaving ? n->home->successor : n->home->node))
+            (stay(p, n, wanted_node(p)) ||
+             stay(p, n, n->home->leaving ? n->home->successor : n->home->node)))
             return;
     }
     /* With "volume create", a user says where a new volume is to be. */

@@ -10,6 +10,8 @@
 #include "manager/service/scheduler/volume_drain.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/moving_volume.h"
+#include "manager/volume/policy.h"
+#include "manager/volume/record.h"
 #include "manager/volume/replicated/tasks.h"
 #include "manager/volume/usage.h"
 #include "proto/pb.h"
@@ -42,6 +44,21 @@ static void stop_with_note(struct slot_eval *v, struct entry *e, const char *not
     e->t = t;
 }
 
+/* True if the scheduler wants @t on another node (move.c), but it may still write to a home without data. */
+static bool leaves_home(const struct view *v, const struct view_task *t)
+{
+    SW_CLEANUP(local_volumes_fini) struct local_volumes data = { 0 };
+
+    if (t->t->move_to != 0 && t->service != NULL && volume_policy_follows(t->service->s->spec))
+        local_data_of(v, t, &data);
+    for (size_t i = 0; i < data.n; i++) {
+        if (volume_copy_of(volume_record(v, data.names[i]),
+                           (struct volume_slot){ t->service->o->name, t->t->slot }) != NULL)
+            return true;
+    }
+    return false;
+}
+
 /* Return: true if @e was told to stop. */
 static bool stop_if_needed(struct slot_eval *v, struct entry *e)
 {
@@ -57,6 +74,8 @@ static bool stop_if_needed(struct slot_eval *v, struct entry *e)
         note = volume_usage_stop_reason(v->x->view, e->vt);
     if (note == NULL)
         note = replicated_task_stop_reason(v->x->view, e->vt);
+    if (note == NULL && leaves_home(v->x->view, e->vt))
+        note = sw_strdup("stopped to run on another node");
     if (note == NULL)
         return false;
     stop_with_note(v, e, note, move != NULL ? move->id : 0);

@@ -15,8 +15,8 @@
 #include "manager/view/service_labels.h"
 #include "manager/view/status.h"
 #include "manager/volume/folder.h"
-#include "manager/volume/local_volume.h"
 #include "manager/volume/project.h"
+#include "proto/data_mount.h"
 
 struct movable {
     const struct view_task *task;
@@ -55,40 +55,46 @@ static bool is_portable(const Swarm__V1__Mount *m)
         if (strcmp(type, types[i]) == 0)
             return true;
     }
-    return !m->replicated && m->volume_driver[0] != '\0' && strcmp(m->volume_driver, "local") != 0;
+    return m->volume_driver[0] != '\0' && strcmp(m->volume_driver, "local") != 0;
 }
 
-/* The specification does not show a VOLUME of the image, and a folder counts only once it is written. */
-static bool has_home_with_data(const struct view *v, const struct view_task *t)
+/* True for a volume that may have data on the node, whether or not it has a home. */
+static bool is_always_local(const Swarm__V1__Annotations *service, const Swarm__V1__Mount *m)
 {
-    SW_CLEANUP(local_volumes_fini) struct local_volumes data = { 0 };
+    const enum data_mount_kind kind = data_mount_kind(m);
 
-    if (t->service == NULL)
+    if (folder_mount_use(service, m) == SW_MOUNT_DISPOSABLE)
         return false;
-    local_data_of(v, t, &data);
-    for (size_t i = 0; i < data.n; i++) {
-        const Swarm__V1__VolumeCopy *home =
-            volume_copy_of(volume_record(v, data.names[i]),
-                           (struct volume_slot){ t->service->o->name, t->t->slot });
-
-        if (home != NULL && home->has_data && home->node == t->t->node)
-            return true;
-    }
-    return false;
+    if (kind == DATA_MOUNT_NAMED)
+        return !m->read_only && !volume_mount_is_of_project(m);
+    return kind == DATA_MOUNT_REPLICATED || (kind == DATA_MOUNT_EXTERNAL && !is_portable(m));
 }
 
 bool move_plan_has_local_data(const struct view *v, const struct view_task *vt)
 {
+    SW_CLEANUP(local_volumes_fini) struct local_volumes data = { 0 };
     const Swarm__V1__ContainerSpec *c = view_task_spec(vt, NULL)->container;
 
     for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
-        if (c->mounts[i]->source[0] == '\0' && volume_mount_is_of_project(c->mounts[i]))
-            continue;
-        if (c->mounts[i]->type == SWARM__V1__MOUNT__TYPE__VOLUME && !is_portable(c->mounts[i]) &&
-            folder_mount_use(view_task_service(vt), c->mounts[i]) != SW_MOUNT_DISPOSABLE)
+        if (is_always_local(view_task_service(vt), c->mounts[i]))
             return true;
     }
-    return has_home_with_data(v, vt);
+    local_data_of(v, vt, &data);
+    for (size_t i = 0; i < data.n; i++) {
+        const Swarm__V1__VolumeCopy *home =
+            volume_copy_on(volume_record(v, data.names[i]), vt->t->node);
+        const Swarm__V1__NodeVolume *reported = local_volume_on(vt->node, data.names[i]);
+
+        /* A reader may have no home, although a user has put files there. */
+        if (reported != NULL && reported->content != SWARM__V1__MOUNT_CONTENT__MOUNT_EMPTY)
+            return true;
+        /* The users of an unwritten home can leave it only together. */
+        if (home != NULL && home->n_users > 0 &&
+            (home->has_data || home->n_users > 1 || home->users[0]->n_slots > 1 ||
+             volume_users_find(home->users, 1, vt->service->o->name) == NULL))
+            return true;
+    }
+    return false;
 }
 
 static void find_movable(struct planner *p)

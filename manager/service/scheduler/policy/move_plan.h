@@ -47,8 +47,8 @@ struct move_plan {
  * tasks of the service must be running. The scheduler's tables are the same afterwards. */
 void move_plan_make(struct move_plan *plan);
 
-/** move_plan_has_local_data() - true if a folder or a volume of @vt may keep its data on
- * the task's node. The task's specification must be known. */
+/** move_plan_has_local_data() - true if a folder or a volume keeps @vt on its node. An unwritten one does so
+ * only if other slots use it too. The task's specification must be known. */
 bool move_plan_has_local_data(const struct view *v, const struct view_task *vt);
 
 /** move_plan_explain() - append to @out which task of @s is being moved, or else that volumes keep

@@ -79,8 +79,10 @@ static uint64_t failed_destination(const struct scheduler *s, const Swarm__V1__T
         return !status_ended(after) && is_ready(s, after->node) ? before->move_to : 0;
     if (after->moved && !status_ended(before) && status_ended(after) &&
         status_state(after) != SWARM__V1__TASK_STATE__TASK_SHUTDOWN &&
-        after->status->running_ns != 0 &&
-        after->status->applied_ns < after->status->running_ns + EARLY_FAILURE_NS)
+        (after->status->running_ns != 0
+             ? after->status->applied_ns < after->status->running_ns + EARLY_FAILURE_NS
+             : after->volume !=
+                   NULL)) /* its predecessor has been stopped, so nothing is canceled */
         return after->node;
     return 0;
 }

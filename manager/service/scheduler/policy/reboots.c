@@ -10,7 +10,6 @@
 #include "manager/view/node/reboot.h"
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"
-#include "manager/volume/folder.h"
 #include "proto/pb.h"
 
 #define UPDATE(x) SWARM__V1__UPDATE_STATUS__STATE__##x
@@ -72,12 +71,6 @@ static bool has_update_state(const Swarm__V1__Service *s, Swarm__V1__UpdateStatu
     return s->update_status != NULL && s->update_status->state == state;
 }
 
-/* Unlike a drain, a reboot ends soon, so no label is needed to keep a task with such data. */
-static bool has_undeclared_data(const struct view_task *t)
-{
-    return folder_data_mount(view_task_service(t), view_task_spec(t, NULL), t->node) != NULL;
-}
-
 /* The replacement would have the specification of the paused update. A task that the update has prepared
  * cannot move either, because its slot still has the old one. */
 static bool is_held_by_update(const struct view_task *t)
@@ -94,7 +87,7 @@ static bool may_move(const struct view *v, const struct view_task *t)
 {
     return task_is_live(t->t) && t->service != NULL && mode_is_replicated(t->service->s->spec) &&
            view_task_spec(t, NULL) != NULL && !move_plan_has_local_data(v, t) &&
-           !has_undeclared_data(t) && !is_held_by_update(t);
+           !is_held_by_update(t);
 }
 
 /* ---- moves ----------------------------------------------------------------------------------- */

@@ -122,6 +122,7 @@ static uint64_t create_with_volume(const char *name, const char *source, const c
 
     mount->type = SWARM__V1__MOUNT__TYPE__VOLUME;
     assert_int_equal(pb_set_string(&mount->source, source), 0);
+    pb_set_string(&mount->target, "/data");
     if (type != NULL) {
         Swarm__V1__Label *option = pb_new(&swarm__v1__label__descriptor);
 
@@ -136,8 +137,7 @@ static uint64_t create_with_volume(const char *name, const char *source, const c
 
 static void task_is_not_moved_away_from_its_volume(void **state)
 {
-    uint64_t named = create_with_volume("named", "data", NULL);
-    uint64_t anonymous = create_with_volume("anonymous", "", NULL);
+    uint64_t named = create_with_volume("named", "data{{.Task.Slot}}", NULL);
     uint64_t disk = create_with_volume("disk", "disk", "ext4");
     uint64_t shared = create_with_volume("shared", "share", "nfs");
 
@@ -145,9 +145,18 @@ static void task_is_not_moved_away_from_its_volume(void **state)
     add_node("east");
     run_to_rest();
     assert_string_equal(layout(named), "2220");
-    assert_string_equal(layout(anonymous), "2220");
     assert_string_equal(layout(disk), "2220");
     assert_string_equal(layout(shared), "1221");
+}
+
+static void task_with_an_unwritten_volume_is_moved(void **state)
+{
+    uint64_t web = create_with_volume("web", "", NULL);
+
+    (void)state;
+    add_node("east");
+    run_to_rest();
+    assert_string_equal(layout(web), "1221");
 }
 
 static void node_that_rejects_the_task_is_tried_twice(void **state)
@@ -216,6 +225,7 @@ int main(void)
         TEST(node_that_returns_must_stay_ready_for_the_delay),
         TEST(zones_are_balanced_before_nodes),
         TEST(task_is_not_moved_away_from_its_volume),
+        TEST(task_with_an_unwritten_volume_is_moved),
         TEST(node_that_rejects_the_task_is_tried_twice),
         TEST(update_cancels_a_move),
         TEST(move_waits_for_a_dependency),

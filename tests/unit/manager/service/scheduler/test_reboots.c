@@ -126,13 +126,51 @@ static void task_that_writes_to_a_file_server_moves_stop_first(void **state)
     assert_int_equal(running(f, db), 1);
 }
 
+static void task_with_an_unwritten_folder_moves_stop_first(void **state)
+{
+    struct fixture *f = *state;
+    uint64_t app =
+        deploy_on_first_node(f, with_mount("app", SWARM__V1__MOUNT__TYPE__BIND, "/srv/data", NULL));
+
+    model_reboot_plan(&f->m, first_node(f), TIMEOUT);
+    assert_int_equal(run_for(f, app, 10).most, 1);
+    assert_int_equal(on_first_node(f, app), 0);
+    assert_int_equal(running(f, app), 1);
+    assert_int_equal(record(f)->stage, REBOOT_STAGE(PREPARED));
+}
+
+static void task_that_first_writes_while_it_stops_returns_with_its_node(void **state)
+{
+    struct fixture *f = *state;
+    uint64_t db =
+        deploy_on_first_node(f, with_mount("db", SWARM__V1__MOUNT__TYPE__VOLUME, "", NULL));
+    uint64_t first = model_in_slot(&f->m, db, 1);
+    Swarm__V1__TaskStatus *status;
+    struct txn *x;
+
+    model_reboot_plan(&f->m, first_node(f), TIMEOUT);
+    model_advance(&f->m, MODEL_S(2));
+    assert_false(status_wanted(model_task(&f->m, first)));
+    x = model_begin(&f->m);
+    status = txn_edit_task(x, view_task(f->m.view, first))->status;
+    status->state = TASK_STATE(SHUTDOWN);
+    status->applied_ns = (uint64_t)f->m.now_ns;
+    status->data = pb_new(&swarm__v1__task_data__descriptor);
+    pb_add(&status->data->n_written, &status->data->written, sw_strdup("/data"));
+    model_commit(&f->m, x);
+    assert_int_equal(run_for(f, db, 10).most, 0);
+    assert_int_equal(record(f)->stage, REBOOT_STAGE(PREPARED));
+    model_reboot_stop(&f->m, first_node(f));
+    model_reboot_return(&f->m, first_node(f));
+    (void)run_for(f, db, 10);
+    assert_int_equal(on_first_node(f, db), 1);
+}
+
 static void tasks_that_cannot_move_return_with_their_node(void **state)
 {
     struct fixture *f = *state;
     Swarm__V1__Service *specs[] = {
         with_mount("named", SWARM__V1__MOUNT__TYPE__VOLUME, "data", NULL),
-        with_mount("anonymous", SWARM__V1__MOUNT__TYPE__VOLUME, "", NULL),
-        with_mount("bind", SWARM__V1__MOUNT__TYPE__BIND, "/srv/data", NULL),
         build_service("constrained", 1),
     };
     uint64_t services[SW_ARRAY_LEN(specs)];
@@ -140,7 +178,7 @@ static void tasks_that_cannot_move_return_with_their_node(void **state)
 
     build_label(specs[0], "swarm.lost-volume", "new");
     build_label(specs[0], "swarm.drain-volume", "move");
-    build_constraint(specs[3], "node.hostname==n0");
+    build_constraint(specs[1], "node.hostname==n0");
     for (size_t i = 0; i < SW_ARRAY_LEN(specs); i++) {
         services[i] = deploy_on_first_node(f, specs[i]);
         tasks[i] = model_in_slot(&f->m, services[i], 1);
@@ -161,9 +199,11 @@ static void tasks_that_cannot_move_return_with_their_node(void **state)
 static void node_that_does_not_return_loses_its_record_and_its_tasks(void **state)
 {
     struct fixture *f = *state;
-    uint64_t app =
-        deploy_on_first_node(f, with_mount("app", SWARM__V1__MOUNT__TYPE__BIND, "/srv/data", NULL));
+    Swarm__V1__Service *s = with_mount("app", SWARM__V1__MOUNT__TYPE__VOLUME, "data", NULL);
+    uint64_t app;
 
+    build_label(s, "swarm.lost-volume", "new");
+    app = deploy_on_first_node(f, s);
     model_reboot_plan(&f->m, first_node(f), MODEL_S(60));
     (void)run_for(f, app, 3);
     model_reboot_stop(&f->m, first_node(f));
@@ -262,6 +302,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         T(stateless_tasks_move_start_first_and_one_at_a_time),
         T(task_that_writes_to_a_file_server_moves_stop_first),
+        T(task_with_an_unwritten_folder_moves_stop_first),
+        T(task_that_first_writes_while_it_stops_returns_with_its_node),
         T(tasks_that_cannot_move_return_with_their_node),
         T(node_that_does_not_return_loses_its_record_and_its_tasks),
         T(node_that_does_not_shut_down_loses_its_record),
