@@ -48,21 +48,9 @@ bool folder_is_exempt(const struct view_node *node, const char *name);
 bool folder_is_written(const struct view *v, const struct view_node *node, const char *name,
                        bool of_removed);
 
-/** folder_data_mount() - a mount of @task that is a folder on @node.
- * Each argument may be NULL. Return: the mount, borrowed; NULL if there is none. */
-const Swarm__V1__Mount *folder_data_mount(const Swarm__V1__Annotations *service,
-                                          const Swarm__V1__TaskSpec *task,
-                                          const struct view_node *node);
-
-/** folder_holds_task() - true if a folder with data ties @t to its node. @t may have ended. */
-bool folder_holds_task(const struct view *v, const struct view_task *t);
 /** folder_copy_of() - the entry of the node on which @slot has the folder at @path, borrowed; NULL if none is recorded.
  * @path has no templates. The entry's node is 0 if that was removed. */
 const Swarm__V1__VolumeCopy *folder_copy_of(const struct view *v, const char *path,
                                             struct volume_slot slot);
-/** folder_check_move() - check that no folder keeps @slot of @s from following its volumes to the node with the key
- * @target. Return: 0; SW_E_PRECONDITION, naming the folder and the next step. */
-int folder_check_move(const struct view *v, const struct view_service *s, uint64_t slot,
-                      uint64_t target, struct sw_err *err);
 
 #endif

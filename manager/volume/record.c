@@ -154,7 +154,7 @@ bool volume_visit_users(const struct view *v, uint64_t node,
     {
         struct volume_visit at = { .record = sw_list_entry(l, struct view_object, link)->msg };
 
-        at.copy = folder_is_name(at.record->name) ? NULL : volume_copy_on(at.record, node);
+        at.copy = volume_copy_on(at.record, node);
         for (size_t i = 0; at.copy != NULL && i < at.copy->n_users; i++) {
             at.user = at.copy->users[i];
             at.service = volume_user_service(v, at.record, at.user);

@@ -112,7 +112,7 @@ struct volume_visit {
 };
 
 /** volume_visit_users() - call @visit for each user of each copy on the node with the key @node, until it
- * returns true. It reads all records, and skips those of folders. Return: the last result of @visit. */
+ * returns true. It reads all records, also those of folders. Return: the last result of @visit. */
 bool volume_visit_users(const struct view *v, uint64_t node,
                         bool (*visit)(void *arg, const struct volume_visit *at), void *arg);
 

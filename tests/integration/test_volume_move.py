@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """PostgreSQL under pgbench moves between nodes with its volume. slow_volume_move.py adds kills."""
 import contextlib
+import json
 import os
 import pathlib
 
 import pytest
 
+from helpers import project_folder
 from helpers.cli import swarm
 from helpers.lab import ApiError, make_lab, wait_for
 from helpers.moving_database import Database
@@ -129,6 +131,29 @@ def test_folder_is_moved_by_the_steps_that_the_refusal_names(lab, tmp_path):
         assert not lab.running("folder")
         swarm(lab, "service", "start", "folder")
         wait_content(lab, "folder", "/data/log", "node2\nnode1\n")
+
+
+def test_unwritten_files_of_a_project_do_not_block_a_drain(lab, tmp_path):
+    """With them, more volumes belong together than one move can take."""
+    files = {f"conf/{service}{i}": str(i) for service in "ab" for i in range(17)}
+    services = {service: {"image": "busybox:1", "command": "sleep 100000", "stop_grace_period": "0s",
+                          "deploy": {"update_config": {"monitor": "1ms"}},
+                          "volumes": [*(f"./conf/{service}{i}:/conf/{i}" for i in range(17)), "./data:/data"]}
+                for service in "ab"}
+    project_folder.commit(tmp_path, {"compose.yaml": json.dumps({"services": services}), "data/seed": "", **files})
+    swarm(lab, "deploy", "shop", cwd=tmp_path)
+    task, = lab.running("shop_a")
+    source = f"node{lab.number_of(task['NodeID'])}"
+    pathlib.Path(inside(task, "/data/table")).write_text("rows")
+    try:
+        swarm(lab, "node", "update", "--availability", "drain", "--wait", source)
+        for name in "shop_a", "shop_b":
+            wait_content(lab, name, "/data/table", "rows")
+            wait_content(lab, name, "/conf/16", "16")
+            assert lab.running(name)[0]["NodeID"] != task["NodeID"]
+    finally:
+        swarm(lab, "stack", "rm", "shop")
+        swarm(lab, "node", "update", "--availability", "active", source)
 
 
 def test_replicas_share_a_copy_by_the_command_that_the_refusal_names(lab):

@@ -24,7 +24,7 @@ static char *describe(const struct drain_forecast *f, const struct view_node *no
         return sw_asprintf("its tasks stay there, because it cannot be moved: %s", f->reason);
     case DRAIN_WAITS:
         return sw_strdup("it stays there, and its tasks stay pending. To move it, " LABEL
-                         ", or run \"swarm volume move\", " DRAIN_MOVE_LEAVES);
+                         ", or run \"swarm volume move\"");
     case DRAIN_UNKNOWN:
         return sw_strdup(
             "it is unknown whether it can be moved, because the node has too many volumes to "

@@ -31,7 +31,7 @@
 struct node_search { /* one pass over the volumes of a drained node */
     struct move_step *step;
     struct move_source from;
-    size_t position;        /* counts the tasks and slots, also those of earlier nodes */
+    size_t position;        /* counts the users of homes, also those of earlier nodes */
     struct sw_map planned;  /* names of the volumes that have been part of a plan */
     bool is_blocked;        /* a volume has been refused in this pass */
     struct sw_map compared; /* ids of the stored refusals whose reason has been checked */
@@ -231,8 +231,8 @@ static bool try_group(struct node_search *n, char *name)
     int r = plan_make(&plan, &n->from, &name, 1, &err);
     const struct target_attempts earlier = target_find_attempts(&plan);
 
-    for (size_t i = 0; i < plan.n_volumes; i++) {
-        const Swarm__V1__Volume *record = volume_record(s->view, plan.volumes[i]);
+    for (size_t i = 0; i < plan.n_group; i++) {
+        const Swarm__V1__Volume *record = volume_record(s->view, plan.group[i]);
 
         if (record != NULL)
             sw_strmap_set(&n->planned, record->name, n);
@@ -259,51 +259,25 @@ static bool try_group(struct node_search *n, char *name)
 
 /* ---- the search ------------------------------------------------------------------------------ */
 
-/* Return: false if an earlier search of this pass has tried the next task or slot. */
-static bool is_due(struct node_search *n)
-{
-    if (n->position++ >= n->step->m->drain.resume_at)
-        return true;
-    n->is_blocked = true;
-    return false;
-}
-
-/* Return: true if this search ends, because a record was added or the work is at its limit. */
-static bool try_volume(struct node_search *n, char *name)
-{
-    if (n->from.work < SEARCH_WORK_MAX)
-        return sw_strmap_get(&n->planned, name) == NULL && try_group(n, name);
-    n->step->m->drain.resume_at = n->position - 1;
-    return true;
-}
-
-/* The slot of a task that has only just started may not be recorded yet. A folder gets only a refusal. */
-static bool try_task(struct node_search *n, const struct view_task *t)
-{
-    SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
-
-    if (!is_due(n) || t->service == NULL || !task_is_live(t->t))
-        return false;
-    local_data_of(n->step->view, t, &volumes);
-    for (size_t i = 0; i < volumes.n; i++) {
-        if (volume_drain_wants(n->step->view, t->node, NULL, t->service, volumes.names[i]) &&
-            (local_volume_task_has_run(t->t) || local_volume_on(t->node, volumes.names[i]) != NULL))
-            return try_volume(n, volumes.names[i]);
-    }
-    return false;
-}
-
-/* A service that is scaled to zero has no tasks, but its slots are still recorded. */
-static bool try_slot(void *arg, const struct volume_visit *at)
+/* A folder gets only a refusal. Return: true if this search ends, because a record was added or the work is at
+ * its limit. */
+static bool try_home(void *arg, const struct volume_visit *at)
 {
     struct node_search *n = arg;
-    const struct move_step *s = n->step;
-    const struct view_node *node = view_node(s->view, at->copy->node);
+    struct drain_state *d = &n->step->m->drain;
 
-    return is_due(n) && at->service != NULL &&
-           sw_strmap_get(&n->planned, at->record->name) == NULL &&
-           volume_drain_wants(s->view, node, NULL, at->service, at->record->name) &&
-           plan_node_stores(s->view, node, at->record->name) && try_volume(n, at->record->name);
+    if (n->position++ < d->resume_at) { /* an earlier search of this pass has tried it */
+        n->is_blocked = true;
+        return false;
+    }
+    if (at->service == NULL || sw_strmap_get(&n->planned, at->record->name) != NULL ||
+        !(at->copy->listed || plan_copy_has_files(at->copy)) ||
+        !volume_drain_wants(n->step->view, n->from.node, NULL, at->service, at->record->name))
+        return false;
+    if (n->from.work < SEARCH_WORK_MAX)
+        return try_group(n, at->record->name);
+    d->resume_at = n->position - 1;
+    return true;
 }
 
 /* Adds at most one record, since the checks do not see the others of the same step. A pass that takes too much
@@ -324,12 +298,7 @@ static bool search(struct move_step *s)
         if (sw_map_get(&d->nodes, node->o->key) == NULL || !node_is_ready(view_node_msg(node)) ||
             plan_node_is_busy(s->view, node))
             continue;
-        sw_list_each(k, &node->tasks)
-        {
-            if (try_task(&n, sw_list_entry(k, struct view_task, of_node)))
-                return true;
-        }
-        if (volume_visit_users(s->view, node->o->key, try_slot, &n))
+        if (volume_visit_users(s->view, node->o->key, try_home, &n))
             return true;
         position = n.position;
         work = n.from.work;

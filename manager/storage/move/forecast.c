@@ -53,8 +53,8 @@ static void examine_group(struct forecast *f, char *name)
     if (plan_make(&plan, &f->from, &name, 1, &why) == 0 &&
         target_choose(&plan, NULL, NULL, &why) == 0 && check_attempts(f->q, &plan, &why) == 0)
         why.code = 0;
-    for (size_t i = 0; i < plan.n_volumes; i++) {
-        const Swarm__V1__Volume *record = volume_record(f->q->view, plan.volumes[i]);
+    for (size_t i = 0; i < plan.n_group; i++) {
+        const Swarm__V1__Volume *record = volume_record(f->q->view, plan.group[i]);
 
         if (record != NULL && sw_strmap_get(&f->results, record->name) == NULL)
             sw_strmap_set(&f->results, record->name,
@@ -92,7 +92,7 @@ static enum drain_outcome outcome_of(struct forecast *f, const struct volume_vis
     if (blocks_role_swap(q, at)) {
         (void)sw_err_set(why, SW_E_PRECONDITION,
                          "its replicated volume cannot leave without it: run \"swarm volume "
-                         "move\", " DRAIN_MOVE_LEAVES);
+                         "move\"");
         return DRAIN_STAYS;
     }
     return volume_policy_wait_ns(q->view, spec, at->record, at->copy) == SW_LOST_VOLUME_WAIT
@@ -111,8 +111,7 @@ static bool visit_user(void *arg, const struct volume_visit *at)
         local_volume_is_follower(at->service->s->spec, result.volume) != f->of_followers ||
         !volume_drain_applies(q->node, &f->next, at->service, at->copy))
         return false;
-    if (!folder_is_name(result.volume) &&
-        (!plan_node_stores(q->view, q->node, result.volume) || !at->copy->has_data))
+    if (!plan_copy_has_files(at->copy))
         return false;
     if (node_is_drained(&f->next) && mode_is_replicated_job(at->service->s->spec) &&
         volume_copy_has_replicas(q->view, at->record, at->copy, ""))
@@ -121,28 +120,6 @@ static bool visit_user(void *arg, const struct volume_visit *at)
     result.reason = result.outcome == DRAIN_STAYS ? why.msg : "";
     result.is_new = !volume_drain_applies(q->node, NULL, at->service, at->copy);
     return q->visit(q->arg, &result);
-}
-
-/* volume_visit_users() leaves out the folders. */
-static bool visit_folders(struct forecast *f, const struct view_task *t)
-{
-    SW_CLEANUP(local_volumes_fini) struct local_volumes data = { 0 };
-    const struct drain_query *q = f->q;
-
-    if (!task_is_live(t->t) || !folder_holds_task(q->view, t))
-        return false;
-    local_data_of(q->view, t, &data);
-    for (size_t i = 0; i < data.n; i++) {
-        struct volume_visit at = { .record = volume_record(q->view, data.names[i]),
-                                   .service = t->service };
-
-        at.copy = volume_copy_on(at.record, q->node->o->key);
-        if (at.copy != NULL && folder_is_name(data.names[i]))
-            at.user = volume_users_find(at.copy->users, at.copy->n_users, t->service->o->name);
-        if (at.user != NULL && at.user->slots[0] == t->t->slot && visit_user(f, &at))
-            return true;
-    }
-    return false;
 }
 
 void drain_forecast(const struct drain_query *q)
@@ -160,8 +137,6 @@ void drain_forecast(const struct drain_query *q)
         f.next.role = spec.desired_role;
     }
     done = volume_visit_users(q->view, q->node->o->key, visit_user, &f);
-    sw_list_each(l, &q->node->tasks) done =
-        done || visit_folders(&f, sw_list_entry(l, struct view_task, of_node));
     f.of_followers = true;
     if (!done)
         (void)volume_visit_users(q->view, q->node->o->key, visit_user, &f);

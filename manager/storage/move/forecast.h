@@ -7,9 +7,6 @@
 #include "common/base/buf.h"
 #include "manager/view/view.h"
 
-/* Follows each advice to run "swarm volume move", which unlike a drain does not check for such data. */
-#define DRAIN_MOVE_LEAVES "which leaves data in bind mounts behind"
-
 enum drain_outcome {
     DRAIN_MOVES,   /* the volume is moved, and the task runs on the node until then */
     DRAIN_STAYS,   /* it cannot be moved now, so the task stays with it; that is a problem */
@@ -20,7 +17,7 @@ enum drain_outcome {
 
 struct drain_forecast { /* everything is borrowed until visit() returns */
     const struct view_service *service;
-    const char *volume; /* or the path of a running task's folder (manager/volume/folder.h) */
+    const char *volume; /* or the path of a folder (manager/volume/folder.h) */
     enum drain_outcome outcome;
     const char *reason; /* for DRAIN_STAYS, with the way out if there is a specific one; else "" */
     bool is_new;        /* the service does not have to leave the node as it is now */
@@ -38,8 +35,8 @@ struct drain_query {
 };
 
 /**
- * drain_forecast() - call q->visit for each service that has to leave the node, and each of its current
- * copies there
+ * drain_forecast() - call q->visit for each service that has to leave the node, and each of its homes
+ * with data there
  *
  * Services that write to a volume come before its jobs and read-only users. Free resources and the
  * nodes' policies are not known in advance. It reads all Volume objects three times.

@@ -2,14 +2,13 @@
 #include "manager/storage/move/left_behind.h"
 
 #include "common/base/alloc.h"
-#include "manager/service/scheduler/volume_drain.h"
 #include "manager/storage/move/forecast.h"
 #include "manager/storage/move/plan.h"
 #include "manager/view/predicates.h"
 
 #define NAMED_MAX 5
 #define LABEL     "set the service label swarm.drain-volume=move"
-#define REMEDY    LABEL ", or run \"swarm volume move\", " DRAIN_MOVE_LEAVES
+#define REMEDY    LABEL ", or run \"swarm volume move\""
 
 struct names {
     struct sw_buf text;
@@ -33,15 +32,13 @@ static void survey_fini(struct survey *s)
     sw_buf_fini(&s->moving.text);
 }
 
+/* @name: borrowed from the view. */
 static void add_volume(struct survey *s, struct names *list, const char *name,
                        const struct view_service *service)
 {
-    const Swarm__V1__Volume *record = volume_record(s->view, name);
-
-    if (sw_strmap_get(&s->seen, name) != NULL || !plan_node_stores(s->view, s->node, name))
+    if (sw_strmap_get(&s->seen, name) != NULL)
         return;
-    sw_strmap_set(&s->seen, record != NULL ? record->name : local_volume_on(s->node, name)->name,
-                  s);
+    sw_strmap_set(&s->seen, name, s);
     if (list->n++ < NAMED_MAX)
         sw_buf_printf(&list->text, "%s%s (service %s)", list->n > 1 ? ", " : "", name,
                       service->s->spec->annotations->name);
@@ -56,25 +53,17 @@ static bool add_current(void *arg, const struct drain_forecast *f)
     return false;
 }
 
-/* Adds the volumes that are not current: those of tasks that have already left, or do not follow them. */
-static void add_former(struct survey *s, const struct view_task *t)
+/* Adds a copy that its tasks have already left. */
+static void add_former(struct survey *s, const Swarm__V1__Volume *record)
 {
-    SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
+    const Swarm__V1__VolumeCopy *copy = volume_copy_on(record, s->node->o->key);
 
-    if (t->service == NULL || !local_volume_task_has_run(t->t) ||
-        !mode_is_replicated(t->service->s->spec))
-        return;
-    local_volumes_of(s->view, t, &volumes);
-    for (size_t i = 0; i < volumes.n; i++) {
-        const Swarm__V1__VolumeCopy *copy =
-            volume_copy_on(volume_record(s->view, volumes.names[i]), t->t->node);
+    for (size_t i = 0; copy != NULL && copy->has_data && i < copy->n_departed; i++) {
+        const struct view_service *service =
+            volume_user_service(s->view, record, copy->departed[i]);
 
-        if (sw_strmap_get(&s->seen, volumes.names[i]) != NULL || (copy != NULL && !copy->has_data))
-            continue;
-        if (moving_volume_of_task(s->view, t) != NULL || volume_drain_keeps_task(s->view, t))
-            add_volume(s, &s->moving, volumes.names[i], t->service);
-        else if (copy == NULL || !copy->outdated)
-            add_volume(s, &s->left, volumes.names[i], t->service);
+        if (service != NULL)
+            add_volume(s, &s->left, record->name, service);
     }
 }
 
@@ -109,13 +98,13 @@ void left_behind_describe(const struct view *v, const struct view_node *node, st
     bool is_down = volume_node_is_down(node);
     const char *error;
 
-    if (!node_is_drained(view_node_msg(node)) || node->n->description == NULL ||
-        (node->n->description->n_volumes == 0 && local_volume_list_is_complete(node)))
+    if (!node_is_drained(view_node_msg(node)))
         return;
     /* A volume is listed once, preferably with a service that writes to it. */
     drain_forecast(&(struct drain_query){
         .view = v, .node = node, .without_targets = true, .visit = add_current, .arg = &s });
-    sw_list_each(l, &node->tasks) add_former(&s, sw_list_entry(l, struct view_task, of_node));
+    sw_list_each(l, view_list(v, VIEW_VOLUME))
+        add_former(&s, sw_list_entry(l, struct view_object, link)->msg);
     append(out, "the drain leaves volumes behind, and their tasks start elsewhere without the data",
            &s.left, "; to avoid that, " LABEL " before a drain");
     append(out, "the drain leaves volumes behind, and their tasks stay pending", &s.awaited,

@@ -9,10 +9,10 @@
 /**
  * left_behind_describe() - append to @out what the drain of @node means for its volumes
  *
- * The text names the volumes that replicated services have used there and that stay there, and those
+ * The text names the volumes and folders that services have used there and that stay there, and those
  * that are still to be moved, with the reason if that has failed. It says what happens to their tasks
  * and what the user can do. Nothing is appended if there are none, or if the node is not drained. For
- * a drained node with volumes, it reads the node's tasks and all Volume objects.
+ * a drained node, it reads all Volume objects.
  */
 void left_behind_describe(const struct view *v, const struct view_node *node, struct sw_buf *out);
 

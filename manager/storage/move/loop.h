@@ -27,7 +27,7 @@ struct drain_state {
     bool is_complete;      /* otherwise all nodes and records must be read for @nodes */
     bool changed;          /* since the last search */
     bool services_changed; /* a specification, since the last step */
-    size_t resume_at;      /* the tasks and slots that an unfinished pass has tried; see search() */
+    size_t resume_at;      /* the users of homes that an unfinished pass has tried; see search() */
     int64_t searched_ns;
     int64_t retry_ns;   /* of the earliest failed move; 0: none */
     int64_t reasons_ns; /* when the reason of a stored refusal was last updated */

@@ -15,6 +15,7 @@
 #include "manager/volume/folder.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/record.h"
+#include "manager/volume/unreported.h"
 #include "proto/pb.h"
 
 #define GRACE_MAX_NS (SW_NS_PER_S * 3600 * 24)
@@ -38,6 +39,7 @@ bool plan_node_is_busy(const struct view *v, const struct view_node *node)
 struct user_list {
     struct move_user **v;
     size_t n;
+    unsigned plan; /* the number of the last plan whose group has this name */
 };
 
 void move_source_fini(struct move_source *from)
@@ -59,6 +61,7 @@ void move_source_fini(struct move_source *from)
 void plan_fini(struct move_plan *p)
 {
     sw_free(p->users);
+    sw_free(p->group);
 }
 
 /* A drain stops the global tasks anyway. The task of a job counts although it has ended, because the
@@ -67,7 +70,8 @@ static bool is_user(const struct move_source *from, const struct view_task *t)
 {
     const Swarm__V1__NodeSpec *spec = from->next != NULL ? from->next : from->node->n->spec;
 
-    if (!local_volume_any(view_task_spec(t, NULL)))
+    if (!local_data_any(from->view, t->service != NULL ? t->service->s : NULL,
+                        view_task_spec(t, NULL)))
         return false;
     if (t->service != NULL && mode_is_global(t->service->s->spec))
         return status_wanted(t->t) &&
@@ -107,9 +111,9 @@ static bool add_slot(void *arg, const struct volume_visit *at)
         u->key = sw_steal(key);
         sw_strmap_set(&from->by_slot, u->key, u);
         if (s != NULL)
-            local_volumes_of_slot(from->view, s->s->spec, s->o->id, slot, &u->volumes);
+            local_data_of_slot(from->view, s->s->spec, s->o->id, slot, &u->volumes);
     }
-    if (s == NULL)
+    if (s == NULL && !folder_is_name(at->record->name))
         pb_add(&u->volumes.n, &u->volumes.names, sw_strdup(at->record->name));
     return false;
 }
@@ -129,86 +133,97 @@ static void index_user(struct move_source *from, struct move_user *u)
 
 static void find_users(struct move_source *from)
 {
+    struct volume_unreported unreported = { .is_stale = true };
+
     sw_list_each(l, &from->node->tasks)
     {
         const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
+        struct move_user *u = is_user(from, t) ? add_user(from, t->service, t) : NULL;
 
-        if (is_user(from, t))
-            local_volumes_of(from->view, t, &add_user(from, t->service, t)->volumes);
+        if (u == NULL)
+            continue;
+        u->slot = t->t->slot;
+        if (t->service != NULL && volume_policy_follows(t->service->s->spec))
+            local_data_of(from->view, t, &u->volumes);
+        else
+            local_volumes_of(from->view, t, &u->volumes);
     }
     (void)volume_visit_users(from->view, from->node->o->key, add_slot, from);
     for (size_t i = 0; i < from->n_users; i++)
         index_user(from, from->users[i]);
+    volume_unreported_update(&unreported, from->view);
+    from->unreported = unreported.node;
 }
 
-static int add_volume(struct move_plan *p, char *name, struct sw_err *err)
+bool plan_copy_has_files(const Swarm__V1__VolumeCopy *copy)
 {
-    if (volume_names_include(p->volumes, p->n_volumes, name))
-        return 0;
-    if (p->n_volumes == VOLUME_MOVE_VOLUMES_MAX)
-        return sw_err_set(err, SW_E_PRECONDITION,
-                          "more than %d volumes would have to move together with %s",
-                          VOLUME_MOVE_VOLUMES_MAX, p->volumes[0]);
-    p->volumes[p->n_volumes++] = name;
-    ++*p->work;
-    return 0;
+    return copy->has_data && (copy->listed || copy->written || copy->used_ns != 0);
 }
 
-bool plan_node_stores(const struct view *v, const struct view_node *node, const char *name)
+/* Return: the home of @name on the source, or NULL. */
+static const Swarm__V1__VolumeCopy *home_of(const struct move_plan *p, const char *name)
 {
-    const Swarm__V1__NodeVolume *there;
+    const Swarm__V1__VolumeCopy *copy =
+        volume_copy_on(volume_record(p->view, name), p->source->o->key);
 
-    if (!local_volume_list_is_complete(node) && !folder_is_name(name)) {
-        const Swarm__V1__VolumeCopy *copy = volume_copy_on(volume_record(v, name), node->o->key);
+    return copy != NULL && copy->n_users > 0 ? copy : NULL;
+}
 
-        if (copy != NULL && copy->has_data && !copy->outdated)
-            return true; /* a volume that is reported with driver options has no entry */
+static void add_to_group(struct move_plan *p, char *name, bool is_requested)
+{
+    struct user_list *list = sw_strmap_get(&p->from->by_volume, name);
+
+    if (!is_requested && (list->plan == p->from->n_plans || home_of(p, name) == NULL))
+        return;
+    if (list != NULL)
+        list->plan = p->from->n_plans;
+    pb_add(&p->n_group, &p->group, name);
+    p->from->work++;
+}
+
+static void find_group(struct move_plan *p)
+{
+    for (size_t i = 0; i < p->n_group; i++) {
+        const struct user_list *list = sw_strmap_get(&p->from->by_volume, p->group[i]);
+
+        for (size_t k = 0; list != NULL && k < list->n; k++) {
+            struct move_user *u = list->v[k];
+
+            if (u->plan == p->from->n_plans)
+                continue;
+            u->plan = p->from->n_plans;
+            pb_add(&p->n_users, &p->users, u);
+            for (size_t m = 0; m < u->volumes.n; m++)
+                add_to_group(p, u->volumes.names[m], false);
+        }
     }
-    there = local_volume_on(node, name);
-    return there != NULL && !there->mounted;
-}
-
-/* A running task has its volumes, even if neither the node's list nor a record shows them yet. */
-static bool is_stored(const struct move_plan *p, const struct move_user *u, const char *name)
-{
-    return plan_node_stores(p->view, p->source, name) ||
-           (u->task != NULL && local_volume_task_has_run(u->task->t) && !status_ended(u->task->t) &&
-            local_volume_on(p->source, name) == NULL);
-}
-
-static int select_user(struct move_plan *p, struct move_user *u, unsigned plan, struct sw_err *err)
-{
-    if (u->plan == plan)
-        return 0;
-    u->plan = plan;
-    pb_add(&p->n_users, &p->users, u);
-    for (size_t i = 0; i < u->volumes.n; i++) {
-        char *name = u->volumes.names[i];
-
-        if (!volume_names_include(p->volumes, p->n_volumes, name) && is_stored(p, u, name) &&
-            add_volume(p, name, err) < 0)
-            return err->code;
-    }
-    return 0;
 }
 
 int plan_make(struct move_plan *p, struct move_source *from, char *const *names, size_t n,
               struct sw_err *err)
 {
-    *p = (struct move_plan){ .view = from->view, .source = from->node, .work = &from->work };
-    for (size_t i = 0; i < n; i++) {
-        if (add_volume(p, names[i], err) < 0)
-            return err->code;
-    }
+    *p = (struct move_plan){ .view = from->view, .source = from->node, .from = from };
     if (from->n_plans++ == 0)
         find_users(from);
-    for (size_t i = 0; i < p->n_volumes; i++) {
-        const struct user_list *list = sw_strmap_get(&from->by_volume, p->volumes[i]);
+    for (size_t i = 0; i < n; i++)
+        add_to_group(p, names[i], true);
+    find_group(p);
+    for (size_t i = 0; i < p->n_group; i++) {
+        if (i >= n &&
+            (folder_is_name(p->group[i]) || !plan_copy_has_files(home_of(p, p->group[i]))))
+            continue;
+        if (p->n_volumes == VOLUME_MOVE_VOLUMES_MAX)
+            return sw_err_set(err, SW_E_PRECONDITION,
+                              "more than %d volumes would have to move together with %s",
+                              VOLUME_MOVE_VOLUMES_MAX, p->volumes[0]);
+        p->volumes[p->n_volumes++] = p->group[i];
+    }
+    for (size_t i = n; from->move == 0 && i < p->n_group && p->n_volumes < VOLUME_MOVE_VOLUMES_MAX;
+         i++) {
+        const Swarm__V1__VolumeCopy *home = home_of(p, p->group[i]);
 
-        for (size_t k = 0; list != NULL && k < list->n; k++) {
-            if (select_user(p, list->v[k], from->n_plans, err) < 0)
-                return err->code;
-        }
+        if (!home->has_data && home->listed)
+            p->volumes[p->n_volumes++] = p->group[i];
     }
     return 0;
 }
@@ -275,6 +290,84 @@ static int check_user(const struct move_plan *p, const struct move_user *u,
     return 0;
 }
 
+static const char *command_argument(const struct view_node *node)
+{
+    return description_hostname_is_plain(node_hostname(node->n)) ? node_hostname(node->n)
+                                                                 : node->o->id;
+}
+
+/* Return: where @spec mounts the folder @name, or NULL. A source with a template counts if none matches. */
+static const char *folder_target(const Swarm__V1__ServiceSpec *spec, const char *name)
+{
+    const Swarm__V1__ContainerSpec *c = spec->task->container;
+    const char *target = NULL;
+    char own[FOLDER_NAME_BYTES];
+
+    for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
+        const char *path = folder_path(spec->annotations, c->mounts[i]);
+
+        if (path != NULL && strcmp(folder_name(path, own), name) == 0)
+            return c->mounts[i]->target;
+        if (path != NULL && strstr(path, "{{") != NULL)
+            target = c->mounts[i]->target;
+    }
+    return target;
+}
+
+static int check_folder(const struct move_plan *p, const char *name, struct sw_err *err)
+{
+    const Swarm__V1__VolumeCopy *home = home_of(p, name);
+
+    for (size_t i = 0; home != NULL && home->has_data && i < p->n_users; i++) {
+        const struct view_service *s = p->users[i]->service;
+        const char *target = s != NULL && local_volumes_has(&p->users[i]->volumes, name)
+                                 ? folder_target(s->s->spec, name)
+                                 : NULL;
+
+        if (target != NULL)
+            return sw_err_set(
+                err, SW_E_PRECONDITION,
+                "service %s has data in a folder: give it up with the label " SW_LABEL_MOUNT
+                "%s=disposable, or stop the service, copy the path to another node and run "
+                "\"swarm volume use NODE/%s\"",
+                s->s->spec->annotations->name, target, name);
+    }
+    return 0;
+}
+
+int plan_check_group(const struct move_plan *p, uint64_t target, struct sw_err *err)
+{
+    const struct view_node *silent = view_node(p->view, p->from->unreported);
+
+    if (silent != NULL)
+        return sw_err_set(
+            err, SW_E_PRECONDITION,
+            "node %s has not reported its volumes since the restore: start it, or run "
+            "\"swarm node rm --force %s\"",
+            node_hostname(silent->n), command_argument(silent));
+    for (size_t i = 0; i < p->n_group; i++) {
+        const char *name = p->group[i];
+        const Swarm__V1__Volume *record = volume_record(p->view, name);
+        const Swarm__V1__VolumeCopy *copy = volume_copy_on(record, p->source->o->key);
+        const Swarm__V1__VolumeCopy *holder =
+            copy != NULL && copy->n_users > 0 ? volume_home_holder(record, copy) : NULL;
+
+        if (holder != NULL && (target == 0 || holder->node != target))
+            return sw_err_set(err, SW_E_PRECONDITION,
+                              "%s has other data in %s %s; to keep the current copy, run \"swarm "
+                              "volume use %s/%s\"",
+                              holder->hostname, folder_noun(name), name,
+                              command_argument(p->source), name);
+        if (copy != NULL && copy->n_users == 0 && copy->has_data && volume_has_current_copy(record))
+            return sw_err_set(err, SW_E_PRECONDITION,
+                              "the copy of volume %s on %s is not the current one", name,
+                              node_hostname(p->source->n));
+        if (folder_is_name(name) && check_folder(p, name, err) < 0)
+            return err->code;
+    }
+    return 0;
+}
+
 int plan_check_source(const struct move_plan *p, struct sw_err *err)
 {
     const Swarm__V1__NodeVolume *there = local_volume_on(p->source, p->volumes[0]);
@@ -287,7 +380,29 @@ int plan_check_source(const struct move_plan *p, struct sw_err *err)
         return sw_err_set(err, SW_E_PRECONDITION,
                           "volume %s has driver options, so its data is not stored on %s",
                           p->volumes[0], node_hostname(p->source->n));
-    return check_node(p, p->source, err);
+    if (check_node(p, p->source, err) < 0 || plan_check_group(p, 0, err) < 0)
+        return err->code;
+    if (folder_is_name(p->volumes[0]))
+        return sw_err_set(err, SW_E_PRECONDITION, "%s is a path of the host", p->volumes[0]);
+    return 0;
+}
+
+/* A move may bring the data of a slot together, but must not leave it on two nodes. */
+static int check_other_homes(const struct move_plan *p, const struct move_user *u,
+                             const struct view_node *target, struct sw_err *err)
+{
+    for (size_t i = 0; i < u->volumes.n; i++) {
+        const char *name = u->volumes.names[i];
+        const Swarm__V1__VolumeCopy *home = volume_copy_of(
+            volume_record(p->view, name), (struct volume_slot){ u->service->o->name, u->slot });
+
+        if (home != NULL && home->has_data && home->node != p->source->o->key &&
+            home->node != target->o->key)
+            return sw_err_set(err, SW_E_PRECONDITION, "service %s also has data in %s %s on %s",
+                              u->service->s->spec->annotations->name, folder_noun(name), name,
+                              home->hostname);
+    }
+    return 0;
 }
 
 /* During an update a slot has two tasks, but it will have one on the target. */
@@ -316,9 +431,7 @@ int plan_check_users(const struct move_plan *p, struct scheduler *scheduler,
 
         if (u->service == NULL)
             continue;
-        if (check_user(p, u, target, err) < 0 ||
-            folder_check_move(p->view, u->service, u->task != NULL ? u->task->t->slot : u->slot,
-                              target->o->key, err) < 0)
+        if (check_user(p, u, target, err) < 0 || check_other_homes(p, u, target, err) < 0)
             return err->code;
         if (scheduler == NULL && !volume_drain_allows(u->service->s->spec->task, target->n))
             return sw_err_set(err, SW_E_PRECONDITION, "the constraints of service %s exclude %s",
@@ -354,22 +467,16 @@ static int check_mounted_volumes(const struct move_plan *p, const struct move_us
     return 0;
 }
 
-static const char *command_argument(const struct view_node *node)
-{
-    return description_hostname_is_plain(node_hostname(node->n)) ? node_hostname(node->n)
-                                                                 : node->o->id;
-}
-
 /* The target removes a volume that is empty and unused. The report may be out of date, so it checks that again. */
 static int check_existing(const struct move_plan *p, const struct view_node *target,
                           const char *name, struct sw_err *err)
 {
     const Swarm__V1__NodeVolume *there = local_volume_on(target, name);
-    const Swarm__V1__VolumeCopy *copy;
+    const Swarm__V1__VolumeCopy *copy =
+        volume_copy_on(volume_record(p->view, name), target->o->key);
 
-    if (there == NULL)
+    if (there == NULL && (copy == NULL || !copy->has_data))
         return 0;
-    copy = volume_copy_on(volume_record(p->view, name), target->o->key);
     if (copy != NULL && p->n_users > 0 && p->users[0]->service != NULL &&
         volume_users_find(copy->users, copy->n_users, p->users[0]->service->o->name) != NULL)
         return sw_err_set(
@@ -381,7 +488,7 @@ static int check_existing(const struct move_plan *p, const struct view_node *tar
         return sw_err_set(err, SW_E_CONFLICT,
                           "node %s already has a volume named %s, which is current for service %s",
                           node_hostname(target->n), name, copy->users[0]->service);
-    if (there->content == SWARM__V1__MOUNT_CONTENT__MOUNT_EMPTY &&
+    if (there != NULL && there->content == SWARM__V1__MOUNT_CONTENT__MOUNT_EMPTY &&
         !local_volume_is_in_use(p->view, target, name))
         return 0;
     if (copy != NULL && copy->n_departed > 0)
@@ -399,7 +506,7 @@ static int check_existing(const struct move_plan *p, const struct view_node *tar
 int plan_check_target(const struct move_plan *p, struct scheduler *scheduler,
                       const struct view_node *target, struct sw_err *err)
 {
-    *p->work += p->n_volumes;
+    p->from->work += p->n_volumes;
     if (target == p->source)
         return sw_err_set(err, SW_E_CONFLICT, "volume %s is already on %s", p->volumes[0],
                           node_hostname(target->n));

@@ -2,8 +2,8 @@
  * plan.h - which volumes must move together, who uses them, and whether a node can take them.
  * Private to this folder.
  *
- * A task needs all of its local volumes on one node. A move therefore includes the other volumes of
- * each user of a volume, then those of their users, and so on. A plan borrows from its move_source. The
+ * A task needs all of its homes on one node. A *group* therefore includes the other homes of each user of a
+ * volume, then those of their users, and so on. A plan borrows from its move_source. The
  * first plan for a source reads the node's tasks and all Volume objects; others read only their own users. */
 #ifndef SWARM_MANAGER_STORAGE_MOVE_PLAN_H
 #define SWARM_MANAGER_STORAGE_MOVE_PLAN_H
@@ -15,10 +15,10 @@
 struct move_user {                      /* a task on the source, or a slot that last ran there */
     const struct view_service *service; /* NULL if it was removed */
     const struct view_task *task;       /* NULL for a slot */
-    uint64_t slot; /* without @task: the first one that is bound to the source */
-    struct local_volumes volumes;
-    char *key;     /* without @task: of its service and slot */
-    unsigned plan; /* the number of the last plan that includes it */
+    uint64_t slot;                /* that of @task, or the first one that is bound to the source */
+    struct local_volumes volumes; /* with the folders that it follows */
+    char *key;                    /* without @task: of its service and slot */
+    unsigned plan;                /* the number of the last plan that includes it */
 };
 
 /* The users of a node's volumes, until the view changes. Set the first four members and zero the rest. */
@@ -30,6 +30,7 @@ struct move_source {
     /* One unit is one volume in a plan or in the check of a target, and takes a few microseconds. */
     size_t work;
     unsigned n_plans;
+    uint64_t unreported; /* a node that has not reported since a restore; or 0 */
     struct move_user **users;
     size_t n_users;
     struct sw_map by_volume; /* name -> its users (plan.c) */
@@ -41,26 +42,33 @@ void move_source_fini(struct move_source *from);
 struct move_plan { /* initialize with {0} */
     const struct view *view;
     const struct view_node *source;
-    size_t *work;                           /* that of its move_source */
-    char *volumes[VOLUME_MOVE_VOLUMES_MAX]; /* borrowed */
+    struct move_source *from;
+    char **group; /* the names of all its volumes and folders, borrowed */
+    size_t n_group;
+    /* Those that were asked for, then those with data. A new move adds unwritten ones while it has room, which
+     * keeps what a task writes while it stops. The scheduler gives the others a new home. */
+    char *volumes[VOLUME_MOVE_VOLUMES_MAX];
     size_t n_volumes;
     const struct move_user **users;
     size_t n_users;
 };
 
 /** plan_make() - plan to move the @n volumes @names (borrowed). Release @p with plan_fini(), even on failure.
- * Return: 0; SW_E_PRECONDITION if there are too many volumes. */
+ * Return: 0; SW_E_PRECONDITION if there are too many volumes with data. */
 int plan_make(struct move_plan *p, struct move_source *from, char *const *names, size_t n,
               struct sw_err *err);
 void plan_fini(struct move_plan *p);
 
-/** plan_node_stores() - true if the files of the volume @name are on @node. If the node cannot list all of
- * its volumes, the record decides. */
-bool plan_node_stores(const struct view *v, const struct view_node *node, const char *name);
+/** plan_copy_has_files() - true if the home @copy has data, and its node has or had a directory for it. */
+bool plan_copy_has_files(const Swarm__V1__VolumeCopy *copy);
 
-/** plan_check_source() - check that the source and the users allow a new move.
+/** plan_check_source() - check that the source allows a new move, including plan_check_group().
  * Return: 0; SW_E_PRECONDITION; SW_E_CONFLICT if another move is in the way. */
 int plan_check_source(const struct move_plan *p, struct sw_err *err);
+/** plan_check_group() - check that the group has no written folder on the source, and that the source is known to
+ * have its current data. @target: the key of a node whose copies do not count, or 0.
+ * Return: 0; SW_E_PRECONDITION. */
+int plan_check_group(const struct move_plan *p, uint64_t target, struct sw_err *err);
 /** plan_check_target() - check that a new move may go to @target, including plan_check_users().
  * Return: as for both. */
 int plan_check_target(const struct move_plan *p, struct scheduler *scheduler,

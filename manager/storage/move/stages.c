@@ -12,10 +12,10 @@
 #include "manager/storage/move/loop.h"
 #include "manager/storage/move/orders.h"
 #include "manager/storage/move/record.h"
-#include "manager/storage/move/target.h"
 #include "manager/storage/move/transfer.h"
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"
+#include "manager/volume/folder.h"
 #include "manager/volume/record.h"
 
 /* How long a move waits for its tasks to run again. */
@@ -109,22 +109,6 @@ const struct view_task *stages_blocking_task(const struct view *v,
 
 /* ---- before the commit ----------------------------------------------------------------------- */
 
-/* The source's data may not be what the user wants to keep, as after a restore that has lost an earlier move. */
-static int check_not_held(const struct move *m, struct sw_err *err)
-{
-    for (size_t i = 0; i < m->record->n_volumes; i++) {
-        const Swarm__V1__Volume *record = volume_record(m->s->view, m->record->volumes[i]);
-        const Swarm__V1__VolumeCopy *home = volume_copy_on(record, m->record->source);
-        const Swarm__V1__VolumeCopy *holder =
-            home != NULL && home->n_users > 0 ? volume_home_holder(record, home) : NULL;
-
-        if (holder != NULL && holder->node != m->record->target)
-            return sw_err_set(err, SW_E_CONFLICT, "%s has other data in volume %s",
-                              holder->hostname, record->name);
-    }
-    return 0;
-}
-
 /* A drain that a user has ended by updating the node finishes the move that it has begun. */
 static bool has_lost_its_cause(const struct move *m, const struct move_plan *p)
 {
@@ -153,16 +137,14 @@ static bool is_still_possible(const struct move *m)
         r = sw_err_set(&err, SW_E_PRECONDITION, "no service has to leave %s any more",
                        move->source_hostname);
     if (r == 0 && plan.n_volumes > move->n_volumes)
-        r = sw_err_set(&err, SW_E_PRECONDITION, "a service now uses volume %s too",
+        r = sw_err_set(&err, SW_E_PRECONDITION, "a service now has data in volume %s too",
                        plan.volumes[move->n_volumes]);
     if (r == 0 && m->source == m->target)
         r = sw_err_set(&err, SW_E_CORRUPT, "its record has the same node as source and target");
     if (r == 0)
         r = plan_check_users(&plan, m->s->m->scheduler, m->target, &err);
-    if (r == 0 && move->for_drain) /* a task may have begun to write to a folder */
-        r = target_check_mounts(&plan, &err);
-    if (r == 0)
-        r = check_not_held(m, &err);
+    if (r == 0) /* after a restore, the target may have installed its copy already */
+        r = plan_check_group(&plan, move->target, &err);
     if (r < 0)
         abort_move(m, err.msg);
     return r == 0;
@@ -255,13 +237,47 @@ static void assert_all_volumes_are_committed(const struct move *m)
     }
 }
 
+/* A task may first write while it stops, which only its last status says. Return: false if one is missing, or if it
+ * names a home that the move lacks; the move has then been aborted. */
+static bool has_all_writes(const struct move *m)
+{
+    sw_list_each(l, &m->source->tasks)
+    {
+        const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
+        SW_CLEANUP(local_volumes_fini) struct local_volumes written = { 0 };
+        struct sw_err why;
+
+        if (t->service == NULL || task_is_live(t->t) ||
+            (status_ended(t->t) && t->t->status->applied_ns < m->record->started_ns) ||
+            !moving_volume_is_used_by(m->s->view, m->record, t))
+            continue;
+        if (!status_ended(t->t))
+            return false;
+        local_data_written_by(m->s->view, t, t->t->status, &written);
+        for (size_t i = 0; i < written.n; i++) {
+            const char *name = written.names[i];
+            const Swarm__V1__VolumeCopy *home =
+                volume_copy_on(volume_record(m->s->view, name), m->record->source);
+
+            if (home == NULL || home->n_users == 0 || moving_volume_includes(m->record, name))
+                continue;
+            (void)sw_err_set(&why, SW_E_PRECONDITION, "service %s now has data in %s %s too",
+                             t->service->s->spec->annotations->name, folder_noun(name), name);
+            abort_move(m, why.msg);
+            return false;
+        }
+    }
+    return true;
+}
+
 /* The source must confirm to each leader that its volumes are still frozen. */
 static void on_finishing(const struct move *m)
 {
     if (m->reports->source.reached != MOVE_STEP(FREEZE) ||
         m->reports->target.reached != MOVE_STEP(FINISH) ||
         !transfer_is_possible(m->s->view, m->record, m->s->txn) ||
-        stages_blocking_task(m->s->view, m->record) != NULL || !is_still_possible(m))
+        stages_blocking_task(m->s->view, m->record) != NULL || !has_all_writes(m) ||
+        !is_still_possible(m))
         return;
     enter(m, MOVE_STAGE(COMMITTED))->committed_key = view_next_key(m->s->view);
     transfer_commit(m->s->view, m->record, m->s->now_ns, m->s->txn);

@@ -4,10 +4,8 @@
 #include "common/base/macro.h"
 #include "manager/service/scheduler/constraint.h"
 #include "manager/service/scheduler/inspect.h"
-#include "manager/storage/move/other_mounts.h"
 #include "manager/view/node/reboot.h"
 #include "manager/view/predicates.h"
-#include "manager/volume/folder.h"
 
 #define MATCHES_PER_WORK 64 /* of constraints with a node; see move_source.work */
 
@@ -95,7 +93,7 @@ static int choose_node(const struct move_plan *p, struct scheduler *scheduler,
     bool explained = false;
 
     parse_constraints(p, &constraints); /* to skip most nodes of a large cluster cheaply */
-    *p->work += view_count(p->view, VIEW_NODE) / MATCHES_PER_WORK;
+    p->from->work += view_count(p->view, VIEW_NODE) / MATCHES_PER_WORK;
     (void)sw_err_set(err, SW_E_PRECONDITION, "no other node is active");
     sw_list_each(l, view_list(p->view, VIEW_NODE))
     {
@@ -124,27 +122,10 @@ static int choose_node(const struct move_plan *p, struct scheduler *scheduler,
     return best != NULL ? 0 : err->code;
 }
 
-int target_check_mounts(const struct move_plan *p, struct sw_err *err)
-{
-    for (size_t i = 0; i < p->n_users; i++) {
-        const struct move_user *u = p->users[i];
-
-        if (u->service != NULL &&
-            other_mounts_check(p->view, p->source, u->service, u->task, err) < 0)
-            return err->code;
-    }
-    return 0;
-}
-
 int target_choose(const struct move_plan *p, struct scheduler *scheduler,
                   const struct view_node **out, struct sw_err *err)
 {
-    if (folder_is_name(p->volumes[0]))
-        return sw_err_set(err, SW_E_PRECONDITION,
-                          "it is a path of the host: stop the service, copy the path to another "
-                          "node, run \"swarm volume use NODE/%s\", and start the service",
-                          p->volumes[0]);
-    if (plan_check_source(p, err) < 0 || target_check_mounts(p, err) < 0)
+    if (plan_check_source(p, err) < 0)
         return err->code;
     return choose_node(p, scheduler, out, err);
 }

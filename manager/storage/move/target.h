@@ -10,15 +10,12 @@
  * @scheduler: as for plan_check_users()
  * @out:       set on success, borrowed from the view; NULL, as it must be without @scheduler, to check only that there is one
  *
- * It is the suitable node with the fewest tasks that have not ended, preferably one to which no move has failed in this
- * drain. Unlike a user's move, a drain does not separate a task from data in its other mounts.
+ * It is the suitable node with the fewest tasks that have not ended, preferably one to which no move has
+ * failed in this drain.
  * Return: 0; SW_E_PRECONDITION or SW_E_CONFLICT with the reason.
  */
 int target_choose(const struct move_plan *p, struct scheduler *scheduler,
                   const struct view_node **out, struct sw_err *err);
-
-/** target_check_mounts() - other_mounts_check() for all users of @p, which is a part of target_choose(). */
-int target_check_mounts(const struct move_plan *p, struct sw_err *err);
 
 /* A failure, also a cancel, lasts until the source or one of the plan's services is updated. */
 struct target_attempts {

@@ -6,8 +6,7 @@
 #include "manager/view/txn.h"
 
 /** transfer_is_possible() - true if all volumes of @move have a record that @x has not changed yet.
- * Otherwise the changes could end up in different transactions, and must wait for the next step.
- * It is also false until a source that has rejoined has got the users of its former node. */
+ * Otherwise the changes could end up in different transactions, and must wait for the next step. */
 bool transfer_is_possible(const struct view *v, const Swarm__V1__VolumeMove *move,
                           const struct txn *x);
 /** transfer_commit() - record in @x, without a txn_mark(), that the target has the volumes. Both nodes must exist. */

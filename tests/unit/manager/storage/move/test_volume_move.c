@@ -10,7 +10,10 @@
 #include <cmocka.h>
 
 #include "common/base/alloc.h"
+#include "common/base/macro.h"
 #include "common/base/parse.h"
+#include "common/rules/service/project_files.h"
+#include "common/rules/task_status.h"
 #include "manager/storage/move/forecast.h"
 #include "manager/storage/move/left_behind.h"
 #include "manager/view/spec_history.h"
@@ -95,6 +98,8 @@ static const Swarm__V1__Task *task_of(uint64_t service)
 static void assert_runs_on(uint64_t service, unsigned node)
 {
     assert_non_null(task_of(service));
+    if (task_of(service)->node == 0)
+        fail_msg("the task is pending: %s", task_of(service)->status->err);
     assert_int_equal(task_of(service)->node, w.nodes[node].key);
     assert_int_equal(status_state(task_of(service)), TASK_STATE(RUNNING));
 }
@@ -272,6 +277,7 @@ static void target_must_have_the_volumes_with_driver_options(void **state)
     source->volumes[1]->mounted = true;
     assert_int_equal(pb_add(&target->n_volumes, &target->volumes, pb_clone(source->volumes[1])), 0);
     model_commit(&w.m, x);
+    model_settle(&w.m);
     assert_refused(1, "service db also uses volume b, whose driver options");
     assert_int_equal(world_move(&w, "a", 0, 2, &err), 0);
     assert_int_equal(world_last_move(&w)->n_volumes, 1);
@@ -380,34 +386,23 @@ static void restored_move_ends_if_only_the_target_has_the_volume(void **state)
     assert_only_copy_on(0, 1);
 }
 
+/* The user then chooses the copy. */
 static void restored_move_ends_if_the_volume_was_moved_again(void **state)
 {
-    Swarm__V1__VolumeIdentity identity = SWARM__V1__VOLUME_IDENTITY__INIT;
-    uint64_t db = database(NULL);
-    Swarm__V1__Volume *record;
-    struct txn *x;
+    const uint64_t db = database(NULL);
 
     (void)state;
     move_until(0, 1, MOVE_STAGE(COMMITTED));
+    w.nodes[2].copies[0] = w.nodes[0].copies[0];
     w.nodes[0].copies[0] = w.nodes[1].copies[0] = (struct copy){ 0 };
     w.nodes[0].error = "the source node has no volume named a";
     w.nodes[1].slow = true;
-    w.nodes[2].copies[0] = (struct copy){ .exists = true, .writes = w.writes[0] };
     wait_s(60);
-    assert_int_equal(world_last_move(&w)->stage, MOVE_STAGE(COMMITTED)); /* it may be other data */
-    x = model_begin(&w.m);
-    ((Swarm__V1__Cluster *)txn_edit(x, view_object(w.m.view, view_cluster(w.m.view)->meta->key)))
-        ->restored_ns = (uint64_t)w.m.now_ns;
-    record = txn_edit(x, view_object(w.m.view, volume_record(w.m.view, "a")->meta->key));
-    identity.id = 7;
-    volume_copy_on(record, w.nodes[1].key)->identity = pb_clone(&identity);
-    identity.move = world_last_move(&w)->id + 1;
-    volume_copy_on(record, w.nodes[2].key)->identity = pb_clone(&identity);
-    model_commit(&w.m, x);
+    assert_int_equal(world_last_move(&w)->stage, MOVE_STAGE(COMMITTED)); /* it may be older data */
+    w.nodes[2].copies[0].installed_by = world_last_move(&w)->id + 1;
     until_stage(MOVE_STAGE(COMPLETE));
     wait_s(30);
-    ticks(5);
-    assert_runs_on(db, 2);
+    assert_int_equal(task_of(db)->status->reason, SW_REASON_VOLUME_HELD);
 }
 
 /* The target has not heard of the abort, and still has its final copy. */
@@ -444,36 +439,23 @@ static void restored_commit_is_undone_if_its_source_was_released(void **state)
     assert_only_copy_on(0, 0);
 }
 
-/* The move had completed, and the source has got another volume of that name since. */
-static void target_is_recognized_after_a_restored_commit_was_undone(void **state)
+/* The move had completed, a task has written on the target, and the source has got another volume of that name. */
+static void target_holds_the_volume_after_a_restored_commit_was_undone(void **state)
 {
-    Swarm__V1__VolumeIdentity identity = SWARM__V1__VOLUME_IDENTITY__INIT;
-    Swarm__V1__Volume *record;
-    struct txn *x;
+    const uint64_t db = database(NULL);
 
     (void)state;
-    (void)database(NULL);
     move_until(0, 1, MOVE_STAGE(COMMITTED));
     w.nodes[1].slow = true;
     w.nodes[0].copies[0].frozen_by = 0;
-    x = model_begin(&w.m);
-    ((Swarm__V1__Cluster *)txn_edit(x, view_object(w.m.view, view_cluster(w.m.view)->meta->key)))
-        ->restored_ns = (uint64_t)w.m.now_ns;
-    record = txn_edit(x, view_object(w.m.view, volume_record(w.m.view, "a")->meta->key));
-    identity.id = 7;
-    volume_copy_on(record, w.nodes[0].key)->identity = pb_clone(&identity);
-    identity.move = world_last_move(&w)->id;
-    volume_copy_on(record, w.nodes[1].key)->identity = pb_clone(&identity);
-    model_commit(&w.m, x);
     until_stage(MOVE_STAGE(DISCARDING));
-    assert_true(volume_copy_on(volume_record(w.m.view, "a"), w.nodes[0].key)->n_users > 0);
-    x = model_begin(&w.m);
-    record = txn_edit(x, view_object(w.m.view, volume_record(w.m.view, "a")->meta->key));
-    assert_null(volume_copy_on(record, w.nodes[1].key)->identity);
-    volume_copy_on(record, w.nodes[1].key)->identity = pb_clone(&identity);
-    model_commit(&w.m, x);
-    model_settle(&w.m);
-    assert_true(volume_copy_on(volume_record(w.m.view, "a"), w.nodes[1].key)->n_users > 0);
+    ticks(5);
+    assert_runs_on(db, 0);
+    w.nodes[1].copies[0] = w.nodes[0].copies[0];
+    w.nodes[1].copies[0].installed_by = world_last_move(&w)->id;
+    w.nodes[1].copies[0].token++;
+    ticks(10);
+    assert_int_equal(task_of(db)->status->reason, SW_REASON_VOLUME_HELD);
 }
 
 /* It may have a final copy from before an abort that a restore has lost. */
@@ -563,9 +545,10 @@ static void task_waits_for_a_node_that_died_after_its_last_report(void **state)
     wait_s(15);
     fail_node(1);
     wait_s(3600);
-    assert_string_equal(
-        task_of(db)->status->err,
-        "waiting for volume a: it is on n1, which is down, and its move had only just ended");
+    assert_string_equal(task_of(db)->status->err,
+                        "waiting for volume a: it is on n1, which is down, and its move had only "
+                        "just ended; if that "
+                        "node will not return, run \"swarm node rm --force n1\"");
     world_restart(&w, &w.nodes[1]);
     ticks(10);
     assert_runs_on(db, 1);
@@ -817,7 +800,7 @@ static void task_that_waits_for_a_drained_node_follows_a_later_move(void **state
     assert_drain_warning("the drain leaves volumes behind, and their tasks stay pending: "
                          "a (service db), b (service queue); to move them, set the service label "
                          "swarm.drain-volume=move, or run "
-                         "\"swarm volume move\", which leaves data in bind mounts behind");
+                         "\"swarm volume move\"");
     move_until(0, 2, MOVE_STAGE(COMPLETE));
     assert_runs_on(db, 2);
     s[1] = model_edit(&w.m, queue);
@@ -924,30 +907,23 @@ static void drain_of_a_down_node_does_not_start_the_task_empty(void **state)
     assert_only_copy_on(0, 1);
 }
 
-/* @service: "" for the entry that marks a truncated list */
-static void report_entry(const char *service, const char *host_path,
-                         Swarm__V1__MountContent content, bool unchanged)
+static void report_folder(bool is_written)
 {
     struct txn *x = model_begin(&w.m);
     Swarm__V1__NodeDescription *d =
         txn_edit_node(x, view_node(w.m.view, w.nodes[0].key))->description;
     Swarm__V1__NodeMount *m = pb_new(&swarm__v1__node_mount__descriptor);
 
-    pb_set_string(&m->service, service);
+    pb_set_string(&m->service, "db");
     pb_set_string(&m->target, "/files");
-    pb_set_string(&m->host_path, host_path);
-    m->unchanged = unchanged;
-    m->incomplete = content == SWARM__V1__MOUNT_CONTENT__MOUNT_UNKNOWN;
-    m->content = content;
+    pb_set_string(&m->host_path, "/srv/files");
+    m->unchanged = !is_written;
+    m->content = SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA;
     while (d->n_mounts > 0)
         pb_free(d->mounts[--d->n_mounts]);
     pb_add(&d->n_mounts, &d->mounts, m);
     model_commit(&w.m, x);
-}
-
-static void report_mount(const char *host_path, Swarm__V1__MountContent content)
-{
-    report_entry("db", host_path, content, false);
+    model_settle(&w.m);
 }
 
 static Swarm__V1__Service *with_host_path(Swarm__V1__Service *s)
@@ -962,32 +938,28 @@ static Swarm__V1__Service *with_host_path(Swarm__V1__Service *s)
     return s;
 }
 
-#define IN_HOST_PATH(verb)                                                                         \
-    "db/a stays: service db " verb " data in the host's /srv/files; to give that data up, add "    \
-    "the label swarm.mount./files=disposable;"
+#define IN_FOLDER                                                                                  \
+    "service db has data in a folder: give it up with the label swarm.mount./files=disposable, "   \
+    "or "                                                                                          \
+    "stop the service, copy the path to another node and run \"swarm volume use NODE//srv/files\""
 
-static void task_stays_with_a_path_of_the_host_until_that_is_given_up(void **state)
+static void task_stays_with_a_written_folder_until_that_is_given_up(void **state)
 {
-    Swarm__V1__Service *s = with_host_path(world_service(build_service("db", 1), "a"));
-    uint64_t first;
-    uint64_t db;
+    Swarm__V1__Service *s = with_host_path(build_service("db", 1));
+    const uint64_t db = create_on_n0(s, "a");
+    const uint64_t first = task_of(db)->meta->key;
 
     (void)state;
-    db = create_on_n0(s, "");
-    first = task_of(db)->meta->key;
-    assert_forecast(AVAILABILITY(DRAIN), IN_HOST_PATH("may have"));
-    report_mount("/srv/files", SWARM__V1__MOUNT_CONTENT__MOUNT_EMPTY);
+    report_folder(false);
     assert_forecast(AVAILABILITY(DRAIN), "db/a moves;");
-    report_entry("db", "/srv/files", SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA, true);
-    assert_forecast(AVAILABILITY(DRAIN), "db/a moves;");
-    report_entry("", "", SWARM__V1__MOUNT_CONTENT__MOUNT_UNKNOWN, false);
-    assert_forecast(AVAILABILITY(DRAIN), IN_HOST_PATH("may have"));
-    report_mount("/srv/files", SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA);
-    assert_forecast(AVAILABILITY(DRAIN), IN_HOST_PATH("has"));
+    report_folder(true);
+    assert_forecast(AVAILABILITY(DRAIN),
+                    "db/a stays: " IN_FOLDER ";db//srv/files stays: " IN_FOLDER ";");
+    assert_refused(1, IN_FOLDER);
     set_availability(0, AVAILABILITY(DRAIN));
     wait_s(3600);
     assert_int_equal(task_of(db)->meta->key, first);
-    assert_non_null(strstr(world_last_move(&w)->error, "/srv/files"));
+    assert_string_equal(world_last_move(&w)->error, IN_FOLDER);
     s = model_edit(&w.m, db);
     build_label(s, "swarm.mount./files", "disposable");
     model_update(&w.m, s);
@@ -995,24 +967,197 @@ static void task_stays_with_a_path_of_the_host_until_that_is_given_up(void **sta
     assert_runs_on(db, 1);
 }
 
-static void task_with_a_folder_keeps_running_on_its_drained_node(void **state)
+static void drain_reports_the_written_folder_of_a_service_without_tasks(void **state)
 {
-    Swarm__V1__Service *s = with_host_path(build_service("db", 1));
-    uint64_t first;
-    uint64_t db;
+    const uint64_t db = create_on_n0(with_host_path(build_service("db", 1)), "");
 
     (void)state;
-    build_label(s, "swarm.lost-volume", "wait");
-    db = create_on_n0(s, "");
-    first = task_of(db)->meta->key;
-    assert_forecast(AVAILABILITY(DRAIN),
-                    "db//srv/files stays: it is a path of the host: stop the service, copy the "
-                    "path to another node, "
-                    "run \"swarm volume use NODE//srv/files\", and start the service;");
+    report_folder(true);
+    model_scale(&w.m, db, 0);
     set_availability(0, AVAILABILITY(DRAIN));
-    wait_s(3600);
-    assert_int_equal(task_of(db)->meta->key, first);
-    assert_non_null(strstr(world_last_move(&w)->error, "/srv/files"));
+    wait_s(10);
+    assert_drain_warning(YET_TO_MOVE
+                         "/srv/files (service db); the last attempt failed: " IN_FOLDER);
+}
+
+static void task_leaves_an_unwritten_folder_with_its_volume(void **state)
+{
+    const uint64_t db = create_on_n0(with_host_path(build_service("db", 1)), "a");
+
+    (void)state;
+    report_folder(false);
+    set_availability(0, AVAILABILITY(DRAIN));
+    until_stage(MOVE_STAGE(COMPLETE));
+    assert_runs_on(db, 1);
+}
+
+static void drain_is_aborted_if_a_task_begins_to_write_to_a_folder(void **state)
+{
+    const uint64_t db = create_on_n0(with_host_path(build_service("db", 1)), "a");
+
+    (void)state;
+    w.nodes[1].slow = w.nodes[2].slow = true;
+    set_availability(0, AVAILABILITY(DRAIN));
+    until_stage(MOVE_STAGE(COPYING));
+    report_folder(true);
+    w.nodes[1].slow = w.nodes[2].slow = false;
+    until_stage(MOVE_STAGE(ABORTED));
+    assert_string_equal(world_last_move(&w)->error, IN_FOLDER);
+    assert_runs_on(db, 0);
+}
+
+/* ---- volumes that tie their tasks only when they are written --------------------------------- */
+
+/* The model nodes do not know these volumes, so these tests must not call ticks(). */
+static uint64_t run_on_n0(Swarm__V1__Service *s)
+{
+    uint64_t key;
+
+    set_availability(1, AVAILABILITY(PAUSE));
+    set_availability(2, AVAILABILITY(PAUSE));
+    key = model_create(&w.m, VIEW_SERVICE, s);
+    model_run(&w.m);
+    set_availability(1, AVAILABILITY(ACTIVE));
+    set_availability(2, AVAILABILITY(ACTIVE));
+    return key;
+}
+
+static Swarm__V1__Mount *add_mount(Swarm__V1__Service *s, const char *source, const char *target)
+{
+    Swarm__V1__ContainerSpec *c = world_service(s, "a")->spec->task->container;
+    Swarm__V1__Mount *m = c->mounts[c->n_mounts - 1];
+
+    pb_set_string(&m->source, source);
+    pb_set_string(&m->target, target);
+    return m;
+}
+
+static void report_volume(unsigned node, const char *name, bool is_written)
+{
+    const Swarm__V1__VolumeCopy *home =
+        volume_copy_on(volume_record(w.m.view, name), w.nodes[node].key);
+    struct txn *x = model_begin(&w.m);
+    Swarm__V1__NodeDescription *d =
+        txn_edit_node(x, view_node(w.m.view, w.nodes[node].key))->description;
+    Swarm__V1__NodeVolume *v = pb_new(&swarm__v1__node_volume__descriptor);
+
+    pb_set_string(&v->name, name);
+    v->content = is_written ? SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA
+                            : SWARM__V1__MOUNT_CONTENT__MOUNT_EMPTY;
+    v->identity = pb_new(&swarm__v1__volume_identity__descriptor);
+    v->identity->id = home != NULL ? home->id : 1;
+    v->identity->token = home != NULL ? home->token : 1;
+    pb_add(&d->n_volumes, &d->volumes, v);
+    model_commit(&w.m, x);
+    model_settle(&w.m);
+}
+
+static void unwritten_project_volumes_do_not_count_towards_the_limit(void **state)
+{
+    Swarm__V1__Service *s = build_service("db", 1);
+    char names[VOLUME_MOVE_VOLUMES_MAX + 8][16];
+
+    (void)state;
+    for (size_t i = 0; i < SW_ARRAY_LEN(names); i++) {
+        Swarm__V1__Mount *m;
+        Swarm__V1__Label *label = pb_new(&swarm__v1__label__descriptor);
+
+        (void)snprintf(names[i], sizeof(names[i]), "/conf%zu", i);
+        m = add_mount(s, names[i] + 1, names[i]);
+        pb_set_string(&label->key, SW_LABEL_PROJECT_PATH);
+        pb_set_string(&label->value, "files");
+        pb_add(&m->n_volume_labels, &m->volume_labels, label);
+    }
+    (void)run_on_n0(s);
+    for (size_t i = 0; i < SW_ARRAY_LEN(names); i++)
+        report_volume(0, names[i] + 1, i >= 38);
+    set_availability(0, AVAILABILITY(DRAIN));
+    model_advance(&w.m, MODEL_S(2));
+    assert_int_equal(world_last_move(&w)->stage, MOVE_STAGE(COPYING));
+    assert_int_equal(world_last_move(&w)->n_volumes, VOLUME_MOVE_VOLUMES_MAX);
+    assert_true(moving_volume_includes(world_last_move(&w), "conf38"));
+    assert_true(moving_volume_includes(world_last_move(&w), "conf39"));
+}
+
+static uint64_t database_with_a_slot_volume(void)
+{
+    Swarm__V1__Service *s = world_service(build_service("db", 1), "a");
+    uint64_t db;
+
+    (void)add_mount(s, "", "/queue");
+    db = run_on_n0(s);
+    report_volume(0, "a", true);
+    return db;
+}
+
+static void drain_takes_a_written_slot_volume_along(void **state)
+{
+    (void)state;
+    (void)database_with_a_slot_volume();
+    assert_forecast(AVAILABILITY(DRAIN), "db/a moves;");
+    report_volume(0, "db.queue.1", true);
+    set_availability(0, AVAILABILITY(DRAIN));
+    model_advance(&w.m, MODEL_S(2));
+    assert_int_equal(world_last_move(&w)->n_volumes, 2);
+    assert_true(moving_volume_includes(world_last_move(&w), "db.queue.1"));
+}
+
+static void move_is_aborted_if_a_task_first_writes_to_its_slot_volume_while_it_stops(void **state)
+{
+    const uint64_t task = task_of(database_with_a_slot_volume())->meta->key;
+    Swarm__V1__TaskStatus *status;
+    struct txn *x;
+
+    (void)state;
+    assert_int_equal(world_move(&w, "a", 0, 1, &err), 0);
+    report_step(0, MOVE_STEP(SERVE), (char[]){ "" });
+    report_step(1, MOVE_STEP(COPY), (char[]){ "" });
+    report_step(0, MOVE_STEP(FREEZE), (char[]){ "" });
+    report_step(1, MOVE_STEP(FINISH), (char[]){ "" });
+    assert_int_equal(world_last_move(&w)->stage, MOVE_STAGE(FINISHING));
+    x = model_begin(&w.m);
+    status = txn_edit_task(x, view_task(w.m.view, task))->status;
+    status->state = TASK_STATE(SHUTDOWN);
+    status->applied_ns = (uint64_t)w.m.now_ns;
+    status->data = pb_new(&swarm__v1__task_data__descriptor);
+    pb_add(&status->data->n_written, &status->data->written, sw_strdup("/queue"));
+    model_commit(&w.m, x);
+    model_settle(&w.m);
+    assert_int_equal(world_last_move(&w)->stage, MOVE_STAGE(ABORTING));
+    assert_string_equal(world_last_move(&w)->error,
+                        "service db now has data in volume db.queue.1 too");
+}
+
+/* ---- data that may not be current ------------------------------------------------------------ */
+
+static void held_volume_is_not_moved_nor_is_the_copy_that_holds_it(void **state)
+{
+    (void)state;
+    (void)database_with_a_slot_volume();
+    report_volume(2, "a", true);
+    assert_refused(
+        1,
+        "n2 has other data in volume a; to keep the current copy, run \"swarm volume use n0/a\"");
+    assert_int_equal(world_move(&w, "a", 2, 1, &err), SW_E_PRECONDITION);
+    assert_string_equal(err.msg, "the copy of volume a on n2 is not the current one");
+}
+
+static void move_waits_for_the_reports_of_all_nodes_after_a_restore(void **state)
+{
+    struct txn *x;
+
+    (void)state;
+    (void)database(NULL);
+    x = model_begin(&w.m);
+    ((Swarm__V1__Cluster *)txn_edit(x, view_object(w.m.view, view_cluster(w.m.view)->meta->key)))
+        ->restored_ns = (uint64_t)w.m.now_ns;
+    for (unsigned i = 0; i < 2; i++)
+        txn_edit_node(x, view_node(w.m.view, w.nodes[i].key))->status->restored_ns =
+            (uint64_t)w.m.now_ns;
+    model_commit(&w.m, x);
+    assert_refused(1, "node n2 has not reported its volumes since the restore");
+    model_node_remove(&w.m, w.nodes[2].key);
+    assert_int_equal(world_move(&w, "a", 0, 1, &err), 0);
 }
 
 /* ---- nodes that lose a label ----------------------------------------------------------------- */
@@ -1440,7 +1585,7 @@ static void reader_does_not_move_the_volume_of_a_writer_that_asks_to_leave_it(vo
     reader = reader_on_n0();
     constrain(reader, "node.hostname==n2");
     model_run(&w.m); /* ticks() allows only one copy of a volume */
-    assert_runs_on(reader, 2);
+    assert_int_equal(task_of(reader)->status->reason, SW_REASON_VOLUME_NODE_REFUSES);
     assert_runs_on(db, 0);
     assert_null(world_last_move(&w));
 }
@@ -1516,6 +1661,7 @@ static void copy_of_another_replica_blocks_a_move(void **state)
     uint64_t db;
 
     (void)state;
+    build_spread(s, "node.hostname");
     db = model_create(&w.m, VIEW_SERVICE, s);
     model_run(&w.m);
     for (unsigned i = 0; i < NODES; i++) {
@@ -1658,25 +1804,6 @@ static void kills_at_every_stage_lose_no_write(void **state)
 
 #define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
 
-static void drain_is_aborted_if_a_task_begins_to_write_to_a_folder(void **state)
-{
-    Swarm__V1__Service *s = with_host_path(build_service("db", 1));
-    uint64_t db;
-
-    (void)state;
-    build_label(s, "swarm.drain-volume", "move");
-    db = create_on_n0(s, "a");
-    report_entry("db", "/srv/files", SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA, true);
-    w.nodes[1].slow = w.nodes[2].slow = true;
-    set_availability(0, AVAILABILITY(DRAIN));
-    until_stage(MOVE_STAGE(COPYING));
-    report_entry("db", "/srv/files", SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA, false);
-    w.nodes[1].slow = w.nodes[2].slow = false;
-    until_stage(MOVE_STAGE(ABORTED));
-    assert_non_null(strstr(world_last_move(&w)->error, "has data in the host's /srv/files"));
-    assert_runs_on(db, 0);
-}
-
 static void move_does_not_spread_an_update_that_has_failed(void **state)
 {
     const uint64_t db = database("move");
@@ -1715,7 +1842,7 @@ int main(void)
         TEST(restored_move_ends_if_the_volume_was_moved_again),
         TEST(restored_move_is_aborted_if_its_source_was_released),
         TEST(restored_commit_is_undone_if_its_source_was_released),
-        TEST(target_is_recognized_after_a_restored_commit_was_undone),
+        TEST(target_holds_the_volume_after_a_restored_commit_was_undone),
         TEST(target_confirms_its_step_to_a_new_leader_before_the_final_pass),
         TEST(report_of_a_third_node_is_ignored),
         TEST(removing_the_target_before_it_has_installed_returns_the_task),
@@ -1737,8 +1864,14 @@ int main(void)
         TEST(drain_by_default_moves_volumes),
         TEST(drain_by_default_leaves_the_volumes_of_services_that_ask_for_it),
         TEST(drain_of_a_down_node_does_not_start_the_task_empty),
-        TEST(task_stays_with_a_path_of_the_host_until_that_is_given_up),
-        TEST(task_with_a_folder_keeps_running_on_its_drained_node),
+        TEST(task_stays_with_a_written_folder_until_that_is_given_up),
+        TEST(drain_reports_the_written_folder_of_a_service_without_tasks),
+        TEST(task_leaves_an_unwritten_folder_with_its_volume),
+        TEST(unwritten_project_volumes_do_not_count_towards_the_limit),
+        TEST(drain_takes_a_written_slot_volume_along),
+        TEST(move_is_aborted_if_a_task_first_writes_to_its_slot_volume_while_it_stops),
+        TEST(held_volume_is_not_moved_nor_is_the_copy_that_holds_it),
+        TEST(move_waits_for_the_reports_of_all_nodes_after_a_restore),
         TEST(task_stays_on_an_excluded_node_until_its_volume_can_move),
         TEST(volume_follows_a_constraint_that_is_newer_than_its_task),
         TEST(volume_of_a_service_without_tasks_leaves_an_excluded_node),

@@ -96,8 +96,13 @@ static bool write_volumes(struct world *w, struct node *n, const struct view_tas
             return false;
     }
     for (size_t i = 0; i < volumes.n; i++) {
+        const Swarm__V1__VolumeClaim *claim = local_volume_claim(t->t, volumes.names[i]);
         unsigned v = index_of(volumes.names[i]);
 
+        if (claim != NULL && n->copies[v].id == 0)
+            n->copies[v].id = claim->id;
+        if (claim != NULL && claim->token != 0)
+            n->copies[v].token = claim->token;
         assert_int_equal(n->copies[v].writes, w->writes[v]);
         n->copies[v].exists = true;
         n->copies[v].moved_away = false;
@@ -148,9 +153,14 @@ void world_describe(struct world *w, struct node *n)
         pb_free(d->volumes[--d->n_volumes]);
     for (unsigned v = 0; v < VOLUMES; v++) {
         Swarm__V1__NodeVolume entry = SWARM__V1__NODE_VOLUME__INIT;
+        Swarm__V1__VolumeIdentity identity = SWARM__V1__VOLUME_IDENTITY__INIT;
         char name[] = { (char)('a' + v), '\0' };
 
         entry.name = name;
+        identity.id = n->copies[v].id;
+        identity.token = n->copies[v].token;
+        identity.move = n->copies[v].installed_by;
+        entry.identity = identity.id != 0 ? &identity : NULL;
         if (n->finds_empty && n->copies[v].writes == 0)
             entry.content = SWARM__V1__MOUNT_CONTENT__MOUNT_EMPTY;
         if (n->copies[v].exists && !n->lists_nothing)
@@ -219,11 +229,17 @@ static bool carry_out(struct world *w, struct node *n, const Swarm__V1__VolumeMo
         c->exists &= c->writes > 0; /* an empty volume is removed */
         c->hidden_for = o->id;
         c->hidden_writes = peer->copies[v].writes;
+        c->hidden_id = peer->copies[v].id;
+        c->hidden_token = peer->copies[v].token;
     } else if (o->step == MOVE_STEP(INSTALL) && c->installed_by != o->id) {
         assert_false(c->exists);
         assert_int_equal(c->hidden_for, o->id);
         assert_int_equal(c->hidden_writes, w->writes[v]);
-        *c = (struct copy){ .exists = true, .writes = c->hidden_writes, .installed_by = o->id };
+        *c = (struct copy){ .exists = true,
+                            .writes = c->hidden_writes,
+                            .id = c->hidden_id,
+                            .token = c->hidden_token,
+                            .installed_by = o->id };
     } else if (o->step == MOVE_STEP(DISCARD)) {
         c->hidden_for = 0;
     }

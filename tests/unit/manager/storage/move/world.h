@@ -19,10 +19,12 @@ struct copy {
     bool exists;
     bool moved_away; /* a real node would reject a task that expects the volume */
     unsigned writes;
+    uint64_t id, token;    /* without an id, it is reported without an identity */
     uint64_t frozen_by;    /* id of a move */
     uint64_t installed_by; /* id of a move */
     uint64_t hidden_for;   /* id of the move that is copying it here */
     unsigned hidden_writes;
+    uint64_t hidden_id, hidden_token;
 };
 
 struct node {
