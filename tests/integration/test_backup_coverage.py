@@ -154,8 +154,8 @@ def test_pushed_image_keeps_the_digest_of_the_registry_in_an_archive(lab):
 def test_folder_is_restored_only_under_a_new_name(lab):
     saved = entries(lab)["uploads"]["Name"]
     assert "--name" in swarm(lab, "volume", "restore", saved, fails=True).stderr
-    swarm(lab, "volume", "restore", "--name", "photos", saved)
-    assert (pathlib.Path(lab.api("GET", "/volumes/photos", node=2)["Mountpoint"]) / "photo").read_text() == "photo"
+    swarm(lab, "volume", "restore", "--name", "photos", "--node", "node1", saved)
+    assert (pathlib.Path(lab.api("GET", "/volumes/photos")["Mountpoint"]) / "photo").read_text() == "photo"
 
 
 def test_credentials_in_node_files_are_printed_only_on_request(lab):
@@ -235,6 +235,7 @@ def wait_held(lab, service, reason):
 @step(test_pushed_image_keeps_the_digest_of_the_registry_in_an_archive)
 def test_restore_puts_bind_mounts_back(lab):
     (lab.folder / "plain").rename(lab.folder / "plain.lost")
+    write(lab.folder / "3/acme.json", "{}")
     write(lab.folder / "3/occupied/other", "of the new machine")
     lab.restore = swarm(lab, "snapshot", "restore", "--key-file", lab.key, node=NEW)
     print(lab.restore.output)

@@ -75,7 +75,7 @@ def test_old_repository_is_restored(name):
         frozen.check_secret_and_config(lab)
         assert frozen.read(lab.wait_running("steady", 2)[0], "/data/file") == "written before"
         if count == 2:
-            not_saved = ("anonymous", "bind", "options", "plugged")
+            not_saved = ("bind", "options", "plugged")
             swarm(lab, "service", "scale", "--detach", "idle=1")
             frozen.wait_files(lab, [row for row in then["files"] if not row[0].startswith(not_saved)])
             frozen.check_project_files(lab, True)
