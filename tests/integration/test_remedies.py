@@ -867,13 +867,14 @@ def test_rejected_task_gets_its_directory_back_or_another_copy(lab: Lab, tmp_pat
 # ---- backups ----
 
 @pytest.mark.slow
-def test_folder_is_saved_or_left_out_by_a_label(lab: Lab, backups: None, folder: pathlib.Path) -> None:
+def test_unchanged_folder_is_saved_or_left_out_by_a_label(lab: Lab, backups: None, folder: pathlib.Path) -> None:
     def saved() -> list[str]:
         assert "Not saved" not in swarm(lab, "snapshot", "create").stderr
         return [v["Name"] for v in snapshots.manifest(lab)["Volumes"] if v["Name"].startswith("swarm-bind.")]
 
-    start_on_node2(lab, "uploads", bind(folder))
-    said = swarm(lab, "snapshot", "status").stdout
+    (folder / "log").write_text("node2\n")
+    create(lab, "uploads", bind(folder), "--constraint", ON_2, script="exec sleep 100000")
+    said = wait_for("the folder", lambda: "Not saved" in (text := swarm(lab, "snapshot", "status").stdout) and text)
     update(lab, "uploads", label(said, "backup").replace("=backup", find(r"or (=\w+) to leave it out", said)))
     assert saved() == []
     update(lab, "uploads", label(said, "backup"))
@@ -1066,7 +1067,7 @@ def test_task_that_the_restored_state_lacks_starts_empty_or_with_another_copy(tm
 
 
 @pytest.mark.slow
-def test_interrupted_restore_is_repeated_and_replicas_mount_their_anonymous_volumes(tmp_path: pathlib.Path) -> None:
+def test_interrupted_restore_is_repeated_and_replicas_get_their_slot_volumes(tmp_path: pathlib.Path) -> None:
     """The cluster of node2 is restored on node1."""
     def stall_after_first_volume(*_: object) -> None:
         if not stalled.is_set() and lab.api("GET", "/volumes")["Volumes"]:
@@ -1096,7 +1097,6 @@ def test_interrupted_restore_is_repeated_and_replicas_mount_their_anonymous_volu
             assert command(swarm(lab, "snapshot", "release", fails=True).stderr, "snapshot") == repeat
             swarm(lab, *repeat, "--key-file", key)
         wait_log(lab, "named", 2, 1)
-        swarm(lab, *command(why(lab, "slots", "{{.Task.Slot}}"), "service update --mount-add"), "--detach")
         wait_for("each replica with its data", lambda: logs(lab, "slots") == ["1\n1\n", "2\n2\n"])
     finally:
         lab.down()
@@ -1116,7 +1116,7 @@ def test_held_tasks_of_a_cluster_on_new_machines_get_their_data(tmp_path: pathli
         join(4, 3)
         lab.images("busybox", node=3)
         (tmp_path / "nas").mkdir()
-        create(lab, "shard", "source=shard,", "--replicas", "2", node=3)
+        create(lab, "shard", "source=shard,", "--replicas", "2", "--replicas-max-per-node", "1", node=3)
         for name, options in (("gone", ""),
                               ("nas", f"volume-opt=type=none,volume-opt=o=bind,volume-opt=device={tmp_path}/nas,")):
             create(lab, name, f"source={name},{options}", "--constraint", "node.hostname==node3",
@@ -1141,11 +1141,10 @@ def test_held_tasks_of_a_cluster_on_new_machines_get_their_data(tmp_path: pathli
         swarm(lab, *command(problem(lab, "restore-held"), "snapshot release missing-data"))
         wait_log(lab, "gone", 3, 1)
 
-        said = why(lab, "shard", "import or create the volume on a further node")
-        assert "lost-volume=new" not in said  # it has no effect on a restored volume
+        why(lab, "shard", "swarm volume use")
         join(2, 1)
-        copy_volume(lab, f"node1/{displaced}", "node2/shard")
-        swarm(lab, *command(said, "volume use"), "node2/shard")
+        archive = swarm(lab, "volume", "export", f"node1/{displaced}", stdin=b"").stdout
+        swarm(lab, "volume", "import", "--use", "node2/shard", stdin=archive)
         wait_for("each replica with its data", lambda: logs(lab, "shard") == [first + "node1\n", second + "node2\n"])
     finally:
         lab.down()
@@ -1178,9 +1177,9 @@ def test_volume_that_was_moved_after_the_backup_of_the_state_is_followed_or_crea
 
 
 @pytest.mark.slow
-def test_held_tasks_get_the_data_of_their_anonymous_volumes_folders_and_network_volumes(tmp_path: pathlib.Path) -> None:
+def test_held_tasks_get_the_data_of_their_folders_and_network_volumes(tmp_path: pathlib.Path) -> None:
     """The cluster of node2 is restored on node1. Both nodes see the same files in tmp_path."""
-    folders = {"occupied": ["--label=swarm.mount./data=backup"], "unsaved": [], "awaited": [WAIT]}
+    folders = ("occupied", "skipped")
     network_volume = ("volume", "create", "-o", "type=none", "-o", "o=bind", "-o", f"device={tmp_path}/nas", "nas")
     lab = Lab("remmounts")
     try:
@@ -1189,49 +1188,33 @@ def test_held_tasks_get_the_data_of_their_anonymous_volumes_folders_and_network_
         lab.images("busybox", node=2)
         for name in *folders, "nas":
             (tmp_path / name).mkdir()
-        for name, options in folders.items():
-            create(lab, name, bind(tmp_path / name), *options, node=2)
+        for name in folders:
+            create(lab, name, bind(tmp_path / name), "--label=swarm.mount./data=backup", node=2)
         swarm(lab, *network_volume, node=2)
         create(lab, "nas", "source=nas,", node=2)
-        create(lab, "single", "", node=2)
-        # Because of the dot, the names in the backup have a hash, for which there is no template.
-        create(lab, "slots", "type=tmpfs,", "--mount=target=/my.data", "--replicas=2", SLOT_AS_NODE, node=2,
-               script="echo $NODE >>/my.data/log; cp /my.data/log /data; exec sleep 100000")
-        wait_for("the logs", lambda: logs(lab, "slots", 2) == ["1\n", "2\n"] and
-                 all(logs(lab, name, 2) == ["node2\n"] for name in (*folders, "nas", "single")))
+        wait_for("the logs", lambda: all(logs(lab, name, 2) == ["node2\n"] for name in (*folders, "nas")))
         (tmp_path / "key").write_text(snapshots.schedule(lab, snapshots.quick_repository(tmp_path / "all"), node=2))
         snapshots.create(lab, 2)
+        saved = {v["Name"].split("..")[0].rpartition(".")[2]: v["Name"]
+                 for v in snapshots.manifest(lab, node=2)["Volumes"]}
+        assert sorted(saved) == ["nas", *folders]
         lab.run("kill", 2, "all")
         for name in folders:
             (tmp_path / name / "log").rename(tmp_path / f"{name}.log")
         (tmp_path / "occupied" / "other").touch()
-        swarm(lab, "snapshot", "restore", "--key-file", tmp_path / "key")
-
-        swarm(lab, *command(why(lab, "single", "mount that with"), "service update"), "--detach")
-        wait_log(lab, "single", 2, 1)
-
-        for slot in 1, 2:
-            said = why(lab, "slots", f"copy it to a volume NAME-{slot}")
-            volume, _, node = find(rf"as volume (\S+ on \w+): copy it to a volume NAME-{slot}", said).split()
-            copy_volume(lab, f"{node}/{volume}", f"{node}/NAME-{slot}")
-        update(lab, "slots", "--mount-add", "target=/my.data,source=" + find(r"and mount (\S+) at the path", said))
+        swarm(lab, "snapshot", "restore", "--key-file", tmp_path / "key", "--skip", saved["skipped"])
 
         volume = find(r"only as volume (\S+)", why(lab, "occupied", "copy its files to the path"))
         shutil.copytree(directory_of(lab, 1, volume), tmp_path / "occupied", dirs_exist_ok=True)
-        for name in "unsaved", "awaited":
-            why(lab, name, "copy its files to node1")
-            shutil.copy(tmp_path / f"{name}.log", tmp_path / name / "log")
-        swarm(lab, *command(why(lab, "awaited", "to node1, and run"), "volume use node1"))
+        said = why(lab, "skipped", "copy its files to node1, and run")
+        shutil.copy(tmp_path / "skipped.log", tmp_path / "skipped/log")
+        swarm(lab, *command(said, "volume use node1"))
         why(lab, "nas", "must be created again")
         swarm(lab, *network_volume)
         wait_listed(lab, "node1/nas")
 
         swarm(lab, *command(said, "snapshot release"))
-        wait_for("each replica with its data", lambda: logs(lab, "slots") == ["1\n1\n", "2\n2\n"])
-        for name in "nas", "unsaved", "occupied", "awaited":
+        for name in *folders, "nas":
             wait_log(lab, name, 2, 1)
-        swarm(lab, *command(why(lab, "unsaved", "to keep the present copy"), "volume use"))
-        wait_resolved(lab, "volume-diverged")
-        wait_log(lab, "unsaved", 2, 1)
     finally:
         lab.down()
