@@ -40,7 +40,8 @@ def deploy(lab, folder):
     create(lab, "db", "--mount", "source=db,target=/data", "--secret", "password", "--network", "back",
            "--label", "swarm.exclusive=true", "--label", "swarm.lost-volume=wait",
            *(f"--constraint=node.{c}" for c in ("hostname==node2", f"id=={worker}", "labels.zone==z2", "role==worker")))
-    create(lab, "shard", "--mount", "source=shard,target=/data", "--replicas", "2")
+    create(lab, "shard", "--mount", "source=shard,target=/data", "--replicas", "2",
+           "--placement-pref", "spread=node.labels.zone")
     create(lab, "cache", "--mount", "source=cache,target=/data", "--constraint", "node.labels.zone==z1")
     create(lab, "nas", "--label", "swarm.backup=off", "--mount",
            f"source=nas,target=/data,volume-opt=type=none,volume-opt=o=bind,volume-opt=device={folder}")
@@ -177,5 +178,5 @@ def test_release_takes_over_from_the_former_cluster(lab):
     assert [t["ID"] for t in lab.tasks("migration", NEW) if t.get("NodeID")] == []
     assert len(lab.running("shard", NEW)) == 1
     assert "Nothing is held" in swarm(lab, "snapshot", "release", "missing-data", node=NEW).stdout
-    wait_pending(lab, "shard", "another replica has the copy")
+    wait_pending(lab, "shard", "swarm volume use")
     assert [snapshots.create(lab, NEW), lab.backup] == [b["ID"] for b in snapshots.backups(lab, node=NEW)]
