@@ -71,6 +71,9 @@ void volume_decide_others(const struct volume_batch *b, Swarm__V1__Volume *recor
     for (size_t i = 0; i < record->n_copies; i++) {
         Swarm__V1__VolumeCopy *copy = record->copies[i];
 
+        /* In 1.9, a service could leave a copy that others continued to use. */
+        if (copy->n_users > 0 && how == VOLUME_OTHERS_RETIRE)
+            volume_edit_accept(copy, home);
         if (copy == home || copy->n_users > 0 || !copy->has_data || !is_covered(record, copy, home))
             continue;
         if (has_data && how == VOLUME_OTHERS_RETIRE)

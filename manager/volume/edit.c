@@ -148,6 +148,17 @@ void volume_edit_bind(Swarm__V1__VolumeCopy *from, Swarm__V1__VolumeCopy *to,
         remove_slot(from->users, &from->n_users, slot);
 }
 
+void volume_edit_accept(Swarm__V1__VolumeCopy *copy, const Swarm__V1__VolumeCopy *home)
+{
+    for (size_t i = 0; copy->n_departed > 0 && i < home->n_users; i++) {
+        const Swarm__V1__VolumeUser *user = home->users[i];
+
+        for (size_t k = 0; k < user->n_slots; k++)
+            remove_slot(copy->departed, &copy->n_departed,
+                        (struct volume_slot){ user->service, user->slots[k] });
+    }
+}
+
 void volume_edit_bind_all(Swarm__V1__VolumeCopy *from, Swarm__V1__VolumeCopy *to)
 {
     assert(from != to);

@@ -27,6 +27,8 @@ void volume_edit_depart(Swarm__V1__VolumeCopy *copy, struct volume_slot slot, in
 /** volume_edit_diverge() - likewise for all slots of @home. */
 void volume_edit_diverge(Swarm__V1__VolumeCopy *copy, const Swarm__V1__VolumeCopy *home,
                          int64_t now_ns);
+/** volume_edit_accept() - the reverse: the slots of @home no longer miss their data in @copy. */
+void volume_edit_accept(Swarm__V1__VolumeCopy *copy, const Swarm__V1__VolumeCopy *home);
 /** volume_edit_set_outdated() - retire @copy, or forget every decision about it. It is no longer diverged. */
 void volume_edit_set_outdated(Swarm__V1__VolumeCopy *copy, bool outdated);
 /** volume_edit_remove_user() - remove and free entry number @i of the *@n @users. */
