@@ -169,12 +169,13 @@ static void note_moves(struct volume_tracker *t, const Swarm__V1__Cluster *c)
 }
 
 /* Return: true if the change may end a service's interest in a volume. */
-static bool changes_interest(const Swarm__V1__Service *was, const Swarm__V1__Service *is)
+static bool changes_interest(const struct view *v, const Swarm__V1__Service *was,
+                             const Swarm__V1__Service *is)
 {
     if (was == NULL || is == NULL)
         return is == NULL;
-    return was->spec_version != is->spec_version && local_data_any(NULL, was, was->spec->task) &&
-           (!local_data_any(NULL, is, is->spec->task) ||
+    return was->spec_version != is->spec_version && local_data_any(v, was, was->spec->task) &&
+           (!local_data_any(v, is, is->spec->task) ||
             !pb_equal(was->spec->annotations, is->spec->annotations));
 }
 
@@ -192,7 +193,7 @@ static void note_service(struct volume_tracker *t, const struct view_change *c)
     const Swarm__V1__Service *was = c->before;
     const Swarm__V1__Service *is = c->after;
 
-    t->wants_sweep |= changes_interest(was, is);
+    t->wants_sweep |= changes_interest(t->batch.view, was, is);
     if (may_follow_more(was, is))
         keys_push(&t->todo.tasks, c->key);
 }
