@@ -9,6 +9,7 @@
 #include "cli/status/status.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
+#include "common/rules/task_status.h"
 
 #define LINE_COLUMNS   100u
 #define LABEL_COLUMNS  10u
@@ -534,7 +535,11 @@ static void print_cause(const struct page *p, const json_t *problem, size_t line
 
 static void print_problem(const struct page *p, const json_t *problem)
 {
-    print_cause(p, problem, TEXT_LINES + 1);
+    /* The detail of a wait for a volume ends with the commands that end the wait. */
+    const bool has_command =
+        sw_reason_info(sw_reason_parse(js_str(problem, "Reason")))->is_for_volume;
+
+    print_cause(p, problem, has_command ? SIZE_MAX : TEXT_LINES + 1);
     print_text(p, "", js_str(problem, "Remedy"), is_warning(problem) ? TEXT_LINES + 1 : SIZE_MAX);
     if (js_is(problem, "Command", ""))
         return;

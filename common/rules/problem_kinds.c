@@ -87,8 +87,8 @@ const struct sw_problem_kind sw_problem_kinds[] = {
       .check = "volumes",
       .subject = "Service",
       .predicate = "has left data behind",
-      .meaning =
-          "A task has started without the data of its volume or folder, so there are two copies.",
+      .meaning = "A volume or folder has data on two nodes. Either a task has started without its "
+                 "data, or a node has reported other data, and the tasks wait.",
       .remedy = "Decide which copy counts. \"swarm volume use\" neither merges nor deletes data.",
       .command = "swarm service why NAME",
       .page = "../monitoring.md#data-left-behind" },

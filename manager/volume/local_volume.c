@@ -253,6 +253,16 @@ void local_data_of_slot(const struct view *v, const Swarm__V1__ServiceSpec *spec
             (struct collector){ .service = spec->annotations, .slot = slot, .out = out });
 }
 
+void local_data_at(const struct view *v, const struct view_service *s, uint64_t slot, char *target,
+                   struct local_volumes *out)
+{
+    const Swarm__V1__TaskData only = { .n_written = 1, .written = &target };
+
+    collect(v, s->s->spec->task, s->o->id, true,
+            (struct collector){
+                .service = s->s->spec->annotations, .slot = slot, .only = &only, .out = out });
+}
+
 bool local_data_any(const struct view *v, const Swarm__V1__Service *service,
                     const Swarm__V1__TaskSpec *task)
 {

@@ -38,6 +38,9 @@ void local_data_of_slot(const struct view *v, const Swarm__V1__ServiceSpec *spec
 /** local_data_written_by() - those of local_data_of() that @status, the last one of @t, says may be written. */
 void local_data_written_by(const struct view *v, const struct view_task *t,
                            const Swarm__V1__TaskStatus *status, struct local_volumes *out);
+/** local_data_at() - those of local_data_of_slot() that @s mounts at @target: one or none. */
+void local_data_at(const struct view *v, const struct view_service *s, uint64_t slot, char *target,
+                   struct local_volumes *out);
 /** local_data_any() - true if local_data_of() may find anything for @task. @service may be NULL. If @v is NULL,
  * the VOLUMEs of the image do not count. */
 bool local_data_any(const struct view *v, const Swarm__V1__Service *service,

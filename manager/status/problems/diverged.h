@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
- * diverged.h - services that have left data in a copy of a volume which they no longer use. Pure.
+ * diverged.h - services that have data in a copy of a volume which is not their home. Pure.
  *
+ * Either they continue without it (VolumeCopy.departed), or it holds the volume and their tasks wait.
  * The records of manager/volume are found by the name of the volume, which may depend on the slot.
  * The index here finds those with a diverged copy by the name of the service. */
 #ifndef SWARM_MANAGER_STATUS_PROBLEMS_DIVERGED_H
@@ -12,6 +13,10 @@
 #include "manager/view/cursor.h"
 
 #define DIVERGED_TEXT_MAX 1024 /* bytes of a description that are shown */
+
+/** diverged_visit() - call @visit for each service that @copy of @record has diverged for, possibly more than once. */
+void diverged_visit(const Swarm__V1__Volume *record, const Swarm__V1__VolumeCopy *copy,
+                    void (*visit)(void *arg, const Swarm__V1__VolumeUser *user), void *arg);
 
 struct diverged_index { /* {0} is a new one; it must not move. The members are private. */
     struct sw_map by_service;
@@ -35,9 +40,11 @@ void diverged_index_fini(struct diverged_index *x);
 struct diverged { /* the copies of one service; borrows from the view */
     size_t n_copies;
     size_t n_slots;
-    const Swarm__V1__Volume *record; /* of the copy that diverged first */
+    const Swarm__V1__Volume
+        *record; /* of a copy that holds, or else of the one that diverged first */
     const Swarm__V1__VolumeCopy *copy;
-    uint64_t slot; /* the first one that has left @copy */
+    uint64_t slot; /* the first one that has data in @copy */
+    uint64_t since_ns;
 };
 
 /** diverged_find() - the diverged copies of @s. The time is proportional to the size of their
@@ -55,7 +62,7 @@ const char *diverged_node_name(const struct view *v, const Swarm__V1__VolumeCopy
 
 /** diverged_task_note() - the note of a task that was placed without its data. NULL for
  * other tasks, and once a user has decided which copy counts. It is borrowed from @t, or from
- * @text if it had to be reworded because the node with the data is no longer down or drained. */
+ * @text if the node with the data has become available since. */
 const char *diverged_task_note(const struct view *v, const struct view_task *t,
                                struct sw_buf *text);
 

@@ -578,12 +578,15 @@ static void mark_service_named(void *arg, const char *name)
         mark_service(p, o->key);
 }
 
-static void mark_departed(struct problems *p, const Swarm__V1__Volume *record)
+static void mark_user(void *p, const Swarm__V1__VolumeUser *user)
 {
-    for (size_t i = 0; record != NULL && i < record->n_copies; i++) {
-        for (size_t k = 0; k < record->copies[i]->n_departed; k++)
-            mark_service_named(p, record->copies[i]->departed[k]->service);
-    }
+    mark_service_named(p, user->service);
+}
+
+static void mark_diverged(struct problems *p, const Swarm__V1__Volume *record)
+{
+    for (size_t i = 0; record != NULL && i < record->n_copies; i++)
+        diverged_visit(record, record->copies[i], mark_user, p);
 }
 
 static const char *firewall_of(const Swarm__V1__Node *n)
@@ -692,8 +695,8 @@ void problems_note(struct problems *p, const struct view_change *c)
         mark_ports(p, c->before, c->after);
     } else if (c->kind == VIEW_VOLUME) {
         diverged_index_note(&p->diverged, c);
-        mark_departed(p, c->before);
-        mark_departed(p, c->after);
+        mark_diverged(p, c->before);
+        mark_diverged(p, c->after);
     } else if (c->kind == VIEW_SERVICE && c->after == NULL) {
         p->dirty |= sw_map_get(&p->findings, c->key) != NULL;
         finding_free(sw_map_del(&p->findings, c->key));

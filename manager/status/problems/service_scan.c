@@ -5,6 +5,7 @@
 
 #include "common/base/alloc.h"
 #include "manager/service/scheduler/closed_ports.h"
+#include "manager/status/problems/disposable.h"
 #include "manager/status/problems/entry.h"
 #include "manager/status/problems/object_state.h"
 #include "manager/status/problems/problems.h"
@@ -68,6 +69,7 @@ static void group_add(const struct service_scan *s, struct replica_group *g,
     if (last_ms >= g->last_ms) {
         g->completed = r != NULL && r->completed;
         g->reason = r == NULL ? status_reason(t) : SW_REASON_NONE;
+        g->task = t->meta->key;
     }
     group_set_error(g, last_ms, r != NULL ? r->error : state_task_error(t),
                     r != NULL ? r->exit_code : 0);
@@ -152,8 +154,7 @@ static void add_diverged(struct service_scan *s, json_t *list, const struct view
         return;
     s->steps += d.n_copies + d.n_slots;
     diverged_describe(s->view, v, &d, &text);
-    j = problem_add(list, "volume", v->o->key, state_service_name(v->s),
-                    state_ms(d.copy->departed_ns));
+    j = problem_add(list, "volume", v->o->key, state_service_name(v->s), state_ms(d.since_ns));
     (void)json_object_set(j, "replicas", slots);
     state_put_int(j, "count", (int64_t)d.n_slots);
     text_put(j, "error", sw_buf_str(&text), DIVERGED_TEXT_MAX);
@@ -275,6 +276,7 @@ void service_scan_finish(struct service_scan *s, json_t *list, const struct view
     add_skipped(s, list, v);
     add_routes(list, v);
     add_ports(s, list, v);
+    disposable_advise_waiting(s->view, view_task(s->view, s->waiting.task), &s->waiting.error);
     add_group(list, "waiting", v, &s->waiting);
     /* A replica in a crash loop does not count, or the result would change with every attempt. */
     if (s->verdict.service.is_job || s->verdict.available > s->running_in_loop ||

@@ -23,6 +23,7 @@ struct replica_group {
     int64_t last_ms;
     struct sw_buf error;        /* from the latest failure */
     enum sw_task_reason reason; /* for @error, of a task that waits */
+    uint64_t task;              /* the key of that task */
     int exit_code;
     bool completed; /* the latest failure was an exit with 0 */
 };

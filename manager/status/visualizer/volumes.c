@@ -43,7 +43,7 @@ static void add_copies(json_t *list, const Swarm__V1__Volume *record, const char
     for (size_t i = 0; record != NULL && i < record->n_copies && has_room(list); i++) {
         const Swarm__V1__VolumeCopy *copy = record->copies[i];
 
-        if (volume_users_find(copy->users, copy->n_users, service) != NULL)
+        if (copy->has_data && volume_users_find(copy->users, copy->n_users, service) != NULL)
             add_once(list, record->name, copy->node != 0 ? copy->node : copy->former_node,
                      copy->hostname, copy->node == 0);
     }
@@ -94,24 +94,16 @@ void volumes_put(json_t *service, const struct view *v, const Swarm__V1__Service
         s->spec != NULL && s->spec->task != NULL ? s->spec->task->container : NULL;
     json_auto_t *list = NULL;
 
-    for (size_t i = 0; c != NULL && i < c->n_mounts && has_room(list); i++) {
-        if (!is_local_volume(c->mounts[i]))
-            continue;
-        if (list == NULL)
-            list = json_array();
-        if (s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL) {
+    if (c == NULL || (c->n_mounts == 0 && !local_data_any(v, s, s->spec->task)))
+        return;
+    list = json_array();
+    add_current(list, v, s);
+    for (size_t i = 0; i < c->n_mounts && has_room(list); i++) {
+        if (c->mounts[i]->replicated)
+            add_replicated(list, v, s, c->mounts[i]);
+        else if (s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL &&
+                 is_local_volume(c->mounts[i]))
             add_once(list, c->mounts[i]->source, 0, NULL, false);
-        } else {
-            add_current(list, v, s);
-            break;
-        }
-    }
-    for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
-        if (!c->mounts[i]->replicated)
-            continue;
-        if (list == NULL)
-            list = json_array();
-        add_replicated(list, v, s, c->mounts[i]);
     }
     if (json_array_size(list) > 0)
         (void)json_object_set(service, "volumes", list);
@@ -144,8 +136,8 @@ void volumes_visit_services(const Swarm__V1__Volume *record,
 {
     if (record == NULL)
         return;
-    if (record->service[0] != '\0')
-        visit(arg, record->service);
+    if (local_volume_is_paths_name(record->name))
+        visit(arg, record->name + 1);
     for (size_t i = 0; i < record->n_copies; i++) {
         for (size_t k = 0; k < record->copies[i]->n_users; k++)
             visit(arg, record->copies[i]->users[k]->service);

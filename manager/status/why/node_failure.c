@@ -80,7 +80,7 @@ static void add_copy(struct node_failure *r, uint64_t node, const char *name)
 static void add_volume(struct node_failure *r, const Swarm__V1__Volume *v)
 {
     for (size_t i = 0; i < v->n_copies; i++)
-        if (v->copies[i]->n_users + v->copies[i]->n_departed > 0 && v->copies[i]->has_data)
+        if (v->copies[i]->has_data && !v->copies[i]->outdated)
             add_copy(r, v->copies[i]->node, v->name);
     r->cost += OBJECT_COST * (1 + v->n_copies);
 }

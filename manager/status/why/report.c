@@ -12,6 +12,7 @@
 #include "common/base/alloc.h"
 #include "common/http/docker.h"
 #include "manager/service/scheduler/inspect.h"
+#include "manager/status/problems/disposable.h"
 #include "manager/status/problems/diverged.h"
 #include "manager/status/problems/redact.h"
 #include "manager/status/why/awaited_move.h"
@@ -23,6 +24,8 @@
 #include "manager/view/cursor.h"
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"
+#include "manager/volume/policy.h"
+#include "manager/volume/record.h"
 #include "manager/volume/replicated/tasks.h"
 
 #define TASKS_PER_STEP 4096
@@ -128,7 +131,7 @@ static void add_volume_notes(const struct why_report *r, const struct view_servi
     if (text.len > 0)
         (void)json_array_append_new(notes, why_text(sw_buf_str(&text)));
     sw_buf_clear(&text);
-    why_volume_start_now(r->view, s, &r->query.volume, &text);
+    disposable_advise_waiting(r->view, view_task(r->view, r->tasks.unplaced), &text);
     if (text.len > 0)
         (void)json_array_append_new(notes, why_text(sw_buf_str(&text)));
 }
@@ -176,15 +179,25 @@ static void on_refusal(void *arg, const char *filter, const char *reason)
     (void)json_array_append_new(r->refusals, refusal);
 }
 
-/* Return: the only node on which a new task has the data of @t (may be NULL); or 0. Of several
- * replicas, each may have a local volume of its own. */
+/* Return: the only node on which a new task of @s has its data; or 0. @t is one of its tasks, or NULL. */
 static uint64_t node_with_data(const struct view *v, const struct view_service *s,
                                const struct view_task *t)
 {
+    SW_CLEANUP(local_volumes_fini) struct local_volumes data = { 0 };
+
     if (t == NULL || !mode_is_replicated(s->s->spec))
         return 0;
-    if (s->s->spec->replicated->replicas == 1 && t->t->volume != NULL && t->t->volume->n_claims > 0)
-        return t->t->node;
+    if (volume_policy_follows(s->s->spec) && !volume_policy_spreads(s->s->spec))
+        local_data_of(v, t, &data);
+    for (size_t i = 0; i < data.n; i++) {
+        const Swarm__V1__VolumeCopy *home =
+            volume_home_for(volume_record(v, data.names[i]), s->s->spec, t->t->slot);
+
+        /* Of several replicas, each may have a volume of its own. */
+        if (home != NULL && home->has_data &&
+            (mode_replicas(s->s->spec) == 1 || !(data.flags[i] & LOCAL_OF_SLOT)))
+            return home->node;
+    }
     return replicated_task_is_at_primary(v, t) ? t->t->node : 0;
 }
 

@@ -17,32 +17,39 @@ static bool was_removed_by_user(const struct view *v, const Swarm__V1__VolumeCop
     return false;
 }
 
+struct deletion {
+    struct deleted_copies *all;
+    const struct view *view;
+    const Swarm__V1__Volume *record;
+    const Swarm__V1__VolumeCopy *copy;
+};
+
+static void add_user(void *arg, const Swarm__V1__VolumeUser *user)
+{
+    const struct deletion *d = arg;
+    const struct view_object *o = view_by_name(d->view, VIEW_SERVICE, user->service);
+    struct deleted_copy *e = &d->all->v[d->all->next];
+
+    if (o == NULL || !was_removed_by_user(d->view, d->copy))
+        return;
+    sw_free(e->text);
+    *e = (struct deleted_copy){
+        o->key, view_time(d->view) / SW_NS_PER_MS,
+        sw_asprintf("the diverged copy of volume %s on %s was removed, and its data is lost",
+                    d->record->name, diverged_node_name(d->view, d->copy))
+    };
+    d->all->next = (d->all->next + 1) % DELETED_COPIES_MAX;
+}
+
 /* The node reports the removal first, and the next change of the record drops the copy. */
 void deleted_copies_note(struct deleted_copies *d, const struct view *v,
                          const struct view_change *c)
 {
     const Swarm__V1__Volume *record = c->before;
 
-    for (size_t i = 0; record != NULL && i < record->n_copies; i++) {
-        const Swarm__V1__VolumeCopy *copy = record->copies[i];
-
-        for (size_t k = 0; k < copy->n_departed && copy->has_data && was_removed_by_user(v, copy);
-             k++) {
-            const struct view_object *o = view_by_name(v, VIEW_SERVICE, copy->departed[k]->service);
-            struct deleted_copy *e = &d->v[d->next];
-
-            if (o == NULL)
-                continue;
-            sw_free(e->text);
-            *e = (struct deleted_copy){
-                o->key, view_time(v) / SW_NS_PER_MS,
-                sw_asprintf(
-                    "the diverged copy of volume %s on %s was removed, and its data is lost",
-                    record->name, diverged_node_name(v, copy))
-            };
-            d->next = (d->next + 1) % DELETED_COPIES_MAX;
-        }
-    }
+    for (size_t i = 0; record != NULL && i < record->n_copies; i++)
+        diverged_visit(record, record->copies[i], add_user,
+                       &(struct deletion){ d, v, record, record->copies[i] });
 }
 
 const char *deleted_copies_describe(const struct deleted_copies *d, uint64_t service,

@@ -1,24 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0
- * What the problems and "service why" say about diverged copies, missing copies and drains. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <string.h>
-
-#include <cmocka.h>
-
+ * What the problems and "service why" say about diverged copies, and about tasks that wait for their data. */
 #include "manager/status/problems/diverged.h"
-#include "manager/status/problems/failed_drain.h"
 #include "manager/status/problems/problems.h"
 #include "manager/status/why/report.h"
-#include "manager/storage/move/volume_move.h"
-#include "manager/storage/use/use.h"
-#include "proto/pb.h"
-#include "tests/sim/model.h"
-#include "tests/unit/manager/volume/defaults.h"
+#include "manager/volume/edit.h"
+#include "tests/unit/manager/volume/machines.h"
 
-static struct model m;
-static uint64_t n[2];
+#define DISPOSABLE                                                                                 \
+    "if the service does not need the files in /data, run \"swarm service update --label-add "     \
+    "swarm.mount./data=disposable db\""
+
 static struct failures failures;
 static struct problems *problems;
 static json_t *found;
@@ -30,34 +21,22 @@ static void on_change(void *arg, struct model *model, const struct view_change *
     problems_note(problems, c);
 }
 
-static int setup(void **state)
+static int watch(void **state)
 {
-    (void)state;
-    model_init(&m, 6);
-    n[0] = model_node(&m, "n0", 4000000000, 1ll << 33);
-    n[1] = model_node(&m, "n1", 4000000000, 1ll << 33);
+    (void)machines_setup(state);
     failures = (struct failures){ 0 };
     problems = problems_new(m.view, &failures);
     m.watch = on_change;
     return 0;
 }
 
-static int teardown(void **state)
+static int unwatch(void **state)
 {
-    (void)state;
     m.watch = NULL;
     json_decref(sw_steal(found));
     problems_free(problems);
     failures_fini(&failures);
-    model_fini(&m);
-    return 0;
-}
-
-static void run(void)
-{
-    model_run(&m);
-    model_advance(&m, MODEL_S(6));
-    model_run(&m);
+    return machines_teardown(state);
 }
 
 /* Return: the error of the first problem of @kind, or "". */
@@ -66,7 +45,7 @@ static const char *problem(const char *kind)
     json_t *p;
     size_t i;
 
-    run();
+    elapse(6);
     assert_int_equal(problems_find(problems, m.now_ns / MODEL_MS(1), 0, &p), 0);
     if (p != NULL) {
         json_decref(found);
@@ -86,79 +65,49 @@ static void expect_part(const char *text, const char *part)
         fail_msg("no '%s' in '%s'", part, text);
 }
 
-static void expect_why(uint64_t service, const char *part)
+/* Return: the report without the backslashes of JSON; valid until the next call. */
+static const char *why(uint64_t service)
 {
+    static char result[4096];
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     struct why_report *r = why_report_new(m.view, &(struct why_options){ .service = service });
     struct sw_err err;
+    size_t len = 0;
 
     while (why_report_step(r, m.now_ns, &text, &err) == WHY_MORE)
         continue;
     why_report_free(r);
-    expect_part(sw_buf_str(&text), part);
-}
-
-static uint64_t create(const char *name, const char *volume, const char *policy)
-{
-    Swarm__V1__Service *s = build_service(name, 1);
-    Swarm__V1__ContainerSpec *c = s->spec->task->container;
-    uint64_t key;
-
-    pb_add(&c->n_mounts, &c->mounts, pb_new(&swarm__v1__mount__descriptor));
-    c->mounts[0]->type = SWARM__V1__MOUNT__TYPE__VOLUME;
-    c->mounts[0]->source = sw_strdup(volume);
-    build_label(s, "swarm.lost-volume", policy);
-    key = model_create(&m, VIEW_SERVICE, s);
-    assert_string_equal(problem("volume"), "");
-    return key;
-}
-
-static void report_volume(uint64_t node)
-{
-    struct txn *x = model_begin(&m);
-    Swarm__V1__NodeDescription *d = txn_edit_node(x, view_node(m.view, node))->description;
-
-    pb_add(&d->n_volumes, &d->volumes, pb_new(&swarm__v1__node_volume__descriptor));
-    d->volumes[0]->name = sw_strdup("data");
-    model_commit(&m, x);
-    run();
-}
-
-static void use(uint64_t node, const char *from)
-{
-    const struct volume_use_request request = {
-        .volume = "data", .node = node, .from = from, .now_ns = m.now_ns
-    };
-    struct txn *x = model_begin(&m);
-    struct sw_err err;
-
-    assert_int_equal(volume_use(m.view, &request, x, NULL, &err), 0);
-    model_commit(&m, x);
+    for (const char *c = sw_buf_str(&text); *c != '\0' && len < sizeof(result) - 1; c++) {
+        if (*c != '\\')
+            result[len++] = *c;
+    }
+    result[len] = '\0';
+    return result;
 }
 
 static void set_label(uint64_t service, const char *key, const char *value)
 {
-    Swarm__V1__Service *s = model_edit(&m, service);
-
-    build_label(s, key, value);
-    model_update(&m, s);
+    update(labeled(model_edit(&m, service), key, value));
 }
 
-static const struct view_task *task(uint64_t service)
+static const char *note_of(uint64_t service, struct sw_buf *text)
 {
-    return view_task(m.view, model_in_slot(&m, service, 1));
+    return diverged_task_note(m.view, view_task(m.view, model_in_slot(&m, service, 1)), text);
 }
+
+/* ---- diverged copies ---- */
 
 static void diverged_copy_is_a_problem_until_a_user_decides(void **state)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
-    uint64_t db = create("DB", "data", "new");
+    const uint64_t db = deploy_db(NAMED, "new");
 
     (void)state;
-    model_node_state(&m, n[0], NODE_STATE(DOWN));
+    assert_string_equal(problem("volume"), "");
+    switch_off(0);
     expect_part(problem("volume"), "bring the node back");
-    expect_why(db, "its data is on n0, which is down");
-    model_node_state(&m, n[0], NODE_STATE(READY));
+    expect_part(why(db), "its data is on n0, which is down\"");
+    switch_on(0);
     assert_string_equal(
         problem("volume"),
         "it uses volume data on n1, without the data on n0; to switch to that copy, "
@@ -166,210 +115,245 @@ static void diverged_copy_is_a_problem_until_a_user_decides(void **state)
         "volume use n1/data\"");
     problems_reset(problems);
     expect_part(problem("volume"), "n0/data");
-    expect_why(db, "swarm volume use n0/data");
-    expect_part(diverged_task_note(m.view, task(db), &text), "its data is on n0, which was down");
-    use(n[1], NULL);
+    expect_part(why(db), "swarm volume use n0/data");
+    expect_part(note_of(db, &text), "its data is on n0, which is down; n0 is available now");
+    assert_int_equal(use_copy(1, "data", NULL, false), 0);
     assert_string_equal(problem("volume"), "");
-    assert_null(diverged_task_note(m.view, task(db), &text));
+    assert_null(note_of(db, &text));
+}
+
+static void copy_without_data_cannot_be_kept_yet(void **state)
+{
+    const uint64_t db = deploy_db(PROJECT, "new");
+
+    (void)state;
+    switch_off(0);
+    expect_part(problem("volume"), "\"swarm volume use n1/data\" once it has data");
+    task_writes(db, 1, "new rows");
+    assert_null(strstr(problem("volume"), "once it has data"));
+    assert_int_equal(use_copy(1, "data", NULL, false), 0);
+    assert_string_equal(problem("volume"), "");
 }
 
 static void lost_copy_is_a_problem_while_the_service_follows_the_volume(void **state)
 {
-    uint64_t db = create("db", "data{{.Task.Slot}}", NULL);
+    const uint64_t db = deploy_db(NAMED, "10m");
 
     (void)state;
-    allow_leaving_data(&m);
-    model_node_remove(&m, n[0]);
+    switch_off(0);
+    remove_node(0);
     assert_string_equal(problem("volume"), "");
-    model_advance(&m, MODEL_S(600));
+    elapse(600);
     expect_part(problem("volume"),
-                "data1 on n1, without the data that was on n0, which was removed");
+                "data on n1, without the data that was on n0, which was removed");
     set_label(db, "swarm.follow-volume", "false");
     assert_string_equal(problem("volume"), "");
     set_label(db, "swarm.follow-volume", NULL);
-    expect_part(problem("volume"), "n1/data1");
+    expect_part(problem("volume"), "n1/data");
     model_delete(&m, db);
     assert_string_equal(problem("volume"), "");
 }
 
+static void copy_that_holds_the_volume_is_a_problem_even_without_a_task(void **state)
+{
+    const uint64_t db = deploy_db(NAMED, NULL);
+
+    (void)state;
+    set_replicas(db, 0);
+    assert_string_equal(problem("volume"), "");
+    create_volume(2, "data", "import");
+    assert_string_equal(problem("volume"), "it uses volume data on n0, but its tasks wait because "
+                                           "of other data on n2; to switch to that copy, "
+                                           "run \"swarm volume use n2/data\"; to keep the present "
+                                           "copy, run \"swarm volume use n0/data\"");
+    problems_reset(problems);
+    expect_part(problem("volume"), "n2/data");
+    expect_part(why(db), "swarm volume use n2/data");
+    assert_int_equal(use_copy(0, "data", NULL, false), 0);
+    assert_string_equal(problem("volume"), "");
+}
+
+static void late_write_is_a_problem_that_the_label_ends(void **state)
+{
+    const uint64_t db = deploy(service("db", 1, kind_of(state)));
+
+    task_writes(db, 1, "early");
+    machines[0].delays_reports = true;
+    switch_off(0);
+    machines[0].delays_reports = false;
+    switch_on(0);
+    expect_part(problem("volume"), "its tasks wait because of other data on n0");
+    expect_part(problem("volume"), DISPOSABLE);
+    set_label(db, "swarm.mount./data", "disposable");
+    assert_string_equal(problem("volume"), "");
+    assert_int_not_equal(runs_on(db, 1), NOWHERE);
+}
+
+/* 1.9 let a service leave a copy that another one continued to use. */
 static void advice_for_separate_copies_keeps_the_other_service_on_its_data(void **state)
 {
-    uint64_t db = create("db", "data", NULL);
-    Swarm__V1__Service *web = model_edit(&m, create("web", "data", NULL));
+    const uint64_t db = deploy_db(NAMED, NULL);
+    const uint64_t web = deploy(service("web", 1, NAMED));
+    const struct volume_slot slot = { "web", 1 };
+    Swarm__V1__Volume *record;
+    Swarm__V1__VolumeCopy *own;
+    struct txn *x;
 
     (void)state;
-    allow_leaving_data(&m);
-    build_constraint(web, "node.hostname==n1");
-    model_update(&m, web);
-    expect_part(problem("volume"), "change the service's constraints");
-    expect_part(problem("volume"), "swarm volume use --from n1 n1/data");
-    use(n[1], "n1");
+    set_replicas(web, 0);
+    x = model_begin(&m);
+    record = txn_edit(x, view_object(m.view, volume_record(m.view, "data")->meta->key));
+    own = volume_edit_add_copy(record, view_node(m.view, n[1]), m.now_ns);
+    own->has_data = true;
+    own->token = 5;
+    volume_edit_bind(volume_copy_on(record, n[0]), own, slot);
+    volume_edit_depart(volume_copy_on(record, n[0]), slot, m.now_ns);
+    model_commit(&m, x);
+    create_volume(1, "data", "own");
+    expect_part(problem("volume"), "run \"swarm volume use --from n1 n0/data\"; to keep the "
+                                   "present copy, run \"swarm volume use n1/data\"");
+    assert_int_equal(use_copy(1, "data", NULL, false), 0);
     assert_string_equal(problem("volume"), "");
-    assert_int_equal(task(db)->t->node, n[0]);
+    assert_runs(db, 1, 0, "rows");
 }
 
-static void waiting_task_names_the_node_and_the_other_copies(void **state)
+/* ---- waits ---- */
+
+static void waiting_task_names_the_node_the_command_and_the_other_copies(void **state)
 {
-    uint64_t db = create("db", "data", "wait");
+    const uint64_t db = deploy_db(NAMED, NULL);
 
     (void)state;
-    model_node_state(&m, n[0], NODE_STATE(DOWN));
+    switch_off(0);
     expect_part(problem("waiting"), "waiting for volume data: it is on n0, which is down");
+    expect_part(problem("waiting"), "swarm volume use --empty ");
+    assert_null(strstr(problem("waiting"), "disposable"));
     expect_part(problem("service-down"), "0 of 1 tasks running: waiting for volume data");
     assert_string_equal(problem("volume"), "");
-    expect_why(db, "the task's data is on n0");
-    expect_why(db, "swarm volume import");
-    expect_why(db, "both lack the later writes");
-    report_volume(n[1]);
-    model_node_remove(&m, n[0]);
-    run();
-    expect_why(db, "no node has the task's data; this node has another copy of volume data");
-    expect_why(db, "other copies: n1 (unused)");
-    expect_why(db, "swarm volume use n1/data");
-    expect_why(db, "which leaves the current data behind");
+    expect_part(why(db), "the task's data is on n0");
+    expect_part(why(db), "swarm volume import");
+    expect_part(why(db), "both lack the later writes");
+    create_volume(1, "data", "");
+    remove_node(0);
+    expect_part(why(db), "no node has the task's data; this node has another copy of volume data");
+    expect_part(why(db), "other copies: n1 (unused)");
+    expect_part(why(db), "\"swarm volume use n1/data\", which leaves the current data behind");
 }
 
-static void advice_on_starting_without_the_data_ends_the_wait(void **state)
+static void written_cache_waits_and_names_the_label_that_frees_it(void **state)
 {
-    uint64_t db = create("db", "data", NULL);
+    const uint64_t db = deploy_db(kind_of(state), NULL);
+
+    switch_off(0);
+    expect_part(problem("waiting"), "it is on n0, which is down");
+    expect_part(problem("waiting"), DISPOSABLE);
+    expect_part(why(db), DISPOSABLE);
+    set_label(db, "swarm.mount./data", "disposable");
+    assert_int_equal(runs_on(db, 1), 1);
+    assert_string_equal(problem("waiting"), "");
+    assert_string_equal(problem("volume"), "");
+}
+
+static void label_is_not_advised_if_a_named_volume_ties_the_task_too(void **state)
+{
+    const uint64_t db = deploy(with(service("db", 1, BIND), NAMED, "log"));
 
     (void)state;
-    model_node_state(&m, n[0], NODE_STATE(DOWN));
-    run();
-    expect_why(db, "swarm service update --label-add swarm.lost-volume=new db");
-    set_label(db, "swarm.lost-volume", "new");
-    run();
-    assert_int_equal(task(db)->t->node, n[1]);
+    task_writes(db, 1, "rows");
+    elapse(1);
+    switch_off(0);
+    expect_part(problem("waiting"), "it is on n0, which is down");
+    assert_null(strstr(problem("waiting"), "disposable"));
+    assert_null(strstr(why(db), "disposable"));
+}
+
+static void advice_has_each_path_in_a_form_that_a_shell_accepts(void **state)
+{
+    const uint64_t db = deploy_db(BIND, NULL);
+    Swarm__V1__Service *s;
+
+    (void)state;
+    switch_off(0);
+    s = labeled(with(model_edit(&m, db), BIND, "my $cache"), "com.docker.stack.namespace", "app");
+    update(s);
+    expect_part(problem("waiting"), "files in /data and /my $cache, run \"swarm service update "
+                                    "--label-add swarm.mount./data=disposable "
+                                    "--label-add 'swarm.mount./my $cache=disposable' db\", and add "
+                                    "that to deploy.labels in its stack file");
+    update(with(model_edit(&m, db), BIND, "it's"));
+    assert_null(strstr(problem("waiting"), "disposable"));
 }
 
 static void why_knows_that_a_new_leader_waits_again(void **state)
 {
-    uint64_t db = create("db", "data", NULL);
+    const uint64_t db = deploy_db(NAMED, "10m");
 
     (void)state;
-    model_node_state(&m, n[0], NODE_STATE(DOWN));
-    run();
+    switch_off(0);
     m.now_ns += MODEL_S(3600);
     model_new_leader(&m);
-    run();
-    expect_why(db, "the task's data is on n0");
+    elapse(6);
+    expect_part(why(db), "the task's data is on n0");
 }
 
-static void drain_that_cannot_move_a_volume_is_a_problem(void **state)
+static void new_leader_adds_the_code_to_a_wait_that_1_9_has_explained(void **state)
 {
-    uint64_t db = create("db", "data", NULL);
-    struct volume_moves *moves = volume_moves_new(m.sched);
+    const uint64_t db = deploy_db(NAMED, NULL);
+    uint64_t since_ns;
     struct txn *x;
 
     (void)state;
-    report_volume(n[0]);
-    set_label(db, "swarm.drain-volume", "move");
-    model_node_availability(&m, n[1], SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_PAUSE);
-    model_node_availability(&m, n[0], SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN);
-    assert_string_equal(problem("drain"), "");
+    switch_off(0);
+    since_ns = task(db, 1)->status->applied_ns;
     x = model_begin(&m);
-    (void)volume_moves_step(moves, m.view, m.now_ns, x);
+    txn_edit_task(x, view_task(m.view, model_in_slot(&m, db, 1)))->status->reason = 0;
     model_commit(&m, x);
-    volume_moves_free(moves);
-    expect_part(problem("drain"), "volume data of service db cannot be moved: ");
-    model_delete(&m, db);
-    assert_string_equal(problem("drain"), "");
-}
-
-static int64_t step_moves(void *arg, struct model *model, struct txn *x)
-{
-    struct volume_moves *moves = volume_moves_new(model->sched);
-
-    (void)arg;
-    (void)volume_moves_step(moves, model->view, model->now_ns, x);
-    volume_moves_free(moves);
-    return 0;
-}
-
-static void blocked_drain_shows_the_present_reason(void **state)
-{
-    uint64_t db = create("db", "data", NULL);
-
-    (void)state;
-    report_volume(n[0]);
-    report_volume(n[1]);
-    set_label(db, "swarm.drain-volume", "move");
-    m.step = step_moves;
-    model_node_availability(&m, n[0], SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN);
-    expect_part(problem("drain"), "no suitable node");
-    model_node_availability(&m, n[1], SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_PAUSE);
-    expect_part(problem("drain"), "no other node is active");
-    assert_int_equal(view_cluster(m.view)->n_volume_moves, 1);
-}
-
-static void suggested_command_omits_a_hostname_with_shell_syntax(void **state)
-{
-    uint64_t db = create("db", "data", NULL);
-    struct txn *x = model_begin(&m);
-
-    (void)state;
-    pb_set_string(&txn_edit_node(x, view_node(m.view, n[1]))->description->hostname, "a;b");
-    model_commit(&m, x);
-    report_volume(n[0]);
-    report_volume(n[1]);
-    set_label(db, "swarm.drain-volume", "move");
-    m.step = step_moves;
-    model_node_availability(&m, n[0], SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN);
-    expect_part(problem("drain"), view_node(m.view, n[1])->o->id);
+    model_new_leader(&m);
+    elapse(6);
+    assert_int_equal(task(db, 1)->status->reason, SW_REASON_VOLUME_DOWN);
+    assert_int_equal(task(db, 1)->status->applied_ns, since_ns);
 }
 
 static void new_task_of_the_only_replica_fits_only_where_its_data_is(void **state)
 {
-    uint64_t db = create("db", "data", "wait");
+    const uint64_t db = deploy_db(NAMED, NULL);
 
     (void)state;
-    run();
-    expect_why(db, "\"TotalNodes\":2,\"AcceptingNodes\":1");
-    expect_why(db, "the task's data is on n");
-    expect_why(db, "\"Notes\":[]");
-    model_scale(&m, db, 2);
-    run();
-    expect_why(db, "\"AcceptingNodes\":2");
+    expect_part(why(db), "\"TotalNodes\":3,\"AcceptingNodes\":1");
+    expect_part(why(db), "the task's data is on n0");
+    expect_part(why(db), "\"Notes\":[]");
+    set_replicas(db, 2);
+    expect_part(why(db), "\"AcceptingNodes\":1");
 }
 
-static void each_of_many_blocked_drains_is_a_problem(void **state)
+static void new_task_fits_anywhere_if_it_is_spread_or_nothing_is_written(void **state)
 {
-    enum { BLOCKED = VOLUME_MOVES_KEPT + 4 };
-    uint64_t nodes[BLOCKED];
-
     (void)state;
-    for (size_t i = 0; i < 2; i++)
-        model_node_availability(&m, n[i], SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_PAUSE);
-    for (size_t i = 0; i < BLOCKED; i++) {
-        const char name[] = { 'v', (char)('a' + i), '\0' };
-
-        nodes[i] = model_node(&m, name, 0, 0);
-        set_label(create(name, name, NULL), "swarm.drain-volume", "move");
-        model_node_availability(&m, nodes[i], SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN);
-    }
-    m.step = step_moves;
-    run();
-    for (size_t i = 0; i < BLOCKED; i++)
-        assert_non_null(failed_drain_find(m.view, view_node(m.view, nodes[i]), NULL));
-    assert_int_equal(view_cluster(m.view)->n_volume_moves, BLOCKED);
+    expect_part(why(deploy(service("web", 1, BIND))), "\"AcceptingNodes\":3");
+    expect_part(why(deploy(one_per_node(service("db", 1, NAMED)))), "\"AcceptingNodes\":2");
 }
 
-#define T(fn) cmocka_unit_test_setup_teardown(fn, setup, teardown)
+#define W(fn) cmocka_unit_test_setup_teardown(fn, watch, unwatch)
+#undef WITH
+#define WITH(k, fn) cmocka_unit_test_prestate_setup_teardown(fn, watch, unwatch, &(enum kind){ k })
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        T(diverged_copy_is_a_problem_until_a_user_decides),
-        T(lost_copy_is_a_problem_while_the_service_follows_the_volume),
-        T(advice_for_separate_copies_keeps_the_other_service_on_its_data),
-        T(waiting_task_names_the_node_and_the_other_copies),
-        T(advice_on_starting_without_the_data_ends_the_wait),
-        T(why_knows_that_a_new_leader_waits_again),
-        T(blocked_drain_shows_the_present_reason),
-        T(suggested_command_omits_a_hostname_with_shell_syntax),
-        T(new_task_of_the_only_replica_fits_only_where_its_data_is),
-        T(each_of_many_blocked_drains_is_a_problem),
-        T(drain_that_cannot_move_a_volume_is_a_problem),
+        W(diverged_copy_is_a_problem_until_a_user_decides),
+        W(copy_without_data_cannot_be_kept_yet),
+        W(lost_copy_is_a_problem_while_the_service_follows_the_volume),
+        W(copy_that_holds_the_volume_is_a_problem_even_without_a_task),
+        LATE_KINDS(late_write_is_a_problem_that_the_label_ends),
+        W(advice_for_separate_copies_keeps_the_other_service_on_its_data),
+        W(waiting_task_names_the_node_the_command_and_the_other_copies),
+        LATE_KINDS(written_cache_waits_and_names_the_label_that_frees_it),
+        W(label_is_not_advised_if_a_named_volume_ties_the_task_too),
+        W(advice_has_each_path_in_a_form_that_a_shell_accepts),
+        W(why_knows_that_a_new_leader_waits_again),
+        W(new_leader_adds_the_code_to_a_wait_that_1_9_has_explained),
+        W(new_task_of_the_only_replica_fits_only_where_its_data_is),
+        W(new_task_fits_anywhere_if_it_is_spread_or_nothing_is_written),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

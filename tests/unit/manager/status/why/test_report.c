@@ -427,7 +427,7 @@ static void pending_tasks_are_not_visited_once_for_each_node(void **state)
     expect_impact(0, "Services", "[]");
 }
 
-static void unused_copies_of_volumes_are_not_reported(void **state)
+static void outdated_copies_of_volumes_are_not_reported(void **state)
 {
     Swarm__V1__Volume *v = pb_new(&swarm__v1__volume__descriptor);
 
@@ -439,6 +439,7 @@ static void unused_copies_of_volumes_are_not_reported(void **state)
         pb_add(&v->n_copies, &v->copies, pb_new(&swarm__v1__volume_copy__descriptor));
         v->copies[i]->node = n[i];
     }
+    v->copies[0]->has_data = v->copies[0]->outdated = v->copies[1]->has_data = true;
     pb_add(&v->copies[1]->n_users, &v->copies[1]->users,
            pb_new(&swarm__v1__volume_user__descriptor));
     model_create(&m, VIEW_VOLUME, v);
@@ -453,7 +454,8 @@ int main(void)
                                         teardown),
         cmocka_unit_test_setup_teardown(task_with_an_affinity_follows_the_replacement, setup,
                                         teardown),
-        cmocka_unit_test_setup_teardown(unused_copies_of_volumes_are_not_reported, setup, teardown),
+        cmocka_unit_test_setup_teardown(outdated_copies_of_volumes_are_not_reported, setup,
+                                        teardown),
         T(pending_tasks_are_not_visited_once_for_each_node),
         T(every_filter_has_a_name_and_a_description),
         T(each_node_says_which_resource_it_lacks),
