@@ -39,7 +39,7 @@ static bool name_current(void *arg, const struct volume_visit *at)
     const Swarm__V1__ServiceSpec *spec = at->service != NULL ? at->service->s->spec : NULL;
     struct removal *r = arg;
 
-    if (spec == NULL)
+    if (spec == NULL || folder_is_name(at->record->name))
         return false;
     result = sw_asprintf(
         volume_policy_wait_ns(r->view, spec, at->record, at->copy) == SW_LOST_VOLUME_WAIT
