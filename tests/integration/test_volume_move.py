@@ -107,9 +107,9 @@ def test_empty_copy_on_the_target_is_replaced(lab):
 
 
 def test_copy_with_a_file_blocks_a_move_until_it_is_removed(lab):
-    create_writer(lab, "taken", "source=taken")
     swarm(lab, "run", "--rm", "--pull", "never", "--network", "none", "-v", "taken:/data", "busybox:1",
           "touch", "/data/mine")
+    create_writer(lab, "taken", "source=taken")
     with node2_drained(lab, "taken"):
         refusal = wait_refusal(lab, "already has a volume named taken")
         swarm(lab, "volume", "rm", "node1/taken")
@@ -125,12 +125,15 @@ def test_folder_is_moved_by_the_steps_that_the_refusal_names(lab, tmp_path):
     """The nodes of a lab share the folder, so it needs no copy."""
     create_writer(lab, "folder", f"type=bind,source={tmp_path}", "--label", "swarm.lost-volume=wait")
     with node2_drained(lab, "folder"):
-        wait_refusal(lab, "stop the service, copy the path to another node")
+        refusal = wait_refusal(lab, "stop the service, copy the path to another node")
+        assert "swarm.mount./data=disposable" in refusal
         swarm(lab, "service", "stop", "folder")
+        log = (tmp_path / "log").read_text()  # a task whose write was not yet known has been restarted
+        assert set(log.split()) == {"node2"}
         swarm(lab, "volume", "use", f"node1/{tmp_path}")
         assert not lab.running("folder")
         swarm(lab, "service", "start", "folder")
-        wait_content(lab, "folder", "/data/log", "node2\nnode1\n")
+        wait_content(lab, "folder", "/data/log", log + "node1\n")
 
 
 def test_unwritten_files_of_a_project_do_not_block_a_drain(lab, tmp_path):
@@ -181,7 +184,7 @@ def test_invalid_request_is_refused(lab, body, status, text):
     assert e.value.status == status and text in e.value.message
 
 
-def test_task_follows_its_data_after_a_restore_of_a_backup_from_before_its_move(lab, tmp_path):
+def test_user_repeats_a_move_that_a_restore_has_lost_by_choosing_the_copy(lab, tmp_path):
     """The swarm is restored on the same manager, so this test comes last."""
     def constrain(*constraints):
         lab.update("files", lambda spec: spec["TaskTemplate"].update(Placement={"Constraints": list(constraints)}))
@@ -198,6 +201,8 @@ def test_task_follows_its_data_after_a_restore_of_a_backup_from_before_its_move(
     swarm(lab, "volume", "move", "node2/files", "node1")
     swarm(lab, "leave", "--force")
     swarm(lab, "restore", "--advertise-addr", lab.ip(1), str(tmp_path / "backup"), stdin=key)
+    wait_for("the advice", lambda: "swarm volume use NODE/files" in str(lab.tasks("files")), 90)
+    swarm(lab, "volume", "use", "node1/files")
     wait_for("the task on the target", runs_with_its_data, 90)
     assert "files" not in [v["Name"] for v in lab.api("GET", "/volumes", node=2)["Volumes"]]
     constrain("node.hostname==node2")

@@ -25,7 +25,8 @@ def check(c, passes):
     volumes = {"limited": ("--limit-memory", "16M"), "unlimited": ()}
     for name, options in volumes.items():
         c.service(name, name, f"{FILE_MIB + 20}M", TASK.format(mib=FILE_MIB, passes=passes), *options,
-                  "--stop-grace-period", "0s", "--mount", "type=bind,source=/srv,target=/out")
+                  "--stop-grace-period", "0s", "--mount", "type=bind,source=/srv,target=/out",
+                  "--label", "swarm.mount./out=disposable")
     primary, standby = c.wait_state("limited")
     if c.wait_state("unlimited")[0] is primary:
         c.swarm("volume", "move", "unlimited", standby.name)
