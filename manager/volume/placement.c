@@ -31,6 +31,7 @@
 #define NEW_LEADER_WAIT_NS (600 * SW_NS_PER_S)
 /* After a restore, even tasks that do not wait for their data give the nodes this long to report. */
 #define REPORT_WAIT_NS (20 * SW_NS_PER_S)
+#define LACKS_OTHERS   "lacks the task's other volumes"
 
 struct placement {
     const struct volume_tracker *tracker;
@@ -96,8 +97,28 @@ enum task_filter {
     TASKS_ALL,
     TASKS_OF_OTHER_SLOTS,    /* and that are to continue */
     TASKS_OF_OTHER_SERVICES, /* likewise */
+    TASKS_TIED,              /* of other slots, that are to continue and have other data there */
     TASKS_UNFOLLOWED,        /* of global services and the like */
 };
+
+/* True if one of @volumes, which are those of @t, keeps it on its node. */
+static bool is_tied(const struct placement *p, const struct view_task *t,
+                    const struct local_volumes *volumes)
+{
+    const Swarm__V1__ServiceSpec *spec = t->service != NULL ? t->service->s->spec : NULL;
+
+    for (size_t i = 0; spec != NULL && i < volumes->n; i++) {
+        const Swarm__V1__Volume *record = volume_batch_get(&p->records, volumes->names[i]);
+        const Swarm__V1__VolumeCopy *home =
+            volume_copy_of(record, (struct volume_slot){ t->service->o->name, t->t->slot });
+
+        if (home != NULL && home->has_data && home->node == t->t->node &&
+            (p->q->allows(spec->task, t->node->n) ||
+             volume_policy_wait_ns(p->view, spec, record, home) == SW_LOST_VOLUME_WAIT))
+            return true;
+    }
+    return false;
+}
 
 /* True if such a task on @node has not ended and mounts @name. */
 static bool has_task(const struct placement *p, uint64_t node, const char *name,
@@ -118,12 +139,14 @@ static bool has_task(const struct placement *p, uint64_t node, const char *name,
             (which == TASKS_UNFOLLOWED) !=
                 (t->service != NULL && !volume_policy_follows(t->service->s->spec)))
             continue;
-        if ((which == TASKS_OF_OTHER_SLOTS || which == TASKS_OF_OTHER_SERVICES) &&
+        if (which >= TASKS_OF_OTHER_SLOTS && which <= TASKS_TIED &&
             (!status_wanted(t->t) ||
              (is_own && (which == TASKS_OF_OTHER_SERVICES || t->t->slot == p->slot.number))))
             continue;
-        if (local_volume_claim(t->t, name) == NULL)
+        if (local_volume_claim(t->t, name) == NULL || which == TASKS_TIED)
             local_data_of(p->view, t, &volumes);
+        if (which == TASKS_TIED && !is_tied(p, t, &volumes))
+            continue;
         if (!volume_names_include(volumes.disposable, volumes.n_disposable, name))
             return true;
     }
@@ -198,6 +221,7 @@ static bool is_to_spread(const struct placement *p, const Swarm__V1__VolumeCopy 
 static const Swarm__V1__VolumeCopy *find_home(const struct placement *p, struct volume_need *n)
 {
     const struct volume_node_filter allowed = { is_allowed, p->q };
+    const Swarm__V1__VolumeCopy *holder;
     const uint64_t *nodes;
 
     n->record = volume_batch_get(&p->records, n->name);
@@ -216,7 +240,8 @@ static const Swarm__V1__VolumeCopy *find_home(const struct placement *p, struct 
     if (n->home == NULL)
         return find_data(p, n);
     n->is_tied = n->home->has_data;
-    return volume_home_holder(n->record, n->home);
+    holder = n->bound != NULL ? volume_home_holder(n->record, n->bound) : NULL;
+    return holder != NULL ? holder : volume_home_holder(n->record, n->home);
 }
 
 /* ---- a home with data ------------------------------------------------------------------------ */
@@ -325,7 +350,7 @@ static bool go_to_data(const struct placement *p)
             struct volume_wait w = { .need = n };
             enum volume_verdict verdict;
 
-            if (!n->is_tied || own != (n->home == n->bound))
+            if (own != (n->home == n->bound))
                 continue;
             /* Replicas that 1.9 has spread keep their copies, as long as other data keeps them apart. */
             if (a->node != 0 && n->bound != NULL && n->bound->node == a->node) {
@@ -333,11 +358,13 @@ static bool go_to_data(const struct placement *p)
                 n->is_tied = n->home->has_data;
                 continue;
             }
+            if (!n->is_tied)
+                continue;
             verdict = judge(p, &w);
             if (a->node != 0 && a->node != n->home->node &&
                 (verdict == VOLUME_GO || verdict == VOLUME_CROWDED)) {
                 /* Such as a database and its log: one is of no use without the other. */
-                verdict = judge_unavailable(p, &w, "lacks the task's other volumes", -1);
+                verdict = judge_unavailable(p, &w, LACKS_OTHERS, -1);
                 if (w.limit_ns != 0 || has_task(p, n->home->node, n->name, TASKS_OF_OTHER_SERVICES))
                     verdict = VOLUME_WAIT;
                 w.reason = SW_REASON_VOLUME_SPLIT;
@@ -475,6 +502,19 @@ static void choose_without_data(const struct placement *p)
     }
 }
 
+/* The home of @n has no data, but cannot be given up. Return: true. */
+static bool wait_beside_data(const struct placement *p, const struct volume_need *n)
+{
+    struct volume_wait w = { SW_REASON_VOLUME_NODE_REFUSES, n, n->home->hostname,
+                             fit_of(p->q, n->home->node).refusal, 0 };
+
+    if (w.why == NULL) {
+        w.reason = SW_REASON_VOLUME_SPLIT;
+        w.why = LACKS_OTHERS;
+    }
+    return wait_for(p->answer, VOLUME_WAIT, n->home->node, w);
+}
+
 /* Many programs first write when they are stopped. Return: true if the task waits for that. */
 static bool wait_for_last_writes(const struct placement *p)
 {
@@ -489,6 +529,12 @@ static bool wait_for_last_writes(const struct placement *p)
 
             if (copy == NULL || (copy->node == a->node && !copy->leaving) || !is_active(p, n, copy))
                 continue;
+            /* Such a task would return to its data, and take the home back. */
+            if (!copy->leaving && has_task(p, copy->node, n->name, TASKS_TIED)) {
+                if (copy != n->home)
+                    continue;
+                return wait_beside_data(p, n);
+            }
             a->may_release = a->verdict != VOLUME_CROWDED;
             return wait_for(a, VOLUME_WAIT, a->node,
                             (struct volume_wait){ SW_REASON_VOLUME_STOPPING, n, copy->hostname,

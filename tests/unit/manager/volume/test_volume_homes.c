@@ -402,6 +402,54 @@ static void unwritten_home_follows_a_task_to_its_data(void **state)
     assert_int_equal(runs_on(web, 1), 2);
 }
 
+static Swarm__V1__Service *with_own_data_and_conf(const char *name, uint64_t replicas)
+{
+    return with(service(name, replicas, SOURCELESS), PROJECT, "conf");
+}
+
+static void unwritten_home_is_not_taken_from_a_task_that_has_data_beside_it(void **state)
+{
+    const uint64_t a = deploy(service("a", 1, SOURCELESS));
+    const uint64_t b = deploy(service("b", 1, SOURCELESS));
+
+    (void)state;
+    task_writes(a, 1, "one");
+    task_writes(b, 1, "two");
+    update(with(model_edit(&m, a), PROJECT, "conf"));
+    const uint64_t running = model_in_slot(&m, a, 1);
+    update(with(model_edit(&m, b), PROJECT, "conf"));
+    assert_int_equal(model_in_slot(&m, a, 1), running);
+    assert_waits(b, 1, REASON(SPLIT), 0, "swarm volume move conf ");
+}
+
+static void constraint_does_not_take_an_unwritten_home_from_a_task_with_data(void **state)
+{
+    const uint64_t db = deploy(with_own_data_and_conf("db", 1));
+    const uint64_t web = deploy(with(build_service("web", 1), PROJECT, "conf"));
+    const uint64_t running = model_in_slot(&m, db, 1);
+
+    (void)state;
+    task_writes(db, 1, "rows");
+    elapse(6);
+    update(only_on(model_edit(&m, web), 1));
+    assert_int_equal(model_in_slot(&m, db, 1), running);
+    assert_waits(web, 1, REASON(NODE_REFUSES), 0, "swarm volume move conf ");
+}
+
+static void replicas_with_data_on_two_machines_keep_their_unwritten_homes(void **state)
+{
+    const uint64_t db = deploy(one_per_node(with_own_data_and_conf("db", 2)));
+
+    (void)state;
+    task_writes(db, 1, "one");
+    task_writes(db, 2, "two");
+    elapse(6);
+    update(only_on(forced(db), NOWHERE));
+    elapse(6);
+    assert_runs(db, 1, 0, "one");
+    assert_runs(db, 2, 1, "two");
+}
+
 static void group_runs_on_one_machine_before_the_service_that_connects_it_exists(void **state)
 {
     const char *const group = "swarm.volume-group";
@@ -479,6 +527,9 @@ int main(void)
         M(reader_waits_for_files_that_a_user_has_imported),
         M(new_mount_gets_its_home_beside_the_data),
         M(unwritten_home_follows_a_task_to_its_data),
+        M(unwritten_home_is_not_taken_from_a_task_that_has_data_beside_it),
+        M(constraint_does_not_take_an_unwritten_home_from_a_task_with_data),
+        M(replicas_with_data_on_two_machines_keep_their_unwritten_homes),
         M(group_runs_on_one_machine_before_the_service_that_connects_it_exists),
         M(services_that_are_pinned_to_different_nodes_have_a_folder_each),
         M(folder_on_a_network_file_system_ties_nothing),
