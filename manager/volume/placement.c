@@ -95,6 +95,7 @@ static bool is_allowed(const void *q, uint64_t node)
 
 enum task_filter {
     TASKS_ALL,
+    TASKS_WRITING,           /* that can write to it as data */
     TASKS_OF_OTHER_SLOTS,    /* and that are to continue */
     TASKS_OF_OTHER_SERVICES, /* likewise */
     TASKS_TIED,              /* of other slots, that are to continue and have other data there */
@@ -116,6 +117,15 @@ static bool is_tied(const struct placement *p, const struct view_task *t,
             (p->q->allows(spec->task, t->node->n) ||
              volume_policy_wait_ns(p->view, spec, record, home) == SW_LOST_VOLUME_WAIT))
             return true;
+    }
+    return false;
+}
+
+static bool can_write(const struct local_volumes *volumes, const char *name)
+{
+    for (size_t i = 0; i < volumes->n; i++) {
+        if (strcmp(volumes->names[i], name) == 0)
+            return (volumes->flags[i] & LOCAL_WRITABLE) != 0;
     }
     return false;
 }
@@ -143,8 +153,10 @@ static bool has_task(const struct placement *p, uint64_t node, const char *name,
             (!status_wanted(t->t) ||
              (is_own && (which == TASKS_OF_OTHER_SERVICES || t->t->slot == p->slot.number))))
             continue;
-        if (local_volume_claim(t->t, name) == NULL || which == TASKS_TIED)
+        if (local_volume_claim(t->t, name) == NULL || which == TASKS_TIED || which == TASKS_WRITING)
             local_data_of(p->view, t, &volumes);
+        if (which == TASKS_WRITING && !can_write(&volumes, name))
+            continue;
         if (which == TASKS_TIED && !is_tied(p, t, &volumes))
             continue;
         if (!volume_names_include(volumes.disposable, volumes.n_disposable, name))
@@ -391,7 +403,8 @@ static bool is_active(const struct placement *p, const struct volume_need *n,
         return false;
     if (volume_copy_is_unavailable(p->view, copy) && node_reboot_of(p->view, copy->node) == NULL)
         return false;
-    return has_task(p, copy->node, n->name, TASKS_ALL);
+    /* A reader that is not among the users is not stopped. */
+    return has_task(p, copy->node, n->name, copy->leaving ? TASKS_WRITING : TASKS_ALL);
 }
 
 static bool was_rejected_on(const struct placement *p, uint64_t node)

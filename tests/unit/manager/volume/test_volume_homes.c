@@ -450,6 +450,15 @@ static void replicas_with_data_on_two_machines_keep_their_unwritten_homes(void *
     assert_runs(db, 2, 1, "two");
 }
 
+static void reader_that_keeps_running_does_not_delay_a_writer_that_leaves(void **state)
+{
+    (void)state;
+    (void)deploy(one_per_node(service("web", 3, READ_ONLY)));
+    const uint64_t db = deploy(only_on(service("db", 1, PROJECT), 0));
+    update(only_on(model_edit(&m, db), 1));
+    assert_int_equal(runs_on(db, 1), 1);
+}
+
 static void group_runs_on_one_machine_before_the_service_that_connects_it_exists(void **state)
 {
     const char *const group = "swarm.volume-group";
@@ -530,6 +539,7 @@ int main(void)
         M(unwritten_home_is_not_taken_from_a_task_that_has_data_beside_it),
         M(constraint_does_not_take_an_unwritten_home_from_a_task_with_data),
         M(replicas_with_data_on_two_machines_keep_their_unwritten_homes),
+        M(reader_that_keeps_running_does_not_delay_a_writer_that_leaves),
         M(group_runs_on_one_machine_before_the_service_that_connects_it_exists),
         M(services_that_are_pinned_to_different_nodes_have_a_folder_each),
         M(folder_on_a_network_file_system_ties_nothing),
