@@ -180,6 +180,7 @@ char *volume_usage_stop_reason(const struct view *v, const struct view_task *t)
         const uint64_t key = volume_slot_key(spec, t->t->slot);
         const Swarm__V1__VolumeCopy *home =
             volume_copy_of(record, (struct volume_slot){ t->service->o->name, t->t->slot });
+        const Swarm__V1__NodeVolume *reported;
         const Swarm__V1__VolumeCopy *holder;
 
         /* A reader may have been placed before the volume had a home. A writer without a claim is about to be bound. */
@@ -189,6 +190,9 @@ char *volume_usage_stop_reason(const struct view *v, const struct view_task *t)
         /* If the volume has vanished under a running task, that task may have the last open files. */
         if (home == NULL || (home->node == 0 && home->former_node == t->t->node) ||
             folder_is_exempt(t->node, name))
+            continue;
+        reported = home->node != t->t->node ? local_volume_on(t->node, name) : NULL;
+        if (reported != NULL && reported->mounted) /* it cannot become the home */
             continue;
         if (home->node != t->t->node)
             return sw_asprintf("stopped because another copy of %s %s is now current",

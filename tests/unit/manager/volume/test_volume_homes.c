@@ -459,6 +459,22 @@ static void reader_that_keeps_running_does_not_delay_a_writer_that_leaves(void *
     assert_int_equal(runs_on(db, 1), 1);
 }
 
+static void task_is_not_stopped_on_a_node_whose_volume_has_driver_options(void **state)
+{
+    const uint64_t db = deploy_db(NAMED, "new");
+    struct txn *x;
+
+    (void)state;
+    for (int i = 1; i < 3; i++) {
+        machines[i].delays_reports = true;
+        report(n[i], "data", NULL);
+        describe(x = model_begin(&m), n[i])->volumes[0]->mounted = true;
+        model_commit(&m, x);
+    }
+    switch_off(0);
+    assert_int_equal(runs_on(db, 1), 1);
+}
+
 static void group_runs_on_one_machine_before_the_service_that_connects_it_exists(void **state)
 {
     const char *const group = "swarm.volume-group";
@@ -540,6 +556,7 @@ int main(void)
         M(constraint_does_not_take_an_unwritten_home_from_a_task_with_data),
         M(replicas_with_data_on_two_machines_keep_their_unwritten_homes),
         M(reader_that_keeps_running_does_not_delay_a_writer_that_leaves),
+        M(task_is_not_stopped_on_a_node_whose_volume_has_driver_options),
         M(group_runs_on_one_machine_before_the_service_that_connects_it_exists),
         M(services_that_are_pinned_to_different_nodes_have_a_folder_each),
         M(folder_on_a_network_file_system_ties_nothing),
