@@ -85,12 +85,11 @@ static bool wait_for(struct volume_answer *a, enum volume_verdict verdict, uint6
 
 /* ---- the home of one volume ------------------------------------------------------------------ */
 
-static bool is_allowed(const void *q, uint64_t node)
+static bool is_allowed(const struct volume_question *q, uint64_t node)
 {
-    const struct volume_question *question = q;
-    const struct view_node *n = view_node(question->view, node);
+    const struct view_node *n = view_node(q->view, node);
 
-    return n == NULL || question->allows(view_task_spec(question->task, NULL), n->n);
+    return n == NULL || q->allows(view_task_spec(q->task, NULL), n->n);
 }
 
 enum task_filter {
@@ -229,10 +228,18 @@ static bool is_to_spread(const struct placement *p, const Swarm__V1__VolumeCopy 
            (!bound->has_data && user->slots[0] != p->slot.number);
 }
 
+/* Readers that are spread run without a home until a writer has one, so one of them may be on its node already. */
+static bool can_join(const void *arg, uint64_t node)
+{
+    const struct placement *p = arg;
+
+    return is_allowed(p->q, node) && (p->key == 0 || !fit_of(p->q, node).is_displaced);
+}
+
 /* Return: a copy that holds the volume, or NULL. */
 static const Swarm__V1__VolumeCopy *find_home(const struct placement *p, struct volume_need *n)
 {
-    const struct volume_node_filter allowed = { is_allowed, p->q };
+    const struct volume_node_filter allowed = { can_join, p };
     const Swarm__V1__VolumeCopy *holder;
     const uint64_t *nodes;
 

@@ -475,6 +475,20 @@ static void task_is_not_stopped_on_a_node_whose_volume_has_driver_options(void *
     assert_int_equal(runs_on(db, 1), 1);
 }
 
+static void spread_readers_that_started_before_the_writer_can_be_updated(void **state)
+{
+    const uint64_t web = deploy(one_per_node(service("web", 3, READ_ONLY)));
+    const uint64_t db = deploy(only_on(service("db", 1, NAMED), 2));
+
+    (void)state;
+    task_writes(db, 1, "rows");
+    update(forced(web));
+    elapse(60);
+    for (uint64_t slot = 1; slot <= 3; slot++)
+        assert_true(runs_on(web, slot) != NOWHERE && task(web, slot)->by_update);
+    assert_runs(web, 3, 2, "rows");
+}
+
 static void group_runs_on_one_machine_before_the_service_that_connects_it_exists(void **state)
 {
     const char *const group = "swarm.volume-group";
@@ -557,6 +571,7 @@ int main(void)
         M(replicas_with_data_on_two_machines_keep_their_unwritten_homes),
         M(reader_that_keeps_running_does_not_delay_a_writer_that_leaves),
         M(task_is_not_stopped_on_a_node_whose_volume_has_driver_options),
+        M(spread_readers_that_started_before_the_writer_can_be_updated),
         M(group_runs_on_one_machine_before_the_service_that_connects_it_exists),
         M(services_that_are_pinned_to_different_nodes_have_a_folder_each),
         M(folder_on_a_network_file_system_ties_nothing),
