@@ -263,6 +263,20 @@ static void add_paths(struct volume_tracker *t, const struct view_task *vt,
     }
 }
 
+static void add_reported_paths(struct volume_tracker *t)
+{
+    for (size_t i = 0; i < t->paths.n; i += 2) {
+        SW_CLEANUP(sw_free_ptr) char *name = local_volume_paths_name(t->paths.v[i]);
+        const uint64_t *nodes;
+
+        /* If the volumes are gone again, this step would also delete the record. */
+        if (volume_holders_of(&t->holders, name, &nodes) > 0)
+            t->has_new_paths |= volume_usage_add_path(&t->batch, t->paths.v[i], t->paths.v[i + 1]);
+    }
+    if (!t->has_new_paths) /* otherwise they stay, in case the transaction is refused */
+        sw_strs_fini(&t->paths);
+}
+
 /* The key of a service, or of the record of its images' paths, stands for all of its tasks. */
 static const struct view_service *service_for(const struct view *v, uint64_t key)
 {
@@ -354,10 +368,7 @@ void volume_tracker_begin(struct volume_tracker *t, const struct view *v, int64_
         t->awake_ns = now_ns;
     work_fini(&t->proposed);
     volume_unreported_update(&t->unreported, v);
-    for (size_t i = 0; i < t->paths.n; i += 2)
-        t->has_new_paths |= volume_usage_add_path(&t->batch, t->paths.v[i], t->paths.v[i + 1]);
-    if (!t->has_new_paths) /* otherwise they stay, in case the transaction is refused */
-        sw_strs_fini(&t->paths);
+    add_reported_paths(t);
     apply_tasks(t);
     for (size_t i = 0; i < t->batch.n_records; i++)
         work_add_name(&t->todo, t->batch.records[i]->name);

@@ -489,6 +489,16 @@ static void spread_readers_that_started_before_the_writer_can_be_updated(void **
     assert_runs(web, 3, 2, "rows");
 }
 
+static void slot_volume_that_is_listed_only_between_two_steps_delays_no_task(void **state)
+{
+    char name[] = "old", target[] = "/data";
+
+    (void)state;
+    report(n[1], "old.data.1", IDENTITY(.id = 7, .service = name, .target = target));
+    vanish(n[1], true);
+    (void)deploy_db(NAMED, NULL);
+}
+
 static void group_runs_on_one_machine_before_the_service_that_connects_it_exists(void **state)
 {
     const char *const group = "swarm.volume-group";
@@ -572,6 +582,7 @@ int main(void)
         M(reader_that_keeps_running_does_not_delay_a_writer_that_leaves),
         M(task_is_not_stopped_on_a_node_whose_volume_has_driver_options),
         M(spread_readers_that_started_before_the_writer_can_be_updated),
+        M(slot_volume_that_is_listed_only_between_two_steps_delays_no_task),
         M(group_runs_on_one_machine_before_the_service_that_connects_it_exists),
         M(services_that_are_pinned_to_different_nodes_have_a_folder_each),
         M(folder_on_a_network_file_system_ties_nothing),
