@@ -192,27 +192,59 @@ static bool gets_second_writer(const struct view *v, const Swarm__V1__ServiceSpe
            was_written(v, spec, m);
 }
 
+static int refuse_order(const Swarm__V1__ServiceSpec *spec, const char *source, const char *more,
+                        struct sw_err *err)
+{
+    return sw_err_set(
+        err, SW_E_INVALID,
+        "with the %s order start-first, the old and the new task would write to %.128s at "
+        "the same time, which corrupts a database\n"
+        "  To have one writer, set the order to stop-first.\n"
+        "  If the program allows several writers, add the service label " SW_LABEL_EXCLUSIVE
+        "=false.%s",
+        exclusive_is_start_first(spec->update) ? "update" : "rollback", source, more);
+}
+
+/* Once an image's VOLUME or a mount without a source is written, the next task of the slot mounts it too. */
+static int check_slot_volumes(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                              const struct view_service *s, struct sw_err *err)
+{
+    sw_list_each(l, &s->tasks)
+    {
+        SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
+        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
+
+        if (task_is_live(t->t))
+            local_volumes_of_slot(v, spec, s->o->id, t->t->slot, &volumes);
+        for (size_t i = 0; i < volumes.n; i++) {
+            const Swarm__V1__NodeVolume *reported = local_volume_on(t->node, volumes.names[i]);
+
+            if (volumes.flags[i] == (LOCAL_WRITABLE | LOCAL_OF_SLOT) && reported != NULL &&
+                reported->content != MOUNT_CONTENT(EMPTY))
+                return refuse_order(spec, volumes.names[i],
+                                    "\n  If each task may start empty, add " SW_LABEL_MOUNT
+                                    "PATH=disposable.",
+                                    err);
+        }
+    }
+    return 0;
+}
+
 int exclusive_check_order(const struct view *v, const Swarm__V1__ServiceSpec *spec,
                           const Swarm__V1__ServiceSpec *was, struct sw_err *err)
 {
     const Swarm__V1__ContainerSpec *c = spec->task->container;
+    const struct view_service *stored;
 
     if (!is_undecided(spec) || mode_is_job(spec) ||
         (was != NULL && is_undecided(was) && spec_same_tasks(was, spec)))
         return 0;
     for (size_t i = 0; i < SW_MIN(c->n_mounts, SW_MOUNTS_MAX); i++) {
         if (gets_second_writer(v, spec, c->mounts[i]))
-            return sw_err_set(
-                err, SW_E_INVALID,
-                "with the %s order start-first, the old and the new task would write to %.128s at "
-                "the same time, which corrupts a database\n"
-                "  To have one writer, set the order to stop-first.\n"
-                "  If the program allows several writers, add the service label " SW_LABEL_EXCLUSIVE
-                "=false.",
-                exclusive_is_start_first(spec->update) ? "update" : "rollback",
-                c->mounts[i]->source);
+            return refuse_order(spec, c->mounts[i]->source, "", err);
     }
-    return 0;
+    stored = view_as_service(view_by_name(v, VIEW_SERVICE, spec->annotations->name));
+    return stored != NULL ? check_slot_volumes(v, spec, stored, err) : 0;
 }
 
 void exclusive_warn(const struct view *v, const Swarm__V1__ServiceSpec *spec, struct sw_strs *out)

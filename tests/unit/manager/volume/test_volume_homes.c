@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * Which tasks share a home, and when a home ties them to its machine. */
+#include "manager/service/exclusive/labels.h"
 #include "tests/unit/manager/volume/machines.h"
 
 static Swarm__V1__Service *forced(uint64_t key)
@@ -156,6 +157,22 @@ static void write_that_is_reported_after_a_failover_holds_the_volume(void **stat
     assert_string_equal(copy_state(0, volume), "diverged");
     assert_int_equal(use_copy(0, volume, NULL, false), 0);
     assert_runs(db, 1, 0, "early");
+}
+
+static void start_first_is_refused_once_the_volume_is_written(void **state)
+{
+    const uint64_t db = deploy(service("db", 1, kind_of(state)));
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Service *next = forced(db);
+    struct sw_err err;
+
+    build_update(next, 1, 0, 0)->order = SWARM__V1__UPDATE_CONFIG__ORDER__START_FIRST;
+    assert_int_equal(exclusive_check_order(m.view, next->spec, NULL, &err), 0);
+    task_writes(db, 1, "rows");
+    elapse(6);
+    assert_int_equal(exclusive_check_order(m.view, next->spec, NULL, &err), SW_E_INVALID);
+    assert_non_null(strstr(err.msg, volume_of(kind_of(state))));
+    (void)labeled(next, "swarm.mount./data", "disposable");
+    assert_int_equal(exclusive_check_order(m.view, next->spec, NULL, &err), 0);
 }
 
 static void update_of_a_full_node_reuses_the_reservation_of_the_old_task(void **state)
@@ -551,6 +568,7 @@ int main(void)
         LATE_KINDS(unwritten_home_is_replaced_in_an_outage_a_drain_and_by_a_constraint),
         LATE_KINDS(first_write_during_the_stop_keeps_the_home),
         LATE_KINDS(write_that_is_reported_after_a_failover_holds_the_volume),
+        LATE_KINDS(start_first_is_refused_once_the_volume_is_written),
         M(update_of_a_full_node_reuses_the_reservation_of_the_old_task),
         M(update_during_an_outage_stops_the_old_task_first),
         M(first_placement_takes_the_only_copy_with_data),
