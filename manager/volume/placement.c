@@ -553,7 +553,13 @@ static bool wait_for_last_writes(const struct placement *p)
             if (!copy->leaving && has_task(p, copy->node, n->name, TASKS_TIED)) {
                 if (copy != n->home)
                     continue;
-                return wait_beside_data(p, n);
+                if (!folder_is_name(n->name) ||
+                    (p->old != NULL && p->old->t->node == copy->node && !status_ended(p->old->t)))
+                    return wait_beside_data(p, n);
+                /* As with constraints: each machine has that path, and it is often only read. */
+                n->bound = n->bound != copy ? n->bound : NULL;
+                n->home = NULL;
+                continue;
             }
             a->may_release = a->verdict != VOLUME_CROWDED;
             return wait_for(a, VOLUME_WAIT, a->node,

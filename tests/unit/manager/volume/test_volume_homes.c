@@ -439,6 +439,23 @@ static void unwritten_home_is_not_taken_from_a_task_that_has_data_beside_it(void
     assert_waits(b, 1, REASON(SPLIT), 0, "swarm volume move conf ");
 }
 
+static void services_with_data_on_two_machines_each_have_an_unwritten_folder(void **state)
+{
+    const uint64_t a = deploy(service("a", 1, SOURCELESS));
+    const uint64_t b = deploy(service("b", 1, SOURCELESS));
+
+    (void)state;
+    task_writes(a, 1, "one");
+    task_writes(b, 1, "two");
+    update(with(model_edit(&m, a), BIND, "conf"));
+    const uint64_t running = model_in_slot(&m, a, 1);
+    update(with(model_edit(&m, b), BIND, "conf"));
+    update(forced(b));
+    assert_int_equal(model_in_slot(&m, a, 1), running);
+    assert_runs(a, 1, 0, "one");
+    assert_runs(b, 1, 1, "two");
+}
+
 static void constraint_does_not_take_an_unwritten_home_from_a_task_with_data(void **state)
 {
     const uint64_t db = deploy(with_own_data_and_conf("db", 1));
@@ -595,6 +612,7 @@ int main(void)
         M(new_mount_gets_its_home_beside_the_data),
         M(unwritten_home_follows_a_task_to_its_data),
         M(unwritten_home_is_not_taken_from_a_task_that_has_data_beside_it),
+        M(services_with_data_on_two_machines_each_have_an_unwritten_folder),
         M(constraint_does_not_take_an_unwritten_home_from_a_task_with_data),
         M(replicas_with_data_on_two_machines_keep_their_unwritten_homes),
         M(reader_that_keeps_running_does_not_delay_a_writer_that_leaves),
