@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/rules/limit.h"
 #include "common/rules/service/exclusive.h"
