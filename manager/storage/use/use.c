@@ -207,7 +207,8 @@ static int find_replaced(const struct use *u, const Swarm__V1__Volume *record,
             count[k] += is[k];
         }
     }
-    if (from != NULL && count[NAMED] == 0 && target->n_users == 0)
+    if (from != NULL && count[NAMED] == 0 &&
+        (target->n_users == 0 || strcmp(from, target->hostname) != 0))
         return sw_err_set(err, SW_E_PRECONDITION, "volume %s has no current copy on %s",
                           record->name, from);
     /* Choosing a home accepts it as it is, and leaves those of other replicas alone. */

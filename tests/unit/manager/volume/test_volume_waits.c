@@ -400,7 +400,8 @@ static void use_of_the_home_accepts_a_failover_and_restarts_nothing(void **state
     const uint64_t running = model_in_slot(&m, db, 1);
 
     (void)state;
-    assert_int_equal(use_copy(1, "data", NULL, false), 0);
+    assert_int_equal(use_copy(1, "data", "n2", false), SW_E_PRECONDITION);
+    assert_int_equal(use_copy(1, "data", "n1", false), 0);
     assert_int_equal(model_in_slot(&m, db, 1), running);
     assert_string_equal(copy_state(0, "data"), "outdated");
 }
