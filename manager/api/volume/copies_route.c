@@ -65,8 +65,14 @@ static void add_record(struct api_list *l, const Swarm__V1__Volume *record)
     struct volume_use_index *uses = &sw_container_of(l, struct copy_list, list)->uses;
     const size_t n_tasks = uses->n_tasks;
 
-    for (size_t i = 0; record != NULL && !folder_is_name(record->name) && i < record->n_copies; i++)
-        api_list_add(l, copy_json(l->a->view, uses, record, record->copies[i]));
+    for (size_t i = 0; record != NULL && !folder_is_name(record->name) && i < record->n_copies;
+         i++) {
+        const Swarm__V1__VolumeCopy *copy = record->copies[i];
+
+        /* No command can remove such an entry. It is kept only in case its machine joins again. */
+        if (copy->node != 0 || !copy->outdated)
+            api_list_add(l, copy_json(l->a->view, uses, record, copy));
+    }
     l->work += (uses->n_tasks - n_tasks) * API_WORK_OBJECT;
 }
 
