@@ -45,7 +45,7 @@ def test_data_on_a_late_node_is_awaited_or_reported(lab, tmp_path):
     deploy(lab)
 
     lab.wait_running("new", 1, 90)
-    wait_for("the reason", lambda: "may be on node2" in lab.tasks("wait")[0]["Status"].get("Err", ""), 60)
+    wait_for("the reason", lambda: "node2 may have it" in lab.tasks("wait")[0]["Status"].get("Err", ""), 60)
     lab.run("start", 2)
     wait_for("the task with its data", lambda: has_data(lab, "wait"), 90)
     assert "wait" not in [v["Name"] for v in lab.api("GET", "/volumes")["Volumes"]]

@@ -2,7 +2,6 @@
 """What a waiting client is told when a constraint or an update takes a task off the node with its data."""
 import json
 import pathlib
-import re
 from collections.abc import Iterator
 
 import pytest
@@ -75,17 +74,17 @@ def test_blocked_move_ends_the_wait_and_keeps_the_task(lab: Lab) -> None:
     assert "paused" not in swarm(lab, "service", "inspect", "held").stdout
 
 
-def test_reader_with_a_new_constraint_stays_until_the_writer_can_move_too(lab: Lab) -> None:
+def test_new_constraint_of_a_reader_is_refused_until_the_writer_can_move_too(lab: Lab) -> None:
     start_on_node2(lab, "author", "source=pages")
     swarm(lab, "service", "update", *WAIT, "--constraint-add", ON_2, "author")
     swarm(lab, "service", "create", *QUICK, "--name", "viewer", "--update-monitor", "100ms",
           "--mount", "source=pages,target=/data,readonly", "busybox:1", "sleep", "100000")
     wait_log(lab, "viewer", 2)
     r = swarm(lab, "service", "update", *WAIT, "--constraint-add", ON_1, "viewer", check=False)
-    assert r.returncode == 1 and "volume pages cannot be moved" in r.stderr and "service author" in r.stderr
-    wait_for("the problem", lambda: "volume pages of service viewer cannot be moved" in problems(lab, "viewer"))
+    assert r.returncode == 1 and "services viewer, author must run on one node because of volume pages" in r.stderr
     assert log_now(lab, "viewer") == ["node2"]
     swarm(lab, "service", "update", "--detach", "--constraint-rm", ON_2, "author")
+    swarm(lab, "service", "update", *WAIT, "--constraint-add", ON_1, "viewer")
     wait_log(lab, "viewer", 2, 1)
 
 
@@ -100,7 +99,16 @@ def test_service_that_is_created_again_with_a_constraint_gets_its_volume(lab: La
     assert log_now(lab, "again") == ["node2"]
 
 
-def test_update_stays_with_a_folder_and_only_one_that_leaves_it_fails(lab: Lab, tmp_path: pathlib.Path) -> None:
+def wait_written(lab: Lab, folder: pathlib.Path, **written: bool) -> None:
+    def reported() -> dict[str, bool]:
+        items = json.loads(swarm(lab, "status", "--format", "json", check=False).stdout)["Data"]["Items"]
+        return {i["Services"][0]: not i.get("Unchanged") for i in items
+                if i.get("Content") == "data" and str(folder) in json.dumps(i)}
+
+    wait_for("the reports", lambda: written.items() <= reported().items(), 90, every=0.3)
+
+
+def test_update_stays_with_a_folder_until_that_is_disposable(lab: Lab, tmp_path: pathlib.Path) -> None:
     for node in "node1", "node2":
         (tmp_path / node).mkdir()
     start_on_node2(lab, "files", f"type=bind,source={tmp_path}/{{{{.Node.Hostname}}}}")
@@ -110,10 +118,11 @@ def test_update_stays_with_a_folder_and_only_one_that_leaves_it_fails(lab: Lab, 
     assert log_now(lab, "files") == ["node2", "node2"]
 
     r = swarm(lab, "service", "update", *WAIT, "--constraint-add", ON_1, "files", check=False)
-    assert r.returncode == 1 and "its data is on node2" in r.stderr
-    wait_for("the problem", lambda: "swarm.mount./data=disposable" in problems(lab, "files"))
-    swarm(lab, "service", "update", *WAIT, "--constraint-add", ON_1, "files")
+    assert r.returncode == 1 and "its task does not leave it" in r.stderr
+    wait_for("the problem", lambda: "disposable" in problems(lab, "files"))
+    assert log_now(lab, "files") == ["node2", "node2"]
     swarm(lab, "service", "update", *WAIT, "--label-add", "swarm.mount./data=disposable", "files")
+    wait_log(lab, "files", 1)
     wait_for("the end of the problem", lambda: problems(lab, "files") == "")
 
 
@@ -122,19 +131,17 @@ def test_path_with_a_node_template_is_known_by_its_report(lab: Lab, tmp_path: pa
         (tmp_path / node).mkdir()
         (tmp_path / f"{node}.sql").write_text("one\n")
     source = f"type=bind,source={tmp_path}/{{{{.Node.Hostname}}}}"
-    start_on_node2(lab, "script", "source=script", "--label", "swarm.lost-volume=wait",
-                   "--mount", f"{source}.sql,target=/init.sql")
+    start_on_node2(lab, "script", "source=script", "--mount", f"{source}.sql,target=/init.sql")
     start_on_node2(lab, "written", source)
-    wait_for("the reports", lambda: {"script": True, "written": False}.items() <= {
-        i["Services"][0]: i.get("Unchanged", False)
-        for i in json.loads(swarm(lab, "status", "--format", "json", check=False).stdout)["Data"]["Items"]
-        if i.get("Content") == "data" and str(tmp_path) in json.dumps(i)}.items(), 90, every=0.3)
-    said = swarm(lab, "node", "update", "--availability", "drain", "node2").stderr
-    wait_log(lab, "script", 2, 1)
-    wait_log(lab, "written", 1)
-    swarm(lab, "node", "update", "--availability", "active", "node2")
-    swarm(lab, "volume", "use", re.findall(r'"swarm volume use (node2/[^"]+)"', said)[0])
-    wait_log(lab, "written", 2, 2)
+    wait_written(lab, tmp_path, script=False, written=True)
+    try:
+        swarm(lab, "node", "update", "--availability", "drain", "node2")
+        wait_log(lab, "script", 2, 1)
+        assert log_now(lab, "written") == ["node2"]
+        swarm(lab, "volume", "use", f"node1/{source.partition('source=')[2]}")
+        wait_log(lab, "written", 1)
+    finally:
+        swarm(lab, "node", "update", "--availability", "active", "node2")
     assert problems(lab, "script") == ""
 
 

@@ -127,12 +127,11 @@ def test_only_a_written_mount_waits_for_its_node(lab, tmp_path):
     wait_elsewhere(lab, 2, "out_web", "out_late")
     assert "it is on node2, which is down" in swarm(lab, "service", "ps", "--no-trunc", "out_db").stdout
 
-    def diverged():
-        return [p["Name"] for p in status(lab)["Problems"] if p["Kind"] == "volume-diverged"]
-
-    assert not diverged()
+    assert "volume-diverged" not in [p["Kind"] for p in status(lab)["Problems"]]
     lab.run("start", 2)
-    assert wait_for("the problem", diverged, every=0.3) == ["out_late"]
+    wait_for("the wait", lambda: "node2 has other data" in swarm(lab, "service", "ps", "--no-trunc", "out_late").stdout)
+    swarm(lab, "volume", "use", "node2/out.late")
+    wait_content(lab, "out_late", "/data/rows", "")
     wait_for("the removal of the unwritten copy", lambda: len(volumes_on(lab, 2, "out")) == 2, every=0.3)
     swarm(lab, "stack", "rm", "out")
 

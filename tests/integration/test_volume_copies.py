@@ -178,11 +178,12 @@ def test_new_constraint_moves_the_data_to_a_node_with_an_empty_volume_of_that_na
     wait_log(lab, "pinned", 2, 1)
 
 
-def test_rollback_to_the_node_of_a_diverged_copy_waits_for_a_choice(lab: Lab) -> None:
+def test_constraint_for_the_node_of_a_diverged_copy_waits_for_a_choice(lab: Lab) -> None:
     start_on_node2(lab, "split", *LEAVE)
     update(lab, "split", "--constraint-add", ON_1)
     wait_states(lab, "split", node1="current", node2="diverged")
-    assert "its task waits" in swarm(lab, "service", "rollback", "--detach", "--to", "1", "split").stderr
+    assert "its task waits" in update(lab, "split", "--label-rm", "swarm.lost-volume", "--constraint-rm", ON_1,
+                                      "--constraint-add", ON_2)
     wait_pending(lab, "split")
     swarm(lab, "volume", "use", "node2/split")
     wait_log(lab, "split", 2, 2)
@@ -256,7 +257,10 @@ def test_task_stays_with_its_folder_until_another_node_is_chosen(lab: Lab, tmp_p
     swarm(lab, "service", "create", *QUICK, "--name", "folder", "--mount", f"type=bind,source={tmp_path},target=/data",
           "--constraint", ON_2, "-e", "NODE={{.Node.Hostname}}", "busybox:1", "sh", "-c", SCRIPT)
     wait_log(lab, "folder", 2)
-    update(lab, "folder", "--label-add", "swarm.lost-volume=wait", "--constraint-rm", ON_2, "--constraint-add", ON_1)
+    wait_for("the report of the write", lambda: [
+        item for item in json.loads(swarm(lab, "status", "--format", "json", check=False).stdout)["Data"]["Items"]
+        if item["Services"] == ["folder"] and item["Content"] == "data" and not item.get("Unchanged")], 90, every=0.3)
+    update(lab, "folder", "--constraint-rm", ON_2, "--constraint-add", ON_1)
     wait_for("the problem", lambda: f"volume use NODE/{tmp_path}" in json.dumps(lab.api("GET", "/problems")))
     assert f"volume use NODE/{tmp_path}" in swarm(lab, "service", "why", "folder", check=False).stdout
     wait_log(lab, "folder", 2)

@@ -59,6 +59,7 @@ def deploy_project(lab, folder):
 
     services = {"read-only": service(READ, "./read-only:/data:ro"),
                 "unwritten": service(READ, "./unwritten:/data"),
+                "sourceless": service(READ, "/data"),
                 "disposable": service(WRITE, "./disposable:/data", **{"swarm.mount./data": "disposable"})}
     commit(folder, {"compose.yaml": json.dumps({"services": services}),
                     **{f"{name}/conf": "conf\n" for name in ("read-only", "unwritten", "disposable")}})
