@@ -8,8 +8,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/rules/node/release.h"
 #include "common/rules/service/backup.h"
 #include "common/rules/service/backup_mount.h"
+#include "common/rules/service/volume_name.h"
 #include "common/template/service.h"
 #include "manager/backup/scheduled/policy/status.h"
 #include "manager/view/predicates.h"
@@ -274,18 +276,35 @@ static void add_unreported_mount(struct node_search *s, const struct view_task *
     add_writer(p, t->service, m->target);
 }
 
+/* A slot volume exists only once it is written. */
+static void add_slot_volume(struct node_search *s, const struct view_task *t, const char *target)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *name = sw_slot_volume_name(t->service->s->spec->annotations->name, target, t->t->slot);
+    struct data_place *p = find_volume(s, name);
+
+    if (p != NULL)
+        add_writer(p, t->service, target);
+}
+
 /* A task that has ended shows that its service uses a volume here, as far as it still mounts it. */
 static void add_task(struct node_search *s, const struct view_task *t)
 {
     const bool ended = status_ended(t->t);
     const Swarm__V1__TaskSpec *spec = ended ? t->service->s->spec->task : view_task_spec(t, NULL);
     const Swarm__V1__ContainerSpec *c = spec != NULL ? spec->container : NULL;
+    const Swarm__V1__TaskData *data = t->t->status != NULL ? t->t->status->data : NULL;
+    const Swarm__V1__NodeDescription *d = s->node->n->description;
 
+    for (size_t i = 0; data != NULL && i < data->n_image_volumes; i++)
+        add_slot_volume(s, t, data->image_volumes[i]);
     for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
         const Swarm__V1__Mount *m = c->mounts[i];
         const enum data_mount_kind kind = m->read_only ? DATA_MOUNT_NONE : data_mount_kind(m);
 
-        if (kind == DATA_MOUNT_BIND || kind == DATA_MOUNT_ANONYMOUS) {
+        if (kind == DATA_MOUNT_ANONYMOUS && d != NULL && d->release > SW_RELEASE_PREVIOUS) {
+            add_slot_volume(s, t, m->target);
+        } else if (kind == DATA_MOUNT_BIND || kind == DATA_MOUNT_ANONYMOUS) {
             if (!ended)
                 add_unreported_mount(s, t, m, kind);
         } else if (kind != DATA_MOUNT_NONE) {
