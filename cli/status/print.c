@@ -518,10 +518,11 @@ static bool is_warning(const json_t *problem)
     return js_is(problem, "Severity", "warning");
 }
 
-/* Only a warning is cut after @lines: the end of a detail often says what to do. */
+/* Only a warning is cut after @lines, and not if it is a wait for a volume: the end of a detail often says what to do. */
 static void print_cause(const struct page *p, const json_t *problem, size_t lines)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    const enum sw_task_reason reason = sw_reason_parse(js_str(problem, "Reason"));
     int64_t since_ns = time_ns(problem, "Since");
 
     sw_buf_puts(&text, js_str(problem, js_get(problem, "Summary") != NULL ? "Summary" : "Kind"));
@@ -530,16 +531,12 @@ static void print_cause(const struct page *p, const json_t *problem, size_t line
     if (!js_is(problem, "Detail", ""))
         sw_buf_printf(&text, ": %s", js_str(problem, "Detail"));
     print_text(p, is_warning(problem) ? "WARNING" : "ERROR", sw_buf_str(&text),
-               is_warning(problem) ? lines : SIZE_MAX);
+               is_warning(problem) && !sw_reason_info(reason)->is_for_volume ? lines : SIZE_MAX);
 }
 
 static void print_problem(const struct page *p, const json_t *problem)
 {
-    /* The detail of a wait for a volume ends with the commands that end the wait. */
-    const bool has_command =
-        sw_reason_info(sw_reason_parse(js_str(problem, "Reason")))->is_for_volume;
-
-    print_cause(p, problem, has_command ? SIZE_MAX : TEXT_LINES + 1);
+    print_cause(p, problem, TEXT_LINES + 1);
     print_text(p, "", js_str(problem, "Remedy"), is_warning(problem) ? TEXT_LINES + 1 : SIZE_MAX);
     if (js_is(problem, "Command", ""))
         return;

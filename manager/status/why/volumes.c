@@ -70,4 +70,7 @@ void why_volume_advice(const struct view *v, const struct inspect_volume *awaite
                       n > 0 ? "; " : "", awaited->name, awaited->name);
     else if (volume_node_is_down(node))
         advise_on_backup(v, record, awaited, out);
+    if (choice != NULL && !volume_has_current_copy(record))
+        sw_buf_printf(out, "; to start without data, run \"swarm volume use --empty NODE/%s\"",
+                      awaited->name);
 }
