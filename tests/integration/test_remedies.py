@@ -529,8 +529,7 @@ def test_waiting_task_gets_its_volume_by_a_move_or_a_label(lab: Lab) -> None:
         start_on_node2(lab, name, f"source={name},", WAIT, LEAVE)
     swarm(lab, *command(update(lab, "excluded", "--constraint-add", ON_1), "volume move"), "excluded", "node1")
     said = set_availability(lab, 2, "drain")
-    assert command(why(lab, "moved", "waiting for volume"), "volume move") == command(said, "volume move")
-    swarm(lab, *command(said, "volume move"), "moved", "node1")
+    swarm(lab, *command(why(lab, "moved", "waiting for volume"), "volume move", NODE="node1"))
     assert label(lab.api("GET", "/nodes/node2")["Status"]["DrainWarning"], "move") == label(said, "move")
     update(lab, "labelled", label(said, "move"))
     for name in "excluded", "moved", "labelled":  # each may have run on node2 once more until its move
@@ -611,18 +610,19 @@ def test_new_service_that_has_started_without_an_imported_volume_returns_to_it(l
 def test_waiting_task_returns_when_the_change_is_undone_or_leaves_a_paused_node_by_a_move(lab: Lab) -> None:
     start_on_node2(lab, "undone", "source=undone,", WAIT, LEAVE)
     assert "until you change the constraints" in update(lab, "undone", "--constraint-add", ON_1)
-    why(lab, "undone", "change the constraints, or")
+    why(lab, "undone", "waiting for volume undone: it is on node2")
     update(lab, "undone", "--constraint-rm", ON_1)
     why(lab, "undone", "1 running, 0 waiting")
     wait_log(lab, "undone", 2)
 
     set_availability(lab, 2, "drain")
-    set_availability(lab, 2, find(r"make that node (\w+)", why(lab, "undone", "make that node")))
+    why(lab, "undone", "which is drained")
+    set_availability(lab, 2, "active")
     wait_log(lab, "undone", 2, 2)
 
     set_availability(lab, 2, "pause")
     update(lab, "undone", "--force")
-    swarm(lab, *command(why(lab, "undone", "to start it elsewhere"), "volume move"), "undone", "node1")
+    swarm(lab, *command(why(lab, "undone", "to run elsewhere"), "volume move", NODE="node1"))
     wait_moved(lab, "undone")
 
 
@@ -692,15 +692,14 @@ def test_move_onto_a_diverged_copy_returns_to_that_instead(lab: Lab) -> None:
 
 
 def test_task_whose_copy_was_removed_starts_with_the_outdated_one_or_empty(lab: Lab) -> None:
-    for name, remedy, nodes in ("older", "volume use", (2, 2)), ("afresh", "volume rm", (2,)):
+    for name, remedy, nodes in ("older", "volume use node2", (2, 2)), ("afresh", "volume use --empty", (1,)):
         diverge(lab, name)
         swarm(lab, "volume", "use", f"node1/{name}")
         remove_copy(lab, name, f"node1/{name}")
-        set_availability(lab, 1, "pause")
+        update(lab, name, WAIT.replace("--label", "--label-add"))
         swarm(lab, "service", "start", "--detach", name)
-        swarm(lab, *command(why(lab, name, "has only an outdated copy"), remedy)[:2], f"node2/{name}")
+        swarm(lab, *command(why(lab, name, "other copies: node2"), remedy, NODE="node1"))
         wait_log(lab, name, *nodes)
-        set_availability(lab, 1, "active")
 
 
 def test_drained_replica_joins_the_copy_of_another(lab: Lab) -> None:
@@ -713,37 +712,6 @@ def test_drained_replica_joins_the_copy_of_another(lab: Lab) -> None:
     swarm(lab, *command(said, "volume use"))
     wait_content(lab, "pair", "/data/log", "node1\nnode1\n", "node1\nnode1\n")
     assert archive_log(lab, ["volume", "export", "node2/pair"]) == b"node2\n"
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("name", ["returns", "separate", "leads"])
-def test_service_that_has_left_a_shared_volume_chooses_with_from(lab: Lab, name: str) -> None:
-    other = f"{name}-other"
-    start_on_node2(lab, name, f"source={name},", LEAVE, LIMITED)
-    create(lab, other, f"source={name},")
-    wait_log(lab, other, 2, 2)
-    update(lab, name, "--constraint-add", ON_1)
-    wait_log(lab, name, 1)
-    wait_listed(lab, f"node1/{name}")
-    update(lab, name, "--constraint-rm", ON_1)
-    switch, _, keep = why(lab, name, "to switch to that copy, run").partition("meant to have separate copies")
-    if name == "returns":
-        said = swarm(lab, *command(switch, "volume use --from")).output
-        wait_log(lab, name, 2, 2, 2)
-        outdated = find(r"(\S+) is outdated", said)
-        wait_for("the removal", lambda: swarm(lab, *command(said, "volume rm"), outdated, check=False).returncode == 0)
-        wait_log(lab, other, 2, 2, 2)
-    elif name == "separate":
-        swarm(lab, *command(keep, "volume use --from"))
-        update(lab, other, "--force")
-        wait_log(lab, other, 2, 2, 2)
-        wait_log(lab, name, 1)
-    else:
-        said = swarm(lab, "volume", "use", f"node1/{name}").output
-        swarm(lab, "volume", "use", *find(r"to switch them too, add (--from \w+)", said).split(), f"node1/{name}")
-        wait_log(lab, other, 1, 1)
-        assert archive_log(lab, ["volume", "export", f"node2/{name}"]) == b"node2\nnode2\n"
-    wait_resolved(lab, "volume-diverged")
 
 
 @pytest.mark.slow
@@ -815,14 +783,14 @@ def test_deleted_volume_is_imported_created_chosen_or_restored(lab: Lab, backups
     for name in names:
         remove_copy(lab, name, f"node2/{name}")
         swarm(lab, "service", "start", "--detach", name)
-        said[name] = why(lab, name, "import the volume there, create it to start empty")
+        said[name] = why(lab, name, "which no longer has it")
     there = int(find(r"on node(\d), which no longer has it", said["imported"]))
     copy_volume(lab, "node1/export", f"node{there}/imported")
     wait_log(lab, "imported", 2, 2)
     swarm(lab, "volume", "create", "created", node=there)
     wait_log(lab, "created", 2)
-    copy_volume(lab, "node1/export", "node1/chosen")
-    swarm(lab, *command(said["chosen"], "volume use"), "node1/chosen")
+    swarm(lab, *command(said["chosen"], "volume import", FILE="-", NODE="node1"),
+          stdin=swarm(lab, "volume", "export", "node1/export", stdin=b"").stdout)
     wait_log(lab, "chosen", 2, 1)
     swarm(lab, *command(said["restored"], "volume restore"))
     wait_log(lab, "restored", 2, 2)
@@ -918,11 +886,8 @@ def test_task_of_a_lost_node_continues_with_an_export_or_without_data(lab: Lab, 
     swarm(lab, *command(said, "volume import", FILE=tmp_path / "saved.tar", NODE="node1"))
     wait_log(lab, "saved", 2, 1)
 
-    said = why(lab, "unsaved", "without its data, run")
-    swarm(lab, *command(said, "service update"), "--detach")
+    swarm(lab, *command(why(lab, "unsaved", "to start without the data"), "volume use --empty", NODE="node1"))
     wait_log(lab, "unsaved", 1)
-    assert "restore the label afterwards" in said
-    update(lab, "unsaved", "--label-rm=swarm.lost-volume")
     lab.run("start", 2)
     wait_for("node2", lambda: lab.api("GET", "/nodes/node2")["Status"]["State"] == "ready")
     swarm(lab, *command(why(lab, "unsaved", "to switch to that copy, run"), "volume use"))
@@ -930,34 +895,27 @@ def test_task_of_a_lost_node_continues_with_an_export_or_without_data(lab: Lab, 
 
 
 @pytest.mark.slow
-def test_task_of_a_lost_node_continues_with_a_backup_or_another_copy(lab: Lab, backups: None, top: pathlib.Path,
-                                                                     folder: pathlib.Path) -> None:
-    for name in "backed", "copied", "drained":
+def test_task_of_a_lost_node_continues_with_a_backup_or_other_files(lab: Lab, backups: None, top: pathlib.Path,
+                                                                    folder: pathlib.Path) -> None:
+    for name in "backed", "drained":
         start_on_node2(lab, name, f"source={name},", WAIT)
     start_on_node2(lab, "files", bind(folder), WAIT)
     snapshots.create(lab)
-    copy_volume(lab, "node2/copied", "node1/spare")
     lab.run("kill", 2, "all")
     try:
         swarm(lab, *command(why(lab, "backed", "from a scheduled backup"), "volume restore"))
         wait_log(lab, "backed", 2, 1)
 
-        copy_volume(lab, "node1/spare", "node1/copied")
-        swarm(lab, *command(why(lab, "copied", "another node now has a copy"), "volume use node"))
-        wait_log(lab, "copied", 2, 1)
-
-        said = why(lab, "files", "to run the task elsewhere, stop the service, copy folder")
-        swarm(lab, "service", "stop", "--detach", "files")
+        said = why(lab, "files", "to continue with other files")
         shutil.copytree(top / "2" / folder.name, top / "1" / folder.name, dirs_exist_ok=True)
-        swarm(lab, *command(said, "volume use", NODE="node1"))
-        swarm(lab, "service", "start", "--detach", "files")
+        swarm(lab, *command(said, "volume use NODE", NODE="node1"))
         wait_log(lab, "files", 2, 1)
 
         swarm(lab, "snapshot", "create", check=False)
         failing = problem(lab, "backup-failing")
 
         set_availability(lab, 2, "drain")
-        update(lab, "drained", label(why(lab, "drained", "to start without the data, set"), "new"))
+        swarm(lab, *command(why(lab, "drained", "to start without the data"), "volume use --empty", NODE="node1"))
         wait_log(lab, "drained", 1)
     finally:
         lab.run("start", 2)
@@ -1000,7 +958,7 @@ def test_node_is_brought_back_for_a_switch_a_move_or_its_task(lab: Lab) -> None:
         start_on_node2(lab, name, f"source={name},", WAIT, LEAVE)
     lab.run("kill", 2, "all")
     try:
-        why(lab, "patient", "bring that node back")
+        why(lab, "patient", "it is on node2, which is down")
         wait_log(lab, "hasty", 1)
         switch = why(lab, "hasty", "bring the node back and run")
         set_availability(lab, 2, "drain")
