@@ -840,7 +840,7 @@ def test_unchanged_folder_is_saved_or_left_out_by_a_label(lab: Lab, backups: Non
         assert "Not saved" not in swarm(lab, "snapshot", "create").stderr
         return [v["Name"] for v in snapshots.manifest(lab)["Volumes"] if v["Name"].startswith("swarm-bind.")]
 
-    (folder / "log").write_text("node2\n")
+    lab.run("exec", 2, "--", "sh", "-c", f"echo node2 >{folder}/log")
     create(lab, "uploads", bind(folder), "--constraint", ON_2, script="exec sleep 100000")
     said = wait_for("the folder", lambda: "Not saved" in (text := swarm(lab, "snapshot", "status").stdout) and text)
     update(lab, "uploads", label(said, "backup").replace("=backup", find(r"or (=\w+) to leave it out", said)))

@@ -5,10 +5,13 @@
 
 #include "common/base/macro.h"
 #include "manager/backup/cluster_restore/mounts.h"
+#include "manager/backup/data_places/backup_choice.h"
 #include "manager/service/address/address.h"
 #include "manager/service/scheduler/policy/restore_hold.h"
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"
+#include "manager/volume/batch.h"
+#include "manager/volume/edit.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/record.h"
 #include "manager/volume/replicated/record.h"
@@ -125,6 +128,20 @@ static void convert_node(struct conversion *c, const struct view_object *o)
     txn_delete(c->txn, VIEW_NODE, n);
 }
 
+/* Unless the folder is restored, its tasks wait for the removed node until a user chooses another. They do not if a
+ * label has left it out of the backups. */
+static void convert_folder(struct conversion *c, const Swarm__V1__Volume *record)
+{
+    struct volume_batch b = { .view = c->view, .now_ns = c->now_ns, .txn = c->txn };
+
+    restore_add_folder(c->view, record, c->restore, &c->volumes);
+    for (size_t i = record->n_copies; i-- > 0;) {
+        if (backup_omits_folder(c->view, record, record->copies[i]))
+            volume_edit_remove_copy(volume_batch_edit(&b, record->name), i);
+    }
+    volume_batch_write(&b, false);
+}
+
 static void convert_volume(struct conversion *c, const struct view_object *o)
 {
     const Swarm__V1__Volume *record = o->msg;
@@ -132,9 +149,8 @@ static void convert_volume(struct conversion *c, const struct view_object *o)
     /* It tells the scheduler which slot volumes a service has. */
     if (local_volume_is_paths_name(record->name))
         return;
-    /* Unless the folder is restored, its tasks wait for the removed node until a user chooses another. */
     if (folder_is_name(record->name)) {
-        restore_add_folder(c->view, record, c->restore, &c->volumes);
+        convert_folder(c, record);
         return;
     }
     for (size_t i = 0; i < record->n_copies; i++) {

@@ -139,7 +139,7 @@ void restore_add_folder(const struct view *v, const Swarm__V1__Volume *record,
         const struct former f = { v, view_node(v, copy->node), r, index };
         Swarm__V1__RestoreVolume *mount;
 
-        if (f.node == NULL || !is_awaited(v, record, copy))
+        if (f.node == NULL || !is_awaited(v, record, copy) || backup_omits_folder(v, record, copy))
             continue;
         mount = open_mount(&f, name);
         if (mount->mount->host_path[0] == '\0') { /* the node has no task with it any more */

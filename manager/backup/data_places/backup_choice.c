@@ -83,3 +83,18 @@ bool backup_wants_folder(const struct view *v, const Swarm__V1__Volume *record,
     }
     return false;
 }
+
+bool backup_omits_folder(const struct view *v, const Swarm__V1__Volume *record,
+                         const Swarm__V1__VolumeCopy *home)
+{
+    bool is_used = false;
+
+    for (size_t i = 0; i < home->n_users; i++) {
+        const struct view_service *s = volume_user_service(v, record, home->users[i]);
+
+        if (s != NULL && saves_path(s->s->spec, record->name))
+            return false;
+        is_used |= s != NULL;
+    }
+    return is_used;
+}

@@ -15,5 +15,8 @@ bool folder_record_is_path(const Swarm__V1__Volume *record);
  * labels do not leave the folder out. A service without replicas counts. */
 bool backup_wants_folder(const struct view *v, const Swarm__V1__Volume *record,
                          const Swarm__V1__VolumeCopy *home);
+/** backup_omits_folder() - true if services use @home, and the labels of each leave the folder out. */
+bool backup_omits_folder(const struct view *v, const Swarm__V1__Volume *record,
+                         const Swarm__V1__VolumeCopy *home);
 
 #endif

@@ -168,6 +168,20 @@ static void written_folder_that_is_missing_is_awaited_after_the_release(void **s
     assert_waits(db, 1, "swarm volume use");
 }
 
+static void written_folder_that_a_label_leaves_out_is_not_awaited(void **state)
+{
+    Swarm__V1__Service *s = build_service("db", 1);
+    uint64_t db;
+
+    (void)state;
+    build_label(s, "swarm.backup", "off");
+    db = start_with_bind(s, PATH, NULL);
+    report_mount(task(db, 1)->node, PATH, MOUNT_CONTENT(HAS_DATA));
+    run();
+    restore(1);
+    assert_int_equal(count_running(db), 1);
+}
+
 static void unwritten_folder_inside_a_restored_one_holds_nothing(void **state)
 {
     const uint64_t web = start_with_bind(on_n2(build_service("web", 1)), PATH "/conf", NULL);
@@ -494,6 +508,7 @@ int main(void)
         T(task_follows_its_restored_bind_mount),
         T(written_folder_is_restored_without_a_label),
         T(written_folder_that_is_missing_is_awaited_after_the_release),
+        T(written_folder_that_a_label_leaves_out_is_not_awaited),
         T(unwritten_folder_inside_a_restored_one_holds_nothing),
         T(unsaved_bind_mount_holds_its_task_until_the_release),
         T(declaring_the_path_disposable_ends_the_hold),
