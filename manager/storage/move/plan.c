@@ -172,8 +172,17 @@ static const Swarm__V1__VolumeCopy *home_of(const struct move_plan *p, const cha
 static void add_to_group(struct move_plan *p, char *name, bool is_requested)
 {
     struct user_list *list = sw_strmap_get(&p->from->by_volume, name);
+    const Swarm__V1__Volume *record;
+    const Swarm__V1__VolumeCopy *copy;
+    bool is_home;
 
-    if (!is_requested && (list->plan == p->from->n_plans || home_of(p, name) == NULL))
+    if (!is_requested && list->plan == p->from->n_plans)
+        return;
+    record = volume_record(p->view, name);
+    copy = volume_copy_on(record, p->source->o->key);
+    is_home = copy != NULL && copy->n_users > 0;
+    p->has_other_copies |= record != NULL && record->n_copies > is_home;
+    if (!is_requested && !is_home)
         return;
     if (list != NULL)
         list->plan = p->from->n_plans;
@@ -391,7 +400,7 @@ int plan_check_source(const struct move_plan *p, struct sw_err *err)
 static int check_other_homes(const struct move_plan *p, const struct move_user *u,
                              const struct view_node *target, struct sw_err *err)
 {
-    for (size_t i = 0; i < u->volumes.n; i++) {
+    for (size_t i = 0; p->has_other_copies && i < u->volumes.n; i++) {
         const char *name = u->volumes.names[i];
         const Swarm__V1__VolumeCopy *home = volume_copy_of(
             volume_record(p->view, name), (struct volume_slot){ u->service->o->name, u->slot });
@@ -473,7 +482,7 @@ static int check_existing(const struct move_plan *p, const struct view_node *tar
 {
     const Swarm__V1__NodeVolume *there = local_volume_on(target, name);
     const Swarm__V1__VolumeCopy *copy =
-        volume_copy_on(volume_record(p->view, name), target->o->key);
+        p->has_other_copies ? volume_copy_on(volume_record(p->view, name), target->o->key) : NULL;
 
     if (there == NULL && (copy == NULL || !copy->has_data))
         return 0;

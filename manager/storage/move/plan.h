@@ -45,6 +45,7 @@ struct move_plan { /* initialize with {0} */
     struct move_source *from;
     char **group; /* the names of all its volumes and folders, borrowed */
     size_t n_group;
+    bool has_other_copies; /* otherwise the check of a target need not read the records */
     /* Those that were asked for, then those with data. A new move adds unwritten ones while it has room, which
      * keeps what a task writes while it stops. The scheduler gives the others a new home. */
     char *volumes[VOLUME_MOVE_VOLUMES_MAX];
