@@ -78,6 +78,10 @@ def test_changing_the_driver_in_a_stack_file_gives_no_advice_that_loses_data(lab
     wait_for("the removal of the pending task", lambda: [t["ID"] for t in lab.tasks("book_db")] == [task["ID"]])
     assert pathlib.Path(inside(task, "/data/file")).read_text() == "kept"
     swarm(lab, "stack", "rm", "book")
+    copy = f"{task['NodeID']}/book_data"  # otherwise the next stack with a service "db" counts as this one, renamed
+    wait_for("its removal", lambda: swarm(lab, "volume", "rm", copy, check=False).returncode == 0)
+    wait_for("the node's report", lambda: all(
+        c["State"] == "lost" for c in lab.api("GET", "/nodes/volumes/copies?name=book_data")))
 
 
 def test_task_waits_instead_of_using_a_local_volume(lab, tmp_path):
@@ -179,7 +183,7 @@ def test_plugin_named_replicated_keeps_working(lab, tmp_path):
         wait_reported(lab, 1, "replicated")
         lab.docker("volume", "create", "-d", "replicated", "-o", "copies=3", "first")
         assert "managers" not in create(lab, "plugged", "source=second,volume-driver=replicated")
-        lab.wait_running("plugged", 1)
+        lab.wait_running("plugged", 1, 120)  # after a restore, an exclusive task waits for the former leases
         assert {body["Name"] for method, body in plugin.calls if method == "Create"} == {"first", "second"}
         assert not {"first", "second"} & {v["Name"] for v in lab.api("GET", "/replicated-volumes")}
         swarm(lab, "service", "rm", "plugged")

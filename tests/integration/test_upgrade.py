@@ -6,6 +6,7 @@ import hashlib
 import json
 import os
 import pathlib
+import re
 import signal
 import subprocess
 import time
@@ -114,12 +115,21 @@ def stopped_cluster(name):
             yield lab, then
 
 
+def missing_volumes(lab, then):
+    """Leaves out the anonymous volumes, because those of tasks get the name of their slot."""
+    def named(seen):
+        return {where: [v for v in volumes if not re.fullmatch(r"[0-9a-f]{64}|anonymous\d\..*", v["Name"])]
+                for where, volumes in seen.items()}
+
+    return frozen.missing(named(then["volumes"]), named(frozen.seen_volumes(lab)))
+
+
 def check_volumes(lab, then):
     """The tasks find their files after the start, and so do the tasks that replace them."""
     frozen.wait_files(lab, [row for row in then["files"] if row[0] != "idle"])
     with contextlib.suppress(AssertionError):
-        wait_for("the nodes' reports", lambda: not frozen.missing(then["volumes"], frozen.seen_volumes(lab)))
-    assert frozen.missing(then["volumes"], frozen.seen_volumes(lab)) == []
+        wait_for("the nodes' reports", lambda: not missing_volumes(lab, then))
+    assert not (missing := missing_volumes(lab, then)), "\n".join(missing)
     for node in 1, 2:
         unused = lab.api("GET", "/volumes/unused", node=node)["Mountpoint"]
         assert pathlib.Path(unused, "file").read_text() == f"node{node}"
@@ -127,13 +137,12 @@ def check_volumes(lab, then):
         with open(f"/proc/{task['Status']['ContainerStatus']['PID']}/mounts") as mounts:
             assert {"/tmpfs", "/memory"} <= {line.split()[1] for line in mounts if line.split()[2] == "tmpfs"}
 
-    kept = then["files"]
-    services = {row[0] for row in kept} - {"idle"}
+    services = {row[0] for row in then["files"]} - {"idle"}
     former = {task["ID"] for name in services for task in lab.running(name)}
     for name in services:
         lab.update(name, lambda spec: spec["TaskTemplate"].update(ForceUpdate=1))
     swarm(lab, "service", "scale", "--detach", "idle=1")
-    frozen.wait_files(lab, kept, but_not_in=former)
+    frozen.wait_files(lab, then["files"], but_not_in=former)
 
 
 def check_project(lab, then):

@@ -496,9 +496,9 @@ def remedies_in_the_warnings_about_changed_mounts(c, db):
         c.swarm(*command(mount("files", "32M"), "volume resize"), "files", "32M")
         check_task(node, "grep -x kept /data/file && [ $(($(stat -f -c %b*%S /data) >> 20)) -gt 16 ]")
 
-        former = find(r"mount (\S+) instead", mount("renamed", "16M"))
-        check_task(c.wait_state("renamed")[0], "test ! -e /data/file")
-        mount(former, "32M")
+        status, said = c.attempt("service", "update", "--detach", "--mount-add",
+                                 "source=renamed,target=/data,volume-driver=replicated,volume-opt=size=16M", "files")
+        assert status != 0 and "To continue with the data" in said, said
         check_task(node)
 
         c.swarm(*command(mount("files"), "volume convert"))
@@ -527,7 +527,7 @@ def remedies_for_local_volumes_that_are_not_on_the_primary(c, db):
         c.wait_state(VOLUME, "single", standby)
         c.swarm(*command(why(c, "restored", "swarm volume restore"), "volume restore"), seconds=300)
         c.swarm(*command(why(c, "imported", "swarm volume import"), "volume import", FILE=export, NODE=standby.name))
-        c.swarm(*command(why(c, "empty", "now without its data"), "service update"))
+        c.swarm(*command(why(c, "empty", "volume use --empty"), "volume use --empty", NODE=standby.name))
         wait_log("restored", primary, standby)
         wait_log("imported", primary, standby)
         wait_log("empty", standby)
