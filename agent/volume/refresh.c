@@ -38,8 +38,9 @@ static bool load_if_present(struct volumes *all, const char *name)
 {
     struct sw_err ignored;
 
-    if (sw_name_volume(name, &ignored) < 0 || volume_check_not_reserved(all, name, &ignored) < 0 ||
-        volume_load(all, name, &ignored) < 0)
+    /* The empty source of an anonymous volume would name the directory of all volumes. */
+    if (name[0] == '\0' || sw_name_volume(name, &ignored) < 0 ||
+        volume_check_not_reserved(all, name, &ignored) < 0 || volume_load(all, name, &ignored) < 0)
         return false;
     volume_emit(all, "create", name, "driver", "local");
     return true;
