@@ -109,8 +109,13 @@ def write_rows(lab, name, path="/data/rows"):
 
     def is_known():
         items = json.loads(swarm(lab, "status", "--format", "json", check=False).stdout)["Data"]["Items"]
-        return any(name in item["Services"] and item["Content"] == "data" for item in items)
+        return any(name in [*item["Services"], item["Name"].split(".")[0]] and item["Content"] == "data"
+                   for item in items)
     wait_for("the report of the write", is_known, every=0.2)
+
+
+def wait_listed(lab, volume):
+    wait_for(f"the report of {volume}", lambda: lab.api("GET", f"/nodes/volumes/locate?name={volume}")["Reported"])
 
 
 def wait_empty(lab, name):
@@ -140,6 +145,7 @@ def test_renamed_volume_starts_empty_on_request_and_a_rollback_returns(lab, tmp_
     stack.write(app=service("one:/data")).run()
     write_rows(lab, "fresh_app")
     obey(lab, stack.write(app=service("two:/data"), other=service()).refusal(), "start empty")
+    wait_listed(lab, "fresh_two")
     assert "no longer mounts volume fresh_one" in stack.run()
     wait_empty(lab, "fresh_app")
     swarm(lab, "service", "rollback", "fresh_app")
@@ -155,6 +161,7 @@ def test_renamed_project_is_refused_but_a_second_stack_is_not(lab, tmp_path):
     for remedy, name in ("start empty", "empty"), ("continue", "copied"):
         stack = Stack(lab, tmp_path, name)
         obey(lab, stack.refusal(), remedy)
+        wait_listed(lab, f"{name}.posts")
         stack.run()
         assert os.path.exists(inside(lab.running(f"{name}_blog")[0], "/data/rows")) == (remedy == "continue")
         swarm(lab, "stack", "rm", "--detach=false", name)

@@ -189,15 +189,6 @@ def test_constraint_for_the_node_of_a_diverged_copy_waits_for_a_choice(lab: Lab)
     wait_log(lab, "split", 2, 2)
 
 
-def test_new_service_that_cannot_reach_an_import_gets_a_warning(lab: Lab, tmp_path: pathlib.Path) -> None:
-    lab.docker("volume", "create", "original")
-    swarm(lab, "volume", "export", "-o", str(tmp_path / "data.tar"), "node1/original")
-    swarm(lab, "volume", "import", "-i", str(tmp_path / "data.tar"), "node2/imported")
-    wait_reported(lab, "node2/imported")
-    assert "its task waits" in create(lab, "far", "imported", "--constraint", ON_1, "--label", "swarm.lost-volume=wait")
-    wait_pending(lab, "far")
-
-
 def test_constraint_that_returns_after_a_move_gets_a_warning(lab: Lab, tmp_path: pathlib.Path) -> None:
     (tmp_path / "stack.yaml").write_text(STACK)
     stack = ("--resolve-image", "never", "-c", str(tmp_path / "stack.yaml"), "shop")
@@ -219,14 +210,15 @@ def test_constraint_that_returns_after_a_move_gets_a_warning(lab: Lab, tmp_path:
     assert f"keep    service shop_db\n        {warning}" in swarm(lab, "stack", "diff", "--exit-code", *stack).stdout
 
 
-def test_volume_that_is_not_shared_gets_a_warning(lab: Lab) -> None:
+def test_service_that_could_not_share_its_volume_is_refused(lab: Lab) -> None:
+    def refused(name: str, volume: str, constraint: str) -> str:
+        return refusal(lab, "service", "create", "--detach", "--no-resolve-image", "--name", name, "--constraint",
+                       constraint, "--mount", f"source={volume},target=/data", "busybox:1")
+
     start_on_node2(lab, "site")
-    assert "replicas of service web get their own copies" in create(lab, "web", "site", "--replicas", "2",
-                                                                    "--reserve-cpu", "10000")
-    assert "its own copy of volume site" in create(lab, "editor", "site", "--constraint", ON_1)
-    wait_log(lab, "editor", 1)
+    assert "swarm volume move node2/site node1" in refused("editor", "site", ON_1)
     assert create(lab, "first", "unplaced", "--replicas", "0", "--constraint", ON_1) == ""
-    assert "apart from service first" in create(lab, "second", "unplaced", "--replicas", "0", "--constraint", ON_2)
+    assert "no node meets all their constraints" in refused("second", "unplaced", ON_2)
 
 
 def test_other_options_for_an_existing_volume_are_refused(lab: Lab) -> None:

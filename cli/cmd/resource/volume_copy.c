@@ -221,6 +221,14 @@ static bool is_imported(const json_t *found, const json_t *before)
            strcmp(js_str(found, "ImportedAt"), js_str(before, "ImportedAt")) != 0;
 }
 
+void volume_await_import(struct cli *cli, const json_t *before)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *ref = cli_printf("%s/%s", js_str(before, "NodeID"), js_str(before, "Name"));
+
+    (void)wait_for_report((struct report){ cli, ref, is_imported, before }, CONTENT_REPORT_MS);
+}
+
 static bool has_data(const json_t *found, const json_t *before)
 {
     (void)before;

@@ -23,6 +23,9 @@ int volume_use_check(struct cli *cli, const char *ref, struct sw_err *err);
  * import". @out: returned; the response of GET /nodes/volumes/locate. */
 int volume_import_locate(struct cli *cli, const char *ref, const struct args *args, json_t **out,
                          struct sw_err *err);
+/** volume_await_import() - wait a while for the node's report of an import, so that the next command finds the volume.
+ * @before: the result of volume_import_locate() before it. */
+void volume_await_import(struct cli *cli, const json_t *before);
 /** volume_use_imported() - "volume use", as soon as the node has reported the import. @before: the result of
  * volume_import_locate() before it. An error says that the import itself has succeeded. */
 int volume_use_imported(struct cli *cli, const struct args *args, const json_t *before,

@@ -89,12 +89,12 @@ static bool mounts(const struct check_service *s, const char *name, uint64_t slo
     return false;
 }
 
-/* Return: the key of the node on which tasks have written to @name, if possible those of @user; or 0. */
-static uint64_t node_with_data(const struct view *v, const char *name, struct volume_slot user)
+/* Return: the key of the node on which @user, or any service if that is NULL, has data in @name; or 0. */
+static uint64_t node_with_data(const struct view *v, const char *name,
+                               const struct volume_slot *user)
 {
     const Swarm__V1__ReplicatedVolume *replicated = replicated_volume_find(v, name);
     const Swarm__V1__Volume *record = volume_record(v, name);
-    const Swarm__V1__VolumeCopy *own = volume_copy_of(record, user);
 
     if (replicated != NULL)
         return view_node(v, replicated->config->primary) != NULL ? replicated->config->primary : 0;
@@ -102,7 +102,7 @@ static uint64_t node_with_data(const struct view *v, const char *name, struct vo
         const Swarm__V1__VolumeCopy *copy = record->copies[i];
         const Swarm__V1__NodeVolume *there;
 
-        if ((own != NULL && copy != own) || !check_is_tied_home(v, copy))
+        if ((user != NULL && copy != volume_copy_of(record, *user)) || !check_is_tied_home(v, copy))
             continue;
         /* An ordinary volume ties its writer before that has written anything. */
         there = local_volume_on(view_node(v, copy->node), name);
@@ -115,8 +115,7 @@ static uint64_t node_with_data(const struct view *v, const char *name, struct vo
 /* True if @name has data, or a user has created it. One that a mount has left empty does not count. */
 static bool exists(const struct view *v, const char *name)
 {
-    if (node_with_data(v, name, (struct volume_slot){ "", 0 }) != 0 ||
-        replicated_volume_find(v, name) != NULL)
+    if (node_with_data(v, name, NULL) != 0 || replicated_volume_find(v, name) != NULL)
         return true;
     sw_list_each(l, view_list(v, VIEW_NODE))
     {
@@ -169,7 +168,7 @@ static void add_slot(struct replacement *r, const char *user, uint64_t slot, con
     /* Only its node knows what a new folder contains. Unless it may create it, it rejects a missing one. */
     if (folder_is_name(to) && !r->to->create_mountpoint)
         return;
-    node = node_with_data(r->k->view, from, (struct volume_slot){ user, slot });
+    node = node_with_data(r->k->view, from, &(struct volume_slot){ user, slot });
     if (node == 0 || mounts(r->service, from, slot) || exists(r->k->view, to))
         return;
     r->slots[r->n].slot = slot;
@@ -586,7 +585,7 @@ void warn_of_former_volumes(const struct data_change *c, struct data_answer *a)
             (now != NULL && m->source[0] != '\0' && strcmp(now->source, m->source) == 0) ||
             mounts(&next, name, slot))
             continue;
-        node = node_with_data(c->view, name, (struct volume_slot){ c->service->o->name, slot });
+        node = node_with_data(c->view, name, &(struct volume_slot){ c->service->o->name, slot });
         if (node != 0 && !is_mounted_by_other(c, name, slot))
             check_warn(a, sw_asprintf("service %s no longer mounts %s %s, whose data stays on %s "
                                       "until you remove it",

@@ -39,7 +39,7 @@ static bool name_current(void *arg, const struct volume_visit *at)
     const Swarm__V1__ServiceSpec *spec = at->service != NULL ? at->service->s->spec : NULL;
     struct removal *r = arg;
 
-    if (spec == NULL || folder_is_name(at->record->name))
+    if (spec == NULL)
         return false;
     result = sw_asprintf(
         volume_policy_wait_ns(r->view, spec, at->record, at->copy) == SW_LOST_VOLUME_WAIT
@@ -62,20 +62,6 @@ static void name_other(struct removal *r, const char *volume)
         name_copy(r, volume, "the current", "");
 }
 
-static void name_folders(const struct data_change *c, struct data_answer *a)
-{
-    sw_list_each(l, view_list(c->view, VIEW_VOLUME))
-    {
-        const Swarm__V1__Volume *record = sw_list_entry(l, struct view_object, link)->msg;
-        const Swarm__V1__VolumeCopy *home = volume_copy_on(record, c->node->o->key);
-
-        if (folder_is_name(record->name) && check_is_tied_home(c->view, home))
-            check_warn(a,
-                       sw_asprintf("service %s has data in %s on %s, which stays on that machine",
-                                   home->users[0]->service, record->name, view_node_name(c->node)));
-    }
-}
-
 static void name_replicated(const struct data_change *c, struct data_answer *a)
 {
     replicated_volume_each(r, c->view)
@@ -96,7 +82,6 @@ void check_node_removal(const struct data_change *c, struct data_answer *a)
     const Swarm__V1__NodeDescription *own = node->n->description;
 
     name_replicated(c, a);
-    name_folders(c, a);
     if (own == NULL)
         return;
     sw_list_each(l, view_list(v, VIEW_NODE))

@@ -137,7 +137,7 @@ static void warn_of_own_options(const struct data_change *c, const Swarm__V1__Mo
 
         if (there == NULL || !there->mounted)
             continue;
-        if (count_allowed_nodes(c) > 1)
+        if (view_count(c->view, VIEW_NODE) > 1)
             check_warn(
                 a, sw_asprintf(
                        "volume %s on %s has driver options that service %s lacks, "

@@ -131,8 +131,10 @@ static bool find_home(const struct group *g, const struct member *m, const char 
     *home = spreads && m->slot != check_first_slot(m->spec)
                 ? volume_copy_of(record, (struct volume_slot){ name_of(m), m->slot })
                 : volume_home_among(record, m->spec, m->slot, &allowed);
+    /* A folder that its tasks have left unchanged is usually a configuration file. */
     if (*home != NULL)
-        return !folder_is_exempt(view_node(v, (*home)->node), name);
+        return !folder_is_name(name) ||
+               ((*home)->has_data && !folder_is_exempt(view_node(v, (*home)->node), name));
     return !spreads && (!local_volume_is_read_only(m->spec, name) || has_writer(g, name));
 }
 
@@ -335,6 +337,8 @@ static char *describe_move(const struct group *g, const struct link *away,
         &text,
         "\n  To start empty, and keep that data unused on %s, run: swarm volume use --empty %s/%s",
         from, to, away->name);
+    if (cause->is_common && !cause->is_tied && excluder == NULL)
+        sw_buf_printf(&text, "\n  If no task writes to %s, mount it read-only.", cause->name);
     return sw_strdup(sw_buf_str(&text));
 }
 

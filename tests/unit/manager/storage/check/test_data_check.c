@@ -136,6 +136,8 @@ static Swarm__V1__Service *of_project(Swarm__V1__Service *s)
 static Swarm__V1__Service *also(Swarm__V1__Service *s, const char *source)
 {
     pb_set_string(&last_mount(mounting(s, source))->target, "/also");
+    if (source[0] == '/')
+        last_mount(s)->type = SWARM__V1__MOUNT__TYPE__BIND;
     return s;
 }
 
@@ -243,6 +245,8 @@ static void data_that_is_unwritten_disposable_or_still_mounted_refuses_nothing(v
     assert_string_equal(
         request(labelled(with("s_db", "s_new"), "swarm.mount./data/", "disposable")), "");
     assert_string_equal(request(also(with("s_db", "s_new"), "s_old")), "");
+    deploy(replicas(with("s_idle", "s_old"), 0), "");
+    assert_string_equal(request(with("s_idle", "s_new")), "");
     set_content(n[0], "s_old", MOUNT_CONTENT(EMPTY));
     assert_string_equal(request(with("s_db", "s_new")), "");
     set_content(task(deploy(of_project(with("s_web", "s.old")), ""), 1)->node, "s.old",
@@ -301,8 +305,8 @@ static void folder_is_copied_by_a_job_and_not_replaced_by_a_created_one(void **s
     assert_string_equal(request(with("s_db", "/srv/pg")), "");
     last_mount(created)->create_mountpoint = true;
     expect(request(created), "--mount-add type=bind,source=/srv/pg,target=/data s_db\n");
-    assert_string_equal(ask((struct data_change){ .node = view_node(m.view, n[0]) }),
-                        "service s_db has data in /srv/db on n0, which stays on that machine\n");
+    expect(ask((struct data_change){ .node = view_node(m.view, n[0]) }),
+           "the only copy of folder /srv/db: service s_db waits");
 }
 
 static void words_that_a_shell_would_interpret_are_put_into_no_command(void **state)
@@ -391,7 +395,8 @@ static void services_with_data_on_different_nodes_cannot_share_a_volume(void **s
         "volume b is on n1 and volume a on n0, but their tasks must run on one node because they "
         "share volume uploads\n"
         "  To continue with the data, run: swarm volume move n1/b n0\n"
-        "  To start empty, and keep that data unused on n1, run: swarm volume use --empty n0/b\n");
+        "  To start empty, and keep that data unused on n1, run: swarm volume use --empty n0/b\n"
+        "  If no task writes to uploads, mount it read-only.\n");
     assert_string_equal(deploy_both(reading(also(with("s_web", "a"), "conf")),
                                     reading(also(with("s_cron", "b"), "conf"))),
                         "");
@@ -401,6 +406,18 @@ static void services_with_data_on_different_nodes_cannot_share_a_volume(void **s
     assert_string_equal(deploy_both(also(with("s_web", "a"), "uploads"),
                                     on_n0(also(with("s_cron", "b"), "uploads"))),
                         "");
+}
+
+static void folder_connects_services_only_once_it_is_written(void **state)
+{
+    uint64_t web = deploy(also(with("s_web", "/srv/files"), "a"), "");
+
+    (void)state;
+    deploy(with("s_cron", "b"), "");
+    assert_string_equal(request(also(with("s_cron", "b"), "/srv/files")), "");
+    report_mount(web, "/srv/files", (Swarm__V1__NodeMount){ .content = DATA });
+    run();
+    expect(request(also(with("s_cron", "b"), "/srv/files")), "swarm volume move n1/b n0");
 }
 
 static void replicas_with_data_on_different_nodes_cannot_share_a_volume(void **state)
@@ -723,6 +740,7 @@ int main(void)
         T(renamed_stack_is_refused_for_its_replicated_volume),
         T(service_that_is_renamed_with_its_volume_is_refused),
         T(services_with_data_on_different_nodes_cannot_share_a_volume),
+        T(folder_connects_services_only_once_it_is_written),
         T(replicas_with_data_on_different_nodes_cannot_share_a_volume),
         T(constraints_must_allow_a_node_for_a_volume_but_not_for_a_folder),
         T(stack_can_change_the_constraints_of_its_services_one_at_a_time),
