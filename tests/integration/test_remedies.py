@@ -1103,7 +1103,9 @@ def test_held_tasks_of_a_cluster_on_new_machines_get_their_data(tmp_path: pathli
         join(2, 1)
         archive = swarm(lab, "volume", "export", f"node1/{displaced}", stdin=b"").stdout
         swarm(lab, "volume", "import", "--use", "node2/shard", stdin=archive)
-        wait_for("each replica with its data", lambda: logs(lab, "shard") == [first + "node1\n", second + "node2\n"])
+        # The import holds the volume until it is chosen, which may restart the first replica.
+        wait_for("each replica with its data", lambda: [log.splitlines(True)[:2] for log in logs(lab, "shard")] ==
+                 [[first, "node1\n"], [second, "node2\n"]])
     finally:
         lab.down()
 
