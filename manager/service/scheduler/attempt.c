@@ -424,6 +424,7 @@ static bool can_leave(struct attempt *a, struct volume_answer *answer, uint32_t 
 static bool place_alone(struct attempt *a, const struct view_task *vt, struct volume_answer *answer)
 {
     SW_CLEANUP(sw_free_ptr) uint32_t *avoided = sw_calloc(a->s->nodes.n + 1, sizeof(*avoided));
+    const struct view_task *old = predecessor(a, vt);
     const uint32_t most = a->most;
     size_t n_avoided = 0;
     bool placed = false;
@@ -440,6 +441,9 @@ static bool place_alone(struct attempt *a, const struct view_task *vt, struct vo
     } else if (answer->verdict == VOLUME_WAIT) {
         return false;
     }
+    if (!placed && old != NULL && answer->verdict == VOLUME_ANYWHERE &&
+        volume_answer_allows(answer, old->t->node))
+        placed = try_in_place(a, vt);
     if (!placed)
         explain_group(a, &vt, 1);
     return true;
