@@ -188,6 +188,19 @@ static void update_of_a_full_node_reuses_the_reservation_of_the_old_task(void **
     assert_true(task(db, 1)->by_update);
 }
 
+static void first_volume_can_be_added_on_a_full_node(void **state)
+{
+    Swarm__V1__Service *s = only_on(build_service("db", 1), 0);
+    uint64_t db;
+
+    (void)state;
+    build_reserve(s, 3000000000, 0);
+    db = deploy(s);
+    update(with(model_edit(&m, db), NAMED, "data"));
+    assert_int_equal(runs_on(db, 1), 0);
+    assert_string_equal(copy_state(0, "data"), "current");
+}
+
 /* The old task has kept running while its node was unreachable. */
 static void update_during_an_outage_stops_the_old_task_first(void **state)
 {
@@ -587,6 +600,7 @@ int main(void)
         LATE_KINDS(write_that_is_reported_after_a_failover_holds_the_volume),
         LATE_KINDS(start_first_is_refused_once_the_volume_is_written),
         M(update_of_a_full_node_reuses_the_reservation_of_the_old_task),
+        M(first_volume_can_be_added_on_a_full_node),
         M(update_during_an_outage_stops_the_old_task_first),
         M(first_placement_takes_the_only_copy_with_data),
         ALL_KINDS(record_is_deleted_when_the_service_and_the_data_are_gone),
