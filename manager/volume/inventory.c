@@ -19,6 +19,7 @@
 #define MISSING_KEPT_NS   (86400 * SW_NS_PER_S)
 #define REPORT_DELAY_NS   (60 * SW_NS_PER_S) /* far more than the rate limit of descriptions causes */
 #define UNUSED_COPIES_MAX 1024
+#define SLOTS_SEARCHED    64 /* a late first write of a higher slot holds its volume instead */
 #define REMOVED_USERS_MAX 16 /* of one copy; such a service may be created again */
 
 struct inventory {
@@ -397,23 +398,34 @@ static size_t count_homes(const Swarm__V1__Volume *record)
     return n;
 }
 
+/* A task of a removed service may still be stopping, or its node may have yet to list what it has written.
+ * And the identity of a restored or imported slot volume does not name its service. */
+static bool has_slot_volume(const struct volume_batch *b, const struct volume_holders *h,
+                            const Swarm__V1__Volume *paths)
+{
+    const uint64_t *nodes;
+
+    for (size_t i = 0; i < paths->n_image_volumes; i++) {
+        for (uint64_t slot = 0; slot <= SLOTS_SEARCHED; slot++) {
+            SW_CLEANUP(sw_free_ptr)
+            char *name = sw_slot_volume_name(paths->name + 1, paths->image_volumes[i], slot);
+
+            if (volume_batch_get(b, name) != NULL || volume_holders_of(h, name, &nodes) > 0)
+                return true;
+        }
+    }
+    return false;
+}
+
 static void forget_paths(struct volume_batch *b, const struct volume_holders *h, const char *name)
 {
     Swarm__V1__Volume *record;
     const uint64_t *nodes;
 
     if (view_by_name(b->view, VIEW_SERVICE, name + 1) != NULL ||
-        volume_holders_of(h, name, &nodes) > 0)
+        volume_holders_of(h, name, &nodes) > 0 || has_slot_volume(b, h, volume_batch_get(b, name)))
         return;
     record = volume_batch_edit(b, name);
-    /* The identity of a restored or imported slot volume does not name its service. */
-    for (size_t i = 0; i < record->n_image_volumes; i++) {
-        SW_CLEANUP(sw_free_ptr)
-        char *first = sw_slot_volume_name(name + 1, record->image_volumes[i], 1);
-
-        if (volume_holders_of(h, first, &nodes) > 0)
-            return;
-    }
     while (record->n_image_volumes > 0)
         sw_free(record->image_volumes[--record->n_image_volumes]);
 }

@@ -147,12 +147,27 @@ static void note_node(struct volume_tracker *t, const struct view_change *c)
     t->wants_sweep |= c->after == NULL || !same_state || was->n_problems != is->n_problems;
 }
 
+/* The paths of a removed service are kept for as long as the records of its slot volumes. */
+static void note_deleted(struct volume_tracker *t, const Swarm__V1__Volume *record)
+{
+    for (size_t i = 0; i < record->n_copies; i++) {
+        if (record->copies[i]->n_users > 0) {
+            SW_CLEANUP(sw_free_ptr)
+            char *paths = local_volume_paths_name(record->copies[i]->users[0]->service);
+
+            work_add_name(&t->todo, paths);
+        }
+    }
+}
+
 static void note_record(struct volume_tracker *t, const struct view_change *c)
 {
     const Swarm__V1__Volume *record = c->after;
 
-    if (record == NULL)
+    if (record == NULL) {
+        note_deleted(t, c->before);
         return;
+    }
     work_add_name(&t->todo, record->name);
     /* The tasks that have these volumes may need homes now. A new tracker gets all tasks anyway. */
     if (local_volume_is_paths_name(record->name))

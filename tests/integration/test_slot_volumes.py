@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """What a task writes to a VOLUME of its image stays with its slot. Until it does, the volume follows the image."""
 import json
+import os
 
 import pytest
 
@@ -48,11 +49,13 @@ def set_availability(lab, node, availability):
     swarm(lab, "node", "update", "--availability", availability, f"node{node}")
 
 
-def next_task(lab, name, but_not=None):
+def next_task(lab, name, but_not=None, node=None):
     """Waits until the script of the only running task has set its trap."""
     def check():
-        task, = lab.running(name) or [None]
-        return task and task["ID"] != (but_not or {}).get("ID") and open(inside(task, "/tmp/ready")).close() is None and task
+        tasks = lab.running(name)
+        if len(tasks) != 1 or tasks[0]["ID"] == but_not or node not in (None, lab.number_of(tasks[0]["NodeID"])):
+            return None
+        return os.path.exists(inside(tasks[0], "/tmp/ready")) and tasks[0]
     return wait_for(f"a new task of {name}", check, 60)
 
 
@@ -72,7 +75,8 @@ class Stack:
     def deploy(self, image="queue:1", **variables):
         service = {"image": image, "environment": variables, "deploy": {
             "update_config": {"monitor": "1ms"}, "restart_policy": {"delay": "10ms"}}}
-        return swarm(self.lab, "deploy", "-f", "-", self.stack, stdin=json.dumps({"services": {"queue": service}}))
+        return swarm(self.lab, "deploy", "-f", "-", self.stack, stdin=json.dumps({"services": {"queue": service}}),
+                     timeout=60)
 
     def remove(self):
         swarm(self.lab, "stack", "rm", self.stack)
@@ -112,10 +116,9 @@ def replace(lab, app, task, event, **variables):
     else:
         app.remove()
         app.deploy(**variables)
-    task = next_task(lab, app.service, but_not=task)
+    task = next_task(lab, app.service, but_not=task["ID"], node=1 if event == "drain" else 2)
     with open(inside(task, "/data/rows")) as f:
         assert (event, f.read()) == (event, "jobs\n")
-    assert lab.number_of(task["NodeID"]) == (1 if event == "drain" else 2)
     return task
 
 
@@ -137,13 +140,14 @@ def test_volume_that_is_first_written_at_the_end_of_its_task_stays(lab, client, 
 
 
 def test_global_service_and_job_keep_theirs(lab):
-    count = "echo run >>/data/log; "
-    swarm(lab, "service", "create", *QUICK, "--name=agent", "--mode=global", "queue:1", "sh", "-c", count + "sleep 1000")
+    swarm(lab, "service", "create", *QUICK, "--name=agent", "--mode=global", "queue:1", "sh", "-c",
+          "echo run >>/data/log; exec sleep 100000")
     wait_content(lab, "agent", "/data/log", "run\n", "run\n")
     swarm(lab, "service", "update", "--detach", "--force", "agent")
     wait_content(lab, "agent", "/data/log", "run\nrun\n", "run\nrun\n")
-    swarm(lab, "service", "create", *QUICK, "--name=job", "--mode=replicated-job", "--restart-delay=10ms",
-          "--mount=target=/state", "busybox:1", "sh", "-c", "echo run >>/state/log; test $(wc -l </state/log) = 3")
+    swarm(lab, "service", "create", "--detach", "--no-resolve-image", "--name=job", "--mode=replicated-job",
+          "--restart-delay=10ms", "--mount=target=/state", "busybox:1", "sh", "-c",
+          "echo run >>/state/log; test $(wc -l </state/log) = 3")
     wait_for("the third run", lambda: any(t["Status"]["State"] == "complete" for t in lab.tasks("job")), 60)
     assert len(lab.tasks("job")) == 3
 

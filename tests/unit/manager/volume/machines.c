@@ -73,7 +73,7 @@ static bool mount_at(const struct view_task *t, size_t i, struct task_mount *out
     const Swarm__V1__Mount *mount = i < c->n_mounts ? c->mounts[i] : NULL;
     SW_CLEANUP(sw_free_ptr) char *of_slot = NULL;
 
-    if (t->service == NULL || i >= c->n_mounts + (strcmp(c->image, IMAGE_WITH_VOLUME) == 0))
+    if (i >= c->n_mounts + (strcmp(c->image, IMAGE_WITH_VOLUME) == 0))
         return false;
     out->target = mount != NULL ? mount->target : "/data";
     out->kind = mount == NULL                                 ? IMAGE
@@ -83,7 +83,7 @@ static bool mount_at(const struct view_task *t, size_t i, struct task_mount *out
                 : mount->n_volume_labels > 0                  ? PROJECT
                                                               : NAMED;
     if (out->kind == IMAGE || out->kind == SOURCELESS)
-        of_slot = sw_slot_volume_name(t->service->o->name, out->target, t->t->slot);
+        of_slot = sw_slot_volume_name(view_task_service(t)->name, out->target, t->t->slot);
     snprintf(out->name, sizeof(out->name), "%s", of_slot != NULL ? of_slot : mount->source);
     if (strstr(out->name, "{{.Task.Slot}}") != NULL)
         strcpy(strchr(out->name, '{'), (char[]){ (char)('0' + t->t->slot), '\0' });

@@ -142,6 +142,23 @@ static void first_write_during_the_stop_keeps_the_home(void **state)
     assert_runs(db, 1, 0, "dump");
 }
 
+static void new_service_gets_what_the_removed_one_first_writes_while_it_stops(void **state)
+{
+    uint64_t db = deploy(service("db", 1, kind_of(state)));
+
+    crowd(0);
+    task_writes(db, 1, "dump");
+    machines[0].delays_stops = machines[0].delays_reports = true;
+    model_delete(&m, db);
+    elapse(1);
+    machines[0].delays_stops = false;
+    elapse(1);
+    db = deploy(service("db", 1, kind_of(state)));
+    machines[0].delays_reports = false;
+    elapse(6);
+    assert_runs(db, 1, 0, "dump");
+}
+
 static void write_that_is_reported_after_a_failover_holds_the_volume(void **state)
 {
     const char *volume = volume_of(kind_of(state));
@@ -597,6 +614,7 @@ int main(void)
         ALL_KINDS(rejected_first_task_is_followed_by_one_on_another_node),
         LATE_KINDS(unwritten_home_is_replaced_in_an_outage_a_drain_and_by_a_constraint),
         LATE_KINDS(first_write_during_the_stop_keeps_the_home),
+        LATE_KINDS(new_service_gets_what_the_removed_one_first_writes_while_it_stops),
         LATE_KINDS(write_that_is_reported_after_a_failover_holds_the_volume),
         LATE_KINDS(start_first_is_refused_once_the_volume_is_written),
         M(update_of_a_full_node_reuses_the_reservation_of_the_old_task),
