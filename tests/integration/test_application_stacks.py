@@ -78,10 +78,9 @@ def assert_problems(lab: Lab) -> None:
     def status() -> dict | None:
         found = json.loads(swarm(lab, "status", "--format", "json", check=False).stdout)
         is_examined = all(item["Content"] != "unknown" for item in found["Data"]["Items"])
-        return found if is_examined and len(found["Problems"]) >= 2 else None
+        return found if is_examined else None
     found = wait_for("the nodes' reports", status, every=0.3)
-    assert sorted((p["Name"], p["Kind"], p["Severity"]) for p in found["Problems"] + found["Pending"]) == [
-        ("cache_cache", "volume-anonymous", "warning"), ("misplaced_db", "volume-anonymous", "warning")]
+    assert found["Problems"] + found["Pending"] == []
 
 
 @step()
@@ -91,23 +90,22 @@ def test_first_deploy_warns_only_of_mistakes(lab: Lab, folder: pathlib.Path) -> 
     said = deploy(lab, folder, STACKS, 1)
     swarm(lab, "node", "update", "--availability", "active", "node2")
     assert_exactly(said, "blog.yml.* publishes the port of the visualizer", MISPLACED,
-                   "uploads.yml.* own copies of volume uploads_files")
+                   "uploads.yml.* the replicas of service uploads_web run on one node")
     assert_problems(lab)
 
 
 @step(test_first_deploy_warns_only_of_mistakes)
-def test_update_keeps_all_data_but_that_in_anonymous_volumes(lab: Lab, folder: pathlib.Path) -> None:
-    assert_exactly(deploy(lab, folder, STACKS, 2), MISPLACED,
-                   "service cache_cache has data in its anonymous volume at /data on node1",
-                   "service misplaced_db has data in its anonymous volume at /var/lib/sql/data on node1")
+def test_update_keeps_all_data(lab: Lab, folder: pathlib.Path) -> None:
+    assert_exactly(deploy(lab, folder, STACKS, 2), MISPLACED)
     for service, path in (("blog_db", TABLE), ("schema_db", TABLE), ("photos_db", TABLE),
                           ("photos_server", "/upload/library"), ("cloud_cron", "/var/www/html/cron.lock"),
-                          ("documents_db", "/data/db/collection"), ("monitor_server", "/metrics/wal")):
+                          ("documents_db", "/data/db/collection"), ("monitor_server", "/metrics/wal"),
+                          ("cache_cache", "/data/dump"), ("misplaced_db", TABLE)):
         wait_content(lab, service, path, "release 1\nrelease 2\n")
     assert_problems(lab)
 
 
-@step(test_update_keeps_all_data_but_that_in_anonymous_volumes)
+@step(test_update_keeps_all_data)
 def test_same_files_as_staging_are_warned_only_of_folders_that_both_write_to(lab: Lab, folder: pathlib.Path) -> None:
     staging = {f"{name}-staging": STACKS[name] for name in ("cloud", "php", "schema", "photos")}
     assert_exactly(deploy(lab, folder, staging, 3),
@@ -117,14 +115,13 @@ def test_same_files_as_staging_are_warned_only_of_folders_that_both_write_to(lab
     swarm(lab, "stack", "rm", *staging)
 
 
-@step(test_update_keeps_all_data_but_that_in_anonymous_volumes)
+@step(test_update_keeps_all_data)
 def test_drain_is_blocked_only_by_data(lab: Lab) -> None:
     said = swarm(lab, "node", "update", "--availability", "drain", "node1").stderr.splitlines()
     moved = [line for line in said if line.endswith("it is moved, which restarts its tasks")]
-    assert {line.split()[2] for line in moved} == {
-        "blog_data", "blog_html", "cache_data", "cloud_html", "documents_data", "monitor_metrics", "php_html",
-        "schema_data", "uploads_files"}
-    # The update has put the cache on either node.
-    assert_exactly([line for line in said if line not in moved and "service cache_cache" not in line],
-                   "volume misplaced_data .* its tasks stay there", "service logs_web has data in .*/logs on node1",
+    # The test before may have left volumes of staging on this node.
+    assert {line.split()[2] for line in moved if "-staging_" not in line} == {
+        "blog_data", "blog_html", "cache_cache.data.1", "cache_data", "cloud_html", "documents_data", "misplaced_data",
+        "misplaced_db.var--lib--sql--data.1", "monitor_metrics", "php_html", "schema_data", "uploads_files"}
+    assert_exactly([line for line in said if line not in moved], "service logs_web has data in .*/logs on node1",
                    "service photos_db has data in .*/database on", "service photos_server has data in .*/upload on")

@@ -113,7 +113,7 @@ def exclude_node2(lab: Lab, name: str, cause: str) -> str:
 
 
 def create(lab: Lab, name: str, mount: str, *options: str, script: str = SCRIPT, node: int = 1) -> str:
-    """An empty mount is an anonymous volume. Returns the warnings."""
+    """An empty mount has no source. Returns the warnings."""
     return swarm(lab, "service", "create", *QUICK, "--name", name, "--mount", f"{mount}target=/data", "--restart-delay",
                  "10ms", "-e", "NODE={{.Node.Hostname}}", *options, "busybox:1", "sh", "-c", script, node=node).stderr
 
@@ -158,11 +158,6 @@ def archive_log(lab: Lab, export: list[str]) -> bytes:
 def copy_volume(lab: Lab, source: str, target: str) -> None:
     swarm(lab, "volume", "import", target, stdin=swarm(lab, "volume", "export", source, stdin=b"").stdout)
     wait_listed(lab, target)
-
-
-def run_pipeline(lab: Lab, words: list[str]) -> None:
-    bar = words.index("|")
-    swarm(lab, *words[bar + 2:], stdin=swarm(lab, *words[:bar], stdin=b"").stdout)
 
 
 def wait_moved(lab: Lab, name: str) -> None:
@@ -278,133 +273,6 @@ def test_tasks_of_an_update_no_longer_write_at_the_same_time(lab: Lab, name: str
                                    if name == "exclusive"
                                    else ["--update-order=" + find(r"set the order to (\S+)\.", said)]))
     wait_content(lab, name, "/data/log", "node2\nend\nnode2\n")
-
-
-# ---- anonymous volumes ----
-
-def test_data_of_an_anonymous_volume_is_exported_or_given_up(lab: Lab) -> None:
-    start_on_node2(lab, "cache", "")
-    said = update(lab, "cache", "--constraint-add", ON_1)
-    wait_log(lab, "cache", 1)
-    assert archive_log(lab, command(said, "volume export")) == b"node2\n"
-
-    wait_reported(lab, "cache", 2)
-    scaled = swarm(lab, "service", "scale", "--detach", "cache=0").stderr
-    assert command(said, "volume export")[-1].partition("/")[2][:12] in swarm(
-        lab, *command(scaled, "status"), check=False).stdout
-    assert label(scaled, "disposable") == label(said, "disposable") and "may be lost" in said
-    update(lab, "cache", label(said, "disposable"))
-    wait_resolved(lab, "volume-anonymous")
-    assert swarm(lab, "service", "rm", "cache").stderr == ""
-
-
-def test_data_of_an_anonymous_volume_is_copied_to_a_named_one(lab: Lab) -> None:
-    start_on_node2(lab, "keys", "")
-    said = problem(lab, "volume-anonymous")
-    mount = find(r'mount "(source=[^"]+)"', said)
-    names = {"NODE": "node2", "NAME": find(r"node2/(\w{64})", said), "NEW": find(r"source=([^,]+)", mount)}
-    swarm(lab, "service", "stop", "keys")
-    run_pipeline(lab, command(said, "volume export NODE", **names))
-    update(lab, "keys", "--mount-add", mount)
-    swarm(lab, "service", "start", "--detach", "keys")
-    wait_log(lab, "keys", 2, 2)
-    swarm(lab, *command(said, "volume rm", **names))
-    wait_resolved(lab, "volume-anonymous")
-
-
-def deploy_queues(lab: Lab, stack: str, mounts: dict[str, str], replicas: int = 1) -> None:
-    """The tasks write their slots to the log."""
-    services = {name: {"image": "busybox:1", "command": ["sh", "-c", SCRIPT.replace("$", "$$")], "volumes": [mount],
-                       "stop_grace_period": "0s", "environment": ["NODE={{.Task.Slot}}"],
-                       "deploy": {"replicas": replicas, "update_config": {"monitor": "1ms"}}}
-                for name, mount in mounts.items()}
-    volumes = {mount.partition(":")[0]: None for mount in mounts.values() if ":" in mount}
-    swarm(lab, "stack", "deploy", "--detach", "--resolve-image", "never", "-c", "-", stack,
-          stdin=json.dumps({"services": services, "volumes": volumes}))
-
-
-def import_anonymous(lab: Lab, name: str, replicas: int) -> tuple[str, list[list[str]]]:
-    """Stops the service and fills the new volumes. Returns the problem, and the commands that delete the old ones."""
-    wait_for("the logs", lambda: logs(lab, name) == [f"{n + 1}\n" for n in range(replicas)])
-    wait_reported(lab, name, min(replicas, 2))
-    said, removals = problem(lab, "volume-anonymous", f"new volume {name}-"), []
-    swarm(lab, "service", "stop", name)
-    for slot in range(1, replicas + 1):
-        if replicas == 1:
-            old = find(r"the data is in (\S+)", said)
-        else:
-            part = f"slot {slot} has the anonymous volume "
-            old = find(part + r"(\S+) at /data", why(lab, command(said, "service why")[2], part))
-        node, volume = old.split("/")
-        new = find(r"the new volume (\S+)", said).replace("SLOT", str(slot))
-        run_pipeline(lab, command(said, "volume export NODE", NODE=node, NAME=volume, NEW=new))
-        removals.append(command(said, "volume rm", NODE=node, NAME=volume))
-    return said, removals
-
-
-def remove_anonymous(lab: Lab, removals: list[list[str]]) -> None:
-    for removal in removals:
-        swarm(lab, *removal)
-    wait_resolved(lab, "volume-anonymous")
-
-
-@pytest.mark.slow
-def test_anonymous_volume_of_each_replica_is_copied_to_that_of_its_slot(lab: Lab) -> None:
-    """Each node has more of them than its report names."""
-    create(lab, "queue", "", "--replicas=10", SLOT_AS_NODE)
-    said, removals = import_anonymous(lab, "queue", 10)
-    update(lab, "queue", "--mount-add", find(r'add the mount "([^"]+)"', said))
-    swarm(lab, "service", "start", "--detach", "queue")
-    wait_for("each replica with its data", lambda: logs(lab, "queue") == [f"{n}\n{n}\n" for n in range(1, 11)], 60)
-    remove_anonymous(lab, removals)
-
-
-@pytest.mark.slow
-def test_anonymous_volume_of_a_stack_is_copied_to_one_that_no_other_stack_has(lab: Lab) -> None:
-    deploy_queues(lab, "live", {"queue": "/data"})
-    said, removals = import_anonymous(lab, "live_queue", 1)
-    for stack in "live", "trial":
-        deploy_queues(lab, stack, {"queue": find(r'add the volume "([^"]+)"', said)})
-    swarm(lab, "service", "start", "--detach", "live_queue")
-    wait_content(lab, "trial_queue", "/data/log", "1\n")
-    wait_content(lab, "live_queue", "/data/log", "1\n1\n")
-    remove_anonymous(lab, removals)
-
-
-@pytest.mark.slow
-def test_replicas_of_a_stack_get_a_volume_each(lab: Lab) -> None:
-    deploy_queues(lab, "many", {"q1": "/data"}, 3)
-    said, removals = import_anonymous(lab, "many_q1", 3)
-    mount = find(r'each replica as a separate service and add the volume "([^"]+)"', said)
-    deploy_queues(lab, "many", {f"q{slot}": mount.replace("SLOT", slot) for slot in "123"})
-    swarm(lab, "service", "start", "--detach", "many_q1")
-    for slot in "123":
-        wait_content(lab, f"many_q{slot}", "/data/log", f"{slot}\n1\n")
-    remove_anonymous(lab, removals)
-
-
-@pytest.mark.slow
-def test_each_volume_of_an_image_gets_its_own_mount_or_is_given_up(lab: Lab) -> None:
-    swarm(lab, "build", "-q", "-t", "nested:1", "-", stdin="FROM busybox:1\nVOLUME /data/a/db /data/b/db /data/c\n")
-    said = swarm(lab, "service", "create", *QUICK, "--name=nested", "--replicas=0", "--constraint", ON_1,
-                 "--mount=source=nested,target=/data", "nested:1", "sh", "-c",
-                 "for d in a/db b/db c; do echo $d >>/data/$d/log; done; exec sleep 100000").stderr
-    update(lab, "nested", "--replicas=1", label(find(r"(VOLUME /data/c.*)", said), "disposable"),
-           *(f"--mount-add={mount}" for mount in re.findall(r'add the mount "([^"]+/db)"', said)))
-    wait_content(lab, "nested", "/data/c/log", "c\n")
-    assert update(lab, "nested", "--force") == ""
-    for path, runs in ("a/db", 2), ("b/db", 2), ("c", 1):
-        wait_content(lab, "nested", f"/data/{path}/log", f"{path}\n" * runs)
-
-
-@pytest.mark.slow
-def test_blocked_move_goes_on_without_the_anonymous_volume(lab: Lab) -> None:
-    start_on_node2(lab, "mixed", "source=mixed,", "--mount=target=/cache", script=f"echo $NODE >>/cache/log; {SCRIPT}")
-    wait_reported(lab, "mixed", 2)
-    set_availability(lab, 2, "drain")
-    update(lab, "mixed", label(problem(lab, "drain-blocked", "anonymous volume; to give that data up"), "disposable"))
-    wait_log(lab, "mixed", 2, 1)
-    wait_content(lab, "mixed", "/cache/log", "node1\n")
 
 
 # ---- folders ----
