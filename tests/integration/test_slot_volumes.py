@@ -130,6 +130,8 @@ def test_written_volume_stays_with_its_slot(lab, client):
     for event in "crash", "variable", "removal", "drain":
         task = replace(lab, app, task, event)
     wait_for("a single copy", lambda: volumes(lab, app.service) == [f"node1/{app.service}.data.1"], every=0.3)
+    items = json.loads(swarm(lab, "status", "--format", "json", check=False).stdout)["Data"]["Items"]
+    assert [item["Name"] for item in items if app.service in item["Services"]] == [f"{app.service}.data.1"]
 
 
 @pytest.mark.parametrize("client, event", [(Api, "crash"), (Api, "variable"), (Api, "removal"), (Api, "drain"),
