@@ -123,5 +123,6 @@ def test_drain_is_blocked_only_by_data(lab: Lab) -> None:
     assert {line.split()[2] for line in moved if "-staging_" not in line} == {
         "blog_data", "blog_html", "cache_cache.data.1", "cache_data", "cloud_html", "documents_data", "misplaced_data",
         "misplaced_db.var--lib--sql--data.1", "monitor_metrics", "php_html", "schema_data", "uploads_files"}
-    assert_exactly([line for line in said if line not in moved], "service logs_web has data in .*/logs on node1",
-                   "service photos_db has data in .*/database on", "service photos_server has data in .*/upload on")
+    assert_exactly([line for line in said if line not in moved and "-staging_" not in line],
+                   "folder .*/database of service photos_db is on node1: its tasks stay there",
+                   "folder .*/upload of service photos_server is on node1: its tasks stay there")

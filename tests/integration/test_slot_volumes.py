@@ -43,6 +43,11 @@ def clean(lab):
         lab.api("DELETE", f"/services/{service['ID']}")
     for node in 1, 2:
         set_availability(lab, node, "active")
+        # The deploy of another stack with the same service would be refused as a rename.
+        wait_for("the end of the tasks", lambda: not lab.api("GET", "/containers/json?all=1", node=node))
+        for volume in lab.api("GET", "/volumes", node=node)["Volumes"]:
+            lab.api("DELETE", f"/volumes/{volume['Name']}", node=node)
+    wait_for("the nodes' reports", lambda: not swarm(lab, "volume", "ls", "--all-nodes").stdout.splitlines()[1:])
 
 
 def set_availability(lab, node, availability):
