@@ -101,6 +101,11 @@ void volume_answer_explain(const struct volume_answer *a, const char *detail, st
                       "it is needed on %s, which has other data under that name; to continue with "
                       "that, run \"swarm volume use %s/%s\"",
                       w->hostname, w->hostname, name);
+    else if (w->reason == SW_REASON_VOLUME_MOVE_FAILED)
+        sw_buf_printf(out,
+                      "its move waits for %s, which is down; if that node will not return, run "
+                      "\"swarm node rm --force %s\"",
+                      w->hostname, w->hostname);
     else if (w->reason == SW_REASON_VOLUME_STOPPING)
         sw_buf_printf(out, "a task that is still stopping may write to it on %s%s%s", w->hostname,
                       w->why != NULL ? ", which " : "", w->why != NULL ? w->why : "");

@@ -18,6 +18,9 @@ void volume_decide_home(const struct volume_batch *b, const Swarm__V1__Volume *r
     copy->token = volume_batch_random(b);
     copy->leaving = false;
     copy->successor = 0;
+    /* The node may have kept another ID, so that only the former token would have identified the copy. */
+    if (copy->n_users > 0 && !copy->listed && !copy->written)
+        copy->id = 0;
     if (copy->n_users > 0)
         return;
     volume_edit_set_outdated(copy, false);
@@ -35,7 +38,8 @@ void volume_decide_home(const struct volume_batch *b, const Swarm__V1__Volume *r
 void volume_decide_leave(Swarm__V1__VolumeCopy *from, Swarm__V1__VolumeCopy *to)
 {
     assert(to->token != 0);
-    to->slot = from->slot;
+    if (to->n_users == 0)
+        to->slot = from->slot;
     volume_edit_bind_all(from, to);
     from->leaving = from->written = false;
     from->successor = 0;

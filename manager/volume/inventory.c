@@ -171,6 +171,25 @@ static void compare_with_node(const struct inventory *x, Swarm__V1__VolumeCopy *
     copy->leaving &= copy->n_users > 0 && !copy->has_data;
 }
 
+/* True if the record has the copy on @node under another node of the same machine. */
+static bool is_known_by_machine(const struct inventory *x, const struct view_node *node)
+{
+    const Swarm__V1__NodeVolume *reported = local_volume_on(node, x->record->name);
+    const Swarm__V1__VolumeIdentity *is = reported != NULL ? reported->identity : NULL;
+
+    for (size_t i = 0; machine_of(node) != 0 && i < x->record->n_copies; i++) {
+        const Swarm__V1__VolumeCopy *copy = x->record->copies[i];
+
+        if (copy->machine_id != machine_of(node) || copy->loss > VOLUME_LOSS(NODE_REMOVED))
+            continue;
+        /* Clones of a virtual machine have the same machine ID, but create their own volumes. */
+        if (is == NULL || is->id == volume_copy_id(copy) ||
+            (copy->n_users > 0 && is_copy_of_home(copy, is)))
+            return true;
+    }
+    return false;
+}
+
 static void add_reported(const struct inventory *x)
 {
     SW_CLEANUP(sw_map_fini) struct sw_map known = { 0 };
@@ -187,7 +206,8 @@ static void add_reported(const struct inventory *x)
 
         /* The former node of a machine that has joined again still has its last report. */
         if (sw_map_get(&known, nodes[i]) != NULL ||
-            volume_holders_rejoined(x->holders, x->view, machine_of(node), nodes[i]) != NULL)
+            volume_holders_rejoined(x->holders, x->view, machine_of(node), nodes[i]) != NULL ||
+            is_known_by_machine(x, node))
             continue;
         sw_map_set(&known, nodes[i], x->record);
         compare_with_node(x, volume_edit_add_copy(x->record, node, x->batch->now_ns));

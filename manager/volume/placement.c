@@ -175,6 +175,19 @@ static bool has_supplied_files(const struct placement *p, const struct volume_ne
            is_allowed(p->q, copy->node) && !has_task(p, copy->node, n->name, TASKS_UNFOLLOWED);
 }
 
+/* True if @node reports a folder of this service, which a restored record may not know. */
+static bool has_reported_folders(const struct placement *p, uint64_t node)
+{
+    const Swarm__V1__NodeMount *m;
+
+    for (size_t i = 0; (m = node_mount_at(view_node_msg(view_node(p->view, node)), i)) != NULL;
+         i++) {
+        if (strcmp(m->service, p->spec->annotations->name) == 0)
+            return true;
+    }
+    return false;
+}
+
 /*
  * A volume without a home takes the only data that exists, so nothing is chosen. A replica that is spread knows its
  * own by the slot. Return: a copy that makes the task wait for a decision instead, or NULL.
@@ -195,7 +208,8 @@ static const Swarm__V1__VolumeCopy *find_data(const struct placement *p, struct 
             continue;
         if (!copy->has_data && !has_supplied_files(p, n, copy))
             continue;
-        if (folder_is_name(n->name) && !is_allowed(p->q, copy->node))
+        if (folder_is_name(n->name) && !is_allowed(p->q, copy->node) &&
+            !has_reported_folders(p, copy->node))
             continue;
         kind = volume_copy_holds(copy) ? HOLDS : copy->has_data ? DECIDED : SUPPLIED;
         found[kind] = copy;
@@ -357,6 +371,18 @@ static enum volume_verdict judge(const struct placement *p, struct volume_wait *
     return VOLUME_CROWDED;
 }
 
+/* A job, or a service without replicas, has data there too. */
+static bool has_other_service(const struct placement *p, const struct volume_need *n)
+{
+    for (size_t i = 0; i < n->home->n_users; i++) {
+        const struct view_service *s = volume_user_service(p->view, n->record, n->home->users[i]);
+
+        if (s != NULL && s != p->q->task->service)
+            return true;
+    }
+    return false;
+}
+
 /* The first available home decides, and the slot's own come before those that are new to it. Return: true if the
  * answer is a wait. */
 static bool go_to_data(const struct placement *p)
@@ -384,7 +410,7 @@ static bool go_to_data(const struct placement *p)
                 (verdict == VOLUME_GO || verdict == VOLUME_CROWDED)) {
                 /* Such as a database and its log: one is of no use without the other. */
                 verdict = judge_unavailable(p, &w, LACKS_OTHERS, -1);
-                if (w.limit_ns != 0 || has_task(p, n->home->node, n->name, TASKS_OF_OTHER_SERVICES))
+                if (w.limit_ns != 0 || has_other_service(p, n))
                     verdict = VOLUME_WAIT;
                 w.reason = SW_REASON_VOLUME_SPLIT;
                 w.limit_ns = 0;
@@ -561,7 +587,10 @@ static bool wait_for_last_writes(const struct placement *p)
                 n->home = NULL;
                 continue;
             }
-            a->may_release = a->verdict != VOLUME_CROWDED;
+            /* Nothing is stopped for a task that could not start anyway. */
+            if (a->verdict == VOLUME_CROWDED)
+                return wait_for(a, VOLUME_WAIT, a->node, a->wait);
+            a->may_release = true;
             return wait_for(a, VOLUME_WAIT, a->node,
                             (struct volume_wait){ SW_REASON_VOLUME_STOPPING, n, copy->hostname,
                                                   fit_of(p->q, copy->node).refusal, 0 });
@@ -572,14 +601,31 @@ static bool wait_for_last_writes(const struct placement *p)
 
 /* ---- new homes ------------------------------------------------------------------------------- */
 
+/* True if other replicas need all the room on the node of @home for their data, even if they have no task now. */
+static bool is_reserved(const struct view_task *t, const Swarm__V1__VolumeCopy *home)
+{
+    const Swarm__V1__ServiceSpec *spec = t->service->s->spec;
+    const Swarm__V1__VolumeUser *user =
+        volume_users_find(home->users, home->n_users, t->service->o->name);
+    const uint64_t most = volume_policy_replicas_per_node(spec);
+
+    return most != 0 && user != NULL &&
+           !volume_users_have(home->users, home->n_users,
+                              (struct volume_slot){ user->service, t->t->slot }) &&
+           volume_user_position(user, mode_replicas(spec) + 1) >= most;
+}
+
 /* True if the task would find data on @node that is not its own. Whoever limits the wait accepts that, as in Docker. */
 static bool is_occupied(const struct volume_answer *a, const struct volume_need *n, uint64_t node)
 {
     const Swarm__V1__VolumeCopy *there = volume_copy_on(n->record, node);
     const Swarm__V1__ServiceSpec *spec = a->question.task->service->s->spec;
 
-    return there != NULL && there != n->home && there->has_data && there->n_users == 0 &&
-           volume_policy_wait_ns(a->question.view, spec, n->record, n->home) == SW_LOST_VOLUME_WAIT;
+    if (there == NULL || there == n->home || !there->has_data)
+        return false;
+    return there->n_users > 0 ? is_reserved(a->question.task, there)
+                              : volume_policy_wait_ns(a->question.view, spec, n->record, n->home) ==
+                                    SW_LOST_VOLUME_WAIT;
 }
 
 static bool users_can_follow(const struct volume_answer *a, const struct volume_need *n,
@@ -630,7 +676,7 @@ void volume_answer_refuse(struct volume_answer *a, uint64_t node)
 
 /* ---- the answer ------------------------------------------------------------------------------ */
 
-/* The lost history may have put data on any machine. Files that only come from a project do not matter. */
+/* The lost history may have put data on any machine. */
 static bool wait_for_reports(const struct placement *p)
 {
     const struct view_node *node = view_node(p->view, p->tracker->unreported.node);
@@ -641,9 +687,6 @@ static bool wait_for_reports(const struct placement *p)
     {
         struct volume_wait w = { SW_REASON_VOLUME_NOT_REPORTED, n, view_node_name(node), NULL, 0 };
 
-        if (!(n->flags & LOCAL_WRITABLE) && n->home == NULL &&
-            volume_is_of_project(p->spec->task, n->name))
-            continue;
         w.limit_ns = volume_policy_wait_ns(p->view, p->spec, n->record, n->home);
         if (w.limit_ns == SW_LOST_VOLUME_WAIT ||
             waits_until(p, (int64_t)view_cluster(p->view)->restored_ns +
@@ -651,6 +694,23 @@ static bool wait_for_reports(const struct placement *p)
             return wait_for(p->answer, VOLUME_WAIT, node->o->key, w);
     }
     return false;
+}
+
+/* "volume use" is refused during a move, so the task must not ask for it while a move waits for a node that is down. */
+static void wait_for_stalled_move(const struct placement *p, const Swarm__V1__VolumeMove *move,
+                                  const struct volume_need *n)
+{
+    struct volume_answer *a = p->answer;
+    const struct view_node *source = view_node(p->view, move->source);
+    const struct view_node *target = view_node(p->view, move->target);
+    const struct view_node *down = source != NULL && node_is_down(source->n) ? source : target;
+
+    if (n == NULL || a->verdict != VOLUME_WAIT || !moving_volume_is_active(move) || down == NULL ||
+        !node_is_down(down->n) || a->wait.reason < SW_REASON_VOLUME_HELD ||
+        a->wait.reason > SW_REASON_VOLUME_OCCUPIED)
+        return;
+    a->wait =
+        (struct volume_wait){ SW_REASON_VOLUME_MOVE_FAILED, n, view_node_name(down), "is down", 0 };
 }
 
 /* A task that is tied to no node is held too, because it could be placed on the source. */
@@ -674,8 +734,10 @@ static void wait_for_move(const struct placement *p, const char *name, const str
               moving_volume_lost_node(move, view_node(p->view, node))))
             continue;
         if (!(moving_volume_holds_tasks(move) ? is_involved || home == NULL || n->left != NULL
-                                              : is_involved && may_leave))
+                                              : is_involved && may_leave)) {
+            wait_for_stalled_move(p, move, n);
             continue;
+        }
         if (n == NULL) {
             a->needs[a->volumes.n] = (struct volume_need){ .name = name };
             w.need = &a->needs[a->volumes.n];
@@ -696,7 +758,9 @@ static bool is_independent(const struct placement *p, const struct volume_need *
         if (n->record->copies[i]->has_data || n->record->copies[i] == n->home)
             return false;
     }
-    if (view_label(p->spec->annotations, SW_LABEL_VOLUME_GROUP) != NULL)
+    /* The home that a replica is about to leave gets data when another one is placed there. */
+    if (volume_copy_of(n->record, p->slot) != NULL ||
+        view_label(p->spec->annotations, SW_LABEL_VOLUME_GROUP) != NULL)
         return false;
     return !(n->flags & LOCAL_WRITABLE) || (n->flags & LOCAL_OF_SLOT) || p->key != 0;
 }

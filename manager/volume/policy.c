@@ -28,7 +28,7 @@ bool volume_policy_follows(const Swarm__V1__ServiceSpec *spec)
            (label == NULL || sw_setting_value(SW_LABEL_FOLLOW_VOLUME, label));
 }
 
-bool volume_policy_spreads(const Swarm__V1__ServiceSpec *spec)
+uint64_t volume_policy_replicas_per_node(const Swarm__V1__ServiceSpec *spec)
 {
     const Swarm__V1__Placement *p = spec->task->placement;
 
@@ -36,9 +36,16 @@ bool volume_policy_spreads(const Swarm__V1__ServiceSpec *spec)
         const Swarm__V1__PortConfig *port = spec->endpoint->ports[i];
 
         if (port->mode == SWARM__V1__PORT_CONFIG__MODE__HOST && port->published != 0)
-            return true;
+            return 1;
     }
-    return p != NULL && (p->max_replicas != 0 || p->n_spread > 0);
+    return p != NULL ? p->max_replicas : 0;
+}
+
+bool volume_policy_spreads(const Swarm__V1__ServiceSpec *spec)
+{
+    const Swarm__V1__Placement *p = spec->task->placement;
+
+    return volume_policy_replicas_per_node(spec) != 0 || (p != NULL && p->n_spread > 0);
 }
 
 /* Return: -1 if @spec (may be NULL) leaves the decision to other services. */

@@ -11,6 +11,8 @@
  * global services and jobs, and with swarm.follow-volume=false. */
 bool volume_policy_follows(const Swarm__V1__ServiceSpec *spec);
 
+/** volume_policy_replicas_per_node() - how many replicas of @spec fit on one node, or 0 if there is no limit. */
+uint64_t volume_policy_replicas_per_node(const Swarm__V1__ServiceSpec *spec);
 /** volume_policy_spreads() - true if @spec asks to spread its replicas, so that each slot has a home of its own. */
 bool volume_policy_spreads(const Swarm__V1__ServiceSpec *spec);
 

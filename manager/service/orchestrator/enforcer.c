@@ -13,6 +13,7 @@
 #include "manager/service/scheduler/volume_drain.h"
 #include "manager/view/exclusive.h"
 #include "manager/view/predicates.h"
+#include "proto/pb.h"
 
 struct room { /* what the node has left for the tasks not looked at yet */
     int64_t cpu, mem;
@@ -76,6 +77,11 @@ bool enforce_constraints(struct orch_step *x, struct svc *s, const struct entry 
     return volume_drain_keeps_task(x->view, e->vt);
 }
 
+static bool may_have_local_data(const Swarm__V1__Task *t)
+{
+    return t->status->data != NULL || (t->volume != NULL && t->volume->n_claims > 0);
+}
+
 bool enforce_is_gradual(const struct svc *s, const struct entry *e)
 {
     const Swarm__V1__TaskSpec *spec = view_task_spec(e->vt, NULL);
@@ -83,6 +89,9 @@ bool enforce_is_gradual(const struct svc *s, const struct entry *e)
 
     if (s->mode == SVC_REPLICATED && update_config(s)->parallelism != 0 &&
         s->msg->spec->replicated->replicas > update_config(s)->parallelism)
+        return true;
+    /* Only a task that is stopped reports whether it has written. */
+    if (s->mode == SVC_REPLICATED && may_have_local_data(e->t))
         return true;
     /* The data may be on a file server, where the replacement would be a second writer. */
     for (size_t i = 0; s->mode == SVC_REPLICATED && c != NULL && i < c->n_mounts; i++) {
@@ -112,8 +121,26 @@ static bool fits(const struct view_task *vt, struct room *r)
     return true;
 }
 
+/* No later status of the task's node is accepted, so nothing can show that it has not written. */
+static void assume_written(Swarm__V1__Task *t, const Swarm__V1__ContainerSpec *c)
+{
+    Swarm__V1__TaskData *data = t->status->data;
+
+    if (!may_have_local_data(t))
+        return;
+    if (data == NULL)
+        data = t->status->data = pb_new(&swarm__v1__task_data__descriptor);
+    for (size_t i = 0; i < data->n_image_volumes; i++)
+        pb_add(&data->n_written, &data->written, sw_strdup(data->image_volumes[i]));
+    for (size_t i = 0; i < c->n_mounts; i++) {
+        if (!c->mounts[i]->read_only)
+            pb_add(&data->n_written, &data->written, sw_strdup(c->mounts[i]->target));
+    }
+}
+
 void enforce_reject(struct orch_step *x, struct entry *e)
 {
+    const Swarm__V1__TaskSpec *spec = view_task_spec(e->vt, NULL);
     Swarm__V1__Task *t = txn_edit_task(x->txn, e->vt);
 
     if (t == NULL)
@@ -122,6 +149,9 @@ void enforce_reject(struct orch_step *x, struct entry *e)
                      "task rejected by constraint enforcer",
                      "assigned node no longer meets constraints") < 0)
         x->o->stale = true;
+    else if (t->desired >= SWARM__V1__TASK_STATE__TASK_RUNNING && spec != NULL &&
+             spec->container != NULL)
+        assume_written(t, spec->container);
     e->t = t;
 }
 

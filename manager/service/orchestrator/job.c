@@ -70,6 +70,8 @@ static void evaluate(struct slot_eval *v, bool may_create, bool fresh)
         if (e->t->desired >= SWARM__V1__TASK_STATE__TASK_REMOVE)
             continue;
         newest = e;
+        if (may_restart(v->svc, e->t))
+            volume_move_withdraw_run(v, e);
         if (status_state(e->t) == SWARM__V1__TASK_STATE__TASK_COMPLETE)
             done = true;
         else if (slot_judge(v, e) && slot_is_better(e, live))

@@ -163,6 +163,8 @@ bool move_evaluate(struct slot_eval *v);
 /** volume_move_evaluate() - stop the tasks of a replicated service whose volumes are being moved.
  * Return: true if it created their replacement, and nothing else is to be done in the slot. */
 bool volume_move_evaluate(struct slot_eval *v);
+/** volume_move_withdraw_run() - stop the task @e of a job if it has not started, and may no longer use its copy. */
+void volume_move_withdraw_run(struct slot_eval *v, struct entry *e);
 /** volume_move_watch_drain() - evaluate the slot again later if a task stays on a drained node. */
 void volume_move_watch_drain(struct slot_eval *v);
 

@@ -82,6 +82,17 @@ static bool stop_if_needed(struct slot_eval *v, struct entry *e)
     return true;
 }
 
+void volume_move_withdraw_run(struct slot_eval *v, struct entry *e)
+{
+    SW_CLEANUP(sw_free_ptr) char *note = NULL;
+
+    if (task_is_live(e->t) && status_state(e->t) < SWARM__V1__TASK_STATE__TASK_STARTING &&
+        view_count(v->x->view, VIEW_VOLUME) > 0)
+        note = volume_usage_stop_reason(v->x->view, e->vt);
+    if (note != NULL)
+        stop_with_note(v, e, note, 0);
+}
+
 bool volume_move_evaluate(struct slot_eval *v)
 {
     struct task_plan plan = { .slot = v->slot->id,

@@ -371,6 +371,11 @@ int plan_check_group(const struct move_plan *p, uint64_t target, struct sw_err *
             return sw_err_set(err, SW_E_PRECONDITION,
                               "the copy of volume %s on %s is not the current one", name,
                               node_hostname(p->source->n));
+        /* The entry of a machine that has joined again stays with its former node until that is down. */
+        if (copy == NULL && !folder_is_name(name) && local_volume_on(p->source, name) != NULL &&
+            volume_has_current_copy(record))
+            return sw_err_set(err, SW_E_CONFLICT, "the copy of volume %s on %s is not recorded yet",
+                              name, node_hostname(p->source->n));
         if (folder_is_name(name) && check_folder(p, name, err) < 0)
             return err->code;
     }

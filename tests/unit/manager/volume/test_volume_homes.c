@@ -602,6 +602,36 @@ static void folder_on_a_network_file_system_ties_nothing(void **state)
     assert_int_equal(runs_on(db, 1), 1);
 }
 
+static void first_write_while_a_constraint_stops_the_task_keeps_the_home(void **state)
+{
+    Swarm__V1__Service *s = service("db", 1, kind_of(state));
+    uint64_t db;
+
+    build_constraint(s, "node.labels.disk!=none");
+    db = deploy(s);
+    machines[0].delays_stops = machines[0].delays_reports = true;
+    model_node_label(&m, n[0], "disk", "none");
+    elapse(60);
+    assert_waits(db, 1, REASON(STOPPING), 0, "");
+}
+
+static void replica_does_not_take_the_home_of_one_that_has_no_task(void **state)
+{
+    const uint64_t db = deploy(one_per_node(service("db", 2, NAMED)));
+    const int second = runs_on(db, 2);
+
+    (void)state;
+    task_writes(db, 2, "rows");
+    set_availability(2, AVAILABILITY(PAUSE));
+    set_availability(second, AVAILABILITY(PAUSE));
+    end_task(db, 2, TASK_STATE(FAILED));
+    set_replicas(db, 3);
+    set_availability(second, AVAILABILITY(ACTIVE));
+    elapse(60);
+    assert_runs(db, 2, second, "rows");
+    assert_int_equal(runs_on(db, 3), NOWHERE);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -654,6 +684,9 @@ int main(void)
         M(group_runs_on_one_machine_before_the_service_that_connects_it_exists),
         M(services_that_are_pinned_to_different_nodes_have_a_folder_each),
         M(folder_on_a_network_file_system_ties_nothing),
+        WITH(SOURCELESS, first_write_while_a_constraint_stops_the_task_keeps_the_home),
+        WITH(IMAGE, first_write_while_a_constraint_stops_the_task_keeps_the_home),
+        M(replica_does_not_take_the_home_of_one_that_has_no_task),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

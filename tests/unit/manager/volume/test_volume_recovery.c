@@ -328,6 +328,20 @@ static void unwritten_project_volume_still_fails_over(void **state)
     assert_runs(db, 1, 1, "");
 }
 
+static void machine_that_joins_again_before_it_is_down_does_not_hold_its_own_volume(void **state)
+{
+    const uint64_t db = deploy_db(NAMED, "new");
+    const uint64_t former = n[0];
+
+    (void)state;
+    n[0] = join("n0");
+    switch_on(0);
+    assert_int_equal(volume_record(m.view, "data")->n_copies, 1);
+    set_state(former, SWARM__V1__NODE_STATE__NODE_DOWN);
+    elapse(6);
+    assert_runs(db, 1, 0, "rows");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -350,6 +364,7 @@ int main(void)
         M(diverged_copy_keeps_its_problem_and_an_unchosen_import_holds_nothing),
         M(replicas_that_had_their_own_copies_keep_them),
         M(unwritten_project_volume_still_fails_over),
+        M(machine_that_joins_again_before_it_is_down_does_not_hold_its_own_volume),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -489,6 +489,29 @@ static void outdated_copy_is_diverged_again_when_the_service_starts_empty(void *
     assert_string_equal(copy_state(0, "data"), "diverged");
 }
 
+static void task_does_not_ask_for_a_choice_while_a_move_waits_for_a_node(void **state)
+{
+    const uint64_t db = deploy_db(NAMED, NULL);
+
+    (void)state;
+    start_move(n[0], n[1]);
+    switch_off(0);
+    assert_waits(db, 1, REASON(MOVE_FAILED), 0, "swarm node rm --force n0");
+}
+
+static void task_whose_home_is_paused_says_so_and_stops_no_other_task(void **state)
+{
+    uint64_t web, db;
+
+    (void)state;
+    create_volume(2, "data", "rows");
+    web = deploy(with(build_service("web", 1), PROJECT, "conf"));
+    set_availability(2, AVAILABILITY(PAUSE));
+    db = deploy(with(service("db", 1, NAMED), PROJECT, "conf"));
+    assert_waits(db, 1, REASON(NODE_REFUSES), 2, "swarm volume move ");
+    assert_int_equal(runs_on(web, 1), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -528,6 +551,8 @@ int main(void)
         M(use_is_refused_if_it_cannot_start_empty_as_asked_and_during_a_move),
         M(folder_that_a_user_has_copied_and_chosen_ties_although_no_task_wrote_to_it),
         M(outdated_copy_is_diverged_again_when_the_service_starts_empty),
+        M(task_does_not_ask_for_a_choice_while_a_move_waits_for_a_node),
+        M(task_whose_home_is_paused_says_so_and_stops_no_other_task),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
