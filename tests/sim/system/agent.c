@@ -20,9 +20,8 @@
 #include "tests/sim/system/data_plane.h"
 #include "tests/sim/system/https.h"
 #include "tests/sim/system/loops.h"
-#include "tests/sim/system/mounts/mounts.h"
-#include "tests/sim/system/volume/copies.h"
 #include "tests/sim/system/volume/moves.h"
+#include "tests/sim/system/volume/tasks.h"
 #include "tests/sim/system/wrap.h"
 
 #define DATA_PORT 4789
@@ -78,7 +77,7 @@ Swarm__V1__NodeDescription *agent_describe(void *node)
     if (agent_has_volume_plugin(n))
         add_plugin(d, "Volume", VOLUME_PLUGIN ":latest");
     copies_describe(n, d);
-    mounts_describe(n, d);
+    tasks_describe(n, d);
     if (n->host.index % 3 != 0)
         (void)pb_add(&d->n_images, &d->images, sw_strdup("base:latest"));
     if (n->identity != NULL)
@@ -395,6 +394,8 @@ static void agent_main(void *arg)
                                       .check_volume = copies_check_not_moved,
                                       .check_claim = copies_check_claim,
                                       .store_claim = copies_store_claim,
+                                      .await_token = copies_await_token,
+                                      .find_written = tasks_find_written,
                                       .arg = n };
     struct sw_err err;
 

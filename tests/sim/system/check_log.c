@@ -188,7 +188,7 @@ void check_log_init(void)
     world.m.view = cluster.committed;
     world.m.orchestrator_first = true;
     world.volumes = cluster.plan.volumes;
-    world.tasks_stay_with_data = cluster.plan.mounts;
+    world.tasks_stay_with_data = cluster.plan.volumes;
     world.calm = cluster.plan.calm;
     sw_list_init(&world.agents);
     world.oracle = oracle_new(&world);

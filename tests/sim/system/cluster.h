@@ -104,8 +104,7 @@ struct cluster {
     uint64_t restored_key;          /* objects with lower keys come from the backup */
     struct {
         unsigned faults, entries, promotions, demotions, restores, sessions, containers, operations,
-            updates, refusals, sessions_at_old_leader, rejoins, volumes_moved, volumes_chosen,
-            volumes_left, volumes_pruned, rollbacks;
+            updates, refusals, sessions_at_old_leader, rejoins, rollbacks;
     } count;
 };
 

@@ -18,8 +18,7 @@
 #include "tests/sim/system/autoscale.h"
 #include "tests/sim/system/cluster.h"
 #include "tests/sim/system/combination/load.h"
-#include "tests/sim/system/mounts/mounts.h"
-#include "tests/sim/system/volume/check.h"
+#include "tests/sim/system/volume/tasks.h"
 #include "tests/sim/system/wrap.h"
 
 struct ctr_table {
@@ -89,6 +88,8 @@ static void destroy(struct ctr *c)
 
 static void mark_dead(struct ctr *c, int code)
 {
+    if (c->stage == CTR_RUNNING)
+        tasks_end(c->table->node, c->task);
     sim_cancel(&c->lease_end);
     c->exit.lease_expired = false;
     c->exit.started = c->stage == CTR_RUNNING;
@@ -119,10 +120,12 @@ static void on_refused(void *arg)
 
 static void create(struct ctr *c)
 {
+    struct volume_claims claims;
     struct sw_err err;
 
-    if (c->ops->check_volumes(c->arg, &(struct volume_claims){ 0 }, &err) < 0 ||
-        copies_provide(c->table->node, c->spec->container, &err) < 0) {
+    if (c->ops->check_volumes(c->arg, &claims, &err) < 0 ||
+        copies_provide(c->table->node, c->spec->container, &claims, &err) < 0 ||
+        tasks_create(c->table->node, c->arg, &err) < 0) {
         sim_note("task %llu: %s", (unsigned long long)c->task, err.msg);
         answer(c, CTR_PREPARE, err.code);
         return;
@@ -163,8 +166,11 @@ static void ask_for_files(void *arg)
 {
     struct ctr *c = arg;
     struct sw_err err;
-    int r = behaves(c, "missing") ? SW_E_INVALID : c->ops->ask_files(c->arg, &err);
+    int r = SW_E_INVALID;
 
+    /* The files of a project would need a file system. */
+    if (!behaves(c, "missing"))
+        r = cluster.plan.volumes ? CTR_NO_FILES : c->ops->ask_files(c->arg, &err);
     c->next = NULL;
     c->stage = r == 0 ? CTR_AWAITING_FILES : CTR_IDLE;
     if (r == CTR_NO_FILES)
@@ -268,8 +274,7 @@ static void on_started(void *arg)
         sim_fail("O1: task %llu has two running containers", (unsigned long long)c->task);
     exclusive_check_start(c->table->node, c->spec);
     exclusive_slots_check_start(c->table->node, c->spec, c->lease_end != NULL);
-    volume_check_start(c->table->node, c->task);
-    mounts_check_start(c->table->node, c->spec);
+    tasks_start(c->table->node, c->arg);
     cluster.count.containers++;
     c->stage = CTR_RUNNING;
     c->exit = (struct container_exit){ .started_ns = host_wall_ns(sim.current->host) };
@@ -492,6 +497,8 @@ bool containers_mount(const struct ctr_table *t, const char *name)
 
         if (c->stage != CTR_CREATING && c->stage != CTR_PREPARED && c->stage != CTR_RUNNING)
             continue;
+        if (tasks_has_slot_volume(t->node, c->task, name))
+            return true;
         for (size_t i = 0; i < c->spec->container->n_mounts; i++) {
             if (strcmp(c->spec->container->mounts[i]->source, name) == 0)
                 return true;

@@ -162,7 +162,7 @@ static void request_restore(void)
     spec.mounts = (Swarm__V1__Mount *[]){ &mount };
     spec.n_mounts = 1;
     for (unsigned i = 0; i < cluster.n_nodes; i++)
-        (void)copies_provide(cluster.nodes[i], &spec, &err);
+        (void)copies_provide(cluster.nodes[i], &spec, &(struct volume_claims){ 0 }, &err);
     request_backups();
     post(json_pack("{s:[s]}", "Volumes", "db"), "/nodes/volumes/restores");
 }

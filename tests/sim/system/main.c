@@ -13,6 +13,7 @@
  * - agent/container: containers that start, fail and stop after random delays (containers.c)
  * - agent/volume, agent/storage/move: copies in memory, with the real check of claims
  *   (volume/copies.c, volume/moves.c)
+ * - agent/cluster/mounts: the true writes, which are noticed after a delay (volume/tasks.c)
  * - agent/cluster/member: the few lines that connect session and worker, promote and demote
  *   (agent.c, role.c)
  * - the kernel half of agent/net, and swarm-netd: a record of the tables and keys that they
@@ -38,6 +39,7 @@
 #include "common/io/remove.h"
 #include "tests/sim/system/cluster.h"
 #include "tests/sim/system/scenario.h"
+#include "tests/sim/system/volume/workload.h"
 
 #define CPU_SECONDS_MAX 600 /* for one seed; ends a loop that never returns to the simulator */
 
@@ -56,7 +58,7 @@ static const char usage[] =
     "  --https         run only services with routes, and check what the proxies get\n"
     "  --exclusive     run only exclusive services, with many partitions\n"
     "  --volumes       run services with local volumes, and check their data\n"
-    "  --mounts        run services with all kinds of mounts, and rename, prune and relabel\n"
+    "  --mounts        run them with further kinds of mounts, and rename them\n"
     "  --combinations  run services with random combinations of settings, and check progress\n"
     "  --backups       run only scheduled backups, and check what the leader records\n"
     "  --loops         refuse the commits of each loop of the leader, and change the leader\n"
@@ -89,15 +91,15 @@ static void print_summary(void)
     printf("seed %" PRIu64 " passed: managers=%u nodes=%u seconds=%" PRId64 " events=%" PRIu64
            " faults=%u entries=%u restores=%u sessions=%u containers=%u updates=%u operations=%u"
            " promotions=%u demotions=%u refusals=%u rejoins=%u backups_restored=%d"
-           " volumes_moved=%u volumes_chosen=%u volumes_left=%u volumes_pruned=%u"
-           " rollbacks=%u trace=%016" PRIx64 "\n",
+           " rollbacks=%u",
            sim.seed, cluster.n_managers, cluster.n_nodes, sim.now_ns / SIM_S(1), sim.steps,
            cluster.count.faults, cluster.count.entries, cluster.count.restores,
            cluster.count.sessions, cluster.count.containers, cluster.count.updates,
            cluster.count.operations, cluster.count.promotions, cluster.count.demotions,
            cluster.count.refusals, cluster.count.rejoins, cluster.restored_ns != 0,
-           cluster.count.volumes_moved, cluster.count.volumes_chosen, cluster.count.volumes_left,
-           cluster.count.volumes_pruned, cluster.count.rollbacks, sim.trace);
+           cluster.count.rollbacks);
+    volume_workload_print_counts();
+    printf(" trace=%016" PRIx64 "\n", sim.trace);
 }
 
 /* The child ends with _exit(): killed processes leave their memory behind, so a leak check would

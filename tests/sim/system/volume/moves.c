@@ -6,7 +6,7 @@
 
 #include "proto/pb.h"
 #include "tests/sim/system/network.h"
-#include "tests/sim/system/volume/check.h"
+#include "tests/sim/system/volume/tasks.h"
 
 #define STEP(x)     SWARM__V1__VOLUME_MOVE_ORDER__STEP__##x
 #define VOLUMES_MAX 8
@@ -18,7 +18,6 @@ struct move { /* the part of one node */
     struct move *next;
     const struct node *node;
     Swarm__V1__VolumeMoveOrder *order;
-    int64_t ordered_ns;
     enum stage stage;
     struct copy *hidden[VOLUMES_MAX];
     const struct process *agent; /* the remaining members are lost with this process */
@@ -46,8 +45,15 @@ bool moves_reserve(const struct node *n, const char *name)
 static int check_volumes(const struct move *m, bool must_exist, struct sw_err *err)
 {
     for (size_t i = 0; m->stage == NONE && i < m->order->n_volumes; i++) {
+        struct copy *c = copy_find(m->node, m->order->volumes[i]);
+
         if (moves_reserve(m->node, m->order->volumes[i]))
             return AGAIN;
+        if (!must_exist && c != NULL && c->writes == 0 &&
+            !containers_mount(m->node->containers, c->volume->name)) {
+            copy_delete(c, NULL); /* the target replaces a volume that is empty and unused */
+            c->removal = 0;
+        }
         if ((copy_find(m->node, m->order->volumes[i]) != NULL) != must_exist)
             return sw_err_set(err, SW_E_CONFLICT, "volume %s %s", m->order->volumes[i],
                               must_exist ? "does not exist" : "already exists");
@@ -57,8 +63,10 @@ static int check_volumes(const struct move *m, bool must_exist, struct sw_err *e
 
 static int serve(struct move *m, struct sw_err *err)
 {
-    int r = check_volumes(m, true, err);
+    int r;
 
+    tasks_examine(m->node);
+    r = check_volumes(m, true, err);
     if (r != 0 || m->order->step == STEP(SERVE))
         return r;
     if (m->order->was_frozen && m->stage != FROZEN) {
@@ -80,9 +88,8 @@ static void remove_volumes(const struct move *m)
 
         if (c == NULL)
             continue;
-        volume_check_deletion(c);
-        copy_delete(c, m->order->peer_hostname, m->ordered_ns);
-        cluster.count.volumes_moved++;
+        copy_delete(c, m->order->peer_hostname);
+        volume_counts.moved++;
     }
 }
 
@@ -106,7 +113,7 @@ static int copy_final(struct move *m, const struct move *source, struct sw_err *
 
         if (c == NULL)
             return sw_err_set(err, SW_E_NOT_FOUND, "volume %s was removed", m->order->volumes[i]);
-        m->hidden[i] = copy_clone(c);
+        m->hidden[i] = copy_clone(c, m->node);
         m->hidden[i]->identity->move = m->order->id;
     }
     m->stage = VERIFIED;
@@ -132,7 +139,7 @@ static int receive(struct move *m, struct sw_err *err)
                                                                  : AGAIN;
     if (m->stage == VERIFIED && m->order->step == STEP(INSTALL)) {
         for (size_t i = 0; i < m->order->n_volumes; i++)
-            copy_install(m->hidden[i], m->node);
+            copy_install(m->hidden[i]);
         m->stage = INSTALLED;
     }
     return 0;
@@ -204,7 +211,6 @@ static void assign(const struct node *n, const Swarm__V1__VolumeMoveOrder *order
     }
     pb_free(m->order);
     m->order = pb_clone(order);
-    m->ordered_ns = sim.now_ns;
     schedule(m);
 }
 

@@ -1,13 +1,37 @@
 /* SPDX-License-Identifier: Apache-2.0
- * scenario.c - the scenario --volumes: a small cluster whose services all have local volumes. */
+ * scenario.c - the scenario --volumes: a small cluster whose services all have local data. */
 #include "tests/sim/system/scenario.h"
 
 #include "tests/sim/system/recovery.h"
-#include "tests/sim/system/volume/check.h"
-#include "tests/sim/system/volume/workload.h"
+#include "tests/sim/system/volume/history.h"
+#include "tests/sim/system/volume/waits.h"
 
 #define REMOVAL_ATTEMPTS 20
-#define ROUNDS           2
+
+static struct app db, pair, shared, spread, shards, dump, singleton, project, queue, scratch, files,
+    mixed;
+
+/* clang-format off */
+static struct data_service services[] = {
+    { "db", &db, .places = { { PLACE_NAMED, "db-data", "/data" } } },
+    { "backup", &db, .places = { { PLACE_NAMED, "db-data", "/data" } }, .is_job = true, .read_only = true },
+    { "pair", &pair, .places = { { PLACE_NAMED, "pair-data", "/data" }, { PLACE_NAMED, "pair-log", "/log" } } },
+    { "app", &shared, .places = { { PLACE_NAMED, "shared", "/data" } }, .scales = true },
+    { "sidecar", &shared, .places = { { PLACE_NAMED, "shared", "/data" } } },
+    { "spread", &spread, .places = { { PLACE_NAMED, "spread-data", "/data" } }, .scales = true, .spreads = true },
+    { "shards", &shards, .places = { { PLACE_OF_SLOT, "shard-", "/data" } }, .scales = true },
+    { "dump", &dump, .places = { { PLACE_NAMED, "dumps", "/data" } }, .is_job = true },
+    { EXCLUSIVE_SERVICE "-db", &singleton, .places = { { PLACE_NAMED, "singleton-data", "/data" } } },
+    { "web", &project, .places = { { PLACE_PROJECT, "uploads", "/uploads" } }, .scales = true },
+    { "proxy", &project, .places = { { PLACE_PROJECT, "uploads", "/uploads" } }, .read_only = true },
+    { "worker", &project, .places = { { PLACE_PROJECT, "uploads", "/uploads" }, { PLACE_PROJECT, "media", "/media" } } },
+    { "resize", &project, .places = { { PLACE_PROJECT, "media", "/media" } }, .is_job = true },
+    { "queue", &queue, .places = { { PLACE_IMAGE, "", "/data" } }, .scales = true },
+    { "scratch", &scratch, .places = { { PLACE_SOURCELESS, "", "/data" } } },
+    { "files", &files, .places = { { PLACE_BIND, "/srv/files", "/data" } }, .scales = true },
+    { "mixed", &mixed, .places = { { PLACE_NAMED, "mixed-data", "/data" }, { PLACE_PROJECT, "mixed-files", "/files" } } },
+};
+/* clang-format on */
 
 static void act_for(int64_t ns)
 {
@@ -16,11 +40,9 @@ static void act_for(int64_t ns)
         volume_workload_act();
 }
 
-static void check_at_rest(void)
+static struct node *last_worker(void)
 {
-    for (unsigned i = 0; i < cluster.n_nodes; i++)
-        check_node_at_rest(cluster.nodes[i]);
-    volume_check_at_rest();
+    return cluster.nodes[cluster.n_nodes - 1];
 }
 
 /* Everything that a recovery has decided must be on disk when it ends. */
@@ -33,63 +55,69 @@ static void restart_manager(void)
     node_start(n);
 }
 
-static void run_round(bool restores)
+/* In half of the runs, one worker is off at first. */
+static void restore(void)
 {
-    faults_start();
-    act_for(sim_between(SIM_S(5), SIM_S(25)));
-    restores = restores && recovery_back_up();
-    act_for(sim_between(SIM_S(5), SIM_S(25)));
-    if (restores) {
-        recovery_restore();
-        volume_check_observe();
-        if (sim.seed % 2 == 0)
-            restart_manager();
-        act_for(sim_between(0, SIM_S(40)));
+    if (sim_chance(50)) {
+        node_power_off(last_worker());
+        node_start_after(last_worker(), sim_between(SIM_S(5), SIM_S(60)));
     }
-    faults_heal();
-    /* Tasks must find the data of a node that has rejoined, even while its former entry exists. */
-    scenario_settle_with(check_at_rest);
-    for (int attempts = 1; recovery_remove_former_nodes(); attempts++) {
-        if (attempts > REMOVAL_ATTEMPTS)
-            sim_fail("a former node cannot be removed");
-        scenario_settle_with(check_at_rest);
-    }
-    scenario_settle();
+    recovery_restore();
+    history_observe();
+    if (sim_chance(50))
+        restart_manager();
+    sim_run(sim_spread(SIM_MS(100), SIM_S(5)));
+    volume_workload_deploy();
+    act_for(sim_between(0, SIM_S(30)));
 }
 
-/* The backup is older than the services, which are deployed again while one worker is still off. */
-static void restore_without_services(void)
+/* The waits are ended without the worker, which then returns, and joins again if it was removed. */
+static void lose_worker(void)
 {
-    struct node *late = cluster.nodes[cluster.n_nodes - 1];
+    struct node *n = last_worker();
 
-    volume_workload_start();
-    act_for(sim_between(SIM_S(2), SIM_S(15)));
-    node_power_off(late);
-    node_start_after(late, sim_between(SIM_S(5), SIM_S(60)));
-    recovery_restore();
-    volume_check_observe();
-    sim_run(SIM_S(5));
-    volume_workload_deploy();
-    act_for(sim_between(0, SIM_S(40)));
+    sim_note("fault: %s fails for a long time", n->host.name);
+    n->retired = true;
+    node_power_off(n);
+    faults_heal();
+    sim_run(SIM_S(20));
+    waits_end_all();
+    n->retired = false;
+    if (node_object(n) == NULL)
+        recovery_rejoin(n);
 }
 
 void scenario_volumes(void)
 {
     struct plan *p = &cluster.plan;
+    bool has_backup;
 
     scenario_choose_plan();
-    p->managers = sim_chance(60) ? 1 : 3;
-    p->workers = (unsigned)sim_between(2, 3);
+    p->managers = sim_chance(70) ? 1 : 3;
+    p->workers = (unsigned)sim_between(p->managers == 1 ? 2 : 1, p->managers == 1 ? 3 : 2);
     p->fault_gap_ns = sim_spread(SIM_S(3), SIM_S(20));
     p->calm = false;
     p->volumes = true;
     sim_note("plan for volumes: managers=%u workers=%u", p->managers, p->workers);
     scenario_form_cluster();
-    volume_check_observe();
-    if (sim.seed % 6 == 1 && recovery_back_up())
-        restore_without_services();
-    else
-        volume_workload_start();
-    for (int i = 1; i <= ROUNDS; i++)
-        run_round(i == ROUNDS && sim.seed % 3 == 0);
+    history_observe();
+    has_backup = sim.seed % 6 == 1 && recovery_back_up(); /* it is older than all services */
+    volume_workload_start(services, SW_ARRAY_LEN(services));
+    faults_start();
+    act_for(sim_between(SIM_S(5), SIM_S(25)));
+    has_backup = has_backup || (sim.seed % 3 == 0 && recovery_back_up());
+    act_for(sim_between(SIM_S(5), SIM_S(30)));
+    if (has_backup)
+        restore();
+    if (sim.seed % 5 == 0)
+        lose_worker();
+    faults_heal();
+    /* Tasks must find the data of a node that has rejoined, even while its former entry exists. */
+    waits_end_all();
+    for (int attempts = 1; recovery_remove_former_nodes(); attempts++) {
+        if (attempts > REMOVAL_ATTEMPTS)
+            sim_fail("a former node cannot be removed");
+        waits_end_all();
+    }
+    scenario_settle();
 }

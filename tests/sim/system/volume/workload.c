@@ -1,39 +1,45 @@
 /* SPDX-License-Identifier: Apache-2.0
- * workload.c - see workload.h. All services belong to a stack, and have at most one constraint. */
+ * workload.c - see workload.h. All services belong to a stack, and exclude nodes with the label disk=none. */
 #include "tests/sim/system/volume/workload.h"
 
+#include <stdio.h>
 #include <string.h>
 
+#include "common/rules/service/project_files.h"
+#include "manager/view/status.h"
 #include "manager/volume/moving_volume.h"
+#include "manager/volume/needs.h"
+#include "proto/pb.h"
 #include "tests/sim/system/recovery.h"
 #include "tests/sim/system/volume/check.h"
+#include "tests/sim/system/volume/moves.h"
 
-const struct data_service data_services[DATA_SERVICES] = {
-    [DATA_DB] = { .name = "db", .volumes = { "db-data" } },
-    [DATA_BACKUP] = { .name = "backup",
-                      .volumes = { "db-data" },
-                      .shares_with = &data_services[DATA_DB],
-                      .is_job = true,
-                      .read_only = true },
-    [DATA_TWO_VOLUMES] = { .name = "pair", .volumes = { "pair-data", "pair-log" } },
-    [DATA_APP] = { .name = "app",
-                   .volumes = { "shared" },
-                   .shares_with = &data_services[DATA_SIDECAR] },
-    [DATA_SIDECAR] = { .name = "sidecar",
-                       .volumes = { "shared" },
-                       .shares_with = &data_services[DATA_APP] },
-    [DATA_REPLICAS] = { .name = "replicas", .volumes = { "replicas-data" }, .scales = true },
-    [DATA_SHARDS] = { .name = "shards",
-                      .volumes = { "shards-" },
-                      .scales = true,
-                      .per_slot = true },
-    [DATA_JOB] = { .name = "dump", .volumes = { "dumps" }, .is_job = true },
-    [DATA_EXCLUSIVE] = { .name = EXCLUSIVE_SERVICE "-db", .volumes = { "singleton-data" } },
-};
+#define APP_PERCENT                                                                                \
+    20 /* with few apps and kinds of action, each service goes through longer sequences of them */
 
-static json_t *stack_file[DATA_SERVICES]; /* NULL: the service is not part of this run */
+struct volume_counts volume_counts;
+
+static struct data_service *services;
+static size_t n_services;
 static unsigned enabled_actions;
 static unsigned images;
+
+uint32_t task_volume_wait(const Swarm__V1__Task *t)
+{
+    return status_wanted(t) && status_state(t) == SWARM__V1__TASK_STATE__TASK_PENDING &&
+                   t->status->reason <= SW_REASON_VOLUME_MOVE_FAILED
+               ? t->status->reason
+               : SW_REASON_NONE;
+}
+
+struct data_service *data_service_named(const char *name)
+{
+    for (size_t i = 0; i < n_services; i++) {
+        if (strcmp(services[i].name, name) == 0)
+            return &services[i];
+    }
+    return NULL;
+}
 
 const struct view_service *data_service_object(const struct data_service *d)
 {
@@ -61,39 +67,35 @@ static void choose_image(const struct data_service *d, json_t *spec)
 {
     static const char *const kinds[] = { "stable",  "stable",  "stable", "slow",
                                          "crashes", "crashes", "missing" };
+    /* A rename is recognized by the name of the image. */
+    const char *kind = d->is_renamed ? "stable" : kinds[sim_below(SW_ARRAY_LEN(kinds))];
 
     set(json_object_get(json_object_get(spec, "TaskTemplate"), "ContainerSpec"), "Image",
-        json_sprintf("%s%s:%u", kinds[sim_below(SW_ARRAY_LEN(kinds))], d->is_job ? "-finishes" : "",
-                     ++images));
+        json_sprintf("%s%s:%u", kind, d->is_job ? "-finishes" : "", ++images));
 }
 
-static void choose_labels(const struct data_service *d, json_t *spec)
+static void set_constraints(json_t *spec, json_t *further)
 {
-    static const char *const policies[] = { NULL, NULL, "wait", "wait", "new", "3s", "12s" };
-    static const char *const drains[] = { NULL, "leave", "move" }; /* a job takes the first two */
-    json_t *labels = json_object_get(spec, "Labels");
-
-    if (d->read_only)
-        return;
-    set(labels, "swarm.lost-volume", json_string(policies[sim_below(SW_ARRAY_LEN(policies))]));
-    set(labels, "swarm.drain-volume",
-        json_string(drains[sim_below(d->is_job ? 2 : SW_ARRAY_LEN(drains))]));
+    set(json_object_get(json_object_get(spec, "TaskTemplate"), "Placement"), "Constraints",
+        json_pack("[s,o*]", "node.labels.disk!=none", further));
 }
 
+/* The oracle does not know these constraints, so only services that never leave their data get them. One with two
+ * volumes could not get rid of them while these are on different nodes. */
 static void choose_constraint(const struct data_service *d, json_t *spec)
 {
     const char *operation = sim_chance(70) ? "==" : "!=";
-    json_t *placement = NULL;
+    const bool may_have_one = !d->read_only && !d->app->is_limited && !place_is_folder(d->places) &&
+                              d->places[1].kind == PLACE_NONE;
 
-    if (!d->read_only && sim_chance(35))
-        placement = json_pack("{s:[o]}", "Constraints",
-                              json_sprintf("node.hostname%s%s", operation, any_node()->host.name));
-    set(json_object_get(spec, "TaskTemplate"), "Placement", placement);
+    set_constraints(spec, may_have_one && sim_chance(30)
+                              ? json_sprintf("node.hostname%s%s", operation, any_node()->host.name)
+                              : NULL);
 }
 
 static void choose_mode(const struct data_service *d, json_t *spec)
 {
-    int replicas = d->scales ? (int)sim_between(1, 3) : sim_chance(85);
+    int replicas = d->scales ? (int)sim_between(0, REPLICAS_MAX) : sim_chance(85);
 
     set(spec, "Mode",
         d->is_job
@@ -102,29 +104,68 @@ static void choose_mode(const struct data_service *d, json_t *spec)
 }
 
 static void (*const changes[])(const struct data_service *d,
-                               json_t *spec) = { choose_image, choose_labels, choose_constraint,
-                                                 choose_mode };
+                               json_t *spec) = { choose_image, choose_constraint, choose_mode };
+
+static json_t *mount_new(const struct place *p, bool read_only)
+{
+    json_t *m = json_pack("{s:s,s:s+,s:s,s:b}", "Type", p->kind == PLACE_BIND ? "bind" : "volume",
+                          "Source", p->kind == PLACE_BOUND_VOLUME ? "bound" : p->source,
+                          p->kind == PLACE_OF_SLOT ? "{{.Task.Slot}}" : "", "Target", p->target,
+                          "ReadOnly", read_only);
+
+    if (p->kind == PLACE_BOUND_VOLUME)
+        set(m, "VolumeOptions",
+            json_pack("{s:{s:s,s:{s:s,s:s,s:s}}}", "DriverConfig", "Name", "local", "Options",
+                      "type", "none", "o", "bind", "device", p->source));
+    if (p->kind == PLACE_PROJECT)
+        set(m, "VolumeOptions",
+            json_pack("{s:b,s:s,s:{s:s+}}", "NoCopy", true, "Subpath", SW_PROJECT_ROOT, "Labels",
+                      SW_LABEL_PROJECT_PATH, "./", p->source));
+    return m;
+}
+
+/* In --mounts, each service also has the kinds of mounts that must tie nothing. */
+static json_t *mounts_new(const struct data_service *d)
+{
+    json_t *all =
+        !cluster.plan.mounts
+            ? json_array()
+            : json_pack("[{s:s,s:s,s:s},{s:s,s:s,s:s,s:b},{s:s,s:s},{s:s,s:s,s:s}]", "Type", "bind",
+                        "Source", "/var/run/docker.sock", "Target", "/docker.sock", "Type", "bind",
+                        "Source", "/srv/settings", "Target", "/settings", "ReadOnly", true, "Type",
+                        "tmpfs", "Target", "/tmp", "Type", "volume", "Source", "cache", "Target",
+                        "/cache");
+
+    for (const struct place *p = d->places; p->kind != PLACE_NONE; p++) {
+        if (p->kind != PLACE_IMAGE)
+            (void)json_array_append_new(all, mount_new(p, d->read_only));
+    }
+    return all;
+}
 
 static json_t *spec_new(const struct data_service *d)
 {
-    json_t *mounts = json_array();
-    json_t *labels = json_pack("{s:s}", "com.docker.stack.namespace", "data");
-    json_t *spec = json_pack("{s:s,s:o,s:{s:{s:o},s:{s:s,s:I}}}", "Name", d->name, "Labels", labels,
-                             "TaskTemplate", "ContainerSpec", "Mounts", mounts, "RestartPolicy",
-                             "Condition", d->is_job ? "on-failure" : "any", "Delay",
-                             (json_int_t)sim_between(SIM_S(1), SIM_S(5)));
+    const bool is_exclusive = strncmp(d->name, EXCLUSIVE_SERVICE, strlen(EXCLUSIVE_SERVICE)) == 0;
+    json_t *labels = json_pack("{s:s,s:s*,s:s*,s:s*}", "com.docker.stack.namespace", "data",
+                               "swarm.mount./cache", cluster.plan.mounts ? "disposable" : NULL,
+                               "swarm.lost-volume", d->app->lost_volume, "swarm.drain-volume",
+                               d->is_job && !d->app->leaves_in_drain ? NULL : d->app->drain_volume);
+    json_t *placement = !d->spreads      ? json_object()
+                        : sim_chance(50) ? json_pack("{s:i}", "MaxReplicas", 1)
+                                         : json_pack("{s:[{s:{s:s}}]}", "Preferences", "Spread",
+                                                     "SpreadDescriptor", "node.labels.zone");
+    json_t *spec =
+        json_pack("{s:s,s:o,s:{s:{s:o},s:o,s:{s:s,s:I}}}", "Name", d->name, "Labels", labels,
+                  "TaskTemplate", "ContainerSpec", "Mounts", mounts_new(d), "Placement", placement,
+                  "RestartPolicy", "Condition", d->is_job ? "on-failure" : "any", "Delay",
+                  (json_int_t)sim_between(SIM_S(1), SIM_S(5)));
 
-    for (size_t i = 0; i < SW_ARRAY_LEN(d->volumes) && d->volumes[i] != NULL; i++)
-        (void)json_array_append_new(
-            mounts, json_pack("{s:s,s:s+,s:s+,s:b}", "Type", "volume", "Source", d->volumes[i],
-                              d->per_slot ? "{{.Task.Slot}}" : "", "Target", "/", d->volumes[i],
-                              "ReadOnly", d->read_only));
-    if (d == &data_services[DATA_EXCLUSIVE])
+    if (is_exclusive)
         set(labels, "swarm.exclusive", json_string("true"));
     if (!d->is_job) {
-        const char *order = sim_chance(25) ? "start-first" : "stop-first";
+        const char *order = !cluster.plan.mounts && sim_chance(25) ? "start-first" : "stop-first";
 
-        if (strcmp(order, "start-first") == 0 && d != &data_services[DATA_EXCLUSIVE])
+        if (strcmp(order, "start-first") == 0 && !is_exclusive)
             set(labels, "swarm.exclusive", json_string("false"));
         set(spec, "UpdateConfig",
             json_pack("{s:s,s:s}", "Order", order, "FailureAction",
@@ -137,61 +178,59 @@ static json_t *spec_new(const struct data_service *d)
 
 /* ---- services -------------------------------------------------------------------------------- */
 
-static size_t any_service(void)
+static struct data_service *any_service(void)
 {
-    size_t i;
+    struct data_service *d;
 
     do
-        i = sim_below(DATA_SERVICES);
-    while (stack_file[i] == NULL);
-    return i;
+        d = &services[sim_below(n_services)];
+    while (d->first_spec == NULL);
+    return d;
 }
 
-static void submit(size_t i, json_t *spec, const char *query)
+static void submit(const struct data_service *d, json_t *spec, const char *query)
 {
-    const struct view_service *s = data_service_object(&data_services[i]);
+    const struct view_service *s = data_service_object(d);
 
-    if (s == NULL)
-        client_call(client_any_manager(), json_incref(spec), NULL, NULL, "POST",
-                    "/services/create");
-    else
+    if (s != NULL)
         client_call(client_any_manager(), json_incref(spec), NULL, NULL, "POST",
                     "/services/%s/update?version=%llu%s", s->o->name,
                     (unsigned long long)s->s->meta->version, query);
+    else if (!d->is_renamed)
+        client_call(client_any_manager(), json_incref(spec), NULL, NULL, "POST",
+                    "/services/create");
 }
 
 static void deploy_again(void)
 {
-    size_t i = any_service();
+    const struct data_service *d = any_service();
 
-    submit(i, stack_file[i], "");
+    submit(d, d->first_spec, "");
 }
 
 static void roll_back(void)
 {
-    size_t i = any_service();
+    const struct data_service *d = any_service();
 
-    submit(i, stack_file[i], "&rollback=previous");
+    submit(d, d->first_spec, "&rollback=previous");
 }
 
 static void on_service_read(void *arg, int status, json_t *service)
 {
     json_t *spec = json_object_get(service, "Spec");
-    size_t i = (uintptr_t)arg;
 
     if (status != 200)
         return;
-    changes[sim_below(SW_ARRAY_LEN(changes))](&data_services[i], spec);
-    submit(i, spec, "");
+    changes[sim_below(SW_ARRAY_LEN(changes))](arg, spec);
+    submit(arg, spec, "");
 }
 
 /* Each update of a job runs it again. */
 static void update_service(void)
 {
-    uintptr_t i = any_service();
+    struct data_service *d = any_service();
 
-    client_call(client_any_manager(), NULL, on_service_read, (void *)i, "GET", "/services/%s",
-                data_services[i].name);
+    client_call(client_any_manager(), NULL, on_service_read, d, "GET", "/services/%s", d->name);
 }
 
 /* ---- volumes --------------------------------------------------------------------------------- */
@@ -202,16 +241,17 @@ static struct copy *any_copy(void)
     unsigned n = 0;
 
     for (struct copy *c = copies; c != NULL; c = c->next) {
-        if (c->deleted_ns == 0 && node_object(c->node) != NULL && sim_below(++n) == 0)
+        if (c->state == COPY_LISTED && c->volume->app != NULL && node_object(c->node) != NULL &&
+            sim_below(++n) == 0)
             chosen = c;
     }
     return chosen;
 }
 
 /* After a rejoin, two nodes may have the same hostname. */
-static json_t *request_for(const struct copy *c)
+static json_t *request_for(const struct data_volume *v, const struct node *n)
 {
-    return json_pack("{s:s++}", "Volume", node_object(c->node)->o->id, "/", c->name);
+    return json_pack("{s:s++}", "Volume", node_object(n)->o->id, "/", v->name);
 }
 
 static void move_volume(void)
@@ -222,7 +262,7 @@ static void move_volume(void)
 
     if (c == NULL || target == NULL)
         return;
-    request = request_for(c);
+    request = request_for(c->volume, c->node);
     set(request, "Node", json_string(target->o->id));
     client_call(client_any_manager(), request, NULL, NULL, "POST", "/nodes/volumes/moves");
 }
@@ -238,34 +278,144 @@ static void cancel_moves(void)
     }
 }
 
+/* A "volume use" for one volume of the group. */
+struct choice {
+    struct choice *next;
+    struct data_volume *volume;
+    const struct node *node;
+    write_set kept;
+    bool empty;
+    int *status;
+};
+
+static void end_choice(void *arg)
+{
+    struct choice *first = arg;
+
+    first->volume->app->open_choices--;
+    for (const struct choice *c = first; c != NULL; c = c->next)
+        volume_check_choice(c->volume, c->node, c->kept, c->empty);
+}
+
+static void on_chosen(void *arg, int status, json_t *body)
+{
+    struct choice *first = arg;
+
+    (void)body;
+    if (first->status != NULL)
+        *first->status = status;
+    volume_counts.chosen += status == 200;
+    volume_counts.chosen_empty += status == 200 && first->empty;
+    if (status == 200)
+        end_choice(first);
+    else if (status >= 400 && status < 500)
+        first->volume->app->open_choices--;
+    else
+        (void)sim_post(NULL, UNANSWERED_NS, end_choice, first);
+}
+
+void volume_workload_use(const struct data_volume *v, const struct node *n, bool empty, int *status)
+{
+    json_t *request = request_for(v, n);
+    struct choice *first = NULL;
+
+    for (struct data_volume *each = volumes; each != NULL; each = each->next) {
+        struct choice *c;
+
+        if (each->app != v->app || (v->slot != 0 && each->slot != 0 && each->slot != v->slot))
+            continue;
+        c = sim_alloc(sizeof(*c));
+        *c = (struct choice){ first, each, n, history_on_disk(each, n), empty, status };
+        first = c;
+    }
+    sim_note("the operator chooses volume %s on %s%s", v->name, n->host.name,
+             empty ? ", empty" : "");
+    set(request, "Empty", empty ? json_true() : NULL);
+    v->app->open_choices++;
+    client_call(client_any_manager(), request, on_chosen, first, "POST", "/nodes/volumes/use");
+}
+
 static void use_copy(void)
 {
-    struct copy *c = any_copy();
-    void *decision;
+    const struct copy *c = any_copy();
+    const struct node *other = any_node();
 
-    if (c == NULL)
+    if (c != NULL && sim_chance(80))
+        volume_workload_use(c->volume, c->node, false, NULL);
+    else if (c != NULL && node_object(other) != NULL)
+        volume_workload_use(c->volume, other, true, NULL);
+}
+
+static void ignore_change(void *arg, uint64_t node)
+{
+    (void)arg;
+    (void)node;
+}
+
+/* A prune deletes the volumes of services that do not exist, as after a restore. */
+static bool has_all_services(void)
+{
+    for (const struct data_service *d = services; d < services + n_services; d++) {
+        if (d->first_spec != NULL && !d->is_renamed && data_service_object(d) == NULL)
+            return false;
+    }
+    return true;
+}
+
+/* The verdicts are the leader's, but computed here: the simulated node has no code that stores them. */
+static void prune(void)
+{
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__OwnVolumes *report = pb_new(&swarm__v1__own_volumes__descriptor);
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__VolumeNeeds *verdicts = NULL;
+    const struct node *n = any_node();
+    struct volume_needs *needs;
+
+    if (n->session == NULL || node_object(n) == NULL || !has_all_services())
         return;
-    decision = volume_check_use_requested(c);
-    client_call(client_any_manager(), request_for(c), volume_check_use_answered, decision, "POST",
-                "/nodes/volumes/use");
+    for (const struct copy *c = copies; c != NULL; c = c->next) {
+        if (c->node != n || c->state != COPY_LISTED || c->identity == NULL)
+            continue;
+        pb_add(&report->n_volumes, &report->volumes, pb_new(&swarm__v1__own_volume__descriptor));
+        pb_set_string(&report->volumes[report->n_volumes - 1]->name, c->volume->name);
+    }
+    needs = volume_needs_new(cluster.committed, ignore_change, NULL);
+    volume_needs_report(needs, node_object(n)->o->key, report);
+    verdicts = volume_needs_of(needs, node_object(n)->o->key);
+    volume_needs_free(needs);
+    for (size_t i = 0; i < verdicts->n_released; i++) {
+        const char *name = verdicts->released[i]->name;
+
+        if (containers_mount(n->containers, name) || moves_reserve(n, name))
+            continue;
+        copy_delete(copy_find(n, name), NULL);
+        volume_counts.pruned++;
+    }
 }
 
 /* ---- nodes ----------------------------------------------------------------------------------- */
 
-static void change_availability(void)
+static void update_node(const struct node *n, const char *availability, const char *disk)
 {
-    static const char *const values[] = { "active", "active", "active", "active",
-                                          "drain",  "drain",  "pause" };
-    const char *value = values[sim_below(SW_ARRAY_LEN(values))];
-    const struct node *n = any_node();
     const struct view_node *o = node_object(n);
 
     if (o != NULL)
         client_call(client_any_manager(),
-                    json_pack("{s:s,s:s}", "Role", n->is_manager ? "manager" : "worker",
-                              "Availability", value),
+                    json_pack("{s:s,s:s,s:{s:s,s:s}}", "Role", n->is_manager ? "manager" : "worker",
+                              "Availability", availability, "Labels", "disk", disk, "zone",
+                              n->host.name),
                     NULL, NULL, "POST", "/nodes/%s/update?version=%llu", o->o->id,
                     (unsigned long long)o->n->meta->version);
+}
+
+static void change_node(void)
+{
+    const char *availability =
+        SIM_PICK("active", "active", "active", "active", "drain", "drain", "pause");
+    const char *disk = sim_chance(10) ? "none" : "ssd";
+
+    volume_counts.drains += strcmp(availability, "drain") == 0;
+    update_node(any_node(), availability, disk);
 }
 
 /* It takes longer than the power failures of faults.c, so that short waits for a volume expire. */
@@ -291,13 +441,15 @@ static void rejoin_worker(void)
         (void)recovery_remove_former_nodes();
 }
 
+/* ---- the operator ---------------------------------------------------------------------------- */
+
 static const struct {
     void (*run)(void);
     unsigned percent;
 } actions[] = {
-    { update_service, 35 },      { deploy_again, 8 },  { roll_back, 10 },
-    { move_volume, 18 },         { cancel_moves, 2 },  { use_copy, 7 },
-    { change_availability, 12 }, { reboot_worker, 5 }, { rejoin_worker, 3 },
+    { update_service, 25 }, { deploy_again, 10 }, { roll_back, 5 }, { move_volume, 15 },
+    { cancel_moves, 2 },    { use_copy, 8 },      { prune, 10 },    { change_node, 12 },
+    { reboot_worker, 9 },   { rejoin_worker, 4 },
 };
 
 void volume_workload_act(void)
@@ -313,21 +465,118 @@ void volume_workload_act(void)
 
 void volume_workload_deploy(void)
 {
-    for (size_t i = 0; i < DATA_SERVICES; i++) {
-        if (stack_file[i] != NULL)
-            submit(i, stack_file[i], "");
+    for (const struct data_service *d = services; d < services + n_services; d++) {
+        if (d->first_spec != NULL)
+            submit(d, d->first_spec, "");
     }
 }
 
-/* With few services and kinds of action, each service goes through longer sequences of them. */
-void volume_workload_start(void)
+static void remove_constraint(void *arg, int status, json_t *service)
 {
-    for (size_t i = 0; i < SW_ARRAY_LEN(actions); i++)
-        enabled_actions |= i == 0 || sim_chance(75) ? SW_BIT(i) : 0;
-    for (size_t i = 0; i < DATA_SERVICES; i++) {
-        if (i == DATA_SIDECAR ? stack_file[DATA_APP] == NULL : i != DATA_DB && sim_chance(60))
+    if (status != 200)
+        return;
+    set_constraints(json_object_get(service, "Spec"), NULL);
+    submit(arg, json_object_get(service, "Spec"), "");
+}
+
+bool volume_workload_is_unrestricted(void)
+{
+    bool is_done = true;
+
+    for (unsigned i = 0; i < cluster.n_nodes; i++) {
+        const struct view_node *o = node_object(cluster.nodes[i]);
+
+        if (o == NULL ||
+            (!machine_is_drained(cluster.nodes[i]) &&
+             o->n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE))
             continue;
-        stack_file[i] = spec_new(&data_services[i]);
-        submit(i, stack_file[i], "");
+        update_node(cluster.nodes[i], "active", "ssd");
+        is_done = false;
+    }
+    for (struct data_service *d = services; d < services + n_services; d++) {
+        const struct view_service *s = data_service_object(d);
+
+        if (s == NULL || s->s->spec->task->placement->n_constraints == 1)
+            continue;
+        client_call(client_any_manager(), NULL, remove_constraint, d, "GET", "/services/%s",
+                    d->name);
+        is_done = false;
+    }
+    return is_done;
+}
+
+static void choose_app(struct app *a, bool is_used)
+{
+    static const unsigned write_percents[] = { 15, 50, 100 };
+    bool is_new;
+
+    a->is_chosen = true;
+    a->is_used = is_used;
+    a->lost_volume = SIM_PICK(NULL, NULL, NULL, "wait", "new", "3s", "12s");
+    a->drain_volume = SIM_PICK(NULL, NULL, "leave", "move");
+    a->is_limited = a->lost_volume != NULL && strcmp(a->lost_volume, "wait") != 0;
+    is_new = a->is_limited && strcmp(a->lost_volume, "new") == 0;
+    a->leaves_in_drain = a->drain_volume != NULL ? strcmp(a->drain_volume, "leave") == 0 : is_new;
+    a->write_percent = write_percents[sim_below(SW_ARRAY_LEN(write_percents))];
+}
+
+void volume_workload_start(struct data_service *all, size_t n)
+{
+    services = all;
+    n_services = n;
+    for (size_t i = 0; i < SW_ARRAY_LEN(actions); i++)
+        enabled_actions |= i < 2 || sim_chance(75) ? SW_BIT(i) : 0;
+    choose_app(services[sim_below(n)].app, true);
+    for (struct data_service *d = services; d < services + n; d++) {
+        if (!d->app->is_chosen)
+            choose_app(d->app, cluster.plan.mounts || sim_chance(APP_PERCENT));
+        if (!d->app->is_used)
+            continue;
+        sim_note("service %s: lost-volume=%s drain-volume=%s", d->name,
+                 d->app->lost_volume != NULL ? d->app->lost_volume : "",
+                 d->app->drain_volume != NULL ? d->app->drain_volume : "");
+        d->first_spec = spec_new(d);
+        if (sim_chance(85))
+            submit(d, d->first_spec, "");
+    }
+}
+
+void volume_workload_print_counts(void)
+{
+    const struct volume_counts *c = &volume_counts;
+    const struct {
+        const char *name;
+        unsigned count;
+    } all[] = {
+        { "writes", c->writes },
+        { "writes_in_stop", c->writes_in_stop },
+        { "project_writes", c->project_writes },
+        { "slot_writes", c->slot_writes },
+        { "folder_writes", c->folder_writes },
+        { "readers", c->readers },
+        { "jobs", c->jobs },
+        { "spread_replicas", c->spread_replicas },
+        { "starts_without_data", c->starts_without_data },
+        { "moved", c->moved },
+        { "drains", c->drains },
+        { "chosen", c->chosen },
+        { "chosen_empty", c->chosen_empty },
+        { "pruned", c->pruned },
+        { "waits_not_reported", c->waits[SW_REASON_VOLUME_NOT_REPORTED] },
+        { "waits_held", c->waits[SW_REASON_VOLUME_HELD] },
+        { "waits_split", c->waits[SW_REASON_VOLUME_SPLIT] },
+        { "waits_down", c->waits[SW_REASON_VOLUME_DOWN] },
+        { "waits_missing", c->waits[SW_REASON_VOLUME_MISSING] },
+        { "waits_occupied", c->waits[SW_REASON_VOLUME_OCCUPIED] },
+        { "waits_stopping", c->waits[SW_REASON_VOLUME_STOPPING] },
+        { "waits_node_refuses", c->waits[SW_REASON_VOLUME_NODE_REFUSES] },
+        { "waits_moving", c->waits[SW_REASON_VOLUME_MOVING] },
+        { "waits_move_failed", c->waits[SW_REASON_VOLUME_MOVE_FAILED] },
+        { "waits_ended", c->waits_ended },
+    };
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(all); i++) {
+        if (all[i].count != 0)
+            printf(" %s=%u", all[i].name, all[i].count);
     }
 }
