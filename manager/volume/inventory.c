@@ -17,7 +17,6 @@
 #include "proto/pb.h"
 
 #define MISSING_KEPT_NS   (86400 * SW_NS_PER_S)
-#define REPORT_DELAY_NS   (60 * SW_NS_PER_S) /* far more than the rate limit of descriptions causes */
 #define UNUSED_COPIES_MAX 1024
 #define SLOTS_SEARCHED    64 /* a late first write of a higher slot holds its volume instead */
 #define REMOVED_USERS_MAX 16 /* of one copy; such a service may be created again */
@@ -97,10 +96,9 @@ static void compare_home(const struct inventory *x, Swarm__V1__VolumeCopy *home,
         note_present(x, home, reported);
         return;
     }
-    /* The target of a move, or of a restore on new machines, has yet to list its copy. */
+    /* The target of a move, or of a restore on new machines, has yet to list its copy (usage.c). */
     if (moving_volume_find(x->view, x->record->name, home->node) != NULL ||
-        (home->written && !home->listed &&
-         x->batch->now_ns < (int64_t)home->since_ns + REPORT_DELAY_NS))
+        (home->written && !home->listed && !lists_as_removed(node, home->id)))
         return;
     if (lists_as_removed(node, home->id)) {
         lose(x, home, VOLUME_LOSS(REMOVED_BY_USER));

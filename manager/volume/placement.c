@@ -258,7 +258,8 @@ static const Swarm__V1__VolumeCopy *find_home(const struct placement *p, struct 
     const uint64_t *nodes;
 
     n->record = volume_batch_get(&p->records, n->name);
-    if (n->record == NULL && volume_holders_of(&p->tracker->holders, n->name, &nodes) > 0) {
+    if ((n->record == NULL || n->record->n_copies == 0) &&
+        volume_holders_of(&p->tracker->holders, n->name, &nodes) > 0) {
         n->record = n->draft = pb_new(&swarm__v1__volume__descriptor);
         pb_set_string(&n->draft->name, n->name);
         volume_inventory_add(&p->records, &p->tracker->holders, n->draft);

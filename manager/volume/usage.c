@@ -16,6 +16,7 @@
 
 /* For each copy of the volume, so that restarts rewrite a large record less often. */
 #define USED_RESOLUTION_NS (60 * SW_NS_PER_S)
+#define REPORT_DELAY_NS    (30 * SW_NS_PER_S) /* more than the rate limit of descriptions causes */
 #define PATHS_MAX          64
 #define SERVICE_CHARS_MAX  128
 
@@ -115,6 +116,17 @@ static void note_run(const struct usage *u)
     edit->used_ns = SW_MAX(edit->used_ns, SW_MAX(at_ns, 1));
 }
 
+/* A copy that was moved or restored may vanish before its node has listed it. From now on, the list decides. */
+static void note_rejection(const struct usage *u)
+{
+    const Swarm__V1__VolumeCopy *home =
+        volume_copy_on(volume_batch_get(u->batch, u->name), u->task->node);
+
+    if (home != NULL && home->written && !home->listed && !folder_is_name(u->name) &&
+        u->task->status->applied_ns > home->since_ns + REPORT_DELAY_NS)
+        volume_copy_on(volume_batch_edit(u->batch, u->name), u->task->node)->listed = true;
+}
+
 size_t volume_usage_apply(struct volume_batch *b, const struct volume_holders *h,
                           const struct view_task *vt, const Swarm__V1__Task *t)
 {
@@ -154,6 +166,8 @@ size_t volume_usage_apply(struct volume_batch *b, const struct volume_holders *h
             note_place(&u);
         if (has_run || u.has_written)
             note_run(&u);
+        else if (status_state(t) == SWARM__V1__TASK_STATE__TASK_REJECTED)
+            note_rejection(&u);
         record = volume_batch_get(b, u.name);
         if (record != NULL && status_ended(t)) /* so that it is compared with the node */
             (void)volume_batch_edit(b, u.name);
