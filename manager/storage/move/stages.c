@@ -329,12 +329,27 @@ static bool has_moved_on(const struct move *m)
     return true;
 }
 
+/* True if the target has listed each volume since the commit. It deletes one that is empty, to receive it again. */
+static bool was_installed(const struct move *m)
+{
+    for (size_t i = 0; i < m->record->n_volumes; i++) {
+        const Swarm__V1__VolumeCopy *moved =
+            volume_copy_on(volume_record(m->s->view, m->record->volumes[i]), m->record->target);
+
+        if (moved == NULL || !moved->listed || moved->last_move != m->record->id)
+            return false;
+    }
+    return true;
+}
+
 /* The store may have been restored from a backup that was taken in the stage COMMITTED. If the nodes
  * have ended the move since, the target refuses INSTALL, because it already has these volumes.
  * If they have moved on from there, only the source fails, because it has nothing to freeze. */
 static bool has_already_ended(const struct move *m)
 {
     if ((m->source == NULL || m->reports->source.error[0] != '\0') && has_moved_on(m))
+        return true;
+    if (m->source == NULL && was_installed(m))
         return true;
     return m->reports->target.error[0] != '\0' && only_target_has_volumes(m);
 }
