@@ -109,6 +109,11 @@ static void compare_home(const struct inventory *x, Swarm__V1__VolumeCopy *home,
         untie(x, home);
     if (reported != NULL || (home->written && local_volume_list_is_complete(node))) {
         lose(x, home, VOLUME_LOSS(MISSING));
+    } else if (!home->written && home->has_data && home->used_ns != 0 &&
+               !local_volume_list_is_complete(node)) {
+        /* It does not fit into the node's report, but must exist all the same. */
+        home->written = true;
+        home->id = volume_copy_id(home);
     } else if (!home->written) {
         home->listed = false;
         pb_free(sw_steal(home->identity));

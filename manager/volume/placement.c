@@ -242,6 +242,16 @@ static bool is_to_spread(const struct placement *p, const Swarm__V1__VolumeCopy 
            (!bound->has_data && user->slots[0] != p->slot.number);
 }
 
+/* The last status of a task would tell whether it has written, but a node that is down sends none. */
+static bool may_have_unlisted_data(const struct placement *p, const struct volume_need *n)
+{
+    const struct view_node *node = view_node(p->view, n->home->node);
+
+    return node != NULL && volume_node_is_down(node) && n->home->used_ns != 0 &&
+           !folder_is_name(n->name) && !local_volume_list_is_complete(node) &&
+           local_volume_on(node, n->name) == NULL;
+}
+
 /* Readers that are spread run without a home until a writer has one, so one of them may be on its node already. */
 static bool can_join(const void *arg, uint64_t node)
 {
@@ -273,7 +283,7 @@ static const Swarm__V1__VolumeCopy *find_home(const struct placement *p, struct 
     n->home = volume_home_among(n->record, p->spec, p->slot.number, &allowed);
     if (n->home == NULL)
         return find_data(p, n);
-    n->is_tied = n->home->has_data;
+    n->is_tied = n->home->has_data || may_have_unlisted_data(p, n);
     holder = n->bound != NULL ? volume_home_holder(n->record, n->bound) : NULL;
     return holder != NULL ? holder : volume_home_holder(n->record, n->home);
 }

@@ -142,6 +142,38 @@ static void first_write_during_the_stop_keeps_the_home(void **state)
     assert_runs(db, 1, 0, "dump");
 }
 
+/* From now on, the machine has more volumes than it can report. */
+static void fill_report(int machine)
+{
+    struct txn *x = model_begin(&m);
+    Swarm__V1__NodeDescription *d = describe(x, n[machine]);
+
+    pb_add(&d->n_problems, &d->problems, pb_new(&swarm__v1__node_problem__descriptor));
+    pb_set_string(&d->problems[d->n_problems - 1]->kind, "volume-list");
+    model_commit(&m, x);
+    machines[machine].delays_reports = true;
+}
+
+static void volume_that_does_not_fit_into_the_report_is_awaited(void **state)
+{
+    fill_report(0);
+    const uint64_t db = deploy(service("db", 1, kind_of(state)));
+
+    task_writes(db, 1, "rows");
+    switch_off(0);
+    assert_waits(db, 1, REASON(DOWN), 0, "swarm volume use --empty ");
+}
+
+static void volume_that_does_not_fit_into_the_report_must_exist(void **state)
+{
+    (void)state;
+    fill_report(0);
+    const uint64_t db = deploy(service("db", 1, NAMED));
+
+    end_task(db, 1, TASK_STATE(FAILED));
+    assert_true(model_task(&m, model_in_slot(&m, db, 1))->volume->claims[0]->must_exist);
+}
+
 static void new_service_gets_what_the_removed_one_first_writes_while_it_stops(void **state)
 {
     uint64_t db = deploy(service("db", 1, kind_of(state)));
@@ -645,6 +677,9 @@ int main(void)
         LATE_KINDS(unwritten_home_is_replaced_in_an_outage_a_drain_and_by_a_constraint),
         LATE_KINDS(first_write_during_the_stop_keeps_the_home),
         LATE_KINDS(new_service_gets_what_the_removed_one_first_writes_while_it_stops),
+        WITH(PROJECT, volume_that_does_not_fit_into_the_report_is_awaited),
+        WITH(IMAGE, volume_that_does_not_fit_into_the_report_is_awaited),
+        M(volume_that_does_not_fit_into_the_report_must_exist),
         LATE_KINDS(write_that_is_reported_after_a_failover_holds_the_volume),
         LATE_KINDS(start_first_is_refused_once_the_volume_is_written),
         M(update_of_a_full_node_reuses_the_reservation_of_the_old_task),
