@@ -1,1 +1,1 @@
-swarm_test(test_data_check SOURCES test_data_check.c ../../volume/fixture.c USES sim_model manager_data_check)
+swarm_test(test_data_check SOURCES test_data_check.c ../../volume/fixture.c USES sim_model manager_data_check manager_volume_use)
