@@ -626,13 +626,36 @@ static bool is_reserved(const struct view_task *t, const Swarm__V1__VolumeCopy *
            volume_user_position(user, mode_replicas(spec) + 1) >= most;
 }
 
+/* True if the machine of @node has joined again, and the record has a home on its former node, which is not down yet. */
+static bool has_home_of_former_node(const struct volume_need *n, const struct view_node *node)
+{
+    const Swarm__V1__NodeVolume *reported = local_volume_on(node, n->name);
+
+    if (n->record == NULL || reported == NULL || reported->identity == NULL)
+        return false;
+    for (size_t i = 0; i < n->record->n_copies; i++) {
+        const Swarm__V1__VolumeCopy *copy = n->record->copies[i];
+
+        if (copy != n->home && copy->n_users > 0 && copy->loss <= VOLUME_LOSS(NODE_REMOVED) &&
+            copy->machine_id != 0 && copy->machine_id == node->n->description->machine_id &&
+            copy->id == reported->identity->id)
+            return true;
+    }
+    return false;
+}
+
 /* True if the task would find data on @node that is not its own. Whoever limits the wait accepts that, as in Docker. */
 static bool is_occupied(const struct volume_answer *a, const struct volume_need *n, uint64_t node)
 {
     const Swarm__V1__VolumeCopy *there = volume_copy_on(n->record, node);
     const Swarm__V1__ServiceSpec *spec = a->question.task->service->s->spec;
 
-    if (there == NULL || there == n->home || !there->has_data)
+    if (there == NULL)
+        return has_home_of_former_node(n, view_node(a->question.view, node));
+    /* The source of a move is about to delete its copy, even an empty one. */
+    if (there->outdated && moving_volume_find(a->question.view, n->name, node) != NULL)
+        return true;
+    if (there == n->home || !there->has_data)
         return false;
     return there->n_users > 0 ? is_reserved(a->question.task, there)
                               : volume_policy_wait_ns(a->question.view, spec, n->record, n->home) ==

@@ -33,6 +33,22 @@ static void machine_that_joins_again_is_the_home_while_its_former_node_is_listed
     assert_runs(db, 1, 0, "rows");
 }
 
+static void
+machine_that_joins_again_gets_no_second_home_before_its_former_node_is_down(void **state)
+{
+    const uint64_t db = deploy(one_per_node(service("db", 3, NAMED)));
+    const int machine = runs_on(db, 1);
+    char hostname[] = { 'n', (char)('0' + machine), '\0' };
+
+    (void)state;
+    task_writes(db, 1, "one");
+    elapse(6);
+    n[machine] = join(hostname);
+    switch_on(machine);
+    set_replicas(db, 4);
+    assert_waits(db, 4, REASON(OCCUPIED), machine, "swarm volume use ");
+}
+
 static void other_machine_with_the_same_hostname_is_not_the_home(void **state)
 {
     const uint64_t db = deploy_db(NAMED, NULL);
@@ -347,6 +363,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         ALL_KINDS(home_is_the_machine_and_outlasts_its_membership),
         M(machine_that_joins_again_is_the_home_while_its_former_node_is_listed),
+        M(machine_that_joins_again_gets_no_second_home_before_its_former_node_is_down),
         M(other_machine_with_the_same_hostname_is_not_the_home),
         M(machine_that_joins_again_after_a_failover_has_a_diverged_copy),
         M(running_task_survives_a_restore_and_its_node_stores_a_new_token),
