@@ -73,11 +73,18 @@ void volume_holders_note_machine(struct volume_holders *h, uint64_t machine, uin
         sw_map_set(&h->by_machine, machine, (void *)(uintptr_t)node);
 }
 
+bool volume_holders_is_former(const struct volume_holders *h, const struct view *v,
+                              uint64_t machine, uint64_t node)
+{
+    return (uintptr_t)sw_map_get(&h->by_machine, machine) > node &&
+           volume_node_is_down(view_node(v, node));
+}
+
 const struct view_node *volume_holders_rejoined(const struct volume_holders *h,
                                                 const struct view *v, uint64_t machine,
                                                 uint64_t node)
 {
     const uint64_t newest = (uintptr_t)sw_map_get(&h->by_machine, machine);
 
-    return newest > node && volume_node_is_down(view_node(v, node)) ? view_node(v, newest) : NULL;
+    return volume_holders_is_former(h, v, machine, node) ? view_node(v, newest) : NULL;
 }

@@ -209,7 +209,7 @@ static void add_reported(const struct inventory *x)
 
         /* The former node of a machine that has joined again still has its last report. */
         if (sw_map_get(&known, nodes[i]) != NULL ||
-            volume_holders_rejoined(x->holders, x->view, machine_of(node), nodes[i]) != NULL ||
+            volume_holders_is_former(x->holders, x->view, machine_of(node), nodes[i]) ||
             is_known_by_machine(x, node))
             continue;
         sw_map_set(&known, nodes[i], x->record);
