@@ -48,6 +48,24 @@ struct usage { /* of one volume by one task */
     bool has_written; /* says its last status */
 };
 
+/* True if the task has not started, while another one of its slot may be writing on another node. */
+static bool has_started_sibling(const struct usage *u)
+{
+    if (status_state(u->task) >= SWARM__V1__TASK_STATE__TASK_STARTING)
+        return false;
+    sw_list_each(l, &u->vt->service->tasks)
+    {
+        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
+
+        if (t->t->slot == u->task->slot && t->node != u->vt->node &&
+            !volume_node_is_down(t->node) && !status_ended(t->t) &&
+            t->t->desired >= SWARM__V1__TASK_STATE__TASK_RUNNING &&
+            status_state(t->t) > status_state(u->task))
+            return true;
+    }
+    return false;
+}
+
 /*
  * A task can run where the record has no home for it: the leader did not know of its image's VOLUME, a label kept it
  * from following the volume, or 1.9 placed it. The assignment then counts as the decision. If the slot has a
@@ -69,7 +87,7 @@ static void note_place(const struct usage *u)
     if (is_away ? claim != NULL || !(u->flags & LOCAL_ORDINARY) || !task_is_live(u->task)
                 : volume_copy_of(known, slot) != NULL)
         return;
-    if (folder_is_exempt(u->vt->node, u->name))
+    if (folder_is_exempt(u->vt->node, u->name) || (claim == NULL && has_started_sibling(u)))
         return;
     record = volume_inventory_open(u->batch, u->holders, u->name);
     here = volume_edit_add_copy(record, view_node(v, u->task->node), u->batch->now_ns);
