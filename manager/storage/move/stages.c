@@ -347,9 +347,12 @@ static bool was_installed(const struct move *m)
  * If they have moved on from there, only the source fails, because it has nothing to freeze. */
 static bool has_already_ended(const struct move *m)
 {
-    if ((m->source == NULL || m->reports->source.error[0] != '\0') && has_moved_on(m))
+    const bool has_no_source = m->source == NULL || m->reports->source.error[0] != '\0';
+
+    if (has_no_source && has_moved_on(m))
         return true;
-    if (m->source == NULL && was_installed(m))
+    if (has_no_source && local_volume_on(m->source, m->record->volumes[0]) == NULL &&
+        was_installed(m))
         return true;
     return m->reports->target.error[0] != '\0' && only_target_has_volumes(m);
 }
