@@ -150,7 +150,7 @@ void enforce_reject(struct orch_step *x, struct entry *e)
                      "assigned node no longer meets constraints") < 0)
         x->o->stale = true;
     else if (t->desired >= SWARM__V1__TASK_STATE__TASK_RUNNING && spec != NULL &&
-             spec->container != NULL)
+             spec->container != NULL && e->vt->node != NULL && !node_is_down(e->vt->node->n))
         assume_written(t, spec->container);
     e->t = t;
 }
