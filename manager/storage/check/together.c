@@ -180,7 +180,8 @@ static void add_users(struct group *g, struct link *link, const struct check_ser
             continue;
         link->is_common |= s != link->first->service || m.slot != link->first->slot;
         /* The new constraints of a user move the volume, as a drain does. */
-        if (link->is_tied && volume_users_find(home->users, home->n_users, name_of(&m)) != NULL &&
+        if (!g->is_before && link->is_tied &&
+            volume_users_find(home->users, home->n_users, name_of(&m)) != NULL &&
             !volume_drain_allows(m.spec->task, view_node(g->k->view, home->node)->n))
             link->is_tied = false;
         if (g->n_members < GROUP_SLOTS_MAX && !has_member(g, &m))
