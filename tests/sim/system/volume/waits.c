@@ -44,6 +44,18 @@ static bool is_down(uint64_t key)
     return n != NULL && node_is_down(n->n);
 }
 
+/* Return: NULL for the former node of a machine that has joined again. */
+static const struct node *machine_with_key(uint64_t key)
+{
+    for (unsigned i = 0; i < cluster.n_nodes; i++) {
+        const struct view_node *o = node_object(cluster.nodes[i]);
+
+        if (o != NULL && o->o->key == key)
+            return cluster.nodes[i];
+    }
+    return NULL;
+}
+
 /* A service with a limited wait does wait for a drained node, from which its data is to be moved. */
 static bool ends_by_itself(const struct view_task *t, uint32_t reason)
 {
@@ -119,6 +131,17 @@ static bool use_a_copy(const struct data_service *d, uint64_t slot)
     return false;
 }
 
+/* The home of a replica that is spread may have no write of its own. */
+static bool use_the_home(const struct data_service *d, uint64_t slot)
+{
+    const struct data_volume *v = history_volume_at(d, d->places, slot);
+    const Swarm__V1__VolumeCopy *home = volume_copy_of(volume_record(cluster.committed, v->name),
+                                                       (struct volume_slot){ d->name, slot });
+    const struct node *n = home != NULL ? machine_with_key(home->node) : NULL;
+
+    return n != NULL && !n->retired && try_use(v, n, false);
+}
+
 /* If all machines have the data of other replicas, this one needs a further machine. */
 static void choose(const struct data_service *d, uint64_t slot)
 {
@@ -128,7 +151,7 @@ static void choose(const struct data_service *d, uint64_t slot)
         node_start(node_add(false));
         sim_run(SIM_S(10));
     }
-    if (!use_a_copy(d, slot))
+    if (!use_a_copy(d, slot) && !use_the_home(d, slot))
         sim_fail("V5: no \"volume use\" is accepted for service %s: %s", d->name, last.text);
 }
 
@@ -151,6 +174,8 @@ static bool move_together(const struct view_task *t)
 
     if (home == NULL || home->node == 0)
         return false;
+    /* A former node is about to be declared down, which aborts the move. */
+    last.may_repeat |= machine_with_key(home->node) == NULL;
     status = NO_RESPONSE;
     client_call(client_any_manager(),
                 json_pack("{s:s,s:s}", "Volume", d->places[!is_first].source, "Node",
