@@ -505,6 +505,16 @@ bool volume_workload_is_unrestricted(void)
     return is_done;
 }
 
+/* A job does not get the label swarm.drain-volume=move. */
+static bool has_only_jobs(const struct app *a)
+{
+    for (size_t i = 0; i < n_services; i++) {
+        if (services[i].app == a && !services[i].is_job)
+            return false;
+    }
+    return true;
+}
+
 static void choose_app(struct app *a, bool is_used)
 {
     static const unsigned write_percents[] = { 15, 50, 100 };
@@ -514,6 +524,8 @@ static void choose_app(struct app *a, bool is_used)
     a->is_used = is_used;
     a->lost_volume = SIM_PICK(NULL, NULL, NULL, "wait", "new", "3s", "12s");
     a->drain_volume = SIM_PICK(NULL, NULL, "leave", "move");
+    if (a->drain_volume != NULL && strcmp(a->drain_volume, "move") == 0 && has_only_jobs(a))
+        a->drain_volume = NULL;
     a->is_limited = a->lost_volume != NULL && strcmp(a->lost_volume, "wait") != 0;
     is_new = a->is_limited && strcmp(a->lost_volume, "new") == 0;
     a->leaves_in_drain = a->drain_volume != NULL ? strcmp(a->drain_volume, "leave") == 0 : is_new;
