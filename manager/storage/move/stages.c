@@ -329,14 +329,17 @@ static bool has_moved_on(const struct move *m)
     return true;
 }
 
-/* True if the target has listed each volume since the commit. It deletes one that is empty, to receive it again. */
+/* True if the target's machine, which may have joined again, is a node and has listed each volume since the commit.
+ * It deletes one that is empty, to receive it again. */
 static bool was_installed(const struct move *m)
 {
     for (size_t i = 0; i < m->record->n_volumes; i++) {
         const Swarm__V1__VolumeCopy *moved =
-            volume_copy_on(volume_record(m->s->view, m->record->volumes[i]), m->record->target);
+            transfer_copy_of_node(volume_record(m->s->view, m->record->volumes[i]),
+                                  m->record->target, m->record->target_hostname);
 
-        if (moved == NULL || !moved->listed || moved->last_move != m->record->id)
+        if (moved == NULL || view_node(m->s->view, moved->node) == NULL || !moved->listed ||
+            moved->last_move != m->record->id)
             return false;
     }
     return true;
@@ -357,8 +360,9 @@ static bool has_already_ended(const struct move *m)
     return m->reports->target.error[0] != '\0' && only_target_has_volumes(m);
 }
 
-/* No task has run on a target that is removed in this stage, so the source's copy is current. If the source has
- * released its volumes, a restore has lost the end of the move. Undoing it leads to the state of an earlier backup. */
+/* No task has run on a target that is removed in this stage, unless it has joined again with the volumes. Otherwise
+ * the source's copy is current. If the source has released its volumes, a restore has lost the end of the move.
+ * Undoing it leads to the state of an earlier backup. */
 static void on_committed(const struct move *m)
 {
     const Swarm__V1__VolumeMove *move = m->record;
@@ -370,7 +374,7 @@ static void on_committed(const struct move *m)
         (void)enter(m, MOVE_STAGE(CLEANING));
         return;
     }
-    if (m->target != NULL && has_already_ended(m)) {
+    if (m->target != NULL ? has_already_ended(m) : was_installed(m)) {
         (void)enter(m, MOVE_STAGE(COMPLETE)); /* without CLEANING, which deletes volumes */
         return;
     }

@@ -53,13 +53,12 @@ void transfer_commit(const struct view *v, const Swarm__V1__VolumeMove *move, in
     }
 }
 
-/* Return: the copy that was on the node with the key @node, which may be lost or have joined again; or NULL. */
-static Swarm__V1__VolumeCopy *copy_of_node(const Swarm__V1__Volume *record, uint64_t node,
-                                           const char *hostname)
+Swarm__V1__VolumeCopy *transfer_copy_of_node(const Swarm__V1__Volume *record, uint64_t node,
+                                             const char *hostname)
 {
     Swarm__V1__VolumeCopy *found = volume_copy_on(record, node);
 
-    for (size_t i = 0; found == NULL && i < record->n_copies; i++) {
+    for (size_t i = 0; found == NULL && record != NULL && i < record->n_copies; i++) {
         Swarm__V1__VolumeCopy *copy = record->copies[i];
 
         if (copy->node == 0 ? copy->former_node == node
@@ -69,6 +68,14 @@ static Swarm__V1__VolumeCopy *copy_of_node(const Swarm__V1__Volume *record, uint
     return found;
 }
 
+/* The target installs its copy with the source's token, so any other was stored by a writer. */
+static bool was_used(const Swarm__V1__VolumeCopy *target, const Swarm__V1__VolumeCopy *source)
+{
+    return target->listed && target->identity != NULL && source->identity != NULL &&
+           target->identity->token != source->identity->token &&
+           target->identity->token != source->token;
+}
+
 void transfer_undo(const struct view *v, const Swarm__V1__VolumeMove *move, int64_t now_ns,
                    struct txn *x)
 {
@@ -76,14 +83,19 @@ void transfer_undo(const struct view *v, const Swarm__V1__VolumeMove *move, int6
 
     for (size_t i = 0; i < move->n_volumes; i++) {
         Swarm__V1__Volume *record = edit(v, move->volumes[i], x);
-        Swarm__V1__VolumeCopy *source = copy_of_node(record, move->source, move->source_hostname);
-        Swarm__V1__VolumeCopy *target = copy_of_node(record, move->target, move->target_hostname);
+        Swarm__V1__VolumeCopy *source =
+            transfer_copy_of_node(record, move->source, move->source_hostname);
+        Swarm__V1__VolumeCopy *target =
+            transfer_copy_of_node(record, move->target, move->target_hostname);
+        bool is_used;
 
         if (source == NULL || target == NULL || source == target || target->last_move != move->id)
             continue;
+        is_used = was_used(target, source);
         volume_decide_move(&b, target, source,
                            source->identity != NULL ? source->identity->move : 0);
-        /* No task has run on the target, unless a restore has lost that. Its copy then has a new token, and holds. */
+        /* A copy on which a task has run holds the volume, now or when its node reports the new token. */
+        volume_edit_set_outdated(target, !is_used);
         target->token = 0;
     }
 }

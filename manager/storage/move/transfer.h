@@ -15,5 +15,9 @@ void transfer_commit(const struct view *v, const Swarm__V1__VolumeMove *move, in
 /** transfer_undo() - likewise, give them back to the source because the target was removed, or the source has released them. */
 void transfer_undo(const struct view *v, const Swarm__V1__VolumeMove *move, int64_t now_ns,
                    struct txn *x);
+/** transfer_copy_of_node() - the copy in @record (may be NULL) that was on @node, which may be lost or have joined
+ * again; or NULL. */
+Swarm__V1__VolumeCopy *transfer_copy_of_node(const Swarm__V1__Volume *record, uint64_t node,
+                                             const char *hostname);
 
 #endif
