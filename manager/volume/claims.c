@@ -183,15 +183,26 @@ static bool needs_home(const struct volume_answer *a, const struct volume_need *
     return sw_strs_has(&group, n->name);
 }
 
+/* @slot has left @home. What the remaining replicas write there must not count as its data. */
+static void pass_on(Swarm__V1__VolumeCopy *home, const Swarm__V1__ServiceSpec *spec,
+                    struct volume_slot slot)
+{
+    const Swarm__V1__VolumeUser *user = volume_users_find(home->users, home->n_users, slot.service);
+
+    if (user != NULL && user->n_slots > 0 && home->slot == volume_slot_key(spec, slot.number))
+        home->slot = volume_slot_key(spec, user->slots[0]);
+}
+
 /* Rules 1 and 2. Return: the home of @n, which is on @node. */
 static const Swarm__V1__VolumeCopy *settle(const struct volume_answer *a, struct volume_tracker *t,
                                            const struct volume_need *n,
                                            const struct view_node *node)
 {
     const struct volume_slot slot = slot_of(a);
+    const Swarm__V1__ServiceSpec *spec = a->question.task->service->s->spec;
     const bool is_ordinary = (n->flags & LOCAL_ORDINARY) != 0;
     struct volume_batch *b = &t->batch;
-    Swarm__V1__VolumeCopy *former, *here;
+    Swarm__V1__VolumeCopy *former, *here, *shared;
     Swarm__V1__Volume *record;
     bool is_new;
 
@@ -207,19 +218,21 @@ static const Swarm__V1__VolumeCopy *settle(const struct volume_answer *a, struct
     /* Invariant 5. */
     assert(former == NULL || former->n_users == 0 ||
            (volume_home_holder(record, former) == NULL && t->unreported.node == 0) ||
-           volume_policy_wait_ns(b->view, a->question.task->service->s->spec, record, former) !=
-               SW_LOST_VOLUME_WAIT);
+           volume_policy_wait_ns(b->view, spec, record, former) != SW_LOST_VOLUME_WAIT);
     if (is_new || here->token == 0)
         volume_decide_home(b, record, here);
     if (is_new)
-        here->slot = volume_slot_key(a->question.task->service->s->spec, slot.number);
+        here->slot = volume_slot_key(spec, slot.number);
     if (former != NULL && former != here) {
         /* Invariant 2. */
         assert(n->left != NULL || !n->is_tied || !volume_record_is_consistent(record));
         volume_decide_leave(former, here);
     }
-    if (volume_copy_of(record, slot) != here)
-        volume_edit_bind(volume_copy_of(record, slot), here, slot);
+    shared = volume_copy_of(record, slot);
+    if (shared != here)
+        volume_edit_bind(shared, here, slot);
+    if (shared != NULL && shared != here)
+        pass_on(shared, spec, slot);
     here->leaving = false;
     here->successor = 0;
     if (is_ordinary) {

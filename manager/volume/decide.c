@@ -80,6 +80,8 @@ void volume_decide_others(const struct volume_batch *b, Swarm__V1__Volume *recor
             volume_edit_accept(copy, home);
         if (copy == home || copy->n_users > 0 || !copy->has_data || !is_covered(record, copy, home))
             continue;
+        if (folder_is_name(record->name)) /* the decision is not older than the last restore */
+            copy->since_ns = SW_MAX(copy->since_ns, view_cluster(b->view)->restored_ns);
         if (has_data && how == VOLUME_OTHERS_RETIRE)
             volume_edit_set_outdated(copy, true);
         else if (!has_data || how == VOLUME_OTHERS_DIVERGE || !copy->outdated)

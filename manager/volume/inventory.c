@@ -136,6 +136,17 @@ static void compare_other(Swarm__V1__VolumeCopy *copy, const struct view_node *n
         copy->has_data = false;
 }
 
+/* A folder has no token that would tell whether it was used again in the history that a restore has lost. */
+static void doubt_after_restore(const struct inventory *x, Swarm__V1__VolumeCopy *copy)
+{
+    const uint64_t restored_ns = view_cluster(x->view)->restored_ns;
+
+    if (copy->n_users == 0 && copy->since_ns < restored_ns) {
+        volume_edit_set_outdated(copy, false);
+        copy->since_ns = restored_ns;
+    }
+}
+
 static void compare_with_node(const struct inventory *x, Swarm__V1__VolumeCopy *copy)
 {
     const char *name = x->record->name;
@@ -160,6 +171,7 @@ static void compare_with_node(const struct inventory *x, Swarm__V1__VolumeCopy *
                               copy->n_users > 0 || !volume_has_current_copy(x->record))) {
             copy->has_data = true;
             copy->written = copy->n_users > 0;
+            doubt_after_restore(x, copy);
         }
     } else if (copy->n_users > 0) {
         compare_home(x, copy, node, reported);

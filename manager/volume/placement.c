@@ -525,6 +525,13 @@ static bool join_group(const struct placement *p, bool tied)
     return false;
 }
 
+/* True if the replica has used @copy, which is no home. A task that a restored state lacks may still write to it. */
+static bool was_own(const struct placement *p, const Swarm__V1__VolumeCopy *copy)
+{
+    return p->key != 0 && copy->n_users == 0 && copy->token == 0 && copy->identity != NULL &&
+           copy->identity->slot == p->key;
+}
+
 static void choose_without_data(const struct placement *p)
 {
     struct volume_answer *a = p->answer;
@@ -552,8 +559,8 @@ static void choose_without_data(const struct placement *p)
         for (size_t i = 0; n->home == NULL && n->record != NULL && i < n->record->n_copies; i++) {
             const Swarm__V1__VolumeCopy *copy = n->record->copies[i];
 
-            if (copy->n_users == 0 && copy->identity != NULL && copy->identity->requested &&
-                stay(p, n, copy->node))
+            if (copy->n_users == 0 && copy->identity != NULL &&
+                (copy->identity->requested || was_own(p, copy)) && stay(p, n, copy->node))
                 return;
         }
     }
@@ -789,7 +796,8 @@ static void wait_for_move(const struct placement *p, const char *name, const str
 static bool is_independent(const struct placement *p, const struct volume_need *n)
 {
     for (size_t i = 0; n->record != NULL && i < n->record->n_copies; i++) {
-        if (n->record->copies[i]->has_data || n->record->copies[i] == n->home)
+        if (n->record->copies[i]->has_data || n->record->copies[i] == n->home ||
+            was_own(p, n->record->copies[i]))
             return false;
     }
     /* The home that a replica is about to leave gets data when another one is placed there. */

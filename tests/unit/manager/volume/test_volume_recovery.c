@@ -175,6 +175,38 @@ static void outdated_copy_holds_the_volume_if_it_was_written_after_the_backup(vo
     assert_waits(db, 1, REASON(HELD), 0, "swarm volume use ");
 }
 
+static void outdated_folder_holds_after_a_restore_while_its_node_reports_it(void **state)
+{
+    const uint64_t db = deploy_db(BIND, NULL);
+
+    (void)state;
+    assert_int_equal(use_copy(2, FOLDER, NULL, false), 0);
+    back_up_state();
+    assert_int_equal(use_copy(0, FOLDER, NULL, false), 0);
+    task_writes(db, 1, ", newer");
+    elapse(6);
+    restore_state();
+    switch_all_on();
+    assert_waits(db, 1, REASON(HELD), 0, "swarm volume use ");
+    assert_int_equal(use_copy(0, FOLDER, NULL, false), 0);
+    assert_runs(db, 1, 0, "rows, newer");
+}
+
+static void replicas_that_the_backup_lacks_return_to_their_empty_copies(void **state)
+{
+    uint64_t db;
+
+    (void)state;
+    back_up_state();
+    crowd(0);
+    (void)deploy(one_per_node(service("db", 2, NAMED)));
+    restore_state();
+    switch_all_on();
+    db = deploy(one_per_node(service("db", 2, NAMED)));
+    assert_runs(db, 1, 1, "");
+    assert_runs(db, 2, 2, "");
+}
+
 static void task_that_had_not_started_in_the_backup_creates_no_volume(void **state)
 {
     uint64_t db;
@@ -373,6 +405,8 @@ int main(void)
         M(replicas_that_the_backup_lacks_return_to_their_own_copies),
         M(choice_that_the_backup_lacks_holds_the_volume_until_it_is_repeated),
         M(outdated_copy_holds_the_volume_if_it_was_written_after_the_backup),
+        M(outdated_folder_holds_after_a_restore_while_its_node_reports_it),
+        M(replicas_that_the_backup_lacks_return_to_their_empty_copies),
         M(task_that_had_not_started_in_the_backup_creates_no_volume),
         M(copy_of_a_machine_that_returns_after_its_removal_stops_the_task),
         WITH(NAMED, bound_copy_becomes_the_home_without_a_restart),
