@@ -46,7 +46,7 @@ struct placement {
 };
 
 #define each_need(n, a)                                                                            \
-    for (struct volume_need *n = (a)->needs; n < (a)->needs + (a)->volumes.n; n++)
+    for (struct volume_need *n = (a)->needs; n != NULL && n < (a)->needs + (a)->volumes.n; n++)
 
 void volume_answer_fini(struct volume_answer *a)
 {

@@ -108,7 +108,7 @@ static void apply_labels(struct unit *u)
     const Swarm__V1__AssignedTask *t = task_assigned(u->task);
     const struct sw_labels labels = { .n = t->n_service_labels, .at = service_label, .source = t };
 
-    for (struct worker_slot_volume *s = u->slots.v; s < u->slots.v + u->slots.n; s++) {
+    for (struct worker_slot_volume *s = u->slots.v; s != NULL && s < u->slots.v + u->slots.n; s++) {
         s->applies = sw_slot_volume_applies(&labels, s->target);
         if (s->applies && s->from_image)
             task_add_image_volume(u->task, s->target);
@@ -257,7 +257,8 @@ static void start_checksums(struct unit *u, const struct image_config *image)
     struct sw_err ignored;
     bool any = false;
 
-    for (const struct worker_slot_volume *s = u->slots.v; s < u->slots.v + u->slots.n; s++) {
+    for (const struct worker_slot_volume *s = u->slots.v; s != NULL && s < u->slots.v + u->slots.n;
+         s++) {
         const bool is_filled =
             s->applies && (mount_of(u, s) == NULL || !mount_of(u, s)->volume_nocopy);
 
@@ -309,7 +310,7 @@ void slot_volumes_prepare(struct unit *u, const struct image_config *image)
     do /* the directory of all bundles is created with the first one */
         *strrchr(bundle, '/') = '\0';
     while (access(bundle, F_OK) < 0 && strchr(bundle, '/') != NULL);
-    for (struct worker_slot_volume *s = u->slots.v; s < u->slots.v + u->slots.n; s++) {
+    for (struct worker_slot_volume *s = u->slots.v; s != NULL && s < u->slots.v + u->slots.n; s++) {
         (void)choose(u, s);
         /* If it could not be renamed later, it has its name from the beginning. */
         if (s->applies && !s->named && !has_started(u) &&
@@ -503,7 +504,7 @@ void worker_on_slot_volume_written(struct worker *w, uint64_t task, const char *
     /* A sandbox that is being created has the former path. */
     if (u == NULL || u->ctr == NULL || u->removing || info_of(u).stage == CTR_CREATING)
         return;
-    for (struct worker_slot_volume *s = u->slots.v; s < u->slots.v + u->slots.n; s++) {
+    for (struct worker_slot_volume *s = u->slots.v; s != NULL && s < u->slots.v + u->slots.n; s++) {
         /* Of two tasks that run, the one that remains keeps the name. */
         if (strcmp(s->name, name) == 0 && s->applies && !s->named && !has_running_user(u, name))
             give_name(u, s);

@@ -182,6 +182,8 @@
           INTERNAL(SW_ON_CONTAINER))                                                               \
     LABEL("swarm.project.path", TEXT, NULL, "The path of a Compose project that a volume holds",   \
           INTERNAL(SW_ON_VOLUME))                                                                  \
+    LABEL("swarm.image-files", TEXT, NULL, "Checksum of the image's files that filled a volume",   \
+          INTERNAL(SW_ON_VOLUME))                                                                  \
     LABEL("swarm.cache_key", TEXT, NULL, "Build cache key in an entry of the history",             \
           INTERNAL(SW_ON_IMAGE))                                                                   \
     LABEL("swarm.project.type", TEXT, NULL, "On a secret of a project: file or directory",         \

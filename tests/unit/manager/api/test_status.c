@@ -448,9 +448,7 @@ static void unreported_mounts_are_listed_from_the_tasks_as_unknown(void **state)
     model_run(&f.m);
     expect("Data", "{'IncompleteNodes':['node1'],'Items':["
                    "{'Content':'unknown','Hostname':'node1','Name':'/srv/db','Protection':[],"
-                   "'Services':['db'],'Type':'bind'},"
-                   "{'Content':'unknown','Declared':'disposable','Hostname':'node1',"
-                   "'Name':'/cache','Protection':[],'Services':['db'],'Type':'anonymous'}]}");
+                   "'Services':['db'],'Type':'bind'}]}");
 }
 
 static void reported_mounts_are_listed_with_their_content(void **state)

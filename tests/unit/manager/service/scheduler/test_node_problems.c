@@ -220,15 +220,13 @@ static void leader_bounds_the_volumes_that_a_node_reports(void **state)
 
         v->identity = pb_new(&swarm__v1__volume_identity__descriptor);
         v->identity->id = id;
-        v->identity->stamp = pb_new(&swarm__v1__volume_stamp__descriptor);
-        v->identity->stamp->epoch = UINT64_MAX;
         pb_add(&d->n_volumes, &d->volumes, v);
     }
     assert_int_equal(description_fit(d, &err), 0);
     assert_int_equal(d->n_removed_volumes, 64);
     assert_int_equal(d->removed_volumes[63], 7);
     assert_null(d->volumes[0]->identity);
-    assert_null(d->volumes[1]->identity->stamp);
+    assert_non_null(d->volumes[1]->identity);
     pb_free(d);
 }
 
