@@ -234,6 +234,8 @@ static void judge_volume_wait(struct judge *j, const json_t *service)
     js_set_str(problem, "ID", js_str(service, "ID"));
     js_set_str(problem, "Name", js_str(service, "Spec.Name"));
     js_set_str(problem, "Detail", wait);
+    /* Any reason for a volume selects the check. */
+    js_set_str(problem, "Reason", sw_reason_info(SW_REASON_VOLUME_DOWN)->name);
     judge_listed(j, problem, true);
 }
 
