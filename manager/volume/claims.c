@@ -257,11 +257,11 @@ static Swarm__V1__VolumeClaim *claim_new(const struct volume_need *n,
 
     pb_set_string(&claim->name, n->name);
     claim->left = n->left != NULL;
-    if (home == NULL || folder_is_name(n->name))
+    if (home == NULL)
         return claim;
     /* Invariant 3. */
     assert(home->token != 0 && home->n_users > 0 && !home->outdated);
-    claim->must_exist = home->written;
+    claim->must_exist = home->written && !folder_is_name(n->name);
     claim->id = home->id;
     if (n->flags & LOCAL_WRITABLE) {
         claim->token = home->token;

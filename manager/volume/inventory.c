@@ -63,10 +63,11 @@ static bool is_copy_of_home(const Swarm__V1__VolumeCopy *home, const Swarm__V1__
     return !home->written && (!volume_identity_is_used(is) || is->token == home->token);
 }
 
-/* The statuses of earlier tasks no longer count, because since_ns changes. */
+/* The statuses of earlier tasks no longer count, because since_ns and the token change. */
 static void untie(const struct inventory *x, Swarm__V1__VolumeCopy *home)
 {
     home->has_data = home->written = false;
+    home->token = volume_batch_random(x->batch);
     home->since_ns = (uint64_t)x->batch->now_ns;
 }
 
@@ -92,12 +93,14 @@ static void note_present(const struct inventory *x, Swarm__V1__VolumeCopy *home,
 static void compare_home(const struct inventory *x, Swarm__V1__VolumeCopy *home,
                          const struct view_node *node, const Swarm__V1__NodeVolume *reported)
 {
+    const Swarm__V1__VolumeMove *move = moving_volume_find(x->view, x->record->name, home->node);
+
     if (reported != NULL && is_copy_of_home(home, reported->identity)) {
         note_present(x, home, reported);
         return;
     }
     /* The target of a move, or of a restore on new machines, has yet to list its copy (usage.c). */
-    if (moving_volume_find(x->view, x->record->name, home->node) != NULL ||
+    if ((move != NULL && (move->stage != MOVE_STAGE(CLEANING) || !home->listed)) ||
         (home->written && !home->listed && !lists_as_removed(node, home->id)))
         return;
     if (lists_as_removed(node, home->id)) {

@@ -357,7 +357,8 @@ static enum volume_verdict judge(const struct placement *p, struct volume_wait *
         return VOLUME_GO;
     /* A service does not take a copy along that it has never used. */
     awaits_move =
-        (home == w->need->bound || fit.excluded == NULL) &&
+        (volume_users_find(home->users, home->n_users, p->slot.service) != NULL ||
+         fit.excluded == NULL) &&
         p->q->awaits_move(p->q->arg, p->q, &p->records, node, &p->answer->volumes, &w->why);
     if (volume_node_is_down(node)) {
         const bool is_given_up = !awaits_move && node_is_drained(node->n);

@@ -118,12 +118,17 @@ static void note_run(const struct usage *u)
 {
     const Swarm__V1__Volume *known = volume_batch_get(u->batch, u->name);
     const Swarm__V1__VolumeCopy *home = volume_copy_on(known, u->task->node);
+    const Swarm__V1__VolumeClaim *claim = local_volume_claim(u->task, u->name);
     const uint64_t at_ns = u->task->status->applied_ns;
     /* Other code compares the last use with the creation of the service. */
     const uint64_t created_ns = u->vt->service != NULL ? u->vt->service->s->meta->created_ns : 0;
     Swarm__V1__VolumeCopy *edit;
 
-    if (home == NULL || home->n_users == 0 || (status_ended(u->task) && at_ns < home->since_ns))
+    if (home == NULL || home->n_users == 0)
+        return;
+    /* A status has the time of the wall clock, which may have been set back. */
+    if (status_ended(u->task) && at_ns < home->since_ns &&
+        (claim == NULL || claim->token != home->token))
         return;
     if ((!u->has_written || home->has_data) && home->used_ns >= SW_MAX(created_ns, 1) &&
         at_ns <= home->used_ns + known->n_copies * (uint64_t)USED_RESOLUTION_NS &&
@@ -141,7 +146,7 @@ static void note_rejection(const struct usage *u)
         volume_copy_on(volume_batch_get(u->batch, u->name), u->task->node);
 
     if (home != NULL && home->written && !home->listed && !folder_is_name(u->name) &&
-        u->task->status->applied_ns > home->since_ns + REPORT_DELAY_NS)
+        u->task->meta->created_ns > home->since_ns + REPORT_DELAY_NS)
         volume_copy_on(volume_batch_edit(u->batch, u->name), u->task->node)->listed = true;
 }
 
