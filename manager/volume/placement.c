@@ -511,7 +511,7 @@ static bool join_group(const struct placement *p, bool tied)
             if (only->content != MOUNT_CONTENT(EMPTY) && stay(p, n, nodes[0]))
                 return true;
         }
-        if (home == NULL || home->has_data != tied || home->leaving ||
+        if (record == NULL || home == NULL || home->has_data != tied || home->leaving ||
             local_volumes_has(&a->volumes, record->name) ||
             fit_of(p->q, home->node).excluded != NULL)
             continue;

@@ -238,7 +238,7 @@ static void put_error(struct task_json *j, struct sw_buf *out, const Swarm__V1__
     const enum sw_task_reason reason = status_reason(t);
 
     if ((reason == SW_REASON_UNHEALTHY || reason == SW_REASON_NOT_HEALTHY_YET) &&
-        t->status->probe != NULL) {
+        t->status != NULL && t->status->probe != NULL) {
         sw_buf_puts(&unhealthy, error);
         describe_probe(t->status->probe, &unhealthy);
         error = sw_buf_str(&unhealthy);

@@ -30,7 +30,7 @@ static Swarm__V1__Volume *edit_record(struct volume_batch *b,
 {
     char name[FOLDER_NAME_BYTES];
 
-    return volume_batch_edit(b, restore_is_folder(volume)
+    return volume_batch_edit(b, volume->mount != NULL && restore_is_folder(volume)
                                     ? folder_name(volume->mount->host_path, name)
                                     : restore_volume_name(volume));
 }

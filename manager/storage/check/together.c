@@ -4,6 +4,7 @@
  * Two slots are connected if they have the same home of a volume, or will get the same one. A *group* is all that
  * is connected with a slot, directly or through others. It needs one node that has all its tied homes and meets
  * all its constraints. Separate homes of one name do not connect their users. */
+#include <assert.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -194,6 +195,7 @@ static void add_link(struct group *g, const struct member *m, const char *name)
     const Swarm__V1__VolumeCopy *home;
     struct link *link;
 
+    assert(m->spec != NULL); /* only a service that follows its volumes is a member */
     if (!find_home(g, m, name, &home))
         return;
     for (size_t i = 0; i < g->n_links; i++) {
