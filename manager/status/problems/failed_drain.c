@@ -24,16 +24,16 @@ bool failed_drain_is_possible(const struct view *v, const struct view_node *node
     return false;
 }
 
-/* A retry may fail in the same way, so it supersedes only an attempt that found no target. */
-static bool is_superseded(const struct view *v, size_t i)
+/* A retry may fail in the same way, so it supersedes only an attempt that found no target. A group can
+ * fall apart, so that is asked for each volume. */
+static bool is_superseded(const struct view *v, size_t i, const char *name)
 {
     const Swarm__V1__VolumeMove *move = moving_volume_at(v, i);
     const Swarm__V1__VolumeMove *later;
 
     while ((later = moving_volume_at(v, ++i)) != NULL) {
         if (later->for_drain && later->source == move->source &&
-            (move->target == 0 || later->canceled) &&
-            moving_volume_among(later, move->volumes, move->n_volumes) != NULL)
+            (move->target == 0 || later->canceled) && moving_volume_includes(later, name))
             return true;
     }
     return false;
@@ -68,12 +68,12 @@ const Swarm__V1__VolumeMove *failed_drain_find(const struct view *v, const struc
     for (size_t i = view_cluster(v)->n_volume_moves; i-- > 0;) {
         const Swarm__V1__VolumeMove *move = moving_volume_at(v, i);
 
-        if (!is_failure(move, node) || is_superseded(v, i))
+        if (!is_failure(move, node))
             continue;
         for (size_t k = 0; k < move->n_volumes; k++) {
             const struct view_service *s = waiting_service(v, move->volumes[k], node);
 
-            if (s == NULL)
+            if (s == NULL || is_superseded(v, i, move->volumes[k]))
                 continue;
             if (out != NULL)
                 sw_buf_printf(out, "%s %s of service %s cannot be moved: %s",
