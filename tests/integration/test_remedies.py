@@ -277,27 +277,14 @@ def test_tasks_of_an_update_no_longer_write_at_the_same_time(lab: Lab, name: str
 
 # ---- folders ----
 
-@pytest.mark.parametrize("cause", ["constraint", "drain"])
-def test_task_returns_to_the_folder_that_it_has_left(lab: Lab, folder: pathlib.Path, cause: str) -> None:
-    start_on_node2(lab, cause, bind(folder))
-    said = exclude_node2(lab, cause, cause)
-    wait_log(lab, cause, 1)
-    assert command(problem(lab, "volume-diverged"), "volume use") == command(said, "volume use")
-    assert "undo this change" in said
-    update(lab, cause, "--constraint-rm", ON_1)
-    set_availability(lab, 2, "active")
-    swarm(lab, *command(said, "volume use"))
-    wait_log(lab, cause, 2, 2)
-    wait_resolved(lab, "volume-diverged")
-
-
 def test_folder_that_is_declared_disposable_is_left_but_not_deleted(lab: Lab, top: pathlib.Path,
                                                                     folder: pathlib.Path) -> None:
     start_on_node2(lab, "logs", bind(folder))
+    wait_reported(lab, "logs")
     said = set_availability(lab, 2, "drain")
-    assert label(problem(lab, "volume-diverged"), "disposable") == label(said, "disposable")
+    assert label(problem(lab, "drain-blocked"), "disposable") == label(said, "disposable")
     update(lab, "logs", label(said, "disposable"))
-    wait_resolved(lab, "volume-diverged")
+    wait_resolved(lab, "drain-blocked")
     wait_log(lab, "logs", 1)
     assert (top / "2" / folder.name / "log").read_text() == "node2\n"
 
@@ -307,11 +294,13 @@ def test_awaited_folder_is_copied_to_another_node(lab: Lab, top: pathlib.Path, f
                                                   cause: str) -> None:
     name = f"db-{cause}"
     start_on_node2(lab, name, bind(folder), WAIT, *["--mount", f"source={name},target=/other"] * (cause == "move"))
+    wait_reported(lab, name)
     if cause == "move":
         wait_listed(lab, f"node2/{name}")
         said = swarm(lab, "volume", "move", name, "node1", fails=True).stderr
     else:
-        said = exclude_node2(lab, name, cause)
+        exclude_node2(lab, name, cause)
+        said = problem(lab, "drain-blocked", str(folder))
     swarm(lab, "service", "stop", name)
     shutil.copytree(top / "2" / folder.name, top / "1" / folder.name, dirs_exist_ok=True)
     swarm(lab, *command(said, "volume use", NODE="node1", PATH=str(folder)[1:]))
@@ -412,7 +401,7 @@ def test_blocked_move_goes_on_without_the_folder_or_is_given_up(lab: Lab, top: p
                        script=f"echo {name} >/files/{name}; {SCRIPT}")
         wait_reported(lab, name, 2)
     said = set_availability(lab, 2, "drain")
-    assert "to give that data up" in said and "elsewhere" not in said and "=shared" not in said
+    assert "give it up with the label" in said and "elsewhere" not in said and "=shared" not in said
     update(lab, "whole", label(said, "disposable"))
     wait_log(lab, "whole", 2, 1)
     wait_log(lab, "empty", 2)
@@ -571,7 +560,7 @@ def test_task_whose_copy_was_removed_starts_with_the_outdated_one_or_empty(lab: 
 
 
 def test_drained_replica_joins_the_copy_of_another(lab: Lab) -> None:
-    start_on_node2(lab, "pair", "source=pair,")
+    start_on_node2(lab, "pair", "source=pair,", "--placement-pref=spread=node.labels.none")
     swarm(lab, "service", "scale", "--detach", "pair=2")
     wait_for("a replica on each node", lambda: len({t["NodeID"] for t in lab.running("pair")}) == 2)
     wait_listed(lab, "node1/pair")

@@ -75,6 +75,8 @@ def test_new_server_starts_after_the_removed_one_has_shut_down(lab, source, seco
             wait_for("the reason", lambda: [t for t in lab.tasks(service)
                                             if "is still stopping" in t["Status"].get("Err", "")])
             client.communicate("insert into t values (42);", timeout=30)
+        if second_node != "node1":  # the cluster cannot know that both nodes of a lab see the same folder
+            swarm(lab, "volume", "use", f"{second_node}/{folder}")
         new = server()
         assert lab.number_of(new["NodeID"]) == int(second_node[-1])
         assert query(new, "select n from t") == "42"
