@@ -19,18 +19,6 @@ void rejections_find(const struct spec *spec, int64_t since_ns, struct rejection
     }
 }
 
-bool rejections_include(const struct spec *spec, int64_t since_ns, uint64_t slot, uint32_t node)
-{
-    for (size_t i = 0; i < spec->svc->n_failures; i++) {
-        const struct spec_failure *f = &spec->svc->failures[i];
-
-        if (f->rejected && f->version == spec->version && f->at_ns > since_ns && f->slot == slot &&
-            f->node == node)
-            return true;
-    }
-    return false;
-}
-
 void rejections_fini(struct rejections *r)
 {
     sw_free(sw_steal(r->nodes));

@@ -18,8 +18,6 @@ struct rejections {  /* all zero: none */
 /** rejections_find() - add the rejections of tasks of @spec after @since_ns to @out, which must be
  * empty. Release it with rejections_fini(). */
 void rejections_find(const struct spec *spec, int64_t since_ns, struct rejections *out);
-/** rejections_include() - true if the node with the index @node has rejected a task of @slot after @since_ns. */
-bool rejections_include(const struct spec *spec, int64_t since_ns, uint64_t slot, uint32_t node);
 void rejections_fini(struct rejections *r);
 
 #endif
