@@ -214,6 +214,7 @@ def test_wait_fails_if_a_task_has_started_without_its_data(lab):
           "--label", "swarm.drain-volume=leave", "--label", "swarm.lost-volume=10m",
           "--mount", "source=files,target=/data", "busybox:1", "sleep", "9999")
     lab.wait_running("files", 1)
+    write_rows(lab, "files")  # a copy that is reported as empty is not diverged
     said = swarm(lab, "service", "update", "--wait", "--constraint-rm", "node.hostname==node1", "--constraint-add",
                  "node.hostname==node2", "files", fails=True).stderr
     assert "volume files is on node1" in said and "a task has started without its data" in said
