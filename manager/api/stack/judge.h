@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * judge.h - whether the services of a stack's target revision work. Leader only, on the loop thread.
+ *
+ * It keeps one finding for each service of the manifest, and examines a service again only when it or one
+ * of its tasks has changed, or when time can change the finding. Nothing is stored, so a new leader begins
+ * anew. Failures count from StackMember.changed_ns, or from the start of the pass if that is later. */
+#ifndef SWARM_MANAGER_API_STACK_JUDGE_H
+#define SWARM_MANAGER_API_STACK_JUDGE_H
+
+#include "manager/view/stack/stack.h"
+
+struct api;
+struct stack_judge; /* opaque; for all stacks */
+
+enum stack_finding {
+    STACK_PENDING,
+    STACK_READY,  /* every service works, and has for long enough */
+    STACK_PAUSED, /* likewise, but an update awaits its promotion */
+    STACK_FAILED,
+};
+
+struct stack_verdict {
+    enum stack_finding finding;
+    /* If it has failed, or is pending: the service that says why. A failure is preferred to its consequences,
+     * such as that of a migration to those of the services that wait for it. */
+    const char *service; /* borrowed until the next call, as is @text; "" if there is none */
+    const char *text;
+    uint64_t task; /* the key of the task that explains it; 0: none */
+    /* Returning to another revision would not help, or would undo what a user has done: the service was changed
+     * by hand, stopped or removed, or a task has started without its data. */
+    bool is_not_caused;
+    int64_t
+        progress_ns; /* wall clock: when a task of the pass last became ready or completed; 0: never */
+    int64_t again_ms; /* when time alone may change it; 0: there is work left; INT64_MAX: never */
+};
+
+/** stack_judge_new() - @a is borrowed. Release the result with stack_judge_free(). */
+struct stack_judge *stack_judge_new(struct api *a);
+void stack_judge_free(struct stack_judge *j);
+
+/** stack_judge_step() - do a few milliseconds of work for the stack @name, whose objects have been written, and
+ * set @out. A new Stack.pass discards the earlier findings. The stack is followed until stack_judge_forget(). */
+void stack_judge_step(struct stack_judge *j, const char *name, struct stack_verdict *out);
+/** stack_judge_forget() - stop following the stack @name, or all stacks if it is NULL. */
+void stack_judge_forget(struct stack_judge *j, const char *name);
+/** stack_judge_on_change() - Return: true if @c may change the verdict on a stack that is followed. */
+bool stack_judge_on_change(struct stack_judge *j, const struct view_change *c);
+
+#endif

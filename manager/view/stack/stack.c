@@ -1,0 +1,126 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/view/stack/stack.h"
+
+#include <string.h>
+
+#include "common/rules/label.h"
+#include "manager/view/predicates.h"
+#include "manager/view/revision.h"
+#include "proto/pb.h"
+
+const Swarm__V1__Stack *stack_of(const struct view *v, const Swarm__V1__Resource *r)
+{
+    const Swarm__V1__Stack *s = resource_payload(v, r, &swarm__v1__stack__descriptor);
+
+    return s != NULL && s->attempt != NULL ? s : NULL;
+}
+
+const Swarm__V1__Stack *stack_find(const struct view *v, const char *name)
+{
+    return stack_of(v, resource_find(v, RESOURCE_STACK, name));
+}
+
+const char *stack_name_of(const Swarm__V1__Annotations *a)
+{
+    return view_label(a, SW_LABEL_STACK);
+}
+
+Swarm__V1__StackRevision *stack_revision(const Swarm__V1__Stack *s, uint64_t number)
+{
+    for (size_t i = 0; s != NULL && i < s->n_revisions; i++) {
+        if (s->revisions[i]->number == number)
+            return s->revisions[i];
+    }
+    return NULL;
+}
+
+const Swarm__V1__StackRevision *stack_previous(const Swarm__V1__Stack *s)
+{
+    const Swarm__V1__StackRevision *now = stack_revision(s, s->target);
+    uint64_t below = s->target;
+
+    for (size_t i = s->n_revisions; now != NULL && i-- > 0;) {
+        const Swarm__V1__StackRevision *r = s->revisions[i];
+
+        if (r->number > below)
+            continue;
+        if (r->manifest != now->manifest && r->result == STACK_RESULT(WORKED))
+            return r;
+        if (r->manifest == now->manifest && r->restores != 0)
+            below = r->restores;
+    }
+    return NULL;
+}
+
+const Swarm__V1__StackItem *stack_item(const struct view *v, uint64_t key)
+{
+    return resource_payload(v, resource_by_key(v, RESOURCE_STACK_ITEM, key),
+                            &swarm__v1__stack_item__descriptor);
+}
+
+const Swarm__V1__StackManifest *stack_manifest(const struct view *v, const Swarm__V1__Stack *s,
+                                               uint64_t number)
+{
+    static const Swarm__V1__StackManifest empty = SWARM__V1__STACK_MANIFEST__INIT;
+    const Swarm__V1__StackRevision *r = stack_revision(s, number);
+    const Swarm__V1__StackItem *item = r != NULL ? stack_item(v, r->manifest) : NULL;
+
+    return item != NULL && item->item_case == SWARM__V1__STACK_ITEM__ITEM_MANIFEST ? item->manifest
+                                                                                   : &empty;
+}
+
+const Swarm__V1__StackService *stack_service(const struct view *v, uint64_t key)
+{
+    const Swarm__V1__StackItem *item = stack_item(v, key);
+
+    return item != NULL && item->item_case == SWARM__V1__STACK_ITEM__ITEM_SERVICE ? item->service
+                                                                                  : NULL;
+}
+
+const Swarm__V1__StackMember *stack_member(const struct view *v, const Swarm__V1__Service *s)
+{
+    const Swarm__V1__StackMember *m = resource_get(
+        v, RESOURCE_STACK_MEMBER, s->spec->annotations->name, &swarm__v1__stack_member__descriptor);
+
+    return m != NULL && m->service == s->meta->key ? m : NULL;
+}
+
+uint64_t stack_fingerprint(const Swarm__V1__ServiceSpec *spec, bool keeps_replicas)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *copy = pb_clone(spec);
+    SW_CLEANUP(sw_buf_fini) struct sw_buf bytes = SW_BUF_INIT;
+
+    if (keeps_replicas && mode_is_replicated(copy))
+        copy->replicated->replicas = 0;
+    copy->task->force_update = 0;
+    pb_set_string(&copy->registry_auth, "");
+    pb_free(sw_steal(copy->time_zone));
+    for (size_t i = 0; i < revision_refs(copy->task); i++) {
+        Swarm__V1__Revision **revision = revision_ref_at(copy->task, i).revision;
+
+        pb_free(sw_steal(*revision));
+    }
+    (void)pb_pack(copy, &bytes);
+    return sw_hash_bytes(bytes.data, bytes.len);
+}
+
+bool stack_service_is_modified(const struct view *v, const Swarm__V1__Service *s)
+{
+    const Swarm__V1__StackMember *m = stack_member(v, s);
+    const Swarm__V1__StackService *item = m != NULL ? stack_service(v, m->item) : NULL;
+
+    return item == NULL || (m->spec_version != s->spec_version &&
+                            m->fingerprint != stack_fingerprint(s->spec, item->keeps_replicas));
+}
+
+void stack_list_services(const struct view *v, const char *name, struct keys *out)
+{
+    sw_list_each(l, view_list(v, VIEW_SERVICE))
+    {
+        const struct view_object *o = sw_list_entry(l, struct view_object, link);
+        const char *its = stack_name_of(view_annotations(VIEW_SERVICE, o->msg));
+
+        if (its != NULL && strcmp(its, name) == 0)
+            keys_push(out, o->key);
+    }
+}

@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * stack.h - read the stored stacks and their revisions. manager/api/stack writes them. Pure.
+ *
+ * Results are borrowed until the next view_apply(), and NULL if there is none. Items have the content of
+ * secrets and the values of variables. */
+#ifndef SWARM_MANAGER_VIEW_STACK_STACK_H
+#define SWARM_MANAGER_VIEW_STACK_STACK_H
+
+#include "manager/view/key_queue.h"
+#include "manager/view/resource/resource.h"
+#include "swarm/v1/stack.pb-c.h"
+
+#define STACK_REVISIONS_MAX 10 /* the last one that worked is kept beyond them */
+
+#define STACK_KIND(name)   SWARM__V1__STACK_ATTEMPT__KIND__##name
+#define STACK_PHASE(name)  SWARM__V1__STACK_ATTEMPT__PHASE__##name
+#define STACK_HOLD(name)   SWARM__V1__STACK_FAILURE__HOLD__##name
+#define STACK_ORIGIN(name) SWARM__V1__STACK_REVISION__ORIGIN__##name
+#define STACK_RESULT(name) SWARM__V1__STACK_REVISION__RESULT__##name
+
+/** stack_of() - the payload of @r, a RESOURCE_STACK or NULL. It always has an attempt. */
+const Swarm__V1__Stack *stack_of(const struct view *v, const Swarm__V1__Resource *r);
+/** stack_find() - the stack @name. */
+const Swarm__V1__Stack *stack_find(const struct view *v, const char *name);
+/** stack_name_of() - the value of the stack's label in @a, which may be NULL. */
+const char *stack_name_of(const Swarm__V1__Annotations *a);
+
+/** stack_revision() - the revision @number of @s, which may be NULL. */
+Swarm__V1__StackRevision *stack_revision(const Swarm__V1__Stack *s, uint64_t number);
+/** stack_previous() - where a rollback without a number leads: the newest revision that has worked and differs
+ * from the target. The way back from a rollback begins below the revision that it has restored. */
+const Swarm__V1__StackRevision *stack_previous(const Swarm__V1__Stack *s);
+
+/** stack_manifest() - the manifest of the revision @number of @s. Never NULL: it is empty if there is none. */
+const Swarm__V1__StackManifest *stack_manifest(const struct view *v, const Swarm__V1__Stack *s,
+                                               uint64_t number);
+/** stack_item() - the item with @key. */
+const Swarm__V1__StackItem *stack_item(const struct view *v, uint64_t key);
+/** stack_service() - the item with @key, if it is a service. */
+const Swarm__V1__StackService *stack_service(const struct view *v, uint64_t key);
+
+/** stack_member() - what the last deploy has written to @s. NULL if no deploy has. */
+const Swarm__V1__StackMember *stack_member(const struct view *v, const Swarm__V1__Service *s);
+/** stack_fingerprint() - a hash of @spec that no restart, rotation of a secret or new credentials change.
+ * With @keeps_replicas, nor does scaling. It is stored. */
+uint64_t stack_fingerprint(const Swarm__V1__ServiceSpec *spec, bool keeps_replicas);
+/** stack_service_is_modified() - true unless @s has the specification that a deploy has given it. */
+bool stack_service_is_modified(const struct view *v, const Swarm__V1__Service *s);
+
+/** stack_list_services() - append the keys of the services with the label of the stack @name to @out, oldest
+ * first. It reads all services of the cluster. */
+void stack_list_services(const struct view *v, const char *name, struct keys *out);
+
+#endif
