@@ -8,7 +8,5 @@
 #define DESCRIPTION_REMOVED_VOLUMES_MAX 64  /* entries of NodeDescription.removed_volumes */
 #define VOLUME_IDENTITY_BYTES_MAX       256 /* encoded; leaves room for fields of later builds */
 #define VOLUME_IDENTITY_NAMES_MAX       160 /* bytes of its service and target together */
-/* Entries of VolumeIdentity.writers, so that it fits. A further one replaces the oldest. */
-#define VOLUME_WRITERS_MAX 8
 
 #endif
