@@ -109,14 +109,6 @@ void alloc_net_free(struct net *n)
     sw_free(n);
 }
 
-struct holders *alloc_new_holders(const struct allocator *a, struct net *n)
-{
-    if (n->new_step != a->step)
-        n->new_holders = (struct holders){ 0 };
-    n->new_step = a->step;
-    return &n->new_holders;
-}
-
 /* ---- a full network -------------------------------------------------------------------------- */
 
 /* An ingress network that was created with --subnet grows only by "swarm network enlarge". */
@@ -179,17 +171,6 @@ void alloc_grow(struct alloc_step *s, const struct view_object *o)
     a->growth_refusal = err;
 }
 
-static void explain_use(struct allocator *a, struct net *n, struct sw_buf *why)
-{
-    const struct holders *fresh = alloc_new_holders(a, n);
-    uint32_t nodes = n->holders.nodes + fresh->nodes;
-    uint32_t services = n->holders.services + fresh->services;
-    uint32_t total = n->capacity;
-
-    sw_buf_printf(why, " (%u in use: nodes %u, services %u, containers %u)", total, nodes, services,
-                  total > nodes + services ? total - nodes - services : 0);
-}
-
 void alloc_explain_full(struct alloc_step *s, const struct view_object *o, struct sw_buf *why)
 {
     const Swarm__V1__Network *network = o->msg;
@@ -209,23 +190,12 @@ void alloc_explain_full(struct alloc_step *s, const struct view_object *o, struc
                   sw_prefix_text(network_subnet(network, 0)).s);
     if (n->n_more > 0)
         sw_buf_printf(why, " and %zu more %s", n->n_more, n->n_more == 1 ? "subnet" : "subnets");
-    explain_use(s->a, n, why);
+    /* Their shares would change while the network stays full, and each waiting task would be written again. */
+    sw_buf_printf(why, " (%u in use by nodes, services and containers)", n->capacity);
     if (grows_by_itself(network))
         sw_buf_printf(why, "; %s", s->a->growth_refusal.msg);
     else if (o->key == s->a->ingress)
         sw_buf_printf(why, "; add a subnet with \"swarm network enlarge %s\"", o->name);
     else
         sw_buf_puts(why, "; use a network with a larger --subnet");
-}
-
-bool alloc_same_reason(const char *a, const char *b)
-{
-    static const char counts[] = " in use: ";
-    const char *x = strstr(a, counts);
-    const char *y = strstr(b, counts);
-
-    if (x == NULL || y == NULL)
-        return strcmp(a, b) == 0;
-    return x - a == y - b && strncmp(a, b, (size_t)(x - a)) == 0 &&
-           strcmp(x + strcspn(x, ")"), y + strcspn(y, ")")) == 0;
 }

@@ -29,19 +29,12 @@ struct waiters { /* objects that wait for the same thing, each listed once */
 #define WAIT_NETWORKS UINT64_MAX
 #define WAIT_PORTS    (UINT64_MAX - 1)
 
-struct holders { /* of addresses on one network; containers hold the rest */
-    uint32_t nodes, services;
-};
-
 struct net { /* one network object */
     uint64_t key;
     struct pool pool;  /* bits NULL while no subnet is allocated */
     struct pool *more; /* for Network.more_subnets */
     size_t n_more;
-    uint32_t capacity;          /* addresses that the pools have when none is allocated */
-    struct holders holders;     /* in the view */
-    struct holders new_holders; /* that got their address in step number @new_step */
-    uint64_t new_step;
+    uint32_t capacity; /* addresses that the pools have when none is allocated */
     uint32_t
         next_addr;  /* where the search goes on, ahead of the object while a change is under way */
     uint32_t users; /* task attachments and VIPs */
@@ -87,7 +80,6 @@ struct allocator {
      * give another result. */
     bool growth_checked, growth_tried;
     struct sw_err growth_refusal; /* that result; code 0: no refusal */
-    uint64_t step;                /* counts the calls of allocator_step() */
     struct keys dirty_nets, dirty_services, dirty_tasks, dirty_nodes;
     struct keys freed_nets;
     struct waiters waiting;        /* for a network object to appear or get its subnet */
@@ -162,8 +154,6 @@ uint32_t alloc_next_free(struct net *n);
 /** alloc_add_pools() - create the pools of the subnets that have none yet. Return: 0 or -ENOMEM. */
 int alloc_add_pools(struct net *n, const Swarm__V1__Network *network);
 void alloc_net_free(struct net *n);
-/** alloc_new_holders() - the counters of those that got an address on @n in this step. */
-struct holders *alloc_new_holders(const struct allocator *a, struct net *n);
 /** alloc_will_grow() - true if @network can be expected to get another subnet when it is full. */
 bool alloc_will_grow(const struct alloc_step *s, uint64_t network);
 /** alloc_plan_growth() - make the ingress network dirty if somebody waits for an address on it. */
@@ -171,11 +161,8 @@ void alloc_plan_growth(struct allocator *a);
 /** alloc_grow() - enlarge @o if it is the ingress network and somebody waits for an address. Call it
  * before any address is allocated in the step. */
 void alloc_grow(struct alloc_step *s, const struct view_object *o);
-/** alloc_explain_full() - append to @why that the network @o is full, with counts and the remedy. */
+/** alloc_explain_full() - append to @why that the network @o is full, with the remedy. */
 void alloc_explain_full(struct alloc_step *s, const struct view_object *o, struct sw_buf *why);
-/** alloc_same_reason() - compare two reasons, ignoring the counts of nodes, services and containers.
- * Those change with every task and are not worth a write, so they stay as they were first. */
-bool alloc_same_reason(const char *a, const char *b);
 
 /* node_problems.c */
 /** alloc_found_problem() - add a problem that concerns @network to the list in @found. */

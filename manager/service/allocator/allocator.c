@@ -302,7 +302,6 @@ int64_t allocator_step(struct allocator *a, const struct view *v, int64_t now_ns
 
     if (!load(a, v))
         return now_ns;
-    a->step++;
     alloc_settle_claims(a, v);
     (void)do_queued_tasks(&s, &a->due_replacements);
     wake_waiting(&s);

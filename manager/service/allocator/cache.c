@@ -123,14 +123,6 @@ void alloc_hold(struct allocator *a, uint64_t network, uint32_t addr, bool taken
     }
 }
 
-static void count_holder(struct allocator *a, uint64_t network, bool is_node, bool taken)
-{
-    struct net *n = alloc_net(a, network);
-
-    if (n != NULL)
-        *(is_node ? &n->holders.nodes : &n->holders.services) += taken ? 1 : (uint32_t)-1;
-}
-
 static void use(struct allocator *a, uint64_t network, int delta)
 {
     struct net *n = alloc_net(a, network);
@@ -251,7 +243,6 @@ static void hold_service(struct allocator *a, const Swarm__V1__Service *s, bool 
     for (size_t i = 0; e != NULL && i < e->n_vips; i++) {
         alloc_hold(a, e->vips[i]->network, e->vips[i]->addr, taken);
         use(a, e->vips[i]->network, taken ? 1 : -1);
-        count_holder(a, e->vips[i]->network, false, taken);
     }
     for (size_t i = 0; e != NULL && i < e->n_ports; i++) {
         const Swarm__V1__PortConfig *p = e->ports[i];
@@ -269,7 +260,6 @@ static void hold_node(struct allocator *a, const Swarm__V1__Node *n, bool taken)
 {
     for (size_t i = 0; n != NULL && i < n->n_network_addrs; i++) {
         alloc_hold(a, n->network_addrs[i]->network, n->network_addrs[i]->addr, taken);
-        count_holder(a, n->network_addrs[i]->network, true, taken);
     }
     for (size_t i = 0; n != NULL && i < n->n_standalone_endpoints; i++) {
         alloc_hold(a, n->standalone_endpoints[i]->network, n->standalone_endpoints[i]->addr, taken);

@@ -114,7 +114,6 @@ static void give_addr(struct alloc_step *s, const struct view_node *vn, uint64_t
         report_no_address(s, n, sw_buf_str(&why), found);
         return;
     }
-    alloc_new_holders(s->a, alloc_net(s->a, network))->nodes++;
     edit = txn_edit_node(s->txn, vn);
     na = edit != NULL ? pb_new(&swarm__v1__node_network_addr__descriptor) : NULL;
     if (na == NULL || pb_add(&edit->n_network_addrs, &edit->network_addrs, na) < 0) {

@@ -49,8 +49,7 @@ void alloc_store_problems(struct alloc_step *s, const struct view_node *vn,
 
         if (known != NULL)
             found->problems[i]->since_ns = known->since_ns;
-        same =
-            same && known != NULL && alloc_same_reason(known->message, found->problems[i]->message);
+        same = same && known != NULL && strcmp(known->message, found->problems[i]->message) == 0;
     }
     if (same)
         return;

@@ -172,7 +172,6 @@ static int add_vip(struct alloc_step *s, const struct view_service *vs, uint64_t
         addr = alloc_addr(s, network, vs->o->key, why);
         if (addr == 0)
             return 0;
-        alloc_new_holders(s->a, alloc_net(s->a, network))->services++;
     }
     vip = pb_new(&swarm__v1__virtual_ip__descriptor);
     if (vip == NULL || pb_add(&next->n_vips, &next->vips, vip) < 0) {
@@ -306,7 +305,7 @@ void alloc_service_error(struct alloc_step *s, const struct view_service *vs, co
 {
     const Swarm__V1__Service *cur = alloc_current(s, vs->o);
 
-    if (alloc_same_reason(cur->allocation_error, why))
+    if (strcmp(cur->allocation_error, why) == 0)
         return;
     pb_set_string(&txn_edit_service(s->txn, vs)->allocation_error, why);
     txn_mark(s->txn);

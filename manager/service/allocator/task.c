@@ -135,7 +135,7 @@ static void tell_why(struct alloc_step *s, const struct view_task *vt, const cha
     const Swarm__V1__Task *cur = alloc_current(s, vt->o);
     Swarm__V1__Task *t;
 
-    if (cur->status != NULL && alloc_same_reason(cur->status->err, why))
+    if (cur->status != NULL && strcmp(cur->status->err, why) == 0)
         return;
     t = txn_edit_task(s->txn, vt);
     if (t == NULL || status_write(t, SWARM__V1__TASK_STATE__TASK_NEW, s->now_ns,

@@ -170,8 +170,8 @@ static void subnets_fill_in_order_around_ranges_and_reserved_addresses(void **st
     for (size_t i = 0; i < SW_ARRAY_LEN(expected); i++)
         assert_string_equal(attach(node, "n", 0, ""), expected[i]);
     assert_string_equal(attach(node, "n", 0, ""),
-                        "network n: no free address in 10.8.0.0/29 and 1 more subnet (5 in use: "
-                        "nodes 0, services 0, containers 5); use a network with a larger --subnet");
+                        "network n: no free address in 10.8.0.0/29 and 1 more subnet (5 in use by "
+                        "nodes, services and containers); use a network with a larger --subnet");
     assert_string_equal(attach(node, "n", 0x0a070063, ""), "10.7.0.99");
     assert_string_equal(attach(node, "n", 0x0a07000a, ""), "Address already in use");
 }

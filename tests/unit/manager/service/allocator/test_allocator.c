@@ -238,8 +238,8 @@ static void a_full_network_says_so_and_goes_on_when_something_is_freed(void **st
     assert_int_equal(status_state(model_task(&f->m, model_in_slot(&f->m, web, 5))),
                      TASK_STATE(NEW));
     assert_string_equal(model_task(&f->m, model_in_slot(&f->m, web, 5))->status->err,
-                        "network a: no free address in 192.168.7.0/29 (5 in use: nodes 0, services "
-                        "1, containers 4); use a network with a larger --subnet");
+                        "network a: no free address in 192.168.7.0/29 (5 in use by nodes, services "
+                        "and containers); use a network with a larger --subnet");
     assert_string_equal(view_node(f->m.view, f->node)->n->status->problems[0]->kind, "no-address");
     assert_int_equal(view_node(f->m.view, f->node)->n->status->problems[0]->prevents, 0);
     model_scale(&f->m, web, 2);

@@ -199,8 +199,8 @@ static void added_subnet_stays_in_the_pool_that_the_user_chose(void **state)
     assert_int_equal(running(web), 504);
     assert_string_equal(
         model_task(&m, model_in_slot(&m, web, 510))->status->err,
-        "network ingress: no free address in 192.168.100.0/24 and 1 more subnet (506 in use: nodes "
-        "1, services 1, containers 504); the default address pool has no free subnet: name one "
+        "network ingress: no free address in 192.168.100.0/24 and 1 more subnet (506 in use by "
+        "nodes, services and containers); the default address pool has no free subnet: name one "
         "with \"swarm network enlarge --subnet\"");
     assert_string_equal(enlarge("10.9.0.0/24"), "");
     assert_int_equal(running(web), 510);
@@ -245,8 +245,8 @@ static void ingress_with_a_subnet_of_the_user_grows_only_on_request(void **state
     web = publish("web", 4);
     assert_string_equal(
         model_task(&m, model_in_slot(&m, web, 4))->status->err,
-        "network mesh: no free address in 10.99.0.0/29 (5 in use: nodes 1, services 1, containers "
-        "3); add a subnet with \"swarm network enlarge mesh\"");
+        "network mesh: no free address in 10.99.0.0/29 (5 in use by nodes, services and "
+        "containers); add a subnet with \"swarm network enlarge mesh\"");
     idle = publish("idle", 0);
     late = add_node("late");
     model_run(&m);

@@ -110,7 +110,7 @@ static void refused_endpoint_gets_the_reason(void **state)
                         "rpc error: code = NotFound desc = network nosuch not found");
 }
 
-static void endpoint_on_a_full_network_is_refused_with_the_counts(void **state)
+static void endpoint_on_a_full_network_is_refused_with_the_remedy(void **state)
 {
     struct fixture *f = *state;
     uint64_t small = model_network(&f->m, "small", "10.9.0.0/30");
@@ -120,8 +120,8 @@ static void endpoint_on_a_full_network_is_refused_with_the_counts(void **state)
     model_commit(&f->m, x);
     assert_int_equal(request(f, "c1", "small", 0)->standalone_endpoints[0]->addr, 0x0a090002);
     assert_string_equal(request(f, "c2", "small", 0)->standalone_endpoints[1]->why,
-                        "network small: no free address in 10.9.0.0/30 (1 in use: nodes 0, "
-                        "services 0, containers 1); use a network with a larger --subnet");
+                        "network small: no free address in 10.9.0.0/30 (1 in use by nodes, "
+                        "services and containers); use a network with a larger --subnet");
 }
 
 int main(void)
@@ -131,7 +131,7 @@ int main(void)
         T(each_endpoint_gets_an_address_and_keeps_it),
         T(static_address_is_granted_only_once),
         T(refused_endpoint_gets_the_reason),
-        T(endpoint_on_a_full_network_is_refused_with_the_counts),
+        T(endpoint_on_a_full_network_is_refused_with_the_remedy),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
