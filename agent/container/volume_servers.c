@@ -179,7 +179,7 @@ static void on_answer(uv_getaddrinfo_t *req, int status, struct addrinfo *list)
         return;
     }
     if (v->address[0] == '\0')
-        (void)sw_err_set(&err, SW_E_NOT_FOUND,
+        (void)sw_err_set(&err, -EHOSTUNREACH,
                          "the server \"%s\" of a volume can't be looked up on this node: %s",
                          v->name, uv_strerror(status != 0 ? status : UV_EAI_NODATA));
     else if (++s->found < s->n && ask(s, &err) == 0)

@@ -32,6 +32,8 @@ static const struct sw_reason_info reasons[] = {
     ROW(RESTORE_HOLD, "restore-hold", SW_WAIT_PLANNED, false),
     ROW(NOT_HEALTHY_YET, "not-healthy-yet", SW_WAIT_UNPLANNED, false),
     ROW(UNHEALTHY, "unhealthy", SW_WAIT_UNPLANNED, false),
+    ROW(START_FAILED, "start-failed", SW_WAIT_UNPLANNED, false),
+    ROW(NOT_RUNNABLE, "not-runnable", SW_WAIT_UNPLANNED, false),
 };
 
 const struct sw_reason_info *sw_reason_info(uint32_t reason)

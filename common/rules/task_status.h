@@ -70,6 +70,9 @@ enum sw_task_reason {
     SW_REASON_RESTORE_HOLD = 21,
     SW_REASON_NOT_HEALTHY_YET = 22,
     SW_REASON_UNHEALTHY = 23,
+    /* It has ended before its process could start. */
+    SW_REASON_START_FAILED = 24,
+    SW_REASON_NOT_RUNNABLE = 25, /* because of its image, command or user, so on any node */
 };
 
 /* The bits of UpdateStatus.reason, which are stored too. */

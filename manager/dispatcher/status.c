@@ -191,7 +191,7 @@ static void stamp(Swarm__V1__TaskStatus *s, const Swarm__V1__TaskStatus *known)
 /* A node of 1.9 sends no code. Nor does an upgraded node, in a status that it has stored before. */
 static uint32_t reason_of(const Swarm__V1__TaskStatus *s)
 {
-    return s->reason != SW_REASON_NONE ? s->reason : status_reason_of_old_text(s->err);
+    return s->reason != SW_REASON_NONE ? s->reason : status_reason_of_old_report(s);
 }
 
 /* A node whose records are lost no longer knows them. */

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fnmatch.h>
+#include <string.h>
 
 #include "common/base/macro.h"
 #include "common/base/time.h"
@@ -56,6 +57,24 @@ enum sw_task_reason status_reason_of_old_text(const char *err)
             return texts[i].reason;
     }
     return SW_REASON_NONE;
+}
+
+enum sw_task_reason status_reason_of_old_report(const Swarm__V1__TaskStatus *s)
+{
+    static const char *const not_runnable[] = {
+        "exec: \"",      "exec /",           "unable to find user", "unable to find group",
+        "No such image", "manifest unknown", "pull access denied",  "invalid reference format",
+    };
+
+    if (s->state != SWARM__V1__TASK_STATE__TASK_REJECTED &&
+        (s->state != SWARM__V1__TASK_STATE__TASK_FAILED ||
+         fnmatch("starting*", s->message, 0) != 0))
+        return status_reason_of_old_text(s->err);
+    for (size_t i = 0; i < SW_ARRAY_LEN(not_runnable); i++) {
+        if (strstr(s->err, not_runnable[i]) != NULL)
+            return SW_REASON_NOT_RUNNABLE;
+    }
+    return SW_REASON_START_FAILED;
 }
 
 Swarm__V1__TaskState status_state(const Swarm__V1__Task *t)

@@ -89,7 +89,20 @@ def test_a_missing_image_is_said_in_the_task(lab):
         return [t for t in lab.tasks("missing") if t["Status"]["State"] == "rejected"]
     t = wait_for("a rejected task", rejected, 15)[0]
     assert "No such image: no/such:thing" in t["Status"]["Err"]
+    assert t["Status"]["Reason"] == "not-runnable"
     remove(lab, "missing")
+
+
+@pytest.mark.parametrize("name,container,reason", [
+    ("no-command", {"Command": ["/absent"]}, "not-runnable"),
+    ("no-user", {"User": "absent"}, "not-runnable"),
+    ("no-path", {"Mounts": [{"Type": "bind", "Source": "/absent", "Target": "/data"}]}, "start-failed")])
+def test_code_of_a_failed_start_tells_whether_another_node_could_run_the_task(lab, name, container, reason):
+    lab.create(name, ContainerSpec={"Image": "busybox:1", "Command": ["sleep", "9999"], **container})
+    ended = wait_for("a failed start",
+                     lambda: [t for t in lab.tasks(name) if t["Status"]["State"] in ("rejected", "failed")], 15)
+    assert ended[0]["Status"]["Reason"] == reason
+    remove(lab, name)
 
 
 def test_a_task_that_ends_is_replaced(lab):

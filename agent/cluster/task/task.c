@@ -158,16 +158,22 @@ static bool has_ended(const struct task *t)
     return t->status->state > STATE(RUNNING);
 }
 
-static void decide(struct task *t, Swarm__V1__TaskState state, const char *message, const char *err)
+static void decide_because(struct task *t, Swarm__V1__TaskState state, const char *message,
+                           enum sw_task_reason reason, const char *err)
 {
     if (t->verdict != STATE(NEW) || has_ended(t))
         return;
     t->verdict = state;
-    t->verdict_reason = SW_REASON_NONE;
+    t->verdict_reason = reason;
     if (state != STATE(SHUTDOWN))
         t->status->interrupted = false; /* it has ended for a reason of its own */
     (void)snprintf(t->verdict_message, sizeof(t->verdict_message), "%s", message);
     (void)snprintf(t->verdict_err, sizeof(t->verdict_err), "%s", err);
+}
+
+static void decide(struct task *t, Swarm__V1__TaskState state, const char *message, const char *err)
+{
+    decide_because(t, state, message, SW_REASON_NONE, err);
 }
 
 /* ---- life ----------------------------------------------------------------------------------- */
@@ -348,11 +354,12 @@ static bool is_temporary(int result)
            result == SW_E_CANCELED;
 }
 
-static void refuse(struct task *t, const char *why)
+static void refuse(struct task *t, enum sw_task_reason reason, const char *why)
 {
     bool early = t->status->state < STATE(STARTING);
 
-    decide(t, early ? STATE(REJECTED) : STATE(FAILED), early ? "preparing" : "starting", why);
+    decide_because(t, early ? STATE(REJECTED) : STATE(FAILED), early ? "preparing" : "starting",
+                   reason, why);
 }
 
 /* Answer of prepare() or start(). Return: false when it came to nothing. */
@@ -376,7 +383,8 @@ static bool answered(struct task *t, int result, const struct sw_err *err, enum 
         explain(t, SW_REASON_NONE, err != NULL ? err->msg : sw_err_name(result));
         return false;
     }
-    refuse(t, err != NULL ? err->msg : sw_err_name(result));
+    refuse(t, result == -ENOEXEC ? SW_REASON_NOT_RUNNABLE : SW_REASON_START_FAILED,
+           err != NULL ? err->msg : sw_err_name(result));
     return false;
 }
 
@@ -466,7 +474,7 @@ bool task_on_probe(struct task *t, int64_t end_ns, int exit_code, const char *ou
 void task_on_broken(struct task *t, const char *why)
 {
     if (t->status->state < STATE(STARTING))
-        decide(t, STATE(REJECTED), "preparing", why);
+        refuse(t, SW_REASON_START_FAILED, why);
     else
         decide(t, STATE(FAILED), "started", why);
 }
@@ -703,8 +711,7 @@ static bool climb(struct task *t)
     case STARTED:
         set_status(t, STATE(STARTING), "starting", "");
         if (t->unhealthy) {
-            decide(t, STATE(FAILED), "started", SW_TASK_UNHEALTHY);
-            t->verdict_reason = SW_REASON_UNHEALTHY;
+            decide_because(t, STATE(FAILED), "started", SW_REASON_UNHEALTHY, SW_TASK_UNHEALTHY);
         } else if (t->healthy) {
             run(t);
         }
@@ -765,7 +772,7 @@ static void lose_patience(struct task *t, int64_t now_ns)
     if (t->stuck_ns == 0)
         t->stuck_ns = now_ns;
     else if (now_ns - t->stuck_ns >= TASK_PATIENCE_NS)
-        refuse(t, t->status->err);
+        refuse(t, SW_REASON_START_FAILED, t->status->err);
 }
 
 /* Return: the time until which an interrupted task waits for the managers, or 0. */

@@ -137,7 +137,8 @@ int64_t task_step(struct task *t, int64_t now_ns);
 /* ---- events from the executor; call task_step() after each ---------------------------------- */
 
 /* @result: 0; SW_E_UNAVAILABLE, SW_E_DEADLINE: temporary, is retried; -EAGAIN: the same, as long as
- * it takes; SW_E_CANCELED after a stop; anything else is fatal. @err: its text, NULL with 0. */
+ * it takes; SW_E_CANCELED after a stop; anything else is fatal, and -ENOEXEC would be so on any node.
+ * @err: its text, NULL with 0. */
 void task_on_prepared(struct task *t, int result, const struct sw_err *err);
 /** task_on_started() - @healthy: without a health check true. @container_id: copied. */
 void task_on_started(struct task *t, int result, const char *container_id, int pid, bool healthy,

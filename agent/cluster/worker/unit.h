@@ -40,6 +40,7 @@ struct unit {
     unsigned unanswered;                 /* SW_BIT() of each such enum ctr_op */
     struct sw_err refusal;               /* why no container could be allocated */
     struct sw_list requests;             /* of clients, to stop or remove the container */
+    bool has_image;                      /* a prepare has found the image */
     bool removing;                       /* ctr_remove() has not been answered yet */
     bool holds_resources;                /* see resource_wait.h */
     struct sw_list resource_link;        /* worker.resource_holders or worker.resource_waiters */

@@ -2,6 +2,8 @@
  * unit_exec.c - the executor of a task (agent/cluster/task/exec.h). It passes the state machine's
  * operations to the container, and the container's callbacks back to the state machine. */
 
+#include <errno.h>
+
 #include "agent/cluster/worker/unit.h"
 #include "agent/cluster/worker/unit_proxy.h"
 #include "agent/container/policy.h"
@@ -97,6 +99,14 @@ const struct task_exec_ops unit_ops = { prepare, start, stop, remove_ctr, report
 
 /* ---- events of the container ----------------------------------------------------------------- */
 
+/* Return: -ENOEXEC if @op has failed because of the image or the user, as it does for the command; otherwise @result. */
+static int classify(const struct unit *u, enum ctr_op op, int result)
+{
+    if (op == CTR_PREPARE && !u->has_image)
+        return result == SW_E_NOT_FOUND || result == SW_E_INVALID ? -ENOEXEC : result;
+    return op == CTR_START && result == SW_E_INVALID ? -ENOEXEC : result;
+}
+
 static void on_started(struct unit *u, int result, const struct sw_err *err)
 {
     struct ctr_info i;
@@ -139,7 +149,7 @@ static void on_stopped(struct unit *u, int result, const struct sw_err *err)
 static void on_done(void *arg, enum ctr_op op, const struct sw_err *err)
 {
     struct unit *u = arg;
-    int result = err != NULL ? err->code : 0;
+    int result = classify(u, op, err != NULL ? err->code : 0);
 
     switch (op) {
     case CTR_PREPARE:
@@ -220,7 +230,10 @@ static int on_creating(void *arg, const char *id, const char *image_id, struct s
 
 static void on_image_found(void *arg, const struct image_config *image)
 {
-    slot_volumes_prepare(arg, image);
+    struct unit *u = arg;
+
+    u->has_image = true;
+    slot_volumes_prepare(u, image);
 }
 
 static int check_volumes(void *arg, struct volume_claims *claims, struct sw_err *err)

@@ -5,8 +5,6 @@
  * the standby disconnects, which suspends the primary. One that only cannot start the tasks gets an
  * ordinary move. In both cases the record names it as `evicted`, and the roles are not swapped back until
  * a task has run on the new primary for a while. */
-#include <string.h>
-
 #include "common/base/alloc.h"
 #include "manager/storage/replication/loop.h"
 #include "manager/view/status.h"
@@ -25,29 +23,6 @@
 
 /* ---- tasks ---- */
 
-/* These errors follow from the service's specification, so they would occur on any node. They are
- * Docker's texts, which nodes of all releases send. */
-static bool is_error_of_spec(const char *error)
-{
-    static const char *const texts[] = {
-        "exec: \"",      "exec /",           "unable to find user", "unable to find group",
-        "No such image", "manifest unknown", "pull access denied",  "invalid reference format",
-    };
-
-    for (size_t i = 0; i < SW_ARRAY_LEN(texts); i++) {
-        if (strstr(error, texts[i]) != NULL)
-            return true;
-    }
-    return false;
-}
-
-static bool node_could_not_start(const Swarm__V1__TaskStatus *s)
-{
-    return (s->state == TASK_STATE(REJECTED) ||
-            (s->state == TASK_STATE(FAILED) && strcmp(s->message, "starting") == 0)) &&
-           !is_error_of_spec(s->err);
-}
-
 void eviction_note_task(struct replicator *r, const struct view_change *c)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
@@ -65,7 +40,7 @@ void eviction_note_task(struct replicator *r, const struct view_change *c)
         if (record == NULL || record->config->primary != t->t->node)
             continue;
         volume->start_failures =
-            node_could_not_start(t->t->status) ? volume->start_failures + 1 : 0;
+            status_reason(t->t) == SW_REASON_START_FAILED ? volume->start_failures + 1 : 0;
         volume->failed_task = t->o->key;
     }
 }
@@ -210,7 +185,8 @@ void eviction_plan_move(struct review *w, const struct replica_input *in)
             sw_asprintf("%s cannot start its tasks, and %s %s: %.300s", record->primary_hostname,
                         record->config->standby != 0 ? record->standby_hostname : "no standby",
                         record->config->standby != 0 ? why : "exists", error),
-            strstr(record->incident, " cannot start its tasks") == NULL);
+            w->volume->blocked_incident_ns != record->incident_ns);
+        w->volume->blocked_incident_ns = record->incident_ns;
         return;
     }
     record->move_to = record->config->standby;

@@ -37,6 +37,8 @@ struct tracked_volume {
     int64_t evicted_ns; /* when the primary was taken to be down although it is up; 0: it was not */
     unsigned start_failures; /* tasks in a row that the primary could not start */
     uint64_t failed_task;    /* the last of them */
+    uint64_t
+        blocked_incident_ns; /* incident_ns of the last incident in which they could not move */
     uint64_t failed_node;    /* the last choice for a copy */
     char name[];
 };

@@ -200,11 +200,12 @@ static void a_fatal_error_in_preparing_rejects(void **state)
     struct sw_err err = { SW_E_NOT_FOUND, "No such image: nginx:9" };
 
     begin(f, STATE(RUNNING), NULL);
-    task_on_prepared(f->t, SW_E_NOT_FOUND, &err);
+    task_on_prepared(f->t, -ENOEXEC, &err);
     (void)step(f);
     stopped(f);
     assert_int_equal(task_status(f->t)->state, STATE(REJECTED));
     assert_string_equal(f->err, "No such image: nginx:9");
+    assert_int_equal(task_status(f->t)->reason, SW_REASON_NOT_RUNNABLE);
 }
 
 static void a_fatal_error_in_starting_fails(void **state)
@@ -219,6 +220,7 @@ static void a_fatal_error_in_starting_fails(void **state)
     stopped(f);
     assert_int_equal(task_status(f->t)->state, STATE(FAILED));
     assert_string_equal(f->err, "exec: not found");
+    assert_int_equal(task_status(f->t)->reason, SW_REASON_START_FAILED);
 }
 
 static void a_temporary_error_is_retried_with_growing_pauses(void **state)

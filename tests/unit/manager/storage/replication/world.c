@@ -364,6 +364,7 @@ static void reject(struct world *w, const struct view_task *t, const char *error
     s->state = TASK_STATE(REJECTED);
     s->applied_ns = s->timestamp_ns = (uint64_t)w->m.now_ns;
     pb_set_string(&s->err, error);
+    s->reason = status_reason_of_old_report(s); /* as the dispatcher does */
     model_commit(&w->m, x);
 }
 
