@@ -17,6 +17,9 @@
 #include "manager/api/object_name.h"
 #include "manager/api/read_only/read_only.h"
 #include "manager/api/service/zones.h"
+#include "manager/api/stack/describe.h"
+#include "manager/api/stack/judge.h"
+#include "manager/api/stack/watch.h"
 #include "manager/api/volume/backup_routes.h"
 #include "manager/api/volume/move_routes.h"
 #include "manager/api/volume/replicated_routes.h"
@@ -34,6 +37,8 @@ int api_new(struct api **out, const struct api_options *o, struct sw_err *err)
     a->view = o->control->view;
     sw_list_init(&a->forwarded);
     sw_list_init(&a->zones);
+    sw_list_init(&a->stack_watches);
+    a->judge = stack_judge_new(a);
     api_logs_init(a);
     a->task_json = task_json_new(a->view);
     a->events = api_events_new(a->view);
@@ -57,6 +62,7 @@ void api_stop(struct api *a)
     a->barrier = NULL;
     api_lists_free(a->lists);
     a->lists = NULL;
+    stack_watch_stop(a);
     why_free(sw_steal(a->why));
     if (a->events != NULL)
         api_events_stop(a->events);
@@ -67,6 +73,7 @@ void api_free(struct api *a)
     if (a == NULL)
         return;
     api_stop(a);
+    stack_judge_free(a->judge);
     api_logs_fini(a);
     api_zones_fini(a);
     api_events_free(a->events);
@@ -82,6 +89,7 @@ void api_leader_found(struct api *a)
         return;
     if (!sw_list_empty(&a->forwarded))
         forward_restart_reads(&a->forwarded, a->o.leader_conn(a->o.arg, &err));
+    stack_watch_wake(a, NULL);
     api_wait_over(a->waiting);
 }
 
@@ -103,6 +111,7 @@ int api_add_routes(struct api *a, struct http_router *router, struct sw_err *err
     } tables[] = {
         { api_service_routes, api_service_routes_n },
         { api_history_routes, api_history_routes_n },
+        { api_stack_read_routes, api_stack_read_routes_n },
         { api_task_routes, api_task_routes_n },
         { api_volume_move_routes, api_volume_move_routes_n },
         { api_replicated_routes, api_replicated_routes_n },

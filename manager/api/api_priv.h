@@ -37,6 +37,8 @@ struct api {
     struct why *why;      /* NULL once stopped */
     struct interrupted_execs interrupted_execs;
     struct read_only *read_only; /* NULL until its first request, and once stopped */
+    struct stack_judge *judge;
+    struct sw_list stack_watches; /* see stack/watch.h */
 };
 
 /* A write under way: the request waits for the store. One per request. */
@@ -155,6 +157,9 @@ http_handler api_on_node_ping; /* POST /nodes/{id}/ping; its arg is the struct a
 
 extern const struct http_route api_https_routes[];
 extern const size_t api_https_routes_n;
+/** api_https_updating_proxy() - the hostname of a node whose proxy has not confirmed the routes. Borrowed; NULL if
+ * there is none. */
+const char *api_https_updating_proxy(const struct api *a);
 /** api_list_https_routes() - the handler of GET /routes. */
 void api_list_https_routes(struct http_request *req, void *arg);
 extern const struct http_route api_problem_routes[];

@@ -7,6 +7,7 @@
 #include "common/json/member.h"
 #include "common/rules/host_ip.h"
 #include "common/rules/https/health.h"
+#include "common/rules/route.h"
 #include "manager/api/api_priv.h"
 #include "manager/api/control/https/settings.h"
 #include "manager/https/certs/settings.h"
@@ -50,6 +51,24 @@ static const char *state_of(const struct api *a, const Swarm__V1__Node *n,
     if (!node_is_active(n))
         return "inactive";
     return proxy->error[0] != '\0' ? "failed" : "starting";
+}
+
+const char *api_https_updating_proxy(const struct api *a)
+{
+    const struct view_object *proxy = view_by_name(a->view, VIEW_SERVICE, SW_PROXY_SERVICE);
+
+    if (proxy == NULL || https_settings(a->view) == NULL)
+        return NULL;
+    sw_list_each(l, &view_as_service(proxy)->tasks)
+    {
+        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
+        const Swarm__V1__Node *n = view_node_msg(t->node);
+
+        if (n != NULL && proxy_task_serves(t) && https_node_qualifies(n) &&
+            strcmp(state_of(a, n, &(struct proxy_condition){ .serving = 1 }), "updating") == 0)
+            return node_hostname(n);
+    }
+    return NULL;
 }
 
 static json_t *proxies_json(const struct api *a)

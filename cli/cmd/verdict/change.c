@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cli/base/text.h"
+#include "common/rules/service/wait.h"
 
 static bool is_in(const json_t *service, const char *state)
 {
@@ -81,23 +82,22 @@ static const char *rollback_cause(const json_t *service, const json_t *last)
 
 static enum finding_state judge_status(const json_t *service, struct finding *out)
 {
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     const char *message = js_str(service, "UpdateStatus.Message");
     const char *failure = js_str(service, "UpdateStatus.Failure");
 
     if (js_bool(service, "UpdateStatus.AwaitsPromotion") ||
         (!is_in(service, "paused") && !is_in(service, "rollback_paused")))
         return finding_set(out, FINDING_READY, "%s", message);
-    if (strstr(message, failure) != NULL)
-        return finding_set(out, FINDING_FAILED, "%s", message);
-    return finding_set(out, FINDING_FAILED, "%s (%s)", message, failure);
+    sw_wait_describe_pause(message, failure, &text);
+    return finding_set(out, FINDING_FAILED, "%s", sw_buf_str(&text));
 }
 
 enum finding_state change_judge(struct change *c, json_t *service, const json_t *last,
                                 struct finding *out)
 {
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     const bool first = c->after == NULL;
-    const char *author = js_str(last, "Author");
-    const char *cause = rollback_cause(service, last);
     bool overtaken;
 
     if (first) {
@@ -109,12 +109,12 @@ enum finding_state change_judge(struct change *c, json_t *service, const json_t 
     overtaken = first ? is_second_change(c->before, service) : is_overtaken(c, service, last);
     /* Another deploy of the restored specification may already have cleared the status. */
     if ((is_rolled_back(service) && !c->own_rollback) || (overtaken && js_bool(last, "Automatic")))
-        return finding_set(out, FINDING_FAILED, "the update was rolled back%s%s",
-                           *cause != '\0' ? ": " : "", cause);
-    if (overtaken)
-        return finding_set(out, FINDING_FAILED, "overtaken by a later change%s%s",
-                           *author != '\0' && !first ? " from " : "", !first ? author : "");
-    return judge_status(service, out);
+        sw_wait_describe_rollback(rollback_cause(service, last), &text);
+    else if (overtaken)
+        sw_wait_describe_later_change(first ? "" : js_str(last, "Author"), &text);
+    else
+        return judge_status(service, out);
+    return finding_set(out, FINDING_FAILED, "%s", sw_buf_str(&text));
 }
 
 bool change_is_empty(const struct change *c)

@@ -7,6 +7,7 @@
 #include "cli/cmd/service/service.h"
 #include "common/base/macro.h"
 #include "common/rules/service/volume.h"
+#include "common/rules/service/wait.h"
 
 enum finding_state replicas_accept(struct replicas *r, const json_t *verdict, int64_t now_ns,
                                    struct finding *out)
@@ -38,7 +39,7 @@ enum finding_state replicas_accept(struct replicas *r, const json_t *verdict, in
     if (finding_lasts(&r->failed_ns, failed, now_ns, may_end || is_blocked ? r->settle_ns : 0))
         return finding_set(out, FINDING_FAILED, "%s", js_str(verdict, "Reason"));
     return finding_set(out, ready ? FINDING_READY : FINDING_PENDING, "%s",
-                       failed && may_end ? "a task has failed" : js_str(verdict, "Reason"));
+                       failed && may_end ? SW_WAIT_MAY_END_TEXT : js_str(verdict, "Reason"));
 }
 
 bool replicas_match(const struct replicas *r, const json_t *service)

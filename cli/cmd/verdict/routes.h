@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * routes.h - whether the HTTPS routes of a service work. Pure.
- *
- * The client sends no request to a route, because it may not reach the cluster or resolve the name.
- * It relies on the proxies, which connect to the tasks and report if they cannot. */
+ * common/rules/service/wait.h decides. */
 #ifndef SWARM_CLI_CMD_VERDICT_ROUTES_H
 #define SWARM_CLI_CMD_VERDICT_ROUTES_H
 

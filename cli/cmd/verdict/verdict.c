@@ -11,6 +11,7 @@
 #include "cli/cmd/verdict/task_report.h"
 #include "cli/render/escape.h"
 #include "common/base/macro.h"
+#include "common/rules/service/wait.h"
 
 #define DEFAULT_TIMEOUT_NS (600 * SW_NS_PER_S)
 #define FULL_TEXT_NS       (10 * SW_NS_PER_S) /* longer than most steps of a normal start */
@@ -183,15 +184,14 @@ static int examine(struct cli *cli, struct awaited *a, json_t **nodes, struct sw
         return 0;
     }
     if (js_get(service, "StoppedAt") != NULL) {
-        (void)finding_set(&a->finding, FINDING_FAILED,
-                          "the service is stopped, so nothing runs until \"service start\"");
+        (void)finding_set(&a->finding, FINDING_FAILED, SW_WAIT_STOPPED_TEXT);
         return 0;
     }
     if (js_get(service, "CronStatus") != NULL) {
-        const char *next = js_str(service, "CronStatus.NextRunAt");
+        SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
 
-        (void)finding_set(&a->finding, FINDING_READY, "%s%s",
-                          *next != '\0' ? "scheduled, next run at " : "no next run", next);
+        sw_wait_describe_schedule(js_str(service, "CronStatus.NextRunAt"), &text);
+        (void)finding_set(&a->finding, FINDING_READY, "%s", sw_buf_str(&text));
         return 0;
     }
     a->finding.state = FINDING_PENDING;
@@ -247,7 +247,7 @@ static int check(void *arg, struct sw_err *err)
         if (a->finding.state != FINDING_FAILED)
             r = examine(w->cli, a, &nodes, err);
         if (r == SW_E_NOT_FOUND) {
-            (void)finding_set(&a->finding, FINDING_FAILED, "the service has been removed");
+            (void)finding_set(&a->finding, FINDING_FAILED, SW_WAIT_REMOVED_TEXT);
             json_decref(sw_steal(a->replicas.suspect));
             r = 0;
         }

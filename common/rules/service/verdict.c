@@ -7,8 +7,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 
-#define MONITOR_NS     (5 * SW_NS_PER_S)  /* Docker's default */
-#define LOOP_UPTIME_NS (30 * SW_NS_PER_S) /* shows that an earlier crash loop has ended */
+#define MONITOR_NS (5 * SW_NS_PER_S) /* Docker's default */
 /* A volume that cannot move may only be waiting for a node that is about to report. */
 #define BLOCKED_NS (10 * SW_NS_PER_S)
 
@@ -58,7 +57,7 @@ static void add_current(struct sw_verdict *v, struct replica *r, const struct sw
         int64_t monitor_ns = s->monitor_ns != 0 ? s->monitor_ns : MONITOR_NS;
 
         if (t->failures + t->earlier_failures >= SW_LOOP_FAILURES)
-            monitor_ns = SW_MAX(monitor_ns, LOOP_UPTIME_NS);
+            monitor_ns = SW_MAX(monitor_ns, SW_LOOP_UPTIME_NS);
         v->monitor_left_ns = SW_MAX(v->monitor_left_ns, monitor_ns - t->uptime_ns);
         if (v->uptime_ns == 0 || t->uptime_ns < v->uptime_ns)
             v->uptime_ns = SW_MAX(t->uptime_ns, 1);
@@ -226,7 +225,9 @@ static void describe_progress(const struct sw_verdict *v, const struct sw_verdic
 void sw_verdict_describe(const struct sw_verdict *v, const struct sw_verdict_cause *cause,
                          struct sw_buf *out)
 {
-    if (v->service.is_idle)
+    if (v->service.is_skipped)
+        sw_buf_puts(out, "restored without running it again");
+    else if (v->service.is_idle)
         sw_buf_puts(out, "it is stopped or runs on a schedule");
     else if (v->state == SW_VERDICT_WITHOUT_DATA)
         sw_buf_printf(out, "a task has started without its data: %s", error_of(cause));

@@ -17,6 +17,7 @@
 
 #define SW_LOOP_FAILURES  3 /* of one replica within the window are a crash loop */
 #define SW_LOOP_WINDOW_MS 300000
+#define SW_LOOP_UPTIME_NS (30 * SW_NS_PER_S) /* shows that an earlier crash loop has ended */
 /* The orchestrator acts a moment after a request, so a result must be seen for this long. */
 #define SW_SETTLE_NS SW_NS_PER_S
 /* A node checks every 10 s whether it can hold a replicated volume, and DRBD may just have been installed. */
@@ -28,7 +29,8 @@
 struct sw_verdict_service {
     uint64_t replicas; /* or the completions of a job; unused if it is global */
     bool is_global, is_job;
-    bool is_idle;          /* it is stopped, or a job with a schedule */
+    bool is_idle;          /* it is stopped, skipped, or a job with a schedule */
+    bool is_skipped;       /* it runs once, and a rollback has restored it without running it */
     bool completes;        /* an exit with 0 is final */
     bool never_restarts;   /* the restart condition is "none" */
     bool limits_attempts;  /* of restarts */
@@ -95,16 +97,16 @@ struct sw_verdict { /* set @service and zero the rest; release with sw_verdict_f
     uint64_t cause;    /* the task whose error belongs in the description */
     uint64_t failed;   /* the last recent task that failed, even if it is outdated */
     /* Of the current specification, whatever the state. */
-    uint64_t up;            /* the number of replicas that run or have completed */
-    uint64_t waiting;       /* a task that should run or complete, and does not yet */
-    uint64_t not_restarted; /* a task whose failure is final */
+    uint64_t up;             /* the number of replicas that run or have completed */
+    uint64_t waiting;        /* a task that should run or complete, and does not yet */
+    uint64_t not_restarted;  /* a task whose failure is final */
+    int64_t monitor_left_ns; /* until all that run have lasted for long enough */
 
     /* private */
     struct sw_map replicas;
     uint64_t expected, complete; /* replicas with the current specification */
     uint64_t leaving, outdated, live;
     uint64_t without_data, blocked;
-    int64_t monitor_left_ns;
 };
 
 /** sw_verdict_add() - add the tasks of the service, oldest first. */

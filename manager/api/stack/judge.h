@@ -29,8 +29,8 @@ struct stack_verdict {
     /* Returning to another revision would not help, or would undo what a user has done: the service was changed
      * by hand, stopped or removed, or a task has started without its data. */
     bool is_not_caused;
-    int64_t
-        progress_ns; /* wall clock: when a task of the pass last became ready or completed; 0: never */
+    /* Both by the wall clock. */
+    int64_t progress_ns; /* when a task of the pass last became ready or completed; 0: never */
     int64_t again_ms; /* when time alone may change it; 0: there is work left; INT64_MAX: never */
 };
 
@@ -41,9 +41,20 @@ void stack_judge_free(struct stack_judge *j);
 /** stack_judge_step() - do a few milliseconds of work for the stack @name, whose objects have been written, and
  * set @out. A new Stack.pass discards the earlier findings. The stack is followed until stack_judge_forget(). */
 void stack_judge_step(struct stack_judge *j, const char *name, struct stack_verdict *out);
-/** stack_judge_forget() - stop following the stack @name, or all stacks if it is NULL. */
+/** stack_judge_forget() - stop following the stack @name. Its last findings are kept for watches that begin later.
+ * With NULL, for the end of the leadership, all stacks and findings are forgotten. */
 void stack_judge_forget(struct stack_judge *j, const char *name);
 /** stack_judge_on_change() - Return: true if @c may change the verdict on a stack that is followed. */
 bool stack_judge_on_change(struct stack_judge *j, const struct view_change *c);
+
+/** stack_judge_is_paused() - true if the last verdict on the current pass of the stack @name was STACK_PAUSED. */
+bool stack_judge_is_paused(const struct stack_judge *j, const char *name);
+
+typedef void stack_judge_reporter(void *arg, const char *service, enum stack_finding state,
+                                  uint64_t task, const char *text);
+/** stack_judge_report() - call @report for each finding of the Stack.pass @pass of the stack @name that has changed
+ * since the call which has returned @after, or for all if that is 0. Return: the next @after. */
+uint64_t stack_judge_report(const struct stack_judge *j, const char *name, uint64_t pass,
+                            uint64_t after, stack_judge_reporter *report, void *arg);
 
 #endif

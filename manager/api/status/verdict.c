@@ -1,34 +1,23 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/api/status/verdict.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
 #include "common/base/parse.h"
 #include "common/base/time.h"
-#include "common/json/member.h"
-#include "common/rules/service/volume.h"
-#include "common/rules/task_status.h"
-#include "manager/api/codec/task_json.h"
+#include "manager/api/status/examine.h"
 #include "manager/api/status/sections.h"
-#include "manager/status/problems/diverged.h"
 #include "manager/status/problems/failed_drain.h"
 #include "manager/status/problems/monitor.h"
 #include "manager/status/problems/object_state.h"
 #include "manager/status/problems/verdict/input.h"
-#include "manager/status/problems/verdict/outages.h"
 #include "manager/storage/move/volume_move.h"
 #include "manager/view/key_queue.h"
 #include "manager/view/predicates.h"
-#include "manager/view/spec_compare.h"
 #include "manager/view/status.h"
 #include "manager/volume/moving_volume.h"
-#include "manager/volume/policy.h"
 #include "manager/volume/replicated/record.h"
-
-/* A client takes "since" from its first read of the service, which may already follow a rollback. */
-#define RECENT_MARGIN_MS 1000
 
 /* For a drain, it reads the tasks of the node, and then those of each service that had one there. */
 struct request {
@@ -60,85 +49,12 @@ static void select_replica(struct request *r, uint64_t service, uint64_t replica
     sw_map_set(&r->replicas, replica_key(service, replica), r);
 }
 
-/* A change of the placement keeps the tasks that satisfy it, and an update replaces the others. */
-static bool is_outdated(struct request *r, const struct view_task *t, bool has_failed)
-{
-    const Swarm__V1__Service *s = t->service->s;
-    const Swarm__V1__EndpointSpec *endpoint = NULL;
-    const Swarm__V1__TaskSpec *spec;
-
-    if (r->verdict.service.is_partial || t->t->spec_version == s->spec_version)
-        return false;
-    r->list.work += (size_t)8 * API_WORK_OBJECT;
-    spec = view_task_spec(t, &endpoint);
-    return !spec_same_endpoint(endpoint, s->spec->endpoint) ||
-           !(spec_is_current(spec, s->spec) ||
-             (!has_failed && spec_is_current_but_placement(spec, s->spec)));
-}
-
-static bool is_without_data(const struct request *r, const struct view_task *t)
-{
-    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
-    const Swarm__V1__ServiceSpec *spec = t->service->s->spec;
-    const char *on_drain;
-
-    if (diverged_task_note(r->list.a->view, t, &text) == NULL ||
-        volume_policy_wait_ns(r->list.a->view, spec, NULL, NULL) == 0)
-        return false;
-    on_drain = view_label(spec->annotations, SW_LABEL_DRAIN_VOLUME);
-    return !r->verdict.service.is_partial || on_drain == NULL || strcmp(on_drain, "leave") != 0;
-}
-
-static void count_failures(const struct request *r, const struct failed_replica *f,
-                           const Swarm__V1__Task *t, int64_t now_ms, struct sw_verdict_task *in)
-{
-    if (r->since_ms == 0) {
-        in->failures = now_ms < f->loop_end_ms ? f->in_loop : 0;
-        return;
-    }
-    for (size_t i = 0; i < FAILURES_LOOP; i++) {
-        /* The previous version may have failed too before the update reached this replica. */
-        if (f->at_ms[i] >= r->since_ms)
-            in->failures += i < f->of_version && f->spec_version == t->spec_version;
-        else
-            in->earlier_failures += f->at_ms[i] > r->since_ms - FAILURES_WINDOW_MS;
-    }
-}
-
 static void add_task(struct request *r, const struct view_task *t)
 {
-    const struct failures *failures = problem_monitor_failures(r->list.a->o.problems);
-    const struct failed_replica *f = failures_of(failures, t->t);
-    const Swarm__V1__TaskStatus *status = t->t->status;
-    const int64_t now_ns = sw_now_ns();
-    struct sw_verdict_task in = verdict_input_task(t);
+    const uint64_t replica = replica_key(t->t->service, verdict_input_task(t).replica);
 
-    if (r->replicas.len > 0 &&
-        sw_map_get(&r->replicas, replica_key(t->t->service, in.replica)) == NULL)
-        return;
-    in.is_outdated = is_outdated(r, t, in.phase == SW_PHASE_FAILED);
-    in.is_without_data = is_without_data(r, t);
-    in.is_blocked = status_reason(t->t) == SW_REASON_REPLICA_UNSUPPORTED;
-    in.is_recent = state_task_ms(t->t) >= r->since_ms - RECENT_MARGIN_MS;
-    /* running_ns is kept across a reboot. It is in the future if the clock has been set back. */
-    if (status != NULL && in.phase == SW_PHASE_RUNNING)
-        in.uptime_ns = llabs(
-            now_ns - (int64_t)(status->interrupted ? status->applied_ns : status->running_ns));
-    if (f != NULL)
-        count_failures(r, f, t->t, now_ns / SW_NS_PER_MS, &in);
-    outages_set_times(failures, t, &in);
-    sw_verdict_add(&r->verdict, &in);
-}
-
-/* Return: for json_decref(); NULL if @t is. */
-static json_t *task_object(const struct api *a, const struct view_task *t)
-{
-    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
-
-    if (t == NULL)
-        return NULL;
-    (void)task_json_write(a->task_json, t, &text);
-    return json_loads(sw_buf_str(&text), 0, NULL);
+    if (r->replicas.len == 0 || sw_map_get(&r->replicas, replica) != NULL)
+        r->list.work += examine_task(r->list.a, t, r->since_ms, &r->verdict);
 }
 
 static void set_result(struct request *r, enum sw_verdict_state state, const char *reason)
@@ -155,26 +71,19 @@ static void set_result(struct request *r, enum sw_verdict_state state, const cha
 
 static void set_service_result(struct request *r, const struct view_service *s)
 {
-    static const char *const node_states[] = { "unknown", "down", "ready", "disconnected" };
     SW_CLEANUP(sw_buf_fini) struct sw_buf reason = SW_BUF_INIT;
     const struct sw_verdict *v = &r->verdict;
     const struct api *a = r->list.a;
-    const struct view_task *t = view_task(a->view, v->cause);
-    const Swarm__V1__Node *node = t != NULL ? view_node_msg(t->node) : NULL;
-    json_t *task = task_object(a, t);
-    const json_t *status = json_object_get(task, "Status");
-    const struct sw_verdict_cause cause = { sw_json_text(status, "State"),
-                                            sw_json_text(status, "Err"), node_hostname(node),
-                                            node != NULL ? node_states[node_state(node)] : "" };
 
     if (r->node != 0)
         sw_buf_printf(&reason, "service %s: ", state_service_name(s->s));
-    sw_verdict_describe(v, task != NULL ? &cause : NULL, &reason);
+    examine_describe(a, v, &reason);
     set_result(r, v->state, sw_buf_str(&reason));
-    (void)json_object_update_new(
-        r->result, json_pack("{s:s,s:{s:I},s:b,s:o*,s:o*}", "ServiceID", s->o->id, "Version",
-                             "Index", (json_int_t)r->version, "Waiting", v->waiting != 0, "Task",
-                             task, "FailedTask", task_object(a, view_task(a->view, v->failed))));
+    (void)json_object_update_new(r->result,
+                                 json_pack("{s:s,s:{s:I},s:b,s:o*,s:o*}", "ServiceID", s->o->id,
+                                           "Version", "Index", (json_int_t)r->version, "Waiting",
+                                           v->waiting != 0, "Task", examine_task_json(a, v->cause),
+                                           "FailedTask", examine_task_json(a, v->failed)));
     if (v->state == SW_VERDICT_BLOCKED)
         state_put_int(r->result, "SettleTime", SW_BLOCKED_SETTLE_NS);
     if (v->uptime_ns != INT64_MAX)

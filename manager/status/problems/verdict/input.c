@@ -18,6 +18,7 @@ struct sw_verdict_service verdict_input_service(const Swarm__V1__Service *s)
     const Swarm__V1__UpdateConfig *config =
         update >= UPDATE(ROLLBACK_STARTED) ? spec->rollback : spec->update;
     const bool canary = u != NULL && u->awaits_promotion;
+    const bool is_skipped = s->skipped_version != 0 && s->skipped_version == s->spec_version;
 
     return (struct sw_verdict_service){
         .replicas = mode_is_replicated_job(spec)
@@ -25,7 +26,8 @@ struct sw_verdict_service verdict_input_service(const Swarm__V1__Service *s)
                         : mode_replicas(spec),
         .is_global = mode_is_global(spec),
         .is_job = mode_is_job(spec),
-        .is_idle = s->stopped_ns != 0 || s->cron != NULL,
+        .is_idle = s->stopped_ns != 0 || s->cron != NULL || is_skipped,
+        .is_skipped = is_skipped,
         .completes = mode_is_job(spec) || (restart != NULL && restart->condition != RESTART(ANY)),
         .never_restarts = restart != NULL && restart->condition == RESTART(NONE),
         .limits_attempts = restart != NULL && restart->max_attempts > 0,

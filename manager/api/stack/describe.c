@@ -1,0 +1,184 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/api/stack/describe.h"
+
+#include <string.h>
+
+#include "common/json/codec.h"
+#include "manager/api/stack/judge.h"
+#include "manager/api/stack/modified.h"
+#include "manager/api/stack/watch.h"
+#include "manager/status/problems/text.h"
+
+#define OUTPUT_MAX 16384 /* bytes */
+#define WORK_STACK ((size_t)128 * API_WORK_OBJECT)
+
+/* ---- the state ------------------------------------------------------------------------------- */
+
+/* Return: NULL if @i is out of range, or has no name. */
+static const char *name_at(const char *const *names, size_t n, unsigned i)
+{
+    return i < n ? names[i] : NULL;
+}
+
+static json_t *failure_json(const Swarm__V1__StackFailure *f)
+{
+    static const char *const holds[] = { NULL, "nothing-worked", "data", "stated", "not-caused" };
+    json_t *o = json_pack("{s:s*}", "Hold", name_at(holds, SW_ARRAY_LEN(holds), f->hold));
+    char text[SW_ID_CHARS + 1];
+    struct sw_id id;
+
+    text_put(o, "Service", f->service, STACK_TEXT_MAX);
+    text_put(o, "Text", f->text, STACK_TEXT_MAX);
+    text_put(o, "Output", f->output, OUTPUT_MAX);
+    text_put(o, "HeldBy", f->held_by, STACK_TEXT_MAX);
+    if (f->task.len == sizeof(id.b)) {
+        memcpy(id.b, f->task.data, sizeof(id.b));
+        sw_id_format(&id, text);
+        text_put(o, "TaskID", text, SW_ID_CHARS);
+    }
+    return o;
+}
+
+enum stack_state stack_present_state(const struct api *a, const Swarm__V1__Resource *r)
+{
+    const Swarm__V1__Stack *s = stack_of(a->view, r);
+
+    return s->attempt->phase == STACK_PHASE(VERIFYING) && !s->attempt->is_withdrawn &&
+                   stack_judge_is_paused(a->judge, r->name)
+               ? STACK_IS_PAUSED
+               : stack_state(s);
+}
+
+json_t *stack_describe_state(const struct api *a, const Swarm__V1__Resource *r)
+{
+    const Swarm__V1__Stack *s = stack_of(a->view, r);
+    const Swarm__V1__StackAttempt *attempt = s->attempt;
+    json_t *failure = stack_failure(s) != NULL ? failure_json(stack_failure(s)) : NULL;
+    json_t *o = json_pack("{s:s,s:I,s:o*}", "State", stack_state_name(stack_present_state(a, r)),
+                          "Revision", (json_int_t)s->target, "Failure", failure);
+
+    if (failure != NULL && attempt->withdrawal_failure != NULL && stack_state(s) == STACK_IS_FAILED)
+        (void)json_object_set_new(failure, "Withdrawal", failure_json(attempt->withdrawal_failure));
+    if (failure != NULL && attempt->is_unwritten)
+        (void)json_object_set_new(failure, "Unwritten", json_true());
+    if (attempt->n_completed_steps > 0)
+        (void)json_object_set_new(
+            failure != NULL ? failure : o, "CompletedSteps",
+            codec_strings(attempt->n_completed_steps, attempt->completed_steps));
+    return o;
+}
+
+/* ---- the routes ------------------------------------------------------------------------------ */
+
+struct stack_list { /* it reads all services, and then the stacks */
+    struct api_list list;
+    const char *name; /* of the one stack that is requested, or NULL */
+    json_t *modified;
+    bool has_services;
+    uint64_t key; /* of the last stack */
+};
+
+static json_t *revision_json(const Swarm__V1__StackRevision *r)
+{
+    static const char *const origins[] = { "deploy", "rollback", "found" };
+    static const char *const results[] = { "pending", "worked", "failed", "withdrawn",
+                                           "superseded" };
+    json_t *o = json_pack("{s:I,s:s*,s:s*}", "Number", (json_int_t)r->number, "Origin",
+                          name_at(origins, SW_ARRAY_LEN(origins), r->origin), "Result",
+                          name_at(results, SW_ARRAY_LEN(results), r->result));
+
+    api_set_time(o, "Time", r->time_ns);
+    text_put(o, "Author", r->author, STACK_TEXT_MAX);
+    text_put(o, "Commit", r->commit, STACK_TEXT_MAX);
+    text_put(o, "Failure", r->failure, STACK_TEXT_MAX);
+    if (r->restores != 0)
+        (void)json_object_set_new(o, "Restores", json_integer((json_int_t)r->restores));
+    return o;
+}
+
+static json_t *stack_json(struct stack_list *l, const Swarm__V1__Resource *r)
+{
+    const Swarm__V1__Stack *s = stack_of(l->list.a->view, r);
+    const Swarm__V1__StackRevision *previous = stack_previous(s);
+    json_t *o = stack_describe_state(l->list.a, r), *revisions = json_array();
+
+    l->list.work += WORK_STACK;
+    for (size_t i = 0; i < s->n_revisions; i++)
+        (void)json_array_append_new(revisions, revision_json(s->revisions[i]));
+    text_put(o, "Name", r->name, STACK_TEXT_MAX);
+    (void)json_object_update_new(
+        o, json_pack("{s:I,s:I,s:I,s:o,s:o*,s:o}", "Serial", (json_int_t)s->serial, "GoodRevision",
+                     (json_int_t)s->good, "PreviousRevision",
+                     (json_int_t)(previous != NULL ? previous->number : 0), "Modified",
+                     stack_modified_json(l->list.a->view, r, l->modified, &l->list.work), "Inputs",
+                     json_loads(s->inputs, 0, NULL), "Revisions", revisions));
+    return o;
+}
+
+static bool is_listed(const Swarm__V1__Stack *s, const char *folder)
+{
+    for (size_t i = 0; s != NULL && folder != NULL && i < s->n_folders; i++) {
+        if (strcmp(s->folders[i], folder) == 0)
+            return true;
+    }
+    return s != NULL && folder == NULL;
+}
+
+static int step(struct api_list *list, struct sw_err *err)
+{
+    struct stack_list *l = sw_container_of(list, struct stack_list, list);
+    const struct view_object *o = l->has_services ? NULL : api_list_next(list, VIEW_SERVICE);
+    const struct view *v = list->a->view;
+    const Swarm__V1__Resource *r;
+
+    if (o != NULL) {
+        const char *stack = stack_name_of(view_annotations(VIEW_SERVICE, o->msg));
+
+        if (l->name == NULL || (stack != NULL && strcmp(stack, l->name) == 0))
+            stack_note_service(v, o->msg, l->modified, &list->work);
+        return API_LIST_MORE;
+    }
+    l->has_services = true;
+    if (l->name != NULL) {
+        r = resource_find(v, RESOURCE_STACK, l->name);
+        if (stack_of(v, r) == NULL)
+            return sw_err_set(err, SW_E_NOT_FOUND, STACK_NOT_FOUND, l->name);
+        api_list_dump(list, stack_json(l, r));
+        sw_buf_putc(&list->out, '\n');
+        return API_LIST_END;
+    }
+    r = resource_after(v, RESOURCE_STACK, l->key);
+    if (r == NULL)
+        return API_LIST_END;
+    l->key = r->meta->key;
+    if (is_listed(stack_of(v, r), http_query(list->req, "folder")))
+        api_list_add(list, stack_json(l, r));
+    return API_LIST_MORE;
+}
+
+static void fini(struct api_list *list)
+{
+    json_decref(sw_container_of(list, struct stack_list, list)->modified);
+}
+
+static void on_get(struct http_request *req, void *arg)
+{
+    static const struct api_list_ops ops = { sizeof(struct stack_list), NULL, step, fini };
+    struct api *a = arg;
+    struct stack_list *l = api_enter(a, req) ? api_list_new(a, req, &ops) : NULL;
+
+    if (l == NULL)
+        return;
+    l->name = http_arg(req, "name");
+    l->modified = json_object();
+    if (l->name != NULL)
+        api_list_set_text(&l->list, "application/json");
+    api_list_start(&l->list, view_count(a->view, VIEW_SERVICE));
+}
+
+const struct http_route api_stack_read_routes[] = {
+    { "GET", "/stacks", on_get, HTTP_BODY_WHOLE, 0 },
+    { "GET", "/stacks/{name}", on_get, HTTP_BODY_WHOLE, 0 },
+    { "GET", "/stacks/{name}/watch", stack_on_watch, HTTP_BODY_WHOLE, 0 },
+};
+const size_t api_stack_read_routes_n = SW_ARRAY_LEN(api_stack_read_routes);

@@ -1,0 +1,418 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/api/stack/judge.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/alloc.h"
+#include "common/rules/route.h"
+#include "manager/api/stack/judge_service.h"
+#include "manager/api/stack/watch.h"
+#include "manager/api/status/examine.h"
+#include "manager/https/policy/health.h"
+#include "manager/status/problems/monitor.h"
+#include "manager/status/problems/object_state.h"
+#include "manager/status/problems/verdict/input.h"
+#include "manager/view/predicates.h"
+
+#define WORK_SERVICE ((size_t)32 * API_WORK_OBJECT)
+#define TASKS_PER_MS 50 /* that one service may have examined, on average */
+#define SETTLE_MS    (SW_SETTLE_NS / SW_NS_PER_MS)
+
+struct pass {
+    char *stack;
+    uint64_t key, number; /* of the stack's record, and Stack.pass */
+    bool is_followed;     /* otherwise its findings are only kept for watches that begin late */
+    bool is_paused;       /* by the last verdict */
+    bool has_changes;
+    int64_t progress_ns;
+    struct finding *findings; /* in the order of the manifest */
+    size_t n, n_loaded;
+    struct sw_map by_name;
+    size_t next; /* where the search for a finding to examine continues */
+    /* While the tasks of a service are being read. */
+    struct finding *current;
+    struct view_cursor tasks;
+    struct sw_verdict verdict;
+    uint64_t version;
+};
+
+struct stack_judge {
+    struct api *a;
+    struct sw_map passes; /* by the name of the stack */
+    size_t n_followed;
+    uint64_t changes;    /* of findings */
+    char *proxy_problem; /* https_health_problem() */
+    bool knows_proxies;  /* that is up to date */
+};
+
+static bool pass_is_current(const struct view *v, const struct pass *p)
+{
+    const Swarm__V1__Resource *r = resource_by_key(v, RESOURCE_STACK, p->key);
+
+    return stack_of(v, r) != NULL && stack_of(v, r)->pass == p->number;
+}
+
+static void pass_free(struct stack_judge *j, struct pass *p)
+{
+    (void)sw_strmap_del(&j->passes, p->stack);
+    j->n_followed -= p->is_followed;
+    for (size_t i = 0; i < p->n_loaded; i++) {
+        sw_free(p->findings[i].name);
+        sw_free(p->findings[i].text);
+    }
+    sw_free(p->findings);
+    sw_map_fini(&p->by_name);
+    view_cursor_close(&p->tasks);
+    sw_verdict_fini(&p->verdict);
+    sw_free(p->stack);
+    sw_free(p);
+}
+
+static struct pass *follow(struct stack_judge *j, const Swarm__V1__Resource *r)
+{
+    const Swarm__V1__Stack *stack = stack_of(j->a->view, r);
+    struct pass *p = sw_strmap_get(&j->passes, r->name);
+
+    if (p != NULL && p->is_followed && pass_is_current(j->a->view, p))
+        return p;
+    if (p != NULL)
+        pass_free(j, p);
+    p = sw_calloc(1, sizeof(*p));
+    p->stack = sw_strdup(r->name);
+    p->key = r->meta->key;
+    p->number = stack->pass;
+    p->is_followed = true;
+    p->n = stack_manifest(j->a->view, stack, stack->target)->n_services;
+    p->findings = sw_calloc(p->n + 1, sizeof(*p->findings));
+    sw_strmap_set(&j->passes, p->stack, p);
+    j->n_followed++;
+    return p;
+}
+
+static const struct view_service *service_of(const struct view *v, const struct finding *f)
+{
+    const struct view_object *o = view_by_name(v, VIEW_SERVICE, f->name);
+
+    return o != NULL ? view_as_service(o) : NULL;
+}
+
+static void load_next(const struct view *v, const Swarm__V1__Stack *stack, struct pass *p)
+{
+    const Swarm__V1__StackService *item =
+        stack_service(v, stack_manifest(v, stack, stack->target)->services[p->n_loaded]);
+    struct finding *f = &p->findings[p->n_loaded++];
+    const Swarm__V1__StackMember *m;
+    const struct view_service *s;
+
+    f->name = sw_strdup(item != NULL ? item->spec->annotations->name : "");
+    s = service_of(v, f);
+    m = s != NULL ? stack_member(v, s->s) : NULL;
+    f->is_step = item != NULL && item->is_step;
+    f->is_changed = m != NULL && m->pass == stack->pass;
+    f->since_ms = state_ms(SW_MAX(stack->attempt->began_ns, m != NULL ? m->changed_ns : 0));
+    f->is_outdated = true;
+    p->has_changes |= f->is_changed;
+    sw_strmap_set(&p->by_name, f->name, f);
+}
+
+/* ---- changes --------------------------------------------------------------------------------- */
+
+static bool mark_name(struct stack_judge *j, const char *stack, const char *service)
+{
+    const struct pass *p = stack != NULL ? sw_strmap_get(&j->passes, stack) : NULL;
+    struct finding *f = p != NULL && p->is_followed ? sw_strmap_get(&p->by_name, service) : NULL;
+
+    if (f != NULL)
+        f->is_outdated = true;
+    return f != NULL;
+}
+
+static bool mark_service(struct stack_judge *j, const Swarm__V1__Service *s)
+{
+    if (s == NULL)
+        return false;
+    if (strcmp(s->spec->annotations->name, SW_PROXY_SERVICE) == 0) {
+        j->knows_proxies = false;
+        return true;
+    }
+    return mark_name(j, stack_name_of(s->spec->annotations), s->spec->annotations->name);
+}
+
+static void mark_node(struct stack_judge *j, const struct view_change *c)
+{
+    const struct view_node *n = view_node(j->a->view, c->key);
+
+    if (n == NULL || (node_state(c->before) == node_state(c->after) &&
+                      node_availability(c->before) == node_availability(c->after)))
+        return;
+    sw_list_each(l, &n->tasks)
+    {
+        const struct view_service *s = sw_list_entry(l, struct view_task, of_node)->service;
+
+        (void)mark_service(j, s != NULL ? s->s : NULL);
+    }
+}
+
+bool stack_judge_on_change(struct stack_judge *j, const struct view_change *c)
+{
+    const Swarm__V1__Resource *r = resource_changed(c, RESOURCE_STACK);
+    struct pass *p = r != NULL ? sw_strmap_get(&j->passes, r->name) : NULL;
+    const Swarm__V1__StackMember *member;
+
+    if (p != NULL && c->after == NULL)
+        pass_free(j, p);
+    if (j->n_followed == 0) {
+        j->knows_proxies = false;
+        return false;
+    }
+    if (c->kind == VIEW_TASK) {
+        const Swarm__V1__Task *t = c->after != NULL ? c->after : c->before;
+        const struct view_service *s = view_service(j->a->view, t->service);
+
+        return s != NULL && mark_service(j, s->s);
+    }
+    if (c->kind == VIEW_SERVICE) {
+        const bool was_followed = mark_service(j, c->before);
+
+        return mark_service(j, c->after) || was_followed;
+    }
+    if (c->kind == VIEW_NODE)
+        mark_node(j, c);
+    if (c->kind == VIEW_NODE || c->kind == VIEW_CLUSTER) {
+        j->knows_proxies = false;
+        return true;
+    }
+    r = resource_changed(c, RESOURCE_STACK_MEMBER);
+    member = resource_payload(j->a->view, r, &swarm__v1__stack_member__descriptor);
+    return member != NULL && mark_name(j, member->stack, r->name);
+}
+
+static void check_proxies(struct stack_judge *j)
+{
+    SW_CLEANUP(sw_free_ptr) char *was = j->proxy_problem;
+    const struct pass *p;
+
+    j->knows_proxies = true;
+    j->proxy_problem = https_health_problem(j->a->view);
+    if (strcmp(was != NULL ? was : "", j->proxy_problem != NULL ? j->proxy_problem : "") == 0)
+        return;
+    for (size_t it = 0; (p = sw_map_next(&j->passes, &it)) != NULL;) {
+        for (size_t i = 0; i < p->n_loaded; i++)
+            p->findings[i].is_outdated |= p->findings[i].has_routes;
+    }
+}
+
+/* ---- examining ------------------------------------------------------------------------------- */
+
+static int64_t due_ms(const struct finding *f)
+{
+    return f->is_outdated ? f->not_before_ms : f->again_ms;
+}
+
+/* Return: false if no finding is due. */
+static bool begin_next(const struct judge_context *c, struct pass *p)
+{
+    const struct view_service *s;
+
+    for (size_t i = 0; i < p->n && p->current == NULL; i++, p->next = (p->next + 1) % p->n) {
+        if (due_ms(&p->findings[p->next]) <= c->now_ms)
+            p->current = &p->findings[p->next];
+    }
+    if (p->current == NULL)
+        return false;
+    p->current->is_outdated = false;
+    s = service_of(c->a->view, p->current);
+    p->version = s != NULL ? s->s->meta->version : 0;
+    if (s == NULL)
+        return true;
+    p->verdict.service = verdict_input_service(s->s);
+    p->verdict.service.until_complete = p->current->is_step;
+    view_cursor_open_tasks(&p->tasks, c->a->view, s->o->key);
+    return true;
+}
+
+static void note_progress(struct pass *p, const Swarm__V1__Task *t)
+{
+    int64_t at_ns = 0;
+
+    if (status_state(t) == SWARM__V1__TASK_STATE__TASK_COMPLETE)
+        at_ns = state_task_ms(t) * SW_NS_PER_MS;
+    else if (status_state(t) == SWARM__V1__TASK_STATE__TASK_RUNNING && status_wanted(t))
+        at_ns = (int64_t)t->status->running_ns;
+    /* The runs of a scheduled job would extend the wait without limit. */
+    if (!p->verdict.service.is_idle && at_ns / SW_NS_PER_MS >= p->current->since_ms)
+        p->progress_ns = SW_MAX(p->progress_ns, at_ns);
+}
+
+/* Return: the work done. */
+static size_t continue_current(struct stack_judge *j, const struct judge_context *c, struct pass *p)
+{
+    const struct view_object *o = p->tasks.view != NULL ? view_cursor_next(&p->tasks) : NULL;
+    struct finding *f = p->current;
+    const struct view_service *s;
+
+    if (o != NULL) {
+        note_progress(p, o->msg);
+        return API_WORK_OBJECT + examine_task(j->a, view_as_task(o), f->since_ms, &p->verdict);
+    }
+    s = service_of(j->a->view, f);
+    /* The user may have removed the cause of an outage, so its deadline does not count. */
+    sw_verdict_finish(&p->verdict, 0);
+    if (p->version != (s != NULL ? s->s->meta->version : 0))
+        f->is_outdated = true;
+    else if (judge_service(c, s, &p->verdict, f))
+        f->change = ++j->changes;
+    f->not_before_ms =
+        s != NULL && s->n_tasks >= TASKS_PER_MS ? c->now_ms + s->n_tasks / TASKS_PER_MS : 0;
+    view_cursor_close(&p->tasks);
+    sw_verdict_fini(&p->verdict);
+    p->current = NULL;
+    return WORK_SERVICE;
+}
+
+/* Return: false if there is work left. */
+static bool work_on(struct stack_judge *j, const Swarm__V1__Stack *stack, struct pass *p)
+{
+    struct judge_context c = {
+        .a = j->a,
+        .now_ms = sw_now_ms(),
+        .is_going_back =
+            stack->attempt->is_withdrawn || stack->attempt->kind == STACK_KIND(ROLLBACK),
+    };
+    size_t work = 0;
+
+    for (; p->n_loaded < p->n && work < API_WORK_SLICE; work += WORK_SERVICE / 4)
+        load_next(j->a->view, stack, p);
+    if (p->n_loaded < p->n || problem_monitor_recount(j->a->o.problems))
+        return false;
+    if (!j->knows_proxies)
+        check_proxies(j);
+    c.has_changes = p->has_changes;
+    c.proxy_problem = j->proxy_problem;
+    c.updating_proxy = api_https_updating_proxy(j->a);
+    while (work < API_WORK_SLICE) {
+        if (p->current == NULL && !begin_next(&c, p))
+            return true;
+        work += continue_current(j, &c, p);
+    }
+    return false;
+}
+
+static void explain(const struct finding *f, struct stack_verdict *out)
+{
+    out->service = f->name;
+    out->text = f->text;
+    out->task = f->task;
+}
+
+static void summarize(const struct pass *p, struct stack_verdict *out)
+{
+    const int64_t now_ms = sw_now_ms();
+    const struct finding *failed = NULL, *pending = NULL;
+    bool is_complete = p->n_loaded == p->n, is_settled = p->current == NULL, is_paused = false;
+
+    for (const struct finding *f = p->findings; f < p->findings + p->n_loaded; f++) {
+        out->again_ms = SW_MIN(out->again_ms, due_ms(f));
+        is_complete &= f->text != NULL;
+        is_settled &= due_ms(f) > now_ms && !f->is_outdated;
+        is_paused |= f->state == STACK_PAUSED;
+        if (f->state == STACK_FAILED && (failed == NULL || f->kind < failed->kind))
+            failed = f;
+        if (f->state == STACK_PENDING && f->text != NULL && pending == NULL)
+            pending = f;
+        /* The orchestrator acts a moment after a change. */
+        if (f->is_changed && f->ready_ms != 0 && llabs(now_ms - f->ready_ms) < SETTLE_MS) {
+            out->again_ms = SW_MIN(out->again_ms, f->ready_ms + SETTLE_MS);
+            is_settled = false;
+        }
+    }
+    if (is_complete && failed != NULL) {
+        explain(failed, out);
+        out->finding = STACK_FAILED;
+        out->is_not_caused = failed->kind == FAILURE_EXTERNAL || failed->kind == FAILURE_STOPPED;
+    } else if (pending != NULL) {
+        explain(pending, out);
+    } else if (is_complete && is_settled) {
+        out->finding = is_paused ? STACK_PAUSED : STACK_READY;
+    }
+}
+
+void stack_judge_step(struct stack_judge *j, const char *name, struct stack_verdict *out)
+{
+    const Swarm__V1__Resource *r = resource_find(j->a->view, RESOURCE_STACK, name);
+    const Swarm__V1__Stack *stack = stack_of(j->a->view, r);
+    const uint64_t changes = j->changes;
+    struct pass *p;
+
+    *out = (struct stack_verdict){ .service = "", .text = "", .again_ms = INT64_MAX };
+    if (stack == NULL)
+        return;
+    p = follow(j, r);
+    if (!work_on(j, stack, p))
+        out->again_ms = 0;
+    summarize(p, out);
+    out->progress_ns = p->progress_ns;
+    if (j->changes != changes || p->is_paused != (out->finding == STACK_PAUSED))
+        stack_watch_wake(j->a, name);
+    p->is_paused = out->finding == STACK_PAUSED;
+}
+
+/* ---- for watches and descriptions ------------------------------------------------------------ */
+
+bool stack_judge_is_paused(const struct stack_judge *j, const char *name)
+{
+    const struct pass *p = sw_strmap_get(&j->passes, name);
+
+    return p != NULL && p->is_followed && p->is_paused && pass_is_current(j->a->view, p);
+}
+
+uint64_t stack_judge_report(const struct stack_judge *j, const char *name, uint64_t pass,
+                            uint64_t after, stack_judge_reporter *report, void *arg)
+{
+    const struct pass *p = sw_strmap_get(&j->passes, name);
+
+    for (size_t i = 0; p != NULL && p->number == pass && i < p->n_loaded; i++) {
+        if (p->findings[i].change > after)
+            report(arg, p->findings[i].name, p->findings[i].state, p->findings[i].task,
+                   p->findings[i].text);
+    }
+    return j->changes;
+}
+
+/* ---- creation and destruction ---------------------------------------------------------------- */
+
+struct stack_judge *stack_judge_new(struct api *a)
+{
+    struct stack_judge *j = sw_calloc(1, sizeof(*j));
+
+    j->a = a;
+    return j;
+}
+
+void stack_judge_forget(struct stack_judge *j, const char *name)
+{
+    struct pass *p = name != NULL ? sw_strmap_get(&j->passes, name) : NULL;
+
+    if (p != NULL) {
+        j->n_followed -= p->is_followed;
+        p->is_followed = false;
+        view_cursor_close(&p->tasks);
+    }
+    if (name != NULL)
+        return;
+    for (size_t it = 0; (p = sw_map_next(&j->passes, &it)) != NULL;)
+        pass_free(j, p);
+    j->knows_proxies = false;
+    stack_watch_wake(j->a, NULL);
+}
+
+void stack_judge_free(struct stack_judge *j)
+{
+    if (j == NULL)
+        return;
+    stack_judge_forget(j, NULL);
+    sw_map_fini(&j->passes);
+    sw_free(j->proxy_problem);
+    sw_free(j);
+}

@@ -1,0 +1,246 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/api/stack/judge_service.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/alloc.h"
+#include "common/json/member.h"
+#include "common/rules/service/wait.h"
+#include "manager/api/codec/cron_json.h"
+#include "manager/api/service/route_list.h"
+#include "manager/api/status/examine.h"
+#include "manager/https/policy/labels.h"
+#include "manager/view/predicates.h"
+#include "manager/view/spec_history.h"
+
+/* For conditions that no change of the service or its tasks ends. */
+#define PROXY_AGAIN_NS SW_NS_PER_S
+#define DATA_AGAIN_NS  (5 * SW_NS_PER_S)
+
+struct examination {
+    const struct judge_context *c;
+    const struct view_service *s;
+    const struct sw_verdict *v;
+    struct finding *f;
+    struct sw_buf text;
+    bool is_failing;
+};
+
+static void again_in(struct examination *e, int64_t ns)
+{
+    e->f->again_ms = SW_MIN(e->f->again_ms, e->c->now_ms + SW_MAX(ns, 0) / SW_NS_PER_MS + 1);
+}
+
+/* The failure counts once it has been seen for @lasts_ns. */
+static enum stack_finding fail_after(struct examination *e, int64_t lasts_ns)
+{
+    struct finding *f = e->f;
+    int64_t left_ns;
+
+    e->is_failing = true;
+    if (f->failing_ms == 0 || f->failing_ms > e->c->now_ms)
+        f->failing_ms = e->c->now_ms;
+    left_ns = lasts_ns - (e->c->now_ms - f->failing_ms) * SW_NS_PER_MS;
+    if (left_ns <= 0)
+        return STACK_FAILED;
+    again_in(e, left_ns);
+    return STACK_PENDING;
+}
+
+static enum stack_finding fail_as(struct examination *e, enum failure_kind kind)
+{
+    e->f->kind = kind;
+    return fail_after(e, 0);
+}
+
+static enum stack_finding fail_update(struct examination *e)
+{
+    const Swarm__V1__UpdateStatus *u = e->s->s->update_status;
+
+    if (u == NULL ||
+        (u->reason & (SW_UPDATE_BY_DEPENDENCY | SW_UPDATE_DEPENDENCY_ROLLED_BACK)) == 0)
+        return fail_after(e, 0);
+    /* The failure of the other service must be seen for SW_SETTLE_NS. */
+    e->f->kind = FAILURE_CONSEQUENCE;
+    return fail_after(e, 2 * SW_SETTLE_NS);
+}
+
+/* Return: STACK_READY if the service still has what the stack has given it. The fingerprint alone cannot tell,
+ * because it ignores restarts and the content of secrets. */
+static enum stack_finding judge_change(struct examination *e)
+{
+    static const Swarm__V1__SpecChange unknown = SWARM__V1__SPEC_CHANGE__INIT;
+    const Swarm__V1__Service *s = e->s->s;
+    const Swarm__V1__StackMember *m = stack_member(e->c->a->view, s);
+    const Swarm__V1__SpecChange *last =
+        s->n_spec_history > 0 ? s->spec_history[s->n_spec_history - 1]->change : NULL;
+
+    if (last == NULL || m == NULL || m->spec_version == s->spec_version)
+        last = &unknown;
+    if (e->f->is_changed && last->action == SPEC_ACTION(AUTOMATIC_ROLLBACK) &&
+        last->time_ns >= m->changed_ns) {
+        const char *failure = s->update_status != NULL ? s->update_status->failure : "";
+
+        sw_wait_describe_rollback(*failure != '\0' ? failure : last->reason, &e->text);
+        return fail_update(e);
+    }
+    if (!stack_service_is_modified(e->c->a->view, s))
+        return STACK_READY;
+    if (last->action == SPEC_ACTION(ROLLBACK))
+        sw_wait_describe_rollback("manually requested rollback", &e->text);
+    else
+        sw_wait_describe_later_change(last->author, &e->text);
+    e->f->task = 0;
+    return fail_as(e, FAILURE_EXTERNAL);
+}
+
+static bool lacks_certificate(const struct examination *e, const json_t *route)
+{
+    int64_t expires_ns;
+
+    return json_is_true(json_object_get(route, "TLS")) &&
+           (!sw_rfc3339_parse(sw_json_text(route, "ExpiresAt"), &expires_ns) ||
+            expires_ns / SW_NS_PER_MS <= e->c->now_ms);
+}
+
+static enum sw_wait_result examine_routes(struct examination *e, int64_t unchanged_ns)
+{
+    const Swarm__V1__ServiceSpec *spec = e->s->s->spec;
+    json_auto_t *routes = api_service_routes_json(e->c->a->view, e->s, e->c->proxy_problem);
+    struct sw_wait_routes w = {
+        .is_scaled_to_zero = mode_is_replicated(spec) && mode_replicas(spec) == 0,
+        .awaits_promotion = e->v->service.awaits_promotion,
+        .only_others_changed = e->c->has_changes && !e->f->is_changed,
+        .has_settled = unchanged_ns >= SW_ROUTE_SETTLE_NS,
+        /* A later change of the routes of other services says nothing about these. */
+        .updating_proxy = e->f->ready_ms == 0 ? e->c->updating_proxy : NULL,
+    };
+    const json_t *route;
+    size_t i;
+
+    json_array_foreach(routes, i, route)
+    {
+        const struct sw_wait_route in = { sw_json_text(route, "Name"),
+                                          sw_json_text(route, "Label"),
+                                          sw_json_text(route, "Cause"),
+                                          sw_json_text(route, "Problem"),
+                                          json_object_get(route, "Redirect") != NULL,
+                                          lacks_certificate(e, route) };
+
+        sw_wait_routes_add(&w, &in);
+    }
+    if (!w.has_settled)
+        again_in(e, SW_ROUTE_SETTLE_NS - unchanged_ns);
+    if (w.updating_proxy != NULL)
+        again_in(e, PROXY_AGAIN_NS);
+    sw_buf_puts(&e->text, "; ");
+    return sw_wait_routes_finish(&w, &e->text);
+}
+
+static enum stack_finding judge_routes(struct examination *e)
+{
+    const int64_t changed_ns =
+        e->f->is_changed ? llabs(e->c->now_ms - e->f->since_ms) * SW_NS_PER_MS : INT64_MAX;
+    const enum sw_wait_result result = examine_routes(e, SW_MIN(e->v->uptime_ns, changed_ns));
+
+    if (result == SW_ROUTES_READY)
+        return STACK_READY;
+    if (result == SW_ROUTES_PENDING)
+        return STACK_PENDING;
+    return fail_after(e, result == SW_ROUTES_REFUSED ? SW_ROUTE_SETTLE_NS : 0);
+}
+
+/* The failures of a crash loop stop counting once all tasks have run for long enough. */
+static enum stack_finding judge_crash_loop(struct examination *e)
+{
+    if (e->v->waiting == 0 && e->v->uptime_ns != INT64_MAX) {
+        again_in(e, SW_LOOP_UPTIME_NS - e->v->uptime_ns);
+        if (e->v->uptime_ns >= SW_LOOP_UPTIME_NS)
+            e->f->since_ms = e->c->now_ms - SW_LOOP_UPTIME_NS / SW_NS_PER_MS;
+    }
+    return fail_after(e, 0);
+}
+
+static enum stack_finding judge_tasks(struct examination *e)
+{
+    const struct sw_verdict *v = e->v;
+
+    if (v->state == SW_VERDICT_NOT_RESTARTED && fail_after(e, SW_SETTLE_NS) == STACK_PENDING) {
+        sw_buf_puts(&e->text, SW_WAIT_MAY_END_TEXT);
+        return STACK_PENDING;
+    }
+    examine_describe(e->c->a, v, &e->text);
+    if (v->state == SW_VERDICT_READY)
+        return e->f->has_routes && !v->service.is_idle ? judge_routes(e) : STACK_READY;
+    if (v->state == SW_VERDICT_PENDING) {
+        if (v->monitor_left_ns > 0)
+            again_in(e, v->monitor_left_ns);
+        return STACK_PENDING;
+    }
+    if (v->state == SW_VERDICT_CRASH_LOOP)
+        return judge_crash_loop(e);
+    if (v->state != SW_VERDICT_WITHOUT_DATA)
+        return fail_after(e, v->state == SW_VERDICT_BLOCKED ? SW_BLOCKED_SETTLE_NS : 0);
+    e->f->task = 0;
+    again_in(e, DATA_AGAIN_NS);
+    return fail_as(e, FAILURE_EXTERNAL);
+}
+
+static enum stack_finding judge_existing(struct examination *e)
+{
+    const Swarm__V1__Service *s = e->s->s;
+    const enum stack_finding change = judge_change(e);
+
+    if (change != STACK_READY)
+        return change;
+    if (s->stopped_ns != 0) {
+        sw_buf_puts(&e->text, SW_WAIT_STOPPED_TEXT);
+        e->f->task = 0;
+        return e->c->is_going_back ? STACK_READY : fail_as(e, FAILURE_STOPPED);
+    }
+    if (s->cron != NULL) {
+        json_auto_t *o = json_object();
+
+        cron_json_add(o, s);
+        sw_wait_describe_schedule(sw_json_text(json_object_get(o, "CronStatus"), "NextRunAt"),
+                                  &e->text);
+        return STACK_READY;
+    }
+    if (e->v->service.is_paused && !e->v->service.is_idle) {
+        sw_wait_describe_pause(s->update_status->message, s->update_status->failure, &e->text);
+        return fail_update(e);
+    }
+    return judge_tasks(e);
+}
+
+bool judge_service(const struct judge_context *c, const struct view_service *s,
+                   const struct sw_verdict *v, struct finding *f)
+{
+    struct examination e = { .c = c, .s = s, .v = v, .f = f };
+    const enum stack_finding was = f->state;
+    const uint64_t old_task = f->task;
+    SW_CLEANUP(sw_free_ptr) char *old_text = sw_steal(f->text);
+
+    f->again_ms = INT64_MAX;
+    f->kind = f->is_changed ? FAILURE_CHANGED : FAILURE_UNCHANGED;
+    f->task = v->failed != 0 ? v->failed : v->cause;
+    f->has_routes = s != NULL && route_labels_exist(s->s->spec);
+    if (s == NULL)
+        sw_buf_puts(&e.text, SW_WAIT_REMOVED_TEXT);
+    f->state = s != NULL ? judge_existing(&e) : fail_as(&e, FAILURE_EXTERNAL);
+    if (f->state == STACK_READY && v->service.awaits_promotion && !v->service.is_idle)
+        f->state = STACK_PAUSED;
+    if (!e.is_failing)
+        f->failing_ms = 0;
+    if (f->state != STACK_READY && f->state != STACK_PAUSED)
+        f->ready_ms = 0;
+    else if (f->ready_ms == 0 || f->ready_ms > c->now_ms)
+        f->ready_ms = c->now_ms;
+    if (f->ready_ms != 0)
+        f->task = 0;
+    f->text = sw_strdup(sw_buf_str(&e.text));
+    sw_buf_fini(&e.text);
+    return f->state != was || f->task != old_task || old_text == NULL ||
+           strcmp(old_text, f->text) != 0;
+}

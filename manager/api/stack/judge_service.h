@@ -1,0 +1,55 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * judge_service.h - the finding on one service of a stack. Private to judge.c, which decides when to examine it.
+ * All times are of the wall clock. */
+#ifndef SWARM_MANAGER_API_STACK_JUDGE_SERVICE_H
+#define SWARM_MANAGER_API_STACK_JUDGE_SERVICE_H
+
+#include "common/rules/service/verdict.h"
+#include "manager/api/stack/judge.h"
+
+/* Of several failures, the first of these is reported. */
+enum failure_kind {
+    FAILURE_EXTERNAL, /* a user has changed or removed the service, or it lacks its data */
+    FAILURE_CHANGED,  /* the pass has changed the service */
+    FAILURE_UNCHANGED,
+    FAILURE_CONSEQUENCE, /* of the failure of a service that it depends on */
+    FAILURE_STOPPED,
+};
+
+struct finding {
+    char *name;
+    bool is_step;
+    bool is_changed;  /* by this pass */
+    int64_t since_ms; /* failures count from then */
+
+    /* Set by judge_service(). */
+    enum stack_finding state;
+    enum failure_kind kind; /* if it has failed */
+    char *text;             /* NULL before the first examination */
+    uint64_t task;
+    bool has_routes;
+    int64_t failing_ms; /* since when a failure is seen; 0: none is */
+    int64_t ready_ms;   /* likewise */
+    int64_t again_ms;   /* when time alone may change it; INT64_MAX: never */
+
+    /* Of judge.c. */
+    bool is_outdated;      /* something has changed since its examination began */
+    int64_t not_before_ms; /* limits the time that is spent on a service with many tasks */
+    uint64_t change;       /* the number of the last change of @state, @text or @task */
+};
+
+struct judge_context {
+    const struct api *a;
+    int64_t now_ms;
+    bool is_going_back;         /* the pass is a withdrawal or a rollback */
+    bool has_changes;           /* it has changed some service */
+    const char *proxy_problem;  /* https_health_problem() */
+    const char *updating_proxy; /* api_https_updating_proxy() */
+};
+
+/** judge_service() - update @f. @s is NULL if the service does not exist; otherwise @v is the finished verdict on
+ * its tasks. Return: true if the state, the text or the task has changed. */
+bool judge_service(const struct judge_context *c, const struct view_service *s,
+                   const struct sw_verdict *v, struct finding *f);
+
+#endif

@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/view/stack/state.h"
+
+enum stack_state stack_state(const Swarm__V1__Stack *s)
+{
+    const Swarm__V1__StackAttempt *a = s->attempt;
+
+    if (a->phase == STACK_PHASE(FAILED))
+        return STACK_IS_FAILED;
+    if (a->is_withdrawn)
+        return a->phase == STACK_PHASE(DONE) ? STACK_IS_WITHDRAWN : STACK_IS_WITHDRAWING;
+    /* A removal ends with the deletion of the record. */
+    if (a->phase == STACK_PHASE(REMOVING) || a->kind == STACK_KIND(REMOVAL))
+        return STACK_IS_REMOVING;
+    if (a->phase == STACK_PHASE(DONE))
+        return STACK_IS_DONE;
+    return a->phase == STACK_PHASE(APPLYING) ? STACK_IS_APPLYING : STACK_IS_VERIFYING;
+}
+
+const char *stack_state_name(enum stack_state state)
+{
+    static const char *const names[] = { "applying", "verifying", "removing",  "withdrawing",
+                                         "paused",   "done",      "withdrawn", "failed" };
+
+    return names[state];
+}
+
+const Swarm__V1__StackFailure *stack_failure(const Swarm__V1__Stack *s)
+{
+    const Swarm__V1__StackAttempt *a = s->attempt;
+
+    return a->is_withdrawn || a->phase == STACK_PHASE(FAILED) ? a->failure : NULL;
+}

@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * state.h - the state of a stack as users see it. Pure. */
+#ifndef SWARM_MANAGER_VIEW_STACK_STATE_H
+#define SWARM_MANAGER_VIEW_STACK_STATE_H
+
+#include "manager/view/stack/stack.h"
+
+enum stack_state {
+    STACK_IS_APPLYING,
+    STACK_IS_VERIFYING,
+    STACK_IS_REMOVING,
+    STACK_IS_WITHDRAWING,
+    /* The last request has a result. */
+    STACK_IS_PAUSED, /* it is not stored: only the leader can tell it from the states above */
+    STACK_IS_DONE,
+    STACK_IS_WITHDRAWN,
+    STACK_IS_FAILED,
+};
+
+/** stack_state() - by the stored attempt of @s. */
+enum stack_state stack_state(const Swarm__V1__Stack *s);
+/** stack_state_name() - static, as in the API. */
+const char *stack_state_name(enum stack_state state);
+/** stack_failure() - why the requested revision has failed. Borrowed; NULL if it has not, or works by now. */
+const Swarm__V1__StackFailure *stack_failure(const Swarm__V1__Stack *s);
+
+#endif
