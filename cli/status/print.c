@@ -259,6 +259,31 @@ static void print_services(const struct page *p, const json_t *services)
     print_rows(p, js_get(services, "Unconverged"), ROWS_SHOWN, describe_service);
 }
 
+static void describe_stack(const struct page *p, const json_t *stack, struct sw_buf *name,
+                           struct sw_buf *state)
+{
+    static const char *const texts[][3] = {
+        { "applying", "deploying revision ", "" },
+        { "verifying", "deploying revision ", "" },
+        { "paused", "revision ", " awaits promotion" },
+        { "withdrawing", "the last deploy has failed; returning to revision ", "" },
+        { "withdrawn", "the last deploy was withdrawn; back on revision ", "" },
+        { "failed", "revision ", " has failed" },
+        { "done", "revision ", "" },
+    };
+
+    sw_buf_puts(name, js_str(stack, "Name"));
+    for (size_t i = 0; i < SW_ARRAY_LEN(texts); i++) {
+        if (js_is(stack, "State", texts[i][0]))
+            sw_buf_printf(state, "%s%lld%s", texts[i][1], (long long)js_int(stack, "Revision"),
+                          texts[i][2]);
+    }
+    if (state->len == 0)
+        sw_buf_puts(state, js_is(stack, "State", "removing") ? "removing services"
+                                                             : js_str(stack, "State"));
+    add_names(p, state, "; modified by hand: ", js_get(stack, "Modified"));
+}
+
 static void print_stacks(const struct page *p, const json_t *stacks)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
@@ -275,9 +300,10 @@ static void print_stacks(const struct page *p, const json_t *stacks)
     sw_buf_printf(&text, "%lld", (long long)js_int(stacks, "Total"));
     add_names(p, &text, "; with problems: ", with_problems);
     add_names(p, &text, "; not as specified: ", others);
-    if (json_array_size(with_problems) + json_array_size(others) == 0)
+    if (json_array_size(with_problems) + json_array_size(others) + js_len(stacks, "States") == 0)
         sw_buf_puts(&text, " as specified");
     print_line(p, "Stacks", &text);
+    print_rows(p, js_get(stacks, "States"), ROWS_SHOWN, describe_stack);
 }
 
 static void describe_route(const struct page *p, const json_t *route, struct sw_buf *name,

@@ -142,6 +142,19 @@ const struct sw_problem_kind sw_problem_kinds[] = {
                  "next one; it ends with a successful run.",
       .remedy = "Read the output of the failed tasks, remove the cause, and start them again.",
       .command = "swarm service why NAME" },
+    { .name = "stack-failed",
+      .severity = SW_PROBLEM_ERROR,
+      .object = SW_PROBLEM_OF_STACK,
+      .check = "services",
+      .subject = "Stack",
+      .predicate = "has failed",
+      .meaning = "The last deploy or rollback has failed, and was not withdrawn, or its withdrawal "
+                 "has failed too. "
+                 "It ends when the services work, or with the next deploy or rollback.",
+      .remedy =
+          "Remove the cause and deploy again, or return to an earlier revision with \"swarm stack "
+          "rollback\". That does not undo migrations or other changes of data.",
+      .command = "swarm stack history NAME" },
     { .name = "route-failing",
       .code = "route",
       .severity = SW_PROBLEM_ERROR,
@@ -611,7 +624,7 @@ const char *sw_problem_object_name(enum sw_problem_object object)
         [SW_PROBLEM_OF_CLUSTER] = "cluster", [SW_PROBLEM_OF_NODE] = "node",
         [SW_PROBLEM_OF_SERVICE] = "service", [SW_PROBLEM_OF_VOLUME] = "volume",
         [SW_PROBLEM_OF_ADDRESS] = "address", [SW_PROBLEM_OF_HOST] = "host",
-        [SW_PROBLEM_OF_WEBHOOK] = "webhook",
+        [SW_PROBLEM_OF_WEBHOOK] = "webhook", [SW_PROBLEM_OF_STACK] = "stack",
     };
 
     return names[object];

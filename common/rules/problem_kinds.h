@@ -23,6 +23,7 @@ enum sw_problem_object {
     SW_PROBLEM_OF_ADDRESS,
     SW_PROBLEM_OF_HOST,
     SW_PROBLEM_OF_WEBHOOK,
+    SW_PROBLEM_OF_STACK,
 };
 
 enum sw_problem_source {

@@ -66,7 +66,7 @@ static void *on_client_request(void *arg, struct http_request *req)
     struct http_peer peer;
     struct author author;
 
-    if (!audit_is_logged(http_method(req), http_path(req))) {
+    if (!audit_is_logged(http_method(req), http_path(req)) || audit_is_dry_run(req)) {
         (void)http_replace_request_header(req, DOCKER_AUTHOR_HEADER, NULL);
         return NULL;
     }

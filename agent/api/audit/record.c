@@ -86,6 +86,14 @@ bool audit_is_logged(const char *method, const char *path)
     return strcmp(method, "HEAD") != 0;
 }
 
+bool audit_is_dry_run(const struct http_request *req)
+{
+    static const char *const routes[] = { "/stacks/*/deploy", "/stacks/*/rollback" };
+
+    return strcmp(http_method(req), "POST") == 0 && http_query_bool(req, "dry-run", false) &&
+           matches(routes, SW_ARRAY_LEN(routes), http_path(req), FNM_PATHNAME);
+}
+
 bool audit_only_reads(const char *method, const char *path)
 {
     return strcmp(method, "GET") == 0 || fnmatch("*/volumes/*/export", path, 0) == 0;
@@ -139,6 +147,12 @@ json_t *audit_record_new(const struct http_request *req)
         add_parameter(query, req, logged_parameters[i]);
     if (fnmatch("/plugins/*", http_path(req), 0) == 0)
         add_parameter(query, req, "remote"); /* an image reference, unlike that of a build */
+    if (fnmatch("/stacks/*", http_path(req), 0) == 0) {
+        const char *name = http_path(req) + strlen("/stacks/");
+        SW_CLEANUP(sw_free_ptr) char *stack = sw_asprintf("%.*s", (int)strcspn(name, "/"), name);
+
+        audit_record_set(record, "Name", stack);
+    }
     if (json_object_size(query) > 0)
         (void)json_object_set(record, "Query", query);
     return record;

@@ -13,6 +13,9 @@
  * container or the keys of the cluster. @path is as from http_path(). */
 bool audit_is_logged(const char *method, const char *path);
 
+/** audit_is_dry_run() - true if @req changes nothing because of its query. It is then not logged. */
+bool audit_is_dry_run(const struct http_request *req);
+
 /** audit_only_reads() - true if a logged request reads data and changes nothing. */
 bool audit_only_reads(const char *method, const char *path);
 

@@ -61,7 +61,7 @@ static bool image_matches(const struct event *e, const struct docker_filters *f)
 static bool objects_match(const struct event *e, const struct docker_filters *f)
 {
     static const char *const kinds[] = { "daemon", "container", "plugin", "volume", "network",
-                                         "node",   "service",   "secret", "config" };
+                                         "node",   "service",   "secret", "config", "stack" };
     const char *name = event_value(e, "name");
 
     if (name == NULL)

@@ -10,6 +10,7 @@
 #include "manager/view/predicates.h"
 #include "manager/view/problems.h"
 #include "manager/view/revision.h"
+#include "manager/view/stack/state.h"
 #include "proto/pb.h"
 
 static void set(json_t *attributes, const char *name, const char *value)
@@ -165,6 +166,32 @@ static bool update(json_t *a, const struct view_change *c)
     return false;
 }
 
+/* Return: the action, or NULL if the change is only a step of a request. Either stack may be NULL. */
+static const char *stack_action(json_t *a, const Swarm__V1__Stack *was, const Swarm__V1__Stack *is)
+{
+    static const char *const requests[] = { "deploy", "rollback", "remove" };
+    enum stack_state state;
+    char revision[24];
+
+    if (is == NULL)
+        return was != NULL ? "destroy" : NULL;
+    (void)snprintf(revision, sizeof(revision), "%llu", (unsigned long long)is->attempt->revision);
+    if (is->attempt->revision != 0)
+        set(a, "revision", revision);
+    if (was == NULL || was->serial != is->serial) {
+        if (is->attempt->author[0] != '\0')
+            set(a, "author", is->attempt->author);
+        return (size_t)is->attempt->kind < SW_ARRAY_LEN(requests) ? requests[is->attempt->kind]
+                                                                  : NULL;
+    }
+    state = stack_state(is);
+    if (state == stack_state(was) || state < STACK_IS_WITHDRAWING)
+        return NULL;
+    if (stack_failure(is) != NULL && stack_failure(is)->service[0] != '\0')
+        set(a, "service", stack_failure(is)->service);
+    return stack_state_name(state);
+}
+
 /* ---- building the event ---------------------------------------------------------------------- */
 
 static bool has_events(enum view_kind kind)
@@ -183,24 +210,38 @@ static const char *name_of(enum view_kind kind, const void *msg)
     return node_hostname(n);
 }
 
-json_t *event_of(const struct view *v, const struct view_change *c)
+/* @attributes is owned. Return: NULL if @action is. */
+static json_t *event_json(const struct view *v, const void *msg, const char *type,
+                          const char *action, json_t *attributes)
 {
-    const void *msg = c->after != NULL ? c->after : c->before;
     char id[SW_ID_CHARS + 1];
     struct sw_id raw;
-    json_t *attributes;
 
-    if (!has_events(c->kind) || revision_owner(c->kind, msg) != 0)
-        return NULL;
-    attributes = json_object();
-    set(attributes, "name", name_of(c->kind, msg));
-    if (c->before != NULL && c->after != NULL && !update(attributes, c)) {
+    if (action == NULL) {
         json_decref(attributes);
         return NULL;
     }
     memcpy(raw.b, view_meta(msg)->id.data, sizeof(raw.b));
     sw_id_format(&raw, id);
-    return json_pack("{s:s, s:s, s:s, s:I, s:o}", "type", view_kind_name(c->kind), "action",
-                     c->before == NULL ? "create" : (c->after == NULL ? "remove" : "update"), "id",
-                     id, "time", (json_int_t)view_time(v), "attributes", attributes);
+    return json_pack("{s:s, s:s, s:s, s:I, s:o}", "type", type, "action", action, "id", id, "time",
+                     (json_int_t)view_time(v), "attributes", attributes);
+}
+
+json_t *event_of(const struct view *v, const struct view_change *c)
+{
+    const Swarm__V1__Resource *stack = resource_changed(c, RESOURCE_STACK);
+    const void *msg = c->after != NULL ? c->after : c->before;
+    const char *action = c->before == NULL ? "create" : "remove";
+    json_t *attributes;
+
+    if (stack == NULL && (!has_events(c->kind) || revision_owner(c->kind, msg) != 0))
+        return NULL;
+    attributes = json_object();
+    set(attributes, "name", stack != NULL ? stack->name : name_of(c->kind, msg));
+    if (stack != NULL)
+        action = stack_action(attributes, stack_of(v, c->before), stack_of(v, c->after));
+    else if (c->before != NULL && c->after != NULL)
+        action = update(attributes, c) ? "update" : NULL;
+    return event_json(v, msg, stack != NULL ? "stack" : view_kind_name(c->kind), action,
+                      attributes);
 }

@@ -6,17 +6,20 @@
 
 #include <string.h>
 
+#include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/metrics/text.h"
 #include "common/rules/label.h"
 #include "manager/api/metrics/backups.h"
 #include "manager/api/metrics/replicated.h"
+#include "manager/api/stack/modified.h"
 #include "manager/https/certs/summary.h"
 #include "manager/status/problems/failed_drain.h"
 #include "manager/view/job/cron_history.h"
 #include "manager/view/predicates.h"
 #include "manager/view/problems.h"
 #include "manager/view/resource/resource.h"
+#include "manager/view/stack/state.h"
 
 #define LABELS_MAX 5
 
@@ -52,6 +55,7 @@ static void service_info(struct sample *s)
         mode = "replicated-job";
     else if (spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL_JOB)
         mode = "global-job";
+    stack_note_service(s->report->view, s->o->msg, s->report->modified, &s->report->work);
     s->labels[2] = (struct sw_metric_label){ "service_id", s->o->id };
     s->labels[3] = (struct sw_metric_label){ "mode", mode };
     put(s, 1);
@@ -184,6 +188,46 @@ static void job_next_run(struct sample *s)
     if (service->cron != NULL && service->stopped_ns == 0 && cron_job_read(service->spec, &job) &&
         !job.suspended)
         put(s, (uint64_t)cron_job_next(&job, service->cron, service->cron->cursor_s));
+}
+
+/* ---- stacks ---------------------------------------------------------------------------------- */
+
+/* Return: NULL if the object is not the record of a stack. */
+static const Swarm__V1__Stack *find_stack(struct sample *s)
+{
+    const Swarm__V1__Resource *r = s->o->msg;
+
+    s->labels[0] = (struct sw_metric_label){ "stack", r->name };
+    return r->type == RESOURCE_STACK ? stack_of(s->report->view, r) : NULL;
+}
+
+static void stack_state_sample(struct sample *s)
+{
+    const Swarm__V1__Stack *stack = find_stack(s);
+
+    if (stack == NULL)
+        return;
+    s->labels[1] = (struct sw_metric_label){ "state", stack_state_name(stack_state(stack)) };
+    put(s, 1);
+}
+
+static void stack_revision_sample(struct sample *s)
+{
+    const Swarm__V1__Stack *stack = find_stack(s);
+
+    if (stack != NULL)
+        put(s, stack->target);
+}
+
+static void stack_modified_sample(struct sample *s)
+{
+    struct cluster_report *r = s->report;
+    json_auto_t *names = NULL;
+
+    if (find_stack(s) == NULL)
+        return;
+    names = stack_modified_json(r->view, s->o->msg, r->modified, &r->work);
+    put(s, json_array_size(names));
 }
 
 /* ---- certificates ---------------------------------------------------------------------------- */
@@ -362,6 +406,17 @@ static const struct family {
       job_next_run,
       { "swarm_job_next_run_timestamp_seconds", SW_METRIC_GAUGE, "When the next run is due." } },
     { VIEW_RESOURCE,
+      stack_state_sample,
+      { "swarm_stack_state", SW_METRIC_GAUGE, "The state of the last deploy or rollback." } },
+    { VIEW_RESOURCE,
+      stack_revision_sample,
+      { "swarm_stack_revision", SW_METRIC_GAUGE,
+        "The revision that the services have or are getting." } },
+    { VIEW_RESOURCE,
+      stack_modified_sample,
+      { "swarm_stack_modified_services", SW_METRIC_GAUGE,
+        "Services that were changed, added or removed by hand." } },
+    { VIEW_RESOURCE,
       certificate_expiry,
       { "swarm_certificate_expiry_timestamp_seconds", SW_METRIC_GAUGE,
         "When a TLS certificate expires." } },
@@ -445,7 +500,11 @@ void cluster_report_init(struct cluster_report *r, const struct view *v, struct 
                          int64_t now_ns)
 {
     *r = (struct cluster_report){
-        .view = v, .tally = tally, .now_ns = now_ns, .end_key = view_next_key(v)
+        .view = v,
+        .tally = tally,
+        .now_ns = now_ns,
+        .end_key = view_next_key(v),
+        .modified = json_object(),
     };
 }
 
@@ -453,6 +512,7 @@ void cluster_report_fini(struct cluster_report *r)
 {
     view_cursor_close(&r->cursor);
     diverged_index_fini(&r->diverged);
+    json_decref(sw_steal(r->modified));
 }
 
 int cluster_report_step(struct cluster_report *r, struct sw_buf *out)

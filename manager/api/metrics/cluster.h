@@ -23,6 +23,8 @@ struct cluster_report { /* private */
     size_t family;    /* the metric that is being written */
     struct view_cursor cursor;
     struct diverged_index diverged;
+    struct json_t *modified; /* see manager/api/stack/modified.h */
+    size_t work; /* not private: of the steps so far, beyond their output; see manager/api/list.h */
     uint64_t named; /* objects with a name that @cursor has passed */
     uint64_t nodes[CLUSTER_NODE_STATES];
 };

@@ -102,7 +102,8 @@ static int scrape_step(struct api_list *list, struct sw_err *err)
         return API_LIST_MORE;
     }
     r = s->leading ? cluster_report_step(&s->report, &list->out) : CLUSTER_REPORT_END;
-    list->work += (list->out.len - before) * WORK_PER_BYTE;
+    list->work += (list->out.len - before) * WORK_PER_BYTE + s->report.work;
+    s->report.work = 0;
     return r == CLUSTER_REPORT_END ? API_LIST_END : API_LIST_MORE;
 }
 

@@ -30,7 +30,10 @@ struct status_services {
     struct view_cursor tasks; /* open while the tasks of a service are being counted */
     struct sw_verdict verdict;
     int total, converged, stopped, jobs;
-    json_t *stacks; /* a set of names; NULL before the first step */
+    json_t *stacks;    /* a set of names; NULL before the first step */
+    json_t *modified;  /* see stack/modified.h */
+    bool has_services; /* they have been written, and the records of stacks follow */
+    uint64_t stack;    /* the key of the last of those */
 };
 
 bool status_services_step(struct status_services *s, struct api_list *l);

@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
- * services.c - the services that do not run as specified, and the numbers of the others. */
-#include "common/rules/label.h"
+ * services.c - the services that do not run as specified, the stacks that are not as last deployed,
+ * and the numbers of the others. */
+#include "manager/api/stack/describe.h"
+#include "manager/api/stack/modified.h"
 #include "manager/api/status/sections.h"
 #include "manager/status/problems/verdict/input.h"
+#include "manager/status/why/text.h"
 #include "manager/view/predicates.h"
 
 #define UPDATE(x) SWARM__V1__UPDATE_STATUS__STATE__##x
@@ -21,16 +24,12 @@ static const char *unfinished_update(const Swarm__V1__UpdateStatus *u)
     return u->state == UPDATE(ROLLBACK_PAUSED) ? "rollback_paused" : NULL;
 }
 
-static const char *stack_of(const struct view_service *v)
-{
-    return view_label(v->s->spec->annotations, SW_LABEL_STACK);
-}
-
 static void count_service(struct status_services *s, const struct view_service *v)
 {
     s->total++;
-    if (stack_of(v) != NULL)
-        (void)json_object_set_new_nocheck(s->stacks, stack_of(v), json_true());
+    if (stack_name_of(v->s->spec->annotations) != NULL)
+        (void)json_object_set_new_nocheck(s->stacks, stack_name_of(v->s->spec->annotations),
+                                          json_true());
 }
 
 static void end_service(struct status_services *s, struct api_list *l, const struct view_service *v)
@@ -47,7 +46,7 @@ static void end_service(struct status_services *s, struct api_list *l, const str
     o = json_pack("{s:s,s:I,s:I}", "ID", v->o->id, "RunningTasks", (json_int_t)s->verdict.running,
                   "DesiredTasks", (json_int_t)s->verdict.desired);
     status_set_text(o, "Name", v->s->spec->annotations->name);
-    status_set_text(o, "Stack", stack_of(v));
+    status_set_text(o, "Stack", stack_name_of(v->s->spec->annotations));
     status_set_text(o, "UpdateState", update);
     if (update != NULL && v->s->update_status->awaits_promotion)
         (void)json_object_set_new(o, "AwaitsPromotion", json_true());
@@ -85,27 +84,56 @@ static void begin_service(struct status_services *s, const struct view *view,
     view_cursor_open_tasks(&s->tasks, view, v->o->key);
 }
 
+static bool step_stacks(struct status_services *s, struct api_list *l)
+{
+    const struct view *v = l->a->view;
+    const Swarm__V1__Resource *r = resource_after(v, RESOURCE_STACK, s->stack);
+    json_auto_t *modified = NULL;
+    enum stack_state state;
+
+    if (r == NULL) {
+        status_close_list(l, json_pack("{s:i}", "Total", (int)json_object_size(s->stacks)));
+        return false;
+    }
+    s->stack = r->meta->key;
+    if (stack_of(v, r) == NULL)
+        return true;
+    (void)json_object_set_new_nocheck(s->stacks, r->name, json_true());
+    modified = stack_modified_json(v, r, s->modified, &l->work);
+    state = stack_present_state(l->a, r);
+    if (state != STACK_IS_DONE || json_array_size(modified) > 0)
+        api_list_add(l, json_pack("{s:o,s:s,s:I,s:O}", "Name", why_text(r->name), "State",
+                                  stack_state_name(state), "Revision",
+                                  (json_int_t)stack_of(v, r)->target, "Modified", modified));
+    return true;
+}
+
 bool status_services_step(struct status_services *s, struct api_list *l)
 {
     const struct view_service *v;
 
     if (s->stacks == NULL) {
         s->stacks = json_object();
+        s->modified = json_object();
         status_open_list(l, "Services", "Unconverged");
     }
+    if (s->has_services)
+        return step_stacks(s, l);
     if (s->tasks.view != NULL) {
         step_tasks(s, l);
         return true;
     }
     v = view_as_service(api_list_next(l, VIEW_SERVICE));
     if (v != NULL) {
+        stack_note_service(l->a->view, v->s, s->modified, &l->work);
         begin_service(s, l->a->view, v);
         return true;
     }
     status_close_list(l, json_pack("{s:i,s:i,s:i,s:i}", "Total", s->total, "Converged",
                                    s->converged, "Stopped", s->stopped, "Jobs", s->jobs));
-    status_write_member(l, "Stacks", json_pack("{s:i}", "Total", (int)json_object_size(s->stacks)));
-    return false;
+    status_open_list(l, "Stacks", "States");
+    s->has_services = true;
+    return true;
 }
 
 void status_services_fini(struct status_services *s)
@@ -113,4 +141,5 @@ void status_services_fini(struct status_services *s)
     view_cursor_close(&s->tasks);
     sw_verdict_fini(&s->verdict);
     json_decref(s->stacks);
+    json_decref(s->modified);
 }

@@ -68,6 +68,8 @@ static json_t *describe(const struct view *v, const json_t *problem, const struc
     if (o != NULL && o->kind == VIEW_SERVICE)
         text_put(j, "Stack", view_label(view_annotations(VIEW_SERVICE, o->msg), SW_LABEL_STACK),
                  STATE_NAME_MAX);
+    if (k->object == SW_PROBLEM_OF_STACK)
+        text_put(j, "Stack", name, STATE_NAME_MAX);
     put_time(j, "Since", sw_json_int(problem, "since"));
     put_time(j, "Until", sw_json_int(problem, "until"));
     put_time(j, "RunStartedAt", sw_json_int(problem, "run"));

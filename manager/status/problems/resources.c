@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/status/problems/resources.h"
 
+#include <inttypes.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -12,8 +13,10 @@
 #include "manager/status/problems/entry.h"
 #include "manager/status/problems/object_state.h"
 #include "manager/status/problems/problems.h"
+#include "manager/status/problems/redact.h"
 #include "manager/status/problems/replicated.h"
 #include "manager/status/problems/text.h"
+#include "manager/view/stack/state.h"
 
 /* An added certificate is in the record of each of its names, but is one problem. */
 static bool repeats_added_certificate(const struct view *v, const Swarm__V1__TlsName *r)
@@ -56,6 +59,28 @@ static void examine_holds(struct resource_search *s, const Swarm__V1__Resource *
     resource_problem_add(s, "held", "cluster", since_ms, sw_buf_str(&text));
 }
 
+static void examine_stack(struct resource_search *s, const Swarm__V1__Resource *r)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf scratch = SW_BUF_INIT;
+    const Swarm__V1__Stack *stack = stack_of(s->view, r);
+    const Swarm__V1__StackAttempt *a = stack != NULL ? stack->attempt : NULL;
+    const Swarm__V1__StackFailure *f;
+
+    if (a == NULL || stack_state(stack) != STACK_IS_FAILED)
+        return;
+    f = a->is_withdrawn ? a->withdrawal_failure : a->failure;
+    sw_buf_printf(&text, "%srevision %" PRIu64, a->is_withdrawn ? "the return to " : "",
+                  stack->target);
+    if (f != NULL && f->hold == STACK_HOLD(DATA))
+        sw_buf_printf(&text, " (not withdrawn, because %s may be converting its data)", f->held_by);
+    if (f != NULL)
+        sw_buf_printf(&text, ": %s%s%s", f->service, f->service[0] != '\0' ? ": " : "",
+                      redact_error(f->text, &scratch));
+    resource_problem_add(s, "stack-failed", r->name, state_ms(SW_MAX(a->ended_ns, a->began_ns)),
+                         sw_buf_str(&text));
+}
+
 static const struct source {
     enum resource_type type;
     void (*examine)(struct resource_search *s, const Swarm__V1__Resource *r);
@@ -66,6 +91,7 @@ static const struct source {
     { RESOURCE_FLOATING_ADDRESS, examine_address, holds_changed },
     { RESOURCE_BACKUP_SCHEDULE, backups_examine, backup_changed },
     { RESOURCE_CERTIFICATE, examine_certificate, cert_issuers_changed },
+    { RESOURCE_STACK, examine_stack, NULL },
 };
 
 struct resource_problems {

@@ -116,6 +116,18 @@ static void healthy_cluster_is_shown_on_a_few_lines(void **state)
     assert_string_equal(js_str(report, "Status"), "healthy");
 }
 
+static void stack_that_is_deploying_withdrawn_or_modified_is_no_problem(void **state)
+{
+    (void)state;
+    js_set(r.summary.body, "Stacks.States",
+           parse("[{'Name':'blog','State':'verifying','Revision':2,'Modified':[]},"
+                 "{'Name':'shop','State':'withdrawn','Revision':4,'Modified':['shop_web']}]"));
+    expect(STATUS_HEALTHY, "Stacks    2\n"
+                           "            blog  deploying revision 2\n"
+                           "            shop  the last deploy was withdrawn; back on revision 4; "
+                           "modified by hand: shop_web\n");
+}
+
 static void problem_is_shown_with_its_remedy_and_its_stack(void **state)
 {
     (void)state;
@@ -321,6 +333,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(healthy_cluster_is_shown_on_a_few_lines),
+        TEST(stack_that_is_deploying_withdrawn_or_modified_is_no_problem),
         TEST(problem_is_shown_with_its_remedy_and_its_stack),
         TEST(pending_conditions_and_unprotected_data_are_no_problem),
         TEST(restored_cluster_is_not_said_to_have_no_backup),

@@ -216,7 +216,7 @@ static void only_services_that_are_not_as_specified_are_listed(void **state)
     expect("Services", "{'Converged':1,'Jobs':1,'Stopped':0,'Total':4,'Unconverged':["
                        "{'DesiredTasks':2,'Name':'stuck','RunningTasks':0,'Stack':'shop'},"
                        "{'DesiredTasks':1,'Name':'agent','RunningTasks':0}]}");
-    expect("Stacks", "{'Total':1}");
+    expect("Stacks", "{'States':[],'Total':1}");
 }
 
 static void replica_that_has_completed_for_good_is_as_specified(void **state)

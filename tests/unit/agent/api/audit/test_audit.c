@@ -194,6 +194,19 @@ static void unknown_changes_and_reads_of_data_are_logged(void **state)
     assert_false(audit_only_reads("POST", "/volumes/v/import"));
 }
 
+static void stack_is_named_and_its_dry_runs_are_not_logged(void **state)
+{
+    (void)state;
+    http_reply_empty(request("POST", "/stacks/shop/deploy?dry-run=1"), 200);
+    http_reply_empty(request("POST", "/stacks/shop/rollback?dry-run=1"), 200);
+    assert_int_equal(read_all(), 0);
+    http_reply_empty(request("POST", "/v1.44/stacks/shop/deploy?dry-run=0"), 200);
+    http_reply_empty(request("DELETE", "/stacks/blog?dry-run=1"), 200);
+    assert_int_equal(read_all(), 2);
+    assert_string_equal(member(0, "Name"), "blog");
+    assert_string_equal(member(1, "Name"), "shop");
+}
+
 static void client_cannot_choose_its_author(void **state)
 {
     (void)state;
@@ -373,6 +386,7 @@ int main(void)
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
         T(unknown_changes_and_reads_of_data_are_logged),
+        T(stack_is_named_and_its_dry_runs_are_not_logged),
         T(client_cannot_choose_its_author),
         T(line_has_names_and_the_created_id_but_no_secrets),
         T(line_has_the_name_of_the_object_unless_it_is_a_url),

@@ -20,6 +20,7 @@
 #include "manager/storage/move/volume_move.h"
 #include "manager/view/cron_job.h"
 #include "manager/view/resource/holds.h"
+#include "manager/view/stack/stack.h"
 #include "manager/volume/replicated/record.h"
 #include "proto/pb.h"
 #include "tests/unit/manager/status/problems/outlets.h"
@@ -419,6 +420,16 @@ static void add_address_without_holder(void)
     put(RESOURCE_FLOATING_ADDRESS, "192.0.2.1", NEW(floating_address));
 }
 
+static void fail_stack(void)
+{
+    Swarm__V1__Stack *s = NEW(stack);
+
+    s->attempt = NEW(stack_attempt);
+    s->attempt->phase = STACK_PHASE(FAILED);
+    s->attempt->ended_ns = (uint64_t)world.m.now_ns;
+    put(RESOURCE_STACK, "shop", s);
+}
+
 static void hold_jobs(void)
 {
     Swarm__V1__Holds *h = NEW(holds);
@@ -629,6 +640,7 @@ static const struct scenario {
     { "volume-full", harm_volume, heal_volume, 0 },
     { "volume-not-converted", harm_volume, remove_object, 0 },
     { "volume-not-compared", heal_volume, heal_volume, DAYS(37) },
+    { "stack-failed", fail_stack, remove_object, 0 },
     { "address-failing", add_address_without_holder, remove_object, 0 },
     { "restore-held", hold_jobs, remove_object, 0 },
     { "certificate-failing", fail_revocation, remove_object, 0 },
