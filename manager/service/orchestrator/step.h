@@ -136,7 +136,7 @@ void succeed_for_address(struct slot_eval *v, struct entry *next);
 /** succeed_may_return() - @old is still wanted on a node that is down, and would be in the way if
  * that node returned: it has a local volume, or it is outdated and so would not cancel its
  * replacement. A new task of its slot then keeps desired READY until it is placed on another node.
- * False for start-first, which allows the overlap. */
+ * With start-first too, because only such a task can take the place of @old on a full node. */
 bool succeed_may_return(const struct orch_step *x, const struct svc *s, const struct entry *old);
 /** promote() - raise the desired state from READY to RUNNING once the delay has passed and no
  * earlier task is in the way. */

@@ -55,7 +55,7 @@ bool succeed_may_stop(const struct slot_eval *v, const struct entry *old, const 
 bool succeed_may_return(const struct orch_step *x, const struct svc *s, const struct entry *old)
 {
     return slot_node_dead(x, old->t) && status_wanted(old->t) && is_placed(old->t) &&
-           !status_ended(old->t) && !update_start_first(s) &&
+           !status_ended(old->t) &&
            (!old->clean || local_data_any(x->view, s->msg, view_task_spec(old->vt, NULL)) ||
             replicated_mounts_any(view_task_spec(old->vt, NULL)));
 }
