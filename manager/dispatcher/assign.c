@@ -5,6 +5,8 @@
 #include <string.h>
 
 #include "manager/view/revision.h"
+#include "manager/view/status.h"
+#include "manager/volume/unknown_image.h"
 #include "proto/pb.h"
 
 bool assign_is_for_node(const Swarm__V1__Task *t)
@@ -72,7 +74,10 @@ void assign_view_own(struct assign_view *a, const struct view_task *t)
     a->task.ports = task->ports;
     a->task.n_generic = task->n_assigned_generic;
     a->task.generic = task->assigned_generic;
-    if (task->volume != NULL) {
+    if (unknown_image_holds(task)) {
+        if (status_wanted(task))
+            a->task.desired = SWARM__V1__TASK_STATE__TASK_READY;
+    } else if (task->volume != NULL) {
         a->task.expected_volume = task->volume->expected;
         a->task.n_volume_claims = task->volume->n_claims;
         a->task.volume_claims = task->volume->claims;

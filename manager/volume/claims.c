@@ -9,6 +9,7 @@
 #include "common/base/macro.h"
 #include "common/base/time.h"
 #include "manager/view/predicates.h"
+#include "manager/view/status.h"
 #include "manager/volume/decide.h"
 #include "manager/volume/edit.h"
 #include "manager/volume/folder.h"
@@ -16,6 +17,7 @@
 #include "manager/volume/placement.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/project.h"
+#include "manager/volume/unknown_image.h"
 #include "proto/pb.h"
 
 /* ---- waits ----------------------------------------------------------------------------------- */
@@ -48,6 +50,7 @@ static void explain_move(const Swarm__V1__VolumeMove *move, const struct volume_
 static void explain_home(const struct volume_wait *w, const char *detail, struct sw_buf *out)
 {
     const char *name = w->need->name;
+    const bool has_several = w->need->record != NULL && volume_count_homes(w->need->record) > 1;
     char limit[SW_DURATION_MAX];
 
     sw_buf_printf(out, "it %s on %s, which %s%s", tense(w->need->home), w->hostname, w->why,
@@ -62,19 +65,23 @@ static void explain_home(const struct volume_wait *w, const char *detail, struct
             limit);
     }
     if (w->reason == SW_REASON_VOLUME_DOWN || w->reason == SW_REASON_VOLUME_MISSING)
-        sw_buf_printf(out, "; to start without the data, run \"swarm volume use --empty NODE/%s\"",
-                      name);
+        sw_buf_printf(out,
+                      "; to start without the data, run \"swarm volume use --empty %s%s%sNODE/%s\"",
+                      has_several ? "--from " : "", has_several ? w->hostname : "",
+                      has_several ? " " : "", name);
     else if (folder_is_name(name))
         sw_buf_printf(
             out, "; to run elsewhere, copy the folder and run \"swarm volume use NODE/%s\"", name);
     else
-        sw_buf_printf(out, "; to run elsewhere, run \"swarm volume move %s NODE\"", name);
+        sw_buf_printf(out, "; to run elsewhere, run \"swarm volume move %s %s\"", name,
+                      w->target != NULL ? w->target : "NODE");
 }
 
 void volume_answer_explain(const struct volume_answer *a, const char *detail, struct sw_buf *out)
 {
     const struct volume_wait *w = &a->wait;
     const char *name = w->need->name;
+    const Swarm__V1__VolumeCopy *there = volume_copy_on(w->need->record, a->node);
 
     if (a->move != NULL) {
         explain_move(a->move, w, out);
@@ -96,6 +103,12 @@ void volume_answer_explain(const struct volume_answer *a, const char *detail, st
                       "it has no current copy, and %s has one that may be out of date; choose one "
                       "with \"swarm volume use NODE/%s\"",
                       w->hostname, name);
+    else if (w->reason == SW_REASON_VOLUME_OCCUPIED && there != NULL && there->n_users > 0)
+        sw_buf_printf(
+            out,
+            "it is needed on %s, which has the data of another replica; add a node, or give up "
+            "that data with \"swarm volume rm %s/%s\"",
+            w->hostname, w->hostname, name);
     else if (w->reason == SW_REASON_VOLUME_OCCUPIED)
         sw_buf_printf(out,
                       "it is needed on %s, which has other data under that name; to continue with "
@@ -221,7 +234,9 @@ static const Swarm__V1__VolumeCopy *settle(const struct volume_answer *a, struct
            volume_policy_wait_ns(b->view, spec, record, former) != SW_LOST_VOLUME_WAIT);
     if (is_new || here->token == 0)
         volume_decide_home(b, record, here);
-    if (is_new)
+    /* With a limited wait, a replica takes over the home of one that was scaled away (is_reserved()). */
+    if (is_new || (former != here && here->slot > mode_replicas(spec) &&
+                   volume_policy_replicas_per_node(spec) == 1))
         here->slot = volume_slot_key(spec, slot.number);
     if (former != NULL && former != here) {
         /* Invariant 2. */
@@ -270,12 +285,23 @@ static Swarm__V1__VolumeClaim *claim_new(const struct volume_need *n,
     return claim;
 }
 
+/* Such a task may yet start, and then report a VOLUME. */
+static bool replaces_unstarted(const struct volume_question *q)
+{
+    const struct view_task *old = view_task(q->view, q->task->t->replaces);
+
+    return old != NULL && old->t->node != 0 && !status_ended(old->t) &&
+           status_state(old->t) < SWARM__V1__TASK_STATE__TASK_READY;
+}
+
 void volume_answer_apply(const struct volume_answer *a, struct volume_tracker *t,
                          Swarm__V1__Task *edit)
 {
     const struct view_node *node = view_node(t->batch.view, edit->node);
     Swarm__V1__TaskVolume *placed;
 
+    if (a->volumes.n == 0 && (t->unreported.node != 0 || replaces_unstarted(&a->question)))
+        unknown_image_hold(t->batch.txn, a->question.task);
     if (a->volumes.n == 0 || !volume_policy_follows(a->question.task->service->s->spec))
         return;
     pb_free(edit->volume);

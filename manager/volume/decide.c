@@ -29,7 +29,8 @@ void volume_decide_home(const struct volume_batch *b, const Swarm__V1__Volume *r
     copy->ties_when_written = true;
     copy->since_ns = (uint64_t)b->now_ns;
     copy->last_move = copy->identity != NULL ? copy->identity->move : 0;
-    if (copy->listed || copy->has_data || folder_is_name(record->name))
+    /* The target of a move has an identity before its node lists it. */
+    if (copy->listed || copy->identity != NULL || copy->has_data || folder_is_name(record->name))
         copy->id = volume_copy_id(copy);
     else
         copy->id = volume_batch_random(b);
@@ -49,8 +50,6 @@ void volume_decide_leave(Swarm__V1__VolumeCopy *from, Swarm__V1__VolumeCopy *to)
 static bool is_covered(const Swarm__V1__Volume *record, const Swarm__V1__VolumeCopy *copy,
                        const Swarm__V1__VolumeCopy *home)
 {
-    size_t n_homes = 0;
-
     for (size_t i = 0; i < home->n_users; i++) {
         for (size_t k = 0; k < home->users[i]->n_slots; k++) {
             if (volume_users_have(
@@ -59,9 +58,7 @@ static bool is_covered(const Swarm__V1__Volume *record, const Swarm__V1__VolumeC
                 return true;
         }
     }
-    for (size_t i = 0; i < record->n_copies; i++)
-        n_homes += record->copies[i]->n_users > 0;
-    if (copy->n_departed > 0 && n_homes > 1)
+    if (copy->n_departed > 0 && volume_count_homes(record) > 1)
         return false;
     return volume_copy_concerns(copy, home);
 }

@@ -311,6 +311,7 @@ static void find_again(const struct inventory *x, Swarm__V1__VolumeCopy *copy)
         volume_decide_home(x->batch, x->record, copy);
         volume_decide_others(x->batch, x->record, copy, VOLUME_OTHERS_DIVERGE);
     }
+    compare_with_node(x, copy);
 }
 
 /* ---- forgetting ------------------------------------------------------------------------------ */
@@ -403,7 +404,10 @@ static void forget(const struct inventory *x)
         if (!is_needed(x, record->copies[i], has_service))
             volume_edit_remove_copy(record, i);
         else
-            is_informative |= copy->n_users + copy->n_departed > 0 || copy->outdated;
+            is_informative |=
+                copy->n_users + copy->n_departed > 0 || copy->outdated ||
+                (volume_copy_lacks_data(record, copy) &&
+                 local_volume_is_in_use(x->view, view_node(x->view, copy->node), record->name));
     }
     /* A record that says no more than the nodes' own lists is not kept. */
     while (!is_informative && record->n_copies > 0)
@@ -425,15 +429,6 @@ static void end_limited_holds(const struct inventory *x)
             volume_policy_wait_ns(x->view, NULL, x->record, home) != SW_LOST_VOLUME_WAIT)
             volume_decide_others(x->batch, x->record, home, VOLUME_OTHERS_UNDECIDED);
     }
-}
-
-static size_t count_homes(const Swarm__V1__Volume *record)
-{
-    size_t n = 0;
-
-    for (size_t i = 0; i < record->n_copies; i++)
-        n += record->copies[i]->n_users > 0;
-    return n;
 }
 
 /* A task of a removed service may still be stopping, or its node may have yet to list what it has written.
@@ -473,31 +468,30 @@ void volume_inventory_update(struct volume_batch *b, const struct volume_holders
 {
     const Swarm__V1__VolumeMove *move = moving_volume_find(b->view, name, 0);
     struct inventory x = { b, b->view, h, NULL };
+    const uint64_t *nodes;
     size_t n_homes;
 
-    if (move == NULL && volume_batch_get(b, name) == NULL)
+    /* Only readers run without a record, and one of several copies may have data that they lack. */
+    if (move == NULL && volume_batch_get(b, name) == NULL &&
+        (local_volume_is_paths_name(name) || volume_holders_of(h, name, &nodes) < 2))
         return;
     if (local_volume_is_paths_name(name)) {
         forget_paths(b, h, name);
         return;
     }
     x.record = volume_batch_edit(b, name);
-    n_homes = count_homes(x.record);
+    n_homes = volume_count_homes(x.record);
     for (size_t i = 0; i < x.record->n_copies; i++) {
         Swarm__V1__VolumeCopy *copy = x.record->copies[i];
 
         if (copy->node != 0)
             compare_with_node(&x, copy);
-        if (!volume_copy_is_unavailable(x.view, copy))
-            continue;
         find_again(&x, copy);
-        if (copy->node != 0)
-            compare_with_node(&x, copy);
     }
     add_reported(&x);
     if (move == NULL)
         end_limited_holds(&x);
     /* Invariant 4. Nothing above binds a slot, and what follows only forgets. */
-    assert(count_homes(x.record) == n_homes);
+    assert(volume_count_homes(x.record) == n_homes);
     forget(&x);
 }

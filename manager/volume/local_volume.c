@@ -334,9 +334,11 @@ static bool may_lack_claim(const struct view_task *t)
     const Swarm__V1__TaskSpec *spec = view_task_spec(t, NULL);
     const Swarm__V1__TaskData *data = t->t->status != NULL ? t->t->status->data : NULL;
 
+    /* The node lists the VOLUMEs only when it has prepared the task. */
     return spec != NULL && spec->container != NULL &&
-           spec->container->n_mounts + (data != NULL ? data->n_image_volumes : 0) >
-               (t->t->volume != NULL ? t->t->volume->n_claims : 0);
+           (status_state(t->t) < SWARM__V1__TASK_STATE__TASK_READY ||
+            spec->container->n_mounts + (data != NULL ? data->n_image_volumes : 0) >
+                (t->t->volume != NULL ? t->t->volume->n_claims : 0));
 }
 
 bool local_volume_is_mounted_by(const struct view *v, const struct view_task *t, const char *name)

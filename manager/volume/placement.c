@@ -25,6 +25,7 @@
 #include "manager/volume/node_mounts.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/project.h"
+#include "proto/data_mount.h"
 #include "proto/pb.h"
 
 /* A new leader does not know for how long the cluster was off, so it waits up to this long itself. */
@@ -73,6 +74,12 @@ static bool waits_until(const struct placement *p, int64_t end_ns)
     return end_ns > p->q->now_ns;
 }
 
+static struct volume_wait wait_of(enum sw_task_reason reason, const struct volume_need *n,
+                                  const char *hostname, const char *why)
+{
+    return (struct volume_wait){ .reason = reason, .need = n, .hostname = hostname, .why = why };
+}
+
 /* Return: true. */
 static bool wait_for(struct volume_answer *a, enum volume_verdict verdict, uint64_t node,
                      struct volume_wait wait)
@@ -101,12 +108,17 @@ enum task_filter {
     TASKS_UNFOLLOWED,        /* of global services and the like */
 };
 
-/* True if one of @volumes, which are those of @t, keeps it on its node. */
+/* True if a replicated volume of @t, or one of its local @volumes, keeps it on its node. */
 static bool is_tied(const struct placement *p, const struct view_task *t,
                     const struct local_volumes *volumes)
 {
     const Swarm__V1__ServiceSpec *spec = t->service != NULL ? t->service->s->spec : NULL;
+    const Swarm__V1__ContainerSpec *c = view_task_spec(t, NULL)->container;
 
+    for (size_t i = 0; i < c->n_mounts; i++) {
+        if (data_mount_kind(c->mounts[i]) == DATA_MOUNT_REPLICATED)
+            return true;
+    }
     for (size_t i = 0; spec != NULL && i < volumes->n; i++) {
         const Swarm__V1__Volume *record = volume_batch_get(&p->records, volumes->names[i]);
         const Swarm__V1__VolumeCopy *home =
@@ -276,7 +288,8 @@ static const Swarm__V1__VolumeCopy *find_home(const struct placement *p, struct 
     }
     p->answer->n_copies += n->record != NULL ? n->record->n_copies : 0;
     n->bound = volume_copy_of(n->record, p->slot);
-    if (n->bound != NULL && is_to_spread(p, n->bound)) {
+    if (n->bound != NULL && is_to_spread(p, n->bound) &&
+        volume_home_holder(n->record, n->bound) == NULL) {
         n->bound = NULL;
         return NULL;
     }
@@ -426,6 +439,7 @@ static bool go_to_data(const struct placement *p)
                     verdict = VOLUME_WAIT;
                 w.reason = SW_REASON_VOLUME_SPLIT;
                 w.limit_ns = 0;
+                w.target = view_node_name(view_node(p->view, a->node));
             }
             if (verdict == VOLUME_WAIT)
                 return wait_for(a, verdict, n->home->node, w);
@@ -570,14 +584,36 @@ static void choose_without_data(const struct placement *p)
 /* The home of @n has no data, but cannot be given up. Return: true. */
 static bool wait_beside_data(const struct placement *p, const struct volume_need *n)
 {
-    struct volume_wait w = { SW_REASON_VOLUME_NODE_REFUSES, n, n->home->hostname,
-                             fit_of(p->q, n->home->node).refusal, 0 };
+    struct volume_wait w = wait_of(SW_REASON_VOLUME_NODE_REFUSES, n, n->home->hostname,
+                                   fit_of(p->q, n->home->node).refusal);
 
     if (w.why == NULL) {
         w.reason = SW_REASON_VOLUME_SPLIT;
         w.why = LACKS_OTHERS;
+        w.target =
+            p->answer->node != 0 ? view_node_name(view_node(p->view, p->answer->node)) : NULL;
     }
     return wait_for(p->answer, VOLUME_WAIT, n->home->node, w);
+}
+
+/* True if an older task of another service has had the tasks of the home of @n stopped, and is yet to be placed. */
+static bool is_behind_other_service(const struct placement *p, const struct volume_need *n)
+{
+    for (size_t i = 0; n->home != NULL && n->home->leaving && i < n->home->n_users; i++) {
+        const struct view_service *s = volume_user_service(p->view, n->record, n->home->users[i]);
+
+        if (s == NULL || s == p->q->task->service)
+            continue;
+        sw_list_each(l, &s->tasks)
+        {
+            const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
+
+            if (t->node == 0 && task_is_live(t) && t->meta->key < p->q->task->o->key &&
+                t->status != NULL && t->status->reason == SW_REASON_VOLUME_STOPPING)
+                return true;
+        }
+    }
+    return false;
 }
 
 /* Many programs first write when they are stopped. Return: true if the task waits for that. */
@@ -589,6 +625,12 @@ static bool wait_for_last_writes(const struct placement *p)
     {
         const Swarm__V1__VolumeCopy *copies[] = { n->home, n->bound };
 
+        /* That task chooses the node. Otherwise this one might take a node from which it is stopped again. */
+        if (is_behind_other_service(p, n)) {
+            (void)waits_until(p, p->q->now_ns + SW_NS_PER_S);
+            return wait_for(a, VOLUME_WAIT, a->node,
+                            wait_of(SW_REASON_VOLUME_STOPPING, n, n->home->hostname, NULL));
+        }
         for (size_t i = 0; i < SW_ARRAY_LEN(copies); i++) {
             const Swarm__V1__VolumeCopy *copy = copies[i];
 
@@ -611,8 +653,8 @@ static bool wait_for_last_writes(const struct placement *p)
                 return wait_for(a, VOLUME_WAIT, a->node, a->wait);
             a->may_release = true;
             return wait_for(a, VOLUME_WAIT, a->node,
-                            (struct volume_wait){ SW_REASON_VOLUME_STOPPING, n, copy->hostname,
-                                                  fit_of(p->q, copy->node).refusal, 0 });
+                            wait_of(SW_REASON_VOLUME_STOPPING, n, copy->hostname,
+                                    fit_of(p->q, copy->node).refusal));
         }
     }
     return false;
@@ -620,8 +662,10 @@ static bool wait_for_last_writes(const struct placement *p)
 
 /* ---- new homes ------------------------------------------------------------------------------- */
 
-/* True if other replicas need all the room on the node of @home for their data, even if they have no task now. */
-static bool is_reserved(const struct view_task *t, const Swarm__V1__VolumeCopy *home)
+/* True if other replicas need all the room on the node of @home for their data, even if they have no task now.
+ * @is_limited: those that were scaled away do not count */
+static bool is_reserved(const struct view_task *t, const Swarm__V1__VolumeCopy *home,
+                        bool is_limited)
 {
     const Swarm__V1__ServiceSpec *spec = t->service->s->spec;
     const Swarm__V1__VolumeUser *user =
@@ -631,25 +675,8 @@ static bool is_reserved(const struct view_task *t, const Swarm__V1__VolumeCopy *
     return most != 0 && user != NULL &&
            !volume_users_have(home->users, home->n_users,
                               (struct volume_slot){ user->service, t->t->slot }) &&
-           volume_user_position(user, mode_replicas(spec) + 1) >= most;
-}
-
-/* True if the machine of @node has joined again, and the record has a home on its former node, which is not down yet. */
-static bool has_home_of_former_node(const struct volume_need *n, const struct view_node *node)
-{
-    const Swarm__V1__NodeVolume *reported = local_volume_on(node, n->name);
-
-    if (n->record == NULL || reported == NULL || reported->identity == NULL)
-        return false;
-    for (size_t i = 0; i < n->record->n_copies; i++) {
-        const Swarm__V1__VolumeCopy *copy = n->record->copies[i];
-
-        if (copy != n->home && copy->n_users > 0 && copy->loss <= VOLUME_LOSS(NODE_REMOVED) &&
-            copy->machine_id != 0 && copy->machine_id == node->n->description->machine_id &&
-            copy->id == reported->identity->id)
-            return true;
-    }
-    return false;
+           (is_limited ? volume_user_position(user, mode_replicas(spec) + 1) : user->n_slots) >=
+               most;
 }
 
 /* True if the task would find data on @node that is not its own. Whoever limits the wait accepts that, as in Docker. */
@@ -657,17 +684,20 @@ static bool is_occupied(const struct volume_answer *a, const struct volume_need 
 {
     const Swarm__V1__VolumeCopy *there = volume_copy_on(n->record, node);
     const Swarm__V1__ServiceSpec *spec = a->question.task->service->s->spec;
+    bool is_limited;
 
-    if (there == NULL)
-        return has_home_of_former_node(n, view_node(a->question.view, node));
+    if (there == NULL) {
+        there = volume_copy_of_former_node(n->record, view_node(a->question.view, node));
+        return there != NULL && there != n->home;
+    }
     /* The source of a move is about to delete its copy, even an empty one. */
     if (there->outdated && moving_volume_find(a->question.view, n->name, node) != NULL)
         return true;
     if (there == n->home || !there->has_data)
         return false;
-    return there->n_users > 0 ? is_reserved(a->question.task, there)
-                              : volume_policy_wait_ns(a->question.view, spec, n->record, n->home) ==
-                                    SW_LOST_VOLUME_WAIT;
+    is_limited =
+        volume_policy_wait_ns(a->question.view, spec, n->record, n->home) != SW_LOST_VOLUME_WAIT;
+    return there->n_users > 0 ? is_reserved(a->question.task, there, is_limited) : !is_limited;
 }
 
 static bool users_can_follow(const struct volume_answer *a, const struct volume_need *n,
@@ -699,8 +729,8 @@ void volume_answer_refuse(struct volume_answer *a, uint64_t node)
 {
     each_need(n, a)
     {
-        struct volume_wait w = { SW_REASON_VOLUME_OCCUPIED, n,
-                                 view_node_name(view_node(a->question.view, node)), NULL, 0 };
+        struct volume_wait w = wait_of(SW_REASON_VOLUME_OCCUPIED, n,
+                                       view_node_name(view_node(a->question.view, node)), NULL);
 
         if (!is_occupied(a, n, node)) {
             if (users_can_follow(a, n, node))
@@ -727,13 +757,29 @@ static bool wait_for_reports(const struct placement *p)
         return false;
     each_need(n, p->answer)
     {
-        struct volume_wait w = { SW_REASON_VOLUME_NOT_REPORTED, n, view_node_name(node), NULL, 0 };
+        struct volume_wait w =
+            wait_of(SW_REASON_VOLUME_NOT_REPORTED, n, view_node_name(node), NULL);
 
         w.limit_ns = volume_policy_wait_ns(p->view, p->spec, n->record, n->home);
         if (w.limit_ns == SW_LOST_VOLUME_WAIT ||
             waits_until(p, (int64_t)view_cluster(p->view)->restored_ns +
                                SW_MAX(w.limit_ns, REPORT_WAIT_NS)))
             return wait_for(p->answer, VOLUME_WAIT, node->o->key, w);
+    }
+    return false;
+}
+
+/* True if a user of the home of @n (may be NULL) also has a volume of @move. */
+static bool is_companion(const struct placement *p, const Swarm__V1__VolumeMove *move,
+                         const struct volume_need *n)
+{
+    for (size_t i = 0; n != NULL && n->home != NULL && i < n->home->n_users; i++) {
+        const struct volume_slot slot = { n->home->users[i]->service, n->home->users[i]->slots[0] };
+
+        for (size_t k = 0; k < move->n_volumes; k++) {
+            if (volume_copy_of(volume_batch_get(&p->records, move->volumes[k]), slot) != NULL)
+                return true;
+        }
     }
     return false;
 }
@@ -749,10 +795,10 @@ static void wait_for_stalled_move(const struct placement *p, const Swarm__V1__Vo
 
     if (n == NULL || a->verdict != VOLUME_WAIT || !moving_volume_is_active(move) || down == NULL ||
         !node_is_down(down->n) || a->wait.reason < SW_REASON_VOLUME_HELD ||
-        a->wait.reason > SW_REASON_VOLUME_OCCUPIED)
+        a->wait.reason > SW_REASON_VOLUME_OCCUPIED ||
+        !(moving_volume_includes(move, n->name) || is_companion(p, move, n)))
         return;
-    a->wait =
-        (struct volume_wait){ SW_REASON_VOLUME_MOVE_FAILED, n, view_node_name(down), "is down", 0 };
+    a->wait = wait_of(SW_REASON_VOLUME_MOVE_FAILED, n, view_node_name(down), "is down");
 }
 
 /* A task that is tied to no node is held too, because it could be placed on the source. */
@@ -773,9 +819,8 @@ static void wait_for_move(const struct placement *p, const char *name, const str
 
         if (!moving_volume_includes(move, name) ||
             !(moving_volume_is_active(move) ||
-              moving_volume_lost_node(move, view_node(p->view, node))))
-            continue;
-        if (!(moving_volume_holds_tasks(move) ? is_involved || home == NULL || n->left != NULL
+              moving_volume_lost_node(move, view_node(p->view, node))) ||
+            !(moving_volume_holds_tasks(move) ? is_involved || home == NULL || n->left != NULL
                                               : is_involved && may_leave)) {
             wait_for_stalled_move(p, move, n);
             continue;
@@ -820,7 +865,7 @@ static void locate(const struct placement *p)
         /* With a limited wait, the placement marks the other copies as diverged. */
         if (holder != NULL &&
             volume_policy_wait_ns(p->view, p->spec, n->record, n->home) == SW_LOST_VOLUME_WAIT)
-            held = (struct volume_wait){ SW_REASON_VOLUME_HELD, n, holder->hostname, NULL, 0 };
+            held = wait_of(SW_REASON_VOLUME_HELD, n, holder->hostname, NULL);
         a->is_independent &= is_independent(p, n);
     }
     if (wait_for_reports(p))

@@ -31,7 +31,7 @@ struct volume_question {
     bool (*awaits_move)(const void *arg, const struct volume_question *q,
                         const struct volume_batch *records, const struct view_node *node,
                         const struct local_volumes *volumes, const char **refusal);
-    /** allows() - true if @node meets the constraints of @spec. */
+    /** allows() - true if @node meets the constraints of @spec, and has one of its platforms. */
     bool (*allows)(const Swarm__V1__TaskSpec *spec, const Swarm__V1__Node *node);
     const void *arg;
 };
@@ -63,6 +63,7 @@ struct volume_wait {
     const char *hostname; /* of the machine that it is for */
     const char *why;      /* continues "node1, which"; or NULL */
     int64_t limit_ns;     /* of swarm.lost-volume; 0: that does not apply */
+    const char *target;   /* the hostname of the node that has the task's other data; or NULL */
 };
 
 /* Initialize with {0}. It borrows from the view and the tracker, until either changes. */

@@ -176,6 +176,31 @@ Swarm__V1__VolumeCopy *volume_copy_on(const Swarm__V1__Volume *record, uint64_t 
     return NULL;
 }
 
+const Swarm__V1__VolumeCopy *volume_copy_of_former_node(const Swarm__V1__Volume *record,
+                                                        const struct view_node *node)
+{
+    const Swarm__V1__NodeVolume *reported;
+
+    if (record == NULL || node == NULL || node->n->description == NULL ||
+        volume_copy_on(record, node->o->key))
+        return NULL;
+    reported = local_volume_on(node, record->name);
+    for (size_t i = 0; i < record->n_copies; i++) {
+        const Swarm__V1__VolumeCopy *copy = record->copies[i];
+
+        if (copy->machine_id == 0 || copy->machine_id != node->n->description->machine_id ||
+            copy->node > node->o->key || copy->loss > VOLUME_LOSS(NODE_REMOVED) ||
+            !(copy->has_data || copy->n_users > 0))
+            continue;
+        /* Clones of a virtual machine have the same machine ID, but their own hostnames and volumes. */
+        if (strcmp(copy->hostname, view_node_name(node)) == 0 ||
+            (reported != NULL && reported->identity != NULL &&
+             reported->identity->id == volume_copy_id(copy)))
+            return copy;
+    }
+    return NULL;
+}
+
 Swarm__V1__VolumeCopy *volume_copy_of(const Swarm__V1__Volume *record, struct volume_slot slot)
 {
     for (size_t i = 0; record != NULL && i < record->n_copies; i++) {
@@ -192,6 +217,15 @@ bool volume_has_current_copy(const Swarm__V1__Volume *record)
             return true;
     }
     return false;
+}
+
+size_t volume_count_homes(const Swarm__V1__Volume *record)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < record->n_copies; i++)
+        n += record->copies[i]->n_users > 0;
+    return n;
 }
 
 uint64_t volume_slot_key(const Swarm__V1__ServiceSpec *spec, uint64_t slot)
@@ -256,14 +290,34 @@ bool volume_copy_concerns(const Swarm__V1__VolumeCopy *copy, const Swarm__V1__Vo
     return home->slot == 0 || copy->slot == 0 || copy->slot == home->slot;
 }
 
+/* True if @copy was imported for one of several replicas, and the user has yet to say for which. */
+static bool awaits_replica(const Swarm__V1__Volume *record, const Swarm__V1__VolumeCopy *copy,
+                           const Swarm__V1__VolumeCopy *home)
+{
+    return home->slot != 0 && copy->slot == 0 && copy->identity != NULL &&
+           copy->identity->imported_ns != 0 && volume_count_homes(record) > 1;
+}
+
 const Swarm__V1__VolumeCopy *volume_home_holder(const Swarm__V1__Volume *record,
                                                 const Swarm__V1__VolumeCopy *home)
 {
     for (size_t i = 0; i < record->n_copies; i++) {
-        if (volume_copy_holds(record->copies[i]) && volume_copy_concerns(record->copies[i], home))
-            return record->copies[i];
+        const Swarm__V1__VolumeCopy *copy = record->copies[i];
+
+        if (volume_copy_holds(copy) && volume_copy_concerns(copy, home) &&
+            !awaits_replica(record, copy, home))
+            return copy;
     }
     return NULL;
+}
+
+bool volume_copy_lacks_data(const Swarm__V1__Volume *record, const Swarm__V1__VolumeCopy *copy)
+{
+    for (size_t i = 0; copy != NULL && !copy->has_data && i < record->n_copies; i++) {
+        if (volume_copy_holds(record->copies[i]))
+            return !volume_has_current_copy(record);
+    }
+    return false;
 }
 
 const char *volume_copy_state(const Swarm__V1__VolumeCopy *copy)

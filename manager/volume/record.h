@@ -29,10 +29,16 @@ bool volume_record_is_consistent(const Swarm__V1__Volume *record);
 
 /** volume_copy_on() - the copy on the node with the key @node, or NULL. @record may be NULL. */
 Swarm__V1__VolumeCopy *volume_copy_on(const Swarm__V1__Volume *record, uint64_t node);
+/** volume_copy_of_former_node() - if @record (may be NULL) has no copy on @node (likewise), the one with data or users that it has on
+ * an earlier node of that machine; otherwise NULL. It passes to @node once the earlier node is down. */
+const Swarm__V1__VolumeCopy *volume_copy_of_former_node(const Swarm__V1__Volume *record,
+                                                        const struct view_node *node);
 /** volume_copy_of() - the home that @slot is bound to, or NULL. @record may be NULL. */
 Swarm__V1__VolumeCopy *volume_copy_of(const Swarm__V1__Volume *record, struct volume_slot slot);
 /** volume_has_current_copy() - true if the volume has a home. @record may be NULL. */
 bool volume_has_current_copy(const Swarm__V1__Volume *record);
+/** volume_count_homes() - their number. */
+size_t volume_count_homes(const Swarm__V1__Volume *record);
 
 /** volume_slot_key() - the VolumeCopy.slot of a new home for @slot of @spec. */
 uint64_t volume_slot_key(const Swarm__V1__ServiceSpec *spec, uint64_t slot);
@@ -58,6 +64,8 @@ bool volume_copy_concerns(const Swarm__V1__VolumeCopy *copy, const Swarm__V1__Vo
 /** volume_home_holder() - a copy of @record that holds the slots of its home @home, or NULL. */
 const Swarm__V1__VolumeCopy *volume_home_holder(const Swarm__V1__Volume *record,
                                                 const Swarm__V1__VolumeCopy *home);
+/** volume_copy_lacks_data() - true if @record has no home, and a copy that holds it, while its @copy (may be NULL) has no data. */
+bool volume_copy_lacks_data(const Swarm__V1__Volume *record, const Swarm__V1__VolumeCopy *copy);
 /** volume_copy_state() - "current", "diverged" (also if it holds), "outdated" or "unused". Static. */
 const char *volume_copy_state(const Swarm__V1__VolumeCopy *copy);
 /** volume_copy_id() - its VolumeIdentity.id; 0 if that is not known. */

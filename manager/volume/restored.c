@@ -6,7 +6,7 @@
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "manager/volume/batch.h"
-#include "manager/volume/folder.h"
+#include "manager/volume/unknown_image.h"
 #include "proto/pb.h"
 
 /* The margin exceeds the resolution of used_ns, so that the first task changes it. */
@@ -46,7 +46,6 @@ static void renew_claims(const struct volume_batch *b, const struct view_task *t
             claim->token = home->token;
         }
     }
-    txn_mark(b->txn);
 }
 
 void volume_restored_renew(const struct view *v, int64_t now_ns, struct txn *x)
@@ -74,8 +73,13 @@ void volume_restored_renew(const struct view *v, int64_t now_ns, struct txn *x)
     {
         const struct view_task *t = view_as_task(sw_list_entry(l, struct view_object, link));
 
-        if (task_is_live(t->t) && t->t->volume != NULL && t->t->volume->n_claims > 0)
+        if (!task_is_live(t->t) || t->t->node == 0 || unknown_image_holds(t->t))
+            continue;
+        if (t->t->volume != NULL && t->t->volume->n_claims > 0)
             renew_claims(&b, t);
+        else if (status_state(t->t) < SWARM__V1__TASK_STATE__TASK_RUNNING)
+            unknown_image_hold(x, t);
+        txn_mark(x);
     }
     volume_batch_write(&b, true);
 }

@@ -9,6 +9,7 @@
 #include "manager/volume/folder.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/policy.h"
+#include "manager/volume/unknown_image.h"
 #include "manager/volume/usage.h"
 #include "proto/pb.h"
 
@@ -234,7 +235,9 @@ static unsigned progress_of(const Swarm__V1__Task *task)
     if (task == NULL || task->node == 0)
         return 0;
     return 1u + local_volume_task_has_run(task) + 2u * status_ended(task) +
-           4u * (task->status != NULL && task->status->data != NULL);
+           4u * (task->status != NULL && task->status->data != NULL) +
+           8u * (unknown_image_holds(task) &&
+                 status_state(task) >= SWARM__V1__TASK_STATE__TASK_READY);
 }
 
 void volume_tracker_note_task(struct volume_tracker *t, const Swarm__V1__Task *before,
@@ -315,8 +318,11 @@ static void apply_tasks(struct volume_tracker *t)
             sw_list_each(l, &s->tasks)
                 keys_push(&t->todo.tasks, sw_list_entry(l, struct view_task, of_service)->o->key);
         } else if (vt != NULL) {
-            const Swarm__V1__Task *edited = txn_peek(t->batch.txn, key);
+            const Swarm__V1__Task *edited;
 
+            if (unknown_image_holds(vt->t))
+                unknown_image_note(t->batch.view, t->batch.txn, vt);
+            edited = txn_peek(t->batch.txn, key);
             add_paths(t, vt, vt->t->status);
             n += volume_usage_apply(&t->batch, &t->holders, vt, edited != NULL ? edited : vt->t) /
                  COPIES_PER_ITEM;

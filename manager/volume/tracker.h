@@ -55,9 +55,15 @@ void volume_tracker_begin(struct volume_tracker *t, const struct view *v, int64_
                           struct txn *x);
 /** volume_tracker_is_behind() - true if the records are not up to date, so no task with a volume may be placed. */
 bool volume_tracker_is_behind(const struct volume_tracker *t);
-/** volume_tracker_note_placed(), volume_tracker_has_placed() - this step has assigned a task with the volume @name
+/** volume_tracker_has_new_paths() - true if this step has learned of a VOLUME, so any task may have a volume that the view lacks. */
+static inline bool volume_tracker_has_new_paths(const struct volume_tracker *t)
+{
+    return t->has_new_paths;
+}
+/** volume_tracker_note_placed() - this step has assigned a task with the volume @name
  * to the node with the key @node, which the view does not show yet. */
 void volume_tracker_note_placed(struct volume_tracker *t, const char *name, uint64_t node);
+/** volume_tracker_has_placed() - true if that was noted in this step. */
 bool volume_tracker_has_placed(const struct volume_tracker *t, const char *name, uint64_t node);
 /** volume_tracker_end() - add the changed records to the transaction of the step. Return: true if another step is needed. */
 bool volume_tracker_end(struct volume_tracker *t);

@@ -12,6 +12,7 @@
 #include "manager/volume/folder.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/restored.h"
+#include "manager/volume/unknown_image.h"
 #include "proto/pb.h"
 
 /* For each copy of the volume, so that restarts rewrite a large record less often. */
@@ -58,7 +59,7 @@ static bool has_started_sibling(const struct usage *u)
         const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
 
         if (t->t->slot == u->task->slot && t->node != u->vt->node &&
-            !volume_node_is_down(t->node) && !status_ended(t->t) &&
+            !volume_node_is_down(t->node) && !status_ended(t->t) && !unknown_image_holds(t->t) &&
             t->t->desired >= SWARM__V1__TASK_STATE__TASK_RUNNING &&
             status_state(t->t) > status_state(u->task))
             return true;
@@ -117,6 +118,7 @@ static void note_place(const struct usage *u)
 static void note_run(const struct usage *u)
 {
     const Swarm__V1__Volume *known = volume_batch_get(u->batch, u->name);
+    const Swarm__V1__Volume *stored = volume_record(u->batch->view, u->name);
     const Swarm__V1__VolumeCopy *home = volume_copy_on(known, u->task->node);
     const Swarm__V1__VolumeClaim *claim = local_volume_claim(u->task, u->name);
     const uint64_t at_ns = u->task->status->applied_ns;
@@ -128,6 +130,7 @@ static void note_run(const struct usage *u)
         return;
     /* A status has the time of the wall clock, which may have been set back. */
     if (status_ended(u->task) && at_ns < home->since_ns &&
+        (stored == NULL || u->task->meta->version < stored->meta->version) &&
         (claim == NULL || claim->token != home->token))
         return;
     if ((!u->has_written || home->has_data) && home->used_ns >= SW_MAX(created_ns, 1) &&
@@ -160,6 +163,7 @@ size_t volume_usage_apply(struct volume_batch *b, const struct volume_holders *h
     size_t n_copies = 0;
 
     if (vt->node == NULL || t->slot > VOLUME_SLOTS_MAX ||
+        (unknown_image_holds(t) && !has_run && !status_ended(t)) ||
         (vt->service != NULL && !volume_policy_follows(vt->service->s->spec)))
         return 0;
     local_data_of(b->view, vt, &volumes);
@@ -210,6 +214,9 @@ char *volume_usage_stop_reason(const struct view *v, const struct view_task *t)
         return NULL;
     if (volume_restored_is_withdrawn(v, t->t))
         return sw_strdup("stopped because it had not started when the swarm was restored");
+    if (unknown_image_has_volume(t->t))
+        return sw_strdup(
+            "stopped because its image has a VOLUME, whose data may be on another node");
     local_data_of(v, t, &volumes);
     for (size_t i = 0; i < volumes.n; i++) {
         const char *name = volumes.names[i];
@@ -224,6 +231,10 @@ char *volume_usage_stop_reason(const struct view *v, const struct view_task *t)
         if (home == NULL && key == 0 &&
             (!(volumes.flags[i] & LOCAL_WRITABLE) || local_volume_claim(t->t, name) != NULL))
             home = volume_home_for(record, spec, t->t->slot);
+        if (home == NULL && key == 0 && !(volumes.flags[i] & LOCAL_WRITABLE) &&
+            volume_copy_lacks_data(record, volume_copy_on(record, t->t->node)) &&
+            volume_policy_wait_ns(v, spec, record, NULL) == SW_LOST_VOLUME_WAIT)
+            return sw_asprintf("stopped because another node has the data of volume %s", name);
         /* If the volume has vanished under a running task, that task may have the last open files. */
         if (home == NULL || (home->node == 0 && home->former_node == t->t->node) ||
             folder_is_exempt(t->node, name))

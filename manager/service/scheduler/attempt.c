@@ -479,8 +479,9 @@ static bool try_volume_node(struct attempt *a, const struct view_task *vt, uint6
     SW_CLEANUP(volume_answer_fini) struct volume_answer answer = { 0 };
     const struct view_task *old = predecessor(a, vt);
 
-    if (local_data_any(a->f.view, a->svc->msg, a->spec->task) &&
-        volume_tracker_is_behind(&a->s->volumes)) {
+    if (volume_tracker_has_new_paths(&a->s->volumes) ||
+        (local_data_any(a->f.view, a->svc->msg, a->spec->task) &&
+         volume_tracker_is_behind(&a->s->volumes))) {
         a->s->volume_retry_ns = sched_earlier(a->s->volume_retry_ns, a->now_ns);
         keep_waiting(a, vt, 0);
         return true;

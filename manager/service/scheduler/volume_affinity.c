@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/service/scheduler/volume_affinity.h"
 
+#include "manager/service/scheduler/constraint.h"
 #include "manager/service/scheduler/scheduler.h"
 #include "manager/service/scheduler/volume_drain.h"
 #include "manager/view/predicates.h"
@@ -106,14 +107,17 @@ static bool awaits_move(const void *arg, const struct volume_question *q,
     return true;
 }
 
+static bool allows(const Swarm__V1__TaskSpec *spec, const Swarm__V1__Node *node)
+{
+    return volume_drain_allows(spec, node) && constraint_match_platform(spec->placement, node);
+}
+
 void volume_affinity_find(const struct volume_tracker *volumes, const struct filter_run *f,
                           const struct view_task *t, int64_t now_ns, struct volume_answer *out)
 {
-    const struct volume_question q = {
-        f->view, t, now_ns, fit, awaits_move, volume_drain_allows, f
-    };
+    const struct volume_question q = { f->view, t, now_ns, fit, awaits_move, allows, f };
 
-    *out = (struct volume_answer){ .is_independent = true };
+    *out = (struct volume_answer){ .question = q, .is_independent = true };
     if (t->t->node == 0 && local_data_any(f->view, f->svc->msg, f->spec->task))
         volume_place(volumes, &q, out);
 }

@@ -489,6 +489,9 @@ static int check_existing(const struct move_plan *p, const struct view_node *tar
     const Swarm__V1__VolumeCopy *copy =
         p->has_other_copies ? volume_copy_on(volume_record(p->view, name), target->o->key) : NULL;
 
+    if (p->has_other_copies && volume_copy_of_former_node(volume_record(p->view, name), target))
+        return sw_err_set(err, SW_E_CONFLICT, "the copy of volume %s on %s is not recorded yet",
+                          name, node_hostname(target->n));
     if (there == NULL && (copy == NULL || !copy->has_data))
         return 0;
     if (copy != NULL && p->n_users > 0 && p->users[0]->service != NULL &&

@@ -63,7 +63,14 @@ static bool has_copy(const struct use *u, const char *name)
 static int check_volume(const struct use *u, const char *name, struct sw_err *err)
 {
     const Swarm__V1__NodeVolume *reported = local_volume_on(u->node, name);
+    const Swarm__V1__VolumeCopy *former =
+        volume_copy_of_former_node(volume_batch_get(&u->batch, name), u->node);
 
+    if (former != NULL)
+        return sw_err_set(err, SW_E_CONFLICT,
+                          "%s has joined again, and its former node %s still has %s %s: try again "
+                          "when that node is down or removed",
+                          view_node_name(u->node), former->hostname, folder_noun(name), name);
     if (moving_volume_find(u->batch.view, name, 0) != NULL)
         return sw_err_set(err, SW_E_CONFLICT,
                           "volume %s is being moved: see \"swarm volume moves\"", name);
@@ -203,7 +210,9 @@ static int find_replaced(const struct use *u, const Swarm__V1__Volume *record,
                                  volume_copy_is_unavailable(u->batch.view, home), true };
 
         for (size_t k = 0; home != target && home->n_users > 0 && k < KINDS; k++) {
-            found[k] = is[k] ? home : found[k];
+            /* A machine that has joined again can be the home of two replicas, one under its former node. */
+            if (is[k] && (found[k] == NULL || is[UNAVAILABLE]))
+                found[k] = home;
             count[k] += is[k];
         }
     }

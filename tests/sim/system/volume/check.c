@@ -47,14 +47,12 @@ void volume_check_choice(struct data_volume *v, const struct node *chosen, write
 }
 
 /* Rules 1, 3 and 4: a task is due every write so far, unless the leader had no way to know of it. */
-void volume_check_assignment(struct mount *m, bool is_known)
+void volume_check_assignment(struct mount *m)
 {
     struct data_volume *v = m->volume;
     const write_set known = v->reported_index <= cluster.decided_index ? v->reported : 0;
 
-    if (is_known ||
-        cluster.restored_ns == 0) /* a restored state may not know the VOLUME of an image */
-        m->expected = history_needed(m) & (known | ~v->overlooked);
+    m->expected = history_needed(m) & (known | ~v->overlooked);
     if (v->chosen_index >
         cluster.decided_index) { /* the choice also covers a task that was placed meanwhile */
         v->left |= m->write;

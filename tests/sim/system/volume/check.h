@@ -11,8 +11,8 @@ void volume_check_observe(struct data_volume *v, const struct node *n);
  * machine had when it was requested. */
 void volume_check_choice(struct data_volume *v, const struct node *chosen, write_set kept,
                          bool empty);
-/** volume_check_assignment() - the task of @m is being assigned. @is_known: false for an image's VOLUME that it has no claim for. */
-void volume_check_assignment(struct mount *m, bool is_known);
+/** volume_check_assignment() - the task of @m is being assigned. */
+void volume_check_assignment(struct mount *m);
 
 /** volume_check_start() - V1 for a task that is about to run with the writes @found. */
 void volume_check_start(const struct mount *m, write_set found);

@@ -188,7 +188,7 @@ static void add_mount(const struct data_service *d, const struct place *p,
     if (!d->read_only && v->n_writes < CHAR_BIT * sizeof(write_set))
         m->write = (write_set)1 << v->n_writes++;
     v->of_machine[n->host.index] |= m->write;
-    volume_check_assignment(m, p->kind != PLACE_IMAGE || local_volume_claim(t->t, v->name) != NULL);
+    volume_check_assignment(m);
 }
 
 static void on_task(const struct data_service *d, const struct view_task *t,

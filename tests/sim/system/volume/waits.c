@@ -3,6 +3,7 @@
 #include "tests/sim/system/volume/waits.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "manager/view/predicates.h"
@@ -71,6 +72,14 @@ static void check_at_rest(void)
 
     for (unsigned i = 0; i < cluster.n_nodes; i++)
         check_node_at_rest(cluster.nodes[i]);
+    sw_list_each(l, view_list(cluster.committed, VIEW_NODE))
+    {
+        const struct view_object *o = sw_list_entry(l, struct view_object, link);
+
+        if (machine_with_key(o->key) == NULL && !is_down(o->key) &&
+            node_state(o->msg) != SWARM__V1__NODE_STATE__NODE_UNKNOWN)
+            sim_fail("liveness: a former node is not declared down");
+    }
     for (size_t i = 0; (move = moving_volume_at(cluster.committed, i)) != NULL; i++) {
         if (moving_volume_is_active(move) && !is_down(move->source) && !is_down(move->target))
             sim_fail("liveness: the move of volume %s does not end", move->volumes[0]);
@@ -99,10 +108,14 @@ void waits_settle(void)
 
 static bool try_use(const struct data_volume *v, const struct node *n, bool empty)
 {
+    const char *option = strstr(last.text, "--from ");
+    char from[16];
     static int status;
 
     status = NO_RESPONSE;
-    volume_workload_use(v, n, empty, &status);
+    volume_workload_use(v, n, empty,
+                        option != NULL && sscanf(option, "--from %15s", from) == 1 ? from : NULL,
+                        &status);
     while (status == NO_RESPONSE) /* client_call() has a deadline */
         sim_run(SIM_MS(100));
     return status == 200;
@@ -161,29 +174,35 @@ static void on_response(void *arg, int status, json_t *body)
     *(int *)arg = status;
 }
 
-/* Moves the volume in the message to the home of the task's other volume. Return: false if that is refused, because
- * the target has data under that name. */
-static bool move_together(const struct view_task *t)
+static const struct node *machine_named(const char *hostname)
 {
-    const struct data_service *d = data_service_named(t->service->o->name);
-    const bool is_first = strstr(last.text, d->places[0].source) != NULL;
-    const struct place *other = &d->places[is_first];
-    const Swarm__V1__VolumeCopy *home = volume_home_for(
-        volume_record(cluster.committed, other->source), t->service->s->spec, t->t->slot);
+    for (unsigned i = 0; i < cluster.n_nodes; i++) {
+        if (strcmp(cluster.nodes[i]->host.name, hostname) == 0)
+            return cluster.nodes[i];
+    }
+    return NULL;
+}
+
+/* Runs the "volume move" in the message. If the target has data under that name, the refusal advises to choose that.
+ * Return: false if both are refused. */
+static bool move_together(void)
+{
+    const char *command = strstr(last.text, "swarm volume move ");
+    char name[64], hostname[16];
+    const struct node *target;
     static int status;
 
-    if (home == NULL || home->node == 0)
-        return false;
-    /* A former node is about to be declared down, which aborts the move. */
-    last.may_repeat |= machine_with_key(home->node) == NULL;
+    if (command == NULL ||
+        sscanf(command, "swarm volume move %63s %15[^\"]", name, hostname) != 2 ||
+        (target = machine_named(hostname)) == NULL)
+        sim_fail("V5: the wait names no move: %s", last.text);
     status = NO_RESPONSE;
-    client_call(client_any_manager(),
-                json_pack("{s:s,s:s}", "Volume", d->places[!is_first].source, "Node",
-                          view_node(cluster.committed, home->node)->o->id),
+    client_call(client_any_manager(), json_pack("{s:s,s:s}", "Volume", name, "Node", hostname),
                 on_response, &status, "POST", "/nodes/volumes/moves");
     while (status == NO_RESPONSE)
         sim_run(SIM_MS(100));
-    return status == 201;
+    return status == 201 ||
+           (node_object(target) != NULL && try_use(history_volume(name), target, false));
 }
 
 static void remove_absent_nodes(void)
@@ -215,7 +234,7 @@ static void end_wait(const struct view_task *t)
     if (reason == SW_REASON_VOLUME_NOT_REPORTED || reason == SW_REASON_VOLUME_MOVE_FAILED ||
         reason == SW_REASON_VOLUME_MOVING)
         remove_absent_nodes();
-    else if (reason != SW_REASON_VOLUME_SPLIT || !move_together(t))
+    else if (reason != SW_REASON_VOLUME_SPLIT || !move_together())
         choose(d, last.slot);
     waits_settle();
     sw_free(sw_steal(last.text));

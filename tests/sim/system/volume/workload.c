@@ -314,7 +314,8 @@ static void on_chosen(void *arg, int status, json_t *body)
         (void)sim_post(NULL, UNANSWERED_NS, end_choice, first);
 }
 
-void volume_workload_use(const struct data_volume *v, const struct node *n, bool empty, int *status)
+void volume_workload_use(const struct data_volume *v, const struct node *n, bool empty,
+                         const char *from, int *status)
 {
     json_t *request = request_for(v, n);
     struct choice *first = NULL;
@@ -331,6 +332,7 @@ void volume_workload_use(const struct data_volume *v, const struct node *n, bool
     sim_note("the operator chooses volume %s on %s%s", v->name, n->host.name,
              empty ? ", empty" : "");
     set(request, "Empty", empty ? json_true() : NULL);
+    set(request, "From", from != NULL ? json_string(from) : NULL);
     v->app->open_choices++;
     client_call(client_any_manager(), request, on_chosen, first, "POST", "/nodes/volumes/use");
 }
@@ -341,9 +343,9 @@ static void use_copy(void)
     const struct node *other = any_node();
 
     if (c != NULL && sim_chance(80))
-        volume_workload_use(c->volume, c->node, false, NULL);
+        volume_workload_use(c->volume, c->node, false, NULL, NULL);
     else if (c != NULL && node_object(other) != NULL)
-        volume_workload_use(c->volume, other, true, NULL);
+        volume_workload_use(c->volume, other, true, NULL, NULL);
 }
 
 static void ignore_change(void *arg, uint64_t node)

@@ -86,10 +86,10 @@ void volume_workload_act(void);
 bool volume_workload_is_unrestricted(void);
 
 struct data_volume;
-/** volume_workload_use() - request "volume use" of @v on @n, and tell the oracle. @status: receives that of the
+/** volume_workload_use() - request "volume use" of @v on @n, and tell the oracle. @from may be NULL. @status: receives that of the
  * response, or 0 without one; may be NULL. */
 void volume_workload_use(const struct data_volume *v, const struct node *n, bool empty,
-                         int *status);
+                         const char *from, int *status);
 /** volume_workload_print_counts() - print those that are not 0, each after a space. */
 void volume_workload_print_counts(void);
 

@@ -10,6 +10,7 @@
 #include "manager/storage/use/use.h"
 #include "manager/volume/node_mounts.h"
 #include "manager/volume/restored.h"
+#include "manager/volume/unknown_image.h"
 
 #define IMAGE_WITH_VOLUME "redis:7"
 #define NAME_BYTES        sizeof(machines[0].disk[0].name)
@@ -150,10 +151,10 @@ static void send_status(int machine, const struct view_task *t, Swarm__V1__TaskS
 
     s->state = state;
     s->reason = reason;
-    s->timestamp_ns = s->applied_ns = (uint64_t)m.now_ns;
+    s->timestamp_ns = s->applied_ns = (uint64_t)(m.now_ns - m.clock_lead_ns);
     s->running_ns = state == TASK_STATE(RUNNING) ? s->applied_ns : t->t->status->running_ns;
     s->data = pb_new(&swarm__v1__task_data__descriptor);
-    for (size_t i = 0; has_run && mount_at(t, i, &mount); i++) {
+    for (size_t i = 0; (has_run || state == TASK_STATE(READY)) && mount_at(t, i, &mount); i++) {
         if (mount.kind == IMAGE)
             pb_add(&s->data->n_image_volumes, &s->data->image_volumes, sw_strdup(mount.target));
         if (state > TASK_STATE(RUNNING) && mount.kind != NAMED && mount.kind != READ_ONLY &&
@@ -179,8 +180,9 @@ static void follow_assignment(int machine, const struct view_task *t)
         return;
     } else if (machines[machine].rejects_tasks || check_claims(machine, t) != 0) {
         send_status(machine, t, TASK_STATE(REJECTED), check_claims(machine, t));
-    } else if (t->t->desired == TASK_STATE(READY)) {
-        model_report(&m, t->o->key, TASK_STATE(READY));
+    } else if (t->t->desired == TASK_STATE(READY) || unknown_image_holds(t->t)) {
+        if (state != TASK_STATE(READY))
+            send_status(machine, t, TASK_STATE(READY), 0);
     } else {
         store_claims(machine, t);
         send_status(machine, t, TASK_STATE(RUNNING), 0);

@@ -267,6 +267,37 @@ static void update_during_an_outage_stops_the_old_task_first(void **state)
     assert_runs(db, 1, 0, "rows");
 }
 
+static void start_first_update_during_an_outage_takes_the_place_of_the_old_task(void **state)
+{
+    Swarm__V1__Service *s = one_per_node(service("db", 1, NAMED));
+
+    (void)state;
+    build_update(s, 1, 0, 0)->order = SWARM__V1__UPDATE_CONFIG__ORDER__START_FIRST;
+    const uint64_t db = deploy(labeled(s, "swarm.exclusive", "false"));
+    const uint64_t old = model_in_slot(&m, db, 1);
+    task_writes(db, 1, "rows");
+    switch_off(0);
+    update(forced(db));
+    switch_on(0);
+    assert_runs(db, 1, 0, "rows");
+    assert_true(status_ended(model_task(&m, old)));
+}
+
+static void replacement_does_not_start_beside_a_first_task_whose_volume_is_unknown(void **state)
+{
+    Swarm__V1__Service *s = service("db", 1, IMAGE);
+
+    (void)state;
+    build_update(s, 1, 0, 0)->order = SWARM__V1__UPDATE_CONFIG__ORDER__START_FIRST;
+    machines[0].delays_starts = machines[0].delays_stops = true;
+    const uint64_t db = deploy(labeled(s, "swarm.exclusive", "false"));
+    set_availability(0, AVAILABILITY(DRAIN));
+    assert_waits(db, 1, REASON(STOPPING), 0, "");
+    machines[0].delays_stops = false;
+    elapse(6);
+    assert_int_not_equal(runs_on(db, 1), NOWHERE);
+}
+
 static void first_placement_takes_the_only_copy_with_data(void **state)
 {
     (void)state;
@@ -498,7 +529,7 @@ static void unwritten_home_is_not_taken_from_a_task_that_has_data_beside_it(void
     const uint64_t running = model_in_slot(&m, a, 1);
     update(with(model_edit(&m, b), PROJECT, "conf"));
     assert_int_equal(model_in_slot(&m, a, 1), running);
-    assert_waits(b, 1, REASON(SPLIT), 0, "swarm volume move conf ");
+    assert_waits(b, 1, REASON(SPLIT), 0, "swarm volume move conf n1");
 }
 
 static void services_with_data_on_two_machines_each_have_an_unwritten_folder(void **state)
@@ -530,6 +561,111 @@ static void constraint_does_not_take_an_unwritten_home_from_a_task_with_data(voi
     update(only_on(model_edit(&m, web), 1));
     assert_int_equal(model_in_slot(&m, db, 1), running);
     assert_waits(web, 1, REASON(NODE_REFUSES), 0, "swarm volume move conf ");
+}
+
+static Swarm__V1__Service *only_for(Swarm__V1__Service *s, const char *arch)
+{
+    Swarm__V1__Placement *p = build_placement(s);
+
+    pb_add(&p->n_platforms, &p->platforms, pb_new(&swarm__v1__platform__descriptor));
+    pb_set_string(&p->platforms[0]->arch, arch);
+    return s;
+}
+
+static void unwritten_home_is_not_taken_to_a_platform_that_its_tasks_lack(void **state)
+{
+    struct txn *x = model_begin(&m);
+
+    (void)state;
+    pb_set_string(&describe(x, n[2])->arch, "aarch64");
+    model_commit(&m, x);
+    const uint64_t web = deploy(only_for(service("web", 1, PROJECT), "amd64"));
+    const uint64_t running = model_in_slot(&m, web, 1);
+    const uint64_t arm = deploy(only_for(service("arm", 1, PROJECT), "arm64"));
+    assert_int_equal(model_in_slot(&m, web, 1), running);
+    assert_waits(arm, 1, REASON(NODE_REFUSES), 0, "no other node in common");
+}
+
+static void task_that_has_no_room_beside_the_data_is_stopped_only_once(void **state)
+{
+    Swarm__V1__Service *s = with(build_service("web", 1), PROJECT, "conf");
+    Swarm__V1__Service *full = only_on(build_service("full", 1), 0);
+    const uint64_t db = deploy_db(NAMED, NULL);
+
+    (void)state;
+    build_reserve(full, 3000000000, 0);
+    (void)deploy(full);
+    build_reserve(s, 3000000000, 0);
+    const uint64_t web = deploy(s);
+    const int first = runs_on(web, 1);
+    machines[first].delays_stops = true;
+    update(with(model_edit(&m, db), PROJECT, "conf"));
+    const uint64_t next = model_in_slot(&m, web, 1);
+    model_new_leader(&m);
+    machines[first].delays_stops = false;
+    elapse(6);
+    assert_runs(db, 1, 0, "rows");
+    assert_int_equal(model_in_slot(&m, web, 1), next);
+    assert_waits(web, 1, REASON(NODE_REFUSES), 0, "swarm volume move conf ");
+}
+
+/* Return: db with one replica, which has an unwritten home on machine 0. Machine 1 has the data of a second one. */
+static uint64_t scaled_down_db(const char *lost)
+{
+    const uint64_t db = deploy(labeled(one_per_node(service("db", 2, PROJECT)), LOST, lost));
+
+    task_writes(db, 2, "two");
+    set_availability(2, AVAILABILITY(PAUSE));
+    set_replicas(db, 0);
+    set_replicas(db, 1);
+    assert_runs(db, 1, 0, "");
+    return db;
+}
+
+static void replica_does_not_take_the_room_of_one_that_was_scaled_away(void **state)
+{
+    const uint64_t db = scaled_down_db(NULL);
+
+    (void)state;
+    switch_off(0);
+    assert_waits(db, 1, REASON(OCCUPIED), 1, "swarm volume rm n1/data");
+    set_replicas(db, 2);
+    assert_runs(db, 2, 1, "two");
+}
+
+static void
+replica_with_a_limited_wait_takes_over_the_home_of_one_that_was_scaled_away(void **state)
+{
+    const uint64_t db = scaled_down_db("new");
+
+    (void)state;
+    switch_off(0);
+    assert_runs(db, 1, 1, "two");
+    assert_int_equal(on_disk(1, "data")->identity->slot, 1);
+}
+
+static void first_task_that_is_being_prepared_may_write_to_its_volume(void **state)
+{
+    machines[0].delays_starts = machines[0].delays_stops = true;
+    const uint64_t db = deploy(service("db", 2, IMAGE));
+
+    (void)state;
+    set_availability(0, AVAILABILITY(DRAIN));
+    assert_waits(db, 1, REASON(STOPPING), 0, "");
+}
+
+static void import_for_one_replica_does_not_restart_the_other(void **state)
+{
+    const uint64_t db = deploy(one_per_node(service("db", 2, NAMED)));
+    const uint64_t running = model_in_slot(&m, db, 1);
+
+    (void)state;
+    task_writes(db, 1, "one");
+    task_writes(db, 2, "two");
+    create_volume(2, "data", "import");
+    assert_int_equal(use_copy(2, "data", "n1", false), 0);
+    assert_runs(db, 2, 2, "import");
+    assert_int_equal(model_in_slot(&m, db, 1), running);
 }
 
 static void replicas_with_data_on_two_machines_keep_their_unwritten_homes(void **state)
@@ -685,6 +821,8 @@ int main(void)
         M(update_of_a_full_node_reuses_the_reservation_of_the_old_task),
         M(first_volume_can_be_added_on_a_full_node),
         M(update_during_an_outage_stops_the_old_task_first),
+        M(start_first_update_during_an_outage_takes_the_place_of_the_old_task),
+        M(replacement_does_not_start_beside_a_first_task_whose_volume_is_unknown),
         M(first_placement_takes_the_only_copy_with_data),
         ALL_KINDS(record_is_deleted_when_the_service_and_the_data_are_gone),
         M(volumes_that_differ_by_case_have_their_own_homes),
@@ -711,6 +849,12 @@ int main(void)
         M(unwritten_home_is_not_taken_from_a_task_that_has_data_beside_it),
         M(services_with_data_on_two_machines_each_have_an_unwritten_folder),
         M(constraint_does_not_take_an_unwritten_home_from_a_task_with_data),
+        M(unwritten_home_is_not_taken_to_a_platform_that_its_tasks_lack),
+        M(task_that_has_no_room_beside_the_data_is_stopped_only_once),
+        M(first_task_that_is_being_prepared_may_write_to_its_volume),
+        M(replica_does_not_take_the_room_of_one_that_was_scaled_away),
+        M(replica_with_a_limited_wait_takes_over_the_home_of_one_that_was_scaled_away),
+        M(import_for_one_replica_does_not_restart_the_other),
         M(replicas_with_data_on_two_machines_keep_their_unwritten_homes),
         M(reader_that_keeps_running_does_not_delay_a_writer_that_leaves),
         M(task_is_not_stopped_on_a_node_whose_volume_has_driver_options),

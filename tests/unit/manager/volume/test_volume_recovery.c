@@ -49,6 +49,43 @@ machine_that_joins_again_gets_no_second_home_before_its_former_node_is_down(void
     assert_waits(db, 4, REASON(OCCUPIED), machine, "swarm volume use ");
 }
 
+static void copy_is_not_chosen_on_a_machine_whose_former_node_is_not_down(void **state)
+{
+    const uint64_t db = deploy_db(kind_of(state), NULL);
+    const uint64_t former = n[0];
+
+    n[0] = join("n0");
+    switch_on(0);
+    assert_int_equal(use_copy(0, volume_of(kind_of(state)), NULL, false), SW_E_CONFLICT);
+    set_state(former, NODE_STATE(DOWN));
+    elapse(6);
+    assert_int_equal(use_copy(0, volume_of(kind_of(state)), NULL, false), 0);
+    assert_int_equal(volume_record(m.view, volume_of(kind_of(state)))->n_copies, 1);
+    assert_runs(db, 1, 0, "rows");
+}
+
+static void home_does_not_stay_with_a_node_whose_join_was_repeated(void **state)
+{
+    const uint64_t db = deploy_db(NAMED, NULL);
+    uint64_t first;
+    struct txn *x;
+
+    (void)state;
+    switch_off(0);
+    first = join("n0");
+    x = model_begin(&m);
+    pb_free(txn_edit_node(x, view_node(m.view, first))->description);
+    txn_edit_node(x, view_node(m.view, first))->description =
+        pb_clone(view_node(m.view, n[0])->n->description);
+    txn_edit_node(x, view_node(m.view, first))->status->state = NODE_STATE(UNKNOWN);
+    model_commit(&m, x);
+    elapse(6);
+    assert_non_null(volume_copy_on(volume_record(m.view, "data"), first));
+    n[0] = join("n0");
+    switch_on(0);
+    assert_runs(db, 1, 0, "rows");
+}
+
 static void other_machine_with_the_same_hostname_is_not_the_home(void **state)
 {
     const uint64_t db = deploy_db(NAMED, NULL);
@@ -127,6 +164,54 @@ static void service_that_the_backup_lacks_returns_to_its_data(void **state)
     assert_runs(db, 1, 0, "rows");
 }
 
+static void task_waits_for_reports_if_its_image_turns_out_to_have_a_volume(void **state)
+{
+    (void)state;
+    back_up_state();
+    (void)deploy_db(IMAGE, NULL);
+    restore_state();
+    switch_on(1);
+    switch_on(2);
+    switch_off(0);
+    const uint64_t db = deploy(service("db", 1, IMAGE));
+    assert_waits(db, 1, REASON(NOT_REPORTED), 0, "swarm node rm --force n0");
+    for (uint64_t key = db; key < m.next_key; key++)
+        assert_true(model_task(&m, key) == NULL || model_task(&m, key)->status->running_ns == 0);
+    switch_on(0);
+    assert_runs(db, 1, 0, "rows");
+}
+
+static void first_task_of_an_image_that_had_not_started_in_the_backup_waits_too(void **state)
+{
+    (void)state;
+    machines[0].delays_starts = true;
+    const uint64_t db = deploy(service("db", 1, IMAGE));
+    back_up_state();
+    switch_off(0);
+    task_writes(db, 1, "rows");
+    machines[0].delays_starts = false;
+    restore_state();
+    switch_on(0);
+    assert_waits(db, 1, REASON(NOT_REPORTED), 1, "swarm node rm --force n1");
+    switch_all_on();
+    assert_runs(db, 1, 1, "rows");
+}
+
+static void reader_without_a_home_follows_data_that_is_reported_later(void **state)
+{
+    (void)state;
+    back_up_state();
+    (void)deploy_db(NAMED, NULL);
+    restore_state();
+    switch_on(1);
+    switch_on(2);
+    remove_node(0);
+    const uint64_t web = deploy(service("web", 1, READ_ONLY));
+    assert_runs(web, 1, 1, "");
+    switch_on(0);
+    assert_runs(web, 1, 0, "rows");
+}
+
 static void replicas_that_the_backup_lacks_return_to_their_own_copies(void **state)
 {
     uint64_t db;
@@ -173,6 +258,23 @@ static void outdated_copy_holds_the_volume_if_it_was_written_after_the_backup(vo
     restore_state();
     switch_all_on();
     assert_waits(db, 1, REASON(HELD), 0, "swarm volume use ");
+}
+
+static void copy_of_a_machine_that_has_joined_again_after_a_restore_holds_at_once(void **state)
+{
+    const uint64_t db = deploy_db(NAMED, NULL);
+
+    (void)state;
+    create_volume(2, "data", "import");
+    assert_int_equal(use_copy(0, "data", NULL, false), 0);
+    back_up_state();
+    assert_int_equal(use_copy(2, "data", NULL, false), 0);
+    task_writes(db, 1, ", newer");
+    restore_state();
+    elapse(1);
+    n[2] = join("n2");
+    switch_all_on();
+    assert_waits(db, 1, REASON(HELD), 2, "swarm volume use ");
 }
 
 static void outdated_folder_holds_after_a_restore_while_its_node_reports_it(void **state)
@@ -396,15 +498,21 @@ int main(void)
         ALL_KINDS(home_is_the_machine_and_outlasts_its_membership),
         M(machine_that_joins_again_is_the_home_while_its_former_node_is_listed),
         M(machine_that_joins_again_gets_no_second_home_before_its_former_node_is_down),
+        ALL_KINDS(copy_is_not_chosen_on_a_machine_whose_former_node_is_not_down),
+        M(home_does_not_stay_with_a_node_whose_join_was_repeated),
         M(other_machine_with_the_same_hostname_is_not_the_home),
         M(machine_that_joins_again_after_a_failover_has_a_diverged_copy),
         M(running_task_survives_a_restore_and_its_node_stores_a_new_token),
         M(nothing_is_placed_until_each_node_has_reported_or_is_removed),
         M(limited_wait_also_limits_the_wait_for_reports),
         ALL_KINDS(service_that_the_backup_lacks_returns_to_its_data),
+        M(task_waits_for_reports_if_its_image_turns_out_to_have_a_volume),
+        M(first_task_of_an_image_that_had_not_started_in_the_backup_waits_too),
+        M(reader_without_a_home_follows_data_that_is_reported_later),
         M(replicas_that_the_backup_lacks_return_to_their_own_copies),
         M(choice_that_the_backup_lacks_holds_the_volume_until_it_is_repeated),
         M(outdated_copy_holds_the_volume_if_it_was_written_after_the_backup),
+        M(copy_of_a_machine_that_has_joined_again_after_a_restore_holds_at_once),
         M(outdated_folder_holds_after_a_restore_while_its_node_reports_it),
         M(replicas_that_the_backup_lacks_return_to_their_empty_copies),
         M(task_that_had_not_started_in_the_backup_creates_no_volume),

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * Why a task waits for a home, and the commands and labels that end the wait. */
+#include "manager/storage/move/transfer.h"
+#include "manager/volume/moving_volume.h"
 #include "tests/unit/manager/volume/defaults.h"
 #include "tests/unit/manager/volume/machines.h"
 
@@ -77,7 +79,7 @@ static void task_with_data_on_two_machines_waits_until_one_is_chosen(void **stat
     (void)deploy(with(build_service("log", 1), NAMED, "wal"));
     strcpy(on_disk(1, "wal")->text, "segments");
     const uint64_t both = deploy(with(service("both", 1, NAMED), NAMED, "wal"));
-    assert_waits(both, 1, REASON(SPLIT), 1, "swarm volume move ");
+    assert_waits(both, 1, REASON(SPLIT), 1, "swarm volume move wal n0");
     create_volume(0, "wal", "segments");
     assert_int_equal(use_copy(0, "wal", NULL, false), 0);
     assert_runs(both, 1, 0, "rows");
@@ -512,6 +514,71 @@ static void task_whose_home_is_paused_says_so_and_stops_no_other_task(void **sta
     assert_int_equal(runs_on(web, 1), 0);
 }
 
+static void write_in_the_last_status_ties_although_the_clock_was_set_back(void **state)
+{
+    const uint64_t db = deploy(service("db", 1, PROJECT));
+
+    (void)state;
+    assert_int_equal(use_copy(0, "data", NULL, false), 0);
+    m.clock_lead_ns = MODEL_S(3600);
+    machines[0].delays_reports = true;
+    task_writes(db, 1, "rows");
+    end_task(db, 1, TASK_STATE(FAILED));
+    assert_true(volume_copy_on(volume_record(m.view, "data"), n[0])->has_data);
+}
+
+static void first_home_on_the_target_of_a_move_has_the_id_of_the_moved_copy(void **state)
+{
+    struct txn *x;
+
+    (void)state;
+    create_volume(0, "data", "");
+    start_move(n[0], n[1]);
+    elapse(6);
+    transfer_commit(m.view, moving_volume_at(m.view, 0), m.now_ns, x = model_begin(&m));
+    model_commit(&m, x);
+    machines[1].delays_starts = true;
+    const uint64_t db = deploy(only_on(service("db", 1, NAMED), 1));
+    assert_int_equal(task(db, 1)->volume->claims[0]->id, on_disk(0, "data")->identity->id);
+}
+
+static void task_names_the_stalled_move_of_a_volume_that_a_choice_would_switch_too(void **state)
+{
+    (void)state;
+    (void)deploy(with(service("db", 1, NAMED), NAMED, "log"));
+    const uint64_t logs = deploy(with(build_service("logs", 1), NAMED, "log"));
+    start_move(n[0], n[1]);
+    switch_off(0);
+    assert_waits(logs, 1, REASON(MOVE_FAILED), 0, "swarm node rm --force n0");
+}
+
+static void wait_of_one_replica_names_the_home_to_replace(void **state)
+{
+    const uint64_t db = deploy(one_per_node(service("db", 2, NAMED)));
+
+    (void)state;
+    switch_off(0);
+    switch_off(1);
+    assert_waits(db, 2, REASON(DOWN), 1, "swarm volume use --empty --from n1 NODE/data");
+    assert_int_equal(use_copy(2, "data", "n1", true), 0);
+    assert_runs(db, 2, 2, "");
+}
+
+static void replicas_do_not_spread_from_a_shared_home_that_is_held(void **state)
+{
+    Swarm__V1__Service *s = service("db", 2, PROJECT);
+
+    (void)state;
+    build_spread(s, "node.labels.zone");
+    set_availability(1, AVAILABILITY(PAUSE));
+    set_availability(2, AVAILABILITY(PAUSE));
+    const uint64_t db = deploy(s);
+    set_availability(1, AVAILABILITY(ACTIVE));
+    create_volume(2, "data", "rows");
+    assert_waits(db, 1, REASON(HELD), 2, "swarm volume use ");
+    assert_waits(db, 2, REASON(HELD), 2, "swarm volume use ");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -552,6 +619,11 @@ int main(void)
         M(folder_that_a_user_has_copied_and_chosen_ties_although_no_task_wrote_to_it),
         M(outdated_copy_is_diverged_again_when_the_service_starts_empty),
         M(task_does_not_ask_for_a_choice_while_a_move_waits_for_a_node),
+        M(write_in_the_last_status_ties_although_the_clock_was_set_back),
+        M(first_home_on_the_target_of_a_move_has_the_id_of_the_moved_copy),
+        M(task_names_the_stalled_move_of_a_volume_that_a_choice_would_switch_too),
+        M(wait_of_one_replica_names_the_home_to_replace),
+        M(replicas_do_not_spread_from_a_shared_home_that_is_held),
         M(task_whose_home_is_paused_says_so_and_stops_no_other_task),
     };
 

@@ -410,6 +410,29 @@ static void planned_reboot_keeps_the_task_with_its_written_folder(void **state)
     assert_int_equal(runs_on(db), 0);
 }
 
+static Swarm__V1__Service *with_project_volume(Swarm__V1__Service *s)
+{
+    Swarm__V1__Mount *m = add_mount(s, "conf", false);
+
+    pb_add(&m->n_volume_labels, &m->volume_labels, pb_new(&swarm__v1__label__descriptor));
+    pb_set_string(&m->volume_labels[0]->key, "swarm.project.path");
+    pb_set_string(&m->volume_labels[0]->value, "./conf");
+    return s;
+}
+
+static void unwritten_home_is_not_taken_from_a_task_with_a_replicated_volume(void **state)
+{
+    const uint64_t db = deploy(with_project_volume(service_with("db", "data")));
+    const uint64_t running = task(db)->meta->key;
+    Swarm__V1__Service *s = with_project_volume(build_service("web", 1));
+
+    (void)state;
+    build_constraint(s, "node.hostname==n2");
+    const uint64_t web = deploy(s);
+    assert_int_equal(task(db)->meta->key, running);
+    assert_contains(task(web)->status->err, "waiting for volume conf: it is on n0");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -431,6 +454,7 @@ int main(void)
         TEST(local_volume_is_left_after_two_failovers_without_a_task),
         TEST(failover_no_longer_counts_once_the_node_has_returned),
         TEST(new_volume_waits_for_the_node_of_the_local_one),
+        TEST(unwritten_home_is_not_taken_from_a_task_with_a_replicated_volume),
         TEST(planned_reboot_leaves_an_unwritten_folder),
         TEST(planned_reboot_keeps_the_task_with_its_written_folder),
         TEST(planned_reboot_keeps_the_task_with_its_local_volume_despite_the_label),
