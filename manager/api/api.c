@@ -19,6 +19,7 @@
 #include "manager/api/service/zones.h"
 #include "manager/api/stack/describe.h"
 #include "manager/api/stack/judge.h"
+#include "manager/api/stack/routes.h"
 #include "manager/api/stack/watch.h"
 #include "manager/api/volume/backup_routes.h"
 #include "manager/api/volume/move_routes.h"
@@ -38,6 +39,7 @@ int api_new(struct api **out, const struct api_options *o, struct sw_err *err)
     sw_list_init(&a->forwarded);
     sw_list_init(&a->zones);
     sw_list_init(&a->stack_watches);
+    sw_list_init(&a->stack_requests);
     a->judge = stack_judge_new(a);
     api_logs_init(a);
     a->task_json = task_json_new(a->view);
@@ -63,6 +65,7 @@ void api_stop(struct api *a)
     api_lists_free(a->lists);
     a->lists = NULL;
     stack_watch_stop(a);
+    api_stack_requests_stop(a);
     why_free(sw_steal(a->why));
     if (a->events != NULL)
         api_events_stop(a->events);
@@ -112,6 +115,7 @@ int api_add_routes(struct api *a, struct http_router *router, struct sw_err *err
         { api_service_routes, api_service_routes_n },
         { api_history_routes, api_history_routes_n },
         { api_stack_read_routes, api_stack_read_routes_n },
+        { api_stack_write_routes, api_stack_write_routes_n },
         { api_task_routes, api_task_routes_n },
         { api_volume_move_routes, api_volume_move_routes_n },
         { api_replicated_routes, api_replicated_routes_n },

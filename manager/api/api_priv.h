@@ -38,7 +38,8 @@ struct api {
     struct interrupted_execs interrupted_execs;
     struct read_only *read_only; /* NULL until its first request, and once stopped */
     struct stack_judge *judge;
-    struct sw_list stack_watches; /* see stack/watch.h */
+    struct sw_list stack_watches;  /* see stack/watch.h */
+    struct sw_list stack_requests; /* see stack/routes.h */
 };
 
 /* A write under way: the request waits for the store. One per request. */
@@ -128,6 +129,10 @@ const char *api_node_name(const struct view_node *n);
 json_t *api_tls_json(const struct view *v, const Swarm__V1__Node *n);
 json_t *api_network_json(const struct view *v, const struct view_object *o);
 const char *api_task_state(int state);
+/** api_read_network() - decode the @body of /networks/create, and append to @warnings what is ignored.
+ * @out: returned, pb_free(). Return: as codec_read_request(). */
+int api_read_network(const json_t *body, Swarm__V1__NetworkSpec **out, struct sw_strs *warnings,
+                     struct sw_err *err);
 
 /* ---- logs (logs.c) --------------------------------------------------------------------------- */
 

@@ -294,27 +294,24 @@ static bool is_node_local(const json_t *body)
            (driver == NULL || strcmp(driver, "overlay") != 0);
 }
 
-static int read_spec(struct http_request *req, Swarm__V1__NetworkSpec **out,
-                     struct sw_strs *warnings, struct sw_err *err)
+int api_read_network(const json_t *body, Swarm__V1__NetworkSpec **out, struct sw_strs *warnings,
+                     struct sw_err *err)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__NetworkSpec *spec = NULL;
-    json_t *body;
-    int r = http_body_json(req, false, &body, err);
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__NetworkSpec *spec = pb_new(&swarm__v1__network_spec__descriptor);
 
-    if (r < 0)
-        return r;
-    spec = pb_new(&swarm__v1__network_spec__descriptor);
     spec->node_local = is_node_local(body);
-    r = codec_read_request(spec->node_local ? &codec_local_network_spec : &codec_network_spec, spec,
-                           body, NULL, warnings, err);
-    *out = r < 0 ? NULL : sw_steal(spec);
-    json_decref(body);
-    return r;
+    if (codec_read_request(spec->node_local ? &codec_local_network_spec : &codec_network_spec, spec,
+                           body, NULL, warnings, err) < 0)
+        return err->code;
+    *out = sw_steal(spec);
+    return 0;
 }
 
 static void create(struct http_request *req, void *arg)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs warnings = { 0 };
+    json_auto_t *body = NULL;
     Swarm__V1__NetworkSpec *spec = NULL;
     struct api *a = arg;
     struct api_write *w;
@@ -322,7 +319,8 @@ static void create(struct http_request *req, void *arg)
 
     if (!api_enter(a, req))
         return;
-    if (read_spec(req, &spec, &warnings, &err) < 0) {
+    if (http_body_json(req, false, &body, &err) < 0 ||
+        api_read_network(body, &spec, &warnings, &err) < 0) {
         http_reply_err(req, &err);
         return;
     }

@@ -1,9 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0
  * manager_loops.c - the table of the leader's loops. manager/leader/README.md says how to add one. */
+#include "manager/api/stack/loop.h"
 #include "manager/backup/scheduled/volume_restores.h"
 #include "manager/daemon/address_loop.h"
 #include "manager/daemon/manager_priv.h"
 #include "manager/daemon/observed_loop.h"
+
+static void *stacks_new(void *manager, struct leader_loop *loop)
+{
+    return stack_loop_new(&((struct manager *)manager)->api, loop);
+}
 
 /* Each row needs a case in tests/sim/system/loops.c. "certificates" must start before "routes",
  * which tells it the hosts. */
@@ -17,6 +23,7 @@ static const struct leader_loop_row loops[] = {
     { "alerts", &alerts_loop_ops, manager_alerts_new },
     { "addresses", &address_loop_ops, address_loop_new },
     { "observed", &observed_loop_ops, observed_loop_new },
+    { "stacks", &stack_loop_ops, stacks_new },
 };
 
 void manager_loops_new(struct manager *m)

@@ -10,9 +10,11 @@
 #include "common/rules/network_options.h"
 #include "common/rules/predefined.h"
 #include "manager/api/control/network_ipam.h"
+#include "manager/api/control/put.h"
 #include "manager/api/control/rollback.h"
 #include "manager/api/control/submit.h"
 #include "manager/service/allocator/ingress.h"
+#include "manager/view/stack/stack.h"
 #include "manager/view/subnets.h"
 #include "manager/volume/replicated/record.h"
 #include "proto/pb.h"
@@ -78,18 +80,11 @@ static bool is_known_driver(const Swarm__V1__NetworkSpec *spec)
            strcmp(spec->driver, "ipvlan") == 0;
 }
 
-int control_network_create(struct control *c, Swarm__V1__NetworkSpec *spec, control_done *done,
-                           void *arg, struct sw_err *err)
+static int check_new(struct control *c, Swarm__V1__NetworkSpec *spec, struct sw_err *err)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__Network *n = pb_new(&swarm__v1__network__descriptor);
     struct sw_err why;
     int r;
 
-    if (n == NULL) {
-        pb_free(spec);
-        return sw_err_set(err, -ENOMEM, "out of memory");
-    }
-    n->spec = spec;
     if (spec->annotations == NULL || spec->annotations->name[0] == '\0')
         return sw_err_set(err, SW_E_INVALID, INVALID "meta: name must be provided");
     if (sw_name_network(spec->annotations->name, &why) < 0)
@@ -107,11 +102,36 @@ int control_network_create(struct control *c, Swarm__V1__NetworkSpec *spec, cont
                           "already present",
                           control_ingress(c->view)->name);
     r = spec->node_local ? check_node_local(spec, err) : check_options(spec, err);
-    if (r == 0)
-        r = network_ipam_check(c->view, spec, err);
-    if (r < 0)
-        return r;
+    return r < 0 ? r : network_ipam_check(c->view, spec, err);
+}
+
+int control_network_create(struct control *c, Swarm__V1__NetworkSpec *spec, control_done *done,
+                           void *arg, struct sw_err *err)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Network *n = pb_new(&swarm__v1__network__descriptor);
+
+    n->spec = spec;
+    if (check_new(c, spec, err) < 0)
+        return err->code;
     return control_create(c, VIEW_NETWORK, sw_steal(n), done, arg, err);
+}
+
+int control_network_put(struct control *c, struct txn *x, const Swarm__V1__NetworkSpec *spec,
+                        struct sw_err *err)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Network *n = pb_new(&swarm__v1__network__descriptor);
+    const struct view_object *o = view_by_name(c->view, VIEW_NETWORK, spec->annotations->name);
+    const char *its = o != NULL ? stack_name_of(view_annotations(VIEW_NETWORK, o->msg)) : NULL;
+    const char *own = stack_name_of(spec->annotations);
+
+    if (its != NULL && own != NULL && strcmp(its, own) == 0)
+        return CONTROL_KEPT;
+    n->spec = pb_clone(spec);
+    if (check_new(c, n->spec, err) < 0)
+        return err->code;
+    if (x != NULL)
+        (void)txn_create(x, VIEW_NETWORK, sw_steal(n));
+    return CONTROL_CREATED;
 }
 
 const struct view_object *control_ingress(const struct view *v)

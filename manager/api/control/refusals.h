@@ -11,10 +11,10 @@
  * to @out. A deploy replaces the whole specification, so an error counts even if @was has it too. */
 void control_list_invalid(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *was,
                           struct sw_strs *out);
-/** control_service_refusals() - append to @out each reason why @given could not replace the
- * specification of @s, or create a service if @s is NULL. Networks, secrets and the ports of other
- * services are not checked, because the same deploy may change them first. */
-void control_service_refusals(struct control *c, const struct view_service *s,
-                              const Swarm__V1__ServiceSpec *given, struct sw_strs *out);
+/** control_service_prepare() - complete @spec with what it inherits from @s, which is NULL for a new service, and
+ * with the defaults. Append each reason against it to @out. Networks, secrets and the ports of other services
+ * are not checked, because the same deploy may change them first. */
+void control_service_prepare(struct control *c, const struct view_service *s,
+                             Swarm__V1__ServiceSpec *spec, struct sw_strs *out);
 
 #endif

@@ -43,6 +43,35 @@ static bool wants_newest(const Swarm__V1__Service *was, const Swarm__V1__TaskSpe
            was->spec->task->force_update != next->force_update;
 }
 
+/* A rollback of a stack stores an earlier content again, as a new revision. */
+static bool has_newest_content(const struct view *v, const struct view_object *o, uint64_t number)
+{
+    const struct view_object *earlier = revision_find(v, o->key, number);
+    struct revision_fields f;
+
+    if (earlier == NULL || earlier == o)
+        return earlier == o;
+    f = revision_fields(earlier->kind, earlier->msg);
+    return !control_data_is_new(o, &(struct control_data_update){ .has_data = true,
+                                                                  .data = *f.data,
+                                                                  .templating = *f.templating });
+}
+
+void rotate_to_newest(const struct view *v, const Swarm__V1__TaskSpec *was,
+                      Swarm__V1__TaskSpec *next)
+{
+    for (size_t i = 0; i < revision_refs(next); i++) {
+        const struct view_object *o = view_object(v, revision_ref_at(next, i).key);
+        const struct revision_ref had = revision_ref_to(was, o->key);
+        Swarm__V1__Revision newest = SWARM__V1__REVISION__INIT;
+
+        newest.number = revision_held(o);
+        set_revision(next, o->key,
+                     had.number != 0 && has_newest_content(v, o, had.number) ? *had.revision
+                                                                             : &newest);
+    }
+}
+
 void rotate_settle(const struct view *v, const Swarm__V1__Service *was, Swarm__V1__TaskSpec *next)
 {
     for (size_t i = 0; i < revision_refs(next); i++) {
@@ -53,7 +82,7 @@ void rotate_settle(const struct view *v, const Swarm__V1__Service *was, Swarm__V
 
         newest.number = revision_held(o);
         stays = was != NULL && had.number != 0 &&
-                (had.number == newest.number || !wants_newest(was, next, o));
+                (!wants_newest(was, next, o) || has_newest_content(v, o, had.number));
         set_revision(next, o->key, stays ? *had.revision : &newest);
     }
 }

@@ -23,5 +23,9 @@ int rotate_content(const struct view *v, const struct view_object *o,
  * @next: its secret and config references must already be resolved to keys
  */
 void rotate_settle(const struct view *v, const Swarm__V1__Service *was, Swarm__V1__TaskSpec *next);
+/** rotate_to_newest() - likewise, but give @next the newest content of each. Where the task @was, which may be
+ * NULL, has that content under an earlier number, the number stays, so that the task is not replaced. */
+void rotate_to_newest(const struct view *v, const Swarm__V1__TaskSpec *was,
+                      Swarm__V1__TaskSpec *next);
 
 #endif

@@ -11,6 +11,7 @@
 #include "common/rules/name.h"
 #include "common/rules/service/generated_secret.h"
 #include "common/template/service.h"
+#include "manager/api/control/put.h"
 #include "manager/api/control/rollback.h"
 #include "manager/api/control/rotate.h"
 #include "manager/api/control/submit.h"
@@ -84,40 +85,56 @@ static int generate(Swarm__V1__SecretSpec *spec, struct sw_err *err)
     return 0;
 }
 
+/* @spec is owned. Return: the secret or config, for pb_free(). */
+static void *object_of(enum view_kind kind, void *spec)
+{
+    void *msg = pb_new(view_descriptor(kind));
+
+    if (kind == VIEW_SECRET)
+        ((Swarm__V1__Secret *)msg)->spec = spec;
+    else
+        ((Swarm__V1__Config *)msg)->spec = spec;
+    return msg;
+}
+
+static const Swarm__V1__SecretGenerator *generator_of(enum view_kind kind, const void *msg)
+{
+    return kind == VIEW_SECRET ? ((const Swarm__V1__Secret *)msg)->spec->generator : NULL;
+}
+
+static int complete_new(struct control *c, enum view_kind kind, void *msg, struct sw_err *err)
+{
+    const Swarm__V1__SecretGenerator *g = generator_of(kind, msg);
+    const struct revision_fields f = revision_fields(kind, msg);
+
+    if (check_new(c, kind, *f.annotations, g != NULL ? g->length : f.data->len, err) < 0)
+        return err->code;
+    if (kind == VIEW_CONFIG)
+        return sw_template_check_driver(*f.templating, sw_tmpl_bytes(f.data->data, f.data->len),
+                                        err);
+    return g != NULL ? generate(((Swarm__V1__Secret *)msg)->spec, err) : 0;
+}
+
+static int create(struct control *c, enum view_kind kind, void *spec, control_done *done, void *arg,
+                  struct sw_err *err)
+{
+    SW_CLEANUP(pb_free_ptr) void *msg = object_of(kind, spec);
+
+    if (complete_new(c, kind, msg, err) < 0)
+        return err->code;
+    return control_create(c, kind, sw_steal(msg), done, arg, err);
+}
+
 int control_secret_create(struct control *c, Swarm__V1__SecretSpec *spec, control_done *done,
                           void *arg, struct sw_err *err)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__Secret *s = pb_new(&swarm__v1__secret__descriptor);
-    int r;
-
-    if (s == NULL) {
-        pb_free(spec);
-        return sw_err_set(err, -ENOMEM, "out of memory");
-    }
-    s->spec = spec;
-    r = check_new(c, VIEW_SECRET, spec->annotations,
-                  spec->generator != NULL ? spec->generator->length : spec->data.len, err);
-    if (r == 0 && spec->generator != NULL)
-        r = generate(spec, err);
-    return r < 0 ? r : control_create(c, VIEW_SECRET, sw_steal(s), done, arg, err);
+    return create(c, VIEW_SECRET, spec, done, arg, err);
 }
 
 int control_config_create(struct control *c, Swarm__V1__ConfigSpec *spec, control_done *done,
                           void *arg, struct sw_err *err)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__Config *s = pb_new(&swarm__v1__config__descriptor);
-    int r;
-
-    if (s == NULL) {
-        pb_free(spec);
-        return sw_err_set(err, -ENOMEM, "out of memory");
-    }
-    s->spec = spec;
-    r = check_new(c, VIEW_CONFIG, spec->annotations, spec->data.len, err);
-    if (r == 0)
-        r = sw_template_check_driver(spec->templating,
-                                     sw_tmpl_bytes(spec->data.data, spec->data.len), err);
-    return r < 0 ? r : control_create(c, VIEW_CONFIG, sw_steal(s), done, arg, err);
+    return create(c, VIEW_CONFIG, spec, done, arg, err);
 }
 
 /* No update generates content, and only "secret update" (all_users) replaces it. A deploy that has the
@@ -156,6 +173,40 @@ static int update_make(struct control *c, void *op, const struct view_object *o,
         update_generator(o, u, ((Swarm__V1__Secret *)edit)->spec, err) < 0)
         return err->code;
     return rotate_content(c->view, o, u, x, err);
+}
+
+int control_data_put(struct control *c, struct txn *x, const struct control_file *file,
+                     struct sw_err *err)
+{
+    const enum view_kind kind = file->kind;
+    SW_CLEANUP(pb_free_ptr) void *msg = object_of(kind, pb_clone(file->spec));
+    const struct revision_fields f = revision_fields(kind, msg);
+    const struct view_object *o = view_by_name(c->view, kind, (*f.annotations)->name);
+    const bool generated = generator_of(kind, msg) != NULL;
+    struct control_data_update u = { .kind = kind,
+                                     .annotations = *f.annotations,
+                                     .has_data = !generated,
+                                     .data = file->data,
+                                     .templating = *f.templating,
+                                     .generated = generated,
+                                     .author = file->author };
+
+    if (o == NULL) {
+        pb_set_bytes(f.data, file->data.data, file->data.len);
+        if (complete_new(c, kind, msg, err) < 0)
+            return err->code;
+        (void)txn_create(x, kind, sw_steal(msg));
+        return CONTROL_CREATED;
+    }
+    if (generated)
+        remove_stack_label(u.annotations);
+    if (!control_data_is_new(o, &u) && pb_equal(view_annotations(kind, o->msg), u.annotations) &&
+        (generated || generator_of(kind, o->msg) == NULL))
+        return CONTROL_KEPT;
+    u.version = view_meta(o->msg)->version;
+    if (update_make(c, &u, o, x, err) < 0)
+        return err->code;
+    return control_data_is_new(o, &u) ? CONTROL_NEW_CONTENT : CONTROL_UPDATED;
 }
 
 static void update_free(void *op)

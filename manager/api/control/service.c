@@ -15,6 +15,7 @@
 #include "manager/api/control/mount_options.h"
 #include "manager/api/control/names.h"
 #include "manager/api/control/port_index.h"
+#include "manager/api/control/put.h"
 #include "manager/api/control/refusals.h"
 #include "manager/api/control/replicated/mounts.h"
 #include "manager/api/control/rollback.h"
@@ -31,6 +32,7 @@
 #include "manager/view/rollout.h"
 #include "manager/view/spec_compare.h"
 #include "manager/view/spec_history.h"
+#include "manager/view/stack/stack.h"
 #include "manager/view/update/attempt.h"
 #include "manager/view/update/creation.h"
 #include "manager/volume/rename.h"
@@ -65,10 +67,10 @@ static int resolve_networks(struct control *c, Swarm__V1__TaskSpec *t, struct sw
     return 0;
 }
 
-/* A container on the "host" or "none" network can have no other network. Docker accepts such a
- * service and then rejects each of its tasks; we refuse the service, with the same messages. */
-static int check_exclusive_network(const struct control *c, const Swarm__V1__ServiceSpec *s,
-                                   struct sw_err *err)
+/* Docker accepts such a service and then rejects each of its tasks; we refuse the service, with the same
+ * messages. */
+int control_check_exclusive_network(const struct view *v, const Swarm__V1__ServiceSpec *s,
+                                    struct sw_err *err)
 {
     const Swarm__V1__TaskSpec *t = s->task;
     const char *with = control_needs_ingress(s) ? "a port published in ingress mode" : NULL;
@@ -78,7 +80,8 @@ static int check_exclusive_network(const struct control *c, const Swarm__V1__Ser
             with = "another network";
     }
     for (size_t i = 0; with != NULL && i < t->n_networks; i++) {
-        const char *driver = view_network(c->view, t->networks[i]->network)->spec->driver;
+        const Swarm__V1__Network *n = view_network(v, t->networks[i]->network);
+        const char *driver = n != NULL ? n->spec->driver : "";
 
         if (strcmp(driver, "host") == 0)
             return sw_err_set(err, SW_E_INVALID,
@@ -204,8 +207,20 @@ static int check_own_ports(const struct control *c, const Swarm__V1__EndpointSpe
     return 0;
 }
 
+bool control_ports_clash(const Swarm__V1__PortConfig *a, const Swarm__V1__PortConfig *b)
+{
+    return ingress_clash(a, b) != NULL;
+}
+
+static bool is_in_stack(const struct view_object *service, const char *stack)
+{
+    const char *its = stack_name_of(view_annotations(VIEW_SERVICE, service->msg));
+
+    return stack != NULL && its != NULL && strcmp(stack, its) == 0;
+}
+
 int control_check_ports(struct control *c, const Swarm__V1__EndpointSpec *want, uint64_t self,
-                        struct sw_err *err)
+                        const char *stack, struct sw_err *err)
 {
     if (want == NULL || want->n_ports == 0)
         return 0;
@@ -217,8 +232,10 @@ int control_check_ports(struct control *c, const Swarm__V1__EndpointSpec *want, 
         size_t n = port_index_services(c->ports, want->ports[i], &keys);
 
         for (size_t k = 0; k < n; k++) {
-            if (keys[k] != self &&
-                check_port_of(want->ports[i], view_object(c->view, keys[k]), err) < 0)
+            const struct view_object *other = view_object(c->view, keys[k]);
+
+            if (keys[k] != self && !is_in_stack(other, stack) &&
+                check_port_of(want->ports[i], other, err) < 0)
                 return err->code;
         }
     }
@@ -240,9 +257,9 @@ static int check_ingress(const struct control *c, const Swarm__V1__ServiceSpec *
                       "but no ingress network is present");
 }
 
-/* @was is the current specification of service @self, or NULL for a new service. */
-static int check(struct control *c, Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *was,
-                 uint64_t self, struct sw_err *err)
+int control_check_service(struct control *c, Swarm__V1__ServiceSpec *spec,
+                          const Swarm__V1__ServiceSpec *was, uint64_t self, const char *stack,
+                          struct sw_err *err)
 {
     int r;
 
@@ -256,13 +273,13 @@ static int check(struct control *c, Swarm__V1__ServiceSpec *spec, const Swarm__V
     r = resolve_networks(c, spec->task, err);
     route_labels_resolve(c->view, spec, was);
     if (r == 0)
-        r = check_exclusive_network(c, spec, err);
+        r = control_check_exclusive_network(c->view, spec, err);
     if (r == 0)
         r = check_ingress(c, spec, err);
     if (r == 0)
         r = volume_check_options(c->view, spec, was, err);
     if (r == 0)
-        r = control_check_ports(c, spec->endpoint, self, err);
+        r = control_check_ports(c, spec->endpoint, self, stack, err);
     if (r == 0)
         r = resolve_secrets(c, spec->task->container, err);
     return r;
@@ -297,23 +314,39 @@ static int give_name(struct control *c, Swarm__V1__ServiceSpec *spec, struct sw_
     return 0;
 }
 
-int control_service_create(struct control *c, Swarm__V1__ServiceSpec *spec,
-                           const struct control_origin *by, control_done *done, void *arg,
-                           struct sw_err *err)
+Swarm__V1__Service *control_new_service(const struct view *v, Swarm__V1__ServiceSpec *spec,
+                                        const struct control_origin *by)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__Service *s = pb_new(&swarm__v1__service__descriptor);
-    int r;
+    Swarm__V1__Service *s = pb_new(&swarm__v1__service__descriptor);
 
     if (by->author != NULL)
         pb_set_string(&s->created_by, by->author);
     s->spec = spec;
     s->spec_version = 1;
     s->spec_base = 1; /* below every version a client can have read of it */
-    r = give_name(c, spec, err);
+    autoscale_keep_count(spec, spec);
+    if (mode_is_job(spec)) {
+        s->job_status = pb_new(&swarm__v1__job_status__descriptor);
+        cron_job_respecify(s, NULL, sw_now_ns());
+        if (s->cron == NULL)
+            s->job_status->last_execution_ns = (uint64_t)sw_now_ns();
+    }
+    creation_begin(s, sw_now_ns());
+    rename_begin(v, s, by->dropped, sw_now_ns());
+    return s;
+}
+
+int control_service_create(struct control *c, Swarm__V1__ServiceSpec *spec,
+                           const struct control_origin *by, control_done *done, void *arg,
+                           struct sw_err *err)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *owned = spec;
+    int r = give_name(c, spec, err);
+
     if (r == 0)
         r = host_ip_resolve(spec, NULL, err);
     if (r == 0)
-        r = check(c, spec, NULL, 0, err);
+        r = control_check_service(c, spec, NULL, 0, NULL, err);
     if (r == 0)
         r = exclusive_check_order(c->view, spec, NULL, err);
     if (r == 0)
@@ -327,16 +360,8 @@ int control_service_create(struct control *c, Swarm__V1__ServiceSpec *spec,
                           "rpc error: code = AlreadyExists desc = name conflicts with an existing "
                           "object: service %s already exists",
                           spec->annotations->name);
-    autoscale_keep_count(spec, spec);
-    if (mode_is_job(spec)) {
-        s->job_status = pb_new(&swarm__v1__job_status__descriptor);
-        cron_job_respecify(s, NULL, sw_now_ns());
-        if (s->cron == NULL)
-            s->job_status->last_execution_ns = (uint64_t)sw_now_ns();
-    }
-    creation_begin(s, sw_now_ns());
-    rename_begin(c->view, s, by->dropped, sw_now_ns());
-    return control_create(c, VIEW_SERVICE, sw_steal(s), done, arg, err);
+    return control_create(c, VIEW_SERVICE, control_new_service(c->view, sw_steal(owned), by), done,
+                          arg, err);
 }
 
 /* ---- update ---------------------------------------------------------------------------------- */
@@ -460,6 +485,16 @@ Swarm__V1__Service *control_respecify(struct txn *x, const struct view_service *
     return copy;
 }
 
+void control_skip_run(Swarm__V1__Service *edit, const Swarm__V1__Service *was)
+{
+    edit->skipped_version = edit->spec_version;
+    pb_free(sw_steal(edit->update_status));
+    if (was != NULL && was->job_status != NULL) {
+        pb_free(edit->job_status);
+        edit->job_status = pb_clone(was->job_status);
+    }
+}
+
 /* A bare name that is posted again, to scale or to set a label, goes on to mean the image it meant:
  * else whatever was loaded meanwhile would replace all tasks. A forced update asks for that. */
 static int keep_digest(const Swarm__V1__TaskSpec *old, Swarm__V1__TaskSpec *next,
@@ -559,7 +594,7 @@ static int complete_update(struct control *c, const Swarm__V1__Service *was, uin
     mount_options_inherit(next, was->spec);
     r = host_ip_resolve(next, was->spec, err);
     if (r == 0)
-        r = check(c, next, was->spec, key, err);
+        r = control_check_service(c, next, was->spec, key, NULL, err);
     if (r == 0)
         r = check_update(was, next, err);
     if (r == 0)
@@ -571,20 +606,34 @@ static int complete_update(struct control *c, const Swarm__V1__Service *was, uin
     return r == 0 ? host_ip_decide(c->view, next, was->spec, is_deploy, err) : r;
 }
 
-void control_service_refusals(struct control *c, const struct view_service *s,
-                              const Swarm__V1__ServiceSpec *given, struct sw_strs *out)
+/* What an update takes from the specification @was. */
+static void inherit(const Swarm__V1__ServiceSpec *was, Swarm__V1__ServiceSpec *spec)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *spec = pb_clone(given);
+    struct sw_err ignored;
+
+    keep_mode(was, spec);
+    mount_options_inherit(spec, was);
+    spec->task->force_update = was->task->force_update;
+    (void)keep_digest(was->task, spec->task, &ignored);
+    keep_auth(was, spec);
+}
+
+void control_service_prepare(struct control *c, const struct view_service *s,
+                             Swarm__V1__ServiceSpec *spec, struct sw_strs *out)
+{
     const Swarm__V1__ServiceSpec *was = s != NULL ? s->s->spec : NULL;
+    const bool is_deploy = host_ip_is_deploy(spec);
     struct sw_err why;
 
     if (was != NULL)
-        mount_options_inherit(spec, was);
+        inherit(was, spec);
     if (host_ip_resolve(spec, was, &why) < 0 ||
-        host_ip_decide(c->view, spec, was, host_ip_is_deploy(given), &why) < 0)
+        host_ip_decide(c->view, spec, was, is_deploy, &why) < 0)
         sw_strs_add(out, why.msg);
     control_list_invalid(spec, was, out);
+    host_options_resolve(spec);
     replicated_mounts_resolve(c->view, spec, was, NULL);
+    route_labels_resolve(c->view, spec, was);
     if (check_ingress(c, spec, &why) < 0)
         sw_strs_add(out, why.msg);
     if (volume_check_options(c->view, spec, was, &why) < 0)
@@ -607,7 +656,7 @@ static int complete_rollback(struct control *c, const struct view_service *vs,
     keep_mode(vs->s->spec, next);
     closed_ports_roll_back(next, vs->s->spec);
     restored = pb_clone(next);
-    r = check(c, next, restored, vs->o->key, err);
+    r = control_check_service(c, next, restored, vs->o->key, NULL, err);
     if (r == 0)
         r = check_update(vs->s, next, err);
     if (r == 0)
@@ -633,7 +682,7 @@ static int complete_scaling(struct control *c, const struct view_service *vs,
         pb_set_string(&spec->task->container->image_digest, given->task->container->image_digest);
     }
     pb_set_string(&spec->registry_auth, given->registry_auth);
-    if (check(c, spec, was, vs->o->key, err) < 0)
+    if (control_check_service(c, spec, was, vs->o->key, NULL, err) < 0)
         return err->code;
     rotate_settle(c->view, vs->s, spec->task);
     return 0;
@@ -699,9 +748,7 @@ static int update_make(struct control *c, void *op, const struct view_object *o,
     if (!u->rollback)
         rename_note_update(c->view, vs, copy->spec, sw_now_ns(), x);
     if (copy->stopped_ns != 0 && copy->job_status != NULL && copy->cron == NULL)
-        return sw_err_set(err, SW_E_CONFLICT,
-                          "service %s is stopped, and a job without a schedule runs at once: start "
-                          "it before removing its schedule",
+        return sw_err_set(err, SW_E_CONFLICT, CONTROL_STOPPED_JOB_TEXT,
                           copy->spec->annotations->name);
     return 0;
 }

@@ -45,16 +45,29 @@ Swarm__V1__Service *control_respecify(struct txn *x, const struct view_service *
                                       Swarm__V1__ServiceSpec *next,
                                       const Swarm__V1__SpecChange *change);
 
+/** control_skip_run() - mark the new specification of the migration or job @edit as one that is not run.
+ * @was: the service before the change; NULL for a new one. */
+void control_skip_run(Swarm__V1__Service *edit, const Swarm__V1__Service *was);
+
 /** control_autolock() - add to @x the change of the unlock key that @u implies: create, rotate or
  * remove it.
  * Return: 0; the errors of control.prepare_lock(). */
 int control_autolock(struct control *c, const struct control_cluster_update *u, struct txn *x,
                      struct sw_err *err);
 
-/** control_check_ports() - check that no service other than @self publishes a port of @want, which
- * may be NULL. Return: 0; SW_E_INVALID. */
-int control_check_ports(struct control *c, const Swarm__V1__EndpointSpec *want, uint64_t self,
-                        struct sw_err *err);
+/** control_check_service() - validate @spec, and resolve its references.
+ * @was:   the current specification of the service @self; NULL for a new service
+ * @stack: as for control_check_ports() */
+int control_check_service(struct control *c, Swarm__V1__ServiceSpec *spec,
+                          const Swarm__V1__ServiceSpec *was, uint64_t self, const char *stack,
+                          struct sw_err *err);
+/** control_new_service() - a service with the checked @spec, which is owned. Return: for pb_free(). */
+Swarm__V1__Service *control_new_service(const struct view *v, Swarm__V1__ServiceSpec *spec,
+                                        const struct control_origin *by);
+/** control_check_exclusive_network() - refuse another network beside "host" or "none". The networks of @s
+ * have their keys, or 0 if they do not exist yet. */
+int control_check_exclusive_network(const struct view *v, const Swarm__V1__ServiceSpec *s,
+                                    struct sw_err *err);
 /** control_ingress() - the ingress network, or NULL if there is none. */
 const struct view_object *control_ingress(const struct view *v);
 /** control_needs_ingress() - true if the service has a route or a port in ingress mode. */

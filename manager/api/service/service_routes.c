@@ -11,10 +11,10 @@
 #include "manager/api/api_priv.h"
 #include "manager/api/object_name.h"
 #include "manager/api/service/data_refusals.h"
-#include "manager/api/service/image_volumes.h"
 #include "manager/api/service/job_mode.h"
 #include "manager/api/service/label_mistakes.h"
 #include "manager/api/service/move_status.h"
+#include "manager/api/service/posted.h"
 #include "manager/api/service/runtime_filter.h"
 #include "manager/api/service/scaling.h"
 #include "manager/api/service/task_counts.h"
@@ -31,8 +31,6 @@
 #include "manager/view/status.h"
 #include "manager/volume/local_volume.h"
 #include "proto/pb.h"
-
-#define AUTH_MAX 16384 /* characters */
 
 static const char *mode_name(const Swarm__V1__ServiceSpec *s)
 {
@@ -216,99 +214,22 @@ static void inspect(struct http_request *req, void *arg)
     http_reply_json(req, 200, j);
 }
 
-/* What the API itself fills in when a specification is posted. */
-static int complete(Swarm__V1__ServiceSpec *s, struct sw_err *err)
-{
-    if (s->task != NULL && s->task->container == NULL)
-        return sw_err_set(err, SW_E_INVALID, "mismatched Runtime and *Spec fields");
-    if (s->task != NULL && s->task->runtime[0] == '\0')
-        return pb_set_string(&s->task->runtime, "container") < 0
-                   ? sw_err_set(err, -ENOMEM, "out of memory")
-                   : 0;
-    if (s->task != NULL && strcmp(s->task->runtime, "container") != 0)
-        return sw_err_set(err, SW_E_UNSUPPORTED, "runtime %s is not supported by swarmd",
-                          s->task->runtime);
-    return s->task == NULL ? sw_err_set(err, SW_E_INVALID, "mismatched Runtime and *Spec fields")
-                           : 0;
-}
-
-/* "sha256:" and 64 hex digits, of an image whose name says no digest. */
-static int take_digest(const struct http_request *req, Swarm__V1__ContainerSpec *c,
-                       struct sw_err *err)
-{
-    const char *digest = http_header(req, DOCKER_IMAGE_DIGEST_HEADER);
-
-    if (digest == NULL || strchr(c->image, '@') != NULL || strncmp(digest, "sha256:", 7) != 0 ||
-        strlen(digest) != 71 || strspn(digest + 7, "0123456789abcdef") != 64)
-        return 0;
-    return pb_set_string(&c->image_digest, digest) < 0 ? sw_err_set(err, -ENOMEM, "out of memory")
-                                                       : 0;
-}
-
-static int take_auth(const struct http_request *req, Swarm__V1__ServiceSpec *s, struct sw_err *err)
-{
-    const char *auth = http_header(req, DOCKER_AUTH_HEADER);
-
-    if (auth == NULL || strcmp(auth, "e30=") == 0) /* "{}" */
-        return 0;
-    if (strlen(auth) > AUTH_MAX)
-        return sw_err_set(err, SW_E_INVALID, "the registry credentials are too long");
-    pb_set_string(&s->registry_auth, auth);
-    return 0;
-}
-
-/* Inspect shows the networks in TaskTemplate, where they take precedence. A client that knows only
- * Spec.Networks sends them back unchanged, beside the list that it wants. */
-static void choose_networks(json_t *body, const Swarm__V1__ServiceSpec *was,
-                            struct sw_strs *warnings)
-{
-    const json_t *outer = docker_json_get(body, "Networks");
-    json_t *inner = docker_json_get(docker_json_get(body, "TaskTemplate"), "Networks");
-    json_auto_t *shown = NULL;
-
-    if (json_array_size(outer) == 0 || json_array_size(inner) == 0 || json_equal(outer, inner))
-        return;
-    shown = was != NULL ? codec_write(&codec_task_spec, was->task) : NULL;
-    if (json_equal(inner, json_object_get(shown, "Networks")))
-        (void)json_array_clear(inner);
-    else
-        sw_strs_add(warnings, "Networks is ignored, because TaskTemplate.Networks is set");
-}
-
 /* @was is the specification being replaced, or NULL for a new service. */
 static int read_spec(struct http_request *req, const Swarm__V1__ServiceSpec *was,
                      Swarm__V1__ServiceSpec **out, struct sw_strs *warnings, struct sw_err *err)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *spec = NULL;
-    json_t *body;
-    int r = http_body_json(req, false, &body, err);
+    json_auto_t *body = NULL;
 
-    if (r < 0)
-        return r;
-    spec = pb_new(&swarm__v1__service_spec__descriptor);
-    choose_networks(body, http_api_version(req) < 144 ? was : NULL, warnings);
-    r = codec_read_request(&codec_service_spec, spec, body, was, warnings, err);
-    json_decref(body);
-    if (r == 0)
-        r = complete(spec, err);
-    if (r == 0)
-        r = take_digest(req, spec->task->container, err);
-    if (r == 0)
-        r = take_auth(req, spec, err);
-    if (r != 0)
-        return r;
-    image_volumes_warn(http_header(req, DOCKER_IMAGE_VOLUMES_HEADER), spec, was, warnings);
-    *out = sw_steal(spec);
-    return 0;
-}
-
-static void one_replica(Swarm__V1__ServiceSpec *s)
-{
-    if (s->mode_case != SWARM__V1__SERVICE_SPEC__MODE__NOT_SET)
-        return;
-    s->replicated = pb_new(&swarm__v1__replicated_mode__descriptor);
-    s->mode_case = SWARM__V1__SERVICE_SPEC__MODE_REPLICATED;
-    s->replicated->replicas = 1;
+    if (http_body_json(req, false, &body, err) < 0)
+        return err->code;
+    return api_read_service(
+        &(struct api_posted_service){ .body = body,
+                                      .was = was,
+                                      .has_old_networks = http_api_version(req) < 144,
+                                      .auth = http_header(req, DOCKER_AUTH_HEADER),
+                                      .digest = http_header(req, DOCKER_IMAGE_DIGEST_HEADER),
+                                      .volumes = http_header(req, DOCKER_IMAGE_VOLUMES_HEADER) },
+        out, warnings, err);
 }
 
 /* Until every node has this release, a service can only be scaled, restarted or rolled back.
@@ -378,7 +299,7 @@ static void create(struct http_request *req, void *arg)
         return;
     }
     api_report_name(req, spec->annotations);
-    one_replica(spec);
+    api_default_mode(spec);
     job_mode_imply(spec, NULL, &warnings);
     if (!api_zones_attach(a, req, spec, NULL) || refuse_labels(a, req, spec, NULL) ||
         api_refuse_for_data(a, req, spec, NULL)) {
@@ -386,7 +307,9 @@ static void create(struct http_request *req, void *arg)
         return;
     }
     w = api_write_new(a, req, api_ok_created);
-    api_service_warn(a, w, &(struct api_service_request){ NULL, spec, &warnings, by.dropped });
+    api_write_warn(w, api_service_warnings(
+                          a, &(struct api_service_request){
+                                 .spec = spec, .ignored = &warnings, .dropped = by.dropped }));
     if (control_service_create(a->control, spec, &by, api_create_done, w, &err) < 0)
         api_refuse(w, &err);
 }
@@ -430,9 +353,11 @@ static void update(struct http_request *req, void *arg)
     }
     w = api_write_new(a, req, api_ok_warnings);
     if (u.spec != NULL)
-        api_service_warn(
-            a, w,
-            &(struct api_service_request){ view_as_service(o), u.spec, &warnings, u.dropped });
+        api_write_warn(
+            w, api_service_warnings(a, &(struct api_service_request){ .service = view_as_service(o),
+                                                                      .spec = u.spec,
+                                                                      .ignored = &warnings,
+                                                                      .dropped = u.dropped }));
     else
         api_rollback_warn(a, w, view_as_service(o), view_as_service(o)->s->previous_spec);
     if (control_service_update(a->control, &u, api_done, w, &err) < 0)

@@ -148,15 +148,16 @@ static const struct view_service *service_of(const struct api *a,
     return view_as_service(view_by_name(a->view, VIEW_SERVICE, spec->annotations->name));
 }
 
-void api_service_warn(const struct api *a, struct api_write *w, const struct api_service_request *r)
+json_t *api_service_warnings(const struct api *a, const struct api_service_request *r)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *spec = pb_clone(r->spec);
     const Swarm__V1__ServiceSpec *was = r->service != NULL ? r->service->s->spec : NULL;
     SW_CLEANUP(sw_strs_fini) struct sw_strs found = { 0 };
+    SW_CLEANUP(data_answer_fini) struct data_answer data = { 0 };
     struct sw_err refused;
 
     if (host_ip_resolve(spec, was, &refused) < 0)
-        return;
+        return json_array();
     if (hides_visualizer(a, spec) && !hides_visualizer(a, was))
         sw_strs_add(&found, VISUALIZER_WARNING);
     if (publishes_ssh(spec) && !publishes_ssh(was))
@@ -174,16 +175,23 @@ void api_service_warn(const struct api *a, struct api_write *w, const struct api
         sw_strs_add(&found, r->ignored->v[i]);
     exclusive_warn(a->view, spec, &found);
     host_ip_warn(a->view, spec, was, &found);
-    route_labels_warn(a->view, spec, was, &found);
+    route_labels_warn(a->view, spec, was, r->secrets_change, &found);
     warn_of_job_constraints(a->view, spec, &found);
     templates_warn(a->view, spec, &found);
     replicated_mounts_resolve(a->view, spec, was, &found);
     replicated_mounts_warn_reserve(a->view, a->o.replicator, spec, &found);
     volume_names_warn(spec, &found);
     volume_warn_of_plugins(a->view, spec->task->container, &found);
-    api_write_warn(w, api_warnings_json(&found));
-    api_write_check_data(
-        w, (struct data_change){ .service = r->service, .next = spec, .dropped = r->dropped });
+    data_check(&(struct data_change){ .view = a->view,
+                                      .now_ns = sw_now_ns(),
+                                      .service = r->service,
+                                      .next = spec,
+                                      .dropped = r->dropped,
+                                      .prunes = r->prunes },
+               &data);
+    for (size_t i = 0; i < data.warnings.n; i++)
+        sw_strs_add(&found, data.warnings.v[i]);
+    return api_warnings_json(&found);
 }
 
 static bool restores_content(const struct view *v, const Swarm__V1__Service *s,
@@ -223,7 +231,7 @@ void api_rollback_warn(const struct api *a, struct api_write *w, const struct vi
                             "kept. The service uses the newest content.");
     if (spec != s->s->previous_spec)
         warn_of_missing_image(a, spec->task->container, &found);
-    route_labels_warn(a->view, spec, s->s->spec, &found);
+    route_labels_warn(a->view, spec, s->s->spec, false, &found);
     api_write_warn(w, api_warnings_json(&found));
     api_write_check_data(w, (struct data_change){ .service = s, .next = spec, .rollback = true });
 }
@@ -233,23 +241,23 @@ void api_rollback_warn(const struct api *a, struct api_write *w, const struct vi
 static char *find_refusals(const struct api *a, const struct view_service *s,
                            const Swarm__V1__ServiceSpec *spec)
 {
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *prepared = pb_clone(spec);
     SW_CLEANUP(sw_strs_fini) struct sw_strs all = { 0 };
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
 
     label_mistakes_find(a->view, spec, s != NULL ? s->s->spec : NULL, true, &text);
-    control_service_refusals(a->control, s, spec, &all);
+    control_service_prepare(a->control, s, prepared, &all);
     for (size_t i = 0; i < all.n; i++)
         sw_buf_printf(&text, "%s%s", text.len > 0 ? "\n" : "", all.v[i]);
     return text.len > 0 ? sw_strdup(sw_buf_str(&text)) : NULL;
 }
 
-json_t *api_service_preview(const struct api *a, struct data_change change)
+json_t *api_service_consequences(const struct api *a, struct data_change change)
 {
     SW_CLEANUP(data_answer_fini) struct data_answer answer = { 0 };
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *next = pb_clone(change.next);
     const struct view_service *s = service_of(a, next);
     const Swarm__V1__ServiceSpec *was = s != NULL ? s->s->spec : NULL;
-    SW_CLEANUP(sw_free_ptr) char *refusal = find_refusals(a, s, next);
     struct sw_err ignored;
 
     replicated_mounts_resolve(a->view, next, was, NULL);
@@ -260,6 +268,17 @@ json_t *api_service_preview(const struct api *a, struct data_change change)
     data_check(&change, &answer);
     if (host_ip_resolve(next, was, &ignored) == 0)
         host_ip_warn_of_defaults(a->view, next, was, &answer.warnings);
-    return json_pack("{s:b,s:o,s:s*}", "EvictsTasks", answer.evicts, "Warnings",
-                     api_warnings_json(&answer.warnings), "Refusal", refusal);
+    return json_pack("{s:b,s:o}", "EvictsTasks", answer.evicts, "Warnings",
+                     api_warnings_json(&answer.warnings));
+}
+
+json_t *api_service_preview(const struct api *a, struct data_change change)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *refusal = find_refusals(a, service_of(a, change.next), change.next);
+    json_t *answer = api_service_consequences(a, change);
+
+    if (refusal != NULL)
+        (void)json_object_set_new(answer, "Refusal", json_string(refusal));
+    return answer;
 }

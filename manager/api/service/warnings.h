@@ -10,19 +10,22 @@ struct api_service_request {            /* all borrowed */
     const Swarm__V1__ServiceSpec
         *spec; /* after api_zones_attach(); has a container but need not be valid */
     const struct sw_strs *ignored; /* the warnings of codec_read_request() */
-    const char *dropped;           /* the query parameter, or NULL */
+    const char *dropped;           /* as for rename_begin() */
+    bool prunes;                   /* those services will be removed */
+    bool secrets_change;           /* the same deploy creates or changes secrets first */
 };
 
-/** api_service_warn() - add warnings to @w about what will not work as @r says. */
-void api_service_warn(const struct api *a, struct api_write *w,
-                      const struct api_service_request *r);
+/** api_service_warnings() - an array of texts about what will not work as @r says, for json_decref(). */
+json_t *api_service_warnings(const struct api *a, const struct api_service_request *r);
 
 /** api_rollback_warn() - likewise for a rollback of @s to @spec, which may be NULL. */
 void api_rollback_warn(const struct api *a, struct api_write *w, const struct view_service *s,
                        const Swarm__V1__ServiceSpec *spec);
 
-/** api_service_preview() - the response of POST /services/preview: data_check() of @change, whose specification names
+/** api_service_consequences() - {"EvictsTasks", "Warnings"} from data_check() of @change, whose specification names
  * the service. Its view and time are filled in. Release with json_decref(). */
+json_t *api_service_consequences(const struct api *a, struct data_change change);
+/** api_service_preview() - likewise with "Refusal": the response of POST /services/preview. */
 json_t *api_service_preview(const struct api *a, struct data_change change);
 
 #endif

@@ -325,7 +325,7 @@ static void warn_of_changes(const struct view *v, const Swarm__V1__ServiceSpec *
 }
 
 void route_labels_warn(const struct view *v, const Swarm__V1__ServiceSpec *spec,
-                       const Swarm__V1__ServiceSpec *was, struct sw_strs *out)
+                       const Swarm__V1__ServiceSpec *was, bool secrets_change, struct sw_strs *out)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
     SW_CLEANUP(sw_map_fini) struct sw_map seen = { 0 };
@@ -345,7 +345,8 @@ void route_labels_warn(const struct view *v, const Swarm__V1__ServiceSpec *spec,
             continue;
         if (sw_strmap_get(&seen, l.route.name) != NULL)
             warn(out, l.key, "another label of the service has the same host and path");
-        else if (l.route.auth[0] != '\0' && route_auth_read(v, spec, l.route.auth, NULL, &why) < 0)
+        else if (l.route.auth[0] != '\0' && !secrets_change &&
+                 route_auth_read(v, spec, l.route.auth, NULL, &why) < 0)
             warn(out, l.route.name, why.msg);
         sw_strs_add(&names, l.route.name);
         sw_strmap_set(&seen, names.v[names.n - 1], spec->annotations->labels[l.next - 1]->value);

@@ -267,6 +267,37 @@ static void store_endpoint(struct alloc_step *s, const struct view_service *vs,
     alloc_wake_tasks(s->a, vs->o->key);
 }
 
+/* Two services can then exchange their ports. */
+static void release_former_ports(struct alloc_step *s, const struct view_service *vs,
+                                 const Swarm__V1__Endpoint *old, const Swarm__V1__Endpoint *next)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Endpoint *rest = NULL;
+    size_t n = 0;
+
+    if (old == NULL || old->spec == NULL || old->spec->n_ports != old->n_ports)
+        return;
+    rest = pb_clone(old);
+    for (size_t i = 0; i < old->n_ports; i++) {
+        const Swarm__V1__PortConfig *p = old->spec->ports[i];
+
+        if (is_ingress(p) && p->published != 0 && !listed(next, p, p->published)) {
+            pb_free(rest->ports[i]);
+            pb_free(rest->spec->ports[i]);
+            continue;
+        }
+        rest->ports[n] = rest->ports[i];
+        rest->spec->ports[n++] = rest->spec->ports[i];
+    }
+    rest->n_ports = rest->spec->n_ports = n;
+    if (n < old->n_ports) {
+        Swarm__V1__Service *edit = txn_edit_service(s->txn, vs);
+
+        pb_free(edit->endpoint);
+        edit->endpoint = sw_steal(rest);
+        txn_mark(s->txn);
+    }
+}
+
 bool alloc_service(struct alloc_step *s, const struct view_service *vs, struct sw_buf *why)
 {
     const Swarm__V1__Service *cur = alloc_current(s, vs->o);
@@ -283,6 +314,7 @@ bool alloc_service(struct alloc_step *s, const struct view_service *vs, struct s
     }
     if (!fill_ports(s, cur, next, why)) {
         (void)alloc_wait(s->a, &s->a->waiting_ports, vs->o->key);
+        release_former_ports(s, vs, old, next);
         pb_free(next);
         return false;
     }

@@ -6,6 +6,7 @@
 #include "common/rules/label.h"
 #include "manager/view/predicates.h"
 #include "manager/view/revision.h"
+#include "manager/view/view_private.h"
 #include "proto/pb.h"
 
 const Swarm__V1__Stack *stack_of(const struct view *v, const Swarm__V1__Resource *r)
@@ -44,9 +45,9 @@ const Swarm__V1__StackRevision *stack_previous(const Swarm__V1__Stack *s)
 
         if (r->number > below)
             continue;
-        if (r->manifest != now->manifest && r->result == STACK_RESULT(WORKED))
+        if (r->fingerprint != now->fingerprint && r->result == STACK_RESULT(WORKED))
             return r;
-        if (r->manifest == now->manifest && r->restores != 0)
+        if (r->fingerprint == now->fingerprint && r->restores != 0)
             below = r->restores;
     }
     return NULL;
@@ -93,6 +94,7 @@ uint64_t stack_fingerprint(const Swarm__V1__ServiceSpec *spec, bool keeps_replic
     if (keeps_replicas && mode_is_replicated(copy))
         copy->replicated->replicas = 0;
     copy->task->force_update = 0;
+    copy->task->container->exclusive_lease_ns = 0; /* the leader may change it */
     pb_set_string(&copy->registry_auth, "");
     pb_free(sw_steal(copy->time_zone));
     for (size_t i = 0; i < revision_refs(copy->task); i++) {
@@ -111,6 +113,11 @@ bool stack_service_is_modified(const struct view *v, const Swarm__V1__Service *s
 
     return item == NULL || (m->spec_version != s->spec_version &&
                             m->fingerprint != stack_fingerprint(s->spec, item->keeps_replicas));
+}
+
+bool stack_object_is_used(const struct view *v, uint64_t key)
+{
+    return sw_map_get(&v->uses, key) != NULL;
 }
 
 void stack_list_services(const struct view *v, const char *name, struct keys *out)

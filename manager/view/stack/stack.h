@@ -47,6 +47,9 @@ uint64_t stack_fingerprint(const Swarm__V1__ServiceSpec *spec, bool keeps_replic
 /** stack_service_is_modified() - true unless @s has the specification that a deploy has given it. */
 bool stack_service_is_modified(const struct view *v, const Swarm__V1__Service *s);
 
+/** stack_object_is_used() - true if the specification of any service has the network, secret or config @key. */
+bool stack_object_is_used(const struct view *v, uint64_t key);
+
 /** stack_list_services() - append the keys of the services with the label of the stack @name to @out, oldest
  * first. It reads all services of the cluster. */
 void stack_list_services(const struct view *v, const char *name, struct keys *out);

@@ -1,6 +1,6 @@
 # The simulator of the whole system. It defines the functions of libuv, libraft's disk and agent/container that it
 # replaces; the others are redirected with --wrap.
-file(GLOB sources CONFIGURE_DEPENDS *.c combination/*.c mounts/*.c volume/*.c ${CMAKE_SOURCE_DIR}/agent/cluster/session/*.c)
+file(GLOB sources CONFIGURE_DEPENDS *.c combination/*.c mounts/*.c stack/*.c volume/*.c ${CMAKE_SOURCE_DIR}/agent/cluster/session/*.c)
 add_executable(sim_system ${sources} ${CMAKE_SOURCE_DIR}/tests/unit/manager/state/consensus/memdisk.c
                ${CMAKE_SOURCE_DIR}/agent/cluster/member/join.c ${CMAKE_SOURCE_DIR}/agent/cluster/member/role.c)
 target_link_libraries(sim_system PRIVATE sim_oracle sim_history manager_daemon agent_worker agent_net agent_volume swarm_version)
@@ -23,11 +23,13 @@ function(sim_system_test name)
 endfunction()
 if(SWARM_SANITIZE)
     sim_system_test(sim_system --seed 101 --seeds 2)
+    sim_system_test(sim_system_stacks --stacks --seeds 1)
 else()
     sim_system_test(sim_system --seed 1 --seeds 5)
     sim_system_test(sim_system_replaced_leader --replaced-leader --seeds 3)
     sim_system_test(sim_system_backups --backups --seeds 3)
     sim_system_test(sim_system_loops --loops --seeds 1)
+    sim_system_test(sim_system_stacks --stacks --seeds 12)
     sim_system_test(sim_system_cron --cron --seeds 3)
     sim_system_test(sim_system_https --https --seeds 2)
     sim_system_test(sim_system_exclusive --exclusive --seeds 4)

@@ -20,9 +20,10 @@ void check_secret_files(uint64_t task, const struct container_file *files, size_
 {
     const Swarm__V1__ContainerSpec *c = container_of(view_task(cluster.committed, task));
 
-    if (c != NULL && c->n_secrets != n)
-        sim_fail("O6: task %" PRIu64 " got %zu of its %zu secrets", task, n, c->n_secrets);
-    for (size_t i = 0; c != NULL && i < n; i++) {
+    if (c != NULL && c->n_secrets + c->n_configs != n)
+        sim_fail("O6: task %" PRIu64 " got %zu of its %zu files", task, n,
+                 c->n_secrets + c->n_configs);
+    for (size_t i = 0; c != NULL && i < c->n_secrets; i++) {
         char data[64];
 
         (void)snprintf(data, sizeof(data), SECRET_PREFIX "%s", c->secrets[i]->name);

@@ -12,6 +12,7 @@
 #include "manager/backup/volume_restore/restore.h"
 #include "manager/https/certs/records.h"
 #include "manager/service/address/address.h"
+#include "manager/view/stack/stack.h"
 #include "proto/pb.h"
 #include "swarm/v1/webhook.pb-c.h"
 #include "tests/sim/system/cluster.h"
@@ -233,6 +234,19 @@ static bool wrong_clock_is_stored(void)
     return s->n_observed == 1 && strcmp(s->observed[0]->kind, "clock-wrong") == 0;
 }
 
+static void request_deploy(void)
+{
+    post(json_pack("{s:[{s:{s:s,s:{s:s},s:{s:{s:s}}}}]}", "Services", "Spec", "Name", "shop_web",
+                   "Labels", "com.docker.stack.namespace", "shop", "TaskTemplate", "ContainerSpec",
+                   "Image", "stable:1"),
+         "/stacks/shop/deploy");
+}
+
+static bool deploy_is_done(void)
+{
+    return stack_find(cluster.committed, "shop")->good == 1 && service("shop_web") != NULL;
+}
+
 static const struct loop_case {
     const char *row;
     void (*give_work)(void);
@@ -247,6 +261,7 @@ static const struct loop_case {
     { "alerts", cause_alert, alert_is_delivered },
     { "addresses", drain_holder, address_has_moved },
     { "observed", set_clock_wrong, wrong_clock_is_stored },
+    { "stacks", request_deploy, deploy_is_done },
 };
 
 /* ---- refusing the proposals of one loop ------------------------------------------------------ */

@@ -47,7 +47,7 @@ static const char usage[] =
     "usage: sim_system [--seed N] [--seeds COUNT] [--replay] [--keep-going] [--summary] [-v]\n"
     "                  [--replaced-leader] [--cron] [--https] [--exclusive] [--volumes] "
     "[--combinations]\n"
-    "                  [--backups] [--loops] [--mounts]\n"
+    "                  [--backups] [--loops] [--mounts] [--stacks]\n"
     "  --seed N        the first seed (default 1)\n"
     "  --seeds COUNT   how many consecutive seeds to run (default 1)\n"
     "  --replay        run each seed twice and compare the hashes of the traces\n"
@@ -62,6 +62,7 @@ static const char usage[] =
     "  --combinations  run services with random combinations of settings, and check progress\n"
     "  --backups       run only scheduled backups, and check what the leader records\n"
     "  --loops         refuse the commits of each loop of the leader, and change the leader\n"
+    "  --stacks        deploy and roll back a stack, and kill the leader meanwhile\n"
     "  --cron          run scheduled jobs instead of the random operator\n";
 
 static const struct scenario {
@@ -72,6 +73,7 @@ static const struct scenario {
     { "replaced-leader", scenario_replaced_leader },
     { "backups", scenario_backups },
     { "loops", scenario_loops },
+    { "stacks", scenario_stacks },
     { "cron", scenario_cron },
     { "https", scenario_https },
     { "exclusive", scenario_exclusive },
@@ -191,6 +193,7 @@ static bool parse_options(int argc, char **argv, struct options *o)
         { "replaced-leader", no_argument, NULL, 'c' },
         { "backups", no_argument, NULL, 'c' },
         { "loops", no_argument, NULL, 'c' },
+        { "stacks", no_argument, NULL, 'c' },
         { "cron", no_argument, NULL, 'c' },
         { "https", no_argument, NULL, 'c' },
         { "exclusive", no_argument, NULL, 'c' },

@@ -12,6 +12,8 @@ void scenario_replaced_leader(void);
 void scenario_backups(void);
 /** scenario_loops() - the same for the table of loops in loops.c. */
 void scenario_loops(void);
+/** scenario_stacks() - the same for the deploys of stack/. */
+void scenario_stacks(void);
 /** scenario_cron() - the same for the scheduled jobs of cron.c. */
 void scenario_cron(void);
 /** scenario_https() - the same for the routes of https.c. */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/api/control/https/settings.h"
 
+#include "manager/api/control/put.h"
 #include "manager/api/control/submit.h"
 #include "manager/https/policy/labels.h"
 #include "manager/https/policy/proxy_service.h"
@@ -50,7 +51,7 @@ static int put_proxy(struct control *c, const Swarm__V1__HttpsSettings *settings
         return sw_err_set(err, SW_E_PRECONDITION,
                           "the proxy needs an ingress network: create one with \"swarm network "
                           "create --ingress -d overlay ingress\"");
-    if (control_check_ports(c, spec->endpoint, s != NULL ? s->o->key : 0, err) < 0)
+    if (control_check_ports(c, spec->endpoint, s != NULL ? s->o->key : 0, NULL, err) < 0)
         return sw_err_wrap(
             err, "the proxy needs ports 80 and 443, or an address of its own (--host-ip)");
     if (s != NULL) {

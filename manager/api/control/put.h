@@ -1,0 +1,80 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * put.h - create or update the objects of a stack, in a transaction of the caller.
+ *
+ * Nothing is proposed, and no txn_mark() is set. The functions see only the view, so what an object refers to
+ * must have been committed before. Specifications are borrowed, and have a name. After an error, the
+ * transaction must be discarded. */
+#ifndef SWARM_MANAGER_API_CONTROL_PUT_H
+#define SWARM_MANAGER_API_CONTROL_PUT_H
+
+#include "common/base/strs.h"
+#include "manager/api/control/control.h"
+
+#define CONTROL_STOPPED_JOB_TEXT                                                                   \
+    "service %s is stopped, and a job without a schedule runs at once: start it before removing "  \
+    "its schedule"
+
+enum control_outcome { CONTROL_KEPT, CONTROL_CREATED, CONTROL_UPDATED, CONTROL_NEW_CONTENT };
+
+/** control_network_put() - create the network, unless its stack has one of that name. With @x NULL, only check.
+ * Return: CONTROL_KEPT; CONTROL_CREATED; the errors of control_network_create(). */
+int control_network_put(struct control *c, struct txn *x, const Swarm__V1__NetworkSpec *spec,
+                        struct sw_err *err);
+
+struct control_file {
+    enum view_kind kind; /* VIEW_SECRET or VIEW_CONFIG */
+    const void *spec;    /* without data */
+    ProtobufCBinaryData data;
+    const char *author;
+};
+/** control_data_put() - create or update a secret or config. Of the services that use it, only those of other
+ * stacks are updated. Return: a control_outcome; the errors of control_data_update(). */
+int control_data_put(struct control *c, struct txn *x, const struct control_file *file,
+                     struct sw_err *err);
+
+struct control_put {
+    struct control_origin by;
+    enum {
+        CONTROL_PUT_DEPLOY, /* as an update: a job runs again, and a failed update is tried again */
+        CONTROL_PUT_RESTORE, /* as a rollback, and only if something differs */
+        CONTROL_PUT_KEEP,    /* as an update, and only if something differs */
+    } mode;
+    bool keeps_replicas; /* of an existing service */
+    bool restarts;       /* replace its tasks in any case */
+    bool runs;           /* a step: run it in any case, unless it is running */
+    bool skips;          /* a step or a job: set Service.skipped_version */
+
+    /* Results. */
+    const Swarm__V1__Service
+        *service; /* as it will be; borrowed from the transaction or the view */
+    bool is_changed, replaces_tasks;
+};
+/** control_service_put() - create or update a service. Ports are not compared with those of its own stack.
+ * @spec: after control_service_prepare() and control_service_unbind()
+ * Return: 0; the errors of control_service_create(). */
+int control_service_put(struct control *c, struct txn *x, const Swarm__V1__ServiceSpec *spec,
+                        struct control_put *p, struct sw_err *err);
+/** control_service_unbind() - make @spec refer to networks, secrets and configs only by name. */
+void control_service_unbind(const struct view *v, Swarm__V1__ServiceSpec *spec);
+/** control_service_bind() - give the secrets and configs of @spec the IDs that belong to their names. */
+void control_service_bind(const struct view *v, Swarm__V1__ServiceSpec *spec);
+
+struct control_missing {
+    /** is_pending() - whether the same deploy creates that object. */
+    bool (*is_pending)(void *arg, enum view_kind kind, const char *name);
+    /** refuse() - @name is NULL for the service itself. */
+    void (*refuse)(void *arg, enum view_kind kind, const char *name, const char *text);
+    void *arg;
+};
+/** control_service_check_references() - refuse each network, secret or config that @spec would not find. */
+void control_service_check_references(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                                      const struct control_missing *m);
+
+/** control_check_ports() - check that no service other than @self, or those of @stack, publishes a port of @want.
+ * @want and @stack may be NULL. Return: 0; SW_E_INVALID. */
+int control_check_ports(struct control *c, const Swarm__V1__EndpointSpec *want, uint64_t self,
+                        const char *stack, struct sw_err *err);
+/** control_ports_clash() - true if two services cannot have these ports. */
+bool control_ports_clash(const Swarm__V1__PortConfig *a, const Swarm__V1__PortConfig *b);
+
+#endif

@@ -1,0 +1,267 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * service_put.c - write a service of a stack's revision. */
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+#include "common/project/mount.h"
+#include "common/rules/predefined.h"
+#include "manager/api/control/label_settings.h"
+#include "manager/api/control/put.h"
+#include "manager/api/control/rotate.h"
+#include "manager/api/control/submit.h"
+#include "manager/service/autoscaler/policy.h"
+#include "manager/service/scheduler/closed_ports.h"
+#include "manager/view/predicates.h"
+#include "manager/view/spec_compare.h"
+#include "manager/view/spec_history.h"
+#include "manager/view/stack/stack.h"
+#include "manager/view/update/attempt.h"
+#include "manager/volume/rename.h"
+#include "proto/pb.h"
+
+#define SHORT_ID_CHARS 12
+
+/* ---- references ------------------------------------------------------------------------------ */
+
+/* A short name such as "db" can be the beginning of the ID of an unrelated network. */
+static const struct view_object *find_network(const struct view *v, const char *target)
+{
+    const struct sw_predefined *own = sw_predefined_find(target);
+    struct view_object *o = view_by_name(v, VIEW_NETWORK, own != NULL ? own->name : target);
+    struct sw_err ignored;
+
+    if (o == NULL && strlen(target) >= SHORT_ID_CHARS)
+        (void)view_find(v, VIEW_NETWORK, target, &o, &ignored);
+    return o;
+}
+
+void control_service_unbind(const struct view *v, Swarm__V1__ServiceSpec *spec)
+{
+    Swarm__V1__TaskSpec *t = spec->task;
+
+    t->force_update = 0;
+    for (size_t i = 0; i < t->n_networks; i++) {
+        const struct view_object *o = find_network(v, t->networks[i]->target);
+
+        t->networks[i]->network = 0;
+        if (o != NULL)
+            pb_set_string(&t->networks[i]->target, view_annotations(VIEW_NETWORK, o->msg)->name);
+    }
+    for (size_t i = 0; i < t->container->n_secrets; i++) {
+        Swarm__V1__SecretReference *r = t->container->secrets[i];
+
+        pb_set_string(&r->id, "");
+        pb_free(sw_steal(r->revision));
+        r->key = 0;
+    }
+    for (size_t i = 0; i < t->container->n_configs; i++) {
+        Swarm__V1__ConfigReference *r = t->container->configs[i];
+
+        pb_set_string(&r->id, "");
+        pb_free(sw_steal(r->revision));
+        r->key = 0;
+    }
+}
+
+/* A missing object gets an ID all the same, so that validation accepts the reference. */
+static const char *id_of(const struct view *v, enum view_kind kind, const char *name)
+{
+    const struct view_object *o = view_by_name(v, kind, name);
+
+    return o != NULL ? o->id : name;
+}
+
+void control_service_bind(const struct view *v, Swarm__V1__ServiceSpec *spec)
+{
+    Swarm__V1__ContainerSpec *c = spec->task->container;
+
+    for (size_t i = 0; i < c->n_secrets; i++)
+        pb_set_string(&c->secrets[i]->id, id_of(v, VIEW_SECRET, c->secrets[i]->name));
+    for (size_t i = 0; i < c->n_configs; i++)
+        pb_set_string(&c->configs[i]->id, id_of(v, VIEW_CONFIG, c->configs[i]->name));
+}
+
+static void check_file(const struct view *v, enum view_kind kind, const char *name, bool is_part,
+                       const struct control_missing *m)
+{
+    char text[SW_ERR_MSG_MAX];
+
+    if (view_by_name(v, kind, name) != NULL || m->is_pending(m->arg, kind, name))
+        return;
+    (void)snprintf(text, sizeof(text), "%s not found: %s", view_kind_name(kind), name);
+    if (is_part)
+        m->refuse(m->arg, VIEW_SERVICE, NULL,
+                  "the project's files of this version are no longer stored; run \"swarm deploy\" "
+                  "in a directory that has them");
+    else
+        m->refuse(m->arg, kind, name, text);
+}
+
+void control_service_check_references(const struct view *v, const Swarm__V1__ServiceSpec *given,
+                                      const struct control_missing *m)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *spec = pb_clone(given);
+    const Swarm__V1__ContainerSpec *c = spec->task->container;
+    struct sw_err why;
+
+    for (size_t i = 0; i < spec->task->n_networks; i++) {
+        const char *name = spec->task->networks[i]->target;
+        const struct view_object *o = find_network(v, name);
+
+        spec->task->networks[i]->network = o != NULL ? o->key : 0;
+        if (o == NULL && !m->is_pending(m->arg, VIEW_NETWORK, name))
+            (void)sw_err_set(&why, SW_E_NOT_FOUND,
+                             "network \"%s\" is declared as external, but could not be found. You "
+                             "need to create a swarm-scoped network before the stack is deployed",
+                             name);
+        else if (o != NULL && view_network(v, o->key)->spec->ingress)
+            (void)sw_err_set(&why, SW_E_INVALID,
+                             "Service cannot be explicitly attached to the ingress network \"%s\"",
+                             name);
+        else
+            continue;
+        m->refuse(m->arg, VIEW_NETWORK, name, why.msg);
+    }
+    if (control_check_exclusive_network(v, spec, &why) < 0)
+        m->refuse(m->arg, VIEW_SERVICE, NULL, why.msg);
+    for (size_t i = 0; i < c->n_secrets; i++)
+        check_file(v, VIEW_SECRET, c->secrets[i]->name, sw_project_is_part(c->secrets[i]), m);
+    for (size_t i = 0; i < c->n_configs; i++)
+        check_file(v, VIEW_CONFIG, c->configs[i]->name, false, m);
+}
+
+/* ---- writing --------------------------------------------------------------------------------- */
+
+static void take_counters(const struct view *v, const Swarm__V1__TaskSpec *from,
+                          Swarm__V1__TaskSpec *next)
+{
+    next->force_update = from->force_update;
+    rotate_to_newest(v, from, next);
+}
+
+/* ForceUpdate and the revisions of secrets only count upwards, and are no part of a stack's revision. Tasks
+ * that a failed update has not reached must not be replaced merely because of them.
+ * Return: true if running tasks of an earlier version have the specification @next. */
+static bool match_earlier_tasks(const struct view *v, const struct view_service *s,
+                                Swarm__V1__ServiceSpec *next)
+{
+    uint64_t compared = s->s->spec_version;
+
+    sw_list_each(l, &s->tasks)
+    {
+        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
+        const Swarm__V1__TaskSpec *own = view_task_spec(t, NULL);
+
+        if (!task_is_live(t->t) || status_state(t->t) != SWARM__V1__TASK_STATE__TASK_RUNNING ||
+            t->t->spec_version == compared || own == NULL)
+            continue;
+        compared = t->t->spec_version;
+        take_counters(v, own, next->task);
+        if (spec_is_current(own, next))
+            return true;
+    }
+    return false;
+}
+
+static bool has_live_task(const struct view_service *s)
+{
+    sw_list_each(l, &s->tasks)
+    {
+        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
+
+        if (task_is_live(t) && status_state(t) >= SWARM__V1__TASK_STATE__TASK_STARTING)
+            return true;
+    }
+    return false;
+}
+
+static void complete_update(const struct view *v, const struct view_service *s,
+                            Swarm__V1__ServiceSpec *next, struct control_put *p)
+{
+    const Swarm__V1__ServiceSpec *was = s->s->spec;
+
+    if (p->keeps_replicas && mode_is_replicated(next))
+        next->replicated->replicas = was->replicated->replicas;
+    autoscale_keep_count(was, next);
+    if (p->mode == CONTROL_PUT_RESTORE && !p->skips && match_earlier_tasks(v, s, next))
+        return;
+    take_counters(v, was->task, next->task);
+    p->replaces_tasks = p->restarts || !spec_same_tasks(was, next);
+    if (spec_same_tasks(was, next) && !mode_is_job(next) && !p->skips &&
+        (p->restarts || (p->runs && !has_live_task(s))))
+        next->task->force_update++;
+}
+
+static bool is_settled(const Swarm__V1__Service *s, const Swarm__V1__ServiceSpec *next,
+                       const struct control_put *p)
+{
+    if (!pb_equal(s->spec, next))
+        return false;
+    if (p->mode == CONTROL_PUT_DEPLOY) /* a repeated update changes nothing more */
+        return s->repeated_version == s->spec_version && s->skipped_version != s->spec_version &&
+               s->update_status == NULL && (s->job_status == NULL || s->cron != NULL);
+    if (p->skips)
+        return p->mode == CONTROL_PUT_KEEP || s->skipped_version == s->spec_version;
+    return p->mode == CONTROL_PUT_KEEP || !update_attempt_has_failed(s);
+}
+
+static int update(struct control *c, struct txn *x, const struct view_service *s,
+                  Swarm__V1__ServiceSpec **next, struct control_put *p, struct sw_err *err)
+{
+    Swarm__V1__SpecChange change = SWARM__V1__SPEC_CHANGE__INIT;
+    Swarm__V1__Service *edit;
+
+    complete_update(c->view, s, *next, p);
+    p->service = s->s;
+    if (is_settled(s->s, *next, p))
+        return 0;
+    change.action = p->mode == CONTROL_PUT_RESTORE && (p->skips || !pb_equal(s->s->spec, *next))
+                        ? SPEC_ACTION(ROLLBACK)
+                        : SPEC_ACTION(UPDATE);
+    change.author = (char *)(uintptr_t)p->by.author;
+    p->service = edit = control_respecify(x, s, sw_steal(*next), &change);
+    p->is_changed = edit->spec_version != s->s->spec_version;
+    rename_continue(c->view, edit, s->s, p->by.dropped);
+    if (p->skips)
+        control_skip_run(edit, s->s);
+    if (edit->stopped_ns != 0 && edit->job_status != NULL && edit->cron == NULL)
+        return sw_err_set(err, SW_E_CONFLICT, CONTROL_STOPPED_JOB_TEXT, s->o->name);
+    return 0;
+}
+
+int control_service_put(struct control *c, struct txn *x, const Swarm__V1__ServiceSpec *spec,
+                        struct control_put *p, struct sw_err *err)
+{
+    const struct view_service *s =
+        view_as_service(view_by_name(c->view, VIEW_SERVICE, spec->annotations->name));
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *next = pb_clone(spec);
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *accepted = NULL;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf cycles = SW_BUF_INIT;
+    const char *stack = stack_name_of(spec->annotations);
+    const char *its = s != NULL ? stack_name_of(s->s->spec->annotations) : stack;
+    Swarm__V1__Service *created;
+
+    if (its == NULL || strcmp(its, stack) != 0 ||
+        (s != NULL && s->s->spec->mode_case != spec->mode_case))
+        return sw_err_set(err, SW_E_CONFLICT, "service %s already exists", spec->annotations->name);
+    label_settings_find_cycles(c->view, spec, s != NULL ? s->s->spec : NULL, &cycles);
+    if (cycles.len > 0)
+        return sw_err_set(err, SW_E_INVALID, "%s", sw_buf_str(&cycles));
+    if (s != NULL && p->mode == CONTROL_PUT_RESTORE)
+        closed_ports_roll_back(next, s->s->spec);
+    control_service_bind(c->view, next);
+    /* It is compared with itself, because it has been validated and has its defaults. */
+    accepted = pb_clone(next);
+    if (control_check_service(c, next, accepted, s != NULL ? s->o->key : 0, stack, err) < 0)
+        return err->code;
+    if (s != NULL)
+        return update(c, x, s, &next, p, err);
+    rotate_to_newest(c->view, NULL, next->task);
+    p->service = created = control_new_service(c->view, sw_steal(next), &p->by);
+    p->is_changed = p->replaces_tasks = true;
+    if (p->skips)
+        control_skip_run(created, NULL);
+    (void)txn_create(x, VIEW_SERVICE, created);
+    return 0;
+}

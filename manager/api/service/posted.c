@@ -1,0 +1,91 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/api/service/posted.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "common/json/member.h"
+#include "manager/api/codec/spec_codec.h"
+#include "manager/api/service/image_volumes.h"
+#include "proto/pb.h"
+
+#define AUTH_MAX 16384 /* characters */
+
+/* What the API itself fills in when a specification is posted. */
+static int complete(Swarm__V1__ServiceSpec *s, struct sw_err *err)
+{
+    if (s->task != NULL && s->task->container == NULL)
+        return sw_err_set(err, SW_E_INVALID, "mismatched Runtime and *Spec fields");
+    if (s->task != NULL && s->task->runtime[0] == '\0')
+        return pb_set_string(&s->task->runtime, "container") < 0
+                   ? sw_err_set(err, -ENOMEM, "out of memory")
+                   : 0;
+    if (s->task != NULL && strcmp(s->task->runtime, "container") != 0)
+        return sw_err_set(err, SW_E_UNSUPPORTED, "runtime %s is not supported by swarmd",
+                          s->task->runtime);
+    return s->task == NULL ? sw_err_set(err, SW_E_INVALID, "mismatched Runtime and *Spec fields")
+                           : 0;
+}
+
+/* "sha256:" and 64 hex digits, of an image whose name says no digest. */
+static int take_digest(const char *digest, Swarm__V1__ContainerSpec *c, struct sw_err *err)
+{
+    if (digest == NULL || strchr(c->image, '@') != NULL || strncmp(digest, "sha256:", 7) != 0 ||
+        strlen(digest) != 71 || strspn(digest + 7, "0123456789abcdef") != 64)
+        return 0;
+    return pb_set_string(&c->image_digest, digest) < 0 ? sw_err_set(err, -ENOMEM, "out of memory")
+                                                       : 0;
+}
+
+static int take_auth(const char *auth, Swarm__V1__ServiceSpec *s, struct sw_err *err)
+{
+    if (auth == NULL || strcmp(auth, "e30=") == 0) /* "{}" */
+        return 0;
+    if (strlen(auth) > AUTH_MAX)
+        return sw_err_set(err, SW_E_INVALID, "the registry credentials are too long");
+    pb_set_string(&s->registry_auth, auth);
+    return 0;
+}
+
+/* Inspect shows the networks in TaskTemplate, where they take precedence. A client that knows only
+ * Spec.Networks sends them back unchanged, beside the list that it wants. */
+static void choose_networks(json_t *body, const Swarm__V1__ServiceSpec *was,
+                            struct sw_strs *warnings)
+{
+    const json_t *outer = docker_json_get(body, "Networks");
+    json_t *inner = docker_json_get(docker_json_get(body, "TaskTemplate"), "Networks");
+    json_auto_t *shown = NULL;
+
+    if (json_array_size(outer) == 0 || json_array_size(inner) == 0 || json_equal(outer, inner))
+        return;
+    shown = was != NULL ? codec_write(&codec_task_spec, was->task) : NULL;
+    if (json_equal(inner, json_object_get(shown, "Networks")))
+        (void)json_array_clear(inner);
+    else
+        sw_strs_add(warnings, "Networks is ignored, because TaskTemplate.Networks is set");
+}
+
+int api_read_service(const struct api_posted_service *p, Swarm__V1__ServiceSpec **out,
+                     struct sw_strs *warnings, struct sw_err *err)
+{
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__ServiceSpec *spec = pb_new(&swarm__v1__service_spec__descriptor);
+
+    choose_networks(p->body, p->has_old_networks ? p->was : NULL, warnings);
+    if (codec_read_request(&codec_service_spec, spec, p->body, p->was, warnings, err) < 0 ||
+        complete(spec, err) < 0 || take_digest(p->digest, spec->task->container, err) < 0 ||
+        take_auth(p->auth, spec, err) < 0)
+        return err->code;
+    image_volumes_warn(p->volumes, spec, p->was, warnings);
+    *out = sw_steal(spec);
+    return 0;
+}
+
+void api_default_mode(Swarm__V1__ServiceSpec *s)
+{
+    if (s->mode_case != SWARM__V1__SERVICE_SPEC__MODE__NOT_SET)
+        return;
+    s->replicated = pb_new(&swarm__v1__replicated_mode__descriptor);
+    s->mode_case = SWARM__V1__SERVICE_SPEC__MODE_REPLICATED;
+    s->replicated->replicas = 1;
+}

@@ -1,0 +1,279 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * failure.c - decide whether a revision that has failed is withdrawn. Data comes first. */
+#include <string.h>
+
+#include "manager/api/stack/steps.h"
+#include "manager/view/predicates.h"
+#include "manager/view/spec_compare.h"
+#include "manager/volume/local_volume.h"
+#include "manager/volume/record.h"
+#include "manager/volume/shared_mount.h"
+#include "proto/pb.h"
+
+#define TASK(name) SWARM__V1__TASK_STATE__TASK_##name
+
+static const struct view_service *service_of(const struct view *v,
+                                             const Swarm__V1__StackService *item)
+{
+    return item != NULL
+               ? view_as_service(view_by_name(v, VIEW_SERVICE, item->spec->annotations->name))
+               : NULL;
+}
+
+static bool is_current(const struct view_task *t)
+{
+    return spec_is_current(view_task_spec(t, NULL), t->service->s->spec);
+}
+
+static bool has_started(const Swarm__V1__Task *t)
+{
+    return !status_ended(t) && status_state(t) >= TASK(STARTING);
+}
+
+bool stack_service_runs(const struct view_service *s)
+{
+    uint64_t n = 0;
+
+    sw_list_each(l, &s->tasks)
+    {
+        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
+
+        n += (task_is_live(t) && status_current_state(t) == TASK(RUNNING)) ||
+             (status_state(t) == TASK(COMPLETE) && t->spec_version == s->s->spec_version);
+    }
+    return mode_is_replicated(s->s->spec) ? n >= mode_replicas(s->s->spec)
+                                          : n > 0 || s->n_tasks == 0;
+}
+
+void stack_note_completed_steps(const struct view *v, const Swarm__V1__StackManifest *from,
+                                const Swarm__V1__StackManifest *to, Swarm__V1__StackAttempt *a)
+{
+    for (size_t i = 0; i < from->n_services; i++) {
+        const Swarm__V1__StackService *item = stack_service(v, from->services[i]);
+        const struct view_service *s = item != NULL && item->is_step ? service_of(v, item) : NULL;
+        bool has_completed = false;
+
+        for (size_t k = 0; s != NULL && k < to->n_services; k++) {
+            if (to->services[k] == from->services[i])
+                s = NULL;
+        }
+        if (s == NULL || s->s->skipped_version == s->s->spec_version)
+            continue;
+        sw_list_each(l, &s->tasks)
+        {
+            const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
+
+            has_completed |= status_state(t->t) == TASK(COMPLETE) && is_current(t);
+        }
+        if (has_completed)
+            pb_add(&a->n_completed_steps, &a->completed_steps,
+                   sw_strdup(item->spec->annotations->name));
+    }
+}
+
+/* ---- data ------------------------------------------------------------------------------------ */
+
+static bool is_on_data(const struct view *v, const struct view_task *t)
+{
+    SW_CLEANUP(local_volumes_fini) struct local_volumes all = { 0 };
+    const Swarm__V1__ContainerSpec *c = t->service->s->spec->task->container;
+
+    for (size_t i = 0; i < c->n_mounts; i++) {
+        const Swarm__V1__Mount *m = c->mounts[i];
+        const bool is_local =
+            m->n_volume_driver_opts == 0 &&
+            (m->volume_driver[0] == '\0' || strcmp(m->volume_driver, "local") == 0);
+
+        /* What a driver stores is not known to be unwritten. */
+        if (!is_local && shared_mount_needs_one_writer(t->service->s->spec, m))
+            return true;
+    }
+    local_data_of(v, t, &all);
+    for (size_t i = 0; i < all.n; i++) {
+        const Swarm__V1__VolumeCopy *copy =
+            volume_copy_on(volume_record(v, all.names[i]), t->t->node);
+
+        if ((all.flags[i] & LOCAL_WRITABLE) != 0 &&
+            (copy != NULL ? copy->has_data : (all.flags[i] & LOCAL_ORDINARY) != 0))
+            return true;
+    }
+    return false;
+}
+
+/* Return: what the last good revision runs on the data of @spec, under that name or another; NULL if nothing. */
+static const Swarm__V1__ContainerSpec *predecessor(const struct stack_step *x,
+                                                   const Swarm__V1__ServiceSpec *spec)
+{
+    const Swarm__V1__StackManifest *good = stack_manifest(x->view, x->stack, x->stack->good);
+    const Swarm__V1__ContainerSpec *sharer = NULL;
+
+    for (size_t i = 0; i < good->n_services + good->n_kept; i++) {
+        const Swarm__V1__StackService *old = stack_service(
+            x->view, i < good->n_services ? good->services[i] : good->kept[i - good->n_services]);
+
+        if (old != NULL && strcmp(old->spec->annotations->name, spec->annotations->name) == 0)
+            return old->spec->task->container;
+        if (old != NULL && shared_mount_find(spec, old->spec) != NULL)
+            sharer = old->spec->task->container;
+    }
+    return sharer;
+}
+
+static bool may_convert_data(const struct stack_step *x, const struct view_service *s)
+{
+    const Swarm__V1__ContainerSpec *now = s->s->spec->task->container, *before = NULL;
+
+    sw_list_each(l, &s->tasks)
+    {
+        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
+
+        if (!has_started(t->t) || !is_current(t) || !is_on_data(x->view, t))
+            continue;
+        before = before != NULL ? before : predecessor(x, s->s->spec);
+        if (before != NULL && (status_current_state(t->t) != TASK(RUNNING) ||
+                               strcmp(before->image, now->image) != 0 ||
+                               strcmp(before->image_digest, now->image_digest) != 0))
+            return true;
+    }
+    return false;
+}
+
+static bool is_running(const struct view_service *s)
+{
+    sw_list_each(l, &s->tasks)
+    {
+        if (has_started(sw_list_entry(l, struct view_task, of_service)->t))
+            return true;
+    }
+    return false;
+}
+
+/* ---- the decision ---------------------------------------------------------------------------- */
+
+static bool has_changed(const struct stack_step *x, const struct view_service *s)
+{
+    const Swarm__V1__StackMember *m = stack_member(x->view, s->s);
+
+    return m != NULL && m->pass > x->stack->good_pass;
+}
+
+/* Return: the first changed service that is a running step if @steps, or else may be converting its data; or NULL. */
+static const struct view_service *find_busy(const struct stack_step *x, bool steps)
+{
+    const Swarm__V1__StackManifest *m = stack_manifest(x->view, x->stack, x->stack->target);
+
+    for (size_t i = 0; i < m->n_services; i++) {
+        const Swarm__V1__StackService *item = stack_service(x->view, m->services[i]);
+        const struct view_service *s = service_of(x->view, item);
+
+        if (s != NULL && has_changed(x, s) &&
+            (steps ? item->is_step && is_running(s) : may_convert_data(x, s)))
+            return s;
+    }
+    return NULL;
+}
+
+/* The client gives "continue" to a service whose task may exit, because that would otherwise pause its update. */
+static bool states_action(const Swarm__V1__ServiceSpec *spec)
+{
+    const Swarm__V1__UpdateConfig *u = spec->update;
+    const Swarm__V1__RestartPolicy *restart = spec->task->restart;
+
+    if (u == NULL || u->failure_action_sent[0] == '\0')
+        return false;
+    if (u->failure_action == SWARM__V1__UPDATE_CONFIG__FAILURE_ACTION__CONTINUE)
+        return restart == NULL || restart->condition == SWARM__V1__RESTART_POLICY__CONDITION__ANY;
+    return u->failure_action == SWARM__V1__UPDATE_CONFIG__FAILURE_ACTION__PAUSE;
+}
+
+static Swarm__V1__StackFailure__Hold find_hold(const struct stack_step *x,
+                                               const struct stack_verdict *verdict,
+                                               const struct view_service **by)
+{
+    const struct view_service *failed =
+        view_as_service(view_by_name(x->view, VIEW_SERVICE, verdict->service));
+    const bool is_written = x->stack->attempt->phase != STACK_PHASE(APPLYING);
+
+    *by = NULL;
+    if (stack_revision(x->stack, x->stack->good) == NULL)
+        return STACK_HOLD(NOTHING_WORKED);
+    if (x->stack->good == x->stack->target || verdict->is_not_caused ||
+        (is_written && failed != NULL && !has_changed(x, failed)))
+        return STACK_HOLD(NOT_CAUSED);
+    if (is_written && failed != NULL && states_action(failed->s->spec)) {
+        *by = failed;
+        return STACK_HOLD(STATED);
+    }
+    *by = find_busy(x, true);
+    if (*by == NULL)
+        *by = find_busy(x, false);
+    return *by != NULL ? STACK_HOLD(DATA) : STACK_HOLD(NONE);
+}
+
+static Swarm__V1__StackFailure *new_failure(const struct view *v,
+                                            const struct stack_verdict *verdict)
+{
+    Swarm__V1__StackFailure *f = pb_new(&swarm__v1__stack_failure__descriptor);
+    const struct view_task *t = view_task(v, verdict->task);
+
+    pb_set_string(&f->service, verdict->service);
+    pb_set_string(&f->text, verdict->text);
+    if (t == NULL)
+        return f;
+    pb_set_bytes(&f->task, t->t->meta->id.data, t->t->meta->id.len);
+    if (t->t->status != NULL)
+        pb_set_string(&f->output, t->t->status->output);
+    return f;
+}
+
+static void begin_withdrawal(struct stack_step *x)
+{
+    Swarm__V1__Stack *s = x->stack;
+    Swarm__V1__StackAttempt *a = s->attempt;
+
+    stack_note_completed_steps(x->view, stack_manifest(x->view, s, s->target),
+                               stack_manifest(x->view, s, s->good), a);
+    s->target = s->good;
+    s->pass++;
+    a->is_withdrawn = true;
+    a->phase = STACK_PHASE(APPLYING);
+    a->n_written = 0;
+    a->began_ns = (uint64_t)x->now_ns;
+}
+
+void stack_fail(struct stack_step *x, const struct stack_verdict *verdict, bool is_final)
+{
+    Swarm__V1__StackAttempt *a = x->stack->attempt;
+    Swarm__V1__StackRevision *revision = stack_revision(x->stack, x->stack->target);
+    const bool may_withdraw = a->is_project && !a->is_withdrawn;
+    const struct view_service *by = NULL;
+    const Swarm__V1__StackFailure__Hold hold =
+        may_withdraw ? find_hold(x, verdict, &by) : STACK_HOLD(NONE);
+    Swarm__V1__StackFailure **failure = a->is_withdrawn ? &a->withdrawal_failure : &a->failure;
+    const bool withdraws = may_withdraw && hold == STACK_HOLD(NONE);
+
+    /* The end of a migration decides what the message must say, and ending it could damage the data. */
+    if (!is_final && hold == STACK_HOLD(DATA) && find_busy(x, true) != NULL)
+        return;
+    pb_free(*failure);
+    *failure = new_failure(x->view, verdict);
+    (*failure)->hold = hold;
+    if (by != NULL)
+        pb_set_string(&(*failure)->held_by, by->s->spec->annotations->name);
+    if (revision != NULL && revision->number != x->stack->good) {
+        SW_CLEANUP(sw_free_ptr)
+        char *line =
+            sw_asprintf("%s%s%.*s", verdict->service, verdict->service[0] != '\0' ? ": " : "",
+                        (int)strcspn(verdict->text, "\n"), verdict->text);
+
+        revision->result = withdraws ? STACK_RESULT(WITHDRAWN) : STACK_RESULT(FAILED);
+        pb_set_string(&revision->failure, line);
+    }
+    if (withdraws) {
+        begin_withdrawal(x);
+        return;
+    }
+    a->is_unwritten = a->phase == STACK_PHASE(APPLYING);
+    a->phase = STACK_PHASE(FAILED);
+    a->ended_ns = (uint64_t)x->now_ns;
+}

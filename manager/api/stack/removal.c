@@ -1,0 +1,184 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * removal.c - remove the services that a stack's target revision lacks. */
+#include <string.h>
+
+#include "common/rules/service/depends_on.h"
+#include "manager/api/stack/steps.h"
+#include "manager/view/predicates.h"
+#include "manager/view/service_labels.h"
+#include "manager/volume/shared_mount.h"
+#include "proto/pb.h"
+
+/* Beyond its grace period, a task that has not ended is taken for stuck. */
+#define STOP_MARGIN_NS (60 * SW_NS_PER_S)
+
+static const Swarm__V1__ServiceSpec *spec_at(const struct view *v,
+                                             const Swarm__V1__StackManifest *m, size_t i)
+{
+    const Swarm__V1__StackService *item =
+        stack_service(v, i < m->n_services ? m->services[i] : m->kept[i - m->n_services]);
+
+    return item != NULL ? item->spec : NULL;
+}
+
+/* A service that somebody has created since the request is no concern of it. A name with another mode is another service. */
+static void find_others(const struct stack_step *x, struct keys *out)
+{
+    const Swarm__V1__StackManifest *m = stack_manifest(x->view, x->stack, x->stack->target);
+    SW_CLEANUP(sw_map_fini) struct sw_map wanted = { 0 };
+    SW_CLEANUP(keys_fini) struct keys all = { 0 };
+
+    for (size_t i = 0; i < m->n_services + m->n_kept; i++) {
+        const Swarm__V1__ServiceSpec *spec = spec_at(x->view, m, i);
+
+        if (spec == NULL) /* it is not known which services are wanted */
+            return;
+        sw_strmap_set(&wanted, spec->annotations->name, (void *)(uintptr_t)spec);
+    }
+    stack_list_services(x->view, x->name, &all);
+    for (size_t i = 0; i < all.n; i++) {
+        const Swarm__V1__Service *s = view_service(x->view, all.v[i])->s;
+        const Swarm__V1__ServiceSpec *spec = sw_strmap_get(&wanted, s->spec->annotations->name);
+
+        if ((spec == NULL || spec->mode_case != s->spec->mode_case) &&
+            (all.v[i] < x->stack->first_new_key || stack_member(x->view, s) != NULL))
+            keys_push(out, all.v[i]);
+    }
+}
+
+static void remove_service(struct stack_step *x, const Swarm__V1__Service *s)
+{
+    const Swarm__V1__StackMember *stored = stack_member(x->view, s);
+    Swarm__V1__OptionalInt64 replicas = SWARM__V1__OPTIONAL_INT64__INIT;
+    Swarm__V1__StackMember m;
+
+    txn_delete(x->txn, VIEW_SERVICE, s);
+    if (stored == NULL || !mode_is_replicated(s->spec))
+        return;
+    m = *stored;
+    m.replicas = &replicas;
+    replicas.value = (int64_t)mode_replicas(s->spec);
+    resource_put(x->txn, x->view, RESOURCE_STACK_MEMBER, s->spec->annotations->name, &m);
+}
+
+/* ---- before the services are written --------------------------------------------------------- */
+
+static bool shares_port(const Swarm__V1__EndpointSpec *a, const Swarm__V1__EndpointSpec *b)
+{
+    for (size_t i = 0; a != NULL && b != NULL && i < a->n_ports; i++) {
+        for (size_t k = 0; k < b->n_ports; k++) {
+            const Swarm__V1__PortConfig *p = a->ports[i], *q = b->ports[k];
+
+            /* Two host ports do not clash as such, but there may be no other node. */
+            if (control_ports_clash(p, q) ||
+                (p->published != 0 && p->published == q->published && p->protocol == q->protocol &&
+                 p->mode == SWARM__V1__PORT_CONFIG__MODE__HOST && p->mode == q->mode))
+                return true;
+        }
+    }
+    return false;
+}
+
+/* What two services already share, they can go on sharing. */
+static bool takes_from(const struct view *v, const Swarm__V1__ServiceSpec *next,
+                       const Swarm__V1__ServiceSpec *old)
+{
+    const struct view_service *s;
+
+    if (strcmp(next->annotations->name, old->annotations->name) == 0)
+        return true;
+    if (!shares_port(next->endpoint, old->endpoint) && shared_mount_find(old, next) == NULL)
+        return false;
+    s = view_as_service(view_by_name(v, VIEW_SERVICE, next->annotations->name));
+    return s == NULL ||
+           (shares_port(next->endpoint, old->endpoint) &&
+            !shares_port(s->s->spec->endpoint, old->endpoint)) ||
+           (shared_mount_find(old, next) != NULL && shared_mount_find(old, s->s->spec) == NULL);
+}
+
+bool stack_make_room(struct stack_step *x)
+{
+    const Swarm__V1__StackManifest *m = stack_manifest(x->view, x->stack, x->stack->target);
+    SW_CLEANUP(keys_fini) struct keys others = { 0 };
+    size_t n = 0;
+
+    find_others(x, &others);
+    for (size_t i = 0; i < others.n && n < x->batch; i++) {
+        const Swarm__V1__Service *old = view_service(x->view, others.v[i])->s;
+        size_t k = 0;
+
+        while (k < m->n_services + m->n_kept &&
+               !takes_from(x->view, spec_at(x->view, m, k), old->spec))
+            k++;
+        if (k == m->n_services + m->n_kept)
+            continue;
+        remove_service(x, old);
+        n++;
+    }
+    return n > 0;
+}
+
+/* ---- once the others work -------------------------------------------------------------------- */
+
+static void add_dependencies(const struct view *v, const Swarm__V1__Annotations *a,
+                             struct sw_map *needed)
+{
+    struct sw_labels labels = service_labels_only(a);
+    struct sw_dependencies all;
+    struct sw_label_err ignored;
+
+    labels.service = a->name;
+    (void)sw_dependencies_parse(&labels, &all, &ignored);
+    for (size_t i = 0; i < all.n; i++) {
+        struct view_object *o = view_by_name(v, VIEW_SERVICE, all.v[i].service);
+
+        if (o != NULL)
+            sw_map_set(needed, o->key, o);
+    }
+}
+
+static bool is_stopping(const struct stack_step *x, const struct view_task *t)
+{
+    const Swarm__V1__TaskSpec *spec;
+    const char *stack;
+
+    if (t->service != NULL || status_ended(t->t) || t->node == NULL || view_task_is_away(t))
+        return false;
+    stack = stack_name_of(view_task_service(t));
+    spec = view_task_spec(t, NULL);
+    return stack != NULL && strcmp(stack, x->name) == 0 && spec != NULL &&
+           x->now_ns - (int64_t)t->t->meta->updated_ns <
+               status_stop_grace_ns(spec->container) + STOP_MARGIN_NS;
+}
+
+bool stack_remove_others(struct stack_step *x)
+{
+    SW_CLEANUP(sw_map_fini) struct sw_map needed = { 0 };
+    SW_CLEANUP(keys_fini) struct keys others = { 0 };
+    bool any_stops = false;
+    size_t n = 0;
+
+    find_others(x, &others);
+    if (others.n == 0)
+        return true;
+    for (size_t i = 0; i < others.n; i++)
+        add_dependencies(x->view, view_service(x->view, others.v[i])->s->spec->annotations,
+                         &needed);
+    sw_list_each(l, view_list(x->view, VIEW_TASK))
+    {
+        const struct view_task *t = view_as_task(sw_list_entry(l, struct view_object, link));
+
+        if (!is_stopping(x, t))
+            continue;
+        add_dependencies(x->view, view_task_service(t), &needed);
+        any_stops = true;
+    }
+    for (size_t i = 0; i < others.n && n < x->batch; i++) {
+        /* Labels that an earlier release has stored can form a cycle. */
+        if (sw_map_get(&needed, others.v[i]) != NULL && (any_stops || n > 0 || i + 1 < others.n))
+            continue;
+        remove_service(x, view_service(x->view, others.v[i])->s);
+        n++;
+    }
+    return false;
+}

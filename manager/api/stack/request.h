@@ -1,0 +1,66 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * request.h - a deploy, rollback or removal of a stack, from its JSON to its commit. Private to this folder.
+ *
+ * request.c decodes it, check.c makes its plan, and commit.c stores it. routes.c calls them in steps, between
+ * which the view may change. Functions with @err return 0 or an error that ends the request. What a user can
+ * correct in the files is no error, but a refusal in the plan. */
+#ifndef SWARM_MANAGER_API_STACK_REQUEST_H
+#define SWARM_MANAGER_API_STACK_REQUEST_H
+
+#include "manager/api/api_priv.h"
+#include "manager/api/stack/draft.h"
+
+#define STACK_OBJECTS_MAX 2000 /* of each kind in a request */
+
+struct stack_request {
+    struct api *a;
+    const char *name, *author; /* borrowed */
+    Swarm__V1__StackAttempt__Kind kind;
+    bool is_dry_run;
+    json_t *body; /* NULL for a removal */
+
+    struct stack_draft draft;
+    uint64_t restores; /* for a rollback */
+    /* The names of the stack's other services, with commas: those that it removes, or else those that it keeps. */
+    struct sw_buf dropped;
+    bool prunes;
+    struct keys removed;
+    bool secrets_change;
+    struct sw_map names[VIEW_KINDS]; /* of the objects in @draft, and of "Files" */
+
+    json_t *refusals, *missing, *objects; /* the members of the plan */
+    uint64_t serial, revision;            /* set by stack_commit() */
+};
+
+/** stack_request_init() - set up the members from @draft on, once those before it are set. */
+void stack_request_init(struct stack_request *r);
+void stack_request_fini(struct stack_request *r);
+
+/** stack_refuse() - add a refusal for the object @name of @kind to the plan. */
+void stack_refuse(struct stack_request *r, enum view_kind kind, const char *name, const char *text);
+/** stack_check_base() - Return: 0; SW_E_CONFLICT if another request has been accepted since the client read the stack.
+ * If @may_repeat, the last request may have the same base. */
+int stack_check_base(const struct stack_request *r, bool may_repeat, struct sw_err *err);
+
+/** stack_read() - decode all but the services of a deploy, or load the revision of a rollback. */
+int stack_read(struct stack_request *r, struct sw_err *err);
+/** stack_read_service() - decode the service number @i of a deploy.
+ * @out: returned, pb_free(); NULL after a refusal. @warnings gets what is ignored. */
+void stack_read_service(struct stack_request *r, size_t i, Swarm__V1__StackService **out,
+                        struct sw_strs *warnings);
+
+/** stack_check_objects() - add the networks, secrets and configs to the plan. */
+void stack_check_objects(struct stack_request *r);
+/** stack_check_service() - add @item to the plan. In a deploy, it also gets its defaults, and the form in which it is
+ * stored. @warnings: of stack_read_service(); may be NULL in a rollback. */
+void stack_check_service(struct stack_request *r, Swarm__V1__StackService *item,
+                         struct sw_strs *warnings);
+/** stack_check_together() - after all services: check their ports and volumes, and add the removals to the plan. */
+void stack_check_together(struct stack_request *r);
+
+enum { STACK_COMMIT_ITEMS = 1 };
+/** stack_commit() - add the request to @x. That stays empty if the request is stored already.
+ * Return: 0; STACK_COMMIT_ITEMS if @x has only items, and the call must be repeated after their commit; SW_E_CONFLICT. */
+int stack_commit(struct stack_request *r, struct txn *x, struct sw_err *err);
+
+#endif

@@ -1,0 +1,332 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ *   OBJECTS --> SERVICES --> TOGETHER --> COMMITTING --> the plan
+ *                 ^--'          |            ^--'
+ *                               '--> the plan, after a refusal or in a dry run
+ *
+ * Each arrow is a turn of the loop. Until COMMITTING has proposed the record, nothing has been changed. */
+#include "manager/api/stack/routes.h"
+
+#include <string.h>
+
+#include "common/base/macro.h"
+#include "common/base/time.h"
+#include "common/http/peer.h"
+#include "common/rules/limit.h"
+#include "common/rules/name.h"
+#include "manager/api/service/zones.h"
+#include "manager/api/stack/request.h"
+#include "manager/view/node/release.h"
+#include "proto/pb.h"
+
+#define SERVICES_PER_TURN 16
+#define COMMITS_MAX       16 /* of one request; all but two are repeats after a conflict */
+
+enum stage { OBJECTS, SERVICES, TOGETHER, COMMITTING };
+
+struct submission {
+    struct stack_request r;
+    struct sw_list link;      /* api.stack_requests, until it is answered */
+    struct http_request *req; /* NULL once it is answered */
+    char *name, *author;
+    struct sw_turn turn;
+    struct sw_timer deadline;
+    enum stage stage;
+    size_t next; /* service */
+    unsigned n_commits;
+    bool is_proposing, has_record;
+};
+
+static void finish(struct submission *s)
+{
+    s->req = NULL;
+    sw_turn_fini(&s->turn);
+    sw_timer_fini(&s->deadline);
+    sw_list_del(&s->link);
+    if (s->is_proposing) /* on_decided() comes back here */
+        return;
+    stack_request_fini(&s->r);
+    sw_free(s->name);
+    sw_free(s->author);
+    sw_free(s);
+}
+
+static void fail(struct submission *s, const struct sw_err *err)
+{
+    if (err->code == SW_E_NO_LEADER)
+        api_put_off(s->r.a, s->req, err);
+    else
+        http_reply_err(s->req, err);
+    finish(s);
+}
+
+static void reply_plan(struct submission *s)
+{
+    const struct stack_request *r = &s->r;
+    json_t *plan = json_pack("{s:O,s:O,s:O}", "Refusals", r->refusals, "Missing", r->missing,
+                             "Objects", r->objects);
+
+    if (r->serial != 0)
+        (void)json_object_update_new(plan, json_pack("{s:I,s:I}", "Serial", (json_int_t)r->serial,
+                                                     "Revision", (json_int_t)r->revision));
+    if (r->restores != 0)
+        (void)json_object_set_new(plan, "Restores", json_integer((json_int_t)r->restores));
+    http_reply_json(s->req, 200, plan);
+    finish(s);
+}
+
+static void on_deadline(void *arg)
+{
+    struct submission *s = arg;
+
+    http_reply_error(s->req, 500,
+                     "rpc error: code = DeadlineExceeded desc = the write is not decided after %d "
+                     "s: it may still happen",
+                     API_DEADLINE_MS / 1000);
+    finish(s);
+}
+
+static void on_decided(void *arg, uint64_t index, const struct sw_err *err)
+{
+    struct submission *s = arg;
+    const bool lost_race =
+        err->code == SW_E_SEQUENCE || err->code == SW_E_CONFLICT || err->code == SW_E_NOT_FOUND;
+
+    (void)index;
+    s->is_proposing = false;
+    if (s->req == NULL)
+        finish(s);
+    else if (err->code == 0 && s->has_record)
+        reply_plan(s);
+    else if (err->code == 0 || (lost_race && s->n_commits < COMMITS_MAX))
+        sw_turn_ask(&s->turn);
+    else
+        fail(s, err);
+}
+
+static void commit(struct submission *s)
+{
+    struct proposer *proposer = s->r.a->control->proposer;
+    struct txn *x = txn_new(proposer_keys(proposer), sw_now_ns(), proposer_random());
+    struct sw_err err;
+    const int r = stack_commit(&s->r, x, &err);
+
+    if (r < 0 || txn_len(x) == 0) {
+        txn_free(x);
+        if (r < 0)
+            fail(s, &err);
+        else
+            reply_plan(s);
+        return;
+    }
+    s->has_record = r == 0;
+    s->n_commits++;
+    if (proposer_propose_all(proposer, x, on_decided, s, &err) < 0) {
+        fail(s, &err);
+        return;
+    }
+    s->is_proposing = true;
+    sw_timer_start(&s->deadline, API_DEADLINE_MS);
+}
+
+/* Return: false if the request has been taken over, until the leader has read a time zone. */
+static bool check_posted_service(struct submission *s)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs warnings = { 0 };
+    const struct view_service *stored;
+    Swarm__V1__StackService *item;
+
+    stack_read_service(&s->r, s->next, &item, &warnings);
+    if (item == NULL)
+        return true;
+    stack_draft_add_service(&s->r.draft.services, item);
+    stored =
+        view_as_service(view_by_name(s->r.a->view, VIEW_SERVICE, item->spec->annotations->name));
+    if (!api_zones_attach(s->r.a, s->req, item->spec, stored != NULL ? stored->s->spec : NULL))
+        return false;
+    stack_check_service(&s->r, item, &warnings);
+    return true;
+}
+
+/* Return: as check_posted_service(). */
+static bool check_services(struct submission *s)
+{
+    const struct stack_draft *d = &s->r.draft;
+    const bool is_deploy = s->r.kind == STACK_KIND(DEPLOY);
+    const size_t n = is_deploy ? json_array_size(json_object_get(s->r.body, "Services"))
+                               : d->services.n + d->kept.n;
+
+    for (const size_t end = SW_MIN(n, s->next + SERVICES_PER_TURN); s->next < end; s->next++) {
+        const size_t i = s->next;
+
+        if (!is_deploy)
+            stack_check_service(
+                &s->r,
+                (i < d->services.n ? d->services.v[i] : d->kept.v[i - d->services.n])->service,
+                NULL);
+        else if (!check_posted_service(s))
+            return false;
+    }
+    if (s->next == n)
+        s->stage = TOGETHER;
+    return true;
+}
+
+static void step(void *arg)
+{
+    struct submission *s = arg;
+    struct stack_request *r = &s->r;
+    struct sw_err err;
+
+    switch (s->stage) {
+    case OBJECTS:
+        if (stack_read(r, &err) < 0) {
+            fail(s, &err);
+            return;
+        }
+        stack_check_objects(r);
+        s->stage = SERVICES;
+        break;
+    case SERVICES:
+        if (!check_services(s)) {
+            finish(s);
+            return;
+        }
+        break;
+    case TOGETHER:
+        stack_check_together(r);
+        if (r->is_dry_run || json_array_size(r->refusals) + json_array_size(r->missing) > 0) {
+            reply_plan(s);
+            return;
+        }
+        s->stage = COMMITTING;
+        break;
+    case COMMITTING:
+        commit(s);
+        return;
+    }
+    sw_turn_ask(&s->turn);
+}
+
+/* A follower checks the release too, because a leader of the previous one lacks these routes. */
+static bool enter(struct api *a, struct http_request *req)
+{
+    const bool forwards = !a->o.is_leader(a->o.arg) && a->o.has_leader(a->o.arg);
+    struct sw_err err;
+
+    if (forwards ? http_refuse(req) || !api_await_state(a, req) : !api_enter(a, req))
+        return false;
+    if (release_check(a->view, "a deploy", &err) < 0 ||
+        sw_name_data(http_arg(req, "name"), &err) < 0) {
+        http_reply_err(req, &err);
+        return false;
+    }
+    return !forwards || api_enter(a, req);
+}
+
+static void submit(struct api *a, struct http_request *req, Swarm__V1__StackAttempt__Kind kind)
+{
+    struct submission *s;
+    json_t *body = NULL;
+    struct sw_err err;
+
+    if (!enter(a, req))
+        return;
+    if (kind != STACK_KIND(REMOVAL) &&
+        http_body_json(req, kind == STACK_KIND(ROLLBACK), &body, &err) < 0) {
+        http_reply_err(req, &err);
+        return;
+    }
+    s = sw_calloc(1, sizeof(*s));
+    s->req = req;
+    s->name = sw_strdup(http_arg(req, "name"));
+    s->author = sw_strdup(http_author(req) != NULL ? http_author(req) : "");
+    s->r = (struct stack_request){ .a = a,
+                                   .name = s->name,
+                                   .author = s->author,
+                                   .kind = kind,
+                                   .is_dry_run = http_query_bool(req, "dry-run", false),
+                                   .body = body };
+    stack_request_init(&s->r);
+    sw_list_push_back(&a->stack_requests, &s->link);
+    sw_timer_init(&s->deadline, a->o.loop, on_deadline, s);
+    sw_turn_init(&s->turn, a->o.loop, step, s);
+    sw_turn_share(&s->turn, a->o.turns);
+    sw_turn_ask(&s->turn);
+}
+
+void api_stack_requests_stop(struct api *a)
+{
+    sw_list_each_safe(l, &a->stack_requests)
+    {
+        struct submission *s = sw_list_entry(l, struct submission, link);
+
+        http_reply_error(s->req, 503, "this manager is stopping");
+        finish(s);
+    }
+}
+
+static void deploy(struct http_request *req, void *arg)
+{
+    submit(arg, req, STACK_KIND(DEPLOY));
+}
+
+static void rollback(struct http_request *req, void *arg)
+{
+    submit(arg, req, STACK_KIND(ROLLBACK));
+}
+
+static void remove_stack(struct http_request *req, void *arg)
+{
+    submit(arg, req, STACK_KIND(REMOVAL));
+}
+
+static void reply_digest(struct http_request *req, const char *id)
+{
+    char hex[2 * SW_SHA256_BYTES + 1];
+    uint8_t digest[SW_SHA256_BYTES];
+    size_t n;
+    const char *body = http_body(req, &n);
+
+    (void)id;
+    sw_sha256(body, n, digest);
+    sw_hex(digest, sizeof(digest), hex);
+    http_reply_json(req, 200, json_pack("{s:s}", "Digest", hex));
+}
+
+static void on_content_decided(void *write, uint64_t index, const struct sw_err *err)
+{
+    (void)index;
+    /* Another request has stored the same content. */
+    api_done(write, "", err->code == SW_E_CONFLICT ? &(struct sw_err){ 0 } : err);
+}
+
+static void upload(struct http_request *req, void *arg)
+{
+    struct api *a = arg;
+    struct proposer *proposer = a->control->proposer;
+    SW_CLEANUP(stack_writer_fini)
+    struct stack_writer w = { .view = a->view, .stack = http_arg(req, "name") };
+    struct api_write *write = enter(a, req) ? api_write_new(a, req, reply_digest) : NULL;
+    char digest[2 * SW_SHA256_BYTES + 1];
+    ProtobufCBinaryData data;
+    struct sw_err err;
+    int r;
+
+    if (write == NULL)
+        return;
+    data.data = (uint8_t *)(uintptr_t)http_body(req, &data.len);
+    w.txn = txn_new(proposer_keys(proposer), sw_now_ns(), proposer_random());
+    (void)stack_write_content(&w, data, digest);
+    r = proposer_propose_all(proposer, w.txn, on_content_decided, write, &err);
+    if (r < 0)
+        api_done(write, "", r == SW_E_NOT_MODIFIED ? &(struct sw_err){ 0 } : &err);
+}
+
+const struct http_route api_stack_write_routes[] = {
+    { "POST", "/stacks/{name}/content", upload, HTTP_BODY_WHOLE, SW_CONFIG_BYTES_MAX },
+    { "POST", "/stacks/{name}/deploy", deploy, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/stacks/{name}/rollback", rollback, HTTP_BODY_WHOLE, 0 },
+    { "DELETE", "/stacks/{name}", remove_stack, HTTP_BODY_WHOLE, 0 },
+};
+const size_t api_stack_write_routes_n = SW_ARRAY_LEN(api_stack_write_routes);

@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * routes.h - the requests that change a stack. README.md has the protocol. */
+#ifndef SWARM_MANAGER_API_STACK_ROUTES_H
+#define SWARM_MANAGER_API_STACK_ROUTES_H
+
+#include "common/http/http.h"
+
+struct api;
+
+extern const struct http_route api_stack_write_routes[];
+extern const size_t api_stack_write_routes_n;
+
+/** api_stack_requests_stop() - answer the requests that are being checked with status 503. */
+void api_stack_requests_stop(struct api *a);
+
+#endif

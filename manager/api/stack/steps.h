@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * steps.h - what the loop does in each phase of an attempt. Private to this folder.
+ *
+ * A step changes a copy of the stack's record, and adds the objects that go with that to the same transaction. The
+ * store refuses it if a request has replaced the attempt meanwhile, so two revisions are never mixed. */
+#ifndef SWARM_MANAGER_API_STACK_STEPS_H
+#define SWARM_MANAGER_API_STACK_STEPS_H
+
+#include "common/base/time.h"
+#include "manager/api/control/put.h"
+#include "manager/api/stack/judge.h"
+
+struct stack_step {
+    struct control *control;
+    const struct view *view;
+    const char *name;
+    Swarm__V1__Stack *stack; /* the copy */
+    struct txn *txn;         /* gets no marks */
+    int64_t now_ns;
+    size_t batch; /* objects, at most */
+};
+
+/* ---- apply.c --------------------------------------------------------------------------------- */
+
+/** stack_apply() - write the next objects of the target revision, and begin VERIFYING after the last.
+ * Return: 0; an error, after which the transaction must be discarded. @service is then set to the name of the service
+ * that it is about, or to "". */
+int stack_apply(struct stack_step *x, const char **service, struct sw_err *err);
+/** stack_changes_relations() - true if a service has the name of @spec, but other dependencies or affinities. */
+bool stack_changes_relations(const struct view *v, const Swarm__V1__ServiceSpec *spec);
+
+/* ---- removal.c ------------------------------------------------------------------------------- */
+
+/** stack_make_room() - remove services that the target revision lacks, if one of its services takes their volume, port or
+ * name. Return: true if there were any. */
+bool stack_make_room(struct stack_step *x);
+/** stack_remove_others() - remove the next of those services, each once the tasks of those that depend on it have ended.
+ * Return: true if none is left. */
+bool stack_remove_others(struct stack_step *x);
+
+/* ---- failure.c ------------------------------------------------------------------------------- */
+
+/** stack_fail() - end the pass because of @verdict: begin a withdrawal, or else FAILED. While a step runs, it changes
+ * nothing unless @is_final. */
+void stack_fail(struct stack_step *x, const struct stack_verdict *verdict, bool is_final);
+/** stack_note_completed_steps() - add to @a the steps of @from that have completed, unless @to has them too. */
+void stack_note_completed_steps(const struct view *v, const Swarm__V1__StackManifest *from,
+                                const Swarm__V1__StackManifest *to, Swarm__V1__StackAttempt *a);
+/** stack_service_runs() - true if all replicas of @s run or have completed. */
+bool stack_service_runs(const struct view_service *s);
+
+/* ---- collect.c ------------------------------------------------------------------------------- */
+
+#define STACK_ABANDONED_NS                                                                         \
+    (3600 * SW_NS_PER_S) /* then no request still needs what it has uploaded */
+
+/** stack_collect() - delete items, members and project files that nothing needs. x->stack may be NULL.
+ * Return: true if the stack has no service and nothing is left, so that its record can be deleted. */
+bool stack_collect(struct stack_step *x);
+
+#endif
