@@ -39,6 +39,7 @@ void rollout_amend(Swarm__V1__Service *edit)
     edit->spec_version++;
     edit->promoted_version += edit->promoted_version == was;
     edit->repeated_version += edit->repeated_version == was;
+    edit->skipped_version += edit->skipped_version == was;
     if (edit->update_attempt != NULL && edit->update_attempt->spec_version == was)
         edit->update_attempt->spec_version++;
 }

@@ -216,6 +216,9 @@ static int update(struct control *c, struct txn *x, const struct view_service *s
     p->service = s->s;
     if (is_settled(s->s, *next, p))
         return 0;
+    /* The tasks of the version that is left must not count if that is deployed again. */
+    if (p->skips && !mode_is_job(*next))
+        (*next)->task->force_update++;
     change.action = p->mode == CONTROL_PUT_RESTORE && (p->skips || !pb_equal(s->s->spec, *next))
                         ? SPEC_ACTION(ROLLBACK)
                         : SPEC_ACTION(UPDATE);

@@ -270,6 +270,8 @@ static struct condition_state read_state(struct orch_step *x, const struct depen
     if (s == NULL)
         return state;
     state.service = s->key;
+    if (step_is_skipped(s))
+        return (struct condition_state){ .service = s->key, .met = true, .met_by_clean = true };
     if (d->indirect && (s->msg->stopped_ns != 0 || deployed_ns(x, d->dependent) == 0))
         return state;
     state.rolled_back = must_complete(on) && is_rolled_back(x, s, d->dependent);
@@ -363,13 +365,22 @@ static bool has_same_spec(const struct slot_eval *v, const struct view_task *tas
     return other->t->spec_version == task->t->spec_version && !predates_stop(v->svc, other->t);
 }
 
+/* An update to a version that the slot had before its present one is a first start again. */
 static bool is_restart(const struct slot_eval *v, const struct view_task *task)
 {
+    const Swarm__V1__UpdateStatus *u = v->msg->update_status;
+    const bool updates = u != NULL && u->state == SWARM__V1__UPDATE_STATUS__STATE__UPDATING &&
+                         (task == NULL || is_clean(v->x, v->svc, task));
+
     for (uint32_t i = v->n; i-- > 0;) {
         const struct entry *e = &v->e[i];
 
-        if (e->t->desired < TASK(REMOVE) && has_started(e->t) && has_same_spec(v, task, e->vt))
+        if (e->t->desired >= TASK(REMOVE) || !has_started(e->t))
+            continue;
+        if (has_same_spec(v, task, e->vt))
             return true;
+        if (updates && e->t->spec_version < v->msg->spec_version && status_wanted(e->t))
+            return false;
     }
     return false;
 }

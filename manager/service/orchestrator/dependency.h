@@ -12,7 +12,8 @@
  *   completed  every replica of its current specification, or of a job's current run, has exited
  *              with status 0
  *
- * A dependency with no replicas meets every condition. An optional one also does if it does not exist
+ * A dependency with no replicas meets every condition, and so does a migration that the rollback of a stack
+ * has restored (Service.skipped_version). An optional one also does if it does not exist
  * or a task of it has failed. Two kinds of task differ:
  *
  * - A task of a rolling update counts only the dependency's tasks of its current specification, so

@@ -201,6 +201,10 @@ static void look_at_svc(struct orch_step *x, struct svc *s)
             cache_drop_svc(x->o, s);
         return;
     }
+    if (step_is_skipped(s)) {
+        relation_prune_history(x, s);
+        return;
+    }
     if (s->mode == SVC_REPLICATED)
         scale_step(x, s);
     else if (s->cron != NULL)

@@ -402,6 +402,26 @@ static void evaluate_global(struct slot_eval *v)
     }
 }
 
+/* A migration that has started may finish, because ending it could damage the data. */
+static void evaluate_skipped(struct slot_eval *v)
+{
+    v->slot->class = SLOT_ENDED;
+    for (uint32_t i = 0; i < v->n; i++) {
+        struct entry *e = &v->e[i];
+        const Swarm__V1__TaskState state = status_state(e->t);
+
+        if (!status_wanted(e->t) ||
+            (state == SWARM__V1__TASK_STATE__TASK_COMPLETE && v->msg->job_status != NULL))
+            continue;
+        if (state < SWARM__V1__TASK_STATE__TASK_STARTING || slot_is_over(v->x, e->t))
+            slot_desire(v->x, e, SWARM__V1__TASK_STATE__TASK_SHUTDOWN);
+        else
+            v->slot->class = SLOT_LIVE;
+    }
+    if (v->n == 0)
+        v->slot->class = SLOT_VACANT;
+}
+
 static void evaluate_by_mode(struct slot_eval *v)
 {
     volume_move_watch_drain(v);
@@ -473,6 +493,8 @@ void slot_evaluate(struct orch_step *x, struct slot *slot)
     }
     if (s->msg == NULL)
         stop_all(&v, SWARM__V1__TASK_STATE__TASK_REMOVE);
+    else if (step_is_skipped(s) && s->msg->stopped_ns == 0)
+        evaluate_skipped(&v);
     else if (s->msg->stopped_version == 0 || !stop_evaluate(&v))
         evaluate_by_mode(&v);
     dependency_release_restarts(&v);

@@ -71,6 +71,12 @@ static inline bool step_is_ahead(const struct orch_step *x, uint64_t at_ns)
     return (int64_t)at_ns > step_later(x->now_ns, ORCH_CLOCK_SLACK_NS);
 }
 
+/* step_is_skipped() - true if the current specification of @s is not run: see Service.skipped_version. */
+static inline bool step_is_skipped(const struct svc *s)
+{
+    return s->msg->skipped_version != 0 && s->msg->skipped_version == s->msg->spec_version;
+}
+
 /* ---- slot.c: one slot, everything that follows from what it holds ---------------------------- */
 void slot_evaluate(struct orch_step *x, struct slot *slot);
 /** slot_desire() - raise a task's desired state; a lower one is ignored. */

@@ -36,6 +36,7 @@ int manual_run_start(struct txn *x, const struct view_service *s, int64_t now_ns
                           "job %s is already running: wait for the run to end, or %s the job", name,
                           scheduled ? "stop and start" : "restart");
     edit = txn_edit_service(x, s);
+    edit->skipped_version = 0;
     if (scheduled) {
         cron_history_start(edit, &job, now_ns / SW_NS_PER_S, now_ns)->manual = true;
         cron_history_trim(edit->cron, job.settings.history, now_ns);

@@ -615,6 +615,59 @@ static void last_attempt_of_the_migration_rolls_the_update_back(void **state)
     succeed(f, 2, "v:3");
 }
 
+/* What the withdrawal of a stack stores. */
+static void withdraw(struct fixture *f)
+{
+    Swarm__V1__Service *s = model_edit(&f->m, migrate);
+
+    build_image(s, "v:1");
+    s->spec->task->force_update++;
+    s->skipped_version = s->spec_version + 1;
+    if (s->job_status != NULL)
+        s->job_status->iteration = get(f, migrate)->job_status->iteration;
+    pb_free(sw_steal(s->update_status));
+    store(f, s, SPEC_ACTION(ROLLBACK));
+    s = model_edit(&f->m, web);
+    build_image(s, "v:1");
+    pb_free(sw_steal(s->update_status));
+    store(f, s, SPEC_ACTION(ROLLBACK));
+    pass(f, 10);
+}
+
+static void withdrawn_migration_is_not_run_and_holds_nothing_back(void **state)
+{
+    struct fixture *f = *state;
+    uint32_t n_tasks;
+
+    start(f, web_of(build_service("web", 2)), retried_migration());
+    deploy(f, "v:2");
+    succeed(f, 2, "v:2");
+    n_tasks = view_service(f->m.view, migrate)->n_tasks;
+    withdraw(f);
+    model_new_leader(&f->m);
+    pass(f, 10);
+    assert_true(runs(f, 2, "v:1"));
+    assert_int_equal(view_service(f->m.view, migrate)->n_tasks, n_tasks);
+    deploy(f, "v:2");
+    assert_int_equal(running(f, migrate), 1);
+    assert_true(runs(f, 2, "v:1"));
+    succeed(f, 2, "v:2");
+}
+
+static void withdrawn_migration_may_finish_but_is_not_retried(void **state)
+{
+    struct fixture *f = *state;
+
+    fail_deploy(f, web_of(build_service("web", 2)), retried_migration());
+    withdraw(f);
+    assert_int_equal(running(f, migrate), 1);
+    end(f, migrate, TASK_STATE(FAILED));
+    pass(f, 10);
+    assert_int_equal(running(f, migrate), 0);
+    scale(f, 3);
+    assert_true(runs(f, 3, "v:1"));
+}
+
 static void paused_update_continues_when_the_migration_succeeds(void **state)
 {
     struct fixture *f = *state;
@@ -830,6 +883,8 @@ int main(void)
         TEST(restart_does_not_start_a_new_service_without_its_migration),
         TEST(new_service_that_has_run_can_be_restarted_after_the_rollback),
         TEST(last_attempt_of_the_migration_rolls_the_update_back),
+        TEST(withdrawn_migration_is_not_run_and_holds_nothing_back),
+        TEST(withdrawn_migration_may_finish_but_is_not_retried),
         TEST(paused_update_continues_when_the_migration_succeeds),
         TEST(update_that_arrives_after_the_automatic_rollback_does_not_start),
         TEST(old_file_does_not_start_a_version_that_is_newer_than_the_rollback),
