@@ -203,6 +203,9 @@ int stack_apply(struct stack_step *x, const char **service, struct sw_err *err)
     size_t first = 0;
 
     *service = "";
+    if (a->n_written ==
+        0) /* the request may have added a good revision, whose items are in the view only now */
+        stack_pin_images(x->view, x->stack);
     for (size_t i = 0; i < m->n_kept; i++) {
         if (stack_service(x->view, m->kept[i]) != NULL)
             sw_buf_printf(&b.kept, "%s%s", i > 0 ? "," : "",

@@ -106,6 +106,7 @@ static void accept_target(struct stack_step *x)
     }
     s->good = s->target;
     s->good_pass = s->pass;
+    stack_pin_images(x->view, s);
 }
 
 /* Return: the milliseconds until time alone may change the outcome. */

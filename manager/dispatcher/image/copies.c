@@ -10,6 +10,7 @@
 #include "manager/dispatcher/image/unpublished.h"
 #include "manager/dispatcher/session.h"
 #include "manager/view/loader.h"
+#include "manager/view/resource/resource.h"
 
 #define NODES_PER_STEP 32 /* each may list about a thousand images */
 
@@ -18,7 +19,7 @@ struct image_copies {
     struct view_observer observer;
     struct sw_timer step;
     struct inventory *inv;
-    struct view_loader loader; /* of the names and the services */
+    struct view_loader loader; /* of the names, services and stacks */
     uint64_t loaded_node;      /* the key of the last one */
     /* Both are NULL while loading, because a partial list would unprotect a node's images. */
     struct keep_calls *keep;
@@ -84,7 +85,8 @@ static void on_change(void *arg, const struct view *v, const struct view_change 
     struct image_copies *c = arg;
 
     (void)v;
-    if ((change->kind != VIEW_SERVICE && change->kind != VIEW_IMAGE_NAME) ||
+    if ((change->kind != VIEW_SERVICE && change->kind != VIEW_IMAGE_NAME &&
+         resource_changed(change, RESOURCE_STACK) == NULL) ||
         !view_loader_has_passed(&c->loader, change))
         return;
     inventory_note(c->inv, change);
@@ -100,7 +102,7 @@ static void unload(struct image_copies *c)
 
 static void on_reset(void *arg, const struct view *v)
 {
-    static const enum view_kind kinds[] = { VIEW_IMAGE_NAME, VIEW_SERVICE };
+    static const enum view_kind kinds[] = { VIEW_IMAGE_NAME, VIEW_SERVICE, VIEW_RESOURCE };
     struct image_copies *c = arg;
 
     (void)v;

@@ -11,6 +11,7 @@
 #include "manager/view/https/settings.h"
 #include "manager/view/predicates.h"
 #include "manager/view/problems.h"
+#include "manager/view/stack/stack.h"
 #include "manager/view/update/attempt.h"
 #include "proto/pb.h"
 
@@ -184,7 +185,7 @@ static void count_need(const struct need *need, const char *key, const char *ref
     image->n_needs = need->add ? image->n_needs + 1 : image->n_needs - 1;
     if (need->older)
         image->n_older = need->add ? image->n_older + 1 : image->n_older - 1;
-    if (need->add)
+    if (need->add && need->service != 0)
         image->service = need->service;
     if (need->current != NULL && need->add)
         use_add(need, image, resolved);
@@ -349,6 +350,25 @@ static void set_digest(struct inventory *inv, const char *tag, const Swarm__V1__
     entry_changed(inv, image);
 }
 
+/* @r may be NULL. */
+static void count_stack(struct inventory *inv, const Swarm__V1__Resource *r, bool add)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Stack *s = NULL;
+    struct sw_err ignored;
+
+    if (r == NULL || pb_unpack_exact(&swarm__v1__stack__descriptor, r->payload.data, r->payload.len,
+                                     &s, &ignored) < 0)
+        return;
+    for (size_t i = 0; i < s->n_images; i++) {
+        char *space = strrchr(s->images[i], ' ');
+
+        if (space == NULL)
+            continue;
+        *space = '\0';
+        count_reference(&(struct need){ .inv = inv, .add = add }, s->images[i], space + 1);
+    }
+}
+
 void inventory_note(struct inventory *inv, const struct view_change *c)
 {
     if (c->kind == VIEW_SERVICE) {
@@ -357,6 +377,9 @@ void inventory_note(struct inventory *inv, const struct view_change *c)
         count_service(&(struct need){ .inv = inv, .service = c->key, .add = false }, c->before);
         count_versions(inv, c->after, c->before, true);
         count_versions(inv, c->before, c->after, false);
+    } else if (resource_changed(c, RESOURCE_STACK) != NULL) {
+        count_stack(inv, c->after, true);
+        count_stack(inv, c->before, false);
     } else if (c->kind == VIEW_IMAGE_NAME) {
         const Swarm__V1__ImageName *row = c->after != NULL ? c->after : c->before;
 

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "common/base/strs.h"
 #include "common/rules/label.h"
 #include "manager/view/predicates.h"
 #include "manager/view/revision.h"
@@ -76,6 +77,43 @@ const Swarm__V1__StackService *stack_service(const struct view *v, uint64_t key)
 
     return item != NULL && item->item_case == SWARM__V1__STACK_ITEM__ITEM_SERVICE ? item->service
                                                                                   : NULL;
+}
+
+static void add_images(const struct view *v, const uint64_t *keys, size_t n, struct sw_strs *out)
+{
+    for (size_t i = 0; i < n; i++) {
+        const Swarm__V1__StackService *item = stack_service(v, keys[i]);
+        const Swarm__V1__ContainerSpec *c = item != NULL ? item->spec->task->container : NULL;
+        SW_CLEANUP(sw_free_ptr)
+        char *text = c != NULL ? sw_asprintf("%s %s", c->image, c->image_digest) : NULL;
+
+        if (text != NULL)
+            sw_strs_insert(out, text);
+    }
+}
+
+void stack_pin_images(const struct view *v, Swarm__V1__Stack *edit)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs images = { 0 };
+    Swarm__V1__Stack withdrawn = *edit;
+    const Swarm__V1__StackRevision *previous;
+
+    withdrawn.target = edit->good;
+    previous = stack_previous(&withdrawn);
+    for (int i = 0; i < 2; i++) {
+        const Swarm__V1__StackManifest *m = stack_manifest(v, edit,
+                                                           i == 0             ? edit->good
+                                                           : previous != NULL ? previous->number
+                                                                              : 0);
+
+        add_images(v, m->services, m->n_services, &images);
+        add_images(v, m->kept, m->n_kept, &images);
+    }
+    while (edit->n_images > 0)
+        sw_free(edit->images[--edit->n_images]);
+    sw_free(sw_steal(edit->images));
+    for (size_t i = 0; i < images.n; i++)
+        pb_add(&edit->n_images, &edit->images, sw_strdup(images.v[i]));
 }
 
 const Swarm__V1__StackMember *stack_member(const struct view *v, const Swarm__V1__Service *s)

@@ -39,6 +39,9 @@ const Swarm__V1__StackItem *stack_item(const struct view *v, uint64_t key);
 /** stack_service() - the item with @key, if it is a service. */
 const Swarm__V1__StackService *stack_service(const struct view *v, uint64_t key);
 
+/** stack_pin_images() - set the images of the record @edit, from its last good revision and the one before that. */
+void stack_pin_images(const struct view *v, Swarm__V1__Stack *edit);
+
 /** stack_member() - what the last deploy has written to @s. NULL if no deploy has. */
 const Swarm__V1__StackMember *stack_member(const struct view *v, const Swarm__V1__Service *s);
 /** stack_fingerprint() - a hash of @spec that no restart, rotation of a secret or new credentials change.

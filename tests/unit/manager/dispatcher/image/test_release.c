@@ -10,6 +10,7 @@
 
 #include "common/base/alloc.h"
 #include "manager/dispatcher/session.h"
+#include "manager/view/stack/stack.h"
 #include "proto/pb.h"
 #include "tests/lib/test_clock.h"
 #include "tests/sim/model.h"
@@ -169,6 +170,26 @@ static void the_previous_specification_keeps_the_image(void **state)
     assert_true(is_kept_for(s));
 }
 
+static void a_good_revision_of_a_stack_keeps_the_image(void **state)
+{
+    char *images[] = { TEXT("web:2 " MANIFEST) };
+    Swarm__V1__Stack s = SWARM__V1__STACK__INIT;
+    struct txn *x = model_begin(&f.m);
+
+    (void)state;
+    s.n_images = 1;
+    s.images = images;
+    resource_put(x, f.m.view, RESOURCE_STACK, "shop", &s);
+    model_commit(&f.m, x);
+    assert_false(may_remove(WORKER, true));
+    detach_all();
+    s.n_images = 0;
+    x = model_begin(&f.m);
+    resource_put(x, f.m.view, RESOURCE_STACK, "shop", &s);
+    model_commit(&f.m, x);
+    assert_true(may_remove(WORKER, true));
+}
+
 static void the_target_of_an_automatic_rollback_keeps_the_image(void **state)
 {
     Swarm__V1__Service *s = service_of("web:3");
@@ -280,6 +301,7 @@ int main(void)
         TEST(every_form_of_reference_keeps_the_image),
         TEST(an_image_mount_keeps_the_image),
         TEST(the_previous_specification_keeps_the_image),
+        TEST(a_good_revision_of_a_stack_keeps_the_image),
         TEST(the_target_of_an_automatic_rollback_keeps_the_image),
         TEST(the_last_copy_goes_only_if_a_registry_has_the_image),
         TEST(of_the_last_two_copies_only_one_is_released),
