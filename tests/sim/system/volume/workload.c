@@ -507,14 +507,13 @@ bool volume_workload_is_unrestricted(void)
     return is_done;
 }
 
-/* A job does not get the label swarm.drain-volume=move. */
-static bool has_only_jobs(const struct app *a)
+static bool has_job(const struct app *a)
 {
     for (size_t i = 0; i < n_services; i++) {
-        if (services[i].app == a && !services[i].is_job)
-            return false;
+        if (services[i].app == a && services[i].is_job)
+            return true;
     }
-    return true;
+    return false;
 }
 
 static void choose_app(struct app *a, bool is_used)
@@ -526,10 +525,11 @@ static void choose_app(struct app *a, bool is_used)
     a->is_used = is_used;
     a->lost_volume = SIM_PICK(NULL, NULL, NULL, "wait", "new", "3s", "12s");
     a->drain_volume = SIM_PICK(NULL, NULL, "leave", "move");
-    if (a->drain_volume != NULL && strcmp(a->drain_volume, "move") == 0 && has_only_jobs(a))
-        a->drain_volume = NULL;
     a->is_limited = a->lost_volume != NULL && strcmp(a->lost_volume, "wait") != 0;
     is_new = a->is_limited && strcmp(a->lost_volume, "new") == 0;
+    /* A job cannot have swarm.drain-volume=move, so it would have another setting than the other services. */
+    if (is_new && has_job(a))
+        a->drain_volume = a->drain_volume != NULL ? "leave" : NULL;
     a->leaves_in_drain = a->drain_volume != NULL ? strcmp(a->drain_volume, "leave") == 0 : is_new;
     a->write_percent = write_percents[sim_below(SW_ARRAY_LEN(write_percents))];
 }
