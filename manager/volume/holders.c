@@ -77,19 +77,8 @@ void volume_holders_note_machine(struct volume_holders *h, uint64_t machine, uin
 bool volume_holders_is_former(const struct volume_holders *h, const struct view *v,
                               uint64_t machine, uint64_t node)
 {
-    const uint64_t newest = (uintptr_t)sw_map_get(&h->by_machine, machine);
-    const uint64_t restored_ns = view_cluster(v)->restored_ns;
-    const Swarm__V1__Node *was = view_node_msg(view_node(v, node));
-    const Swarm__V1__Node *is = view_node_msg(view_node(v, newest));
-
-    if (newest <= node)
-        return false;
-    /* If the reply to a join is lost, that node never has a session, and so is never declared down. */
-    if (was == NULL || node_is_down(was) || node_state(was) == SWARM__V1__NODE_STATE__NODE_UNKNOWN)
-        return true;
-    /* After a restore, the report of the new node ends the wait for the former one (unreported.c). */
-    return is != NULL && is->meta->created_ns > restored_ns &&
-           was->status->restored_ns != restored_ns;
+    return (uintptr_t)sw_map_get(&h->by_machine, machine) > node &&
+           volume_node_may_be_former(view_node_msg(view_node(v, node)));
 }
 
 const struct view_node *volume_holders_rejoined(const struct volume_holders *h,

@@ -20,9 +20,8 @@ void volume_holders_remove(struct volume_holders *h, const char *name, uint64_t 
 size_t volume_holders_of(const struct volume_holders *h, const char *name, const uint64_t **nodes);
 /** volume_holders_note_machine() - the node with the key @node has the machine_id @machine, which may be 0. */
 void volume_holders_note_machine(struct volume_holders *h, uint64_t machine, uint64_t node);
-/** volume_holders_is_former() - true if the node with the key @node was removed, is down, or has had no session since
- * its join or the last restore,
- * and @machine has joined again, even as a node that was removed since. */
+/** volume_holders_is_former() - true if the node with the key @node may be a former one, and @machine has joined
+ * again, even as a node that was removed since. */
 bool volume_holders_is_former(const struct volume_holders *h, const struct view *v,
                               uint64_t machine, uint64_t node);
 /** volume_holders_rejoined() - the node as which @machine has joined again, if the node with the key @node is a former

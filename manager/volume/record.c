@@ -97,6 +97,11 @@ bool volume_node_is_down(const struct view_node *node)
     return node == NULL || node_is_down(node->n);
 }
 
+bool volume_node_may_be_former(const Swarm__V1__Node *n)
+{
+    return node_is_down(n) || node_state(n) == SWARM__V1__NODE_STATE__NODE_UNKNOWN;
+}
+
 /* ---- users ----------------------------------------------------------------------------------- */
 
 Swarm__V1__VolumeUser *volume_users_find(Swarm__V1__VolumeUser *const *users, size_t n,

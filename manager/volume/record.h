@@ -126,5 +126,8 @@ bool volume_visit_users(const struct view *v, uint64_t node,
 
 /** volume_node_is_down() - true if @node is down, or NULL because it was removed. */
 bool volume_node_is_down(const struct view_node *node);
+/** volume_node_may_be_former() - true if @n is down, is NULL, or never had a session. Such a node is left if the reply to
+ * a join is lost, and is never declared down. */
+bool volume_node_may_be_former(const Swarm__V1__Node *n);
 
 #endif

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "manager/view/predicates.h"
+#include "manager/volume/record.h"
 
 static uint64_t reported_ns(const Swarm__V1__Node *n)
 {
@@ -18,7 +19,8 @@ void volume_unreported_note(struct volume_unreported *u, const struct view_chang
 
         u->is_stale |= was == NULL || is == NULL || was->restored_ns != is->restored_ns;
     } else if (c->kind == VIEW_NODE && (u->node != 0 || u->manager != 0)) {
-        u->is_stale |= c->after == NULL || reported_ns(c->before) != reported_ns(c->after);
+        u->is_stale |= c->after == NULL || reported_ns(c->before) != reported_ns(c->after) ||
+                       node_state(c->before) != node_state(c->after);
     }
 }
 
@@ -53,8 +55,10 @@ void volume_unreported_update(struct volume_unreported *u, const struct view *v)
     {
         const Swarm__V1__Node *n = sw_list_entry(l, struct view_object, link)->msg;
 
+        /* The records keep the copies of a machine with its former node until that is down. */
         if (reported_ns(n) != c->restored_ns && n->meta->created_ns <= c->restored_ns &&
-            (n->description == NULL || !has_rejoined(v, n->description->hostname, n->meta->key))) {
+            (n->description == NULL || !volume_node_may_be_former(n) ||
+             !has_rejoined(v, n->description->hostname, n->meta->key))) {
             u->node = n->meta->key;
             return;
         }

@@ -260,7 +260,8 @@ static void outdated_copy_holds_the_volume_if_it_was_written_after_the_backup(vo
     assert_waits(db, 1, REASON(HELD), 0, "swarm volume use ");
 }
 
-static void copy_of_a_machine_that_has_joined_again_after_a_restore_holds_at_once(void **state)
+static void
+machine_that_has_joined_again_after_a_restore_is_awaited_until_its_former_node_is_down(void **state)
 {
     const uint64_t db = deploy_db(NAMED, NULL);
 
@@ -271,9 +272,13 @@ static void copy_of_a_machine_that_has_joined_again_after_a_restore_holds_at_onc
     assert_int_equal(use_copy(2, "data", NULL, false), 0);
     task_writes(db, 1, ", newer");
     restore_state();
-    elapse(1);
+    const uint64_t former = n[2];
     n[2] = join("n2");
     switch_all_on();
+    end_task(db, 1, TASK_STATE(FAILED));
+    assert_waits(db, 1, REASON(NOT_REPORTED), 2, "");
+    set_state(former, NODE_STATE(DOWN));
+    elapse(6);
     assert_waits(db, 1, REASON(HELD), 2, "swarm volume use ");
 }
 
@@ -512,7 +517,7 @@ int main(void)
         M(replicas_that_the_backup_lacks_return_to_their_own_copies),
         M(choice_that_the_backup_lacks_holds_the_volume_until_it_is_repeated),
         M(outdated_copy_holds_the_volume_if_it_was_written_after_the_backup),
-        M(copy_of_a_machine_that_has_joined_again_after_a_restore_holds_at_once),
+        M(machine_that_has_joined_again_after_a_restore_is_awaited_until_its_former_node_is_down),
         M(outdated_folder_holds_after_a_restore_while_its_node_reports_it),
         M(replicas_that_the_backup_lacks_return_to_their_empty_copies),
         M(task_that_had_not_started_in_the_backup_creates_no_volume),
