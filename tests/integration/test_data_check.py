@@ -2,13 +2,14 @@
 """Changes that would leave or share a service's data: what the clients print, and what then runs."""
 import json
 import os
+import tarfile
 
 import pytest
 
 from helpers.cli import swarm
 from helpers.lab import make_lab, wait_for
 from helpers.moving_database import DEBIAN, SERVER, Database
-from helpers.remedies import obey
+from helpers.remedies import find, obey
 from helpers.task_files import QUICK, inside, wait_content
 
 
@@ -196,17 +197,73 @@ def test_stack_is_placed_as_a_whole_and_replicas_are_named_once(lab, tmp_path):
     swarm(lab, "stack", "rm", "whole")
 
 
-@pytest.mark.parametrize("client", ["deploy", "docker"])
-def test_staging_opens_the_volume_of_production_only_as_external(lab, tmp_path, client):
+def rename_as_told(lab, refusal, remedy):
+    """Runs the command, and returns the name that the file is to have."""
+    name = find(f"To {remedy}.*name to (\\S+)", refusal)
+    obey(lab, refusal, remedy)
+    wait_listed(lab, name)
+    return name
+
+
+@pytest.mark.parametrize("client,remedy", [("deploy", "continue"), ("docker", "start empty")])
+def test_staging_opens_the_volume_of_production_only_as_external(lab, tmp_path, client, remedy):
     live, staging = Stack(lab, tmp_path, f"live-{client}", client), Stack(lab, tmp_path, f"test-{client}", client)
-    live.write({"rows": {"name": f"{client}-rows"}}, pg=service("rows:/data")).run()
+    live.write({"rows": {"name": f"{client}-rows"}}, pg=service("rows:/data", **on(1))).run()
     write_rows(lab, f"{live.name}_pg")
-    assert f"belongs to stack {live.name}" in staging.refusal()
-    staging.write(pg=service("rows:/data")).run()
-    wait_empty(lab, f"{staging.name}_pg")
+    said = staging.write({"rows": {"name": f"{client}-rows"}}, pg=service("rows:/data", **on(2))).refusal()
+    assert f"belongs to stack {live.name}" in said
+    staging.write({"rows": {"name": rename_as_told(lab, said, remedy)}}, pg=service("rows:/data", **on(2))).run()
+    if remedy == "continue":
+        wait_content(lab, f"{staging.name}_pg", "/data/rows", f"{live.name}_pg")
+    else:
+        wait_empty(lab, f"{staging.name}_pg")
+    write_rows(lab, f"{staging.name}_pg")
     staging.write({"rows": {"name": f"{client}-rows", "external": True}}, pg=service("rows:/data")).run()
     wait_content(lab, f"{staging.name}_pg", "/data/rows", f"{live.name}_pg")
     swarm(lab, "stack", "rm", live.name, staging.name)
+
+
+@pytest.mark.parametrize("name,remedy", [("joined", "share"), ("forked", "continue"), ("apart", "start empty")])
+def test_services_with_disjoint_constraints_share_copy_or_leave_their_volume(lab, tmp_path, name, remedy):
+    def requiring(volume, node):
+        return service(f"{volume}:/data", placement={"constraints": [f"node.labels.{name}{node}==yes"]})
+    for node in 1, 2:
+        swarm(lab, "node", "update", "--label-add", f"{name}{node}=yes", f"node{node}")
+    stack, volumes = Stack(lab, tmp_path, name, "stack"), {name: {}}
+    stack.write(volumes, a=requiring(name, 1)).run()
+    write_rows(lab, f"{name}_a")
+    said = stack.write(volumes, a=requiring(name, 1), b=requiring(name, 2)).refusal()
+    if remedy == "share":
+        obey(lab, said, remedy)
+    else:
+        stack.write({**volumes, "own": {"name": rename_as_told(lab, said, remedy)}},
+                    a=requiring(name, 1), b=requiring("own", 2))
+    stack.run()
+    assert [lab.number_of(t["NodeID"]) for t in lab.running(f"{name}_b")] == [1 if remedy == "share" else 2]
+    if remedy == "start empty":
+        wait_empty(lab, f"{name}_b")
+    else:
+        wait_content(lab, f"{name}_b", "/data/rows", f"{name}_a")
+    wait_content(lab, f"{name}_a", "/data/rows", f"{name}_a")
+    swarm(lab, "stack", "rm", name)
+
+
+def test_stack_does_not_start_empty_beside_an_import_that_lacks_its_prefix(lab, tmp_path):
+    (tmp_path / "rows").write_text("imported")
+    with tarfile.open(tmp_path / "orders.tar", "w") as archive:
+        archive.add(tmp_path / "rows", "rows")
+    swarm(lab, "volume", "import", "-i", tmp_path / "orders.tar", "node2/orders")
+    wait_listed(lab, "orders")
+    for remedy, name in ("continue", "filled"), ("start empty", "blank"):
+        stack = Stack(lab, tmp_path, name, "stack").write(**{name: service("orders:/data")})
+        obey(lab, stack.refusal(), remedy)
+        wait_listed(lab, f"{name}_orders")
+        stack.run()
+        if remedy == "continue":
+            wait_content(lab, f"{name}_{name}", "/data/rows", "imported")
+        else:
+            wait_empty(lab, f"{name}_{name}")
+    swarm(lab, "stack", "rm", "filled", "blank")
 
 
 def test_wait_fails_if_a_task_has_started_without_its_data(lab):

@@ -1,13 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/storage/check/check.h"
 
+#include <string.h>
+
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/rules/label.h"
+#include "manager/service/scheduler/volume_drain.h"
 #include "manager/storage/check/parts.h"
 #include "manager/view/description.h"
 #include "manager/view/predicates.h"
+#include "manager/volume/folder.h"
+#include "manager/volume/policy.h"
 #include "manager/volume/rename.h"
+#include "proto/pb.h"
 
 void data_answer_fini(struct data_answer *a)
 {
@@ -61,6 +67,31 @@ const char *check_stack_of_mount(const Swarm__V1__Mount *m)
     return view_label(&labelled, SW_LABEL_STACK);
 }
 
+bool check_is_plain(const char *text)
+{
+    return text[strspn(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
+                             "_.-/@+{}")] == '\0';
+}
+
+const struct view_node *check_node_for(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                                       uint64_t preferred)
+{
+    const struct view_node *found = view_node(v, preferred);
+
+    if (found != NULL && volume_drain_allows(spec->task, found->n))
+        return found;
+    found = NULL;
+    sw_list_each(l, view_list(v, VIEW_NODE))
+    {
+        const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
+
+        found = volume_drain_allows(spec->task, node->n) ? node : found;
+        if (!volume_node_is_down(found))
+            break;
+    }
+    return found;
+}
+
 /* A shallow copy of a specification, with the name and the mode that a request may omit. */
 struct completed {
     Swarm__V1__ServiceSpec spec;
@@ -85,39 +116,81 @@ complete(struct completed *out, const Swarm__V1__ServiceSpec *given, const struc
     return &out->spec;
 }
 
-void data_refuse(const struct data_deploy *d, struct sw_strs *out)
+/* False for most updates, which then do not read the other services. */
+static bool needs_examination(const struct data_deploy *d, const struct check_service *s)
 {
-    SW_CLEANUP(sw_free_ptr) struct completed *specs = sw_calloc(d->n_specs + 1, sizeof(*specs));
-    SW_CLEANUP(sw_free_ptr)
-    struct check_service *all =
-        sw_calloc(d->n_specs + view_count(d->view, VIEW_SERVICE) + 1, sizeof(*all));
+    const Swarm__V1__ServiceSpec *was = s->stored != NULL ? s->stored->s->spec : NULL;
+    const Swarm__V1__ContainerSpec *c = s->spec->task->container;
+
+    if (was == NULL)
+        return d->scope != DATA_DEPLOY_PREVIEWED;
+    if (c->n_mounts != was->task->container->n_mounts ||
+        volume_policy_follows(s->spec) != volume_policy_follows(was))
+        return true;
+    for (size_t i = 0; i < c->n_mounts; i++) {
+        const Swarm__V1__Mount *m = c->mounts[i];
+
+        if (!pb_equal(m, was->task->container->mounts[i]) ||
+            folder_mount_use(s->spec->annotations, m) != folder_mount_use(was->annotations, m) ||
+            (strstr(m->source, "{{") != NULL && !pb_equal(s->spec->annotations, was->annotations)))
+            return true;
+    }
+    return d->scope != DATA_DEPLOY_PREVIEWED && local_data_any(d->view, s->stored->s, was->task) &&
+           (mode_replicas(s->spec) > mode_replicas(was) ||
+            !pb_equal(s->spec->task->placement, was->task->placement) ||
+            volume_policy_spreads(s->spec) != volume_policy_spreads(was));
+}
+
+static void add_other_services(struct check_cluster *k)
+{
     SW_CLEANUP(sw_map_fini) struct sw_map replaced = { 0 };
-    struct check_cluster k = { d, d->view, all, 0 };
     const struct view_service *s;
 
-    for (size_t i = 0; i < d->n_specs; i++) {
-        const Swarm__V1__Annotations *a = d->specs[i]->annotations;
-
-        s = a != NULL ? view_as_service(view_by_name(d->view, VIEW_SERVICE, a->name)) : NULL;
-        all[k.n++] = (struct check_service){ complete(&specs[i], d->specs[i], s), s, &out[i] };
-        if (s != NULL)
-            sw_map_set(&replaced, s->o->key, all);
+    for (size_t i = 0; i < k->n; i++) {
+        if (k->services[i].stored != NULL)
+            sw_map_set(&replaced, k->services[i].stored->o->key, k);
     }
-    for (const char *rest = d->dropped; d->prunes && (s = rename_next_dropped(d->view, &rest));)
-        sw_map_set(&replaced, s->o->key, all);
-    sw_list_each(l, view_list(d->view, VIEW_SERVICE))
+    for (const char *rest = k->deploy->dropped;
+         k->deploy->prunes && (s = rename_next_dropped(k->view, &rest));)
+        sw_map_set(&replaced, s->o->key, k);
+    k->services =
+        sw_realloc(k->services, (k->n + view_count(k->view, VIEW_SERVICE)) * sizeof(*k->services));
+    sw_list_each(l, view_list(k->view, VIEW_SERVICE))
     {
         s = view_as_service(sw_list_entry(l, struct view_object, link));
         if (sw_map_get(&replaced, s->o->key) == NULL)
-            all[k.n++] = (struct check_service){ s->s->spec, s, NULL };
+            k->services[k->n++] = (struct check_service){ .spec = s->s->spec, .stored = s };
     }
+}
+
+void data_refuse(const struct data_deploy *d, struct sw_strs *out)
+{
+    SW_CLEANUP(sw_free_ptr) struct completed *specs = sw_calloc(d->n_specs + 1, sizeof(*specs));
+    struct check_cluster k = { d, d->view, sw_calloc(d->n_specs + 1, sizeof(*k.services)),
+                               d->n_specs };
+    bool is_needed = false;
+
     for (size_t i = 0; i < d->n_specs; i++) {
-        refuse_other_stacks_volume(&k, &all[i]);
-        refuse_empty_start(&k, &all[i]);
+        const Swarm__V1__Annotations *a = d->specs[i]->annotations;
+        struct check_service *s = &k.services[i];
+
+        s->stored =
+            a != NULL ? view_as_service(view_by_name(d->view, VIEW_SERVICE, a->name)) : NULL;
+        s->spec = complete(&specs[i], d->specs[i], s->stored);
+        s->refusals = &out[i];
+        s->is_examined = needs_examination(d, s);
+        is_needed |= s->is_examined;
+    }
+    if (is_needed) {
+        add_other_services(&k);
+        refuse_empty_starts(&k);
     }
     /* Between the requests of a deploy, its services may well contradict each other. */
-    if (d->scope != DATA_DEPLOY_PREVIEWED)
+    if (is_needed && d->scope != DATA_DEPLOY_PREVIEWED) {
+        refuse_other_stacks_volumes(&k);
         refuse_apart(&k);
+    }
+    sw_free(k.services);
 }
 
 void data_check(const struct data_change *c, struct data_answer *out)

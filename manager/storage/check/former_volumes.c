@@ -89,6 +89,34 @@ static bool mounts(const struct check_service *s, const char *name, uint64_t slo
     return false;
 }
 
+/* True if a user has imported @there, which @node lists, and no service has used it. */
+static bool is_unused_import(const struct view *v, const struct view_node *node,
+                             const Swarm__V1__NodeVolume *there)
+{
+    const Swarm__V1__Volume *record;
+    const Swarm__V1__VolumeCopy *copy;
+
+    if (there == NULL || there->identity == NULL || there->identity->imported_ns == 0 ||
+        there->content == MOUNT_CONTENT(EMPTY))
+        return false;
+    record = volume_record(v, there->name);
+    copy = volume_copy_on(record, node->o->key);
+    return !volume_has_current_copy(record) && (copy == NULL || !copy->outdated);
+}
+
+/* Return: the key of a node on which @name is such a volume, or 0. */
+static uint64_t node_with_import(const struct view *v, const char *name)
+{
+    sw_list_each(l, view_list(v, VIEW_NODE))
+    {
+        const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
+
+        if (is_unused_import(v, node, local_volume_on(node, name)))
+            return node->o->key;
+    }
+    return 0;
+}
+
 /* Return: the key of the node on which @user, or any service if that is NULL, has data in @name; or 0. */
 static uint64_t node_with_data(const struct view *v, const char *name,
                                const struct volume_slot *user)
@@ -109,7 +137,7 @@ static uint64_t node_with_data(const struct view *v, const char *name,
         if (there == NULL || there->content != MOUNT_CONTENT(EMPTY))
             return copy->node;
     }
-    return 0;
+    return volume_has_current_copy(record) ? 0 : node_with_import(v, name);
 }
 
 /* True if @name has data, or a user has created it. One that a mount has left empty does not count. */
@@ -138,8 +166,9 @@ struct replacement {
     const struct check_service *service;
     const char *target;
     const Swarm__V1__Mount *from, *to; /* NULL: a VOLUME of the image */
-    const struct view_service *owner;  /* of the data; NULL if its stack was removed */
-    char *former_stack;                /* without @owner */
+    const struct view_service *owner;  /* of the data; NULL if no service uses it */
+    const char *former_stack;          /* without @owner: the prefix of its name, which may be "" */
+    bool is_imported;
     size_t n;
     struct {
         uint64_t slot, node;
@@ -153,7 +182,6 @@ static void replacement_fini(struct replacement *r)
         sw_free(r->slots[i].from);
         sw_free(r->slots[i].to);
     }
-    sw_free(r->former_stack);
 }
 
 /* Adds @slot if @from, which @user has written to, has data, and nothing is in its place. */
@@ -304,21 +332,15 @@ static void put_creation(struct sw_buf *out, const struct replacement *r)
     }
 }
 
-/* True if a shell and the option --mount take @text as it is. */
-static bool is_plain(const char *text)
-{
-    return text[strspn(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
-                             "_.-/@+{}")] == '\0';
-}
-
 /* The scheduler does not know the VOLUME of an image before a first task, so it would miss an imported copy. An import
  * does not create a replicated volume. */
 static bool can_copy(const struct replacement *r)
 {
     return r->to != NULL && !r->to->replicated && !folder_is_name(r->slots[0].to) &&
-           is_plain(r->slots[0].from) && is_plain(r->to->source) && is_plain(r->target) &&
-           is_plain(r->to->volume_subpath) && is_plain(subpath_of(r->from)) &&
-           (project_path_of(r->to) == NULL || is_plain(project_path_of(r->to)));
+           check_is_plain(r->slots[0].from) && check_is_plain(r->to->source) &&
+           check_is_plain(r->target) && check_is_plain(r->to->volume_subpath) &&
+           check_is_plain(subpath_of(r->from)) &&
+           (project_path_of(r->to) == NULL || check_is_plain(project_path_of(r->to)));
 }
 
 static void refuse(const struct replacement *r)
@@ -330,7 +352,9 @@ static void refuse(const struct replacement *r)
 
     sw_buf_printf(&text, "service %s would start with the new, empty %s %s at %s, while ", name,
                   folder_noun(to), to, r->target);
-    if (r->owner == NULL)
+    if (r->is_imported)
+        sw_buf_puts(&text, "imported data that no service uses");
+    else if (r->owner == NULL)
         sw_buf_printf(&text, "the data of the removed stack %s", r->former_stack);
     else if (r->owner != r->service->stored)
         sw_buf_printf(&text, "the data of service %s", r->owner->s->spec->annotations->name);
@@ -338,7 +362,9 @@ static void refuse(const struct replacement *r)
         sw_buf_puts(&text, "its data");
     sw_buf_printf(&text, " is in %s %s on %s\n  To continue with the data, ", folder_noun(from),
                   from, node);
-    if (r->owner == NULL)
+    if (r->is_imported)
+        sw_buf_puts(&text, "mount that volume");
+    else if (r->owner == NULL)
         sw_buf_printf(&text, "deploy the stack as %s", r->former_stack);
     else if (r->owner != r->service->stored && (r->from == NULL || r->from->source[0] == '\0'))
         sw_buf_puts(&text, "keep the name of the service");
@@ -349,17 +375,55 @@ static void refuse(const struct replacement *r)
         put_continuation(&text, r);
     }
     if (folder_is_name(to)) {
-        sw_buf_printf(&text,
-                      "\n  To start empty, or with files that you have copied there, create %s on "
-                      "%s, and run: swarm service update --mount-add ",
-                      to, node);
-        put_mount(&text, r->to, r->target, "", false);
-        sw_buf_printf(&text, " %s", name);
+        sw_buf_printf(
+            &text,
+            "\n  To start empty, or with files that you have copied there, create %s on %s, and ",
+            to, node);
+        if (check_is_plain(r->to->source) && check_is_plain(r->target)) {
+            sw_buf_puts(&text, "run: swarm service update --mount-add ");
+            put_mount(&text, r->to, r->target, "", false);
+            sw_buf_printf(&text, " %s", name);
+        } else {
+            sw_buf_puts(&text, "mount it with \"swarm service update --mount-add\"");
+        }
     } else {
         sw_buf_puts(&text, "\n  To start empty, run: ");
         put_creation(&text, r);
     }
     check_refuse(r->service, sw_strdup(sw_buf_str(&text)));
+}
+
+void check_put_own_volume(struct sw_buf *out, const struct view *v, const struct check_service *s,
+                          const Swarm__V1__Mount *m, const char *name, const char *place)
+{
+    SW_CLEANUP(sw_free_ptr) char *own = sw_strdup(name);
+    const struct view_node *to;
+    struct sw_err ignored;
+    uint64_t from;
+
+    /* Other volumes have options, a layout or names that these commands would not reproduce. */
+    if (m == NULL || data_mount_kind(m) != DATA_MOUNT_NAMED || volume_mount_is_of_project(m) ||
+        sw_name_volume(m->source, &ignored) < 0 || sw_name_volume(name, &ignored) < 0) {
+        sw_buf_printf(out, "\n  To start empty, mount another source %s", place);
+        return;
+    }
+    for (unsigned n = 2;
+         strcmp(own, m->source) == 0 || volume_record(v, own) != NULL || exists(v, own); n++) {
+        sw_free(own);
+        own = sw_asprintf("%s-%u", name, n);
+    }
+    from = node_with_data(v, m->source, NULL);
+    to = check_node_for(v, s->spec, from);
+    if (from != 0 && to != NULL)
+        sw_buf_printf(
+            out,
+            "\n  To continue with a copy of the data, change the volume's name to %s %s, and run: "
+            "swarm volume export %s/%s | swarm volume import %s/%s",
+            own, place, check_node_word(v, from), m->source, check_node_word(v, to->o->key), own);
+    sw_buf_printf(
+        out,
+        "\n  To start empty, change the volume's name to %s %s, and run: swarm volume create %s",
+        own, place, own);
 }
 
 /* ---- a mount or a service with a new name ---------------------------------------------------- */
@@ -371,7 +435,7 @@ static void compare_mount(const struct check_cluster *k, const struct check_serv
 {
     SW_CLEANUP(replacement_fini)
     struct replacement r = { k, s, target, from, mount_at(s->spec, target), owner, .n = 0 };
-    const struct check_service was = { owner->s->spec, owner, NULL };
+    const struct check_service was = { .spec = owner->s->spec, .stored = owner };
     const uint64_t last = SW_MIN(check_last_slot(s->spec), check_last_slot(was.spec));
 
     /* Whether the image has a VOLUME there is known only where the service had no mount. */
@@ -439,22 +503,123 @@ static bool is_second_stack(const struct check_cluster *k, const struct check_se
     return false;
 }
 
-/* Refuses @s if the stack @former has data in the volume that it would have at @target. @to: the mount there, or NULL. */
-static void compare_stack(const struct check_cluster *k, const struct check_service *s,
-                          const char *former, uint64_t used_ns, const Swarm__V1__Mount *to,
-                          const char *target)
+/* Data that a stack may have had under another name. Everything is borrowed. */
+struct leftover {
+    const char *volume;
+    const char *user;   /* the removed service that has written to it; NULL if that is not known */
+    const char *stack;  /* without @user: of a replicated volume; NULL for an import */
+    const char *target; /* of a slot volume; otherwise NULL or "" */
+    uint64_t used_ns;
+};
+
+struct leftovers {
+    struct leftover *v;
+    size_t n;
+    bool is_read;
+};
+
+static void add_leftover(struct leftovers *all, struct leftover l)
+{
+    if ((all->n & (all->n + 1)) == 0)
+        all->v = sw_realloc(all->v, 2 * (all->n + 1) * sizeof(l));
+    all->v[all->n++] = l;
+}
+
+static void add_removed_users(struct leftovers *all, const struct view *v, const char *volume,
+                              const Swarm__V1__VolumeCopy *copy)
+{
+    for (size_t i = 0; copy->has_data && i < copy->n_users; i++) {
+        if (view_by_name(v, VIEW_SERVICE, copy->users[i]->service) == NULL)
+            add_leftover(all,
+                         (struct leftover){ volume, copy->users[i]->service, NULL,
+                                            copy->identity != NULL ? copy->identity->target : NULL,
+                                            copy->used_ns });
+    }
+}
+
+static void read_leftovers(struct leftovers *all, const struct view *v)
+{
+    sw_list_each(l, view_list(v, VIEW_VOLUME))
+    {
+        const Swarm__V1__Volume *record = sw_list_entry(l, struct view_object, link)->msg;
+
+        for (size_t i = 0; i < record->n_copies; i++)
+            add_removed_users(all, v, record->name, record->copies[i]);
+    }
+    /* The record of a replicated volume names its stack, but not its users. */
+    replicated_volume_each(r, v)
+    {
+        const Swarm__V1__ReplicatedVolume *record = replicated_volume_of(v, r);
+        const Swarm__V1__Annotations labelled = { .labels = record->labels,
+                                                  .n_labels = record->n_labels };
+        const char *stack = view_label(&labelled, SW_LABEL_STACK);
+
+        if (stack != NULL)
+            add_leftover(all, (struct leftover){ .volume = r->name, .stack = stack });
+    }
+    sw_list_each(l, view_list(v, VIEW_NODE))
+    {
+        const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
+        const Swarm__V1__NodeDescription *d = node->n->description;
+
+        for (size_t i = 0; d != NULL && i < d->n_volumes; i++) {
+            if (is_unused_import(v, node, d->volumes[i]))
+                add_leftover(all, (struct leftover){ .volume = d->volumes[i]->name });
+        }
+    }
+    all->is_read = true;
+}
+
+/* Return: the length of what precedes @suffix in @text, in any case; 0 if @text has another end. */
+static size_t length_before(const char *text, const char *suffix)
+{
+    const size_t len = strlen(text) - SW_MIN(strlen(text), strlen(suffix));
+
+    return strcasecmp(text + len, suffix) == 0 ? len : 0;
+}
+
+/* @key: the name of the service after that of its stack. @suffix: likewise for its volume, or NULL for any VOLUME of
+ * its image. Return: the stack in which @l was that volume, for sw_free(); "" if it has no prefix; or NULL. */
+static char *former_stack_of(const struct leftover *l, const char *key, const char *suffix)
+{
+    const char *stack = l->user != NULL ? l->user : l->stack;
+    size_t len;
+
+    if (stack == NULL) {
+        len = length_before(l->volume, suffix);
+        return len > 0 || strcmp(l->volume, suffix + 1) == 0 ? sw_strndup(l->volume, len) : NULL;
+    }
+    len = l->user != NULL ? length_before(l->user, key) : strlen(stack);
+    if (len == 0 || strncasecmp(stack, l->volume, len) != 0 ||
+        (suffix != NULL && strcmp(l->volume + len, suffix) != 0))
+        return NULL;
+    return sw_strndup(l->volume, len);
+}
+
+/* Refuses @s if @l is what it would have at @target under another stack's name. @to: the mount there, or NULL. */
+static void compare_leftover(const struct check_cluster *k, const struct check_service *s,
+                             const struct leftover *l, const char *former,
+                             const Swarm__V1__Mount *to, const char *target)
 {
     const char *stack = view_label(s->spec->annotations, SW_LABEL_STACK);
     SW_CLEANUP(sw_free_ptr)
     char *user = sw_asprintf("%s%s", former, suffix_in(stack, s->spec->annotations->name));
     SW_CLEANUP(replacement_fini)
-    struct replacement r = { k, s, target, NULL, to, NULL, sw_strdup(former), .n = 0 };
+    struct replacement r = { k,     s,    target, NULL,
+                             to,    NULL, former, l->user == NULL && l->stack == NULL,
+                             .n = 0 };
 
+    /* What was imported under the name of this stack is meant for another of its volumes. */
+    if (r.is_imported ? to->read_only || suffix_in(stack, l->volume) != NULL
+                      : s->stored != NULL || strcmp(former, stack) == 0 ||
+                            is_second_stack(k, s, former, l->used_ns))
+        return;
     for (uint64_t slot = check_first_slot(s->spec); slot <= check_last_slot(s->spec); slot++) {
         SW_CLEANUP(sw_free_ptr) char *name = name_at(s, to, target, slot);
         const char *suffix = name != NULL ? suffix_in(stack, name) : NULL;
         SW_CLEANUP(sw_free_ptr)
-        char *from = suffix != NULL ? sw_asprintf("%s%s", former, suffix) : NULL;
+        char *from =
+            suffix != NULL ? sw_asprintf("%s%s", former, suffix + (*former == '\0')) : NULL;
 
         add_slot(&r, user, slot, from);
     }
@@ -462,94 +627,68 @@ static void compare_stack(const struct check_cluster *k, const struct check_serv
         if (mounts(&k->services[i], r.slots[0].from, r.slots[0].slot))
             return;
     }
-    if (r.n > 0 && !is_second_stack(k, s, former, used_ns))
+    if (r.n > 0)
         refuse(&r);
 }
 
-/* Return: the stack in which a service whose name ends in @key has used @copy of @record, for sw_free(); or NULL. */
-static char *former_stack_of(const Swarm__V1__Volume *record, const Swarm__V1__VolumeCopy *copy,
-                             const char *key)
-{
-    for (size_t i = 0; copy->has_data && i < copy->n_users; i++) {
-        const char *user = copy->users[i]->service;
-        const size_t len = strlen(user) - SW_MIN(strlen(user), strlen(key));
-
-        if (len > 0 && strcasecmp(user + len, key) == 0 &&
-            strncasecmp(user, record->name, len) == 0)
-            return sw_strndup(record->name, len);
-    }
-    return NULL;
-}
-
-/* The mounts of @s that may be @volume of the stack @former under a new name. */
-static void compare_volume(const struct check_cluster *k, const struct check_service *s,
-                           const char *former, const char *volume, uint64_t used_ns)
-{
-    const char *stack = view_label(s->spec->annotations, SW_LABEL_STACK);
-    const Swarm__V1__ContainerSpec *c = s->spec->task->container;
-    const char *suffix = suffix_in(former, volume);
-
-    for (size_t i = 0; suffix != NULL && i < c->n_mounts && i < CHECK_MOUNTS_MAX; i++) {
-        const Swarm__V1__Mount *m = c->mounts[i];
-        SW_CLEANUP(sw_free_ptr) char *name = name_at(s, m, m->target, check_first_slot(s->spec));
-        const char *own = name != NULL ? suffix_in(stack, name) : NULL;
-
-        if (own != NULL && strcmp(own, suffix) == 0)
-            compare_stack(k, s, former, used_ns, m, m->target);
-    }
-}
-
-static void compare_removed_stacks(const struct check_cluster *k, const struct check_service *s,
-                                   const char *key)
-{
-    sw_list_each(l, view_list(k->view, VIEW_VOLUME))
-    {
-        const Swarm__V1__Volume *record = sw_list_entry(l, struct view_object, link)->msg;
-
-        for (size_t i = 0; i < record->n_copies; i++) {
-            const Swarm__V1__VolumeCopy *copy = record->copies[i];
-            SW_CLEANUP(sw_free_ptr) char *former = former_stack_of(record, copy, key);
-            const char *target = copy->identity != NULL ? copy->identity->target : "";
-            SW_CLEANUP(sw_free_ptr)
-            char *user = former != NULL ? sw_asprintf("%s%s", former, key) : NULL;
-
-            if (former == NULL || view_by_name(k->view, VIEW_SERVICE, user) != NULL)
-                continue;
-            compare_volume(k, s, former, record->name, copy->used_ns);
-            if (*target != '\0' && mount_at(s->spec, target) == NULL)
-                compare_stack(k, s, former, copy->used_ns, NULL, target);
-        }
-    }
-    /* The record of a replicated volume names its stack, but not its users. */
-    replicated_volume_each(r, k->view)
-    {
-        const Swarm__V1__ReplicatedVolume *record = replicated_volume_of(k->view, r);
-        const Swarm__V1__Annotations labelled = { .labels = record->labels,
-                                                  .n_labels = record->n_labels };
-
-        if (view_label(&labelled, SW_LABEL_STACK) != NULL)
-            compare_volume(k, s, view_label(&labelled, SW_LABEL_STACK), r->name, 0);
-    }
-}
-
-void refuse_empty_start(const struct check_cluster *k, const struct check_service *s)
+static void compare_leftovers(const struct check_cluster *k, const struct check_service *s,
+                              struct leftovers *all)
 {
     const char *stack = view_label(s->spec->annotations, SW_LABEL_STACK);
     const char *key = stack != NULL ? suffix_in(stack, s->spec->annotations->name) : NULL;
+    const Swarm__V1__ContainerSpec *c = s->spec->task->container;
+    const struct check_service was = { .spec = s->stored != NULL ? s->stored->s->spec : NULL,
+                                       .stored = s->stored };
+
+    if (key == NULL)
+        return;
+    if (!all->is_read)
+        read_leftovers(all, k->view);
+    for (size_t i = 0; i < c->n_mounts && i < CHECK_MOUNTS_MAX; i++) {
+        const Swarm__V1__Mount *m = c->mounts[i];
+        SW_CLEANUP(sw_free_ptr) char *name = name_at(s, m, m->target, check_first_slot(s->spec));
+        const char *suffix = name != NULL ? suffix_in(stack, name) : NULL;
+
+        if (suffix == NULL || (was.spec != NULL && mounts(&was, name, check_first_slot(s->spec))))
+            continue;
+        for (size_t n = 0; n < all->n; n++) {
+            SW_CLEANUP(sw_free_ptr) char *former = former_stack_of(&all->v[n], key, suffix);
+
+            if (former != NULL)
+                compare_leftover(k, s, &all->v[n], former, m, m->target);
+        }
+    }
+    for (size_t n = 0; n < all->n; n++) {
+        const struct leftover *l = &all->v[n];
+        SW_CLEANUP(sw_free_ptr)
+        char *former = l->user != NULL && l->target != NULL && *l->target != '\0'
+                           ? former_stack_of(l, key, NULL)
+                           : NULL;
+
+        if (former != NULL && mount_at(s->spec, l->target) == NULL)
+            compare_leftover(k, s, l, former, NULL, l->target);
+    }
+}
+
+void refuse_empty_starts(const struct check_cluster *k)
+{
+    struct leftovers all = { 0 };
     const struct view_service *old;
 
-    if (!volume_policy_follows(s->spec))
-        return;
-    if (s->stored != NULL) {
-        compare(k, s, s->stored);
-        return;
+    for (const struct check_service *s = k->services; s < k->services + k->deploy->n_specs; s++) {
+        if (!s->is_examined || !volume_policy_follows(s->spec))
+            continue;
+        if (s->stored != NULL)
+            compare(k, s, s->stored);
+        for (const char *rest = k->deploy->dropped;
+             s->stored == NULL && (old = rename_next_dropped(k->view, &rest));) {
+            if (rename_runs_same_program(old->s->spec, s->spec))
+                compare(k, s, old);
+        }
+        if (k->deploy->scope != DATA_DEPLOY_PREVIEWED)
+            compare_leftovers(k, s, &all);
     }
-    for (const char *rest = k->deploy->dropped; (old = rename_next_dropped(k->view, &rest));) {
-        if (rename_runs_same_program(old->s->spec, s->spec))
-            compare(k, s, old);
-    }
-    if (key != NULL)
-        compare_removed_stacks(k, s, key);
+    sw_free(all.v);
 }
 
 /* ---- a volume that no service mounts any more ------------------------------------------------ */
@@ -560,7 +699,8 @@ static bool is_mounted_by_other(const struct data_change *c, const char *name, u
     {
         const struct view_service *s = view_as_service(sw_list_entry(l, struct view_object, link));
 
-        if (s != c->service && mounts(&(struct check_service){ s->s->spec, s, NULL }, name, slot))
+        if (s != c->service &&
+            mounts(&(struct check_service){ .spec = s->s->spec, .stored = s }, name, slot))
             return true;
     }
     return false;
@@ -568,9 +708,9 @@ static bool is_mounted_by_other(const struct data_change *c, const char *name, u
 
 void warn_of_former_volumes(const struct data_change *c, struct data_answer *a)
 {
-    const struct check_service next = { c->next, c->service, NULL };
-    const struct check_service was = { c->service != NULL ? c->service->s->spec : NULL, c->service,
-                                       NULL };
+    const struct check_service next = { .spec = c->next, .stored = c->service };
+    const struct check_service was = { .spec = c->service != NULL ? c->service->s->spec : NULL,
+                                       .stored = c->service };
     const Swarm__V1__ContainerSpec *old = was.spec != NULL ? was.spec->task->container : NULL;
     const struct sw_labels labels = service_labels(c->next);
 

@@ -3,6 +3,7 @@
 #ifndef SWARM_MANAGER_STORAGE_CHECK_PARTS_H
 #define SWARM_MANAGER_STORAGE_CHECK_PARTS_H
 
+#include "common/base/buf.h"
 #include "manager/storage/check/check.h"
 #include "manager/volume/record.h"
 
@@ -15,6 +16,7 @@ struct check_service {
     const Swarm__V1__ServiceSpec *spec; /* has a name and a mode */
     const struct view_service *stored;  /* NULL if it is being created */
     struct sw_strs *refusals;           /* NULL unless the deploy has it */
+    bool is_examined;                   /* the deploy may change where it has data */
 };
 
 /* The services of the deploy, followed by the others that remain. */
@@ -40,11 +42,28 @@ const char *check_node_word(const struct view *v, uint64_t node);
 /** check_stack_of_mount() - the stack whose file declares the volume of @m; NULL if it is external. Borrowed. */
 const char *check_stack_of_mount(const Swarm__V1__Mount *m);
 
-void refuse_apart(const struct check_cluster *k);
-void refuse_empty_start(const struct check_cluster *k, const struct check_service *s);
-void refuse_other_stacks_volume(const struct check_cluster *k, const struct check_service *s);
+/** check_is_plain() - true if a shell and the option --mount take @text as it is. */
+bool check_is_plain(const char *text);
+/** check_node_for() - a node that meets the constraints of @spec, or NULL. If possible it is the one with the key
+ * @preferred, or else one that is up. */
+const struct view_node *check_node_for(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                                       uint64_t preferred);
 
-/* In these, c->next has a name and a mode. */
+/**
+ * check_put_own_volume() - append the remedies that give @s another volume than that of its mount @m
+ * @m:     may be NULL
+ * @name:  proposed for it; a number is added if that is taken
+ * @place: where the user must change the name, such as "in stack shop"
+ */
+void check_put_own_volume(struct sw_buf *out, const struct view *v, const struct check_service *s,
+                          const Swarm__V1__Mount *m, const char *name, const char *place);
+
+/* Each adds the refusals of one file in the table of README.md to the services that are examined. */
+void refuse_apart(const struct check_cluster *k);
+void refuse_empty_starts(const struct check_cluster *k);
+void refuse_other_stacks_volumes(const struct check_cluster *k);
+
+/* Each adds the warnings of one file. In these, c->next has a name and a mode. */
 void warn_of_placement(const struct data_change *c, struct data_answer *a);
 void warn_of_former_volumes(const struct data_change *c, struct data_answer *a);
 void warn_of_sharing(const struct data_change *c, struct data_answer *a);

@@ -175,29 +175,52 @@ static const char *other_owner(const struct check_service *s, const Swarm__V1__M
     return NULL;
 }
 
-void refuse_other_stacks_volume(const struct check_cluster *k, const struct check_service *s)
+static void check_owner(const struct check_cluster *k, const struct check_service *s,
+                        const Swarm__V1__Mount *m)
 {
-    const Swarm__V1__ContainerSpec *c = s->spec->task->container;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    SW_CLEANUP(sw_free_ptr) char *name = NULL;
+    SW_CLEANUP(sw_free_ptr) char *place = NULL;
+    const char *stack = check_stack_of_mount(m);
+    const char *owner = NULL;
 
-    for (size_t i = 0; i < c->n_mounts && i < CHECK_MOUNTS_MAX; i++) {
-        const Swarm__V1__Mount *m = c->mounts[i];
-        const char *stack = check_stack_of_mount(m);
-        const char *owner = NULL;
+    /* A name with the service or the task in it differs between stacks. */
+    if (stack == NULL || m->source[0] == '\0' || data_mount_kind(m) == DATA_MOUNT_NONE ||
+        strstr(m->source, ".Service.") != NULL || strstr(m->source, ".Task.ID") != NULL ||
+        strstr(m->source, ".Task.Name") != NULL || stack_mounts(k->view, stack, m))
+        return;
+    for (size_t n = k->deploy->n_specs; owner == NULL && n < k->n; n++)
+        owner = other_owner(s, m, k->services[n].spec);
+    if (owner == NULL)
+        return;
+    name = sw_asprintf("%s_%s", stack, m->source);
+    place = sw_asprintf("in stack %s", stack);
+    sw_buf_printf(
+        &text,
+        "volume %s belongs to stack %s, and service %s would open it too\n"
+        "  To use the same data in both stacks, if their programs expect that, declare the "
+        "volume with \"external: true\" in this one",
+        m->source, owner, s->spec->annotations->name);
+    check_put_own_volume(&text, k->view, s, m, name, place);
+    check_refuse(s, sw_strdup(sw_buf_str(&text)));
+}
 
-        /* A name with the service or the task in it differs between stacks. */
-        if (stack == NULL || m->source[0] == '\0' || data_mount_kind(m) == DATA_MOUNT_NONE ||
-            strstr(m->source, ".Service.") != NULL || strstr(m->source, ".Task.ID") != NULL ||
-            strstr(m->source, ".Task.Name") != NULL || stack_mounts(k->view, stack, m))
-            continue;
-        for (size_t n = k->deploy->n_specs; owner == NULL && n < k->n; n++)
-            owner = other_owner(s, m, k->services[n].spec);
-        if (owner != NULL)
-            check_refuse(s,
-                         sw_asprintf("volume %s belongs to stack %s, and service %s would open "
-                                     "it too\n"
-                                     "  To continue with that data in both stacks, declare the "
-                                     "volume with \"external: true\" in this one.\n"
-                                     "  To start empty, give the volume another \"name\", or none.",
-                                     m->source, owner, s->spec->annotations->name));
+void refuse_other_stacks_volumes(const struct check_cluster *k)
+{
+    SW_CLEANUP(sw_map_fini) struct sw_map sources = { 0 }; /* of the services outside the deploy */
+
+    for (size_t i = k->deploy->n_specs; i < k->n; i++) {
+        const Swarm__V1__ContainerSpec *c = k->services[i].spec->task->container;
+
+        for (size_t n = 0; n < c->n_mounts; n++)
+            sw_strmap_set(&sources, c->mounts[n]->source, c->mounts[n]);
+    }
+    for (const struct check_service *s = k->services; s < k->services + k->deploy->n_specs; s++) {
+        const Swarm__V1__ContainerSpec *c = s->spec->task->container;
+
+        for (size_t i = 0; s->is_examined && i < c->n_mounts && i < CHECK_MOUNTS_MAX; i++) {
+            if (sw_strmap_get(&sources, c->mounts[i]->source) != NULL)
+                check_owner(k, s, c->mounts[i]);
+        }
     }
 }

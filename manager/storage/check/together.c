@@ -4,57 +4,93 @@
  * Two slots are connected if they have the same home of a volume, or will get the same one. A *group* is all that
  * is connected with a slot, directly or through others. It needs one node that has all its tied homes and meets
  * all its constraints. Separate homes of one name do not connect their users. */
-#include <assert.h>
 #include <string.h>
+#include <strings.h>
 
 #include "common/base/alloc.h"
+#include "common/rules/constraint.h"
 #include "common/rules/label.h"
 #include "manager/service/scheduler/volume_drain.h"
 #include "manager/storage/check/parts.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/policy.h"
-#include "proto/data_mount.h"
 #include "proto/pb.h"
-
-#define GROUP_SLOTS_MAX 1024 /* of a larger group, the rest is not examined */
 
 struct member {
     const struct check_service *service;
     const Swarm__V1__ServiceSpec *spec;
     uint64_t slot;
+    const char *shared; /* a volume or folder that connects it with its group; or NULL */
+    enum { NOT_ASKED, HAS_NODE, HAS_NO_NODE } constraints;
+};
+
+struct members {
+    struct member *v;
+    size_t n;
+};
+
+struct users { /* of one volume or folder */
+    struct members slots;
+    bool has_writer;
+    char name[];
+};
+
+/* The services as they are stored, or as they will be. */
+struct version {
+    const struct check_cluster *k;
+    bool is_before;
+    struct sw_map users; /* by name; empty until a group needs it */
 };
 
 /* What a slot shares with others. */
 struct link {
-    char *name;
+    const char *name;
     const Swarm__V1__VolumeCopy *home; /* NULL: it has none yet */
-    const struct member *first;        /* through which it was found */
+    size_t first;                      /* the member through which it was found */
     bool is_common;                    /* two members have it */
     bool is_tied;                      /* it has data, and stays on its node */
 };
 
 struct group {
     const struct check_cluster *k;
-    bool is_before; /* of the stored specifications */
-    struct member *members;
-    size_t n_members;
+    struct version *version;
+    bool with_new_folders; /* a folder without a home connects its users */
+    struct members members;
     struct link *links;
     size_t n_links;
+    struct sw_map has_member; /* by key_of() */
+    struct sw_map has_link;   /* by the address of its home, or else of its users */
 };
 
 static void group_fini(struct group *g)
 {
-    for (size_t i = 0; i < g->n_links; i++)
-        sw_free(g->links[i].name);
     sw_free(g->links);
-    sw_free(g->members);
+    sw_free(g->members.v);
+    sw_map_fini(&g->has_member);
+    sw_map_fini(&g->has_link);
+}
+
+static void version_fini(struct version *w)
+{
+    struct users *u;
+
+    for (size_t it = 0; (u = sw_map_next(&w->users, &it)) != NULL; sw_free(u))
+        sw_free(u->slots.v);
+    sw_map_fini(&w->users);
+}
+
+static void members_add(struct members *l, struct member m)
+{
+    if ((l->n & (l->n + 1)) == 0)
+        l->v = sw_realloc(l->v, 2 * (l->n + 1) * sizeof(m));
+    l->v[l->n++] = m;
 }
 
 /* Return: NULL if @s has no homes. */
-static const Swarm__V1__ServiceSpec *spec_of(const struct group *g, const struct check_service *s)
+static const Swarm__V1__ServiceSpec *spec_of(const struct version *w, const struct check_service *s)
 {
-    const Swarm__V1__ServiceSpec *spec = !g->is_before       ? s->spec
+    const Swarm__V1__ServiceSpec *spec = !w->is_before       ? s->spec
                                          : s->stored != NULL ? s->stored->s->spec
                                                              : NULL;
 
@@ -66,44 +102,55 @@ static const char *name_of(const struct member *m)
     return m->spec->annotations->name;
 }
 
-static void data_of(const struct group *g, const struct member *m, struct local_volumes *out)
+static uint64_t key_of(const struct check_cluster *k, const struct member *m)
+{
+    return (uint64_t)(m->service - k->services) * (CHECK_SLOTS_MAX + 1) + m->slot;
+}
+
+static void data_of(const struct view *v, const struct member *m, struct local_volumes *out)
 {
     const struct view_service *stored = m->service->stored;
 
-    local_data_of_slot(g->k->view, m->spec, stored != NULL ? stored->o->id : NULL, m->slot, out);
+    local_data_of_slot(v, m->spec, stored != NULL ? stored->o->id : NULL, m->slot, out);
+}
+
+/* Return: false if @m has no data. */
+static bool index_slot(struct version *w, const struct member *m)
+{
+    SW_CLEANUP(local_volumes_fini) struct local_volumes data = { 0 };
+
+    data_of(w->k->view, m, &data);
+    for (size_t i = 0; i < data.n; i++) {
+        struct users *u = sw_strmap_get(&w->users, data.names[i]);
+
+        if (u == NULL) {
+            u = sw_calloc(1, sizeof(*u) + strlen(data.names[i]) + 1);
+            sw_strmap_set(&w->users, strcpy(u->name, data.names[i]), u);
+        }
+        members_add(&u->slots, *m);
+        u->has_writer |= (data.flags[i] & LOCAL_WRITABLE) != 0;
+    }
+    return data.n > 0;
+}
+
+/* Return: NULL if no slot that is examined has @name. */
+static const struct users *users_of(struct version *w, const char *name)
+{
+    const size_t n = w->users.len == 0 ? w->k->n : 0;
+
+    for (const struct check_service *s = w->k->services; s < w->k->services + n; s++) {
+        struct member m = { .service = s, .spec = spec_of(w, s) };
+
+        if (m.spec == NULL)
+            continue;
+        for (m.slot = check_first_slot(m.spec);
+             m.slot <= check_last_slot(m.spec) && index_slot(w, &m);)
+            m.slot++;
+    }
+    return sw_strmap_get(&w->users, name);
 }
 
 /* ---- the group ------------------------------------------------------------------------------- */
-
-/* A quick test that spares most services the expansion of their templates. */
-static bool may_mount(const Swarm__V1__ServiceSpec *spec, const char *name)
-{
-    const Swarm__V1__ContainerSpec *c = spec->task->container;
-    const size_t len = strlen(spec->annotations->name);
-
-    for (size_t i = 0; i < c->n_mounts; i++) {
-        const char *source = c->mounts[i]->source;
-        const size_t literal = strcspn(source, "{");
-
-        if (folder_is_name(name)
-                ? data_mount_host_path(c->mounts[i]) != NULL
-                : source[0] != '\0' &&
-                      strncmp(source, name, literal + (source[literal] == '\0')) == 0)
-            return true;
-    }
-    return strncmp(name, spec->annotations->name, len) == 0 && name[len] == '.'; /* a slot volume */
-}
-
-static bool has_writer(const struct group *g, const char *name)
-{
-    for (size_t i = 0; i < g->k->n; i++) {
-        const Swarm__V1__ServiceSpec *spec = spec_of(g, &g->k->services[i]);
-
-        if (spec != NULL && may_mount(spec, name) && !local_volume_is_read_only(spec, name))
-            return true;
-    }
-    return false;
-}
 
 struct constraints {
     const struct view *view;
@@ -119,11 +166,11 @@ static bool constraints_allow(const void *arg, uint64_t node)
 
 /* Sets @home to the one that @m has or will join, or to NULL if the first task creates it.
  * Return: false if @m need not share a home of @name. */
-static bool find_home(const struct group *g, const struct member *m, const char *name,
+static bool find_home(const struct group *g, const struct member *m, const struct users *u,
                       const Swarm__V1__VolumeCopy **home)
 {
     const struct view *v = g->k->view;
-    const Swarm__V1__Volume *record = volume_record(v, name);
+    const Swarm__V1__Volume *record = volume_record(v, u->name);
     const struct volume_node_filter allowed = { constraints_allow,
                                                 &(struct constraints){ v, m->spec->task } };
     const bool spreads = volume_policy_spreads(m->spec);
@@ -134,93 +181,70 @@ static bool find_home(const struct group *g, const struct member *m, const char 
                 : volume_home_among(record, m->spec, m->slot, &allowed);
     /* A folder that its tasks have left unchanged is usually a configuration file. */
     if (*home != NULL)
-        return !folder_is_name(name) ||
-               ((*home)->has_data && !folder_is_exempt(view_node(v, (*home)->node), name));
-    return !spreads && (!local_volume_is_read_only(m->spec, name) || has_writer(g, name));
+        return !folder_is_name(u->name) ||
+               ((*home)->has_data && !folder_is_exempt(view_node(v, (*home)->node), u->name));
+    return !spreads && u->has_writer && (g->with_new_folders || !folder_is_name(u->name));
 }
 
-/* Return: a node that meets the constraints of both, or NULL. */
-static const struct view_node *common_node(const struct view *v, const Swarm__V1__ServiceSpec *a,
-                                           const Swarm__V1__ServiceSpec *b)
+static void add_member(struct group *g, struct member m, const char *shared)
 {
-    sw_list_each(l, view_list(v, VIEW_NODE))
-    {
-        const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
-
-        if (volume_drain_allows(a->task, node->n) && volume_drain_allows(b->task, node->n))
-            return node;
-    }
-    return NULL;
-}
-
-static bool has_member(const struct group *g, const struct member *m)
-{
-    for (size_t i = 0; i < g->n_members; i++) {
-        if (g->members[i].service == m->service && g->members[i].slot == m->slot)
-            return true;
-    }
-    return false;
-}
-
-/* Adds the slots of @s that have @link. */
-static void add_users(struct group *g, struct link *link, const struct check_service *s)
-{
-    struct member m = { s, spec_of(g, s), 0 };
-
-    if (m.spec == NULL || !may_mount(m.spec, link->name) ||
-        (link->home == NULL && folder_is_name(link->name) &&
-         common_node(g->k->view, m.spec, link->first->spec) == NULL))
+    if (sw_map_get(&g->has_member, key_of(g->k, &m)) != NULL)
         return;
-    for (m.slot = check_first_slot(m.spec); m.slot <= check_last_slot(m.spec); m.slot++) {
-        SW_CLEANUP(local_volumes_fini) struct local_volumes data = { 0 };
-        const Swarm__V1__VolumeCopy *home;
-
-        data_of(g, &m, &data);
-        if (!local_volumes_has(&data, link->name) || !find_home(g, &m, link->name, &home) ||
-            home != link->home)
-            continue;
-        link->is_common |= s != link->first->service || m.slot != link->first->slot;
-        /* The new constraints of a user move the volume, as a drain does. */
-        if (!g->is_before && link->is_tied &&
-            volume_users_find(home->users, home->n_users, name_of(&m)) != NULL &&
-            !volume_drain_allows(m.spec->task, view_node(g->k->view, home->node)->n))
-            link->is_tied = false;
-        if (g->n_members < GROUP_SLOTS_MAX && !has_member(g, &m))
-            g->members[g->n_members++] = m;
-    }
+    sw_map_set(&g->has_member, key_of(g->k, &m), g);
+    m.shared = shared;
+    members_add(&g->members, m);
 }
 
-static void add_link(struct group *g, const struct member *m, const char *name)
+/* Adds the volume of @u that the member @first has, and the slots that share it. */
+static void add_link(struct group *g, size_t first, const struct users *u)
 {
+    const struct view *v = g->k->view;
+    struct link link = { .name = u->name, .first = first };
     const Swarm__V1__VolumeCopy *home;
-    struct link *link;
+    size_t n_users = 0;
+    uintptr_t key;
 
-    assert(m->spec != NULL); /* only a service that follows its volumes is a member */
-    if (!find_home(g, m, name, &home))
+    if (!find_home(g, &g->members.v[first], u, &link.home))
         return;
-    for (size_t i = 0; i < g->n_links; i++) {
-        if (g->links[i].home == home && strcmp(g->links[i].name, name) == 0)
-            return;
+    key = link.home != NULL ? (uintptr_t)link.home : (uintptr_t)u;
+    if (sw_map_get(&g->has_link, key) != NULL)
+        return;
+    sw_map_set(&g->has_link, key, g);
+    link.is_tied = check_is_tied_home(v, link.home);
+    for (const struct member *m = u->slots.v; m < u->slots.v + u->slots.n; m++) {
+        if (!find_home(g, m, u, &home) || home != link.home)
+            continue;
+        /* The new constraints of a user move the volume, as a drain does. */
+        if (!g->version->is_before && link.is_tied &&
+            volume_users_find(home->users, home->n_users, name_of(m)) != NULL &&
+            !volume_drain_allows(m->spec->task, view_node(v, home->node)->n))
+            link.is_tied = false;
+        add_member(g, *m, u->name);
+        n_users++;
     }
-    g->links = sw_realloc(g->links, (g->n_links + 1) * sizeof(*g->links));
-    link = &g->links[g->n_links++];
-    *link =
-        (struct link){ sw_strdup(name), home, m, .is_tied = check_is_tied_home(g->k->view, home) };
-    for (size_t i = 0; i < g->k->n; i++)
-        add_users(g, link, &g->k->services[i]);
+    link.is_common = n_users > 1;
+    if (link.is_common && g->members.v[first].shared == NULL)
+        g->members.v[first].shared = u->name;
+    g->links = sw_realloc(g->links, (g->n_links + 1) * sizeof(link));
+    g->links[g->n_links++] = link;
 }
 
 static void find_group(struct group *g, const struct check_service *s, uint64_t slot)
 {
-    g->members = sw_malloc(GROUP_SLOTS_MAX * sizeof(*g->members));
-    if (spec_of(g, s) != NULL)
-        g->members[g->n_members++] = (struct member){ s, spec_of(g, s), slot };
-    for (size_t i = 0; i < g->n_members && g->n_links < GROUP_SLOTS_MAX; i++) {
+    const Swarm__V1__ServiceSpec *spec = spec_of(g->version, s);
+
+    if (spec != NULL)
+        add_member(g, (struct member){ .service = s, .spec = spec, .slot = slot }, NULL);
+    for (size_t i = 0; i < g->members.n; i++) {
         SW_CLEANUP(local_volumes_fini) struct local_volumes data = { 0 };
 
-        data_of(g, &g->members[i], &data);
-        for (size_t n = 0; n < data.n && n < CHECK_MOUNTS_MAX; n++)
-            add_link(g, &g->members[i], data.names[n]);
+        data_of(g->k->view, &g->members.v[i], &data);
+        for (size_t n = 0; n < data.n && n < CHECK_MOUNTS_MAX; n++) {
+            const struct users *u = users_of(g->version, data.names[n]);
+
+            if (u != NULL)
+                add_link(g, i, u);
+        }
     }
 }
 
@@ -241,10 +265,14 @@ static bool may_change_next(const struct group *g, const struct member *m)
 /* Return: a member whose constraints exclude @node, or NULL. One that no node suits waits for a new node anyway. */
 static const struct member *excluder_of(const struct group *g, const struct view_node *node)
 {
-    for (const struct member *m = g->members; m < g->members + g->n_members; m++) {
-        if ((m == g->members || m->service != m[-1].service) &&
-            !volume_drain_allows(m->spec->task, node->n) && !may_change_next(g, m) &&
-            common_node(g->k->view, m->spec, m->spec) != NULL)
+    for (struct member *m = g->members.v; m < g->members.v + g->members.n; m++) {
+        if ((m != g->members.v && m->service == m[-1].service) || m->constraints == HAS_NO_NODE ||
+            volume_drain_allows(m->spec->task, node->n) || may_change_next(g, m))
+            continue;
+        if (m->constraints == NOT_ASKED)
+            m->constraints =
+                check_node_for(g->k->view, m->spec, 0) != NULL ? HAS_NODE : HAS_NO_NODE;
+        if (m->constraints == HAS_NODE)
             return m;
     }
     return NULL;
@@ -267,10 +295,10 @@ static const struct view_node *choose_node(const struct group *g)
     {
         const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
 
-        if (best == NULL && excluder_of(g, node) == NULL)
-            best = node;
+        if (best != NULL || excluder_of(g, node) == NULL)
+            return best != NULL ? best : node;
     }
-    return best;
+    return NULL;
 }
 
 /* Return: the volume that is the likely cause, which is a new one if there is any. */
@@ -285,25 +313,111 @@ static const struct link *common_link(const struct group *g)
     return best;
 }
 
+/* Adds to @labels those that the constraints of @m require, and that are not set. */
+static void add_required_labels(Swarm__V1__Annotations *labels, const struct member *m)
+{
+    static const char prefix[] = "node.labels.";
+    const Swarm__V1__Placement *p = m->spec->task->placement;
+    const size_t skip = sizeof(prefix) - 1;
+
+    for (size_t i = 0; p != NULL && i < p->n_constraints; i++) {
+        SW_CLEANUP(pb_free_ptr) Swarm__V1__Label *label = pb_new(&swarm__v1__label__descriptor);
+        struct sw_constraint c;
+        struct sw_err ignored;
+
+        if (sw_constraint_split(p->constraints[i], &c, &ignored) < 0 || !c.equal ||
+            c.key_len <= skip || strncasecmp(c.key, prefix, skip) != 0)
+            continue;
+        label->key = sw_strndup(c.key + skip, c.key_len - skip);
+        label->value = sw_strndup(c.value, c.value_len);
+        if (view_label(labels, label->key) == NULL && check_is_plain(label->key) &&
+            check_is_plain(label->value))
+            pb_add(&labels->n_labels, &labels->labels, sw_steal(label));
+    }
+}
+
+/* Return: the options of "node update" with which @node suits @g, for sw_free(). NULL if no labels do that, or if they
+ * would take another service off the node or start a global one there. */
+static char *labels_for(const struct group *g, const struct view_node *node)
+{
+    const Swarm__V1__Annotations none = SWARM__V1__ANNOTATIONS__INIT;
+    const Swarm__V1__Annotations *was =
+        node->n->spec->annotations != NULL ? node->n->spec->annotations : &none;
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Annotations *labels = pb_clone(was);
+    SW_CLEANUP(sw_buf_fini) struct sw_buf options = SW_BUF_INIT;
+    Swarm__V1__NodeSpec spec = *node->n->spec;
+    Swarm__V1__Node next = *node->n;
+
+    spec.annotations = labels;
+    next.spec = &spec;
+    for (const struct member *m = g->members.v; m < g->members.v + g->members.n; m++) {
+        add_required_labels(labels, m);
+        if (volume_node_is_down(node) || node_is_drained(node->n) ||
+            !volume_drain_allows(m->spec->task, &next))
+            return NULL;
+    }
+    for (const struct check_service *s = g->k->services; s < g->k->services + g->k->n; s++) {
+        const bool is_allowed = volume_drain_allows(s->spec->task, node->n);
+
+        if (is_allowed != volume_drain_allows(s->spec->task, &next) &&
+            (is_allowed || mode_is_global(s->spec)))
+            return NULL;
+    }
+    for (size_t i = was->n_labels; i < labels->n_labels; i++)
+        sw_buf_printf(&options, " --label-add %s=%s", labels->labels[i]->key,
+                      labels->labels[i]->value);
+    return sw_strdup(sw_buf_str(&options));
+}
+
+/* Return: the node with the data of @g, or else one that the constraints of a member allow. */
+static const struct view_node *main_node(const struct group *g)
+{
+    const struct view *v = g->k->view;
+    const struct view_node *any =
+        view_as_node(sw_list_entry(view_list(v, VIEW_NODE)->next, struct view_object, link));
+
+    for (const struct link *l = g->links; l < g->links + g->n_links; l++) {
+        if (check_is_tied_home(v, l->home))
+            return view_node(v, l->home->node);
+    }
+    return check_node_for(v, excluder_of(g, any)->spec, 0);
+}
+
 static char *describe_constraints(const struct group *g)
 {
     const struct link *link = common_link(g);
+    const struct view_node *node = main_node(g);
+    const struct member *apart = excluder_of(g, node);
+    const Swarm__V1__ContainerSpec *c = apart->spec->task->container;
+    SW_CLEANUP(sw_free_ptr) char *place = sw_asprintf("for service %s", name_of(apart));
+    SW_CLEANUP(sw_free_ptr) char *labels = labels_for(g, node);
     SW_CLEANUP(sw_strs_fini) struct sw_strs seen = { 0 };
-    SW_CLEANUP(sw_buf_fini) struct sw_buf names = SW_BUF_INIT;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    const Swarm__V1__Mount *mount = NULL;
 
-    for (const struct member *m = g->members; m < g->members + g->n_members && seen.n < 8; m++) {
+    for (const struct member *m = g->members.v; m < g->members.v + g->members.n && seen.n < 8;
+         m++) {
         if (m->spec->task->placement == NULL || m->spec->task->placement->n_constraints == 0 ||
             sw_strs_has(&seen, name_of(m)))
             continue;
-        sw_buf_printf(&names, "%s%s", seen.n > 0 ? ", " : "", name_of(m));
+        sw_buf_printf(&text, "%s%s", seen.n > 0 ? ", " : "services ", name_of(m));
         sw_strs_add(&seen, name_of(m));
     }
-    return sw_asprintf("services %s must run on one node because of %s %s, but no node meets all "
-                       "their constraints\n"
-                       "  To share the data, give them constraints that one node meets. If the "
-                       "data is on another node, run: swarm volume move %s NODE\n"
-                       "  To start empty, give each service a volume with its own name.",
-                       sw_buf_str(&names), folder_noun(link->name), link->name, link->name);
+    sw_buf_printf(
+        &text,
+        " must run on one node because of %s %s, but no node meets all their constraints\n"
+        "  To share the data, give them constraints that one node meets",
+        folder_noun(link->name), link->name);
+    if (labels != NULL)
+        sw_buf_printf(&text, ". If %s suits them all, you can instead run: swarm node update%s %s",
+                      view_node_name(node), labels, check_node_word(g->k->view, node->o->key));
+    for (size_t i = 0; apart->shared != NULL && i < c->n_mounts; i++) {
+        if (strcmp(c->mounts[i]->source, apart->shared) == 0)
+            mount = c->mounts[i];
+    }
+    check_put_own_volume(&text, g->k->view, apart->service, mount,
+                         mount != NULL ? mount->source : "", place);
+    return sw_strdup(sw_buf_str(&text));
 }
 
 /* @away is a tied home that is not on @node. */
@@ -317,6 +431,7 @@ static char *describe_move(const struct group *g, const struct link *away,
     const struct link *cause = common_link(g);
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     const struct link *here = g->links;
+    const char *name = check_is_plain(away->name) ? away->name : "/PATH";
 
     while (here < g->links + g->n_links && !(here->is_tied && here->home->node == node->o->key))
         here++;
@@ -332,98 +447,96 @@ static char *describe_move(const struct group *g, const struct link *away,
         sw_buf_printf(&text,
                       "\n  To continue with the data, stop service %s, copy the folder to %s, and "
                       "run: swarm volume use %s/%s",
-                      name_of(away->first), to, to, away->name);
+                      name_of(&g->members.v[away->first]), to, to, name);
     else
         sw_buf_printf(&text, "\n  To continue with the data, run: swarm volume move %s/%s %s", from,
                       away->name, to);
     sw_buf_printf(
         &text,
         "\n  To start empty, and keep that data unused on %s, run: swarm volume use --empty %s/%s",
-        from, to, away->name);
+        from, to, name);
     if (cause->is_common && !cause->is_tied && excluder == NULL)
         sw_buf_printf(&text, "\n  If no task writes to %s, mount it read-only.", cause->name);
     return sw_strdup(sw_buf_str(&text));
 }
 
-/* Return: why no node suits @g, for sw_free(); or NULL. */
-static char *find_conflict(const struct group *g)
+/* Return: true if no node suits @g. Then @why, unless it is NULL, gets the reason, for sw_free(). */
+static bool has_conflict(const struct group *g, char **why)
 {
-    const struct view_node *node = g->n_links > 0 ? choose_node(g) : NULL;
+    const struct view_node *node;
 
+    if (g->n_links == 0 || view_count(g->k->view, VIEW_NODE) == 0)
+        return false;
+    node = choose_node(g);
+    /* Services that constraints keep apart each get their own folder. */
+    if (node == NULL && !g->with_new_folders && why != NULL)
+        *why = describe_constraints(g);
     if (node == NULL)
-        return g->n_links > 0 && view_count(g->k->view, VIEW_NODE) > 0 ? describe_constraints(g)
-                                                                       : NULL;
+        return !g->with_new_folders;
     for (const struct link *l = g->links; l < g->links + g->n_links; l++) {
-        if (l->is_tied && l->home->node != node->o->key)
-            return describe_move(g, l, node);
+        if (!l->is_tied || l->home->node == node->o->key)
+            continue;
+        if (why != NULL)
+            *why = describe_move(g, l, node);
+        return true;
     }
-    return NULL;
+    return false;
 }
 
 /* ---- the deploy ------------------------------------------------------------------------------ */
 
-static bool is_unchanged(const struct check_service *s)
+struct pass {
+    struct version before, after;
+    bool with_new_folders;
+    bool has_refused;
+    struct sw_map done; /* the slots of the groups that have been judged */
+};
+
+static void check_slot(struct pass *p, const struct member *m)
 {
-    const Swarm__V1__ServiceSpec *was = s->stored != NULL ? s->stored->s->spec : NULL;
-    const Swarm__V1__ContainerSpec *c = s->spec->task->container;
+    const struct check_cluster *k = p->after.k;
+    SW_CLEANUP(group_fini)
+    struct group g = { k, &p->after, .with_new_folders = p->with_new_folders };
+    SW_CLEANUP(group_fini)
+    struct group before = { k, &p->before, .with_new_folders = p->with_new_folders };
+    SW_CLEANUP(sw_free_ptr) char *why = NULL;
 
-    if (was == NULL || mode_replicas(s->spec) > mode_replicas(was) ||
-        c->n_mounts != was->task->container->n_mounts ||
-        !pb_equal(s->spec->task->placement, was->task->placement) ||
-        volume_policy_follows(s->spec) != volume_policy_follows(was) ||
-        volume_policy_spreads(s->spec) != volume_policy_spreads(was))
-        return false;
-    for (size_t i = 0; i < c->n_mounts; i++) {
-        if (!pb_equal(c->mounts[i], was->task->container->mounts[i]) ||
-            folder_mount_use(s->spec->annotations, c->mounts[i]) !=
-                folder_mount_use(was->annotations, c->mounts[i]))
-            return false;
-    }
-    return true;
-}
-
-/* A service that cannot be placed already must remain editable. */
-static bool had_conflict(const struct check_cluster *k, const struct member *m)
-{
-    SW_CLEANUP(group_fini) struct group before = { .k = k, .is_before = true };
-    SW_CLEANUP(sw_free_ptr) char *conflict = NULL;
-
-    find_group(&before, m->service, m->slot);
-    conflict = find_conflict(&before);
-    return conflict != NULL;
-}
-
-static uint64_t key_of(const struct check_cluster *k, const struct member *m)
-{
-    return (uint64_t)(m->service - k->services) * (CHECK_SLOTS_MAX + 1) + m->slot;
-}
-
-/* @done: the slots of the groups that have been judged. */
-static void check_slot(const struct check_cluster *k, const struct member *m, struct sw_map *done)
-{
-    SW_CLEANUP(group_fini) struct group g = { .k = k };
-    SW_CLEANUP(sw_free_ptr) char *conflict = NULL;
-
-    if (sw_map_get(done, key_of(k, m)) != NULL)
+    if (sw_map_get(&p->done, key_of(k, m)) != NULL)
         return;
     find_group(&g, m->service, m->slot);
-    conflict = find_conflict(&g);
-    for (size_t i = 0; i < g.n_members; i++)
-        sw_map_set(done, key_of(k, &g.members[i]), done);
-    if (conflict != NULL && !had_conflict(k, m))
-        check_refuse(m->service, sw_steal(conflict));
+    for (size_t i = 0; i < g.members.n; i++)
+        sw_map_set(&p->done, key_of(k, &g.members.v[i]), p);
+    if (!has_conflict(&g, &why))
+        return;
+    /* A service that cannot be placed already must remain editable. */
+    find_group(&before, m->service, m->slot);
+    if (has_conflict(&before, NULL))
+        return;
+    check_refuse(m->service, sw_steal(why));
+    p->has_refused = true;
+}
+
+static void check_services(struct pass *p)
+{
+    const struct check_cluster *k = p->after.k;
+
+    for (const struct check_service *s = k->services; s < k->services + k->deploy->n_specs; s++) {
+        for (uint64_t slot = check_first_slot(s->spec);
+             s->is_examined && slot <= check_last_slot(s->spec); slot++)
+            check_slot(p, &(struct member){ .service = s, .slot = slot });
+    }
+    sw_map_fini(&p->done);
+    sw_map_init(&p->done);
 }
 
 void refuse_apart(const struct check_cluster *k)
 {
-    SW_CLEANUP(sw_map_fini) struct sw_map done = { 0 };
+    struct pass p = { .before = { .k = k, .is_before = true }, .after = { .k = k } };
 
-    for (const struct check_service *s = k->services; s < k->services + k->deploy->n_specs; s++) {
-        const uint64_t last = check_last_slot(s->spec);
-
-        if (is_unchanged(s))
-            continue;
-        for (uint64_t slot = check_first_slot(s->spec); slot <= last; slot++)
-            check_slot(k, &(struct member){ s, s->spec, slot }, &done);
-    }
+    check_services(&p);
+    p.with_new_folders = true;
+    if (!p.has_refused)
+        check_services(&p);
+    version_fini(&p.before);
+    version_fini(&p.after);
 }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <stdio.h>
+#include <time.h>
 
 #include "common/rules/label.h"
 #include "common/rules/service/project_files.h"
@@ -383,6 +384,76 @@ static void service_that_is_renamed_with_its_volume_is_refused(void **state)
         refusals(d, (Swarm__V1__Service *[]){ imaged(with("s_pg", "s_pg"), "redis") }, 1), "");
 }
 
+static void import(uint64_t node, const char *name)
+{
+    report(node, name, IDENTITY(.id = 7, .imported_ns = 1, .token = 9));
+    set_content(node, name, DATA);
+}
+
+static void stack_does_not_start_empty_beside_an_import_with_another_prefix(void **state)
+{
+    (void)state;
+    deploy(with("s_web", "s_logs"), "");
+    import(n[1], "old_data");
+    import(n[2], "files");
+    assert_string_equal(
+        request(with("s_db", "s_data")),
+        "service s_db would start with the new, empty volume s_data at /data, while imported data "
+        "that "
+        "no service uses is in volume old_data on n1\n"
+        "  To continue with the data, mount that volume, or run: swarm volume export n1/old_data | "
+        "swarm volume import n1/s_data\n"
+        "  To start empty, run: swarm volume create s_data\n");
+    expect(request(also(with("s_web", "s_logs"), "s_files")),
+           "export n2/files | swarm volume import n2/s_files\n");
+    assert_string_equal(request(with("s_db", "s_other")), "");
+    assert_string_equal(request(with("old_db", "old_data")), "");
+    assert_string_equal(deploy_both(with("s_db", "s_data"), with("s_dump", "old_data")), "");
+    import(n[1], "s_db_rows");
+    assert_string_equal(request(with("s_db", "s_rows")), "");
+    deploy(with("old_db", "old_data"), "");
+    assert_string_equal(request(with("s_db", "s_data")), "");
+}
+
+static void import_that_no_task_has_used_is_not_renamed_away(void **state)
+{
+    (void)state;
+    deploy(replicas(with("s_db", "rows"), 0), "");
+    import(n[1], "rows");
+    expect(request(with("s_db", "other")), "its data is in volume rows on n1");
+}
+
+static void service_whose_constraints_exclude_its_import_does_not_start_empty(void **state)
+{
+    const Swarm__V1__Task *t;
+
+    (void)state;
+    import(n[1], "rows");
+    t = task(deploy(on_n2(with("s_db", "rows")), ""), 1);
+    assert_int_equal(t->node, 0);
+    expect(t->status->err, "swarm volume move rows NODE");
+}
+
+static void label_that_changes_the_name_of_a_volume_is_a_rename(void **state)
+{
+    const char *source = "{{index .Service.Labels \"v\"}}";
+
+    (void)state;
+    deploy(labelled(with("s_db", source), "v", "one"), "");
+    expect(request(labelled(with("s_db", source), "v", "two")), "its data is in volume one on n0");
+}
+
+static void accepted_deploy_is_not_refused_halfway(void **state)
+{
+    const struct data_deploy d = { .scope = DATA_DEPLOY_PREVIEWED };
+
+    (void)state;
+    model_delete(&m, deploy(with("old_db", "old_data"), ""));
+    run();
+    assert_string_equal(deploy_both(with("new_db", "new_data"), with("new_dump", "old_data")), "");
+    assert_string_equal(refusals(d, (Swarm__V1__Service *[]){ with("new_db", "new_data") }, 1), "");
+}
+
 /* ---- one name is one volume ------------------------------------------------------------------ */
 
 static void services_with_data_on_different_nodes_cannot_share_a_volume(void **state)
@@ -446,6 +517,92 @@ static void constraints_must_allow_a_node_for_a_volume_but_not_for_a_folder(void
            "  To continue with the data, run: swarm volume move n0/data n2\n");
 }
 
+static Swarm__V1__Service *requiring(Swarm__V1__Service *s, const char *constraint)
+{
+    build_constraint(s, constraint);
+    return s;
+}
+
+static void label_node(uint64_t node, const char *key)
+{
+    struct txn *x = model_begin(&m);
+    Swarm__V1__NodeSpec *spec = txn_edit_node(x, view_node(m.view, node))->spec;
+    Swarm__V1__Label *label = pb_new(&swarm__v1__label__descriptor);
+
+    pb_set_string(&label->key, key);
+    pb_set_string(&label->value, "1");
+    if (spec->annotations == NULL)
+        spec->annotations = pb_new(&swarm__v1__annotations__descriptor);
+    pb_add(&spec->annotations->n_labels, &spec->annotations->labels, label);
+    model_commit(&m, x);
+}
+
+static void disjoint_constraints_are_answered_with_a_label_a_copy_and_a_new_volume(void **state)
+{
+    (void)state;
+    label_node(n[1], "db");
+    label_node(n[2], "web");
+    deploy(requiring(with("s_a", "data"), "node.labels.db==1"), "");
+    assert_string_equal(request(requiring(with("s_b", "data"), "node.labels.web == 1")),
+                        "services s_b, s_a must run on one node because of volume data, but no "
+                        "node meets all their constraints\n"
+                        "  To share the data, give them constraints that one node meets. If n1 "
+                        "suits them all, you can "
+                        "instead run: swarm node update --label-add web=1 n1\n"
+                        "  To continue with a copy of the data, change the volume's name to data-2 "
+                        "for service s_b, and run: "
+                        "swarm volume export n1/data | swarm volume import n2/data-2\n"
+                        "  To start empty, change the volume's name to data-2 for service s_b, and "
+                        "run: swarm volume create data-2\n");
+    import(n[0], "data-2");
+    deploy(requiring(with("t_db", "other"), "node.labels.web!=1"), "");
+    expect(request(requiring(with("s_b", "data"), "node.labels.web==1")),
+           "that one node meets\n  To continue with a copy of the data, change the volume's name "
+           "to data-3 ");
+}
+
+static void
+new_folder_of_services_that_constraints_keep_apart_is_accepted_in_any_order(void **state)
+{
+    (void)state;
+    assert_string_equal(
+        refusals((struct data_deploy){ .scope = DATA_DEPLOY_WHOLE },
+                 (Swarm__V1__Service *[]){ with("s_any", "/srv"), on_n0(with("s_a", "/srv")),
+                                           on_n2(with("s_b", "/srv")) },
+                 3),
+        "");
+    deploy(with("s_web", "a"), "");
+    deploy(with("s_cron", "b"), "");
+    expect(deploy_both(also(with("s_web", "a"), "/srv"), also(with("s_cron", "b"), "/srv")),
+           "swarm volume move n1/b n0");
+}
+
+/* Each has a folder and a volume of its own, and all replicas share another volume. */
+static void largest_stack_is_examined_within_seconds(void **state)
+{
+    enum { SERVICES = 1000 };
+    static Swarm__V1__Service *services[SERVICES];
+    static Swarm__V1__ServiceSpec *specs[SERVICES];
+    static struct sw_strs out[SERVICES];
+    clock_t start;
+
+    (void)state;
+    for (int i = 0; i < SERVICES; i++) {
+        SW_CLEANUP(sw_free_ptr) char *name = sw_asprintf("s_%d", i);
+        SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("/srv/%d", i);
+
+        services[i] = replicas(mounting(also(with(name, path), "{{.Service.Name}}"), "common"), 8);
+        specs[i] = services[i]->spec;
+    }
+    start = clock();
+    data_refuse(&(struct data_deploy){ m.view, specs, SERVICES, .scope = DATA_DEPLOY_WHOLE }, out);
+    assert_true(clock() - start < 5 * CLOCKS_PER_SEC);
+    for (int i = 0; i < SERVICES; i++) {
+        assert_int_equal(out[i].n, 0);
+        pb_free(services[i]);
+    }
+}
+
 static void stack_can_change_the_constraints_of_its_services_one_at_a_time(void **state)
 {
     (void)state;
@@ -498,7 +655,16 @@ static void volume_of_another_stack_must_be_external_or_shared(void **state)
 {
     (void)state;
     deploy(declaring(with("live_db", "db")), "");
-    expect(request(declaring(with("test_db", "db"))), "volume db belongs to stack live, and ");
+    assert_string_equal(request(declaring(with("test_db", "db"))),
+                        "volume db belongs to stack live, and service test_db would open it too\n"
+                        "  To use the same data in both stacks, if their programs expect that, "
+                        "declare the volume with "
+                        "\"external: true\" in this one\n"
+                        "  To continue with a copy of the data, change the volume's name to "
+                        "test_db in stack test, and run: "
+                        "swarm volume export n0/db | swarm volume import n0/test_db\n"
+                        "  To start empty, change the volume's name to test_db in stack test, and "
+                        "run: swarm volume create test_db\n");
     expect(request(reading(declaring(with("test_db", "db")))), "belongs to stack live");
     assert_string_equal(request(with("test_db", "db")), "");
     assert_string_equal(
@@ -739,10 +905,18 @@ int main(void)
         T(renamed_stack_is_refused_but_a_second_one_is_not),
         T(renamed_stack_is_refused_for_its_replicated_volume),
         T(service_that_is_renamed_with_its_volume_is_refused),
+        T(stack_does_not_start_empty_beside_an_import_with_another_prefix),
+        T(import_that_no_task_has_used_is_not_renamed_away),
+        T(service_whose_constraints_exclude_its_import_does_not_start_empty),
+        T(label_that_changes_the_name_of_a_volume_is_a_rename),
+        T(accepted_deploy_is_not_refused_halfway),
         T(services_with_data_on_different_nodes_cannot_share_a_volume),
         T(folder_connects_services_only_once_it_is_written),
         T(replicas_with_data_on_different_nodes_cannot_share_a_volume),
         T(constraints_must_allow_a_node_for_a_volume_but_not_for_a_folder),
+        T(disjoint_constraints_are_answered_with_a_label_a_copy_and_a_new_volume),
+        T(new_folder_of_services_that_constraints_keep_apart_is_accepted_in_any_order),
+        T(largest_stack_is_examined_within_seconds),
         T(stack_can_change_the_constraints_of_its_services_one_at_a_time),
         T(services_with_separate_copies_keep_deploying),
         T(service_that_cannot_be_placed_remains_editable),
