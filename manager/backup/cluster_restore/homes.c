@@ -35,6 +35,16 @@ static Swarm__V1__Volume *edit_record(struct volume_batch *b,
                                     : restore_volume_name(volume));
 }
 
+static void depart_all(const struct volume_batch *b, Swarm__V1__VolumeCopy *copy,
+                       Swarm__V1__VolumeUser *const *users, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        for (size_t k = 0; k < users[i]->n_slots; k++)
+            volume_edit_depart(copy, (struct volume_slot){ users[i]->service, users[i]->slots[k] },
+                               b->now_ns);
+    }
+}
+
 /* @is_present: its files are on the target under their name; otherwise the copy is lost. */
 static Swarm__V1__VolumeCopy *add_copy(const struct volume_batch *b, Swarm__V1__Volume *record,
                                        const Swarm__V1__RestoreVolume *volume, bool is_present)
@@ -56,13 +66,7 @@ static Swarm__V1__VolumeCopy *add_copy(const struct volume_batch *b, Swarm__V1__
     copy->used_ns = volume_restored_unused_ns(b->view);
     if (former->n_users > 0)
         volume_decide_home(b, record, copy);
-    for (size_t i = 0; i < former->n_departed; i++) {
-        const Swarm__V1__VolumeUser *user = former->departed[i];
-
-        for (size_t k = 0; k < user->n_slots; k++)
-            volume_edit_depart(copy, (struct volume_slot){ user->service, user->slots[k] },
-                               b->now_ns);
-    }
+    depart_all(b, copy, former->departed, former->n_departed);
     return copy;
 }
 
@@ -164,6 +168,22 @@ static void add_other(struct volume_batch *b, const Swarm__V1__RestoreVolume *vo
         volume_edit_set_outdated(add_copy(b, edit_record(b, volume), volume, true), true);
 }
 
+/* No service mounts the new name, so a prune spares the copy only if it is diverged. */
+static void add_renamed(struct volume_batch *b, const Swarm__V1__RestoreVolume *volume)
+{
+    const Swarm__V1__VolumeCopy *former = volume->copy;
+    const Swarm__V1__Volume *original = volume_batch_get(b, volume->name);
+    Swarm__V1__VolumeCopy *copy = volume_edit_add_copy(
+        volume_batch_edit(b, volume->target_name), view_node(b->view, volume->target), b->now_ns);
+
+    copy->has_data = true;
+    copy->used_ns = volume_restored_unused_ns(b->view);
+    depart_all(b, copy, former->users, former->n_users);
+    depart_all(b, copy, former->departed, former->n_departed);
+    for (size_t i = 0; volume_copy_holds(former) && i < original->n_copies; i++)
+        volume_edit_diverge(copy, original->copies[i], b->now_ns);
+}
+
 void restore_give_homes(const struct view *v, const Swarm__V1__Restore *r, int64_t now_ns,
                         struct txn *x)
 {
@@ -182,8 +202,14 @@ void restore_give_homes(const struct view *v, const Swarm__V1__Restore *r, int64
             add_lost_home(&b, volume);
     }
     for (size_t i = 0; i < r->n_volumes; i++) {
-        if (r->volumes[i]->copy->n_users == 0 && r->volumes[i]->mount == NULL)
-            add_other(&b, r->volumes[i]);
+        const Swarm__V1__RestoreVolume *volume = r->volumes[i];
+
+        if (volume->mount != NULL)
+            continue;
+        if (volume->copy->n_users == 0)
+            add_other(&b, volume);
+        if (volume->displaced && volume->copy->has_data && !volume->copy->outdated)
+            add_renamed(&b, volume);
     }
     volume_batch_write(&b, false);
 }

@@ -389,24 +389,50 @@ static bool had_data(const struct view *v, const Swarm__V1__RestoreVolume *folde
     return home != NULL && home->has_data;
 }
 
+/* Return: the folder of another former node that has the path of @folder on its machine, or NULL. */
+static const Swarm__V1__RestoreVolume *occupant_of(const Swarm__V1__Restore *r,
+                                                   const Swarm__V1__RestoreVolume *folder)
+{
+    for (size_t i = 0; i < r->n_volumes; i++) {
+        const Swarm__V1__RestoreVolume *other = r->volumes[i];
+
+        if (other != folder && other->target == folder->target &&
+            restore_install_path(other) != NULL && strcmp(other->name, folder->name) == 0)
+            return other;
+    }
+    return NULL;
+}
+
 char *restore_folder_reason(const struct view *v, const Swarm__V1__Restore *r,
                             const Swarm__V1__RestoreVolume *folder)
 {
     const char *node = view_node_name(view_node(v, folder->target));
-    SW_CLEANUP(sw_free_ptr) char *what = NULL;
+    const char *path = folder->mount->host_path;
+    const bool is_saved = folder->state == RESTORE_VOLUME(SAVED);
+    const Swarm__V1__RestoreVolume *occupant;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf out = SW_BUF_INIT;
 
     if (folder->copy->n_users == 0 || folder->state == RESTORE_VOLUME(DISPOSABLE) ||
-        folder->mount->installed)
+        folder->mount->installed ||
+        (!is_saved && folder->reason[0] == '\0' && is_inside_installed(r, folder)))
         return NULL;
-    if (folder->state == RESTORE_VOLUME(SAVED))
-        return sw_asprintf("was restored only as volume %s on %s: copy its files to the path",
-                           folder->target_name, node);
-    if (folder->reason[0] == '\0' && is_inside_installed(r, folder))
-        return NULL;
-    what = folder->reason[0] != '\0' ? sw_asprintf("was not restored (%s)", folder->reason)
-                                     : sw_strdup("is not in this backup");
-    if (had_data(v, folder))
-        return sw_asprintf("%s: copy its files to %s, and run \"swarm volume use %s/%s\"", what,
-                           node, node, folder->mount->host_path);
-    return sw_asprintf("%s: copy its files to %s", what, node);
+    if (is_saved)
+        sw_buf_printf(&out, "was restored only as volume %s on %s", folder->target_name, node);
+    else if (folder->reason[0] != '\0')
+        sw_buf_printf(&out, "was not restored (%s)", folder->reason);
+    else
+        sw_buf_puts(&out, "is not in this backup");
+    occupant = occupant_of(r, folder);
+    if (occupant != NULL) {
+        sw_buf_printf(&out, "; %s has the files of %s at that path", node, occupant->hostname);
+        if (is_saved ? folder->mount->followed : had_data(v, folder))
+            sw_buf_printf(
+                &out, ", so copy this folder to another node, and run \"swarm volume use NODE/%s\"",
+                path);
+    } else {
+        sw_buf_printf(&out, ": copy its files to %s", is_saved ? "the path" : node);
+        if (!is_saved && had_data(v, folder))
+            sw_buf_printf(&out, ", and run \"swarm volume use %s/%s\"", node, path);
+    }
+    return sw_strdup(sw_buf_str(&out));
 }

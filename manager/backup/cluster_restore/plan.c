@@ -62,20 +62,31 @@ static bool is_saved(const Swarm__V1__RestoreVolume *volume)
 
 /* ---- the manifest ---- */
 
+static bool is_missing_home(const Swarm__V1__RestoreVolume *volume)
+{
+    return volume->state == RESTORE_VOLUME(MISSING) && volume->copy->n_users > 0 &&
+           volume->mount == NULL;
+}
+
 /* The state and the volumes were saved at different times, so a volume may have moved in between, or its
- * node may have been lost since its last good backup. */
+ * node may have been lost since its last good backup. If several replicas lack theirs, only the hostname tells whose
+ * a copy is. */
 static void follow_moved_copy(Swarm__V1__Restore *r, Swarm__V1__RestoreVolume *missing)
 {
     Swarm__V1__RestoreVolume *found = NULL;
     Swarm__V1__VolumeCopy *unused;
-    size_t n = 0;
+    size_t n_missing = 0, n = 0;
 
+    for (size_t i = 0; i < r->n_volumes; i++)
+        n_missing +=
+            is_missing_home(r->volumes[i]) && strcmp(r->volumes[i]->name, missing->name) == 0;
     for (size_t i = 0; i < r->n_volumes; i++) {
         Swarm__V1__RestoreVolume *other = r->volumes[i];
 
         if (is_saved(other) && other->current &&
             other->copy->n_users + other->copy->n_departed == 0 &&
-            strcmp(other->name, missing->name) == 0) {
+            strcmp(other->name, missing->name) == 0 &&
+            (n_missing == 1 || strcmp(other->hostname, missing->hostname) == 0)) {
             found = other;
             n++;
         }
@@ -105,8 +116,7 @@ static void read_manifest(Swarm__V1__Restore *r, const Swarm__V1__Restore *given
         pb_set_string(&volume->reason, entry->reason);
     }
     for (size_t i = 0; i < r->n_volumes; i++) {
-        if (r->volumes[i]->state == RESTORE_VOLUME(MISSING) && r->volumes[i]->copy->n_users > 0 &&
-            r->volumes[i]->mount == NULL)
+        if (is_missing_home(r->volumes[i]))
             follow_moved_copy(r, r->volumes[i]);
     }
     /* The state was saved first. A home is current in the manifest only if it had data by then. */

@@ -6,6 +6,7 @@
 #include "manager/backup/scheduled/policy/status.h"
 #include "manager/service/scheduler/constraint.h"
 #include "manager/view/predicates.h"
+#include "manager/volume/needs.h"
 #include "manager/volume/replicated/record.h"
 #include "swarm/v1/volume_restore.pb-c.h"
 #include "tests/unit/manager/volume/fixture.h"
@@ -237,6 +238,73 @@ static void diverged_copy_that_gets_another_name_stays_recorded(void **state)
     assert_int_equal(count_copies("diverged"), 1);
 }
 
+static void on_needs_changed(void *arg, uint64_t node)
+{
+    (void)arg, (void)node;
+}
+
+static bool survives_a_prune(uint64_t node, const char *name)
+{
+    struct volume_needs *needs = volume_needs_new(m.view, on_needs_changed, NULL);
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__OwnVolumes *own = pb_new(&swarm__v1__own_volumes__descriptor);
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__VolumeNeeds *verdict = NULL;
+
+    pb_add(&own->n_volumes, &own->volumes, pb_new(&swarm__v1__own_volume__descriptor));
+    pb_set_string(&own->volumes[0]->name, name);
+    volume_needs_report(needs, node, own);
+    verdict = volume_needs_of(needs, node);
+    volume_needs_free(needs);
+    return verdict->n_needed == 1;
+}
+
+static void renamed_copy_survives_a_prune_if_it_was_diverged(void **state)
+{
+    (void)state;
+    (void)database_with_a_diverged_and_an_unused_copy();
+    restore_copies(1, 3);
+    assert_true(survives_a_prune(machines[0], "data-from-n0"));
+    assert_false(survives_a_prune(machines[0], "data-from-n2"));
+}
+
+static uint64_t two_spread_replicas(void)
+{
+    Swarm__V1__Service *s = build_service("db", 2);
+    Swarm__V1__Placement *p = s->spec->task->placement = pb_new(&swarm__v1__placement__descriptor);
+    uint64_t db;
+
+    pb_add(&p->n_spread, &p->spread, sw_strdup("node.labels.zone"));
+    db = create(s, "wait");
+    assert_int_equal(task(db, 1)->node, n[0]);
+    assert_int_equal(task(db, 2)->node, n[1]);
+    return db;
+}
+
+static void renamed_copy_of_a_replica_survives_a_prune(void **state)
+{
+    (void)state;
+    (void)two_spread_replicas();
+    restore_copies(1, 2);
+    assert_true(survives_a_prune(machines[0], "data-from-n1"));
+}
+
+/* The backup repeats the last copy of the second replica only. */
+static void replica_does_not_get_the_lost_copy_of_another(void **state)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Restore *manifest = pb_new(&swarm__v1__restore__descriptor);
+    const uint64_t db = two_spread_replicas();
+
+    (void)state;
+    add_saved(manifest, n[1], "data")->current = true;
+    model_delete(&m, n[0]);
+    model_delete(&m, n[1]);
+    run();
+    plan(2, manifest);
+    finish();
+    assert_int_equal(task(db, 1)->node, 0);
+    assert_int_equal(task(db, 2)->node, machines[0]);
+}
+
 static void volume_that_was_held_is_still_held(void **state)
 {
     const uint64_t db = database("wait");
@@ -389,6 +457,9 @@ int main(void)
         T(global_task_waits_for_a_volume_that_is_named_after_its_node),
         T(global_task_still_waits_after_a_second_restore),
         T(local_volume_does_not_take_the_name_of_a_replicated_one),
+        T(renamed_copy_survives_a_prune_if_it_was_diverged),
+        T(renamed_copy_of_a_replica_survives_a_prune),
+        T(replica_does_not_get_the_lost_copy_of_another),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -68,6 +68,7 @@ static void plan(size_t n_machines)
     for (size_t i = 0; i < n_machines; i++) {
         machines[i] = join((const char *[]){ "new0", "new1", "new2" }[i]);
     }
+    model_run(&m);
     assert_int_equal(restore_plan(m.view, given, x = model_begin(&m), &err), 0);
     model_commit(&m, x);
 }
@@ -502,6 +503,32 @@ static void replicas_do_not_share_a_restored_bind_mount(void **state)
     assert_waits(db, 2, "swarm volume use");
 }
 
+static void assert_advice_spares_the_first_folder(bool second_is_saved)
+{
+    const uint64_t db = start_with_bind(spread(build_service("db", 2)), PATH, "backup");
+
+    save(task(db, 1)->node, BIND);
+    if (second_is_saved)
+        save(task(db, 2)->node, BIND);
+    restore(1);
+    assert_waits(
+        db, 2,
+        "; new0 has the files of n0 at that path, so copy this folder to another node, and run "
+        "\"swarm volume use NODE//srv/db\"");
+}
+
+static void advice_for_a_renamed_folder_does_not_overwrite_another(void **state)
+{
+    (void)state;
+    assert_advice_spares_the_first_folder(true);
+}
+
+static void advice_for_a_missing_folder_does_not_overwrite_another(void **state)
+{
+    (void)state;
+    assert_advice_spares_the_first_folder(false);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -529,6 +556,8 @@ int main(void)
         T(replicas_share_a_volume_that_is_declared_shared),
         T(only_a_project_volume_that_was_saved_with_data_holds_its_replica),
         T(replicas_do_not_share_a_restored_bind_mount),
+        T(advice_for_a_renamed_folder_does_not_overwrite_another),
+        T(advice_for_a_missing_folder_does_not_overwrite_another),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
