@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The manager node1 and the worker node2 are restored on a machine each, node3 and node4."""
+"""Backups and restores that need a cluster of their own. It has the manager node1 and the worker node2."""
 import os
 import pathlib
 import subprocess
@@ -46,5 +46,39 @@ def test_replacement_of_a_worker_gets_its_hook_its_folder_and_its_replica(tmp_pa
         assert [os.listdir(tmp_path / f"{i}/data") for i in (3, 4)] == [[], ["file"]]
         assert [os.listdir(tmp_path / f"{i}/hooks") for i in (3, 4)] == [[], ["route"]]
         assert lab.api("GET", "/restore", node=3)["Missing"] == []
+    finally:
+        lab.down()
+
+
+def test_backups_repeat_the_volume_of_a_removed_node_until_it_is_restored(tmp_path):
+    lab = Lab("coverage3")
+
+    def rows(node):
+        return pathlib.Path(inside(lab.wait_running("db", 1, node=node)[0], "/data/rows"))
+
+    try:
+        lab.up(3, join=False)
+        swarm(lab, "init", "--advertise-addr", lab.ip(1))
+        swarm(lab, "join", "--token", lab.api("GET", "/swarm")["JoinTokens"]["Worker"], lab.ip(1), node=2)
+        lab.images("busybox")
+        swarm(lab, "node", "update", "--availability", "pause", "node1")
+        swarm(lab, "service", "create", "--detach", "--name", "db", "--mount", "source=data,target=/data",
+              "busybox:1", "sleep", "100000")
+        rows(1).write_text("order 1")
+        swarm(lab, "node", "update", "--availability", "active", "node1")
+        with snapshots.RestServer(lab, snapshots.quick_repository(tmp_path / "repository")) as server:
+            (tmp_path / "key").write_text(snapshots.schedule(lab, server.url))
+            snapshots.create(lab)
+            lab.run("kill", 2, "swarmd", "KILL")
+            swarm(lab, "node", "rm", "--force", "node2")
+            for _ in range(2):
+                assert "its node was removed" in swarm(lab, "snapshot", "create", fails=True).output
+            assert [b["State"] for b in snapshots.backups(lab)] == ["partial", "partial", "complete"]
+
+            swarm(lab, "snapshot", "restore", "--key-file", tmp_path / "key", node=3)
+            assert rows(3).read_text() == "order 1"
+            swarm(lab, "volume", "restore", "data")
+            assert rows(1).read_text() == "order 1"
+            snapshots.create(lab)
     finally:
         lab.down()

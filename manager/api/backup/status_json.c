@@ -15,6 +15,7 @@
 #include "manager/view/predicates.h"
 #include "manager/view/resource/holds.h"
 #include "manager/volume/folder.h"
+#include "manager/volume/node_mounts.h"
 #include "manager/volume/record.h"
 #include "manager/volume/replicated/record.h"
 #include "proto/pb.h"
@@ -176,7 +177,7 @@ static bool has_service(const struct view *v, const Swarm__V1__Volume *record,
                         const Swarm__V1__VolumeCopy *home)
 {
     if (folder_is_name(record->name))
-        return backup_wants_folder(v, record, home);
+        return backup_wants_home(v, record, home);
     for (size_t i = 0; i < home->n_users; i++) {
         if (view_by_name(v, VIEW_SERVICE, home->users[i]->service) != NULL)
             return true;
@@ -221,15 +222,42 @@ static void add_folder(json_t *by_name, const struct view *v, const Swarm__V1__V
                        const struct view_node *node)
 {
     SW_CLEANUP(sw_free_ptr) char *name = sw_backup_bind_name(record->name);
+    const Swarm__V1__VolumeCopy *copy = volume_copy_on(record, node->o->key);
     const char *origin = COPY_ORIGIN_IMPORTED;
+    bool is_wanted = copy->n_users > 0;
 
     for (size_t i = 0; i < record->n_copies; i++) {
         if (record->copies[i]->n_departed > 0)
             origin = NULL;
+        is_wanted = is_wanted || backup_wants_home(v, record, record->copies[i]);
     }
-    (void)json_object_set_new(by_name, name,
-                              copy_json(v, record, volume_copy_on(record, node->o->key),
-                                        sw_asprintf("bind-%s", node->o->id), origin));
+    if (is_wanted)
+        (void)json_object_set_new(
+            by_name, name, copy_json(v, record, copy, sw_asprintf("bind-%s", node->o->id), origin));
+}
+
+/* Those of a global service have no record, and a record may be named after a template. */
+static void add_reported_folders(json_t *by_name, const struct view *v,
+                                 const struct view_node *node)
+{
+    const Swarm__V1__NodeMount *m;
+
+    for (size_t i = 0; (m = node_mount_at(node->n, i)) != NULL; i++) {
+        const struct view_service *s = view_as_service(view_by_name(v, VIEW_SERVICE, m->service));
+        SW_CLEANUP(sw_free_ptr) char *name = sw_backup_bind_name(m->host_path);
+
+        if (s != NULL && m->host_path[0] != '\0' && !m->ended &&
+            m->content == MOUNT_CONTENT(HAS_DATA) && node_mount_may_have_data(m) &&
+            backup_choice_of(s->s->spec, m->target) != SW_FOLDER_BACKUP_OFF &&
+            json_object_get(by_name, name) == NULL)
+            (void)json_object_set_new(by_name, name, copy_json(v, NULL, NULL, NULL, NULL));
+    }
+}
+
+/* Return: NULL if it has none; release it with sw_free(). */
+static char *id_of_home(const Swarm__V1__VolumeCopy *home)
+{
+    return home->id != 0 ? sw_asprintf("%llu", (unsigned long long)home->id) : NULL;
 }
 
 /* Nodes list no folders. They list a slot volume only once they have seen a write, which may be during the backup. */
@@ -246,11 +274,8 @@ static void add_unlisted(json_t *by_name, const struct view *v, const struct vie
             if (folder_record_is_path(record))
                 add_folder(by_name, v, record, node);
         } else if (copy->n_users > 0 && (!copy->has_data || copy->written)) {
-            (void)json_object_set_new(
-                by_name, record->name,
-                copy_json(v, record, copy,
-                          copy->id != 0 ? sw_asprintf("%llu", (unsigned long long)copy->id) : NULL,
-                          NULL));
+            (void)json_object_set_new(by_name, record->name,
+                                      copy_json(v, record, copy, id_of_home(copy), NULL));
         }
     }
 }
@@ -281,6 +306,7 @@ json_t *api_backup_node_json(const struct view *v, const struct view_node *node)
             (void)json_object_set_new(by_name, r->name, replicated_json(volume, NULL, NULL));
     }
     add_unlisted(by_name, v, node);
+    add_reported_folders(by_name, v, node);
     return by_name;
 }
 
@@ -294,6 +320,28 @@ static bool is_lost(const struct view *v, const Swarm__V1__ReplicatedVolume *vol
            sw_backup_mode(view_label(&a, SW_LABEL_BACKUP)) != SW_BACKUP_OFF;
 }
 
+/* A home that never had a node is from the restore of the cluster. If its files were restored, they have another name. */
+static void add_lost_homes(json_t *list, const struct view *v, const Swarm__V1__Volume *record)
+{
+    for (size_t i = 0; i < record->n_copies; i++) {
+        const Swarm__V1__VolumeCopy *home = record->copies[i];
+        SW_CLEANUP(sw_free_ptr) char *name = NULL;
+        SW_CLEANUP(sw_free_ptr) char *id = NULL;
+
+        if (!home->has_data || view_node(v, home->node) != NULL ||
+            (home->node == 0 && home->former_node == 0) ||
+            home->loss == VOLUME_LOSS(REMOVED_BY_USER) || !backup_wants_home(v, record, home))
+            continue;
+        name = folder_is_name(record->name) ? sw_backup_bind_name(record->name)
+                                            : sw_strdup(record->name);
+        id = id_of_home(home);
+        (void)json_array_append_new(list, CODEC_WRITE(known_volume_codec, Swarm__V1__ManifestEntry,
+                                                      .name = name, .hostname = home->hostname,
+                                                      .copy_state = CODEC_TEXT("current"),
+                                                      .copy_id = id));
+    }
+}
+
 json_t *api_backup_lost_json(const struct view *v)
 {
     json_t *list = json_array();
@@ -305,6 +353,10 @@ json_t *api_backup_lost_json(const struct view *v)
         if (volume != NULL && is_lost(v, volume))
             (void)json_array_append_new(list,
                                         replicated_json(volume, r->name, volume->primary_hostname));
+    }
+    sw_list_each(l, view_list(v, VIEW_VOLUME))
+    {
+        add_lost_homes(list, v, sw_list_entry(l, struct view_object, link)->msg);
     }
     return list;
 }

@@ -10,11 +10,12 @@
 json_t *api_backup_status_json(const struct api *a);
 /** api_backup_summary_json() - only its State, NextRunAt and LastCompleteAt. State is "off" without a schedule. */
 json_t *api_backup_summary_json(const struct api *a);
-/** api_backup_node_json() - the local volumes that @node has reported, by name, each with CopyState
+/** api_backup_node_json() - the local volumes and folders of @node, by name, each with CopyState
  * and CopyID for its entry in a manifest. The replicated volumes of which it is the primary also have Driver. */
 json_t *api_backup_node_json(const struct view *v, const struct view_node *node);
-/** api_backup_lost_json() - an array of the replicated volumes that have data and whose primary was
- * removed, each with Name, Hostname, Driver, CopyState and CopyID. Those that a label excludes are left out. */
+/** api_backup_lost_json() - an array of the homes with data that are lost, and of the replicated volumes with data whose
+ * primary was removed. Each has Name, Hostname and CopyState, and perhaps Driver and CopyID. Those that a label excludes are
+ * left out. */
 json_t *api_backup_lost_json(const struct view *v);
 
 #endif

@@ -72,13 +72,28 @@ static bool has_slot(const struct view_service *s, Swarm__V1__VolumeUser *user)
     return mode_replicas(s->s->spec) == 0;
 }
 
-bool backup_wants_folder(const struct view *v, const Swarm__V1__Volume *record,
-                         const Swarm__V1__VolumeCopy *home)
+static const char *target_of(const Swarm__V1__ServiceSpec *spec, const char *volume)
+{
+    const Swarm__V1__ContainerSpec *c = spec->task->container;
+
+    for (size_t i = 0; i < c->n_mounts; i++) {
+        if (strcmp(c->mounts[i]->source, volume) == 0)
+            return c->mounts[i]->target;
+    }
+    return "";
+}
+
+bool backup_wants_home(const struct view *v, const Swarm__V1__Volume *record,
+                       const Swarm__V1__VolumeCopy *home)
 {
     for (size_t i = 0; i < home->n_users; i++) {
         const struct view_service *s = volume_user_service(v, record, home->users[i]);
+        const Swarm__V1__ServiceSpec *spec = s != NULL ? s->s->spec : NULL;
 
-        if (s != NULL && saves_path(s->s->spec, record->name) && has_slot(s, home->users[i]))
+        if (s != NULL && has_slot(s, home->users[i]) &&
+            (folder_is_name(record->name)
+                 ? saves_path(spec, record->name)
+                 : sw_backup_mode(label_at(spec, target_of(spec, record->name))) != SW_BACKUP_OFF))
             return true;
     }
     return false;

@@ -66,6 +66,12 @@ static bool is_known_as(const struct node *n, const char *name, const char *stat
     return strcmp(sw_json_text(json_object_get(n->known, name), "CopyState"), state) == 0;
 }
 
+/* True if a service has data in it, which no decision has replaced. */
+static bool is_needed(const struct node *n, const char *name)
+{
+    return is_known_as(n, name, "current") || is_known_as(n, name, "diverged");
+}
+
 /* @entry is owned. */
 static void add_volume(const struct backup *b, Swarm__V1__ManifestEntry *entry)
 {
@@ -161,8 +167,7 @@ static bool is_omission(const struct node *n, const char *name, const char *caus
     }
     if (strcmp(cause, "missing") == 0 && reusable(n, name) != NULL)
         return !is_known_as(n, name, "dangling");
-    return sw_backup_is_bind(name) || is_known_as(n, name, "current") ||
-           is_known_as(n, name, "diverged");
+    return sw_backup_is_bind(name) || is_needed(n, name);
 }
 
 static void add_excluded(const struct node *n, const char *name, const char *cause,
@@ -218,11 +223,16 @@ static void fail_unlisted_folders(const struct node *n)
 
     json_object_foreach(n->known, name, volume)
     {
-        if (sw_backup_is_bind(name) && is_known_as(n, name, "current") &&
-            json_object_get(n->listed, name) == NULL)
+        if (!sw_backup_is_bind(name) || json_object_get(n->listed, name) != NULL)
+            continue;
+        if (is_known_as(n, name, "current"))
             add_failed(n, name,
                        "its service has no task on the node, or the node has not been upgraded; "
                        "start the service, or give it the label swarm.backup=off");
+        else if (is_known_as(n, name, "diverged"))
+            add_failed(n, name,
+                       "it has diverged, and no task on the node mounts it; choose a copy with "
+                       "\"swarm volume use\"");
     }
 }
 
@@ -247,7 +257,7 @@ static void plan_path(const struct node *n, struct sw_buf *path)
     }
     json_object_foreach(n->known, name, volume)
     {
-        if (is_known_as(n, name, "current"))
+        if (is_needed(n, name))
             add_folder_parameter(path, "written", name);
     }
 }
@@ -303,7 +313,8 @@ static void fail_node(struct node *n, const char *error)
         if (is_known_as(n, name, "unwritten") ||
             (sw_backup_is_bind(name) && is_known_as(n, name, "dangling")))
             (void)json_object_del(names, name);
-        else
+        else if (!sw_backup_is_bind(name) ||
+                 !(is_known_as(n, name, "outdated") || is_known_as(n, name, "unused")))
             (void)json_object_set(names, name, json_true());
     }
     for (size_t i = 0; previous != NULL && i < previous->n_excluded; i++) {
@@ -475,10 +486,15 @@ static bool is_saved_elsewhere(const Swarm__V1__Manifest *m, const Swarm__V1__Ma
     return false;
 }
 
+static bool is_replicated(const Swarm__V1__ManifestEntry *entry)
+{
+    return strcmp(entry->driver, "replicated") == 0;
+}
+
 /* An equal CopyID alone is no proof: a cloned machine has the IDs of its original. */
 static bool may_have_moved(const Swarm__V1__ManifestEntry *entry)
 {
-    return strcmp(entry->driver, "replicated") == 0 || strcmp(entry->copy_state, "outdated") == 0;
+    return is_replicated(entry) || strcmp(entry->copy_state, "outdated") == 0;
 }
 
 /* A volume that has moved or failed over is not missing just because its former node is down. */
@@ -494,27 +510,48 @@ static void drop_moved(Swarm__V1__Manifest *m)
     }
 }
 
+/* The source of a move has the same ID as its target, and the leader knows none of a folder. */
+static bool is_lost_copy(const Swarm__V1__ManifestEntry *entry,
+                         const Swarm__V1__ManifestEntry *lost)
+{
+    if (is_replicated(lost))
+        return is_same_copy(entry, lost->copy_id);
+    return strcmp(entry->name, lost->name) == 0 && strcmp(entry->hostname, lost->hostname) == 0 &&
+           manifest_is_home(entry) &&
+           (lost->copy_id[0] == '\0' || is_same_copy(entry, lost->copy_id));
+}
+
 /* @m may be NULL. */
-static const Swarm__V1__ManifestEntry *find_copy(const Swarm__V1__Manifest *m, const char *copy_id)
+static const Swarm__V1__ManifestEntry *find_copy(const Swarm__V1__Manifest *m,
+                                                 const Swarm__V1__ManifestEntry *lost)
 {
     for (size_t i = 0; m != NULL && i < m->n_volumes; i++) {
-        if (is_same_copy(m->volumes[i], copy_id))
+        if (is_lost_copy(m->volumes[i], lost))
             return m->volumes[i];
     }
     return NULL;
 }
 
-/* No node lists a replicated volume whose primary was removed, until its standby is promoted. */
+/* True if the node of @entry has supplied another volume of that name. A restore could not tell the two apart. */
+static bool has_namesake(const Swarm__V1__Manifest *m, const Swarm__V1__ManifestEntry *entry)
+{
+    for (size_t i = 0; i < m->n_volumes; i++) {
+        if (strcmp(m->volumes[i]->name, entry->name) == 0 &&
+            strcmp(m->volumes[i]->node_id, entry->node_id) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* No node lists a lost home, or a replicated volume whose primary was removed. */
 static int add_lost(struct backup *b, struct sw_err *err)
 {
-    static const char error[] = "its primary was removed from the cluster; run \"swarm volume "
-                                "promote\", or restore or remove the volume";
     json_auto_t *lost = NULL;
     const json_t *volume;
     size_t i;
 
     if (engine_call(b->op, "GET", "/snapshots/lost-volumes", NULL, &lost, err) < 0)
-        return sw_err_wrap(err, "list the replicated volumes");
+        return sw_err_wrap(err, "list the lost volumes");
     json_array_foreach(lost, i, volume)
     {
         SW_CLEANUP(pb_free_ptr) Swarm__V1__ManifestEntry *entry = NULL;
@@ -522,21 +559,25 @@ static int add_lost(struct backup *b, struct sw_err *err)
         const Swarm__V1__ManifestEntry *previous;
 
         if (codec_decode(&known_volume_codec, volume, &entry, err) < 0)
-            return sw_err_wrap(err, "list the replicated volumes");
-        previous = find_copy(b->previous, entry->copy_id);
-        if (catalog_has(&b->catalog, previous)) {
+            return sw_err_wrap(err, "list the lost volumes");
+        if (find_copy(b->manifest, entry) != NULL) /* it was lost during this run */
+            continue;
+        previous = find_copy(b->previous, entry);
+        if (catalog_has(&b->catalog, previous) && !has_namesake(b->manifest, previous)) {
             pb_free(entry);
             entry = pb_clone(previous);
             (void)codec_read(&known_volume_codec, entry, volume, err);
         }
-        if (find_copy(b->manifest, entry->copy_id) !=
-            NULL) /* its node was removed during this run */
-            continue;
-        pb_set_string(&entry->error, error);
+        pb_set_string(&entry->error,
+                      is_replicated(entry)
+                          ? "its primary was removed from the cluster; run \"swarm volume "
+                            "promote\", or restore or remove the volume"
+                          : "its node was removed or no longer has it; restore it, or see \"swarm "
+                            "service ps\" for how to start without it");
         if (entry->node_id[0] == '\0') /* a restore needs one, and the cluster no longer knows it */
             pb_set_string(&entry->node_id, "removed");
         shown = manifest_entry_name(entry);
-        operation_status(b->op, shown, error);
+        operation_status(b->op, shown, entry->error);
         add_volume(b, sw_steal(entry));
     }
     return 0;

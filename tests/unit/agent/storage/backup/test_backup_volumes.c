@@ -14,7 +14,7 @@
 
 #define T(fn)    cmocka_unit_test_setup_teardown(fn, setup, teardown)
 #define SAVED_AT "'CapturedAt':'1970-01-01T00:00:10Z'"
-#define LOST_DB  "[{'Name':'db','Hostname':'n0','CopyID':'replicated-1'}]"
+#define LOST_DB  "[{'Name':'db','Hostname':'n0','Driver':'replicated','CopyID':'replicated-1'}]"
 
 /* JSON with single quotes. */
 static struct replies {
@@ -190,6 +190,43 @@ static void volume_of_a_removed_service_fails_only_if_its_backup_may_lack_writes
     assert_string_equal(only_volume()->error, "node n0 is down");
 }
 
+static void lost_home_keeps_only_its_own_previous_copy(void **state)
+{
+    (void)state;
+    replies.lost = "[{'Name':'db','Hostname':'n0','CopyID':'7','CopyState':'current'}]";
+    save_after("'Name':'db','Hostname':'n0','CopyID':'7','CopyState':'current'");
+    assert_non_null(strstr(only_volume()->error, "swarm service ps"));
+    assert_string_equal(only_volume()->snapshot, "s1");
+    /* A move keeps the ID. */
+    save_after("'Name':'db','Hostname':'n1','CopyID':'7','CopyState':'outdated'");
+    assert_string_not_equal(only_volume()->error, "");
+    assert_string_equal(only_volume()->snapshot, "");
+}
+
+static void lost_folder_keeps_its_previous_copy(void **state)
+{
+    (void)state;
+    replies.lost = "[{'Name':'swarm-bind.a','Hostname':'n0','CopyState':'current'}]";
+    save_after("'Name':'swarm-bind.a','Hostname':'n0','CopyID':'bind-id0','CopyState':'current'");
+    assert_string_not_equal(only_volume()->error, "");
+    assert_string_equal(only_volume()->snapshot, "s1");
+    assert_string_equal(only_volume()->copy_id, "bind-id0");
+}
+
+static void diverged_folder_fails_but_an_outdated_one_does_not(void **state)
+{
+    (void)state;
+    replies.known =
+        "{'swarm-bind.a':{'CopyState':'diverged'},"
+        "'swarm-bind.b':{'CopyState':'outdated'},'swarm-bind.c':{'CopyState':'unused'}}";
+    save_after(NULL);
+    assert_string_equal(only_volume()->name, "swarm-bind.a");
+    assert_non_null(strstr(only_volume()->error, "swarm volume use"));
+    replies.plan = NULL;
+    save_after(NULL);
+    assert_string_equal(only_volume()->name, "swarm-bind.a");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -199,6 +236,9 @@ int main(void)
         T(refused_volume_fails_only_if_a_service_has_data_in_it),
         T(written_folder_that_the_node_does_not_list_fails_and_keeps_its_copy),
         T(volume_of_a_removed_service_fails_only_if_its_backup_may_lack_writes),
+        T(lost_home_keeps_only_its_own_previous_copy),
+        T(lost_folder_keeps_its_previous_copy),
+        T(diverged_folder_fails_but_an_outdated_one_does_not),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

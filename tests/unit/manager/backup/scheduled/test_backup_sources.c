@@ -164,33 +164,133 @@ static void home_of_a_removed_service_is_dangling(void **state)
     assert_state(n[0], "data", "dangling");
 }
 
-static void folder_is_current_once_written_unless_a_label_leaves_it_out(void **state)
+static uint64_t start_with_folder(Swarm__V1__Service *s)
 {
-    Swarm__V1__Service *s = mounting(build_service("db", 1), "/srv/db");
-    Swarm__V1__NodeMount *mount = pb_new(&swarm__v1__node_mount__descriptor);
-    Swarm__V1__NodeDescription *d;
-    struct txn *x;
-    uint64_t db;
+    Swarm__V1__Mount *mount = mounting(s, "/srv/db")->spec->task->container->mounts[0];
+    uint64_t key;
 
-    (void)state;
-    s->spec->task->container->mounts[0]->type = SWARM__V1__MOUNT__TYPE__BIND;
-    pb_set_string(&s->spec->task->container->mounts[0]->target, "/data");
-    db = model_create(&m, VIEW_SERVICE, s);
+    mount->type = SWARM__V1__MOUNT__TYPE__BIND;
+    pb_set_string(&mount->target, "/data");
+    key = model_create(&m, VIEW_SERVICE, s);
     run();
-    assert_state(n[0], "swarm-bind.srv.db", "unwritten");
+    return key;
+}
+
+static void write_folder(uint64_t node)
+{
+    Swarm__V1__NodeMount *mount = pb_new(&swarm__v1__node_mount__descriptor);
+    struct txn *x = model_begin(&m);
+    Swarm__V1__NodeDescription *d = describe(x, node);
+
     pb_set_string(&mount->service, "db");
     pb_set_string(&mount->target, "/data");
     pb_set_string(&mount->host_path, "/srv/db");
     mount->content = SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA;
-    d = describe(x = model_begin(&m), n[0]);
     pb_add(&d->n_mounts, &d->mounts, mount);
     model_commit(&m, x);
     run();
+}
+
+static void turn_backups_off(uint64_t service)
+{
+    Swarm__V1__Service *s = model_edit(&m, service);
+
+    build_label(s, "swarm.backup", "off");
+    model_update(&m, s);
+}
+
+static void folder_is_current_once_written_unless_a_label_leaves_it_out(void **state)
+{
+    const uint64_t db = start_with_folder(build_service("db", 1));
+
+    (void)state;
+    assert_state(n[0], "swarm-bind.srv.db", "unwritten");
+    write_folder(n[0]);
     scale(db, 0);
     assert_state(n[0], "swarm-bind.srv.db", "current");
-    build_label(s = model_edit(&m, db), "swarm.backup", "off");
-    model_update(&m, s);
+    turn_backups_off(db);
     assert_state(n[0], "swarm-bind.srv.db", "dangling");
+}
+
+static bool is_known(uint64_t node, const char *name)
+{
+    json_auto_t *known = api_backup_node_json(m.view, view_node(m.view, node));
+
+    return json_object_get(known, name) != NULL;
+}
+
+static void diverged_folder_is_known_unless_a_label_leaves_it_out(void **state)
+{
+    Swarm__V1__Service *s = build_service("db", 1);
+    uint64_t db;
+
+    (void)state;
+    build_label(s, "swarm.lost-volume", "new");
+    db = start_with_folder(s);
+    write_folder(n[0]);
+    set_state(n[0], NODE_STATE(DOWN));
+    assert_state(n[0], "swarm-bind.srv.db", "diverged");
+    turn_backups_off(db);
+    assert_false(is_known(n[0], "swarm-bind.srv.db"));
+}
+
+static void written_folder_of_a_global_service_is_known(void **state)
+{
+    const uint64_t db = start_with_folder(build_global("db"));
+
+    (void)state;
+    write_folder(n[1]);
+    assert_false(is_known(n[0], "swarm-bind.srv.db"));
+    assert_true(is_known(n[1], "swarm-bind.srv.db"));
+    turn_backups_off(db);
+    assert_false(is_known(n[1], "swarm-bind.srv.db"));
+}
+
+static void assert_lost(const char *expected)
+{
+    json_auto_t *lost = api_backup_lost_json(m.view);
+    SW_CLEANUP(sw_free_ptr) char *text = json_dumps(lost, JSON_COMPACT | JSON_SORT_KEYS);
+
+    assert_string_equal(text, expected);
+}
+
+static void home_on_a_removed_node_is_lost_unless_a_label_leaves_it_out(void **state)
+{
+    const uint64_t db = database("wait");
+
+    (void)state;
+    set_state(n[0], NODE_STATE(DOWN));
+    assert_lost("[]");
+    model_delete(&m, n[0]);
+    run();
+    assert_lost("[{\"CopyID\":\"101\",\"CopyState\":\"current\",\"Hostname\":\"n0\","
+                "\"Name\":\"data\"}]");
+    turn_backups_off(db);
+    assert_lost("[]");
+}
+
+static void vanished_home_is_lost_until_its_service_is_removed(void **state)
+{
+    const uint64_t db = database("wait");
+
+    (void)state;
+    vanish(n[0], false);
+    run();
+    assert_lost("[{\"CopyID\":\"101\",\"CopyState\":\"current\",\"Hostname\":\"n0\","
+                "\"Name\":\"data\"}]");
+    model_delete(&m, db);
+    run();
+    assert_lost("[]");
+}
+
+static void written_folder_of_a_removed_node_is_lost(void **state)
+{
+    (void)state;
+    (void)start_with_folder(build_service("db", 1));
+    write_folder(n[0]);
+    model_delete(&m, n[0]);
+    run();
+    assert_lost("[{\"CopyState\":\"current\",\"Hostname\":\"n0\",\"Name\":\"swarm-bind.srv.db\"}]");
 }
 
 int main(void)
@@ -204,6 +304,11 @@ int main(void)
         T(folder_is_current_once_written_unless_a_label_leaves_it_out),
         T(hosts_of_the_cluster_include_those_of_its_routes),
         T(replicated_volume_with_data_is_lost_when_its_primary_is_removed),
+        T(diverged_folder_is_known_unless_a_label_leaves_it_out),
+        T(written_folder_of_a_global_service_is_known),
+        T(home_on_a_removed_node_is_lost_unless_a_label_leaves_it_out),
+        T(vanished_home_is_lost_until_its_service_is_removed),
+        T(written_folder_of_a_removed_node_is_lost),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
