@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * unsaved.h - name the bind mounts and anonymous volumes that backups do not save. */
+ * unsaved.h - name the bind mounts that backups do not save. */
 #ifndef SWARM_CLI_CMD_SNAPSHOT_UNSAVED_H
 #define SWARM_CLI_CMD_SNAPSHOT_UNSAVED_H
 
