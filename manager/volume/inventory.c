@@ -8,12 +8,14 @@
 #include "common/rules/service/project_volume.h"
 #include "common/rules/service/volume_name.h"
 #include "manager/view/predicates.h"
+#include "manager/view/resource/holds.h"
 #include "manager/volume/decide.h"
 #include "manager/volume/edit.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/node_mounts.h"
 #include "manager/volume/policy.h"
+#include "manager/volume/restored.h"
 #include "proto/pb.h"
 
 #define MISSING_KEPT_NS   (86400 * SW_NS_PER_S)
@@ -382,6 +384,10 @@ static bool is_needed(const struct inventory *x, Swarm__V1__VolumeCopy *copy, bo
         return copy->has_data && has_service;
     if (copy->n_users > 0 || reported != NULL)
         return true;
+    /* "snapshot restore" may finish before the node has listed the last volumes that it got. */
+    if (!copy->listed && volume_restored_is_unused(x->view, copy) &&
+        x->batch->now_ns < (int64_t)copy->since_ns + MISSING_KEPT_NS)
+        return true;
     return copy->has_data &&
            (folder_is_name(name) || !node_is_ready(node->n) ||
             !local_volume_list_is_complete(node) || local_volume_is_in_use(x->view, node, name));
@@ -455,8 +461,10 @@ static void forget_paths(struct volume_batch *b, const struct volume_holders *h,
     Swarm__V1__Volume *record;
     const uint64_t *nodes;
 
+    /* Until "snapshot restore" has finished, the slot volumes have neither records nor nodes. */
     if (view_by_name(b->view, VIEW_SERVICE, name + 1) != NULL ||
-        volume_holders_of(h, name, &nodes) > 0 || has_slot_volume(b, h, volume_batch_get(b, name)))
+        holds_is_held(b->view, HOLD_TASKS) || volume_holders_of(h, name, &nodes) > 0 ||
+        has_slot_volume(b, h, volume_batch_get(b, name)))
         return;
     record = volume_batch_edit(b, name);
     while (record->n_image_volumes > 0)

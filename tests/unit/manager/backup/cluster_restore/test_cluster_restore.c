@@ -305,6 +305,27 @@ static void replica_does_not_get_the_lost_copy_of_another(void **state)
     assert_int_equal(task(db, 2)->node, machines[0]);
 }
 
+static void copies_keep_their_states_if_their_nodes_list_them_late(void **state)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Restore *manifest = pb_new(&swarm__v1__restore__descriptor);
+    const uint64_t db = database_with_a_diverged_and_an_unused_copy();
+    uint64_t targets[3];
+
+    (void)state;
+    for (size_t i = 0; i < 3; i++)
+        (void)add_saved(manifest, n[i], "data");
+    plan(3, manifest);
+    for (size_t i = 0; i < 3; i++)
+        targets[i] = restore_get(m.view)->volumes[i]->target;
+    finish();
+    for (size_t i = 0; i < 3; i++)
+        report(targets[i], "data", IDENTITY(.id = 7 + i, .token = 7 + i));
+    run();
+    assert_int_equal(status_state(task(db, 1)), TASK_STATE(RUNNING));
+    assert_string_equal(state_on(targets[0]), "diverged");
+    assert_string_equal(state_on(targets[2]), "outdated");
+}
+
 static void volume_that_was_held_is_still_held(void **state)
 {
     const uint64_t db = database("wait");
@@ -460,6 +481,7 @@ int main(void)
         T(renamed_copy_survives_a_prune_if_it_was_diverged),
         T(renamed_copy_of_a_replica_survives_a_prune),
         T(replica_does_not_get_the_lost_copy_of_another),
+        T(copies_keep_their_states_if_their_nodes_list_them_late),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -529,6 +529,28 @@ static void advice_for_a_missing_folder_does_not_overwrite_another(void **state)
     assert_advice_spares_the_first_folder(false);
 }
 
+static void removed_service_finds_the_slot_volume_of_its_image_again(void **state)
+{
+    uint64_t db = model_create(&m, VIEW_SERVICE, on_n2(build_service("db", 1)));
+    struct txn *x = model_begin(&m);
+    struct volume_batch b = { .view = m.view, .txn = x };
+
+    (void)state;
+    assert_true(volume_usage_add_path(&b, "db", "/data"));
+    volume_batch_write(&b, false);
+    model_commit(&m, x);
+    run();
+    model_delete(&m, db);
+    run();
+    assert_non_null(volume_record(m.view, "@db"));
+    save(n[2], "db.data.1");
+    restore(3);
+    assert_non_null(volume_record(m.view, "@db"));
+    db = model_create(&m, VIEW_SERVICE, build_service("db", 1));
+    run();
+    assert_runs_with(db, 1, "db.data.1");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -558,6 +580,7 @@ int main(void)
         T(replicas_do_not_share_a_restored_bind_mount),
         T(advice_for_a_renamed_folder_does_not_overwrite_another),
         T(advice_for_a_missing_folder_does_not_overwrite_another),
+        T(removed_service_finds_the_slot_volume_of_its_image_again),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
