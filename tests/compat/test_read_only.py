@@ -20,7 +20,8 @@ TOP = pathlib.Path(__file__).resolve().parents[2]
 LABEL = "swarm.read-only-api"
 PLANTED = "PLANTED"  # a part of every value that must not be served
 SERVED = {"/_ping", "/version", "/info", "/events", "/problems", "/status",
-          *(f"/{kind}{rest}" for kind in ("services", "tasks", "nodes", "networks") for rest in ("", "/{id}"))}
+          *(f"/{kind}{rest}" for kind in ("stacks", "services", "tasks", "nodes", "networks")
+            for rest in ("", "/{id}"))}
 SERVE = f"echo {PLANTED}-log; mkdir /www; echo hello >/www/index.html; exec httpd -f -p 80 -h /www"
 
 
@@ -75,6 +76,10 @@ def plant(lab):
     lab.create("idle", replicas=0, ContainerSpec={**container, "Mounts": [{
         "Type": "volume", "Source": "share", "Target": "/share", "VolumeOptions": {"DriverConfig": {
             "Name": "local", "Options": {"type": "cifs", "device": "//none/share", "o": f"password={PLANTED}"}}}}]})
+    lab.api("POST", "/stacks/shop/deploy", {"Base": 0, "Inputs": {"Files": [f"{PLANTED}.yml"]}, "Services": [{"Spec": {
+        "Name": "shop_web", "Labels": {"com.docker.stack.namespace": "shop"},
+        "TaskTemplate": {**once, "ContainerSpec": {**container, "Command": [f"/{PLANTED}-step"]}}}}]})
+    wait_for("the failure of the stack", lambda: PLANTED in str(lab.api("GET", "/stacks/shop").get("Failure")), 60)
     lab.wait_running("web", 1)
     for name in ("sick", "broken"):
         wait_for(f"the error of {name}", lambda name=name: any(
@@ -119,7 +124,7 @@ def routes_in_the_source():
 def test_only_listed_routes_are_served_and_no_response_has_a_planted_value(lab, node):
     task, = lab.running("web")
     names = {"services": ["web", "sick", "broken", "idle"], "tasks": [t["ID"] for t in lab.api("GET", "/tasks")],
-             "nodes": [n["ID"] for n in lab.nodes()], "networks": ["front", "ingress"],
+             "nodes": [n["ID"] for n in lab.nodes()], "networks": ["front", "ingress"], "stacks": ["shop"],
              "secrets": [f"{PLANTED}-Secret"], "configs": [f"{PLANTED}-Config"],
              "containers": [task["Status"]["ContainerStatus"]["ContainerID"]]}
     queries = {"/events": f"?since=0&until={int(time.time())}", "/services": "?status=true",
@@ -138,7 +143,7 @@ def test_only_listed_routes_are_served_and_no_response_has_a_planted_value(lab, 
                 listed = verb in ("GET", "HEAD") and re.sub(r"\{.*?\}", "{id}", pattern) in SERVED
                 if listed:
                     assert status == 200, (verb, path, text)
-                    served.add(pattern)
+                    served.add(re.sub(r"\{.*?\}", "{id}", pattern))
                 elif verb == "GET" and pattern.rsplit("/", 1)[0] + "/{id}" in SERVED:
                     assert status in (400, 404), (verb, path, text)  # its last segment is taken for a name
                 else:

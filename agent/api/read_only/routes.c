@@ -32,7 +32,7 @@ static void on_other(struct http_request *req, void *arg)
     (void)arg;
     http_reply_error(req, 403,
                      "this connection is read-only: it serves only lists, inspects and events of "
-                     "services, tasks, nodes and networks, and the list of problems");
+                     "stacks, services, tasks, nodes and networks, and the list of problems");
 }
 
 static const struct http_route routes[] = {
@@ -49,6 +49,8 @@ static const struct http_route routes[] = {
     { "GET", "/nodes/{id}", read_only_forward, HTTP_BODY_WHOLE, BODY_MAX_BYTES },
     { "GET", "/networks", read_only_forward, HTTP_BODY_WHOLE, BODY_MAX_BYTES },
     { "GET", "/networks/{id}", read_only_forward, HTTP_BODY_WHOLE, BODY_MAX_BYTES },
+    { "GET", "/stacks", read_only_forward, HTTP_BODY_WHOLE, BODY_MAX_BYTES },
+    { "GET", "/stacks/{name}", read_only_forward, HTTP_BODY_WHOLE, BODY_MAX_BYTES },
     { "GET", "/problems", read_only_forward, HTTP_BODY_WHOLE, BODY_MAX_BYTES },
     { "*", "/{rest:.*}", on_other, HTTP_BODY_STREAM, 0 },
 };

@@ -6,6 +6,7 @@
  *   Env, Command, Args, Healthcheck, Hosts, Sysctls, Privileges, Secrets, Configs
  *   the options of log, volume and network drivers, except for three of the overlay driver
  *   PreviousSpec, which may have a label that was removed because it was confidential
+ *   the Inputs and authors of a stack, and the output of its failed task
  *   every message and error text, since they quote commands, mount options and probe output
  *
  * A filter may test only fields that are served. "_up-to-date" compares whole specifications, so it
@@ -171,6 +172,23 @@ static const struct json_field task[] = {
     END,
 };
 
+/* ---- stacks ---------------------------------------------------------------------------------- */
+
+static const struct json_field stack[] = {
+    VALUE("Name"),
+    VALUE("Serial"),
+    VALUE("State"),
+    VALUE("Revision"),
+    VALUE("GoodRevision"),
+    VALUE("PreviousRevision"),
+    VALUE("Modified"),
+    OBJECT("Failure", VALUE("Service"), VALUE("TaskID"), VALUE("Hold"), VALUE("HeldBy"),
+           VALUE("CompletedSteps"), OBJECT("Withdrawal", VALUE("Service"), VALUE("TaskID"))),
+    OBJECT("Revisions", VALUE("Number"), VALUE("Time"), VALUE("Commit"), VALUE("Origin"),
+           VALUE("Restores"), VALUE("Result")),
+    END,
+};
+
 /* ---- the summary ----------------------------------------------------------------------------- */
 
 static const struct json_field summary[] = {
@@ -185,7 +203,8 @@ static const struct json_field summary[] = {
     OBJECT("Services", VALUE("Total"), VALUE("Converged"), VALUE("Stopped"), VALUE("Jobs"),
            OBJECT("Unconverged", VALUE("ID"), VALUE("Name"), VALUE("Stack"), VALUE("RunningTasks"),
                   VALUE("DesiredTasks"), VALUE("UpdateState"), VALUE("AwaitsPromotion"))),
-    OBJECT("Stacks", VALUE("Total")),
+    OBJECT("Stacks", VALUE("Total"),
+           OBJECT("States", VALUE("Name"), VALUE("State"), VALUE("Revision"), VALUE("Modified"))),
     OBJECT("Routes", VALUE("Total"), VALUE("Working"), VALUE("Stopped"),
            OBJECT("Failing", VALUE("Name"), VALUE("ServiceName"), VALUE("Cause"))),
     OBJECT("Backups", VALUE("State"), VALUE("NextRunAt"), VALUE("LastCompleteAt")),
@@ -247,7 +266,7 @@ static const struct json_field event_line[] = {
     OBJECT("events", VALUE("type"), VALUE("action"), VALUE("id"), VALUE("time"),
            OBJECT("attributes", VALUE("name"), CHANGE("availability"), CHANGE("role"),
                   CHANGE("state"), CHANGE("problems"), CHANGE("image"), CHANGE("replicas"),
-                  CHANGE("stopped"), CHANGE("updatestate"))),
+                  CHANGE("stopped"), CHANGE("updatestate"), VALUE("revision"), VALUE("service"))),
     END,
 };
 
@@ -269,8 +288,10 @@ const struct read_only_route read_only_routes[READ_ONLY_ROUTES] = {
     { "/networks", NAMES("filters"),
       NAMES("id", "name", "driver", "scope", "label", "type", "dangling"), network, NULL },
     { "/networks/{id}", NAMES("verbose", "scope"), none, network, NULL },
+    { "/stacks", none, none, stack, NULL },
+    { "/stacks/{name}", none, none, stack, NULL },
     { "/problems", none, none, problems, NULL },
-    { "/events", NAMES("after"), none, event_line, NAMES("service", "node", "network") },
+    { "/events", NAMES("after"), none, event_line, NAMES("service", "node", "network", "stack") },
 };
 
 const struct json_field read_only_error_fields[] = { VALUE("message"), END };

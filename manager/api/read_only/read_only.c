@@ -16,6 +16,7 @@
 #include "manager/api/api_priv.h"
 #include "manager/api/read_only/allowlist.h"
 #include "manager/api/read_only/quota.h"
+#include "manager/api/stack/describe.h"
 
 #define WAIT_MS          30000
 #define TARGET_MAX_BYTES 16384
@@ -367,9 +368,13 @@ static const struct http_route *find_ordinary(const char *pattern)
         const struct http_route *routes;
         size_t n;
     } tables[] = {
-        { api_service_routes, api_service_routes_n }, { api_task_routes, api_task_routes_n },
-        { api_node_routes, api_node_routes_n },       { api_network_routes, api_network_routes_n },
-        { api_swarm_routes, api_swarm_routes_n },     { api_problem_routes, api_problem_routes_n },
+        { api_service_routes, api_service_routes_n },
+        { api_task_routes, api_task_routes_n },
+        { api_node_routes, api_node_routes_n },
+        { api_network_routes, api_network_routes_n },
+        { api_swarm_routes, api_swarm_routes_n },
+        { api_problem_routes, api_problem_routes_n },
+        { api_stack_read_routes, api_stack_read_routes_n },
     };
 
     for (size_t t = 0; t < SW_ARRAY_LEN(tables); t++) {

@@ -14,6 +14,7 @@
 #include "manager/api/read_only/json_filter.h"
 #include "manager/api/read_only/quota.h"
 #include "manager/api/read_only/read_only.h"
+#include "manager/view/stack/stack.h"
 #include "proto/pb.h"
 #include "swarm/v1/dispatcher.pb-c.h"
 #include "tests/lib/test_rpc_pair.h"
@@ -167,6 +168,33 @@ static void leader_enforces_the_allowlist_itself(void **state)
     expect("GET", "/services?status=1&later=1", 400, "parameter 'later'");
     expect("GET", "/services?%66ilters=1", 400, "parameter '%66ilters'");
     expect("GET", "/tasks?filters={\"_up-to-date\":[\"true\"]}", 400, "_up-to-date");
+}
+
+static void stack_is_served_without_its_inputs_authors_and_failure_texts(void **state)
+{
+    Swarm__V1__StackRevision revision = SWARM__V1__STACK_REVISION__INIT, *revisions = &revision;
+    Swarm__V1__StackFailure failure = SWARM__V1__STACK_FAILURE__INIT;
+    Swarm__V1__StackAttempt attempt = SWARM__V1__STACK_ATTEMPT__INIT;
+    Swarm__V1__Stack stack = SWARM__V1__STACK__INIT;
+    char planted[] = "{\"a\":\"planted\"}";
+    struct txn *x = model_begin(&f.m);
+
+    (void)state;
+    stack.inputs = attempt.author = revision.author = revision.failure = planted;
+    failure.text = failure.output = planted;
+    attempt.failure = attempt.withdrawal_failure = &failure;
+    attempt.phase = STACK_PHASE(FAILED);
+    stack.attempt = &attempt;
+    stack.revisions = &revisions;
+    stack.n_revisions = 1;
+    revision.number = 7;
+    (void)resource_create(x, RESOURCE_STACK, "shop", &stack);
+    model_commit(&f.m, x);
+    expect("GET", "/stacks", 200, "\"State\":\"failed\"");
+    expect("GET", "/stacks/shop", 200, "\"Revisions\":[{\"Number\":7");
+    expect("GET", "/stacks?folder=a", 400, "parameter 'folder'");
+    expect("GET", "/stacks/shop/watch", 404, "page not found");
+    expect("DELETE", "/stacks/shop", 404, "page not found");
 }
 
 static void long_list_waits_for_the_reader_and_stays_valid(void **state)
@@ -350,6 +378,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         T(worker_needs_the_label),
         T(leader_enforces_the_allowlist_itself),
+        T(stack_is_served_without_its_inputs_authors_and_failure_texts),
         T(long_list_waits_for_the_reader_and_stays_valid),
         T(event_stream_ends_when_the_label_is_removed),
         T(event_streams_of_a_node_are_limited),
