@@ -15,6 +15,7 @@
 #include "manager/api/stack/modified.h"
 #include "manager/https/certs/summary.h"
 #include "manager/status/problems/failed_drain.h"
+#include "manager/status/problems/verdict/input.h"
 #include "manager/view/job/cron_history.h"
 #include "manager/view/predicates.h"
 #include "manager/view/problems.h"
@@ -67,7 +68,7 @@ static void service_desired(struct sample *s)
 {
     const Swarm__V1__Service *service = s->o->msg;
 
-    if (service->stopped_ns != 0)
+    if (service->stopped_ns != 0 || verdict_input_service(service).is_skipped)
         put(s, 0);
     else if (mode_is_replicated(service->spec))
         put(s, service->spec->replicated->replicas);

@@ -39,7 +39,8 @@ static void end_service(struct status_services *s, struct api_list *l, const str
 
     count_service(s, v);
     sw_verdict_finish(&s->verdict, 0);
-    if (s->verdict.available == s->verdict.desired && update == NULL) {
+    if (s->verdict.service.is_skipped ||
+        (s->verdict.available == s->verdict.desired && update == NULL)) {
         s->converged++;
         return;
     }

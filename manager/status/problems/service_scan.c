@@ -263,7 +263,7 @@ static void add_outage(struct service_scan *s, json_t *list, const struct view_s
 void service_scan_finish(struct service_scan *s, json_t *list, const struct view_service *v)
 {
     add_diverged(s, list, v);
-    if (v->s->stopped_ns != 0)
+    if (v->s->stopped_ns != 0 || verdict_input_service(v->s).is_skipped)
         return;
     add_outage(s, list, v);
     add_paused(list, v, &s->latest);

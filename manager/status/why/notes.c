@@ -9,6 +9,7 @@
 #include "manager/service/autoscaler/policy.h"
 #include "manager/service/orchestrator/dependency.h"
 #include "manager/service/scheduler/policy/move_plan.h"
+#include "manager/status/problems/verdict/input.h"
 #include "manager/view/cron_job.h"
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"
@@ -44,6 +45,8 @@ static void explain_stop(const struct view *v, const struct view_service *s, int
     (void)now_ns;
     if (s->s->stopped_ns != 0)
         sw_buf_puts(out, "the service is stopped until \"service start\"");
+    else if (verdict_input_service(s->s).is_skipped)
+        sw_buf_puts(out, "a rollback has restored this version without running it again");
 }
 
 static void explain_restart_policy(const struct view *v, const struct view_service *s,
