@@ -21,3 +21,6 @@ swarm_test(test_api_status SOURCES test_status.c answer.c control/fake.c USES si
 swarm_test(test_api_image_volumes SOURCES test_image_volumes.c USES sim_model manager_api)
 swarm_test(test_api_generated_secrets SOURCES test_generated_secrets.c answer.c control/fake.c USES sim_model
     manager_api manager_control swarm_http PkgConfig::UV)
+swarm_test(test_stack_judge SOURCES test_stack_judge.c answer.c control/fake.c USES sim_model manager_api
+    manager_control swarm_http PkgConfig::JANSSON PkgConfig::UV)
+swarm_test_clock(test_stack_judge)

@@ -13,6 +13,7 @@
 #include "manager/api/metrics/cluster.h"
 #include "manager/api/metrics/target.h"
 #include "manager/view/cron_job.h"
+#include "manager/view/stack/stack.h"
 #include "proto/pb.h"
 #include "tests/sim/model.h"
 
@@ -119,6 +120,27 @@ static void global_task_that_waits_for_its_restart_is_missing(void **state)
     scrape();
     expect("swarm_service_replicas_desired{service=\"agent\"} 3");
     expect("swarm_service_replicas_running{service=\"agent\"} 2");
+}
+
+static void stack_has_its_state_its_revision_and_its_changes_by_hand(void **state)
+{
+    Swarm__V1__StackAttempt attempt = SWARM__V1__STACK_ATTEMPT__INIT;
+    Swarm__V1__Stack stack = SWARM__V1__STACK__INIT;
+    Swarm__V1__Service *extra = build_service("shop_extra", 1);
+    struct txn *x = model_begin(&m);
+
+    (void)state;
+    attempt.phase = STACK_PHASE(FAILED);
+    stack.attempt = &attempt;
+    stack.target = 7;
+    (void)resource_create(x, RESOURCE_STACK, "shop", &stack);
+    model_commit(&m, x);
+    build_label(extra, SW_LABEL_STACK, "shop");
+    create(extra);
+    scrape();
+    expect("swarm_stack_state{stack=\"shop\",state=\"failed\"} 1");
+    expect("swarm_stack_revision{stack=\"shop\"} 7");
+    expect("swarm_stack_modified_services{stack=\"shop\"} 1");
 }
 
 static void completed_job_wants_no_tasks(void **state)
@@ -367,6 +389,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(tasks_on_a_down_node_do_not_count_as_running),
         TEST(global_task_that_waits_for_its_restart_is_missing),
+        TEST(stack_has_its_state_its_revision_and_its_changes_by_hand),
         TEST(completed_job_wants_no_tasks),
         TEST(only_the_leader_counts_restarts),
         TEST(updates_and_rollbacks_are_not_restarts),
