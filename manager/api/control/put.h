@@ -41,6 +41,7 @@ struct control_put {
     } mode;
     bool keeps_replicas; /* of an existing service */
     bool restarts;       /* replace its tasks in any case */
+    bool is_step;        /* others wait for it to complete */
     bool runs;           /* a step: run it in any case, unless it is running */
     bool skips;          /* a step or a job: set Service.skipped_version */
 

@@ -8,6 +8,7 @@
 #include "common/rules/predefined.h"
 #include "manager/api/control/label_settings.h"
 #include "manager/api/control/put.h"
+#include "manager/api/control/replicated/volume.h"
 #include "manager/api/control/rotate.h"
 #include "manager/api/control/submit.h"
 #include "manager/service/autoscaler/policy.h"
@@ -184,7 +185,10 @@ static void complete_update(const struct view *v, const struct view_service *s,
     if (p->keeps_replicas && mode_is_replicated(next))
         next->replicated->replicas = was->replicated->replicas;
     autoscale_keep_count(was, next);
-    if (p->mode == CONTROL_PUT_RESTORE && !p->skips && match_earlier_tasks(v, s, next))
+    if (next->registry_auth[0] == '\0')
+        pb_set_string(&next->registry_auth, was->registry_auth);
+    if ((p->runs ? !mode_is_job(next) : p->mode == CONTROL_PUT_RESTORE && !p->skips) &&
+        match_earlier_tasks(v, s, next))
         return;
     take_counters(v, was->task, next->task);
     p->replaces_tasks = p->restarts || !spec_same_tasks(was, next);
@@ -193,16 +197,21 @@ static void complete_update(const struct view *v, const struct view_service *s,
         next->task->force_update++;
 }
 
-static bool is_settled(const Swarm__V1__Service *s, const Swarm__V1__ServiceSpec *next,
+static bool is_settled(const struct view_service *vs, const Swarm__V1__ServiceSpec *next,
                        const struct control_put *p)
 {
+    const Swarm__V1__Service *s = vs->s;
+
     if (!pb_equal(s->spec, next))
         return false;
+    if (p->is_step && mode_is_job(next) && !p->skips && s->skipped_version != s->spec_version &&
+        has_live_task(vs))
+        return true;                   /* a new run would end this one */
     if (p->mode == CONTROL_PUT_DEPLOY) /* a repeated update changes nothing more */
         return s->repeated_version == s->spec_version && s->skipped_version != s->spec_version &&
                s->update_status == NULL && (s->job_status == NULL || s->cron != NULL);
-    if (p->skips)
-        return p->mode == CONTROL_PUT_KEEP || s->skipped_version == s->spec_version;
+    if (p->skips) /* an unchanged job goes on, but a step must neither be retried nor hold others back */
+        return !p->is_step || s->skipped_version == s->spec_version;
     return p->mode == CONTROL_PUT_KEEP || !update_attempt_has_failed(s);
 }
 
@@ -214,7 +223,7 @@ static int update(struct control *c, struct txn *x, const struct view_service *s
 
     complete_update(c->view, s, *next, p);
     p->service = s->s;
-    if (is_settled(s->s, *next, p))
+    if (is_settled(s, *next, p))
         return 0;
     /* The tasks of the version that is left must not count if that is deployed again. */
     if (p->skips && !mode_is_job(*next))
@@ -251,8 +260,10 @@ int control_service_put(struct control *c, struct txn *x, const Swarm__V1__Servi
     label_settings_find_cycles(c->view, spec, s != NULL ? s->s->spec : NULL, &cycles);
     if (cycles.len > 0)
         return sw_err_set(err, SW_E_INVALID, "%s", sw_buf_str(&cycles));
-    if (s != NULL && p->mode == CONTROL_PUT_RESTORE)
+    if (s != NULL && p->mode == CONTROL_PUT_RESTORE) {
         closed_ports_roll_back(next, s->s->spec);
+        control_replicated_keep_drivers(next, s->s->spec);
+    }
     control_service_bind(c->view, next);
     /* It is compared with itself, because it has been validated and has its defaults. */
     accepted = pb_clone(next);

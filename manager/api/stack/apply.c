@@ -98,7 +98,7 @@ static int write_service(struct batch *b, uint64_t key, bool is_kept, struct sw_
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *spec = pb_clone(item->spec);
     const char *name = item->spec->annotations->name;
     const Swarm__V1__StackMember *member = member_named(x->view, name);
-    const bool exists = view_by_name(x->view, VIEW_SERVICE, name) != NULL;
+    const struct view_service *s = view_as_service(view_by_name(x->view, VIEW_SERVICE, name));
     const bool restores = a->is_withdrawn || a->kind == STACK_KIND(ROLLBACK);
     struct cron_job job;
     const bool runs_once = item->is_step || (mode_is_job(spec) && !cron_job_read(spec, &job));
@@ -107,15 +107,20 @@ static int write_service(struct batch *b, uint64_t key, bool is_kept, struct sw_
                                      : is_kept ? CONTROL_PUT_KEEP
                                                : CONTROL_PUT_DEPLOY,
                              .keeps_replicas = item->keeps_replicas,
+                             .is_step = item->is_step,
                              .restarts = !is_kept && restarts(b, item, member),
                              .runs = item->is_step && a->is_project && !restores && !is_kept,
                              .skips = runs_once && restores };
 
     /* A deploy gives a kept service only the new content of its secrets, and that must not run a job. */
-    if (p.mode == CONTROL_PUT_KEEP && (!exists || runs_once))
+    if (p.mode == CONTROL_PUT_KEEP && (s == NULL || runs_once)) {
+        p.service = s != NULL ? s->s : NULL;
+        if (s != NULL && stack_member(x->view, s->s) == NULL)
+            write_member(b, key, item, &p);
         return 0;
-    if (!exists && restores && item->keeps_replicas && mode_is_replicated(spec) && member != NULL &&
-        member->replicas != NULL)
+    }
+    if (s == NULL && restores && item->keeps_replicas && mode_is_replicated(spec) &&
+        member != NULL && member->replicas != NULL)
         spec->replicated->replicas = (uint64_t)member->replicas->value;
     b->is_full = stack_changes_relations(x->view, spec);
     if (control_service_put(x->control, x->txn, spec, &p, err) < 0)

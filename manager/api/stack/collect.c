@@ -58,8 +58,7 @@ static size_t need_files_of(struct collection *c, uint64_t number, bool only_cou
     size_t bytes = 0;
 
     for (size_t i = 0; i < m->n_services + m->n_kept; i++) {
-        const Swarm__V1__StackService *item = stack_service(
-            c->x->view, i < m->n_services ? m->services[i] : m->kept[i - m->n_services]);
+        const Swarm__V1__StackService *item = stack_service_at(c->x->view, m, i);
 
         if (item != NULL)
             bytes += need_parts(c, item->spec->task, only_counts);

@@ -7,8 +7,6 @@
 #include "common/json/member.h"
 #include "manager/api/stack/request.h"
 #include "manager/api/stack/steps.h"
-#include "manager/view/predicates.h"
-#include "manager/view/update/attempt.h"
 #include "proto/pb.h"
 
 #define FOLDERS_MAX 8
@@ -47,8 +45,7 @@ static bool found_services_work(const struct view *v, const struct stack_draft *
         const struct view_service *s =
             view_as_service(view_by_name(v, VIEW_SERVICE, item->spec->annotations->name));
 
-        if (update_attempt_has_failed(s->s) || (!item->is_step && !mode_is_job(item->spec) &&
-                                                s->s->stopped_ns == 0 && !stack_service_runs(s)))
+        if (!stack_service_works(s, item->is_step))
             return false;
     }
     return true;

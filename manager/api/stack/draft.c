@@ -164,8 +164,8 @@ static bool is_described(const struct view *v, const char *name, const struct ke
     }
     if (s->attempt->phase == STACK_PHASE(APPLYING) || s->attempt->is_unwritten)
         return true;
-    for (size_t i = 0; i < m->n_services; i++) {
-        const Swarm__V1__StackService *item = stack_service(v, m->services[i]);
+    for (size_t i = 0; i < m->n_services + m->n_kept; i++) {
+        const Swarm__V1__StackService *item = stack_service_at(v, m, i);
 
         if (item != NULL && view_by_name(v, VIEW_SERVICE, item->spec->annotations->name) == NULL)
             return false;

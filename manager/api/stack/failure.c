@@ -5,6 +5,7 @@
 #include "manager/api/stack/steps.h"
 #include "manager/view/predicates.h"
 #include "manager/view/spec_compare.h"
+#include "manager/view/update/attempt.h"
 #include "manager/volume/local_volume.h"
 #include "manager/volume/record.h"
 #include "manager/volume/shared_mount.h"
@@ -30,19 +31,25 @@ static bool has_started(const Swarm__V1__Task *t)
     return !status_ended(t) && status_state(t) >= TASK(STARTING);
 }
 
-bool stack_service_runs(const struct view_service *s)
+bool stack_service_works(const struct view_service *s, bool is_step)
 {
     uint64_t n = 0;
 
+    if (s->s->skipped_version == s->s->spec_version ||
+        (!is_step && (s->s->stopped_ns != 0 || mode_is_job(s->s->spec))))
+        return true;
     sw_list_each(l, &s->tasks)
     {
-        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
+        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
+        const bool runs =
+            !is_step && task_is_live(t->t) && status_current_state(t->t) == TASK(RUNNING);
 
-        n += (task_is_live(t) && status_current_state(t) == TASK(RUNNING)) ||
-             (status_state(t) == TASK(COMPLETE) && t->spec_version == s->s->spec_version);
+        n += (runs || status_state(t->t) == TASK(COMPLETE)) &&
+             spec_is_current_but_placement(view_task_spec(t, NULL), s->s->spec);
     }
-    return mode_is_replicated(s->s->spec) ? n >= mode_replicas(s->s->spec)
-                                          : n > 0 || s->n_tasks == 0;
+    return !update_attempt_has_failed(s->s) &&
+           (mode_is_replicated(s->s->spec) ? n >= mode_replicas(s->s->spec)
+                                           : n > 0 || s->n_tasks == 0);
 }
 
 void stack_note_completed_steps(const struct view *v, const Swarm__V1__StackManifest *from,
@@ -108,8 +115,7 @@ static const Swarm__V1__ContainerSpec *predecessor(const struct stack_step *x,
     const Swarm__V1__ContainerSpec *sharer = NULL;
 
     for (size_t i = 0; i < good->n_services + good->n_kept; i++) {
-        const Swarm__V1__StackService *old = stack_service(
-            x->view, i < good->n_services ? good->services[i] : good->kept[i - good->n_services]);
+        const Swarm__V1__StackService *old = stack_service_at(x->view, good, i);
 
         if (old != NULL && strcmp(old->spec->annotations->name, spec->annotations->name) == 0)
             return old->spec->task->container;
@@ -117,6 +123,13 @@ static const Swarm__V1__ContainerSpec *predecessor(const struct stack_step *x,
             sharer = old->spec->task->container;
     }
     return sharer;
+}
+
+static bool has_changed(const struct stack_step *x, const struct view_service *s)
+{
+    const Swarm__V1__StackMember *m = stack_member(x->view, s->s);
+
+    return m != NULL && m->pass > x->stack->good_pass;
 }
 
 static bool may_convert_data(const struct stack_step *x, const struct view_service *s)
@@ -130,7 +143,7 @@ static bool may_convert_data(const struct stack_step *x, const struct view_servi
         if (!has_started(t->t) || !is_current(t) || !is_on_data(x->view, t))
             continue;
         before = before != NULL ? before : predecessor(x, s->s->spec);
-        if (before != NULL && (status_current_state(t->t) != TASK(RUNNING) ||
+        if (before != NULL && ((status_current_state(t->t) != TASK(RUNNING) && has_changed(x, s)) ||
                                strcmp(before->image, now->image) != 0 ||
                                strcmp(before->image_digest, now->image_digest) != 0))
             return true;
@@ -138,7 +151,7 @@ static bool may_convert_data(const struct stack_step *x, const struct view_servi
     return false;
 }
 
-static bool is_running(const struct view_service *s)
+bool stack_service_has_started(const struct view_service *s)
 {
     sw_list_each(l, &s->tasks)
     {
@@ -150,27 +163,30 @@ static bool is_running(const struct view_service *s)
 
 /* ---- the decision ---------------------------------------------------------------------------- */
 
-static bool has_changed(const struct stack_step *x, const struct view_service *s)
-{
-    const Swarm__V1__StackMember *m = stack_member(x->view, s->s);
-
-    return m != NULL && m->pass > x->stack->good_pass;
-}
-
-/* Return: the first changed service that is a running step if @steps, or else may be converting its data; or NULL. */
+/* Return: the first service that is a running step if @steps, or else may be converting its data; or NULL. */
 static const struct view_service *find_busy(const struct stack_step *x, bool steps)
 {
     const Swarm__V1__StackManifest *m = stack_manifest(x->view, x->stack, x->stack->target);
 
-    for (size_t i = 0; i < m->n_services; i++) {
-        const Swarm__V1__StackService *item = stack_service(x->view, m->services[i]);
+    for (size_t i = 0; i < m->n_services + m->n_kept; i++) {
+        const Swarm__V1__StackService *item = stack_service_at(x->view, m, i);
         const struct view_service *s = service_of(x->view, item);
 
-        if (s != NULL && has_changed(x, s) &&
-            (steps ? item->is_step && is_running(s) : may_convert_data(x, s)))
+        if (s != NULL &&
+            (steps ? item->is_step && stack_service_has_started(s) : may_convert_data(x, s)))
             return s;
     }
     return NULL;
+}
+
+/* A withdrawal would undo them. */
+static bool has_changes_by_hand(const Swarm__V1__Stack *s)
+{
+    for (size_t i = 0; i < s->n_revisions; i++) {
+        if (s->revisions[i]->number > s->good && s->revisions[i]->origin == STACK_ORIGIN(FOUND))
+            return true;
+    }
+    return false;
 }
 
 /* The client gives "continue" to a service whose task may exit, because that would otherwise pause its update. */
@@ -198,7 +214,7 @@ static Swarm__V1__StackFailure__Hold find_hold(const struct stack_step *x,
     if (stack_revision(x->stack, x->stack->good) == NULL)
         return STACK_HOLD(NOTHING_WORKED);
     if (x->stack->good == x->stack->target || verdict->is_not_caused ||
-        (is_written && failed != NULL && !has_changed(x, failed)))
+        has_changes_by_hand(x->stack) || (is_written && failed != NULL && !has_changed(x, failed)))
         return STACK_HOLD(NOT_CAUSED);
     if (is_written && failed != NULL && states_action(failed->s->spec)) {
         *by = failed;

@@ -113,10 +113,14 @@ static void accept_target(struct stack_step *x)
 static int64_t verify(struct stack_loop *l, struct stack_step *x)
 {
     Swarm__V1__StackAttempt *a = x->stack->attempt;
+    const bool was_paused = stack_judge_is_paused((*l->api)->judge, x->name);
     struct stack_verdict verdict;
     int64_t until_ns;
 
     stack_judge_step((*l->api)->judge, x->name, &verdict);
+    if (was_paused &&
+        verdict.finding == STACK_PENDING) /* the wait for a promotion does not count */
+        a->began_ns = (uint64_t)x->now_ns;
     until_ns = deadline_ns(l, x, verdict.progress_ns);
     if (verdict.finding == STACK_READY || verdict.finding == STACK_PAUSED) {
         Swarm__V1__StackFailure **failure = a->is_withdrawn ? &a->withdrawal_failure : &a->failure;

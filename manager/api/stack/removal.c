@@ -15,8 +15,7 @@
 static const Swarm__V1__ServiceSpec *spec_at(const struct view *v,
                                              const Swarm__V1__StackManifest *m, size_t i)
 {
-    const Swarm__V1__StackService *item =
-        stack_service(v, i < m->n_services ? m->services[i] : m->kept[i - m->n_services]);
+    const Swarm__V1__StackService *item = stack_service_at(v, m, i);
 
     return item != NULL ? item->spec : NULL;
 }
@@ -44,6 +43,17 @@ static void find_others(const struct stack_step *x, struct keys *out)
             (all.v[i] < x->stack->first_new_key || stack_member(x->view, s) != NULL))
             keys_push(out, all.v[i]);
     }
+}
+
+/* Ending a migration could damage the data. Only the removal of the whole stack does. */
+static bool is_running_step(const struct stack_step *x, uint64_t key)
+{
+    const struct view_service *s = view_service(x->view, key);
+    const Swarm__V1__StackMember *m = stack_member(x->view, s->s);
+    const Swarm__V1__StackService *item = m != NULL ? stack_service(x->view, m->item) : NULL;
+
+    return x->stack->attempt->kind != STACK_KIND(REMOVAL) && item != NULL && item->is_step &&
+           stack_service_has_started(s);
 }
 
 static void remove_service(struct stack_step *x, const Swarm__V1__Service *s)
@@ -85,8 +95,8 @@ static bool takes_from(const struct view *v, const Swarm__V1__ServiceSpec *next,
 {
     const struct view_service *s;
 
-    if (strcmp(next->annotations->name, old->annotations->name) == 0)
-        return true;
+    if (next == NULL || strcmp(next->annotations->name, old->annotations->name) == 0)
+        return next != NULL;
     if (!shares_port(next->endpoint, old->endpoint) && shared_mount_find(old, next) == NULL)
         return false;
     s = view_as_service(view_by_name(v, VIEW_SERVICE, next->annotations->name));
@@ -110,7 +120,7 @@ bool stack_make_room(struct stack_step *x)
         while (k < m->n_services + m->n_kept &&
                !takes_from(x->view, spec_at(x->view, m, k), old->spec))
             k++;
-        if (k == m->n_services + m->n_kept)
+        if (k == m->n_services + m->n_kept || is_running_step(x, others.v[i]))
             continue;
         remove_service(x, old);
         n++;
@@ -161,9 +171,14 @@ bool stack_remove_others(struct stack_step *x)
     find_others(x, &others);
     if (others.n == 0)
         return true;
-    for (size_t i = 0; i < others.n; i++)
+    for (size_t i = 0; i < others.n; i++) {
         add_dependencies(x->view, view_service(x->view, others.v[i])->s->spec->annotations,
                          &needed);
+        if (is_running_step(x, others.v[i])) {
+            sw_map_set(&needed, others.v[i], x);
+            any_stops = true;
+        }
+    }
     sw_list_each(l, view_list(x->view, VIEW_TASK))
     {
         const struct view_task *t = view_as_task(sw_list_entry(l, struct view_object, link));

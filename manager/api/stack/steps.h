@@ -46,8 +46,10 @@ void stack_fail(struct stack_step *x, const struct stack_verdict *verdict, bool 
 /** stack_note_completed_steps() - add to @a the steps of @from that have completed, unless @to has them too. */
 void stack_note_completed_steps(const struct view *v, const Swarm__V1__StackManifest *from,
                                 const Swarm__V1__StackManifest *to, Swarm__V1__StackAttempt *a);
-/** stack_service_runs() - true if all replicas of @s run or have completed. */
-bool stack_service_runs(const struct view_service *s);
+/** stack_service_works() - true if all replicas of @s have its specification, and have completed or, unless @is_step, run. */
+bool stack_service_works(const struct view_service *s, bool is_step);
+/** stack_service_has_started() - true if a task of @s has started and not ended. */
+bool stack_service_has_started(const struct view_service *s);
 
 /* ---- collect.c ------------------------------------------------------------------------------- */
 

@@ -79,10 +79,16 @@ const Swarm__V1__StackService *stack_service(const struct view *v, uint64_t key)
                                                                                   : NULL;
 }
 
-static void add_images(const struct view *v, const uint64_t *keys, size_t n, struct sw_strs *out)
+const Swarm__V1__StackService *stack_service_at(const struct view *v,
+                                                const Swarm__V1__StackManifest *m, size_t i)
 {
-    for (size_t i = 0; i < n; i++) {
-        const Swarm__V1__StackService *item = stack_service(v, keys[i]);
+    return stack_service(v, i < m->n_services ? m->services[i] : m->kept[i - m->n_services]);
+}
+
+static void add_images(const struct view *v, const Swarm__V1__StackManifest *m, struct sw_strs *out)
+{
+    for (size_t i = 0; i < m->n_services + m->n_kept; i++) {
+        const Swarm__V1__StackService *item = stack_service_at(v, m, i);
         const Swarm__V1__ContainerSpec *c = item != NULL ? item->spec->task->container : NULL;
         SW_CLEANUP(sw_free_ptr)
         char *text = c != NULL ? sw_asprintf("%s %s", c->image, c->image_digest) : NULL;
@@ -100,15 +106,8 @@ void stack_pin_images(const struct view *v, Swarm__V1__Stack *edit)
 
     withdrawn.target = edit->good;
     previous = stack_previous(&withdrawn);
-    for (int i = 0; i < 2; i++) {
-        const Swarm__V1__StackManifest *m = stack_manifest(v, edit,
-                                                           i == 0             ? edit->good
-                                                           : previous != NULL ? previous->number
-                                                                              : 0);
-
-        add_images(v, m->services, m->n_services, &images);
-        add_images(v, m->kept, m->n_kept, &images);
-    }
+    add_images(v, stack_manifest(v, edit, edit->good), &images);
+    add_images(v, stack_manifest(v, edit, previous != NULL ? previous->number : 0), &images);
     while (edit->n_images > 0)
         sw_free(edit->images[--edit->n_images]);
     sw_free(sw_steal(edit->images));

@@ -38,6 +38,9 @@ const Swarm__V1__StackManifest *stack_manifest(const struct view *v, const Swarm
 const Swarm__V1__StackItem *stack_item(const struct view *v, uint64_t key);
 /** stack_service() - the item with @key, if it is a service. */
 const Swarm__V1__StackService *stack_service(const struct view *v, uint64_t key);
+/** stack_service_at() - likewise the number @i of the services of @m, followed by the kept ones. */
+const Swarm__V1__StackService *stack_service_at(const struct view *v,
+                                                const Swarm__V1__StackManifest *m, size_t i);
 
 /** stack_pin_images() - set the images of the record @edit, from its last good revision and the one before that. */
 void stack_pin_images(const struct view *v, Swarm__V1__Stack *edit);

@@ -9,8 +9,7 @@ enum stack_state stack_state(const Swarm__V1__Stack *s)
         return STACK_IS_FAILED;
     if (a->is_withdrawn)
         return a->phase == STACK_PHASE(DONE) ? STACK_IS_WITHDRAWN : STACK_IS_WITHDRAWING;
-    /* A removal ends with the deletion of the record. */
-    if (a->phase == STACK_PHASE(REMOVING) || a->kind == STACK_KIND(REMOVAL))
+    if (a->phase == STACK_PHASE(REMOVING))
         return STACK_IS_REMOVING;
     if (a->phase == STACK_PHASE(DONE))
         return STACK_IS_DONE;

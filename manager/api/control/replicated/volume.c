@@ -116,6 +116,21 @@ static Swarm__V1__ServiceSpec *working_spec(const Swarm__V1__Service *s)
     return s->update_attempt != NULL ? s->update_attempt->working_spec : NULL;
 }
 
+void control_replicated_keep_drivers(Swarm__V1__ServiceSpec *earlier,
+                                     const Swarm__V1__ServiceSpec *current)
+{
+    const Swarm__V1__ContainerSpec *then = earlier->task->container,
+                                   *now = current->task->container;
+
+    for (size_t i = 0; i < now->n_mounts; i++) {
+        for (size_t k = 0; k < then->n_mounts; k++) {
+            if (then->mounts[k]->replicated != now->mounts[i]->replicated &&
+                strcmp(then->mounts[k]->source, now->mounts[i]->source) == 0)
+                convert_mounts(earlier, now->mounts[i]->source, now->mounts[i]->replicated);
+        }
+    }
+}
+
 /* An automatic rollback must not return to the other driver. */
 static void convert_rollback_targets(Swarm__V1__Service *edit, const char *name, bool replicated)
 {

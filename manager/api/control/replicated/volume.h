@@ -17,5 +17,8 @@ int control_replicated_volume(struct control *c, struct replicator *r,
  * also in the targets of rollbacks. Return: 0; SW_E_PRECONDITION, with @x unchanged. */
 int control_convert_services(const struct view *v, const char *name, bool replicated, struct txn *x,
                              struct sw_err *err);
+/** control_replicated_keep_drivers() - repeat in @earlier the conversions of volumes that @current has had since. */
+void control_replicated_keep_drivers(Swarm__V1__ServiceSpec *earlier,
+                                     const Swarm__V1__ServiceSpec *current);
 
 #endif

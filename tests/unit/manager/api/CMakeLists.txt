@@ -13,6 +13,8 @@ swarm_test(test_api_events SOURCES test_events.c answer.c control/fake.c USES si
     manager_control swarm_http PkgConfig::JANSSON PkgConfig::UV)
 swarm_test(test_api_task_access SOURCES test_task_access.c answer.c control/fake.c USES sim_model manager_api
     manager_control swarm_http swarm_rpc PkgConfig::JANSSON PkgConfig::UV)
+swarm_test(test_stack_revisions SOURCES test_stack_revisions.c USES sim_model manager_api manager_control PkgConfig::JANSSON)
+swarm_test_clock(test_stack_revisions)
 swarm_test(test_api_node_names SOURCES test_node_names.c USES sim_model manager_api PkgConfig::JANSSON)
 swarm_test(test_api_read_only SOURCES test_read_only.c answer.c control/fake.c USES sim_model manager_api
     manager_control swarm_http swarm_rpc swarm_tunnel PkgConfig::JANSSON PkgConfig::UV)

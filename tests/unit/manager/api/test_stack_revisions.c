@@ -1,0 +1,414 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * What deploys, withdrawals and rollbacks of a stack do to its services. The tests give the verdicts. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "manager/api/stack/request.h"
+#include "manager/api/stack/steps.h"
+#include "manager/view/predicates.h"
+#include "proto/pb.h"
+#include "tests/lib/test_clock.h"
+#include "tests/sim/model.h"
+
+#define STEP                                                                                       \
+    "{\"IsStep\":true,\"Spec\":{\"TaskTemplate\":{\"RestartPolicy\":{\"Condition\":\"none\"}}}}"
+#define JOB      "{\"Spec\":{\"Mode\":{\"ReplicatedJob\":{\"TotalCompletions\":3}}}}"
+#define JOB_STEP "{\"IsStep\":true,\"Spec\":{\"Mode\":{\"ReplicatedJob\":{}}}}"
+#define WAITS    "{\"Spec\":{\"Labels\":{\"swarm.depends-on\":\"migrate:completed\"}}}"
+#define WITH_DATA                                                                                  \
+    "{\"Spec\":{\"TaskTemplate\":{\"ContainerSpec\":{\"Mounts\":[{\"Type\":\"volume\",\"Source\":" \
+    "\"data\",\"Target\":\"/d\"}]}}}}"
+
+static struct model m;
+static struct control control;
+static struct api api;
+
+static int setup(void **state)
+{
+    (void)state;
+    test_clock_reset();
+    model_init(&m, 1);
+    m.now_ns = sw_now_ns();
+    (void)model_node(&m, "node1", 0, 0);
+    control = (struct control){ .view = m.view };
+    api = (struct api){ .control = &control, .view = m.view };
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    (void)state;
+    control_fini(&control);
+    model_fini(&m);
+    return 0;
+}
+
+static void pass(int seconds)
+{
+    model_run(&m);
+    for (int i = 0; i < seconds; i++) {
+        test_clock_pass(1000);
+        model_advance(&m, MODEL_S(1));
+        model_run(&m);
+    }
+}
+
+static const Swarm__V1__Stack *stack(void)
+{
+    return stack_find(m.view, "s");
+}
+
+static const struct view_service *service(const char *name)
+{
+    return view_as_service(view_by_name(m.view, VIEW_SERVICE, name));
+}
+
+/* Return: the key of the task of @name that runs; 0 if none does. */
+static uint64_t task_of(const char *name)
+{
+    sw_list_each(l, &service(name)->tasks)
+    {
+        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
+
+        if (task_is_live(t) && status_state(t) == TASK_STATE(RUNNING))
+            return t->meta->key;
+    }
+    return 0;
+}
+
+static const char *image_of(const char *name)
+{
+    return service(name)->s->spec->task->container->image;
+}
+
+static void complete(const char *name)
+{
+    model_report(&m, task_of(name), TASK_STATE(COMPLETE));
+    pass(10);
+}
+
+static struct stack_step begin_step(void)
+{
+    return (struct stack_step){ &control,        m.view,   "s", pb_clone(stack()),
+                                model_begin(&m), m.now_ns, 64 };
+}
+
+static void end_step(struct stack_step *x)
+{
+    resource_put(x->txn, m.view, RESOURCE_STACK, "s", x->stack);
+    pb_free(x->stack);
+    model_commit(&m, x->txn);
+}
+
+static void apply(void)
+{
+    while (stack()->attempt->phase == STACK_PHASE(APPLYING)) {
+        struct stack_step x = begin_step();
+        struct sw_err err;
+        const char *name;
+
+        assert_int_equal(stack_apply(&x, &name, &err), 0);
+        end_step(&x);
+    }
+    pass(10);
+}
+
+/* What the loop does once the services work. */
+static void works(void)
+{
+    struct stack_step x = begin_step();
+
+    stack_revision(x.stack, x.stack->target)->result = STACK_RESULT(WORKED);
+    x.stack->good = x.stack->target;
+    x.stack->good_pass = x.stack->pass;
+    x.stack->attempt->phase = STACK_PHASE(DONE);
+    (void)stack_remove_others(&x);
+    end_step(&x);
+    x = begin_step();
+    assert_false(stack_collect(&x));
+    end_step(&x);
+}
+
+/* Return: why it is not withdrawn. */
+static Swarm__V1__StackFailure__Hold fails(const char *name)
+{
+    struct stack_step x = begin_step();
+
+    stack_fail(
+        &x, &(struct stack_verdict){ .finding = STACK_FAILED, .service = name, .text = "exit 1" },
+        true);
+    end_step(&x);
+    apply();
+    return stack()->attempt->failure->hold;
+}
+
+static void submit(Swarm__V1__StackAttempt__Kind kind, json_t *body)
+{
+    struct stack_request r = {
+        .a = &api, .name = "s", .author = "", .kind = kind, .is_dry_run = true, .body = body
+    };
+    struct sw_err err;
+    int rc;
+
+    json_object_set_new(body, "Base",
+                        json_integer(stack() != NULL ? (json_int_t)stack()->serial : 0));
+    stack_request_init(&r);
+    assert_int_equal(stack_read(&r, &err), 0);
+    stack_check_objects(&r);
+    for (size_t i = 0; i < json_array_size(json_object_get(body, "Services")); i++) {
+        SW_CLEANUP(sw_strs_fini) struct sw_strs warnings = { 0 };
+        Swarm__V1__StackService *item;
+
+        stack_read_service(&r, i, &item, &warnings);
+        assert_non_null(item);
+        stack_draft_add_service(&r.draft.services, item);
+        stack_check_service(&r, item, &warnings);
+    }
+    stack_check_together(&r);
+    assert_int_equal(json_array_size(r.refusals), 0);
+    do {
+        struct txn *x = model_begin(&m);
+
+        rc = stack_commit(&r, x, &err);
+        model_commit(&m, x);
+    } while (rc == STACK_COMMIT_ITEMS);
+    assert_int_equal(rc, 0);
+    stack_request_fini(&r);
+    apply();
+}
+
+/* @more: further members of the entry in JSON, or NULL. */
+static json_t *entry(const char *name, const char *image, const char *more)
+{
+    json_t *e = json_pack("{s:{s:s,s:{s:s},s:{s:{s:s}}}}", "Spec", "Name", name, "Labels",
+                          "com.docker.stack.namespace", "s", "TaskTemplate", "ContainerSpec",
+                          "Image", image);
+    json_auto_t *members = json_loads(more != NULL ? more : "{}", 0, NULL);
+
+    assert_int_equal(json_object_update_recursive(e, members), 0);
+    return e;
+}
+
+/* The service "kept" belongs to a profile that is not selected. @second may be NULL. */
+static void deploy(json_t *first, json_t *second)
+{
+    submit(STACK_KIND(DEPLOY), json_pack("{s:b,s:b,s:[s],s:[o,o*]}", "Project", true, "Prune", true,
+                                         "Keep", "kept", "Services", first, second));
+}
+
+static void roll_back(void)
+{
+    submit(STACK_KIND(ROLLBACK), json_object());
+}
+
+static void set_image_by_hand(const char *name, const char *image)
+{
+    Swarm__V1__Service *s = model_edit(&m, service(name)->o->key);
+
+    build_image(s, image);
+    model_update(&m, s);
+}
+
+static size_t count_items(void)
+{
+    size_t n = 0;
+
+    resource_each(r, m.view, RESOURCE_STACK_ITEM) n++;
+    return n;
+}
+
+static void existing_stack_gets_its_first_revision_without_a_restart(void **state)
+{
+    struct txn *x;
+    uint64_t task;
+
+    (void)state;
+    deploy(entry("web", "web:1", NULL), entry("kept", "job:1", JOB));
+    task = task_of("web");
+    x = model_begin(&m);
+    resource_each(r, m.view, RESOURCE_STACK) resource_delete(x, r);
+    resource_each(r, m.view, RESOURCE_STACK_MEMBER) resource_delete(x, r);
+    model_commit(&m, x);
+    for (int i = 0; i < 3; i++) {
+        deploy(entry("web", "web:1", NULL), NULL);
+        works();
+    }
+    assert_int_equal(task_of("web"), task);
+    assert_int_equal(stack()->n_revisions, 2);
+    assert_int_equal(stack()->revisions[0]->origin, STACK_ORIGIN(FOUND));
+    assert_int_equal(stack()->revisions[0]->result, STACK_RESULT(WORKED));
+}
+
+static void last_good_revision_survives_bad_deploys_and_the_state_stops_growing(void **state)
+{
+    size_t n_items = 0;
+    char image[16];
+
+    (void)state;
+    deploy(entry("web", "web:good", NULL), NULL);
+    works();
+    for (int i = 0; i < 30; i++) {
+        (void)snprintf(image, sizeof(image), "web:%d", i);
+        deploy(entry("web", image, NULL), NULL);
+        assert_int_equal(fails("web"), STACK_HOLD(NONE));
+        works();
+        assert_string_equal(image_of("web"), "web:good");
+        n_items = i == STACK_REVISIONS_MAX ? count_items() : n_items;
+    }
+    assert_int_equal(stack()->n_revisions, STACK_REVISIONS_MAX + 1);
+    assert_int_equal(count_items(), n_items);
+}
+
+static void new_image_on_a_written_volume_is_not_withdrawn(void **state)
+{
+    (void)state;
+    deploy(entry("db", "db:16", WITH_DATA), entry("web", "web:1", NULL));
+    works();
+    deploy(entry("db", "db:16", WITH_DATA), entry("web", "web:2", NULL));
+    assert_int_equal(fails("web"), STACK_HOLD(NONE));
+    works();
+    deploy(entry("db", "db:17", WITH_DATA), entry("web", "web:2", NULL));
+    assert_int_equal(fails("web"), STACK_HOLD(DATA));
+    assert_string_equal(stack()->attempt->failure->held_by, "db");
+    assert_string_equal(image_of("db"), "db:17");
+}
+
+static void change_by_hand_that_has_not_worked_yet_is_neither_good_nor_undone(void **state)
+{
+    (void)state;
+    deploy(entry("db", "db:16", NULL), entry("web", "web:1", NULL));
+    works();
+    set_image_by_hand("db", "db:17"); /* its task still has the old image */
+    deploy(entry("db", "db:17", NULL), entry("web", "web:2", NULL));
+    assert_int_equal(stack()->good, 1);
+    assert_int_equal(fails("web"), STACK_HOLD(NOT_CAUSED));
+    assert_string_equal(image_of("db"), "db:17");
+}
+
+static void withdrawal_returns_to_a_change_by_hand_that_worked(void **state)
+{
+    (void)state;
+    deploy(entry("web", "web:1", NULL), NULL);
+    works();
+    set_image_by_hand("web", "web:fix");
+    pass(10);
+    deploy(entry("web", "web:2", NULL), NULL);
+    assert_int_equal(fails("web"), STACK_HOLD(NONE));
+    assert_string_equal(image_of("web"), "web:fix");
+}
+
+static void repeated_deploy_runs_a_step_again_but_does_not_end_a_running_one(void **state)
+{
+    static const char *const kinds[] = { STEP, JOB_STEP };
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(kinds); i++) {
+        uint64_t task;
+
+        teardown(state);
+        setup(state);
+        deploy(entry("migrate", "web:1", kinds[i]), NULL);
+        task = task_of("migrate");
+        deploy(entry("migrate", "web:1", kinds[i]), NULL);
+        assert_int_equal(task_of("migrate"), task);
+        complete("migrate");
+        works();
+        deploy(entry("migrate", "web:1", kinds[i]), NULL);
+        assert_true(task_of("migrate") > task);
+    }
+}
+
+static void rollback_runs_no_step_and_names_the_completed_one(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 2; i++) {
+        deploy(entry("migrate", i == 0 ? "web:1" : "web:2", STEP),
+               entry("web", i == 0 ? "web:1" : "web:2", WAITS));
+        complete("migrate");
+        works();
+    }
+    roll_back();
+    assert_int_equal(task_of("migrate"), 0);
+    assert_string_equal(view_task_spec(view_task(m.view, task_of("web")), NULL)->container->image,
+                        "web:1");
+    assert_int_equal(stack()->attempt->n_completed_steps, 1);
+}
+
+static void running_step_outlives_a_rollback_and_the_next_deploy(void **state)
+{
+    uint64_t task;
+
+    (void)state;
+    deploy(entry("migrate", "web:1", STEP), NULL);
+    complete("migrate");
+    works();
+    deploy(entry("migrate", "web:2", STEP), NULL);
+    task = task_of("migrate");
+    roll_back();
+    deploy(entry("migrate", "web:2", STEP), NULL);
+    assert_int_equal(task_of("migrate"), task);
+}
+
+static void step_that_the_restored_revision_lacks_is_removed_only_when_it_has_ended(void **state)
+{
+    (void)state;
+    deploy(entry("web", "web:1", NULL), NULL);
+    works();
+    deploy(entry("migrate", "web:2", STEP), entry("web", "web:2", WAITS));
+    roll_back();
+    works();
+    complete("migrate");
+    works();
+    assert_null(service("migrate"));
+}
+
+static void rollback_leaves_an_unchanged_job_and_the_credentials_alone(void **state)
+{
+    (void)state;
+    deploy(entry("batch", "job:1", JOB), entry("web", "web:1", NULL));
+    works();
+    deploy(entry("batch", "job:1", JOB), entry("web", "web:2", "{\"RegistryAuth\":\"token\"}"));
+    works();
+    roll_back();
+    complete("batch");
+    assert_int_not_equal(task_of("batch"), 0);
+    assert_string_equal(image_of("web"), "web:1");
+    assert_string_equal(service("web")->s->spec->registry_auth, "token");
+}
+
+static void withdrawal_does_not_bring_back_a_kept_service_that_was_removed(void **state)
+{
+    (void)state;
+    deploy(entry("web", "web:1", NULL), entry("kept", "tool:1", NULL));
+    works();
+    deploy(entry("web", "web:1", NULL), NULL);
+    works();
+    model_delete(&m, service("kept")->o->key);
+    deploy(entry("web", "web:2", NULL), NULL);
+    assert_int_equal(fails("web"), STACK_HOLD(NONE));
+    assert_null(service("kept"));
+}
+
+int main(void)
+{
+#define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
+    const struct CMUnitTest tests[] = {
+        TEST(existing_stack_gets_its_first_revision_without_a_restart),
+        TEST(last_good_revision_survives_bad_deploys_and_the_state_stops_growing),
+        TEST(new_image_on_a_written_volume_is_not_withdrawn),
+        TEST(change_by_hand_that_has_not_worked_yet_is_neither_good_nor_undone),
+        TEST(withdrawal_returns_to_a_change_by_hand_that_worked),
+        TEST(repeated_deploy_runs_a_step_again_but_does_not_end_a_running_one),
+        TEST(rollback_runs_no_step_and_names_the_completed_one),
+        TEST(running_step_outlives_a_rollback_and_the_next_deploy),
+        TEST(step_that_the_restored_revision_lacks_is_removed_only_when_it_has_ended),
+        TEST(rollback_leaves_an_unchanged_job_and_the_credentials_alone),
+        TEST(withdrawal_does_not_bring_back_a_kept_service_that_was_removed),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
