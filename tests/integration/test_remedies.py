@@ -155,8 +155,8 @@ def archive_log(lab: Lab, export: list[str]) -> bytes:
                           capture_output=True, check=True, timeout=30).stdout
 
 
-def copy_volume(lab: Lab, source: str, target: str) -> None:
-    swarm(lab, "volume", "import", target, stdin=swarm(lab, "volume", "export", source, stdin=b"").stdout)
+def copy_volume(lab: Lab, source: str, target: str, *options: str) -> None:
+    swarm(lab, "volume", "import", *options, target, stdin=swarm(lab, "volume", "export", source, stdin=b"").stdout)
     wait_listed(lab, target)
 
 
@@ -168,6 +168,13 @@ def wait_moved(lab: Lab, name: str) -> None:
 def start_node(lab: Lab, node: int) -> None:
     lab.run("start", node)
     wait_for(f"node{node}", lambda: lab.api("GET", f"/nodes/node{node}")["Status"]["State"] == "ready")
+
+
+def join_again(lab: Lab, node: int) -> None:
+    """Starts a machine whose node was removed while it was down."""
+    lab.run("start", node)
+    swarm(lab, "leave", "--force", node=node, check=False)
+    swarm(lab, "join", "--token", lab.api("GET", "/swarm")["JoinTokens"]["Worker"], lab.ip(1), node=node)
 
 
 def directory_of(lab: Lab, node: int, volume: str) -> pathlib.Path:
@@ -453,14 +460,12 @@ def test_new_job_or_service_that_excludes_its_volume_gets_it_by_a_move(lab: Lab,
 
 
 @pytest.mark.slow
-def test_new_service_that_has_started_without_an_imported_volume_returns_to_it(lab: Lab) -> None:
+def test_new_service_that_excludes_an_imported_volume_waits_and_gets_it_by_a_move(lab: Lab) -> None:
     start_on_node2(lab, "origin", "source=origin,")
     copy_volume(lab, "node2/origin", "node2/late")
-    said = create(lab, "late", "source=late,", "--label=swarm.lost-volume=10m", "--constraint", ON_1)
-    wait_log(lab, "late", 1)
-    update(lab, "late", "--constraint-rm", ON_1)
-    swarm(lab, *command(said, "volume use"), find(r"is on (\w+),.* undo this change", said) + "/late")
-    wait_log(lab, "late", 2, 2)
+    create(lab, "late", "source=late,", LIMITED, "--constraint", ON_1)
+    swarm(lab, *command(why(lab, "late", "waiting for volume late: it is on node2"), "volume move", NODE="node1"))
+    wait_log(lab, "late", 2, 1)
 
 
 @pytest.mark.slow
@@ -668,8 +673,9 @@ def test_rejected_task_gets_its_directory_back_or_another_copy(lab: Lab, tmp_pat
     names = "put-back", "missing", "overwritten"
     for name in names:
         start_on_node2(lab, name, f"source={name},", WAIT)
-        copy_volume(lab, f"node2/{name}", f"node1/{name}")
         swarm(lab, "service", "stop", name)
+        copy_volume(lab, f"node2/{name}", f"node1/{name}", "--use")
+        swarm(lab, "volume", "use", f"node2/{name}")
     directories = {name: directory_of(lab, 2, name).parent for name in names}
     others = fill_volume_list(lab, 2)
     try:
@@ -789,7 +795,7 @@ def test_restore_for_a_lost_replica_leaves_the_other_one_alone(tmp_path: pathlib
     lab = make_lab("remshard", 3, managers=1)
     try:
         set_availability(lab, 3, "pause")
-        start_on_node2(lab, "shard", "source=shard,", WAIT)
+        start_on_node2(lab, "shard", "source=shard,", "--replicas-max-per-node=1")
         swarm(lab, "service", "scale", "--detach", "shard=2")
         wait_for("both replicas", lambda: logs(lab, "shard") == ["node2\n", "node1\n"])
         wait_listed(lab, "node1/shard")
@@ -844,9 +850,7 @@ def test_tasks_of_a_removed_node_continue_after_an_import_or_when_it_joins_again
         assert said.count("waits until that data is imported or the machine joins again") == 2
         swarm(lab, *command(why(lab, "exported", "an export"), "volume import", FILE=tmp_path / "file", NODE="node1"))
         wait_log(lab, "exported", 2, 1)
-        lab.run("start", 2)
-        swarm(lab, "leave", "--force", node=2, check=False)
-        swarm(lab, "join", "--token", lab.api("GET", "/swarm")["JoinTokens"]["Worker"], lab.ip(1), node=2)
+        join_again(lab, 2)
         wait_log(lab, "rejoined", 2, 2)
         wait_log(lab, "exported", 2, 1)
     finally:
@@ -856,27 +860,29 @@ def test_tasks_of_a_removed_node_continue_after_an_import_or_when_it_joins_again
 # ---- after a restore of the cluster ----
 
 @pytest.mark.slow
-def test_task_that_the_restored_state_lacks_starts_empty_or_with_another_copy(tmp_path: pathlib.Path) -> None:
+def test_task_that_the_restored_state_lacks_starts_when_the_silent_node_is_removed(tmp_path: pathlib.Path) -> None:
     lab, names = make_lab("remstate", 2, managers=1), ("empty", "other")
     try:
         (tmp_path / "key").write_text(swarm(lab, "backup", tmp_path / "state").stdout)
         for name in names:
-            start_on_node2(lab, name, f"source={name},", WAIT)
-        copy_volume(lab, "node2/other", "node1/other")
+            start_on_node2(lab, name, f"source={name},")
+        swarm(lab, "volume", "export", "-o", tmp_path / "file", "other")
         lab.run("kill", 2, "all")
         swarm(lab, "leave", "--force")
         swarm(lab, "restore", "--key-file", tmp_path / "key", tmp_path / "state")
+        swarm(lab, "volume", "import", "-i", tmp_path / "file", "node1/other")
         for name in names:
-            create(lab, name, f"source={name},", WAIT)
-        swarm(lab, *command(why(lab, "empty", "to start empty, run"), "volume create"), "empty")
+            create(lab, name, f"source={name},")
+            said = why(lab, name, "node2 may have it")
+        swarm(lab, *command(said, "node rm"))
         wait_log(lab, "empty", 1)
-        swarm(lab, *command(why(lab, "other", "to start with another copy, run"), 'volume use(?=")'), "node1/other")
         wait_log(lab, "other", 2, 1)
 
-        lab.run("start", 2)
-        swarm(lab, *command(why(lab, "empty", "to switch to that copy, run"), "volume use"))
+        join_again(lab, 2)
+        for name, node in ("empty", 2), ("other", 1):
+            swarm(lab, *command(why(lab, name, "but node2 has other data"), "volume use NODE", NODE=f"node{node}"))
         wait_log(lab, "empty", 2, 2)
-        wait_log(lab, "other", 2, 1)
+        wait_log(lab, "other", 2, 1, 1)
     finally:
         lab.down()
 
@@ -981,11 +987,12 @@ def test_volume_that_was_moved_after_the_backup_of_the_state_is_followed_or_crea
         lab.run("kill", 3, "all")
         swarm(lab, "leave", "--force")
         swarm(lab, "restore", "--key-file", tmp_path / "key", tmp_path / "state")
+        swarm(lab, *command(why(lab, "created", "node3 may have it"), "node rm"))
         why(lab, "created", "create the volume here to start with an empty one")
         swarm(lab, "volume", "create", "created", node=2)
         wait_log(lab, "created", 2)
         said = why(lab, "followed", "when the node with the data is up")
-        start_node(lab, 3)
+        join_again(lab, 3)
         wait_listed(lab, "node3/followed")
         swarm(lab, *command(said, "volume use NODE", NODE=find(r"was moved to (\w+)", said)))
         wait_log(lab, "followed", 2, 3, 3)
