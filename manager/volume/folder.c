@@ -114,7 +114,7 @@ bool folder_is_written(const struct view *v, const struct view_node *node, const
     char reported[FOLDER_NAME_BYTES];
     const Swarm__V1__NodeMount *m;
 
-    for (size_t i = 0; (m = node_mount_at(node->n, i)) != NULL; i++) {
+    for (size_t i = 0; (m = node_mount_or_former_at(node->n, i)) != NULL; i++) {
         const struct view_service *s;
 
         /* A path that is waiting for its first search has not been changed yet. */
@@ -128,6 +128,21 @@ bool folder_is_written(const struct view *v, const struct view_node *node, const
             return true;
     }
     return false;
+}
+
+uint64_t folder_token(const struct view *v, const struct view_node *node, const char *name)
+{
+    char reported[FOLDER_NAME_BYTES];
+    const Swarm__V1__NodeMount *m;
+    uint64_t sum = 0;
+
+    for (size_t i = 0; (m = node_mount_or_former_at(node->n, i)) != NULL; i++) {
+        const struct view_service *s = view_as_service(view_by_name(v, VIEW_SERVICE, m->service));
+
+        if (strcmp(folder_name_of_report(s, node, m, reported), name) == 0)
+            sum += m->token;
+    }
+    return sum;
 }
 
 const Swarm__V1__VolumeCopy *folder_copy_of(const struct view *v, const char *path,

@@ -3,7 +3,7 @@
  *
  * A *folder* is a writable bind mount, or a volume that is bound to a path, unless swarm.mount.PATH declares it
  * disposable or shared, or it is mounted at a temporary path. It has a record like a volume's, whose name is the
- * path. It has neither an ID nor a token, so it is lost only with its node, and it is never moved. Pure. */
+ * path. It has no ID, so it is lost only with its node, and it is never moved. Pure. */
 #ifndef SWARM_MANAGER_VOLUME_FOLDER_H
 #define SWARM_MANAGER_VOLUME_FOLDER_H
 
@@ -47,6 +47,10 @@ bool folder_is_exempt(const struct view_node *node, const char *name);
  * does not count, nor does one that was removed unless @of_removed is set. */
 bool folder_is_written(const struct view *v, const struct view_node *node, const char *name,
                        bool of_removed);
+
+/** folder_token() - the token that @node reports for the folder @name, or their sum if it has several entries; 0: none. It changes
+ * when a task uses the folder after a further decision. */
+uint64_t folder_token(const struct view *v, const struct view_node *node, const char *name);
 
 /** folder_copy_of() - the entry of the node on which @slot has the folder at @path, borrowed; NULL if none is recorded.
  * @path has no templates. The entry's node is 0 if that was removed. */

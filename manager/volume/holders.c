@@ -62,7 +62,9 @@ void volume_holders_remove(struct volume_holders *h, const char *name, uint64_t 
 
 size_t volume_holders_of(const struct volume_holders *h, const char *name, const uint64_t **nodes)
 {
-    const struct entry *e = sw_strmap_get(&h->by_name, name);
+    const bool is_template = name[0] == '/' && strstr(name, "{{") != NULL;
+    const struct entry *e =
+        sw_strmap_get(&h->by_name, is_template ? VOLUME_HOLDERS_TEMPLATE : name);
 
     *nodes = e != NULL ? e->nodes : NULL;
     return e != NULL ? e->n : 0;

@@ -6,6 +6,10 @@
 
 #include "manager/view/view.h"
 
+/* Nodes report paths with their templates expanded. For each folder with a template, volume_holders_of() therefore
+ * returns the nodes that were added with this name: all that have a written folder. */
+#define VOLUME_HOLDERS_TEMPLATE "/{{"
+
 struct volume_holders { /* {0} is empty */
     struct sw_map by_name;
     struct sw_map by_machine; /* NodeDescription.machine_id -> the highest key of a node with it */

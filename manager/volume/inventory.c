@@ -141,15 +141,17 @@ static void compare_other(Swarm__V1__VolumeCopy *copy, const struct view_node *n
         copy->has_data = false;
 }
 
-/* A folder has no token that would tell whether it was used again in the history that a restore has lost. */
-static void doubt_after_restore(const struct inventory *x, Swarm__V1__VolumeCopy *copy)
+/* Only the token that the record knows shows that a folder was not used in the history that a restore has lost. */
+static void doubt_after_restore(const struct inventory *x, Swarm__V1__VolumeCopy *copy,
+                                uint64_t token)
 {
     const uint64_t restored_ns = view_cluster(x->view)->restored_ns;
 
-    if (copy->n_users == 0 && copy->since_ns < restored_ns) {
+    if (copy->since_ns < restored_ns && (token == 0 || token != copy->token)) {
         volume_edit_set_outdated(copy, false);
         copy->since_ns = restored_ns;
     }
+    copy->token = token;
 }
 
 static void compare_with_node(const struct inventory *x, Swarm__V1__VolumeCopy *copy)
@@ -176,7 +178,8 @@ static void compare_with_node(const struct inventory *x, Swarm__V1__VolumeCopy *
                               copy->n_users > 0 || !volume_has_current_copy(x->record))) {
             copy->has_data = true;
             copy->written = copy->n_users > 0;
-            doubt_after_restore(x, copy);
+            if (copy->n_users == 0)
+                doubt_after_restore(x, copy, folder_token(x->view, node, name));
         }
     } else if (copy->n_users > 0) {
         compare_home(x, copy, node, reported);
@@ -227,7 +230,9 @@ static void add_reported(const struct inventory *x)
         /* The former node of a machine that has joined again still has its last report. */
         if (sw_map_get(&known, nodes[i]) != NULL ||
             volume_holders_is_former(x->holders, x->view, machine_of(node), nodes[i]) ||
-            is_known_by_machine(x, node))
+            is_known_by_machine(x, node) ||
+            (folder_is_name(x->record->name) &&
+             !folder_is_written(x->view, node, x->record->name, true)))
             continue;
         sw_map_set(&known, nodes[i], x->record);
         compare_with_node(x, volume_edit_add_copy(x->record, node, x->batch->now_ns));

@@ -14,8 +14,10 @@
 
 /** node_mounts_are_truncated() - true if @n has more entries than it can report. */
 bool node_mounts_are_truncated(const Swarm__V1__Node *n);
-/** node_mount_at() - the entry @i of @n, which may be NULL. Return: NULL after the last. */
+/** node_mount_at() - the entry @i of @n, which may be NULL. Return: NULL after the last that belongs to a task. */
 const Swarm__V1__NodeMount *node_mount_at(const Swarm__V1__Node *n, size_t i);
+/** node_mount_or_former_at() - likewise, but continues with the folders that former tasks have written. */
+const Swarm__V1__NodeMount *node_mount_or_former_at(const Swarm__V1__Node *n, size_t i);
 
 /** node_mount_may_have_data() - true unless @m is known to be empty, special, remote or unchanged. */
 bool node_mount_may_have_data(const Swarm__V1__NodeMount *m);

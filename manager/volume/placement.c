@@ -192,8 +192,8 @@ static bool has_reported_folders(const struct placement *p, uint64_t node)
 {
     const Swarm__V1__NodeMount *m;
 
-    for (size_t i = 0; (m = node_mount_at(view_node_msg(view_node(p->view, node)), i)) != NULL;
-         i++) {
+    for (size_t i = 0;
+         (m = node_mount_or_former_at(view_node_msg(view_node(p->view, node)), i)) != NULL; i++) {
         if (strcmp(m->service, p->spec->annotations->name) == 0)
             return true;
     }

@@ -69,6 +69,7 @@ static void note_folders(struct volume_tracker *t, uint64_t node,
                          const Swarm__V1__NodeDescription *other, bool is_present)
 {
     char name[FOLDER_NAME_BYTES];
+    bool any = false;
 
     for (size_t i = 0; i < d->n_mounts; i++) {
         const Swarm__V1__NodeMount *m = d->mounts[i];
@@ -85,7 +86,11 @@ static void note_folders(struct volume_tracker *t, uint64_t node,
         volume_holders_remove(&t->holders, name, node);
         if (is_present)
             volume_holders_add(&t->holders, name, node);
+        any |= m->token != 0;
     }
+    if (any)
+        (is_present ? volume_holders_add : volume_holders_remove)(&t->holders,
+                                                                  VOLUME_HOLDERS_TEMPLATE, node);
 }
 
 static uint64_t restored_ns_of(const Swarm__V1__Node *n)

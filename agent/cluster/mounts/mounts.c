@@ -154,14 +154,19 @@ static void list_project_volume(struct task_mounts *m, struct place *p)
         scanner_renew(p);
 }
 
-/* A path outlives its tasks until it was examined after their end, and the leader has had time to get the result. */
+/* A path outlives its tasks until it was examined after their end, and the leader has had time to get the result.
+ * A written folder stays for good, because the machine may join again, or the state may be restored. */
 static void list_host_path(struct task_mounts *m, struct place *p)
 {
-    if (p->listed || m->left)
+    const Swarm__V1__HostPathRecord *r = p->changes->record;
+
+    if (p->listed)
         return;
     if (p->ended_ns == 0)
         p->ended_ns = sw_now_ns();
-    p->listed = !p->examined || uv_now(m->o.loop) < p->keep_until_ms;
+    p->listed = !p->former && (!p->examined || uv_now(m->o.loop) < p->keep_until_ms);
+    if (!p->listed)
+        p->listed = p->former = r->changed && r->token != 0 && !place_is_unwritten(p);
 }
 
 static void update_table(struct task_mounts *m)
@@ -455,7 +460,7 @@ bool task_mounts_find(const struct task_mounts *m, const char *name, struct task
     bool written = false;
 
     for (size_t it = 0; m != NULL && (p = sw_map_next(&m->places, &it)) != NULL;) {
-        if (p->kind != PLACE_HOST_PATH || strcmp(p->backup_name, name) != 0)
+        if (p->kind != PLACE_HOST_PATH || p->former || strcmp(p->backup_name, name) != 0)
             continue;
         if (best == NULL || p->examined)
             best = p;

@@ -47,9 +47,13 @@ void path_changes_set_changed(struct path_record *p)
     }
 }
 
-void path_changes_note_start(struct path_record *p, uint64_t task)
+void path_changes_note_start(struct path_record *p, uint64_t task, uint64_t token)
 {
     p->record->last_use = ++p->owner->starts;
+    if (token != 0 && token != p->record->token) {
+        p->record->token = token;
+        mark_modified(p);
+    }
     if (task > p->record->last_task) {
         p->record->last_task = task;
         if (!p->record->changed)
@@ -174,7 +178,9 @@ void path_changes_trim(struct path_changes *c, const struct sw_map *places)
     size_t n = 0;
 
     for (size_t it = 0; (p = sw_map_next(&c->paths, &it)) != NULL;) {
-        if (sw_strmap_get(places, p->key) != NULL)
+        const struct place *place = sw_strmap_get(places, p->key);
+
+        if (place != NULL && !place->former)
             continue;
         if (p->record->in_use) /* its last comparison has not ended */
             path_changes_set_changed(p);
@@ -183,11 +189,18 @@ void path_changes_trim(struct path_changes *c, const struct sw_map *places)
         else
             remove_path(p);
     }
-    if (n <= PATH_CHANGES_UNUSED_MAX)
+    if (n <= PATH_CHANGES_FORMER_MAX)
         return;
     qsort(unused, n, sizeof(struct path_record *), by_last_use);
-    for (size_t i = 0; i < n - PATH_CHANGES_UNUSED_MAX; i++)
-        remove_path(unused[i]);
+    for (size_t i = n, tokens = 0; i-- > 0;) {
+        p = unused[i];
+        if (p->record->token != 0 && ++tokens > PATH_CHANGES_FORMER_MAX) {
+            p->record->token = 0;
+            mark_modified(p);
+        }
+        if (n - i > PATH_CHANGES_UNUSED_MAX && sw_strmap_get(places, p->key) == NULL)
+            remove_path(p);
+    }
 }
 
 /* ---- the file -------------------------------------------------------------------------------- */
@@ -272,8 +285,9 @@ void path_changes_init(struct path_changes *c, struct uv_loop_s *loop, const cha
             continue;
         (void)add_path(c, key, pb_clone(r));
         /* The worker may have lost its task in a power failure, or have deleted it. */
-        if (r->in_use && !r->changed)
-            (void)path_changes_add_place(c, places, r->service, r->target, r->path, r->volume);
+        if (r->changed ? r->token != 0 : r->in_use)
+            path_changes_add_place(c, places, r->service, r->target, r->path, r->volume)->former =
+                r->changed;
     }
 }
 

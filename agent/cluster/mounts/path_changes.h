@@ -8,6 +8,7 @@
 #include "swarm/v1/host_path.pb-c.h"
 
 #define PATH_CHANGES_UNUSED_MAX 1000 /* records of changed paths that no task has any more */
+#define PATH_CHANGES_FORMER_MAX 200  /* those of them that keep their token, and so are reported */
 
 struct path_changes {
     struct uv_loop_s *loop;
@@ -27,8 +28,8 @@ struct path_record {
     uint64_t version; /* of its last modification */
 };
 
-/** path_changes_init() - load the records from @state_dir, and add a place to @places for each that was in use.
- * @loop is borrowed until path_changes_fini(). A file that cannot be read counts as empty. */
+/** path_changes_init() - load the records from @state_dir, and add a place to @places for each that was in use,
+ * or was changed and has a token. @loop is borrowed until path_changes_fini(). A file that cannot be read counts as empty. */
 void path_changes_init(struct path_changes *c, struct uv_loop_s *loop, const char *state_dir,
                        struct sw_map *places);
 void path_changes_fini(struct path_changes *c);
@@ -37,13 +38,13 @@ void path_changes_fini(struct path_changes *c);
 struct place *path_changes_add_place(struct path_changes *c, struct sw_map *places,
                                      const char *service, const char *target, const char *path,
                                      const char *volume);
-/** path_changes_trim() - delete the records without a place in @places that are not needed, or beyond the limit. */
+/** path_changes_trim() - delete the records without a place in @places that are not needed, and apply the limits. */
 void path_changes_trim(struct path_changes *c, const struct sw_map *places);
 /** path_changes_save() - begin to write the records, if they were modified or the last write has failed. */
 void path_changes_save(struct path_changes *c);
 
-/** path_changes_note_start() - the task with the key @task is about to start. It may be repeated. */
-void path_changes_note_start(struct path_record *p, uint64_t task);
+/** path_changes_note_start() - the task with the key @task is about to start, with the @token of its claim or 0. It may be repeated. */
+void path_changes_note_start(struct path_record *p, uint64_t task, uint64_t token);
 /** path_changes_allow_start() - true if there is a checksum or none is needed, and the record is on the disk or could
  * not be written. */
 bool path_changes_allow_start(const struct path_record *p);

@@ -38,6 +38,7 @@ struct place {
     char *service, *target;
     char *backup_name;
     int64_t ended_ns;            /* of its last task; 0 while it is in use */
+    bool former;                 /* no task has it, and it stays only because it was written */
     bool starting;               /* a task waits for the checksum */
     struct path_record *changes; /* borrowed */
     uint64_t tasks;              /* a hash of those that have not ended */

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/cluster/mounts/path_changes.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
 #include "proto/pb.h"
@@ -33,7 +34,9 @@ static void add_host_path(Swarm__V1__NodeDescription *d, const struct place *p, 
         pb_set_string(&m->volume, p->volume);
     m->content = p->content;
     m->remote = p->remote;
-    m->ended = p->ended_ns != 0 && p->ended_ns <= now_ns - STEADY_NS;
+    m->ended = p->former || (p->ended_ns != 0 && p->ended_ns <= now_ns - STEADY_NS);
+    m->former = p->former;
+    m->token = p->changes != NULL ? p->changes->record->token : 0;
     m->unchanged = place_is_unchanged(p);
     m->incomplete = p->incomplete && p->content == MOUNT_CONTENT(UNKNOWN);
     pb_add(&d->n_mounts, &d->mounts, m);
@@ -118,7 +121,9 @@ static void apply_volumes(const Swarm__V1__NodeDescription *report, size_t room,
     }
 }
 
-void mount_report_apply(const Swarm__V1__NodeDescription *report, Swarm__V1__NodeDescription *d)
+/* Return: false if they do not all fit. */
+static bool apply_mounts(const Swarm__V1__NodeDescription *report, bool former,
+                         Swarm__V1__NodeDescription *d)
 {
     size_t room = room_in(d, ENTRY_BYTES);
 
@@ -126,12 +131,23 @@ void mount_report_apply(const Swarm__V1__NodeDescription *report, Swarm__V1__Nod
         const size_t bytes =
             protobuf_c_message_get_packed_size(&report->mounts[i]->base) + ENTRY_BYTES;
 
-        if (bytes > room) { /* an entry without a service says that the list is truncated */
-            pb_add(&d->n_mounts, &d->mounts, pb_new(&swarm__v1__node_mount__descriptor));
-            break;
-        }
+        if ((report->mounts[i]->former != 0) != former)
+            continue;
+        if (bytes > room)
+            return false;
         pb_add(&d->n_mounts, &d->mounts, pb_clone(report->mounts[i]));
         room -= bytes;
     }
+    return true;
+}
+
+void mount_report_apply(const Swarm__V1__NodeDescription *report, Swarm__V1__NodeDescription *d)
+{
+    const bool complete = apply_mounts(report, false, d);
+
+    if (!complete) /* an entry without a service says that the list is truncated */
+        pb_add(&d->n_mounts, &d->mounts, pb_new(&swarm__v1__node_mount__descriptor));
     apply_volumes(report, room_in(d, 0), d);
+    if (complete)
+        (void)apply_mounts(report, true, d);
 }

@@ -11,6 +11,7 @@
 #include "common/base/time.h"
 #include "common/crypto/anonymous_volume.h"
 #include "common/project/mount.h"
+#include "common/rules/service/container_path.h"
 #include "common/rules/service/volume_name.h"
 #include "proto/data_mount.h"
 
@@ -52,9 +53,29 @@ static void note_mount_points(const struct visit *v, struct path_record *p)
         note_file(p, c->secrets[i]->file);
 }
 
+/* The claim of a folder is named after its path, with the templates if they depend on the node. */
+static uint64_t token_of(const struct worker_task *t, const char *target, const char *path)
+{
+    const Swarm__V1__ContainerSpec *c = t->assigned->spec->container;
+    const char *source = path;
+
+    for (size_t i = 0; i < c->n_mounts; i++) {
+        if (strcmp(c->mounts[i]->target, target) == 0 && data_mount_host_path(c->mounts[i]) != NULL)
+            source = data_mount_host_path(c->mounts[i]);
+    }
+    for (size_t i = 0; i < t->assigned->n_volume_claims; i++) {
+        const Swarm__V1__VolumeClaim *claim = t->assigned->volume_claims[i];
+
+        if (claim->name[0] == '/' && (sw_container_path_equal(claim->name, path) ||
+                                      sw_container_path_equal(claim->name, source)))
+            return claim->token;
+    }
+    return 0;
+}
+
 static void prepare_start(const struct visit *v, struct place *p)
 {
-    path_changes_note_start(p->changes, v->t->assigned->key);
+    path_changes_note_start(p->changes, v->t->assigned->key, token_of(v->t, p->target, p->path));
     p->starting = !p->changes->record->in_use && !p->changes->record->changed;
     if (p->starting && v->timed_out)
         path_changes_set_changed(p->changes);
@@ -87,6 +108,7 @@ static struct place *visit_host_path(const struct visit *v, const Swarm__V1__Mou
     }
     if (!p->listed || v->ended_ns == 0 || (p->ended_ns != 0 && v->ended_ns > p->ended_ns))
         p->ended_ns = v->ended_ns;
+    p->former = false;
     p->listed = true;
     return p;
 }

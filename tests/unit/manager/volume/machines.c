@@ -120,6 +120,18 @@ static enum sw_task_reason check_claims(int machine, const struct view_task *t)
     return 0;
 }
 
+static void store_folder_token(int machine, const struct view_task *t, const char *name)
+{
+    const Swarm__V1__VolumeClaim *claim = local_volume_claim(t->t, name);
+    struct disk_volume *v =
+        claim != NULL && claim->token != 0 ? open_volume(machine, name, 0) : NULL;
+
+    if (v == NULL)
+        return;
+    v->token = claim->token;
+    snprintf(v->service, sizeof(v->service), "%s", view_task_service(t)->name);
+}
+
 /* An unwritten slot volume is anonymous, so it is not on the disk under its name. */
 static void store_claims(int machine, const struct view_task *t)
 {
@@ -130,6 +142,8 @@ static void store_claims(int machine, const struct view_task *t)
         const bool is_new = on_disk(machine, mount.name) == NULL;
         Swarm__V1__VolumeIdentity *identity;
 
+        if (mount.kind == BIND && status_state(t->t) < TASK_STATE(RUNNING))
+            store_folder_token(machine, t, mount.name);
         if (mount.kind == BIND || (is_new && (mount.kind == IMAGE || mount.kind == SOURCELESS)))
             continue;
         identity = open_volume(machine, mount.name, claim->id)->identity;
@@ -202,8 +216,11 @@ static const struct view_task *task_on(int machine, uint64_t key)
 
 static void list_folders(int machine, Swarm__V1__NodeDescription *d)
 {
+    const struct disk_volume *folder = on_disk(machine, FOLDER);
     struct task_mount mount;
 
+    if (d->n_mounts > 0 && d->mounts[0]->former)
+        pb_free(d->mounts[--d->n_mounts]);
     for (uint64_t key = 1; key < m.next_key; key++) {
         const struct view_task *t = task_on(machine, key);
 
@@ -225,9 +242,18 @@ static void list_folders(int machine, Swarm__V1__NodeDescription *d)
             pb_set_string(&entry->host_path, mount.name);
         }
     }
-    for (size_t i = 0; i < d->n_mounts; i++)
+    if (d->n_mounts == 0 && has_text(machine, FOLDER) && folder->token != 0) {
+        pb_add(&d->n_mounts, &d->mounts, pb_new(&swarm__v1__node_mount__descriptor));
+        pb_set_string(&d->mounts[0]->service, folder->service);
+        pb_set_string(&d->mounts[0]->target, "/data");
+        pb_set_string(&d->mounts[0]->host_path, FOLDER);
+        d->mounts[0]->former = d->mounts[0]->ended = true;
+    }
+    for (size_t i = 0; i < d->n_mounts; i++) {
         d->mounts[i]->content = has_text(machine, d->mounts[i]->host_path) ? MOUNT_CONTENT(HAS_DATA)
                                                                            : MOUNT_CONTENT(EMPTY);
+        d->mounts[i]->token = folder != NULL ? folder->token : 0;
+    }
 }
 
 /* As the first message of a session, it also makes the node ready. */

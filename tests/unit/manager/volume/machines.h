@@ -48,6 +48,8 @@ struct disk_volume {
     char name[32]; /* "": a free entry; a path: a folder */
     char text[32];
     Swarm__V1__VolumeIdentity *identity; /* NULL for a folder */
+    char service[16]; /* of a folder: that of its last task with a token, and that token */
+    uint64_t token;
 };
 
 struct machine {

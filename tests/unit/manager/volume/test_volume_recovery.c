@@ -22,6 +22,21 @@ static void home_is_the_machine_and_outlasts_its_membership(void **state)
     assert_runs(db, 1, 0, "rows");
 }
 
+static void
+folder_whose_first_write_was_never_reported_holds_when_its_machine_joins_again(void **state)
+{
+    const uint64_t db = deploy(service("db", 1, BIND));
+
+    (void)state;
+    task_writes(db, 1, "rows");
+    remove_node(0);
+    assert_runs(db, 1, 1, "");
+    switch_on(0);
+    assert_waits(db, 1, REASON(HELD), 0, "swarm volume use ");
+    assert_int_equal(use_copy(0, FOLDER, NULL, false), 0);
+    assert_runs(db, 1, 0, "rows");
+}
+
 static void machine_that_joins_again_is_the_home_while_its_former_node_is_listed(void **state)
 {
     const uint64_t db = deploy_db(NAMED, NULL);
@@ -282,7 +297,22 @@ machine_that_has_joined_again_after_a_restore_is_awaited_until_its_former_node_i
     assert_waits(db, 1, REASON(HELD), 2, "swarm volume use ");
 }
 
-static void outdated_folder_holds_after_a_restore_while_its_node_reports_it(void **state)
+static void outdated_folder_that_no_task_has_used_stays_so_after_a_restore(void **state)
+{
+    const uint64_t db = deploy_db(BIND, NULL);
+
+    (void)state;
+    assert_int_equal(use_copy(2, FOLDER, NULL, false), 0);
+    task_writes(db, 1, "newer");
+    elapse(6);
+    back_up_state();
+    restore_state();
+    switch_all_on();
+    assert_runs(db, 1, 2, "newer");
+    assert_string_equal(copy_state(0, FOLDER), "outdated");
+}
+
+static void outdated_folder_holds_if_it_was_written_after_the_backup(void **state)
 {
     const uint64_t db = deploy_db(BIND, NULL);
 
@@ -518,7 +548,9 @@ int main(void)
         M(choice_that_the_backup_lacks_holds_the_volume_until_it_is_repeated),
         M(outdated_copy_holds_the_volume_if_it_was_written_after_the_backup),
         M(machine_that_has_joined_again_after_a_restore_is_awaited_until_its_former_node_is_down),
-        M(outdated_folder_holds_after_a_restore_while_its_node_reports_it),
+        M(outdated_folder_that_no_task_has_used_stays_so_after_a_restore),
+        M(outdated_folder_holds_if_it_was_written_after_the_backup),
+        M(folder_whose_first_write_was_never_reported_holds_when_its_machine_joins_again),
         M(replicas_that_the_backup_lacks_return_to_their_empty_copies),
         M(task_that_had_not_started_in_the_backup_creates_no_volume),
         M(copy_of_a_machine_that_returns_after_its_removal_stops_the_task),

@@ -96,7 +96,7 @@ static void missing_directory_is_awaited_and_another_of_that_name_is_not_used(vo
     delete_volume(0, "data", false);
     set_replicas(db, 1);
     assert_waits(db, 1, REASON(MISSING), 0, "swarm volume ");
-    *on_disk(0, "") = (struct disk_volume){ "data", "", pb_clone(IDENTITY(.id = 7)) };
+    *on_disk(0, "") = (struct disk_volume){ "data", .identity = pb_clone(IDENTITY(.id = 7)) };
     elapse(3600);
     assert_waits(db, 1, REASON(MISSING), 0, "swarm volume ");
     delete_volume(0, "data", true);

@@ -205,7 +205,7 @@ static void save(struct path_changes *c)
 
 static void start_task(struct path_record *p, uint64_t task, uint64_t checksum)
 {
-    path_changes_note_start(p, task);
+    path_changes_note_start(p, task, 0);
     assert_false(path_changes_allow_start(p));
     find_checksum(p, checksum, false);
     assert_false(path_changes_allow_start(p));
@@ -295,13 +295,44 @@ static void only_the_last_changed_paths_without_a_task_are_remembered(void **sta
         SW_CLEANUP(sw_free_ptr) char *service = sw_asprintf("s%u", i);
         struct path_record *p = path_at(&c, service, "/init");
 
-        path_changes_note_start(p, i + 1);
+        path_changes_note_start(p, i + 1, 0);
         path_changes_set_changed(p);
     }
     forget_places();
     path_changes_trim(&c, &f.places);
     assert_false(path_at(&c, "s0", "/init")->record->changed);
     assert_true(path_at(&c, "s1", "/init")->record->changed);
+    path_changes_fini(&c);
+}
+
+static void last_changed_paths_with_a_token_are_reported_after_those_of_tasks(void **state)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__NodeDescription *report = NULL;
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__NodeDescription *d = NEW(node_description);
+    struct path_changes c;
+
+    (void)state;
+    path_changes_init(&c, &f.loop, f.root, &f.places);
+    for (unsigned i = 0; i <= PATH_CHANGES_FORMER_MAX; i++) {
+        SW_CLEANUP(sw_free_ptr) char *service = sw_asprintf("s%03u", i);
+        struct path_record *p = path_at(&c, service, "/init");
+
+        path_changes_note_start(p, i + 1, 1000 + i);
+        path_changes_set_changed(p);
+    }
+    path_changes_note_start(path_at(&c, "unchanged", "/init"), 1, 7);
+    path_changes_set_changed(path_at(&c, "without-a-token", "/init"));
+    forget_places();
+    path_changes_trim(&c, &f.places);
+    restart(&c);
+    (void)path_at(&c, "web", "/init");
+    report = mount_report_build(&f.places, S(10));
+    mount_report_apply(report, d);
+    assert_int_equal(d->n_mounts, 1 + PATH_CHANGES_FORMER_MAX);
+    assert_false(d->mounts[0]->former);
+    assert_string_equal(d->mounts[1]->service, "s001");
+    assert_true(d->mounts[1]->former && d->mounts[1]->ended);
+    assert_int_equal(d->mounts[1]->token, 1001);
     path_changes_fini(&c);
 }
 
@@ -318,6 +349,7 @@ int main(void)
         TEST(path_in_use_is_compared_after_a_restart_and_a_change_is_remembered),
         TEST(task_whose_start_was_not_seen_counts_as_a_change),
         TEST(only_the_last_changed_paths_without_a_task_are_remembered),
+        TEST(last_changed_paths_with_a_token_are_reported_after_those_of_tasks),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
