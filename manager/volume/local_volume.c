@@ -67,6 +67,7 @@ struct collector {
     const Swarm__V1__Annotations *service; /* or NULL */
     struct sw_template values;
     uint64_t slot;
+    const Swarm__V1__Task *task;     /* or NULL */
     const Swarm__V1__TaskData *only; /* if not NULL, only the paths that it has as written count */
     struct local_volumes *out;
 };
@@ -171,6 +172,32 @@ static bool has_mount_at(const Swarm__V1__ContainerSpec *c, const char *target)
     return false;
 }
 
+bool local_volume_is_of_image(const Swarm__V1__Task *t, const char *target)
+{
+    const Swarm__V1__TaskData *data = t->status != NULL ? t->status->data : NULL;
+
+    for (size_t i = 0; data != NULL && i < data->n_image_volumes; i++) {
+        if (sw_container_path_equal(data->image_volumes[i], target))
+            return true;
+    }
+    return false;
+}
+
+/* Any image may have the VOLUME, until a task of it has started. The record names only the last one that lacks it. */
+static bool image_lacks(const struct collector *c, const Swarm__V1__Volume *paths,
+                        const char *image, const char *target)
+{
+    SW_CLEANUP(sw_free_ptr) char *name = NULL;
+
+    if (!volume_names_include(paths->image_lacks, paths->n_image_lacks, target))
+        return false;
+    if (c->task == NULL || c->task->node == 0)
+        return strcmp(paths->image, image) == 0;
+    name = sw_slot_volume_name(c->service->name, target, c->slot);
+    return !local_volume_is_of_image(c->task, target) &&
+           (strcmp(paths->image, image) == 0 || local_volume_claim(c->task, name) == NULL);
+}
+
 static bool is_sourceless(const Swarm__V1__Mount *m)
 {
     return data_mount_kind(m) == DATA_MOUNT_ANONYMOUS && !m->read_only &&
@@ -204,7 +231,8 @@ static void collect(const struct view *v, const Swarm__V1__TaskSpec *spec, const
             add_slot_volume(&c, m->target);
     }
     for (size_t i = 0; paths != NULL && i < paths->n_image_volumes; i++) {
-        if (!has_mount_at(container, paths->image_volumes[i]))
+        if (!has_mount_at(container, paths->image_volumes[i]) &&
+            !image_lacks(&c, paths, container->image, paths->image_volumes[i]))
             add_slot_volume(&c, paths->image_volumes[i]);
     }
     for (size_t i = 0; with_folders && i < container->n_mounts; i++)
@@ -217,8 +245,11 @@ static void collect_of_task(const struct view *v, const struct view_task *t, boo
     char id[SW_ID_CHARS + 1];
 
     collect(v, view_task_spec(t, NULL), view_task_service_id(t, id), with_folders,
-            (struct collector){
-                .service = view_task_service(t), .slot = t->t->slot, .only = only, .out = out });
+            (struct collector){ .service = view_task_service(t),
+                                .slot = t->t->slot,
+                                .task = t->t,
+                                .only = only,
+                                .out = out });
 }
 
 void local_volumes_of(const struct view *v, const struct view_task *t, struct local_volumes *out)

@@ -55,6 +55,8 @@ static inline bool local_volume_is_paths_name(const char *name)
 {
     return name[0] == '@';
 }
+/** local_volume_is_of_image() - true if the status of @t says that its image has a VOLUME at @target. */
+bool local_volume_is_of_image(const Swarm__V1__Task *t, const char *target);
 /** local_volume_claim() - the claim of @t for @name, borrowed; or NULL. */
 Swarm__V1__VolumeClaim *local_volume_claim(const Swarm__V1__Task *t, const char *name);
 

@@ -5,6 +5,8 @@
 
 #include "common/base/macro.h"
 #include "common/base/time.h"
+#include "common/rules/node/release.h"
+#include "common/rules/service/volume_name.h"
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "manager/volume/decide.h"
@@ -35,6 +37,43 @@ bool volume_usage_add_path(struct volume_batch *b, const char *service, const ch
     record = volume_batch_edit(b, name);
     pb_add(&record->n_image_volumes, &record->image_volumes, sw_strdup(target));
     return true;
+}
+
+/* A tag may stand for another image on each node, so the list for one image only shrinks. */
+static void note_image(struct volume_batch *b, const struct view_task *vt, const Swarm__V1__Task *t)
+{
+    const Swarm__V1__ServiceSpec *spec = vt->service->s->spec;
+    const Swarm__V1__TaskSpec *own = view_task_spec(vt, NULL);
+    const Swarm__V1__NodeDescription *node = vt->node->n->description;
+    SW_CLEANUP(sw_free_ptr) char *name = local_volume_paths_name(spec->annotations->name);
+    const Swarm__V1__Volume *known = volume_batch_get(b, name);
+    SW_CLEANUP(sw_strs_fini) struct sw_strs lacks = { 0 };
+    Swarm__V1__Volume *record;
+    bool is_same;
+
+    /* A node of 1.9 reports no VOLUMEs. */
+    if (known == NULL || own == NULL || node == NULL || node->release < SW_RELEASE ||
+        strcmp(own->container->image, spec->task->container->image) != 0)
+        return;
+    is_same = strcmp(known->image, own->container->image) == 0;
+    for (size_t i = 0; i < known->n_image_volumes; i++) {
+        const char *path = known->image_volumes[i];
+        SW_CLEANUP(sw_free_ptr) char *volume = sw_slot_volume_name(name + 1, path, t->slot);
+
+        /* Without a claim, a mount or a label may have kept the path out of the status. */
+        if (!local_volume_is_of_image(t, path) &&
+            (is_same ? volume_names_include(known->image_lacks, known->n_image_lacks, path)
+                     : local_volume_claim(t, volume) != NULL))
+            sw_strs_add(&lacks, path);
+    }
+    if (lacks.n == (is_same ? known->n_image_lacks : 0))
+        return;
+    record = volume_batch_edit(b, name);
+    pb_set_string(&record->image, own->container->image);
+    while (record->n_image_lacks > 0)
+        sw_free(record->image_lacks[--record->n_image_lacks]);
+    for (size_t i = 0; i < lacks.n; i++)
+        pb_add(&record->n_image_lacks, &record->image_lacks, sw_strdup(lacks.v[i]));
 }
 
 /* ---- from a task to the records -------------------------------------------------------------- */
@@ -166,6 +205,8 @@ size_t volume_usage_apply(struct volume_batch *b, const struct volume_holders *h
         (unknown_image_holds(t) && !has_run && !status_ended(t)) ||
         (vt->service != NULL && !volume_policy_follows(vt->service->s->spec)))
         return 0;
+    if (vt->service != NULL && t->status != NULL && t->status->running_ns != 0)
+        note_image(b, vt, t);
     local_data_of(b->view, vt, &volumes);
     local_data_written_by(b->view, vt, t->status, &written);
     for (size_t i = 0; i < volumes.n; i++) {

@@ -721,6 +721,31 @@ static void spread_readers_that_started_before_the_writer_can_be_updated(void **
     assert_runs(web, 3, 2, "rows");
 }
 
+static void set_image(uint64_t key, const char *image)
+{
+    Swarm__V1__Service *s = model_edit(&m, key);
+
+    build_image(s, image);
+    update(s);
+    elapse(60);
+}
+
+static void volume_that_the_image_lacks_ties_only_the_images_that_have_it(void **state)
+{
+    const uint64_t db = deploy_db(IMAGE, NULL);
+
+    (void)state;
+    set_image(db, "stateless:1");
+    assert_int_equal(runs_on(db, 1), 0);
+    switch_off(0);
+    elapse(60);
+    assert_int_equal(runs_on(db, 1), 1);
+    set_image(db, "redis:7");
+    assert_waits(db, 1, REASON(DOWN), 0, "swarm ");
+    switch_on(0);
+    assert_runs(db, 1, 0, "rows");
+}
+
 static void slot_volume_that_is_listed_only_between_two_steps_delays_no_task(void **state)
 {
     char name[] = "old", target[] = "/data";
@@ -859,6 +884,7 @@ int main(void)
         M(reader_that_keeps_running_does_not_delay_a_writer_that_leaves),
         M(task_is_not_stopped_on_a_node_whose_volume_has_driver_options),
         M(spread_readers_that_started_before_the_writer_can_be_updated),
+        M(volume_that_the_image_lacks_ties_only_the_images_that_have_it),
         M(slot_volume_that_is_listed_only_between_two_steps_delays_no_task),
         M(group_runs_on_one_machine_before_the_service_that_connects_it_exists),
         M(services_that_are_pinned_to_different_nodes_have_a_folder_each),

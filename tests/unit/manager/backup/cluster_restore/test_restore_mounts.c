@@ -290,6 +290,9 @@ static void task_waits_for_the_slot_volume_of_its_image(void **state)
 
     (void)state;
     assert_true(volume_usage_add_path(&b, "db", "/data"));
+    /* The image is known to have it, although the statuses of this model do not say so. */
+    pb_set_string(&volume_batch_edit(&b, "@db")->image,
+                  view_service(m.view, db)->s->spec->task->container->image);
     volume_batch_write(&b, false);
     model_commit(&m, x);
     run();
