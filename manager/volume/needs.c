@@ -5,7 +5,7 @@
 
 #include "common/base/macro.h"
 #include "common/base/parse.h"
-#include "common/rules/service/volume_name.h"
+#include "common/rules/service/volume.h"
 #include "manager/view/predicates.h"
 #include "manager/view/service_labels.h"
 #include "manager/volume/holders.h"
@@ -134,7 +134,7 @@ static const struct view_service *keeper(const struct search *q, const char *ser
     labels = service_labels(s->s->spec);
     reported = local_volume_on(q->node, q->name);
     if (reported != NULL && reported->identity != NULL && reported->identity->target[0] != '\0' &&
-        !sw_slot_volume_applies(&labels, reported->identity->target))
+        sw_mount_use(&labels, reported->identity->target) == SW_MOUNT_DISPOSABLE)
         return NULL;
     return volume_names_include(volumes.disposable, volumes.n_disposable, q->name) ? NULL : s;
 }
