@@ -87,6 +87,10 @@ bool folder_is_exempt(const struct view_node *node, const char *name)
         node != NULL && folder_is_name(name) ? node->n->description : NULL;
     char reported[FOLDER_NAME_BYTES];
 
+    for (size_t i = 0; d != NULL && i < d->n_remote_mounts; i++) {
+        if (sw_container_path_contains(d->remote_mounts[i], name))
+            return true;
+    }
     for (size_t i = 0; d != NULL && i < d->n_mounts; i++) {
         const Swarm__V1__NodeMount *m = d->mounts[i];
 

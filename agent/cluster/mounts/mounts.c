@@ -268,6 +268,20 @@ static uint64_t publish(struct task_mounts *m)
     return UINT64_MAX;
 }
 
+/* The leader needs these before it places the first task of a folder. */
+static void describe_remote(Swarm__V1__NodeDescription *d)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs points = { 0 };
+    FILE *mountinfo = fopen("/proc/self/mountinfo", "re");
+
+    if (mountinfo == NULL)
+        return;
+    mount_list_remote(mountinfo, &points);
+    (void)fclose(mountinfo);
+    for (size_t i = 0; i < points.n; i++)
+        mount_report_add_remote(d, points.v[i]);
+}
+
 void task_mounts_describe(const struct task_mounts *m, Swarm__V1__NodeDescription *d)
 {
     if (m == NULL)
@@ -280,6 +294,7 @@ void task_mounts_describe(const struct task_mounts *m, Swarm__V1__NodeDescriptio
             identity->for_reader =
                 local_volume_is_for_reader(local_volume_find(m->o.volumes, d->volumes[i]->name));
     }
+    describe_remote(d);
     mount_report_apply(m->published, d);
 }
 

@@ -14,11 +14,14 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/base/map.h"
+#include "common/base/text.h"
 #include "common/base/time.h"
 #include "common/rules/service/container_path.h"
 
-#define DEPTH_MAX 32            /* each level needs a descriptor */
-#define STAGING   ".swarm-fill" /* see agent/sandbox/core/mounts_copy.c */
+#define REMOTE_MAX       32
+#define REMOTE_BYTES_MAX 200           /* the leader cuts the path of a folder there */
+#define DEPTH_MAX        32            /* each level needs a descriptor */
+#define STAGING          ".swarm-fill" /* see agent/sandbox/core/mounts_copy.c */
 
 /* ---- network file systems -------------------------------------------------------------------- */
 
@@ -39,49 +42,74 @@ static bool is_remote_type(const char *type)
     return false;
 }
 
-/* @field ends with a blank, and has other blanks as octal escapes. Return: the length of that mount point if
- * @path is at or below it; otherwise 0. */
-static size_t match_mount_point(const char *field, const char *path)
+/* Return: false at the end of @mountinfo. It has blanks in a mount point as octal escapes. */
+static bool next_mount(FILE *mountinfo, char point[PATH_MAX], bool *remote)
 {
-    size_t n = 0;
-
-    for (; *field != ' ' && *field != '\0'; field++, n++) {
-        char c = *field;
-
-        if (c == '\\' && strspn(field + 1, "01234567") >= 3) {
-            c = (char)((field[1] - '0') << 6 | (field[2] - '0') << 3 | (field[3] - '0'));
-            field += 3;
-        }
-        if (path[n] == '\0' || path[n] != c)
-            return 0;
-    }
-    return n == 1 || path[n] == '\0' || path[n] == '/' ? n : 0;
-}
-
-bool mount_is_remote(FILE *mountinfo, const char *path)
-{
-    size_t longest = 1;
-    bool remote = false;
     char *line = NULL;
     size_t size = 0;
+    size_t n = 0;
 
-    while (getline(&line, &size, mountinfo) > 0) {
+    while (n == 0 && getline(&line, &size, mountinfo) > 0) {
         const char *rest = strstr(line, " - ");
         char type[32];
-        size_t n;
         int at = 0;
 
         if (sscanf(line, "%*s %*s %*s %*s %n", &at) != 0 || at == 0 || rest == NULL ||
             sscanf(rest, " - %31s", type) != 1)
             continue;
-        n = match_mount_point(line + at, path);
-        if (n < longest) /* of equal ones, the later is mounted on top */
-            continue;
-        longest = n;
-        remote = is_remote_type(type);
+        for (const char *c = line + at; *c != ' ' && *c != '\0' && n < PATH_MAX - 1; c++) {
+            point[n++] = *c;
+            if (*c == '\\' && strspn(c + 1, "01234567") >= 3) {
+                point[n - 1] = (char)((c[1] - '0') << 6 | (c[2] - '0') << 3 | (c[3] - '0'));
+                c += 3;
+            }
+        }
+        point[n] = '\0';
+        *remote = is_remote_type(type);
     }
     free(line);
-    return remote;
+    return n > 0;
+}
+
+bool mount_is_remote(FILE *mountinfo, const char *path)
+{
+    char point[PATH_MAX];
+    size_t longest = 1;
+    bool result = false;
+    bool remote;
+
+    while (next_mount(mountinfo, point, &remote)) {
+        /* Of equal ones, the later is mounted on top. */
+        if (strlen(point) >= longest && sw_container_path_contains(point, path)) {
+            longest = strlen(point);
+            result = remote;
+        }
+    }
+    return result;
+}
+
+void mount_list_remote(FILE *mountinfo, struct sw_strs *out)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs local = { 0 };
+    char point[PATH_MAX];
+    bool remote;
+
+    while (next_mount(mountinfo, point, &remote)) {
+        if (remote && sw_strs_has(&local, point)) /* as with autofs */
+            sw_strs_remove(&local, sw_strs_index(&local, point));
+        if (!remote)
+            sw_strs_add(&local, point);
+        else if (out->n < REMOTE_MAX && strlen(point) < REMOTE_BYTES_MAX && sw_text_is_utf8(point))
+            sw_strs_insert(out, point);
+    }
+    for (size_t i = out->n; i-- > 0;) {
+        size_t k = 0;
+
+        while (k < local.n && !sw_container_path_contains(out->v[i], local.v[k]))
+            k++;
+        if (k < local.n)
+            sw_strs_remove(out, i);
+    }
 }
 
 static bool is_remote(const char *path)

@@ -49,5 +49,8 @@ void mount_probe_slot(struct mount_probe *p);
 /** mount_is_remote() - true if @path is on a network or cluster file system according to @mountinfo,
  * which is borrowed and read to its end. Source: proc_pid_mountinfo(5). */
 bool mount_is_remote(FILE *mountinfo, const char *path);
+/** mount_list_remote() - likewise, set the empty @out to at most 32 mount points below which every path is remote.
+ * It does not wait for any of them. */
+void mount_list_remote(FILE *mountinfo, struct sw_strs *out);
 
 #endif

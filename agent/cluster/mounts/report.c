@@ -121,6 +121,12 @@ static void apply_volumes(const Swarm__V1__NodeDescription *report, size_t room,
     }
 }
 
+void mount_report_add_remote(Swarm__V1__NodeDescription *d, const char *point)
+{
+    if (strlen(point) + ENTRY_BYTES <= room_in(d, ENTRY_BYTES))
+        pb_add(&d->n_remote_mounts, &d->remote_mounts, sw_strdup(point));
+}
+
 /* Return: false if they do not all fit. */
 static bool apply_mounts(const Swarm__V1__NodeDescription *report, bool former,
                          Swarm__V1__NodeDescription *d)

@@ -795,6 +795,22 @@ static void folder_on_a_network_file_system_ties_nothing(void **state)
     assert_int_equal(runs_on(db, 1), 1);
 }
 
+static void first_replicas_with_a_folder_on_a_network_file_system_are_spread(void **state)
+{
+    uint64_t web;
+
+    (void)state;
+    for (int i = 0; i < 3; i++) {
+        struct txn *x = model_begin(&m);
+        Swarm__V1__NodeDescription *d = describe(x, n[i]);
+
+        pb_add(&d->n_remote_mounts, &d->remote_mounts, sw_strdup("/srv"));
+        model_commit(&m, x);
+    }
+    web = deploy(service("web", 3, BIND));
+    assert_int_equal(1 << runs_on(web, 1) | 1 << runs_on(web, 2) | 1 << runs_on(web, 3), 7);
+}
+
 static void first_write_while_a_constraint_stops_the_task_keeps_the_home(void **state)
 {
     Swarm__V1__Service *s = service("db", 1, kind_of(state));
@@ -889,6 +905,7 @@ int main(void)
         M(group_runs_on_one_machine_before_the_service_that_connects_it_exists),
         M(services_that_are_pinned_to_different_nodes_have_a_folder_each),
         M(folder_on_a_network_file_system_ties_nothing),
+        M(first_replicas_with_a_folder_on_a_network_file_system_are_spread),
         WITH(SOURCELESS, first_write_while_a_constraint_stops_the_task_keeps_the_home),
         WITH(IMAGE, first_write_while_a_constraint_stops_the_task_keeps_the_home),
         M(replica_does_not_take_the_home_of_one_that_has_no_task),

@@ -129,7 +129,7 @@ static void path_of_the_host_is_empty_special_or_has_data(void **state)
     assert_int_equal(host("loop"), MOUNT_CONTENT(UNKNOWN));
 }
 
-static bool is_remote(const char *path)
+static FILE *open_mountinfo(void)
 {
     static char text[] = "20 1 8:1 / / rw shared:1 - ext4 /dev/sda1 rw\n"
                          "30 20 0:40 / /mnt/nas rw - autofs systemd-1 rw\n"
@@ -137,8 +137,29 @@ static bool is_remote(const char *path)
                          "32 31 8:2 / /mnt/nas/disk rw - xfs /dev/sdb rw\n"
                          "33 20 0:42 / /mnt/a\\040b rw - fuse.glusterfs g:/v rw\n"
                          "34 20 0:43 / /mnt/pool rw - fuse.mergerfs pool rw\n"
+                         "35 20 0:44 / /srv rw - autofs systemd-1 rw\n"
+                         "36 35 0:45 / /srv rw - nfs nas:/srv rw\n"
                          "truncated";
-    FILE *mountinfo = fmemopen(text, strlen(text), "r");
+
+    return fmemopen(text, strlen(text), "r");
+}
+
+static void mount_point_is_listed_only_if_everything_below_it_is_remote(void **state)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs points = { 0 };
+    FILE *mountinfo = open_mountinfo();
+
+    (void)state;
+    mount_list_remote(mountinfo, &points);
+    (void)fclose(mountinfo);
+    assert_int_equal(points.n, 2);
+    assert_string_equal(points.v[0], "/mnt/a b");
+    assert_string_equal(points.v[1], "/srv");
+}
+
+static bool is_remote(const char *path)
+{
+    FILE *mountinfo = open_mountinfo();
     const bool remote = mount_is_remote(mountinfo, path);
 
     (void)fclose(mountinfo);
@@ -233,6 +254,7 @@ int main(void)
         TEST(path_of_the_host_is_empty_special_or_has_data),
         TEST(project_volume_whose_files_were_discarded_is_not_empty),
         TEST(innermost_mount_decides_whether_a_path_is_remote),
+        TEST(mount_point_is_listed_only_if_everything_below_it_is_remote),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
