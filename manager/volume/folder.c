@@ -40,8 +40,10 @@ static bool is_node_template_of(const char *source, const char *path, const stru
            volume_pattern_matches(here, path);
 }
 
-const char *folder_name_of_report(const struct view_service *s, const struct view_node *node,
-                                  const Swarm__V1__NodeMount *m, char out[FOLDER_NAME_BYTES])
+/* folder_name() for the path that @node reports in @m for @s, which may be NULL. If the path is the expansion of a source
+ * that depends on the node, the record is named after that source. */
+static const char *folder_name_of_report(const struct view_service *s, const struct view_node *node,
+                                         const Swarm__V1__NodeMount *m, char out[FOLDER_NAME_BYTES])
 {
     const Swarm__V1__ContainerSpec *c = s != NULL ? s->s->spec->task->container : NULL;
 

@@ -27,10 +27,6 @@ static inline const char *folder_noun(const char *name)
 /** folder_name() - the name of the record for the absolute @path. It has no repeated or trailing slashes. Paths that
  * differ only after 200 bytes count as one folder. Return: @out. */
 const char *folder_name(const char *path, char out[FOLDER_NAME_BYTES]);
-/** folder_name_of_report() - likewise for the path that @node reports in @m for @s, which may be NULL. If the path is the
- * expansion of a source that depends on the node, the record is named after that source. */
-const char *folder_name_of_report(const struct view_service *s, const struct view_node *node,
-                                  const Swarm__V1__NodeMount *m, char out[FOLDER_NAME_BYTES]);
 
 /** folder_mount_use() - sw_mount_use() for @m, a mount of any kind. @service may be NULL. */
 enum sw_mount_use folder_mount_use(const Swarm__V1__Annotations *service,

@@ -187,7 +187,7 @@ static Swarm__V1__MountContent examine_any(struct mount_probe *p, int dir, const
                                                         : MOUNT_CONTENT(HAS_DATA);
 }
 
-void mount_probe_directory(struct mount_probe *p)
+static void mount_probe_directory(struct mount_probe *p)
 {
     p->content = search(p, open(p->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC), 0, examine_any);
 }

@@ -32,9 +32,7 @@ struct mount_probe {
     uint64_t checksum;
 };
 
-/** mount_probe_directory() - any entry counts as data, except sockets, FIFOs and "lost+found". */
-void mount_probe_directory(struct mount_probe *p);
-/** mount_probe_named() - likewise, but the unchanged files of a Compose project do not count. */
+/** mount_probe_named() - any entry counts as data, except sockets, FIFOs, "lost+found" and the unchanged files of a Compose project. */
 void mount_probe_named(struct mount_probe *p);
 /** mount_probe_host_path() - as for a directory, but it may also be a file or a device. A path on a network file
  * system is only reported as remote.
