@@ -72,9 +72,7 @@ void volume_check_start(const struct mount *m, write_set found)
 void volume_check_at_rest(const struct mount *m, write_set found)
 {
     const struct data_volume *v = m->volume;
-    /* A folder has no identity, and a node reports only those of its tasks. */
-    const write_set unknown = place_is_folder(m->place) ? v->overlooked & ~v->reported : 0;
-    const write_set lacking = history_needed(m) & ~found & ~v->given_up & ~unknown;
+    const write_set lacking = history_needed(m) & ~found & ~v->given_up;
 
     REQUIRE((lacking & ~v->left) == 0, "V2: a task runs without data, and nobody has decided", v);
     REQUIRE(lacking == 0 || m->service->read_only || service_has_diverged(m->service),

@@ -105,7 +105,7 @@ bool copy_is_reported(const struct copy *c)
     const Swarm__V1__NodeVolume *listed = local_volume_on(o, c->volume->name);
     const Swarm__V1__NodeMount *m;
 
-    for (size_t i = 0; o != NULL && (m = node_mount_at(o->n, i)) != NULL; i++) {
+    for (size_t i = 0; o != NULL && (m = node_mount_or_former_at(o->n, i)) != NULL; i++) {
         if (strcmp(m->host_path, c->volume->name) == 0 && m->content == MOUNT_CONTENT(HAS_DATA))
             return true;
     }
@@ -212,6 +212,10 @@ void copies_store_claim(void *node, const Swarm__V1__VolumeClaim *claim)
         c = copy_find_anonymous(node, claim->name);
     if (c != NULL && c->identity != NULL && volume_claim_apply(claim, c->identity))
         copies_report_later(node);
+    if (c != NULL && c->identity == NULL && claim->token != 0 && claim->token != c->token) {
+        c->token = claim->token;
+        copies_report_later(node);
+    }
 }
 
 int copies_await_token(void *node, const char *name, struct sw_err *err)

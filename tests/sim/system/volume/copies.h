@@ -22,6 +22,7 @@ struct copy {
     struct data_volume *volume;
     enum copy_state state;
     Swarm__V1__VolumeIdentity *identity; /* NULL for a folder */
+    uint64_t token; /* of a folder: that of the last claim with which a task has run there */
     write_set writes;
     bool found_written;   /* its node has noticed a write */
     uint64_t removal;     /* its entry in NodeDescription.removed_volumes, or 0 */
@@ -56,7 +57,7 @@ const Swarm__V1__VolumeClaim *copies_claim_of(const struct volume_claims *claims
  * Return: 0; SW_E_CONFLICT during a move. */
 int copies_provide(const struct node *n, const Swarm__V1__ContainerSpec *spec,
                    const struct volume_claims *claims, struct sw_err *err);
-/** copies_check_not_moved() and the next three - for struct worker_options. */
+/** copies_check_not_moved(), copies_check_claim(), copies_store_claim(), copies_await_token() - for struct worker_options. */
 int copies_check_not_moved(void *node, const char *name, struct sw_err *err);
 int copies_check_claim(void *node, const Swarm__V1__VolumeClaim *claim, struct sw_err *err);
 void copies_store_claim(void *node, const Swarm__V1__VolumeClaim *claim);

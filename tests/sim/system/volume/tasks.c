@@ -203,7 +203,7 @@ bool tasks_has_slot_volume(const struct node *n, uint64_t task, const char *name
     return false;
 }
 
-static void describe_folder(const struct mount *m, Swarm__V1__NodeDescription *d)
+static void describe_folder(const struct mount *m, bool is_former, Swarm__V1__NodeDescription *d)
 {
     Swarm__V1__NodeMount *entry;
 
@@ -217,6 +217,8 @@ static void describe_folder(const struct mount *m, Swarm__V1__NodeDescription *d
     pb_set_string(&entry->target, m->place->target);
     pb_set_string(&entry->host_path, m->place->source);
     entry->content = m->copy->found_written ? MOUNT_CONTENT(HAS_DATA) : MOUNT_CONTENT(EMPTY);
+    entry->token = m->copy->token;
+    entry->former = entry->ended = is_former;
     pb_add(&d->n_mounts, &d->mounts, entry);
 }
 
@@ -224,7 +226,12 @@ void tasks_describe(const struct node *n, Swarm__V1__NodeDescription *d)
 {
     for (const struct mount *m = mounts; m != NULL; m = m->next) {
         if (m->containers == n->containers && place_is_folder(m->place))
-            describe_folder(m, d);
+            describe_folder(m, false, d);
+    }
+    for (const struct mount *m = mounts; m != NULL; m = m->next) {
+        if (m->node == n && place_is_folder(m->place) && m->has_started && m->copy->found_written &&
+            m->copy->token != 0)
+            describe_folder(m, true, d);
     }
 }
 

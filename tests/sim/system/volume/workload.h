@@ -57,11 +57,13 @@ struct volume_counts {
 
 extern struct volume_counts volume_counts;
 
+/** place_is_slot_volume() - true if the node names the volume after the service, the path and the slot. */
 static inline bool place_is_slot_volume(const struct place *p)
 {
     return p->kind == PLACE_IMAGE || p->kind == PLACE_SOURCELESS;
 }
 
+/** place_is_folder() - true for a path of the host. */
 static inline bool place_is_folder(const struct place *p)
 {
     return p->kind == PLACE_BIND || p->kind == PLACE_BOUND_VOLUME;
