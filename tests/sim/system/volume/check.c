@@ -100,7 +100,7 @@ void volume_check_wait(const struct data_service *d, uint64_t slot, uint32_t rea
         if (v->app != d->app || (v->slot != 0 && v->slot != slot))
             continue;
         written |= v->written != 0;
-        tied |= v->written != 0 || (!v->ties_when_written && v->n_writes > 0);
+        tied |= v->written != 0 || (!v->ties_when_written && v->had_writer);
         tied |= v->name[0] == '/' && v->chosen_index != 0; /* the user says that it has data */
         forked |= (v->overlooked | v->left) != 0;
     }

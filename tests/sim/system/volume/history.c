@@ -204,6 +204,8 @@ static void on_task(const struct data_service *d, const struct view_task *t,
         for (const struct place *p = d->places; p->kind != PLACE_NONE; p++)
             add_mount(d, p, t, n);
     }
+    for (const struct place *p = d->places; t->t->node != 0 && p->kind != PLACE_NONE; p++)
+        history_volume_at(d, p, t->t->slot)->had_writer |= !d->read_only;
     for (struct mount *m = mounts; m != NULL && status_ended(t->t) && t->t->status->data != NULL;
          m = m->next) {
         if (m->task == t->o->key && t->t->status->data->n_written > 0)

@@ -19,6 +19,7 @@ struct data_volume {
     struct app *app; /* NULL until a task of the workload is assigned with it */
     uint64_t slot;   /* if only this slot has the name; otherwise 0 */
     bool ties_when_written;
+    bool had_writer; /* one was assigned, perhaps to a node that had just been removed */
     unsigned n_writes;
     write_set written;
     write_set before_restore; /* of the tasks that were assigned before it */
