@@ -392,8 +392,9 @@ const struct sw_problem_kind sw_problem_kinds[] = {
       .predicate = "may be unable to fail over",
       .meaning = "A replicated volume is `pinned` or `unverified`. Pending for 30 minutes, or for "
                  "a day while it is unverified.",
-      .remedy = "Let its services run on its standby, or let the comparison of its copies finish. "
-                "A failover leaves their local volumes and folders behind.",
+      .remedy =
+          "Let its services run on its standby, without local volumes and written folders, or "
+          "let the comparison of its copies finish.",
       .command = "swarm volume inspect NAME",
       .page = "replicated-volumes.md" },
     { .name = "volume-full",

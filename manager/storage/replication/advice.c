@@ -2,6 +2,7 @@
  * advice.c - the next step for the administrator of a volume that is not well. */
 #include "manager/storage/replication/loop.h"
 #include "manager/view/predicates.h"
+#include "manager/volume/folder.h"
 #include "manager/volume/record.h"
 #include "proto/pb.h"
 #include "proto/replica_config.h"
@@ -88,6 +89,23 @@ static void advise_on_unavailable(const struct review *w, const struct replica_i
     }
 }
 
+static void advise_on_pinned(const struct review *w, struct sw_buf *out)
+{
+    const char *name = choose_pinning_data(w);
+
+    if (name == NULL || !choose_allows(w, w->record->config->standby))
+        sw_buf_printf(out,
+                      "change the constraints of its services to allow %s, or another node that "
+                      "can hold a copy",
+                      w->record->standby_hostname);
+    else
+        sw_buf_printf(out,
+                      "after a failover, a task would wait for %s %s on %s: keep those files in a "
+                      "replicated volume, or to continue without them, set the service label "
+                      "swarm.lost-volume=new",
+                      folder_noun(name), name, w->record->primary_hostname);
+}
+
 static void advise_on_working(const struct review *w, struct sw_buf *out)
 {
     const Swarm__V1__ReplicatedVolume *record = w->record;
@@ -108,10 +126,7 @@ static void advise_on_working(const struct review *w, struct sw_buf *out)
             out, "check the data and both disks, then run \"swarm volume verify --discard %s\"",
             w->volume->name);
     else if (record->pinned)
-        sw_buf_printf(out,
-                      "change the constraints of its services to allow %s, or another node that "
-                      "can hold a copy",
-                      record->standby_hostname);
+        advise_on_pinned(w, out);
     else if (record->nearly_full_ns != 0)
         sw_buf_printf(out, "enlarge it with \"swarm volume resize %s SIZE\"", w->volume->name);
 }

@@ -163,9 +163,14 @@ static bool has_local_volume(const struct review *w, uint64_t node)
     return false;
 }
 
-/* Updates @node and @name for choose_local_data(). */
-static void find_local_data(const struct review *w, const struct view_task *t, uint64_t *node,
-                            const char **name)
+struct local_data {
+    uint64_t node;
+    const char *name;
+    const char *pinning; /* one on the primary for which a task waits without limit */
+};
+
+static void add_local_data(const struct review *w, const struct view_task *t,
+                           struct local_data *found)
 {
     SW_CLEANUP(local_volumes_fini) struct local_volumes local = { 0 };
     const struct view *v = w->r->view;
@@ -183,24 +188,41 @@ static void find_local_data(const struct review *w, const struct view_task *t, u
             volume_policy_wait_ns(v, t->service->s->spec, record, copy) == 0 ||
             !choose_allows(w, copy->node))
             continue;
-        if (*node == 0 || copy->node == w->record->config->primary) {
-            *node = copy->node;
-            *name = record->name;
+        if (found->node == 0 || copy->node == w->record->config->primary) {
+            found->node = copy->node;
+            found->name = record->name;
         }
+        /* Only the service's setting counts, not the wait of all services during a planned reboot. */
+        if (copy->node == w->record->config->primary &&
+            volume_policy_wait_ns(v, t->service->s->spec, NULL, NULL) == SW_LOST_VOLUME_WAIT)
+            found->pinning = record->name;
     }
 }
 
-uint64_t choose_local_data(const struct review *w, const char **name)
+static struct local_data find_local_data(const struct review *w)
 {
-    uint64_t node = 0;
+    struct local_data found = { 0 };
 
     for (size_t i = 0; i < w->group.names.n; i++) {
         const struct tracked_volume *volume = sw_strmap_get(&w->r->volumes, w->group.names.v[i]);
 
         for (size_t k = 0; volume != NULL && k < volume->tasks.n; k++)
-            find_local_data(w, view_task(w->r->view, volume->tasks.v[k]), &node, name);
+            add_local_data(w, view_task(w->r->view, volume->tasks.v[k]), &found);
     }
-    return node;
+    return found;
+}
+
+uint64_t choose_local_data(const struct review *w, const char **name)
+{
+    const struct local_data found = find_local_data(w);
+
+    *name = found.name;
+    return found.node;
+}
+
+const char *choose_pinning_data(const struct review *w)
+{
+    return find_local_data(w).pinning;
 }
 
 static bool holds_group(const struct review *w, uint64_t node)

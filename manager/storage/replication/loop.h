@@ -119,6 +119,9 @@ int choose_check_room(const struct review *w, uint64_t node, struct sw_err *err)
  * need, and whose node the constraints allow. One on the primary is preferred.
  * Return: its node, with @name borrowed from the view; 0 if there is none. */
 uint64_t choose_local_data(const struct review *w, const char **name);
+/** choose_pinning_data() - a local volume or folder on the primary for which a task of the group would wait
+ * without limit after a failover. Return: its name, borrowed from the view; NULL if there is none. */
+const char *choose_pinning_data(const struct review *w);
 /** choose_none_is_supported() - true if the constraints allow some nodes, and each of them has reported that
  * it cannot hold any copy. */
 bool choose_none_is_supported(const struct review *w);

@@ -6,6 +6,7 @@
 #include "manager/view/node/reboot.h"
 #include "manager/view/predicates.h"
 #include "manager/view/resource/holds.h"
+#include "manager/volume/folder.h"
 #include "manager/volume/record.h"
 #include "proto/pb.h"
 #include "proto/replica_config.h"
@@ -260,15 +261,19 @@ static bool follows_failover(const struct review *w, uint64_t node)
 static uint64_t target_with_local_data(struct review *w, uint64_t target)
 {
     SW_CLEANUP(sw_free_ptr) char *why = NULL;
+    SW_CLEANUP(sw_free_ptr) char *remedy = NULL;
     const char *name = NULL;
     uint64_t node = target != 0 && !follows_failover(w, target) ? choose_local_data(w, &name) : 0;
     struct sw_err err;
 
     if (node != w->record->config->primary)
         return node != 0 && choose_check(w, node, &err) == 0 ? node : target;
-    why = sw_asprintf("the local volume %s would stay behind; move it, or to leave it, "
+    remedy = folder_is_name(name)
+                 ? sw_asprintf("copy it and run \"swarm volume use NODE/%s\"", name)
+                 : sw_strdup("move it");
+    why = sw_asprintf("the local %s %s would stay behind; %s, or to leave it, "
                       "also in later outages, set the service label swarm.lost-volume=new",
-                      name);
+                      folder_noun(name), name, remedy);
     pb_set_string(&w->record->move_error, why);
     return 0;
 }

@@ -4,6 +4,8 @@
 
 #include "manager/service/scheduler/inspect.h"
 #include "manager/storage/replication/loop.h"
+#include "manager/volume/policy.h"
+#include "manager/volume/record.h"
 #include "manager/volume/replicated/tasks.h"
 #include "proto/pb.h"
 
@@ -66,6 +68,12 @@ static void forget(struct replicator *r, struct tracked_volume *volume)
     sw_free(volume);
 }
 
+static void add_users_of(struct replicator *r, const struct view_service *s)
+{
+    users_add_service(r, s);
+    sw_list_each(l, &s->tasks) users_add_task(r, sw_list_entry(l, struct view_task, of_service));
+}
+
 void replicator_start(struct replicator *r, struct scheduler *scheduler)
 {
     r->scheduler = scheduler;
@@ -78,11 +86,8 @@ void replicator_start(struct replicator *r, struct scheduler *scheduler)
 
         for (size_t i = 0; i < s->s->n_history; i++)
             mounts |= replicated_mounts_any(s->s->history[i]->task);
-        if (!mounts)
-            continue;
-        users_add_service(r, s);
-        sw_list_each(k, &s->tasks)
-            users_add_task(r, sw_list_entry(k, struct view_task, of_service));
+        if (mounts)
+            add_users_of(r, s);
     }
     send_orders(r, 0);
 }
@@ -148,6 +153,25 @@ static void note_node(struct replicator *r, const struct view_change *c)
     }
 }
 
+/* The first write to a local volume or folder pins the replicated volumes of its tasks. */
+static void note_local_volume(struct replicator *r, const Swarm__V1__Volume *before,
+                              const Swarm__V1__Volume *after)
+{
+    for (size_t i = 0; i < after->n_copies; i++) {
+        const Swarm__V1__VolumeCopy *copy = after->copies[i];
+        const Swarm__V1__VolumeCopy *was = volume_copy_on(before, copy->node);
+
+        if (copy->has_data == (was != NULL && was->has_data))
+            continue;
+        for (size_t k = 0; k < copy->n_users; k++) {
+            const struct view_service *s = volume_user_service(r->view, after, copy->users[k]);
+
+            if (s != NULL && replicated_mounts_any(s->s->spec->task))
+                add_users_of(r, s);
+        }
+    }
+}
+
 void replicator_note(struct replicator *r, const struct view_change *c)
 {
     const Swarm__V1__Resource *changed = resource_changed(c, RESOURCE_REPLICATED_VOLUME);
@@ -162,6 +186,10 @@ void replicator_note(struct replicator *r, const struct view_change *c)
     } else if (c->kind == VIEW_TASK && c->after != NULL && r->volumes.len > 0) {
         users_add_task(r, view_task(r->view, c->key));
         eviction_note_task(r, c);
+    } else if (c->kind == VIEW_VOLUME && c->after != NULL && r->volumes.len > 0) {
+        note_local_volume(r, c->before, c->after);
+    } else if (c->kind == VIEW_CLUSTER && volume_policy_defaults_changed(c->before, c->after)) {
+        replicated_volume_each(stored, r->view)(void) replicator_track(r, stored->name);
     }
 }
 

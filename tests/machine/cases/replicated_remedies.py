@@ -171,20 +171,24 @@ def reboot(c, primary):
 
 @scenario
 def reboot_keeps_the_task_with_its_folder_and_its_slot_volume(c, db):
-    def has_data():
-        return sum(copy["State"] == "current" and not copy.get("NoData")
-                   for copy in c.get("/nodes/volumes/copies") or []) == 2
-
     c.each(mount_uploads)
-    primary, _ = db.deploy("16M", "--mount", "type=bind,source=/srv/uploads,target=/uploads",
-                           "--mount", "target=/files", "--stop-grace-period", "1s")
-    primary.sh(f"swarm exec {container(primary)} sh -c 'echo kept | tee /uploads/file /files/file'")
+    primary, standby = db.deploy("16M", "--mount", "type=bind,source=/srv/uploads,target=/uploads",
+                                 "--mount", "target=/files", "--stop-grace-period", "1s")
+    primary.sh(f"swarm exec {container(primary)} sh -c 'echo kept >/uploads/file'")
+    said = next_step(c, f"would wait for folder /srv/uploads on {primary.name}")
+    primary.sh(f"swarm exec {container(primary)} sh -c 'echo kept >/files/file'")
     c.allow_ssh(primary)
-    wait_for("the reports of both", has_data, 180)
     reboot(c, primary)
     db.wait_commits(primary)
     same(primary.sh(f"swarm exec {container(primary)} cat /uploads/file /files/file"), "kept\nkept")
     assert all(commit.node is primary for commit in db.commits), "a task has run without the folder"
+    c.wait_state(VOLUME, "pinned", primary)
+    c.swarm("service", "update", "--detach", label(said, "new"), SERVICE)
+    c.wait_state(VOLUME, primary=primary)
+    primary.cut_power()
+    db.wait_commits(standby)
+    c.boot()
+    same(primary.sh(f"cat {STATE}/uploads/file"), "kept")
 
 
 @scenario

@@ -49,7 +49,7 @@ static void volume_returns_to_the_node_of_the_local_volume(void **state)
     power(0, false, 30);
     world_new_leader(&w);
     power(0, true, 20);
-    assert_volume("data", "protected n0 n1");
+    assert_volume("data", "pinned n0 n1");
     assert_int_equal(runs_on(db), 0);
     assert_int_equal(record("data")->n_failed_primaries, 0);
 }
@@ -115,7 +115,7 @@ static void volume_returns_to_the_local_volume_if_the_disk_answers_again(void **
     (void)state;
     w.nodes[0].stuck = REPLICA_WAIT;
     world_run(&w, 30);
-    assert_volume("data", "protected n0 n1");
+    assert_volume("data", "pinned n0 n1");
     assert_int_equal(runs_on(db), 0);
 }
 
@@ -383,6 +383,53 @@ static void write_to_the_bind_mount(void)
     world_run(&w, 2);
 }
 
+static void written_folder_pins_the_volume_until_the_wait_is_limited(void **state)
+{
+    uint64_t db = deploy_db_with_a_bind_mount();
+    Swarm__V1__Service *s;
+
+    (void)state;
+    world_run(&w, 20);
+    assert_volume("data", "protected n0 n1");
+    write_to_the_bind_mount();
+    assert_volume("data", "pinned n0 n1");
+    assert_int_not_equal(record("data")->no_failover_ns, 0);
+    assert_contains(record("data")->next_step, "would wait for folder /srv/uploads on n0");
+    s = model_edit(&w.m, db);
+    build_label(s, "swarm.lost-volume", "new");
+    model_update(&w.m, s);
+    world_run(&w, 5);
+    assert_volume("data", "protected n0 n1");
+    assert_int_equal(record("data")->no_failover_ns, 0);
+    power(0, false, 5);
+    assert_int_equal(runs_on(db), 1);
+}
+
+static void local_volume_pins_the_volume_until_the_default_wait_is_limited(void **state)
+{
+    (void)state;
+    (void)deploy_db_with_a_local_volume();
+    world_run(&w, 20);
+    assert_volume("data", "pinned n0 n1");
+    assert_contains(record("data")->next_step, "would wait for volume files on n0");
+    allow_leaving_data(&w.m);
+    world_run(&w, 5);
+    assert_volume("data", "protected n0 n1");
+}
+
+static void drain_says_how_to_continue_with_a_copy_of_a_folder(void **state)
+{
+    uint64_t db = deploy_db_with_a_bind_mount();
+
+    (void)state;
+    write_to_the_bind_mount();
+    model_node_availability(&w.m, w.nodes[0].key, DRAIN);
+    world_run(&w, 10);
+    assert_int_equal(runs_on(db), 0);
+    assert_contains(record("data")->move_error, "folder /srv/uploads would stay behind; copy it "
+                                                "and run \"swarm volume use NODE//srv/uploads\"");
+}
+
 static void planned_reboot_leaves_an_unwritten_folder(void **state)
 {
     uint64_t db = deploy_db_with_a_bind_mount();
@@ -455,6 +502,9 @@ int main(void)
         TEST(failover_no_longer_counts_once_the_node_has_returned),
         TEST(new_volume_waits_for_the_node_of_the_local_one),
         TEST(unwritten_home_is_not_taken_from_a_task_with_a_replicated_volume),
+        TEST(written_folder_pins_the_volume_until_the_wait_is_limited),
+        TEST(local_volume_pins_the_volume_until_the_default_wait_is_limited),
+        TEST(drain_says_how_to_continue_with_a_copy_of_a_folder),
         TEST(planned_reboot_leaves_an_unwritten_folder),
         TEST(planned_reboot_keeps_the_task_with_its_written_folder),
         TEST(planned_reboot_keeps_the_task_with_its_local_volume_despite_the_label),
