@@ -26,14 +26,3 @@ void engine_id(const char *dir, char out[SW_ID_CHARS + 1])
     if (path != NULL && sw_file_write(path, out, SW_ID_CHARS, 0644, &err) < 0)
         log_warn("cannot store the engine id, so it will change at the next restart: %s", err.msg);
 }
-
-uint64_t engine_machine_id(const char *engine)
-{
-    struct sw_id id = { 0 };
-    uint64_t machine = 0;
-
-    (void)sw_id_parse(engine, &id);
-    for (size_t i = SW_ID_BYTES - sizeof(machine); i < SW_ID_BYTES; i++)
-        machine = machine << 8 | id.b[i];
-    return machine != 0 ? machine : 1;
-}

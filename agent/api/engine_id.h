@@ -11,7 +11,4 @@
  * the ID lasts until swarmd exits. */
 void engine_id(const char *dir, char out[SW_ID_CHARS + 1]);
 
-/** engine_machine_id() - NodeDescription.machine_id for the result @engine of engine_id(). Never 0. */
-uint64_t engine_machine_id(const char *engine);
-
 #endif

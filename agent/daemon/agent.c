@@ -478,7 +478,6 @@ static int open_member(struct agent *a, struct sw_err *err)
     char engine[SW_ID_CHARS + 1];
 
     engine_id(a->o.state_dir, engine);
-    with.machine_id = engine_machine_id(engine);
     disk_request_methods(&a->disk_requests, with.disk_methods);
     a->swarm.names = image_names_new(a->images, engine);
     if (member_open(a->member, &with, a->o.advertise_addr, err) < 0)

@@ -193,7 +193,7 @@ static void fill_description(struct member *m, Swarm__V1__NodeDescription *d)
     d->reloads_files = true;
     d->ipv6 = access("/proc/sys/net/ipv6", F_OK) == 0;
     d->release = SW_RELEASE;
-    d->machine_id = m->with.machine_id;
+    d->machine_id = member_files_machine_id(&m->files);
     if (node != NULL) {
         address_host(node->advertise_addr, host, sizeof(host));
         address_join(host, address_peer_port(node), peer, sizeof(peer));

@@ -71,7 +71,6 @@ struct member_proxy {    /* the controller of the HTTPS proxy; see agent/https/p
 };
 
 struct member_modules {
-    uint64_t machine_id; /* for NodeDescription */
     struct image_store *images;
     struct net *net;
     struct worker *worker;

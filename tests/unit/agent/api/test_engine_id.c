@@ -41,14 +41,6 @@ static void id_survives_a_restart(void **state)
     assert_string_equal(first, second);
 }
 
-/* The cluster stores it, so no later release may derive it in another way. */
-static void machine_id_is_the_low_half_and_never_0(void **state)
-{
-    (void)state;
-    assert_int_equal(engine_machine_id("000000000000000000000010z"), 36 * 36 + 35);
-    assert_int_equal(engine_machine_id("0000000000000000000000000"), 1);
-}
-
 static void invalid_id_file_is_replaced(void **state)
 {
     char path[96];
@@ -70,7 +62,6 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(id_survives_a_restart, setup, teardown),
-        cmocka_unit_test(machine_id_is_the_low_half_and_never_0),
         cmocka_unit_test_setup_teardown(invalid_id_file_is_replaced, setup, teardown),
     };
 
