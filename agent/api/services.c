@@ -121,6 +121,117 @@ static void on_post(struct http_request *req, void *arg)
     json_decref(body);
 }
 
+/* ---- all services of a stack ----------------------------------------------------------------- */
+
+/* The values of the two headers become members of each service. Images are looked up one after another. */
+struct deploying {
+    const struct agent_api *a;
+    struct http_request *req;
+    json_t *body;
+    json_t *known; /* image -> the members for it */
+    size_t next;   /* in "Services" */
+};
+
+static const char *next_image(const struct deploying *d)
+{
+    return image_of(
+        docker_json_get(json_array_get(docker_json_get(d->body, "Services"), d->next), "Spec"));
+}
+
+/* @digest is NULL if the name has one, or nobody knows the image. */
+static void note_image(struct deploying *d, const char *name, const char *digest)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *pinned = digest != NULL ? sw_asprintf("%s@%s", name, digest) : NULL;
+    SW_CLEANUP(sw_free_ptr)
+    char *volumes = volumes_header(d->a, needs_digest(name) ? pinned : name);
+
+    (void)json_object_set_new(
+        d->known, name, json_pack("{s:s*,s:s*}", "ImageDigest", digest, "ImageVolumes", volumes));
+}
+
+static int append_text(const char *text, size_t len, void *out)
+{
+    sw_buf_add(out, text, len);
+    return 0;
+}
+
+static void continue_deploy(struct deploying *d);
+
+static void on_deploy_digest(void *arg, const struct image_facts *facts, const char *why)
+{
+    struct deploying *d = arg;
+    const struct image *img = NULL;
+    struct sw_err ignored;
+
+    (void)why;
+    /* While swarmd stops, the image store may be closed. */
+    if (!http_is_gone(d->req)) {
+        if (facts == NULL && image_find(d->a->images, next_image(d), &img, &ignored) < 0)
+            img = NULL;
+        note_image(d, next_image(d),
+                   facts != NULL ? facts->manifest
+                   : img != NULL ? img->manifest
+                                 : NULL);
+    }
+    continue_deploy(d);
+}
+
+static void continue_deploy(struct deploying *d)
+{
+    const json_t *services = docker_json_get(d->body, "Services");
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    struct http_proxy_options opt = { 0 };
+    struct sw_err err = { 0 };
+
+    for (; d->next < json_array_size(services) && !http_is_gone(d->req); d->next++) {
+        const char *name = next_image(d);
+        const struct image *img;
+
+        if (name != NULL && json_object_get(d->known, name) == NULL) {
+            const bool is_tag = needs_digest(name);
+
+            if (is_tag && image_locate_digest(d->a->swarm, name, on_deploy_digest, d, &err) == 0)
+                return;
+            note_image(d, name,
+                       is_tag && image_find(d->a->images, name, &img, &err) == 0 ? img->manifest
+                                                                                 : NULL);
+        }
+        if (name != NULL)
+            (void)json_object_update_missing(json_array_get(services, d->next),
+                                             json_object_get(d->known, name));
+    }
+    (void)json_dump_callback(d->body, append_text, &text, JSON_COMPACT);
+    opt.body = sw_buf_str(&text);
+    if (text.len > HTTP_BODY_MAX_DEFAULT)
+        http_reply_error(d->req, 400,
+                         "with the digests of its images, the stack has more than %zu MiB",
+                         HTTP_BODY_MAX_DEFAULT >> 20);
+    else if (api_manager(d->a, &opt.to, &err))
+        http_proxy(d->req, d->a->loop, &opt);
+    else
+        http_reply_err(d->req, &err);
+    json_decref(d->body);
+    json_decref(d->known);
+    sw_free(d);
+}
+
+static void on_deploy(struct http_request *req, void *arg)
+{
+    const struct agent_api *a = arg;
+    struct sw_err ignored = { 0 };
+    struct deploying *d;
+    json_t *body = NULL;
+
+    if (!api_has_manager(a) || http_body_json(req, false, &body, &ignored) < 0) {
+        pass_on(req, a, NULL, NULL);
+        return;
+    }
+    d = sw_calloc(1, sizeof(*d));
+    *d = (struct deploying){ a, req, body, json_object(), 0 };
+    continue_deploy(d);
+}
+
 void api_image_tagged(const struct agent_api *a, const char *name, bool written)
 {
     if (!api_has_manager(a))
@@ -133,5 +244,6 @@ void api_image_tagged(const struct agent_api *a, const char *name, bool written)
 static const struct http_route routes[] = {
     { "POST", "/services/create", on_post, HTTP_BODY_WHOLE, 0 },
     { "POST", "/services/{id}/update", on_post, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/stacks/{name}/deploy", on_deploy, HTTP_BODY_WHOLE, 0 },
 };
 const struct api_table api_services = { routes, SW_ARRAY_LEN(routes) };

@@ -289,6 +289,10 @@ void http_proxy(struct http_request *req, struct uv_loop_s *loop,
     }
     http_on_close(req, on_client_gone, p);
     body = http_body(req, &body_len);
+    if (opt->body != NULL) {
+        body = opt->body;
+        body_len = strlen(body);
+    }
     if (http_has_whole_body(req)) { /* there is none, or the handler has read it */
         if (proxy_send(p, upgrade, (int64_t)body_len))
             http_call_write(p->call, body, body_len);

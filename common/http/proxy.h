@@ -16,6 +16,7 @@ struct http_proxy_options {
     struct http_daemon to;
     const struct http_header *add; /* more request headers, may be NULL */
     size_t n_add;
+    const char *body;      /* replaces that of a HTTP_BODY_WHOLE route; may be NULL */
     unsigned json_stall_s; /* http_set_stall_timeout() for answers in JSON; 0 for no limit */
     /* Ask for an upgrade even if the client did not, because only a 101 shows that the daemon has
      * hijacked the connection. The client then gets a bare 200. */
