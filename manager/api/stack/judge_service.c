@@ -13,6 +13,7 @@
 #include "manager/https/policy/labels.h"
 #include "manager/view/predicates.h"
 #include "manager/view/spec_history.h"
+#include "manager/volume/rename.h"
 
 /* For conditions that no change of the service or its tasks ends. */
 #define PROXY_AGAIN_NS SW_NS_PER_S
@@ -198,6 +199,11 @@ static enum stack_finding judge_existing(struct examination *e)
         sw_buf_puts(&e->text, SW_WAIT_STOPPED_TEXT);
         e->f->task = 0;
         return e->c->is_going_back ? STACK_READY : fail_as(e, FAILURE_STOPPED);
+    }
+    /* A deploy that prunes removes the service with the former name before it is verified. */
+    if (rename_holds(e->c->a->view, s, &e->text)) {
+        e->f->task = 0;
+        return fail_after(e, SW_SETTLE_NS);
     }
     if (s->cron != NULL) {
         json_auto_t *o = json_object();
