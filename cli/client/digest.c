@@ -10,10 +10,15 @@
 
 char *digest_hex(const char *text)
 {
+    return digest_hex_of(text, strlen(text));
+}
+
+char *digest_hex_of(const void *data, size_t n)
+{
     unsigned char hash[SHA256_DIGEST_LENGTH];
     char *hex = cli_alloc(2 * sizeof(hash) + 1);
 
-    (void)SHA256((const unsigned char *)text, strlen(text), hash);
+    (void)SHA256(data, n, hash);
     sw_hex(hash, sizeof(hash), hex);
     return hex;
 }

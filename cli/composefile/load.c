@@ -400,6 +400,27 @@ static int find_name(struct unit *u, const char *given, const struct yn *files, 
     return 0;
 }
 
+/* Parses the files of @o into the list @files. @name: as for find_name(). */
+static int open_unit(struct unit *u, const struct project_options *o, struct yn *files, char **name,
+                     struct sw_err *err)
+{
+    unit_init(u, o->world);
+    for (size_t i = 0; i < o->files.n; i++) {
+        if (parse(u, o->files.v[i], NULL, files, err) < 0)
+            return err->code;
+    }
+    return find_name(u, o->name, files, name, err);
+}
+
+int project_name(const struct project_options *o, char **out, struct sw_err *err)
+{
+    SW_CLEANUP(strv_fini) struct strv paths = { 0 };
+    SW_CLEANUP(unit_fini) struct unit u = { .paths = &paths, .dir = o->dir };
+    SW_CLEANUP(yn_free_ptr) struct yn *files = yn_new(YN_SEQ, NULL);
+
+    return open_unit(&u, o, files, out, err);
+}
+
 static int load(const struct project_options *o, struct strv *paths, json_t *inactive,
                 struct yn **out, struct sw_err *err)
 {
@@ -409,12 +430,7 @@ static int load(const struct project_options *o, struct strv *paths, json_t *ina
     SW_CLEANUP(sw_free_ptr) char *name = NULL;
     struct project_options named = *o;
 
-    unit_init(&u, o->world);
-    for (size_t i = 0; i < o->files.n; i++) {
-        if (parse(&u, o->files.v[i], NULL, files, err) < 0)
-            return err->code;
-    }
-    if (find_name(&u, o->name, files, &name, err) < 0)
+    if (open_unit(&u, o, files, &name, err) < 0)
         return err->code;
     named.name = u.name = name;
     named.world = &u.world;

@@ -19,6 +19,8 @@ struct project_options {
     const struct compose_world *world;
     /* If set, receives the sources of the writable bind mounts of services in inactive profiles. */
     struct strv *inactive_writable;
+    /* If set, they receive the keys of those services, and of the ones whose "expose" is ignored. */
+    struct strv *inactive, *exposing;
 };
 
 /**
@@ -35,6 +37,9 @@ int project_load(const struct project_options *o, json_t **model, json_t **inact
  * borrows the file names that are added to @paths. */
 int project_load_tree(const struct project_options *o, struct strv *paths, struct yn **out,
                       struct sw_err *err);
+/** project_name() - the name that project_load() would give the project. @out: release with sw_free(),
+ * also on failure. Return: as project_load(). */
+int project_name(const struct project_options *o, char **out, struct sw_err *err);
 /** project_build_section() - the "build" of a service in a stack file, read as in a compose file.
  * @dir: absolute, for relative paths. @out: returned, as in the model. Return: 0; SW_E_INVALID. */
 int project_build_section(const struct yn *build, const char *dir, const struct compose_world *w,

@@ -58,6 +58,8 @@ static int apply_profiles(struct resolver *s)
         unset_use_tree(s->o->world->unset, own);
         add_writable_sources(yn_get(s->services->items[i].value, "volumes"),
                              s->o->inactive_writable);
+        if (s->o->inactive != NULL)
+            strv_add(s->o->inactive, s->services->items[i].key);
         json_object_set_new(s->inactive, s->services->items[i].key, yn_strings(own));
         yn_del(s->services, s->services->items[i].key);
     }
@@ -380,6 +382,8 @@ int resolve_project(struct yn *root, const struct project_options *o, json_t *in
     if (apply_profiles(&s) < 0)
         return err->code;
     for (size_t i = 0; i < s.services->n; i++) {
+        if (o->exposing != NULL && yn_count(yn_get(s.services->items[i].value, "expose")) > 0)
+            strv_add(o->exposing, s.services->items[i].key);
         if (resolve_service(&s, s.services->items[i].value) < 0)
             return err->code;
     }

@@ -46,6 +46,18 @@ static int run(struct project_git *g, const char *const *argv, struct sw_buf *ou
     return r < 0 ? sw_err_wrap(err, "git") : r;
 }
 
+char *project_git_commit(const char *dir)
+{
+    const char *const argv[] = { GIT_IN(dir),   "describe",    "--always", "--dirty",
+                                 "--abbrev=40", "--exclude=*", NULL };
+    SW_CLEANUP(project_git_fini) struct project_git g = { 0 };
+    SW_CLEANUP(sw_buf_fini) struct sw_buf out = SW_BUF_INIT;
+    struct sw_err ignored;
+    const char *text = run(&g, argv, &out, &ignored) == 0 ? sw_buf_str(&out) : "";
+
+    return cli_strndup(text, strcspn(text, "\n"));
+}
+
 /* Git creates HEAD with the same umask as the files that it checks out. */
 static unsigned checkout_permissions(const struct sw_buf *git_dir_line)
 {

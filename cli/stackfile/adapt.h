@@ -19,6 +19,9 @@
 int adapt_project(struct compose *c, const char *dir, const struct compose_world *world,
                   struct sw_err *err);
 
+/** adapt_service_key() - the key that adapt_project() gives the service @key. Release with sw_free(). */
+char *adapt_service_key(const char *stack, const char *key);
+
 /** adapt_relative_mounts() - the bind mounts of @c whose source was written as a relative path, or is
  * inside the absolute @dir. Returned: {"<full service name>": {"<target>": "file:line"}}. */
 json_t *adapt_relative_mounts(const struct compose *c, const char *stack, const char *dir);

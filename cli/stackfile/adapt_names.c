@@ -12,8 +12,8 @@
 
 /* ---- services -------------------------------------------------------------------------------- */
 
-/* A long name loses its middle, because related services usually differ at one end. Returned. */
-static char *valid_name(const char *stack, const char *key)
+/* A long name loses its middle, because related services usually differ at one end. */
+char *adapt_service_key(const char *stack, const char *key)
 {
     char *name = cli_strdup(key);
     size_t len = strlen(name);
@@ -40,7 +40,7 @@ static int rename_services(const struct adapter *a)
 {
     for (size_t i = a->services->n; i-- > 0;) { /* a renamed one moves to the end */
         SW_CLEANUP(sw_free_ptr) char *key = cli_strdup(a->services->items[i].key);
-        SW_CLEANUP(sw_free_ptr) char *name = valid_name(a->stack, key);
+        SW_CLEANUP(sw_free_ptr) char *name = adapt_service_key(a->stack, key);
 
         if (strcmp(name, key) == 0)
             continue;

@@ -56,32 +56,33 @@ static int parse_label(const json_t *spec, struct sw_dependencies *out, struct s
     return sw_dependencies_parse(&labels, out, e);
 }
 
-void compose_dependency_names(const json_t *spec, bool required_only, struct strv *out)
+void compose_dependency_names(const json_t *spec, struct strv *out)
 {
     struct sw_dependencies all;
     struct sw_label_err ignored;
 
     (void)parse_label(spec, &all, &ignored);
-    for (size_t i = 0; i < all.n; i++) {
-        if (!required_only || !all.v[i].optional)
-            strv_add(out, all.v[i].service);
-    }
+    for (size_t i = 0; i < all.n; i++)
+        strv_add(out, all.v[i].service);
 }
 
-bool compose_must_complete(const json_t *services, const char *name)
+json_t *compose_awaited(const json_t *services)
 {
+    json_t *awaited = json_object();
+
     for (size_t k = 0; k < json_array_size(services); k++) {
         struct sw_dependencies all;
         struct sw_label_err ignored;
 
         (void)parse_label(json_array_get(services, k), &all, &ignored);
         for (const struct sw_dependency *d = all.v; d < all.v + all.n; d++) {
-            if (d->condition == SW_CONDITION_COMPLETED && !d->optional &&
-                strcmp(d->service, name) == 0)
-                return true;
+            if (!json_is_true(json_object_get(awaited, d->service)))
+                json_object_set_new(
+                    awaited, d->service,
+                    json_boolean(d->condition == SW_CONDITION_COMPLETED && !d->optional));
         }
     }
-    return false;
+    return awaited;
 }
 
 /* ---- the label ------------------------------------------------------------------------------- */
@@ -231,7 +232,7 @@ static bool visit(struct conversion *x, const char *name, struct sw_strs *path, 
         return false;
     }
     sw_strs_add(path, key);
-    compose_dependency_names(spec, false, &dependencies);
+    compose_dependency_names(spec, &dependencies);
     for (size_t i = 0; i < dependencies.n; i++) {
         if (!visit(x, dependencies.v[i], path, ordered))
             remove_from_label(spec, dependencies.v[i]);

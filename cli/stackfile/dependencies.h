@@ -19,13 +19,12 @@
 void compose_dependencies(const struct compose *c, const char *stack,
                           const struct compose_world *world, json_t *wanted);
 
-/** compose_dependency_names() - append the services that @spec depends on to @out, with
- * @required_only except the optional ones. */
-void compose_dependency_names(const json_t *spec, bool required_only, struct strv *out);
+/** compose_dependency_names() - append the services that @spec depends on to @out. */
+void compose_dependency_names(const json_t *spec, struct strv *out);
 
-/** compose_must_complete() - true if one of the specifications in the array @services requires the
- * service @name to complete. */
-bool compose_must_complete(const json_t *services, const char *name);
+/** compose_awaited() - the services that the specifications in the array @services depend on.
+ * Return: for json_decref(); name -> whether it is a *step*, which one of them requires to complete. */
+json_t *compose_awaited(const json_t *services);
 
 /** compose_dependencies_prepare_merge() - where one of two normalized files has depends_on as a list
  * and the other as a mapping, convert the list, so that merging keeps both. @base may be NULL. */

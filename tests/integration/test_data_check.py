@@ -43,7 +43,7 @@ def test_renamed_database_starts_only_when_the_old_one_is_gone(lab, tmp_path):
         assert "waiting" not in swarm(lab, "stack", "diff", "--prune", *file, "shop").stdout
         for waiting in "--wait", "--detach=false":
             said = swarm(lab, "stack", "deploy", waiting, *file, "shop", fails=True, timeout=30).stderr
-            assert "volume pgdata" in said and "--prune" in said.splitlines()[-1]
+            assert "volume pgdata" in said and "--prune" in said.splitlines()[0]
         assert "--prune" in lab.docker("service", "update", "--detach=false", "shop_postgres", check=False).stderr
         assert [t.get("NodeID") for t in lab.tasks("shop_postgres")] == [None]
         assert "No changes" in swarm(lab, "stack", "diff", *file, "shop").stdout
@@ -97,8 +97,8 @@ class Stack:
         if self.client == "deploy":
             assert self.run("--dry-run", fails=True) == said
         elif self.client == "stack":
-            assert swarm(self.lab, "stack", "diff", "-c", self.folder / "compose.yaml", self.name,
-                         fails=True, cwd=self.folder).stderr == said
+            assert swarm(self.lab, "stack", "diff", "--resolve-image", "never", "-c", self.folder / "compose.yaml",
+                         self.name, fails=True, cwd=self.folder).stderr == said
         return said
 
 

@@ -69,7 +69,8 @@ def test_files_that_this_machine_does_not_have_are_not_removed(lab, tmp_path):
     deploy("--upload", "conf")
     tasks = wait_content(lab, "plain_a", "/conf/a", "1")
     commit(tmp_path, {"README": ""})
-    assert "were sent with --upload" in deploy(fails=True)
+    assert "./conf: unchanged, 1 file" in deploy()
+    assert "were sent with --upload" in deploy("--forget", "upload", fails=True)
     (tmp_path / "key").unlink()
     assert "./key: not found here, so the deployed files stay" in deploy("--no-upload", "conf")
     assert wait_content(lab, "plain_a", "/key", "k") == tasks
@@ -202,11 +203,15 @@ def test_a_mount_has_the_file_of_variables_only_by_name(lab, tmp_path):
     assert os.listdir(file_of(lab, "site_a", "/www")) == ["compose.yaml"]
     deploy("--upload", ".env")
     assert file_of(lab, "site_a", "/www/.env").read_text() == "A=1"
-    assert "were sent with --upload" in deploy(fails=True)
-    assert "the deployed mount may have it" in deploy("--upload", ".", fails=True)
+    assert "No changes." in deploy()
+    assert "were sent with --upload" in deploy("--forget", "upload", fails=True)
+    assert "the deployed mount may have it" in deploy("--forget", "upload", "--upload", ".", fails=True)
+    (tmp_path / ".env").unlink()
+    assert "./.env is missing, and the stack remembers --upload for it" in deploy(fails=True)
+    write(tmp_path, {".env": "A=1"})
     deploy("--no-upload", ".env")
     assert os.listdir(file_of(lab, "site_a", "/www")) == ["compose.yaml"]
-    assert "No changes." in deploy("--dry-run")
+    assert "No changes." in deploy("--forget", "upload")
     write(tmp_path, compose(a=[".:/www:ro"], b=[".:/app:ro", "./.env:/app/.env:ro"]))
     assert deploy(fails=True).count("this mount would get the variables or secrets in ./.env") == 1
     write(tmp_path, compose(a=[".:/www:ro", "./.env:/etc/app.env:ro"]))
@@ -244,25 +249,30 @@ def test_two_deploys_at_once_leave_one_complete_version(lab, tmp_path):
         write(tmp_path / version, {**compose(a=["./d:/d:ro"]), "d/f": version * 1_200_000})
     swarm(lab, "deploy", "both", cwd=tmp_path / "1")
     with ThreadPoolExecutor() as pool:
-        list(pool.map(lambda version: swarm(lab, "deploy", "--detach", "both", cwd=tmp_path / version), "23"))
+        results = list(pool.map(lambda v: swarm(lab, "deploy", "-d", "both", cwd=tmp_path / v, check=False), "23"))
+    for r in results:
+        assert r.returncode == 0 or "since this command began" in r.stderr or "superseded" in r.stderr, r.output
     last, = (v for v in "23" if "No changes." in swarm(lab, "deploy", "--dry-run", "both", cwd=tmp_path / v).stdout)
     wait_content(lab, "both_a", "/d/f", last * 1_200_000)
 
 
-def test_recent_versions_are_stored_up_to_a_size(lab, tmp_path):
-    others = set()
-    for content in ("1" * 5_000_000, *"2344"):
+def test_files_are_stored_as_long_as_a_recent_version_has_them(lab, tmp_path):
+    def deploy(content):
         write(tmp_path, {**compose(a=["./v:/v:ro", "./v:/again:ro"], b=["./w:/w:ro"]), "v": content, "w": "w"})
         assert ".files-" not in swarm(lab, "deploy", "kept", cwd=tmp_path).output
         wait_content(lab, "kept_a", "/again", content)
-        others |= wait_content(lab, "kept_b", "/w", "w")
-    assert len(others) == 1 and len(objects(lab, "kept")) == 4
+        return wait_content(lab, "kept_b", "/w", "w")
+
+    other = deploy("1" * 5_000_000)
+    first = objects(lab, "kept")
+    assert all(deploy(content) == other for content in "2344")
+    assert len(objects(lab, "kept") - first) == 3
     history = swarm(lab, "service", "history", "kept_a").stdout
     assert "files of /v changed" in history and ".files-" not in history
-    refusal = swarm(lab, "service", "rollback", "--detach", "--to", "1", "kept_a", fails=True).stderr
-    assert "the project's files of this version are no longer stored" in refusal
     swarm(lab, "service", "rollback", "--detach", "--to", "2", "kept_a")
     wait_content(lab, "kept_a", "/v", "2")
+    assert all(deploy(content) == other for content in "abcdefgh")
+    wait_for("the removal of the first version", lambda: len(objects(lab, "kept") & first) == 1)
     swarm(lab, "stack", "rm", "kept")
     assert not objects(lab, "kept")
 
@@ -277,7 +287,7 @@ def test_data_is_found_after_stack_rm_and_a_change_of_the_mount(lab, tmp_path):
     swarm(lab, "deploy", "again", cwd=tmp_path)
     wait_content(lab, "again_a", "/data/db/rows", "rows")
     write(tmp_path, compose(a=["./other:/data/db"]))
-    assert "keep the former source of the mount" in swarm(lab, "deploy", "--dry-run", "again", cwd=tmp_path).output
+    assert "keep the former mount" in swarm(lab, "deploy", "--dry-run", "again", cwd=tmp_path, fails=True).stderr
 
 
 def test_a_bind_mount_of_stack_deploy_is_kept(lab, tmp_path):

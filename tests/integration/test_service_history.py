@@ -79,7 +79,7 @@ def test_label_and_deadline_leave_the_task_of_a_stack_running(lab):
     too_large = (STACK % "1s").replace("deploy:\n", "deploy:\n      resources: {reservations: {cpus: '100000'}}\n")
     failed = swarm(lab, "stack", "deploy", "--detach=false", "--quiet", "--resolve-image", "never", "-c", "-", "shop",
                    stdin=too_large, check=False)
-    assert failed.returncode == 1 and "shop_db: the change was undone" in failed.stderr
+    assert failed.returncode == 1 and "shop_db: the update was rolled back: deadline of 1s exceeded" in failed.stderr
     assert [t["ID"] for t in lab.wait_running("shop_db", 1)] == [task]
     history = swarm(lab, "service", "history", "shop_db").stdout
     assert "(update rolled back due to its deadline of 1s)" in history and "(automatic)" in history

@@ -163,10 +163,10 @@ def test_tasks_start_in_the_order_of_depends_on_after_the_client_has_exited(lab,
 
 
 def test_deploy_fails_if_a_changed_migration_fails(lab):
-    assert "service complete" in stack(lab, "deploy", "once", MIGRATED % 0, "--detach=false").stdout
+    assert "once_migrate: 1 of 1 tasks complete" in stack(lab, "deploy", "once", MIGRATED % 0, "--detach=false").stdout
     r = stack(lab, "deploy", "once", MIGRATED % 3, "--detach=false", check=False)
     assert r.returncode == 1 and "non-zero exit (3)" in r.stderr, r.stdout + r.stderr
-    assert "once_app: service once_app depends on once_migrate, which failed" in r.stderr
+    assert r.stderr.startswith("once_migrate: ") and "To go back: swarm rollback once\n" in r.stderr
     swarm(lab, "stack", "rm", "once")
 
 
@@ -255,7 +255,8 @@ create  service shop_new
 remove  service shop_old
 1 to create, 2 to change, 3 to restart, 1 to remove.
 """), r.stderr
-    stack(lab, "deploy", "shop", text, "--prune")
+    assert "Removing service shop_old" in stack(lab, "deploy", "shop", text, "--prune").stdout
+    wait_for("the removal", lambda: "shop_old" not in swarm(lab, "service", "ls").stdout, 60)
     wait_for("new tasks", lambda: all({t["ID"] for t in lab.running("shop_" + name)} - before[name]
                                       for name in ("web", "db", "worker")))
     assert tasks()["cache"] == before["cache"]
@@ -286,7 +287,7 @@ volumes: {disk: {driver_opts: {type: nfs}}}
     causes = ['"absent-a"', '"absent-b"', "secret not found: key", "services.one: port '7946'", '"device"', "Nothing"]
     lines = r.stderr.splitlines()
     assert (r.returncode, r.stdout, len(lines)) == (1, "", len(causes)), r.stderr
-    assert all(cause in line for cause, line in zip(causes, lines)), r.stderr
+    assert all(sum(cause in line for line in lines) == 1 for cause in causes), r.stderr
     assert "wrong" not in swarm(lab, "network", "ls").stdout
 
 

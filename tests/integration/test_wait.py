@@ -84,7 +84,8 @@ def test_rollback_of_a_stack_fails_with_the_output_of_the_task(lab):
     assert text.startswith("shop_web: the update was rolled back: task: non-zero exit (3)\n")
     assert "| no database" in text
     deploy("sleep 100000", "--wait")  # while the rollback is in progress
-    deploy("exit 3", "--detach=false", status=1)
+    assert "the update was rolled back" in deploy("exit 3", "--detach=false", status=1)
+    wait_for("the rollback", lambda: lab.service("shop_web")["UpdateStatus"]["State"] == "rollback_completed")
     assert "Failure:\ttask: non-zero exit (3)" in swarm(lab, "service", "inspect", "--pretty", "shop_web").stdout
     assert "rollback completed; the cause: task: non-zero exit (3)" in swarm(lab, "service", "why", "shop_web").stdout
 

@@ -166,7 +166,7 @@ static int report_result(const struct args *args, const json_t *result, struct s
                : 0;
 }
 
-int build_session(struct cli *cli, const struct args *args, const char *dockerfile,
+int build_session(struct cli *cli, const struct args *args, const char *dockerfile, char **id,
                   struct sw_err *err)
 {
     SW_CLEANUP(solve_request_fini) struct solve_request o = { 0 };
@@ -187,12 +187,16 @@ int build_session(struct cli *cli, const struct args *args, const char *dockerfi
         if (image_push(cli, o.tags.v[i], stderr, o.progress == SOLVE_QUIET, err) < 0)
             return err->code;
     }
-    return report_result(args, result, err);
+    if (report_result(args, result, err) < 0)
+        return err->code;
+    if (id != NULL)
+        *id = cli_strdup(js_text(json_object_get(result, "containerimage.digest")));
+    return 0;
 }
 
 int build_run_session(struct cli *cli, const struct args *args, struct sw_err *err)
 {
-    if (build_session(cli, args, NULL, err) == 0)
+    if (build_session(cli, args, NULL, NULL, err) == 0)
         return 0;
     escape_printf(stderr, "ERROR: %s\n", err->msg);
     return err->code == SW_E_CANCELED ? EXIT_INTERRUPTED : 1;

@@ -60,6 +60,13 @@ int compose_with(struct cli *cli, const struct args *args, unsigned how, compose
  * the environment. Release them with compose_files_fini(). Return: 0; the error of an env file. */
 int compose_find_files(struct composing *x, const struct compose_world *w, struct sw_err *err);
 void compose_files_fini(struct composing *x);
+/** compose_default_dir() - the nearest directory at or above the working directory that has a compose file
+ * with a default name. Return: NULL if there is none. */
+char *compose_default_dir(void);
+/** compose_split_setting() - append the values @given for an option to @out, or else those in the value of its
+ * @variable, which may be NULL. */
+void compose_split_setting(const struct strv *given, const char *variable, char separator,
+                           struct strv *out);
 /** compose_getenv() - an env_lookup for a struct composing: the environment first, then ".env". */
 const char *compose_getenv(void *composing, const char *name);
 /** compose_is_on() - the value of the boolean @option if it was given, otherwise of @variable. */

@@ -30,20 +30,26 @@ static const char *setting(struct composing *x, const char *option, const char *
     return value != NULL ? value : "";
 }
 
-static void settings(struct composing *x, const char *option, const char *variable, char separator,
-                     struct strv *out)
+void compose_split_setting(const struct strv *given, const char *variable, char separator,
+                           struct strv *out)
 {
-    const struct strv *given = args_list(x->options, option);
     SW_CLEANUP(strv_fini) struct strv parts = { 0 };
 
-    if (given->n == 0)
-        text_split(setting(x, option, variable), separator, &parts);
+    if (given->n == 0 && variable != NULL)
+        text_split(variable, separator, &parts);
     for (size_t i = 0; i < given->n; i++)
         strv_add(out, given->v[i]);
     for (size_t i = 0; i < parts.n; i++) {
         if (*sw_text_trim(parts.v[i]) != '\0')
             strv_add(out, sw_text_trim(parts.v[i]));
     }
+}
+
+static void settings(struct composing *x, const char *option, const char *variable, char separator,
+                     struct strv *out)
+{
+    compose_split_setting(args_list(x->options, option), compose_getenv(x, variable), separator,
+                          out);
 }
 
 bool compose_is_on(struct composing *x, const char *option, const char *variable)
@@ -105,6 +111,15 @@ static void search(struct strv *files, const char *dir)
         (void)add_first(files, dir, ".override");
     else if (strcmp(dir, "/") != 0)
         search(files, above);
+}
+
+char *compose_default_dir(void)
+{
+    SW_CLEANUP(sw_free_ptr) char *here = cmd_absolute("");
+    SW_CLEANUP(strv_fini) struct strv files = { 0 };
+
+    search(&files, here);
+    return files.n > 0 ? normalize_path("..", files.v[0]) : NULL;
 }
 
 /* Reads the ".env" in @dir. Variables that were read earlier take precedence. */

@@ -74,6 +74,12 @@ static void put_task_title(struct sw_buf *out, const json_t *t, int64_t now_ns)
     sw_buf_putc(out, '\n');
 }
 
+void service_why_output(struct sw_buf *out, const char *text)
+{
+    sw_buf_puts(out, "  Last output:\n");
+    put_output(out, text);
+}
+
 void service_why_task(struct sw_buf *out, const json_t *t, int64_t now_ns)
 {
     put_task_title(out, t, now_ns);
@@ -86,10 +92,8 @@ void service_why_task(struct sw_buf *out, const json_t *t, int64_t now_ns)
     sw_buf_putc(out, '\n');
     if (js_get(t, "ExitCode") != NULL)
         sw_buf_printf(out, "  Exit code: %lld\n", (long long)js_int(t, "ExitCode"));
-    if (js_get(t, "Output") != NULL) {
-        sw_buf_puts(out, "  Last output:\n");
-        put_output(out, js_str(t, "Output"));
-    }
+    if (js_get(t, "Output") != NULL)
+        service_why_output(out, js_str(t, "Output"));
     if (js_get(t, "Probe") != NULL) {
         sw_buf_printf(out, "  Last health probe: exit code %lld, ",
                       (long long)js_int(t, "Probe.ExitCode"));

@@ -15,5 +15,7 @@ int service_why_run(struct cli *cli, const struct args *args, struct sw_err *err
 void service_why_text(struct sw_buf *out, json_t *report, int64_t now_ns);
 /** service_why_task() - append an empty line and @t, one of the tasks of such a report. */
 void service_why_task(struct sw_buf *out, const json_t *t, int64_t now_ns);
+/** service_why_output() - append only the part with the task's last output @text. */
+void service_why_output(struct sw_buf *out, const char *text);
 
 #endif

@@ -23,6 +23,9 @@ const struct option deploy_project_options[] = {
     OPTION_ENV_FILE,
     { "file", 'f', OPT_LIST, "strings",
       "Path to a Compose file, or \"-\" to read from stdin (also -c)", NULL, NULL, false },
+    { "forget", 0, OPT_LIST, "option",
+      "Do not use what the stack remembers of \"file\", \"env-file\", \"profile\" or \"upload\"",
+      NULL, deploy_check_forget, false },
     { "no-upload", 0, OPT_LIST, "path", "Do not send this mounted path, because it has local data",
       NULL, NULL, false },
     { "profile", 0, OPT_LIST, "strings", "Also deploy the services of this profile", NULL, NULL,
@@ -47,11 +50,13 @@ struct loading {
     struct composing project;
     struct deploy *d;
     struct stack_files *files;
+    json_t *texts; /* path -> content, of the files that have been read */
 };
 
 static void loading_fini(struct loading *l)
 {
     compose_files_fini(&l->project);
+    json_decref(l->texts);
 }
 
 static const char *lookup(void *loading, const char *name)
@@ -59,9 +64,29 @@ static const char *lookup(void *loading, const char *name)
     return compose_getenv(&((struct loading *)loading)->project, name);
 }
 
+/* Standard input and pipes can be read only once. */
+static int read_and_keep(void *loading, const char *path, struct sw_buf *out, struct sw_err *err)
+{
+    json_t *texts = ((struct loading *)loading)->texts;
+    const json_t *text = json_object_get(texts, stack_shown_path(path));
+
+    if (text != NULL)
+        sw_buf_add(out, json_string_value(text), json_string_length(text));
+    else if (stack_world.read(NULL, path, out, err) < 0)
+        return err->code;
+    json_object_set_new_nocheck(texts, stack_shown_path(path),
+                                json_stringn_nocheck(sw_buf_str(out), out->len));
+    return 0;
+}
+
 static int read_and_record(void *loading, const char *path, struct sw_buf *out, struct sw_err *err)
 {
-    return stack_read_file(((struct loading *)loading)->files, path, out, err);
+    struct strv *read = &((struct loading *)loading)->files->read;
+    const int r = read_and_keep(loading, path, out, err);
+
+    if (r == 0 && !strv_has(read, stack_shown_path(path)))
+        strv_add(read, stack_shown_path(path));
+    return r;
 }
 
 /* The variables of staging must not reach the stack of production because a name was forgotten. */
@@ -118,20 +143,69 @@ static void refuse_override(struct deploy *d, struct strv *files)
     strv_remove(files, 1);
 }
 
+static int refuse_without_files(const struct composing *x, struct sw_err *err)
+{
+    return sw_err_set(
+        err, SW_E_NOT_FOUND,
+        "no compose.yaml or docker-compose.yml in %s or above it; name a file with -f", x->dir);
+}
+
+/* The name decides which options are remembered, so it comes from the typed ones alone. */
+static int find_name(struct loading *l, struct sw_err *err)
+{
+    const struct compose_world world = { .getenv = lookup, .read = read_and_keep, .arg = l };
+    struct composing *x = &l->project;
+    SW_CLEANUP(strv_fini) struct strv files = { 0 };
+    struct project_options o = { .world = &world };
+
+    if (compose_find_files(x, &world, err) < 0 || choose_name(x, &world, &o.name, err) < 0)
+        return err->code;
+    if (x->files.n == 2 && !names_files(x)) /* see refuse_override() */
+        strv_remove(&x->files, 1);
+    for (size_t i = 0; *o.name == '\0' && i < x->files.n; i++)
+        strv_add(&files, stack_shown_path(x->files.v[i]));
+    o.dir = x->dir;
+    o.files = files;
+    if (project_name(&o, &l->d->project_name, err) < 0)
+        return x->files.n == 0 && *o.name == '\0' ? refuse_without_files(x, err) : err->code;
+    l->d->stack = l->d->project_name;
+    return 0;
+}
+
+/* Return: the set of the full names of the services with these @keys. */
+static json_t *full_names(const struct deploy *d, const struct strv *keys)
+{
+    json_t *names = json_object();
+
+    for (size_t i = 0; i < keys->n; i++) {
+        SW_CLEANUP(sw_free_ptr) char *key = adapt_service_key(d->stack, keys->v[i]);
+        SW_CLEANUP(sw_free_ptr) char *name = compose_scope(d->stack, key);
+
+        json_object_set_new(names, name, json_true());
+    }
+    return names;
+}
+
 static int load_tree(struct loading *l, struct yn **out, struct sw_err *err)
 {
     const struct compose_world world = { lookup, read_and_record, stack_world.warn, NULL,
                                          l,      l->files->unset };
     struct composing *x = &l->project;
-    struct project_options o = { .for_stack = true, .world = &world };
     SW_CLEANUP(strv_fini) struct strv files = { 0 };
+    SW_CLEANUP(strv_fini) struct strv inactive = { 0 };
+    SW_CLEANUP(strv_fini) struct strv exposing = { 0 };
+    struct project_options o = { .name = l->d->stack,
+                                 .for_stack = true,
+                                 .world = &world,
+                                 .inactive = &inactive,
+                                 .exposing = &exposing };
 
-    if (compose_find_files(x, &world, err) < 0 || choose_name(x, &world, &o.name, err) < 0)
+    compose_files_fini(x);
+    *x = (struct composing){ .cli = l->d->cli, .args = l->d->args, .options = l->d->args };
+    if (compose_find_files(x, &world, err) < 0)
         return err->code;
     if (x->files.n == 0)
-        return sw_err_set(
-            err, SW_E_NOT_FOUND,
-            "no compose.yaml or docker-compose.yml in %s or above it; name a file with -f", x->dir);
+        return refuse_without_files(x, err);
     for (size_t i = 0; i < x->env_files.n; i++)
         strv_add(&l->files->env_files, x->env_files.v[i]);
     if (x->files.n == 2 && !names_files(x))
@@ -146,7 +220,28 @@ static int load_tree(struct loading *l, struct yn **out, struct sw_err *err)
     o.inactive_writable = &l->d->inactive_writable;
     o.files = files;
     o.profiles = x->profiles;
-    return project_load_tree(&o, &l->files->names, out, err);
+    if (project_load_tree(&o, &l->files->names, out, err) < 0)
+        return err->code;
+    l->d->inactive = full_names(l->d, &inactive);
+    l->d->exposing = full_names(l->d, &exposing);
+    return 0;
+}
+
+static void print_remembered(const struct strv *options)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf line = SW_BUF_INIT;
+
+    for (size_t i = 0; i < options->n; i++) {
+        SW_CLEANUP(sw_free_ptr) char *name = NULL;
+        const char *value = text_cut(options->v[i], '=', &name);
+        SW_CLEANUP(sw_free_ptr) char *word = project_shell_word(stack_shown_path(value));
+
+        if (strcmp(name, "--project-directory") != 0)
+            sw_buf_printf(&line, " %s %s", name, word);
+    }
+    if (line.len > 0)
+        escape_print_line(stdout, "Remembered from an earlier deploy:%s", sw_buf_str(&line));
+    fflush(stdout);
 }
 
 int deploy_load(struct deploy *d, struct stack_files *files, struct compose *out,
@@ -155,20 +250,28 @@ int deploy_load(struct deploy *d, struct stack_files *files, struct compose *out
     SW_CLEANUP(loading_fini)
     struct loading l = { .project = { .cli = d->cli, .args = d->args, .options = d->args },
                          .d = d,
-                         .files = files };
+                         .files = files,
+                         .texts = json_object() };
+    SW_CLEANUP(strv_fini) struct strv remembered = { 0 };
     SW_CLEANUP(sw_free_ptr) char *read = NULL;
 
     *out = (struct compose){ 0 };
-    if (load_tree(&l, &out->root, err) < 0)
+    if (find_name(&l, err) < 0 || stack_open(d, err) < 0)
         return err->code;
-    d->stack = d->project_name = cli_strdup(yn_text(yn_get(out->root, "name")));
+    if (!deploy_recall_inputs(d, l.project.dir, &remembered))
+        return 1;
+    if (deploy_arguments(d, &remembered, err) < 0 || load_tree(&l, &out->root, err) < 0) {
+        print_remembered(&remembered);
+        return err->code;
+    }
+    sw_free(d->project_dir); /* a remembered env file may name other Compose files */
     d->project_dir = cli_strdup(l.project.dir);
     files->dir = cli_strdup(l.project.dir);
     files->dotenv = l.project.variables;
     l.project.variables = (struct strv){ 0 };
     read = strv_join(&files->read, ", ");
     escape_printf(stdout, "Stack %s, from %s\n", d->stack, read);
-    fflush(stdout);
+    print_remembered(&remembered);
     if (project_find_private(d, &files->read, &files->names, out->root, err) < 0)
         return err->code;
     return adapt_project(out, d->project_dir, &stack_world, err);
@@ -192,8 +295,10 @@ static int run(struct deploy *d, struct sw_err *err)
     return r;
 }
 
-int deploy_arguments(const struct args *typed, struct args *out, struct sw_err *err)
+int deploy_arguments(struct deploy *d, const struct strv *remembered, struct sw_err *err)
 {
+    const struct args *typed = d->typed;
+    struct args *out = &d->with_defaults;
     SW_CLEANUP(strv_fini) struct strv words = { 0 };
 
     /* The defaults come first, so that the given options replace them. */
@@ -202,7 +307,11 @@ int deploy_arguments(const struct args *typed, struct args *out, struct sw_err *
              args_bool(typed, "pull") ? "--resolve-image=always" : "--resolve-image=changed");
     if (!args_bool(typed, "detach"))
         strv_add(&words, "--wait");
+    for (size_t i = 0; remembered != NULL && i < remembered->n; i++)
+        strv_add(&words, remembered->v[i]);
     args_pass_on(typed, deploy_project_options, &words);
+    args_fini(out);
+    d->args = out;
     if (args_parse(out, typed->options, typed->n_options, words.v, words.n, true, err) < 0 ||
         verdict_check_options(out, err) < 0)
         return err->code;

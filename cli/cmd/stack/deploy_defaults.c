@@ -8,6 +8,10 @@
 #include "cli/spec/ports.h"
 #include "cli/stackfile/single_host.h"
 #include "common/rules/host_ip.h"
+#include "common/rules/route.h"
+#include "common/rules/service/exclusive.h"
+#include "common/rules/service/project_labels.h"
+#include "common/rules/settings/settings.h"
 
 #define REPLICAS "Mode.Replicated.Replicas"
 #define PORTS    "EndpointSpec.Ports"
@@ -30,11 +34,12 @@ void deploy_set_defaults(struct deploy *d)
 
     json_array_foreach(js_get(d->wanted, "services"), i, spec)
     {
-        json_t *replicas = js_get(stored_spec(d, spec), REPLICAS);
-
-        if (replicas != NULL && js_get(spec, "Mode.Replicated") != NULL &&
-            js_get(spec, REPLICAS) == NULL)
-            js_set(spec, REPLICAS, json_copy(replicas));
+        /* The present number is only for comparisons and dockerd. The leader does not get it. */
+        if (js_get(spec, "Mode.Replicated") != NULL && js_get(spec, REPLICAS) == NULL) {
+            json_object_set_new(d->keep_replicas, js_str(spec, "Name"), json_true());
+            if (js_get(stored_spec(d, spec), REPLICAS) != NULL)
+                js_set_int(spec, REPLICAS, js_int(stored_spec(d, spec), REPLICAS));
+        }
         deploy_adapt_mounts(d, spec);
     }
     compose_add_own_names(js_get(d->wanted, "services"));

@@ -113,11 +113,9 @@ static void warn_of_same_name(struct deploy *d, const json_t *spec, const json_t
     json_array_foreach(js_get(spec, NETWORKS), i, each)
     {
         const char *name = js_str(each, "Target");
-        json_auto_t *network = NULL;
-        struct sw_err ignored; /* it may not exist yet */
+        const json_t *network = stack_existing(d, "networks", name);
 
-        if (js_len(each, "Aliases") > 0 && *key_of(name, d->stack) == '\0' &&
-            cmd_get(d->cli, "/networks/", name, &network, &ignored) == 0 &&
+        if (js_len(each, "Aliases") > 0 && *key_of(name, d->stack) == '\0' && network != NULL &&
             has_item(js_get(other, NETWORKS), "Target", js_str(network, "Id")))
             compose_warn(
                 &stack_world,
@@ -128,8 +126,8 @@ static void warn_of_same_name(struct deploy *d, const json_t *spec, const json_t
 }
 
 /* @other: the specification of a service in another stack. */
-static int check_pair(struct deploy *d, const json_t *spec, const json_t *other,
-                      struct strv *warned, struct sw_err *err)
+static void check_pair(struct deploy *d, const json_t *spec, const json_t *other,
+                       struct strv *warned)
 {
     /* Different applications share folders on purpose. */
     bool same_key = strcmp(key_of(js_str(spec, "Name"), d->stack),
@@ -153,61 +151,44 @@ static int check_pair(struct deploy *d, const json_t *spec, const json_t *other,
     json_array_foreach(js_get(spec, SECRETS), i, each)
     {
         const char *name = js_str(each, "SecretName");
-        json_auto_t *secret = NULL;
 
-        if (!has_item(js_get(other, SECRETS), "SecretName", name))
-            continue;
-        if (cmd_get(d->cli, "/secrets/", name, &secret, err) < 0)
-            return err->code;
-        if (stack_is_generated(js_get(secret, "Spec")))
+        if (stack_is_generated(js_get(stack_existing(d, "secrets", name), "Spec")) &&
+            has_item(js_get(other, SECRETS), "SecretName", name))
             report(d, "secret", name, stack_of(other), warned);
     }
     if (same_key)
         warn_of_same_name(d, spec, other);
     check_routes(d, spec, other);
-    return 0;
 }
 
 /* A deploy would replace the content that the other stack runs with. */
-static int check_file_objects(struct deploy *d, const char *kind, struct sw_err *err)
+static void check_file_objects(struct deploy *d, const char *section, const char *kind)
 {
-    SW_CLEANUP(sw_free_ptr) char *path = cli_printf("/%ss", kind);
-    const json_t *wanted = js_get(d->wanted, path + 1);
-    json_auto_t *all = NULL;
-    const json_t *stored;
+    const json_t *wanted;
     size_t i;
 
-    if (json_array_size(wanted) > 0 && cli_get(d->cli, path, &all, err) < 0)
-        return err->code;
-    json_array_foreach(all, i, stored)
+    json_array_foreach(js_get(d->wanted, section), i, wanted)
     {
-        const json_t *spec = js_get(stored, "Spec");
+        const json_t *spec = js_get(stack_existing(d, section, js_str(wanted, "Name")), "Spec");
 
-        if (is_foreign(d, spec) && has_item(wanted, "Name", js_str(spec, "Name")))
+        if (is_foreign(d, spec))
             stack_refuse_at(
                 d, kind, js_str(spec, "Name"),
                 "%s %s belongs to stack %s; give it another name, or declare it as external", kind,
                 js_str(spec, "Name"), stack_of(spec));
     }
-    return 0;
 }
 
 /* As in Compose, a network with a "name" that exists is used as it is. */
-static int use_existing_networks(struct deploy *d, struct sw_err *err)
+static void use_existing_networks(struct deploy *d)
 {
     json_t *wanted = js_get(d->wanted, "networks");
 
     for (size_t i = json_array_size(wanted); i-- > 0;) {
         const char *name = js_str(json_array_get(wanted, i), "Name");
-        json_auto_t *network = NULL;
-        int r = json_object_get(d->networks, name) == NULL
-                    ? cmd_get(d->cli, "/networks/", name, &network, err)
-                    : 0;
+        const json_t *network = stack_existing(d, "networks", name);
 
-        if (r < 0 && r != SW_E_NOT_FOUND)
-            return r;
-        if (strcmp(js_str(network, "Name"), name) != 0 ||
-            strcmp(js_str(network, "Scope"), "swarm") != 0)
+        if (network == NULL || json_object_get(d->networks, name) != NULL)
             continue;
         if (js_bool(json_array_get(wanted, i), "Internal") && !js_bool(network, "Internal"))
             stack_refuse_at(d, "network", name,
@@ -220,7 +201,6 @@ static int use_existing_networks(struct deploy *d, struct sw_err *err)
                          stack_of(network));
         json_array_remove(wanted, i);
     }
-    return 0;
 }
 
 /* Return: false also if the cluster cannot tell. */
@@ -264,26 +244,22 @@ static void check_external_volumes(struct deploy *d, const json_t *spec)
     }
 }
 
-int deploy_check_shared(struct deploy *d, struct sw_err *err)
+void deploy_check_shared(struct deploy *d)
 {
     SW_CLEANUP(strv_fini) struct strv warned = { 0 };
-    json_auto_t *all = NULL;
     const json_t *service, *spec;
-    size_t i, k;
+    const char *name;
+    size_t k;
 
-    if (check_file_objects(d, "secret", err) < 0 || check_file_objects(d, "config", err) < 0 ||
-        use_existing_networks(d, err) < 0 || cli_get(d->cli, "/services", &all, err) < 0)
-        return err->code;
+    check_file_objects(d, "secrets", "secret");
+    check_file_objects(d, "configs", "config");
+    use_existing_networks(d);
     json_array_foreach(js_get(d->wanted, "services"), k, spec) check_external_volumes(d, spec);
-    json_array_foreach(all, i, service)
+    json_object_foreach(js_get(d->all, "services"), name, service)
     {
-        const json_t *other = js_get(service, "Spec");
-
+        if (!is_foreign(d, js_get(service, "Spec")))
+            continue;
         json_array_foreach(js_get(d->wanted, "services"), k, spec)
-        {
-            if (is_foreign(d, other) && check_pair(d, spec, other, &warned, err) < 0)
-                return err->code;
-        }
+            check_pair(d, spec, js_get(service, "Spec"), &warned);
     }
-    return 0;
 }

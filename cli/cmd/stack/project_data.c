@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cli/base/text.h"
+#include "cli/cmd/stack/project_inputs.h"
 #include "common/base/macro.h"
 #include "common/rules/service/project_files.h"
 
@@ -90,6 +91,17 @@ void project_data_refuse(struct deploy *d, const struct strv *paths)
                  first, paths->n > 1 ? more : "", keep, paths->n > 1 ? "s" : "", replace);
 }
 
+bool project_data_may_replace(struct deploy *d, const char *path)
+{
+    SW_CLEANUP(strv_fini) struct strv named = { 0 };
+
+    project_typed_paths(d, "upload", &named);
+    if (!strv_has(&named, path))
+        return false;
+    deploy_forget_upload(d, path);
+    return true;
+}
+
 bool project_data_check(struct deploy *d, const struct project_tree *t, const json_t *copies,
                         const struct project_mount *m, const struct project_archive *a)
 {
@@ -120,7 +132,7 @@ bool project_data_check(struct deploy *d, const struct project_tree *t, const js
             SW_CLEANUP(sw_free_ptr) char *path = project_join(root, rest != NULL ? rest : "");
             SW_CLEANUP(sw_free_ptr) char *url = url_of(copy, "/permit-replacing", js_text(each));
 
-            if (strv_has(&t->upload, path))
+            if (project_data_may_replace(d, path))
                 js_append_str(js_arr(d->wanted, "permits"), url);
             else if (!project_is_declined(t, path))
                 sw_strs_insert(&refused, path);

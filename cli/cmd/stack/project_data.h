@@ -14,6 +14,9 @@
  * Return: whether such a file is to be replaced. */
 bool project_data_check(struct deploy *d, const struct project_tree *t, const json_t *copies,
                         const struct project_mount *m, const struct project_archive *a);
+/** project_data_may_replace() - whether an --upload on the command line names the file @path, which holds
+ * data. That holds once, so the stack then does not remember it. */
+bool project_data_may_replace(struct deploy *d, const char *path);
 /** project_data_refuse() - refuse the deploy because of these absolute @paths. */
 void project_data_refuse(struct deploy *d, const struct strv *paths);
 /** project_data_permit() - let the nodes replace those files. Return: 0; an error of the client. */

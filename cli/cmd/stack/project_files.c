@@ -63,14 +63,25 @@ static void read_option(struct deploy *d, const struct project_tree *tree, const
         const bool for_build =
             strcmp(option, "upload") == 0 &&
             (strv_has(&d->private_files, path) || project_git_is_lfs_pointer(path));
+        const bool applies =
+            *given->v[i] != '\0' && /* an unset variable must not mean the whole project */
+            (for_build || project_nearest(&tree->sources, path) != NULL ||
+             project_contains_any(path, &tree->sources));
+        const bool is_remembered = !strv_has(args_list(d->typed, option), given->v[i]);
+        SW_CLEANUP(sw_free_ptr) char *word = project_shell_word(given->v[i]);
 
-        /* An unset variable of a script must not mean the whole project. */
-        if (*given->v[i] == '\0' || (!for_build && project_nearest(&tree->sources, path) == NULL &&
-                                     !project_contains_any(path, &tree->sources)))
+        /* The deployed files of a whole mount stay if it is missing. */
+        if (is_remembered && strcmp(option, "upload") == 0 && applies && access(path, F_OK) < 0 &&
+            !strv_has(&tree->sources, path))
+            stack_refuse(d,
+                         "%s is missing, and the stack remembers --upload for it\n"
+                         "  To deploy without it, pass --no-upload %s.",
+                         given->v[i], word);
+        if (applies)
+            strv_take(paths, sw_steal(path));
+        else if (!is_remembered)
             stack_refuse(d, "--%s \"%s\": no service mounts this path of the project", option,
                          given->v[i]);
-        else
-            strv_take(paths, sw_steal(path));
     }
 }
 
@@ -186,9 +197,14 @@ static void source_fini(struct source *s)
     json_decref(s->version);
 }
 
-static bool option_applies(const struct strv *option, const char *path)
+/* A remembered option does not count: only one that the user gives now allows the removal of files. */
+static bool is_named(const struct deploy *d, const char *path)
 {
-    return project_nearest(option, path) != NULL || project_contains_any(path, option);
+    SW_CLEANUP(strv_fini) struct strv named = { 0 };
+
+    project_typed_paths(d, "upload", &named);
+    project_typed_paths(d, "no-upload", &named);
+    return project_nearest(&named, path) != NULL || project_contains_any(path, &named);
 }
 
 /* Whether it may be this machine's copy of a file that tasks write, such as app.db or acme.json. */
@@ -204,14 +220,13 @@ static bool may_replace_data(const struct project_plan *plan, const struct sourc
 }
 
 /* Whether this looks like a clone without the keys or the build output that were deployed from a read-only mount. */
-static bool lacks_untracked_files(const struct project_tree *t, const json_t *newest,
+static bool lacks_untracked_files(const struct deploy *d, const json_t *newest,
                                   const struct project_archive *a)
 {
     SW_CLEANUP(sw_free_ptr)
-    char *path = project_join(t->plan->dir, label_of(newest, PARTS_LABEL_UNTRACKED));
+    char *path = project_join(d->project_dir, label_of(newest, PARTS_LABEL_UNTRACKED));
 
-    return a->first_untracked == NULL && access(path, F_OK) < 0 &&
-           !option_applies(&t->upload, path) && !option_applies(&t->no_upload, path);
+    return a->first_untracked == NULL && access(path, F_OK) < 0 && !is_named(d, path);
 }
 
 /* Refuses the deploy if it would remove files of the version @newest that the user may still want. */
@@ -220,20 +235,20 @@ static void check_removals(struct deploy *d, const struct project_tree *t, const
 {
     const struct project_archive *a = &s->archive;
     const char *path = s->mount->path;
-    const bool has_option = option_applies(&t->upload, path) || option_applies(&t->no_upload, path);
+    const bool has_option = is_named(d, path);
     /* There, a missing file was deleted on purpose, and the node protects those with data. */
     const bool only_tracked = project_nearest(&t->plan->writable, path) != NULL &&
                               project_nearest(&t->git.listed, path) != NULL;
     const bool is_empty = a->n_files == 0 && *label_of(newest, LABEL_TYPE) != '\0';
     SW_CLEANUP(sw_free_ptr) char *word = project_shell_word(s->relative);
 
-    if (!has_option && *label_of(newest, LABEL_UPLOADED) != '\0') {
+    if (!has_option && !a->needs_upload && *label_of(newest, LABEL_UPLOADED) != '\0') {
         stack_refuse(d,
                      "%s: %s has untracked files that were sent with --upload\n"
                      "  Repeat that option to send them as they are here.\n"
                      "  Pass --no-upload %s to keep the deployed files.",
                      s->mount->place, s->relative, word);
-    } else if (!only_tracked && (is_empty ? !has_option : lacks_untracked_files(t, newest, a))) {
+    } else if (!only_tracked && (is_empty ? !has_option : lacks_untracked_files(d, newest, a))) {
         stack_refuse(d,
                      "%s: %s lacks files that were deployed from it%s%s\n"
                      "  Pass --no-upload %s to keep all deployed files.\n"
@@ -293,7 +308,7 @@ static int choose_version(struct deploy *d, const struct project_tree *tree, con
         return err->code;
     if (same == NULL && newest != NULL)
         check_removals(d, tree, newest, s);
-    if (same == NULL && may_replace_data(tree->plan, s) && !strv_has(&tree->upload, path))
+    if (same == NULL && may_replace_data(tree->plan, s) && !project_data_may_replace(d, path))
         project_data_refuse(d, &(struct strv){ .v = &path, .n = 1 });
     /* A named file needs a new version even if it is unchanged, because a node may have left it out. */
     else if ((same == NULL || a->names_binary) && (a->tar.len > 0 || newest != NULL) &&
@@ -409,7 +424,8 @@ int project_files_prepare(struct deploy *d, struct sw_err *err)
     if (!d->is_swarmd) /* dockerd would mount empty volumes */
         return sw_err_set(err, SW_E_UNSUPPORTED, "%s: a relative mount needs swarmd",
                           plan.mounts[0].place);
-    if (parts_deployed(d, &deployed, err) < 0 || read_tree(d, deployed, &tree, err) < 0)
+    deployed = parts_deployed(d);
+    if (read_tree(d, deployed, &tree, err) < 0)
         return err->code;
     /* A database that runs only in development has written there too. */
     for (size_t i = 0; i < d->inactive_writable.n; i++) {

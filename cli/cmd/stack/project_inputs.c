@@ -50,6 +50,14 @@ char *project_option_path(const struct deploy *d, const char *given)
     return project_resolve(d->project_dir, joined);
 }
 
+void project_typed_paths(const struct deploy *d, const char *option, struct strv *out)
+{
+    const struct strv *given = args_list(d->typed, option);
+
+    for (size_t i = 0; i < given->n; i++)
+        strv_take(out, project_option_path(d, given->v[i]));
+}
+
 static bool is_uploaded(const struct deploy *d, const char *path)
 {
     const struct strv *given = args_list(d->args, "upload");

@@ -16,8 +16,8 @@
 #define PARTS_LABEL_UNTRACKED  "swarm.project.untracked" /* project_archive.first_untracked */
 
 /** parts_deployed() - the versions that d->services have.
- * @out: returned, json_decref(): relative path -> list of versions, the newest first. */
-int parts_deployed(struct deploy *d, json_t **out, struct sw_err *err);
+ * Return: for json_decref(); relative path -> list of versions, the newest first. */
+json_t *parts_deployed(const struct deploy *d);
 /** parts_find() - the element of @versions that has @labels and the content @tar.
  * @out: borrowed from @versions; NULL if there is none. */
 int parts_find(struct deploy *d, const json_t *versions, const json_t *labels,
@@ -27,10 +27,8 @@ json_t *parts_add(struct deploy *d, json_t *labels, const struct sw_buf *tar);
 /** parts_refer() - give the mount of the service @spec at @target the files of @version, if any. */
 void parts_refer(json_t *spec, const char *target, const json_t *version);
 
-/** parts_upload() - create the secrets of d->parts, add them to d->made, and call project_data_permit(). */
+/** parts_upload() - create the secrets of d->parts, and call project_data_permit(). The leader removes the
+ * parts that nothing needs. */
 int parts_upload(struct deploy *d, struct sw_err *err);
-/** parts_remove_unused() - remove the parts that no live task and no recent version of a service
- * needs. A failure is only a warning, because the next deploy tries again. */
-void parts_remove_unused(struct deploy *d);
 
 #endif

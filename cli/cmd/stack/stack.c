@@ -201,6 +201,12 @@ static const struct option deploy_options[] = {
     VERDICT_SERVICE_OPTIONS,
     OPTION_END,
 };
+static const struct option history_options[] = {
+    OPTION_FORMAT,
+    OPTION_NO_TRUNC,
+    { "quiet", 'q', OPT_BOOL, NULL, "Only display revision numbers", NULL, NULL, false },
+    OPTION_END,
+};
 static const struct option ls_options[] = { OPTION_FORMAT, OPTION_END };
 static const struct option ps_options[] = {
     OPTION_FILTER,
@@ -238,6 +244,13 @@ const struct command cmd_stack[] = {
       .min = 1,
       .max = 1,
       .run = stack_run_diff },
+    { .name = "history",
+      .usage = "[OPTIONS] STACK",
+      .summary = "List the revisions of a stack, and their results",
+      .options = history_options,
+      .min = 1,
+      .max = 1,
+      .run = stack_run_history },
     { .name = "logs",
       .usage = "[OPTIONS] STACK",
       .summary = "Fetch the logs of all services in the stack",
@@ -266,6 +279,13 @@ const struct command cmd_stack[] = {
       .min = 1,
       .max = CMD_ANY,
       .run = stack_run_rm },
+    { .name = "rollback",
+      .usage = "[OPTIONS] STACK",
+      .summary = "Return a stack to the previous revision that worked",
+      .options = stack_rollback_options,
+      .min = 1,
+      .max = 1,
+      .run = stack_run_rollback },
     { .name = "services",
       .usage = "[OPTIONS] STACK",
       .summary = "List the services in the stack",

@@ -25,7 +25,7 @@ struct stack_files {
     size_t n;
     json_t *unset;         /* the table of cli/yaml/unset.h; NULL if unset variables get warnings */
     struct strv env_files; /* those that replace ".env" */
-    struct strv read;      /* of stack_read_file(), as they are shown */
+    struct strv read;      /* the files that were read, as they are shown */
 };
 
 /**
@@ -37,8 +37,6 @@ int stack_load(const struct cli *cli, const struct args *args, struct stack_file
                struct compose *out, struct sw_err *err);
 void stack_unload(struct stack_files *files, struct compose *c);
 extern const struct compose_world stack_world; /* this process: its environment and files */
-/** stack_read_file() - stack_world.read, which also records @path in @files, a struct stack_files. */
-int stack_read_file(void *files, const char *path, struct sw_buf *out, struct sw_err *err);
 /** stack_shown_path() - the part of @path below the working directory, or all of it. Borrowed. */
 const char *stack_shown_path(const char *path);
 /** stack_files_world() - like stack_world, with the variables of the ".env" in @files (borrowed). */
@@ -47,10 +45,17 @@ struct compose_world stack_files_world(struct stack_files *files);
 /** stack_filter() - filters with the label of @stack; @args may add its --filter options. */
 int stack_filter(const struct args *args, const char *stack, json_t **out, struct sw_err *err);
 
+/** stack_folder() - the digest by which the leader knows the stacks that were deployed from the project
+ * directory @dir on this machine. Release with sw_free(). */
+char *stack_folder(const char *dir);
+
 extern const struct option deploy_project_options[];
 int deploy_run(struct cli *cli, const struct args *given, struct sw_err *err); /* "swarm deploy" */
 int stack_run_deploy(struct cli *cli, const struct args *args, struct sw_err *err);
 int stack_run_diff(struct cli *cli, const struct args *args, struct sw_err *err);
+int stack_run_history(struct cli *cli, const struct args *args, struct sw_err *err);
+extern const struct option stack_rollback_options[];
+int stack_run_rollback(struct cli *cli, const struct args *args, struct sw_err *err);
 int stack_run_rm(struct cli *cli, const struct args *args, struct sw_err *err);
 
 #endif

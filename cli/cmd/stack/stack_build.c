@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * stack_build.c - "stack deploy --build".
+ * stack_build.c - build the images of a stack, and pin the image of each service.
  *
  * The images are built on the manager, which puts their tags into the cluster's table. Each service is
  * pinned to the digest of its image, and the nodes fetch that from each other. */
@@ -9,11 +9,13 @@
 #include "cli/base/text.h"
 #include "cli/cmd/builder/build.h"
 #include "cli/cmd/compose/compose.h"
+#include "cli/cmd/service/service.h"
 #include "cli/cmd/stack/stack_deploy.h"
 #include "cli/spec/imageref.h"
 #include "cli/spec/platform.h"
 
-#define IMAGE "TaskTemplate.ContainerSpec.Image"
+#define IMAGE     "TaskTemplate.ContainerSpec.Image"
+#define PLATFORMS "TaskTemplate.Placement.Platforms"
 
 void stack_name_built_images(const struct deploy *d, struct compose *c)
 {
@@ -89,18 +91,24 @@ int stack_read_builds(struct deploy *d, const struct compose *c, struct stack_fi
 
     for (size_t i = 0; services != NULL && i < services->n; i++) {
         SW_CLEANUP(sw_free_ptr) char *name = compose_scope(d->stack, services->items[i].key);
+        SW_CLEANUP(sw_free_ptr) char *tagged = NULL;
+        json_t *build;
 
         if (yn_get(services->items[i].value, "build") == NULL)
             continue;
-        json_object_set_new(d->builds, name, json_object());
-        if (read_build(c, files, services->items[i].value, json_object_get(d->builds, name), err) <
-            0)
+        build = json_object();
+        json_object_set_new(d->builds, name, build);
+        if (read_build(c, files, services->items[i].value, build, err) < 0)
             return err->code;
+        tagged = imageref_tagged(js_str(build, "image"));
+        if (tagged != NULL)
+            json_object_set_new(d->built, tagged, json_null());
     }
     return 0;
 }
 
-static int build_image(struct deploy *d, const char *name, json_t *service, struct sw_err *err)
+static int build_image(struct deploy *d, const char *name, json_t *service, char **id,
+                       struct sw_err *err)
 {
     SW_CLEANUP(args_fini) struct args args = { 0 };
     SW_CLEANUP(strv_fini) struct strv words = { 0 };
@@ -117,32 +125,43 @@ static int build_image(struct deploy *d, const char *name, json_t *service, stru
                    err) < 0)
         return err->code;
     return build_session(d->cli, &args,
-                         json_string_value(js_get(service, "build.dockerfile_inline")), err);
+                         json_string_value(js_get(service, "build.dockerfile_inline")), id, err);
 }
 
-/* The tag is not resolved as usual, because a registry may have an older image under it. */
-static int record_image(struct deploy *d, const char *image, struct sw_err *err)
+/* @ids: tag -> the ID that its build has returned. The tag is not looked up, because another deploy may have
+ * moved it since. */
+static int record_images(struct deploy *d, json_t *ids, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *tagged = imageref_tagged(image);
-    json_auto_t *filters = json_object();
+    json_auto_t *manifests = json_object();
     json_auto_t *list = NULL;
-    json_t *manifest;
+    const char *tagged;
+    json_t *each;
+    size_t i;
 
-    filters_set(filters, "reference", tagged);
-    if (cmd_list(d->cli, "/images/json?manifests=1", filters, &list, err) < 0)
+    if (json_object_size(ids) > 0 &&
+        cli_get(d->cli, "/images/json?all=1&manifests=1", &list, err) < 0)
         return err->code;
-    manifest = json_array_get(js_get(json_array_get(list, 0), "Manifests"), 0);
-    if (*js_str(manifest, "Descriptor.digest") == '\0')
-        return sw_err_set(err, SW_E_UNSUPPORTED,
-                          "the manager does not report the digest of %s: --build needs API 1.47",
-                          tagged);
-    json_object_set(d->built, tagged, manifest);
+    json_array_foreach(list, i, each) json_object_set(manifests, js_str(each, "Id"),
+                                                      json_array_get(js_get(each, "Manifests"), 0));
+    json_object_foreach(ids, tagged, each)
+    {
+        json_t *manifest = json_object_get(manifests, js_text(each));
+
+        if (*js_str(manifest, "Descriptor.digest") == '\0')
+            return sw_err_set(
+                err, SW_E_UNSUPPORTED,
+                "the manager does not report the digest of %s: the image was removed, "
+                "or the API is older than 1.47",
+                tagged);
+        json_object_set(d->built, tagged, manifest);
+    }
     return 0;
 }
 
 int stack_build(struct deploy *d, struct sw_err *err)
 {
     json_auto_t *ordered = json_object();
+    json_auto_t *ids = json_object();
     const char *name;
     json_t *service;
 
@@ -155,53 +174,89 @@ int stack_build(struct deploy *d, struct sw_err *err)
     json_object_update_missing(ordered, d->builds);
     json_object_foreach(ordered, name, service)
     {
+        SW_CLEANUP(sw_free_ptr) char *tagged = imageref_tagged(js_str(service, "image"));
+        SW_CLEANUP(sw_free_ptr) char *id = NULL;
+
         printf("Building image %s\n", js_str(service, "image"));
         fflush(stdout);
-        if (build_image(d, name, service, err) < 0 ||
-            record_image(d, js_str(service, "image"), err) < 0)
+        if (build_image(d, name, service, &id, err) < 0)
             return stack_place(d, "service", name, err);
+        js_put(ids, tagged != NULL ? tagged : js_str(service, "image"), id);
     }
-    return 0;
+    return record_images(d, ids, err);
 }
 
-/* Whether the service's image is the result of a build, its own or that of another service. */
-static bool is_built(const struct deploy *d, const char *tagged)
+/* ---- pinning --------------------------------------------------------------------------------- */
+
+/* @from: a specification. */
+static void copy_image(json_t *spec, const json_t *from, bool with_platforms)
 {
-    const char *name;
-    json_t *service;
-
-    json_object_foreach(d->builds, name, service)
-    {
-        SW_CLEANUP(sw_free_ptr) char *other = imageref_tagged(js_str(service, "image"));
-
-        if (other != NULL && strcmp(other, tagged) == 0)
-            return true;
-    }
-    return false;
+    js_set_str(spec, IMAGE, js_str(from, IMAGE));
+    if (with_platforms && js_get(from, PLATFORMS) != NULL)
+        js_set(spec, PLATFORMS, json_deep_copy(js_get(from, PLATFORMS)));
 }
 
-bool stack_pin_built_image(const struct deploy *d, json_t *spec, const json_t *old)
+/* @manifest: of d->built. @old: the stored specification, or NULL. */
+static void pin_built(json_t *spec, const json_t *old, const char *tagged, const json_t *manifest)
 {
-    SW_CLEANUP(sw_free_ptr) char *tagged = imageref_tagged(js_str(spec, IMAGE));
-    SW_CLEANUP(sw_free_ptr) char *deployed = imageref_undigested(js_str(old, "Spec." IMAGE));
+    SW_CLEANUP(sw_free_ptr) char *deployed = imageref_undigested(js_str(old, IMAGE));
     SW_CLEANUP(sw_free_ptr) char *pinned = NULL;
-    const json_t *image, *platforms;
 
-    if (tagged == NULL || !is_built(d, tagged))
-        return false;
-    image = json_object_get(d->built, tagged);
-    if (image == NULL) { /* "stack diff" does not build, and assumes the deployed image */
-        platforms = js_get(old, "Spec.TaskTemplate.Placement.Platforms");
-        js_set_str(spec, IMAGE,
-                   strcmp(deployed, tagged) == 0 ? js_str(old, "Spec." IMAGE) : tagged);
-        if (platforms != NULL)
-            js_set(spec, "TaskTemplate.Placement.Platforms", json_deep_copy(platforms));
-        return true;
+    if (json_is_null(manifest)) {
+        copy_image(spec, old, true);
+        if (strcmp(deployed, tagged) != 0)
+            js_set_str(spec, IMAGE, tagged);
+        return;
     }
-    pinned = imageref_pinned(tagged, js_str(image, "Descriptor.digest"));
+    pinned = imageref_pinned(tagged, js_str(manifest, "Descriptor.digest"));
     js_set_str(spec, IMAGE, pinned != NULL ? pinned : tagged);
-    json_array_append_new(js_arr(spec, "TaskTemplate.Placement.Platforms"),
-                          platform_of_service(js_str(image, "ImageData.Platform.os"),
-                                              js_str(image, "ImageData.Platform.architecture")));
-    return true;
+    js_set(
+        spec, PLATFORMS,
+        json_pack("[o]", platform_of_service(js_str(manifest, "ImageData.Platform.os"),
+                                             js_str(manifest, "ImageData.Platform.architecture"))));
+}
+
+/* One answer serves all services, so that a tag which moves meanwhile does not give them two images. */
+static void pin_resolved(struct deploy *d, json_t *spec, const char *image)
+{
+    json_t *answer = json_object_get(d->resolved, image);
+    SW_CLEANUP(sw_free_ptr) char *auth = NULL;
+
+    if (answer == NULL || d->as_docker) { /* Docker's client warns for each service */
+        answer = json_object();
+        json_object_set_new(d->resolved, image, answer);
+        js_set_str(answer, IMAGE, image);
+        if (args_bool(d->args, "with-registry-auth"))
+            auth = service_auth(answer);
+        if (!service_resolve_image(d->cli, answer, auth))
+            service_warn_unresolved(image);
+    }
+    copy_image(spec, answer, true);
+}
+
+static const char *image_in_file(const json_t *spec)
+{
+    return js_text(json_object_get(js_get(spec, "Labels"), IMAGE_LABEL));
+}
+
+void stack_pin_image(struct deploy *d, json_t *spec)
+{
+    const char *name = js_str(spec, "Name");
+    const json_t *old = js_get(json_object_get(d->services, name), "Spec");
+    const char *how =
+        args_set(d->args, "resolve-image") ? args_str(d->args, "resolve-image") : "always";
+    SW_CLEANUP(sw_free_ptr) char *tagged = imageref_tagged(image_in_file(spec));
+    const char *image = tagged != NULL ? tagged : image_in_file(spec);
+
+    if (strcmp(how, "changed") == 0 && js_array_has(js_get(d->wanted, "always_pulled"), name))
+        how = "always";
+    if (json_object_get(d->built, image) != NULL)
+        pin_built(spec, old, image, json_object_get(d->built, image));
+    else if (old != NULL && strcmp(image_in_file(old), image_in_file(spec)) == 0 &&
+             strcmp(how, "always") != 0)
+        copy_image(spec, old, d->as_project); /* the pinned one stays, or tasks would restart */
+    else if (strcmp(how, "never") != 0)
+        pin_resolved(d, spec, image);
+    else
+        js_set_str(spec, IMAGE, image);
 }

@@ -77,9 +77,23 @@ static void check_network(struct deploy *d, const json_t *wanted)
         report(d, false, "network", name, cli_strdup("exists and keeps its labels"));
 }
 
-/* Return: the VolumeOptions with which an existing service of the stack declares the volume. */
-static const json_t *deployed_volume(const struct deploy *d, const char *name)
+struct volumes { /* each is by name */
+    json_t
+        *deployed; /* the VolumeOptions with which an existing service of the stack declares it */
+    json_t *local; /* those on this manager; NULL until they are needed */
+    json_t *checked;
+};
+
+static void volumes_fini(struct volumes *v)
 {
+    json_decref(v->deployed);
+    json_decref(v->local);
+    json_decref(v->checked);
+}
+
+static json_t *deployed_volumes(const struct deploy *d)
+{
+    json_t *all = json_object();
     const json_t *service, *mount;
     const char *ignored;
     size_t i;
@@ -88,12 +102,26 @@ static const json_t *deployed_volume(const struct deploy *d, const char *name)
     {
         json_array_foreach(js_get(service, "Spec." MOUNTS), i, mount)
         {
-            if (strcmp(js_str(mount, "Source"), name) == 0 &&
-                js_len(mount, "VolumeOptions.Labels") > 0)
-                return js_get(mount, "VolumeOptions");
+            if (js_len(mount, "VolumeOptions.Labels") > 0 &&
+                json_object_get(all, js_str(mount, "Source")) == NULL)
+                json_object_set(all, js_str(mount, "Source"), js_get(mount, "VolumeOptions"));
         }
     }
-    return NULL;
+    return all;
+}
+
+static int read_local_volumes(struct deploy *d, struct volumes *v, struct sw_err *err)
+{
+    json_auto_t *answer = NULL;
+    json_t *volume;
+    size_t i;
+
+    v->local = json_object();
+    if (cli_get(d->cli, "/volumes", &answer, err) < 0)
+        return err->code;
+    json_array_foreach(js_get(answer, "Volumes"), i, volume)
+        json_object_set(v->local, js_str(volume, "Name"), volume);
+    return 0;
 }
 
 static bool is_replicated(const json_t *volume_options)
@@ -104,20 +132,17 @@ static bool is_replicated(const json_t *volume_options)
 /* The leader refuses a change of a deployed volume. It does not know the options of one that no service
  * mounts, but those on this manager can be inspected. They are not shown, because they may contain a
  * password. */
-static int check_volume(struct deploy *d, const json_t *mount, struct sw_err *err)
+static void check_volume(struct deploy *d, const json_t *mount, const struct volumes *v)
 {
     const char *name = js_str(mount, "Source");
     const json_t *options = js_get(mount, "VolumeOptions.DriverConfig.Options");
-    const json_t *deployed = deployed_volume(d, name);
-    json_auto_t *local = NULL;
-    int r = cmd_get(d->cli, "/volumes/", name, &local, err);
+    const json_t *deployed = json_object_get(v->deployed, name);
+    const json_t *local = json_object_get(v->local, name);
     /* A replicated volume can be converted and resized, and the manager says when that is needed. */
     bool differs = json_object_size(options) > 0 && js_len(local, "Options") > 0 &&
                    differ(js_get(local, "Options"), options) &&
                    !is_replicated(js_get(mount, "VolumeOptions")) && !is_replicated(deployed);
 
-    if (r < 0 && r != SW_E_NOT_FOUND)
-        return r;
     if (differs && deployed == NULL)
         report(
             d, true, "volume", name,
@@ -134,7 +159,6 @@ static int check_volume(struct deploy *d, const json_t *mount, struct sw_err *er
     else if (deployed != NULL &&
              differ(js_get(deployed, "Labels"), js_get(mount, "VolumeOptions.Labels")))
         report(d, false, "volume", name, cli_strdup("keeps its labels where it exists"));
-    return 0;
 }
 
 static const char *mode_of(const json_t *spec)
@@ -185,8 +209,7 @@ static void check_first_effect(struct deploy *d, const json_t *spec, const json_
                sw_asprintf("has run without %s, which takes effect with this deploy", keys.v[i]));
 }
 
-/* @volumes: the names that have been checked. */
-static int check_service(struct deploy *d, const json_t *spec, struct strv *volumes,
+static int check_service(struct deploy *d, const json_t *spec, struct volumes *v,
                          struct sw_err *err)
 {
     const json_t *stored = js_get(json_object_get(d->services, js_str(spec, "Name")), "Spec");
@@ -195,7 +218,7 @@ static int check_service(struct deploy *d, const json_t *spec, struct strv *volu
 
     if (stored != NULL)
         check_first_effect(d, spec, stored);
-    if (stored != NULL && strcmp(mode_of(stored), mode_of(spec)) != 0)
+    if (!d->uses_leader && stored != NULL && strcmp(mode_of(stored), mode_of(spec)) != 0)
         report(d, true, "service", js_str(spec, "Name"),
                cli_printf("is %s: service mode change is not allowed. Remove the service first",
                           mode_of(stored)));
@@ -203,18 +226,20 @@ static int check_service(struct deploy *d, const json_t *spec, struct strv *volu
     {
         /* External volumes have no labels. */
         if (*js_str(mount, "Source") == '\0' || js_len(mount, "VolumeOptions.Labels") == 0 ||
-            strv_has(volumes, js_str(mount, "Source")))
+            json_object_get(v->checked, js_str(mount, "Source")) != NULL)
             continue;
-        strv_add(volumes, js_str(mount, "Source"));
-        if (check_volume(d, mount, err) < 0)
+        json_object_set_new(v->checked, js_str(mount, "Source"), json_true());
+        if (v->local == NULL && js_len(mount, "VolumeOptions.DriverConfig.Options") > 0 &&
+            read_local_volumes(d, v, err) < 0)
             return err->code;
+        check_volume(d, mount, v);
     }
     return 0;
 }
 
 int stack_check_conflicts(struct deploy *d, struct sw_err *err)
 {
-    SW_CLEANUP(strv_fini) struct strv volumes = { 0 };
+    SW_CLEANUP(volumes_fini) struct volumes volumes = { deployed_volumes(d), NULL, json_object() };
     const json_t *each;
     size_t i;
 

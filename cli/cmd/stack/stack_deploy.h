@@ -5,34 +5,52 @@
 
 #include "cli/cmd/stack/stack.h"
 
+#define STACK_SERVICES_MAX 2000 /* in one request to the leader */
+
+/* A *set* is a JSON object whose keys are its elements. */
 struct deploy {
     struct cli *cli;
     struct client *client;
     const struct args *args;
-    const struct args *typed; /* @args without the defaults of "swarm deploy" */
+    const struct args
+        *typed; /* @args without the defaults and remembered options of "swarm deploy" */
     int (*run)(struct deploy *d, struct sw_err *err); /* of stack_with_deploy() */
     const char *stack;
-    bool as_docker;     /* called as "docker": ignore what Docker's client ignores */
-    bool as_project;    /* "swarm deploy" */
-    char *project_dir;  /* absolute; NULL unless @as_project */
-    char *project_name; /* likewise; @stack points to it */
-    json_t *wanted;     /* the result of compose_convert(); "relative" is adapt_relative_mounts() */
-    bool is_swarmd;     /* the daemon is not dockerd */
-    bool must_wait;     /* some node lacks this release, so changes are only shown */
-    json_t *services;   /* name -> existing service of the stack */
-    json_t *networks;   /* name -> existing network of the stack */
-    json_t *cluster;    /* for compare_service() */
-    json_t
-        *builds;   /* service -> {"image", "build", "platform", "secrets"}; empty without --build */
-    json_t *built; /* tag -> the manifest that this run built, as the API lists it */
-    bool is_previewed;     /* the leader has checked the data of all services together */
-    struct strv restarted; /* the compared services whose tasks are replaced */
-    struct strv pinned;    /* the services that stack_pin_image() has been called for */
-    struct strv ids;       /* IDs of the deployed services, to wait for */
-    struct strv made;      /* API paths of the other objects that this run created */
-    struct strv refusals;  /* of stack_refuse() */
+    bool as_docker;       /* called as "docker": ignore what Docker's client ignores */
+    bool as_project;      /* "swarm deploy" */
+    char *project_dir;    /* absolute */
+    char *project_name;   /* NULL unless @as_project; @stack points to it */
+    struct strv refusals; /* of stack_refuse() */
 
-    json_t *parts;                 /* the secrets to create for the project's files, or NULL */
+    /* From the files. */
+    json_t *wanted;  /* the result of compose_convert(); "relative" is adapt_relative_mounts() */
+    json_t *specs;   /* name -> element of its "services" */
+    json_t *awaited; /* the result of compose_awaited() */
+    json_t
+        *builds; /* service -> {"image", "build", "platform", "secrets"}; empty without --build */
+
+    /* From the cluster. */
+    bool is_swarmd;   /* the daemon is not dockerd */
+    bool uses_leader; /* the leader checks and applies the stack; see stack_request.c */
+    json_t *record;   /* the answer to GET /stacks/{name}; NULL if there is none */
+    json_t *
+        all; /* "services", "networks", "local" (networks), "secrets" or "configs" -> name -> object of any stack */
+    json_t *services; /* name -> existing service of the stack */
+    json_t *networks; /* name -> existing network of the stack */
+    json_t
+        *plan; /* of the dry run: kind -> name -> element of "Objects"; NULL without @uses_leader */
+
+    json_t *
+        built; /* tag of @builds -> the manifest that this run has built, as the API lists it; or null */
+    json_t *resolved; /* image -> a specification with the registry's answer */
+
+    /* Only for "swarm deploy". */
+    struct args with_defaults;   /* @args points to it */
+    json_t *inputs;              /* what the stack is to remember; see deploy_inputs.c */
+    json_t *inactive, *exposing; /* sets of full names; see struct project_options */
+    json_t
+        *keep_replicas; /* the set of the services whose number of replicas the files leave open */
+    json_t *parts;      /* the secrets to create for the project's files, or NULL */
     struct strv inactive_writable; /* see struct project_options */
     struct strv private_files;     /* absolute; see project_inputs.h */
     struct strv files_only;        /* see struct project_plan */
@@ -54,6 +72,8 @@ const char *stack_position(const struct deploy *d, const char *kind, const char 
 /** stack_refuse_at() - likewise, after the position of the object @name of @kind in the files. */
 void stack_refuse_at(struct deploy *d, const char *kind, const char *name, const char *fmt, ...)
     __attribute__((format(printf, 4, 5)));
+/** stack_refuse_scope() - refuse the external network @name, which has this @scope. */
+void stack_refuse_scope(struct deploy *d, const char *name, const char *scope);
 /** stack_command() - the command as the user has typed it, with the further @options, for a remedy.
  * Release with sw_free(). */
 char *stack_command(const struct deploy *d, const char *options);
@@ -62,40 +82,16 @@ char *stack_command(const struct deploy *d, const char *options);
 void stack_refuse_variables(struct deploy *d, const struct stack_files *files, bool loaded);
 /** stack_diff() - print what stack_apply() would do. Return: also the status for --exit-code. */
 int stack_diff(struct deploy *d, struct sw_err *err);
-/** stack_apply() - after stack_build(), change the cluster and wait. Return: also an exit status. */
-int stack_apply(struct deploy *d, struct sw_err *err);
+/** stack_open() - connect, and fill d->record. It must be read before anything else of the stack. */
+int stack_open(struct deploy *d, struct sw_err *err);
+/** stack_existing() - the object @name of a @section of d->all. Borrowed; NULL if there is none. */
+const json_t *stack_existing(const struct deploy *d, const char *section, const char *name);
 /** stack_is_wanted() - whether the files have the service with this full name. */
 bool stack_is_wanted(const struct deploy *d, const char *service);
-/** stack_pin_image() - set the image of @spec as --build and --resolve-image say, once.
- * @old: the existing service, or NULL. @auth: X-Registry-Auth, or NULL. */
-void stack_pin_image(struct deploy *d, json_t *spec, const json_t *old, const char *auth);
-
-/* ---- only for "swarm deploy" ----------------------------------------------------------------- */
-
-/** deploy_arguments() - @typed with the defaults of the command. Release @out with args_fini(). */
-int deploy_arguments(const struct args *typed, struct args *out, struct sw_err *err);
-/** deploy_load() - like stack_load(), for a project. It sets the name and the directory in @d. */
-int deploy_load(struct deploy *d, struct stack_files *files, struct compose *out,
-                struct sw_err *err);
-/** deploy_set_defaults() - keep the number of replicas unless the files have one, and adapt the mounts and host
- * names. Call it after project_files_prepare(). */
-void deploy_set_defaults(struct deploy *d);
-/** deploy_adapt_mounts() - have the missing host paths of @spec created, and declare the mounts without a
- * source disposable that expose the files of a build. */
-void deploy_adapt_mounts(const struct deploy *d, json_t *spec);
-/** deploy_check_shared() - warn of what another stack uses too. The mounts must be final. It refuses
- * an object that cannot be shared, and a missing external volume. */
-int deploy_check_shared(struct deploy *d, struct sw_err *err);
-/** deploy_print_ports() - name the ports that become reachable from other machines. */
-void deploy_print_ports(const struct deploy *d);
-/** deploy_writes_host_path() - whether @mount is a bind mount that may hold data. */
-bool deploy_writes_host_path(const json_t *mount);
-
-/* ---- stack_check.c --------------------------------------------------------------------------- */
-
-/** stack_check() - refuse what depends on the cluster's state: missing external networks,
- * secrets and configs, and published ports that are already in use. */
-int stack_check(struct deploy *d, struct sw_err *err);
+/** stack_is_step() - whether another service of the files waits for @service to complete. */
+bool stack_is_step(const struct deploy *d, const char *service);
+/** stack_is_pruned() - whether the deploy removes @service, which the stack has. */
+bool stack_is_pruned(const struct deploy *d, const char *service);
 /** stack_fail() - wrap @err as "<file position>: failed to <verb> <kind> <name>: <daemon's
  * message>". When called as "docker" the position is omitted, as in Docker's client.
  * Return: err->code. */
@@ -104,6 +100,51 @@ int stack_fail(const struct deploy *d, const char *kind, const char *name, const
 /** stack_place() - prefix @err with the position of the object in the compose file, if known.
  * Return: err->code. */
 int stack_place(const struct deploy *d, const char *kind, const char *name, struct sw_err *err);
+/** stack_print_refusals() - Return: the exit status, which is 1 if there are any. */
+int stack_print_refusals(const struct deploy *d);
+
+/* ---- stack_request.c, and stack_plain.c without d->uses_leader ------------------------------- */
+
+/** stack_dry_run() - have the leader check the stack. It fills d->plan, and adds to the refusals. */
+int stack_dry_run(struct deploy *d, struct sw_err *err);
+/** stack_apply() - after stack_build(), change the cluster and wait. Return: also an exit status. */
+int stack_apply(struct deploy *d, struct sw_err *err);
+/** stack_plain_check() - refuse the external networks that services cannot use. */
+int stack_plain_check(struct deploy *d, struct sw_err *err);
+/** stack_plain_apply() - stack_apply() with one request for each object. */
+int stack_plain_apply(struct deploy *d, struct sw_err *err);
+
+/* ---- only for "swarm deploy" ----------------------------------------------------------------- */
+
+/** deploy_arguments() - set d->args to d->typed with the defaults of the command, and the options
+ * @remembered, which may be NULL. */
+int deploy_arguments(struct deploy *d, const struct strv *remembered, struct sw_err *err);
+/** deploy_load() - like stack_load(), for a project. It calls stack_open() once it knows the name.
+ * Return: also 1 if a refusal prevents the loading. */
+int deploy_load(struct deploy *d, struct stack_files *files, struct compose *out,
+                struct sw_err *err);
+/** deploy_recall_inputs() - append the options that the stack remembers and that are not replaced to
+ * @options, and set d->inputs and d->project_dir. @dir: the project directory without them.
+ * Return: false after a refusal, because a remembered file is missing. */
+bool deploy_recall_inputs(struct deploy *d, const char *dir, struct strv *options);
+/** deploy_forget_upload() - do not remember the choice for the absolute @path. */
+void deploy_forget_upload(struct deploy *d, const char *path);
+/** deploy_check_forget() - an option.check for --forget. */
+int deploy_check_forget(const char *value, struct sw_err *err);
+/** deploy_set_defaults() - set the number of replicas and the order of updates unless the files do, and adapt
+ * the mounts and host names. Call it after project_files_prepare(). */
+void deploy_set_defaults(struct deploy *d);
+/** deploy_adapt_mounts() - have the missing host paths of @spec created, and declare the mounts without a
+ * source disposable that expose the files of a build. */
+void deploy_adapt_mounts(const struct deploy *d, json_t *spec);
+/** deploy_check_shared() - warn of what another stack uses too. The mounts must be final. It refuses
+ * an object that cannot be shared, and a missing external volume. */
+void deploy_check_shared(struct deploy *d);
+/** deploy_print_ports() - name the ports that become reachable from other machines. */
+void deploy_print_ports(const struct deploy *d);
+/** deploy_writes_host_path() - whether @mount is a bind mount that may hold data. */
+bool deploy_writes_host_path(const json_t *mount);
+
 
 /* ---- stack_conflicts.c ----------------------------------------------------------------------- */
 
@@ -111,29 +152,18 @@ int stack_place(const struct deploy *d, const char *kind, const char *name, stru
  * applied, and warn of the keys that take effect in an existing service for the first time. */
 int stack_check_conflicts(struct deploy *d, struct sw_err *err);
 
-/* ---- stack_changes.c ------------------------------------------------------------------------- */
+/* ---- stack_diff.c ---------------------------------------------------------------------------- */
 
 enum stack_content {
-    STACK_CONTENT_ABSENT, /* the object does not exist */
     STACK_CONTENT_SAME,
     STACK_CONTENT_CHANGED,
     STACK_CONTENT_UNKNOWN, /* the manager cannot compare it */
 };
 
-/** stack_note_revision() - record in d->cluster the revision that the object @stored of @section
- * ("secrets" or "configs") has after the deploy. @renewed: it gets new content. */
-void stack_note_revision(struct deploy *d, const char *section, const json_t *stored, bool renewed);
-/** stack_compare_file() - compare @spec with the object of its name in @section, and call
- * stack_note_revision(). @stored: returned unless it is absent. */
-int stack_compare_file(struct deploy *d, const char *section, const json_t *spec, json_t **stored,
-                       enum stack_content *content, struct sw_err *err);
-/** stack_compare_service() - compare @spec, whose image has been pinned, with the service @old, and
- * add it to d->restarted if its tasks would be replaced. @changes: returned, as from spec_diff(). */
-int stack_compare_service(struct deploy *d, const json_t *spec, const json_t *old, json_t **changes,
-                          struct sw_err *err);
-/** stack_restarts_with() - a dependency of @service with "restart: true" that is in d->restarted.
- * Borrowed; NULL if there is none. */
-const char *stack_restarts_with(const struct deploy *d, const char *service);
+/** stack_compare_content() - have the manager compare @spec with the object of its name in @section
+ * ("secrets" or "configs"). */
+int stack_compare_content(struct deploy *d, const char *section, const json_t *spec,
+                          enum stack_content *out, struct sw_err *err);
 
 /* ---- stack_generated.c ----------------------------------------------------------------------- */
 
@@ -144,28 +174,9 @@ char *stack_describe_generated(const json_t *spec);
 /** stack_generated_difference() - a sentence on the options of @spec that the existing secret @stored
  * does not have. Return: release with sw_free(); NULL if there are none. */
 char *stack_generated_difference(const json_t *spec, const json_t *stored);
-/** stack_check_generated() - refuse other content for a generated secret that exists. */
-int stack_check_generated(struct deploy *d, struct sw_err *err);
-/** stack_put_generated() - create the secret unless it exists, or else update its labels. Options
- * that differ only cause a warning. @spec is borrowed.
- * Return: 0, also if another deploy has just created it; the API's error, which is SW_E_UNSUPPORTED
- * if the daemon is not swarmd. */
-int stack_put_generated(struct deploy *d, json_t *spec, struct sw_err *err);
 /** stack_explain_generated() - for "stack config": say on standard error what a deploy does with the
  * generated secrets. Return: 0; SW_E_INVALID for their options. */
 int stack_explain_generated(const struct compose *c, struct sw_err *err);
-
-/* ---- stack_preview.c ------------------------------------------------------------------------- */
-
-/** stack_name_dropped() - add the parameter "dropped" to @url. It names the services of the stack that the files no
- * longer have, so that the leader can tell whether a new service replaces one of them. */
-void stack_name_dropped(const struct deploy *d, struct sw_buf *url);
-/** stack_preview() - what the leader expects for the tasks and data of the service @spec.
- * Return: for json_decref(); NULL if the leader cannot say. */
-json_t *stack_preview(const struct deploy *d, const json_t *spec);
-/** stack_check_data() - refuse what the leader has against the volumes of all services together, and then give
- * them their volume groups. The mounts must be final. */
-int stack_check_data(struct deploy *d, struct sw_err *err);
 
 /* ---- stack_build.c --------------------------------------------------------------------------- */
 
@@ -177,8 +188,8 @@ int stack_read_builds(struct deploy *d, const struct compose *c, struct stack_fi
                       struct sw_err *err);
 /** stack_build() - build the images of d->builds on the manager, and fill d->built. */
 int stack_build(struct deploy *d, struct sw_err *err);
-/** stack_pin_built_image() - pin @spec to its image if that is in d->builds. @old: the existing
- * service, or NULL. Return: false if it is not. */
-bool stack_pin_built_image(const struct deploy *d, json_t *spec, const json_t *old);
+/** stack_pin_image() - set the image of @spec as --build and --resolve-image say. Before stack_build(), a
+ * built image is taken to be the deployed one. It may be called again. */
+void stack_pin_image(struct deploy *d, json_t *spec);
 
 #endif

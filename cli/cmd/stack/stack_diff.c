@@ -8,6 +8,8 @@
 #include "cli/cmd/stack/project_files.h"
 #include "cli/cmd/stack/stack_deploy.h"
 #include "cli/render/escape.h"
+#include "cli/stackfile/compare.h"
+#include "common/base/macro.h"
 #include "common/json/spec_diff.h"
 #include "common/rules/shown_text.h"
 
@@ -18,16 +20,18 @@ enum action { CREATE, CHANGE, RESTART, REMOVE, ACTIONS };
 struct diff {
     struct deploy *d;
     unsigned count[ACTIONS];
-    struct strv renewed[2]; /* the secrets and the configs that get new content */
-    bool is_applied; /* the images are built, and a deploy follows that prints the warnings */
-    bool uncertain;  /* the deploy may do more than is listed */
+    json_t *cluster;   /* for compare_service() */
+    json_t *renewed;   /* section -> the set of the secrets or configs that get new content */
+    json_t *restarted; /* the set of the services whose tasks are replaced */
+    bool is_applied;   /* the images are built, and a deploy follows that prints the warnings */
+    bool uncertain;    /* the deploy may do more than is listed */
 };
 
 static const struct {
-    const char *kind, *section, *references, *name;
+    const char *kind, *section, *member, *references, *name;
 } files[] = {
-    { "secret", "secrets", "Spec.TaskTemplate.ContainerSpec.Secrets", "SecretName" },
-    { "config", "configs", "Spec.TaskTemplate.ContainerSpec.Configs", "ConfigName" },
+    { "secret", "secrets", "Secrets", "Spec.TaskTemplate.ContainerSpec.Secrets", "SecretName" },
+    { "config", "configs", "Configs", "Spec.TaskTemplate.ContainerSpec.Configs", "ConfigName" },
 };
 
 static void print_action(struct diff *x, enum action action, const char *kind, const char *name)
@@ -70,23 +74,49 @@ static void print_generated(const json_t *spec, const json_t *stored, bool liste
         escape_printf(stdout, "        %s%s\n", stored == NULL ? "generated with " : "", text);
 }
 
+int stack_compare_content(struct deploy *d, const char *section, const json_t *spec,
+                          enum stack_content *out, struct sw_err *err)
+{
+    const json_t *stored = stack_existing(d, section, js_str(spec, "Name"));
+    SW_CLEANUP(sw_free_ptr) /* "users" allows empty content */
+    char *url = cli_printf("/%s/%s/compare?users=others", section, js_str(stored, "ID"));
+    json_auto_t *answer = NULL;
+    const int r =
+        stored != NULL ? client_call(d->client, "POST", url, spec, &answer, err) : SW_E_NOT_FOUND;
+
+    if (r < 0 && r != SW_E_NOT_FOUND)
+        return r;
+    *out = r < 0                        ? STACK_CONTENT_UNKNOWN
+           : js_bool(answer, "Changed") ? STACK_CONTENT_CHANGED
+                                        : STACK_CONTENT_SAME;
+    return 0;
+}
+
 static int diff_file(struct diff *x, size_t kind, const json_t *spec, struct sw_err *err)
 {
     const char *name = js_str(spec, "Name");
     json_auto_t *before = json_object();
     json_auto_t *after = json_object();
     json_auto_t *changes = NULL;
-    json_auto_t *stored = NULL;
-    enum stack_content content;
+    const json_t *stored = stack_existing(x->d, files[kind].section, name);
+    const json_t *planned = json_object_get(js_get(x->d->plan, files[kind].kind), name);
+    enum stack_content content =
+        js_is(planned, "Action", "new-content") ? STACK_CONTENT_CHANGED : STACK_CONTENT_SAME;
 
-    if (stack_compare_file(x->d, files[kind].section, spec, &stored, &content, err) < 0)
-        return stack_fail(x->d, files[kind].kind, name, "compare", err);
-    if (content == STACK_CONTENT_ABSENT) {
+    if (stored == NULL) {
         print_action(x, CREATE, files[kind].kind, name);
         if (stack_is_generated(spec))
             print_generated(spec, NULL, true);
         return 0;
     }
+    if (planned == NULL && !stack_is_generated(spec) &&
+        stack_compare_content(x->d, files[kind].section, spec, &content, err) < 0)
+        return stack_fail(x->d, files[kind].kind, name, "compare", err);
+    /* After a rollback, a service may have the same content under an earlier number. */
+    if (planned == NULL || content == STACK_CONTENT_CHANGED)
+        json_object_set_new(js_obj(x->cluster, files[kind].member), name,
+                            json_integer(SW_MAX(js_int(stored, "Revision"), 1) +
+                                         (content == STACK_CONTENT_CHANGED)));
     json_object_set(before, "Labels", js_get(stored, "Spec.Labels"));
     json_object_set(after, "Labels", js_get(spec, "Labels"));
     changes = spec_diff(before, after);
@@ -97,7 +127,7 @@ static int diff_file(struct diff *x, size_t kind, const json_t *spec, struct sw_
         print_generated(spec, stored, json_array_size(changes) > 0);
     if (content == STACK_CONTENT_CHANGED) {
         printf("        new content\n");
-        strv_add(&x->renewed[kind], name);
+        json_object_set_new(js_obj(x->renewed, files[kind].section), name, json_true());
     }
     if (content == STACK_CONTENT_UNKNOWN) {
         printf("unknown %s %s\n        this manager cannot compare its content\n", files[kind].kind,
@@ -120,15 +150,53 @@ static const char *reason_without_change(const json_t *spec, const json_t *old)
     return NULL;
 }
 
-static void print_preview(const struct diff *x, const json_t *preview)
+static void print_warnings(const struct diff *x, const json_t *planned)
 {
     const json_t *line;
     size_t i;
 
     if (x->is_applied)
         return;
-    json_array_foreach(js_get(preview, "Warnings"), i, line)
+    json_array_foreach(js_get(planned, "Warnings"), i, line)
         escape_printf(stdout, "        %s\n", js_text(line));
+}
+
+/* The list of networks lacks the IDs that services have for "host" and "bridge". */
+static int name_networks(struct diff *x, const json_t *stored, struct sw_err *err)
+{
+    json_t *names = js_obj(x->cluster, "Networks");
+    const json_t *attachment;
+    size_t i;
+
+    json_array_foreach(js_get(stored, "TaskTemplate.Networks"), i, attachment)
+    {
+        const char *id = js_str(attachment, "Target");
+        SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+        json_auto_t *network = NULL;
+
+        if (json_object_get(names, id) != NULL)
+            continue;
+        url_path(&url, "/networks/", id, "");
+        url_query(&url, "scope", "swarm");
+        if (cli_get(x->d->cli, sw_buf_str(&url), &network, err) < 0)
+            return err->code;
+        js_put(names, id, js_str(network, "Name"));
+    }
+    return 0;
+}
+
+/* Return: a dependency of @service with "restart: true" whose tasks are replaced; or NULL. */
+static const char *restarted_dependency(const struct diff *x, const char *service)
+{
+    const json_t *each;
+    size_t i;
+
+    json_array_foreach(json_object_get(js_get(x->d->wanted, "restart_with"), service), i, each)
+    {
+        if (x->d->is_swarmd && json_object_get(x->restarted, js_text(each)) != NULL)
+            return js_text(each);
+    }
+    return NULL;
 }
 
 static int diff_service(struct diff *x, json_t *spec, struct sw_err *err)
@@ -136,36 +204,37 @@ static int diff_service(struct diff *x, json_t *spec, struct sw_err *err)
     struct deploy *d = x->d;
     const char *name = js_str(spec, "Name");
     const json_t *old = json_object_get(d->services, name);
-    const char *dependency = stack_restarts_with(d, name);
+    const json_t *planned = json_object_get(js_get(d->plan, "service"), name);
+    const char *dependency = restarted_dependency(x, name);
     const char *reason = reason_without_change(spec, old);
-    SW_CLEANUP(sw_free_ptr) char *auth = NULL;
     json_auto_t *changes = NULL;
-    json_auto_t *preview = NULL;
     bool stopped = js_get(old, "StoppedAt") != NULL; /* a deploy does not start it */
-    bool changed;
+    bool changed, replaced;
 
     if (old == NULL) {
-        preview = stack_preview(d, spec);
         print_action(x, CREATE, "service", name);
-        print_preview(x, preview);
+        print_warnings(x, planned);
         return 0;
     }
-    if (args_bool(d->args, "with-registry-auth"))
-        auth = service_auth(spec);
-    stack_pin_image(d, spec, old, auth);
-    if (stack_compare_service(d, spec, old, &changes, err) < 0)
+    if (name_networks(x, js_get(old, "Spec"), err) < 0)
         return stack_fail(d, "service", name, "compare", err);
-    preview = stack_preview(d, spec);
+    stack_pin_image(d, spec);
+    changes = compare_service(js_get(old, "Spec"), spec, x->cluster);
     changed = json_array_size(changes) > 0;
-    if (!stopped && (reason != NULL || strv_has(&d->restarted, name) ||
-                     (changed && js_bool(preview, "EvictsTasks"))))
+    replaced = dependency != NULL || (changed && compare_replaces_tasks(changes));
+    if (replaced)
+        json_object_set_new(x->restarted, name, json_true());
+    if (!stopped && (reason != NULL || replaced || (changed && js_bool(planned, "EvictsTasks"))))
         print_action(x, RESTART, "service", name);
     else if (changed)
         print_action(x, CHANGE, "service", name);
-    else if (!x->is_applied && js_len(preview, "Warnings") > 0)
+    else if (!stopped && d->is_swarmd && d->as_project && stack_is_step(d, name))
+        printf("run     service %s\n        others wait for it, so it runs in every deploy\n",
+               name);
+    else if (!x->is_applied && js_len(planned, "Warnings") > 0)
         printf("keep    service %s\n", name);
     print_changes(changes);
-    print_preview(x, preview);
+    print_warnings(x, planned);
     if (stopped)
         return 0;
     if (reason != NULL)
@@ -184,7 +253,8 @@ static const char *renewed_file_of(const struct diff *x, const json_t *service)
     for (size_t kind = 0; kind < 2 && js_get(service, "JobStatus") == NULL; kind++) {
         json_array_foreach(js_get(service, files[kind].references), i, ref)
         {
-            if (strv_has(&x->renewed[kind], js_str(ref, files[kind].name)))
+            if (json_object_get(js_get(x->renewed, files[kind].section),
+                                js_str(ref, files[kind].name)) != NULL)
                 return js_str(ref, files[kind].name);
         }
     }
@@ -192,32 +262,29 @@ static const char *renewed_file_of(const struct diff *x, const json_t *service)
 }
 
 /* The services that are not in the files, whether of this stack or not. */
-static int diff_other_services(struct diff *x, struct sw_err *err)
+static void diff_other_services(struct diff *x)
 {
-    json_auto_t *all = NULL;
     const json_t *service;
-    size_t i;
+    const char *name;
 
-    if (cli_get(x->d->cli, "/services", &all, err) < 0)
-        return err->code;
-    json_array_foreach(all, i, service)
+    json_object_foreach(js_get(x->d->all, "services"), name, service)
     {
-        const char *name = js_str(service, "Spec.Name");
         const char *file = renewed_file_of(x, service);
         bool in_stack = json_object_get(x->d->services, name) != NULL;
 
         if (stack_is_wanted(x->d, name))
             continue;
-        if (in_stack && args_bool(x->d->args, "prune")) {
+        if (in_stack && stack_is_pruned(x->d, name)) {
             print_action(x, REMOVE, "service", name);
         } else if (file != NULL) {
             print_action(x, RESTART, "service", name);
             printf("        it gets the new content of %s\n", file);
         } else if (in_stack) {
-            printf("keep    service %s\n        it is not in the file; --prune removes it\n", name);
+            printf("keep    service %s\n        it is not in %s; --prune removes it\n", name,
+                   json_object_get(x->d->inactive, name) != NULL ? "a selected profile"
+                                                                 : "the file");
         }
     }
-    return 0;
 }
 
 static int diff_objects(struct diff *x, struct sw_err *err)
@@ -227,6 +294,8 @@ static int diff_objects(struct diff *x, struct sw_err *err)
     json_t *each;
     size_t i;
 
+    json_object_foreach(js_get(d->all, "networks"), name, each)
+        js_put(js_obj(x->cluster, "Networks"), js_str(each, "Id"), name);
     json_object_foreach(d->builds, name, each)
     {
         if (x->is_applied)
@@ -252,17 +321,23 @@ static int diff_objects(struct diff *x, struct sw_err *err)
         if (diff_service(x, each, err) < 0)
             return err->code;
     }
-    return diff_other_services(x, err);
+    diff_other_services(x);
+    return 0;
 }
 
 int stack_diff(struct deploy *d, struct sw_err *err)
 {
-    struct diff x = { .d = d, .is_applied = d->as_project && !args_bool(d->args, "dry-run") };
+    json_auto_t *cluster = json_object();
+    json_auto_t *renewed = json_object();
+    json_auto_t *restarted = json_object();
+    struct diff x = { .d = d,
+                      .cluster = cluster,
+                      .renewed = renewed,
+                      .restarted = restarted,
+                      .is_applied = d->as_project && !args_bool(d->args, "dry-run") };
     int r = diff_objects(&x, err);
     bool any = x.count[CREATE] + x.count[CHANGE] + x.count[RESTART] + x.count[REMOVE] > 0;
 
-    strv_fini(&x.renewed[0]);
-    strv_fini(&x.renewed[1]);
     if (r < 0)
         return r;
     if (any)

@@ -24,7 +24,7 @@ const char *stack_shown_path(const char *path)
     return text_prefix(path, here) && path[strlen(here)] == '/' ? path + strlen(here) + 1 : path;
 }
 
-int stack_read_file(void *files, const char *path, struct sw_buf *out, struct sw_err *err)
+static int read_and_record(void *files, const char *path, struct sw_buf *out, struct sw_err *err)
 {
     struct strv *read = &((struct stack_files *)files)->read;
     int r = read_file(NULL, path, out, err);
@@ -97,7 +97,7 @@ int stack_load(const struct cli *cli, const struct args *args, struct stack_file
     /* When called as "docker", behave like Docker's client: do not warn about unset variables, and
      * do not read ".env". */
     bool docker = strcmp(cli->program, "docker") == 0;
-    const struct compose_world world = { lookup, stack_read_file, warn, docker ? NULL : warn,
+    const struct compose_world world = { lookup, read_and_record, warn, docker ? NULL : warn,
                                          files,  files->unset };
 
     *out = (struct compose){ 0 };

@@ -10,8 +10,10 @@
 #include "cli/cmd/stack/stack_deploy.h"
 #include "cli/render/escape.h"
 #include "cli/spec/job_mode.h"
+#include "cli/spec/ports.h"
 #include "cli/stackfile/adapt.h"
 #include "cli/stackfile/dependencies.h"
+#include "cli/stackfile/single_host.h"
 #include "common/base/macro.h"
 #include "common/rules/service/cron.h"
 
@@ -25,7 +27,7 @@ static int check_release(struct deploy *d, const json_t *info, struct sw_err *er
         return r;
     escape_printf(stderr, "WARNING: %s. Until then, the cluster does not check these changes.\n",
                   err->msg);
-    d->must_wait = true;
+    d->uses_leader = false;
     return 0;
 }
 
@@ -38,6 +40,7 @@ static int check_manager(struct deploy *d, struct sw_err *err)
     if (cli_get(d->cli, "/info", &info, err) < 0)
         return err->code;
     d->is_swarmd = cmd_is_swarmd(info);
+    d->uses_leader = d->is_swarmd && (!d->as_docker || d->run == stack_diff);
     if (js_bool(info, "Swarm.ControlAvailable"))
         return check_release(d, info, err);
     return sw_err_set(
@@ -47,26 +50,60 @@ static int check_manager(struct deploy *d, struct sw_err *err)
         init, join);
 }
 
-/* Objects of the stack by name. @name_path: where the name is. */
-static int existing(struct deploy *d, const char *path, const char *name_path, json_t **out,
-                    struct sw_err *err)
+int stack_open(struct deploy *d, struct sw_err *err)
 {
-    json_auto_t *filters = NULL;
-    json_auto_t *list = NULL;
-    json_t *by_name;
-    size_t i;
-    json_t *o;
+    int r;
 
-    if (stack_filter(NULL, d->stack, &filters, err) < 0 ||
-        cmd_list(d->cli, path, filters, &list, err) < 0)
+    if (cli_client(d->cli, &d->client, err) < 0 || check_manager(d, err) < 0)
         return err->code;
-    by_name = json_object();
-    json_array_foreach(list, i, o)
+    r = d->uses_leader ? cmd_get(d->cli, "/stacks/", d->stack, &d->record, err) : 0;
+    return r == SW_E_NOT_FOUND ? 0 : r;
+}
+
+/* Fills @section of d->all. The objects of the stack are also added to @own, unless that is NULL. */
+static int read_section(struct deploy *d, const char *section, json_t *own, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = cli_printf("/%s", section);
+    json_auto_t *list = NULL;
+    json_t *object;
+    size_t i;
+
+    if (cli_get(d->cli, path, &list, err) < 0)
+        return err->code;
+    json_array_foreach(list, i, object)
     {
-        json_object_set(by_name, js_str(o, name_path), o);
+        const json_t *spec = js_get(object, "Spec") != NULL ? js_get(object, "Spec") : object;
+        const char *stack = js_text(json_object_get(js_get(spec, "Labels"), STACK_LABEL));
+
+        if (own != NULL && strcmp(stack, d->stack) == 0)
+            json_object_set(own, js_str(spec, "Name"), object);
+        json_object_set(js_obj(d->all, js_is(object, "Scope", "local") ? "local" : section),
+                        js_str(spec, "Name"), object);
     }
-    *out = by_name;
     return 0;
+}
+
+const json_t *stack_existing(const struct deploy *d, const char *section, const char *name)
+{
+    return json_object_get(js_get(d->all, section), name);
+}
+
+bool stack_is_wanted(const struct deploy *d, const char *service)
+{
+    return json_object_get(d->specs, service) != NULL;
+}
+
+bool stack_is_step(const struct deploy *d, const char *service)
+{
+    return json_is_true(json_object_get(d->awaited, service));
+}
+
+/* Only the leader can wait with the removal until the rest works. */
+bool stack_is_pruned(const struct deploy *d, const char *service)
+{
+    return !stack_is_wanted(d, service) &&
+           (args_bool(d->args, "prune") ||
+            (d->as_project && d->is_swarmd && json_object_get(d->inactive, service) == NULL));
 }
 
 static void say_ignored(const struct compose *c)
@@ -199,6 +236,9 @@ static int convert(struct deploy *d, struct compose *c, struct stack_files *file
     bool build = args_bool(d->args, "build");
     bool ignores_security = d->as_docker;
 
+    if (!d->as_docker && yn_count(services) > STACK_SERVICES_MAX)
+        return sw_err_set(err, SW_E_INVALID, "the stack has %zu services, and the limit is %d",
+                          yn_count(services), STACK_SERVICES_MAX);
     if (build || !d->as_docker)
         omit_from_unsupported(c, "build");
     if (!d->as_docker)
@@ -221,6 +261,12 @@ static int convert(struct deploy *d, struct compose *c, struct stack_files *file
         stack_refuse(d, "%s", js_text(json_array_get(js_get(d->wanted, "refusals"), i)));
     if (!d->as_docker)
         compose_dependencies(c, d->stack, &world, d->wanted);
+    d->awaited = compose_awaited(js_get(d->wanted, "services"));
+    for (size_t i = 0; i < js_len(d->wanted, "services"); i++) {
+        json_t *spec = json_array_get(js_get(d->wanted, "services"), i);
+
+        json_object_set(d->specs, js_str(spec, "Name"), spec);
+    }
     js_set(d->wanted, "relative", adapt_relative_mounts(c, d->stack, files->dir));
     for (size_t i = 0; !d->as_docker && !d->as_project && i < yn_count(services); i++) {
         json_t *spec = json_array_get(js_get(d->wanted, "services"), i); /* in another order */
@@ -230,26 +276,7 @@ static int convert(struct deploy *d, struct compose *c, struct stack_files *file
     return build ? stack_read_builds(d, c, files, err) : 0;
 }
 
-/* Without this, an invalid service would be refused only after those before it had changed. */
-static void validate_service(struct deploy *d, const json_t *spec)
-{
-    const char *name = js_str(spec, "Name");
-    json_auto_t *preview = stack_preview(d, spec);
-
-    /* An indented line is a remedy, and belongs to the refusal before it. */
-    for (const char *at = js_str(preview, "Refusal"); *at != '\0';) {
-        size_t n;
-
-        if (text_prefix(at, "rpc error: ") && strstr(at, " desc = ") != NULL)
-            at = strstr(at, " desc = ") + strlen(" desc = ");
-        for (n = strcspn(at, "\n"); text_prefix(at + n, "\n ");)
-            n += 1 + strcspn(at + n + 1, "\n");
-        stack_refuse_at(d, "service", name, "%.*s", (int)n, at);
-        at += n + (at[n] != '\0');
-    }
-}
-
-static void imply_job_modes(struct deploy *d)
+static void adapt_to_existing(struct deploy *d)
 {
     json_t *spec;
     size_t i;
@@ -258,6 +285,9 @@ static void imply_job_modes(struct deploy *d)
     {
         const char *name = js_str(spec, "Name");
 
+        /* Also in a new service, so that a repeated deploy sends the same revision. */
+        if (d->uses_leader || json_object_get(d->services, name) != NULL)
+            ports_mark_default(js_get(spec, "EndpointSpec.Ports"));
         if (job_mode_imply_json(spec, js_get(json_object_get(d->services, name), "Spec")))
             compose_warn(&stack_world,
                          "service %s: update_config is ignored, because " SW_CRON " makes it a job",
@@ -267,43 +297,47 @@ static void imply_job_modes(struct deploy *d)
 
 static int check_cluster(struct deploy *d, struct sw_err *err)
 {
-    if (cli_client(d->cli, &d->client, err) < 0 || check_manager(d, err) < 0 ||
-        existing(d, "/services", "Spec.Name", &d->services, err) < 0 || stack_check(d, err) < 0 ||
-        stack_check_generated(d, err) < 0 ||
-        existing(d, "/networks", "Name", &d->networks, err) < 0)
+    SW_CLEANUP(strv_fini) struct strv warnings = { 0 };
+
+    if ((!d->as_project && stack_open(d, err) < 0) ||
+        read_section(d, "services", d->services, err) < 0 ||
+        read_section(d, "networks", d->networks, err) < 0 ||
+        ((d->as_project || js_len(d->wanted, "secrets") > 0) &&
+         read_section(d, "secrets", NULL, err) < 0) ||
+        (js_len(d->wanted, "configs") > 0 && read_section(d, "configs", NULL, err) < 0) ||
+        (!d->uses_leader && stack_plain_check(d, err) < 0))
         return err->code;
-    imply_job_modes(d);
+    adapt_to_existing(d);
     if (d->as_project && project_files_prepare(d, err) < 0)
         return err->code;
     if (d->as_project)
         deploy_set_defaults(d);
-    if ((!d->as_docker && stack_check_data(d, err) < 0) ||
-        (d->as_project && deploy_check_shared(d, err) < 0))
+    if (d->is_swarmd && !d->as_docker)
+        compose_group_volumes(js_get(d->wanted, "services"), d->services, &d->files_only,
+                              &warnings);
+    if (d->as_project)
+        deploy_check_shared(d);
+    if ((!d->as_docker && project_check_inputs(d, err) < 0) || stack_check_conflicts(d, err) < 0 ||
+        (d->uses_leader && stack_dry_run(d, err) < 0))
         return err->code;
-    if ((!d->as_docker && project_check_inputs(d, err) < 0) || stack_check_conflicts(d, err) < 0)
-        return err->code;
-    /* Scripts for Docker's client expect the error of the request that creates the service. */
-    for (size_t i = 0; !d->as_docker && i < js_len(d->wanted, "services"); i++)
-        validate_service(d, json_array_get(js_get(d->wanted, "services"), i));
+    for (size_t i = 0; d->refusals.n == 0 && i < warnings.n; i++)
+        compose_warn(&stack_world, "%s", warnings.v[i]);
     return 0;
 }
 
 static void deploy_fini(struct deploy *d)
 {
-    json_decref(d->wanted);
-    json_decref(d->services);
-    json_decref(d->networks);
-    json_decref(d->cluster);
-    json_decref(d->builds);
-    json_decref(d->built);
-    strv_fini(&d->restarted);
+    json_t *const owned[] = { d->wanted,   d->specs,         d->awaited,  d->builds,
+                              d->record,   d->all,           d->services, d->networks,
+                              d->plan,     d->built,         d->resolved, d->inputs,
+                              d->inactive, d->keep_replicas, d->exposing, d->parts };
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(owned); i++)
+        json_decref(owned[i]);
     sw_free(d->project_dir);
     sw_free(d->project_name);
-    strv_fini(&d->pinned);
-    strv_fini(&d->ids);
-    strv_fini(&d->made);
+    args_fini(&d->with_defaults);
     strv_fini(&d->refusals);
-    json_decref(d->parts);
     strv_fini(&d->inactive_writable);
     strv_fini(&d->files_only);
     strv_fini(&d->private_files);
@@ -312,24 +346,27 @@ static void deploy_fini(struct deploy *d)
 int stack_with_deploy(struct cli *cli, const struct args *args, enum file_format format,
                       int (*run)(struct deploy *d, struct sw_err *err), struct sw_err *err)
 {
-    SW_CLEANUP(args_fini) struct args with_defaults = { 0 };
     SW_CLEANUP(deploy_fini)
     struct deploy d = { .cli = cli,
-                        .args = format == COMPOSE_FILE ? &with_defaults : args,
+                        .args = args,
                         .typed = args,
                         .run = run,
                         .stack = format == STACK_FILE ? args->pos.v[0] : "",
                         .as_project = format == COMPOSE_FILE,
                         .as_docker = format == STACK_FILE && strcmp(cli->program, "docker") == 0,
-                        .cluster = json_object(),
+                        .specs = json_object(),
+                        .all = json_object(),
+                        .services = json_object(),
+                        .networks = json_object(),
+                        .resolved = json_object(),
+                        .keep_replicas = json_object(),
                         .builds = json_object(),
                         .built = json_object() };
     struct stack_files files = { 0 };
     struct compose c;
     int r;
 
-    if ((d.as_project && deploy_arguments(args, &with_defaults, err) < 0) ||
-        check_arguments(&d, err) < 0)
+    if ((d.as_project && deploy_arguments(&d, NULL, err) < 0) || check_arguments(&d, err) < 0)
         return err->code;
     files.unset = d.as_docker ? NULL : json_object();
     r = d.as_project ? deploy_load(&d, &files, &c, err) : stack_load(cli, args, &files, &c, err);
@@ -339,13 +376,24 @@ int stack_with_deploy(struct cli *cli, const struct args *args, enum file_format
         stack_refuse(&d, "%s", c.refusals.v[i]);
     if (r == 0)
         r = convert(&d, &c, &files, err);
+    if (!d.as_project)
+        d.project_dir = cli_strdup(files.dir);
     stack_unload(&files, &c);
     if (r == 0)
         r = check_cluster(&d, err);
-    fflush(stdout);
-    for (size_t i = 0; i < d.refusals.n; i++)
-        escape_printf(stderr, "%s\n", d.refusals.v[i]);
-    if (r < 0)
-        return r;
-    return d.refusals.n > 0 ? 1 : run(&d, err);
+    if (stack_print_refusals(&d) != 0 && r >= 0)
+        return 1;
+    return r != 0 ? r : run(&d, err);
+}
+
+static int build_and_apply(struct deploy *d, struct sw_err *err)
+{
+    return stack_build(d, err) < 0 ? err->code : stack_apply(d, err);
+}
+
+int stack_run_deploy(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    if (verdict_check_options(args, err) < 0)
+        return err->code;
+    return stack_with_deploy(cli, args, STACK_FILE, build_and_apply, err);
 }

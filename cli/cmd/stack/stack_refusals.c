@@ -6,6 +6,7 @@
 #include "cli/base/text.h"
 #include "cli/cmd/stack/stack_deploy.h"
 #include "cli/project/archive.h"
+#include "cli/render/escape.h"
 #include "cli/yaml/unset.h"
 
 #define REFUSAL_BYTES_MAX 16384
@@ -50,6 +51,39 @@ void stack_refuse_at(struct deploy *d, const char *kind, const char *name, const
         if (text_suffix(js_text(json_array_get(js_get(d->wanted, "refusals"), i)), text))
             return;
     stack_refuse(d, "%s%s%s", place, *place != '\0' ? ": " : "", text);
+}
+
+void stack_refuse_scope(struct deploy *d, const char *name, const char *scope)
+{
+    stack_refuse_at(d, "network", name,
+                    "network \"%s\" is declared as external, but it is not in the right scope: "
+                    "\"%s\" instead of \"swarm\"",
+                    name, scope);
+}
+
+int stack_print_refusals(const struct deploy *d)
+{
+    fflush(stdout);
+    for (size_t i = 0; i < d->refusals.n; i++)
+        escape_printf(stderr, "%s\n", d->refusals.v[i]);
+    return d->refusals.n > 0;
+}
+
+int stack_place(const struct deploy *d, const char *kind, const char *name, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *key = cli_printf("%s %s", kind, name);
+    const char *place = json_string_value(json_object_get(js_get(d->wanted, "places"), key));
+
+    if (place == NULL || strcmp(d->cli->program, "docker") == 0)
+        return err->code;
+    return sw_err_wrap(err, "%s", place);
+}
+
+int stack_fail(const struct deploy *d, const char *kind, const char *name, const char *verb,
+               struct sw_err *err)
+{
+    (void)sw_err_wrap(err, "failed to %s %s %s", verb, kind, name);
+    return stack_place(d, kind, name, err);
 }
 
 /* @args may be NULL. */

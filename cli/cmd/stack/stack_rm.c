@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * stack rm. A network cannot go while tasks of the stack still run on it, hence its removal is
+ * stack rm. The leader removes the services, each after those that depend on it. A network cannot go while tasks of the stack still run on it, hence its removal is
  * tried again until they are gone. */
 #include <string.h>
 
 #include "cli/client/poll.h"
 #include "cli/cmd/natural.h"
 #include "cli/cmd/stack/stack_deploy.h"
+#include "cli/cmd/stack/stack_watch.h"
 #include "cli/render/escape.h"
 #include "common/base/time.h"
 #include "common/rules/service/project_files.h"
@@ -160,6 +161,39 @@ static void print_kept_volumes(const json_t *services)
     }
 }
 
+/* Return: 0; 1 if the leader has no part in it, so the services are still there; < 0. */
+static int ask_leader(struct removal *x, json_t *services, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+    json_auto_t *plan = NULL;
+    const json_t *each;
+    size_t i;
+    int r;
+
+    if (strcmp(x->cli->program, "docker") == 0)
+        return 1;
+    url_path(&url, "/stacks/", x->stack, "");
+    r = stack_send(x->cli, "DELETE", sw_buf_str(&url), NULL, &plan, err);
+    /* There is no record or no such route, the cluster is mixed, or a proxy allows only Docker's routes. */
+    if (r == SW_E_NOT_FOUND || r == SW_E_INVALID || r == SW_E_FORBIDDEN)
+        return 1;
+    if (r < 0)
+        return r;
+    natural_sort(services, "Spec.Name");
+    json_array_foreach(services, i, each)
+        printf("Removing service %s\n", js_str(each, "Spec.Name"));
+    fflush(stdout);
+    json_array_foreach(js_get(plan, "Objects"), i, each) cmd_warnings(each);
+    if (stack_watch(x->cli, &(struct stack_watch){ .stack = x->stack,
+                                                   .plan = plan,
+                                                   .request = STACK_REMOVAL,
+                                                   .waits = true,
+                                                   .is_quiet = true }) != 0)
+        return sw_err_set(err, SW_E_INTERNAL, "failed to remove some resources from stack: %s",
+                          x->stack);
+    return 0;
+}
+
 static int remove_stack(struct removal *x, bool wait, struct sw_err *err)
 {
     const struct poll_options poll = {
@@ -170,6 +204,7 @@ static int remove_stack(struct removal *x, bool wait, struct sw_err *err)
     json_auto_t *networks = NULL;
     json_auto_t *secrets = NULL;
     json_auto_t *configs = NULL;
+    int r;
 
     if (stack_filter(NULL, x->stack, &filters, err) < 0 ||
         cmd_list(x->cli, "/services", filters, &services, err) < 0 ||
@@ -177,16 +212,20 @@ static int remove_stack(struct removal *x, bool wait, struct sw_err *err)
         cmd_list(x->cli, "/secrets", filters, &secrets, err) < 0 ||
         cmd_list(x->cli, "/configs", filters, &configs, err) < 0)
         return err->code;
-    if (json_array_size(services) + json_array_size(networks) + json_array_size(secrets) +
-            json_array_size(configs) ==
-        0) {
-        fprintf(stderr, "Nothing found in stack: %s\n", x->stack);
-        return 0;
-    }
     x->failed = x->unavailable = false;
     print_kept_secrets(x, services);
     print_kept_volumes(services);
-    remove_list(x, services, "/services/", "service", "Spec.Name");
+    r = ask_leader(x, services, err);
+    if (r < 0)
+        return r;
+    if (r > 0 && json_array_size(services) + json_array_size(networks) + json_array_size(secrets) +
+                         json_array_size(configs) ==
+                     0) {
+        fprintf(stderr, "Nothing found in stack: %s\n", x->stack);
+        return 0;
+    }
+    if (r > 0)
+        remove_list(x, services, "/services/", "service", "Spec.Name");
     remove_list(x, secrets, "/secrets/", "secret", "Spec.Name");
     remove_list(x, configs, "/configs/", "config", "Spec.Name");
     remove_list(x, networks, "/networks/", "network", "Name");

@@ -68,7 +68,7 @@ static void add_log(struct cli *cli, const json_t *task, json_t *entry)
         js_set_str(entry, "Output", sw_buf_str(&text));
 }
 
-void task_report(struct cli *cli, const json_t *task)
+static void report_task(struct cli *cli, const json_t *task, const char *output)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
@@ -76,18 +76,39 @@ void task_report(struct cli *cli, const json_t *task)
     json_auto_t *entry = NULL;
     struct sw_err ignored;
 
-    if (task == NULL)
-        return;
     client_set_timeout(cli->client, REQUEST_MS);
     url_path(&url, "/services/", js_str(task, "ServiceID"), "/why");
     (void)cli_get(cli, sw_buf_str(&url), &report, &ignored);
     entry = json_incref(find_entry(report, task));
     if (entry == NULL)
         entry = entry_of(task);
+    if (js_get(entry, "Output") == NULL && *output != '\0')
+        js_set_str(entry, "Output", output);
     if (js_get(entry, "Output") == NULL &&
         *js_str(task, "Status.ContainerStatus.ContainerID") != '\0')
         add_log(cli, task, entry);
     client_set_timeout(cli->client, 0);
     service_why_task(&text, entry, sw_now_ns());
+    fputs(sw_buf_str(&text), stderr);
+}
+
+void task_report(struct cli *cli, const json_t *task)
+{
+    if (task != NULL)
+        report_task(cli, task, "");
+}
+
+void task_report_id(struct cli *cli, const char *id, const char *output)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    json_auto_t *task = NULL;
+    struct sw_err ignored;
+
+    client_set_timeout(cli->client, REQUEST_MS);
+    if (*id != '\0' && cmd_get(cli, "/tasks/", id, &task, &ignored) == 0)
+        report_task(cli, task, output);
+    else if (*output != '\0')
+        service_why_output(&text, output);
+    client_set_timeout(cli->client, 0);
     fputs(sw_buf_str(&text), stderr);
 }

@@ -8,5 +8,8 @@
 /** task_report() - describe @task, a borrowed object of the API or NULL, on stderr. Each of its two
  * requests has a timeout, and one that fails only shortens the report. */
 void task_report(struct cli *cli, const json_t *task);
+/** task_report_id() - likewise for the task @id, which may be "" or deleted. @output is used if the cluster
+ * has no other, and may be "". */
+void task_report_id(struct cli *cli, const char *id, const char *output);
 
 #endif

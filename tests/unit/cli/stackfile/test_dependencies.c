@@ -101,7 +101,7 @@ static void unusable_entries_are_ignored_with_a_warning(void **state)
 
         if (strstr(err.msg, cases[i][1]) == NULL)
             fail_msg("%s", err.msg);
-        compose_dependency_names(service(wanted, 0), false, &names);
+        compose_dependency_names(service(wanted, 0), &names);
         assert_int_equal(names.n, 0);
     }
 }

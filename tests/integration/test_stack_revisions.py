@@ -1,0 +1,207 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What users see of revisions: withdrawal, "swarm rollback", "stack history", and remembered options."""
+import json
+
+import pytest
+
+from helpers.cli import swarm
+from helpers.lab import make_lab, wait_for
+from helpers.project_folder import commit, git, write
+from helpers.task_files import inside, wait_content
+
+pytestmark = pytest.mark.slow
+
+SLEEP = ["sleep", "100000"]
+CRASH = ["sh", "-c", "echo no database; exit 3"]
+
+
+@pytest.fixture(scope="module")
+def lab():
+    lab = make_lab("revisions", 1)
+    yield lab
+    lab.down()
+
+
+def service(command=SLEEP, deploy=None, **keys):
+    return {"image": "busybox:1", "command": command, "stop_grace_period": "0s", **keys,
+            "deploy": {"update_config": {"monitor": "1s"}, "restart_policy": {"delay": "100ms"}, **(deploy or {})}}
+
+
+def compose(name="compose.yaml", top=None, **services):
+    return {name: json.dumps({"services": services, **(top or {})})}
+
+
+def history(lab, stack):
+    lines = swarm(lab, "stack", "history", "--format", "json", "--no-trunc", stack).stdout.splitlines()
+    return [json.loads(line) for line in lines]
+
+
+def names(lab, stack):
+    return sorted(swarm(lab, "stack", "services", "--format", "{{.Name}}", stack).stdout.split())
+
+
+def env_of(lab, name):
+    return lab.service(name)["Spec"]["TaskTemplate"]["ContainerSpec"].get("Env", [])
+
+
+def task_of(lab, name):
+    return lab.wait_running(name, 1)[0]["ID"]
+
+
+def test_broken_release_is_withdrawn_as_a_whole(lab, tmp_path):
+    def release(n, web):
+        write(tmp_path, compose(
+            migrate=service(["echo", str(n)]), worker=service(environment={"RELEASE": n}), db=service(),
+            web=service(web, depends_on={"migrate": {"condition": "service_completed_successfully"}})))
+
+    release(1, SLEEP)
+    swarm(lab, "deploy", "broken", cwd=tmp_path)
+    db = task_of(lab, "broken_db")
+    release(2, CRASH)
+    said = swarm(lab, "deploy", "broken", cwd=tmp_path, status=1).stderr
+    assert said.startswith("broken_web: ") and "| no database\n" in said
+    assert "Revision 2 was withdrawn. Stack broken runs revision 1 again.\n" in said
+    assert "Service broken_migrate had completed, and its changes to data were not undone.\n" in said
+    assert env_of(lab, "broken_worker") == ["RELEASE=1"] and task_of(lab, "broken_db") == db
+    assert lab.wait_running("broken_web", 1)[0]["Spec"]["ContainerSpec"]["Args"] == SLEEP
+    assert [t["Spec"]["ContainerSpec"]["Args"] for t in lab.tasks("broken_migrate")].count(["echo", "1"]) == 1
+    assert [(r["Result"], r["Current"]) for r in history(lab, "broken")] == [("worked", True), ("withdrawn", False)]
+
+
+def test_failed_revision_stays_if_it_is_the_first_or_the_file_says_so(lab, tmp_path):
+    pause = {"update_config": {"monitor": "1s", "failure_action": "pause"}}
+    write(tmp_path, compose(web=service(CRASH, pause)))
+    said = swarm(lab, "deploy", "stays", cwd=tmp_path, status=1).stderr
+    assert "no other revision has worked" in said and "| no database\n" in said and "swarm rollback" not in said
+    write(tmp_path, compose(web=service(SLEEP, pause)))
+    swarm(lab, "deploy", "stays", cwd=tmp_path)
+    write(tmp_path, compose(web=service(CRASH, pause)))
+    said = swarm(lab, "deploy", "stays", cwd=tmp_path, status=1).stderr
+    assert "because the failure_action of stays_web says so" in said and "To go back: swarm rollback stays\n" in said
+    assert "returns to revision 2\n" in swarm(lab, "rollback", cwd=tmp_path).stdout
+    assert lab.wait_running("stays_web", 1)[0]["Spec"]["ContainerSpec"]["Args"] == SLEEP
+
+
+def test_rollback_restores_files_secrets_and_services(lab, tmp_path):
+    def release(n, **more):
+        commit(tmp_path, {"page": f"page {n}", "key": f"key {n}", **compose(
+            top={"secrets": {"key": {"file": "key"}}}, db=service(), **more,
+            web=service(volumes=["./page:/page:ro"], secrets=["key"]))})
+        return swarm(lab, "deploy", "back", cwd=tmp_path).stdout
+
+    release(1, old=service())
+    db = task_of(lab, "back_db")
+    assert "Removing service back_old\n" in release(2, new=service())
+    assert names(lab, "back") == ["back_db", "back_new", "back_web"]
+    assert "create  service back_old\n" in swarm(lab, "rollback", "--dry-run", cwd=tmp_path).stdout
+    assert len(history(lab, "back")) == 2
+    swarm(lab, "rollback", cwd=tmp_path)
+    assert names(lab, "back") == ["back_db", "back_old", "back_web"] and task_of(lab, "back_db") == db
+    wait_content(lab, "back_web", "/page", "page 1")
+    wait_content(lab, "back_web", "/run/secrets/key", "key 1")
+    swarm(lab, "stack", "rollback", "back", "--to", 2)
+    wait_content(lab, "back_web", "/page", "page 2")
+    swarm(lab, "stack", "rollback", "back", "--to", 9, status=1)
+    rows = history(lab, "back")
+    assert [r["Origin"] for r in rows] == ["deploy", "deploy", "rollback to 1", "rollback to 2"]
+    assert rows[1]["Commit"] == (tmp_path / ".git" / (tmp_path / ".git/HEAD").read_text().split()[1]).read_text()[:40]
+    write(tmp_path, {"page": "uncommitted"})
+    swarm(lab, "deploy", "back", cwd=tmp_path)
+    assert history(lab, "back")[-1]["Commit"] == rows[1]["Commit"] + "-dirty"
+    assert "\n5 * " in swarm(lab, "stack", "history", "back").stdout
+    swarm(lab, "stack", "rm", "back")
+    assert "has no revisions" in swarm(lab, "stack", "history", "back", status=1).stderr
+
+
+def test_rollback_needs_a_name_unless_one_stack_is_from_this_directory(lab, tmp_path):
+    idle = service(deploy={"replicas": 0})
+    write(tmp_path / "a", {**compose(web=idle), **compose("deploy/two.yaml", web=idle)})
+    swarm(lab, "deploy", "--detach", "one", cwd=tmp_path / "a")
+    swarm(lab, "deploy", "--detach", "-f", "deploy/two.yaml", "two", cwd=tmp_path / "a")
+    assert swarm(lab, "rollback", cwd=tmp_path / "a", status=1).stderr == (
+        "several stacks were deployed from this directory, so name one:\n  swarm rollback one\n  swarm rollback two\n")
+    assert swarm(lab, "rollback", cwd=tmp_path, status=1).stderr.startswith("no stack was deployed from this directory")
+    assert "Stack two, from deploy/two.yaml\n" in swarm(lab, "deploy", "--dry-run", "two", cwd=tmp_path / "a").stdout
+
+
+def test_stack_remembers_its_files_variables_and_profiles(lab, tmp_path):
+    def deploy(*options, cwd=tmp_path / "a", **how):
+        return swarm(lab, "deploy", "--detach", *options, "staging", cwd=cwd, **how).output
+
+    idle = {"replicas": 0}
+    files = {**compose(web=service(deploy=idle, environment={"KEY": "$KEY"}),
+                       mail=service(deploy=idle, profiles=["mail"]), debug=service(deploy=idle, profiles=["debug"])),
+             "compose.override.yaml": "services: {web: {environment: {DEBUG: 1}}}",
+             ".env": "KEY=production\nCOMPOSE_PROFILES=debug\n", "staging.env": "KEY=staging", "other.env": "KEY=other"}
+    write(tmp_path / "a", files)
+    write(tmp_path / "clone", {**files, "src/main.c": ""})
+    deploy("-f", "compose.yaml", "--env-file", "staging.env", "--profile", "mail")
+    assert "deploy: --file compose.yaml --env-file staging.env --profile mail\n" in deploy()
+    assert "No changes." in deploy(cwd=tmp_path / "clone/src")
+    assert env_of(lab, "staging_web") == ["KEY=staging"] and names(lab, "staging") == ["staging_mail", "staging_web"]
+    assert "deploy: --file compose.yaml --profile mail\n" in deploy(env={"COMPOSE_ENV_FILES": "other.env"})
+    (tmp_path / "a/other.env").unlink()
+    assert "deployed with --env-file other.env, which is missing" in deploy(status=1)
+    assert env_of(lab, "staging_web") == ["KEY=other"]
+    deploy("--forget", "env-file")
+    assert env_of(lab, "staging_web") == ["KEY=production"] and names(lab, "staging") == ["staging_mail", "staging_web"]
+    assert "keep    service staging_mail\n" in deploy("--forget", "profile")
+    assert names(lab, "staging") == ["staging_debug", "staging_mail", "staging_web"]
+    deploy("--prune")
+    wait_for("the removal", lambda: names(lab, "staging") == ["staging_debug", "staging_web"])
+
+
+def test_name_from_the_files_finds_the_remembered_options(lab, tmp_path):
+    web = service(deploy={"replicas": 0}, environment={"KEY": "${KEY:?}"})
+    write(tmp_path, {**compose(top={"name": "named"}, web=web), "keys.env": "KEY=1"})
+    swarm(lab, "deploy", "--detach", "--env-file", "keys.env", "named", cwd=tmp_path)
+    assert "Stack named, from keys.env, compose.yaml\n" in swarm(lab, "deploy", "--detach", cwd=tmp_path).stdout
+    swarm(lab, "deploy", "--detach", "-f", "-", cwd=tmp_path, stdin=(tmp_path / "compose.yaml").read_text())
+    assert "--file -, which is standard input" in swarm(lab, "deploy", cwd=tmp_path, status=1).stderr
+
+
+def test_remembered_upload_neither_removes_files_nor_replaces_data(lab, tmp_path):
+    def deploy(*options, cwd=tmp_path / "a", **how):
+        return swarm(lab, "deploy", *options, "uploads", cwd=cwd, **how).output
+
+    commit(tmp_path / "a", {**compose(web=service(volumes=["./conf:/conf", "./db:/db"])), "conf/a": "", "db": "1\0"})
+    write(tmp_path / "a", {"conf/key": "1"})
+    deploy("--upload", "conf")
+    write(tmp_path / "a", {"conf/key": "2"})
+    assert "earlier deploy: --upload ./conf\n" in deploy()
+    wait_content(lab, "uploads_web", "/conf/key", "2")
+    git(tmp_path, "clone", "-q", "a", "clone")
+    assert "were sent with --upload" in deploy(cwd=tmp_path / "clone", status=1)
+    for rows in "2\0", "3\0":
+        with open(inside(lab.wait_running("uploads_web", 1)[0], "/db"), "w") as f:
+            f.write("rows\0")
+        wait_for("the report", lambda: [c for c in lab.api("GET", "/nodes/volumes/copies?name=uploads.db")
+                                        if not c.get("NoData")])
+        write(tmp_path / "a", {"db": rows})
+        assert "would replace or delete data" in deploy(status=1)
+        assert "earlier deploy: --upload ./conf\n" in deploy("--upload", "db")
+        wait_content(lab, "uploads_web", "/db", rows)
+
+
+def test_deploy_keeps_the_replicas_and_its_timeout_ends_only_the_waiting(lab, tmp_path):
+    write(tmp_path, compose(web=service()))
+    swarm(lab, "deploy", "late", cwd=tmp_path)
+    swarm(lab, "service", "scale", "--detach", "late_web=2")
+    write(tmp_path, compose(web=service(["sh", "-c", "sleep 3; touch /ok; sleep 999"],
+                                        healthcheck={"test": "test -e /ok", "interval": "200ms", "retries": 99})))
+    said = swarm(lab, "deploy", "--wait-timeout", "1s", "late", cwd=tmp_path, status=1).stderr
+    assert "late_web: timed out after 1s: " in said and "The deploy goes on" in said
+    wait_for("the result", lambda: history(lab, "late")[-1]["Result"] == "worked", 60)
+    assert len(lab.running("late_web")) == 2
+
+
+def test_large_content_is_uploaded_and_too_many_services_are_refused(lab, tmp_path):
+    keys = {f"k{i}": str(i) * 400_000 for i in range(9)}
+    write(tmp_path, {**keys, **compose(top={"secrets": {k: {"file": k} for k in keys}}, web=service(secrets=[*keys]))})
+    swarm(lab, "deploy", "large", cwd=tmp_path)
+    wait_content(lab, "large_web", "/run/secrets/k8", keys["k8"])
+    assert "No changes." in swarm(lab, "deploy", "--dry-run", "large", cwd=tmp_path).stdout
+    write(tmp_path, {"k8": "x" * 400_000})
+    assert "restart service large_web" in swarm(lab, "deploy", "--dry-run", "large", cwd=tmp_path).stdout
+    write(tmp_path, compose(**{f"s{i}": {"image": "busybox:1"} for i in range(2001)}))
+    assert "has 2001 services, and the limit is 2000" in swarm(lab, "deploy", "large", cwd=tmp_path, status=1).stderr
