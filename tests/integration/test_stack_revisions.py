@@ -183,6 +183,35 @@ def test_remembered_upload_neither_removes_files_nor_replaces_data(lab, tmp_path
         wait_content(lab, "uploads_web", "/db", rows)
 
 
+def test_only_services_that_take_requests_and_write_no_data_start_first(lab, tmp_path):
+    def idle(deploy=None, **keys):
+        return service(deploy={"replicas": 0, **(deploy or {})}, **keys)
+
+    first = {"port": idle(ports=["8471:80"]), "exposed": idle(expose=[80]), "needed": idle(),
+             "route": idle({"labels": {"swarm.route": "order.example.org"}}),
+             "reader": idle(expose=[80], volumes=["v:/v:ro", "/etc/localtime:/etc/localtime"])}
+    others = {"writer": idle(expose=[80], volumes=["v:/v"]), "folder": idle(expose=[80], volumes=["/srv/x:/x"]),
+              "host": idle(ports=[{"target": 80, "published": 8472, "mode": "host"}]), "step": idle(expose=[80]),
+              "exclusive": idle({"labels": {"swarm.exclusive": "true"}}, expose=[80]),
+              "stated": idle({"update_config": {"order": "stop-first"}}, expose=[80]),
+              "worker": idle(depends_on={"needed": {"condition": "service_started"},
+                                         "step": {"condition": "service_completed_successfully"}})}
+    write(tmp_path, compose(top={"volumes": {"v": {}}}, **first, **others))
+    swarm(lab, "deploy", "--detach", "order", cwd=tmp_path)
+    for config in "UpdateConfig", "RollbackConfig":
+        orders = {key: lab.service(f"order_{key}")["Spec"].get(config, {}).get("Order") for key in {**first, **others}}
+        assert {key for key, order in orders.items() if order == "start-first"} == set(first)
+
+
+def test_task_with_a_volume_of_its_image_stops_first(lab, tmp_path):
+    script = "mkdir /data/open || touch /data/twice; trap 'rmdir /data/open; exit' TERM; sleep 999 & wait"
+    for n in 1, 2:
+        write(tmp_path, {"Dockerfile": "FROM busybox:1\nVOLUME /data\n", **compose(db=service(
+            ["sh", "-c", script], build=".", expose=[80], environment={"N": n}, stop_grace_period="10s", image="vol"))})
+        swarm(lab, "deploy", "image", cwd=tmp_path)
+    assert swarm(lab, "service", "exec", "image_db", "ls", "/data").stdout.split() == ["open"]
+
+
 def test_deploy_keeps_the_replicas_and_its_timeout_ends_only_the_waiting(lab, tmp_path):
     write(tmp_path, compose(web=service()))
     swarm(lab, "deploy", "late", cwd=tmp_path)

@@ -27,6 +27,55 @@ bool deploy_writes_host_path(const json_t *mount)
            !text_suffix(js_str(mount, "Source"), ".sock");
 }
 
+/* Others connect to it. Any other service may be a worker or a scheduler, which must not run twice. */
+static bool takes_requests(const struct deploy *d, const json_t *spec)
+{
+    const char *name = js_str(spec, "Name");
+    const json_t *value;
+    const char *key;
+
+    json_object_foreach(js_get(spec, "Labels"), key, value)
+    {
+        if (sw_route_is_label(key))
+            return true;
+    }
+    return js_len(spec, PORTS) > 0 || json_object_get(d->exposing, name) != NULL ||
+           json_object_get(d->awaited, name) != NULL;
+}
+
+static bool uses_host_ports(const json_t *spec)
+{
+    const json_t *each;
+    size_t i;
+
+    json_array_foreach(js_get(spec, PORTS), i, each)
+    {
+        if (js_is(each, "PublishMode", "host"))
+            return true;
+    }
+    return js_is(json_array_get(js_get(spec, "TaskTemplate.Networks"), 0), "Target", "host");
+}
+
+static void set_order(const struct deploy *d, json_t *spec)
+{
+    static const char *const configs[] = { "UpdateConfig", "RollbackConfig" };
+    const json_t *exclusive = json_object_get(js_get(spec, "Labels"), SW_LABEL_EXCLUSIVE);
+
+    if (*js_str(spec, "UpdateConfig.Order") != '\0' ||
+        *js_str(spec, "RollbackConfig.Order") != '\0' ||
+        js_get(spec, "Mode.ReplicatedJob") != NULL || js_get(spec, "Mode.GlobalJob") != NULL ||
+        stack_is_step(d, js_str(spec, "Name")) || !takes_requests(d, spec) ||
+        uses_host_ports(spec) || deploy_may_write_data(spec) ||
+        (exclusive != NULL && sw_setting_value(SW_LABEL_EXCLUSIVE, js_text(exclusive))))
+        return;
+    for (size_t i = 0; i < 2; i++) {
+        if (js_get(spec, configs[i]) == NULL)
+            js_set(spec, configs[i], json_pack("{s:i}", "Parallelism", 1));
+        js_set_str(js_get(spec, configs[i]), "Order", "start-first");
+    }
+    js_put(js_obj(spec, "Labels"), SW_LABEL_DEFAULT_ORDER, "true");
+}
+
 void deploy_set_defaults(struct deploy *d)
 {
     json_t *spec;
@@ -41,6 +90,8 @@ void deploy_set_defaults(struct deploy *d)
                 js_set_int(spec, REPLICAS, js_int(stored_spec(d, spec), REPLICAS));
         }
         deploy_adapt_mounts(d, spec);
+        if (d->is_swarmd)
+            set_order(d, spec);
     }
     compose_add_own_names(js_get(d->wanted, "services"));
 }

@@ -152,3 +152,24 @@ void deploy_adapt_mounts(const struct deploy *d, json_t *spec)
             js_set_str(mount, "Target", js_str(old, "Target"));
     }
 }
+
+bool deploy_may_write_data(const json_t *spec)
+{
+    const json_t *mount;
+    size_t i;
+
+    json_array_foreach(js_get(spec, PROJECT_MOUNTS), i, mount)
+    {
+        const char *source = js_str(mount, "Source");
+        const char *target = js_str(mount, "Target");
+        const bool is_of_task =
+            *source == '\0' && (text_suffix(target, "/node_modules") ||
+                                strcmp(declared_use(spec, target), "disposable") == 0);
+
+        if (js_is(mount, "Type", "bind")
+                ? deploy_writes_host_path(mount) && !is_system_path(source)
+                : !js_is(mount, "Type", "tmpfs") && !js_bool(mount, "ReadOnly") && !is_of_task)
+            return true;
+    }
+    return false;
+}

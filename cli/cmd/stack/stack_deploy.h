@@ -145,6 +145,9 @@ void deploy_print_ports(const struct deploy *d);
 /** deploy_writes_host_path() - whether @mount is a bind mount that may hold data. */
 bool deploy_writes_host_path(const json_t *mount);
 
+/** deploy_may_write_data() - whether a task of @spec can write to a volume or folder that its replacement
+ * would mount too. The mounts must be final. */
+bool deploy_may_write_data(const json_t *spec);
 
 /* ---- stack_conflicts.c ----------------------------------------------------------------------- */
 

@@ -12,6 +12,10 @@
 /* If false, a task that a shutdown of its node has interrupted fails instead of starting again. */
 #define SW_LABEL_AFTER_REBOOT "swarm.resume-after-reboot"
 
+/* The order start-first is not the user's choice. The client cannot know the VOLUMEs of an image, so the leader
+ * stops a task that has one first. */
+#define SW_LABEL_DEFAULT_ORDER "swarm.default-order"
+
 /* In place of the address of an extra host, it stands for the container's own addresses. */
 #define SW_HOST_SELF "self"
 

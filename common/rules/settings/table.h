@@ -161,6 +161,8 @@
           "Lower a ulimit to the hard limit of a node that cannot raise it", SERVICE)              \
     LABEL("swarm.resume-after-reboot", BOOL, "true",                                               \
           "Start an interrupted task again, whatever its restart policy is", SERVICE)              \
+    LABEL("swarm.default-order", BOOL, "false",                                                    \
+          "Use start-first only for tasks whose image has no VOLUME for data", SERVICE)            \
     LABEL("swarm.userns", CHOICE, NULL,                                                            \
           "Run with or without a user namespace, whatever the node's default is",                  \
           .places = SW_ON_CONTAINER | SW_ON_SERVICE, CHOICES("remap", "host"), ANY_CASE,           \

@@ -7,6 +7,7 @@
 #include "common/base/macro.h"
 #include "common/rules/limit.h"
 #include "common/rules/service/exclusive.h"
+#include "common/rules/service/project_labels.h"
 #include "common/rules/settings/settings.h"
 #include "manager/view/exclusive.h"
 #include "manager/view/node/release.h"
@@ -244,6 +245,8 @@ int exclusive_check_order(const struct view *v, const Swarm__V1__ServiceSpec *sp
         if (gets_second_writer(v, spec, c->mounts[i]))
             return refuse_order(spec, c->mounts[i]->source, "", err);
     }
+    if (setting(spec, SW_LABEL_DEFAULT_ORDER))
+        return 0;
     stored = view_as_service(view_by_name(v, VIEW_SERVICE, spec->annotations->name));
     return stored != NULL ? check_slot_volumes(v, spec, stored, err) : 0;
 }

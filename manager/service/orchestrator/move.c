@@ -65,7 +65,7 @@ static bool is_start_first(const struct slot_eval *v, const struct entry *old)
     if (old->vt->node != NULL && node_reboot_is_planned(old->vt->node->n) &&
         !writes_to_mount(old->vt))
         return true;
-    return sw_setting_value(SW_LABEL_REBALANCE, rebalance) || update_start_first(v->svc);
+    return sw_setting_value(SW_LABEL_REBALANCE, rebalance) || succeed_starts_first(v->svc, old);
 }
 
 static bool can_go_on(const struct slot_eval *v, const struct entry *e)

@@ -9,8 +9,11 @@
  *                until the old one has ended
  *   in place     the new task needs what the old one holds (a host-mode port, the node's memory,
  *                the network's last address), so the order is stop-first whatever the service says */
+#include "common/rules/service/project_labels.h"
+#include "common/rules/service/volume_name.h"
 #include "manager/service/orchestrator/dependency.h"
 #include "manager/service/orchestrator/step.h"
+#include "manager/view/service_labels.h"
 #include "manager/volume/local_volume.h"
 #include "manager/volume/replicated/tasks.h"
 
@@ -41,6 +44,22 @@ void succeed_for_address(struct slot_eval *v, struct entry *next)
     next->t = t;
 }
 
+bool succeed_starts_first(const struct svc *s, const struct entry *old)
+{
+    const Swarm__V1__TaskData *data = old->t->status != NULL ? old->t->status->data : NULL;
+    struct sw_labels labels;
+
+    if (!update_start_first(s))
+        return false;
+    labels = service_labels_only(s->msg->spec->annotations);
+    for (size_t i = 0; data != NULL && i < data->n_image_volumes; i++) {
+        if (sw_slot_volume_applies(&labels, data->image_volumes[i]))
+            return !sw_setting_value(SW_LABEL_DEFAULT_ORDER,
+                                     sw_label_get(&labels, SW_LABEL_DEFAULT_ORDER));
+    }
+    return true;
+}
+
 bool succeed_may_stop(const struct slot_eval *v, const struct entry *old, const struct entry *next)
 {
     if (status_current_state(next->t) == SWARM__V1__TASK_STATE__TASK_RUNNING || !is_placed(old->t))
@@ -49,7 +68,7 @@ bool succeed_may_stop(const struct slot_eval *v, const struct entry *old, const 
         return false;
     if (next->t->in_place)
         return !is_placed(next->t) || is_prepared(next->t);
-    return !update_start_first(v->svc) && is_prepared(next->t);
+    return !succeed_starts_first(v->svc, old) && is_prepared(next->t);
 }
 
 bool succeed_may_return(const struct orch_step *x, const struct svc *s, const struct entry *old)
@@ -85,7 +104,7 @@ static bool is_in_the_way(struct slot_eval *v, const struct entry *old, const st
     if (slot_is_over(v->x, old->t))
         return false;
     /* until it is placed, it may still turn out to be in place */
-    if (update_start_first(v->svc) && !e->t->in_place)
+    if (succeed_starts_first(v->svc, old) && !e->t->in_place)
         return status_wanted(old->t) && !is_placed(e->t);
     if (status_wanted(old->t))
         return true; /* @old is told to stop once @e is prepared */
