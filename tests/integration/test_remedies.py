@@ -365,6 +365,22 @@ def test_volume_with_options_gets_them_in_its_mount_or_is_declared_shared(lab: L
     wait_log(lab, "own", 2, 2)
 
 
+def test_disposable_volume_with_options_is_left_without_a_warning(lab: Lab, top: pathlib.Path,
+                                                                  folder: pathlib.Path) -> None:
+    for node in 1, 2:
+        swarm(lab, "volume", "create", "-o", "type=none", "-o", "o=bind", "-o", f"device={folder}", "spool", node=node)
+    start_on_node2(lab, "spool", "source=spool,")
+    wait_reported(lab, "spool")
+    said = set_availability(lab, 2, "drain")
+    assert "may start elsewhere without it; if that data may be lost" in said
+    wait_log(lab, "spool", 1)
+    update(lab, "spool", label(said, "disposable"))
+    set_availability(lab, 2, "active")
+    assert "spool" not in set_availability(lab, 1, "drain")
+    wait_log(lab, "spool", 2, 2)
+    assert (top / "1" / folder.name / "log").read_text() == "node1\n"
+
+
 # ---- drains and constraints ----
 
 def test_task_that_has_left_its_volume_returns_or_keeps_the_new_copy(lab: Lab) -> None:

@@ -42,6 +42,8 @@ const char *check_node_word(const struct view *v, uint64_t node);
 /** check_stack_of_mount() - the stack whose file declares the volume of @m; NULL if it is external. Borrowed. */
 const char *check_stack_of_mount(const Swarm__V1__Mount *m);
 
+/** check_only_names() - true if @spec, which may be NULL, keeps data in @volume, and gives it no driver options. */
+bool check_only_names(const Swarm__V1__ServiceSpec *spec, const char *volume);
 /** check_is_plain() - true if a shell and the option --mount take @text as it is. */
 bool check_is_plain(const char *text);
 /** check_node_for() - a node that meets the constraints of @spec, or NULL. If possible it is the one with the key

@@ -111,7 +111,7 @@ static void warn_of_replicas(const struct data_change *c, struct data_answer *a)
 /* ---- volumes that tasks do not follow -------------------------------------------------------- */
 
 /* @spec may be NULL. */
-static bool only_names(const Swarm__V1__ServiceSpec *spec, const char *volume)
+bool check_only_names(const Swarm__V1__ServiceSpec *spec, const char *volume)
 {
     for (size_t i = 0; spec != NULL && i < spec->task->container->n_mounts; i++) {
         const Swarm__V1__Mount *m = spec->task->container->mounts[i];
@@ -127,8 +127,8 @@ static bool only_names(const Swarm__V1__ServiceSpec *spec, const char *volume)
 static void warn_of_own_options(const struct data_change *c, const Swarm__V1__Mount *m,
                                 struct data_answer *a)
 {
-    if (!only_names(c->next, m->source) ||
-        only_names(c->service != NULL ? c->service->s->spec : NULL, m->source))
+    if (!check_only_names(c->next, m->source) ||
+        check_only_names(c->service != NULL ? c->service->s->spec : NULL, m->source))
         return;
     sw_list_each(l, view_list(c->view, VIEW_NODE))
     {
