@@ -282,19 +282,25 @@ static void assert_runs_with(uint64_t service, uint64_t slot, const char *name)
     assert_true(local_volume_claim(t, name)->must_exist);
 }
 
-static void task_waits_for_the_slot_volume_of_its_image(void **state)
+static void add_image_volume(uint64_t db)
 {
-    const uint64_t db = model_create(&m, VIEW_SERVICE, build_service("db", 2));
     struct txn *x = model_begin(&m);
     struct volume_batch b = { .view = m.view, .txn = x };
 
-    (void)state;
     assert_true(volume_usage_add_path(&b, "db", "/data"));
     /* The image is known to have it, although the statuses of this model do not say so. */
     pb_set_string(&volume_batch_edit(&b, "@db")->image,
                   view_service(m.view, db)->s->spec->task->container->image);
     volume_batch_write(&b, false);
     model_commit(&m, x);
+}
+
+static void task_waits_for_the_slot_volume_of_its_image(void **state)
+{
+    const uint64_t db = model_create(&m, VIEW_SERVICE, build_service("db", 2));
+
+    (void)state;
+    add_image_volume(db);
     run();
     save(task(db, 1)->node, "db.data.1");
     restore(3);
@@ -535,13 +541,9 @@ static void advice_for_a_missing_folder_does_not_overwrite_another(void **state)
 static void removed_service_finds_the_slot_volume_of_its_image_again(void **state)
 {
     uint64_t db = model_create(&m, VIEW_SERVICE, on_n2(build_service("db", 1)));
-    struct txn *x = model_begin(&m);
-    struct volume_batch b = { .view = m.view, .txn = x };
 
     (void)state;
-    assert_true(volume_usage_add_path(&b, "db", "/data"));
-    volume_batch_write(&b, false);
-    model_commit(&m, x);
+    add_image_volume(db);
     run();
     model_delete(&m, db);
     run();
