@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/base/parse.h"
 #include "common/crypto/seal.h"
 #include "common/crypto/secret.h"
 #include "common/io/file.h"
@@ -136,7 +137,7 @@ uint64_t member_files_machine_id(struct member_files *f)
     path_of(f->dir, "machine-id", path);
     if (sw_file_read(path, MACHINE_ID_CHARS + 1, &stored, &err) == 0 &&
         strspn(sw_buf_str(&stored), "0123456789abcdef") == MACHINE_ID_CHARS)
-        f->machine_id = strtoull(sw_buf_str(&stored), NULL, 16);
+        (void)sw_uint_scan(&(const char *){ sw_buf_str(&stored) }, 16, &f->machine_id);
     if (f->machine_id != 0)
         return f->machine_id;
     while (f->machine_id == 0) {
