@@ -15,21 +15,13 @@
 
 /* POST routes that change nothing. Here '*' matches one path segment. */
 static const char *const unlogged_posts[] = {
-    "/containers/*/wait",
-    "/containers/*/resize",
-    "/exec/*/resize",
-    "/session",
-    "/configs/*/compare",
-    "/nodes/df",
-    "/nodes/volumes",
-    "/nodes/diagnose",
-    "/nodes/*/ping",
-    "/services/preview",
-    "/snapshots/list",
-    "/snapshots/local/list",
-    "/snapshots/probe",
-    "/nodes/*/volumes/*/check-project",
-    "/services/preview-deploy",
+    "/containers/*/wait", "/containers/*/resize",
+    "/exec/*/resize",     "/session",
+    "/configs/*/compare", "/nodes/df",
+    "/nodes/volumes",     "/nodes/diagnose",
+    "/nodes/*/ping",      "/services/preview",
+    "/snapshots/list",    "/snapshots/local/list",
+    "/snapshots/probe",   "/nodes/*/volumes/*/check-project",
 };
 
 /* GET routes that return data or keys. Here '*' matches any text. */

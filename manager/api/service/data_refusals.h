@@ -12,7 +12,4 @@
 bool api_refuse_for_data(const struct api *a, struct http_request *req,
                          const Swarm__V1__ServiceSpec *spec, const struct view_service *s);
 
-/** api_reply_data_refusals() - answer POST /services/preview-deploy, whose body has all specifications of a deploy. */
-void api_reply_data_refusals(const struct api *a, struct http_request *req);
-
 #endif

@@ -391,12 +391,6 @@ static void preview(struct http_request *req, void *arg)
     http_reply_json(req, 200, answer);
 }
 
-static void preview_deploy(struct http_request *req, void *arg)
-{
-    if (enter_with_spec(arg, req, NULL))
-        api_reply_data_refusals(arg, req);
-}
-
 /* 1.9 documents this route. A removal now keeps all data, so there is nothing to warn of. */
 static void preview_removal(struct http_request *req, void *arg)
 {
@@ -462,7 +456,6 @@ const struct http_route api_service_routes[] = {
     { "GET", "/services", list, HTTP_BODY_WHOLE, 0 },
     { "POST", "/services/create", create, HTTP_BODY_WHOLE, 0 },
     { "POST", "/services/preview", preview, HTTP_BODY_WHOLE, 0 },
-    { "POST", "/services/preview-deploy", preview_deploy, HTTP_BODY_WHOLE, 0 },
     { "GET", "/services/{id}", inspect, HTTP_BODY_WHOLE, 0 },
     { "POST", "/services/{id}/update", update, HTTP_BODY_WHOLE, 0 },
     { "DELETE", "/services/{id}", remove_service, HTTP_BODY_WHOLE, 0 },

@@ -123,7 +123,7 @@ static bool needs_examination(const struct data_deploy *d, const struct check_se
     const Swarm__V1__ContainerSpec *c = s->spec->task->container;
 
     if (was == NULL)
-        return d->scope != DATA_DEPLOY_PREVIEWED;
+        return true;
     if (c->n_mounts != was->task->container->n_mounts ||
         volume_policy_follows(s->spec) != volume_policy_follows(was))
         return true;
@@ -135,7 +135,7 @@ static bool needs_examination(const struct data_deploy *d, const struct check_se
             (strstr(m->source, "{{") != NULL && !pb_equal(s->spec->annotations, was->annotations)))
             return true;
     }
-    return d->scope != DATA_DEPLOY_PREVIEWED && local_data_any(d->view, s->stored->s, was->task) &&
+    return local_data_any(d->view, s->stored->s, was->task) &&
            (mode_replicas(s->spec) > mode_replicas(was) ||
             !pb_equal(s->spec->task->placement, was->task->placement) ||
             volume_policy_spreads(s->spec) != volume_policy_spreads(was));
@@ -184,9 +184,6 @@ void data_refuse(const struct data_deploy *d, struct sw_strs *out)
     if (is_needed) {
         add_other_services(&k);
         refuse_empty_starts(&k);
-    }
-    /* Between the requests of a deploy, its services may well contradict each other. */
-    if (is_needed && d->scope != DATA_DEPLOY_PREVIEWED) {
         refuse_other_stacks_volumes(&k);
         refuse_apart(&k);
     }

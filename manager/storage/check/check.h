@@ -15,9 +15,8 @@ struct data_deploy {
     const char *dropped; /* as for rename_begin() */
     bool prunes;         /* those services will be removed first */
     enum data_deploy_scope {
-        DATA_DEPLOY_REQUEST,   /* other services of the stack may be changed next */
-        DATA_DEPLOY_WHOLE,     /* these are all of its services */
-        DATA_DEPLOY_PREVIEWED, /* a request of a deploy whose whole has been accepted */
+        DATA_DEPLOY_REQUEST, /* other services of the stack may be changed next */
+        DATA_DEPLOY_WHOLE,   /* these are all of its services */
     } scope;
 };
 

@@ -685,8 +685,7 @@ void refuse_empty_starts(const struct check_cluster *k)
             if (rename_runs_same_program(old->s->spec, s->spec))
                 compare(k, s, old);
         }
-        if (k->deploy->scope != DATA_DEPLOY_PREVIEWED)
-            compare_leftovers(k, s, &all);
+        compare_leftovers(k, s, &all);
     }
     sw_free(all.v);
 }

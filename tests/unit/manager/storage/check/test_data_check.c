@@ -443,15 +443,12 @@ static void label_that_changes_the_name_of_a_volume_is_a_rename(void **state)
     expect(request(labelled(with("s_db", source), "v", "two")), "its data is in volume one on n0");
 }
 
-static void accepted_deploy_is_not_refused_halfway(void **state)
+static void deploy_that_mounts_the_former_volume_too_is_accepted(void **state)
 {
-    const struct data_deploy d = { .scope = DATA_DEPLOY_PREVIEWED };
-
     (void)state;
     model_delete(&m, deploy(with("old_db", "old_data"), ""));
     run();
     assert_string_equal(deploy_both(with("new_db", "new_data"), with("new_dump", "old_data")), "");
-    assert_string_equal(refusals(d, (Swarm__V1__Service *[]){ with("new_db", "new_data") }, 1), "");
 }
 
 /* ---- one name is one volume ------------------------------------------------------------------ */
@@ -613,9 +610,6 @@ static void stack_can_change_the_constraints_of_its_services_one_at_a_time(void 
     assert_string_equal(deploy_both(on_n2(with("s_a", "data")), on_n2(with("s_b", "data"))), "");
     expect(deploy_both(on_n2(with("s_a", "data")), on_n0(with("s_b", "data"))), "no node meets");
     expect(request(on_n2(with("s_c", "data"))), "no node meets");
-    assert_string_equal(refusals((struct data_deploy){ .scope = DATA_DEPLOY_PREVIEWED },
-                                 (Swarm__V1__Service *[]){ on_n2(with("s_c", "data")) }, 1),
-                        "");
 }
 
 static void services_with_separate_copies_keep_deploying(void **state)
@@ -909,7 +903,7 @@ int main(void)
         T(import_that_no_task_has_used_is_not_renamed_away),
         T(service_whose_constraints_exclude_its_import_does_not_start_empty),
         T(label_that_changes_the_name_of_a_volume_is_a_rename),
-        T(accepted_deploy_is_not_refused_halfway),
+        T(deploy_that_mounts_the_former_volume_too_is_accepted),
         T(services_with_data_on_different_nodes_cannot_share_a_volume),
         T(folder_connects_services_only_once_it_is_written),
         T(replicas_with_data_on_different_nodes_cannot_share_a_volume),
