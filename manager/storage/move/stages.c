@@ -19,7 +19,8 @@
 #include "manager/volume/record.h"
 
 /* How long a move waits for its tasks to run again. */
-#define RESUME_NS (30 * SW_NS_PER_S)
+#define INSTALL_NS (120 * SW_NS_PER_S) /* for a target to rename a copy that it has verified */
+#define RESUME_NS  (30 * SW_NS_PER_S)
 /* A report of progress causes no step, and gets its time from the next one. */
 #define PROGRESS_CHECK_NS (10 * SW_NS_PER_S)
 
@@ -345,6 +346,17 @@ static bool was_installed(const struct move *m)
     return true;
 }
 
+/* True if the commit is older than the last restore, and the target has had time to install a copy. */
+static bool has_nothing_to_install(const struct move *m)
+{
+    const uint64_t restored_ns = view_cluster(m->s->view)->restored_ns;
+    const Swarm__V1__NodeStatus *target = m->target->n->status;
+
+    return m->record->stage_ns < restored_ns && node_is_ready(m->target->n) &&
+           target->restored_ns == restored_ns && m->reports->target.error[0] == '\0' &&
+           has_passed(m, (int64_t)SW_MAX(restored_ns, target->since_ns), INSTALL_NS);
+}
+
 /* The store may have been restored from a backup that was taken in the stage COMMITTED. If the nodes
  * have ended the move since, the target refuses INSTALL, because it already has these volumes.
  * If they have moved on from there, only the source fails, because it has nothing to freeze. */
@@ -355,7 +367,7 @@ static bool has_already_ended(const struct move *m)
     if (has_no_source && has_moved_on(m))
         return true;
     if (has_no_source && local_volume_on(m->source, m->record->volumes[0]) == NULL &&
-        was_installed(m))
+        (was_installed(m) || has_nothing_to_install(m)))
         return true;
     return m->reports->target.error[0] != '\0' && only_target_has_volumes(m);
 }

@@ -405,6 +405,31 @@ static void restored_move_ends_if_the_volume_was_moved_again(void **state)
     assert_int_equal(task_of(db)->status->reason, SW_REASON_VOLUME_HELD);
 }
 
+/* The node to which it was moved afterwards is lost. */
+static void restored_move_ends_if_no_node_has_the_volume(void **state)
+{
+    struct txn *x;
+
+    (void)state;
+    (void)database(NULL);
+    move_until(0, 1, MOVE_STAGE(COMMITTED));
+    w.nodes[0].copies[0] = w.nodes[1].copies[0] = (struct copy){ 0 };
+    w.nodes[0].error = "the source node has no volume named a";
+    w.nodes[1].slow = true;
+    wait_s(300);
+    assert_int_equal(world_last_move(&w)->stage, MOVE_STAGE(COMMITTED));
+    x = model_begin(&w.m);
+    ((Swarm__V1__Cluster *)txn_edit(x, view_object(w.m.view, view_cluster(w.m.view)->meta->key)))
+        ->restored_ns = (uint64_t)w.m.now_ns;
+    txn_edit_node(x, view_node(w.m.view, w.nodes[1].key))->status->restored_ns =
+        (uint64_t)w.m.now_ns;
+    model_commit(&w.m, x);
+    wait_s(110);
+    assert_int_equal(world_last_move(&w)->stage, MOVE_STAGE(COMMITTED));
+    wait_s(20);
+    assert_int_equal(world_last_move(&w)->stage, MOVE_STAGE(COMPLETE));
+}
+
 /* The target has not heard of the abort, and still has its final copy. */
 static void restored_move_is_aborted_if_its_source_was_released(void **state)
 {
@@ -1840,6 +1865,7 @@ int main(void)
         TEST(stall_is_measured_from_the_last_progress),
         TEST(restored_move_ends_if_only_the_target_has_the_volume),
         TEST(restored_move_ends_if_the_volume_was_moved_again),
+        TEST(restored_move_ends_if_no_node_has_the_volume),
         TEST(restored_move_is_aborted_if_its_source_was_released),
         TEST(restored_commit_is_undone_if_its_source_was_released),
         TEST(target_holds_the_volume_after_a_restored_commit_was_undone),
