@@ -35,6 +35,7 @@ void volume_check_choice(struct data_volume *v, const struct node *chosen, write
                          bool empty)
 {
     v->chosen_index = view_index(cluster.committed);
+    v->was_chosen = true;
     for (unsigned i = 0; i < cluster.n_nodes; i++) {
         const write_set here = history_on_machine(v, cluster.nodes[i]);
         const write_set other = here & ~kept & (cluster.nodes[i] == chosen ? v->written : here);
@@ -101,7 +102,7 @@ void volume_check_wait(const struct data_service *d, uint64_t slot, uint32_t rea
             continue;
         written |= v->written != 0;
         tied |= v->written != 0 || (!v->ties_when_written && v->had_writer);
-        tied |= v->name[0] == '/' && v->chosen_index != 0; /* the user says that it has data */
+        tied |= v->name[0] == '/' && v->was_chosen; /* the user says that it has data */
         forked |= (v->overlooked | v->left) != 0;
     }
     if ((reason == SW_REASON_VOLUME_NOT_REPORTED && !restored) ||
