@@ -336,6 +336,18 @@ static enum volume_verdict judge_lost(const struct placement *p, struct volume_w
     return judge_unavailable(p, w, "was removed", since_ns);
 }
 
+/* A job, or a service without replicas, has data there too. */
+static bool has_other_service(const struct placement *p, const struct volume_need *n)
+{
+    for (size_t i = 0; i < n->home->n_users; i++) {
+        const struct view_service *s = volume_user_service(p->view, n->record, n->home->users[i]);
+
+        if (s != NULL && s != p->q->task->service)
+            return true;
+    }
+    return false;
+}
+
 static enum volume_verdict judge_excluded(const struct placement *p, struct volume_wait *w,
                                           const struct volume_fit *fit)
 {
@@ -348,7 +360,9 @@ static enum volume_verdict judge_excluded(const struct placement *p, struct volu
         return VOLUME_WAIT;
     /* The constraints of one service must not take the others off their data. */
     if ((w->limit_ns == 0 || (!fit->is_apart && n->home == n->bound)) &&
-        !has_task(p, n->home->node, n->name, TASKS_OF_OTHER_SERVICES))
+        !has_task(p, n->home->node, n->name, TASKS_OF_OTHER_SERVICES) &&
+        !(n->home != n->bound && has_other_service(p, n) &&
+          volume_policy_drain_moves(p->view, p->spec)))
         return VOLUME_LEAVE;
     w->limit_ns = 0;
     return VOLUME_WAIT;
@@ -394,18 +408,6 @@ static enum volume_verdict judge(const struct placement *p, struct volume_wait *
         return judge_unavailable(p, w, "is drained", -1);
     w->why = fit.refusal;
     return VOLUME_CROWDED;
-}
-
-/* A job, or a service without replicas, has data there too. */
-static bool has_other_service(const struct placement *p, const struct volume_need *n)
-{
-    for (size_t i = 0; i < n->home->n_users; i++) {
-        const struct view_service *s = volume_user_service(p->view, n->record, n->home->users[i]);
-
-        if (s != NULL && s != p->q->task->service)
-            return true;
-    }
-    return false;
 }
 
 /* The first available home decides, and the slot's own come before those that are new to it. Return: true if the

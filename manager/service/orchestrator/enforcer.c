@@ -91,7 +91,7 @@ bool enforce_is_gradual(const struct svc *s, const struct entry *e)
         s->msg->spec->replicated->replicas > update_config(s)->parallelism)
         return true;
     /* Only a task that is stopped reports whether it has written. */
-    if (s->mode == SVC_REPLICATED && may_have_local_data(e->t))
+    if ((s->mode == SVC_REPLICATED || s->mode == SVC_JOB) && may_have_local_data(e->t))
         return true;
     /* The data may be on a file server, where the replacement would be a second writer. */
     for (size_t i = 0; s->mode == SVC_REPLICATED && c != NULL && i < c->n_mounts; i++) {

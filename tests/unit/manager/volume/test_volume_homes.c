@@ -453,6 +453,29 @@ static void each_run_of_a_job_is_at_the_home(void **state)
     assert_waits(job, 0, REASON(DOWN), 0, "swarm ");
 }
 
+static void job_that_a_label_excludes_leaves_an_unwritten_home(void **state)
+{
+    Swarm__V1__Service *s = with(build_job("resize", 1, 1), PROJECT, "data");
+
+    (void)state;
+    build_constraint(s, "node.labels.disk!=none");
+    const uint64_t job = deploy(s);
+    model_node_label(&m, n[0], "disk", "none");
+    elapse(6);
+    assert_runs(job, 0, 1, "");
+}
+
+static void new_service_that_asks_for_moves_does_not_leave_the_data_of_another(void **state)
+{
+    const uint64_t db = deploy_db(NAMED, "new");
+
+    (void)state;
+    set_replicas(db, 0);
+    const uint64_t app =
+        deploy(only_on(labeled(labeled(service("app", 1, NAMED), LOST, "new"), DRAIN, "move"), 1));
+    assert_waits(app, 1, REASON(NODE_REFUSES), 0, "swarm volume move data ");
+}
+
 static void reader_runs_at_the_home_without_a_token_and_waits_for_it(void **state)
 {
     (void)state;
@@ -882,6 +905,8 @@ int main(void)
         M(scaling_down_in_an_outage_keeps_the_slot_with_the_data),
         M(global_service_has_no_home_and_its_copies_hold_nothing),
         M(each_run_of_a_job_is_at_the_home),
+        M(job_that_a_label_excludes_leaves_an_unwritten_home),
+        M(new_service_that_asks_for_moves_does_not_leave_the_data_of_another),
         M(reader_runs_at_the_home_without_a_token_and_waits_for_it),
         M(reader_without_a_writer_fails_over_and_later_joins_the_writer),
         M(reader_waits_for_files_that_a_user_has_imported),
