@@ -518,7 +518,7 @@ def remedies_for_local_volumes_that_are_not_on_the_primary(c, db):
         start_logger(c, "moved", standby)
         c.swarm("service", "update", "--detach", "--mount-add", mount, "moved")
         said = why(c, "moved", "is not the primary of its replicated volume")
-        c.swarm(*command(said, "volume move"), "moved", primary.name)
+        c.swarm(*command(said, "volume move", NODE=primary.name))
         wait_log("moved", standby, primary)
         c.swarm("service", "rm", "moved")
 
