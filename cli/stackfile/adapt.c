@@ -152,12 +152,14 @@ static void adapt_restart(const struct adapter *a, const char *name, struct yn *
     }
     if (never)
         set_default_text(service, "deploy.restart_policy.condition", "none", restart);
-    /* A task that exits early pauses an update even with status 0. With one replica, there is no
-     * other task that the pause would protect. */
+    /* A task that exits early pauses an update or rollback even with status 0. With one replica, there is
+     * no other task that the pause would protect. */
     if ((*mode == '\0' || strcmp(mode, "replicated") == 0) &&
         yn_number(yn_at(service, "deploy.replicas")) <= 1 &&
-        yn_get(yn_at(service, "deploy.labels"), SW_CRON) == NULL)
+        yn_get(yn_at(service, "deploy.labels"), SW_CRON) == NULL) {
         set_default_text(service, "deploy.update_config.failure_action", "continue", restart);
+        set_default_text(service, "deploy.rollback_config.failure_action", "continue", restart);
+    }
 }
 
 /* ---- the container --------------------------------------------------------------------------- */

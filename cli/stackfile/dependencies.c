@@ -88,19 +88,22 @@ json_t *compose_awaited(const json_t *services)
 /* ---- the label ------------------------------------------------------------------------------- */
 
 /* In a compose project such a service runs once. By default a swarm would restart it forever, and
- * pause its update because the new task has ended early. */
+ * pause its update or rollback because the new task has ended early. */
 static void run_once_by_default(json_t *spec)
 {
+    static const char *const configs[] = { "UpdateConfig", "RollbackConfig" };
     bool job = js_get(spec, "Mode.ReplicatedJob") != NULL || js_get(spec, "Mode.GlobalJob") != NULL;
 
     if (spec == NULL || job)
         return;
     if (*js_str(spec, CONDITION) == '\0')
         js_set_str(spec, CONDITION, "on-failure");
-    if (js_get(spec, "UpdateConfig") == NULL)
-        js_set_int(spec, "UpdateConfig.Parallelism", 1);
-    if (*js_str(spec, "UpdateConfig.FailureAction") == '\0')
-        js_set_str(spec, "UpdateConfig.FailureAction", "continue");
+    for (size_t i = 0; i < 2; i++) {
+        if (js_get(spec, configs[i]) == NULL)
+            js_set(spec, configs[i], json_pack("{s:i}", "Parallelism", 1));
+        if (*js_str(js_get(spec, configs[i]), "FailureAction") == '\0')
+            js_set_str(js_get(spec, configs[i]), "FailureAction", "continue");
+    }
 }
 
 static void warn_ignored(const struct conversion *x, const struct sw_err *why)

@@ -11,7 +11,7 @@
  *          its dependencies. "restart_with" is added: {service: [dependencies with restart: true]}.
  *
  * For a service whose completion is awaited, the restart condition defaults to "on-failure" and the
- * failure action of updates to "continue".
+ * failure action of updates and rollbacks to "continue".
  *
  * An entry that is invalid, names an undefined service or closes a cycle is left out, with a warning
  * to @world.

@@ -104,6 +104,7 @@ static void restart_has_the_meaning_of_compose(void **state)
     (void)state;
     check(WEB("restart: no"), TASK "RestartPolicy", "{'Condition':'none'}");
     check(WEB("restart: no"), "UpdateConfig.FailureAction", "'continue'");
+    check(WEB("restart: no"), "RollbackConfig.FailureAction", "'continue'");
     check(WEB("restart: 'on-failure:3'"), TASK "RestartPolicy",
           "{'Condition':'on-failure','MaxAttempts':3}");
     check(WEB("restart: on-failure, scale: 3"), "UpdateConfig", "");

@@ -58,6 +58,7 @@ static void services_follow_their_dependencies_and_get_the_label(void **state)
     assert_string_equal(js_str(service(wanted, 1), "TaskTemplate.RestartPolicy.Condition"),
                         "on-failure");
     assert_string_equal(js_str(service(wanted, 1), "UpdateConfig.FailureAction"), "continue");
+    assert_string_equal(js_str(service(wanted, 1), "RollbackConfig.FailureAction"), "continue");
     assert_string_equal(label(service(wanted, 2)),
                         "other_proxy,st_db:healthy,st_debug:started:optional,st_migrate:completed");
     assert_int_equal(js_len(wanted, "restart_with.st_app"), 1);
