@@ -6,6 +6,7 @@
 #include "manager/api/stack/steps.h"
 #include "manager/view/predicates.h"
 #include "manager/view/service_labels.h"
+#include "manager/volume/rename.h"
 #include "manager/volume/shared_mount.h"
 #include "proto/pb.h"
 
@@ -89,10 +90,11 @@ static bool shares_port(const Swarm__V1__EndpointSpec *a, const Swarm__V1__Endpo
     return false;
 }
 
-/* What two services already share, they can go on sharing. */
+/* What two services already share, they can go on sharing, unless one only waits for the removal of the other. */
 static bool takes_from(const struct view *v, const Swarm__V1__ServiceSpec *next,
-                       const Swarm__V1__ServiceSpec *old)
+                       const Swarm__V1__Service *removed)
 {
+    const Swarm__V1__ServiceSpec *old = removed->spec;
     const struct view_service *s;
 
     if (next == NULL || strcmp(next->annotations->name, old->annotations->name) == 0)
@@ -100,7 +102,7 @@ static bool takes_from(const struct view *v, const Swarm__V1__ServiceSpec *next,
     if (!shares_port(next->endpoint, old->endpoint) && shared_mount_find(old, next) == NULL)
         return false;
     s = view_as_service(view_by_name(v, VIEW_SERVICE, next->annotations->name));
-    return s == NULL ||
+    return s == NULL || rename_position(s->s, removed->meta->key) < s->s->n_renamed_from ||
            (shares_port(next->endpoint, old->endpoint) &&
             !shares_port(s->s->spec->endpoint, old->endpoint)) ||
            (shared_mount_find(old, next) != NULL && shared_mount_find(old, s->s->spec) == NULL);
@@ -117,8 +119,7 @@ bool stack_make_room(struct stack_step *x)
         const Swarm__V1__Service *old = view_service(x->view, others.v[i])->s;
         size_t k = 0;
 
-        while (k < m->n_services + m->n_kept &&
-               !takes_from(x->view, spec_at(x->view, m, k), old->spec))
+        while (k < m->n_services + m->n_kept && !takes_from(x->view, spec_at(x->view, m, k), old))
             k++;
         if (k == m->n_services + m->n_kept || is_running_step(x, others.v[i]))
             continue;

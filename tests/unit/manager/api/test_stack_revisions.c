@@ -393,6 +393,18 @@ static void withdrawal_does_not_bring_back_a_kept_service_that_was_removed(void 
     assert_null(service("kept"));
 }
 
+static void service_that_waits_for_its_former_name_never_runs_beside_it(void **state)
+{
+    (void)state;
+    deploy(entry("old", "db:1", WITH_DATA), NULL);
+    works();
+    submit(STACK_KIND(DEPLOY), json_pack("{s:[o]}", "Services", entry("new", "db:1", WITH_DATA)));
+    assert_int_equal(task_of("new"), 0);
+    deploy(entry("new", "db:1", WITH_DATA), NULL);
+    assert_null(service("old"));
+    assert_int_not_equal(task_of("new"), 0);
+}
+
 int main(void)
 {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
@@ -408,6 +420,7 @@ int main(void)
         TEST(step_that_the_restored_revision_lacks_is_removed_only_when_it_has_ended),
         TEST(rollback_leaves_an_unchanged_job_and_the_credentials_alone),
         TEST(withdrawal_does_not_bring_back_a_kept_service_that_was_removed),
+        TEST(service_that_waits_for_its_former_name_never_runs_beside_it),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
