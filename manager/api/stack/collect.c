@@ -100,17 +100,25 @@ static void need_revisions(struct collection *c)
     }
 }
 
-/* Service.history has the specifications of the tasks that have not ended. */
-static void need_service(struct collection *c, const Swarm__V1__Service *s)
+static void need_service(struct collection *c, const struct view_service *vs)
 {
+    const Swarm__V1__Service *s = vs->s;
+    uint64_t version = s->spec_version;
     const Swarm__V1__ServiceSpec *const specs[] = { s->spec, s->previous_spec,
                                                     update_attempt_target(s) };
 
     need(c, stack_member(c->x->view, s) != NULL ? stack_member(c->x->view, s)->item : 0);
     for (size_t i = 0; i < SW_ARRAY_LEN(specs); i++)
         (void)need_parts(c, specs[i] != NULL ? specs[i]->task : NULL, false);
-    for (size_t i = 0; i < s->n_history; i++)
-        (void)need_parts(c, s->history[i]->task, false);
+    sw_list_each(l, &vs->tasks)
+    {
+        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
+
+        if (status_ended(t->t) || t->t->spec_version == version)
+            continue;
+        version = t->t->spec_version;
+        (void)need_parts(c, view_task_spec(t, NULL), false);
+    }
 }
 
 static void delete_unless_needed(struct collection *c, enum view_kind kind, const void *msg)
@@ -152,7 +160,7 @@ bool stack_collect(struct stack_step *x)
     while (is_empty && s->n_revisions > 0)
         pb_free(s->revisions[--s->n_revisions]);
     for (size_t i = 0; i < services.n; i++)
-        need_service(&c, view_service(x->view, services.v[i])->s);
+        need_service(&c, view_service(x->view, services.v[i]));
     if (s != NULL)
         need_revisions(&c);
     resource_each(r, x->view, RESOURCE_STACK_ITEM)
