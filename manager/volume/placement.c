@@ -250,6 +250,12 @@ static bool is_to_spread(const struct placement *p, const Swarm__V1__VolumeCopy 
 
     if (p->key == 0 || user->n_slots == 1)
         return false;
+    /* The only room there is that of the replica whose data it is, even while that has no task. */
+    if (volume_policy_replicas_per_node(p->spec) == 1 && bound->slot != p->key &&
+        bound->slot <= mode_replicas(p->spec) && mode_is_replicated(p->spec) &&
+        volume_users_have(bound->users, bound->n_users,
+                          (struct volume_slot){ p->slot.service, bound->slot }))
+        return true;
     return fit_of(p->q, bound->node).is_displaced ||
            (!bound->has_data && user->slots[0] != p->slot.number);
 }
@@ -675,8 +681,6 @@ static bool is_reserved(const struct view_task *t, const Swarm__V1__VolumeCopy *
     const uint64_t most = volume_policy_replicas_per_node(spec);
 
     return most != 0 && user != NULL &&
-           !volume_users_have(home->users, home->n_users,
-                              (struct volume_slot){ user->service, t->t->slot }) &&
            (is_limited ? volume_user_position(user, mode_replicas(spec) + 1) : user->n_slots) >=
                most;
 }
@@ -699,7 +703,9 @@ static bool is_occupied(const struct volume_answer *a, const struct volume_need 
         return false;
     is_limited =
         volume_policy_wait_ns(a->question.view, spec, n->record, n->home) != SW_LOST_VOLUME_WAIT;
-    return there->n_users > 0 ? is_reserved(a->question.task, there, is_limited) : !is_limited;
+    return there->n_users > 0
+               ? there != n->bound && is_reserved(a->question.task, there, is_limited)
+               : !is_limited;
 }
 
 static bool users_can_follow(const struct volume_answer *a, const struct volume_need *n,
@@ -892,6 +898,7 @@ void volume_place(const struct volume_tracker *t, const struct volume_question *
                   struct volume_answer *out)
 {
     const struct view_service *s = q->task->service;
+    const struct view_node *silent;
     struct placement p = {
         .tracker = t, .records = t->batch, .q = q, .view = q->view, .answer = out
     };
@@ -912,6 +919,12 @@ void volume_place(const struct volume_tracker *t, const struct volume_question *
             (struct volume_need){ .name = out->volumes.names[i], .flags = out->volumes.flags[i] };
     if (volume_policy_follows(p.spec))
         locate(&p);
+    /* No move can start while a node has not reported, but a limited wait no longer names that node. */
+    silent = view_node(q->view, t->unreported.node);
+    if (out->verdict == VOLUME_WAIT && out->wait.reason == SW_REASON_VOLUME_SPLIT &&
+        silent != NULL && node_is_down(silent->n))
+        out->wait = wait_of(SW_REASON_VOLUME_MOVE_FAILED, out->wait.need, view_node_name(silent),
+                            "is down");
     each_need(n, out) wait_for_move(&p, n->name, n);
     for (size_t i = 0; i < out->volumes.n_disposable; i++)
         wait_for_move(&p, out->volumes.disposable[i], NULL);

@@ -667,6 +667,20 @@ replica_with_a_limited_wait_takes_over_the_home_of_one_that_was_scaled_away(void
     assert_int_equal(on_disk(1, "data")->identity->slot, 1);
 }
 
+static void replica_leaves_the_only_room_of_a_shared_home_to_its_owner(void **state)
+{
+    const uint64_t db = deploy(one_per_node(service("db", 2, NAMED)));
+
+    (void)state;
+    task_writes(db, 1, "one");
+    task_writes(db, 2, "two");
+    set_replicas(db, 0);
+    assert_int_equal(use_copy(1, "data", "n0", false), 0);
+    set_replicas(db, 2);
+    assert_runs(db, 2, 1, "two");
+    assert_runs(db, 1, 2, "");
+}
+
 static void first_task_that_is_being_prepared_may_write_to_its_volume(void **state)
 {
     machines[0].delays_starts = machines[0].delays_stops = true;
@@ -917,6 +931,7 @@ int main(void)
         M(constraint_does_not_take_an_unwritten_home_from_a_task_with_data),
         M(unwritten_home_is_not_taken_to_a_platform_that_its_tasks_lack),
         M(task_that_has_no_room_beside_the_data_is_stopped_only_once),
+        M(replica_leaves_the_only_room_of_a_shared_home_to_its_owner),
         M(first_task_that_is_being_prepared_may_write_to_its_volume),
         M(replica_does_not_take_the_room_of_one_that_was_scaled_away),
         M(replica_with_a_limited_wait_takes_over_the_home_of_one_that_was_scaled_away),

@@ -167,6 +167,24 @@ static void limited_wait_also_limits_the_wait_for_reports(void **state)
     assert_int_equal(runs_on(db, 1), 0);
 }
 
+static void task_with_data_on_two_machines_names_the_node_that_prevents_a_move(void **state)
+{
+    (void)state;
+    (void)deploy_db(NAMED, "5s");
+    create_volume(1, "wal", "segments");
+    back_up_state();
+    restore_state();
+    switch_on(0);
+    switch_on(1);
+    switch_off(2);
+    const uint64_t both =
+        deploy(labeled(with(service("both", 1, NAMED), NAMED, "wal"), LOST, "5s"));
+    elapse(30);
+    assert_waits(both, 1, REASON(MOVE_FAILED), 2, "swarm node rm --force n2");
+    remove_node(2);
+    assert_waits(both, 1, REASON(SPLIT), 1, "swarm volume move wal n0");
+}
+
 static void service_that_the_backup_lacks_returns_to_its_data(void **state)
 {
     back_up_state();
@@ -540,6 +558,7 @@ int main(void)
         M(running_task_survives_a_restore_and_its_node_stores_a_new_token),
         M(nothing_is_placed_until_each_node_has_reported_or_is_removed),
         M(limited_wait_also_limits_the_wait_for_reports),
+        M(task_with_data_on_two_machines_names_the_node_that_prevents_a_move),
         ALL_KINDS(service_that_the_backup_lacks_returns_to_its_data),
         M(task_waits_for_reports_if_its_image_turns_out_to_have_a_volume),
         M(first_task_of_an_image_that_had_not_started_in_the_backup_waits_too),
