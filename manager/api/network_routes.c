@@ -299,11 +299,13 @@ int api_read_network(const json_t *body, Swarm__V1__NetworkSpec **out, struct sw
 {
     SW_CLEANUP(pb_free_ptr)
     Swarm__V1__NetworkSpec *spec = pb_new(&swarm__v1__network_spec__descriptor);
+    int r;
 
     spec->node_local = is_node_local(body);
-    if (codec_read_request(spec->node_local ? &codec_local_network_spec : &codec_network_spec, spec,
-                           body, NULL, warnings, err) < 0)
-        return err->code;
+    r = codec_read_request(spec->node_local ? &codec_local_network_spec : &codec_network_spec, spec,
+                           body, NULL, warnings, err);
+    if (r < 0)
+        return r;
     *out = sw_steal(spec);
     return 0;
 }

@@ -223,7 +223,7 @@ size_t volume_usage_apply(struct volume_batch *b, const struct volume_holders *h
         /* The status of a short task may be the first that the leader hears of its image's VOLUME. Later on,
          * the absence of a home means that a user has removed the volume. */
         const bool has_just_written =
-            u.has_written && local_volume_claim(t, u.name) == NULL &&
+            u.has_written && t->status != NULL && local_volume_claim(t, u.name) == NULL &&
             b->now_ns < (int64_t)t->status->applied_ns + USED_RESOLUTION_NS;
 
         if (vt->service != NULL && (u.flags & LOCAL_WRITABLE) &&

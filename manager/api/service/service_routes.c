@@ -219,9 +219,10 @@ static int read_spec(struct http_request *req, const Swarm__V1__ServiceSpec *was
                      Swarm__V1__ServiceSpec **out, struct sw_strs *warnings, struct sw_err *err)
 {
     json_auto_t *body = NULL;
+    const int r = http_body_json(req, false, &body, err);
 
-    if (http_body_json(req, false, &body, err) < 0)
-        return err->code;
+    if (r < 0)
+        return r;
     return api_read_service(
         &(struct api_posted_service){ .body = body,
                                       .was = was,

@@ -153,10 +153,10 @@ static bool has_content(const struct view *v, const struct control_file *f)
     return data.len == f->data.len && sw_secret_equal(data.data, f->data.data, data.len);
 }
 
-static bool is_described(const struct view *v, const char *name, const struct keys *services)
+static bool is_described(const struct view *v, const Swarm__V1__Stack *s,
+                         const struct keys *services)
 {
-    const Swarm__V1__Stack *s = stack_find(v, name);
-    const Swarm__V1__StackManifest *m = stack_manifest(v, s, s != NULL ? s->target : 0);
+    const Swarm__V1__StackManifest *m = stack_manifest(v, s, s->target);
 
     for (size_t i = 0; i < services->n; i++) {
         if (stack_service_is_modified(v, view_service(v, services->v[i])->s))
@@ -190,8 +190,8 @@ static void describe_object(struct stack_draft *d, const struct view_object *o, 
     const Swarm__V1__Annotations *a = o != NULL ? view_annotations(o->kind, o->msg) : NULL;
     const char *its = stack_name_of(a);
 
-    if (its == NULL || strcmp(its, name) != 0 || view_label(a, SW_LABEL_PROJECT_PATH) != NULL ||
-        sw_map_get(seen, o->key) != NULL)
+    if (o == NULL || its == NULL || strcmp(its, name) != 0 ||
+        view_label(a, SW_LABEL_PROJECT_PATH) != NULL || sw_map_get(seen, o->key) != NULL)
         return;
     sw_map_set(seen, o->key, d);
     if (o->kind == VIEW_NETWORK)
@@ -228,9 +228,10 @@ bool stack_draft_find(struct stack_draft *d, const struct view *v, const char *n
 {
     SW_CLEANUP(keys_fini) struct keys services = { 0 };
     SW_CLEANUP(sw_map_fini) struct sw_map seen = { 0 };
+    const Swarm__V1__Stack *stack = stack_find(v, name);
 
     stack_list_services(v, name, &services);
-    if (services.n == 0 || (stack_find(v, name) != NULL && is_described(v, name, &services)))
+    if (services.n == 0 || (stack != NULL && is_described(v, stack, &services)))
         return false;
     for (size_t i = 0; i < services.n; i++) {
         const struct view_service *s = view_service(v, services.v[i]);

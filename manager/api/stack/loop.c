@@ -137,7 +137,8 @@ static int64_t verify(struct stack_loop *l, struct stack_step *x)
         SW_CLEANUP(sw_free_ptr) char *text = NULL;
 
         sw_duration_format(a->patience_ns, duration);
-        verdict.text = text = sw_asprintf("no progress for %s: %s", duration, verdict.text);
+        text = sw_asprintf("no progress for %s: %s", duration, verdict.text);
+        verdict.text = text;
         stack_fail(x, &verdict, true);
     }
     if (a->phase == STACK_PHASE(VERIFYING) && verdict.finding != STACK_PAUSED)

@@ -215,7 +215,7 @@ static void add_link(struct group *g, size_t first, const struct users *u)
         if (!find_home(g, m, u, &home) || home != link.home)
             continue;
         /* The new constraints of a user move the volume, as a drain does. */
-        if (!g->version->is_before && link.is_tied &&
+        if (!g->version->is_before && link.is_tied && home != NULL &&
             volume_users_find(home->users, home->n_users, name_of(m)) != NULL &&
             !volume_drain_allows(m->spec->task, view_node(v, home->node)->n))
             link.is_tied = false;
