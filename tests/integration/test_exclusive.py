@@ -35,6 +35,7 @@ def create_on_node2(lab: Lab, folder: Path, *options: str) -> Path:
     """Returns the directory of the task's process in /proc."""
     swarm(lab, "node", "update", "--availability=pause", "node1")
     swarm(lab, "service", "create", "--detach", "--no-resolve-image", "--name=db", "--exclusive", *options,
+          "--label=swarm.mount./data=shared",  # both nodes see this folder
           "--stop-grace-period=1s", *DEBIAN, f"--mount=type=bind,src={folder},dst=/data",
           "busybox:1", "sh", "-c", WRITER)
     task, = lab.wait_running("db", 1, 60)

@@ -130,7 +130,8 @@ def test_reader_gets_an_import_on_another_node(lab):
     lab.update("pages", lambda spec: spec["TaskTemplate"]["Placement"].pop("Constraints"))
     swarm(lab, "volume", "import", "node2/pages", stdin=archive(rows=b"real"))
     swarm(lab, "service", "update", "--detach", "--force", "pages")
-    assert pathlib.Path(inside(wait_on_node2(lab, "pages"), "/data/rows")).read_text() == "real"
+    # The import may already have started a task there, which the update replaces.
+    wait_for("the data", lambda: pathlib.Path(inside(wait_on_node2(lab, "pages"), "/data/rows")).read_text() == "real")
 
 
 def test_use_empty_starts_anew_and_keeps_the_old_copy(lab):
