@@ -185,22 +185,14 @@ static const struct scenario *find_scenario(const char *option)
 static bool parse_options(int argc, char **argv, struct options *o)
 {
     static const struct option known[] = {
-        { "seed", required_argument, NULL, 's' },
-        { "seeds", required_argument, NULL, 'n' },
-        { "replay", no_argument, NULL, 'r' },
-        { "keep-going", no_argument, NULL, 'k' },
-        { "summary", no_argument, NULL, 'm' },
-        { "replaced-leader", no_argument, NULL, 'c' },
-        { "backups", no_argument, NULL, 'c' },
-        { "loops", no_argument, NULL, 'c' },
-        { "stacks", no_argument, NULL, 'c' },
-        { "cron", no_argument, NULL, 'c' },
-        { "https", no_argument, NULL, 'c' },
-        { "exclusive", no_argument, NULL, 'c' },
-        { "volumes", no_argument, NULL, 'c' },
-        { "mounts", no_argument, NULL, 'c' },
-        { "combinations", no_argument, NULL, 'c' },
-        { NULL, 0, NULL, 0 },
+        { "seed", required_argument, NULL, 's' },   { "seeds", required_argument, NULL, 'n' },
+        { "replay", no_argument, NULL, 'r' },       { "keep-going", no_argument, NULL, 'k' },
+        { "summary", no_argument, NULL, 'm' },      { "replaced-leader", no_argument, NULL, 'c' },
+        { "backups", no_argument, NULL, 'c' },      { "loops", no_argument, NULL, 'c' },
+        { "stacks", no_argument, NULL, 'c' },       { "cron", no_argument, NULL, 'c' },
+        { "https", no_argument, NULL, 'c' },        { "exclusive", no_argument, NULL, 'c' },
+        { "volumes", no_argument, NULL, 'c' },      { "mounts", no_argument, NULL, 'c' },
+        { "combinations", no_argument, NULL, 'c' }, { NULL, 0, NULL, 0 },
     };
     int index = 0;
     int c;
