@@ -30,6 +30,18 @@ static void commit(struct view *v, struct txn *x)
     txn_free(x);
 }
 
+static void create_cluster(struct view *v)
+{
+    Swarm__V1__Cluster *c = pb_new(&swarm__v1__cluster__descriptor);
+    struct txn *x = begin(v);
+
+    c->spec = pb_new(&swarm__v1__cluster_spec__descriptor);
+    c->spec->annotations = pb_new(&swarm__v1__annotations__descriptor);
+    pb_set_string(&c->spec->annotations->name, "default");
+    (void)txn_create(x, VIEW_CLUSTER, c);
+    commit(v, x);
+}
+
 static bool is_accepted(struct stack_request *r)
 {
     struct sw_err err;
@@ -73,6 +85,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct control control = { .view = view_new() };
     struct api a = { .control = &control, .view = control.view };
 
+    create_cluster(control.view);
     for (int base = 0; json_is_object(body) && base < 2; base++) {
         /* A dry run asks nothing of the leader's other parts. */
         struct stack_request r = {
