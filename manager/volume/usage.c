@@ -232,7 +232,7 @@ size_t volume_usage_apply(struct volume_batch *b, const struct volume_holders *h
              (!status_ended(t) && local_volume_claim(t, u.name) == NULL &&
               !volume_node_is_down(vt->node))))
             note_place(&u);
-        if (has_run || u.has_written)
+        if (t->status != NULL && (has_run || u.has_written))
             note_run(&u);
         else if (status_state(t) == SWARM__V1__TASK_STATE__TASK_REJECTED)
             note_rejection(&u);
