@@ -18,6 +18,7 @@ struct stack_draft { /* {0} is empty; release it with stack_draft_fini() */
         contents; /* one for each of @files, with no member set if that has no content */
 };
 
+/** stack_draft_fini() - free all items, and leave @d empty. */
 void stack_draft_fini(struct stack_draft *d);
 
 /** stack_draft_add_network(), stack_draft_add_service() - append an item. @spec and @service are owned. */
@@ -55,6 +56,7 @@ struct stack_writer {
     struct sw_map added;     /* digest -> key */
     size_t n_items, n_bytes; /* since the last mark */
 };
+/** stack_writer_fini() - free the index of @w. Its transaction stays with the caller. */
 void stack_writer_fini(struct stack_writer *w);
 /** stack_write_content() - store @data, and set @digest to its SHA-256 in hex. Return: the key of its item. */
 uint64_t stack_write_content(struct stack_writer *w, ProtobufCBinaryData data,

@@ -10,6 +10,7 @@
 
 #include "manager/view/stack/stack.h"
 
+/** stack_note_service() - record in @modified whether @s was changed or added by hand. All arguments are borrowed. */
 void stack_note_service(const struct view *v, const Swarm__V1__Service *s, json_t *modified,
                         size_t *work);
 /** stack_modified_json() - their names in the stack @r, for which stack_of() is not NULL. Returned. */
