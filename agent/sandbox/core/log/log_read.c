@@ -261,7 +261,7 @@ static bool back_series(struct log_reader *r, bool json, log_record_fn *enough, 
     struct stat st;
     int fd;
 
-    for (unsigned n = 0; (fd = log_open_file(r->dir, series(r, json), n)) >= 0; n++) {
+    for (unsigned n = 0; (fd = log_open_next(r->dir, series(r, json), &n)) >= 0;) {
         enter_file(r, fd, json);
         r->at = fstat(fd, &st) == 0 ? (uint64_t)st.st_size : 0;
         if (json ? back_json(r, enough, arg) : back_binary(r, enough, arg))

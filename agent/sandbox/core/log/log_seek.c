@@ -10,7 +10,7 @@
 
 #define LOG_FILES_MAX 1000
 
-int log_open_file(int dir, const char *name, unsigned n)
+static int open_numbered(int dir, const char *name, unsigned n)
 {
     char numbered[LOGFILE_NAME_MAX];
     int fd;
@@ -20,15 +20,21 @@ int log_open_file(int dir, const char *name, unsigned n)
     return fd >= 0 ? fd : -errno;
 }
 
+int log_open_next(int dir, const char *name, unsigned *n)
+{
+    int fd = *n < LOG_FILES_MAX ? open_numbered(dir, name, (*n)++) : -ENOENT;
+
+    /* A rotation renames one file at a time, so one number can be missing. */
+    return fd == -ENOENT && *n < LOG_FILES_MAX ? open_numbered(dir, name, (*n)++) : fd;
+}
+
 int log_oldest(int dir, const char *name)
 {
-    int fd = log_open_file(dir, name, 0);
+    unsigned n = 0;
+    int fd = log_open_next(dir, name, &n);
+    int older;
 
-    for (unsigned n = 1; fd >= 0 && n < LOG_FILES_MAX; n++) {
-        int older = log_open_file(dir, name, n);
-
-        if (older < 0)
-            break;
+    while (fd >= 0 && (older = log_open_next(dir, name, &n)) >= 0) {
         (void)close(fd);
         fd = older;
     }
@@ -40,17 +46,13 @@ int log_younger(int dir, const char *name, int fd)
     struct stat mine;
     struct stat st;
     int younger = -ENOENT;
+    unsigned n = 0;
+    int other;
 
     if (fstat(fd, &mine) < 0)
         return -errno;
-    /* Which of the files is ours? The one before it is next. Files are renamed meanwhile, always
-     * upwards: look again from the start until two looks agree is not needed, as a name that has
-     * just been taken over only makes us come back. */
-    for (unsigned n = 0; n < LOG_FILES_MAX; n++) {
-        int other = log_open_file(dir, name, n);
-
-        if (other < 0)
-            break;
+    /* Files are only renamed to higher numbers, so none escapes a search in that direction. */
+    while ((other = log_open_next(dir, name, &n)) >= 0) {
         if (fstat(other, &st) == 0 && st.st_ino == mine.st_ino && st.st_dev == mine.st_dev) {
             (void)close(other);
             return younger;

@@ -6,8 +6,9 @@
 #ifndef SWARM_AGENT_SANDBOX_CORE_LOG_LOG_SEEK_H
 #define SWARM_AGENT_SANDBOX_CORE_LOG_LOG_SEEK_H
 
-/** log_open_file() - open the file that has been rotated @n times. Return: a descriptor; -errno. */
-int log_open_file(int dir, const char *name, unsigned n);
+/** log_open_next() - open the next older file. @n is 0 for the newest, and is advanced.
+ * Return: a descriptor; -ENOENT after the oldest; -errno. */
+int log_open_next(int dir, const char *name, unsigned *n);
 /** log_oldest() - open the oldest file. Return: a descriptor; -ENOENT if there is none; -errno. */
 int log_oldest(int dir, const char *name);
 /** log_younger() - open the file after the open file @fd. Return: a descriptor; -ENOENT if @fd is

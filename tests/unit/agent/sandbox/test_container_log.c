@@ -349,7 +349,7 @@ static void following_goes_on_through_rotation(void **state)
     r.await = last;
     for (int part = 1; part <= 8; part++) { /* a reader that is five files behind loses lines */
         (void)snprintf(last, sizeof(last), "o:p%d\n", part);
-        r.seen = false;
+        r.seen = strstr(sw_buf_str(&r.got), last) != NULL; /* it can arrive with the start */
         assert_true(box_until(b, &r.seen));
         box_continue(b);
     }
@@ -503,6 +503,29 @@ static void binary_log_is_read_before_json_until_rotation_drops_it(void **state)
     (void)close(dir);
 }
 
+static void no_file_is_missed_in_the_middle_of_a_rotation(void **state)
+{
+    struct box *b = box_needed(state);
+    struct container_log_options o = { .out = true, .err = true };
+    const char *const names[] = { "log.3", "log.2", "log.1", "log" };
+    int dir = hand_bundle(b);
+    struct logfile l;
+
+    open_log(b, &l, dir, false, 1);
+    put(&l, 1, 1, "one\n");
+    put(&l, 1, 2, "two\n");
+    put(&l, 1, 3, "three\n");
+    logfile_close(&l);
+    for (size_t i = 1; i < 4; i++) {
+        assert_int_equal(renameat(dir, names[i], dir, names[i - 1]), 0);
+        o.tail = -1;
+        EXPECT(b, &o, "o:one\no:two\no:three\n");
+        o.tail = 3;
+        EXPECT(b, &o, "o:one\no:two\no:three\n");
+    }
+    (void)close(dir);
+}
+
 static void check_truncation(struct box *b, bool json)
 {
     struct container_log_options o = { .out = true, .err = true, .tail = -1, .follow = true };
@@ -595,6 +618,7 @@ int main(void)
         BOX_CASE(no_log_is_kept_when_none_is_wanted),
         BOX_CASE(following_sees_new_lines_and_the_end),
         BOX_CASE(following_goes_on_through_rotation),
+        BOX_CASE(no_file_is_missed_in_the_middle_of_a_rotation),
         BOX_CASE(a_reader_may_be_closed_while_it_waits),
         BOX_CASE(the_exit_file_is_read_as_it_was_written),
         cmocka_unit_test(frames_are_taken_whole_or_not),
