@@ -82,7 +82,7 @@ def test_wait_for_a_task(lab):
     task = start(lab, "ends", ["sh", "-c", "while [ ! -e /end ]; do sleep 0.05; done; exit 4"])
     p = subprocess.Popen(["docker", "wait", task], env=dict(os.environ, DOCKER_HOST="unix://" + lab.sock(1)),
                          stdout=subprocess.PIPE, text=True)
-    lab.docker("exec", task, "touch", "/end")
+    lab.docker("exec", "-d", task, "touch", "/end")  # the end of the task can kill it before it has exited
     assert p.communicate(timeout=30)[0] == "4\n"
     assert lab.docker("wait", task).stdout == "4\n"
     lab.docker("service", "rm", "ends")
