@@ -170,7 +170,8 @@ static void judge_down(struct judge *j, const json_t *node, bool *suspected)
     found = node_is_disconnected(node) && f != &locked ? *disconnected_finding(j, node) : *f;
     (void)problem_of_node(j, node, node_is_disconnected(node) ? "node-disconnected" : "node-down",
                           &is_pending);
-    if (node_is_disconnected(node) && sw_release_is_refusal(message)) {
+    if (node_is_disconnected(node) &&
+        strcmp(js_str(node, "Status.Reason"), "release-refused") == 0) {
         report_add(j, &too_old, node, "%s", message);
         return;
     }

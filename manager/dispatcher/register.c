@@ -12,7 +12,6 @@
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/log/log.h"
-#include "common/rules/node/node_status.h"
 #include "manager/dispatcher/reboot.h"
 #include "manager/dispatcher/session.h"
 #include "manager/trust/ca/cert_status.h"
@@ -41,7 +40,8 @@ static void host_of(const char *address, char *out, size_t cap)
     out[n] = '\0';
 }
 
-static int set_status(Swarm__V1__Node *n, Swarm__V1__NodeState state, const char *message)
+static int set_status(Swarm__V1__Node *n, Swarm__V1__NodeState state,
+                      Swarm__V1__NodeStatus__Reason reason, const char *message)
 {
     if (n->status == NULL) {
         n->status = pb_new(&swarm__v1__node_status__descriptor);
@@ -51,6 +51,7 @@ static int set_status(Swarm__V1__Node *n, Swarm__V1__NodeState state, const char
     if (n->status->state != state)
         n->status->since_ns = (uint64_t)sw_now_ns();
     n->status->state = state;
+    n->status->reason = reason;
     return pb_set_string(&n->status->message, message);
 }
 
@@ -94,7 +95,7 @@ static int fill(struct session *s, Swarm__V1__Node *n)
     char host[SW_RPC_ADDRESS_MAX];
 
     set_certificate(s, n);
-    if (set_status(n, SWARM__V1__NODE_STATE__NODE_READY, "") < 0)
+    if (set_status(n, SWARM__V1__NODE_STATE__NODE_READY, NODE_REASON(OTHER), "") < 0)
         return -1;
     if (is_boot_id(s->request->machine_boot_id))
         pb_set_string(&n->status->boot_id, s->request->machine_boot_id);
@@ -376,13 +377,15 @@ void register_refused(struct session *s, const char *why)
     struct txn *x;
 
     drop_updates(s);
-    if (s->writing || (node_state(n->n) == state && strcmp(n->n->status->message, why) == 0) ||
+    if (s->writing ||
+        (node_state(n->n) == state && node_reason(n->n) == NODE_REASON(RELEASE_REFUSED) &&
+         strcmp(n->n->status->message, why) == 0) ||
         !write_limit_allows(&s->writes, RENEWAL_BYTES, BURST_BYTES))
         return;
     write_limit_charge(&s->writes, RENEWAL_BYTES);
     log_warn("node refused node=%s: %s", n->o->id, why);
     x = txn_new(proposer_keys(s->d->proposer), sw_now_ns(), proposer_random());
-    (void)set_status(txn_edit_node(x, n), state, why);
+    (void)set_status(txn_edit_node(x, n), state, NODE_REASON(RELEASE_REFUSED), why);
     (void)proposer_propose_all(s->d->proposer, x, ignore_outcome, NULL, &ignored);
 }
 
@@ -392,6 +395,7 @@ void register_down(struct session *s)
     Swarm__V1__NodeState state =
         down ? SWARM__V1__NODE_STATE__NODE_DOWN : SWARM__V1__NODE_STATE__NODE_DISCONNECTED;
     const char *message = down ? "heartbeat failure" : "swarmd does not answer; its tasks are kept";
+    Swarm__V1__NodeStatus__Reason reason = NODE_REASON(OTHER);
     struct view_node *n = view_node(s->d->view, s->node);
     struct sw_err err;
     struct txn *x;
@@ -403,14 +407,16 @@ void register_down(struct session *s)
         lease_retry(s);
         return;
     }
-    if (n->n->status != NULL && strcmp(n->n->status->message, SW_NODE_LEFT) == 0)
-        message = SW_NODE_LEFT;
+    if (node_reason(n->n) == NODE_REASON(LEFT)) {
+        reason = NODE_REASON(LEFT);
+        message = n->n->status->message;
+    }
     drop_updates(s);
     log_info("node %s node=%s hostname=%s: %s", down ? "down" : "disconnected", n->o->id,
              node_hostname(n->n), message);
     x = txn_new(proposer_keys(s->d->proposer), sw_now_ns(), proposer_random());
     copy = x != NULL ? txn_edit_node(x, n) : NULL;
-    if (copy == NULL || set_status(copy, state, message) < 0) {
+    if (copy == NULL || set_status(copy, state, reason, message) < 0) {
         txn_free(x);
         lease_retry(s);
         return;

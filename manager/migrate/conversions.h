@@ -26,5 +26,8 @@ void convert_mount_lists(const struct view *v, struct txn *x);
 
 /** convert_reasons() - before level 16, only the texts said why a task, an update or a replicated volume waits. */
 void convert_reasons(const struct view *v, struct txn *x);
+/** convert_node_reasons() - likewise, that a node has left. With a NULL @x it only checks.
+ * Return: whether a node is in that format. */
+bool convert_node_reasons(const struct view *v, struct txn *x);
 
 #endif

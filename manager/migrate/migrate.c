@@ -14,7 +14,8 @@ bool migrate_is_needed(const struct view *v)
 {
     const Swarm__V1__Cluster *c = view_cluster(v);
 
-    return c != NULL && (c->release < SW_RELEASE || convert_volume_records_is_needed(v));
+    return c != NULL && (c->release < SW_RELEASE || convert_node_reasons(v, NULL) ||
+                         convert_volume_records_is_needed(v));
 }
 
 static uint32_t release_of(const Swarm__V1__Node *n)
@@ -55,6 +56,7 @@ bool migrate_step(const struct view *v, int64_t now_ns, struct txn *x)
     convert_image_names(v, x);
     convert_mount_lists(v, x);
     convert_reasons(v, x);
+    (void)convert_node_reasons(v, x);
     if (txn_len(x) > 0)
         return true;
     if (c->release < SW_RELEASE_PREVIOUS) {

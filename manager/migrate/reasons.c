@@ -10,6 +10,7 @@
 #include "common/rules/service/depends_on.h"
 #include "common/rules/task_status.h"
 #include "manager/view/job/cron_history.h"
+#include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "manager/volume/replicated/record.h"
 #include "proto/pb.h"
@@ -72,6 +73,33 @@ static enum sw_task_reason reason_of_unavailable(const char *text)
         return strchr(text, ';') != NULL ? SW_REASON_REPLICA_STALLED : SW_REASON_REPLICA_PLANNED;
     return fnmatch(SW_TASK_REPLICA_UNSUPPORTED "*", text, 0) == 0 ? SW_REASON_REPLICA_UNSUPPORTED
                                                                   : SW_REASON_REPLICA_UNAVAILABLE;
+}
+
+/* A refused node repeats its request, which sets that code. */
+static Swarm__V1__NodeStatus__Reason reason_of_node(const Swarm__V1__Node *n)
+{
+    if (n->status != NULL && strcmp(n->status->message, "has left the swarm") == 0)
+        return NODE_REASON(LEFT);
+    return node_is_ready(n) ? NODE_REASON(OTHER) : node_reason(n);
+}
+
+bool convert_node_reasons(const struct view *v, struct txn *x)
+{
+    bool is_needed = false;
+
+    sw_list_each(l, view_list(v, VIEW_NODE))
+    {
+        const struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
+
+        if (reason_of_node(n->n) == node_reason(n->n))
+            continue;
+        is_needed = true;
+        if (x != NULL) {
+            txn_edit_node(x, n)->status->reason = reason_of_node(n->n);
+            txn_mark(x);
+        }
+    }
+    return is_needed;
 }
 
 void convert_reasons(const struct view *v, struct txn *x)

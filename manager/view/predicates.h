@@ -89,6 +89,14 @@ static inline Swarm__V1__NodeState node_state(const Swarm__V1__Node *n)
     return n != NULL && n->status != NULL ? n->status->state : SWARM__V1__NODE_STATE__NODE_UNKNOWN;
 }
 
+#define NODE_REASON(name) SWARM__V1__NODE_STATUS__REASON__##name
+
+/** node_reason() - OTHER if @n has no status. */
+static inline Swarm__V1__NodeStatus__Reason node_reason(const Swarm__V1__Node *n)
+{
+    return n->status != NULL ? n->status->reason : NODE_REASON(OTHER);
+}
+
 /** node_is_ready() - the state is READY, whatever the availability. */
 static inline bool node_is_ready(const Swarm__V1__Node *n)
 {

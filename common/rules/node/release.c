@@ -54,11 +54,6 @@ int sw_release_check_client(uint32_t client, uint32_t daemon, struct sw_err *err
     return 0;
 }
 
-bool sw_release_is_refusal(const char *message)
-{
-    return strstr(message, " install " SW_RELEASE_NAME " ") != NULL;
-}
-
 int sw_release_refuse(const char *what, const struct sw_strs *missing, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf names = SW_BUF_INIT;

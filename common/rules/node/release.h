@@ -33,9 +33,6 @@ int sw_release_admit(const char *who, uint32_t release, uint32_t cluster, struct
  * from a daemon with the number @daemon. Return: 0; SW_E_PRECONDITION, with what to do. */
 int sw_release_check_client(uint32_t client, uint32_t daemon, struct sw_err *err);
 
-/** sw_release_is_refusal() - true if @message, from the status of a node, is one of sw_release_admit(). */
-bool sw_release_is_refusal(const char *message);
-
 /** sw_release_refuse() - say that @what, such as "a deploy", must wait until the nodes named in
  * @missing are upgraded. Return: SW_E_PRECONDITION. */
 int sw_release_refuse(const char *what, const struct sw_strs *missing, struct sw_err *err);

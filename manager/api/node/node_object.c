@@ -179,6 +179,10 @@ json_t *api_node_json(const struct api *a, const struct view_node *n)
         (void)json_object_set_new(status, "Message", json_string(node->status->message));
     else if (trouble != NULL)
         (void)json_object_set_new(status, "Message", json_string(trouble));
+    if (node_reason(node) != NODE_REASON(OTHER)) /* an extension */
+        (void)json_object_set_new(
+            status, "Reason",
+            json_string(node_reason(node) == NODE_REASON(LEFT) ? "left" : "release-refused"));
     (void)json_object_set_new(status, "Addr",
                               json_string(node->status != NULL ? node->status->addr : ""));
     add_problems(a->view, node, status);

@@ -6,7 +6,6 @@
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/json/member.h"
-#include "common/rules/node/node_status.h"
 #include "manager/status/problems/entry.h"
 #include "manager/status/problems/object_state.h"
 #include "manager/status/problems/problems.h"
@@ -22,7 +21,7 @@
 
 static bool has_left(const Swarm__V1__Node *n)
 {
-    return n->status != NULL && !node_is_ready(n) && strcmp(n->status->message, SW_NODE_LEFT) == 0;
+    return !node_is_ready(n) && node_reason(n) == NODE_REASON(LEFT);
 }
 
 bool nodes_has_problem(const Swarm__V1__Node *n)

@@ -9,12 +9,12 @@
 #include "common/crypto/secret.h"
 #include "common/log/log.h"
 #include "common/rpc/node_list.h"
-#include "common/rules/node/node_status.h"
 #include "manager/leader/rotation.h"
 #include "manager/trust/ca/cert_status.h"
 #include "manager/trust/ca/subnet_check.h"
 #include "manager/view/description.h"
 #include "manager/view/node/release.h"
+#include "manager/view/predicates.h"
 #include "proto/pb.h"
 
 struct ca {
@@ -471,9 +471,11 @@ static void on_withdrawn(void *arg, uint64_t index, const struct sw_err *err)
 static int note_leave(struct ca *ca, struct grant *g, const struct view_node *n, struct sw_err *err)
 {
     struct txn *x = txn_new(proposer_keys(ca->o.proposer), sw_now_ns(), proposer_random());
+    Swarm__V1__NodeStatus *status = txn_edit_node(x, n)->status;
 
     log_info("node has left node=%s", n->o->id);
-    pb_set_string(&txn_edit_node(x, n)->status->message, SW_NODE_LEFT);
+    status->reason = NODE_REASON(LEFT);
+    pb_set_string(&status->message, "has left the swarm");
     return proposer_propose_all(ca->o.proposer, x, on_withdrawn, g, err);
 }
 

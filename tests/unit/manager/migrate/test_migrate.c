@@ -103,6 +103,22 @@ static void many_slot_records_survive_interruptions(void **state)
     }
 }
 
+static void node_that_has_left_gets_its_reason_code(void **state)
+{
+    struct txn *x;
+
+    (void)state;
+    (void)migrate();
+    x = model_begin(&m);
+    pb_set_string(&txn_edit_node(x, view_node(m.view, n[0]))->status->message,
+                  "has left the swarm");
+    model_commit(&m, x);
+    assert_int_equal(migrate(), 1);
+    assert_int_equal(view_node(m.view, n[0])->n->status->reason,
+                     SWARM__V1__NODE_STATUS__REASON__LEFT);
+    assert_false(migrate_is_needed(m.view));
+}
+
 static void node_that_listed_no_mounts_may_have_some(void **state)
 {
     (void)state;
@@ -178,6 +194,7 @@ int main(void)
         T(number_rises_to_15_at_once_and_to_16_with_the_last_node),
         T(slot_record_chooses_among_the_copies),
         T(many_slot_records_survive_interruptions),
+        T(node_that_has_left_gets_its_reason_code),
         T(node_that_listed_no_mounts_may_have_some),
         T(image_names_of_the_first_release_precede_their_digest),
         T(record_that_an_earlier_leader_deleted_is_rebuilt_without_a_restart),

@@ -11,7 +11,6 @@
 #include <cmocka.h>
 
 #include "common/base/alloc.h"
-#include "common/rules/node/node_status.h"
 #include "common/rules/problem_kinds.h"
 #include "manager/backup/scheduled/policy/record.h"
 #include "manager/backup/scheduled/policy/status.h"
@@ -90,7 +89,7 @@ static void start_node(void)
 
 static void leave(void)
 {
-    pb_set_string(&edit_node(world.nodes[0])->status->message, SW_NODE_LEFT);
+    edit_node(world.nodes[0])->status->reason = SWARM__V1__NODE_STATUS__REASON__LEFT;
     commit();
     stop_node();
 }
