@@ -14,6 +14,7 @@
 #include "manager/dispatcher/hostname.h"
 #include "manager/view/node/reboot.h"
 #include "manager/view/predicates.h"
+#include "manager/view/stack/state.h"
 #include "manager/view/status.h"
 #include "manager/view/subnets.h"
 #include "proto/pb.h"
@@ -129,13 +130,28 @@ static uint32_t vip_on(const Swarm__V1__Service *s, uint64_t network)
     return 0;
 }
 
-bool tables_service_attaches(const Swarm__V1__Service *s, uint64_t network)
+/* The stack's state covers the time from a failed update to the start of its withdrawal. */
+bool tables_service_is_replacing(const struct view *v, const Swarm__V1__Service *s)
 {
-    return attachment_spec(s, network) != NULL || vip_on(s, network) != 0;
+    const Swarm__V1__UpdateStatus *u = s->update_status;
+
+    if (s->stopped_ns != 0 || mode_is_job(s->spec) ||
+        (!mode_is_global(s->spec) && mode_replicas(s->spec) == 0))
+        return false;
+    return (u != NULL && (u->state == SWARM__V1__UPDATE_STATUS__STATE__UPDATING ||
+                          u->state == SWARM__V1__UPDATE_STATUS__STATE__ROLLBACK_STARTED)) ||
+           stack_is_replacing(v, s);
 }
 
-Swarm__V1__NetworkService *tables_service(const struct view_service *svc, uint64_t network,
-                                          bool ingress)
+bool tables_service_attaches(const struct view *v, const Swarm__V1__Service *s, uint64_t network,
+                             bool ingress)
+{
+    return attachment_spec(s, network) != NULL || vip_on(s, network) != 0 ||
+           (ingress && s->n_routes > 0 && tables_service_is_replacing(v, s));
+}
+
+Swarm__V1__NetworkService *tables_service(const struct view *v, const struct view_service *svc,
+                                          uint64_t network, bool ingress)
 {
     Swarm__V1__NetworkService *out = pb_new(&swarm__v1__network_service__descriptor);
     const Swarm__V1__NetworkAttachmentSpec *as = attachment_spec(svc->s, network);
@@ -148,6 +164,7 @@ Swarm__V1__NetworkService *tables_service(const struct view_service *svc, uint64
         pb_set_string(&out->stack, stack);
     out->key = svc->o->key;
     out->vip = vip_on(svc->s, network);
+    out->replacing = tables_service_is_replacing(v, svc->s);
     out->prefer_local = sw_setting_value(SW_LABEL_PREFER_LOCAL, prefer_local) != 0;
     if (as != NULL)
         copy_strings(as->n_aliases, as->aliases, &out->n_aliases, &out->aliases);

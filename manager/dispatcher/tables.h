@@ -23,8 +23,12 @@ bool tables_node_takes_part(const struct view_node *n, const Swarm__V1__Network 
 
 /** tables_node_has_keys() - true if the node is a peer of the data plane. */
 bool tables_node_has_keys(const Swarm__V1__Node *n);
-/** tables_service_attaches() - true if the service names the network or has a VIP on it. */
-bool tables_service_attaches(const Swarm__V1__Service *s, uint64_t network);
+/** tables_service_is_replacing() - the value of NetworkService.replacing. */
+bool tables_service_is_replacing(const struct view *v, const Swarm__V1__Service *s);
+/** tables_service_attaches() - true if the service is listed on the network even without an endpoint: it names
+ * the network, has a VIP on it, or the HTTPS proxy must know that it is being replaced. */
+bool tables_service_attaches(const struct view *v, const Swarm__V1__Service *s, uint64_t network,
+                             bool ingress);
 
 /* Single entries. Return: release with pb_free(). */
 
@@ -32,8 +36,8 @@ bool tables_service_attaches(const Swarm__V1__Service *s, uint64_t network);
 Swarm__V1__NetworkTable *tables_settings(const struct view *v, const Swarm__V1__Network *net);
 Swarm__V1__NetworkEndpoint *tables_endpoint(const struct view_task *t,
                                             const Swarm__V1__NetworkAttachment *at);
-Swarm__V1__NetworkService *tables_service(const struct view_service *svc, uint64_t network,
-                                          bool ingress);
+Swarm__V1__NetworkService *tables_service(const struct view *v, const struct view_service *svc,
+                                          uint64_t network, bool ingress);
 /** tables_node() - @n must have a description. */
 Swarm__V1__NetworkNode *tables_node(const struct view_node *n, uint64_t network);
 /** tables_peer() - tables_node_has_keys() must be true. */

@@ -128,6 +128,42 @@ def test_exact_host_and_then_the_longest_path_wins(rig):
         assert rig.get(target).seen["path"] == target
 
 
+def replacing(rig, *tasks):
+    rig.table(*tasks, services=[{"key": 1, "replacing": True}])
+
+
+def waiting_requests(rig):
+    rows = (line.split(",") for line in rig.command("show stat -1 2 -1").splitlines())
+    return sum(int(row[4]) for row in rows if re.fullmatch(r"b\d+", row[0]))
+
+
+def test_requests_wait_for_the_replacement_and_reach_it_once(rig, apps):
+    replacing(rig, task(11, serving=False))
+    (rig.folder / "body").write_bytes(bytes(1 << 20))
+    kinds = [(version, *body) for version in ("--http1.1", "--http2")
+             for body in ([], ["--data-binary", f"@{rig.folder}/body"])]
+    with concurrent.futures.ThreadPoolExecutor(len(kinds)) as pool:
+        results = [pool.submit(statuses, *kind, "https://a.test/waited") for kind in kinds]
+        wait_for("the requests", lambda: waiting_requests(rig) == len(kinds), every=0.01)
+        rig.table(task(12))
+        assert [r.result() for r in results] == [["200"]] * len(kinds)
+    assert apps[12].paths.count("/waited") == len(kinds) and "/waited" not in apps[11].paths
+
+
+def test_waiting_ends_at_the_limit_or_with_the_replacement(rig):
+    rig.tell("advance", -59000)
+    replacing(rig, task(11, serving=False))
+    assert rig.get().status == rig.get(method="POST").status == 503
+    rig.table(task(11))
+    rig.tell("advance", 59000)
+    replacing(rig, task(11, serving=False))
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        result = pool.submit(rig.get)
+        wait_for("the request", lambda: waiting_requests(rig), every=0.01)
+        rig.table(removed_services=[1])
+        assert result.result().status == 503
+
+
 def test_route_for_all_other_hosts_comes_last(rig):
     rig.update(routes=[route("*", 2), route("*/admin", users=[]), route("*.w.test/x"), route("b.test/x")])
     for host, path, name in (("a.test", "/admin", 11), ("a.test", "/ADMIN", 11), ("x.w.test", "/x", 11),

@@ -4,6 +4,7 @@
 
 #include "agent/https/proxy/priv.h"
 #include "common/base/alloc.h"
+#include "common/base/time.h"
 
 static struct proxy_instance *instance_at(struct sw_list *l)
 {
@@ -24,6 +25,7 @@ static void on_item(void *arg, enum proxy_kind kind, const char *key)
 void proxy_changed(struct proxy *p)
 {
     p->version++;
+    p->desired.servers.wall_s = sw_now_ns() / SW_NS_PER_S;
     proxy_servers_refresh(&p->desired.servers, &p->desired.items);
     sw_list_each(l, &p->instances) proxy_instance_wake(instance_at(l));
 }

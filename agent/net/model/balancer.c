@@ -28,6 +28,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/compare.h"
+#include "common/rules/service/update.h"
 
 /* The ID of a picker is PICKER_BASE plus the number in its chain's name. */
 #define PICKER_BASE   0x10000000u
@@ -42,6 +43,7 @@ struct frontend {
     struct sw_prefix subnet6;
     uint16_t port;
     bool refused;    /* it is in the set "refused" */
+    bool waits;      /* it was added to the set "waiting", where it may have expired */
     uint32_t picker; /* 0: none */
     struct sw_list retired;
     char key[];
@@ -79,6 +81,9 @@ void balancer_start(struct balancer *b, const struct balancer_spec *spec, uint32
     b->seed = seed;
     sw_list_init(&b->retired);
     sw_buf_printf(out, "add set %s refused { type %s ; }\n", t, spec->key_type);
+    sw_buf_printf(
+        out, "add set %s waiting { type %s ; flags timeout ; timeout %ds ; gc-interval 10m ; }\n",
+        t, spec->key_type, SW_UPDATE_WAIT_S);
     sw_buf_printf(out, "add map %s pickers { type %s : classid ; }\n", t, spec->key_type);
     sw_buf_printf(out, "add map %s picker_chains { type classid : verdict ; }\n", t);
     sw_buf_printf(out, "add map %s first_backend { type %s : %s ; }\n", t, spec->key_type,
@@ -96,6 +101,8 @@ void balancer_start(struct balancer *b, const struct balancer_spec *spec, uint32
         sw_buf_printf(out, "add rule %s balance %s %s . meta priority map @other_backends\n", t,
                       spec->dnat, key);
         sw_buf_printf(out, "add rule %s balance %s %s map @first_backend\n", t, spec->dnat, key);
+        sw_buf_printf(out, "add rule %s balance %s @waiting tcp flags & (syn | ack) == syn drop\n",
+                      t, key);
     }
 }
 
@@ -268,6 +275,17 @@ static void frontend_refuse(const struct balancer *b, struct frontend *f, bool r
     f->refused = refused;
 }
 
+/* Deleting an element that has expired would fail, so it is added first. */
+static void frontend_wait(const struct balancer *b, struct frontend *f, bool waits,
+                          struct sw_buf *out)
+{
+    if (f->waits != waits)
+        sw_buf_printf(out, "add element %s waiting { %s }\n", b->spec->table, f->key);
+    if (f->waits && !waits)
+        sw_buf_printf(out, "delete element %s waiting { %s }\n", b->spec->table, f->key);
+    f->waits = waits;
+}
+
 static struct frontend *frontend_get(struct balancer *b, const char *key)
 {
     struct frontend *f = sw_strmap_get(&b->frontends, key);
@@ -290,6 +308,7 @@ void balancer_set(struct balancer *b, const char *key, const struct balancer_bac
     sw_list_del(&f->retired);
     frontend_change(b, f, backends, out);
     frontend_refuse(b, f, f->n == 0, out);
+    frontend_wait(b, f, backends->waits, out);
 }
 
 void balancer_retire(struct balancer *b, const char *key)
@@ -310,6 +329,7 @@ void balancer_sweep(struct balancer *b, struct sw_buf *out)
 
         frontend_change(b, f, &none, out);
         frontend_refuse(b, f, false, out);
+        frontend_wait(b, f, false, out);
         frontend_free(sw_strmap_del(&b->frontends, f->key));
     }
 }

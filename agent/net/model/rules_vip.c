@@ -315,7 +315,9 @@ void rules_vip(struct sw_buf *b, struct rules_balancers *lb, const struct rules_
                 balancer_retire(&lb->of[family], vip_key(net, old, old->services[i].vip, family).s);
         for (size_t i = 0; new != NULL &&i < new->n_services; i++) {
             const struct table_service *s = &new->services[i];
-            struct balancer_backends backends = { .addrs = s->backends, .n = s->n_backends };
+            struct balancer_backends backends = { .addrs = s->backends,
+                                                  .n = s->n_backends,
+                                                  .waits = s->waits };
 
             if (family == RULES_IP6)
                 backends.subnet6 = new->subnet6;

@@ -51,6 +51,7 @@ struct table_port {
 struct table_service {
     uint64_t key;
     bool removed; /* only its VIP is left, for the connections to its remaining endpoints */
+    bool waits;   /* it is being replaced and has no backend, so new connections wait */
     uint32_t vip; /* 0: none */
     const uint32_t *backends; /* the endpoints that get new connections, ascending */
     size_t n_backends;

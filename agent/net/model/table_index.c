@@ -253,6 +253,7 @@ static void service_set(struct table_index *x, const Swarm__V1__NetworkService *
     s->listed = true;
     s->vip = m->vip;
     s->prefer_local = m->prefer_local;
+    s->replacing = m->replacing;
     if (m->n_ports > 0)
         s->ports = sw_calloc(2 * m->n_ports, sizeof(*s->ports));
     for (size_t i = 0; i < m->n_ports; i++)

@@ -32,6 +32,7 @@ struct index_service {
     bool listed;
     bool was_balanced; /* it has or had a VIP or a published port */
     bool prefer_local;
+    bool replacing;
     uint32_t vip;
     struct table_port *ports; /* by protocol, then published */
     size_t n_ports;

@@ -202,6 +202,7 @@ static void add_service(const struct table_index *x, const struct index_service 
         service.n_backends = add_backends(x, s, false, out);
     if (s->n_ports > 0)
         service.n_backends6 = add_backends(x, s, true, out);
+    service.waits = s->listed && s->replacing && service.n_backends == 0;
     sw_buf_add(&out->services, &service, sizeof(service));
 }
 

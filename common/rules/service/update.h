@@ -6,6 +6,9 @@
 
 #include "common/rules/settings/settings.h"
 
+/* How long new connections wait after a service that is being replaced has lost its last task. */
+#define SW_UPDATE_WAIT_S 60
+
 struct sw_update_settings {
     int64_t deadline_ns;  /* 0: none */
     uint64_t pause_after; /* tasks that are updated before a promotion is needed; 0: no pause */

@@ -8,6 +8,7 @@
 #include "manager/dispatcher/table/catalog_priv.h"
 #include "manager/dispatcher/tables.h"
 #include "manager/view/resource/holds.h"
+#include "manager/view/stack/state.h"
 #include "proto/pb.h"
 
 #define RECORD_WORK 3 /* units for building and encoding one record */
@@ -212,8 +213,9 @@ static void refresh_service_use(struct catalog *c, struct catalog_user *user,
     const struct view_service *svc = view_service(c->o.view, user->key);
     struct catalog_network *n = use->network;
 
-    if (svc != NULL && (use->endpoints > 0 || tables_service_attaches(svc->s, n->key))) {
-        entry = tables_service(svc, n->key, n->ingress);
+    if (svc != NULL &&
+        (use->endpoints > 0 || tables_service_attaches(c->o.view, svc->s, n->key, n->ingress))) {
+        entry = tables_service(c->o.view, svc, n->key, n->ingress);
         u.n_services = 1;
         u.services = &entry;
         catalog_put(c, &n->entries, user->key, &u);
@@ -239,6 +241,15 @@ static size_t refresh_service(struct catalog *c, uint64_t key)
         (void)catalog_use_get(c, user, endpoint->vips[i]->network);
     for (size_t i = 0; spec != NULL && i < spec->n_networks; i++)
         (void)catalog_use_get(c, user, spec->networks[i]->network);
+    if (svc != NULL && tables_service_is_replacing(c->o.view, svc->s)) {
+        sw_list_each(l, &c->ingress)
+        {
+            (void)catalog_use_get(c, user,
+                                  sw_list_entry(l, struct catalog_network, ingress_link)->key);
+        }
+        if (stack_is_replacing(c->o.view, svc->s))
+            sw_map_set(&c->deploying, key, c);
+    }
     n = user->n_uses;
     for (size_t i = n; i-- > 0;)
         refresh_service_use(c, user, &user->uses[i]);
@@ -282,6 +293,31 @@ static void on_service_change(struct catalog *c, const struct view_change *chang
         catalog_queue_tasks(c, change->key, true);
     else if (changes_endpoints(change->before, change->after))
         catalog_queue_tasks(c, change->key, false);
+}
+
+/* A record that is written while its objects are applied changes no service's entry, unless a new pass begins. */
+static void on_stack_change(struct catalog *c, const struct view_change *change)
+{
+    const Swarm__V1__Stack *after = stack_of(c->o.view, change->after);
+    struct sw_map services = c->deploying;
+    uint64_t key;
+
+    if (after != NULL && after->attempt->phase == STACK_PHASE(APPLYING) &&
+        after->attempt->n_written > 0)
+        return;
+    sw_map_init(&c->deploying);
+    for (size_t it = 0; sw_map_next_key(&services, &it, &key) != NULL;)
+        (void)refresh_service(c, key);
+    sw_map_fini(&services);
+}
+
+static void on_member_change(struct catalog *c, const Swarm__V1__Resource *r)
+{
+    const Swarm__V1__StackMember *m =
+        resource_payload(c->o.view, r, &swarm__v1__stack_member__descriptor);
+
+    if (m != NULL)
+        (void)refresh_service(c, m->service);
 }
 
 /* ---- tasks ----------------------------------------------------------------------------------- */
@@ -403,6 +439,10 @@ void catalog_on_change(struct catalog *c, const struct view_change *change)
         catalog_node_on_change(c, change);
     else if (change->kind == VIEW_NETWORK)
         refresh_network(c, change->key);
+    else if (resource_changed(change, RESOURCE_STACK) != NULL)
+        on_stack_change(c, change);
+    else if (resource_changed(change, RESOURCE_STACK_MEMBER) != NULL)
+        on_member_change(c, change->after);
     else if (holds_changed(change))
         resend_all_tasks(c);
 }
@@ -538,6 +578,7 @@ struct catalog *catalog_new(const struct catalog_options *o)
     sw_map_init(&c->networks);
     sw_map_init(&c->removed);
     sw_map_init(&c->users);
+    sw_map_init(&c->deploying);
     sw_map_init(&c->job_by_owner);
     sw_buf_init(&c->scratch);
     view_cursor_open(&c->build, o->view, stages[0]);
@@ -574,6 +615,7 @@ bool catalog_dispose(struct catalog *c, size_t max)
     sw_map_fini(&c->networks);
     sw_map_fini(&c->removed);
     sw_map_fini(&c->users);
+    sw_map_fini(&c->deploying);
     sw_map_fini(&c->job_by_owner);
     sw_buf_fini(&c->scratch);
     sw_list_del(&c->link);

@@ -65,7 +65,9 @@ struct catalog {
     struct sw_list ingress;
     struct sw_map users;
     struct sw_list all_users;
-    size_t stage;             /* of the first build */
+    struct sw_map
+        deploying; /* a set that includes the services for which stack_is_replacing() holds */
+    size_t stage;  /* of the first build */
     struct view_cursor build; /* in that stage */
     struct view_cursor sweep; /* open while all nodes are being refreshed */
     struct sw_list jobs;      /* services and nodes whose tasks must be refreshed */

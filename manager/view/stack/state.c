@@ -30,3 +30,14 @@ const Swarm__V1__StackFailure *stack_failure(const Swarm__V1__Stack *s)
 
     return a->is_withdrawn || a->phase == STACK_PHASE(FAILED) ? a->failure : NULL;
 }
+
+bool stack_is_replacing(const struct view *v, const Swarm__V1__Service *s)
+{
+    const Swarm__V1__StackMember *m = stack_member(v, s);
+    const Swarm__V1__Stack *stack = m != NULL ? stack_find(v, m->stack) : NULL;
+
+    /* A withdrawal is the second pass of its request. */
+    return stack != NULL && stack->attempt->phase <= STACK_PHASE(VERIFYING) &&
+           m->replaced_pass + (stack->attempt->is_withdrawn ? 1 : 0) >= stack->pass &&
+           s->meta->key < stack->first_new_key;
+}

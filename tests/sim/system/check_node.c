@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "manager/dispatcher/tables.h"
 #include "manager/view/status.h"
 #include "proto/pb.h"
 #include "tests/sim/oracle_dependency.h"
@@ -154,7 +155,8 @@ static void expect_service(struct sw_map *entries, const struct view_service *s,
             endpoint->ports[i]->published != 0 && out.n_ports < SW_ARRAY_LEN(ports))
             ports[out.n_ports++] = endpoint->ports[i];
     }
-    if (shown || out.vip != 0)
+    out.replacing = tables_service_is_replacing(cluster.committed, s->s);
+    if (shown || out.vip != 0 || (out.replacing && net->spec->ingress && s->s->n_routes > 0))
         entries_put_service(entries, &out);
 }
 

@@ -74,8 +74,8 @@ void entries_put_service(struct sw_map *entries, const Swarm__V1__NetworkService
 
     for (size_t i = 0; i < s->n_ports; i++)
         sw_buf_printf(&ports, " %u:%u", s->ports[i]->published, s->ports[i]->target);
-    put(entries, named(name, "service", s->key), "name=%s vip=%08x%s", s->name, s->vip,
-        sw_buf_str(&ports));
+    put(entries, named(name, "service", s->key), "name=%s vip=%08x replacing=%d%s", s->name, s->vip,
+        s->replacing, sw_buf_str(&ports));
 }
 
 void entries_put_node(struct sw_map *entries, const Swarm__V1__NetworkNode *n)

@@ -5,6 +5,9 @@
 
 local VERIFIER_TIMEOUT_S = 10
 local RELAY_TIMEOUT_S = 1
+local WAIT_STEP_MS = 100
+
+local values = Map.new("values", Map._str)
 
 -- CGI treats "_" in a name like "-", and some servers do so with every other special character.
 local function folded(name)
@@ -74,4 +77,13 @@ core.register_action("check_relay", { "http-req" }, function(txn)
         txn:set_var("req.relay_closed", 1)
     end
     socket:close()
+end)
+
+-- swarmd removes the target's entry when a task serves. Its value is the time at which the wait ends anyway.
+core.register_action("wait_for_task", { "http-req" }, function(txn)
+    local target = txn:get_var("txn.target")
+
+    while txn.f:date() < (tonumber(values:lookup(target)) or 0) do
+        core.msleep(WAIT_STEP_MS)
+    end
 end)

@@ -24,7 +24,8 @@ enum proxy_kind {
     /* "ready", "log", "check-all-paths", PROXY_HAS_HASHES, or a challenge's path with its response. For the
      * options of a route: "ID:DIGEST" for a user with a plain password; "ID:hash:USER" with the hash of a
      * user, whose name is in hexadecimal; "ID:request" and "ID:response" with the Base64 form of the text
-     * for actions.lua; "STATUS:ID" for its expected status. */
+     * for actions.lua; "STATUS:ID" for its expected status. A TARGET, with the Unix time until which its
+     * requests wait. */
     PROXY_VALUE,
     PROXY_TRUSTED, /* the CIDR of a trusted proxy */
     PROXY_ALLOWED, /* "ID:8:" or "ID:32:", and the first hexadecimal digits of an address */

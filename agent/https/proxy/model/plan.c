@@ -7,7 +7,8 @@
  * 2. A route is added after everything that it refers to, and removed before.
  * 3. A more specific route is added before a less specific one, and removed after it. Otherwise "/"
  *    would briefly serve "/admin" without its `auth`.
- * 4. A batch has only a few certificates, which are slow, so that they do not delay the draining. */
+ * 4. A batch has only a few certificates, which are slow, so that they do not delay the draining.
+ * 5. Requests are told to wait before the last server is disabled, and go on after the next one is enabled. */
 #include "agent/https/proxy/model/plan.h"
 
 #include <stdlib.h>
@@ -119,6 +120,15 @@ static void add_to_map(struct pass *x, struct difference d)
     proxy_batch_add(x->out, PROXY_REPLY_EMPTY, "%s map %s %s %s", d.entry != NULL ? "set" : "add",
                     proxy_map_name(d.kind), d.key, d.wanted);
     (void)proxy_actual_set(x->actual, d.kind, d.key, d.wanted);
+}
+
+/* Another thread may have found that a request need not wait, and not have chosen its server yet.
+ * "show fd" waits for all threads to finish their current work, so the server is disabled after that. */
+static void add_value(struct pass *x, struct difference d)
+{
+    add_to_map(x, d);
+    if (d.entry == NULL && proxy_actual_get(x->actual, PROXY_BACKEND, d.key) != NULL)
+        proxy_batch_add(x->out, PROXY_REPLY_IGNORED, "show fd 0");
 }
 
 static void remove_from_map(struct pass *x, struct difference d)
@@ -378,7 +388,7 @@ static const struct {
     { PROXY_DESTINATION, add_destination, remove_destination },
     { PROXY_BACKEND, add_backend, remove_backend },
     { PROXY_SERVER, add_server, remove_server },
-    { PROXY_VALUE, add_to_map, remove_from_map },
+    { PROXY_VALUE, add_value, remove_from_map },
     { PROXY_TRUSTED, add_to_map, remove_from_map },
     { PROXY_CLUSTER, add_to_map, remove_from_map },
     { PROXY_SENDER, add_to_map, remove_from_map },

@@ -10,11 +10,14 @@
 #include "common/base/list.h"
 #include "common/base/strs.h"
 #include "common/crypto/secret.h"
+#include "common/rules/service/update.h"
 
 #define HASH_BYTES 4
 
-struct service { /* exists while it has endpoints or targets */
+struct service { /* exists while it has endpoints or targets, or is being replaced */
     uint64_t key;
+    bool replacing;
+    int64_t wait_until_s; /* wall clock; 0: its requests do not wait */
     struct sw_list endpoints;
     struct sw_strs targets;
     struct proxy_group group;
@@ -55,12 +58,23 @@ static void remove_endpoint(struct proxy_servers *s, const char *task_id)
     sw_free(e);
 }
 
-static void remove_all_endpoints(struct proxy_servers *s)
+static void set_replacing(struct proxy_servers *s, uint64_t key, bool replacing)
 {
+    const struct service *service = sw_map_get(&s->services, key);
+
+    if (replacing != (service != NULL && service->replacing))
+        mark_stale(s, key)->replacing = replacing;
+}
+
+static void forget_table(struct proxy_servers *s)
+{
+    const struct service *service;
     const struct endpoint *e;
 
     for (size_t it = 0; (e = sw_map_next(&s->endpoints, &it)) != NULL;)
         remove_endpoint(s, e->task_id);
+    for (size_t it = 0; (service = sw_map_next(&s->services, &it)) != NULL;)
+        set_replacing(s, service->key, false);
 }
 
 static void put_endpoint(struct proxy_servers *s, const Swarm__V1__NetworkEndpoint *from)
@@ -101,9 +115,13 @@ static void set_node(struct proxy_servers *s, struct sw_map *set, uint64_t node,
 void proxy_servers_on_table(struct proxy_servers *s, const Swarm__V1__NetworkTableDiff *diff)
 {
     if (diff->complete)
-        remove_all_endpoints(s);
+        forget_table(s);
     for (size_t i = 0; i < diff->n_removed_endpoints; i++)
         remove_endpoint(s, diff->removed_endpoints[i]);
+    for (size_t i = 0; i < diff->n_removed_services; i++)
+        set_replacing(s, diff->removed_services[i], false);
+    for (size_t i = 0; i < diff->n_services; i++)
+        set_replacing(s, diff->services[i]->key, diff->services[i]->replacing);
     for (size_t i = 0; i < diff->n_removed_nodes; i++)
         set_node(s, &s->down, diff->removed_nodes[i], false);
     for (size_t i = 0; i < diff->n_nodes; i++)
@@ -156,12 +174,30 @@ static void choose_states(const struct proxy_servers *s, struct service *service
     }
 }
 
+static void choose_wait(const struct proxy_servers *s, struct service *service)
+{
+    bool waits = service->replacing;
+
+    sw_list_each(l, &service->endpoints)
+    {
+        waits = waits && !sw_list_entry(l, struct endpoint, link)->serving;
+    }
+    if (!waits)
+        service->wait_until_s = 0;
+    else if (service->wait_until_s == 0)
+        service->wait_until_s = s->wall_s + SW_UPDATE_WAIT_S;
+}
+
 static void put_servers(struct proxy_items *items, struct service *service, const char *target)
 {
     struct proxy_target parsed = { 0 };
     char key[128];
     char value[64];
 
+    if (service->wait_until_s != 0) {
+        (void)snprintf(value, sizeof(value), "%" PRId64, service->wait_until_s);
+        proxy_items_put(items, &service->group, PROXY_VALUE, target, value);
+    }
     (void)proxy_target_parse(target, &parsed);
     sw_list_each(l, &service->endpoints)
     {
@@ -184,12 +220,13 @@ void proxy_servers_refresh(struct proxy_servers *s, struct proxy_items *items)
         struct proxy_group old = service->group;
 
         service->group = (struct proxy_group){ 0 };
+        choose_wait(s, service);
         if (service->targets.n > 0)
             choose_states(s, service);
         for (size_t i = 0; i < service->targets.n; i++)
             put_servers(items, service, service->targets.v[i]);
         proxy_items_release(items, &old);
-        if (service->targets.n == 0 && sw_list_empty(&service->endpoints)) {
+        if (service->targets.n == 0 && sw_list_empty(&service->endpoints) && !service->replacing) {
             sw_strs_fini(&service->targets);
             sw_free(sw_map_del(&s->services, service->key));
         }
@@ -218,7 +255,7 @@ size_t proxy_servers_addresses(const struct proxy_servers *s, uint64_t key, uint
 
 void proxy_servers_fini(struct proxy_servers *s, struct proxy_items *items)
 {
-    remove_all_endpoints(s);
+    forget_table(s);
     proxy_servers_refresh(s, items);
     sw_map_fini(&s->endpoints);
     sw_map_fini(&s->services);

@@ -8,7 +8,9 @@
 #include "agent/https/proxy/model/items.h"
 #include "swarm/v1/network.pb-c.h"
 
-struct proxy_servers {       /* starts zeroed; the members are private */
+struct proxy_servers { /* starts zeroed */
+    int64_t wall_s;    /* the owner sets it before a refresh that follows a change of the table */
+    /* private */
     struct sw_map endpoints; /* by task ID */
     struct sw_map services;
     struct sw_map stale;        /* the services that must be refreshed */

@@ -23,9 +23,10 @@ static const Swarm__V1__NetworkAttachment *endpoint_on(const Swarm__V1__Task *t,
 }
 
 /* A service shows on a network that it attaches to, has a VIP on, or has tasks on still. */
-static bool service_is_on(const struct view_service *svc, uint64_t network)
+static bool service_is_on(const struct view *v, const struct view_service *svc, uint64_t network,
+                          bool ingress)
 {
-    if (tables_service_attaches(svc->s, network))
+    if (tables_service_attaches(v, svc->s, network, ingress))
         return true;
     sw_list_each(l, &svc->tasks)
     {
@@ -57,8 +58,8 @@ Swarm__V1__NetworkTable *expected_network(const struct view *v, const Swarm__V1_
     {
         const struct view_service *s = view_as_service(sw_list_entry(l, struct view_object, link));
 
-        if (service_is_on(s, tab->key))
-            pb_add(&tab->n_services, &tab->services, tables_service(s, tab->key, tab->ingress));
+        if (service_is_on(v, s, tab->key, tab->ingress))
+            pb_add(&tab->n_services, &tab->services, tables_service(v, s, tab->key, tab->ingress));
     }
     /* A task keeps its endpoint until it ends, even if its service has been removed. */
     sw_list_each(l, view_list(v, VIEW_TASK))

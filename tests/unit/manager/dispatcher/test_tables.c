@@ -162,6 +162,37 @@ static void ingress_table_has_the_published_ports(void **state)
     model_fini(&m);
 }
 
+static void service_is_replacing_only_while_an_update_should_give_it_a_task(void **state)
+{
+    static const struct {
+        Swarm__V1__UpdateStatus__State state;
+        uint64_t replicas, stopped_ns;
+        bool expected;
+    } rows[] = {
+        { SWARM__V1__UPDATE_STATUS__STATE__UPDATING, 1, 0, true },
+        { SWARM__V1__UPDATE_STATUS__STATE__ROLLBACK_STARTED, 1, 0, true },
+        { SWARM__V1__UPDATE_STATUS__STATE__UPDATING, 0, 0, false },
+        { SWARM__V1__UPDATE_STATUS__STATE__UPDATING, 1, 1, false },
+        { SWARM__V1__UPDATE_STATUS__STATE__UNKNOWN, 1, 0, false },
+        { SWARM__V1__UPDATE_STATUS__STATE__PAUSED, 1, 0, false },
+        { SWARM__V1__UPDATE_STATUS__STATE__COMPLETED, 1, 0, false },
+    };
+    struct model m;
+
+    (void)state;
+    model_init(&m, 5);
+    for (size_t i = 0; i < SW_ARRAY_LEN(rows); i++) {
+        Swarm__V1__Service *s = build_service("web", rows[i].replicas);
+
+        s->stopped_ns = rows[i].stopped_ns;
+        s->update_status = pb_new(&swarm__v1__update_status__descriptor);
+        s->update_status->state = rows[i].state;
+        assert_int_equal(tables_service_is_replacing(m.view, s), rows[i].expected);
+        pb_free(s);
+    }
+    model_fini(&m);
+}
+
 /* All nodes receive a new epoch before any of them sends with it. */
 static void keys_message_has_the_peers_and_the_send_epoch(void **state)
 {
@@ -216,6 +247,7 @@ int main(void)
         cmocka_unit_test(tasks_on_a_down_node_are_not_serving),
         cmocka_unit_test(a_table_has_all_that_a_network_needs),
         cmocka_unit_test(ingress_table_has_the_published_ports),
+        cmocka_unit_test(service_is_replacing_only_while_an_update_should_give_it_a_task),
         cmocka_unit_test(keys_message_has_the_peers_and_the_send_epoch),
     };
 

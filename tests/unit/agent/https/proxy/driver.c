@@ -95,6 +95,7 @@ static void handle(const char *verb, const char *argument)
         complete = true;
     } else if (strcmp(verb, "table") == 0) {
         message = decode(&swarm__v1__network_table_diff__descriptor, argument);
+        desired.servers.wall_s = (sw_now_ns() + now_ns) / SW_NS_PER_S;
         proxy_desired_on_table(&desired, message);
     } else if (strcmp(verb, "silent") == 0 || strcmp(verb, "answers") == 0) {
         proxy_servers_on_silent(&desired.servers, sw_uint_or(argument, 0), verb[0] == 's');

@@ -149,6 +149,39 @@ static void new_task_is_enabled_before_the_old_one_is_disabled(void **state)
     EXPECT(f, "allow 10.0.0.6", "enable server b0/6-", "disable server b0/5-", "show stat b0");
 }
 
+/* Replaces the table by service 7 without a task. */
+static void no_task(struct fixture *f, bool replacing, int64_t wall_s)
+{
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__NetworkTableDiff *d = pb_new(&swarm__v1__network_table_diff__descriptor);
+    Swarm__V1__NetworkService *s = pb_new(&swarm__v1__network_service__descriptor);
+
+    s->key = 7;
+    s->replacing = replacing;
+    d->complete = true;
+    pb_add(&d->n_services, &d->services, s);
+    f->desired.servers.wall_s = wall_s;
+    proxy_desired_on_table(&f->desired, d);
+}
+
+static void requests_wait_from_before_the_old_task_goes_until_the_new_one_serves(void **state)
+{
+    struct fixture *f = *state;
+
+    route(f, "a.test", "", 80);
+    (void)settle(f);
+    no_task(f, true, 1000);
+    EXPECT(f, "add map values 7-80-0 1060\n", "show fd 0\n", "disable server b0/5-");
+    no_task(f, true, 1030); /* the copy from a new leader does not extend the wait */
+    assert_int_equal(settle(f), 0);
+    only_task(f, 6);
+    EXPECT(f, "enable server b0/6-", "del map values 7-80-0\n");
+    no_task(f, true, 2000);
+    EXPECT(f, "add map values 7-80-0 2060\n");
+    no_task(f, false, 2001);
+    EXPECT(f, "del map values 7-80-0\n");
+}
+
 static void backend_is_reused_only_after_a_minute(void **state)
 {
     struct fixture *f = *state;
@@ -247,6 +280,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         T(specific_routes_are_added_first_and_removed_last),
         T(new_task_is_enabled_before_the_old_one_is_disabled),
+        T(requests_wait_from_before_the_old_task_goes_until_the_new_one_serves),
         T(backend_is_reused_only_after_a_minute),
         T(commands_do_not_grow_with_the_number_of_routes),
         T(all_uploads_precede_readiness_and_the_removal_of_certificates),

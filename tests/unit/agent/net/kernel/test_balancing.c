@@ -146,6 +146,35 @@ static void assert_refused(struct fixture *f, int ns, const char *addr, uint16_t
     assert_true(recv(udp, &c, 1, 0) < 0 && errno == ECONNREFUSED);
 }
 
+static int connect_started(struct fixture *f, int ns, const char *addr, uint16_t port)
+{
+    int fd = socket6(f, ns, SOCK_STREAM | SOCK_NONBLOCK, 0);
+
+    assert_int_equal(connect6(fd, addr, port), -EINPROGRESS);
+    return fd;
+}
+
+/* Return: a socket whose SYN has got no answer. */
+static int connect_waiting(struct fixture *f, int ns, const char *addr, uint16_t port)
+{
+    int fd = connect_started(f, ns, addr, port);
+
+    assert_int_equal(poll(&(struct pollfd){ .fd = fd, .events = POLLOUT }, 1, 50), 0);
+    return fd;
+}
+
+/* Closes @fd. */
+static void assert_connect_ends_with(int fd, int expected)
+{
+    int error;
+
+    assert_int_equal(poll(&(struct pollfd){ .fd = fd, .events = POLLOUT }, 1, 20000), 1);
+    assert_int_equal(getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &(socklen_t){ sizeof(error) }),
+                     0);
+    assert_int_equal(error, expected);
+    close(fd);
+}
+
 /* ---- VIPs ------------------------------------------------------------------------------------ */
 
 static void backend_sees_the_client_and_a_task_reaches_itself(void **state)
@@ -169,6 +198,28 @@ static void backend_sees_the_client_and_a_task_reaches_itself(void **state)
     serve_only(f, 0);
     for (size_t i = 0; i < 2; i++)
         assert_refused(f, f->c[0], vips[i], 80);
+}
+
+static void connection_to_a_vip_waits_for_the_replacement(void **state)
+{
+    struct fixture *f = *state;
+    SW_CLEANUP(sw_close_ptr) int listener = -1;
+    int v4, v6;
+
+    vip_network(f, true);
+    listener = listen6(f, f->c[2]);
+    f->b.sv[0].replacing = true;
+    serve_only(f, 0);
+    v4 = connect_waiting(f, f->c[0], "::ffff:10.0.1.2", 80);
+    v6 = connect_waiting(f, f->c[0], "fd00:1::a00:102", 80);
+    serve_only(f, FAR);
+    assert_connect_ends_with(v4, 0);
+    assert_connect_ends_with(v6, 0);
+
+    serve_only(f, 0);
+    f->b.sv[0].replacing = false;
+    apply(f);
+    assert_refused(f, f->c[0], "::ffff:10.0.1.2", 80);
 }
 
 /* The backend would see both connections with the same addresses and ports. */
@@ -566,6 +617,37 @@ static void published_port_answers_over_ipv6_and_the_task_sees_the_client(void *
     close(udp);
 }
 
+/* The node's own packets pass other hooks, and conntrack must not keep them either. */
+static void connection_to_a_published_port_waits_up_to_the_limit(void **state)
+{
+    struct fixture *f = *state;
+    SW_CLEANUP(sw_close_ptr) int listener = -1;
+    int outside, own;
+
+    mesh_network(f);
+    listener = listen6(f, f->c[1]);
+    f->b.sv[0].replacing = true;
+    serve_only(f, 0);
+    outside = connect_waiting(f, f->lab.client, "::ffff:198.51.100.1", 8080);
+    own = connect_waiting(f, f->lab.nodes[0].ns, "::ffff:127.0.0.1", 8080);
+    serve_only(f, IP(10, 0, 0, 6));
+    assert_connect_ends_with(outside, 0);
+    assert_connect_ends_with(own, 0);
+
+    serve_only(f, 0);
+    assert_int_equal(lab_run(f->lab.nodes[0].ns,
+                             "nft list set ip swarm waiting | grep -q 'timeout 1m$' && nft '"
+                             "delete element ip swarm waiting { 0.0.0.0 . tcp . 8080 }; "
+                             "add element ip swarm waiting { 0.0.0.0 . tcp . 8080 timeout 1ms }'"),
+                     0);
+    assert_connect_ends_with(connect_started(f, f->lab.client, "::ffff:198.51.100.1", 8080),
+                             ECONNREFUSED);
+    apply(f); /* the same table does not begin another wait */
+    assert_refused(f, f->lab.client, "::ffff:198.51.100.1", 8080);
+    serve_only(f, IP(10, 0, 0, 6));
+    assert_connect_ends_with(connect_started(f, f->lab.client, "::ffff:198.51.100.1", 8080), 0);
+}
+
 /* ufw and Docker set this policy. */
 static void published_port_works_with_ip6tables_policy_drop(void **state)
 {
@@ -689,6 +771,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         T(backend_sees_the_client_and_a_task_reaches_itself),
+        T(connection_to_a_vip_waits_for_the_replacement),
         T(direct_connection_may_use_the_port_of_a_vip_connection),
         T(traffic_without_a_vip_is_only_bridged),
         T(networks_with_the_same_subnet_stay_apart),
@@ -701,6 +784,7 @@ int main(void)
         T(each_of_many_services_has_round_robin),
         T(preferred_local_task_gets_all_connections_while_it_serves),
         T(published_port_answers_over_ipv6_and_the_task_sees_the_client),
+        T(connection_to_a_published_port_waits_up_to_the_limit),
         T(published_port_works_with_ip6tables_policy_drop),
         T(interfaces_accept_router_advertisements_although_the_mesh_forwards),
         T(port_with_a_host_address_is_published_only_there),

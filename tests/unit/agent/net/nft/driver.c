@@ -91,11 +91,13 @@ static void overlay(struct fixture *f, uint64_t key, uint32_t subnet)
     check(f, kern_resolver(lab_in(&f->lab, 0), ingress ? "c1" : "c0", fds, &f->err));
     for (size_t i = 0; i < NETD_DNS_FDS; i++)
         close(fds[i]);
+    f->b.sv[0].replacing = true;
     while (f->b.t.n_endpoints > 0) {
         f->b.t.n_endpoints--;
         apply_table(f);
     }
     f->b.t.n_nodes = 1;
+    f->b.sv[0].replacing = false;
     apply_table(f);
 }
 

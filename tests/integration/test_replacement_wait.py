@@ -1,0 +1,121 @@
+# SPDX-License-Identifier: Apache-2.0
+"""While a service that stops first is replaced, new connections wait. Its task is on node 2, and clients use node 1."""
+import concurrent.futures
+import contextlib
+import http.client
+import json
+import socket
+import threading
+import time
+
+import pytest
+
+from helpers.cli import swarm
+from helpers.https_lab import Https
+from helpers.inside import Netns, ask
+from helpers.lab import make_lab, wait_for
+from helpers.project_folder import write
+
+# It needs a second to start, and finishes its requests after the stop signal.
+SERVER = r"""mkdir -p /w/cgi-bin; printf '#!/bin/sh\nread -r body; echo; echo %s\n' $$RELEASE >/w/cgi-bin/post
+chmod +x /w/cgi-bin/post; sleep 1; httpd -h /w; trap 'sleep 0.5; exit' TERM; sleep 100000 & wait"""
+CRASH = "sleep 0.5; exit 3"
+PORT = 8080
+
+
+class Site:
+    def __init__(self, lab, folder):
+        self.lab, self.folder, self.https, self.release = lab, folder, Https(lab), 0
+        self.https.enable()
+        self.deploy()
+        self.client = lab.container_pid(lab.wait_running("site_client", 1)[0], 1)
+        wait_for("the route", lambda: self.post("route")[0] == 200)
+
+    def deploy(self, script=SERVER, status=0):
+        self.release += 1
+        write(self.folder, {"compose.yaml": json.dumps({"services": {
+            "client": {"image": "busybox:1", "command": ["sleep", "100000"], "stop_grace_period": "0s",
+                       "deploy": {"placement": {"constraints": ["node.hostname==node1"]}}},
+            "web": {"image": "busybox:1", "command": ["sh", "-c", script], "environment": {"RELEASE": self.release},
+                    "ports": [f"0.0.0.0:{PORT}:80"],
+                    "healthcheck": {"test": ["CMD", "nc", "127.0.0.1", "80", "-e", "true"], "start_period": "60s",
+                                    "start_interval": "100ms"},
+                    "deploy": {"labels": {"swarm.route": "web.test,port=80"},
+                               "placement": {"constraints": ["node.hostname==node2"]},
+                               "update_config": {"order": "stop-first", "monitor": "100ms"}}}}})})
+        swarm(self.lab, "deploy", "site", cwd=self.folder, status=status)
+
+    def connect(self, way):
+        if way == "route":
+            return self.https.connect("web.test", timeout=50)
+        address = (ask(self.client, "web")[1][0], 80) if way == "vip" else (self.lab.ip(1), PORT)
+        c = http.client.HTTPConnection("web.test")
+        with Netns(self.client) if way == "vip" else Netns(name=f"swl-{self.lab.name}-client"):
+            c.sock = socket.create_connection(address, 50)
+        return c
+
+    def post(self, way):
+        """Returns the status or the error, the release that has answered, and the seconds that it took."""
+        began = time.monotonic()
+        try:
+            with contextlib.closing(self.connect(way)) as c:
+                c.request("POST", "/cgi-bin/post", "row\n")
+                r = c.getresponse()
+                return r.status, r.read().decode().strip(), time.monotonic() - began
+        except (OSError, http.client.HTTPException) as e:
+            return type(e).__name__, "", time.monotonic() - began
+
+    @contextlib.contextmanager
+    def no_lost_request(self, *ways):
+        """Begins a request every 100 ms, whether or not the earlier ones have ended."""
+        stop, requests = threading.Event(), {way: [] for way in ways}
+
+        def run():
+            while not stop.wait(0.1):
+                for way in ways:
+                    requests[way].append(pool.submit(self.post, way))
+
+        with concurrent.futures.ThreadPoolExecutor(500) as pool:
+            sender = pool.submit(run)
+            try:
+                yield
+            finally:
+                stop.set()
+                sender.result()
+        for way in ways:
+            results = [r.result() for r in requests[way]]
+            longest = max(seconds for _, _, seconds in results)
+            print(f"{way}: {len(results)} requests, the longest took {longest:.1f} s")
+            assert [r for r in results if r[0] != 200] == [] and longest > 1, way
+
+
+@pytest.fixture(scope="module")
+def site(tmp_path_factory):
+    lab = make_lab("waiting", 2, 1)
+    try:
+        yield Site(lab, tmp_path_factory.mktemp("site"))
+    finally:
+        lab.down()
+
+
+@pytest.mark.parametrize("way", ["route", "vip", "port"])
+def test_update_loses_no_request(site, way):
+    with site.no_lost_request(way):
+        site.deploy()
+    assert site.post(way)[:2] == (200, str(site.release))
+
+
+def test_withdrawal_loses_no_request(site):
+    working = site.post("route")[1]
+    with site.no_lost_request("route", "vip", "port"):
+        site.deploy(CRASH, status=1)
+    assert site.post("route")[:2] == (200, working)
+
+
+def test_waiting_ends_when_the_service_is_scaled_to_zero(site):
+    swarm(site.lab, "service", "update", "--detach", "--args", "sleep 100000", "--stop-grace-period", "0s", "site_web")
+    wait_for("the old task to stop", lambda: not site.lab.running("site_web"))
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        waiting = [pool.submit(site.post, way) for way in ("route", "vip", "port")]
+        swarm(site.lab, "service", "scale", "--detach", "site_web=0")
+        assert [r.result()[0] for r in waiting] == [503, "ConnectionRefusedError", "ConnectionRefusedError"]
