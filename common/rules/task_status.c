@@ -34,6 +34,7 @@ static const struct sw_reason_info reasons[] = {
     ROW(UNHEALTHY, "unhealthy", SW_WAIT_UNPLANNED, false),
     ROW(START_FAILED, "start-failed", SW_WAIT_UNPLANNED, false),
     ROW(NOT_RUNNABLE, "not-runnable", SW_WAIT_UNPLANNED, false),
+    ROW(NOT_LISTENING, "not-listening", SW_WAIT_PLANNED, false),
 };
 
 const struct sw_reason_info *sw_reason_info(uint32_t reason)

@@ -73,6 +73,8 @@ enum sw_task_reason {
     /* It has ended before its process could start. */
     SW_REASON_START_FAILED = 24,
     SW_REASON_NOT_RUNNABLE = 25, /* because of its image, command or user, so on any node */
+
+    SW_REASON_NOT_LISTENING = 26, /* it has started, but lacks a port of Task.awaited_ports */
 };
 
 /* The bits of UpdateStatus.reason, which are stored too. */
@@ -107,5 +109,6 @@ bool sw_reason_is_dependency(uint32_t reason);
 #define SW_TASK_IMAGE_VOLUME_BYTES_MAX 255
 
 #define SW_TASK_PROBE_OUTPUT_MAX 512 /* bytes of TaskProbe.output */
+#define SW_TASK_LISTENING_MAX    32  /* ports in TaskStatus.listening */
 
 #endif

@@ -4,7 +4,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/rules/service/project_labels.h"
+#include "common/rules/settings/settings.h"
 #include "manager/view/revision.h"
+#include "manager/view/service_labels.h"
 #include "manager/view/status.h"
 #include "manager/volume/unknown_image.h"
 #include "proto/pb.h"
@@ -72,6 +75,8 @@ void assign_view_own(struct assign_view *a, const struct view_task *t)
     a->task.networks = task->networks;
     a->task.n_ports = task->n_ports;
     a->task.ports = task->ports;
+    a->task.n_awaited_ports = task->n_awaited_ports;
+    a->task.awaited_ports = task->awaited_ports;
     a->task.n_generic = task->n_assigned_generic;
     a->task.generic = task->assigned_generic;
     if (unknown_image_holds(task)) {
@@ -118,10 +123,20 @@ bool assign_differs(const Swarm__V1__Task *before, const Swarm__V1__Task *after)
     return claims_differ(before->volume, after->volume);
 }
 
+static bool reports_ports(const Swarm__V1__Service *s)
+{
+    const struct sw_labels labels = service_labels_only(s->spec->annotations);
+
+    return sw_setting_value(SW_LABEL_LISTEN_TIMEOUT,
+                            sw_label_get(&labels, SW_LABEL_LISTEN_TIMEOUT)) > 0;
+}
+
 bool assign_reloads(const Swarm__V1__Service *before, const Swarm__V1__Service *after)
 {
     if (before == NULL || after == NULL || before->spec == NULL || after->spec == NULL)
         return false;
+    if (reports_ports(before) != reports_ports(after))
+        return true;
     for (size_t i = 0; i < revision_refs(after->spec->task); i++) {
         struct revision_ref ref = revision_ref_at(after->spec->task, i);
 

@@ -209,6 +209,13 @@ static void keep_image_volumes(Swarm__V1__TaskStatus *s, const Swarm__V1__TaskSt
                sw_strdup(was->image_volumes[i]));
 }
 
+static bool has_same_ports(const Swarm__V1__TaskStatus *a, const Swarm__V1__TaskStatus *b)
+{
+    return a->n_listening == b->n_listening &&
+           (a->n_listening == 0 ||
+            memcmp(a->listening, b->listening, a->n_listening * sizeof(*a->listening)) == 0);
+}
+
 /* Is @b the same as, or earlier than, what is known? */
 static bool is_old(const Swarm__V1__TaskStatus *known, const Swarm__V1__TaskStatus *b)
 {
@@ -224,7 +231,7 @@ static bool is_old(const Swarm__V1__TaskStatus *known, const Swarm__V1__TaskStat
            b->has_exit_code == known->has_exit_code && b->exit_code == known->exit_code &&
            b->n_host_ports == known->n_host_ports && b->stopping == known->stopping &&
            b->restarting == known->restarting && pb_equal(b->probe, known->probe) &&
-           (b->data == NULL || pb_equal(b->data, known->data));
+           has_same_ports(b, known) && (b->data == NULL || pb_equal(b->data, known->data));
 }
 
 static size_t size_of(const Swarm__V1__TaskStatus *s)
@@ -420,6 +427,7 @@ static const char *cut_to_size(Swarm__V1__TaskStatus *s, const struct view_task 
     cut_text(s->err, TEXT_BYTES);
     cut_text(s->output, TEXT_BYTES);
     cut_text(s->container_id, ID_BYTES);
+    s->n_listening = SW_MIN(s->n_listening, SW_TASK_LISTENING_MAX);
     if (s->probe != NULL)
         cut_text(s->probe->output, SW_TASK_PROBE_OUTPUT_MAX);
     for (size_t i = 0; i < t->n_ports; i++)

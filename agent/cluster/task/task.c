@@ -435,6 +435,27 @@ void task_on_health(struct task *t, enum task_health health)
     }
 }
 
+void task_on_not_listening(struct task *t, const char *why)
+{
+    if (t->phase != STARTED || t->healthy || strcmp(t->status->err, why) == 0)
+        return;
+    set_error(t, SW_REASON_NOT_LISTENING, why);
+    t->unreported = true; /* without its timestamp, the next step would clear the error */
+}
+
+void task_set_listening(struct task *t, const uint32_t *ports, size_t n)
+{
+    Swarm__V1__TaskStatus *s = t->status;
+
+    if (t->phase != STARTED ||
+        (n == s->n_listening && memcmp(ports, s->listening, n * sizeof(*ports)) == 0))
+        return;
+    sw_free(s->listening);
+    s->listening = memcpy(sw_calloc(n, sizeof(*ports)), ports, n * sizeof(*ports));
+    s->n_listening = n;
+    t->unreported = true; /* keeps the timestamp, as task_on_warning() does */
+}
+
 static Swarm__V1__TaskProbe *probe_new(int64_t end_ns, int exit_code, const char *output)
 {
     Swarm__V1__TaskProbe p = SWARM__V1__TASK_PROBE__INIT;

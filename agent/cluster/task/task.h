@@ -140,10 +140,14 @@ int64_t task_step(struct task *t, int64_t now_ns);
  * it takes; SW_E_CANCELED after a stop; anything else is fatal, and -ENOEXEC would be so on any node.
  * @err: its text, NULL with 0. */
 void task_on_prepared(struct task *t, int result, const struct sw_err *err);
-/** task_on_started() - @healthy: without a health check true. @container_id: copied. */
+/** task_on_started() - @healthy: there is no health check or port to wait for. @container_id: copied. */
 void task_on_started(struct task *t, int result, const char *container_id, int pid, bool healthy,
                      const struct sw_err *err);
 void task_on_health(struct task *t, enum task_health health);
+/** task_on_not_listening() - say @why, which is copied, a task that has started is not healthy yet. */
+void task_on_not_listening(struct task *t, const char *why);
+/** task_set_listening() - set TaskStatus.listening while the process runs. @ports: copied; @n > 0. */
+void task_set_listening(struct task *t, const uint32_t *ports, size_t n);
 /**
  * task_on_probe() - a health probe has ended
  * @end_ns: the node's clock

@@ -69,7 +69,8 @@ static void describe_ctr(struct unit *u, const struct ctr_info *i, struct task_a
     } else if (i->stage == CTR_RUNNING) {
         out->found = TASK_FOUND_STARTED;
         out->pid = i->pid;
-        out->healthy = i->health == NULL && !i->spec->https_proxy;
+        out->healthy = i->health == NULL && !i->spec->https_proxy &&
+                       !unit_listen_must_wait(u->old_task, u->old_status);
     } else if (i->stage == CTR_DEAD && i->exit->interrupted && !has_ended(u)) {
         if (i->exit->started && !resumes(u->old_task)) {
             out->found = TASK_FOUND_EXITED;

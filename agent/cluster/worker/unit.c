@@ -103,6 +103,7 @@ void unit_free(struct unit *u)
         ctr_claim(u->ctr, NULL, NULL);
     unit_cancel_requests(u);
     unit_proxy_free(u);
+    unit_listen_free(u);
     unit_project_cancel(u);
     (void)unit_cancel_start(u);
     volume_wait_remove(u);
@@ -145,6 +146,7 @@ void unit_run(struct unit *u)
     volume_wait_update(u);
     resource_wait_update(u);
     unit_serve_requests(u);
+    unit_listen_update(u);
     if (task_is_gone(u->task)) {
         (void)db_erase(&w->db, u->key);
         unit_free(u);

@@ -52,7 +52,8 @@ struct unit {
     struct sw_timer examination; /* see unit_end.c */
     int64_t stopped_ns;          /* when that began, by sw_mono_ns() */
     struct task_lease lease;
-    struct unit_proxy *proxy; /* see unit_proxy.h; NULL for other tasks */
+    struct unit_proxy *proxy;   /* see unit_proxy.h; NULL for other tasks */
+    struct unit_listen *listen; /* see unit_listen.c; or NULL */
     /* Loaded from the database, and kept until @task is created. */
     Swarm__V1__AssignedTask *old_task;
     Swarm__V1__TaskStatus *old_status;
@@ -155,6 +156,14 @@ bool unit_ran_with_volumes(const Swarm__V1__AssignedTask *t);
  * places where the task may have written. */
 void unit_on_stopped(struct unit *u);
 void unit_on_examination(void *arg); /* the callback of unit.examination */
+
+/* unit_listen.c */
+/** unit_listen_must_wait() - whether a new process of @t has ports to open before it is ready, unless it has a
+ * health check. @s: its status, or NULL. */
+bool unit_listen_must_wait(const Swarm__V1__AssignedTask *t, const Swarm__V1__TaskStatus *s);
+/** unit_listen_update() - after task_step(), begin or end to watch the ports of the container. */
+void unit_listen_update(struct unit *u);
+void unit_listen_free(struct unit *u);
 
 /* unit_exec.c */
 extern const struct task_exec_ops unit_ops;

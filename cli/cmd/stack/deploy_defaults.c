@@ -7,6 +7,8 @@
 #include "cli/render/escape.h"
 #include "cli/spec/ports.h"
 #include "cli/stackfile/single_host.h"
+#include "common/base/macro.h"
+#include "common/base/time.h"
 #include "common/rules/host_ip.h"
 #include "common/rules/route.h"
 #include "common/rules/service/exclusive.h"
@@ -15,6 +17,9 @@
 
 #define REPLICAS "Mode.Replicated.Replicas"
 #define PORTS    "EndpointSpec.Ports"
+#define DEADLINE "swarm.update.deadline"
+
+#define LISTEN_TIMEOUT_NS (60 * SW_NS_PER_S)
 
 static const json_t *stored_spec(const struct deploy *d, const json_t *spec)
 {
@@ -56,16 +61,20 @@ static bool uses_host_ports(const json_t *spec)
     return js_is(json_array_get(js_get(spec, "TaskTemplate.Networks"), 0), "Target", "host");
 }
 
+static bool runs_to_completion(const struct deploy *d, const json_t *spec)
+{
+    return js_get(spec, "Mode.ReplicatedJob") != NULL || js_get(spec, "Mode.GlobalJob") != NULL ||
+           stack_is_step(d, js_str(spec, "Name"));
+}
+
 static void set_order(const struct deploy *d, json_t *spec)
 {
     static const char *const configs[] = { "UpdateConfig", "RollbackConfig" };
     const json_t *exclusive = json_object_get(js_get(spec, "Labels"), SW_LABEL_EXCLUSIVE);
 
     if (*js_str(spec, "UpdateConfig.Order") != '\0' ||
-        *js_str(spec, "RollbackConfig.Order") != '\0' ||
-        js_get(spec, "Mode.ReplicatedJob") != NULL || js_get(spec, "Mode.GlobalJob") != NULL ||
-        stack_is_step(d, js_str(spec, "Name")) || !takes_requests(d, spec) ||
-        uses_host_ports(spec) || deploy_may_write_data(spec) ||
+        *js_str(spec, "RollbackConfig.Order") != '\0' || runs_to_completion(d, spec) ||
+        !takes_requests(d, spec) || uses_host_ports(spec) || deploy_may_write_data(spec) ||
         (exclusive != NULL && sw_setting_value(SW_LABEL_EXCLUSIVE, js_text(exclusive))))
         return;
     for (size_t i = 0; i < 2; i++) {
@@ -74,6 +83,22 @@ static void set_order(const struct deploy *d, json_t *spec)
         js_set_str(js_get(spec, configs[i]), "Order", "start-first");
     }
     js_put(js_obj(spec, "Labels"), SW_LABEL_DEFAULT_ORDER, "true");
+}
+
+/* The wait must not fail an update, so that of all replicas together takes at most half of a deadline. */
+static void set_listen_timeout(const struct deploy *d, json_t *spec)
+{
+    const json_t *deadline = json_object_get(js_get(spec, "Labels"), DEADLINE);
+    int64_t ns = deadline != NULL ? sw_setting_value(DEADLINE, js_text(deadline)) : 0;
+    char text[SW_DURATION_MAX];
+
+    if (runs_to_completion(d, spec) ||
+        json_object_get(js_get(spec, "Labels"), SW_LABEL_LISTEN_TIMEOUT) != NULL)
+        return;
+    ns = ns > 0 ? SW_MIN(ns / 2 / SW_MAX(js_int(spec, REPLICAS), 1), LISTEN_TIMEOUT_NS)
+                : LISTEN_TIMEOUT_NS;
+    sw_duration_format(ns - ns % SW_NS_PER_MS, text);
+    js_put(js_obj(spec, "Labels"), SW_LABEL_LISTEN_TIMEOUT, text);
 }
 
 void deploy_set_defaults(struct deploy *d)
@@ -90,8 +115,10 @@ void deploy_set_defaults(struct deploy *d)
                 js_set_int(spec, REPLICAS, js_int(stored_spec(d, spec), REPLICAS));
         }
         deploy_adapt_mounts(d, spec);
-        if (d->is_swarmd)
+        if (d->is_swarmd) {
             set_order(d, spec);
+            set_listen_timeout(d, spec);
+        }
     }
     compose_add_own_names(js_get(d->wanted, "services"));
 }

@@ -131,8 +131,8 @@ bool deploy_recall_inputs(struct deploy *d, const char *dir, struct strv *option
 void deploy_forget_upload(struct deploy *d, const char *path);
 /** deploy_check_forget() - an option.check for --forget. */
 int deploy_check_forget(const char *value, struct sw_err *err);
-/** deploy_set_defaults() - set the number of replicas and the order of updates unless the files do, and adapt
- * the mounts and host names. Call it after project_files_prepare(). */
+/** deploy_set_defaults() - set the replicas, the order of updates and the wait for ports unless the files do, and
+ * adapt the mounts and host names. Call it after project_files_prepare(). */
 void deploy_set_defaults(struct deploy *d);
 /** deploy_adapt_mounts() - have the missing host paths of @spec created, and declare the mounts without a
  * source disposable that expose the files of a build. */

@@ -16,6 +16,9 @@
  * stops a task that has one first. */
 #define SW_LABEL_DEFAULT_ORDER "swarm.default-order"
 
+/* How long a task without a health check may take to listen on the ports of the one that it replaces. */
+#define SW_LABEL_LISTEN_TIMEOUT "swarm.listen-timeout"
+
 /* In place of the address of an extra host, it stands for the container's own addresses. */
 #define SW_HOST_SELF "self"
 

@@ -163,6 +163,9 @@
           "Start an interrupted task again, whatever its restart policy is", SERVICE)              \
     LABEL("swarm.default-order", BOOL, "false",                                                    \
           "Use start-first only for tasks whose image has no VOLUME for data", SERVICE)            \
+    LABEL("swarm.listen-timeout", DURATION, "0s", \
+          "How long a new task may take to listen on the ports of the old one", \
+          SERVICE, SECONDS(0, 300)) \
     LABEL("swarm.userns", CHOICE, NULL,                                                            \
           "Run with or without a user namespace, whatever the node's default is",                  \
           .places = SW_ON_CONTAINER | SW_ON_SERVICE, CHOICES("remap", "host"), ANY_CASE,           \

@@ -286,6 +286,12 @@ static void put_status(struct task_json *j, struct sw_buf *out, const Swarm__V1_
         put_number(out, (int)s->exit_code);
         PUT(out, "}");
     }
+    if (s->n_listening > 0) { /* an extension */
+        PUT(out, ",\"Listening\":[");
+        for (size_t i = 0; i < s->n_listening; i++)
+            sw_buf_printf(out, "%s%u", i > 0 ? "," : "", s->listening[i]);
+        PUT(out, "]");
+    }
     PUT(out, ",\"PortStatus\":{");
     if (s->n_host_ports > 0) {
         PUT(out, "\"Ports\":");

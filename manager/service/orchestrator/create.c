@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  * create.c - a new task object. */
+#include <string.h>
+
+#include "common/base/alloc.h"
 #include "manager/service/orchestrator/step.h"
 #include "proto/pb.h"
 
@@ -8,6 +11,23 @@ static void set_default_log_driver(Swarm__V1__Task *t, const Swarm__V1__Cluster 
 {
     if (c != NULL && c->spec != NULL && c->spec->default_log_driver != NULL)
         t->default_log_driver = pb_clone(c->spec->default_log_driver);
+}
+
+/* A release that crashes at its start passes the ports on to its restarts and to the rollback. */
+static void set_awaited_ports(Swarm__V1__Task *t, const struct view_task *replaced)
+{
+    const Swarm__V1__TaskStatus *s = replaced != NULL ? replaced->t->status : NULL;
+    const uint32_t *ports;
+    size_t n;
+
+    if (s == NULL)
+        return;
+    ports = s->running_ns != 0 ? s->listening : replaced->t->awaited_ports;
+    n = s->running_ns != 0 ? s->n_listening : replaced->t->n_awaited_ports;
+    if (n == 0)
+        return;
+    t->awaited_ports = memcpy(sw_calloc(n, sizeof(*ports)), ports, n * sizeof(*ports));
+    t->n_awaited_ports = n;
 }
 
 void task_create(struct orch_step *x, const struct svc *s, const struct task_plan *plan)
@@ -32,5 +52,6 @@ void task_create(struct orch_step *x, const struct svc *s, const struct task_pla
     if (s->msg->job_status != NULL)
         t->job_iteration = s->msg->job_status->iteration;
     set_default_log_driver(t, view_cluster(x->view));
+    set_awaited_ports(t, view_task(x->view, plan->replaces));
     (void)txn_create(x->txn, VIEW_TASK, t);
 }

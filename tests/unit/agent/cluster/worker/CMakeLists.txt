@@ -1,3 +1,4 @@
+swarm_test(test_worker_awaited_ports SOURCES test_awaited_ports.c USES agent_worker)
 swarm_test(test_worker_contents SOURCES test_contents.c USES agent_worker)
 swarm_test(test_worker_db SOURCES test_db.c USES agent_worker)
 swarm_test(test_worker_image_files SOURCES test_image_files.c USES agent_worker)

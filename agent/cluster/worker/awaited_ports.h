@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * awaited_ports.h - which ports a task must listen on before it is ready, and which it passes on to its
+ * replacement. Pure.
+ *
+ * A port is *stated* if the service publishes it or has a route to it. It is *ephemeral* if it is not stated and the
+ * kernel may have chosen it, which nothing but its number tells. */
+#ifndef SWARM_AGENT_CLUSTER_WORKER_AWAITED_PORTS_H
+#define SWARM_AGENT_CLUSTER_WORKER_AWAITED_PORTS_H
+
+#include "agent/container/listening.h"
+#include "swarm/v1/dispatcher.pb-c.h"
+
+/** awaited_ports_missing() - a port that @t, with the status @s, must still open; 0 if there is none. These are its
+ * predecessor's ports, or its own when it starts again in place. Another ephemeral port replaces an ephemeral one,
+ * and a new stated port replaces one that is not stated. */
+uint32_t awaited_ports_missing(const Swarm__V1__AssignedTask *t, const Swarm__V1__TaskStatus *s,
+                               const struct ctr_listening *found);
+
+/** awaited_ports_select() - the ports of @found for TaskStatus.listening. If @t has awaited ports, an ephemeral one
+ * must be among them, so a random port is passed on only by the first task. */
+void awaited_ports_select(const Swarm__V1__AssignedTask *t, const struct ctr_listening *found,
+                          struct ctr_listening *out);
+
+#endif

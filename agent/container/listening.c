@@ -1,0 +1,84 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/container/listening.h"
+
+#include <netinet/in.h>
+#include <string.h>
+
+#include "agent/container/ctr_priv.h"
+#include "agent/net/netlink/ns.h"
+#include "agent/net/netlink/sock_diag.h"
+#include "common/base/alloc.h"
+#include "common/io/work.h"
+#include "common/log/log.h"
+
+struct ctr_listening_query {
+    int pid;
+    struct ctr_listening found;
+    struct sw_err err;
+    void (*done)(void *arg, const struct ctr_listening *found); /* NULL once it is canceled */
+    void *arg;
+};
+
+static void on_listener(void *arg, const struct sock_diag_listener *l)
+{
+    static const struct sw_ip loopback6 = { .len = 16, .b[15] = 1 };
+    struct ctr_listening *f = arg;
+    size_t at = 0;
+
+    if (l->addr.len == 4 ? l->addr.b[0] == IN_LOOPBACKNET : sw_ip_equal(l->addr, loopback6))
+        return;
+    while (at < f->n && f->ports[at] < l->port)
+        at++;
+    if (at == CTR_LISTENING_MAX || (at < f->n && f->ports[at] == l->port))
+        return;
+    f->n = SW_MIN(f->n + 1, CTR_LISTENING_MAX);
+    memmove(f->ports + at + 1, f->ports + at, (f->n - at - 1) * sizeof(f->ports[0]));
+    f->ports[at] = l->port;
+}
+
+/* Runs on a worker thread. syscalls: setns */
+static void list_ports(void *arg)
+{
+    struct ctr_listening_query *q = arg;
+    SW_CLEANUP(sw_close_ptr) int home = ns_open_self(&q->err);
+    SW_CLEANUP(sw_close_ptr) int ns = ns_open_pid(q->pid, &q->err);
+
+    if (home < 0 || ns < 0 || ns_foreign(ns, &q->err) < 0 || ns_enter(ns, &q->err) < 0)
+        return;
+    if (sock_diag_listeners(IPPROTO_TCP, 1, UINT16_MAX, on_listener, &q->found, &q->err) < 0)
+        q->found.n = 0;
+    ns_leave(home);
+}
+
+static void on_listed(void *arg)
+{
+    struct ctr_listening_query *q = arg;
+
+    if (q->err.code != 0) /* usually because the process has just exited */
+        log_debug("cannot list the ports of a container pid=%d error=%s", q->pid, q->err.msg);
+    if (q->done != NULL)
+        q->done(q->arg, &q->found);
+    sw_free(q);
+}
+
+struct ctr_listening_query *
+ctr_listening_query(const struct ctr *ctr,
+                    void (*done)(void *arg, const struct ctr_listening *found), void *arg)
+{
+    struct ctr_listening_query *q;
+
+    if (ctr_has_no_interfaces(ctr))
+        return NULL;
+    q = sw_calloc(1, sizeof(*q));
+    q->pid = ctr->pid;
+    q->done = done;
+    q->arg = arg;
+    (void)sw_work_queue(ctr->table->o.loop, SW_WORK_SHORT, list_ports, on_listed, q);
+    return q;
+}
+
+void ctr_listening_cancel(struct ctr_listening_query *q)
+{
+    if (q != NULL)
+        q->done = NULL;
+}

@@ -1,0 +1,95 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Without a health check, a replacement is ready once it listens on the ports of its predecessor."""
+import json
+import pathlib
+
+import pytest
+
+from helpers.cli import swarm
+from helpers.lab import make_lab, wait_for
+from helpers.project_folder import write
+from helpers.task_files import inside
+
+LABEL = "swarm.listen-timeout"
+# The first task listens at once, and also on loopback. Later ones run the script that the test gives them.
+SCRIPT = """echo $RELEASE >/tmp/index.html
+[ $RELEASE != 1 ] || { httpd -p 127.0.0.1:81; exec httpd -f -h /tmp; }
+httpd -p 127.0.0.1:80; until [ -s /tmp/next ]; do sleep 0.05; done; killall httpd; . /tmp/next"""
+LISTEN = "until httpd -f -h /tmp; do sleep 0.05; done"
+WAITING = "waiting up to 1m0s for it to listen on port 80"
+
+
+@pytest.fixture(scope="module")
+def lab():
+    lab = make_lab("listening", 2)
+    yield lab
+    lab.down()
+
+
+def deploy(lab, folder, name, port, release, labels=None):
+    write(folder, {"compose.yaml": json.dumps({"services": {"web": {
+        "image": "busybox:1", "command": ["sh", "-c", SCRIPT.replace("$", "$$")], "init": True, "ports": [f"{port}:80"],
+        "stop_grace_period": "0s", "environment": {"RELEASE": release}, "healthcheck": {"disable": True},
+        "deploy": {"update_config": {"monitor": "1s"}, "labels": labels or {}}}}})})
+    swarm(lab, "deploy", *(["--detach"] if release > 1 else []), name, cwd=folder)
+    if release == 1:
+        wait_for("its port", lambda: lab.running(f"{name}_web")[0]["Status"].get("Listening") == [80])
+
+
+def waiting_task(lab, service):
+    task, = wait_for("a waiting task", lambda: [task for task in lab.tasks(service, desired_state="running")
+                                                if task["Status"].get("Reason") == "not-listening"])
+    assert task["Status"]["State"] == "starting"
+    return task
+
+
+def go_on(task, script):
+    pathlib.Path(inside(task, "/tmp/next")).write_text(script)
+
+
+def wait_only(lab, service, task):
+    wait_for("the task alone", lambda: [t["ID"] for t in lab.tasks(service, desired_state="running")] == [task["ID"]])
+
+
+def test_old_task_serves_until_the_new_one_listens_also_after_a_restart_of_swarmd(lab, tmp_path):
+    deploy(lab, tmp_path, "late", 8001, 1)
+    deploy(lab, tmp_path, "late", 8001, 2)
+    new = waiting_task(lab, "late_web")
+    assert WAITING in swarm(lab, "service", "ps", "--no-trunc", "late_web").stdout
+    node = lab.number_of(new["NodeID"])
+    lab.run("kill", node, "swarmd")
+    wait_for("swarmd to exit", lambda: lab.pid("swarmd", node) is None)
+    lab.run("start", node)
+    wait_for("both nodes", lambda: [n["Status"]["State"] for n in lab.nodes()] == ["ready"] * 2)
+    assert [lab.get(node, 8001) for node in (1, 2, 1, 2)] == ["1\n"] * 4
+    assert waiting_task(lab, "late_web")["ID"] == new["ID"]
+    go_on(new, LISTEN)
+    wait_only(lab, "late_web", new)
+    assert "Err" not in lab.running("late_web")[0]["Status"]
+    wait_for("the new release", lambda: lab.get(1, 8001) == "2\n")
+
+
+def test_task_that_exits_before_it_listens_fails_and_the_old_one_stays(lab, tmp_path):
+    deploy(lab, tmp_path, "exits", 8002, 1)
+    old, = lab.running("exits_web")
+    deploy(lab, tmp_path, "exits", 8002, 2)
+    go_on(waiting_task(lab, "exits_web"), "exit 0")
+    wait_for("the withdrawal", lambda: "withdrawn" in swarm(lab, "stack", "history", "exits").stdout)
+    wait_only(lab, "exits_web", old)
+
+
+def test_task_that_never_listens_runs_after_the_stated_time(lab, tmp_path):
+    deploy(lab, tmp_path, "never", 8003, 1, {LABEL: "300ms"})
+    deploy(lab, tmp_path, "never", 8003, 2, {LABEL: "300ms"})
+    wait_for("the deploy", lambda: swarm(lab, "stack", "history", "never").stdout.count("worked") == 2)
+    assert lab.running("never_web")[0]["Status"]["Message"] == "started; it did not listen on port 80 within 300ms"
+
+
+def test_ports_are_passed_on_by_a_task_that_never_ran(lab, tmp_path):
+    deploy(lab, tmp_path, "first", 8004, 1, {"swarm.update.deadline": "100s"})
+    assert lab.service("first_web")["Spec"]["Labels"][LABEL] == "50s"
+    swarm(lab, "service", "update", "--detach", "--no-resolve-image", "--env-add", "RELEASE=2", "--update-order",
+          "stop-first", "--update-failure-action", "continue", "--restart-delay", "1ms", "first_web")
+    crashed = waiting_task(lab, "first_web")
+    go_on(crashed, "exit 1")
+    wait_for("its restart", lambda: waiting_task(lab, "first_web")["ID"] != crashed["ID"])
