@@ -53,7 +53,7 @@ struct unit {
     int64_t stopped_ns;          /* when that began, by sw_mono_ns() */
     struct task_lease lease;
     struct unit_proxy *proxy;   /* see unit_proxy.h; NULL for other tasks */
-    struct unit_listen *listen; /* see unit_listen.c; or NULL */
+    struct unit_listen *listen; /* see listen/unit_listen.c; or NULL */
     /* Loaded from the database, and kept until @task is created. */
     Swarm__V1__AssignedTask *old_task;
     Swarm__V1__TaskStatus *old_status;
@@ -157,7 +157,7 @@ bool unit_ran_with_volumes(const Swarm__V1__AssignedTask *t);
 void unit_on_stopped(struct unit *u);
 void unit_on_examination(void *arg); /* the callback of unit.examination */
 
-/* unit_listen.c */
+/* listen/unit_listen.c */
 /** unit_listen_must_wait() - whether a new process of @t has ports to open before it is ready, unless it has a
  * health check. @s: its status, or NULL. */
 bool unit_listen_must_wait(const Swarm__V1__AssignedTask *t, const Swarm__V1__TaskStatus *s);

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "agent/cluster/worker/awaited_ports.h"
+#include "agent/cluster/worker/listen/awaited_ports.h"
 #include "common/base/macro.h"
 
 #define FOUND(...)                                                                                 \

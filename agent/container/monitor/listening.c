@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "agent/container/listening.h"
+#include "agent/container/monitor/listening.h"
 
 #include <netinet/in.h>
 #include <string.h>

@@ -4,10 +4,10 @@
  *
  * A port is *stated* if the service publishes it or has a route to it. It is *ephemeral* if it is not stated and the
  * kernel may have chosen it, which nothing but its number tells. */
-#ifndef SWARM_AGENT_CLUSTER_WORKER_AWAITED_PORTS_H
-#define SWARM_AGENT_CLUSTER_WORKER_AWAITED_PORTS_H
+#ifndef SWARM_AGENT_CLUSTER_WORKER_LISTEN_AWAITED_PORTS_H
+#define SWARM_AGENT_CLUSTER_WORKER_LISTEN_AWAITED_PORTS_H
 
-#include "agent/container/listening.h"
+#include "agent/container/monitor/listening.h"
 #include "swarm/v1/dispatcher.pb-c.h"
 
 /** awaited_ports_missing() - a port that @t, with the status @s, must still open; 0 if there is none. These are its

@@ -6,7 +6,7 @@
  * reported. Nothing is stored: the status says whether the task still waits. */
 #include <stdio.h>
 
-#include "agent/cluster/worker/awaited_ports.h"
+#include "agent/cluster/worker/listen/awaited_ports.h"
 #include "agent/cluster/worker/unit.h"
 #include "agent/cluster/worker/unit_proxy.h"
 #include "common/base/alloc.h"

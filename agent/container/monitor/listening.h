@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * listening.h - the TCP ports on which others can connect to a container. */
-#ifndef SWARM_AGENT_CONTAINER_LISTENING_H
-#define SWARM_AGENT_CONTAINER_LISTENING_H
+#ifndef SWARM_AGENT_CONTAINER_MONITOR_LISTENING_H
+#define SWARM_AGENT_CONTAINER_MONITOR_LISTENING_H
 
 #include <stddef.h>
 #include <stdint.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "agent/cluster/worker/awaited_ports.h"
+#include "agent/cluster/worker/listen/awaited_ports.h"
 
 #include "common/rules/route.h"
 #include "common/rules/task_status.h"
