@@ -6,7 +6,8 @@
 
 #include "common/http/exchange.h"
 
-#define NAME_CHARSET "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-"
+#define REFUSED_HEADER "X-Swarm-Refused"
+#define NAME_CHARSET   "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-"
 
 void http_set_object_name(struct http_request *req, const char *name)
 {
@@ -16,11 +17,26 @@ void http_set_object_name(struct http_request *req, const char *name)
         http_set_header(req, HTTP_OBJECT_NAME_HEADER, name);
 }
 
-const char *http_object_name(const struct http_answer_head *head)
+static const char *find(const struct http_answer_head *head, const char *name)
 {
     for (size_t i = 0; i < head->n_headers; i++) {
-        if (strcasecmp(head->headers[i].name, HTTP_OBJECT_NAME_HEADER) == 0)
+        if (strcasecmp(head->headers[i].name, name) == 0)
             return head->headers[i].value;
     }
     return NULL;
+}
+
+const char *http_object_name(const struct http_answer_head *head)
+{
+    return find(head, HTTP_OBJECT_NAME_HEADER);
+}
+
+void http_set_refused(struct http_request *req)
+{
+    http_set_header(req, REFUSED_HEADER, "1");
+}
+
+bool http_is_refused(const struct http_answer_head *head)
+{
+    return head->status >= 400 || find(head, REFUSED_HEADER) != NULL;
 }

@@ -86,5 +86,8 @@ def test_stack_is_known_as_failed_deploying_withdrawn_and_modified(lab):
                    "--format", "{{.Action}} {{.Actor.Attributes.revision}}", node=2).stdout
     assert events.splitlines() == ["deploy 1", "failed 1", "deploy 2", "done 2", "deploy 3", "withdrawing 3",
                                    "withdrawn 3"]
+    body = {"Base": 3, "Services": [{"Spec": {"Name": "shop_no image"}}]}
+    assert lab.api("POST", "/stacks/shop/deploy", body, node=2)["Refusals"]
     logged = [line for line in lab.api("GET", "/audit", node=2) if line["Path"].startswith("/stacks/")]
-    assert [(line["Path"], line["Name"]) for line in logged] == [("/stacks/shop/deploy", "shop")] * 3
+    assert [(line["Path"], line["Name"]) for line in logged] == [("/stacks/shop/deploy", "shop")] * 4
+    assert [line["Result"] for line in logged] == ["failed", "ok", "ok", "ok"]  # newest first

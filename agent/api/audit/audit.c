@@ -92,7 +92,7 @@ static void on_answered(void *context, const struct http_answer_head *head)
     struct entry *e = context;
 
     audit_record_add_response(e->record, head);
-    if (head->status >= 400)
+    if (http_is_refused(head))
         write_entry(e, "failed");
     else if (head->kind != HTTP_ANSWER_STREAM || e->reads)
         write_entry(e, "ok");

@@ -11,6 +11,7 @@
 
 #include "common/base/macro.h"
 #include "common/base/time.h"
+#include "common/http/object_name.h"
 #include "common/http/peer.h"
 #include "common/rules/limit.h"
 #include "common/rules/name.h"
@@ -71,6 +72,8 @@ static void reply_plan(struct submission *s)
                                                      "Revision", (json_int_t)r->revision));
     if (r->restores != 0)
         (void)json_object_set_new(plan, "Restores", json_integer((json_int_t)r->restores));
+    if (json_array_size(r->refusals) + json_array_size(r->missing) > 0)
+        http_set_refused(s->req);
     http_reply_json(s->req, 200, plan);
     finish(s);
 }
