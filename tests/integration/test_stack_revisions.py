@@ -113,6 +113,15 @@ def test_rollback_restores_files_secrets_and_services(lab, tmp_path):
     assert "has no revisions" in swarm(lab, "stack", "history", "back", status=1).stderr
 
 
+def test_stopped_service_does_not_keep_a_removed_one(lab, tmp_path):
+    write(tmp_path, compose(web=service(), old=service()))
+    swarm(lab, "deploy", "stopped", cwd=tmp_path)
+    swarm(lab, "service", "stop", "stopped_web")
+    write(tmp_path, compose(web=service()))
+    assert "the service is stopped" in swarm(lab, "deploy", "stopped", cwd=tmp_path, status=1).stderr
+    wait_for("the removal", lambda: names(lab, "stopped") == ["stopped_web"])
+
+
 def test_rollback_needs_a_name_unless_one_stack_is_from_this_directory(lab, tmp_path):
     idle = service(deploy={"replicas": 0})
     write(tmp_path / "a", {**compose(web=idle), **compose("deploy/two.yaml", web=idle)})

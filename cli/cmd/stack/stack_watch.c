@@ -265,6 +265,7 @@ static void print_hold(const struct watching *w)
         { "data", "a task of ", " may be converting its data" },
         { "stated", "the failure_action of ", " says so" },
         { "not-caused", "it is not the cause", "" },
+        { "restored", "the cluster was restored meanwhile", "" },
     };
     const json_t *failure = js_get(w->last, "Failure");
     const long long revision = js_int(w->o->plan, "Revision");

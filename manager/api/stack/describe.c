@@ -22,7 +22,8 @@ static const char *name_at(const char *const *names, size_t n, unsigned i)
 
 static json_t *failure_json(const Swarm__V1__StackFailure *f)
 {
-    static const char *const holds[] = { NULL, "nothing-worked", "data", "stated", "not-caused" };
+    static const char *const holds[] = { NULL,     "nothing-worked", "data",
+                                         "stated", "not-caused",     "restored" };
     json_t *o = json_pack("{s:s*}", "Hold", name_at(holds, SW_ARRAY_LEN(holds), f->hold));
     char text[SW_ID_CHARS + 1];
     struct sw_id id;

@@ -213,6 +213,9 @@ static Swarm__V1__StackFailure__Hold find_hold(const struct stack_step *x,
     *by = NULL;
     if (stack_revision(x->stack, x->stack->good) == NULL)
         return STACK_HOLD(NOTHING_WORKED);
+    /* Its tasks may be held, and the data may be that of a later time than the state. */
+    if ((int64_t)view_cluster(x->view)->restored_ns > (int64_t)x->stack->attempt->began_ns)
+        return STACK_HOLD(RESTORED);
     if (x->stack->good == x->stack->target || verdict->is_not_caused ||
         has_changes_by_hand(x->stack) || (is_written && failed != NULL && !has_changed(x, failed)))
         return STACK_HOLD(NOT_CAUSED);

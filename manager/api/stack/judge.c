@@ -331,6 +331,8 @@ static void summarize(const struct pass *p, struct stack_verdict *out)
         explain(failed, out);
         out->finding = STACK_FAILED;
         out->is_not_caused = failed->kind == FAILURE_EXTERNAL || failed->kind == FAILURE_STOPPED;
+        out->is_only_stopped =
+            failed->kind == FAILURE_STOPPED && pending == NULL && is_settled && !is_paused;
     } else if (pending != NULL) {
         explain(pending, out);
     } else if (is_complete && is_settled) {

@@ -29,6 +29,7 @@ struct stack_verdict {
     /* Returning to another revision would not help, or would undo what a user has done: the service was changed
      * by hand, stopped or removed, or a task has started without its data. */
     bool is_not_caused;
+    bool is_only_stopped; /* it has failed, but every service works that a user has not stopped */
     /* Both by the wall clock. */
     int64_t progress_ns; /* when a task of the pass last became ready or completed; 0: never */
     int64_t again_ms; /* when time alone may change it; 0: there is work left; INT64_MAX: never */

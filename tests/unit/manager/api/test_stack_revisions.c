@@ -278,6 +278,25 @@ static void new_image_on_a_written_volume_is_not_withdrawn(void **state)
     assert_string_equal(image_of("db"), "db:17");
 }
 
+static void deploy_that_a_restore_has_brought_back_is_not_withdrawn(void **state)
+{
+    struct txn *x;
+    Swarm__V1__Cluster *cluster;
+
+    (void)state;
+    deploy(entry("web", "web:1", NULL), NULL);
+    works();
+    deploy(entry("web", "web:2", NULL), NULL);
+    x = model_begin(&m);
+    cluster = txn_edit(x, view_object(m.view, view_cluster(m.view)->meta->key));
+    cluster->restored_ns = stack()->attempt->began_ns + 1;
+    model_commit(&m, x);
+    assert_int_equal(fails("web"), STACK_HOLD(RESTORED));
+    pass(1);
+    deploy(entry("web", "web:3", NULL), NULL);
+    assert_int_equal(fails("web"), STACK_HOLD(NONE));
+}
+
 static void change_by_hand_that_has_not_worked_yet_is_neither_good_nor_undone(void **state)
 {
     (void)state;
@@ -412,6 +431,7 @@ int main(void)
         TEST(existing_stack_gets_its_first_revision_without_a_restart),
         TEST(last_good_revision_survives_bad_deploys_and_the_state_stops_growing),
         TEST(new_image_on_a_written_volume_is_not_withdrawn),
+        TEST(deploy_that_a_restore_has_brought_back_is_not_withdrawn),
         TEST(change_by_hand_that_has_not_worked_yet_is_neither_good_nor_undone),
         TEST(withdrawal_returns_to_a_change_by_hand_that_worked),
         TEST(repeated_deploy_runs_a_step_again_but_does_not_end_a_running_one),
