@@ -166,7 +166,7 @@ def test_deploy_fails_if_a_changed_migration_fails(lab):
     assert "once_migrate: 1 of 1 tasks complete" in stack(lab, "deploy", "once", MIGRATED % 0, "--detach=false").stdout
     r = stack(lab, "deploy", "once", MIGRATED % 3, "--detach=false", check=False)
     assert r.returncode == 1 and "non-zero exit (3)" in r.stderr, r.stdout + r.stderr
-    assert r.stderr.startswith("once_migrate: ") and "To go back: swarm rollback once\n" in r.stderr
+    assert r.stderr.startswith("once_migrate: ") and " rollback once\n" in r.stderr
     swarm(lab, "stack", "rm", "once")
 
 

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from helpers.cli import swarm
+from helpers.cli import SWARM, swarm
 from helpers.lab import make_lab, wait_for
 from helpers.project_folder import commit, git, write
 from helpers.task_files import inside, wait_content
@@ -34,6 +34,10 @@ def compose(name="compose.yaml", top=None, **services):
 def history(lab, stack):
     lines = swarm(lab, "stack", "history", "--format", "json", "--no-trunc", stack).stdout.splitlines()
     return [json.loads(line) for line in lines]
+
+
+def program(lab):
+    return f"swarm --host=unix://{lab.sock(1)}"
 
 
 def names(lab, stack):
@@ -72,12 +76,13 @@ def test_failed_revision_stays_if_it_is_the_first_or_the_file_says_so(lab, tmp_p
     pause = {"update_config": {"monitor": "1s", "failure_action": "pause"}}
     write(tmp_path, compose(web=service(CRASH, pause)))
     said = swarm(lab, "deploy", "stays", cwd=tmp_path, status=1).stderr
-    assert "no other revision has worked" in said and "| no database\n" in said and "swarm rollback" not in said
+    assert "no other revision has worked" in said and "| no database\n" in said and "To go back" not in said
     write(tmp_path, compose(web=service(SLEEP, pause)))
     swarm(lab, "deploy", "stays", cwd=tmp_path)
     write(tmp_path, compose(web=service(CRASH, pause)))
     said = swarm(lab, "deploy", "stays", cwd=tmp_path, status=1).stderr
-    assert "because the failure_action of stays_web says so" in said and "To go back: swarm rollback stays\n" in said
+    assert "because the failure_action of stays_web says so" in said
+    assert f"To go back: {program(lab)} rollback stays\n" in said
     assert "returns to revision 2\n" in swarm(lab, "rollback", cwd=tmp_path).stdout
     assert lab.wait_running("stays_web", 1)[0]["Spec"]["ContainerSpec"]["Args"] == SLEEP
 
@@ -122,13 +127,50 @@ def test_stopped_service_does_not_keep_a_removed_one(lab, tmp_path):
     wait_for("the removal", lambda: names(lab, "stopped") == ["stopped_web"])
 
 
+def test_deploy_replaces_an_image_that_was_set_by_hand(lab, tmp_path):
+    write(tmp_path, compose(web=service(deploy={"replicas": 0})))
+    swarm(lab, "deploy", "hand", cwd=tmp_path)
+    swarm(lab, "tag", "busybox:1", "debug:1")
+    swarm(lab, "service", "update", "--detach", "--image", "debug:1", "hand_web")
+    swarm(lab, "deploy", "hand", cwd=tmp_path)
+    assert lab.service("hand_web")["Spec"]["TaskTemplate"]["ContainerSpec"]["Image"].startswith("busybox:1")
+
+
+def test_failure_of_the_last_good_revision_advises_no_rollback(lab, tmp_path):
+    for n in 1, 2:
+        write(tmp_path, compose(web=service(deploy={"replicas": 0}, environment={"N": n})))
+        swarm(lab, "deploy", "good", cwd=tmp_path)
+    swarm(lab, "service", "stop", "good_web")
+    assert "rollback" not in swarm(lab, "deploy", "good", cwd=tmp_path, status=1).stderr
+
+
+def test_remembered_env_file_stays_the_same_file_in_another_project_directory(lab, tmp_path):
+    web = service(deploy={"replicas": 0}, environment={"KEY": "$KEY"})
+    write(tmp_path, {**compose(web=web), **compose("staging/compose.yaml", web=web),
+                     ".env": "KEY=production", "staging/.env": "KEY=staging"})
+    for options in (("-f", "staging/compose.yaml", "--env-file", "staging/.env"), ("-f", "compose.yaml"), (),
+                    ("-f", "staging/compose.yaml"), ("--forget", "file")):
+        swarm(lab, "deploy", "--detach", *options, "moved", cwd=tmp_path)
+        assert env_of(lab, "moved_web") == ["KEY=staging"]
+
+
+def test_program_named_docker_gives_a_new_secret_to_services_of_other_files(lab, tmp_path):
+    (tmp_path / "docker").symlink_to(SWARM)
+    top = {"secrets": {"key": {"file": "key"}}}
+    for name in "ab":
+        write(tmp_path, {"key": name, **compose(top=top, **{name: service(secrets=["key"])})})
+        swarm(lab, "stack", "deploy", "-c", "compose.yaml", "plain", cwd=tmp_path, program=tmp_path / "docker")
+    wait_content(lab, "plain_a", "/run/secrets/key", "b")
+
+
 def test_rollback_needs_a_name_unless_one_stack_is_from_this_directory(lab, tmp_path):
     idle = service(deploy={"replicas": 0})
     write(tmp_path / "a", {**compose(web=idle), **compose("deploy/two.yaml", web=idle)})
     swarm(lab, "deploy", "--detach", "one", cwd=tmp_path / "a")
     swarm(lab, "deploy", "--detach", "-f", "deploy/two.yaml", "two", cwd=tmp_path / "a")
     assert swarm(lab, "rollback", cwd=tmp_path / "a", status=1).stderr == (
-        "several stacks were deployed from this directory, so name one:\n  swarm rollback one\n  swarm rollback two\n")
+        "several stacks were deployed from this directory, so name one:\n"
+        f"  {program(lab)} rollback one\n  {program(lab)} rollback two\n")
     assert swarm(lab, "rollback", cwd=tmp_path, status=1).stderr.startswith("no stack was deployed from this directory")
     assert "Stack two, from deploy/two.yaml\n" in swarm(lab, "deploy", "--dry-run", "two", cwd=tmp_path / "a").stdout
 
@@ -177,7 +219,7 @@ def test_remembered_upload_neither_removes_files_nor_replaces_data(lab, tmp_path
     write(tmp_path / "a", {"conf/key": "1"})
     deploy("--upload", "conf")
     write(tmp_path / "a", {"conf/key": "2"})
-    assert "earlier deploy: --upload ./conf\n" in deploy()
+    assert "earlier deploy: --upload conf\n" in deploy()
     wait_content(lab, "uploads_web", "/conf/key", "2")
     git(tmp_path, "clone", "-q", "a", "clone")
     assert "were sent with --upload" in deploy(cwd=tmp_path / "clone", status=1)
@@ -188,7 +230,7 @@ def test_remembered_upload_neither_removes_files_nor_replaces_data(lab, tmp_path
                                         if not c.get("NoData")])
         write(tmp_path / "a", {"db": rows})
         assert "would replace or delete data" in deploy(status=1)
-        assert "earlier deploy: --upload ./conf\n" in deploy("--upload", "db")
+        assert "earlier deploy: --upload conf\n" in deploy("--upload", "db")
         wait_content(lab, "uploads_web", "/db", rows)
 
 
@@ -200,6 +242,7 @@ def test_only_services_that_take_requests_and_write_no_data_start_first(lab, tmp
              "route": idle({"labels": {"swarm.route": "order.example.org"}}),
              "reader": idle(expose=[80], volumes=["v:/v:ro", "/etc/localtime:/etc/localtime"])}
     others = {"writer": idle(expose=[80], volumes=["v:/v"]), "folder": idle(expose=[80], volumes=["/srv/x:/x"]),
+              "disk": idle(expose=[80], volumes=["/run/media/disk:/x"]),
               "host": idle(ports=[{"target": 80, "published": 8472, "mode": "host"}]), "step": idle(expose=[80]),
               "exclusive": idle({"labels": {"swarm.exclusive": "true"}}, expose=[80]),
               "stated": idle({"update_config": {"order": "stop-first"}}, expose=[80]),

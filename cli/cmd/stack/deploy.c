@@ -266,6 +266,7 @@ int deploy_load(struct deploy *d, struct stack_files *files, struct compose *out
     }
     sw_free(d->project_dir); /* a remembered env file may name other Compose files */
     d->project_dir = cli_strdup(l.project.dir);
+    deploy_relate_inputs(d);
     files->dir = cli_strdup(l.project.dir);
     files->dotenv = l.project.variables;
     l.project.variables = (struct strv){ 0 };

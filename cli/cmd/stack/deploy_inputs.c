@@ -67,6 +67,19 @@ static char *remembered_dir(const struct deploy *d, const char *top)
     return sw_steal(dir);
 }
 
+/* Return: the directory that the remembered paths are relative to, for sw_free(). */
+static char *earlier_dir(const struct deploy *d, const char *top, bool is_top_a_project)
+{
+    const char *stored = js_str(d->record, "Inputs.Directory");
+    const char *last = strrchr(stored, '/');
+
+    /* This command runs outside of the project, so @top says nothing about it. */
+    if ((!is_top_a_project || project_below(top, d->project_dir) == NULL) &&
+        (strcmp(stored, ".") == 0 || (last != NULL && text_suffix(d->project_dir, last))))
+        return cli_strdup(d->project_dir);
+    return remembered_dir(d, top);
+}
+
 static bool is_present(struct deploy *d, const struct kind *k, const char *value, const char *path)
 {
     const bool is_stdin = strcmp(value, "-") == 0;
@@ -83,7 +96,7 @@ static bool is_present(struct deploy *d, const struct kind *k, const char *value
     return false;
 }
 
-static bool recall(struct deploy *d, const struct kind *k, struct strv *options)
+static bool recall(struct deploy *d, const struct kind *k, const char *base, struct strv *options)
 {
     SW_CLEANUP(strv_fini) struct strv given = { 0 };
     const json_t *earlier = remembered(d, k->option, k->member);
@@ -92,23 +105,22 @@ static bool recall(struct deploy *d, const struct kind *k, struct strv *options)
     read_given(d, k, &given);
     for (size_t i = 0; i < given.n; i++) {
         SW_CLEANUP(sw_free_ptr) char *path = cmd_absolute(given.v[i]);
-        SW_CLEANUP(sw_free_ptr) char *relative = project_relative(d->project_dir, path);
 
         js_append_str(js_arr(d->inputs, k->member),
-                      k->is_path && strcmp(given.v[i], "-") != 0 ? relative : given.v[i]);
+                      k->is_path && strcmp(given.v[i], "-") != 0 ? path : given.v[i]);
     }
     for (size_t i = 0; given.n == 0 && i < json_array_size(earlier); i++) {
         const char *value = js_text(json_array_get(earlier, i));
-        SW_CLEANUP(sw_free_ptr) char *path = project_join(d->project_dir, value);
+        SW_CLEANUP(sw_free_ptr) char *path = project_join(base, value);
 
         is_complete &= !k->is_path || is_present(d, k, value, path);
-        js_append_str(js_arr(d->inputs, k->member), value);
+        js_append_str(js_arr(d->inputs, k->member), k->is_path ? path : value);
         strv_take(options, cli_printf("--%s=%s", k->option, k->is_path ? path : value));
     }
     return is_complete;
 }
 
-static void recall_uploads(struct deploy *d, struct strv *options)
+static void recall_uploads(struct deploy *d, const char *base, struct strv *options)
 {
     static const char *const names[] = { "no-upload", "upload" };
     json_t *uploads = js_obj(d->inputs, "Uploads");
@@ -119,18 +131,18 @@ static void recall_uploads(struct deploy *d, struct strv *options)
         SW_CLEANUP(strv_fini) struct strv paths = { 0 };
 
         project_typed_paths(d, names[sent], &paths);
-        for (size_t i = 0; i < paths.n; i++) {
-            SW_CLEANUP(sw_free_ptr) char *relative = project_relative(d->project_dir, paths.v[i]);
-
-            json_object_set_new(uploads, relative, json_boolean(sent));
-        }
+        for (size_t i = 0; i < paths.n; i++)
+            json_object_set_new(uploads, paths.v[i], json_boolean(sent));
     }
     json_object_foreach(remembered(d, "upload", "Uploads"), earlier, is_sent)
     {
-        if (json_object_get(uploads, earlier) != NULL)
+        SW_CLEANUP(sw_free_ptr) char *joined = project_join(base, earlier);
+        SW_CLEANUP(sw_free_ptr) char *path = project_option_path(d, joined);
+
+        if (json_object_get(uploads, path) != NULL)
             continue;
-        json_object_set(uploads, earlier, is_sent);
-        strv_take(options, cli_printf("--%s=%s", names[json_is_true(is_sent)], earlier));
+        json_object_set(uploads, path, is_sent);
+        strv_take(options, cli_printf("--%s=%s", names[json_is_true(is_sent)], path));
     }
 }
 
@@ -138,7 +150,7 @@ bool deploy_recall_inputs(struct deploy *d, const char *dir, struct strv *option
 {
     SW_CLEANUP(sw_free_ptr) char *found = compose_default_dir();
     SW_CLEANUP(sw_free_ptr) char *top = found != NULL ? cli_strdup(found) : cmd_absolute("");
-    SW_CLEANUP(sw_free_ptr) char *relative = NULL;
+    SW_CLEANUP(sw_free_ptr) char *base = NULL;
     SW_CLEANUP(strv_fini) struct strv files = { 0 };
     bool is_complete = true;
 
@@ -150,13 +162,42 @@ bool deploy_recall_inputs(struct deploy *d, const char *dir, struct strv *option
     } else {
         d->project_dir = cli_strdup(dir);
     }
-    relative = project_relative(top, d->project_dir);
+    base = earlier_dir(d, top, found != NULL);
     d->inputs = json_object();
-    js_set_str(d->inputs, "Directory", relative);
+    js_set_str(d->inputs, "Directory", top);
     for (size_t i = 0; i < SW_ARRAY_LEN(kinds); i++)
-        is_complete &= recall(d, &kinds[i], options);
-    recall_uploads(d, options);
+        is_complete &= recall(d, &kinds[i], base, options);
+    recall_uploads(d, base, options);
     return is_complete;
+}
+
+void deploy_relate_inputs(struct deploy *d)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *dir = project_relative(js_str(d->inputs, "Directory"), d->project_dir);
+    json_t *uploads = json_object(), *value;
+    const char *path;
+    size_t i;
+
+    js_set_str(d->inputs, "Directory", dir);
+    for (const struct kind *k = kinds; k < kinds + SW_ARRAY_LEN(kinds); k++) {
+        json_array_foreach(js_get(d->inputs, k->member), i, value)
+        {
+            SW_CLEANUP(sw_free_ptr) char *relative = NULL;
+
+            if (!k->is_path || *js_text(value) != '/')
+                continue;
+            relative = project_relative(d->project_dir, js_text(value));
+            (void)json_string_set(value, relative);
+        }
+    }
+    json_object_foreach(js_get(d->inputs, "Uploads"), path, value)
+    {
+        SW_CLEANUP(sw_free_ptr) char *relative = project_relative(d->project_dir, path);
+
+        json_object_set(uploads, relative, value);
+    }
+    json_object_set_new(d->inputs, "Uploads", uploads);
 }
 
 void deploy_forget_upload(struct deploy *d, const char *path)

@@ -167,7 +167,8 @@ bool deploy_may_write_data(const json_t *spec)
                                 strcmp(declared_use(spec, target), "disposable") == 0);
 
         if (js_is(mount, "Type", "bind")
-                ? deploy_writes_host_path(mount) && !is_system_path(source)
+                ? deploy_writes_host_path(mount) &&
+                      (!is_system_path(source) || text_prefix(source, "/run/media/"))
                 : !js_is(mount, "Type", "tmpfs") && !js_bool(mount, "ReadOnly") && !is_of_task)
             return true;
     }

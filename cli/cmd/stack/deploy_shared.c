@@ -94,6 +94,8 @@ static void check_routes(struct deploy *d, const json_t *spec, const json_t *oth
     SW_CLEANUP(strv_fini) struct strv taken = { 0 };
 
     list_routes(spec, &wanted);
+    if (wanted.n == 0)
+        return;
     list_routes(js_get(json_object_get(d->services, js_str(spec, "Name")), "Spec"), &deployed);
     list_routes(other, &taken);
     for (size_t i = 0; i < wanted.n; i++) {

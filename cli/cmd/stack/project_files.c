@@ -68,7 +68,8 @@ static void read_option(struct deploy *d, const struct project_tree *tree, const
             (for_build || project_nearest(&tree->sources, path) != NULL ||
              project_contains_any(path, &tree->sources));
         const bool is_remembered = !strv_has(args_list(d->typed, option), given->v[i]);
-        SW_CLEANUP(sw_free_ptr) char *word = project_shell_word(given->v[i]);
+        SW_CLEANUP(sw_free_ptr) char *relative = project_relative(d->project_dir, path);
+        SW_CLEANUP(sw_free_ptr) char *word = project_shell_word(relative);
 
         /* The deployed files of a whole mount stay if it is missing. */
         if (is_remembered && strcmp(option, "upload") == 0 && applies && access(path, F_OK) < 0 &&
@@ -76,7 +77,7 @@ static void read_option(struct deploy *d, const struct project_tree *tree, const
             stack_refuse(d,
                          "%s is missing, and the stack remembers --upload for it\n"
                          "  To deploy without it, pass --no-upload %s.",
-                         given->v[i], word);
+                         relative, word);
         if (applies)
             strv_take(paths, sw_steal(path));
         else if (!is_remembered)

@@ -239,6 +239,15 @@ static const char *image_in_file(const json_t *spec)
     return js_text(json_object_get(js_get(spec, "Labels"), IMAGE_LABEL));
 }
 
+/* "service update --image" leaves the label as it is. */
+static bool still_has_image(const json_t *old, const char *image)
+{
+    SW_CLEANUP(sw_free_ptr) char *stored = imageref_undigested(js_str(old, IMAGE));
+    SW_CLEANUP(sw_free_ptr) char *tagged = imageref_tagged(stored);
+
+    return strcmp(js_str(old, IMAGE), image) == 0 || (tagged != NULL && strcmp(tagged, image) == 0);
+}
+
 void stack_pin_image(struct deploy *d, json_t *spec)
 {
     const char *name = js_str(spec, "Name");
@@ -253,7 +262,7 @@ void stack_pin_image(struct deploy *d, json_t *spec)
     if (json_object_get(d->built, image) != NULL)
         pin_built(spec, old, image, json_object_get(d->built, image));
     else if (old != NULL && strcmp(image_in_file(old), image_in_file(spec)) == 0 &&
-             strcmp(how, "always") != 0)
+             strcmp(how, "always") != 0 && (!d->as_project || still_has_image(old, image)))
         copy_image(spec, old, d->as_project); /* the pinned one stays, or tasks would restart */
     else if (strcmp(how, "never") != 0)
         pin_resolved(d, spec, image);

@@ -23,6 +23,7 @@ struct deploy {
     struct strv refusals; /* of stack_refuse() */
 
     /* From the files. */
+    char *commit;    /* of Git, before any build; or NULL */
     json_t *wanted;  /* the result of compose_convert(); "relative" is adapt_relative_mounts() */
     json_t *specs;   /* name -> element of its "services" */
     json_t *awaited; /* the result of compose_awaited() */
@@ -74,6 +75,9 @@ void stack_refuse_at(struct deploy *d, const char *kind, const char *name, const
     __attribute__((format(printf, 4, 5)));
 /** stack_refuse_scope() - refuse the external network @name, which has this @scope. */
 void stack_refuse_scope(struct deploy *d, const char *name, const char *scope);
+/** stack_program() - the program with the global options that were typed, so that a remedy addresses the same
+ * cluster. Release with sw_free(). */
+char *stack_program(const struct cli *cli);
 /** stack_command() - the command as the user has typed it, with the further @options, for a remedy.
  * Release with sw_free(). */
 char *stack_command(const struct deploy *d, const char *options);
@@ -127,6 +131,8 @@ int deploy_load(struct deploy *d, struct stack_files *files, struct compose *out
  * @options, and set d->inputs and d->project_dir. @dir: the project directory without them.
  * Return: false after a refusal, because a remembered file is missing. */
 bool deploy_recall_inputs(struct deploy *d, const char *dir, struct strv *options);
+/** deploy_relate_inputs() - make the paths in d->inputs relative, once the files have decided d->project_dir. */
+void deploy_relate_inputs(struct deploy *d);
 /** deploy_forget_upload() - do not remember the choice for the absolute @path. */
 void deploy_forget_upload(struct deploy *d, const char *path);
 /** deploy_check_forget() - an option.check for --forget. */

@@ -136,6 +136,33 @@ static int put_files(struct deploy *d, const char *section, const char *kind, st
     return 0;
 }
 
+/* swarmd leaves the services of a file's stack to the deploy, which has only updated those of its files. */
+static int update_absent_users(struct deploy *d, const char *section, const char *kind,
+                               struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *base = cli_printf("/%s/", section);
+    json_auto_t *same = json_object();
+    bool has_absent = false;
+    const char *name;
+    json_t *each;
+    size_t i;
+
+    json_object_foreach(d->services, name, each) has_absent |=
+        json_object_get(d->specs, name) == NULL;
+    json_array_foreach(d->is_swarmd && has_absent ? js_get(d->wanted, section) : NULL, i, each)
+    {
+        const json_t *old = stack_existing(d, section, js_str(each, "Name"));
+        json_auto_t *now = NULL;
+
+        if (old != NULL &&
+            (cmd_get(d->cli, base, js_str(old, "ID"), &now, err) < 0 ||
+             (js_int(now, "Revision") != js_int(old, "Revision") &&
+              file_post(d->cli, &(struct file_post){ kind, now, same, true, NULL }, err) < 0)))
+            return stack_fail(d, kind, js_str(each, "Name"), "update", err);
+    }
+    return 0;
+}
+
 /* The whole specification is ours, so after a concurrent change only the version has to be new.
  * @service: replaced by the one that was updated. */
 static int update_service(struct deploy *d, json_t *spec, const char *auth, json_t **service,
@@ -233,6 +260,9 @@ int stack_plain_apply(struct deploy *d, struct sw_err *err)
         if (put_service(d, spec, &verdict, &ids, err) < 0)
             return err->code;
     }
+    if (update_absent_users(d, "secrets", "secret", err) < 0 ||
+        update_absent_users(d, "configs", "config", err) < 0)
+        return err->code;
     if (verdict_is_requested(d->args))
         return verdict_wait(&verdict, d->cli, d->args);
     return args_set(d->args, "detach") && !args_bool(d->args, "detach") ? wait_all(d, &ids) : 0;

@@ -8,6 +8,7 @@
 #include "cli/cmd/stack/project_files.h"
 #include "cli/cmd/stack/project_inputs.h"
 #include "cli/cmd/stack/stack_deploy.h"
+#include "cli/project/git.h"
 #include "cli/render/escape.h"
 #include "cli/spec/job_mode.h"
 #include "cli/spec/ports.h"
@@ -307,6 +308,8 @@ static int check_cluster(struct deploy *d, struct sw_err *err)
         (js_len(d->wanted, "configs") > 0 && read_section(d, "configs", NULL, err) < 0) ||
         (!d->uses_leader && stack_plain_check(d, err) < 0))
         return err->code;
+    if (d->uses_leader && d->run != stack_diff)
+        d->commit = project_git_commit(d->project_dir);
     adapt_to_existing(d);
     if (d->as_project && project_files_prepare(d, err) < 0)
         return err->code;
@@ -334,6 +337,7 @@ static void deploy_fini(struct deploy *d)
 
     for (size_t i = 0; i < SW_ARRAY_LEN(owned); i++)
         json_decref(owned[i]);
+    sw_free(d->commit);
     sw_free(d->project_dir);
     sw_free(d->project_name);
     args_fini(&d->with_defaults);

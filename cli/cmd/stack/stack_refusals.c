@@ -105,14 +105,22 @@ static void put_options(struct sw_buf *out, const struct args *args)
     }
 }
 
+char *stack_program(const struct cli *cli)
+{
+    struct sw_buf text = SW_BUF_INIT;
+
+    sw_buf_puts(&text, cli->program);
+    put_options(&text, cli->global);
+    return cli_take(&text);
+}
+
 char *stack_command(const struct deploy *d, const char *options)
 {
+    SW_CLEANUP(sw_free_ptr) char *program = stack_program(d->cli);
     struct sw_buf text = SW_BUF_INIT;
     bool is_diff = d->run == stack_diff;
 
-    sw_buf_puts(&text, d->cli->program);
-    put_options(&text, d->cli->global);
-    sw_buf_printf(&text, " %s %s",
+    sw_buf_printf(&text, "%s %s %s", program,
                   d->as_project ? "deploy"
                   : is_diff     ? "stack diff"
                                 : "stack deploy",

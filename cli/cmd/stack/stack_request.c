@@ -10,7 +10,6 @@
 #include "cli/cmd/service/service.h"
 #include "cli/cmd/stack/project_parts.h"
 #include "cli/cmd/stack/stack_watch.h"
-#include "cli/project/git.h"
 #include "cli/render/escape.h"
 #include "cli/render/gojson.h"
 
@@ -97,8 +96,7 @@ static int make_request(struct deploy *d, bool is_dry, struct request *r, struct
                         (json_int_t)js_int(d->record, "Serial"), "Networks",
                         js_get(d->wanted, "networks"), "Services", "Prune",
                         d->as_project || args_bool(d->args, "prune"), "Project", d->as_project,
-                        "Patience", (json_int_t)stack_patience_ns(d->args), "Inputs",
-                        d->as_project ? d->inputs : js_get(d->record, "Inputs"));
+                        "Patience", (json_int_t)stack_patience_ns(d->args), "Inputs", d->inputs);
     json_array_foreach(js_get(d->wanted, "services"), i, each)
     {
         /* The check needs no registry for a new service. */
@@ -212,12 +210,11 @@ static int submit(struct deploy *d, json_t **plan, struct sw_err *err)
 {
     SW_CLEANUP(request_fini) struct request r = { 0 };
     SW_CLEANUP(sw_free_ptr) char *url = url_of(d, "/deploy");
-    SW_CLEANUP(sw_free_ptr) char *commit = project_git_commit(d->project_dir);
     SW_CLEANUP(sw_free_ptr) char *folder = stack_folder(d->project_dir);
 
     if (make_request(d, false, &r, err) < 0 || parts_upload(d, err) < 0)
         return err->code;
-    js_set_str(r.body, "Commit", commit);
+    js_set_str(r.body, "Commit", d->commit);
     js_set_str(r.body, "Folder", folder);
     for (unsigned round = 0; round < UPLOAD_ROUNDS; round++) {
         json_auto_t *answer = NULL;

@@ -8,6 +8,7 @@
 #include "cli/client/digest.h"
 #include "cli/cmd/compose/compose.h"
 #include "cli/cmd/stack/stack.h"
+#include "cli/cmd/stack/stack_deploy.h"
 #include "cli/cmd/stack/stack_watch.h"
 #include "cli/cmd/verdict/verdict.h"
 #include "cli/project/path.h"
@@ -97,12 +98,13 @@ const struct option stack_rollback_options[] = {
  * a rollback without a name would see only those. */
 char *stack_folder(const char *dir)
 {
-    SW_CLEANUP(sw_free_ptr) char *top = compose_default_dir();
+    SW_CLEANUP(sw_free_ptr) char *found = compose_default_dir();
+    SW_CLEANUP(sw_free_ptr) char *top = found != NULL ? sw_steal(found) : cmd_absolute("");
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     char real[PATH_MAX], host[256] = "";
     struct sw_err ignored;
 
-    if (top != NULL && project_below(top, dir) != NULL)
+    if (project_below(top, dir) != NULL)
         dir = top;
     if (cmd_read("/etc/machine-id", MACHINE_ID_MAX, &text, &ignored) < 0 || text.len == 0)
         (void)gethostname(host, sizeof(host) - 1);
@@ -129,6 +131,7 @@ static int find_stack(struct cli *cli, struct strv *names, struct sw_err *err)
     SW_CLEANUP(sw_free_ptr) char *here = cmd_absolute("");
     SW_CLEANUP(sw_free_ptr) char *folder = stack_folder(here);
     SW_CLEANUP(sw_free_ptr) char *url = cli_printf("/stacks?folder=%s", folder);
+    SW_CLEANUP(sw_free_ptr) char *program = stack_program(cli);
     size_t n;
 
     if (list_stacks(cli, url, names, err) < 0)
@@ -141,7 +144,7 @@ static int find_stack(struct cli *cli, struct strv *names, struct sw_err *err)
     fprintf(stderr, "%s deployed from this directory%s\n",
             n == 0 ? "no stack was" : "several stacks were", names->n > 0 ? ", so name one:" : "");
     for (size_t i = 0; i < names->n; i++)
-        escape_print_line(stderr, "  swarm rollback %s", names->v[i]);
+        escape_print_line(stderr, "  %s rollback %s", program, names->v[i]);
     return 1;
 }
 

@@ -4,17 +4,19 @@
 #include <string.h>
 
 #include "cli/client/poll.h"
+#include "cli/cmd/stack/stack_deploy.h"
 #include "cli/cmd/stream.h"
 #include "cli/cmd/verdict/task_report.h"
 #include "cli/cmd/verdict/verdict.h"
 #include "cli/render/escape.h"
 #include "common/base/macro.h"
 
-#define SEND_MS         120000 /* for 4 MiB on a slow link */
-#define CONNECTION_MS   30000  /* a watch is then opened again, so one that has gone silent ends */
-#define FIRST_LINE_MS   1000   /* so that the last connection before the deadline gets the state */
-#define PATIENCE_MIN_NS (600 * SW_NS_PER_S)
-#define PATIENCE_MAX_NS (INT64_C(3650) * 86400 * SW_NS_PER_S)
+#define SEND_MS           30000 /* and then the request is repeated */
+#define SEND_BYTES_PER_MS 32    /* of a slow link */
+#define CONNECTION_MS     30000 /* a watch is then opened again, so one that has gone silent ends */
+#define FIRST_LINE_MS     1000  /* so that the last connection before the deadline gets the state */
+#define PATIENCE_MIN_NS   (600 * SW_NS_PER_S)
+#define PATIENCE_MAX_NS   (INT64_C(3650) * 86400 * SW_NS_PER_S)
 
 struct sending {
     struct client *client;
@@ -27,7 +29,8 @@ static int try_send(void *arg, struct sw_err *err)
 {
     const struct sending *s = arg;
 
-    client_set_timeout(s->client, SEND_MS);
+    client_set_timeout(s->client, SEND_MS + (unsigned)(json_dumpb(s->body, NULL, 0, JSON_COMPACT) /
+                                                       SEND_BYTES_PER_MS));
     return client_call(s->client, s->method, s->path, s->body, s->plan, err) < 0
                ? poll_request_failed(err)
                : 0;
@@ -227,8 +230,16 @@ static const char *noun(const struct watching *w)
     return is_in(w, "withdrawing") ? "withdrawal" : nouns[w->o->request];
 }
 
+static void print_completed_steps(FILE *out, const json_t *steps)
+{
+    for (size_t i = 0; i < json_array_size(steps); i++)
+        escape_print_line(out, "Service %s had completed, and its changes to data were not undone.",
+                          js_text(json_array_get(steps, i)));
+}
+
 static void print_timeout(struct watching *w)
 {
+    SW_CLEANUP(sw_free_ptr) char *program = stack_program(w->cli);
     char duration[SW_DURATION_MAX];
     const json_t *line;
     const char *name;
@@ -237,25 +248,22 @@ static void print_timeout(struct watching *w)
     sw_duration_format(w->o->timeout_ns, duration);
     json_object_foreach(w->findings, name, line)
     {
-        if (!js_is(line, "State", "pending"))
+        if (js_is(line, "State", "failed"))
+            escape_print_line(stderr, "%s: %s", name, js_str(line, "Text"));
+        else if (js_is(line, "State", "pending"))
+            escape_print_line(stderr, "%s: timed out after %s: %s", name, duration,
+                              js_str(line, "Text"));
+        else
             continue;
-        escape_print_line(stderr, "%s: timed out after %s: %s", name, duration,
-                          js_str(line, "Text"));
         if (n++ < 3) /* each takes its own requests */
             task_report_id(w->cli, js_str(line, "TaskID"), "");
     }
-    escape_print_line(
-        stderr,
-        "Stopped waiting after %s. The %s goes on, and \"swarm stack history %s\" shows "
-        "its result.",
-        duration, noun(w), w->o->stack);
-}
-
-static void print_completed_steps(FILE *out, const json_t *steps)
-{
-    for (size_t i = 0; i < json_array_size(steps); i++)
-        escape_print_line(out, "Service %s had completed, and its changes to data were not undone.",
-                          js_text(json_array_get(steps, i)));
+    print_completed_steps(stderr, js_get(w->last, "Failure.CompletedSteps"));
+    print_completed_steps(stderr, js_get(w->last, "CompletedSteps"));
+    escape_print_line(stderr,
+                      "Stopped waiting after %s. The %s goes on, and \"%s stack history %s\" shows "
+                      "its result.",
+                      duration, noun(w), program, w->o->stack);
 }
 
 static void print_hold(const struct watching *w)
@@ -283,6 +291,7 @@ static void print_hold(const struct watching *w)
 
 static void print_failed(struct watching *w)
 {
+    SW_CLEANUP(sw_free_ptr) char *program = stack_program(w->cli);
     const json_t *failure = js_get(w->last, "Failure");
 
     explain_failure(w);
@@ -297,8 +306,8 @@ static void print_failed(struct watching *w)
     }
     print_completed_steps(stderr, js_get(failure, "CompletedSteps"));
     fputs("  To go on, wait until it works, or correct the cause and deploy again.\n", stderr);
-    if (!js_is(failure, "Hold", "nothing-worked"))
-        escape_print_line(stderr, "  To go back: swarm rollback %s", w->o->stack);
+    if (js_bool(failure, "RollbackHelps"))
+        escape_print_line(stderr, "  To go back: %s rollback %s", program, w->o->stack);
 }
 
 /* Return: the exit status. */
@@ -330,6 +339,11 @@ static int conclude(struct watching *w)
     }
     if (is_in(w, "withdrawing"))
         return 1;
+    if (o->waits && !is_in(w, "done") && !is_in(w, "paused") && !is_in(w, "removed")) {
+        escape_print_line(stderr, "The state of stack %s is %s.", o->stack,
+                          js_str(w->last, "State"));
+        return 1;
+    }
     name_removals(w);
     print_completed_steps(stdout, js_get(w->last, "CompletedSteps"));
     return 0;

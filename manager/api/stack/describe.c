@@ -50,6 +50,16 @@ enum stack_state stack_present_state(const struct api *a, const Swarm__V1__Resou
                : stack_state(s);
 }
 
+/* If the services have the last good revision, a rollback would leave it for an older one. */
+static bool rollback_helps(const Swarm__V1__Stack *s)
+{
+    const Swarm__V1__StackRevision *now = stack_revision(s, s->target);
+    const Swarm__V1__StackRevision *good = stack_revision(s, s->good);
+
+    return now != NULL && good != NULL && now->fingerprint != good->fingerprint &&
+           stack_previous(s) != NULL;
+}
+
 json_t *stack_describe_state(const struct api *a, const Swarm__V1__Resource *r)
 {
     const Swarm__V1__Stack *s = stack_of(a->view, r);
@@ -60,6 +70,8 @@ json_t *stack_describe_state(const struct api *a, const Swarm__V1__Resource *r)
 
     if (failure != NULL && attempt->withdrawal_failure != NULL && stack_state(s) == STACK_IS_FAILED)
         (void)json_object_set_new(failure, "Withdrawal", failure_json(attempt->withdrawal_failure));
+    if (failure != NULL && rollback_helps(s))
+        (void)json_object_set_new(failure, "RollbackHelps", json_true());
     if (failure != NULL && attempt->is_unwritten)
         (void)json_object_set_new(failure, "Unwritten", json_true());
     if (attempt->n_completed_steps > 0)
