@@ -163,6 +163,13 @@ def test_program_named_docker_gives_a_new_secret_to_services_of_other_files(lab,
     wait_content(lab, "plain_a", "/run/secrets/key", "b")
 
 
+def test_warning_is_about_the_template_of_this_deploy(lab, tmp_path):
+    top = {"configs": {"page": {"file": "page", "template_driver": "golang"}}}
+    for text, is_wrong in ("{{.Nope}}", True), ("{{.Service.Name}}", False):
+        write(tmp_path, {"page": text, **compose(top=top, web=service(deploy={"replicas": 0}, configs=["page"]))})
+        assert ("tasks may fail to start" in swarm(lab, "deploy", "template", cwd=tmp_path).stderr) == is_wrong
+
+
 def test_rollback_needs_a_name_unless_one_stack_is_from_this_directory(lab, tmp_path):
     idle = service(deploy={"replicas": 0})
     write(tmp_path / "a", {**compose(web=idle), **compose("deploy/two.yaml", web=idle)})

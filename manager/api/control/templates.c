@@ -5,6 +5,7 @@
 #include "common/base/buf.h"
 #include "common/rules/limit.h"
 #include "common/template/service.h"
+#include "manager/api/control/put.h"
 #include "manager/view/revision.h"
 
 #define INVALID "rpc error: code = InvalidArgument desc = "
@@ -234,33 +235,46 @@ static int check_content(const struct sw_template *t, const char *driver, Protob
                             err);
 }
 
-/* Checks the secret or config @o, which may be NULL, against the service @spec. */
-static int check_object(const struct view_object *o, const Swarm__V1__ServiceSpec *spec,
-                        struct sw_err *err)
+/* Checks the secret or config @file against the service @spec. */
+static int check_file(const struct control_file *file, const Swarm__V1__ServiceSpec *spec,
+                      struct sw_err *err)
 {
     struct sw_template t = values_of(spec);
-    struct revision_fields f;
 
-    if (o == NULL)
-        return 0;
     t.call = call;
     t.call_arg = spec->task->container;
-    f = revision_fields(o->kind, o->msg);
-    return check_content(&t, *f.templating, *f.data, err);
+    return check_content(&t,
+                         file->kind == VIEW_SECRET
+                             ? ((const Swarm__V1__SecretSpec *)file->spec)->templating
+                             : ((const Swarm__V1__ConfigSpec *)file->spec)->templating,
+                         file->data, err);
 }
 
-void templates_warn(const struct view *v, const Swarm__V1__ServiceSpec *spec, struct sw_strs *out)
+void templates_warn(const struct view *v, const struct sw_map *pending,
+                    const Swarm__V1__ServiceSpec *spec, struct sw_strs *out)
 {
     for (size_t i = 0; spec->annotations != NULL && i < revision_refs(spec->task); i++) {
         const Swarm__V1__ContainerSpec *c = spec->task->container;
+        const bool is_secret = i < c->n_secrets;
+        const enum view_kind kind = is_secret ? VIEW_SECRET : VIEW_CONFIG;
+        const char *name = is_secret ? c->secrets[i]->name : c->configs[i - c->n_secrets]->name;
         const struct view_object *o =
-            i < c->n_secrets ? view_by_id(v, VIEW_SECRET, c->secrets[i]->id)
-                             : view_by_id(v, VIEW_CONFIG, c->configs[i - c->n_secrets]->id);
+            view_by_id(v, kind, is_secret ? c->secrets[i]->id : c->configs[i - c->n_secrets]->id);
+        const struct control_file *file =
+            pending != NULL ? sw_strmap_get(&pending[kind], name) : NULL;
+        struct control_file stored = { .kind = kind };
         struct sw_err why;
 
-        if (o != NULL && check_object(o, spec, &why) < 0) {
+        if (file == NULL && o != NULL) {
+            stored.spec = is_secret ? &((const Swarm__V1__Secret *)o->msg)->spec->base
+                                    : &((const Swarm__V1__Config *)o->msg)->spec->base;
+            stored.data = *revision_fields(kind, o->msg).data;
+            file = &stored;
+            name = o->name;
+        }
+        if (file != NULL && check_file(file, spec, &why) < 0) {
             sw_strs_take(out, sw_asprintf("expanding %s %s failed: %s; tasks may fail to start",
-                                          view_kind_name(o->kind), o->name, why.msg));
+                                          view_kind_name(kind), name, why.msg));
             return;
         }
     }

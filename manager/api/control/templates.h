@@ -18,8 +18,10 @@ int templates_check_fields(const Swarm__V1__ServiceSpec *spec, struct sw_err *er
 int templates_check_commands(const Swarm__V1__ServiceSpec *spec, struct sw_err *err);
 
 /** templates_warn() - append to @out a text for the first secret or config of @spec whose newest
- * content cannot be expanded for that service. The references need not be resolved. */
-void templates_warn(const struct view *v, const Swarm__V1__ServiceSpec *spec, struct sw_strs *out);
+ * content cannot be expanded for that service. The references need not be resolved.
+ * @pending: for each view_kind, name -> the struct control_file that the same deploy stores; or NULL. */
+void templates_warn(const struct view *v, const struct sw_map *pending,
+                    const Swarm__V1__ServiceSpec *spec, struct sw_strs *out);
 
 /** templates_variable_uses() - whether a variable of @spec, whose references are resolved, depends on
  * the secret or config @key. A name that only the node can compute is not found. */

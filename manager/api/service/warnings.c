@@ -177,7 +177,7 @@ json_t *api_service_warnings(const struct api *a, const struct api_service_reque
     host_ip_warn(a->view, spec, was, &found);
     route_labels_warn(a->view, spec, was, r->secrets_change, &found);
     warn_of_job_constraints(a->view, spec, &found);
-    templates_warn(a->view, spec, &found);
+    templates_warn(a->view, r->files, spec, &found);
     replicated_mounts_resolve(a->view, spec, was, &found);
     replicated_mounts_warn_reserve(a->view, a->o.replicator, spec, &found);
     volume_names_warn(spec, &found);

@@ -78,12 +78,15 @@ void stack_check_objects(struct stack_request *r)
             json_array_get(r->objects, i),
             plan_entry(r, VIEW_NETWORK, name, actions[outcome < 0 ? CONTROL_KEPT : outcome]));
     }
+    r->files = sw_calloc(d->files.n + 1, sizeof(*r->files));
     for (size_t i = 0; i < d->files.n; i++) {
         const struct control_file f = stack_file_of(d->files.v[i], d->contents.v[i]);
         struct txn *unused = txn_new(view_next_key(r->a->view), sw_now_ns(), proposer_random());
         const int outcome = control_data_put(r->a->control, unused, &f, &why);
 
         txn_free(unused);
+        r->files[i] = f;
+        sw_strmap_set(&r->files_by_name[f.kind], stack_file_name(&f), &r->files[i]);
         r->secrets_change |= f.kind == VIEW_SECRET && outcome != CONTROL_KEPT;
         if (outcome < 0)
             stack_refuse(r, f.kind, stack_file_name(&f), why.msg);
@@ -157,7 +160,8 @@ static json_t *find_warnings(struct stack_request *r, const struct view_service 
                                                  .ignored = ignored,
                                                  .dropped = sw_buf_str(&r->dropped),
                                                  .prunes = r->prunes,
-                                                 .secrets_change = r->secrets_change };
+                                                 .secrets_change = r->secrets_change,
+                                                 .files = r->files_by_name };
 
     if (r->is_dry_run)
         return api_service_consequences(

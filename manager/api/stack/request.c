@@ -23,8 +23,11 @@ void stack_request_init(struct stack_request *r)
 
 void stack_request_fini(struct stack_request *r)
 {
-    for (size_t i = 0; i < VIEW_KINDS; i++)
+    for (size_t i = 0; i < VIEW_KINDS; i++) {
         sw_map_fini(&r->names[i]);
+        sw_map_fini(&r->files_by_name[i]);
+    }
+    sw_free(r->files);
     stack_draft_fini(&r->draft);
     sw_buf_fini(&r->dropped);
     keys_fini(&r->removed);

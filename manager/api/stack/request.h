@@ -27,6 +27,8 @@ struct stack_request {
     struct keys removed;
     bool secrets_change;
     struct sw_map names[VIEW_KINDS]; /* of the objects in @draft, and of "Files" */
+    struct control_file *files; /* one for each file of @draft; from stack_check_objects() on */
+    struct sw_map files_by_name[VIEW_KINDS];
 
     json_t *refusals, *missing, *objects; /* the members of the plan */
     uint64_t serial, revision;            /* set by stack_commit() */

@@ -53,8 +53,8 @@ static void check_warning(const char *name, const char *env, const char *expecte
     SW_CLEANUP(sw_strs_fini) struct sw_strs found = { 0 };
 
     assert_int_equal(create_service(name, "a", env), 0);
-    templates_warn(f.m.view, view_as_service(view_by_name(f.m.view, VIEW_SERVICE, name))->s->spec,
-                   &found);
+    templates_warn(f.m.view, NULL,
+                   view_as_service(view_by_name(f.m.view, VIEW_SERVICE, name))->s->spec, &found);
     assert_int_equal(found.n, expected != NULL);
     if (expected != NULL)
         assert_string_equal(found.v[0], expected);
