@@ -26,7 +26,11 @@ STACK = """services:
     image: site
     build: .
     init: true
+    volumes: ["./page:/page:ro"]
+    secrets: [key]
     deploy: {mode: global, update_config: {parallelism: 0, monitor: 1ms}}
+secrets:
+  key: {file: key}
 """
 
 
@@ -64,7 +68,9 @@ def in_tasks(lab, service, *command):
 def test_images_disk_and_memory_level_off(lab, tmp_path):
     def deploy(stack, version):
         (tmp_path / "app").write_bytes(f"{version}\n".encode() + os.urandom(APP_KIB << 10))
-        swarm(lab, "stack", "deploy", "--build", "--quiet", "--wait", "-c", tmp_path / "compose.yaml", stack)
+        for name in "page", "key":
+            (tmp_path / name).write_text(f"{version}\n" + os.urandom(2048).hex())
+        swarm(lab, "deploy", stack, cwd=tmp_path)
         return lab.api("GET", "/images/site/json")["Id"]
 
     def deploy_and_collect(count):
@@ -83,7 +89,7 @@ def test_images_disk_and_memory_level_off(lab, tmp_path):
     # A layer is stored twice, and the third share is for metadata.
     disk_max = disk_kib(lab, 1) + 3 * APP_KIB * (HISTORY + CACHED_BUILDS + 2)
 
-    builds, memory = [], []
+    builds, memory, state = [], [], []
     for _ in range(ROUNDS):
         deploy_and_collect(DEPLOYS // ROUNDS - 1)
         deploy_and_collect(1)  # the next build evicts the cache entries that the removed builds shared
@@ -91,9 +97,12 @@ def test_images_disk_and_memory_level_off(lab, tmp_path):
         wait_for("no problems", lambda: swarm(lab, "status", check=False).returncode == 0, 120, 0.5)
         images = [len(ids(lab, node, "?all=1")) for node in NODES]
         memory.append([memory_kib(lab, program, node) for program in ("swarmd", "swarm-manager") for node in NODES])
-        print(f"{len(builds)} deploys: images {images}, disk {[disk_kib(lab, n) for n in NODES]}, memory {memory[-1]}")
+        state.append((len(lab.api("GET", "/secrets")), len(swarm(lab, "backup", "-", stdin=b"").stdout) >> 10))
+        print(f"{len(builds)} deploys: images {images}, disk {[disk_kib(lab, n) for n in NODES]}, memory {memory[-1]}, "
+              f"secrets and KiB of state {state[-1]}")
         assert max(images) <= 2 * HISTORY + CACHED_BUILDS + 8  # with a cached step for each build
     assert all(end <= half + 400 for half, end in zip(memory[ROUNDS // 2 - 1], memory[-1])), memory
+    assert state[-1][0] <= state[0][0] and state[-1][1] <= 1.2 * state[0][1], state
     assert in_tasks(lab, "book_web", "cat", "/unchanged") == unchanged
 
     swarm(lab, "service", "rollback", "book_web")
@@ -101,5 +110,8 @@ def test_images_disk_and_memory_level_off(lab, tmp_path):
     oldest = len(builds) - HISTORY + 2  # the rollback has taken an entry
     swarm(lab, "service", "rollback", "--to", oldest, "book_web")
     assert in_tasks(lab, "book_web", "head", "-n1", "/app") == {f"{oldest}\n"}
+    swarm(lab, "rollback", "book", "--to", oldest)
+    for path in "/app", "/page", "/run/secrets/key":
+        assert in_tasks(lab, "book_web", "head", "-n1", path) == {f"{oldest}\n"}
     swarm(lab, "service", "start", "staging_web")
     assert in_tasks(lab, "staging_web", "head", "-n1", "/app") == {"0\n"}
