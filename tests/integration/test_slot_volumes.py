@@ -159,18 +159,16 @@ def test_global_service_and_job_keep_theirs(lab):
     assert len(lab.tasks("job")) == 3
 
 
-def test_overlapping_runs_of_a_job_have_a_volume_each(lab):
+def test_overlapping_runs_of_a_job_share_its_volume_on_one_node(lab):
     swarm(lab, "service", "create", "--detach", "--no-resolve-image", "--name=tick", "--mode=replicated-job",
-          "--cron=*/3 * * * * *", "--cron-overlap=allow", "--constraint=node.hostname==node2",
-          "--stop-grace-period=10ms", "queue:1", "sh", "-c", "echo run >>/data/log; touch /tmp/ready; exec sleep 100")
+          "--cron=*/3 * * * * *", "--cron-overlap=allow", "--stop-grace-period=10ms", "queue:1", "sh", "-c",
+          "echo run >>/data/log; exec sleep 100")
 
-    def started():
-        tasks = [task for task in lab.tasks("tick")
-                 if task["Status"]["State"] == "running" and os.path.exists(inside(task, "/tmp/ready"))]
-        return len(tasks) >= 3 and tasks
-    for task in wait_for("three runs", started, 60):
-        with open(inside(task, "/data/log")) as log:
-            assert log.read() == "run\n"
+    def sharing():
+        tasks = [task for task in lab.tasks("tick") if task["Status"]["State"] == "running"]
+        return len({os.stat(inside(task, "/data/log")).st_ino for task in tasks}) <= len(tasks) - 2 and tasks
+    assert len({task["NodeID"] for task in wait_for("three runs with one volume", sharing, 60)}) == 1
+    assert volumes(lab, "tick")
 
 
 def test_deploy_says_if_the_volume_hides_changed_files_of_the_image(lab):

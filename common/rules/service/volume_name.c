@@ -6,7 +6,6 @@
 
 #include "common/base/alloc.h"
 #include "common/rules/service/container_path.h"
-#include "common/rules/service/cron.h"
 #include "common/rules/service/volume.h"
 
 #define HASH_SUFFIX_CHARS 19 /* "__x" and 16 digits */
@@ -40,16 +39,6 @@ static size_t trimmed_len(const char *path)
     return len;
 }
 
-/* Such runs have the same slot, but none continues the work of another. */
-static bool runs_overlap(const struct sw_labels *labels)
-{
-    struct sw_label_err ignored;
-    int64_t overlap;
-
-    return sw_setting_read(labels, SW_CRON_OVERLAP, &overlap, &ignored) == 0 &&
-           overlap == SW_CRON_ALLOW;
-}
-
 bool sw_slot_volume_applies(const struct sw_labels *labels, const char *target)
 {
     /* A volume that is kept would hide the packages of later builds. */
@@ -59,7 +48,7 @@ bool sw_slot_volume_applies(const struct sw_labels *labels, const char *target)
 
     return !(len >= n && memcmp(target + len - n, packages, n) == 0) &&
            !sw_container_path_is_temporary(target) && !sw_container_path_contains("/dev", target) &&
-           sw_mount_use(labels, target) != SW_MOUNT_DISPOSABLE && !runs_overlap(labels);
+           sw_mount_use(labels, target) != SW_MOUNT_DISPOSABLE;
 }
 
 /* FNV-1a. Unlike the hash of map.h, it cannot change. */

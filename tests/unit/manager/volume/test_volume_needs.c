@@ -297,10 +297,6 @@ static void slot_volume_is_needed_until_it_is_disposable_or_its_service_is_remov
     queue = model_create(&m, VIEW_SERVICE, build_service("queue", 0));
     assert_string_equal(needed(0), "queue.data.1:queue: queue.logs.2:queue:");
     s = model_edit(&m, queue);
-    build_label(s, "swarm.cron.overlap", "allow");
-    model_update(&m, s);
-    assert_string_equal(needed(0), "queue.data.1:queue: queue.logs.2:queue:");
-    s = model_edit(&m, queue);
     build_label(s, "swarm.mount./data", "disposable");
     model_update(&m, s);
     assert_string_equal(needed(0), "queue.logs.2:queue:");
