@@ -10,6 +10,7 @@
 #include "common/base/time.h"
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"
+#include "manager/volume/bound_volume.h"
 #include "manager/volume/decide.h"
 #include "manager/volume/edit.h"
 #include "manager/volume/folder.h"
@@ -88,7 +89,12 @@ void volume_answer_explain(const struct volume_answer *a, const char *detail, st
         return;
     }
     sw_buf_printf(out, "waiting for %s %s: ", folder_noun(name), name);
-    if (w->reason == SW_REASON_VOLUME_NOT_REPORTED)
+    if (w->lacks != NULL)
+        sw_buf_printf(out,
+                      "%s has no volume %s that is bound to it; to run there, run \"swarm volume "
+                      "create -o type=none -o o=bind -o device=%s %s\" on that node",
+                      w->hostname, w->lacks, name, w->lacks);
+    else if (w->reason == SW_REASON_VOLUME_NOT_REPORTED)
         sw_buf_printf(out,
                       "%s may have it, and has not reported since the swarm was restored; if that "
                       "node will not return, run \"swarm node rm --force %s\"",
@@ -180,6 +186,22 @@ void volume_answer_bind(const struct volume_answer *a, struct volume_tracker *t)
     }
 }
 
+/* True if the folder of @n stands for a volume that @node lacks, or has bound to another path. */
+static bool is_unbound(const struct volume_answer *a, const struct volume_need *n,
+                       const struct view_node *node)
+{
+    const struct sw_strs *bound = &a->volumes.bound;
+    char name[FOLDER_NAME_BYTES];
+
+    for (size_t i = 0; i < bound->n; i += 2) {
+        const char *path = bound_volume_path_on(node, bound->v[i]);
+
+        if (strcmp(bound->v[i + 1], n->name) == 0)
+            return path == NULL || strcmp(folder_name(path, name), n->name) != 0;
+    }
+    return false;
+}
+
 /* A reader needs no home of its own, but its group may have a writer that is placed later. */
 static bool needs_home(const struct volume_answer *a, const struct volume_need *n,
                        const struct view_node *node)
@@ -188,7 +210,7 @@ static bool needs_home(const struct volume_answer *a, const struct volume_need *
     const Swarm__V1__NodeVolume *reported = local_volume_on(node, n->name);
 
     if ((reported != NULL && reported->mounted) || folder_is_exempt(node, n->name) ||
-        slot_of(a).number > VOLUME_SLOTS_MAX)
+        slot_of(a).number > VOLUME_SLOTS_MAX || (n->left == NULL && is_unbound(a, n, node)))
         return false;
     if (n->home != NULL || (n->flags & LOCAL_WRITABLE))
         return true;
@@ -285,6 +307,19 @@ static Swarm__V1__VolumeClaim *claim_new(const struct volume_need *n,
     return claim;
 }
 
+/* With a limited wait, a task may be placed on a node that lacks a bound volume. It creates an ordinary one. */
+static void claim_unbound(const struct volume_answer *a, struct volume_tracker *t,
+                          const struct view_node *node, Swarm__V1__TaskVolume *placed)
+{
+    for (size_t i = 0; i < a->volumes.bound.n; i += 2) {
+        const struct volume_need n = { .name = a->volumes.bound.v[i],
+                                       .flags = LOCAL_WRITABLE | LOCAL_ORDINARY };
+
+        if (needs_home(a, &n, node))
+            pb_add(&placed->n_claims, &placed->claims, claim_new(&n, settle(a, t, &n, node)));
+    }
+}
+
 /* Such a task may yet start, and then report a VOLUME. */
 static bool replaces_unstarted(const struct volume_question *q)
 {
@@ -324,6 +359,7 @@ void volume_answer_apply(const struct volume_answer *a, struct volume_tracker *t
         pb_add(&placed->n_claims, &placed->claims, claim);
         volume_tracker_note_placed(t, n->name, edit->node);
     }
+    claim_unbound(a, t, node, placed);
     if (!placed->left && a->wait.need != NULL && a->node == edit->node)
         placed->note = sw_asprintf("placed on %s, which has %s %s", view_node_name(node),
                                    folder_noun(a->wait.need->name), a->wait.need->name);

@@ -7,6 +7,7 @@
 #include "common/rules/service/container_path.h"
 #include "manager/view/predicates.h"
 #include "manager/view/service_labels.h"
+#include "manager/volume/bound_volume.h"
 #include "manager/volume/name_patterns.h"
 #include "manager/volume/node_mounts.h"
 #include "manager/volume/policy.h"
@@ -73,14 +74,17 @@ static bool is_declared(const Swarm__V1__Annotations *service, const char *targe
     return false;
 }
 
+bool folder_mount_has_data(const Swarm__V1__Annotations *service, const Swarm__V1__Mount *m)
+{
+    return !m->read_only && folder_mount_use(service, m) == SW_MOUNT_DATA &&
+           (!sw_container_path_is_temporary(m->target) || is_declared(service, m->target));
+}
+
 const char *folder_path(const Swarm__V1__Annotations *service, const Swarm__V1__Mount *m)
 {
-    const char *path = !m->read_only ? data_mount_host_path(m) : NULL;
+    const char *path = data_mount_host_path(m);
 
-    if (path == NULL || !folder_is_name(path) || folder_mount_use(service, m) != SW_MOUNT_DATA)
-        return NULL;
-    return !sw_container_path_is_temporary(m->target) || is_declared(service, m->target) ? path
-                                                                                         : NULL;
+    return path != NULL && folder_is_name(path) && folder_mount_has_data(service, m) ? path : NULL;
 }
 
 bool folder_is_exempt(const struct view_node *node, const char *name)
@@ -103,13 +107,20 @@ bool folder_is_exempt(const struct view_node *node, const char *name)
     return false;
 }
 
-static bool has_folder_at(const Swarm__V1__ServiceSpec *spec, const char *target)
+static bool has_folder_at(const Swarm__V1__ServiceSpec *spec, const struct view_node *node,
+                          const Swarm__V1__NodeMount *reported)
 {
     const Swarm__V1__ContainerSpec *c = spec->task->container;
 
     for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
-        if (sw_container_path_equal(c->mounts[i]->target, target))
-            return folder_path(spec->annotations, c->mounts[i]) != NULL;
+        const Swarm__V1__Mount *m = c->mounts[i];
+
+        if (!sw_container_path_equal(m->target, reported->target))
+            continue;
+        if (data_mount_kind(m) != DATA_MOUNT_NAMED)
+            return folder_path(spec->annotations, m) != NULL;
+        return folder_mount_has_data(spec->annotations, m) &&
+               bound_volume_path_on(node, reported->volume) != NULL;
     }
     return false;
 }
@@ -129,7 +140,7 @@ bool folder_is_written(const struct view *v, const struct view_node *node, const
             continue;
         s = view_as_service(view_by_name(v, VIEW_SERVICE, m->service));
         if (strcmp(folder_name_of_report(s, node, m, reported), name) == 0 &&
-            (s != NULL ? volume_policy_follows(s->s->spec) && has_folder_at(s->s->spec, m->target)
+            (s != NULL ? volume_policy_follows(s->s->spec) && has_folder_at(s->s->spec, node, m)
                        : of_removed))
             return true;
     }

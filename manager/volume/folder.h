@@ -31,8 +31,10 @@ const char *folder_name(const char *path, char out[FOLDER_NAME_BYTES]);
 /** folder_mount_use() - sw_mount_use() for @m, a mount of any kind. @service may be NULL. */
 enum sw_mount_use folder_mount_use(const Swarm__V1__Annotations *service,
                                    const Swarm__V1__Mount *m);
+/** folder_mount_has_data() - true if @m is a folder, provided that it mounts a path of the host. @service may be NULL. */
+bool folder_mount_has_data(const Swarm__V1__Annotations *service, const Swarm__V1__Mount *m);
 /** folder_path() - the path of @m if it is a folder, borrowed and with its templates; otherwise NULL. @service may be
- * NULL. The caller checks volume_policy_follows(). */
+ * NULL. The caller checks volume_policy_follows(). For a mount that only names its volume, see bound_volume.h. */
 const char *folder_path(const Swarm__V1__Annotations *service, const Swarm__V1__Mount *m);
 
 /** folder_is_exempt() - true if @node (may be NULL) reports that the folder @name is a socket or a device, or is on a

@@ -9,6 +9,7 @@
 #include "common/rules/service/volume_name.h"
 #include "manager/view/predicates.h"
 #include "manager/view/resource/holds.h"
+#include "manager/volume/bound_volume.h"
 #include "manager/volume/decide.h"
 #include "manager/volume/edit.h"
 #include "manager/volume/folder.h"
@@ -489,7 +490,7 @@ void volume_inventory_update(struct volume_batch *b, const struct volume_holders
         (local_volume_is_paths_name(name) || volume_holders_of(h, name, &nodes) < 2))
         return;
     if (local_volume_is_paths_name(name)) {
-        forget_paths(b, h, name);
+        (bound_volume_is_record(name) ? bound_volume_forget : forget_paths)(b, h, name);
         return;
     }
     x.record = volume_batch_edit(b, name);

@@ -14,6 +14,7 @@
 #include "manager/view/predicates.h"
 #include "manager/view/service_labels.h"
 #include "manager/view/status.h"
+#include "manager/volume/bound_volume.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/project.h"
@@ -64,6 +65,9 @@ static bool depends_on_slot(const char *source, const struct sw_template *values
 }
 
 struct collector {
+    const struct view *view;
+    bool with_folders;
+    const struct view_node *node;          /* of @task; or NULL */
     const Swarm__V1__Annotations *service; /* or NULL */
     struct sw_template values;
     uint64_t slot;
@@ -95,6 +99,33 @@ static void add(struct local_volumes *l, const char *name, unsigned flags)
     l->flags[i] |= flags;
 }
 
+/* Files that a user wants backed up are data even if no task has changed them. */
+static unsigned folder_flags(const struct collector *c, const Swarm__V1__Mount *m)
+{
+    const struct sw_labels labels = service_labels_only(c->service);
+
+    return LOCAL_WRITABLE | (sw_mount_asks_for_backup(&labels, m->target) ? LOCAL_ORDINARY : 0);
+}
+
+/* Return: false unless @volume, which @m names, is a folder. */
+static bool add_bound(const struct collector *c, const Swarm__V1__Mount *m, const char *volume)
+{
+    char name[FOLDER_NAME_BYTES];
+    const char *path;
+
+    if (!c->with_folders || c->view == NULL || c->service == NULL)
+        return false;
+    path = bound_volume_path(c->view, volume, (struct volume_slot){ c->service->name, c->slot },
+                             c->node);
+    if (path == NULL || !folder_mount_has_data(c->service, m))
+        return false;
+    add(c->out, folder_name(path, name),
+        folder_flags(c, m) | (depends_on_slot(m->source, &c->values) ? LOCAL_OF_SLOT : 0));
+    sw_strs_add(&c->out->bound, volume);
+    sw_strs_add(&c->out->bound, name);
+    return true;
+}
+
 /* A name that depends on the task or its node is left out. */
 static void add_volume(const struct collector *c, const Swarm__V1__Mount *m)
 {
@@ -108,6 +139,8 @@ static void add_volume(const struct collector *c, const Swarm__V1__Mount *m)
         pb_add(&c->out->n_disposable, &c->out->disposable, sw_steal(name));
         return;
     }
+    if (add_bound(c, m, name))
+        return;
     if (!m->read_only)
         flags = LOCAL_WRITABLE | (volume_mount_is_of_project(m) ? 0 : LOCAL_ORDINARY);
     if (depends_on_slot(m->source, &c->values)) {
@@ -129,11 +162,9 @@ static void add_slot_volume(const struct collector *c, const char *target)
     c->out->of_slot = true;
 }
 
-/* A path that depends on the node is the same for all tasks there, so it is recorded with its template. Files that a
- * user wants backed up are data even if no task has changed them. */
+/* A path that depends on the node is the same for all tasks there, so it is recorded with its template. */
 static void add_folder(const struct collector *c, const Swarm__V1__Mount *m)
 {
-    const struct sw_labels labels = service_labels_only(c->service);
     const char *source = folder_path(c->service, m);
     SW_CLEANUP(sw_free_ptr) char *path = NULL;
     char name[FOLDER_NAME_BYTES];
@@ -144,7 +175,7 @@ static void add_folder(const struct collector *c, const Swarm__V1__Mount *m)
         (strstr(source, ".Task.ID") != NULL || strstr(source, ".Task.Name") != NULL))
         return;
     add(c->out, folder_name(path != NULL ? path : source, name),
-        LOCAL_WRITABLE | (sw_mount_asks_for_backup(&labels, m->target) ? LOCAL_ORDINARY : 0) |
+        folder_flags(c, m) |
             (path != NULL && depends_on_slot(source, &c->values) ? LOCAL_OF_SLOT : 0));
 }
 
@@ -215,6 +246,8 @@ static void collect(const struct view *v, const Swarm__V1__TaskSpec *spec, const
     if (container == NULL || (container->n_mounts == 0 && paths == NULL))
         return;
     (void)snprintf(number, sizeof(number), "%llu", (unsigned long long)c.slot);
+    c.view = v;
+    c.with_folders = with_folders;
     c.values = (struct sw_template){
         .service_id = service_id,
         .service_name = c.service != NULL ? c.service->name : NULL,
@@ -248,6 +281,7 @@ static void collect_of_task(const struct view *v, const struct view_task *t, boo
             (struct collector){ .service = view_task_service(t),
                                 .slot = t->t->slot,
                                 .task = t->t,
+                                .node = t->node,
                                 .only = only,
                                 .out = out });
 }
@@ -418,6 +452,7 @@ void local_volumes_fini(struct local_volumes *l)
     for (size_t i = 0; i < l->n_disposable; i++)
         sw_free(l->disposable[i]);
     sw_free(l->disposable);
+    sw_strs_fini(&l->bound);
     *l = (struct local_volumes){ 0 };
 }
 

@@ -3,6 +3,7 @@
 #ifndef SWARM_MANAGER_VOLUME_LOCAL_VOLUME_H
 #define SWARM_MANAGER_VOLUME_LOCAL_VOLUME_H
 
+#include "common/base/strs.h"
 #include "manager/view/view.h"
 
 /** local_volume_any() - true if @spec mounts a named volume of the "local" driver without driver
@@ -22,6 +23,8 @@ struct local_volumes { /* {0} is the empty list */
     bool of_slot;      /* one of the volumes' names contains the slot number */
     char **disposable; /* volumes that are mounted, but are not among @names */
     size_t n_disposable;
+    /* Pairs of a volume that is bound to a path (bound_volume.h), and the folder that @names has in its place. */
+    struct sw_strs bound;
 };
 
 /** local_volumes_of() - the named volumes and the slot volumes of @t, with templates expanded. A volume that is
@@ -31,7 +34,7 @@ void local_volumes_of(const struct view *v, const struct view_task *t, struct lo
 /** local_volumes_of_slot() - likewise for a task of @spec in @slot. @service_id may be NULL. */
 void local_volumes_of_slot(const struct view *v, const Swarm__V1__ServiceSpec *spec,
                            const char *service_id, uint64_t slot, struct local_volumes *out);
-/** local_data_of(), local_data_of_slot() - likewise, followed by the folders (folder.h). */
+/** local_data_of(), local_data_of_slot() - likewise, with the folders (folder.h). */
 void local_data_of(const struct view *v, const struct view_task *t, struct local_volumes *out);
 void local_data_of_slot(const struct view *v, const Swarm__V1__ServiceSpec *spec,
                         const char *service_id, uint64_t slot, struct local_volumes *out);

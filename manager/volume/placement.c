@@ -723,11 +723,53 @@ static bool users_can_follow(const struct volume_answer *a, const struct volume_
     return true;
 }
 
+/* Return: a volume that stands for the folder of @n, but would be a new one on @node, or have other files; or NULL. */
+static const char *lacked_volume(const struct volume_answer *a, const struct volume_need *n,
+                                 uint64_t node)
+{
+    const struct sw_strs *bound = &a->volumes.bound;
+
+    for (size_t i = 0; a->needs_bound && i < bound->n; i += 2) {
+        const Swarm__V1__NodeVolume *there =
+            local_volume_on(view_node(a->question.view, node), bound->v[i]);
+        char name[FOLDER_NAME_BYTES];
+
+        if (strcmp(bound->v[i + 1], n->name) == 0 &&
+            (there == NULL || !there->mounted ||
+             (n->is_tied && n->left == NULL && there->folder[0] != '\0' &&
+              strcmp(folder_name(there->folder, name), n->name) != 0)))
+            return bound->v[i];
+    }
+    return NULL;
+}
+
+/* Whoever limits the wait accepts a new, empty volume, but only if no node with the folder is left. */
+static void require_bound_volumes(const struct placement *p)
+{
+    struct volume_answer *a = p->answer;
+
+    a->needs_bound = a->volumes.bound.n > 0;
+    a->is_independent &= !a->needs_bound;
+    if (!a->needs_bound ||
+        volume_policy_wait_ns(p->view, p->spec, NULL, NULL) == SW_LOST_VOLUME_WAIT)
+        return;
+    sw_list_each(l, view_list(p->view, VIEW_NODE))
+    {
+        const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
+
+        if (!volume_node_is_down(node) && !node_is_drained(node->n) &&
+            is_allowed(p->q, node->o->key) && volume_answer_allows(a, node->o->key))
+            return;
+    }
+    a->needs_bound = false;
+}
+
 bool volume_answer_allows(const struct volume_answer *a, uint64_t node)
 {
     each_need(n, a)
     {
-        if (is_occupied(a, n, node) || !users_can_follow(a, n, node))
+        if (lacked_volume(a, n, node) != NULL || is_occupied(a, n, node) ||
+            !users_can_follow(a, n, node))
             return false;
     }
     return true;
@@ -740,7 +782,10 @@ void volume_answer_refuse(struct volume_answer *a, uint64_t node)
         struct volume_wait w = wait_of(SW_REASON_VOLUME_OCCUPIED, n,
                                        view_node_name(view_node(a->question.view, node)), NULL);
 
-        if (!is_occupied(a, n, node)) {
+        w.lacks = lacked_volume(a, n, node);
+        if (w.lacks != NULL) {
+            w.reason = SW_REASON_VOLUME_NODE_REFUSES;
+        } else if (!is_occupied(a, n, node)) {
             if (users_can_follow(a, n, node))
                 continue;
             w.reason = SW_REASON_VOLUME_NODE_REFUSES;
@@ -884,6 +929,7 @@ static void locate(const struct placement *p)
     }
     if (go_to_data(p))
         return;
+    require_bound_volumes(p);
     if (a->node == 0)
         choose_without_data(p);
     if (a->verdict == VOLUME_WAIT)

@@ -64,6 +64,7 @@ struct volume_wait {
     const char *why;      /* continues "node1, which"; or NULL */
     int64_t limit_ns;     /* of swarm.lost-volume; 0: that does not apply */
     const char *target;   /* the hostname of the node that has the task's other data; or NULL */
+    const char *lacks; /* the volume that the machine must bind to the folder of @need; or NULL */
 };
 
 /* Initialize with {0}. It borrows from the view and the tracker, until either changes. */
@@ -76,7 +77,8 @@ struct volume_answer {
     bool may_release; /* the wait is for homes without data, which volume_answer_release() ends */
     bool
         is_independent; /* its choice of a node does not depend on that of other replicas, and all are allowed */
-    size_t n_copies; /* that were examined */
+    bool needs_bound; /* only a node that has the volumes in @volumes.bound is allowed */
+    size_t n_copies;  /* that were examined */
     struct volume_question question;
     struct local_volumes volumes;
     struct volume_need *needs; /* one for each of @volumes, and a last one for the group */
@@ -88,7 +90,7 @@ void volume_place(const struct volume_tracker *t, const struct volume_question *
 void volume_answer_fini(struct volume_answer *a);
 
 /** volume_answer_allows() - true if the volumes can get new homes on the node with the key @node: it has no other
- * data under their names, and the other users of the present homes can follow. */
+ * data under their names, it has those that are bound to a folder, and the other users of the present homes can follow. */
 bool volume_answer_allows(const struct volume_answer *a, uint64_t node);
 /** volume_answer_refuse() - the task could run on the node with the key @node, but only on nodes like it, which are
  * not allowed. Turn @a into the wait for that. */

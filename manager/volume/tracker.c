@@ -98,6 +98,22 @@ static uint64_t restored_ns_of(const Swarm__V1__Node *n)
     return n != NULL && n->status != NULL ? n->status->restored_ns : 0;
 }
 
+/* See bound_volume.h. Tasks may have been using the folder before their node reported its path. */
+static void note_bound(struct volume_tracker *t, uint64_t node, const Swarm__V1__NodeVolume *volume,
+                       bool is_present)
+{
+    SW_CLEANUP(sw_free_ptr) char *record = sw_asprintf("@/%s", volume->name);
+
+    (is_present ? volume_holders_add : volume_holders_remove)(&t->holders, record, node);
+    work_add_name(&t->todo, record);
+    if (!is_present)
+        return;
+    sw_strs_add(&t->paths, record + 1);
+    sw_strs_add(&t->paths, volume->folder);
+    if (t->todo.tasks.n == 0 || t->todo.tasks.v[t->todo.tasks.head + t->todo.tasks.n - 1] != node)
+        keys_push(&t->todo.tasks, node);
+}
+
 static void note_volume(struct volume_tracker *t, uint64_t node,
                         const Swarm__V1__NodeVolume *volume, bool is_present)
 {
@@ -110,6 +126,8 @@ static void note_volume(struct volume_tracker *t, uint64_t node,
     if (folder_is_name(volume->name) || local_volume_is_paths_name(volume->name))
         return;
     work_add_name(&t->todo, volume->name);
+    if (folder_is_name(volume->folder))
+        note_bound(t, node, volume, is_present);
     if (volume->mounted)
         return;
     change(&t->holders, volume->name, node);
@@ -318,8 +336,12 @@ static void apply_tasks(struct volume_tracker *t)
     for (size_t n = 0; n < ITEMS_PER_STEP && keys_pop(&t->todo.tasks, &key); n++) {
         const struct view_service *s = service_for(t->batch.view, key);
         const struct view_task *vt = view_task(t->batch.view, key);
+        const struct view_node *node = view_node(t->batch.view, key);
 
-        if (s != NULL) {
+        if (node != NULL) {
+            sw_list_each(l, &node->tasks)
+                keys_push(&t->todo.tasks, sw_list_entry(l, struct view_task, of_node)->o->key);
+        } else if (s != NULL) {
             sw_list_each(l, &s->tasks)
                 keys_push(&t->todo.tasks, sw_list_entry(l, struct view_task, of_service)->o->key);
         } else if (vt != NULL) {

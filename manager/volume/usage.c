@@ -21,7 +21,7 @@
 #define USED_RESOLUTION_NS (60 * SW_NS_PER_S)
 #define REPORT_DELAY_NS    (30 * SW_NS_PER_S) /* more than the rate limit of descriptions causes */
 #define PATHS_MAX          64
-#define SERVICE_CHARS_MAX  128
+#define SERVICE_CHARS_MAX  201 /* also for "/VOLUME" (bound_volume.h) */
 
 bool volume_usage_add_path(struct volume_batch *b, const char *service, const char *target)
 {

@@ -2,6 +2,8 @@
 """Changes that would leave or share a service's data: what the clients print, and what then runs."""
 import json
 import os
+import shutil
+import subprocess
 import tarfile
 
 import pytest
@@ -248,6 +250,59 @@ def test_services_with_disjoint_constraints_share_copy_or_leave_their_volume(lab
     swarm(lab, "stack", "rm", name)
 
 
+def test_second_stack_shares_a_volume_after_the_command_and_the_first_keeps_running(lab, tmp_path):
+    owner, guest = (Stack(lab, tmp_path, name, "stack") for name in ("owner", "guest"))
+    owner.write({"rows": {"name": "common"}}, pg=service("rows:/data")).run()
+    write_rows(lab, "owner_pg")
+    task = lab.running("owner_pg")[0]["ID"]
+    obey(lab, guest.refusal(), "use the same data")
+    guest.run()
+    wait_content(lab, "guest_pg", "/data/rows", "owner_pg")
+    owner.run()
+    guest.run()
+    assert [t["ID"] for t in lab.tasks("owner_pg")] == [task]
+    swarm(lab, "stack", "rm", "owner", "guest")
+
+
+def test_service_outside_the_file_gives_up_its_constraint_and_brings_its_data(lab, tmp_path):
+    Stack(lab, tmp_path, "near", "stack").write({"v": {"name": "far"}}, a=service("v:/data", **on(1))).run()
+    write_rows(lab, "near_a")
+    stack = Stack(lab, tmp_path, "far", "stack")
+    obey(lab, stack.write({"far": {"external": True}}, b=service("far:/data", **on(2))).refusal(), "share")
+    stack.run()
+    for name in "near_a", "far_b":
+        wait_content(lab, name, "/data/rows", "near_a")
+    swarm(lab, "stack", "rm", "near", "far")
+
+
+@pytest.mark.parametrize("name,remedy", [("pjoin", "share"), ("pfork", "continue"), ("pnew", "start empty")])
+def test_file_with_disjoint_constraints_on_a_relative_mount_passes_after_the_stated_edit(lab, tmp_path, name, remedy):
+    def add_to_git():
+        subprocess.run(f"git init -q && git add {name}*", shell=True, check=True, timeout=30, cwd=tmp_path)
+    (tmp_path / name).mkdir()
+    (tmp_path / name / "seed").write_text("seed")
+    add_to_git()
+    stack, a = Stack(lab, tmp_path, name), service(f"./{name}:/data", **on(1))
+    stack.write(a=a).run()
+    write_rows(lab, f"{name}_a")
+    said = stack.write(a=a, b=service(f"./{name}:/data", **on(2))).refusal()
+    if remedy == "share":
+        assert f'remove the constraint "node.hostname==node2" of service {name}_b' in said
+        b = service(f"./{name}:/data")
+    else:
+        path = find(f"To {remedy}.*replace ./{name} with (\\S+) for service {name}_b", said)
+        shutil.copytree(tmp_path / name, tmp_path / path)
+        add_to_git()
+        obey(lab, said, remedy)
+        wait_listed(lab, f"{name}.{name}-2")
+        b = service(f"{path}:/data", **on(2))
+    stack.write(a=a, b=b).run()
+    wait_content(lab, f"{name}_b", "/data/seed", "seed")
+    assert os.path.exists(inside(lab.running(f"{name}_b")[0], "/data/rows")) == (remedy != "start empty")
+    wait_content(lab, f"{name}_a", "/data/rows", f"{name}_a")
+    swarm(lab, "stack", "rm", name)
+
+
 def test_stack_does_not_start_empty_beside_an_import_that_lacks_its_prefix(lab, tmp_path):
     (tmp_path / "rows").write_text("imported")
     with tarfile.open(tmp_path / "orders.tar", "w") as archive:
@@ -277,17 +332,3 @@ def test_wait_fails_if_a_task_has_started_without_its_data(lab):
     assert "volume files is on node1" in said and "a task has started without its data" in said
     swarm(lab, "volume", "use", "node2/files")
     swarm(lab, "service", "update", "--wait", "files")
-
-
-def test_volume_that_was_bound_to_a_folder_beforehand_is_listed_and_warned_of(lab, tmp_path):
-    (tmp_path / "table").write_text("rows")
-    for node in 1, 2:
-        swarm(lab, "volume", "create", "-o", "type=none", "-o", "o=bind", "-o", f"device={tmp_path}", "bound",
-              node=node)
-    said = swarm(lab, "service", "create", *QUICK, "--name", "bound", "--label", "swarm.lost-volume=wait",
-                 "--mount", "source=bound,target=/data", "busybox:1", "sh", "-c",
-                 "echo row >>/data/table; exec sleep 9999").stderr
-    assert "swarm.lost-volume does not cover it" in said
-    wait_for("the folder", lambda: str(tmp_path) in swarm(lab, "status", "--format", "json", check=False).stdout)
-    assert not swarm(lab, "service", "update", "--detach", "--mount-add", "source=bound,target=/data,"
-                     f"volume-opt=type=none,volume-opt=o=bind,volume-opt=device={tmp_path}", "bound").stderr

@@ -346,39 +346,35 @@ def test_pending_task_whose_folder_is_excluded_gets_a_copy_starts_empty_or_retur
         wait_log(lab, name, 2, 2)
 
 
-def test_volume_with_options_gets_them_in_its_mount_or_is_declared_shared(lab: Lab, folder: pathlib.Path,
-                                                                          tmp_path: pathlib.Path) -> None:
-    """Both nodes see the same files in tmp_path, as on network storage."""
-    said = {}
-    for name, device in ("own", folder), ("common", tmp_path):
-        for node in 1, 2:
-            swarm(lab, "volume", "create", "-o", "type=none", "-o", "o=bind", "-o", f"device={device}", name, node=node)
-        said[name] = start_on_node2(lab, name, f"source={name},", WAIT)
+def bind_volume(lab: Lab, name: str, folder: pathlib.Path, node: int) -> None:
+    swarm(lab, "volume", "create", "-o", "type=none", "-o", "o=bind", "-o", f"device={folder}", name, node=node)
+    wait_listed(lab, f"node{node}/{name}")
+
+
+def test_volume_that_was_created_with_bind_is_a_folder(lab: Lab, top: pathlib.Path, folder: pathlib.Path) -> None:
+    bind_volume(lab, "own", folder, 2)
+    assert create(lab, "own", "source=own,") == ""
+    wait_log(lab, "own", 2)
     wait_reported(lab, "own")
-    assert "give the mount the same options" in said["own"]
-    update(lab, "own", "--mount-add",
-           f"source=own,target=/data,volume-opt=type=none,volume-opt=o=bind,volume-opt=device={folder}")
-    wait_log(lab, "own", 2, 2)
-    update(lab, "common", label(said["common"].partition("if it is network storage")[2], "shared"))
-    assert "common" not in set_availability(lab, 2, "drain")
-    wait_log(lab, "common", 2, 1)
-    wait_log(lab, "own", 2, 2)
+    assert "its tasks stay there" in set_availability(lab, 2, "drain")
+    said = problem(lab, "drain-blocked")
+    wait_log(lab, "own", 2)
+
+    swarm(lab, "service", "stop", "own")
+    shutil.copy(top / "2" / folder.name / "log", top / "1" / folder.name)
+    swarm(lab, *command(said, "volume use", NODE="node1"))
+    swarm(lab, "service", "start", "--detach", "own")
+    swarm(lab, *command(why(lab, "own", "node1 has no volume own"), "volume create"))
+    wait_log(lab, "own", 2, 1)
 
 
-def test_disposable_volume_with_options_is_left_without_a_warning(lab: Lab, top: pathlib.Path,
-                                                                  folder: pathlib.Path) -> None:
+@pytest.mark.parametrize("value", ["disposable", "shared"])
+def test_declared_volume_with_bind_ties_nothing(lab: Lab, folder: pathlib.Path, value: str) -> None:
     for node in 1, 2:
-        swarm(lab, "volume", "create", "-o", "type=none", "-o", "o=bind", "-o", f"device={folder}", "spool", node=node)
-    start_on_node2(lab, "spool", "source=spool,")
-    wait_reported(lab, "spool")
-    said = set_availability(lab, 2, "drain")
-    assert "may start elsewhere without it; if that data may be lost" in said
-    wait_log(lab, "spool", 1)
-    update(lab, "spool", label(said, "disposable"))
-    set_availability(lab, 2, "active")
-    assert "spool" not in set_availability(lab, 1, "drain")
-    wait_log(lab, "spool", 2, 2)
-    assert (top / "1" / folder.name / "log").read_text() == "node1\n"
+        bind_volume(lab, value, folder, node)
+    start_on_node2(lab, value, f"source={value},", f"--label=swarm.mount./data={value}")
+    assert value not in set_availability(lab, 2, "drain")
+    wait_log(lab, value, 1)
 
 
 # ---- drains and constraints ----

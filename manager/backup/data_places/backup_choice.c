@@ -6,6 +6,7 @@
 #include "common/rules/service/backup.h"
 #include "manager/view/predicates.h"
 #include "manager/view/service_labels.h"
+#include "manager/volume/bound_volume.h"
 #include "manager/volume/folder.h"
 
 static const char *label_in(Swarm__V1__Label **labels, size_t n)
@@ -42,7 +43,7 @@ bool folder_record_is_path(const Swarm__V1__Volume *record)
 }
 
 /* A template may stand for any path with its prefix. */
-static bool saves_path(const Swarm__V1__ServiceSpec *spec, const char *path)
+static bool saves_path(const struct view *v, const Swarm__V1__ServiceSpec *spec, const char *path)
 {
     const Swarm__V1__ContainerSpec *c = spec->task->container;
 
@@ -51,6 +52,8 @@ static bool saves_path(const Swarm__V1__ServiceSpec *spec, const char *path)
         char name[FOLDER_NAME_BYTES];
         size_t literal;
 
+        if (bound_volume_may_be(v, spec->annotations, c->mounts[i], path))
+            source = path;
         if (source == NULL || backup_choice_of(spec, c->mounts[i]->target) == SW_FOLDER_BACKUP_OFF)
             continue;
         literal = strcspn(folder_name(source, name), "{");
@@ -92,7 +95,7 @@ bool backup_wants_home(const struct view *v, const Swarm__V1__Volume *record,
 
         if (s != NULL && has_slot(s, home->users[i]) &&
             (folder_is_name(record->name)
-                 ? saves_path(spec, record->name)
+                 ? saves_path(v, spec, record->name)
                  : sw_backup_mode(label_at(spec, target_of(spec, record->name))) != SW_BACKUP_OFF))
             return true;
     }
@@ -107,7 +110,7 @@ bool backup_omits_folder(const struct view *v, const Swarm__V1__Volume *record,
     for (size_t i = 0; i < home->n_users; i++) {
         const struct view_service *s = volume_user_service(v, record, home->users[i]);
 
-        if (s != NULL && saves_path(s->s->spec, record->name))
+        if (s != NULL && saves_path(v, s->s->spec, record->name))
             return false;
         is_used |= s != NULL;
     }

@@ -17,6 +17,7 @@
 #include "manager/view/predicates.h"
 #include "manager/view/service_labels.h"
 #include "manager/view/status.h"
+#include "manager/volume/bound_volume.h"
 #include "manager/volume/project.h"
 #include "manager/volume/record.h"
 #include "manager/volume/replicated/record.h"
@@ -240,15 +241,18 @@ static void add_volume_mount(struct node_search *s, const struct view_task *t,
                              const Swarm__V1__Mount *m)
 {
     SW_CLEANUP(sw_free_ptr) char *name = data_places_expand(t, m->source);
+    const char *path = data_mount_host_path(m);
     struct data_place *p = NULL;
 
+    if (name != NULL && data_mount_kind(m) == DATA_MOUNT_NAMED)
+        path = bound_volume_path_on(s->node, name);
     if (name != NULL)
         p = m->replicated ? &replicated_entry(s->replicated, name)->place : find_volume(s, name);
     if (p == NULL)
         return;
-    if (p->kind == DATA_MOUNT_EXTERNAL && data_mount_kind(m) == DATA_MOUNT_FOLDER) {
+    if (p->kind == DATA_MOUNT_EXTERNAL && path != NULL) {
         p->kind = DATA_MOUNT_FOLDER;
-        p->host_path = data_mount_host_path(m);
+        p->host_path = path;
         p->remote = false;
     }
     if (!sw_strs_has(&p->services, t->service->s->spec->annotations->name))

@@ -30,7 +30,7 @@ static int64_t setting(const Swarm__V1__ServiceSpec *spec, const char *key)
 
 /* ---- the default ----------------------------------------------------------------------------- */
 
-/* @node may be NULL. It reports that a volume has options, but not which, so each counts as remote. */
+/* @node may be NULL. Of a volume's options, it reports only a folder, so any others count as remote. */
 static bool is_remote_on(const struct view_node *node, const Swarm__V1__Mount *m)
 {
     const char *path = data_mount_host_path(m);
@@ -44,6 +44,8 @@ static bool is_remote_on(const struct view_node *node, const Swarm__V1__Mount *m
             return true;
     }
     volume = data_mount_kind(m) == DATA_MOUNT_NAMED ? local_volume_on(node, m->source) : NULL;
+    if (volume != NULL && folder_is_name(volume->folder))
+        return folder_is_exempt(node, volume->folder);
     return volume != NULL && (volume->mounted || volume->driver[0] != '\0');
 }
 

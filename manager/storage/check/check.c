@@ -13,6 +13,7 @@
 #include "manager/volume/folder.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/rename.h"
+#include "manager/volume/replicated/tasks.h"
 #include "proto/pb.h"
 
 void data_answer_fini(struct data_answer *a)
@@ -71,6 +72,19 @@ bool check_is_plain(const char *text)
 {
     return text[strspn(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
                              "_.-/@+{}")] == '\0';
+}
+
+void check_put_word(struct sw_buf *out, const char *text)
+{
+    const char *quote = check_is_plain(text) ? "" : "'";
+
+    sw_buf_printf(out, " %s", quote);
+    for (; *text != '\0'; text++) {
+        if (*text == '\'')
+            sw_buf_puts(out, "'\\'");
+        sw_buf_putc(out, *text);
+    }
+    sw_buf_puts(out, quote);
 }
 
 const struct view_node *check_node_for(const struct view *v, const Swarm__V1__ServiceSpec *spec,
@@ -135,7 +149,7 @@ static bool needs_examination(const struct data_deploy *d, const struct check_se
             (strstr(m->source, "{{") != NULL && !pb_equal(s->spec->annotations, was->annotations)))
             return true;
     }
-    return local_data_any(d->view, s->stored->s, was->task) &&
+    return (local_data_any(d->view, s->stored->s, was->task) || replicated_mounts_any(was->task)) &&
            (mode_replicas(s->spec) > mode_replicas(was) ||
             !pb_equal(s->spec->task->placement, was->task->placement) ||
             volume_policy_spreads(s->spec) != volume_policy_spreads(was));

@@ -20,6 +20,7 @@
 #include "manager/storage/check/parts.h"
 #include "manager/view/predicates.h"
 #include "manager/view/service_labels.h"
+#include "manager/volume/bound_volume.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/node_mounts.h"
 #include "manager/volume/policy.h"
@@ -188,6 +189,8 @@ static void replacement_fini(struct replacement *r)
 static void add_slot(struct replacement *r, const char *user, uint64_t slot, const char *from)
 {
     SW_CLEANUP(sw_free_ptr) char *to = name_at(r->service, r->to, r->target, slot);
+    char folder[FOLDER_NAME_BYTES];
+    const char *path;
     uint64_t node;
 
     if (from == NULL || to == NULL || strcmp(from, to) == 0 || r->n == COMMAND_SLOTS_MAX ||
@@ -196,6 +199,9 @@ static void add_slot(struct replacement *r, const char *user, uint64_t slot, con
     /* Only its node knows what a new folder contains. Unless it may create it, it rejects a missing one. */
     if (folder_is_name(to) && !r->to->create_mountpoint)
         return;
+    path = bound_volume_path(r->k->view, from, (struct volume_slot){ user, slot }, NULL);
+    if (path != NULL && !mounts(r->service, from, slot))
+        from = folder_name(path, folder);
     node = node_with_data(r->k->view, from, &(struct volume_slot){ user, slot });
     if (node == 0 || mounts(r->service, from, slot) || exists(r->k->view, to))
         return;
@@ -393,37 +399,79 @@ static void refuse(const struct replacement *r)
     check_refuse(r->service, sw_strdup(sw_buf_str(&text)));
 }
 
+/* The volume of a relative mount is named after its path, so both get the same suffix. Return: false if that does not
+ * hold for @m. */
+static bool can_add_suffix(const Swarm__V1__Mount *m)
+{
+    const char *path = project_path_of(m);
+
+    return path == NULL ||
+           (path[strlen(path) - (*path != '\0')] != '.' && check_is_plain(path) &&
+            strlen(m->source) + 8 < SW_VOLUME_PATH_NAME_MAX && strstr(m->source, "__x") == NULL);
+}
+
+/* Appends what the user must change for @m to mount the volume @own. */
+static void put_edit(struct sw_buf *out, const Swarm__V1__Mount *m, const char *own,
+                     const char *place)
+{
+    const char *path = project_path_of(m);
+
+    if (path == NULL)
+        sw_buf_printf(out, "change the volume's name to %s %s", own, place);
+    else
+        sw_buf_printf(out, "replace %s with %s%s %s, copy the project's files there if it has any",
+                      path, path, own + strlen(m->source), place);
+}
+
 void check_put_own_volume(struct sw_buf *out, const struct view *v, const struct check_service *s,
                           const Swarm__V1__Mount *m, const char *name, const char *place)
 {
-    SW_CLEANUP(sw_free_ptr) char *own = sw_strdup(name);
-    const struct view_node *to;
+    const Swarm__V1__ReplicatedVolume *replicated = replicated_volume_find(v, m->source);
+    const char *base = project_path_of(m) != NULL ? m->source : name;
+    SW_CLEANUP(sw_free_ptr) char *own = sw_strdup(base);
+    SW_CLEANUP(sw_buf_fini) struct sw_buf create = SW_BUF_INIT;
+    const uint64_t from = node_with_data(v, m->source, NULL);
+    const struct view_node *to = check_node_for(v, s->spec, from);
     struct sw_err ignored;
-    uint64_t from;
 
-    /* Other volumes have options, a layout or names that these commands would not reproduce. */
-    if (m == NULL || data_mount_kind(m) != DATA_MOUNT_NAMED || volume_mount_is_of_project(m) ||
-        sw_name_volume(m->source, &ignored) < 0 || sw_name_volume(name, &ignored) < 0) {
-        sw_buf_printf(out, "\n  To start empty, mount another source %s", place);
+    if (m->type != SWARM__V1__MOUNT__TYPE__VOLUME || !can_add_suffix(m)) {
+        sw_buf_printf(out, "\n  To start empty, mount another directory at %s %s", m->target,
+                      place);
         return;
     }
     for (unsigned n = 2;
          strcmp(own, m->source) == 0 || volume_record(v, own) != NULL || exists(v, own); n++) {
         sw_free(own);
-        own = sw_asprintf("%s-%u", name, n);
+        own = sw_asprintf("%s-%u", base, n);
     }
-    from = node_with_data(v, m->source, NULL);
-    to = check_node_for(v, s->spec, from);
-    if (from != 0 && to != NULL)
-        sw_buf_printf(
-            out,
-            "\n  To continue with a copy of the data, change the volume's name to %s %s, and run: "
-            "swarm volume export %s/%s | swarm volume import %s/%s",
-            own, place, check_node_word(v, from), m->source, check_node_word(v, to->o->key), own);
-    sw_buf_printf(
-        out,
-        "\n  To start empty, change the volume's name to %s %s, and run: swarm volume create %s",
-        own, place, own);
+    /* No command can create a directory on a server, nor a volume for each slot. */
+    if ((!m->replicated && data_mount_kind(m) != DATA_MOUNT_NAMED) ||
+        sw_name_volume(own, &ignored) < 0) {
+        sw_buf_puts(out, "\n  To start empty, ");
+        put_edit(out, m, own, place);
+        if (data_mount_option(m, "device")[0] != '\0')
+            sw_buf_puts(out, ", and its option \"device\" to an empty directory");
+        return;
+    }
+    sw_buf_printf(&create, "swarm volume create %s", m->replicated ? "--driver replicated " : "");
+    if (m->replicated && replicated != NULL)
+        sw_buf_printf(&create, "--opt size=%" PRIu64 "M ", replicated->size_bytes >> 20);
+    else if (m->replicated && data_mount_option(m, "size")[0] != '\0')
+        sw_buf_printf(&create, "--opt size=%s ", data_mount_option(m, "size"));
+    sw_buf_puts(&create, own);
+    if (from != 0 && to != NULL) {
+        sw_buf_puts(out, "\n  To continue with a copy of the data, ");
+        put_edit(out, m, own, place);
+        if (m->replicated)
+            sw_buf_printf(out, ", and run: %s && swarm volume export %s | swarm volume import %s",
+                          sw_buf_str(&create), m->source, own);
+        else
+            sw_buf_printf(out, ", and run: swarm volume export %s/%s | swarm volume import %s/%s",
+                          check_node_word(v, from), m->source, check_node_word(v, to->o->key), own);
+    }
+    sw_buf_puts(out, "\n  To start empty, ");
+    put_edit(out, m, own, place);
+    sw_buf_printf(out, ", and run: %s", sw_buf_str(&create));
 }
 
 /* ---- a mount or a service with a new name ---------------------------------------------------- */

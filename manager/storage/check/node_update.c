@@ -1,14 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
  * node_update.c - the volumes and folders of the tasks that a drain, a label or a role takes off a node. */
-#include <string.h>
-
 #include "common/base/alloc.h"
 #include "manager/storage/check/parts.h"
 #include "manager/storage/move/forecast.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/folder.h"
-#include "manager/volume/local_volume.h"
-#include "manager/volume/node_mounts.h"
 
 #define LABEL "set the service label " SW_LABEL_DRAIN_VOLUME "=move"
 
@@ -54,35 +50,6 @@ static bool warn(void *arg, const struct drain_forecast *f)
     return v->answer->warnings.n > CHECK_LINES_MAX;
 }
 
-/* Such a volume has no home, because the leader knows only that it has driver options. */
-static void warn_of_bound_volumes(const struct data_change *c, struct data_answer *a)
-{
-    const Swarm__V1__NodeMount *found;
-
-    for (size_t i = 0; (found = node_mount_at(c->node->n, i)) != NULL; i++) {
-        const struct view_service *s =
-            view_as_service(view_by_name(c->view, VIEW_SERVICE, found->service));
-        const Swarm__V1__ContainerSpec *spec = s != NULL ? s->s->spec->task->container : NULL;
-
-        if (spec == NULL || found->ended || mode_is_global(s->s->spec) ||
-            !node_mount_may_have_data(found))
-            continue;
-        for (size_t k = 0; k < spec->n_mounts; k++) {
-            const Swarm__V1__Mount *m = spec->mounts[k];
-            const Swarm__V1__NodeVolume *volume = local_volume_on(c->node, m->source);
-
-            if (strcmp(m->target, found->target) == 0 && volume != NULL && volume->mounted &&
-                check_only_names(s->s->spec, m->source))
-                check_warn(a, sw_asprintf("volume %s of service %s is bound to %s on %s, and its "
-                                          "tasks may start elsewhere "
-                                          "without it; if that data may be lost, set the service "
-                                          "label " SW_LABEL_MOUNT "%s=disposable",
-                                          m->source, found->service, found->host_path,
-                                          view_node_name(c->node), m->target));
-        }
-    }
-}
-
 void check_node_update(const struct data_change *c, struct data_answer *a)
 {
     drain_forecast(&(struct drain_query){ .view = c->view,
@@ -90,7 +57,4 @@ void check_node_update(const struct data_change *c, struct data_answer *a)
                                           .next = c->next_node,
                                           .visit = warn,
                                           .arg = &(struct visit){ c, a } });
-    if (c->next_node->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN &&
-        !node_is_drained(c->node->n))
-        warn_of_bound_volumes(c, a);
 }

@@ -42,10 +42,10 @@ const char *check_node_word(const struct view *v, uint64_t node);
 /** check_stack_of_mount() - the stack whose file declares the volume of @m; NULL if it is external. Borrowed. */
 const char *check_stack_of_mount(const Swarm__V1__Mount *m);
 
-/** check_only_names() - true if @spec, which may be NULL, keeps data in @volume, and gives it no driver options. */
-bool check_only_names(const Swarm__V1__ServiceSpec *spec, const char *volume);
 /** check_is_plain() - true if a shell and the option --mount take @text as it is. */
 bool check_is_plain(const char *text);
+/** check_put_word() - append a space and @text, quoted for a shell if necessary. */
+void check_put_word(struct sw_buf *out, const char *text);
 /** check_node_for() - a node that meets the constraints of @spec, or NULL. If possible it is the one with the key
  * @preferred, or else one that is up. */
 const struct view_node *check_node_for(const struct view *v, const Swarm__V1__ServiceSpec *spec,
@@ -53,7 +53,6 @@ const struct view_node *check_node_for(const struct view *v, const Swarm__V1__Se
 
 /**
  * check_put_own_volume() - append the remedies that give @s another volume than that of its mount @m
- * @m:     may be NULL
  * @name:  proposed for it; a number is added if that is taken
  * @place: where the user must change the name, such as "in stack shop"
  */

@@ -111,7 +111,7 @@ static void warn_of_replicas(const struct data_change *c, struct data_answer *a)
 /* ---- volumes that tasks do not follow -------------------------------------------------------- */
 
 /* @spec may be NULL. */
-bool check_only_names(const Swarm__V1__ServiceSpec *spec, const char *volume)
+static bool only_names(const Swarm__V1__ServiceSpec *spec, const char *volume)
 {
     for (size_t i = 0; spec != NULL && i < spec->task->container->n_mounts; i++) {
         const Swarm__V1__Mount *m = spec->task->container->mounts[i];
@@ -123,19 +123,19 @@ bool check_only_names(const Swarm__V1__ServiceSpec *spec, const char *volume)
     return false;
 }
 
-/* The leader learns that a node's volume has options, but not which. The first node is enough. */
+/* Such as those of NFS, which other nodes may lack. The first node is enough. */
 static void warn_of_own_options(const struct data_change *c, const Swarm__V1__Mount *m,
                                 struct data_answer *a)
 {
-    if (!check_only_names(c->next, m->source) ||
-        check_only_names(c->service != NULL ? c->service->s->spec : NULL, m->source))
+    if (!only_names(c->next, m->source) ||
+        only_names(c->service != NULL ? c->service->s->spec : NULL, m->source))
         return;
     sw_list_each(l, view_list(c->view, VIEW_NODE))
     {
         const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
         const Swarm__V1__NodeVolume *there = local_volume_on(node, m->source);
 
-        if (there == NULL || !there->mounted)
+        if (there == NULL || !there->mounted || folder_is_name(there->folder))
             continue;
         if (view_count(c->view, VIEW_NODE) > 1)
             check_warn(
@@ -143,8 +143,8 @@ static void warn_of_own_options(const struct data_change *c, const Swarm__V1__Mo
                        "volume %s on %s has driver options that service %s lacks, "
                        "so " SW_LABEL_LOST_VOLUME
                        " does not cover it, and tasks may start without its data on other nodes. "
-                       "If it is bound to a folder, give the mount the same options; if it is "
-                       "network storage, set the service label " SW_LABEL_MOUNT "%s=shared",
+                       "Give the mount the same options; if all nodes have the volume, set the "
+                       "service label " SW_LABEL_MOUNT "%s=shared",
                        m->source, view_node_name(node), c->next->annotations->name, m->target));
         return;
     }

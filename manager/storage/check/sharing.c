@@ -5,8 +5,10 @@
 
 #include "common/base/alloc.h"
 #include "common/rules/label.h"
+#include "common/rules/service/exclusive.h"
 #include "manager/service/scheduler/volume_drain.h"
 #include "manager/storage/check/parts.h"
+#include "manager/volume/bound_volume.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/node_mounts.h"
 #include "manager/volume/rename.h"
@@ -175,6 +177,35 @@ static const char *other_owner(const struct check_service *s, const Swarm__V1__M
     return NULL;
 }
 
+/* Appends the commands with which the services of other stacks declare the volume of @m shared. That would also make
+ * a single replica exclusive, and so restart it. */
+static void put_sharing(struct sw_buf *out, const struct check_cluster *k,
+                        const struct check_service *s, const Swarm__V1__Mount *m)
+{
+    const char *before = ", or run: ";
+
+    for (size_t n = k->deploy->n_specs; n < k->n; n++) {
+        const Swarm__V1__ServiceSpec *other = k->services[n].spec;
+        const Swarm__V1__Mount *its;
+
+        if (other_owner(s, m, other) == NULL)
+            continue;
+        sw_buf_printf(out, "%sswarm service update --detach", before);
+        for (size_t i = 0; (its = next_like(other, m, &i)) != NULL;) {
+            SW_CLEANUP(sw_free_ptr) char *label = sw_asprintf(SW_LABEL_MOUNT "%s", its->target);
+
+            sw_buf_puts(out, " --label-add");
+            check_put_word(out, label);
+            sw_buf_puts(out, "=shared");
+        }
+        if (other->task->container->exclusive_lease_ns == 0 &&
+            view_label(other->annotations, SW_LABEL_EXCLUSIVE) == NULL)
+            sw_buf_puts(out, " --label-add " SW_LABEL_EXCLUSIVE "=false");
+        sw_buf_printf(out, " %s", other->annotations->name);
+        before = " && ";
+    }
+}
+
 static void check_owner(const struct check_cluster *k, const struct check_service *s,
                         const Swarm__V1__Mount *m)
 {
@@ -201,6 +232,10 @@ static void check_owner(const struct check_cluster *k, const struct check_servic
         "  To use the same data in both stacks, if their programs expect that, declare the "
         "volume with \"external: true\" in this one",
         m->source, owner, s->spec->annotations->name);
+    /* A folder that is declared shared would no longer keep its tasks on their node. */
+    if (data_mount_host_path(m) == NULL &&
+        bound_volume_path(k->view, m->source, (struct volume_slot){ "", 0 }, NULL) == NULL)
+        put_sharing(&text, k, s, m);
     check_put_own_volume(&text, k->view, s, m, name, place);
     check_refuse(s, sw_strdup(sw_buf_str(&text)));
 }

@@ -15,6 +15,7 @@
 #include "manager/view/predicates.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/policy.h"
+#include "manager/volume/replicated/tasks.h"
 #include "proto/pb.h"
 
 struct member {
@@ -109,9 +110,22 @@ static uint64_t key_of(const struct check_cluster *k, const struct member *m)
 
 static void data_of(const struct view *v, const struct member *m, struct local_volumes *out)
 {
-    const struct view_service *stored = m->service->stored;
+    const Swarm__V1__ContainerSpec *c = m->spec->task->container;
+    const char *id = m->service->stored != NULL ? m->service->stored->o->id : NULL;
 
-    local_data_of_slot(v, m->spec, stored != NULL ? stored->o->id : NULL, m->slot, out);
+    local_data_of_slot(v, m->spec, id, m->slot, out);
+    /* A replicated volume has no home, but only one node can mount it. */
+    for (size_t i = 0; i < c->n_mounts && i < CHECK_MOUNTS_MAX; i++) {
+        char *name = c->mounts[i]->replicated
+                         ? replicated_mount_name(c->mounts[i], m->spec->annotations, id, m->slot)
+                         : NULL;
+
+        if (name == NULL)
+            continue;
+        pb_add(&out->n, &out->names, name);
+        out->flags = sw_realloc(out->flags, out->n * sizeof(*out->flags));
+        out->flags[out->n - 1] = LOCAL_WRITABLE;
+    }
 }
 
 /* Return: false if @m has no data. */
@@ -195,6 +209,20 @@ static void add_member(struct group *g, struct member m, const char *shared)
     members_add(&g->members, m);
 }
 
+/* True if a node has the volume @name with options such as those of NFS. Each node can then have the same files. */
+static bool is_network_storage(const struct view *v, const char *name)
+{
+    sw_list_each(l, view_list(v, VIEW_NODE))
+    {
+        const Swarm__V1__NodeVolume *there =
+            local_volume_on(view_as_node(sw_list_entry(l, struct view_object, link)), name);
+
+        if (there != NULL && there->mounted)
+            return true;
+    }
+    return false;
+}
+
 /* Adds the volume of @u that the member @first has, and the slots that share it. */
 static void add_link(struct group *g, size_t first, const struct users *u)
 {
@@ -210,6 +238,8 @@ static void add_link(struct group *g, size_t first, const struct users *u)
     if (sw_map_get(&g->has_link, key) != NULL)
         return;
     sw_map_set(&g->has_link, key, g);
+    if (link.home == NULL && u->slots.n > 1 && is_network_storage(v, u->name))
+        return;
     link.is_tied = check_is_tied_home(v, link.home);
     for (const struct member *m = u->slots.v; m < u->slots.v + u->slots.n; m++) {
         if (!find_home(g, m, u, &home) || home != link.home)
@@ -383,6 +413,105 @@ static const struct view_node *main_node(const struct group *g)
     return check_node_for(v, excluder_of(g, any)->spec, 0);
 }
 
+/* Return: the next constraint of @m, from the index *@i, that @node does not meet; or NULL. */
+static const char *next_unmet(const struct group *g, const struct member *m,
+                              const struct view_node *node, size_t *i)
+{
+    const Swarm__V1__Placement *p = m->spec->task->placement;
+    Swarm__V1__Placement one = SWARM__V1__PLACEMENT__INIT;
+    Swarm__V1__TaskSpec task = SWARM__V1__TASK_SPEC__INIT;
+
+    for (const struct member *earlier = g->members.v; earlier < m; earlier++) {
+        if (earlier->service == m->service)
+            return NULL;
+    }
+    task.placement = &one;
+    one.n_constraints = 1;
+    while (p != NULL && *i < p->n_constraints) {
+        one.constraints = &p->constraints[(*i)++];
+        if (!volume_drain_allows(&task, node->n))
+            return one.constraints[0];
+    }
+    return NULL;
+}
+
+/* True if the constraints of @m come from the file or the command that is being refused. */
+static bool is_requested(const struct group *g, const struct member *m)
+{
+    const char *stack = view_label(g->members.v[0].spec->annotations, SW_LABEL_STACK);
+    const char *its_stack = view_label(m->spec->annotations, SW_LABEL_STACK);
+
+    return m->service->refusals != NULL ||
+           (stack != NULL && its_stack != NULL && strcmp(stack, its_stack) == 0);
+}
+
+/* Return: the commands with which the request passes as it is, because other services give up their constraints and
+ * bring the data to @node; for sw_free(). NULL if there are none. */
+static char *commands_for(const struct group *g, const struct view_node *node)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    const struct view *v = g->k->view;
+    const struct link *away = NULL;
+    const char *unmet;
+
+    if (volume_node_is_down(node) || node_is_drained(node->n))
+        return NULL;
+    for (const struct member *m = g->members.v; m < g->members.v + g->members.n; m++) {
+        size_t i = 0;
+
+        if ((unmet = next_unmet(g, m, node, &i)) == NULL)
+            continue;
+        if (is_requested(g, m))
+            return NULL;
+        sw_buf_printf(&text, "%sswarm service update --detach", text.len > 0 ? " && " : "");
+        for (; unmet != NULL; unmet = next_unmet(g, m, node, &i)) {
+            sw_buf_puts(&text, " --constraint-rm");
+            check_put_word(&text, unmet);
+        }
+        sw_buf_printf(&text, " %s", name_of(m));
+    }
+    for (const struct link *l = g->links; l < g->links + g->n_links; l++) {
+        if (!check_is_tied_home(v, l->home) || l->home->node == node->o->key)
+            continue;
+        if (folder_is_name(l->name))
+            return NULL;
+        away = away != NULL ? away : l; /* the move takes the others along */
+    }
+    if (away != NULL)
+        sw_buf_printf(&text, " && swarm volume move %s/%s %s", check_node_word(v, away->home->node),
+                      away->name, check_node_word(v, node->o->key));
+    return sw_strdup(sw_buf_str(&text));
+}
+
+/* Appends the change after which all of @g can run on @node, and a command that makes it unnecessary. */
+static void put_sharing(struct sw_buf *out, const struct group *g, const struct view_node *node)
+{
+    SW_CLEANUP(sw_free_ptr) char *labels = labels_for(g, node);
+    const char *before = "\n  To share the data, remove";
+    const char *unmet;
+
+    for (const struct member *m = g->members.v; m < g->members.v + g->members.n; m++) {
+        for (size_t i = 0; (unmet = next_unmet(g, m, node, &i)) != NULL; before = ", and")
+            sw_buf_printf(out, "%s the constraint \"%s\" of service %s", before, unmet, name_of(m));
+    }
+    if (labels != NULL) {
+        sw_buf_printf(out, ". If %s suits them all, you can instead run: swarm node update%s %s",
+                      view_node_name(node), labels, check_node_word(g->k->view, node->o->key));
+        return;
+    }
+    sw_list_each(l, view_list(g->k->view, VIEW_NODE))
+    {
+        const struct view_node *other = view_as_node(sw_list_entry(l, struct view_object, link));
+        SW_CLEANUP(sw_free_ptr) char *commands = commands_for(g, other);
+
+        if (commands == NULL)
+            continue;
+        sw_buf_printf(out, ". If %s suits them all, you can instead run: %s", view_node_name(other),
+                      commands);
+        return;
+    }
+}
+
 static char *describe_constraints(const struct group *g)
 {
     const struct link *link = common_link(g);
@@ -390,7 +519,6 @@ static char *describe_constraints(const struct group *g)
     const struct member *apart = excluder_of(g, node);
     const Swarm__V1__ContainerSpec *c = apart->spec->task->container;
     SW_CLEANUP(sw_free_ptr) char *place = sw_asprintf("for service %s", name_of(apart));
-    SW_CLEANUP(sw_free_ptr) char *labels = labels_for(g, node);
     SW_CLEANUP(sw_strs_fini) struct sw_strs seen = { 0 };
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     const Swarm__V1__Mount *mount = NULL;
@@ -403,20 +531,19 @@ static char *describe_constraints(const struct group *g)
         sw_buf_printf(&text, "%s%s", seen.n > 0 ? ", " : "services ", name_of(m));
         sw_strs_add(&seen, name_of(m));
     }
-    sw_buf_printf(
-        &text,
-        " must run on one node because of %s %s, but no node meets all their constraints\n"
-        "  To share the data, give them constraints that one node meets",
-        folder_noun(link->name), link->name);
-    if (labels != NULL)
-        sw_buf_printf(&text, ". If %s suits them all, you can instead run: swarm node update%s %s",
-                      view_node_name(node), labels, check_node_word(g->k->view, node->o->key));
+    sw_buf_printf(&text,
+                  " must run on one node because of %s %s, but no node meets all their constraints",
+                  folder_noun(link->name), link->name);
+    put_sharing(&text, g, node);
     for (size_t i = 0; apart->shared != NULL && i < c->n_mounts; i++) {
         if (strcmp(c->mounts[i]->source, apart->shared) == 0)
             mount = c->mounts[i];
     }
-    check_put_own_volume(&text, g->k->view, apart->service, mount,
-                         mount != NULL ? mount->source : "", place);
+    if (mount != NULL)
+        check_put_own_volume(&text, g->k->view, apart->service, mount, mount->source, place);
+    else /* its name is made from a template */
+        sw_buf_printf(&text, "\n  To start empty, replace the mount of %s with a new one %s",
+                      apart->shared != NULL ? apart->shared : link->name, place);
     return sw_strdup(sw_buf_str(&text));
 }
 

@@ -12,6 +12,7 @@
 #include "manager/view/predicates.h"
 #include "manager/view/rollout.h"
 #include "manager/view/status.h"
+#include "manager/volume/bound_volume.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/record.h"
@@ -306,7 +307,8 @@ static const char *command_argument(const struct view_node *node)
 }
 
 /* Return: where @spec mounts the folder @name, or NULL. A source with a template counts if none matches. */
-static const char *folder_target(const Swarm__V1__ServiceSpec *spec, const char *name)
+static const char *folder_target(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                                 const char *name)
 {
     const Swarm__V1__ContainerSpec *c = spec->task->container;
     const char *target = NULL;
@@ -317,7 +319,8 @@ static const char *folder_target(const Swarm__V1__ServiceSpec *spec, const char 
 
         if (path != NULL && strcmp(folder_name(path, own), name) == 0)
             return c->mounts[i]->target;
-        if (path != NULL && strstr(path, "{{") != NULL)
+        if (path != NULL ? strstr(path, "{{") != NULL
+                         : bound_volume_may_be(v, spec->annotations, c->mounts[i], name))
             target = c->mounts[i]->target;
     }
     return target;
@@ -330,7 +333,7 @@ static int check_folder(const struct move_plan *p, const char *name, struct sw_e
     for (size_t i = 0; home != NULL && home->has_data && i < p->n_users; i++) {
         const struct view_service *s = p->users[i]->service;
         const char *target = s != NULL && local_volumes_has(&p->users[i]->volumes, name)
-                                 ? folder_target(s->s->spec, name)
+                                 ? folder_target(p->view, s->s->spec, name)
                                  : NULL;
 
         if (target != NULL)
@@ -463,20 +466,21 @@ int plan_check_users(const struct move_plan *p, struct scheduler *scheduler,
 static int check_mounted_volumes(const struct move_plan *p, const struct move_user *u,
                                  const struct view_node *target, struct sw_err *err)
 {
-    for (size_t i = 0; u->service != NULL && i < u->volumes.n; i++) {
-        const Swarm__V1__NodeVolume *from = local_volume_on(p->source, u->volumes.names[i]);
+    for (size_t i = 0; u->service != NULL && i < u->volumes.n + u->volumes.bound.n / 2; i++) {
+        const char *name =
+            i < u->volumes.n ? u->volumes.names[i] : u->volumes.bound.v[2 * (i - u->volumes.n)];
+        const Swarm__V1__NodeVolume *from = local_volume_on(p->source, name);
         const Swarm__V1__NodeVolume *to;
 
         if (from == NULL || !from->mounted)
             continue;
-        to = local_volume_on(target, u->volumes.names[i]);
+        to = local_volume_on(target, name);
         if (to == NULL || !to->mounted)
             return sw_err_set(
                 err, SW_E_PRECONDITION,
                 "service %s also uses volume %s, whose driver options keep it from being moved: "
                 "if they name network storage, create it with the same options on %s first",
-                u->service->s->spec->annotations->name, u->volumes.names[i],
-                node_hostname(target->n));
+                u->service->s->spec->annotations->name, name, node_hostname(target->n));
     }
     return 0;
 }

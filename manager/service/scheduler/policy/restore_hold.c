@@ -10,6 +10,7 @@
 #include "common/rules/task_status.h"
 #include "manager/view/predicates.h"
 #include "manager/view/service_labels.h"
+#include "manager/volume/bound_volume.h"
 #include "manager/volume/folder.h"
 #include "proto/data_mount.h"
 
@@ -49,8 +50,8 @@ static bool lacks_anonymous(const struct view *v, const Swarm__V1__RestoreMount 
 
 /* A service that no longer mounts the path, or declares it disposable, does not wait. The users are the slots
  * that wrote to it. Any slot waits that would read all or some of those files through a read-only mount. */
-static bool lacks_bind(const Swarm__V1__RestoreMount *mount, const Swarm__V1__ServiceSpec *spec,
-                       bool is_user)
+static bool lacks_bind(const struct view *v, const Swarm__V1__RestoreMount *mount,
+                       const Swarm__V1__ServiceSpec *spec, bool is_user)
 {
     const Swarm__V1__ContainerSpec *c = spec->task->container;
 
@@ -58,6 +59,8 @@ static bool lacks_bind(const Swarm__V1__RestoreMount *mount, const Swarm__V1__Se
         const Swarm__V1__Mount *m = c->mounts[i];
         const char *path = data_mount_host_path(m);
 
+        if (is_user && bound_volume_may_be(v, spec->annotations, m, mount->host_path))
+            return true;
         if (path == NULL || folder_mount_use(spec->annotations, m) == SW_MOUNT_DISPOSABLE)
             continue;
         if (is_user &&
@@ -82,7 +85,7 @@ static bool lacks_mount(const struct view *v, const Swarm__V1__MissingVolume *m,
         return false;
     if (m->mount->target[0] != '\0')
         return is_user && lacks_anonymous(v, m->mount, s, slot);
-    return lacks_bind(m->mount, s->s->spec, is_user);
+    return lacks_bind(v, m->mount, s->s->spec, is_user);
 }
 
 void restore_hold_subject(const Swarm__V1__MissingVolume *m, struct sw_buf *out)

@@ -88,6 +88,10 @@ static bool mount_at(const struct view_task *t, size_t i, struct task_mount *out
     snprintf(out->name, sizeof(out->name), "%s", of_slot != NULL ? of_slot : mount->source);
     if (strstr(out->name, "{{.Task.Slot}}") != NULL)
         strcpy(strchr(out->name, '{'), (char[]){ (char)('0' + t->t->slot), '\0' });
+    for (int k = 0; k < 3 && strcmp(out->name, BOUND) == 0; k++) {
+        if (n[k] == t->t->node && machines[k].has_bound)
+            *out = (struct task_mount){ FOLDER, out->target, BIND };
+    }
     return true;
 }
 
@@ -252,6 +256,7 @@ static void list_folders(int machine, Swarm__V1__NodeDescription *d)
     for (size_t i = 0; i < d->n_mounts; i++) {
         d->mounts[i]->content = has_text(machine, d->mounts[i]->host_path) ? MOUNT_CONTENT(HAS_DATA)
                                                                            : MOUNT_CONTENT(EMPTY);
+        pb_set_string(&d->mounts[i]->volume, machines[machine].has_bound ? BOUND : "");
         d->mounts[i]->token = folder != NULL ? folder->token : 0;
     }
 }
@@ -284,6 +289,14 @@ static void send_description(int machine)
         pb_set_string(&entry->name, v->name);
         entry->identity = pb_clone(v->identity);
         entry->content = v->text[0] != '\0' ? MOUNT_CONTENT(HAS_DATA) : MOUNT_CONTENT(EMPTY);
+    }
+    if (machines[machine].has_bound) {
+        Swarm__V1__NodeVolume *entry = pb_new(&swarm__v1__node_volume__descriptor);
+
+        pb_set_string(&entry->name, BOUND);
+        pb_set_string(&entry->folder, FOLDER);
+        entry->mounted = true;
+        pb_add(&d->n_volumes, &d->volumes, entry);
     }
     list_folders(machine, d);
     if (pb_equal(node, stored->n))

@@ -17,6 +17,7 @@
 #define NOWHERE         (-1)
 #define LOST            "swarm.lost-volume"
 #define DRAIN           "swarm.drain-volume"
+#define BOUND           "bound" /* a volume that stands for FOLDER on the machines that have it */
 #define FOLDER          "/srv/db"
 
 /* What a service has at /data. */
@@ -56,6 +57,7 @@ struct machine {
     struct disk_volume disk[6];
     uint64_t removed_id;
     bool is_off;
+    bool has_bound;
     bool delays_reports; /* it sends the statuses of tasks, but not its description */
     bool delays_starts, delays_stops;
     bool rejects_tasks; /* as if it could not pull the image */

@@ -540,21 +540,22 @@ static void disjoint_constraints_are_answered_with_a_label_a_copy_and_a_new_volu
     label_node(n[1], "db");
     label_node(n[2], "web");
     deploy(requiring(with("s_a", "data"), "node.labels.db==1"), "");
-    assert_string_equal(request(requiring(with("s_b", "data"), "node.labels.web == 1")),
-                        "services s_b, s_a must run on one node because of volume data, but no "
-                        "node meets all their constraints\n"
-                        "  To share the data, give them constraints that one node meets. If n1 "
-                        "suits them all, you can "
-                        "instead run: swarm node update --label-add web=1 n1\n"
-                        "  To continue with a copy of the data, change the volume's name to data-2 "
-                        "for service s_b, and run: "
-                        "swarm volume export n1/data | swarm volume import n2/data-2\n"
-                        "  To start empty, change the volume's name to data-2 for service s_b, and "
-                        "run: swarm volume create data-2\n");
+    assert_string_equal(
+        request(requiring(with("s_b", "data"), "node.labels.web == 1")),
+        "services s_b, s_a must run on one node because of volume data, but no "
+        "node meets all their constraints\n"
+        "  To share the data, remove the constraint \"node.labels.web == 1\" of service s_b. If n1 "
+        "suits them all, you can "
+        "instead run: swarm node update --label-add web=1 n1\n"
+        "  To continue with a copy of the data, change the volume's name to data-2 "
+        "for service s_b, and run: "
+        "swarm volume export n1/data | swarm volume import n2/data-2\n"
+        "  To start empty, change the volume's name to data-2 for service s_b, and "
+        "run: swarm volume create data-2\n");
     import(n[0], "data-2");
     deploy(requiring(with("t_db", "other"), "node.labels.web!=1"), "");
     expect(request(requiring(with("s_b", "data"), "node.labels.web==1")),
-           "that one node meets\n  To continue with a copy of the data, change the volume's name "
+           "of service s_b\n  To continue with a copy of the data, change the volume's name "
            "to data-3 ");
 }
 
@@ -645,20 +646,81 @@ static void replicas_that_are_kept_together_are_named_once(void **state)
     assert_string_equal(ask_about(replicas(with("s_two", "two"), 3), ""), "");
 }
 
+static Swarm__V1__Service *with_option(Swarm__V1__Service *s, const char *key, const char *value)
+{
+    Swarm__V1__Label *option = pb_new(&swarm__v1__label__descriptor);
+
+    pb_set_string(&option->key, key);
+    pb_set_string(&option->value, value);
+    pb_add(&last_mount(s)->n_volume_driver_opts, &last_mount(s)->volume_driver_opts, option);
+    return s;
+}
+
+static Swarm__V1__Service *replicating(Swarm__V1__Service *s)
+{
+    last_mount(s)->replicated = true;
+    return with_option(s, "size", "64M");
+}
+
+static void constraints_of_a_service_outside_the_file_can_be_removed_by_a_command(void **state)
+{
+    (void)state;
+    deploy(on_n0(with("s_a", "data")), "");
+    expect(request(on_n2(with("t_b", "data"))),
+           "you can instead run: swarm service update --detach --constraint-rm "
+           "'node.hostname==n0' s_a && swarm volume move n0/data n2\n");
+    expect(request(on_n2(with("s_b", "data"))),
+           "remove the constraint \"node.hostname==n2\" of service s_b\n");
+}
+
+static void replicated_volume_needs_a_common_node_and_network_storage_does_not(void **state)
+{
+    struct txn *x;
+
+    (void)state;
+    expect(
+        deploy_both(on_n0(replicating(with("s_a", "db"))), on_n2(replicating(with("s_b", "db")))),
+        "and run: swarm volume create --driver replicated --opt size=64M db-2\n");
+    assert_string_equal(
+        deploy_both(on_n0(replicating(with("s_a", "db"))), replicating(with("s_b", "db"))), "");
+    report(n[0], "nas", NULL);
+    describe(x = model_begin(&m), n[0])->volumes[0]->mounted = true;
+    model_commit(&m, x);
+    assert_string_equal(deploy_both(on_n0(with("s_a", "nas")), on_n2(with("s_b", "nas"))), "");
+}
+
+static void volume_with_options_of_another_stack_needs_another_device(void **state)
+{
+    (void)state;
+    deploy(declaring(with_option(with("live_db", "nas"), "device", ":/a")), "");
+    expect(
+        request(declaring(with_option(with("test_db", "nas"), "device", ":/a"))),
+        " live_db\n  To start empty, change the volume's name to test_nas in stack test, and its "
+        "option \"device\" to an empty directory\n");
+    deploy(
+        declaring(with_option(with_option(with("live_web", "www"), "device", "/a"), "o", "bind")),
+        "");
+    expect(request(declaring(
+               with_option(with_option(with("test_web", "www"), "device", "/a"), "o", "bind"))),
+           "in this one\n");
+}
+
 static void volume_of_another_stack_must_be_external_or_shared(void **state)
 {
     (void)state;
     deploy(declaring(with("live_db", "db")), "");
-    assert_string_equal(request(declaring(with("test_db", "db"))),
-                        "volume db belongs to stack live, and service test_db would open it too\n"
-                        "  To use the same data in both stacks, if their programs expect that, "
-                        "declare the volume with "
-                        "\"external: true\" in this one\n"
-                        "  To continue with a copy of the data, change the volume's name to "
-                        "test_db in stack test, and run: "
-                        "swarm volume export n0/db | swarm volume import n0/test_db\n"
-                        "  To start empty, change the volume's name to test_db in stack test, and "
-                        "run: swarm volume create test_db\n");
+    assert_string_equal(
+        request(declaring(with("test_db", "db"))),
+        "volume db belongs to stack live, and service test_db would open it too\n"
+        "  To use the same data in both stacks, if their programs expect that, "
+        "declare the volume with "
+        "\"external: true\" in this one, or run: swarm service update --detach --label-add "
+        "swarm.mount./data=shared --label-add swarm.exclusive=false live_db\n"
+        "  To continue with a copy of the data, change the volume's name to "
+        "test_db in stack test, and run: "
+        "swarm volume export n0/db | swarm volume import n0/test_db\n"
+        "  To start empty, change the volume's name to test_db in stack test, and "
+        "run: swarm volume create test_db\n");
     expect(request(reading(declaring(with("test_db", "db")))), "belongs to stack live");
     assert_string_equal(request(with("test_db", "db")), "");
     assert_string_equal(
@@ -915,6 +977,9 @@ int main(void)
         T(services_with_separate_copies_keep_deploying),
         T(service_that_cannot_be_placed_remains_editable),
         T(replicas_that_are_kept_together_are_named_once),
+        T(constraints_of_a_service_outside_the_file_can_be_removed_by_a_command),
+        T(replicated_volume_needs_a_common_node_and_network_storage_does_not),
+        T(volume_with_options_of_another_stack_needs_another_device),
         T(volume_of_another_stack_must_be_external_or_shared),
         T(change_of_a_node_names_the_volumes_of_the_tasks_that_must_leave),
         T(node_with_an_incomplete_list_may_have_more_copies),
