@@ -23,7 +23,6 @@ CMD ["sleep", "100000"]
 """
 STACK = """services:
   web:
-    image: site
     build: .
     init: true
     volumes: ["./page:/page:ro"]
@@ -71,7 +70,8 @@ def test_images_disk_and_memory_level_off(lab, tmp_path):
         for name in "page", "key":
             (tmp_path / name).write_text(f"{version}\n" + os.urandom(2048).hex())
         swarm(lab, "deploy", stack, cwd=tmp_path)
-        return lab.api("GET", "/images/site/json")["Id"]
+        image = lab.service(f"{stack}_web")["Spec"]["TaskTemplate"]["ContainerSpec"]["Image"].partition("@")[0]
+        return lab.api("GET", f"/images/{image}/json")["Id"]
 
     def deploy_and_collect(count):
         for _ in range(count):
@@ -83,7 +83,7 @@ def test_images_disk_and_memory_level_off(lab, tmp_path):
     snapshots_every(lab, 100)  # otherwise the Raft log takes most of the run to reach its limit
     (tmp_path / "Dockerfile").write_text(DOCKERFILE)
     (tmp_path / "compose.yaml").write_text(STACK)
-    staging = deploy("staging", 0)  # it loses its tag to the other stack
+    staging = deploy("staging", 0)
     unchanged = in_tasks(lab, "staging_web", "cat", "/unchanged")
     swarm(lab, "service", "stop", "staging_web")
     # A layer is stored twice, and the third share is for metadata.
