@@ -24,7 +24,7 @@ struct pass {
     uint64_t key, number; /* of the stack's record, and Stack.pass */
     bool is_followed;     /* otherwise its findings are only kept for watches that begin late */
     bool is_paused;       /* by the last verdict */
-    bool has_changes;
+    bool has_changes, has_removed;
     int64_t progress_ns;
     struct finding *findings; /* in the order of the manifest */
     size_t n, n_loaded;
@@ -331,8 +331,8 @@ static void summarize(const struct pass *p, struct stack_verdict *out)
         explain(failed, out);
         out->finding = STACK_FAILED;
         out->is_not_caused = failed->kind == FAILURE_EXTERNAL || failed->kind == FAILURE_STOPPED;
-        out->is_only_stopped =
-            failed->kind == FAILURE_STOPPED && pending == NULL && is_settled && !is_paused;
+        out->removal_is_due = !p->has_removed && failed->kind == FAILURE_STOPPED &&
+                              pending == NULL && is_settled && !is_paused;
     } else if (pending != NULL) {
         explain(pending, out);
     } else if (is_complete && is_settled) {
@@ -358,6 +358,13 @@ void stack_judge_step(struct stack_judge *j, const char *name, struct stack_verd
     if (j->changes != changes || p->is_paused != (out->finding == STACK_PAUSED))
         stack_watch_wake(j->a, name);
     p->is_paused = out->finding == STACK_PAUSED;
+}
+
+void stack_judge_note_removal(struct stack_judge *j, const char *name)
+{
+    struct pass *p = sw_strmap_get(&j->passes, name);
+
+    p->has_removed = true;
 }
 
 /* ---- for watches and descriptions ------------------------------------------------------------ */

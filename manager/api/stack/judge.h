@@ -29,7 +29,8 @@ struct stack_verdict {
     /* Returning to another revision would not help, or would undo what a user has done: the service was changed
      * by hand, stopped or removed, or a task has started without its data. */
     bool is_not_caused;
-    bool is_only_stopped; /* it has failed, but every service works that a user has not stopped */
+    /* It has failed, but every service works that a user has not stopped. Until stack_judge_note_removal(). */
+    bool removal_is_due;
     /* Both by the wall clock. */
     int64_t progress_ns; /* when a task of the pass last became ready or completed; 0: never */
     int64_t again_ms; /* when time alone may change it; 0: there is work left; INT64_MAX: never */
@@ -42,6 +43,8 @@ void stack_judge_free(struct stack_judge *j);
 /** stack_judge_step() - do a few milliseconds of work for the stack @name, whose objects have been written, and
  * set @out. A new Stack.pass discards the earlier findings. The stack is followed until stack_judge_forget(). */
 void stack_judge_step(struct stack_judge *j, const char *name, struct stack_verdict *out);
+/** stack_judge_note_removal() - the current pass of the followed stack @name has no service left to remove. */
+void stack_judge_note_removal(struct stack_judge *j, const char *name);
 /** stack_judge_forget() - stop following the stack @name. Its last findings are kept for watches that begin later.
  * With NULL, for the end of the leadership, all stacks and findings are forgotten. */
 void stack_judge_forget(struct stack_judge *j, const char *name);

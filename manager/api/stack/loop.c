@@ -142,10 +142,12 @@ static int64_t verify(struct stack_loop *l, struct stack_step *x)
         stack_fail(x, &verdict, true);
     }
     /* A service can stay stopped for long, and one that has left the file must not stay public meanwhile. */
-    if (verdict.is_only_stopped && !stack_remove_others(x)) {
+    if (verdict.removal_is_due && !stack_remove_others(x)) {
         l->is_removing = true;
         return STOPPING_MS;
     }
+    if (verdict.removal_is_due)
+        stack_judge_note_removal((*l->api)->judge, x->name);
     if (a->phase == STACK_PHASE(VERIFYING) && verdict.finding != STACK_PAUSED)
         verdict.again_ms = SW_MIN(verdict.again_ms, until_ns / SW_NS_PER_MS + 1);
     return verdict.again_ms == INT64_MAX ? LEADER_LOOP_NEVER
