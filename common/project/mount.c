@@ -75,6 +75,50 @@ Swarm__V1__SecretReference *sw_project_part(const Swarm__V1__ContainerSpec *c,
     return NULL;
 }
 
+bool sw_project_mounts_overlap(const Swarm__V1__Mount *a, const Swarm__V1__Mount *b)
+{
+    return strcmp(a->source, b->source) == 0 && sw_project_mount_is_named(a) &&
+           sw_project_mount_is_named(b) &&
+           (sw_container_path_contains(a->volume_subpath, b->volume_subpath) ||
+            sw_container_path_contains(b->volume_subpath, a->volume_subpath));
+}
+
+const Swarm__V1__Mount *sw_project_find_mount(const Swarm__V1__ContainerSpec *c,
+                                              const Swarm__V1__Mount *m)
+{
+    for (size_t i = 0; i < c->n_mounts; i++) {
+        if (strcmp(c->mounts[i]->volume_subpath, m->volume_subpath) == 0 &&
+            sw_project_mounts_overlap(c->mounts[i], m))
+            return c->mounts[i];
+    }
+    return NULL;
+}
+
+/* Other files get other parts, and the items of a stack have only their names. */
+static const char *archive_name(const Swarm__V1__ContainerSpec *c, const Swarm__V1__Mount *m)
+{
+    const Swarm__V1__SecretReference *first = sw_project_part(c, m, 1);
+
+    return first != NULL ? first->name : "";
+}
+
+bool sw_project_has_files(const Swarm__V1__ContainerSpec *c, const Swarm__V1__ContainerSpec *of,
+                          const Swarm__V1__Mount *m)
+{
+    const Swarm__V1__Mount *own = c == of ? m : sw_project_find_mount(c, m);
+
+    return own != NULL && strcmp(archive_name(c, own), archive_name(of, m)) == 0;
+}
+
+bool sw_project_has_all_files(const Swarm__V1__ContainerSpec *c, const Swarm__V1__ContainerSpec *of)
+{
+    for (size_t i = 0; i < of->n_mounts; i++) {
+        if (sw_project_mount_is_named(of->mounts[i]) && !sw_project_has_files(c, of, of->mounts[i]))
+            return false;
+    }
+    return true;
+}
+
 bool sw_project_path_is_valid(const char *path, unsigned depth_max)
 {
     if (!sw_container_path_contains(SW_PROJECT_ROOT, path))

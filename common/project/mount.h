@@ -22,6 +22,18 @@ bool sw_project_is_part(const Swarm__V1__SecretReference *secret);
 Swarm__V1__SecretReference *sw_project_part(const Swarm__V1__ContainerSpec *c,
                                             const Swarm__V1__Mount *m, size_t number);
 
+/** sw_project_mounts_overlap() - whether both are project mounts of one named volume, and one has the path of the other. */
+bool sw_project_mounts_overlap(const Swarm__V1__Mount *a, const Swarm__V1__Mount *b);
+/** sw_project_find_mount() - the project mount of @c with the named volume and subpath of @m. Borrowed; NULL if there is none. */
+const Swarm__V1__Mount *sw_project_find_mount(const Swarm__V1__ContainerSpec *c,
+                                              const Swarm__V1__Mount *m);
+/** sw_project_has_files() - whether @c has the volume, subpath and archive of @m, a mount of @of. */
+bool sw_project_has_files(const Swarm__V1__ContainerSpec *c, const Swarm__V1__ContainerSpec *of,
+                          const Swarm__V1__Mount *m);
+/** sw_project_has_all_files() - likewise for each project mount of @of that has a named volume. */
+bool sw_project_has_all_files(const Swarm__V1__ContainerSpec *c,
+                              const Swarm__V1__ContainerSpec *of);
+
 /** sw_project_path_is_valid() - whether @path is SW_PROJECT_ROOT or at most @depth_max levels below it, and
  * has no component that is empty, "." or "..". */
 bool sw_project_path_is_valid(const char *path, unsigned depth_max);

@@ -35,6 +35,8 @@ static const struct sw_reason_info reasons[] = {
     ROW(START_FAILED, "start-failed", SW_WAIT_UNPLANNED, false),
     ROW(NOT_RUNNABLE, "not-runnable", SW_WAIT_UNPLANNED, false),
     ROW(NOT_LISTENING, "not-listening", SW_WAIT_PLANNED, false),
+    ROW(FILES_CHANGING, "files-changing", SW_WAIT_PLANNED, false),
+    ROW(FILES_IN_USE, "files-in-use", SW_WAIT_PLANNED, false),
 };
 
 const struct sw_reason_info *sw_reason_info(uint32_t reason)

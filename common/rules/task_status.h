@@ -75,6 +75,9 @@ enum sw_task_reason {
     SW_REASON_NOT_RUNNABLE = 25, /* because of its image, command or user, so on any node */
 
     SW_REASON_NOT_LISTENING = 26, /* it has started, but lacks a port of Task.awaited_ports */
+    /* It waits because a step changes the files of its project volume. */
+    SW_REASON_FILES_CHANGING = 27, /* for tasks with earlier files, which are stopped for it */
+    SW_REASON_FILES_IN_USE = 28,
 };
 
 /* The bits of UpdateStatus.reason, which are stored too. */

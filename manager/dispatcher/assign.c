@@ -70,6 +70,8 @@ void assign_view_own(struct assign_view *a, const struct view_task *t)
     a->task.spec_version = task->spec_version;
     a->task.in_place = task->in_place;
     a->task.restart_wait = task->restart_wait;
+    a->task.n_decides_files = task->n_decides_files;
+    a->task.decides_files = task->decides_files;
     a->task.default_log_driver = task->default_log_driver;
     a->task.n_networks = task->n_networks;
     a->task.networks = task->networks;
@@ -113,8 +115,13 @@ bool assign_differs(const Swarm__V1__Task *before, const Swarm__V1__Task *after)
     if (before->desired != after->desired || before->node != after->node ||
         before->n_networks != after->n_networks || before->n_ports != after->n_ports)
         return true;
-    if (strcmp(before->restart_wait, after->restart_wait) != 0)
+    if (strcmp(before->restart_wait, after->restart_wait) != 0 ||
+        before->n_decides_files != after->n_decides_files)
         return true;
+    for (size_t i = 0; i < after->n_decides_files; i++) {
+        if (before->decides_files[i] != after->decides_files[i])
+            return true;
+    }
     for (size_t i = 0; i < after->n_networks; i++) {
         if (before->networks[i]->addr != after->networks[i]->addr ||
             before->networks[i]->network != after->networks[i]->network)

@@ -24,6 +24,7 @@ static void visit(void *arg, Swarm__V1__AssignedTask *t, Swarm__V1__TaskStatus *
     (void)image_id; /* only the migration needs it */
     u->old_task = t;
     u->signals_due = t->signals_due;
+    u->files_due = t->files_due;
     u->old_status = s;
     u->ctr = container_id[0] != '\0' ? ctr_table_find(w->o.ctr_table, container_id) : NULL;
     if (u->ctr == NULL)

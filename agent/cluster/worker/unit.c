@@ -61,6 +61,7 @@ void unit_save(struct unit *u)
     Swarm__V1__AssignedTask t = *task_assigned(u->task);
 
     t.signals_due = u->signals_due;
+    t.files_due = u->files_due;
     (void)db_put(&u->w->db, &t);
 }
 
@@ -141,7 +142,7 @@ void unit_run(struct unit *u)
         task_lease_remove(u); /* it is requested again when there is a shim to enforce it */
         ctr_mount_volumes(u->ctr);
     }
-    unit_project_note_end(u);
+    unit_project_update(u);
     next = task_step(u->task, now);
     volume_wait_update(u);
     resource_wait_update(u);

@@ -47,7 +47,8 @@ struct unit {
     struct delayed_start *delayed_start; /* see unit_volumes.c; or NULL */
     bool start_canceled;                 /* a stop has canceled @delayed_start */
     struct sw_list installations;        /* see unit_project.c */
-    bool project_ended;                  /* unit_project_note_end() has acted */
+    bool project_ended;                  /* the others with its project volumes know of its end */
+    bool files_due;                      /* see AssignedTask.files_due */
     struct slot_volumes slots;
     struct sw_timer examination; /* see unit_end.c */
     int64_t stopped_ns;          /* when that began, by sw_mono_ns() */
@@ -117,9 +118,10 @@ void unit_reloaded(struct unit *u);
 void unit_project_install(struct unit *u);
 /** unit_project_cancel() - give up the updates that are in progress, if any. */
 void unit_project_cancel(struct unit *u);
-/** unit_project_note_end() - before task_step(): once the task has ended, give its volumes the files of the
- * newest task that still runs with them. */
-void unit_project_note_end(struct unit *u);
+/** unit_project_note_decision() - before task_update() with @next: set files_due where the leader has decided anew. */
+void unit_project_note_decision(struct unit *u, const Swarm__V1__AssignedTask *next);
+/** unit_project_update() - if it is due, begin to give the volumes of a running task the files that it decides. */
+void unit_project_update(struct unit *u);
 
 /* unit_request.c */
 /** unit_serve_requests() - after task_step(), go on with the requests that waited for the task to

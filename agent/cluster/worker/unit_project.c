@@ -6,7 +6,8 @@
  *   job without the archive --needs it--> fetch each part --> job with the archive --> end
  *              \--------- the volume has this version, or an error ---------------------^
  *
- * A task that starts again after a reboot therefore needs no manager. */
+ * A task that starts again after a reboot therefore needs no manager. The leader says which mounts decide the files of
+ * their volume (Task.decides_files). The others leave it as it is, and a running task installs those that decide again. */
 #include <errno.h>
 #include <string.h>
 
@@ -46,6 +47,12 @@ static struct ctr_info info_of(const struct unit *u)
 static const Swarm__V1__Mount *mount_of(const struct unit *u, size_t index)
 {
     return info_of(u).spec->container->mounts[index];
+}
+
+/* A leader of 1.9 does not say. */
+static bool decides(const Swarm__V1__AssignedTask *t, size_t index)
+{
+    return index >= t->n_decides_files || t->decides_files[index];
 }
 
 static uint64_t version_of(const struct unit *u, size_t index)
@@ -97,6 +104,8 @@ static void end(struct installation *in, const struct sw_err *failed)
     if (info_of(u).stage != CTR_AWAITING_FILES) {
         if (err.code != 0)
             task_on_warning(u->task, err.msg);
+        u->files_due = !sw_list_empty(&u->installations);
+        unit_save(u);
         sw_timer_start(&u->step, 0);
     } else if (err.code != 0 || sw_list_empty(&u->installations)) {
         unit_project_cancel(u);
@@ -172,6 +181,7 @@ static int start_job(void *arg, const struct container_spec *spec, struct sw_err
         return sw_err_set(err, SW_E_INVALID, "the volume must not have driver options");
     ops.data = in->job = project_job_new(spec, unit_container(in->u), in->index);
     in->job->update.version = version_of(in->u, in->index);
+    in->job->update.is_outdated = !decides(task_assigned(in->u->task), in->index);
     in->job->update.archive = in->archive;
     sw_buf_init(&in->archive);
     if (sw_work_start(&in->work, in->u->w->o.loop, &ops, err) < 0) {
@@ -254,88 +264,82 @@ static void install(struct unit *u, size_t index)
     sw_list_push_back(&u->installations, &in->link);
 }
 
-/* ---- tasks that share a volume --------------------------------------------------------------- */
-
-static bool is_same_place(const Swarm__V1__Mount *a, const Swarm__V1__Mount *b)
-{
-    return sw_project_mount_is_named(a) && strcmp(a->source, b->source) == 0 &&
-           strcmp(a->volume_subpath, b->volume_subpath) == 0;
-}
-
-/* A running task may still be fetching its files, which must not replace those of a newer task. */
-static void cancel_reinstallations(struct worker *w, const Swarm__V1__Mount *m)
-{
-    sw_list_each(l, &w->units)
-    {
-        struct unit *u = sw_list_entry(l, struct unit, link);
-
-        sw_list_each_safe(k, &u->installations)
-        {
-            struct installation *in = sw_list_entry(k, struct installation, link);
-
-            if (unit_has_process(u) && is_same_place(mount_of(u, in->index), m))
-                installation_free(in);
-        }
-    }
-}
+/* ---- when ------------------------------------------------------------------------------------ */
 
 void unit_project_install(struct unit *u)
 {
     unit_project_cancel(u);
     for (size_t i = 0; i < unit_container(u)->n_mounts; i++) {
-        if (sw_project_mount_path(mount_of(u, i)) == NULL)
-            continue;
-        cancel_reinstallations(u->w, mount_of(u, i));
-        install(u, i);
+        if (sw_project_mount_path(mount_of(u, i)) != NULL)
+            install(u, i);
     }
 }
 
-/* Return: INT64_MAX if it is about to start; 0 if it does not use its volumes. */
-static int64_t start_time_ns(const struct unit *u)
+static bool shares_files(const struct unit *a, const struct unit *b)
 {
-    const enum ctr_stage stage = u->ctr != NULL ? info_of(u).stage : CTR_IDLE;
+    const Swarm__V1__ContainerSpec *x = unit_container(a), *y = unit_container(b);
 
-    if (stage < CTR_AWAITING_FILES || stage > CTR_RUNNING || task_is_ending(u->task))
-        return 0;
-    return stage == CTR_RUNNING ? info_of(u).started_ns : INT64_MAX;
-}
-
-static void reinstall_newest(const struct unit *ended, size_t index)
-{
-    const Swarm__V1__Mount *m = mount_of(ended, index);
-    struct unit *newest = NULL;
-    int64_t newest_ns = 0;
-    size_t at = 0;
-
-    sw_list_each(l, &ended->w->units)
-    {
-        struct unit *u = sw_list_entry(l, struct unit, link);
-        const int64_t ns = start_time_ns(u);
-
-        for (size_t i = 0; ns > newest_ns && i < unit_container(u)->n_mounts; i++) {
-            if (is_same_place(unit_container(u)->mounts[i], unit_container(ended)->mounts[index]) &&
-                is_same_place(mount_of(u, i), m)) {
-                newest = u;
-                newest_ns = ns;
-                at = i;
-            }
+    for (size_t i = 0; i < x->n_mounts; i++) {
+        for (size_t k = 0; k < y->n_mounts; k++) {
+            if (sw_project_mounts_overlap(x->mounts[i], y->mounts[k]))
+                return true;
         }
     }
-    if (newest != NULL && newest_ns != INT64_MAX &&
-        version_of(newest, at) != version_of(ended, index)) {
-        cancel_reinstallations(ended->w, m);
-        install(newest, at);
+    return false;
+}
+
+static void check_again_beside(const struct unit *changed)
+{
+    sw_list_each(l, &changed->w->units)
+    {
+        struct unit *u = sw_list_entry(l, struct unit, link);
+
+        if (u->task == NULL || task_is_ending(u->task) || !shares_files(changed, u))
+            continue;
+        if (u->ctr != NULL && info_of(u).stage != CTR_AWAITING_FILES)
+            unit_project_cancel(u);
+        u->files_due = true;
+        unit_save(u);
+        sw_timer_start(&u->step, 0);
     }
 }
 
-void unit_project_note_end(struct unit *u)
+void unit_project_note_decision(struct unit *u, const Swarm__V1__AssignedTask *next)
 {
-    if (u->project_ended || u->ctr == NULL || !task_is_ending(u->task) || unit_has_process(u))
+    const Swarm__V1__AssignedTask *had = task_assigned(u->task);
+    bool differs = false;
+
+    for (size_t i = 0; i < had->n_decides_files; i++)
+        differs |= decides(had, i) != decides(next, i);
+    if (!differs)
         return;
-    u->project_ended = true;
-    unit_project_cancel(u);
-    for (size_t i = 0; i < unit_container(u)->n_mounts; i++) {
-        if (sw_project_mount_is_named(unit_container(u)->mounts[i]))
-            reinstall_newest(u, i);
+    if (!sw_list_empty(&u->installations) && info_of(u).stage == CTR_AWAITING_FILES)
+        unit_project_install(u);
+    check_again_beside(u); /* @u may have installed its files after the others were told */
+}
+
+/* An outdated task may have written to a single file that was replaced. The next update keeps that aside. */
+static void note_end(struct unit *u)
+{
+    const Swarm__V1__AssignedTask *t = task_assigned(u->task);
+
+    for (size_t i = 0; i < t->n_decides_files && !u->project_ended; i++) {
+        u->project_ended = !decides(t, i);
+        if (u->project_ended)
+            check_again_beside(u);
     }
+}
+
+void unit_project_update(struct unit *u)
+{
+    if (u->ctr != NULL && task_is_ending(u->task) && !unit_has_process(u))
+        note_end(u);
+    if (!u->files_due || !sw_list_empty(&u->installations) || !unit_has_process(u) ||
+        task_is_ending(u->task))
+        return;
+    for (size_t i = 0; i < unit_container(u)->n_mounts; i++) {
+        if (sw_project_mount_is_named(mount_of(u, i)) && decides(task_assigned(u->task), i))
+            install(u, i);
+    }
+    u->files_due = !sw_list_empty(&u->installations);
 }

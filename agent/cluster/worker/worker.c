@@ -84,6 +84,7 @@ static void assign_one(struct worker *w, const Swarm__V1__AssignedTask *t)
 
         sw_list_del(&u->unlisted);
         unit_note_revisions(u, t);
+        unit_project_note_decision(u, t);
         if (task_update(u->task, t) < 0)
             log_error("no memory to update task=%s", t->id);
         unit_save(u);

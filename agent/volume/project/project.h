@@ -24,6 +24,7 @@ struct project_update {          /* owns its members; release with project_updat
     struct sw_strs mount_points; /* of the container, relative to the volume */
     uint32_t uid, gid;           /* of the container's user */
     bool read_only;
+    bool is_outdated;     /* other archives decide the files; see rule 11 of the README */
     bool check_only;      /* change nothing, ignore permissions to replace, and only fill @data */
     atomic_bool canceled; /* may be set by another thread */
 

@@ -218,6 +218,7 @@ static void compare_with_base(struct update *x, struct project_item *it)
     e->archives = base->archives | archive_bit(x->u->subpath);
     e->provisional = base->provisional;
     e->uid = base->uid;
+    it->unsent |= x->u->is_outdated && base->mode != 0 && !S_ISDIR(e->mode);
     it->changed = !it->unsent && (e->mode != base->mode || !project_same_content(e, base));
     it->needed |= strcmp(e->path, x->u->subpath) == 0;
     if (it->parent != NULL)
@@ -253,10 +254,9 @@ static int plan(struct update *x)
 {
     int r = x->u->check_only ? 0 : project_import(x->v.root, S_ISREG(x->items.v[0]->entry->mode));
 
-    if (x->v.was_interrupted)
-        sync_all_in_step(x);
     drop_versions(x, NULL);
-    plan_deletions(x);
+    if (!x->u->is_outdated)
+        plan_deletions(x);
     for (size_t i = x->items.n; i-- > 0;)
         compare_with_base(x, x->items.v[i]);
     for (size_t i = 0; r == 0 && i < x->items.n; i++)
@@ -299,6 +299,8 @@ static int stage(struct update *x)
 {
     int r = x->records = project_make_dir(x->v.root, SW_PROJECT_RECORDS);
 
+    if (x->v.was_interrupted)
+        sync_all_in_step(x);
     if (r >= 0)
         r = copy_tree_remove(x->records, STAGING);
     if (r >= 0)
@@ -537,8 +539,8 @@ static int commit(struct update *x)
 
 static int record(struct update *x)
 {
-    Swarm__V1__ProjectVersion *version = pb_new(&swarm__v1__project_version__descriptor);
     Swarm__V1__ProjectManifest *m = x->v.manifest;
+    Swarm__V1__ProjectVersion *version;
     const struct sw_strs *points = &x->u->mount_points;
 
     while (m->n_pending > 0)
@@ -556,6 +558,9 @@ static int record(struct update *x)
 
         (void)unlinkat(x->records, basename(permission), 0);
     }
+    if (x->u->is_outdated)
+        return 0;
+    version = pb_new(&swarm__v1__project_version__descriptor);
     pb_set_string(&version->subpath, x->u->subpath);
     version->version = x->u->version;
     pb_add(&m->n_versions, &m->versions, version);
@@ -570,8 +575,8 @@ static bool needs_new_owner(const struct update *x, const Swarm__V1__ProjectEntr
 /* Whether a service can write must not depend on which service has started first. */
 static int take_ownership(struct update *x)
 {
-    for (size_t i = 0; i < x->items.n; i++) {
-        Swarm__V1__ProjectEntry *e = project_manifest_entry(&x->v, x->items.v[i]->entry->path);
+    for (size_t i = 0; i < x->v.manifest->n_entries; i++) {
+        Swarm__V1__ProjectEntry *e = x->v.manifest->entries[i];
         PROJECT_FILE(f);
         int r;
 
@@ -591,24 +596,33 @@ static int take_ownership(struct update *x)
 
 /* ---- the whole update ------------------------------------------------------------------------ */
 
-static bool is_current(struct update *x)
+static bool has_files(struct update *x)
 {
     const Swarm__V1__ProjectEntry *top = project_manifest_entry(&x->v, x->u->subpath);
     const Swarm__V1__ProjectManifest *m = x->v.manifest;
-    bool current = false;
+    /* The archive of this subpath, or of one above it. */
+    bool has = x->u->is_outdated && (top->archives & (2 * archive_bit(top->path) - 1)) != 0;
     PROJECT_FILE(f);
 
     if (project_file_open(&f, x->v.root, top->path) < 0 || f.st.st_mode == 0)
         return false;
-    for (size_t i = 0; !current && i < m->n_versions; i++)
-        current = strcmp(m->versions[i]->subpath, top->path) == 0 &&
-                  m->versions[i]->version == x->u->version;
-    for (size_t i = 0; current && i < x->u->mount_points.n; i++)
-        current = project_manifest_has_mount_point(&x->v, x->u->mount_points.v[i]);
-    for (size_t i = 0; current && i < m->n_entries; i++)
-        current = !needs_new_owner(x, m->entries[i]);
+    for (size_t i = 0; !has && i < m->n_versions; i++)
+        has = strcmp(m->versions[i]->subpath, top->path) == 0 &&
+              (m->versions[i]->version == x->u->version || x->u->is_outdated);
     /* The manifest has no entry for an imported file that the project does not send. */
-    return current && (f.st.st_mode & S_IFMT) == (top->mode != 0 ? top->mode & S_IFMT : S_IFREG);
+    return has && (f.st.st_mode & S_IFMT) == (top->mode != 0 ? top->mode & S_IFMT : S_IFREG);
+}
+
+static bool suits_container(const struct update *x)
+{
+    const Swarm__V1__ProjectManifest *m = x->v.manifest;
+    bool suits = true;
+
+    for (size_t i = 0; suits && i < x->u->mount_points.n; i++)
+        suits = project_manifest_has_mount_point(&x->v, x->u->mount_points.v[i]);
+    for (size_t i = 0; suits && i < m->n_entries; i++)
+        suits = !needs_new_owner(x, m->entries[i]);
+    return suits;
 }
 
 static void update_fini(struct update *x)
@@ -630,19 +644,23 @@ int project_update(struct project_update *u, struct sw_err *err)
     };
     SW_CLEANUP(update_fini) struct update x = { .u = u, .records = -1, .staging = -1, .kept = -1 };
     int r = project_volume_open(&x.v, u->volume, u->check_only ? LOCK_SH : LOCK_EX);
+    bool keeps_files;
 
     if (r < 0)
         return sw_err_errno(err, -r, "open the volume");
-    if (!u->check_only && is_current(&x)) {
+    keeps_files = !u->check_only && has_files(&x);
+    if (keeps_files && suits_container(&x)) {
         /* A full disk must not prevent the start. The file stays in the records, and counts as data. */
         (void)keep_written_previous(&x);
         return 0;
     }
-    if (u->version != 0 && u->archive.len == 0)
+    keeps_files &= u->is_outdated; /* without a plan, only mount points and owners change */
+    if (!keeps_files && u->version != 0 && u->archive.len == 0)
         return PROJECT_NEEDS_ARCHIVE;
-    if (project_items_read(&x.items, u->subpath, &u->archive, err) < 0)
+    if (!keeps_files && project_items_read(&x.items, u->subpath, &u->archive, err) < 0)
         return err->code;
-    for (size_t i = 0; r == 0 && i < (u->check_only ? 1 : SW_ARRAY_LEN(steps)); i++)
+    for (size_t i = keeps_files ? 1 : 0; r == 0 && i < (u->check_only ? 1 : SW_ARRAY_LEN(steps));
+         i++)
         r = u->canceled ? -ECANCELED : steps[i](&x);
     return r < 0 ? sw_err_errno(err, -r, "write to the volume") : 0;
 }

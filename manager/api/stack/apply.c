@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/base/macro.h"
+#include "common/project/mount.h"
 #include "common/rules/service/depends_on.h"
 #include "common/rules/service/placement.h"
 #include "manager/api/stack/draft.h"
@@ -71,6 +72,8 @@ static void write_member(const struct batch *b, uint64_t key, const Swarm__V1__S
     const struct stack_step *x = b->x;
     const char *name = item->spec->annotations->name;
     const Swarm__V1__StackMember *stored = member_named(x->view, name);
+    const struct view_service *was = view_service(x->view, p->service->meta->key);
+    static const Swarm__V1__ContainerSpec none = SWARM__V1__CONTAINER_SPEC__INIT;
     Swarm__V1__StackMember m = SWARM__V1__STACK_MEMBER__INIT;
 
     if (stored != NULL && stored->service == p->service->meta->key)
@@ -86,6 +89,9 @@ static void write_member(const struct batch *b, uint64_t key, const Swarm__V1__S
     }
     if (p->replaces_tasks)
         m.replaced_pass = x->stack->pass;
+    if (!sw_project_has_all_files(was != NULL ? was->s->spec->task->container : &none,
+                                  p->service->spec->task->container))
+        m.files_pass = x->stack->pass;
     if (!pb_equal(stored, &m))
         resource_put(x->txn, x->view, RESOURCE_STACK_MEMBER, name, &m);
 }

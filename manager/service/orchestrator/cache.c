@@ -8,6 +8,7 @@
 #include "common/base/macro.h"
 #include "manager/service/orchestrator/cron.h"
 #include "manager/service/orchestrator/dependency.h"
+#include "manager/service/orchestrator/project_files.h"
 #include "manager/service/orchestrator/removal_order.h"
 #include "manager/view/node/reboot.h"
 #include "manager/view/predicates.h"
@@ -86,7 +87,7 @@ static void slot_free(struct slot *slot)
     sw_free(slot);
 }
 
-static void svc_free(struct svc *s)
+static void svc_free(struct orchestrator *o, struct svc *s)
 {
     sw_list_each_safe(l, &s->slots) slot_free(sw_list_entry(l, struct slot, order));
     sw_list_del(&s->dirty);
@@ -95,6 +96,7 @@ static void svc_free(struct svc *s)
     removal_order_free(s->removal);
     cron_forget(s);
     dependency_release(s);
+    project_files_release(o, s);
     sw_map_fini(&s->by_id);
     constraint_fini(&s->constraints);
     sw_free(s->versions);
@@ -104,7 +106,7 @@ static void svc_free(struct svc *s)
 void cache_drop_svc(struct orchestrator *o, struct svc *s)
 {
     (void)sw_map_del(&o->svcs, s->key);
-    svc_free(s);
+    svc_free(o, s);
 }
 
 void cache_dirty_svc(struct orchestrator *o, struct svc *s)
@@ -298,6 +300,7 @@ static void note_task(struct orchestrator *o, const Swarm__V1__Task *before,
     if (after == NULL)
         count_version(o, s, before->spec_version, -1);
     cache_dirty_slot(o, slot);
+    project_files_note_task(o, s);
 }
 
 static enum svc_mode mode_of(const Swarm__V1__Service *msg)
@@ -386,6 +389,7 @@ static void note_service(struct orchestrator *o, uint64_t key, const Swarm__V1__
     s->msg = after;
     cache_dirty_svc(o, s);
     dependency_note_service(o, s, before);
+    project_files_note_service(o, s, before);
     if (cron_note_service(o, s, before))
         cache_sweep(o, s);
     if (after == NULL) {
@@ -518,6 +522,7 @@ static void note_primary(struct orchestrator *o, const Swarm__V1__Resource *volu
 void cache_note(struct orchestrator *o, const struct view_change *c)
 {
     o->stale |= holds_changed(c); /* schedules resume */
+    o->stacks_changed |= resource_changed(c, RESOURCE_STACK) != NULL;
     if (resource_changed(c, RESOURCE_REPLICATED_VOLUME) != NULL) {
         note_primary(o, c->before);
         note_primary(o, c->after);
@@ -555,9 +560,10 @@ void cache_clear(struct orchestrator *o)
     size_t it = 0;
 
     while ((s = sw_map_next(&o->svcs, &it)) != NULL)
-        svc_free(s);
+        svc_free(o, s);
     sw_map_fini(&o->svcs);
     sw_map_fini(&o->live_tasks);
+    sw_map_fini(&o->project_volumes);
     sw_free(o->nodes);
     sw_free(o->timers);
     memset(o, 0, sizeof(*o));
@@ -567,6 +573,7 @@ void cache_clear(struct orchestrator *o)
     sw_list_init(&o->crons);
     sw_list_init(&o->queue);
     sw_list_init(&o->missing_dependencies);
+    sw_list_init(&o->project_svcs);
     o->history_limit = ORCH_TASK_HISTORY;
 }
 

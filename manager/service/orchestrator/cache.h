@@ -70,6 +70,7 @@ struct svc;
 struct svc_cron;
 struct removal_order;
 struct dependencies;
+struct svc_files;
 
 struct slot {
     struct svc *svc;
@@ -128,6 +129,7 @@ struct svc {
     bool in_place;                     /* a start-first update had to replace a task in place */
     struct dependencies *dependencies; /* dependency.c: NULL unless the service has any */
     struct sw_list dependents;         /* dependency.c: those that wait for this service */
+    struct svc_files *files;           /* project_files.c: NULL without a named project volume */
     struct version *versions;
     size_t n_versions;
     struct constraint_set constraints;
@@ -161,6 +163,9 @@ struct orchestrator {
     struct sw_list queue;                /* services with dirty slots or a sweep */
     struct sw_list missing_dependencies; /* dependency.c: on services that do not exist */
     bool dependencies_changed;           /* dependency.c: the indirect ones may be outdated */
+    struct sw_map project_volumes;       /* project_files.c: by name */
+    struct sw_list project_svcs;         /* project_files.c: those with svc.files */
+    bool stacks_changed; /* project_files.c: what they say of those may be outdated */
     struct node_mark *nodes;
     size_t n_nodes, cap_nodes;
     struct sw_map live_tasks; /* node key -> the number of its tasks that have not ended */

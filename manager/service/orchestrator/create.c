@@ -44,7 +44,8 @@ void task_create(struct orch_step *x, const struct svc *s, const struct task_pla
     t->slot = plan->slot;
     t->node = plan->node;
     t->spec_version = plan->spec_version != 0 ? plan->spec_version : s->msg->spec_version;
-    t->desired = s->dependencies != NULL ? SWARM__V1__TASK_STATE__TASK_READY : plan->desired;
+    t->desired = s->dependencies != NULL || s->files != NULL ? SWARM__V1__TASK_STATE__TASK_READY
+                                                             : plan->desired;
     t->start_after_ns = (uint64_t)plan->start_after_ns;
     t->replaces = plan->replaces;
     t->by_update = plan->by_update;

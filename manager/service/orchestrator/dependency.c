@@ -14,6 +14,7 @@
 #include "manager/view/service_labels.h"
 #include "manager/view/spec_compare.h"
 #include "manager/view/spec_history.h"
+#include "manager/view/stack/stack.h"
 #include "manager/view/status.h"
 #include "manager/view/update/attempt.h"
 #include "manager/volume/replicated/tasks.h"
@@ -260,6 +261,19 @@ static bool is_running(const Swarm__V1__Task *t)
     return status_wanted(t) && status_state(t) == TASK(RUNNING);
 }
 
+/* True if the stack of @s is leaving the revision that @s has. The step that @s needs may never have run. */
+static bool is_being_withdrawn(const struct orch_step *x, struct svc *s)
+{
+    const Swarm__V1__StackMember *m = s->msg != NULL ? stack_member(x->view, s->msg) : NULL;
+    const Swarm__V1__Stack *stack = m != NULL ? stack_find(x->view, m->stack) : NULL;
+
+    if (stack == NULL || stack->attempt->phase == STACK_PHASE(DONE) ||
+        stack_target_has(x->view, stack, m->item, true))
+        return false;
+    cache_wake_svc(x->o, s, step_later(x->now_ns, SW_NS_PER_S)); /* only the stack may change */
+    return true;
+}
+
 static struct condition_state read_state(struct orch_step *x, const struct dependency *d)
 {
     const struct sw_dependency *on = &d->on;
@@ -270,8 +284,10 @@ static struct condition_state read_state(struct orch_step *x, const struct depen
     if (s == NULL)
         return state;
     state.service = s->key;
-    if (step_is_skipped(s))
-        return (struct condition_state){ .service = s->key, .met = true, .met_by_clean = true };
+    if (step_is_skipped(s)) {
+        state.met = state.met_by_clean = on->optional || !is_being_withdrawn(x, d->dependent);
+        return state;
+    }
     if (d->indirect && (s->msg->stopped_ns != 0 || deployed_ns(x, d->dependent) == 0))
         return state;
     state.rolled_back = must_complete(on) && is_rolled_back(x, s, d->dependent);
@@ -457,20 +473,6 @@ static void format_reason(const struct dependency *d, char out[REASON_MAX])
                    awaited_event(d));
 }
 
-/* Only a READY task gets a reason. Before that, the status belongs to the scheduler and the node. */
-static void set_reason(struct slot_eval *v, struct entry *e, enum sw_task_reason reason,
-                       const char *text)
-{
-    Swarm__V1__Task *t;
-
-    if (status_state(e->t) != TASK(READY) || strcmp(e->t->status->err, text) == 0)
-        return;
-    t = txn_edit_task(v->x->txn, e->vt);
-    (void)status_write(t, TASK(READY), v->x->now_ns, "prepared", text);
-    t->status->reason = reason;
-    e->t = t;
-}
-
 bool dependency_holds(struct slot_eval *v, struct entry *e)
 {
     const struct dependency *d = first_unmet(v, e);
@@ -478,11 +480,11 @@ bool dependency_holds(struct slot_eval *v, struct entry *e)
 
     if (d == NULL) {
         if (sw_reason_is_dependency(status_reason(e->t)))
-            set_reason(v, e, SW_REASON_NONE, "");
+            slot_set_reason(v, e, SW_REASON_NONE, "");
         return false;
     }
     format_reason(d, reason);
-    set_reason(v, e, reason_of(d), reason);
+    slot_set_reason(v, e, reason_of(d), reason);
     return true;
 }
 
@@ -701,6 +703,18 @@ enum dependency_outcome dependency_outcome(struct orch_step *x, struct svc *s,
         return d->state.rolled_back ? DEPENDENCY_ROLLED_BACK : DEPENDENCY_FAILED;
     }
     return outcome;
+}
+
+enum dependency_outcome dependency_own_outcome(struct orch_step *x, struct svc *s)
+{
+    char failure[FAILURE_MAX];
+
+    if (step_is_skipped(s) || replicas_of(s) == 0 || has_completed(x, s, false))
+        return DEPENDENCY_COMPLETED;
+    return s->msg->stopped_ns != 0 || has_final_failure(x, s) ||
+                   dependency_outcome(x, s, failure) >= DEPENDENCY_FAILED
+               ? DEPENDENCY_FAILED
+               : DEPENDENCY_PENDING;
 }
 
 /* ---- the cache ------------------------------------------------------------------------------- */

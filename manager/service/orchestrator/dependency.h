@@ -13,8 +13,8 @@
  *              with status 0
  *
  * A dependency with no replicas meets every condition, and so does a migration that the rollback of a stack
- * has restored (Service.skipped_version). An optional one also does if it does not exist
- * or a task of it has failed. Two kinds of task differ:
+ * has restored (Service.skipped_version), except for the services of the revision that is left. An optional one also
+ * does if it does not exist or a task of it has failed. Two kinds of task differ:
  *
  * - A task of a rolling update counts only the dependency's tasks of its current specification, so
  *   that two services which are updated together are updated in order.
@@ -28,7 +28,7 @@
  * update's task is removed, and the slot counts as outdated again when the restarted one runs. If a
  * dependency has failed to complete, a new slot gets the version that the service runs. The update
  * fails when the dependency has no attempt left or is rolled back. If that pauses it, it continues
- * once the dependency has completed.
+ * once the dependency has completed. A pending step that changes the service's files is an exception: see project_files.h.
  *
  * A new version also waits for the services that its dependencies need to complete, unless they are
  * missing or stopped. Otherwise it would start if the service in between is unchanged or rolled back.
@@ -61,6 +61,9 @@ enum dependency_outcome {
  * once a task of the current specification has started. */
 enum dependency_outcome dependency_outcome(struct orch_step *x, struct svc *s,
                                            char failure[FAILURE_MAX]);
+
+/** dependency_own_outcome() - whether @s itself has completed, or will not without the user. Never DEPENDENCY_ROLLED_BACK. */
+enum dependency_outcome dependency_own_outcome(struct orch_step *x, struct svc *s);
 
 /** dependency_release() - free svc.dependencies and unlink svc.dependents, before @s is freed. */
 void dependency_release(struct svc *s);

@@ -8,6 +8,7 @@
  * A failed move therefore never restarts a task or uses up a restart attempt. */
 #include "common/rules/service/placement.h"
 #include "manager/service/orchestrator/dependency.h"
+#include "manager/service/orchestrator/project_files.h"
 #include "manager/service/orchestrator/step.h"
 #include "manager/view/exclusive.h"
 #include "manager/view/node/reboot.h"
@@ -137,7 +138,8 @@ bool move_evaluate(struct slot_eval *v)
     if (m.next == NULL)
         create_replacement(v, m.old);
     else if (m.next->t->desired == SWARM__V1__TASK_STATE__TASK_READY &&
-             !dependency_holds(v, m.next) && is_start_first(v, m.old))
+             !dependency_holds(v, m.next) && is_start_first(v, m.old) &&
+             !project_files_hold(v, m.next))
         slot_desire(v->x, m.next, SWARM__V1__TASK_STATE__TASK_RUNNING);
     v->slot->class = SLOT_LIVE;
     return true;

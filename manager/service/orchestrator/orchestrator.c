@@ -7,6 +7,7 @@
 #include "common/base/macro.h"
 #include "manager/service/orchestrator/cron.h"
 #include "manager/service/orchestrator/dependency.h"
+#include "manager/service/orchestrator/project_files.h"
 #include "manager/service/orchestrator/step.h"
 
 #define SLOTS_PER_TURN 128
@@ -201,6 +202,7 @@ static void look_at_svc(struct orch_step *x, struct svc *s)
             cache_drop_svc(x->o, s);
         return;
     }
+    project_files_read_step(x, s);
     if (step_is_skipped(s)) {
         relation_prune_history(x, s);
         return;
@@ -259,6 +261,7 @@ int64_t orchestrator_step(struct orchestrator *o, const struct view *v, int64_t 
     (void)cache_run_timers(o, now_ns);
     check = cron_watch_clock(&x);
     dependency_find_indirect(&x);
+    project_files_read_stacks(&x);
     run_phase(&x, look_at_nodes);
     run_phase(&x, look_at_slots);
     run_phase(&x, look_at_svcs);

@@ -15,6 +15,7 @@
  *   job.c        completions are missing
  *   cron.c       a scheduled run of a job is due, or has ended
  *   dependency.c a task must wait for other services
+ *   project_files.c  tasks with one project volume have different files
  *   first_start.c  a new service has a deadline
  *   move.c       the scheduler wants a running task on another node
  *   volume_move.c  a task's volumes are being moved to another node

@@ -24,6 +24,7 @@
 #include "common/base/alloc.h"
 #include "manager/service/orchestrator/cron.h"
 #include "manager/service/orchestrator/dependency.h"
+#include "manager/service/orchestrator/project_files.h"
 #include "manager/service/orchestrator/step.h"
 #include "manager/service/scheduler/volume_drain.h"
 #include "manager/view/exclusive.h"
@@ -108,6 +109,20 @@ void slot_desire(struct orch_step *x, struct entry *e, Swarm__V1__TaskState desi
     if (t == NULL)
         return;
     t->desired = desired;
+    e->t = t;
+}
+
+void slot_set_reason(struct slot_eval *v, struct entry *e, enum sw_task_reason reason,
+                     const char *text)
+{
+    Swarm__V1__Task *t;
+
+    if (status_state(e->t) != SWARM__V1__TASK_STATE__TASK_READY ||
+        strcmp(e->t->status->err, text) == 0)
+        return;
+    t = txn_edit_task(v->x->txn, e->vt);
+    (void)status_write(t, SWARM__V1__TASK_STATE__TASK_READY, v->x->now_ns, "prepared", text);
+    t->status->reason = reason;
     e->t = t;
 }
 
@@ -326,7 +341,8 @@ static void evaluate_replicas(struct slot_eval *v, bool may_create)
     const struct entry *next;
     struct live l;
 
-    if (may_create)
+    project_files_replace(v, may_create);
+    if (may_create && !v->created && !project_files_await_step(v->x, v->svc))
         dependency_keep_version(v);
     if (v->created)
         return;
@@ -491,6 +507,7 @@ void slot_evaluate(struct orch_step *x, struct slot *slot)
         if (v.e[i].unfit && !enforce_is_gradual(s, &v.e[i]))
             enforce_reject(x, &v.e[i]);
     }
+    project_files_decide(&v);
     if (s->msg == NULL)
         stop_all(&v, SWARM__V1__TASK_STATE__TASK_REMOVE);
     else if (step_is_skipped(s) && s->msg->stopped_ns == 0)

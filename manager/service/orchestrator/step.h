@@ -81,6 +81,9 @@ static inline bool step_is_skipped(const struct svc *s)
 void slot_evaluate(struct orch_step *x, struct slot *slot);
 /** slot_desire() - raise a task's desired state; a lower one is ignored. */
 void slot_desire(struct orch_step *x, struct entry *e, Swarm__V1__TaskState desired);
+/** slot_set_reason() - say why @e waits, if it is READY. Before that, its status belongs to the scheduler and the node. */
+void slot_set_reason(struct slot_eval *v, struct entry *e, enum sw_task_reason reason,
+                     const char *text);
 /** slot_entries() - the tasks of a slot. @out: returned, sw_free(). Return: their number. */
 uint32_t slot_entries(struct orch_step *x, const struct slot *slot, struct entry **out);
 /** slot_judge() - true if @e is wanted and live on an eligible node. A task that has ended is told

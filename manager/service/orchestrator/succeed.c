@@ -12,6 +12,7 @@
 #include "common/rules/service/project_labels.h"
 #include "common/rules/service/volume_name.h"
 #include "manager/service/orchestrator/dependency.h"
+#include "manager/service/orchestrator/project_files.h"
 #include "manager/service/orchestrator/step.h"
 #include "manager/view/service_labels.h"
 #include "manager/volume/local_volume.h"
@@ -124,5 +125,6 @@ void promote(struct slot_eval *v, struct entry *e)
         if (is_in_the_way(v, &v->e[i], e))
             return;
     }
-    slot_desire(v->x, e, slot_running(v->svc));
+    if (!project_files_hold(v, e))
+        slot_desire(v->x, e, slot_running(v->svc));
 }

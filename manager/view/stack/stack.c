@@ -85,6 +85,17 @@ const Swarm__V1__StackService *stack_service_at(const struct view *v,
     return stack_service(v, i < m->n_services ? m->services[i] : m->kept[i - m->n_services]);
 }
 
+bool stack_target_has(const struct view *v, const Swarm__V1__Stack *s, uint64_t item, bool or_kept)
+{
+    const Swarm__V1__StackManifest *m = stack_manifest(v, s, s->target);
+
+    for (size_t i = 0; i < m->n_services + (or_kept ? m->n_kept : 0); i++) {
+        if ((i < m->n_services ? m->services[i] : m->kept[i - m->n_services]) == item)
+            return true;
+    }
+    return false;
+}
+
 static void add_images(const struct view *v, const Swarm__V1__StackManifest *m, struct sw_strs *out)
 {
     for (size_t i = 0; i < m->n_services + m->n_kept; i++) {

@@ -31,7 +31,7 @@ static struct {
     unsigned link_in; /* the same, until a task replaces files/d with a link */
     unsigned seed;
     uint32_t uid;
-    bool read_only, offline, check_only;
+    bool read_only, offline, check_only, is_outdated;
     const char *mount_point;
     size_t kept, data;
     char kept_first[128];
@@ -142,6 +142,7 @@ static int update_at(const char *subpath, const char *words)
                                 .uid = t.uid,
                                 .gid = getgid(),
                                 .read_only = t.read_only,
+                                .is_outdated = t.is_outdated,
                                 .check_only = t.check_only };
     int r;
 
@@ -233,6 +234,27 @@ static void nested_subpaths_delete_only_their_own_files(void **state)
     assert_int_equal(update_at("files/d", "/ /a=1 /key=1"), 0);
     assert_string_equal(get("v/files/d/a"), "=1");
     assert_false(has_data());
+}
+
+static void outdated_archive_only_adds_what_the_volume_never_had(void **state)
+{
+    (void)state;
+    assert_int_equal(update_at("files/d", "/ /a=2 /e /e/a=2"), 0);
+    t.is_outdated = t.offline = true;
+    t.mount_point = "files/d/point";
+    assert_int_equal(update_at("files/d", "/ /a=1"), 0);
+    assert_int_equal(update_at("files/d/e", "/ /a=1 /old=1"), 0);
+    assert_int_equal(mkdir("v/files/d/point", 0755), 0);
+    assert_int_equal(update_at("files", "/ /b=1 /d /d/a=1"), PROJECT_NEEDS_ARCHIVE);
+    t.offline = false;
+    update("/ /b=1 /d /d/a=1");
+    assert_string_equal(get("v/files/b"), "=1");
+    assert_string_equal(get("v/files/d/a"), "=2");
+    assert_string_equal(get("v/files/d/e/old"), "-");
+    assert_false(has_data());
+    t.is_outdated = false;
+    update("/ /b=1 /d /d/a=1");
+    assert_string_equal(get("v/files/d/a"), "=1");
 }
 
 static void first_unprivileged_writer_becomes_the_owner(void **state)
@@ -681,6 +703,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(installed_version_needs_no_archive),
         TEST(nested_subpaths_delete_only_their_own_files),
+        TEST(outdated_archive_only_adds_what_the_volume_never_had),
         TEST(first_unprivileged_writer_becomes_the_owner),
         TEST(modes_and_mount_points_are_not_data),
         TEST(single_file_gets_its_inode_back_in_a_rollback),
