@@ -110,6 +110,8 @@ void oracle_turn(struct oracle *o, const struct view_task *vt, const Swarm__V1__
         return;
     if (vt->t->volume != NULL && strncmp(vt->t->volume->note, "stopped ", 8) == 0)
         return; /* its volume is moved, or another copy has become current */
+    if (vt->t->n_decides_files > 0 && !vt->t->decides_files[0])
+        return; /* a step may be about to change its files; see system/stack/files.c */
     if (exclusive_task(vt) && vt->t->lease == NULL)
         return; /* its shim has already stopped it */
     sw_list_each(l, &vt->service->tasks)

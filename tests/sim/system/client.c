@@ -30,6 +30,8 @@ struct call {
     struct sw_buf response;
 };
 
+static struct call *last_call;
+
 static void finish(struct call *c, int status)
 {
     json_t *body;
@@ -155,6 +157,7 @@ void client_call(struct node *n, json_t *body, client_done *done, void *arg, con
     va_start(ap, target_format);
     (void)vsnprintf(c->target, sizeof(c->target), target_format, ap);
     va_end(ap);
+    last_call = c;
     c->node = n;
     c->process = n->manager_process;
     c->method = method;
@@ -167,6 +170,13 @@ void client_call(struct node *n, json_t *body, client_done *done, void *arg, con
     c->poll = sim_post(NULL, POLL_NS, on_poll, c);
     if (c->process != NULL)
         (void)sim_post(c->process, sim_spread(SIM_US(20), SIM_MS(1)), on_request, c);
+}
+
+void client_cut_last_call(void)
+{
+    if (last_call->process != NULL && !last_call->process->dead)
+        (void)sim_post(last_call->process, 0, on_disconnect, last_call);
+    finish(last_call, 0);
 }
 
 struct node *client_any_manager(void)

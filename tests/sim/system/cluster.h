@@ -187,6 +187,8 @@ typedef void client_done(void *arg, int status, json_t *body);
  * @done: called once, later; may be NULL. */
 void client_call(struct node *n, json_t *body, client_done *done, void *arg, const char *method,
                  const char *target_format, ...) __attribute__((format(printf, 6, 7)));
+/** client_cut_last_call() - close its connection now, unless it has its response. */
+void client_cut_last_call(void);
 struct node *client_any_manager(void);
 
 /* registers.c */

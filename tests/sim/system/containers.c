@@ -18,6 +18,7 @@
 #include "tests/sim/system/autoscale.h"
 #include "tests/sim/system/cluster.h"
 #include "tests/sim/system/combination/load.h"
+#include "tests/sim/system/stack/files.h"
 #include "tests/sim/system/volume/tasks.h"
 #include "tests/sim/system/wrap.h"
 
@@ -145,7 +146,8 @@ static void check_files(const struct ctr *c)
     size_t n;
     const struct container_file *files = c->ops->files(c->arg, &n);
 
-    check_secret_files(c->task, files, n);
+    if (files_of(c->spec->container) == 0)
+        check_secret_files(c->task, files, n);
 }
 
 void ctr_files_ready(struct ctr *c, const struct sw_err *err)
@@ -168,7 +170,7 @@ static void ask_for_files(void *arg)
     struct sw_err err;
     int r = SW_E_INVALID;
 
-    /* The files of a project would need a file system. */
+    /* Only stack/files.c simulates the files of a project. */
     if (!behaves(c, "missing"))
         r = cluster.plan.volumes ? CTR_NO_FILES : c->ops->ask_files(c->arg, &err);
     c->next = NULL;
@@ -193,11 +195,11 @@ static void on_fetched(void *arg)
     struct ctr *c = arg;
     struct sw_err err;
 
-    if (!has_plugin_volume(c) || behaves(c, "missing")) {
+    if ((!has_plugin_volume(c) && files_of(c->spec->container) == 0) || behaves(c, "missing")) {
         ask_for_files(c);
         return;
     }
-    if (!agent_has_volume_plugin(c->table->node))
+    if (has_plugin_volume(c) && !agent_has_volume_plugin(c->table->node))
         sim_fail("C9: task %llu is on a node without its volume plugin",
                  (unsigned long long)c->task);
     c->next = NULL;
@@ -236,6 +238,8 @@ static void on_trouble(void *arg)
         c->ops->health(c->arg, false);
     } else if (strstr(c->spec->container->image, "finishes") != NULL) {
         mark_dead(c, behaves(c, "crashes"));
+        if (c->exit.code == 0)
+            files_note_completion(c->spec->container);
         c->ops->ended(c->arg, &c->exit);
     } else if (behaves(c, "exits") || behaves(c, "crashes")) {
         mark_dead(c, behaves(c, "exits") ? 0 : 1);
@@ -278,6 +282,7 @@ static void on_started(void *arg)
     cluster.count.containers++;
     c->stage = CTR_RUNNING;
     c->exit = (struct container_exit){ .started_ns = host_wall_ns(sim.current->host) };
+    files_note_start(c->table->node, c->spec->container);
     watch(c, SIM_MS(100));
     answer(c, CTR_START, 0);
 }
@@ -567,9 +572,15 @@ int ctr_with_layout(struct ctr *ctr,
                     int (*visit)(void *arg, const struct container_spec *spec, struct sw_err *err),
                     void *arg, struct sw_err *err)
 {
-    (void)ctr;
-    (void)visit;
-    (void)arg;
+    const struct container_mount mount = {
+        .type = CONTAINER_MOUNT_BIND, .source = FILES_VOLUME, .target = "/app", .subpath = "files"
+    };
+    const struct container_spec spec = { .lower = (const char *const[]){ NULL },
+                                         .mounts = &mount,
+                                         .mounts_len = 1 };
+
+    if (files_of(ctr->spec->container) != 0)
+        return visit(arg, &spec, err);
     return sw_err_set(err, SW_E_UNSUPPORTED, "simulated containers have no file system");
 }
 

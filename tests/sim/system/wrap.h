@@ -42,6 +42,10 @@ WRAP(crypto_sign_verify_detached);
 /* libuv.c */
 WRAP(sw_work_queue);
 
+/* stack/files.c */
+WRAP(sw_work_start);
+WRAP(sw_work_abandon);
+
 /* network.c */
 WRAP(getsockopt);
 WRAP(setsockopt);
