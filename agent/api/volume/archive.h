@@ -19,7 +19,7 @@ http_handler volume_on_import;
 /** volume_on_check_project() - respond with the files with data that the archive in the body would change, if it
  * were applied to the subpath in the parameter "path". */
 http_handler volume_on_check_project;
-/** volume_on_permit_replacing() - project_permit_replacing() for the parameter "path". */
+/** volume_on_permit_replacing() - project_permit_replacing() for the parameters "path" and "archive". */
 http_handler volume_on_permit_replacing;
 
 /** Decides whether a transfer may go on. Return: 0; < 0 fails it. */

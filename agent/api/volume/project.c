@@ -5,22 +5,25 @@
 #include "agent/api/volume/archive.h"
 #include "agent/volume/local.h"
 #include "agent/volume/project/project.h"
+#include "common/base/id.h"
 #include "common/base/text.h"
 #include "common/io/work.h"
 
 #define DEADLINE_MS 60000
 
 struct job {
-    struct project_update update; /* without check_only, its subpath may be replaced */
+    struct project_update update;     /* without check_only, its subpath may be replaced */
+    uint8_t archive[SW_SHA256_BYTES]; /* with which it may be */
     struct sw_work *work;
 };
 
 static int run(void *data, struct sw_err *err)
 {
-    struct project_update *u = &((struct job *)data)->update;
+    struct job *job = data;
+    struct project_update *u = &job->update;
 
     return u->check_only ? project_update(u, err)
-                         : project_permit_replacing(u->volume, u->subpath, err);
+                         : project_permit_replacing(u->volume, u->subpath, job->archive, err);
 }
 
 static void free_job(void *data)
@@ -56,6 +59,8 @@ static void start(struct http_request *req, const struct agent_api *a, bool chec
 {
     const struct local_volume *v = local_volume_find(a->volumes, http_arg(req, "name"));
     const char *path = http_query(req, "path");
+    const char *hex = http_query(req, "archive");
+    uint8_t digest[SW_SHA256_BYTES] = { 0 };
     struct sw_work_ops ops = { run, on_done, free_job, NULL, req, DEADLINE_MS, "read a volume" };
     struct sw_err err;
     struct job *job;
@@ -67,6 +72,11 @@ static void start(struct http_request *req, const struct agent_api *a, bool chec
         http_reply_error(req, 400, "path must be " SW_PROJECT_ROOT " or lie below it");
         return;
     }
+    if (!check_only && (hex == NULL || strlen(hex) != 2 * sizeof(digest) ||
+                        !sw_hex_parse(hex, digest, sizeof(digest)))) {
+        http_reply_error(req, 400, "archive must be a SHA-256 in hex");
+        return;
+    }
     if (v == NULL) {
         http_reply_error(req, 409, "node %s does not have this volume", a->hostname);
         return;
@@ -75,6 +85,7 @@ static void start(struct http_request *req, const struct agent_api *a, bool chec
     job->update.volume = sw_strdup(v->path);
     job->update.subpath = sw_strdup(path);
     job->update.check_only = check_only;
+    memcpy(job->archive, digest, sizeof(digest));
     sw_buf_add(&job->update.archive, archive, len);
     if (sw_buf_failed(&job->update.archive)) {
         (void)sw_err_set(&err, SW_E_UNAVAILABLE, "out of memory");

@@ -11,10 +11,12 @@
 #include "agent/sandbox/core/copy_tree.h"
 #include "agent/volume/project/priv.h"
 #include "common/base/alloc.h"
+#include "common/base/fd.h"
 
-#define HEAD_BYTES   8000        /* Git looks as far for a zero byte */
-#define PERMISSION_S (24 * 3600) /* in case the deploy fails before a task starts */
-#define FOUND        1
+#define HEAD_BYTES           8000        /* Git looks as far for a zero byte */
+#define PERMISSION_S         (24 * 3600) /* in case the deploy fails before a task starts */
+#define PERMISSION_BYTES_MAX 4096
+#define FOUND                1
 
 const char *const project_journal_suffixes[] = { "-wal", "-shm", "-journal", ".wal", NULL };
 
@@ -93,28 +95,52 @@ char *project_permission_name(const char *path)
     return sw_asprintf(SW_PROJECT_RECORDS "/replace-%" PRIx64, sw_hash_bytes(path, strlen(path)));
 }
 
-bool project_may_replace(const struct project_volume *v, const char *path)
+/* The file has the digests of the permitted archives, since several mounts may have the path. It gives none if it has expired. */
+static void read_permission(int root, const char *name, struct sw_buf *digests)
 {
-    SW_CLEANUP(sw_free_ptr) char *name = project_permission_name(path);
     PROJECT_FILE(f);
 
-    return project_file_open(&f, v->root, name) == 0 && f.st.st_mode != 0 &&
-           time(NULL) - f.st.st_mtime < PERMISSION_S;
+    if (project_file_open(&f, root, name) < 0 || !S_ISREG(f.st.st_mode) ||
+        time(NULL) - f.st.st_mtime >= PERMISSION_S ||
+        project_file_read(&f, PERMISSION_BYTES_MAX, digests) < 0)
+        sw_buf_fini(digests);
 }
 
-int project_permit_replacing(const char *volume, const char *path, struct sw_err *err)
+bool project_may_replace(const struct project_volume *v, const char *path,
+                         const struct sw_buf *archive)
 {
     SW_CLEANUP(sw_free_ptr) char *name = project_permission_name(path);
+    SW_CLEANUP(sw_buf_fini) struct sw_buf digests = SW_BUF_INIT;
+    uint8_t digest[SW_SHA256_BYTES];
+
+    read_permission(v->root, name, &digests);
+    if (digests.len == 0)
+        return false;
+    sw_sha256(sw_buf_str(archive), archive->len, digest);
+    return memmem(digests.data, digests.len, digest, sizeof(digest)) != NULL;
+}
+
+int project_permit_replacing(const char *volume, const char *path,
+                             const uint8_t archive[SW_SHA256_BYTES], struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *name = project_permission_name(path);
+    SW_CLEANUP(sw_buf_fini) struct sw_buf digests = SW_BUF_INIT;
     SW_CLEANUP(sw_close_ptr) int root = open(volume, O_PATH | O_DIRECTORY | O_CLOEXEC);
     SW_CLEANUP(sw_close_ptr)
     int records = root < 0 ? -errno : project_open_dir(root, SW_PROJECT_RECORDS);
     SW_CLEANUP(sw_close_ptr) int fd = -1;
+    int r;
 
     if (records < 0)
         return sw_err_errno(err, -records, "open the volume");
+    read_permission(root, name, &digests);
+    if (digests.len + SW_SHA256_BYTES >= PERMISSION_BYTES_MAX)
+        sw_buf_fini(&digests);
+    sw_buf_add(&digests, archive, SW_SHA256_BYTES);
     (void)unlinkat(records, basename(name), 0);
     fd = openat(records, basename(name), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    if (fd < 0 || fsync(records) < 0)
-        return sw_err_errno(err, errno, "write to the volume");
-    return 0;
+    r = fd < 0 ? -errno : sw_write_all(fd, digests.data, digests.len);
+    if (r == 0 && (fsync(fd) < 0 || fsync(records) < 0))
+        r = -errno;
+    return r < 0 ? sw_err_errno(err, -r, "write to the volume") : 0;
 }

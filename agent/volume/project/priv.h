@@ -109,8 +109,9 @@ extern const char *const project_journal_suffixes[]; /* ends with NULL */
 /** project_holds_data() - whether changing @path to @next, or deleting it if that is NULL, could destroy a database. */
 bool project_holds_data(struct project_volume *v, const char *path,
                         const struct project_item *next);
-/** project_may_replace() - whether project_permit_replacing() applies to @path. */
-bool project_may_replace(const struct project_volume *v, const char *path);
+/** project_may_replace() - whether project_permit_replacing() applies to @path and @archive. */
+bool project_may_replace(const struct project_volume *v, const char *path,
+                         const struct sw_buf *archive);
 /** project_permission_name() - the file that records this, for sw_free(). */
 char *project_permission_name(const char *path);
 

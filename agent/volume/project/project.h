@@ -10,6 +10,7 @@
 
 #include "common/base/buf.h"
 #include "common/base/strs.h"
+#include "common/crypto/secret.h"
 #include "common/project/mount.h"
 
 #define PROJECT_KEPT "kept" /* a directory beside SW_PROJECT_ROOT */
@@ -42,8 +43,9 @@ struct project_update {          /* owns its members; release with project_updat
 int project_update(struct project_update *u, struct sw_err *err);
 void project_update_fini(struct project_update *u);
 /** project_permit_replacing() - let the next update that changes @path in the directory @volume do so although it
- * holds data. Return: 0; -errno. */
-int project_permit_replacing(const char *volume, const char *path, struct sw_err *err);
+ * holds data, if its archive has the SHA-256 @archive. Return: 0; -errno. */
+int project_permit_replacing(const char *volume, const char *path,
+                             const uint8_t archive[SW_SHA256_BYTES], struct sw_err *err);
 
 /** project_has_records() - whether project_update() has been used on the directory @volume. */
 bool project_has_records(const char *volume);

@@ -166,7 +166,7 @@ static bool is_protected(struct update *x, const char *path, const struct projec
 
     if (!project_holds_data(&x->v, path, next))
         return false;
-    permitted = !x->u->check_only && project_may_replace(&x->v, path);
+    permitted = !x->u->check_only && project_may_replace(&x->v, path, &x->u->archive);
     sw_strs_add(permitted ? &x->replaced : &x->u->data, path);
     return !permitted;
 }

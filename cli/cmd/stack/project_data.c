@@ -5,7 +5,9 @@
 
 #include "cli/base/text.h"
 #include "cli/cmd/stack/project_inputs.h"
+#include "common/base/id.h"
 #include "common/base/macro.h"
+#include "common/crypto/secret.h"
 #include "common/rules/service/project_files.h"
 
 #define NAMED_MAX 20 /* files in one refusal */
@@ -41,6 +43,17 @@ static char *url_of(const json_t *copy, const char *action, const char *path)
     url_path(&url, "/volumes/", js_str(copy, "Name"), action);
     url_query(&url, "path", path);
     return cli_take(&url);
+}
+
+static char *permit_url(const json_t *copy, const char *path, const struct sw_buf *tar)
+{
+    SW_CLEANUP(sw_free_ptr) char *url = url_of(copy, "/permit-replacing", path);
+    uint8_t digest[SW_SHA256_BYTES];
+    char hex[2 * SW_SHA256_BYTES + 1];
+
+    sw_sha256(sw_buf_str(tar), tar->len, digest);
+    sw_hex(digest, sizeof(digest), hex);
+    return cli_printf("%s&archive=%s", url, hex);
 }
 
 /* @out: the paths in the volume. */
@@ -130,9 +143,11 @@ bool project_data_check(struct deploy *d, const struct project_tree *t, const js
         {
             const char *rest = project_below(SW_PROJECT_ROOT, js_text(each));
             SW_CLEANUP(sw_free_ptr) char *path = project_join(root, rest != NULL ? rest : "");
-            SW_CLEANUP(sw_free_ptr) char *url = url_of(copy, "/permit-replacing", js_text(each));
+            SW_CLEANUP(sw_free_ptr)
+            char *url =
+                project_data_may_replace(d, path) ? permit_url(copy, js_text(each), &a->tar) : NULL;
 
-            if (project_data_may_replace(d, path))
+            if (url != NULL)
                 js_append_str(js_arr(d->wanted, "permits"), url);
             else if (!project_is_declined(t, path))
                 sw_strs_insert(&refused, path);

@@ -406,12 +406,34 @@ static void journal_protects_its_database_but_no_other_kind_of_file(void **state
     assert_string_equal(get("v/files/new"), "=~2");
 }
 
+static void permit(const char *path, const char *words)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf archive = SW_BUF_INIT;
+    uint8_t digest[SW_SHA256_BYTES];
+
+    pack(words, &archive);
+    sw_sha256(archive.data, archive.len, digest);
+    assert_int_equal(project_permit_replacing("v", path, digest, &t.err), 0);
+}
+
+static void permission_of_a_refused_deploy_does_not_apply_to_a_rollback(void **state)
+{
+    (void)state;
+    update("/ /db=~2");
+    put("v/files/db", "~rows");
+    permit("files/db", "/ /db=~3");
+    update("/ /db=~1");
+    update("/");
+    assert_string_equal(get("v/files/db"), "=~rows");
+}
+
 static void permission_replaces_a_database_and_its_journal_once(void **state)
 {
     (void)state;
     update("/ /db=~1");
     put("v/files/db-wal", "rows");
-    assert_int_equal(project_permit_replacing("v", "files/db", &t.err), 0);
+    permit("files/db", "/ /db=~2");
+    permit("files/db", "/ /db=~1");
     t.check_only = true;
     update("/ /db=~2 /new=1");
     assert_int_equal(t.data, 1);
@@ -712,6 +734,7 @@ int main(void)
         TEST(untracked_files_stay_in_a_volume_with_data),
         TEST(written_binary_file_is_neither_replaced_nor_deleted),
         TEST(journal_protects_its_database_but_no_other_kind_of_file),
+        TEST(permission_of_a_refused_deploy_does_not_apply_to_a_rollback),
         TEST(permission_replaces_a_database_and_its_journal_once),
         TEST(unsent_path_stays_as_it_is),
         TEST(imported_directory_is_moved_to_the_root_despite_interruptions),
