@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "agent/container/layout.h"
+#include "agent/container/monitor/listening.h"
 #include "agent/volume/volume.h"
 #include "manager/view/status.h"
 #include "proto/pb.h"
@@ -704,4 +705,17 @@ int ctr_keep_volumes(const struct ctr *c, bool own, struct sw_err *err)
     (void)own;
     (void)err;
     return 0;
+}
+
+struct ctr_listening_query *
+ctr_listening_query(const struct ctr *ctr,
+                    void (*done)(void *arg, const struct ctr_listening *found), void *arg)
+{
+    (void)ctr, (void)done, (void)arg;
+    return NULL; /* as with the host's network */
+}
+
+void ctr_listening_cancel(struct ctr_listening_query *q)
+{
+    (void)q;
 }
