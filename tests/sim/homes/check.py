@@ -22,10 +22,13 @@ from oracle import Violation, require
 DATA = Volume("data")
 UPLOADS = Volume("uploads", ties_when_written=True)
 CACHE = Volume("cache", ties_when_written=True)
+QUEUE = Volume("queue", ties_when_written=True, of_image=True)
 DB = Replica("db.1", (DATA,))
 WEB = Replica("web.1", (UPLOADS,))
 READER = Replica("reader.1", (DATA,), read_only=True)
 APP = Replica("app.1", (DATA, UPLOADS))
+REDIS = Replica("redis.1", (QUEUE,))
+SPREAD = tuple(Replica(f"spread.{slot}", (Volume("data", slot),)) for slot in (1, 2))
 
 LAYOUTS = (
     (DB,),
@@ -35,7 +38,8 @@ LAYOUTS = (
     (APP,),
     (DB, WEB, APP),
     (WEB, Replica("worker.1", (CACHE,)), Replica("job.1", (CACHE, UPLOADS))),
-    tuple(Replica(f"spread.{slot}", (Volume("data", slot),)) for slot in (1, 2)),
+    (REDIS,),
+    SPREAD,
     tuple(Replica(f"spread.{slot}", (Volume("data", slot), Volume("cache", slot, True))) for slot in (1, 2)),
 )
 
@@ -171,6 +175,45 @@ def import_without_a_session_holds(cluster: Cluster) -> None:
     cluster.import_archive(DATA, 1)
 
 
+def import_without_a_slot_holds_no_replica(cluster: Cluster) -> None:
+    cluster.run(SPREAD[0], 0)
+    cluster.run(SPREAD[1], 1)
+    cluster.remove(2)
+    cluster.import_archive(DATA, 2)
+    cluster.connect(2)
+    expect(cluster, SPREAD[0].volumes[0], 0)
+    expect(cluster, SPREAD[1].volumes[0], 1)
+
+
+def backup_is_older_than_the_image(cluster: Cluster) -> None:
+    cluster.run(REDIS, 0)
+    cluster.restore(0)
+    cluster.connect(1)
+    cluster.run(REDIS, 1)
+    cluster.connect_all()
+    expect(cluster, QUEUE, 0)
+
+
+def first_task_is_replaced_before_it_reports(cluster: Cluster) -> None:
+    cluster.launch(REDIS, 0)
+    cluster.run(REDIS, 1)
+    cluster.write(0, QUEUE)
+    cluster.connect(0)
+    expect(cluster, QUEUE, 0)
+
+
+def reader_is_stopped_when_data_is_reported(cluster: Cluster) -> None:
+    cluster.run(DB, 0)
+    cluster.restore(0)
+    cluster.remove(0)
+    cluster.connect(1)
+    cluster.connect(2)
+    cluster.run(READER, 1)
+    require(cluster.machines[1].running, "the reader has not started")
+    cluster.connect(0)
+    require(not any(task.wanted for task in cluster.manager.tasks.values()), "the reader keeps its empty copy")
+
+
 def backup_is_older_than_the_volume(cluster: Cluster) -> None:
     cluster.run(DB, 0)
     cluster.restore(0)
@@ -290,6 +333,10 @@ DIRECTED: dict[Callable[[Cluster], None], tuple[Fault, ...]] = {
     import_before_a_trial_is_the_home: (),
     import_after_a_trial_needs_a_decision: (),
     import_without_a_session_holds: (Fault.REPORT_CHOOSES, Fault.NO_VETO),
+    import_without_a_slot_holds_no_replica: (),
+    backup_is_older_than_the_image: (Fault.UNKNOWN_IMAGE_STARTS,),
+    first_task_is_replaced_before_it_reports: (Fault.UNKNOWN_IMAGE_STARTS,),
+    reader_is_stopped_when_data_is_reported: (Fault.NO_VETO,),
     backup_is_older_than_the_volume: (Fault.RESTORE_DOES_NOT_WAIT,),
     two_copies_without_a_home_hold: (),
     reader_creates_no_home: (),
@@ -305,7 +352,7 @@ DIRECTED: dict[Callable[[Cluster], None], tuple[Fault, ...]] = {
 
 
 def violation_of(history: Callable[[Cluster], None], fault: Fault | None) -> str | None:
-    cluster = Cluster((DB, WEB, APP), fault)
+    cluster = Cluster((DB, WEB, APP, REDIS, *SPREAD), fault)
     try:
         history(cluster)
         cluster.finish()

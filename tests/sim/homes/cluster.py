@@ -5,7 +5,7 @@ from __future__ import annotations
 import enum
 from collections import Counter
 
-from model import Decision, Fault, Machine, Manager, Reason, Record, Replica, Report, Task, Volume, Wait, Write
+from model import Decision, Fault, Group, Machine, Manager, Reason, Record, Replica, Report, Task, Volume, Wait, Write
 from oracle import Oracle, require
 
 MACHINES = 3
@@ -230,6 +230,12 @@ class Cluster:
         self.oracle.on_restore(self.manager.members)
         self.counts["restore"] += 1
 
+    def _join_by_move(self, group: Group, source: int) -> bool:
+        """Moves the data on the source to the rest of the group. Returns False if that is refused or aborted."""
+        volume = next(volume for volume, home in self.manager.homes(group).items() if home.machine == source)
+        self.move(volume, self.manager.tied_machines(group)[0])
+        return self.manager.homes(group)[volume].machine != source
+
     def follow_advice(self, volume: Volume, preferred: int) -> None:
         """If the volume waits, runs the one command for that wait, and checks that the wait is over."""
         if preferred not in self.manager.up:
@@ -242,6 +248,9 @@ class Cluster:
         if wait.reason is Reason.NOT_REPORTED:
             self.remove(wait.machine)
             require(self.manager.locate(group, preferred) != wait, "node rm has not ended a wait")
+            return
+        if wait.reason is Reason.SPLIT and self._join_by_move(group, wait.machine):
+            require(len(self.manager.tied_machines(group)) == 1, "volume move has not ended a wait")
             return
         candidates = (preferred, wait.machine, *sorted(self.manager.up))
         chosen = next((machine for machine in candidates if self.manager.can_use(group, machine)), None)

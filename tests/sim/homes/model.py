@@ -9,13 +9,15 @@ Rules:
 1. The record names a machine, a copy and a random token before the first writer. A copy is named by its ID and its
    last move. Every task that mounts the volume runs there. Its node checks the ID, and stores the token of a writer in
    the copy before the start. A volume without a home takes its only written copy when a task is placed.
+   The leader learns of an image's VOLUME only from a machine. The assignment of the first task then stands for the
+   home. If rule 4 applies, or an earlier task of the slot has not reported, a task is only prepared, and is replaced.
 2. Only a decision changes the home: a move, "volume use", an import through a manager, or the end of a wait that the
    user has limited. A decision issues a new token. So does a restore of the state, which gives it to the running tasks
    and withdraws the others. A copy is retired only if its data was moved, or was shown to a user who chose other data.
    That lasts until it has another token.
 3. A report can stop tasks, but never chooses a copy. A written copy that is not the home's, and is not retired, holds
-   the group until the next decision. A prune deletes a written copy only if it is retired, and only while the home has
-   its own.
+   the group until the next decision. An import that names no slot holds none of the replicas that are spread. A prune
+   deletes a written copy only if it is retired, and only while the home has its own.
 4. After a restore of the state, nothing is placed until each known machine has reported or has been removed.
 
 Exceptions:
@@ -51,6 +53,7 @@ class Fault(enum.Enum):
     FAILOVER_RETIRES_TOKEN = enum.auto()
     NEW_HOME_KEEPS_RETIRED = enum.auto()
     MOVE_IS_NOT_COMPARED = enum.auto()
+    UNKNOWN_IMAGE_STARTS = enum.auto()
 
 
 class Volume(NamedTuple):
@@ -58,6 +61,7 @@ class Volume(NamedTuple):
     name: str
     slot: int = 0  # 0: all replicas share the home
     ties_when_written: bool = False  # a project volume, an image's VOLUME or a folder
+    of_image: bool = False  # no specification names it; here it is the only volume of its replica
 
 
 class Replica(NamedTuple):
@@ -125,7 +129,7 @@ class Task(NamedTuple):
 
 
 class Reason(enum.Enum):
-    """Why a group waits. "node rm" ends the first wait, and "volume use" each of the others."""
+    """Why a group waits. "node rm" ends the first wait, and "volume use" each of the others. A move also ends SPLIT."""
     NOT_REPORTED = enum.auto()  # rule 4
     HELD = enum.auto()  # rule 3
     SPLIT = enum.auto()  # the group has data on two machines
@@ -238,6 +242,7 @@ class Manager:
     members: frozenset[int] = frozenset()
     up: frozenset[int] = frozenset()
     awaited: frozenset[int] = frozenset()
+    learned: frozenset[Volume] = frozenset()  # the VOLUMEs of images that a machine has reported
 
     # Questions about the records
 
@@ -343,6 +348,8 @@ class Manager:
         """Rule 1: one transaction writes the homes and assigns the task. It replaces the replica's earlier task."""
         group = self.group(replica.volumes[0])
         self.stop([task for task in self.tasks.values() if task.replica == replica])
+        if group[0].of_image and group[0] not in self.learned and not self.homes(group):
+            return self.place_unknown(replica, preferred)
         machine = self.locate(group, preferred)
         if isinstance(machine, Wait):
             if machine.reason is Reason.STOPPING:
@@ -357,6 +364,25 @@ class Manager:
         task = Task(unique(), replica, machine, claims)
         self.tasks[task.id] = task
         return task
+
+    def place_unknown(self, replica: Replica, machine: int) -> Task:
+        """Rule 1, for a task whose volume the leader does not know. The ID and the token are its machine's choice."""
+        may_have_data = bool(self.awaited) or any(task.replica == replica for task in self.tasks.values())
+        starts = not may_have_data or self.fault is Fault.UNKNOWN_IMAGE_STARTS
+        claim = Home(machine, unique(), unique()) if starts else Home(machine, 0, 0)
+        task = Task(unique(), replica, machine, {replica.volumes[0]: claim}, wanted=starts)
+        self.tasks[task.id] = task
+        return task
+
+    def learn_volumes(self, report: Report) -> None:
+        """Rule 1: a task that was free to start gives the VOLUME of its image a home."""
+        tasks = [self.tasks[task_id] for task_id in (report.running | report.ended) & self.tasks.keys()]
+        named = {task.replica.volumes[0] for task in tasks} | {copy.volume for copy in report.copies.values()}
+        for volume in sorted(volume for volume in named - self.learned if volume.of_image):
+            self.learned |= {volume}
+            for task in self.tasks.values():
+                if volume in task.claims and task.claims[volume].id != 0 and self.records[volume].home is None:
+                    self.set_home(volume, task.claims[volume]._replace(token=unique()))
 
     def write_homes(self, replica: Replica, machine: int) -> None:
         """Readers that were placed elsewhere while there was no home are stopped."""
@@ -395,6 +421,7 @@ class Manager:
         self.up |= {machine}
         self.awaited -= {machine}
         self.reports[machine] = report.copies
+        self.learn_volumes(report)
         for task_id in report.running & self.tasks.keys():
             self.tasks[task_id] = self.tasks[task_id]._replace(has_run=True)
         for task_id in report.ended:
