@@ -214,6 +214,20 @@ static bool is_known_by_machine(const struct inventory *x, const struct view_nod
     return false;
 }
 
+/* A home stays with the former node of its machine until that is down, and @node may be removed before then. */
+static void note_data_of_rejoined(const struct inventory *x, const struct view_node *node)
+{
+    const char *name = x->record->name;
+    const Swarm__V1__VolumeCopy *home = volume_copy_of_former_node(x->record, node);
+    const Swarm__V1__NodeVolume *reported = local_volume_on(node, name);
+
+    if (home == NULL || home->node == 0 || home->n_users == 0)
+        return;
+    if (reported != NULL ? reported->content == MOUNT_CONTENT(HAS_DATA)
+                         : folder_is_name(name) && folder_is_written(x->view, node, name, true))
+        volume_copy_on(x->record, home->node)->has_data = true;
+}
+
 static void add_reported(const struct inventory *x)
 {
     SW_CLEANUP(sw_map_fini) struct sw_map known = { 0 };
@@ -230,8 +244,10 @@ static void add_reported(const struct inventory *x)
 
         /* The former node of a machine that has joined again still has its last report. */
         if (sw_map_get(&known, nodes[i]) != NULL ||
-            volume_holders_is_former(x->holders, x->view, machine_of(node), nodes[i]) ||
-            is_known_by_machine(x, node) ||
+            volume_holders_is_former(x->holders, x->view, machine_of(node), nodes[i]))
+            continue;
+        note_data_of_rejoined(x, node);
+        if (is_known_by_machine(x, node) ||
             (folder_is_name(x->record->name) &&
              !folder_is_written(x->view, node, x->record->name, true)))
             continue;

@@ -35,7 +35,7 @@ void volume_check_choice(struct data_volume *v, const struct node *chosen, write
                          bool empty)
 {
     v->chosen_index = view_index(cluster.committed);
-    v->was_chosen = true;
+    v->was_chosen |= !empty;
     for (unsigned i = 0; i < cluster.n_nodes; i++) {
         const write_set here = history_on_machine(v, cluster.nodes[i]);
         const write_set other = here & ~kept & (cluster.nodes[i] == chosen ? v->written : here);

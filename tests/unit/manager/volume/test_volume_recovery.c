@@ -545,6 +545,22 @@ static void machine_that_joins_again_before_it_is_down_does_not_hold_its_own_vol
     assert_runs(db, 1, 0, "rows");
 }
 
+static void write_that_only_a_later_node_of_its_machine_has_reported_ties(void **state)
+{
+    const uint64_t db = deploy(service("db", 1, kind_of(state)));
+    const uint64_t former = n[0];
+
+    task_writes(db, 1, "rows");
+    n[0] = join("n0");
+    switch_on(0);
+    remove_node(0);
+    model_node_remove(&m, former);
+    elapse(6);
+    assert_waits(db, 1, REASON(DOWN), 0, "swarm ");
+    switch_on(0);
+    assert_runs(db, 1, 0, "rows");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -553,6 +569,7 @@ int main(void)
         M(machine_that_joins_again_gets_no_second_home_before_its_former_node_is_down),
         ALL_KINDS(copy_is_not_chosen_on_a_machine_whose_former_node_is_not_down),
         M(home_does_not_stay_with_a_node_whose_join_was_repeated),
+        LATE_KINDS(write_that_only_a_later_node_of_its_machine_has_reported_ties),
         M(other_machine_with_the_same_hostname_is_not_the_home),
         M(machine_that_joins_again_after_a_failover_has_a_diverged_copy),
         M(running_task_survives_a_restore_and_its_node_stores_a_new_token),
