@@ -81,6 +81,25 @@ static int check_volume(const struct use *u, const char *name, struct sw_err *er
     return 0;
 }
 
+/* Replicas that are spread may share the home @from. True if @to has the data of one of them, and the others may have
+ * theirs elsewhere. */
+static bool is_for_one_replica(const Swarm__V1__Volume *record, const Swarm__V1__VolumeCopy *from,
+                               const Swarm__V1__VolumeCopy *to)
+{
+    struct volume_slot slot = { from->users[0]->service, to->slot };
+
+    if (to->n_users > 0 || !to->has_data || to->slot == 0 || from->slot == 0 || from->n_users > 1 ||
+        from->users[0]->n_slots == 1 || !volume_users_have(from->users, 1, slot))
+        return false;
+    for (size_t i = 0; i < record->n_copies; i++) {
+        slot.number = record->copies[i]->slot;
+        if (slot.number != to->slot && volume_copy_holds(record->copies[i]) &&
+            volume_users_have(from->users, 1, slot))
+            return true;
+    }
+    return to->slot != from->slot;
+}
+
 static int switch_users(struct use *u, const Swarm__V1__Volume *record, Swarm__V1__VolumeCopy *from,
                         Swarm__V1__VolumeCopy *to, struct sw_err *err)
 {
@@ -99,6 +118,12 @@ static int switch_users(struct use *u, const Swarm__V1__Volume *record, Swarm__V
                                      s->s->spec->annotations->name, to->has_data ? "" : "an empty ",
                                      folder_noun(record->name), record->name, to->hostname,
                                      from->hostname));
+    }
+    if (is_for_one_replica(record, from, to)) {
+        volume_edit_bind(from, to, (struct volume_slot){ from->users[0]->service, to->slot });
+        if (from->slot == to->slot)
+            from->slot = from->users[0]->slots[0];
+        return 0;
     }
     volume_decide_leave(from, to);
     /* Whatever it had, the other copies are now judged by the slots that have left it. */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * Why a task waits for a home, and the commands and labels that end the wait. */
 #include "manager/storage/move/transfer.h"
+#include "manager/volume/edit.h"
 #include "manager/volume/moving_volume.h"
 #include "tests/unit/manager/volume/defaults.h"
 #include "tests/unit/manager/volume/machines.h"
@@ -456,6 +457,44 @@ static void use_with_from_changes_only_that_replica(void **state)
     assert_runs(db, 2, 2, "import");
 }
 
+/* The record is that of a backup from the time when only one node was active. */
+static void choose_copies_of_replicas_that_share_a_home(int first)
+{
+    const uint64_t db = deploy(one_per_node(service("db", 2, NAMED)));
+    Swarm__V1__VolumeCopy *shared;
+    Swarm__V1__Volume *record;
+    struct txn *x;
+
+    task_writes(db, 1, "one");
+    task_writes(db, 2, "two");
+    set_replicas(db, 0);
+    x = model_begin(&m);
+    record = txn_edit(x, view_object(m.view, volume_record(m.view, "data")->meta->key));
+    shared = volume_edit_add_copy(record, view_node(m.view, n[2]), m.now_ns);
+    shared->token = shared->slot = 1;
+    volume_edit_bind_all(record->copies[0], shared);
+    volume_edit_bind_all(record->copies[1], shared);
+    model_commit(&m, x);
+    set_replicas(db, 2);
+    assert_int_equal(use_copy(first, "data", NULL, false), 0);
+    assert_waits(db, 2 - first, REASON(HELD), 1 - first, "swarm volume use ");
+    assert_int_equal(use_copy(1 - first, "data", NULL, false), 0);
+    assert_runs(db, 1, 0, "one");
+    assert_runs(db, 2, 1, "two");
+}
+
+static void copy_of_the_first_replica_in_a_shared_home_is_chosen_only_for_it(void **state)
+{
+    (void)state;
+    choose_copies_of_replicas_that_share_a_home(0);
+}
+
+static void copy_of_the_second_replica_in_a_shared_home_is_chosen_only_for_it(void **state)
+{
+    (void)state;
+    choose_copies_of_replicas_that_share_a_home(1);
+}
+
 static void use_is_refused_if_it_cannot_start_empty_as_asked_and_during_a_move(void **state)
 {
     const uint64_t db = diverged_db();
@@ -615,6 +654,8 @@ int main(void)
         M(use_stops_the_former_task_before_the_next_starts_and_can_be_undone),
         M(use_needs_all_volumes_of_the_task_and_switches_them),
         M(use_with_from_changes_only_that_replica),
+        M(copy_of_the_first_replica_in_a_shared_home_is_chosen_only_for_it),
+        M(copy_of_the_second_replica_in_a_shared_home_is_chosen_only_for_it),
         M(use_is_refused_if_it_cannot_start_empty_as_asked_and_during_a_move),
         M(folder_that_a_user_has_copied_and_chosen_ties_although_no_task_wrote_to_it),
         M(outdated_copy_is_diverged_again_when_the_service_starts_empty),
