@@ -468,7 +468,9 @@ void containers_check_interrupted(const struct ctr_table *t)
         const struct ctr *c = sw_list_entry(l, struct ctr, link);
         const struct view_task *task = view_task(cluster.committed, c->task);
 
-        if (c->awaits_restart && task != NULL && status_wanted(task->t) &&
+        /* After a restore, the same task may have been assigned to another node. */
+        if (c->awaits_restart && task != NULL && task->node == node_object(t->node) &&
+            status_wanted(task->t) &&
             status_current_state(task->t) == SWARM__V1__TASK_STATE__TASK_RUNNING)
             sim_fail("reboot: %s has a session, and its interrupted task %llu counts as healthy",
                      t->node->host.name, (unsigned long long)c->task);
