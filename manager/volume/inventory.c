@@ -53,7 +53,8 @@ static void lose(const struct inventory *x, Swarm__V1__VolumeCopy *copy,
     copy->loss = loss;
     copy->former_node = copy->node;
     copy->node = 0;
-    copy->since_ns = (uint64_t)x->batch->now_ns;
+    if (copy->n_users > 0) /* doubt_after_restore() needs the age of the others */
+        copy->since_ns = (uint64_t)x->batch->now_ns;
 }
 
 /* ---- a home ---------------------------------------------------------------------------------- */

@@ -330,21 +330,34 @@ static void outdated_folder_that_no_task_has_used_stays_so_after_a_restore(void 
     assert_string_equal(copy_state(0, FOLDER), "outdated");
 }
 
-static void outdated_folder_holds_if_it_was_written_after_the_backup(void **state)
+static void restore_state_that_lacks_a_write_to_an_outdated_folder(bool removes_node)
 {
     const uint64_t db = deploy_db(BIND, NULL);
 
-    (void)state;
     assert_int_equal(use_copy(2, FOLDER, NULL, false), 0);
     back_up_state();
     assert_int_equal(use_copy(0, FOLDER, NULL, false), 0);
     task_writes(db, 1, ", newer");
     elapse(6);
     restore_state();
+    if (removes_node)
+        remove_node(0);
     switch_all_on();
     assert_waits(db, 1, REASON(HELD), 0, "swarm volume use ");
     assert_int_equal(use_copy(0, FOLDER, NULL, false), 0);
     assert_runs(db, 1, 0, "rows, newer");
+}
+
+static void outdated_folder_holds_if_it_was_written_after_the_backup(void **state)
+{
+    (void)state;
+    restore_state_that_lacks_a_write_to_an_outdated_folder(false);
+}
+
+static void outdated_folder_with_a_later_write_also_holds_after_a_rejoin(void **state)
+{
+    (void)state;
+    restore_state_that_lacks_a_write_to_an_outdated_folder(true);
 }
 
 static void replicas_that_the_backup_lacks_return_to_their_empty_copies(void **state)
@@ -586,6 +599,7 @@ int main(void)
         M(machine_that_has_joined_again_after_a_restore_is_awaited_until_its_former_node_is_down),
         M(outdated_folder_that_no_task_has_used_stays_so_after_a_restore),
         M(outdated_folder_holds_if_it_was_written_after_the_backup),
+        M(outdated_folder_with_a_later_write_also_holds_after_a_rejoin),
         M(folder_whose_first_write_was_never_reported_holds_when_its_machine_joins_again),
         M(replicas_that_the_backup_lacks_return_to_their_empty_copies),
         M(task_that_had_not_started_in_the_backup_creates_no_volume),
