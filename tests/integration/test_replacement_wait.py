@@ -4,6 +4,8 @@ import concurrent.futures
 import contextlib
 import http.client
 import json
+import os
+import signal
 import socket
 import threading
 import time
@@ -21,17 +23,22 @@ SERVER = r"""mkdir -p /w/cgi-bin; printf '#!/bin/sh\nread -r body; echo; echo %s
 chmod +x /w/cgi-bin/post; sleep 1; httpd -h /w; trap 'sleep 0.5; exit' TERM; sleep 100000 & wait"""
 CRASH = "sleep 0.5; exit 3"
 PORT = 8080
+WAYS, REFUSALS = ["route", "vip", "port"], [503, "ConnectionRefusedError", "ConnectionRefusedError"]
 
 
 class Site:
     def __init__(self, lab, folder):
         self.lab, self.folder, self.https, self.release = lab, folder, Https(lab), 0
         self.https.enable()
-        self.deploy()
+        self.deploy("--detach")
         self.client = lab.container_pid(lab.wait_running("site_client", 1)[0], 1)
-        wait_for("the route", lambda: self.post("route")[0] == 200)
+        self.wait_until_it_serves()
 
-    def deploy(self, script=SERVER, status=0):
+    def wait_until_it_serves(self):
+        self.lab.wait_running("site_web", 1)
+        wait_for("an answer", lambda: all(self.post(way)[0] == 200 for way in WAYS))
+
+    def deploy(self, *options, script=SERVER, status=0):
         self.release += 1
         write(self.folder, {"compose.yaml": json.dumps({"services": {
             "client": {"image": "busybox:1", "command": ["sleep", "100000"], "stop_grace_period": "0s",
@@ -40,18 +47,18 @@ class Site:
                     "ports": [f"0.0.0.0:{PORT}:80"],
                     "healthcheck": {"test": ["CMD", "nc", "127.0.0.1", "80", "-e", "true"], "start_period": "60s",
                                     "start_interval": "100ms"},
-                    "deploy": {"labels": {"swarm.route": "web.test,port=80"},
+                    "deploy": {"replicas": 1, "labels": {"swarm.route": "web.test,port=80"},
                                "placement": {"constraints": ["node.hostname==node2"]},
                                "update_config": {"order": "stop-first", "monitor": "100ms"}}}}})})
-        swarm(self.lab, "deploy", "site", cwd=self.folder, status=status)
+        swarm(self.lab, "deploy", *options, "site", cwd=self.folder, status=status)
 
     def connect(self, way):
         if way == "route":
-            return self.https.connect("web.test", timeout=50)
+            return self.https.connect("web.test", timeout=80)
         address = (ask(self.client, "web")[1][0], 80) if way == "vip" else (self.lab.ip(1), PORT)
         c = http.client.HTTPConnection("web.test")
         with Netns(self.client) if way == "vip" else Netns(name=f"swl-{self.lab.name}-client"):
-            c.sock = socket.create_connection(address, 50)
+            c.sock = socket.create_connection(address, 80)
         return c
 
     def post(self, way):
@@ -64,6 +71,17 @@ class Site:
                 return r.status, r.read().decode().strip(), time.monotonic() - began
         except (OSError, http.client.HTTPException) as e:
             return type(e).__name__, "", time.monotonic() - began
+
+    @contextlib.contextmanager
+    def never_ready(self):
+        """Replaces the task by one that does not become healthy."""
+        old = self.lab.container_pid(self.lab.wait_running("site_web", 1)[0], 2)
+        swarm(self.lab, "service", "update", "--detach", "--health-cmd", "false", "--health-start-period", "10m",
+              "--stop-grace-period", "0s", "site_web")
+        wait_for("the old task to exit", lambda: not os.path.exists(f"/proc/{old}"))
+        yield
+        self.deploy("--detach")
+        self.wait_until_it_serves()
 
     @contextlib.contextmanager
     def no_lost_request(self, *ways):
@@ -98,24 +116,35 @@ def site(tmp_path_factory):
         lab.down()
 
 
-@pytest.mark.parametrize("way", ["route", "vip", "port"])
+@pytest.mark.parametrize("way", WAYS)
 def test_update_loses_no_request(site, way):
     with site.no_lost_request(way):
-        site.deploy()
-    assert site.post(way)[:2] == (200, str(site.release))
+        swarm(site.lab, "service", "update", "--detach", "--env-add", f"RELEASE={way}", "site_web")
+        wait_for("the new release", lambda: site.post(way)[1] == way)
 
 
+@pytest.mark.slow
 def test_withdrawal_loses_no_request(site):
+    site.deploy()
     working = site.post("route")[1]
-    with site.no_lost_request("route", "vip", "port"):
-        site.deploy(CRASH, status=1)
+    with site.no_lost_request(*WAYS):
+        site.deploy(script=CRASH, status=1)
     assert site.post("route")[:2] == (200, working)
 
 
 def test_waiting_ends_when_the_service_is_scaled_to_zero(site):
-    swarm(site.lab, "service", "update", "--detach", "--args", "sleep 100000", "--stop-grace-period", "0s", "site_web")
-    wait_for("the old task to stop", lambda: not site.lab.running("site_web"))
-    with concurrent.futures.ThreadPoolExecutor() as pool:
-        waiting = [pool.submit(site.post, way) for way in ("route", "vip", "port")]
+    with site.never_ready(), concurrent.futures.ThreadPoolExecutor() as pool:
+        waiting = [pool.submit(site.post, way) for way in WAYS]
         swarm(site.lab, "service", "scale", "--detach", "site_web=0")
-        assert [r.result()[0] for r in waiting] == [503, "ConnectionRefusedError", "ConnectionRefusedError"]
+        assert [(r.result()[0], r.result()[2] < 45) for r in waiting] == [(refusal, True) for refusal in REFUSALS]
+
+
+@pytest.mark.slow
+def test_waiting_ends_at_the_limit_without_the_leader_and_swarmd(site):
+    with site.never_ready(), concurrent.futures.ThreadPoolExecutor() as pool, contextlib.ExitStack() as stack:
+        for pid in site.lab.manager_pid(1), site.lab.pid("swarmd", 1):
+            os.kill(pid, signal.SIGSTOP)
+            stack.callback(os.kill, pid, signal.SIGCONT)
+        for shortest, longest in (45, 75), (0, 10):
+            results = list(pool.map(site.post, WAYS))
+            assert [r[0] for r in results] == REFUSALS and all(shortest < r[2] < longest for r in results), results

@@ -13,6 +13,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/parse.h"
+#include "manager/view/stack/state.h"
 #include "proto/pb.h"
 #include "tests/lib/test_rounds.h"
 #include "tests/unit/manager/dispatcher/cluster.h"
@@ -289,10 +290,60 @@ static void applied_differences_equal_tables_built_from_the_view(void **state)
         run_seed(seed);
 }
 
+static void put_and_expect(struct cluster *c, enum resource_type type, const void *payload,
+                           bool replacing)
+{
+    struct txn *x = model_begin(&c->m);
+
+    resource_put(x, c->m.view, type, "web", payload);
+    model_commit(&c->m, x);
+    cluster_check(c);
+    assert_int_equal(
+        stack_is_replacing(c->m.view, view_by_name(c->m.view, VIEW_SERVICE, "web")->msg),
+        replacing);
+}
+
+/* The service has a route but no task and no port, so only the mark puts it into the ingress table. */
+static void mark_of_a_replaced_service_follows_its_stack(void **state)
+{
+    static char name[] = "web";
+    struct cluster *c = cluster_new(1, 2, SMALL_CLUSTER);
+    Swarm__V1__StackAttempt attempt = SWARM__V1__STACK_ATTEMPT__INIT;
+    Swarm__V1__StackMember member = SWARM__V1__STACK_MEMBER__INIT;
+    Swarm__V1__Stack stack = SWARM__V1__STACK__INIT;
+    Swarm__V1__Service *s = build_service(name, 1);
+
+    (void)state;
+    pb_add(&s->n_routes, &s->routes, pb_new(&swarm__v1__route_status__descriptor));
+    member.service = model_create(&c->m, VIEW_SERVICE, s);
+    member.stack = name;
+    stack.attempt = &attempt;
+    stack.first_new_key = member.service; /* this request has created it */
+    stack.pass = member.replaced_pass = 1;
+    put_and_expect(c, RESOURCE_STACK, &stack, false);
+    put_and_expect(c, RESOURCE_STACK_MEMBER, &member, false);
+
+    stack.first_new_key++;
+    stack.pass = member.replaced_pass = 2;
+    put_and_expect(c, RESOURCE_STACK, &stack, false);
+    put_and_expect(c, RESOURCE_STACK_MEMBER, &member, true);
+    stack.pass++;
+    attempt.is_withdrawn = true;
+    put_and_expect(c, RESOURCE_STACK, &stack, true);
+
+    cluster_elect(c);
+    cluster_connect(c, &c->n[0]);
+    cluster_check(c);
+    attempt.phase = STACK_PHASE(FAILED);
+    put_and_expect(c, RESOURCE_STACK, &stack, false);
+    cluster_free(c);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(applied_differences_equal_tables_built_from_the_view),
+        cmocka_unit_test(mark_of_a_replaced_service_follows_its_stack),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
