@@ -22,6 +22,7 @@ from helpers.project_folder import write
 SERVER = r"""mkdir -p /w/cgi-bin; printf '#!/bin/sh\nread -r body; echo; echo %s\n' $$RELEASE >/w/cgi-bin/post
 chmod +x /w/cgi-bin/post; sleep 1; httpd -h /w; trap 'sleep 0.5; exit' TERM; sleep 100000 & wait"""
 CRASH = "sleep 0.5; exit 3"
+HEALTHCHECK = {"test": ["CMD", "nc", "127.0.0.1", "80", "-e", "true"], "start_period": "60s", "start_interval": "100ms"}
 PORT = 8080
 WAYS, REFUSALS = ["route", "vip", "port"], [503, "ConnectionRefusedError", "ConnectionRefusedError"]
 
@@ -38,15 +39,13 @@ class Site:
         self.lab.wait_running("site_web", 1)
         wait_for("an answer", lambda: all(self.post(way)[0] == 200 for way in WAYS))
 
-    def deploy(self, *options, script=SERVER, status=0):
+    def deploy(self, *options, script=SERVER, healthcheck=HEALTHCHECK, status=0):
         self.release += 1
         write(self.folder, {"compose.yaml": json.dumps({"services": {
             "client": {"image": "busybox:1", "command": ["sleep", "100000"], "stop_grace_period": "0s",
                        "deploy": {"placement": {"constraints": ["node.hostname==node1"]}}},
             "web": {"image": "busybox:1", "command": ["sh", "-c", script], "environment": {"RELEASE": self.release},
-                    "ports": [f"0.0.0.0:{PORT}:80"],
-                    "healthcheck": {"test": ["CMD", "nc", "127.0.0.1", "80", "-e", "true"], "start_period": "60s",
-                                    "start_interval": "100ms"},
+                    "ports": [f"0.0.0.0:{PORT}:80"], **({"healthcheck": healthcheck} if healthcheck else {}),
                     "deploy": {"replicas": 1, "labels": {"swarm.route": "web.test,port=80"},
                                "placement": {"constraints": ["node.hostname==node2"]},
                                "update_config": {"order": "stop-first", "monitor": "100ms"}}}}})})
@@ -124,17 +123,19 @@ def test_update_loses_no_request(site, way):
 
 
 @pytest.mark.slow
-def test_withdrawal_loses_no_request(site):
-    site.deploy()
+@pytest.mark.parametrize("healthcheck", [None, HEALTHCHECK], ids=["listening", "healthy"])
+def test_withdrawal_loses_no_request(site, healthcheck):
+    site.deploy(healthcheck=healthcheck)
     working = site.post("route")[1]
     with site.no_lost_request(*WAYS):
-        site.deploy(script=CRASH, status=1)
+        site.deploy(script=CRASH, healthcheck=healthcheck, status=1)
     assert site.post("route")[:2] == (200, working)
 
 
 def test_waiting_ends_when_the_service_is_scaled_to_zero(site):
     with site.never_ready(), concurrent.futures.ThreadPoolExecutor() as pool:
         waiting = [pool.submit(site.post, way) for way in WAYS]
+        assert not concurrent.futures.wait(waiting, 0.5).done
         swarm(site.lab, "service", "scale", "--detach", "site_web=0")
         assert [(r.result()[0], r.result()[2] < 45) for r in waiting] == [(refusal, True) for refusal in REFUSALS]
 

@@ -228,6 +228,12 @@ static void refresh_service_use(struct catalog *c, struct catalog_user *user,
         catalog_use_drop(c, user, use);
 }
 
+/* A value of catalog.deploying. */
+static void *stack_tag(const Swarm__V1__Resource *stack)
+{
+    return (void *)(uintptr_t)stack->meta->key;
+}
+
 static size_t refresh_service(struct catalog *c, uint64_t key)
 {
     const struct view_service *svc = view_service(c->o.view, key);
@@ -248,7 +254,9 @@ static size_t refresh_service(struct catalog *c, uint64_t key)
                                   sw_list_entry(l, struct catalog_network, ingress_link)->key);
         }
         if (stack_is_replacing(c->o.view, svc->s))
-            sw_map_set(&c->deploying, key, c);
+            sw_map_set(&c->deploying, key,
+                       stack_tag(resource_find(c->o.view, RESOURCE_STACK,
+                                               stack_member(c->o.view, svc->s)->stack)));
     }
     n = user->n_uses;
     for (size_t i = n; i-- > 0;)
@@ -295,20 +303,21 @@ static void on_service_change(struct catalog *c, const struct view_change *chang
         catalog_queue_tasks(c, change->key, false);
 }
 
-/* A record that is written while its objects are applied changes no service's entry, unless a new pass begins. */
+/* It can only clear the mark of a service, and does not while the objects of a pass are being written. */
 static void on_stack_change(struct catalog *c, const struct view_change *change)
 {
     const Swarm__V1__Stack *after = stack_of(c->o.view, change->after);
-    struct sw_map services = c->deploying;
+    const void *own = stack_tag(resource_changed(change, RESOURCE_STACK));
+    const void *tag;
     uint64_t key;
 
     if (after != NULL && after->attempt->phase == STACK_PHASE(APPLYING) &&
         after->attempt->n_written > 0)
         return;
-    sw_map_init(&c->deploying);
-    for (size_t it = 0; sw_map_next_key(&services, &it, &key) != NULL;)
-        (void)refresh_service(c, key);
-    sw_map_fini(&services);
+    for (size_t it = 0; (tag = sw_map_next_key(&c->deploying, &it, &key)) != NULL;) {
+        if (tag == own && sw_map_del(&c->deploying, key) != NULL)
+            keys_push(&c->stale_services, key);
+    }
 }
 
 static void on_member_change(struct catalog *c, const Swarm__V1__Resource *r)
@@ -542,18 +551,22 @@ static size_t job_step(struct catalog *c)
 
 bool catalog_has_work(const struct catalog *c)
 {
-    return !c->ready || c->sweep.view != NULL || c->job.view != NULL || !sw_list_empty(&c->jobs);
+    return !c->ready || c->sweep.view != NULL || c->job.view != NULL || !sw_list_empty(&c->jobs) ||
+           c->stale_services.n > 0;
 }
 
 size_t catalog_work(struct catalog *c, size_t budget)
 {
     size_t used = 0;
+    uint64_t service;
 
     while (used < budget && catalog_has_work(c)) {
         if (!c->ready)
             used += build_step(c);
         else if (c->sweep.view != NULL)
             used += sweep_step(c);
+        else if (keys_pop(&c->stale_services, &service))
+            used += refresh_service(c, service);
         else
             used += job_step(c);
     }
@@ -616,6 +629,7 @@ bool catalog_dispose(struct catalog *c, size_t max)
     sw_map_fini(&c->removed);
     sw_map_fini(&c->users);
     sw_map_fini(&c->deploying);
+    keys_fini(&c->stale_services);
     sw_map_fini(&c->job_by_owner);
     sw_buf_fini(&c->scratch);
     sw_list_del(&c->link);

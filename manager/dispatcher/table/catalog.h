@@ -10,6 +10,7 @@
 
 #include "manager/dispatcher/table/feed.h"
 #include "manager/view/cursor.h"
+#include "manager/view/key_queue.h"
 #include "manager/view/view.h"
 #include "swarm/v1/dispatcher.pb-c.h"
 
@@ -65,12 +66,13 @@ struct catalog {
     struct sw_list ingress;
     struct sw_map users;
     struct sw_list all_users;
-    struct sw_map
-        deploying; /* a set that includes the services for which stack_is_replacing() holds */
-    size_t stage;  /* of the first build */
-    struct view_cursor build; /* in that stage */
-    struct view_cursor sweep; /* open while all nodes are being refreshed */
-    struct sw_list jobs;      /* services and nodes whose tasks must be refreshed */
+    /* The services for which stack_is_replacing() was true, each with the key of its stack. */
+    struct sw_map deploying;
+    struct keys stale_services; /* those whose stack has changed since */
+    size_t stage;               /* of the first build */
+    struct view_cursor build;   /* in that stage */
+    struct view_cursor sweep;   /* open while all nodes are being refreshed */
+    struct sw_list jobs;        /* services and nodes whose tasks must be refreshed */
     struct sw_map job_by_owner;
     struct view_cursor job; /* open while the tasks of one of them are being refreshed */
     bool job_resends;
