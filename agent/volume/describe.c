@@ -13,7 +13,6 @@
 #include "agent/volume/volume_priv.h"
 #include "common/base/alloc.h"
 #include "common/base/map.h"
-#include "proto/data_mount.h"
 #include "proto/pb.h"
 
 #define NAMES_BYTES (12 * 1024) /* the limit for the list, not counting the identities */
@@ -29,19 +28,6 @@ struct selection {
 static bool is_reported(const struct local_volume *v)
 {
     return v != NULL && !local_volume_is_anonymous(v) && (!v->missing || v->record->n_options > 0);
-}
-
-/* Return: the path of the host that has the data of @v, borrowed; or "". */
-static const char *folder_of(const struct local_volume *v)
-{
-    Swarm__V1__Mount m = SWARM__V1__MOUNT__INIT;
-    const char *path;
-
-    m.type = SWARM__V1__MOUNT__TYPE__VOLUME;
-    m.volume_driver_opts = v->record->options;
-    m.n_volume_driver_opts = v->record->n_options;
-    path = data_mount_host_path(&m);
-    return path != NULL ? path : "";
 }
 
 static bool take_room(struct selection *s, size_t name_bytes, size_t bytes)
@@ -61,8 +47,8 @@ static bool select_one(struct selection *s, struct local_volume *v)
     if (!is_reported(v) || sw_strmap_get(&s->volumes, v->base.name) != NULL)
         return true;
     bytes = name_bytes = strlen(v->base.name) + ITEM_BYTES;
-    if (*folder_of(v) != '\0')
-        bytes += strlen(folder_of(v)) + ITEM_BYTES;
+    if (local_volume_folder(v) != NULL)
+        bytes += strlen(local_volume_folder(v)) + ITEM_BYTES;
     if (v->durable != NULL)
         bytes += protobuf_c_message_get_packed_size(&v->durable->base);
     if (!take_room(s, name_bytes, bytes))
@@ -92,8 +78,8 @@ static void add_volume(const struct local_volume *v, Swarm__V1__NodeDescription 
 
     pb_set_string(&entry->name, v->base.name);
     entry->mounted = v->record->n_options > 0;
-    if (*folder_of(v) != '\0')
-        pb_set_string(&entry->folder, folder_of(v));
+    if (local_volume_folder(v) != NULL)
+        pb_set_string(&entry->folder, local_volume_folder(v));
     if (v->durable != NULL)
         entry->identity = pb_clone(v->durable);
     pb_add(&d->n_volumes, &d->volumes, entry);

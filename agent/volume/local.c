@@ -13,6 +13,7 @@
 
 #include "agent/volume/volume_priv.h"
 #include "common/base/macro.h"
+#include "proto/data_mount.h"
 
 /* ---- validation ---- */
 
@@ -157,6 +158,18 @@ static int remove_volume(struct volumes *all, const char *name, bool force, volu
     return local_volume_remove(all, name, force, err);
 }
 
+const char *local_volume_folder(const struct local_volume *v)
+{
+    Swarm__V1__Mount m = SWARM__V1__MOUNT__INIT;
+
+    if (v == NULL)
+        return NULL;
+    m.type = SWARM__V1__MOUNT__TYPE__VOLUME;
+    m.volume_driver_opts = v->record->options;
+    m.n_volume_driver_opts = v->record->n_options;
+    return data_mount_host_path(&m);
+}
+
 int volume_refuse_driver_options(const char *name, struct sw_err *err)
 {
     return sw_err_set(err, SW_E_PRECONDITION,
@@ -167,6 +180,12 @@ int volume_refuse_driver_options(const char *name, struct sw_err *err)
 
 static int files(const struct volume *v, const char **path, struct sw_err *err)
 {
+    const char *folder = local_volume_folder(local_of(v));
+
+    if (folder != NULL)
+        return sw_err_set(err, SW_E_PRECONDITION,
+                          "volume %s has driver options that bind it to %s; copy the files there",
+                          v->name, folder);
     if (local_of(v)->record->n_options > 0)
         return volume_refuse_driver_options(v->name, err);
     *path = local_of(v)->path;

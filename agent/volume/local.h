@@ -45,6 +45,9 @@ const struct local_volume *local_volumes_at(const struct volumes *all,
                                             size_t i); /* sorted by name */
 const struct local_volume *local_volume_find(const struct volumes *all,
                                              const char *name); /* NULL: none */
+/** local_volume_folder() - the path of the host to which @v (may be NULL) is bound, borrowed; NULL if there is none,
+ * or it is a system path. */
+const char *local_volume_folder(const struct local_volume *v);
 bool local_volume_is_anonymous(const struct local_volume *v);
 /** local_volume_is_for_reader() - true if @v was created for a read-only mount of a task, and no container or
  * import could write to it since. Whatever it contains is from an image or a project. */

@@ -356,6 +356,8 @@ def test_volume_that_was_created_with_bind_is_a_folder(lab: Lab, top: pathlib.Pa
     assert create(lab, "own", "source=own,") == ""
     wait_log(lab, "own", 2)
     wait_reported(lab, "own")
+    for words in ("move", "own", "node1"), ("use", "node2/own"), ("export", "-o", top / "own.tar", "own"):
+        assert str(folder) in swarm(lab, "volume", *words, fails=True).stderr
     assert "its tasks stay there" in set_availability(lab, 2, "drain")
     said = problem(lab, "drain-blocked")
     wait_log(lab, "own", 2)

@@ -167,8 +167,12 @@ def test_overlapping_runs_of_a_job_share_its_volume_on_one_node(lab):
     def sharing():
         tasks = [task for task in lab.tasks("tick") if task["Status"]["State"] == "running"]
         return len({os.stat(inside(task, "/data/log")).st_ino for task in tasks}) <= len(tasks) - 2 and tasks
-    assert len({task["NodeID"] for task in wait_for("three runs with one volume", sharing, 60)}) == 1
+    (node,) = {task["NodeID"] for task in wait_for("three runs with one volume", sharing, 60)}
     assert volumes(lab, "tick")
+    wait_for("the reason why a drain waits", lambda: "the job tick is using the volume" in swarm(
+        lab, "node", "update", "--availability=drain", "--wait", "--wait-timeout=1s", node, fails=True).output, 60)
+    swarm(lab, "service", "stop", "tick")
+    swarm(lab, "node", "update", "--availability=drain", "--wait", node)
 
 
 def test_deploy_says_if_the_volume_hides_changed_files_of_the_image(lab):

@@ -14,6 +14,7 @@
 #include "agent/api/volume/users.h"
 #include "agent/cluster/mounts/mounts.h"
 #include "agent/container/policy.h"
+#include "agent/volume/local.h"
 #include "common/base/alloc.h"
 #include "common/base/text.h"
 #include "common/io/timer.h"
@@ -58,8 +59,12 @@ static void classify(struct plan *p, const char *name, const struct volume_info 
     struct sw_err ignored;
 
     if (volume_find_files(p->a, name, &path, &ignored) == SW_E_PRECONDITION)
-        capture_plan_exclude(p->reply, name, "options",
-                             "it has driver options, so its files are not stored on the node");
+        capture_plan_exclude(
+            p->reply, name, "options",
+            local_volume_folder(local_volume_find(p->a->volumes, name)) != NULL
+                ? "it is bound to a folder, which is saved under its path once a task has written "
+                  "to it"
+                : "it has driver options, so its files are not stored on the node");
     else if (writers_mode(&p->writers, name, info->labels, info->n_labels) == SW_BACKUP_OFF)
         capture_plan_exclude(p->reply, name, "label",
                              sw_backup_is_replaced(name) ? SW_BACKUP_REPLACED_REASON

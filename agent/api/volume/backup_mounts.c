@@ -11,15 +11,9 @@
 /* A mount that only names a volume gets the options with which that was created on this node. */
 static const char *host_path_of(const struct agent_api *a, const Swarm__V1__Mount *m)
 {
-    const struct local_volume *volume =
-        data_mount_kind(m) == DATA_MOUNT_NAMED ? local_volume_find(a->volumes, m->source) : NULL;
-    Swarm__V1__Mount effective = *m;
-
-    if (volume != NULL) {
-        effective.volume_driver_opts = volume->record->options;
-        effective.n_volume_driver_opts = volume->record->n_options;
-    }
-    return data_mount_host_path(&effective);
+    return data_mount_kind(m) == DATA_MOUNT_NAMED
+               ? local_volume_folder(local_volume_find(a->volumes, m->source))
+               : data_mount_host_path(m);
 }
 
 void backup_mounts_of(const struct agent_api *a, const struct ctr_info *info,

@@ -147,15 +147,9 @@ static struct place *visit_slot(const struct visit *v, const struct worker_slot_
  * Return: borrowed; NULL unless @m is bound to a path of the host. */
 static const char *host_path_of(const struct visit *v, const Swarm__V1__Mount *m)
 {
-    const struct local_volume *volume =
-        data_mount_kind(m) == DATA_MOUNT_NAMED ? local_volume_find(v->f->volumes, m->source) : NULL;
-    Swarm__V1__Mount effective = *m;
-
-    if (volume != NULL) {
-        effective.volume_driver_opts = volume->record->options;
-        effective.n_volume_driver_opts = volume->record->n_options;
-    }
-    return data_mount_host_path(&effective);
+    return data_mount_kind(m) == DATA_MOUNT_NAMED
+               ? local_volume_folder(local_volume_find(v->f->volumes, m->source))
+               : data_mount_host_path(m);
 }
 
 static void visit_task(struct visit v)

@@ -130,6 +130,7 @@ static void end_drain(struct request *r, const struct view_node *n)
     SW_CLEANUP(sw_buf_fini) struct sw_buf reason = SW_BUF_INIT;
     const struct view *v = r->list.a->view;
     const Swarm__V1__VolumeMove *move = failed_drain_find(v, n, &error);
+    struct volume_move_progress progress;
     struct sw_drain d = r->drain;
     enum sw_verdict_state state;
 
@@ -155,7 +156,9 @@ static void end_drain(struct request *r, const struct view_node *n)
             continue;
         d.is_moving = true;
         d.volume = move->volumes[0];
-        d.volume_state = volume_move_stage_name(move->stage);
+        volume_moves_progress(r->list.a->o.volume_moves, v, move, &progress);
+        d.volume_state =
+            progress.waiting[0] != '\0' ? progress.waiting : volume_move_stage_name(move->stage);
     }
     if (sw_drain_verdict(&d, &state, &reason))
         set_result(r, state, sw_buf_str(&reason));

@@ -399,7 +399,8 @@ static char *labels_for(const struct group *g, const struct view_node *node)
     return sw_strdup(sw_buf_str(&options));
 }
 
-/* Return: the node with the data of @g, or else one that the constraints of a member allow. */
+/* Return: the node with the data of @g, or else one that the constraints of a member allow. The services that
+ * exclude it are told to change, so one that the deploy leaves as it is comes first. */
 static const struct view_node *main_node(const struct group *g)
 {
     const struct view *v = g->k->view;
@@ -407,8 +408,19 @@ static const struct view_node *main_node(const struct group *g)
         view_as_node(sw_list_entry(view_list(v, VIEW_NODE)->next, struct view_object, link));
 
     for (const struct link *l = g->links; l < g->links + g->n_links; l++) {
+        const Swarm__V1__ReplicatedVolume *replicated = replicated_volume_find(v, l->name);
+
         if (check_is_tied_home(v, l->home))
             return view_node(v, l->home->node);
+        if (replicated != NULL && view_node(v, replicated->config->primary) != NULL)
+            return view_node(v, replicated->config->primary);
+    }
+    for (const struct member *m = g->members.v; m < g->members.v + g->members.n; m++) {
+        const struct view_node *node =
+            !m->service->is_examined ? check_node_for(v, m->spec, 0) : NULL;
+
+        if (node != NULL)
+            return node;
     }
     return check_node_for(v, excluder_of(g, any)->spec, 0);
 }

@@ -393,6 +393,11 @@ int plan_check_source(const struct move_plan *p, struct sw_err *err)
         return sw_err_set(err, SW_E_PRECONDITION,
                           "volume %s belongs to a plugin, so its data is not stored on %s",
                           p->volumes[0], node_hostname(p->source->n));
+    if (there != NULL && folder_is_name(there->folder))
+        return sw_err_set(err, SW_E_PRECONDITION,
+                          "volume %s is bound to a folder: stop its services, copy the path to "
+                          "another node and run \"swarm volume use NODE/%s\"",
+                          there->name, there->folder);
     if (there != NULL && there->mounted)
         return sw_err_set(err, SW_E_PRECONDITION,
                           "volume %s has driver options, so its data is not stored on %s",

@@ -74,6 +74,10 @@ static int check_volume(const struct use *u, const char *name, struct sw_err *er
     if (moving_volume_find(u->batch.view, name, 0) != NULL)
         return sw_err_set(err, SW_E_CONFLICT,
                           "volume %s is being moved: see \"swarm volume moves\"", name);
+    if (reported != NULL && folder_is_name(reported->folder))
+        return sw_err_set(err, SW_E_PRECONDITION,
+                          "volume %s is bound to a folder: run \"swarm volume use %s/%s\"", name,
+                          view_node_name(u->node), reported->folder);
     if (reported != NULL && reported->mounted)
         return sw_err_set(err, SW_E_PRECONDITION,
                           "volume %s has driver options, so its data is not stored on %s", name,

@@ -683,6 +683,8 @@ static void replicated_volume_needs_a_common_node_and_network_storage_does_not(v
         "and run: swarm volume create --driver replicated --opt size=64M db-2\n");
     assert_string_equal(
         deploy_both(on_n0(replicating(with("s_a", "db"))), replicating(with("s_b", "db"))), "");
+    (void)model_create(&m, VIEW_SERVICE, replicas(on_n0(replicating(with("s_a", "db"))), 0));
+    expect(request(on_n2(replicating(with("s_b", "db")))), "name to db-2 for service s_b,");
     report(n[0], "nas", NULL);
     describe(x = model_begin(&m), n[0])->volumes[0]->mounted = true;
     model_commit(&m, x);
