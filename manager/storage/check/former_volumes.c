@@ -197,7 +197,7 @@ static void add_slot(struct replacement *r, const char *user, uint64_t slot, con
         (r->n > 0 && strcmp(r->slots[0].to, to) == 0))
         return;
     /* Only its node knows what a new folder contains. Unless it may create it, it rejects a missing one. */
-    if (folder_is_name(to) && !r->to->create_mountpoint)
+    if (r->to != NULL && folder_is_name(to) && !r->to->create_mountpoint)
         return;
     path = bound_volume_path(r->k->view, from, (struct volume_slot){ user, slot }, NULL);
     if (path != NULL && !mounts(r->service, from, slot))
@@ -303,7 +303,7 @@ static void put_continuation(struct sw_buf *out, const struct replacement *r)
     for (const struct check_service *s = r->k->services; s < r->k->services + r->k->n; s++) {
         const Swarm__V1__Mount *m = s == r->service && is_own ? r->to : mount_to_switch(r, s);
 
-        if (m == NULL || !mode_is_replicated(s->spec))
+        if (m == NULL || s->stored == NULL || !mode_is_replicated(s->spec))
             continue;
         sw_buf_printf(&stopped, " %s", s->spec->annotations->name);
         if (s->stored->s->stopped_ns == 0)

@@ -5,7 +5,6 @@
 
 #include "common/base/alloc.h"
 #include "common/rules/label.h"
-#include "common/rules/service/exclusive.h"
 #include "manager/service/scheduler/volume_drain.h"
 #include "manager/storage/check/parts.h"
 #include "manager/volume/bound_volume.h"
@@ -177,12 +176,12 @@ static const char *other_owner(const struct check_service *s, const Swarm__V1__M
     return NULL;
 }
 
-/* Appends the commands with which the services of other stacks declare the volume of @m shared. That would also make
- * a single replica exclusive, and so restart it. */
+/* Appends the commands with which the services of other stacks declare the volume of @m shared. */
 static void put_sharing(struct sw_buf *out, const struct check_cluster *k,
                         const struct check_service *s, const Swarm__V1__Mount *m)
 {
-    const char *before = ", or run: ";
+    const char *before = ". You can instead declare it shared in the other services, which "
+                         "restarts one with a single replica as an exclusive task; run: ";
 
     for (size_t n = k->deploy->n_specs; n < k->n; n++) {
         const Swarm__V1__ServiceSpec *other = k->services[n].spec;
@@ -198,9 +197,6 @@ static void put_sharing(struct sw_buf *out, const struct check_cluster *k,
             check_put_word(out, label);
             sw_buf_puts(out, "=shared");
         }
-        if (other->task->container->exclusive_lease_ns == 0 &&
-            view_label(other->annotations, SW_LABEL_EXCLUSIVE) == NULL)
-            sw_buf_puts(out, " --label-add " SW_LABEL_EXCLUSIVE "=false");
         sw_buf_printf(out, " %s", other->annotations->name);
         before = " && ";
     }
