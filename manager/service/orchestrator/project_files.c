@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/time.h"
 #include "common/project/mount.h"
 #include "manager/service/orchestrator/dependency.h"
 #include "manager/view/predicates.h"
@@ -12,6 +13,8 @@
 #include "proto/pb.h"
 
 #define TASK(x) SWARM__V1__TASK_STATE__TASK_##x
+
+#define REMOVED_POLL_NS (100 * SW_NS_PER_MS)
 
 enum rank { RANK_OTHER, RANK_REVISION, RANK_CHANGED };
 
@@ -511,6 +514,24 @@ static bool decides_all(const Swarm__V1__Task *t)
     return true;
 }
 
+/* A deploy first removes a service whose volume another one takes. The end of its tasks wakes no other service. */
+static bool is_removed_with_other_files(const struct slot_eval *v, const struct entry *e,
+                                        const struct view_task *t)
+{
+    const Swarm__V1__ContainerSpec *a = of_task(t), *b = of_task(e->vt);
+
+    for (size_t i = 0; svc_of(v->x, t) == NULL && i < a->n_mounts; i++) {
+        for (size_t k = 0; k < b->n_mounts; k++) {
+            if (!sw_project_mounts_overlap(a->mounts[i], b->mounts[k]) ||
+                sw_project_has_files(b, a, a->mounts[i]))
+                continue;
+            cache_wake_slot(v->x->o, v->slot, step_later(v->x->now_ns, REMOVED_POLL_NS));
+            return true;
+        }
+    }
+    return false;
+}
+
 static enum sw_task_reason reason_to_wait(const struct slot_eval *v, const struct entry *e)
 {
     const enum dependency_outcome steps = steps_of(v->x, e->vt);
@@ -523,8 +544,11 @@ static enum sw_task_reason reason_to_wait(const struct slot_eval *v, const struc
     {
         const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
 
-        if (t == e->vt || !may_run(v->x, t) ||
-            !(conflicts(v->x, e->vt, t) || conflicts(v->x, t, e->vt)))
+        if (t == e->vt || !may_run(v->x, t))
+            continue;
+        if (is_removed_with_other_files(v, e, t))
+            return SW_REASON_FILES_IN_USE;
+        if (!conflicts(v->x, e->vt, t) && !conflicts(v->x, t, e->vt))
             continue;
         if (steps_of(v->x, t) != DEPENDENCY_PENDING || must_finish(svc_of(v->x, t)))
             return SW_REASON_FILES_IN_USE;

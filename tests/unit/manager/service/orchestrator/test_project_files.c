@@ -269,6 +269,25 @@ static void step_starts_after_the_tasks_with_other_files_have_ended(void **state
     assert_int_equal(update_state(f, t.keys[WEB]), UPDATE(COMPLETED));
 }
 
+static void step_waits_for_the_tasks_of_a_removed_service(void **state)
+{
+    struct fixture *f = *state;
+    uint64_t removed, step;
+
+    start(f);
+    removed = running_task(f, WORKER);
+    model_delete(&f->m, t.keys[WORKER]);
+    write_revision(f, "B", BUT(WORKER), BUT(WORKER), false);
+    model_settle(&f->m);
+    step = model_in_slot(&f->m, t.keys[MIGRATE], 1);
+    model_report(&f->m, step, TASK_STATE(READY));
+    model_settle(&f->m);
+    assert_int_equal(status_reason(model_task(&f->m, step)), SW_REASON_FILES_IN_USE);
+    model_report(&f->m, removed, TASK_STATE(SHUTDOWN));
+    pass(f, 1);
+    assert_string_equal(runs(f, MIGRATE), "B");
+}
+
 static void step_that_cannot_be_prepared_stops_nothing(void **state)
 {
     struct fixture *f = *state;
@@ -443,6 +462,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(step_starts_after_the_tasks_with_other_files_have_ended),
+        TEST(step_waits_for_the_tasks_of_a_removed_service),
         TEST(step_that_cannot_be_prepared_stops_nothing),
         TEST(step_with_unchanged_files_stops_nothing),
         TEST(step_stops_only_the_tasks_whose_path_it_changes),
