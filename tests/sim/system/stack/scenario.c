@@ -45,6 +45,7 @@ struct release {
 
 struct request {
     struct release release;
+    uint64_t base;
     bool is_answered, is_accepted, is_refused;
 };
 
@@ -322,7 +323,12 @@ static void on_response(void *arg, int status, json_t *body)
 {
     struct request *r = arg;
 
-    if (json_array_size(json_object_get(body, "Refusals")) > 0 || status == 400)
+    /* Another request may have been accepted since, and the uploaded files of this one collected. */
+    if (json_array_size(json_object_get(body, "Refusals")) > 0 && record() != NULL &&
+        record()->serial != r->base &&
+        strstr(json_dumps(body, 0), "files of this version are no longer stored") != NULL)
+        status = 409;
+    else if (json_array_size(json_object_get(body, "Refusals")) > 0 || status == 400)
         sim_fail("stack: a valid request is refused: %s", json_dumps(body, 0));
     r->is_answered = true;
     r->is_accepted |= status == 200;
@@ -332,6 +338,7 @@ static void on_response(void *arg, int status, json_t *body)
 static void send_request(struct request *r, bool is_rollback, uint64_t base)
 {
     r->is_answered = false;
+    r->base = base;
     client_call(client_any_manager(),
                 is_rollback ? json_pack("{s:I}", "Base", (json_int_t)base)
                             : request_json(&r->release, base),
@@ -372,6 +379,7 @@ static void kill_leader_after(unsigned entries, unsigned writes)
                  record()->attempt->phase,
                  record()->attempt->is_withdrawn ? " of a withdrawal" : "",
                  record()->attempt->n_written);
+    cluster.count.faults++;
     node_kill_manager(leader);
     node_start_after(leader, sim_between(SIM_MS(100), SIM_S(5)));
 }
