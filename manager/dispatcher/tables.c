@@ -99,6 +99,8 @@ Swarm__V1__NetworkEndpoint *tables_endpoint(const struct view_task *t,
     e->addr = at->addr;
     e->serving = tables_task_serves(t->t) && !view_task_is_away(t) && !is_about_to_stop(t);
     e->starting = task_is_starting(t->t) && !view_task_is_away(t);
+    e->awaits_ports = !e->serving && status_wanted(t->t) &&
+                      (t->t->n_awaited_ports > 0 || t->t->status->n_listening > 0);
     if (hostname_of_task(t, &hostname, &err) == -ENOMEM)
         sw_out_of_memory();
     if (hostname != NULL)

@@ -16,7 +16,7 @@ SCRIPT = """echo $RELEASE >/tmp/index.html
 [ $RELEASE != 1 ] || { httpd -p 127.0.0.1:81; exec httpd -f -h /tmp; }
 httpd -p 127.0.0.1:80; until [ -s /tmp/next ]; do sleep 0.05; done; killall httpd; . /tmp/next"""
 LISTEN = "until httpd -f -h /tmp; do sleep 0.05; done"
-WAITING = "waiting up to 1m0s for it to listen on port 80"
+WAITING = "waiting up to 30s for it to listen on port 80"
 
 
 @pytest.fixture(scope="module")
@@ -86,10 +86,35 @@ def test_task_that_never_listens_runs_after_the_stated_time(lab, tmp_path):
 
 
 def test_ports_are_passed_on_by_a_task_that_never_ran(lab, tmp_path):
-    deploy(lab, tmp_path, "first", 8004, 1, {"swarm.update.deadline": "100s"})
-    assert lab.service("first_web")["Spec"]["Labels"][LABEL] == "50s"
+    deploy(lab, tmp_path, "first", 8004, 1, {"swarm.update.deadline": "50s"})
+    assert lab.service("first_web")["Spec"]["Labels"][LABEL] == "25s"
     swarm(lab, "service", "update", "--detach", "--no-resolve-image", "--env-add", "RELEASE=2", "--update-order",
           "stop-first", "--update-failure-action", "continue", "--restart-delay", "1ms", "first_web")
     crashed = waiting_task(lab, "first_web")
     go_on(crashed, "exit 1")
     wait_for("its restart", lambda: waiting_task(lab, "first_web")["ID"] != crashed["ID"])
+
+
+def test_rollback_and_an_added_replica_wait_for_the_ports_of_their_own_specification(lab, tmp_path):
+    deploy(lab, tmp_path, "own", 8005, 1)
+    deploy(lab, tmp_path, "own", 8005, 2)
+    new = waiting_task(lab, "own_web")
+    go_on(new, f"httpd -p 90; {LISTEN}")
+    wait_only(lab, "own_web", new)
+    swarm(lab, "service", "scale", "--detach", "own_web=2")
+    added = waiting_task(lab, "own_web")
+    go_on(added, LISTEN)
+    wait_for("the other port", lambda: waiting_task(lab, "own_web")["Status"]["Err"].endswith("port 90"))
+    swarm(lab, "rollback", "--detach", "--to", 1, "own")
+    restored, = wait_for("release 1", lambda: [task for task in lab.running("own_web")
+                                               if task["Spec"]["ContainerSpec"]["Env"] == ["RELEASE=1"]], 60)
+    assert restored["Status"]["Message"] == "started"
+
+
+def test_waiting_task_reaches_itself_by_the_name_of_its_service(lab, tmp_path):
+    deploy(lab, tmp_path, "self", 8006, 1)
+    swarm(lab, "service", "update", "--detach", "--no-resolve-image", "--env-add", "RELEASE=2", "--update-order",
+          "stop-first", "self_web")
+    new = waiting_task(lab, "self_web")
+    go_on(new, f"httpd -p 90 -h /tmp; until wget -T 1 -qO- web:90; do sleep 0.05; done; {LISTEN}")
+    assert lab.wait_running("self_web", 1, 60)[0]["Status"]["Message"] == "started"

@@ -42,6 +42,7 @@ struct dns_container {
     size_t n_links;
     struct dns_link *links; /* the strings are owned */
     char stack[64];         /* "": none; a stack's name is shorter than those of its services */
+    char name[DNS_NAME_MAX + 1];
     bool forward;
     unsigned n_flights;
     struct sw_list flights;

@@ -81,6 +81,7 @@ void dns_take(struct dns_container *c, const struct dns_client *from, const uint
     for (size_t i = 0; i < c->n_networks; i++)
         names[i] = s->names(s->ctx, c->networks[i]);
     a.stack = c->stack[0] != '\0' ? c->stack : NULL;
+    a.container_name = c->name;
     a.forward = c->forward;
     a.tcp = from->conn != NULL;
     sw_random(&a.random, sizeof(a.random));
@@ -286,6 +287,7 @@ static void container_set(struct dns_container *c, const Swarm__V1__NetdDnsAttac
 {
     if ((size_t)snprintf(c->stack, sizeof(c->stack), "%s", m->stack) >= sizeof(c->stack))
         c->stack[0] = '\0';
+    (void)snprintf(c->name, sizeof(c->name), "%s", m->container_name);
     c->forward = m->forward;
     set_links(c, m);
     c->n_networks = SW_MIN(m->n_networks, (size_t)DNS_NETWORKS_MAX);

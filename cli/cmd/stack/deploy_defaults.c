@@ -19,7 +19,9 @@
 #define PORTS    "EndpointSpec.Ports"
 #define DEADLINE "swarm.update.deadline"
 
-#define LISTEN_TIMEOUT_NS (60 * SW_NS_PER_S)
+/* Half of the time for which connections wait for a replacement. */
+#define LISTEN_TIMEOUT_NS (30 * SW_NS_PER_S)
+#define GLOBAL_REPLICAS   10 /* assumed, because the label must not change with the number of nodes */
 
 static const json_t *stored_spec(const struct deploy *d, const json_t *spec)
 {
@@ -90,13 +92,14 @@ static void set_listen_timeout(const struct deploy *d, json_t *spec)
 {
     const json_t *deadline = json_object_get(js_get(spec, "Labels"), DEADLINE);
     int64_t ns = deadline != NULL ? sw_setting_value(DEADLINE, js_text(deadline)) : 0;
+    const int64_t replicas =
+        js_get(spec, "Mode.Global") != NULL ? GLOBAL_REPLICAS : SW_MAX(js_int(spec, REPLICAS), 1);
     char text[SW_DURATION_MAX];
 
     if (runs_to_completion(d, spec) ||
         json_object_get(js_get(spec, "Labels"), SW_LABEL_LISTEN_TIMEOUT) != NULL)
         return;
-    ns = ns > 0 ? SW_MIN(ns / 2 / SW_MAX(js_int(spec, REPLICAS), 1), LISTEN_TIMEOUT_NS)
-                : LISTEN_TIMEOUT_NS;
+    ns = ns > 0 ? SW_MIN(ns / 2 / replicas, LISTEN_TIMEOUT_NS) : LISTEN_TIMEOUT_NS;
     sw_duration_format(ns - ns % SW_NS_PER_MS, text);
     js_put(js_obj(spec, "Labels"), SW_LABEL_LISTEN_TIMEOUT, text);
 }

@@ -116,7 +116,7 @@ struct task_plan {
     bool by_update;
     bool moved; /* the previous task did not exit by itself */
 };
-void task_create(struct orch_step *x, const struct svc *s, const struct task_plan *plan);
+void task_create(struct orch_step *x, struct svc *s, const struct task_plan *plan);
 
 /* ---- relation.c: older specifications -------------------------------------------------------- */
 bool relation_is_clean(const struct orch_step *x, struct svc *s, const struct view_task *vt);

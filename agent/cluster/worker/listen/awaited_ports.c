@@ -63,14 +63,14 @@ uint32_t awaited_ports_missing(const Swarm__V1__AssignedTask *t, const Swarm__V1
     return 0;
 }
 
-void awaited_ports_select(const Swarm__V1__AssignedTask *t, const struct ctr_listening *found,
-                          struct ctr_listening *out)
+void awaited_ports_select(const Swarm__V1__AssignedTask *t, bool timed_out,
+                          const struct ctr_listening *found, struct ctr_listening *out)
 {
     out->n = 0;
     for (size_t i = 0; i < found->n && out->n < SW_TASK_LISTENING_MAX; i++) {
         const uint32_t port = found->ports[i];
 
-        if (port < EPHEMERAL_MIN || t->n_awaited_ports == 0 ||
+        if (port < EPHEMERAL_MIN || !timed_out ||
             has_port(t->awaited_ports, t->n_awaited_ports, port) || is_stated(t, port))
             out->ports[out->n++] = port;
     }

@@ -7,6 +7,8 @@
 #ifndef SWARM_AGENT_CLUSTER_WORKER_LISTEN_AWAITED_PORTS_H
 #define SWARM_AGENT_CLUSTER_WORKER_LISTEN_AWAITED_PORTS_H
 
+#include <stdbool.h>
+
 #include "agent/container/monitor/listening.h"
 #include "swarm/v1/dispatcher.pb-c.h"
 
@@ -16,9 +18,9 @@
 uint32_t awaited_ports_missing(const Swarm__V1__AssignedTask *t, const Swarm__V1__TaskStatus *s,
                                const struct ctr_listening *found);
 
-/** awaited_ports_select() - the ports of @found for TaskStatus.listening. If @t has awaited ports, an ephemeral one
- * must be among them, so a random port is passed on only by the first task. */
-void awaited_ports_select(const Swarm__V1__AssignedTask *t, const struct ctr_listening *found,
-                          struct ctr_listening *out);
+/** awaited_ports_select() - the ports of @found for TaskStatus.listening. If the task's wait has @timed_out, new
+ * ephemeral ones are left out. A program that opens one only for its first request would make each replacement time out. */
+void awaited_ports_select(const Swarm__V1__AssignedTask *t, bool timed_out,
+                          const struct ctr_listening *found, struct ctr_listening *out);
 
 #endif

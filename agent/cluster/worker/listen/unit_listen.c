@@ -22,6 +22,7 @@ struct unit_listen {
     struct sw_timer next;
     struct ctr_listening_query *query; /* or NULL */
     int64_t started_ns;                /* of the process, by sw_mono_ns() */
+    bool timed_out;
 };
 
 static int64_t timeout_ns(const Swarm__V1__AssignedTask *t)
@@ -58,6 +59,7 @@ static void continue_wait(struct unit *u, uint32_t missing, int64_t age_ns)
         (void)snprintf(text, sizeof(text), "; it did not listen on port %u within %s", missing,
                        limit);
         task_add_notice(u->task, text);
+        u->listen->timed_out = true;
         log_info("task counts as running without its port task=%s port=%u",
                  task_assigned(u->task)->id, missing);
     }
@@ -77,7 +79,7 @@ static void on_found(void *arg, const struct ctr_listening *found)
 
     u->listen->query = NULL;
     if (found != NULL && missing == 0)
-        awaited_ports_select(t, found, &selected);
+        awaited_ports_select(t, u->listen->timed_out, found, &selected);
     /* A server that is about to exit or reloads has closed its ports, but its replacement will have them. */
     if (selected.n > 0)
         task_set_listening(u->task, selected.ports, selected.n);

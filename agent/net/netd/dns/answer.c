@@ -326,10 +326,13 @@ static const struct dns_names *find(const struct dns_asker *a, const char *asked
                                     struct dns_record *rec)
 {
     const char *name = resolve_link_alias(a, asked);
-    const struct dns_names *own =
-        a->stack != NULL ? find_on_networks(a, a->stack, name, rec) : NULL;
+    const struct dns_names *d = a->stack != NULL ? find_on_networks(a, a->stack, name, rec) : NULL;
 
-    return own != NULL ? own : find_on_networks(a, NULL, name, rec);
+    if (d == NULL)
+        d = find_on_networks(a, NULL, name, rec);
+    if (d != NULL && a->container_name != NULL)
+        dns_names_prefer_self(d, a->container_name, rec);
+    return d;
 }
 
 /* "4.3.2.1.in-addr.arpa" -> 1.2.3.4. Return: false when it is no whole address. */

@@ -58,7 +58,8 @@ struct dns_asker {
     bool forward; /* unknown names may be asked of others */
     bool tcp;
     uint64_t random;
-    const char *stack; /* its names take precedence on all networks; NULL: none */
+    const char *stack;          /* its names take precedence on all networks; NULL: none */
+    const char *container_name; /* or NULL */
 };
 
 /**

@@ -57,6 +57,7 @@ struct dns_names {
     struct sw_map by_addr;  /* the latest struct owner, borrowed */
     struct sw_map services; /* key -> struct service, which owns its endpoints */
     struct sw_map endpoints; /* task_id -> struct endpoint, borrowed */
+    struct sw_map waiting;   /* container_name -> struct endpoint with awaits_ports, borrowed */
     char network[];
 };
 
@@ -315,6 +316,8 @@ static void endpoint_remove(struct dns_names *d, const char *task_id)
     if (e == NULL)
         return;
     s = e->service;
+    if (sw_strmap_get(&d->waiting, e->m->container_name) == e)
+        (void)sw_strmap_del(&d->waiting, e->m->container_name);
     contribute_endpoint(d, false, e);
     endpoint_free(e);
     service_free_if_unused(d, s);
@@ -335,6 +338,9 @@ static void endpoint_set(struct dns_names *d, const Swarm__V1__NetworkEndpoint *
     sw_list_push_back(&e->service->endpoints, &e->of_service);
     contribute_endpoint(d, true, e);
     if (m->task_id[0] != '\0' && sw_strmap_put(&d->endpoints, e->m->task_id, e) < 0)
+        d->error = -ENOMEM;
+    if (m->awaits_ports && sw_strmap_get(&d->waiting, m->container_name) == NULL &&
+        sw_strmap_put(&d->waiting, e->m->container_name, e) < 0)
         d->error = -ENOMEM;
 }
 
@@ -371,6 +377,7 @@ struct dns_names *dns_names_empty(const Swarm__V1__NetworkTable *t)
     sw_map_init(&d->by_addr);
     sw_map_init(&d->services);
     sw_map_init(&d->endpoints);
+    sw_map_init(&d->waiting);
     return d;
 }
 
@@ -395,6 +402,7 @@ void dns_names_free(struct dns_names *d)
     sw_map_fini(&d->by_addr);
     sw_map_fini(&d->services);
     sw_map_fini(&d->endpoints);
+    sw_map_fini(&d->waiting);
     sw_free(d);
 }
 
@@ -425,6 +433,21 @@ bool dns_names_find_in_stack(const struct dns_names *d, const char *stack, const
         return false;
     lower(full);
     return dns_names_find(d, full, out);
+}
+
+void dns_names_prefer_self(const struct dns_names *d, const char *container_name,
+                           struct dns_record *rec)
+{
+    const struct endpoint *e = sw_strmap_get(&d->waiting, container_name);
+
+    if (e == NULL || e->service->m == NULL || rec->n != 1 || rec->addrs[0] != e->service->m->vip)
+        return;
+    sw_list_each(l, &e->service->endpoints)
+    {
+        if (sw_list_entry(l, struct endpoint, of_service)->m->serving)
+            return;
+    }
+    rec->addrs = &e->m->addr;
 }
 
 static struct sw_ip listed_ip6(const struct owner *o)

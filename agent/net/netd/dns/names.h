@@ -50,6 +50,10 @@ bool dns_names_find(const struct dns_names *d, const char *name, struct dns_reco
  * tasks count. */
 bool dns_names_find_in_stack(const struct dns_names *d, const char *stack, const char *name,
                              struct dns_record *out);
+/** dns_names_prefer_self() - replace the VIP in @rec with the address of the container that asks, if that awaits its
+ * ports and no task of its service serves. A broker may connect to its own name before it opens them all. */
+void dns_names_prefer_self(const struct dns_names *d, const char *container_name,
+                           struct dns_record *rec);
 /** dns_names_ip4() - @addr; empty on an IPv6-only network, where @addr only identifies an
  * endpoint. */
 struct sw_ip dns_names_ip4(const struct dns_names *d, uint32_t addr);

@@ -43,6 +43,7 @@ static void a_random_port_is_replaced_by_another(void **state)
     assert_int_equal(awaited_ports_missing(AWAITED(80, 41000), NULL, FOUND(80)), 41000);
     assert_int_equal(awaited_ports_missing(AWAITED(80, 41000), NULL, FOUND(80, 39000)), 0);
     assert_int_equal(awaited_ports_missing(AWAITED(41000, 42000), NULL, FOUND(39000)), 42000);
+    assert_int_equal(awaited_ports_missing(AWAITED(41000, 50052), NULL, FOUND(39000)), 50052);
     assert_int_equal(awaited_ports_missing(AWAITED(50051), NULL, FOUND(39000)), 50051);
 }
 
@@ -64,14 +65,14 @@ static void a_task_that_starts_again_awaits_its_own_ports(void **state)
     assert_int_equal(awaited_ports_missing(AWAITED(80), &s, FOUND(81)), 0);
 }
 
-static void only_the_first_task_passes_a_random_port_on(void **state)
+static void a_new_random_port_is_not_passed_on_after_a_timeout(void **state)
 {
-    struct ctr_listening none = { 0 }, out;
+    struct ctr_listening out;
 
     (void)state;
-    awaited_ports_select(task_with(&none), FOUND(80, 33060, 41000), &out);
+    awaited_ports_select(AWAITED(80), false, FOUND(80, 33060, 41000), &out);
     assert_int_equal(out.n, 3);
-    awaited_ports_select(AWAITED(80, 33060, 41000), FOUND(80, 81, 33060, 39000, 50051), &out);
+    awaited_ports_select(AWAITED(80, 33060, 41000), true, FOUND(80, 81, 33060, 39000, 50051), &out);
     assert_int_equal(out.n, 4);
     assert_memory_equal(out.ports, ((uint32_t[]){ 80, 81, 33060, 50051 }), 4 * sizeof(uint32_t));
 }
@@ -83,7 +84,7 @@ int main(void)
         cmocka_unit_test(a_random_port_is_replaced_by_another),
         cmocka_unit_test(a_new_stated_port_replaces_one_that_is_not_stated),
         cmocka_unit_test(a_task_that_starts_again_awaits_its_own_ports),
-        cmocka_unit_test(only_the_first_task_passes_a_random_port_on),
+        cmocka_unit_test(a_new_random_port_is_not_passed_on_after_a_timeout),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
