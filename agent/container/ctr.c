@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * ctr.c - allocation of a container, its database record and its getters. */
 #include "agent/container/ctr_priv.h"
+#include "agent/container/monitor/listening.h"
 
 #include <limits.h>
 #include <stdio.h>
@@ -32,7 +33,7 @@ static struct ctr *ctr_alloc(struct ctr_table *table, Swarm__V1__ContainerRecord
     sw_list_init(&ctr->waiting);
     sw_list_init(&ctr->connects);
     sw_timer_init(&ctr->answer, table->o.loop, ctr_on_answer, ctr);
-    sw_timer_init(&ctr->stop_delay, table->o.loop, ctr_send_stop, ctr);
+    sw_timer_init(&ctr->stop_delay, table->o.loop, ctr_on_stop_delay, ctr);
     sw_timer_init(&ctr->plugins.progress, table->o.loop, ctr_plugins_check_progress, ctr);
     sw_list_push_back(&table->list, &ctr->link);
     return ctr;
@@ -138,6 +139,7 @@ void ctr_free(struct ctr *ctr)
     ctr_log_forward_free(ctr);
     sw_timer_fini(&ctr->answer);
     sw_timer_fini(&ctr->stop_delay);
+    ctr_listening_cancel(sw_steal(ctr->requests));
     sw_timer_fini(&ctr->plugins.progress);
     if (ctr->container != NULL)
         container_free(ctr->container);

@@ -69,6 +69,8 @@ struct ctr {
     bool reused;                 /* after ctr_reset(): keeps its image, writable layer and ports */
     int64_t grace_ms;            /* of the last ctr_stop() */
     struct sw_timer stop_delay;  /* sends the stop request after draining, or retries it */
+    bool awaits_requests;        /* see ctr_await_requests() */
+    struct ctr_listening_query *requests; /* looks for them before the stop signal; or NULL */
     int64_t delayed_ns; /* monotonic time since which the stop signal is delayed; 0: it is not */
     bool draining;      /* see ctr_set_draining() */
     bool pids_unrestricted; /* it is known to have no limit from process_limit_restrict() */
@@ -171,7 +173,7 @@ void ctr_launch(struct ctr *ctr);
 /** ctr_stop_sandbox() - carry out the requested stop, now that no other operation is in progress. */
 void ctr_stop_sandbox(struct ctr *ctr);
 void ctr_answer_stop(struct ctr *ctr);
-void ctr_send_stop(void *arg); /* callback of ctr.stop_delay */
+void ctr_on_stop_delay(void *arg); /* callback of ctr.stop_delay */
 /** ctr_sandbox_events() - the callbacks for container_create() and container_adopt(). */
 struct container_events ctr_sandbox_events(struct ctr *ctr);
 

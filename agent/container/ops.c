@@ -4,6 +4,7 @@
 #include <signal.h>
 
 #include "agent/container/ctr_priv.h"
+#include "agent/container/monitor/listening.h"
 #include "agent/container/publish.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"
@@ -13,8 +14,9 @@
  * gossip. It is all that nodes get which do not acknowledge the removal of the task. */
 #define DRAIN_MIN_MS 250
 /* After the last acknowledgement, for the requests that are already on their way to the task. */
-#define DRAIN_SETTLE_MS 150
-#define STOP_RETRY_MS   1000 /* after a stop request could not be sent to the shim */
+#define DRAIN_SETTLE_MS  150
+#define REQUESTS_POLL_MS 100
+#define STOP_RETRY_MS    1000 /* after a stop request could not be sent to the shim */
 
 /* ---- start ----------------------------------------------------------------------------------- */
 
@@ -85,9 +87,8 @@ static void complete_stop(struct ctr *ctr)
 
 /* The stop completes only with the exit event, so that a caller never takes a running container for
  * stopped. */
-void ctr_send_stop(void *arg)
+static void send_stop(struct ctr *ctr)
 {
-    struct ctr *ctr = arg;
     struct sw_err err;
 
     ctr->delayed_ns = 0;
@@ -98,6 +99,38 @@ void ctr_send_stop(void *arg)
         log_warn("can't stop container=%.12s: %s", ctr->id, err.msg);
         sw_timer_start(&ctr->stop_delay, STOP_RETRY_MS);
     }
+}
+
+static void on_requests(void *arg, const struct ctr_listening *found)
+{
+    struct ctr *ctr = arg;
+
+    ctr->requests = NULL;
+    if (sw_timer_is_running(&ctr->stop_delay))
+        return; /* ctr_set_draining() has set a new time */
+    if (found->is_busy)
+        sw_timer_start(&ctr->stop_delay, REQUESTS_POLL_MS);
+    else
+        send_stop(ctr);
+}
+
+/* Many servers drop their requests on the stop signal, PHP-FPM among them. The HTTPS proxy reports its own requests,
+ * but nobody counts those that have come through a VIP or the routing mesh. */
+void ctr_on_stop_delay(void *arg)
+{
+    struct ctr *ctr = arg;
+
+    ctr_listening_cancel(sw_steal(ctr->requests));
+    if (ctr->awaits_requests && ctr->delayed_ns != 0 &&
+        sw_mono_ns() - ctr->delayed_ns < CTR_DRAIN_MAX_MS * SW_NS_PER_MS)
+        ctr->requests = ctr_listening_query(ctr, true, on_requests, ctr);
+    if (ctr->requests == NULL)
+        send_stop(ctr);
+}
+
+void ctr_await_requests(struct ctr *ctr)
+{
+    ctr->awaits_requests = true;
 }
 
 void ctr_stop_sandbox(struct ctr *ctr)
@@ -112,7 +145,7 @@ void ctr_stop_sandbox(struct ctr *ctr)
         ctr->delayed_ns = sw_mono_ns();
         sw_timer_start(&ctr->stop_delay, ctr->draining ? CTR_DRAIN_MAX_MS : DRAIN_MIN_MS);
     } else {
-        ctr_send_stop(ctr);
+        send_stop(ctr);
     }
 }
 
@@ -205,6 +238,7 @@ static void stop_timers(struct ctr *ctr)
 {
     ctr_health_stop(ctr);
     sw_timer_stop(&ctr->stop_delay);
+    ctr_listening_cancel(sw_steal(ctr->requests));
     ctr->delayed_ns = 0;
 }
 

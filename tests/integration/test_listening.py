@@ -1,11 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 """Without a health check, a replacement is ready once it listens on the ports of its predecessor."""
+import contextlib
 import json
 import pathlib
+import socket
+import time
 
 import pytest
 
 from helpers.cli import swarm
+from helpers.inside import Netns
 from helpers.lab import make_lab, wait_for
 from helpers.project_folder import write
 from helpers.task_files import inside
@@ -118,3 +122,18 @@ def test_waiting_task_reaches_itself_by_the_name_of_its_service(lab, tmp_path):
     new = waiting_task(lab, "self_web")
     go_on(new, f"httpd -p 90 -h /tmp; until wget -T 1 -qO- web:90; do sleep 0.05; done; {LISTEN}")
     assert lab.wait_running("self_web", 1, 60)[0]["Status"]["Message"] == "started"
+
+
+def test_stop_signal_waits_for_a_request_through_the_mesh(lab, tmp_path):
+    deploy(lab, tmp_path, "busy", 8007, 1)
+    wait_for("the port", lambda: lab.get(1, 8007) == "1\n")
+    with Netns(name=f"swl-{lab.name}-client"):
+        client = socket.create_connection((lab.ip(1), 8007), 30)
+    with client:
+        client.sendall(b"GET / HTTP/1.0\r\n")
+        began = time.monotonic()
+        swarm(lab, "service", "scale", "--detach", "busy_web=0")
+        # The request never ends, so the task is killed at the limit. Otherwise that would take a quarter of a second.
+        with contextlib.suppress(ConnectionResetError):
+            assert client.recv(1) == b""
+        assert time.monotonic() - began > 4

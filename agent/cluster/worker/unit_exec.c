@@ -12,6 +12,7 @@
 #include "common/base/time.h"
 #include "common/log/log.h"
 #include "common/project/mount.h"
+#include "common/rules/service/project_labels.h"
 #include "proto/pb.h"
 
 /* ---- operations ------------------------------------------------------------------------------ */
@@ -60,7 +61,8 @@ static void stop(void *arg, struct task *t, int64_t grace_ns)
 {
     struct unit *u = arg;
 
-    (void)t;
+    if (u->ctr != NULL && translate_setting(task_assigned(t), SW_LABEL_LISTEN_TIMEOUT) > 0)
+        ctr_await_requests(u->ctr);
     unit_proxy_stopping(u);
     unit_project_cancel(u);
     u->start_canceled |= unit_cancel_start(u);

@@ -11,8 +11,11 @@
 #include "common/io/work.h"
 #include "common/log/log.h"
 
+#define PAUSE_MAX_MS 500 /* between two parts of a reply */
+
 struct ctr_listening_query {
     int pid;
+    bool with_connections;
     struct ctr_listening found;
     struct sw_err err;
     void (*done)(void *arg, const struct ctr_listening *found); /* NULL once it is canceled */
@@ -36,6 +39,19 @@ static void on_listener(void *arg, const struct sock_diag_listener *l)
     f->ports[at] = l->port;
 }
 
+/* Idle connections of a pool do not count, and neither do those within the container. */
+static bool on_connection(void *arg, const struct sock_diag_conn *c)
+{
+    struct ctr_listening *f = arg;
+
+    if (c->closed || sw_ip_equal(c->local, c->peer) ||
+        c->idle_ms >= (c->owes_reply ? CTR_DRAIN_MAX_MS : PAUSE_MAX_MS))
+        return false;
+    for (size_t i = 0; i < f->n; i++)
+        f->is_busy |= f->ports[i] == c->local_port;
+    return false;
+}
+
 /* Runs on a worker thread. syscalls: setns */
 static void list_ports(void *arg)
 {
@@ -48,6 +64,8 @@ static void list_ports(void *arg)
     if (sock_diag_listeners(IPPROTO_TCP, 1, UINT16_MAX, on_listener, &q->found, &q->err) < 0)
         q->found.n = 0;
     ns_leave(home);
+    if (q->with_connections && q->found.n > 0)
+        (void)sock_diag_visit(ns, home, on_connection, &q->found, &q->err);
 }
 
 static void on_listed(void *arg)
@@ -62,7 +80,7 @@ static void on_listed(void *arg)
 }
 
 struct ctr_listening_query *
-ctr_listening_query(const struct ctr *ctr,
+ctr_listening_query(const struct ctr *ctr, bool with_connections,
                     void (*done)(void *arg, const struct ctr_listening *found), void *arg)
 {
     struct ctr_listening_query *q;
@@ -71,6 +89,7 @@ ctr_listening_query(const struct ctr *ctr,
         return NULL;
     q = sw_calloc(1, sizeof(*q));
     q->pid = ctr->pid;
+    q->with_connections = with_connections;
     q->done = done;
     q->arg = arg;
     (void)sw_work_queue(ctr->table->o.loop, SW_WORK_SHORT, list_ports, on_listed, q);

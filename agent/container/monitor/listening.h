@@ -3,6 +3,7 @@
 #ifndef SWARM_AGENT_CONTAINER_MONITOR_LISTENING_H
 #define SWARM_AGENT_CONTAINER_MONITOR_LISTENING_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -15,17 +16,20 @@ struct ctr_listening_query; /* opaque */
 struct ctr_listening {
     uint32_t ports[CTR_LISTENING_MAX]; /* the lowest ones, in ascending order */
     size_t n;
+    bool
+        is_busy; /* a connection to one of them has a request in progress, as far as its traffic shows */
 };
 
 /**
  * ctr_listening_query() - list the ports of a running container, on another thread
+ * @with_connections: also set is_busy, for which the kernel walks all TCP sockets of the machine
  * @done: called once, later, on the loop. @found is borrowed, and empty if the sockets could not be listed.
  *
  * Return: valid until @done or ctr_listening_cancel(). NULL if the container has no interfaces of its own, as with
  * the host's network; @done is not called then.
  */
 struct ctr_listening_query *
-ctr_listening_query(const struct ctr *ctr,
+ctr_listening_query(const struct ctr *ctr, bool with_connections,
                     void (*done)(void *arg, const struct ctr_listening *found), void *arg);
 /** ctr_listening_cancel() - done() is not called. @q may be NULL. */
 void ctr_listening_cancel(struct ctr_listening_query *q);

@@ -19,8 +19,10 @@
 /* The start of the kernel's struct tcp_info. The C library's is shorter, and libnl's headers conflict
  * with linux/tcp.h. */
 struct kernel_tcp_info {
-    uint8_t unused[144];
-    uint32_t tcpi_notsent_bytes;
+    uint32_t unused1[11];
+    uint32_t tcpi_last_data_sent, tcpi_last_ack_sent, tcpi_last_data_recv;
+    uint32_t unused2[22];
+    uint32_t tcpi_notsent_bytes, tcpi_min_rtt, tcpi_data_segs_in, tcpi_data_segs_out;
 };
 
 struct scan {
@@ -60,6 +62,9 @@ static void scan_one(void *arg, struct nlmsghdr *h)
         .peer_port = ntohs(m->id.idiag_dport),
         .mark = a[INET_DIAG_MARK] != NULL ? nla_get_u32(a[INET_DIAG_MARK]) : 0,
         .closed = (SW_BIT(m->idiag_state) & CLOSED) != 0 && info.tcpi_notsent_bytes == 0,
+        .owes_reply =
+            info.tcpi_data_segs_out == 0 || info.tcpi_last_data_recv < info.tcpi_last_data_sent,
+        .idle_ms = SW_MIN(info.tcpi_last_data_recv, info.tcpi_last_data_sent),
     };
     if (!s->visit(s->arg, &c))
         return;

@@ -710,14 +710,19 @@ int ctr_keep_volumes(const struct ctr *c, bool own, struct sw_err *err)
 }
 
 struct ctr_listening_query *
-ctr_listening_query(const struct ctr *ctr,
+ctr_listening_query(const struct ctr *ctr, bool with_connections,
                     void (*done)(void *arg, const struct ctr_listening *found), void *arg)
 {
-    (void)ctr, (void)done, (void)arg;
+    (void)ctr, (void)with_connections, (void)done, (void)arg;
     return NULL; /* as with the host's network */
 }
 
 void ctr_listening_cancel(struct ctr_listening_query *q)
 {
     (void)q;
+}
+
+void ctr_await_requests(struct ctr *ctr)
+{
+    (void)ctr;
 }

@@ -96,7 +96,7 @@ static void on_next(void *arg)
 {
     struct unit *u = arg;
 
-    u->listen->query = ctr_listening_query(u->ctr, on_found, u);
+    u->listen->query = ctr_listening_query(u->ctr, false, on_found, u);
     if (u->listen->query == NULL)
         on_found(u, NULL);
 }

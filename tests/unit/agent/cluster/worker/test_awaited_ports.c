@@ -10,7 +10,8 @@
 #include "common/base/macro.h"
 
 #define FOUND(...)                                                                                 \
-    (&(struct ctr_listening){ { __VA_ARGS__ }, SW_ARRAY_LEN(((int[]){ __VA_ARGS__ })) })
+    (&(struct ctr_listening){ .ports = { __VA_ARGS__ },                                            \
+                              .n = SW_ARRAY_LEN(((int[]){ __VA_ARGS__ })) })
 #define AWAITED(...) task_with(FOUND(__VA_ARGS__))
 
 /* The service publishes the ports 3000 and 50051, and has a route to 8000. */
