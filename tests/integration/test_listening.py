@@ -120,7 +120,7 @@ def test_waiting_task_reaches_itself_by_the_name_of_its_service(lab, tmp_path):
     swarm(lab, "service", "update", "--detach", "--no-resolve-image", "--env-add", "RELEASE=2", "--update-order",
           "stop-first", "self_web")
     new = waiting_task(lab, "self_web")
-    go_on(new, f"httpd -p 90 -h /tmp; until wget -T 1 -qO- web:90; do sleep 0.05; done; {LISTEN}")
+    go_on(new, f"httpd -p 90 -h /tmp; until wget -qO- web:90; do sleep 0.05; done; {LISTEN}")
     assert lab.wait_running("self_web", 1, 60)[0]["Status"]["Message"] == "started"
 
 

@@ -24,11 +24,13 @@ struct ctr_listening_query {
 
 static void on_listener(void *arg, const struct sock_diag_listener *l)
 {
-    static const struct sw_ip loopback6 = { .len = 16, .b[15] = 1 };
+    static const struct sw_ip loopback6 = { .len = 16, .b[15] = 1 }, any6 = { .len = 16 };
     struct ctr_listening *f = arg;
     size_t at = 0;
 
     if (l->addr.len == 4 ? l->addr.b[0] == IN_LOOPBACKNET : sw_ip_equal(l->addr, loopback6))
+        return;
+    if (l->addr.len == 16 && !sw_ip_equal(l->addr, any6) && l->port >= CTR_EPHEMERAL_MIN)
         return;
     while (at < f->n && f->ports[at] < l->port)
         at++;

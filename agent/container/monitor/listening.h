@@ -8,11 +8,14 @@
 #include <stdint.h>
 
 #define CTR_LISTENING_MAX 256
+#define CTR_EPHEMERAL_MIN                                                                          \
+    32768 /* the default of ip_local_port_range in a new namespace; see ip(7) */
 
 struct ctr;
 struct ctr_listening_query; /* opaque */
 
-/* Sockets on a loopback address are left out, and with them that of the embedded resolver. */
+/* Sockets on a loopback address are left out, and with them that of the embedded resolver. So are those with an
+ * ephemeral port on one IPv6 address, which is where the shim forwards IPv6 (agent/net/kernel/proxy.h). */
 struct ctr_listening {
     uint32_t ports[CTR_LISTENING_MAX]; /* the lowest ones, in ascending order */
     size_t n;

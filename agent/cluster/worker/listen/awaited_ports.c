@@ -4,8 +4,6 @@
 #include "common/rules/route.h"
 #include "common/rules/task_status.h"
 
-#define EPHEMERAL_MIN 32768 /* the default of ip_local_port_range in a new namespace; see ip(7) */
-
 static bool has_port(const uint32_t *ports, size_t n, uint32_t port)
 {
     for (size_t i = 0; i < n; i++) {
@@ -47,12 +45,12 @@ uint32_t awaited_ports_missing(const Swarm__V1__AssignedTask *t, const Swarm__V1
             continue;
         if (is_stated(t, found->ports[i]))
             new_stated++;
-        else if (found->ports[i] >= EPHEMERAL_MIN)
+        else if (found->ports[i] >= CTR_EPHEMERAL_MIN)
             new_ephemeral++;
     }
     for (size_t i = 0; i < n; i++) {
         size_t *others =
-            awaited[i] >= EPHEMERAL_MIN && new_ephemeral > 0 ? &new_ephemeral : &new_stated;
+            awaited[i] >= CTR_EPHEMERAL_MIN && new_ephemeral > 0 ? &new_ephemeral : &new_stated;
 
         if (has_port(found->ports, found->n, awaited[i]))
             continue;
@@ -70,7 +68,7 @@ void awaited_ports_select(const Swarm__V1__AssignedTask *t, bool timed_out,
     for (size_t i = 0; i < found->n && out->n < SW_TASK_LISTENING_MAX; i++) {
         const uint32_t port = found->ports[i];
 
-        if (port < EPHEMERAL_MIN || !timed_out ||
+        if (port < CTR_EPHEMERAL_MIN || !timed_out ||
             has_port(t->awaited_ports, t->n_awaited_ports, port) || is_stated(t, port))
             out->ports[out->n++] = port;
     }
