@@ -223,8 +223,14 @@ static int update(struct control *c, struct txn *x, const struct view_service *s
 
     complete_update(c->view, s, *next, p);
     p->service = s->s;
-    if (is_settled(s, *next, p))
+    if (is_settled(s, *next, p)) {
+        /* A running step is not repeated, but the deploy confirms it if a rollback has started it. */
+        if (p->mode == CONTROL_PUT_DEPLOY && s->s->repeated_version != s->s->spec_version) {
+            p->service = edit = txn_edit_service(x, s);
+            edit->repeated_version = edit->spec_version;
+        }
         return 0;
+    }
     /* The tasks of the version that is left must not count if that is deployed again. */
     if (p->skips && !mode_is_job(*next))
         (*next)->task->force_update++;

@@ -334,6 +334,9 @@ static void repeated_deploy_runs_a_step_again_but_does_not_end_a_running_one(voi
         task = task_of("migrate");
         deploy(entry("migrate", "web:1", kinds[i]), NULL);
         assert_int_equal(task_of("migrate"), task);
+        /* Its dependents may be waiting for that confirmation. */
+        assert_int_equal(service("migrate")->s->repeated_version,
+                         service("migrate")->s->spec_version);
         complete("migrate");
         works();
         deploy(entry("migrate", "web:1", kinds[i]), NULL);
