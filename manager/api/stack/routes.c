@@ -198,6 +198,11 @@ static void step(void *arg)
         break;
     case TOGETHER:
         stack_check_together(r);
+        /* A later deploy may have caused the refusals, as by collecting this one's files. */
+        if (json_array_size(r->refusals) > 0 && stack_check_base(r, false, &err) < 0) {
+            fail(s, &err);
+            return;
+        }
         if (r->is_dry_run || json_array_size(r->refusals) + json_array_size(r->missing) > 0) {
             reply_plan(s);
             return;
