@@ -21,6 +21,9 @@
 #include "manager/volume/unknown_image.h"
 #include "proto/pb.h"
 
+/* The newest ones of a service. If more have been created since a task, one of them soon reports the image's VOLUMEs. */
+#define TASKS_SEARCHED 64
+
 /* ---- waits ----------------------------------------------------------------------------------- */
 
 static const char *tense(const Swarm__V1__VolumeCopy *home)
@@ -320,13 +323,27 @@ static void claim_unbound(const struct volume_answer *a, struct volume_tracker *
     }
 }
 
-/* Such a task may yet start, and then report a VOLUME. */
-static bool replaces_unstarted(const struct volume_question *q)
+/* Such a task may yet start, and then report a VOLUME. @t may be NULL. */
+static bool is_unstarted(const struct view_task *t)
 {
-    const struct view_task *old = view_task(q->view, q->task->t->replaces);
+    return t != NULL && t->t->node != 0 && status_state(t->t) < SWARM__V1__TASK_STATE__TASK_READY;
+}
 
-    return old != NULL && old->t->node != 0 && !status_ended(old->t) &&
-           status_state(old->t) < SWARM__V1__TASK_STATE__TASK_READY;
+/* During an update, or after scaling, that need not be the task that is replaced. */
+static bool slot_has_unstarted(const struct volume_question *q)
+{
+    const struct sw_list *tasks = q->task->service != NULL ? &q->task->service->tasks : NULL;
+    size_t n = 0;
+
+    if (tasks == NULL)
+        return false;
+    for (struct sw_list *l = tasks->prev; l != tasks && n++ < TASKS_SEARCHED; l = l->prev) {
+        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
+
+        if (t != q->task && t->t->slot == q->task->t->slot && is_unstarted(t))
+            return true;
+    }
+    return is_unstarted(view_task(q->view, q->task->t->replaces));
 }
 
 void volume_answer_apply(const struct volume_answer *a, struct volume_tracker *t,
@@ -335,7 +352,7 @@ void volume_answer_apply(const struct volume_answer *a, struct volume_tracker *t
     const struct view_node *node = view_node(t->batch.view, edit->node);
     Swarm__V1__TaskVolume *placed;
 
-    if (a->volumes.n == 0 && (t->unreported.node != 0 || replaces_unstarted(&a->question)))
+    if (a->volumes.n == 0 && (t->unreported.node != 0 || slot_has_unstarted(&a->question)))
         unknown_image_hold(t->batch.txn, a->question.task);
     if (a->volumes.n == 0 || !volume_policy_follows(a->question.task->service->s->spec))
         return;

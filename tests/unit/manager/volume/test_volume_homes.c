@@ -298,6 +298,18 @@ static void replacement_does_not_start_beside_a_first_task_whose_volume_is_unkno
     assert_int_not_equal(runs_on(db, 1), NOWHERE);
 }
 
+static void new_task_does_not_start_beside_a_removed_one_whose_volume_is_unknown(void **state)
+{
+    machines[0].delays_starts = machines[0].delays_stops = true;
+    const uint64_t db = deploy(service("db", 1, IMAGE));
+
+    (void)state;
+    set_replicas(db, 0);
+    set_availability(0, AVAILABILITY(DRAIN));
+    set_replicas(db, 1);
+    assert_waits(db, 1, REASON(STOPPING), 0, "");
+}
+
 static void first_placement_takes_the_only_copy_with_data(void **state)
 {
     (void)state;
@@ -901,6 +913,7 @@ int main(void)
         M(update_during_an_outage_stops_the_old_task_first),
         M(start_first_update_during_an_outage_takes_the_place_of_the_old_task),
         M(replacement_does_not_start_beside_a_first_task_whose_volume_is_unknown),
+        M(new_task_does_not_start_beside_a_removed_one_whose_volume_is_unknown),
         M(first_placement_takes_the_only_copy_with_data),
         ALL_KINDS(record_is_deleted_when_the_service_and_the_data_are_gone),
         M(volumes_that_differ_by_case_have_their_own_homes),
