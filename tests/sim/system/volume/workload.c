@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/rules/service/project_files.h"
+#include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/needs.h"
@@ -397,15 +398,16 @@ static void prune(void)
 
 /* ---- nodes ----------------------------------------------------------------------------------- */
 
-static void update_node(const struct node *n, const char *availability, const char *disk)
+/* @o may be NULL. */
+static void update_node(const struct view_node *o, const char *availability, const char *disk)
 {
-    const struct view_node *o = node_object(n);
-
     if (o != NULL)
         client_call(client_any_manager(),
-                    json_pack("{s:s,s:s,s:{s:s,s:s}}", "Role", n->is_manager ? "manager" : "worker",
+                    json_pack("{s:s,s:s,s:{s:s,s:s}}", "Role",
+                              o->n->spec->desired_role == SWARM__V1__NODE_ROLE__MANAGER ? "manager"
+                                                                                        : "worker",
                               "Availability", availability, "Labels", "disk", disk, "zone",
-                              n->host.name),
+                              view_node_name(o)),
                     NULL, NULL, "POST", "/nodes/%s/update?version=%llu", o->o->id,
                     (unsigned long long)o->n->meta->version);
 }
@@ -417,7 +419,7 @@ static void change_node(void)
     const char *disk = sim_chance(10) ? "none" : "ssd";
 
     volume_counts.drains += strcmp(availability, "drain") == 0;
-    update_node(any_node(), availability, disk);
+    update_node(node_object(any_node()), availability, disk);
 }
 
 /* It takes longer than the power failures of faults.c, so that short waits for a volume expire. */
@@ -485,14 +487,16 @@ bool volume_workload_is_unrestricted(void)
 {
     bool is_done = true;
 
-    for (unsigned i = 0; i < cluster.n_nodes; i++) {
-        const struct view_node *o = node_object(cluster.nodes[i]);
+    /* The former node of a machine that has left may still be drained. */
+    sw_list_each(l, view_list(cluster.committed, VIEW_NODE))
+    {
+        const struct view_node *o = view_as_node(sw_list_entry(l, struct view_object, link));
+        const char *disk = view_label(o->n->spec->annotations, "disk");
 
-        if (o == NULL ||
-            (!machine_is_drained(cluster.nodes[i]) &&
-             o->n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE))
+        if ((disk == NULL || strcmp(disk, "none") != 0) &&
+            o->n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE)
             continue;
-        update_node(cluster.nodes[i], "active", "ssd");
+        update_node(o, "active", "ssd");
         is_done = false;
     }
     for (struct data_service *d = services; d < services + n_services; d++) {
