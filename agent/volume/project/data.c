@@ -95,51 +95,65 @@ char *project_permission_name(const char *path)
     return sw_asprintf(SW_PROJECT_RECORDS "/replace-%" PRIx64, sw_hash_bytes(path, strlen(path)));
 }
 
-/* The file has the digests of the permitted archives, since several mounts may have the path. It gives none if it has expired. */
-static void read_permission(int root, const char *name, struct sw_buf *digests)
+/* The file has one for each permitted archive, since several mounts may have the path. */
+struct permission {
+    uint8_t archive[SW_SHA256_BYTES];
+    int64_t given_s;
+};
+
+/* Appends those that have not expired to @valid. */
+static void read_permissions(int root, const char *name, struct sw_buf *valid)
 {
+    SW_CLEANUP(sw_buf_fini) struct sw_buf all = SW_BUF_INIT;
+    struct permission p;
     PROJECT_FILE(f);
 
     if (project_file_open(&f, root, name) < 0 || !S_ISREG(f.st.st_mode) ||
-        time(NULL) - f.st.st_mtime >= PERMISSION_S ||
-        project_file_read(&f, PERMISSION_BYTES_MAX, digests) < 0)
-        sw_buf_fini(digests);
+        project_file_read(&f, PERMISSION_BYTES_MAX, &all) < 0)
+        return;
+    for (size_t at = 0; at + sizeof(p) <= all.len; at += sizeof(p)) {
+        memcpy(&p, sw_buf_str(&all) + at, sizeof(p));
+        if (p.given_s > time(NULL) - PERMISSION_S)
+            sw_buf_add(valid, &p, sizeof(p));
+    }
 }
 
 bool project_may_replace(const struct project_volume *v, const char *path,
                          const struct sw_buf *archive)
 {
     SW_CLEANUP(sw_free_ptr) char *name = project_permission_name(path);
-    SW_CLEANUP(sw_buf_fini) struct sw_buf digests = SW_BUF_INIT;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf valid = SW_BUF_INIT;
     uint8_t digest[SW_SHA256_BYTES];
 
-    read_permission(v->root, name, &digests);
-    if (digests.len == 0)
+    read_permissions(v->root, name, &valid);
+    if (valid.len == 0)
         return false;
     sw_sha256(sw_buf_str(archive), archive->len, digest);
-    return memmem(digests.data, digests.len, digest, sizeof(digest)) != NULL;
+    return memmem(valid.data, valid.len, digest, sizeof(digest)) != NULL;
 }
 
 int project_permit_replacing(const char *volume, const char *path,
                              const uint8_t archive[SW_SHA256_BYTES], struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *name = project_permission_name(path);
-    SW_CLEANUP(sw_buf_fini) struct sw_buf digests = SW_BUF_INIT;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf valid = SW_BUF_INIT;
     SW_CLEANUP(sw_close_ptr) int root = open(volume, O_PATH | O_DIRECTORY | O_CLOEXEC);
     SW_CLEANUP(sw_close_ptr)
     int records = root < 0 ? -errno : project_open_dir(root, SW_PROJECT_RECORDS);
     SW_CLEANUP(sw_close_ptr) int fd = -1;
+    struct permission p = { .given_s = time(NULL) };
     int r;
 
     if (records < 0)
         return sw_err_errno(err, -records, "open the volume");
-    read_permission(root, name, &digests);
-    if (digests.len + SW_SHA256_BYTES >= PERMISSION_BYTES_MAX)
-        sw_buf_fini(&digests);
-    sw_buf_add(&digests, archive, SW_SHA256_BYTES);
+    read_permissions(root, name, &valid);
+    if (valid.len + sizeof(p) >= PERMISSION_BYTES_MAX)
+        sw_buf_fini(&valid);
+    memcpy(p.archive, archive, sizeof(p.archive));
+    sw_buf_add(&valid, &p, sizeof(p));
     (void)unlinkat(records, basename(name), 0);
     fd = openat(records, basename(name), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    r = fd < 0 ? -errno : sw_write_all(fd, digests.data, digests.len);
+    r = fd < 0 ? -errno : sw_write_all(fd, valid.data, valid.len);
     if (r == 0 && (fsync(fd) < 0 || fsync(records) < 0))
         r = -errno;
     return r < 0 ? sw_err_errno(err, -r, "write to the volume") : 0;

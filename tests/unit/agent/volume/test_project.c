@@ -11,10 +11,12 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <ftw.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "agent/sandbox/core/mounts.h"
@@ -427,6 +429,28 @@ static void permission_of_a_refused_deploy_does_not_apply_to_a_rollback(void **s
     assert_string_equal(get("v/files/db"), "=~rows");
 }
 
+static void permission_is_not_renewed_by_one_for_another_archive(void **state)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *file =
+        sw_asprintf("v/" SW_PROJECT_RECORDS "/replace-%" PRIx64, sw_hash_bytes("files/db", 8));
+    const int64_t yesterday = time(NULL) - 25 * 3600;
+    int fd;
+
+    (void)state;
+    update("/ /db=~1");
+    put("v/files/db", "~rows");
+    permit("files/db", "/ /db=~2");
+    fd = open(file, O_WRONLY);
+    assert_int_equal(pwrite(fd, &yesterday, sizeof(yesterday), SW_SHA256_BYTES), sizeof(yesterday));
+    close(fd);
+    permit("files/db", "/ /db=~3");
+    update("/ /db=~2");
+    assert_string_equal(get("v/files/db"), "=~rows");
+    update("/ /db=~3");
+    assert_string_equal(get("v/files/db"), "=~3");
+}
+
 static void permission_replaces_a_database_and_its_journal_once(void **state)
 {
     (void)state;
@@ -735,6 +759,7 @@ int main(void)
         TEST(written_binary_file_is_neither_replaced_nor_deleted),
         TEST(journal_protects_its_database_but_no_other_kind_of_file),
         TEST(permission_of_a_refused_deploy_does_not_apply_to_a_rollback),
+        TEST(permission_is_not_renewed_by_one_for_another_archive),
         TEST(permission_replaces_a_database_and_its_journal_once),
         TEST(unsent_path_stays_as_it_is),
         TEST(imported_directory_is_moved_to_the_root_despite_interruptions),
