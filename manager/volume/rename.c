@@ -147,9 +147,10 @@ bool rename_holds(const struct view *v, const Swarm__V1__Service *s, struct sw_b
             continue;
         sw_buf_printf(
             why,
-            "waiting until service %s is removed, which %s no longer in the stack file and writes "
-            "to %s with the same program: deploy with --prune. To let both write there, put it "
-            "back into the file and run \"swarm stack deploy\"",
+            "waiting until service %s is removed, which %s no longer in the stack file or its "
+            "active profiles and writes to %s with the same program: deploy with --prune. To let "
+            "both write there, put it back into the file or select its profile, and run "
+            "\"swarm stack deploy\"",
             old->s->spec->annotations->name, s->rename_presumed ? "seems to be" : "is", place);
         return true;
     }

@@ -842,8 +842,9 @@ static void renamed_service_waits_until_the_old_one_is_gone(void **state)
     assert_string_equal(
         ask_about(imaged(with("s_pg", "data"), "docker.io/library/postgres:17@sha256:0"), "x,s_db"),
         "service s_pg is waiting until service s_db is removed, which is no longer in the stack "
-        "file and writes to volume data with the same program: deploy with --prune. To let both "
-        "write there, put it back into the file and run \"swarm stack deploy\"\n");
+        "file or its active profiles and writes to volume data with the same program: deploy with "
+        "--prune. To let both write there, put it back into the file or select its profile, and "
+        "run \"swarm stack deploy\"\n");
     pg = deploy(imaged(with("s_pg", "data"), "postgres:17"), "s_db");
     pass(3600);
     model_new_leader(&m);
