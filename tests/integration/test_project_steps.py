@@ -2,6 +2,7 @@
 """Which files a project's volume has, and what runs beside a step that changes them."""
 import json
 import pathlib
+import re
 
 import pytest
 
@@ -63,3 +64,20 @@ def test_old_tasks_stop_for_a_step_and_return_with_their_files(lab, tmp_path):
     end_step("0")
     wait_content(lab, "step_web", "/app/code", "2")
     wait_content(lab, "step_reader", "/app/code", "2")
+
+
+def test_rollback_waits_for_a_running_step_and_names_the_command_that_ends_it(lab, tmp_path):
+    def advice():
+        return re.search(r'run "swarm (stop \w+)" on node', str([t["Status"].get("Err") for t in lab.tasks("hang_web")]))
+
+    services = {"migrate": service("grep -q 1 /app/code || exec sleep 1000", restart="no"),
+                "web": service(depends_on=AFTER_STEP)}
+    deploy(lab, tmp_path, "hang", "1", services)
+    deploy(lab, tmp_path, "hang", "2", services, "--detach")
+    step, = lab.wait_running("hang_migrate", 1)
+    swarm(lab, "rollback", "--detach", "hang")
+    command = wait_for("the advice", advice)[1]
+    assert pathlib.Path(inside(step, "/app/code")).read_text() == "2"
+    swarm(lab, *command.split())
+    wait_content(lab, "hang_web", "/app/code", "1")
+    wait_for("the rollback", lambda: lab.api("GET", "/stacks/hang")["State"] == "done", 60)

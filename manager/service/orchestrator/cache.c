@@ -300,7 +300,7 @@ static void note_task(struct orchestrator *o, const Swarm__V1__Task *before,
     if (after == NULL)
         count_version(o, s, before->spec_version, -1);
     cache_dirty_slot(o, slot);
-    project_files_note_task(o, s);
+    project_files_note_task(o, s, after);
 }
 
 static enum svc_mode mode_of(const Swarm__V1__Service *msg)
@@ -521,8 +521,11 @@ static void note_primary(struct orchestrator *o, const Swarm__V1__Resource *volu
 
 void cache_note(struct orchestrator *o, const struct view_change *c)
 {
+    const Swarm__V1__Resource *stack = resource_changed(c, RESOURCE_STACK);
+
     o->stale |= holds_changed(c); /* schedules resume */
-    o->stacks_changed |= resource_changed(c, RESOURCE_STACK) != NULL;
+    if (stack != NULL)
+        project_files_note_stack(o, stack->name);
     if (resource_changed(c, RESOURCE_REPLICATED_VOLUME) != NULL) {
         note_primary(o, c->before);
         note_primary(o, c->after);
@@ -564,6 +567,7 @@ void cache_clear(struct orchestrator *o)
     sw_map_fini(&o->svcs);
     sw_map_fini(&o->live_tasks);
     sw_map_fini(&o->project_volumes);
+    sw_map_fini(&o->project_stacks);
     sw_free(o->nodes);
     sw_free(o->timers);
     memset(o, 0, sizeof(*o));
@@ -573,7 +577,7 @@ void cache_clear(struct orchestrator *o)
     sw_list_init(&o->crons);
     sw_list_init(&o->queue);
     sw_list_init(&o->missing_dependencies);
-    sw_list_init(&o->project_svcs);
+    sw_list_init(&o->unread_project_svcs);
     o->history_limit = ORCH_TASK_HISTORY;
 }
 

@@ -164,8 +164,8 @@ struct orchestrator {
     struct sw_list missing_dependencies; /* dependency.c: on services that do not exist */
     bool dependencies_changed;           /* dependency.c: the indirect ones may be outdated */
     struct sw_map project_volumes;       /* project_files.c: by name */
-    struct sw_list project_svcs;         /* project_files.c: those with svc.files */
-    bool stacks_changed; /* project_files.c: what they say of those may be outdated */
+    struct sw_map project_stacks;        /* project_files.c: by name */
+    struct sw_list unread_project_svcs;  /* project_files.c: their stack may have changed */
     struct node_mark *nodes;
     size_t n_nodes, cap_nodes;
     struct sw_map live_tasks; /* node key -> the number of its tasks that have not ended */

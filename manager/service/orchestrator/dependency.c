@@ -652,9 +652,13 @@ void dependency_keep_version(struct slot_eval *v)
     }
     if (old == NULL && running != NULL)
         fill_new_slot(v, running);
-    if (old == NULL || !can_start_again(v, old->vt) ||
-        !(stays(v, old) || restart_is_return(v, old) || restart_is_allowed(v, old)))
+    if (old == NULL || !can_start_again(v, old->vt))
         return;
+    v->kept = old; /* restart_is_allowed() reads it */
+    if (!stays(v, old) && !restart_is_return(v, old) && !restart_is_allowed(v, old)) {
+        v->kept = NULL;
+        return;
+    }
     /* A waiting task may hold the port or the memory that the old version needs. One that was stopped while it
      * waited would later be restarted, although another slot may have become the canary. */
     for (struct entry *e = v->e; e < v->e + v->n; e++) {
@@ -665,7 +669,6 @@ void dependency_keep_version(struct slot_eval *v)
             e->t->spec_version != old->t->spec_version)
             slot_desire(v->x, e, TASK(REMOVE));
     }
-    v->kept = old;
 }
 
 void dependency_mark_evidence(struct slot_eval *v)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/service/orchestrator/project_files.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -15,6 +16,7 @@
 #define TASK(x) SWARM__V1__TASK_STATE__TASK_##x
 
 #define REMOVED_POLL_NS (100 * SW_NS_PER_MS)
+#define WAIT_TEXT_MAX   512
 
 enum rank { RANK_OTHER, RANK_REVISION, RANK_CHANGED };
 
@@ -26,23 +28,27 @@ enum steps_state {
     STEPS_UNKNOWN, /* not read yet, or a revision is written only in part: the tasks are left as they are */
 };
 
-struct volume {
+/* The services of one volume or stack. */
+struct group {
     struct sw_list users;
     char name[];
 };
 
 struct user {
-    struct sw_list link; /* volume.users */
-    struct volume *volume;
+    struct sw_list link; /* group.users */
+    struct group *group;
     struct svc *svc;
 };
 
 struct svc_files {
-    struct sw_list link; /* orchestrator.project_svcs */
+    struct sw_list link; /* orchestrator.unread_project_svcs */
     struct svc *svc;
+    struct user of_stack; /* without a group if it has no stack */
     enum rank rank;
     bool is_step; /* if its rank is RANK_OTHER, it was rolled back and counts as failed */
     bool is_new;  /* its files have changed since the stack last worked */
+    bool is_left; /* a step that a rollback has restored, or that the revision lacks */
+    bool is_held; /* a task of it waits for those of other services */
     bool is_applying, is_restored; /* see enum steps_state */
     bool has_outcome;
     enum dependency_outcome
@@ -80,7 +86,7 @@ static const struct sw_list *users_of(const struct svc *s, const Swarm__V1__Moun
     const struct user *u =
         sw_project_mount_is_named(m) ? sw_strmap_get(&s->files->users, m->source) : NULL;
 
-    return u != NULL ? &u->volume->users : NULL;
+    return u != NULL ? &u->group->users : NULL;
 }
 
 static void wake_users(struct orchestrator *o, const struct svc *s)
@@ -88,7 +94,7 @@ static void wake_users(struct orchestrator *o, const struct svc *s)
     const struct user *u;
 
     for (size_t it = 0; (u = sw_map_next(&s->files->users, &it)) != NULL;) {
-        sw_list_each(l, &u->volume->users) cache_sweep(o, svc_at(l));
+        sw_list_each(l, &u->group->users) cache_sweep(o, svc_at(l));
     }
 }
 
@@ -98,7 +104,7 @@ static enum steps_state steps_beside(const struct svc *s)
     const struct user *u;
 
     for (size_t it = 0; s->files != NULL && (u = sw_map_next(&s->files->users, &it)) != NULL;) {
-        sw_list_each(l, &u->volume->users)
+        sw_list_each(l, &u->group->users)
         {
             const struct svc_files *f = svc_at(l)->files;
 
@@ -113,20 +119,35 @@ static enum steps_state steps_beside(const struct svc *s)
     return state;
 }
 
+static void join(struct sw_map *groups, const char *name, struct user *u, struct svc *s)
+{
+    u->svc = s;
+    u->group = sw_strmap_get(groups, name);
+    if (u->group == NULL) {
+        u->group = sw_calloc(1, sizeof(*u->group) + strlen(name) + 1);
+        memcpy(u->group->name, name, strlen(name));
+        sw_list_init(&u->group->users);
+        sw_strmap_set(groups, u->group->name, u->group);
+    }
+    sw_list_push_back(&u->group->users, &u->link);
+}
+
+static void leave(struct sw_map *groups, struct user *u)
+{
+    if (u->group == NULL)
+        return;
+    sw_list_del(&u->link);
+    if (sw_list_empty(&u->group->users))
+        sw_free(sw_strmap_del(groups, u->group->name));
+    u->group = NULL;
+}
+
 static void add_user(struct orchestrator *o, struct svc *s, const char *name)
 {
     struct user *u = sw_calloc(1, sizeof(*u));
 
-    u->svc = s;
-    u->volume = sw_strmap_get(&o->project_volumes, name);
-    if (u->volume == NULL) {
-        u->volume = sw_calloc(1, sizeof(*u->volume) + strlen(name) + 1);
-        memcpy(u->volume->name, name, strlen(name));
-        sw_list_init(&u->volume->users);
-        sw_strmap_set(&o->project_volumes, u->volume->name, u->volume);
-    }
-    sw_list_push_back(&u->volume->users, &u->link);
-    sw_strmap_set(&s->files->users, u->volume->name, u);
+    join(&o->project_volumes, name, u, s);
+    sw_strmap_set(&s->files->users, u->group->name, u);
 }
 
 static void add_volumes(struct orchestrator *o, struct svc *s, const Swarm__V1__ContainerSpec *c)
@@ -137,7 +158,7 @@ static void add_volumes(struct orchestrator *o, struct svc *s, const Swarm__V1__
         if (s->files == NULL) {
             s->files = sw_calloc(1, sizeof(*s->files));
             s->files->svc = s;
-            sw_list_push_back(&o->project_svcs, &s->files->link);
+            sw_list_push_back(&o->unread_project_svcs, &s->files->link);
         }
         if (users_of(s, c->mounts[i]) == NULL)
             add_user(o, s, c->mounts[i]->source);
@@ -151,11 +172,10 @@ void project_files_release(struct orchestrator *o, struct svc *s)
     if (s->files == NULL)
         return;
     for (size_t it = 0; (u = sw_map_next(&s->files->users, &it)) != NULL;) {
-        sw_list_del(&u->link);
-        if (sw_list_empty(&u->volume->users))
-            sw_free(sw_strmap_del(&o->project_volumes, u->volume->name));
+        leave(&o->project_volumes, u);
         sw_free(u);
     }
+    leave(&o->project_stacks, &s->files->of_stack);
     sw_map_fini(&s->files->users);
     sw_list_del(&s->files->link);
     sw_free(sw_steal(s->files));
@@ -174,55 +194,102 @@ void project_files_note_service(struct orchestrator *o, struct svc *s,
     add_volumes(o, s, of_svc(s));
     for (size_t i = 0; i < s->msg->n_history; i++)
         add_volumes(o, s, container_of(s->msg->history[i]->task));
-    if (s->files == NULL)
-        return;
-    o->stacks_changed = true;
-    wake_users(o, s);
+    if (s->files != NULL)
+        wake_users(o, s);
 }
 
-void project_files_note_task(struct orchestrator *o, const struct svc *s)
+void project_files_note_task(struct orchestrator *o, const struct svc *s,
+                             const Swarm__V1__Task *after)
 {
-    if (steps_beside(s) == STEPS_UNFINISHED)
+    const struct user *u;
+
+    if (s->files == NULL)
+        return;
+    if (s->files->is_left || (after != NULL && status_reason(after) == SW_REASON_FILES_CHANGING))
         wake_users(o, s);
+    for (size_t it = 0; (u = sw_map_next(&s->files->users, &it)) != NULL;) {
+        sw_list_each(l, &u->group->users)
+        {
+            if (svc_at(l)->files->is_held)
+                cache_sweep(o, svc_at(l));
+            svc_at(l)->files->is_held = false;
+        }
+    }
+}
+
+void project_files_note_stack(struct orchestrator *o, const char *name)
+{
+    const struct group *stack = sw_strmap_get(&o->project_stacks, name);
+
+    if (stack == NULL)
+        return;
+    sw_list_each(l, &stack->users)
+    {
+        if (sw_list_empty(&svc_at(l)->files->link))
+            sw_list_push_back(&o->unread_project_svcs, &svc_at(l)->files->link);
+    }
 }
 
 /* ---- what their stacks say ------------------------------------------------------------------- */
 
-static void read_stack(const struct view *v, struct svc_files *f)
+/* True if the last change of @s that can have given it other files was a rollback. */
+static bool is_rolled_back(const Swarm__V1__Service *s)
 {
+    for (size_t i = s->n_spec_history; i-- > 0;) {
+        const Swarm__V1__SpecChange *c = s->spec_history[i]->change;
+
+        if (c == NULL || c->action <= SPEC_ACTION(UPDATE))
+            return false;
+        if (c->action == SPEC_ACTION(ROLLBACK) || c->action == SPEC_ACTION(AUTOMATIC_ROLLBACK))
+            return true;
+    }
+    return false;
+}
+
+static void read_stack(const struct orch_step *x, struct svc_files *f)
+{
+    const struct view *v = x->view;
     const Swarm__V1__StackMember *m = stack_member(v, f->svc->msg);
+    const char *name = m != NULL ? m->stack : stack_name_of(f->svc->msg->spec->annotations);
     const Swarm__V1__Stack *stack = m != NULL ? stack_find(v, m->stack) : NULL;
     const Swarm__V1__StackService *item = stack != NULL ? stack_service(v, m->item) : NULL;
     bool is_changed;
 
+    leave(&x->o->project_stacks, &f->of_stack);
+    if (name != NULL)
+        join(&x->o->project_stacks, name, &f->of_stack, f->svc);
+    f->is_applying = stack != NULL && stack->attempt->phase == STACK_PHASE(APPLYING);
+    if (f->is_applying)
+        return; /* the stack changes with each batch, and nothing is decided until the last one */
     f->rank = RANK_OTHER;
     f->is_step = f->is_new = f->is_restored = false;
-    f->is_applying = stack != NULL && stack->attempt->phase == STACK_PHASE(APPLYING);
+    f->is_left = item != NULL && item->is_step;
     if (item == NULL || !stack_target_has(v, stack, m->item, false))
         return;
     is_changed = !sw_project_has_all_files(container_of(item->spec->task), of_svc(f->svc));
-    f->is_new = m->files_pass > stack->good_pass;
+    /* A client that updates the services one by one adds no revision. */
+    if (!is_changed || !item->is_step || !is_rolled_back(f->svc->msg))
+        f->rank = is_changed ? RANK_CHANGED : RANK_REVISION;
+    f->is_new = m->files_pass > stack->good_pass || (item->is_step && f->rank == RANK_CHANGED);
+    f->is_left &= step_is_skipped(f->svc);
     f->is_restored = step_is_skipped(f->svc) && m->files_pass == stack->pass &&
                      stack->attempt->phase != STACK_PHASE(DONE);
     f->is_step = item->is_step && (f->is_new || !is_changed);
-    if (!is_changed || !item->is_step)
-        f->rank = is_changed ? RANK_CHANGED : RANK_REVISION;
 }
 
 void project_files_read_stacks(struct orch_step *x)
 {
-    if (!x->o->stacks_changed)
-        return;
-    x->o->stacks_changed = false;
-    sw_list_each(l, &x->o->project_svcs)
+    sw_list_each_safe(l, &x->o->unread_project_svcs)
     {
         struct svc_files *f = sw_list_entry(l, struct svc_files, link);
         const struct svc_files was = *f;
 
-        read_stack(x->view, f);
+        sw_list_del(l);
+        read_stack(x, f);
         f->has_outcome &= f->is_step;
         if (f->rank != was.rank || f->is_step != was.is_step || f->is_new != was.is_new ||
-            f->is_applying != was.is_applying || f->is_restored != was.is_restored)
+            f->is_applying != was.is_applying || f->is_restored != was.is_restored ||
+            f->is_left != was.is_left)
             wake_users(x->o, f->svc);
     }
 }
@@ -341,6 +408,59 @@ static bool decides(const struct view *v, const struct svc *s, const Swarm__V1__
             steps_of_mount(v, s, c, m) >= DEPENDENCY_FAILED);
 }
 
+static const Swarm__V1__Task *latest(const struct orch_step *x, const struct view_task *t)
+{
+    const Swarm__V1__Task *edited = txn_peek(x->txn, t->o->key);
+
+    return edited != NULL ? edited : t->t;
+}
+
+static bool may_run(const struct orch_step *x, const struct view_task *t)
+{
+    return latest(x, t)->desired > TASK(READY) && !slot_is_over(x, t->t);
+}
+
+/* True if @m, a mount of @c, would replace files of @t, a task of @step, that are no longer current. */
+static bool replaces_files_of(const struct view *v, const struct svc *step,
+                              const struct view_task *t, const Swarm__V1__ContainerSpec *c,
+                              const Swarm__V1__Mount *m)
+{
+    const Swarm__V1__ContainerSpec *own = of_task(t);
+
+    for (size_t i = 0; i < own->n_mounts; i++) {
+        if (sw_project_mounts_overlap(m, own->mounts[i]) && !sw_project_has_files(own, c, m) &&
+            !is_current(v, step, own, own->mounts[i]))
+            return true;
+    }
+    return false;
+}
+
+/* Return: a task of a step that the stack has left, which may still run with other files than @m of @e; or NULL. */
+static const struct view_task *left_step_at(const struct slot_eval *v, const struct entry *e,
+                                            const Swarm__V1__Mount *m)
+{
+    const struct sw_list *users = users_of(v->svc, m);
+
+    if (users == NULL)
+        return NULL;
+    sw_list_each(l, users)
+    {
+        const struct svc *step = svc_at(l);
+
+        if (!step->files->is_left || step == v->svc)
+            continue;
+        sw_list_each(k, &view_service(v->x->view, step->key)->tasks)
+        {
+            const struct view_task *t = sw_list_entry(k, struct view_task, of_service);
+
+            if (may_run(v->x, t) && (e->t->node == 0 || e->t->node == t->t->node) &&
+                replaces_files_of(v->x->view, step, t, of_task(e->vt), m))
+                return t;
+        }
+    }
+    return NULL;
+}
+
 void project_files_decide(struct slot_eval *v)
 {
     if (v->svc->files == NULL || steps_beside(v->svc) == STEPS_UNKNOWN)
@@ -351,11 +471,13 @@ void project_files_decide(struct slot_eval *v)
         bool is_same = e->t->n_decides_files == c->n_mounts;
         Swarm__V1__Task *t;
 
-        if (!task_is_live(e->t) || !sw_project_has_mounts(c))
+        if (!task_is_live(e->t) || !sw_project_has_mounts(c) ||
+            (v->svc->files->is_left && may_run(v->x, e->vt)))
             continue;
         all = sw_calloc(c->n_mounts, sizeof(*all));
         for (size_t i = 0; i < c->n_mounts; i++) {
-            all[i] = decides(v->x->view, v->svc, c, c->mounts[i]);
+            all[i] = decides(v->x->view, v->svc, c, c->mounts[i]) &&
+                     left_step_at(v, e, c->mounts[i]) == NULL;
             is_same = is_same && all[i] == e->t->decides_files[i];
         }
         if (is_same)
@@ -412,21 +534,15 @@ static bool conflicts(const struct orch_step *x, const struct view_task *next,
     return false;
 }
 
-static const Swarm__V1__Task *latest(const struct orch_step *x, const struct view_task *t)
-{
-    const Swarm__V1__Task *edited = txn_peek(x->txn, t->o->key);
-
-    return edited != NULL ? edited : t->t;
-}
-
-static bool may_run(const struct orch_step *x, const struct view_task *t)
-{
-    return latest(x, t)->desired > TASK(READY) && !slot_is_over(x, t->t);
-}
-
+/* True if a task of @s must not be stopped and run again. */
 static bool must_finish(const struct svc *s)
 {
-    return s != NULL && (s->msg->job_status != NULL || s->files->is_step || step_is_skipped(s));
+    const Swarm__V1__RestartPolicy *restart = s != NULL ? s->msg->spec->task->restart : NULL;
+
+    return s != NULL && (s->msg->job_status != NULL || s->files->is_step || s->files->is_left ||
+                         step_is_skipped(s) ||
+                         (s->files->rank == RANK_OTHER && restart != NULL &&
+                          restart->condition != SWARM__V1__RESTART_POLICY__CONDITION__ANY));
 }
 
 static bool must_make_way(const struct slot_eval *v, const struct entry *e)
@@ -505,11 +621,62 @@ bool project_files_await_step(const struct orch_step *x, const struct svc *s)
     return false;
 }
 
-static bool decides_all(const Swarm__V1__Task *t)
+/* True if @t runs, and has installed its files for all of @m. */
+static bool has_installed(const struct view_task *t, const Swarm__V1__Mount *m)
 {
-    for (size_t i = 0; i < t->n_decides_files; i++) {
-        if (!t->decides_files[i])
+    const Swarm__V1__ContainerSpec *c = of_task(t);
+
+    for (size_t i = 0; i < c->n_mounts && i < t->t->n_decides_files; i++) {
+        if (t->t->decides_files[i] && sw_project_mounts_overlap(m, c->mounts[i]) &&
+            strlen(c->mounts[i]->volume_subpath) <= strlen(m->volume_subpath))
+            return status_wanted(t->t) && status_state(t->t) == TASK(RUNNING);
+    }
+    return false;
+}
+
+/* True if @e would not start with the files that a failed or withdrawn step has left in the volume. */
+static bool gets_files(const struct slot_eval *v, const struct entry *e)
+{
+    const Swarm__V1__ContainerSpec *c = of_task(e->vt);
+
+    for (size_t i = 0; i < c->n_mounts && i < e->t->n_decides_files; i++) {
+        bool has_files = e->t->decides_files[i];
+
+        if (!has_files && e->vt->node != NULL && v->svc->files->rank == RANK_OTHER) {
+            sw_list_each(l, &e->vt->node->tasks) has_files |=
+                has_installed(sw_list_entry(l, struct view_task, of_node), c->mounts[i]);
+        }
+        if (!has_files)
             return false;
+    }
+    return true;
+}
+
+static bool has_prepared_task(const struct view *v, const struct svc *s)
+{
+    sw_list_each(l, &view_service(v, s->key)->tasks)
+    {
+        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
+
+        if (task_is_live(t) && status_state(t) >= TASK(READY))
+            return true;
+    }
+    return false;
+}
+
+/* A step may depend on @s, so this must not wait until the step could start. */
+static bool steps_are_prepared(const struct view *v, const struct svc *s)
+{
+    const struct user *u;
+
+    for (size_t it = 0; (u = sw_map_next(&s->files->users, &it)) != NULL;) {
+        sw_list_each(l, &u->group->users)
+        {
+            const struct svc_files *f = svc_at(l)->files;
+
+            if (f->is_step && f->outcome == DEPENDENCY_PENDING && !has_prepared_task(v, f->svc))
+                return false;
+        }
     }
     return true;
 }
@@ -532,13 +699,15 @@ static bool is_removed_with_other_files(const struct slot_eval *v, const struct 
     return false;
 }
 
-static enum sw_task_reason reason_to_wait(const struct slot_eval *v, const struct entry *e)
+/* @running is set if @e waits for a task that is not stopped for it. */
+static enum sw_task_reason reason_to_wait(const struct slot_eval *v, const struct entry *e,
+                                          const struct view_task **running)
 {
     const enum dependency_outcome steps = steps_of(v->x, e->vt);
     enum sw_task_reason reason = SW_REASON_NONE;
 
     if (e->vt->node == NULL || status_state(e->t) < TASK(READY) || steps == DEPENDENCY_PENDING ||
-        (steps != DEPENDENCY_COMPLETED && !decides_all(e->t)))
+        (steps != DEPENDENCY_COMPLETED && !gets_files(v, e)))
         return SW_REASON_FILES_IN_USE;
     sw_list_each(l, &e->vt->node->tasks)
     {
@@ -550,29 +719,63 @@ static enum sw_task_reason reason_to_wait(const struct slot_eval *v, const struc
             return SW_REASON_FILES_IN_USE;
         if (!conflicts(v->x, e->vt, t) && !conflicts(v->x, t, e->vt))
             continue;
-        if (steps_of(v->x, t) != DEPENDENCY_PENDING || must_finish(svc_of(v->x, t)))
+        if (steps_of(v->x, t) != DEPENDENCY_PENDING)
             return SW_REASON_FILES_IN_USE;
+        if (must_finish(svc_of(v->x, t))) {
+            *running = t;
+            return SW_REASON_FILES_IN_USE;
+        }
         reason = SW_REASON_FILES_CHANGING;
     }
+    if (reason != SW_REASON_NONE && !v->svc->files->is_step &&
+        !steps_are_prepared(v->x->view, v->svc))
+        return SW_REASON_FILES_IN_USE;
     return reason;
+}
+
+/* "service stop" refuses a job, and would make the next deploy fail. */
+static void describe_wait(const struct view_task *running, char out[WAIT_TEXT_MAX])
+{
+    if (running == NULL || running->service == NULL || running->node == NULL ||
+        status_state(running->t) < TASK(STARTING) || running->t->status->container_id[0] == '\0') {
+        (void)snprintf(out, WAIT_TEXT_MAX,
+                       "waiting for a step or task that needs other project files");
+        return;
+    }
+    (void)snprintf(out, WAIT_TEXT_MAX,
+                   "waiting for the end of %s, which runs with other project files. To end it, run "
+                   "\"swarm stop %.12s\" on node %s",
+                   running->service->o->name, running->t->status->container_id,
+                   view_node_name(running->node));
 }
 
 bool project_files_hold(struct slot_eval *v, struct entry *e)
 {
     const enum sw_task_reason was = status_reason(e->t);
     const enum steps_state state = steps_beside(v->svc);
+    const Swarm__V1__ContainerSpec *c = of_task(e->vt);
+    const struct view_task *running = NULL;
     enum sw_task_reason reason = SW_REASON_NONE;
+    char text[WAIT_TEXT_MAX];
 
     if (state == STEPS_UNKNOWN)
         return true;
-    if (state == STEPS_UNFINISHED)
-        reason = reason_to_wait(v, e);
-    else if (state == STEPS_RESTORED && v->svc->files->rank == RANK_OTHER && !decides_all(e->t))
+    for (size_t i = 0; v->svc->files != NULL && running == NULL && i < c->n_mounts; i++)
+        running = left_step_at(v, e, c->mounts[i]);
+    if (running != NULL)
+        reason = SW_REASON_FILES_IN_USE;
+    else if (state == STEPS_UNFINISHED)
+        reason = reason_to_wait(v, e, &running);
+    else if (state == STEPS_RESTORED && v->svc->files->rank == RANK_OTHER && !gets_files(v, e))
         reason = SW_REASON_FILES_IN_USE; /* the volume may still have the withdrawn files */
+    if (reason != SW_REASON_NONE) {
+        v->svc->files->is_held = true;
+        describe_wait(running, text);
+    }
     if (reason == SW_REASON_FILES_CHANGING)
         slot_set_reason(v, e, reason, "waiting for the tasks with earlier files to stop");
     else if (reason == SW_REASON_FILES_IN_USE)
-        slot_set_reason(v, e, reason, "waiting for a step or task that needs other project files");
+        slot_set_reason(v, e, reason, text);
     else if (was == SW_REASON_FILES_CHANGING || was == SW_REASON_FILES_IN_USE)
         slot_set_reason(v, e, SW_REASON_NONE, "");
     return reason != SW_REASON_NONE;

@@ -5,7 +5,7 @@
  * share a named volume may disagree. The files of a mount are *current* if its service still has them, and no service
  * of a higher rank mounts an overlapping path. The ranks are, from the highest:
  *
- *   1. a service of the stack's target revision, except a step, whose files were changed since, as by "service rollback"
+ *   1. a service of the stack's target revision whose files were changed since, except a step that was rolled back
  *   2. a service of that revision
  *   3. any other, such as that of an inactive profile, or of a stack without revisions
  *
@@ -16,12 +16,15 @@
  * with the new ones:
  *
  *   pending  A task with earlier files does not start. One with the new files that could start first gets the reason
- *            SW_REASON_FILES_CHANGING. The others on its node are then replaced, and it starts when they have ended. A
- *            job or a step is not stopped for that, so everything waits for its end.
+ *            SW_REASON_FILES_CHANGING, once the step is prepared. The others on its node are then replaced, and it starts
+ *            when they have ended. A job, a step or a service of the lowest rank that may exit is not stopped for that, so
+ *            everything waits for its end.
  *   failed   Nothing is stopped. The earlier tasks of the revision's services may start again, with their own files.
+ *            Those of the lowest rank follow when one of these runs.
  *
  * A withdrawal or rollback restores a step without running it. Until that has ended, services of the lowest rank start only
- * with their own files. */
+ * with their own files, or beside a task that has installed the restored ones. While a task of such a step, or of one that the
+ * revision lacks, still runs, no task that would replace its files starts or installs anything on its node. */
 #ifndef SWARM_MANAGER_SERVICE_ORCHESTRATOR_PROJECT_FILES_H
 #define SWARM_MANAGER_SERVICE_ORCHESTRATOR_PROJECT_FILES_H
 
@@ -30,8 +33,11 @@
 /** project_files_note_service() - svc.msg of @s has been set. @before is its previous value or NULL. */
 void project_files_note_service(struct orchestrator *o, struct svc *s,
                                 const Swarm__V1__Service *before);
-/** project_files_note_task() - a task of @s has changed. */
-void project_files_note_task(struct orchestrator *o, const struct svc *s);
+/** project_files_note_task() - a task of @s has changed to @after, which is NULL if it was deleted. */
+void project_files_note_task(struct orchestrator *o, const struct svc *s,
+                             const Swarm__V1__Task *after);
+/** project_files_note_stack() - the record of the stack @name has changed. */
+void project_files_note_stack(struct orchestrator *o, const char *name);
 /** project_files_release() - free svc.files. */
 void project_files_release(struct orchestrator *o, struct svc *s);
 

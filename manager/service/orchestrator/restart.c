@@ -66,6 +66,12 @@ static bool lost_its_lease(const struct entry *e, bool job)
     return e->t->status->lease_expired || (!job && e->t->lease == NULL);
 }
 
+/* True if @e may have been stopped for a step with new files (project_files.h). */
+static bool has_made_way(const struct slot_eval *v, const struct entry *e)
+{
+    return v->svc->files != NULL && status_state(e->t) == SWARM__V1__TASK_STATE__TASK_SHUTDOWN;
+}
+
 bool restart_is_allowed(const struct slot_eval *v, const struct entry *newest)
 {
     const Swarm__V1__RestartPolicy *p = policy_of(newest);
@@ -73,7 +79,7 @@ bool restart_is_allowed(const struct slot_eval *v, const struct entry *newest)
     bool completed = status_state(newest->t) == SWARM__V1__TASK_STATE__TASK_COMPLETE;
 
     if (p->condition == SWARM__V1__RESTART_POLICY__CONDITION__NONE)
-        return lost_its_lease(newest, job);
+        return lost_its_lease(newest, job) || (newest == v->kept && has_made_way(v, newest));
     if (completed && (job || p->condition == SWARM__V1__RESTART_POLICY__CONDITION__ON_FAILURE))
         return false;
     return p->max_attempts == 0 || !task_ended_by_itself(newest->t) ||

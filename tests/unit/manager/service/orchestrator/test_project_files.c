@@ -15,6 +15,7 @@ static struct {
     char disk[8];    /* the archive that the node would have installed */
     uint64_t secret; /* stands for all parts */
     unsigned n_items;
+    Swarm__V1__SpecChange__Action action; /* of change() */
 } t;
 
 static const char *archive_of(const struct view_task *task)
@@ -122,7 +123,7 @@ static void change(struct fixture *f, int service, const char *archive, bool ski
     if (archive != NULL)
         set_files(s, archive);
     s->spec->task->force_update += archive == NULL || service == MIGRATE;
-    how.action = SPEC_ACTION(UPDATE);
+    how.action = t.action;
     how.time_ns = ++f->m.now_ns;
     pb_free(s->previous_spec);
     s->previous_spec = pb_clone(was->s->spec);
@@ -344,21 +345,152 @@ static void earlier_tasks_return_with_their_files_if_the_step_fails(void **state
     expect(f, "C", "", "", "C");
 }
 
-static void rollback_starts_only_earlier_tasks_although_the_step_hangs(void **state)
+static void rollback_changes_no_files_under_a_running_step(void **state)
 {
     struct fixture *f = *state;
+    const Swarm__V1__Task *waiting;
 
     start(f);
     deploy(f, "B", ALL);
     write_revision(f, "A", ALL, ALL, true);
-    pass(f, 0);
-    expect(f, "B", "AA", "A", "A");
+    pass(f, 5);
+    model_new_leader(&f->m);
+    pass(f, 30);
+    expect(f, "B", "", "", "B");
+    waiting = model_task(&f->m, model_in_slot(&f->m, t.keys[WEB], 1));
+    assert_int_equal(status_reason(waiting), SW_REASON_FILES_IN_USE);
+    assert_false(waiting->decides_files[0]);
+    end(f, MIGRATE, TASK_STATE(FAILED));
+    expect(f, "", "AA", "A", "A");
     sw_list_each(l, &view_service(f->m.view, t.keys[WEB])->tasks)
     {
         const struct view_task *task = sw_list_entry(l, struct view_task, of_service);
 
         assert_true(task->t->status->running_ns == 0 || strcmp(archive_of(task), "A") == 0);
     }
+}
+
+static void rollback_waits_for_a_running_step_that_it_removes(void **state)
+{
+    struct fixture *f = *state;
+
+    start_with(f, "files/app", worker_at("files/app"));
+    deploy(f, "B", ALL);
+    write_revision(f, "A", SW_BIT(WORKER), SW_BIT(WORKER), true);
+    pass(f, 5);
+    expect(f, "B", "", "", "B");
+    model_delete(&f->m, t.keys[WEB]);
+    end(f, MIGRATE, TASK_STATE(COMPLETE));
+    assert_string_equal(runs(f, WORKER), "A");
+    assert_string_equal(t.disk, "A");
+}
+
+static void step_that_is_updated_without_a_revision_gets_its_files(void **state)
+{
+    struct fixture *f = *state;
+
+    start_with(f, "files/app/migrations", worker_at("files/static"));
+    record_pass(f, ALL, 0);
+    change(f, MIGRATE, "B", false);
+    pass(f, 3);
+    expect(f, "B", "", "A", "B");
+    change(f, WEB, "B", false);
+    pass(f, 3);
+    expect(f, "B", "", "A", "B");
+    end(f, MIGRATE, TASK_STATE(COMPLETE));
+    expect(f, "", "BB", "A", "B");
+}
+
+static void step_that_was_rolled_back_by_hand_takes_no_files_back(void **state)
+{
+    struct fixture *f = *state;
+
+    start(f);
+    deploy(f, "B", ALL);
+    end(f, MIGRATE, TASK_STATE(COMPLETE));
+    record_pass(f, ALL, 0);
+    t.action = SPEC_ACTION(ROLLBACK);
+    change(f, MIGRATE, "A", false);
+    pass(f, 3);
+    expect(f, "A", "BB", "B", "B");
+    t.action = SPEC_ACTION(RESTART);
+    change(f, MIGRATE, NULL, false);
+    pass(f, 3);
+    expect(f, "A", "BB", "B", "B");
+}
+
+static void one_off_service_of_an_inactive_profile_is_not_run_twice(void **state)
+{
+    struct fixture *f = *state;
+    Swarm__V1__Service *worker = build_service("worker", 1);
+
+    build_restart(worker, CONDITION(NONE), 0, 0, 0);
+    start_with(f, "files/app", with_mount(worker, "files/app"));
+    deploy(f, "B", BUT(WORKER));
+    expect(f, "", "AA", "A", "A");
+    end(f, WORKER, TASK_STATE(COMPLETE));
+    end(f, MIGRATE, TASK_STATE(COMPLETE));
+    expect(f, "", "BB", "", "B");
+}
+
+static void service_without_restarts_returns_if_the_step_fails(void **state)
+{
+    struct fixture *f = *state;
+    Swarm__V1__Service *worker = build_service("worker", 1);
+
+    build_restart(worker, CONDITION(NONE), 0, 0, 0);
+    build_label(worker, "swarm.depends-on", "migrate:completed");
+    start_with(f, "files/app", with_mount(worker, "files/app"));
+    deploy(f, "B", ALL);
+    expect(f, "B", "", "", "B");
+    end(f, MIGRATE, TASK_STATE(FAILED));
+    expect(f, "", "AA", "A", "A");
+    end(f, WORKER, TASK_STATE(FAILED));
+    expect(f, "", "AA", "", "A");
+}
+
+static void service_of_an_inactive_profile_returns_if_the_step_fails(void **state)
+{
+    struct fixture *f = *state;
+
+    start(f);
+    deploy(f, "B", BUT(WORKER));
+    end(f, MIGRATE, TASK_STATE(FAILED));
+    expect(f, "", "AA", "A", "A");
+}
+
+static void service_of_an_inactive_profile_returns_during_a_rollback(void **state)
+{
+    struct fixture *f = *state;
+
+    start(f);
+    deploy(f, "B", BUT(WORKER));
+    end(f, MIGRATE, TASK_STATE(COMPLETE));
+    deploy(f, "C", BUT(WORKER));
+    write_revision(f, "B", BUT(WORKER), BUT(WORKER), true);
+    pass(f, 5);
+    expect(f, "C", "", "", "C");
+    end(f, MIGRATE, TASK_STATE(FAILED));
+    expect(f, "", "BB", "A", "B");
+}
+
+static void no_service_stops_earlier_tasks_before_the_step_is_prepared(void **state)
+{
+    struct fixture *f = *state;
+    uint64_t next;
+
+    start_with(f, "files/app", worker_at("files/app"));
+    write_revision(f, "B", ALL, ALL, false);
+    model_settle(&f->m);
+    next = model_in_slot(&f->m, t.keys[WORKER], 1);
+    model_report(&f->m, next, TASK_STATE(READY));
+    model_settle(&f->m);
+    model_report(&f->m, running_task(f, WORKER), TASK_STATE(SHUTDOWN));
+    model_settle(&f->m);
+    assert_int_equal(status_reason(model_task(&f->m, next)), SW_REASON_FILES_IN_USE);
+    assert_int_equal(running(f, t.keys[WEB]), 2);
+    pass(f, 3);
+    expect(f, "B", "", "B", "B");
 }
 
 static void restored_step_releases_no_service_of_the_withdrawn_revision(void **state)
@@ -452,6 +584,7 @@ static int setup_with_secret(void **state)
     secret->spec->annotations = pb_new(&swarm__v1__annotations__descriptor);
     pb_set_string(&secret->spec->annotations->name, "part");
     memset(&t, 0, sizeof(t));
+    t.action = SPEC_ACTION(UPDATE);
     t.secret = model_create(&f->m, VIEW_SECRET, secret);
     return 0;
 }
@@ -467,7 +600,15 @@ int main(void)
         TEST(step_with_unchanged_files_stops_nothing),
         TEST(step_stops_only_the_tasks_whose_path_it_changes),
         TEST(earlier_tasks_return_with_their_files_if_the_step_fails),
-        TEST(rollback_starts_only_earlier_tasks_although_the_step_hangs),
+        TEST(rollback_changes_no_files_under_a_running_step),
+        TEST(rollback_waits_for_a_running_step_that_it_removes),
+        TEST(step_that_is_updated_without_a_revision_gets_its_files),
+        TEST(step_that_was_rolled_back_by_hand_takes_no_files_back),
+        TEST(one_off_service_of_an_inactive_profile_is_not_run_twice),
+        TEST(service_without_restarts_returns_if_the_step_fails),
+        TEST(service_of_an_inactive_profile_returns_if_the_step_fails),
+        TEST(service_of_an_inactive_profile_returns_during_a_rollback),
+        TEST(no_service_stops_earlier_tasks_before_the_step_is_prepared),
         TEST(restored_step_releases_no_service_of_the_withdrawn_revision),
         TEST(service_that_does_not_wait_for_the_step_changes_no_running_code),
         TEST(job_with_earlier_files_may_finish_before_anything_stops),
