@@ -48,6 +48,7 @@ struct svc_files {
     bool is_step; /* if its rank is RANK_OTHER, it was rolled back and counts as failed */
     bool is_new;  /* its files have changed since the stack last worked */
     bool is_left; /* a step that a rollback has restored, or that the revision lacks */
+    bool is_kept; /* the revision has it in an inactive profile */
     bool is_held; /* a task of it waits for those of other services */
     bool is_applying, is_restored; /* see enum steps_state */
     bool has_outcome;
@@ -232,16 +233,17 @@ void project_files_note_stack(struct orchestrator *o, const char *name)
 
 /* ---- what their stacks say ------------------------------------------------------------------- */
 
-/* True if the last change of @s that can have given it other files was a rollback. */
-static bool is_rolled_back(const Swarm__V1__Service *s)
+/* True if @s has got its present files by a rollback. */
+static bool is_rolled_back(const struct svc *s)
 {
-    for (size_t i = s->n_spec_history; i-- > 0;) {
-        const Swarm__V1__SpecChange *c = s->spec_history[i]->change;
+    for (size_t i = s->msg->n_spec_history; i-- > 1;) {
+        SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *before = spec_history_spec(s->msg, i - 1);
+        const Swarm__V1__SpecChange *c = s->msg->spec_history[i]->change;
 
-        if (c == NULL || c->action <= SPEC_ACTION(UPDATE))
-            return false;
-        if (c->action == SPEC_ACTION(ROLLBACK) || c->action == SPEC_ACTION(AUTOMATIC_ROLLBACK))
-            return true;
+        if (before != NULL && c != NULL &&
+            !sw_project_has_all_files(container_of(before->task), of_svc(s)))
+            return c->action == SPEC_ACTION(ROLLBACK) ||
+                   c->action == SPEC_ACTION(AUTOMATIC_ROLLBACK);
     }
     return false;
 }
@@ -262,13 +264,15 @@ static void read_stack(const struct orch_step *x, struct svc_files *f)
     if (f->is_applying)
         return; /* the stack changes with each batch, and nothing is decided until the last one */
     f->rank = RANK_OTHER;
-    f->is_step = f->is_new = f->is_restored = false;
+    f->is_step = f->is_new = f->is_restored = f->is_kept = false;
     f->is_left = item != NULL && item->is_step;
-    if (item == NULL || !stack_target_has(v, stack, m->item, false))
+    if (item == NULL || !stack_target_has(v, stack, m->item, false)) {
+        f->is_kept = item != NULL && stack_target_has(v, stack, m->item, true);
         return;
+    }
     is_changed = !sw_project_has_all_files(container_of(item->spec->task), of_svc(f->svc));
     /* A client that updates the services one by one adds no revision. */
-    if (!is_changed || !item->is_step || !is_rolled_back(f->svc->msg))
+    if (!is_changed || !item->is_step || !is_rolled_back(f->svc))
         f->rank = is_changed ? RANK_CHANGED : RANK_REVISION;
     f->is_new = m->files_pass > stack->good_pass || (item->is_step && f->rank == RANK_CHANGED);
     f->is_left &= step_is_skipped(f->svc);
@@ -289,7 +293,7 @@ void project_files_read_stacks(struct orch_step *x)
         f->has_outcome &= f->is_step;
         if (f->rank != was.rank || f->is_step != was.is_step || f->is_new != was.is_new ||
             f->is_applying != was.is_applying || f->is_restored != was.is_restored ||
-            f->is_left != was.is_left)
+            f->is_left != was.is_left || f->is_kept != was.is_kept)
             wake_users(x->o, f->svc);
     }
 }
@@ -541,7 +545,7 @@ static bool must_finish(const struct svc *s)
 
     return s != NULL && (s->msg->job_status != NULL || s->files->is_step || s->files->is_left ||
                          step_is_skipped(s) ||
-                         (s->files->rank == RANK_OTHER && restart != NULL &&
+                         (s->files->is_kept && restart != NULL &&
                           restart->condition != SWARM__V1__RESTART_POLICY__CONDITION__ANY));
 }
 

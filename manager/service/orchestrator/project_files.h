@@ -17,7 +17,7 @@
  *
  *   pending  A task with earlier files does not start. One with the new files that could start first gets the reason
  *            SW_REASON_FILES_CHANGING, once the step is prepared. The others on its node are then replaced, and it starts
- *            when they have ended. A job, a step or a service of the lowest rank that may exit is not stopped for that, so
+ *            when they have ended. A job, a step or a service of an inactive profile that may exit is not stopped for that, so
  *            everything waits for its end.
  *   failed   Nothing is stopped. The earlier tasks of the revision's services may start again, with their own files.
  *            Those of the lowest rank follow when one of these runs.

@@ -8,6 +8,7 @@
 #include "manager/service/orchestrator/step.h"
 #include "manager/view/exclusive.h"
 #include "manager/view/predicates.h"
+#include "manager/view/spec_history.h"
 
 #define BACKOFF_MIN_NS (100 * SW_NS_PER_MS) /* a restart delay of 0 could not be doubled */
 
@@ -66,10 +67,14 @@ static bool lost_its_lease(const struct entry *e, bool job)
     return e->t->status->lease_expired || (!job && e->t->lease == NULL);
 }
 
-/* True if @e may have been stopped for a step with new files (project_files.h). */
+/* True if @e may have been stopped for a step with the files of the last deploy (project_files.h). */
 static bool has_made_way(const struct slot_eval *v, const struct entry *e)
 {
-    return v->svc->files != NULL && status_state(e->t) == SWARM__V1__TASK_STATE__TASK_SHUTDOWN;
+    const Swarm__V1__SpecHistoryEntry *deploy = spec_history_origin(v->msg, UINT64_MAX);
+
+    return v->svc->files != NULL && deploy != NULL &&
+           status_state(e->t) == SWARM__V1__TASK_STATE__TASK_SHUTDOWN &&
+           e->t->status->applied_ns >= deploy->change->time_ns;
 }
 
 bool restart_is_allowed(const struct slot_eval *v, const struct entry *newest)

@@ -16,6 +16,7 @@ static struct {
     uint64_t secret; /* stands for all parts */
     unsigned n_items;
     Swarm__V1__SpecChange__Action action; /* of change() */
+    uint64_t inactive;                    /* the item of a service that revisions keep, or 0 */
 } t;
 
 static const char *archive_of(const struct view_task *task)
@@ -106,6 +107,7 @@ static Swarm__V1__Service *with_mount(Swarm__V1__Service *s, const char *subpath
     pb_set_string(&part->file->name, SW_PROJECT_PARTS "1-1/app");
     pb_add(&c->n_secrets, &c->secrets, part);
     set_files(s, "A");
+    build_label(s, "com.docker.stack.namespace", "s");
     build_constraint(s, "node.hostname==n0");
     build_update(s, 1, 0, MODEL_S(1))->failure_action = ACTION(PAUSE);
     if (s->spec->task->restart == NULL)
@@ -173,6 +175,8 @@ static void record_pass(struct fixture *f, unsigned listed, unsigned with_new_fi
         resource_put(x, f->m.view, RESOURCE_STACK_MEMBER, service.spec->annotations->name, &member);
     }
     manifest.services = items;
+    manifest.kept = &t.inactive;
+    manifest.n_kept = t.inactive != 0;
     item.item_case = SWARM__V1__STACK_ITEM__ITEM_MANIFEST;
     item.manifest = &manifest;
     revision.manifest = add_item(x, &item);
@@ -413,7 +417,7 @@ static void step_that_was_rolled_back_by_hand_takes_no_files_back(void **state)
     change(f, MIGRATE, "A", false);
     pass(f, 3);
     expect(f, "A", "BB", "B", "B");
-    t.action = SPEC_ACTION(RESTART);
+    t.action = SPEC_ACTION(UPDATE);
     change(f, MIGRATE, NULL, false);
     pass(f, 3);
     expect(f, "A", "BB", "B", "B");
@@ -426,11 +430,39 @@ static void one_off_service_of_an_inactive_profile_is_not_run_twice(void **state
 
     build_restart(worker, CONDITION(NONE), 0, 0, 0);
     start_with(f, "files/app", with_mount(worker, "files/app"));
+    record_pass(f, ALL, 0);
+    t.inactive = stack_member(f->m.view, get(f, t.keys[WORKER]))->item;
     deploy(f, "B", BUT(WORKER));
     expect(f, "", "AA", "A", "A");
     end(f, WORKER, TASK_STATE(COMPLETE));
     end(f, MIGRATE, TASK_STATE(COMPLETE));
     expect(f, "", "BB", "", "B");
+}
+
+static void service_that_has_left_the_file_does_not_hold_the_step(void **state)
+{
+    struct fixture *f = *state;
+    Swarm__V1__Service *worker = build_service("worker", 1);
+
+    build_restart(worker, CONDITION(ON_FAILURE), 0, 0, 0);
+    start_with(f, "files/app", with_mount(worker, "files/app"));
+    record_pass(f, ALL, 0);
+    deploy(f, "B", BUT(WORKER));
+    expect(f, "B", "", "", "B");
+}
+
+static void task_that_had_stopped_before_the_deploy_does_not_return(void **state)
+{
+    struct fixture *f = *state;
+    Swarm__V1__Service *worker = build_service("worker", 1);
+
+    build_restart(worker, CONDITION(NONE), 0, 0, 0);
+    build_label(worker, "swarm.depends-on", "migrate:completed");
+    start_with(f, "files/app", with_mount(worker, "files/app"));
+    end(f, WORKER, TASK_STATE(SHUTDOWN));
+    deploy(f, "B", ALL);
+    end(f, MIGRATE, TASK_STATE(FAILED));
+    expect(f, "", "AA", "", "A");
 }
 
 static void service_without_restarts_returns_if_the_step_fails(void **state)
@@ -605,6 +637,8 @@ int main(void)
         TEST(step_that_is_updated_without_a_revision_gets_its_files),
         TEST(step_that_was_rolled_back_by_hand_takes_no_files_back),
         TEST(one_off_service_of_an_inactive_profile_is_not_run_twice),
+        TEST(service_that_has_left_the_file_does_not_hold_the_step),
+        TEST(task_that_had_stopped_before_the_deploy_does_not_return),
         TEST(service_without_restarts_returns_if_the_step_fails),
         TEST(service_of_an_inactive_profile_returns_if_the_step_fails),
         TEST(service_of_an_inactive_profile_returns_during_a_rollback),
