@@ -46,14 +46,20 @@ static void find_others(const struct stack_step *x, struct keys *out)
     }
 }
 
+static bool is_step(const struct view *v, const Swarm__V1__Service *s)
+{
+    const Swarm__V1__StackMember *m = stack_member(v, s);
+    const Swarm__V1__StackService *item = m != NULL ? stack_service(v, m->item) : NULL;
+
+    return item != NULL && item->is_step;
+}
+
 /* Ending a migration could damage the data. Only the removal of the whole stack does. */
 static bool is_running_step(const struct stack_step *x, uint64_t key)
 {
     const struct view_service *s = view_service(x->view, key);
-    const Swarm__V1__StackMember *m = stack_member(x->view, s->s);
-    const Swarm__V1__StackService *item = m != NULL ? stack_service(x->view, m->item) : NULL;
 
-    return x->stack->attempt->kind != STACK_KIND(REMOVAL) && item != NULL && item->is_step &&
+    return x->stack->attempt->kind != STACK_KIND(REMOVAL) && is_step(x->view, s->s) &&
            stack_service_has_started(s);
 }
 
@@ -111,19 +117,25 @@ static bool takes_from(const struct view *v, const Swarm__V1__ServiceSpec *next,
 bool stack_make_room(struct stack_step *x)
 {
     const Swarm__V1__StackManifest *m = stack_manifest(x->view, x->stack, x->stack->target);
+    const Swarm__V1__StackAttempt *a = x->stack->attempt;
+    const bool restores = a->is_withdrawn || a->kind == STACK_KIND(ROLLBACK);
     SW_CLEANUP(keys_fini) struct keys others = { 0 };
     size_t n = 0;
 
     find_others(x, &others);
     for (size_t i = 0; i < others.n && n < x->batch; i++) {
-        const Swarm__V1__Service *old = view_service(x->view, others.v[i])->s;
+        const struct view_service *s = view_service(x->view, others.v[i]);
+        const Swarm__V1__Service *old = s->s;
         size_t k = 0;
 
         while (k < m->n_services + m->n_kept && !takes_from(x->view, spec_at(x->view, m, k), old))
             k++;
-        if (k == m->n_services + m->n_kept || is_running_step(x, others.v[i]))
+        if (k < m->n_services + m->n_kept && !is_running_step(x, others.v[i]))
+            remove_service(x, old);
+        else if (restores && is_step(x->view, old) && old->skipped_version != old->spec_version)
+            txn_edit_service(x->txn, s)->skipped_version = old->spec_version;
+        else
             continue;
-        remove_service(x, old);
         n++;
     }
     return n > 0;

@@ -32,7 +32,7 @@ bool stack_changes_relations(const struct view *v, const Swarm__V1__ServiceSpec 
 /* ---- removal.c ------------------------------------------------------------------------------- */
 
 /** stack_make_room() - remove services that the target revision lacks, if one of its services takes their volume, port or
- * name. Return: true if there were any. */
+ * name. A withdrawal or rollback also keeps the other steps among them from running again. Return: true if there were any. */
 bool stack_make_room(struct stack_step *x);
 /** stack_remove_others() - remove the next of those services, each once the tasks of those that depend on it have ended.
  * Return: true if none is left. */

@@ -388,6 +388,17 @@ static void step_that_the_restored_revision_lacks_is_removed_only_when_it_has_en
     assert_null(service("migrate"));
 }
 
+static void step_that_the_restored_revision_lacks_is_not_retried(void **state)
+{
+    (void)state;
+    deploy(entry("web", "web:1", NULL), NULL);
+    works();
+    deploy(entry("migrate", "web:2", STEP), entry("web", "web:2", WAITS));
+    roll_back();
+    assert_int_not_equal(task_of("migrate"), 0);
+    assert_int_equal(service("migrate")->s->skipped_version, service("migrate")->s->spec_version);
+}
+
 static void rollback_leaves_an_unchanged_job_and_the_credentials_alone(void **state)
 {
     (void)state;
@@ -441,6 +452,7 @@ int main(void)
         TEST(rollback_runs_no_step_and_names_the_completed_one),
         TEST(running_step_outlives_a_rollback_and_the_next_deploy),
         TEST(step_that_the_restored_revision_lacks_is_removed_only_when_it_has_ended),
+        TEST(step_that_the_restored_revision_lacks_is_not_retried),
         TEST(rollback_leaves_an_unchanged_job_and_the_credentials_alone),
         TEST(withdrawal_does_not_bring_back_a_kept_service_that_was_removed),
         TEST(service_that_waits_for_its_former_name_never_runs_beside_it),
