@@ -63,7 +63,7 @@ static void scan_one(void *arg, struct nlmsghdr *h)
         .mark = a[INET_DIAG_MARK] != NULL ? nla_get_u32(a[INET_DIAG_MARK]) : 0,
         .closed = (SW_BIT(m->idiag_state) & CLOSED) != 0 && info.tcpi_notsent_bytes == 0,
         .owes_reply =
-            info.tcpi_data_segs_out == 0 || info.tcpi_last_data_recv < info.tcpi_last_data_sent,
+            info.tcpi_data_segs_out == 0 || info.tcpi_last_data_recv <= info.tcpi_last_data_sent,
         .idle_ms = SW_MIN(info.tcpi_last_data_recv, info.tcpi_last_data_sent),
     };
     if (!s->visit(s->arg, &c))

@@ -14,8 +14,9 @@ struct sock_diag_conn {
     struct sw_ip local, peer;
     uint16_t local_port, peer_port;
     uint32_t mark;
-    bool closed;      /* the local FIN has been sent, and so has all data before it */
-    bool owes_reply;  /* it has sent no data since it was opened or last received some */
+    bool closed; /* the local FIN has been sent, and so has all data before it */
+    bool
+        owes_reply; /* it may have sent no data since it last received some: the clock counts jiffies */
     uint32_t idle_ms; /* since data last passed in either direction */
 };
 
