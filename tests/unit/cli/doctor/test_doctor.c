@@ -377,6 +377,7 @@ static void refused_node_is_to_be_upgraded_and_not_started(void **state)
         make_swarm(3, 1);
         take_down(2, "open");
         set(2, "Status.State", "'disconnected'");
+        set(2, "Status.Reason", "'release-refused'");
         set(2, "Status.Message", quoted);
         expect("Findings", "error nodes node2: swarm version");
         finding = json_array_get(js_get(report, "Findings"), 0);
