@@ -216,14 +216,14 @@ def test_an_unhealthy_task_is_neither_in_the_name_nor_behind_the_vip(lab):
     net1 = lab.api("GET", "/networks/net1")["Id"]
     assert ask(probe, "sick")[1] == [vips(lab, "sick")[net1]]  # for the life of the service
 
-    def refused():
+    def waits():  # for the end of the update
         try:
             with Netns(probe):
-                socket.create_connection((vips(lab, "sick")[net1], 80), 5).close()
-        except ConnectionRefusedError:
+                socket.create_connection((vips(lab, "sick")[net1], 80), 2).close()
+        except TimeoutError:
             return True
         return False
-    wait_for("nobody behind the address", refused, 15)
+    wait_for("nobody behind the address", waits, 15)
     remove(lab, "sick")
 
 
