@@ -2,6 +2,7 @@
  * ctr.c - allocation of a container, its database record and its getters. */
 #include "agent/container/ctr_priv.h"
 #include "agent/container/monitor/listening.h"
+#include "agent/container/monitor/unsent.h"
 
 #include <limits.h>
 #include <stdio.h>
@@ -140,6 +141,7 @@ void ctr_free(struct ctr *ctr)
     sw_timer_fini(&ctr->answer);
     sw_timer_fini(&ctr->stop_delay);
     ctr_listening_cancel(sw_steal(ctr->requests));
+    ctr_unsent_free(sw_steal(ctr->unsent));
     sw_timer_fini(&ctr->plugins.progress);
     if (ctr->container != NULL)
         container_free(ctr->container);

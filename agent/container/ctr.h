@@ -235,7 +235,7 @@ void ctr_stop(struct ctr *ctr, int64_t grace_ms);
  * the stop signal of ctr_stop() waits for up to CTR_DRAIN_MAX_MS. Legal before and during the stop. */
 void ctr_set_draining(struct ctr *ctr, bool draining);
 /** ctr_await_requests() - within the same limit, that signal also waits while a connection to the container has a
- * request in progress. Call it before ctr_stop(). */
+ * request in progress, and the exit waits as in monitor/unsent.h. Call it before ctr_stop(). */
 void ctr_await_requests(struct ctr *ctr);
 /** ctr_remove() - kill the container and remove everything that was created for it. Legal in every
  * stage once adoption is over, but only once. */

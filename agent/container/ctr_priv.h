@@ -71,6 +71,7 @@ struct ctr {
     struct sw_timer stop_delay;  /* sends the stop request after draining, or retries it */
     bool awaits_requests;        /* see ctr_await_requests() */
     struct ctr_listening_query *requests; /* looks for them before the stop signal; or NULL */
+    struct ctr_unsent *unsent;            /* from that signal until the exit is reported; or NULL */
     int64_t delayed_ns; /* monotonic time since which the stop signal is delayed; 0: it is not */
     bool draining;      /* see ctr_set_draining() */
     bool pids_unrestricted; /* it is known to have no limit from process_limit_restrict() */

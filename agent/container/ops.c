@@ -5,6 +5,7 @@
 
 #include "agent/container/ctr_priv.h"
 #include "agent/container/monitor/listening.h"
+#include "agent/container/monitor/unsent.h"
 #include "agent/container/publish.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"
@@ -91,6 +92,8 @@ static void send_stop(struct ctr *ctr)
 {
     struct sw_err err;
 
+    if (ctr->awaits_requests && ctr->delayed_ns != 0 && ctr->unsent == NULL)
+        ctr->unsent = ctr_unsent_new(ctr);
     ctr->delayed_ns = 0;
     if (container_stop(ctr->container, 0, ctr->grace_ms, &err) == 0) {
         if (ctr->stage == CTR_RUNNING)
@@ -239,6 +242,7 @@ static void stop_timers(struct ctr *ctr)
     ctr_health_stop(ctr);
     sw_timer_stop(&ctr->stop_delay);
     ctr_listening_cancel(sw_steal(ctr->requests));
+    ctr_unsent_free(sw_steal(ctr->unsent));
     ctr->delayed_ns = 0;
 }
 
@@ -249,22 +253,12 @@ static bool has_unreported_oom_kill(const struct ctr *ctr)
                                     (ctr->exit.code == 128 + SIGKILL && !ctr->stopping));
 }
 
-static void on_exited(struct container *c, const struct container_exit *exit, void *data)
+static void end_run(void *arg)
 {
-    struct ctr *ctr = data;
+    struct ctr *ctr = arg;
+    const struct container_exit *exit = &ctr->exit;
     struct sw_err err;
 
-    (void)c;
-    if (ctr->stage == CTR_DEAD && ctr->work != CTR_WORK_ADOPT)
-        return; /* killed by adoption, which has reported it as lost */
-    ctr->exit = *exit;
-    ctr->finished_ns = exit->finished_ns;
-    ctr_plugins_hide_exit(ctr);
-    if (ctr->work == CTR_WORK_ADOPT) {
-        ctr->started_ns = exit->started_ns;
-        ctr_adopt_ended(ctr);
-        return;
-    }
     stop_timers(ctr);
     if (has_unreported_oom_kill(ctr))
         ctr->oom.last_ns = sw_mono_ns();
@@ -290,6 +284,29 @@ static void on_exited(struct container *c, const struct container_exit *exit, vo
         ctr_wake_if_stopped(ctr);
     if (ctr->ops->ended != NULL)
         ctr->ops->ended(ctr->arg, &ctr->exit);
+}
+
+static void on_exited(struct container *c, const struct container_exit *exit, void *data)
+{
+    struct ctr *ctr = data;
+
+    (void)c;
+    if (ctr->stage == CTR_DEAD && ctr->work != CTR_WORK_ADOPT)
+        return; /* killed by adoption, which has reported it as lost */
+    ctr->exit = *exit;
+    ctr->finished_ns = exit->finished_ns;
+    ctr_plugins_hide_exit(ctr);
+    if (ctr->work == CTR_WORK_ADOPT) {
+        ctr->started_ns = exit->started_ns;
+        ctr_adopt_ended(ctr);
+        return;
+    }
+    if (ctr->unsent == NULL) {
+        end_run(ctr);
+        return;
+    }
+    sw_timer_stop(&ctr->stop_delay);
+    ctr_unsent_wait(ctr->unsent, end_run, ctr);
 }
 
 static void on_failed(struct container *c, int exit_code, const struct sw_err *err, void *data)

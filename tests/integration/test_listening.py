@@ -137,3 +137,22 @@ def test_stop_signal_waits_for_a_request_through_the_mesh(lab, tmp_path):
         with contextlib.suppress(ConnectionResetError):
             assert client.recv(1) == b""
         assert time.monotonic() - began > 4
+
+
+def test_response_that_is_still_being_sent_outlives_its_task(lab, tmp_path):
+    deploy(lab, tmp_path, "tail", 8008, 1)
+    wait_for("the port", lambda: lab.get(1, 8008) == "1\n")
+    page = pathlib.Path(inside(lab.running("tail_web")[0], "/tmp/page"))
+    page.write_bytes(b"x" * 20000)
+    with Netns(name=f"swl-{lab.name}-client"):
+        client = socket.socket()
+    with client:
+        client.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1)
+        client.settimeout(30)
+        client.connect((lab.ip(1), 8008))
+        client.sendall(b"GET /page HTTP/1.0\r\n\r\n")
+        client.recv(1, socket.MSG_PEEK)
+        swarm(lab, "service", "scale", "--detach", "tail_web=0")
+        wait_for("the exit", lambda: not page.exists())
+        time.sleep(0.5)  # in which the interfaces of an idle task are removed
+        assert client.makefile("rb").read().endswith(b"\r\n\r\n" + b"x" * 20000)

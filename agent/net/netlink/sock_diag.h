@@ -15,8 +15,8 @@ struct sock_diag_conn {
     uint16_t local_port, peer_port;
     uint32_t mark;
     bool closed; /* the local FIN has been sent, and so has all data before it */
-    bool
-        owes_reply; /* it may have sent no data since it last received some: the clock counts jiffies */
+    bool has_unacked_data;
+    bool owes_reply;  /* no data was sent in a later jiffy than the last was received */
     uint32_t idle_ms; /* since data last passed in either direction */
 };
 
