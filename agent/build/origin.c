@@ -6,6 +6,7 @@
 
 #include "agent/build/priv.h"
 #include "common/base/alloc.h"
+#include "common/dockerfile/paths.h"
 
 void origins_fini(struct stage_work *w)
 {
@@ -55,7 +56,7 @@ static bool reads_context(const struct stage_work *w)
     SW_CLEANUP(sw_strs_fini) struct sw_strs paths = { 0 };
     bool all = false;
 
-    step_paths(&w->in, NULL, "", &paths, &all);
+    instruction_paths(&w->in, NULL, "", &paths, &all);
     return all || paths.n > 0 || w->b->context_dir != NULL;
 }
 
@@ -87,9 +88,9 @@ static int ask_for(struct stage_work *w, const char *name, struct origin *o, str
     int r;
 
     if (w->at <= w->n_triggers)
-        step_paths(&w->in, NULL, name, &paths, &all);
+        instruction_paths(&w->in, NULL, name, &paths, &all);
     else
-        build_paths(w->b, name, &paths);
+        (void)stages_paths(&w->b->file, &w->b->stages, name, &paths);
     if (all)
         sw_strs_fini(&paths);
     r = build_need(w->b, BUILD_ASK_FILES, what, &paths, &q, err);

@@ -190,13 +190,6 @@ bool build_waited(struct build *b);
 int build_plan(struct build *b, struct sw_err *err);
 /** build_add_stage() - schedule a stage that turned out to be needed. Return: BUILD_WAIT; < 0. */
 int build_add_stage(struct build *b, size_t stage, struct sw_err *err);
-/** build_paths() - the paths that the needed stages read from a context, written as in COPY. An
- * empty @out means everything. @from is the value of --from, or "" for the build context. */
-void build_paths(const struct build *b, const char *from, struct sw_strs *out);
-/** step_paths() - like build_paths(), for one instruction. @x expands its arguments; NULL if they
- * are already expanded. @all is set if the instruction may read any path. */
-void step_paths(const struct instruction *in, const struct expand *x, const char *from,
-                struct sw_strs *out, bool *all);
 
 /* args.c: the build arguments that configure the builder itself */
 /** build_arg() - the value of the build argument @name (borrowed), or NULL. */

@@ -7,8 +7,8 @@
 
 #include <cmocka.h>
 
-#include "agent/build/priv.h"
 #include "common/base/alloc.h"
+#include "common/dockerfile/paths.h"
 
 /* An @expected of "" means the whole context. */
 static void needs(const char *text, const char *from, const char *expected)
@@ -16,20 +16,21 @@ static void needs(const char *text, const char *from, const char *expected)
     SW_CLEANUP(sw_buf_fini) struct sw_buf in = SW_BUF_INIT;
     SW_CLEANUP(sw_buf_fini) struct sw_buf found = SW_BUF_INIT;
     SW_CLEANUP(sw_strs_fini) struct sw_strs paths = { 0 };
-    struct build b = { 0 };
+    struct dockerfile file = { 0 };
+    struct stages stages = { 0 };
     struct sw_err err;
     unsigned line;
 
     sw_buf_puts(&in, text);
-    assert_int_equal(dockerfile_read(&in, &b.file, &line, &err), 0);
-    assert_int_equal(dockerfile_check(&b.file, &line, &err), 0);
-    assert_int_equal(stages_plan(&b.file, NULL, NULL, NULL, &b.stages, &err), 0);
-    build_paths(&b, from, &paths);
+    assert_int_equal(dockerfile_read(&in, &file, &line, &err), 0);
+    assert_int_equal(dockerfile_check(&file, &line, &err), 0);
+    assert_int_equal(stages_plan(&file, NULL, NULL, NULL, &stages, &err), 0);
+    (void)stages_paths(&file, &stages, from, &paths);
     for (size_t i = 0; i < paths.n; i++)
         sw_buf_printf(&found, i > 0 ? " %s" : "%s", paths.v[i]);
     assert_string_equal(sw_buf_str(&found), expected);
-    stages_fini(&b.stages);
-    dockerfile_fini(&b.file);
+    stages_fini(&stages);
+    dockerfile_fini(&file);
 }
 
 static void only_the_used_paths_are_requested(void **state)
