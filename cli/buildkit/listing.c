@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * listing.c - walk a build context, applying include patterns and .dockerignore rules. */
+ * listing.c - walk a build context, applying include patterns and .dockerignore rules, and describe
+ * its entries. */
 #include "cli/buildkit/listing.h"
 
 #include <errno.h>
@@ -9,8 +10,14 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#ifdef __linux__
+#include <sys/xattr.h>
+#endif
 
+#include "cli/client/os.h"
 #include "common/base/path.h"
+#include "common/base/time.h"
+#include "common/crypto/secret.h"
 #include "common/io/file.h"
 
 #define LINKS_MAX 40 /* longest chain of symbolic links, as in the kernel */
@@ -139,4 +146,89 @@ int listing_make(const char *root, const struct strv *wanted, const struct sw_ig
     }
     strv_fini(&w.wanted);
     return r;
+}
+
+/* ---- entries --------------------------------------------------------------------------------- */
+
+#ifdef __linux__ /* The attributes of macOS, such as com.apple.quarantine, mean nothing in an image. */
+static void read_xattrs(const char *path, struct listing_entry *e)
+{
+    struct packet_stat *p = &e->stat;
+    ssize_t len = llistxattr(path, e->names, sizeof(e->names));
+    size_t used = 0;
+
+    for (const char *name = e->names; name - e->names < len; name += strlen(name) + 1) {
+        ssize_t n = lgetxattr(path, name, e->values + used, sizeof(e->values) - used);
+
+        if (n < 0 || used + (size_t)n > sizeof(e->values) || p->n_xattrs == PACKET_XATTRS)
+            continue;
+        p->xattrs[p->n_xattrs++] =
+            (struct packet_xattr){ name, e->values + used, strlen(name), (size_t)n };
+        used += (size_t)n;
+    }
+}
+#endif
+
+static int hash_file(const char *path, uint8_t out[SW_SHA256_BYTES])
+{
+    SW_CLEANUP(sw_close_ptr) int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    struct sw_sha256 sum;
+    char block[65536];
+    ssize_t n = -1;
+
+    sw_sha256_init(&sum);
+    while (fd >= 0 && (n = read(fd, block, sizeof(block))) > 0)
+        sw_sha256_add(&sum, block, (size_t)n);
+    sw_sha256_final(&sum, out);
+    return n < 0 ? -errno : 0;
+}
+
+/* No program can restore a ctime, so it shows that a file is as this process has read it before. */
+static int read_sum(const char *path, const struct stat *st, json_t *sums, struct packet_stat *p,
+                    struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *version = cli_printf("%lld %lld.%ld %s", (long long)st->st_size,
+                               (long long)OS_CTIME(st).tv_sec, (long)OS_CTIME(st).tv_nsec, path);
+    uint8_t sum[SW_SHA256_BYTES];
+
+    if (json_object_get(sums, version) == NULL) {
+        const int r = hash_file(path, sum);
+
+        if (r < 0)
+            return sw_err_errno(err, -r, "read %s", path);
+        json_object_set_new_nocheck(sums, version,
+                                    json_stringn_nocheck((const char *)sum, PACKET_SUM_BYTES));
+    }
+    p->sum = json_string_value(json_object_get(sums, version));
+    return 0;
+}
+
+/* The owner is left out, because files from a build context belong to root in the image. */
+int listing_read(const char *root, const char *name, json_t *sums, struct listing_entry *out,
+                 struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = cli_printf("%s/%s", root, name);
+    struct stat st;
+    ssize_t n = lstat(path, &st);
+
+    if (n == 0 && S_ISLNK(st.st_mode))
+        n = readlink(path, out->link, sizeof(out->link));
+    if (n < 0)
+        return sw_err_errno(err, errno, "stat %s", path);
+    out->stat = (struct packet_stat){
+        .path = name,
+        .path_len = strlen(name),
+        .link = out->link,
+        .link_len = (size_t)n,
+        .mode = st.st_mode,
+        .size = S_ISDIR(st.st_mode) ? 0 : (uint64_t)st.st_size,
+        .mtime_ns = OS_MTIME(&st).tv_sec * SW_NS_PER_S + OS_MTIME(&st).tv_nsec,
+        .major = (unsigned)major(st.st_rdev),
+        .minor = (unsigned)minor(st.st_rdev),
+    };
+#ifdef __linux__
+    read_xattrs(path, out);
+#endif
+    return S_ISREG(st.st_mode) && st.st_size > 0 ? read_sum(path, &st, sums, &out->stat, err) : 0;
 }

@@ -3,8 +3,11 @@
 #ifndef SWARM_CLI_BUILDKIT_LISTING_H
 #define SWARM_CLI_BUILDKIT_LISTING_H
 
-#include "cli/base/mem.h"
+#include <limits.h>
+
+#include "cli/base/js.h"
 #include "common/base/err.h"
+#include "common/grpc/packet.h"
 #include "common/rules/ignore.h"
 
 /**
@@ -18,5 +21,20 @@
  */
 int listing_make(const char *root, const struct strv *wanted, const struct sw_ignore *ignore,
                  struct strv *out, struct sw_err *err);
+
+struct listing_entry {
+    struct packet_stat stat;
+    char link[PATH_MAX], names[4096], values[65536]; /* @stat points to them */
+};
+
+/**
+ * listing_read() - describe the entry @name under @root, with the digest of a file that is not empty
+ * @sums: an object that caches the digests, so that a file is read once unless it changes
+ * @out:  borrows from @name and @sums
+ *
+ * Return: 0; -errno.
+ */
+int listing_read(const char *root, const char *name, json_t *sums, struct listing_entry *out,
+                 struct sw_err *err);
 
 #endif

@@ -7,20 +7,16 @@
  * Source: tonistiigi/fsutil send.go. */
 #include <errno.h>
 #include <fcntl.h>
-#include <limits.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
-#ifdef __linux__
-#include <sys/xattr.h>
-#endif
 
 #include "cli/buildkit/listing.h"
 #include "cli/buildkit/offer.h"
-#include "cli/client/os.h"
 #include "cli/client/url.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
+#include "common/crypto/secret.h"
 #include "common/grpc/field.h"
 #include "common/grpc/packet.h"
 
@@ -29,17 +25,20 @@ struct sending {
     struct grpc_call *call;
     const char *root; /* NULL for the virtual "dockerfile" directory */
     struct strv paths;
+    const void **sums;   /* the digest that was listed for each path, or NULL */
     size_t listed;       /* entries sent; paths.n + 1 once the end marker is sent too */
     uint32_t *requested; /* queue of requested indexes, with capacity paths.n */
     size_t n_requested, n_sent;
-    int file;  /* open file of asked[n_sent], or -1 */
-    bool full; /* the send buffer is full; wait for on_drained() */
+    int file;                 /* open file of asked[n_sent], or -1 */
+    struct sw_sha256 content; /* of what was read from @file */
+    bool full;                /* the send buffer is full; wait for on_drained() */
 };
 
 static void sending_free(struct sending *s)
 {
     sw_close_ptr(&s->file);
     strv_fini(&s->paths);
+    sw_free(s->sums);
     sw_free(s->requested);
     sw_free(s);
 }
@@ -66,58 +65,9 @@ static const struct sw_buf *text_of(const struct sending *s, size_t id)
 
 /* ---- metadata -------------------------------------------------------------------------------- */
 
-/* Storage for the strings that a packet_stat points to. */
-struct stat_storage {
-    char link[PATH_MAX], names[4096], values[65536];
-};
-
-#ifdef __linux__ /* The attributes of macOS, such as com.apple.quarantine, mean nothing in an image. */
-static void read_xattrs(const char *path, struct packet_stat *p, struct stat_storage *room)
-{
-    ssize_t len = llistxattr(path, room->names, sizeof(room->names));
-    size_t used = 0;
-
-    for (const char *name = room->names; name - room->names < len; name += strlen(name) + 1) {
-        ssize_t n = lgetxattr(path, name, room->values + used, sizeof(room->values) - used);
-
-        if (n < 0 || used + (size_t)n > sizeof(room->values) || p->n_xattrs == PACKET_XATTRS)
-            continue;
-        p->xattrs[p->n_xattrs++] =
-            (struct packet_xattr){ name, room->values + used, strlen(name), (size_t)n };
-        used += (size_t)n;
-    }
-}
-#endif
-
-/* The owner is not sent, because files from a build context belong to root in the image. */
-static int read_stat(const char *root, struct packet_stat *p, struct stat_storage *room,
-                     struct sw_err *err)
-{
-    SW_CLEANUP(sw_free_ptr) char *path = cli_printf("%s/%s", root, p->path);
-    struct stat st;
-    ssize_t n = lstat(path, &st);
-
-    if (n == 0 && S_ISLNK(st.st_mode))
-        n = readlink(path, room->link, sizeof(room->link));
-    if (n < 0)
-        return sw_err_errno(err, errno, "stat %s", path);
-    p->link = room->link;
-    p->link_len = (size_t)n;
-    p->mode = st.st_mode;
-    p->size = S_ISDIR(st.st_mode) ? 0 : (uint64_t)st.st_size;
-    p->mtime_ns = OS_MTIME(&st).tv_sec * SW_NS_PER_S + OS_MTIME(&st).tv_nsec;
-    p->major = (unsigned)major(st.st_rdev);
-    p->minor = (unsigned)minor(st.st_rdev);
-#ifdef __linux__
-    read_xattrs(path, p, room);
-#endif
-    return 0;
-}
-
 static int list_next(struct sending *s, struct sw_err *err)
 {
-    struct packet_stat p = { .mode = S_IFREG | 0644, .mtime_ns = sw_now_ns() };
-    struct stat_storage room;
+    struct listing_entry e;
     size_t id = s->listed++;
     SW_CLEANUP(sw_buf_fini) struct sw_buf entry = SW_BUF_INIT;
     SW_CLEANUP(sw_buf_fini) struct sw_buf m = SW_BUF_INIT;
@@ -126,13 +76,16 @@ static int list_next(struct sending *s, struct sw_err *err)
         send_packet(s, PACKET_STAT, 0, NULL, 0);
         return 0;
     }
-    p.path = s->paths.v[id];
-    p.path_len = strlen(p.path);
     if (s->root == NULL)
-        p.size = text_of(s, id)->len;
-    else if (read_stat(s->root, &p, &room, err) < 0)
+        e.stat = (struct packet_stat){ .path = s->paths.v[id],
+                                       .path_len = strlen(s->paths.v[id]),
+                                       .mode = S_IFREG | 0644,
+                                       .size = text_of(s, id)->len,
+                                       .mtime_ns = sw_now_ns() };
+    else if (listing_read(s->root, s->paths.v[id], s->offer->request->sums, &e, err) < 0)
         return err->code;
-    packet_put_stat(&entry, &p);
+    s->sums[id] = e.stat.sum;
+    packet_put_stat(&entry, &e.stat);
     field_put(&m, 2, entry.data, entry.len);
     s->full = grpc_send(s->call, m.data, m.len) > GRPC_HIGH;
     return 0;
@@ -155,20 +108,27 @@ static int send_piece(struct sending *s, struct sw_err *err)
 {
     uint32_t id = s->requested[s->n_sent];
     SW_CLEANUP(sw_free_ptr) char *path = cli_printf("%s/%s", s->root, s->paths.v[id]);
+    uint8_t sum[SW_SHA256_BYTES];
     char block[OFFER_PIECE];
     ssize_t n;
 
-    if (s->file < 0)
+    if (s->file < 0) {
+        sw_sha256_init(&s->content);
         s->file = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    }
     n = s->file < 0 ? -1 : read(s->file, block, sizeof(block));
     if (n < 0)
         return sw_err_errno(err, errno, "read %s", path);
-    send_packet(s, PACKET_DATA, id, block, (size_t)n);
-    if (n == 0) {
+    sw_sha256_add(&s->content, block, (size_t)n);
+    if (n == 0) { /* without the empty packet that ends it, the daemon does not keep the file */
+        sw_sha256_final(&s->content, sum);
+        if (s->sums[id] != NULL && memcmp(s->sums[id], sum, PACKET_SUM_BYTES) != 0)
+            return sw_err_set(err, SW_E_CONFLICT, "%s changed while it was sent", path);
         (void)close(s->file);
         s->file = -1;
         s->n_sent++;
     }
+    send_packet(s, PACKET_DATA, id, block, (size_t)n);
     return 0;
 }
 
@@ -275,6 +235,7 @@ void offer_files(struct offer *o, struct grpc_call *call)
         finish(s, GRPC_UNKNOWN);
         return;
     }
+    s->sums = cli_alloc((s->paths.n + 1) * sizeof(*s->sums));
     s->requested = cli_alloc((s->paths.n + 1) * sizeof(*s->requested));
     send_more(s);
 }

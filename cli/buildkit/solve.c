@@ -39,6 +39,7 @@ void solve_request_init(struct solve_request *o)
                                  .folders = json_object(),
                                  .secrets = json_object(),
                                  .agents = json_object(),
+                                 .sums = json_object(),
                                  .exporter = "moby" };
 }
 
@@ -48,6 +49,7 @@ void solve_request_fini(struct solve_request *o)
     json_decref(o->folders);
     json_decref(o->secrets);
     json_decref(o->agents);
+    json_decref(o->sums);
     sw_buf_fini(&o->dockerfile);
     sw_buf_fini(&o->ignore);
     sw_buf_fini(&o->stdin_head);

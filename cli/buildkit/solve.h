@@ -16,6 +16,7 @@ struct solve_request {
     json_t *folders; /* name -> absolute path; "context" is the main build context */
     json_t *secrets; /* ID -> value in base64 */
     json_t *agents;  /* ID -> path of an SSH agent's socket */
+    json_t *sums;    /* for listing_read(); requests may share it */
     struct sw_buf dockerfile; /* contents of the file that the "filename" attribute names */
     struct sw_buf ignore;     /* contents of FILENAME.dockerignore, if @has_ignore */
     bool has_ignore;

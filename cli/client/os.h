@@ -15,10 +15,12 @@
 #ifdef __APPLE__
 #define OS_NAME      "darwin"
 #define OS_MTIME(st) ((st)->st_mtimespec)
+#define OS_CTIME(st) ((st)->st_ctimespec)
 #else
 #include <sys/sysmacros.h> /* major(), minor() and makedev() */
 #define OS_NAME      "linux"
 #define OS_MTIME(st) ((st)->st_mtim)
+#define OS_CTIME(st) ((st)->st_ctim)
 #endif
 
 /** os_set_flags() - make @fd close-on-exec, and set its status @flags: 0 or O_NONBLOCK.

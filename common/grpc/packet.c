@@ -8,6 +8,8 @@
 #include "common/base/macro.h"
 #include "common/grpc/field.h"
 
+#define FIELD_SUM 100 /* far from the numbers that fsutil may assign */
+
 /* The bits of Go's io/fs.FileMode. The lowest nine are the permissions. */
 #define GO_DIR       (1u << 31)
 #define GO_LINK      (1u << 27)
@@ -142,6 +144,9 @@ static const char *add_text(struct packet_stat *s, const struct field *f)
         return NULL;
     case 10:
         return add_xattr(s, f);
+    case FIELD_SUM:
+        s->sum = f->len == PACKET_SUM_BYTES ? f->p : NULL;
+        return NULL;
     default:
         return NULL;
     }
@@ -222,6 +227,8 @@ void packet_put_stat(struct sw_buf *out, const struct packet_stat *s)
         out->failed = out->failed || sw_buf_failed(&x);
         field_put(out, 10, x.data, x.len);
     }
+    if (s->sum != NULL)
+        field_put(out, FIELD_SUM, s->sum, PACKET_SUM_BYTES);
 }
 
 /* ---- batches --------------------------------------------------------------------------------- */

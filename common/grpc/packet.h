@@ -20,7 +20,8 @@ struct packet_xattr {
     const void *value;
     size_t name_len, len;
 };
-#define PACKET_XATTRS 32
+#define PACKET_XATTRS    32
+#define PACKET_SUM_BYTES 16
 
 struct packet_stat {
     /* All strings are borrowed and not NUL-terminated. */
@@ -32,6 +33,8 @@ struct packet_stat {
     uint64_t size; /* bytes */
     int64_t mtime_ns;
     uint32_t major, minor;
+    /* Our extension: the first PACKET_SUM_BYTES of the SHA-256 of a file's content, or NULL. */
+    const void *sum;
     struct packet_xattr xattrs[PACKET_XATTRS]; /* those that images preserve, sorted by name */
     size_t n_xattrs;
 };

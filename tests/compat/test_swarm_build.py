@@ -63,6 +63,21 @@ def test_context_is_sent_and_output_is_received(swarm, tmp_path):
         assert tar.extractfile("large").read() == large
 
 
+def test_content_decides_which_files_are_sent(swarm, tmp_path):
+    def build():
+        said = swarm("build", "-o", str(tmp_path / "out"), ".").stderr
+        return (tmp_path / "out/small").read_text(), "MB done" in said.split("exporting")[0]
+
+    swarm.write({"Dockerfile": "FROM scratch\nCOPY small large /\n", "small": "one", "large": os.urandom(2 << 20)})
+    assert build() == ("one", True)
+    times = (swarm.folder / "small").stat()
+    (swarm.folder / "small").write_text("two")
+    os.utime(swarm.folder / "small", ns=(times.st_atime_ns, times.st_mtime_ns))
+    os.utime(swarm.folder / "large", (1e9, 1e9))
+    assert build() == ("two", False)
+    assert (tmp_path / "out/large").stat().st_mtime == 1e9
+
+
 def test_secrets_are_in_no_layer(swarm):
     swarm.write({"key": "of a file,", "Dockerfile": "FROM busybox:1\nARG A\nRUN --mount=type=secret,id=a,required "
                  "--mount=type=secret,id=B echo $A $(cat /run/secrets/a /run/secrets/B)\n"})

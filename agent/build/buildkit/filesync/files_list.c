@@ -236,6 +236,22 @@ bool files_list_same(const struct files_list *a, size_t i, const struct files_li
            memcmp(a->bytes.data + a->v[i].at, b->bytes.data + b->v[k].at, a->v[i].len) == 0;
 }
 
+bool files_list_same_content(const struct files_list *a, size_t i, const struct files_list *b,
+                             size_t k)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf retimed = SW_BUF_INIT;
+    struct packet_stat s, other;
+
+    files_list_stat(a, i, &s);
+    if (s.sum == NULL || !S_ISREG(s.mode) || files_is_link(&s))
+        return false;
+    files_list_stat(b, k, &other);
+    s.mtime_ns = other.mtime_ns;
+    packet_put_stat(&retimed, &s);
+    return !sw_buf_failed(&retimed) && retimed.len == b->v[k].len &&
+           memcmp(retimed.data, b->bytes.data + b->v[k].at, retimed.len) == 0;
+}
+
 size_t files_list_skip_subtree(const struct files_list *l, size_t i)
 {
     const struct path folder = path_of(l, i);

@@ -44,6 +44,10 @@ size_t files_list_find(const struct files_list *l, const char *path, size_t len)
 int files_list_order(const struct files_list *a, size_t i, const struct files_list *b, size_t k);
 /** files_list_same() - whether two entries have the same path and identical metadata. */
 bool files_list_same(const struct files_list *a, size_t i, const struct files_list *b, size_t k);
+/** files_list_same_content() - whether two entries are files with the same digest, and differ at
+ * most in their mtime. */
+bool files_list_same_content(const struct files_list *a, size_t i, const struct files_list *b,
+                             size_t k);
 /** files_list_skip_subtree() - index of the first entry after @i that is not below it in the
  * tree. */
 size_t files_list_skip_subtree(const struct files_list *l, size_t i);

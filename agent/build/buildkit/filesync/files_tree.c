@@ -29,7 +29,8 @@
 #define BLOCK             4096u
 
 /* Tools for reproducible archives give all files a fixed early mtime, which then says nothing about
- * the content. Files dated before 1981 are always transferred; zip cannot go below 1980. */
+ * the content. Files without a digest that are dated before 1981 are always transferred; zip cannot
+ * go below 1980. */
 #define REAL_TIME_NS ((int64_t)347155200 * 1000000000)
 
 /* State of an entry of the new list: unprocessed, on disk, requested, or a pending hard link. */
@@ -267,6 +268,22 @@ static int clear_xattrs(struct files_tree *t, size_t i, const struct packet_stat
     return r < 0 ? fail(path, r, err) : 0;
 }
 
+/* Gives the old file the time of entry @i, if nothing else differs. Return: whether it has done so. */
+static bool update_time(struct files_tree *t, size_t i, const struct packet_stat *s)
+{
+    char path[FILES_PATH_MAX];
+    struct sw_err ignored; /* the transfer of the file then fails in the same way */
+    const char *name;
+    int dir;
+
+    if (!files_list_same_content(&t->old, t->old_at, &t->now, i) ||
+        invalidate_list(t, &ignored) < 0)
+        return false;
+    files_list_path(&t->now, i, path);
+    dir = files_walk_to(t->like >= 0 ? &t->other : &t->at, path, &name);
+    return dir >= 0 && files_set_time(dir, name, s) == 0;
+}
+
 static int merge_entry(struct files_tree *t, size_t i, const struct packet_stat *s,
                        struct sw_err *err)
 {
@@ -280,8 +297,10 @@ static int merge_entry(struct files_tree *t, size_t i, const struct packet_stat 
     }
     if (t->old_at == t->old.n || where > 0)
         return add_new(t, i, s, false, err);
-    same = files_list_same(&t->old, t->old_at, &t->now, i) &&
-           (!S_ISREG(s->mode) || s->mtime_ns >= REAL_TIME_NS);
+    if (files_list_same(&t->old, t->old_at, &t->now, i))
+        same = !S_ISREG(s->mode) || s->sum != NULL || s->mtime_ns >= REAL_TIME_NS;
+    else
+        same = update_time(t, i, s);
     files_list_stat(&t->old, t->old_at, &old);
     if (t->like >= 0 || (!same && S_ISDIR(s->mode) && S_ISDIR(old.mode))) {
         t->old_at++; /* a directory keeps its content; only its metadata is updated */

@@ -7,8 +7,8 @@
  * files_tree_give_up().
  *
  * All functions block. Call them on a worker thread, one at a time. No path is resolved in a way
- * that could follow a symbolic link out of the directory. No file is modified in place, because
- * other cache entries may hold hard links to it. */
+ * that could follow a symbolic link out of the directory. No file's content is modified in place,
+ * because other cache entries may hold hard links to it. */
 #ifndef SWARM_AGENT_BUILD_BUILDKIT_FILESYNC_FILES_TREE_H
 #define SWARM_AGENT_BUILD_BUILDKIT_FILESYNC_FILES_TREE_H
 

@@ -119,9 +119,15 @@ static int make_link(int dir, const char *name, const struct packet_stat *s)
     return symlinkat(to, dir, name) < 0 ? -errno : 0;
 }
 
-int files_make(int dir, const char *name, const struct packet_stat *s)
+int files_set_time(int dir, const char *name, const struct packet_stat *s)
 {
     const struct timespec times[2] = { time_of(s), time_of(s) };
+
+    return utimensat(dir, name, times, AT_SYMLINK_NOFOLLOW) < 0 ? -errno : 0;
+}
+
+int files_make(int dir, const char *name, const struct packet_stat *s)
+{
     int r;
 
     if (S_ISDIR(s->mode))
@@ -138,5 +144,5 @@ int files_make(int dir, const char *name, const struct packet_stat *s)
         return -errno;
     if (!S_ISLNK(s->mode) && fchmodat(dir, name, s->mode & 07777, 0) < 0)
         return -errno;
-    return utimensat(dir, name, times, AT_SYMLINK_NOFOLLOW) < 0 ? -errno : 0;
+    return files_set_time(dir, name, s);
 }

@@ -23,6 +23,8 @@ void files_walk_forget(struct files_walk *w); /* closes the cached directory */
 /** files_set_meta() - set the owner, mode, extended attributes and times of a file or directory.
  * Return: 0; -errno. */
 int files_set_meta(int fd, const struct packet_stat *s);
+/** files_set_time() - set the times of an entry, which may be a symbolic link. Return: 0; -errno. */
+int files_set_time(int dir, const char *name, const struct packet_stat *s);
 /** files_clear_xattrs() - remove the extended attributes listed in @s from a directory.
  * Return: 0; -errno. */
 int files_clear_xattrs(int dir, const char *name, const struct packet_stat *s);
