@@ -24,10 +24,12 @@
 #include "common/crypto/secret.h"
 #include "common/grpc/grpc.h"
 #include "common/grpc/packet.h"
+#include "common/io/timer.h"
 #include "common/io/work.h"
 
 #define METHOD        "/moby.filesync.v1.FileSync/DiffCopy"
 #define QUEUE_HIGH    ((size_t)8 << 20)
+#define WAIT_MS       30000 /* for another transfer of the same files, whose client may hang */
 #define DEFAULT_BYTES ((uint64_t)64 << 30)
 
 struct files {
@@ -37,6 +39,7 @@ struct files {
     struct grpc_call *call; /* NULL once the call has ended */
     struct sw_err call_err; /* why the call ended early */
     struct kept *kept;
+    struct sw_timer wait; /* ends kept->waits */
     uint64_t max_bytes, got_bytes;
     struct sw_buf in; /* packets */
     bool paused;
@@ -136,6 +139,7 @@ static void on_work(void *arg)
 
 static void files_free(struct files *f)
 {
+    sw_timer_fini(&f->wait);
     files_tree_free(f->tree);
     sw_buf_fini(&f->in);
     sw_buf_fini(&f->batch.in);
@@ -263,10 +267,19 @@ static void advance(struct files *f)
 {
     if (sw_buf_failed(&f->in))
         (void)sw_err_set(&f->call_err, -ENOMEM, "receive the build context");
-    else if (f->in.len > 0)
+    else if (f->in.len > 0 && !f->kept->waits)
         next_batch(f);
     if (!f->working && f->call_err.code < 0)
         fail(f, &f->call_err);
+}
+
+static void on_waited(void *arg)
+{
+    struct files *f = arg;
+
+    files_kept_end_wait(f->kept);
+    if (!f->working && !f->reported)
+        advance(f);
 }
 
 static void on_message(void *arg, const void *p, size_t n)
@@ -368,10 +381,13 @@ int files_start(struct files **out, struct files_kept *kept, struct session *s,
     f->loop = files_kept_loop(kept);
     f->max_bytes = o->max_bytes != 0 ? o->max_bytes : DEFAULT_BYTES;
     make_key(s, o, key);
-    f->kept = files_kept_take(kept, key);
+    sw_timer_init(&f->wait, f->loop, on_waited, f);
+    f->kept = files_kept_take(kept, key, &f->wait);
+    if (f->kept->waits)
+        sw_timer_start(&f->wait, WAIT_MS);
     if (start_call(f, s, o, err) < 0) {
         files_kept_release(f->kept, true);
-        sw_free(f);
+        files_free(f);
         return err->code;
     }
     *out = f;

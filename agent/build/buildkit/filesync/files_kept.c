@@ -20,6 +20,7 @@
 #include "common/base/macro.h"
 #include "common/base/parse.h"
 #include "common/io/file.h"
+#include "common/io/timer.h"
 #include "common/io/trash.h"
 #include "common/log/log.h"
 
@@ -47,6 +48,7 @@ struct folder {
     struct kept kept;
     struct sw_list link;
     struct files_kept *all;
+    struct sw_timer *wake;
     char *dir;
     char key[2 * FILES_KEY_CHARS + 1];
     uint64_t bytes;
@@ -143,9 +145,16 @@ uint64_t files_kept_prune(struct files_kept *all)
 
 /* ---- builds ---------------------------------------------------------------------------------- */
 
-/* With @own, finds an idle entry with exactly this key. Otherwise finds the most recent complete
- * entry for the same client directory, with any filters. */
-static struct folder *find(const struct files_kept *all, const char *key, bool own)
+/* How useful @f is to a transfer with @key; 0 if not at all. */
+static unsigned rank(const struct folder *f, const char *key)
+{
+    if (strcmp(f->key, key) != 0)
+        return f->full && strncmp(f->key, key, FILES_KEY_CHARS) == 0 ? 1 : 0;
+    return is_idle(f) ? 4 : f->full ? 3 : !f->kept.waits ? 2 : 0;
+}
+
+/* Finds the most useful entry, and of several the most recent. */
+static struct folder *find(const struct files_kept *all, const char *key)
 {
     struct folder *found = NULL;
 
@@ -153,17 +162,18 @@ static struct folder *find(const struct files_kept *all, const char *key, bool o
     {
         struct folder *f = sw_list_entry(l, struct folder, link);
 
-        if (own ? is_idle(f) && strcmp(f->key, key) == 0
-                : f->full && strncmp(f->key, key, FILES_KEY_CHARS) == 0)
+        if (rank(f, key) >= (found != NULL ? rank(found, key) : 1))
             found = f;
     }
     return found;
 }
 
-struct kept *files_kept_take(struct files_kept *all, const char key[2 * FILES_KEY_CHARS + 1])
+struct kept *files_kept_take(struct files_kept *all, const char key[2 * FILES_KEY_CHARS + 1],
+                             struct sw_timer *wake)
 {
-    struct folder *f = find(all, key, true);
-    struct folder *like = f == NULL ? find(all, key, false) : NULL;
+    struct folder *like = find(all, key);
+    struct folder *f =
+        like != NULL && is_idle(like) && strcmp(like->key, key) == 0 ? sw_steal(like) : NULL;
     char name[2 * FILES_KEY_CHARS + 16];
 
     if (f == NULL) {
@@ -173,7 +183,9 @@ struct kept *files_kept_take(struct files_kept *all, const char key[2 * FILES_KE
     if (like != NULL) {
         like->readers++;
         f->kept.like = &like->kept;
+        f->kept.waits = !like->full;
     }
+    f->wake = wake;
     f->taken = true;
     f->full = false;
     all->users++;
@@ -187,11 +199,33 @@ static void drop_link_source(struct folder *f)
     f->kept.like = NULL;
 }
 
+void files_kept_end_wait(struct kept *k)
+{
+    if (k->waits && !sw_container_of(k->like, struct folder, kept)->full)
+        drop_link_source(sw_container_of(k, struct folder, kept));
+    k->waits = false;
+}
+
+/* Call when the transfer into @f has ended. */
+static void wake_readers(const struct folder *f)
+{
+    sw_list_each(l, &f->all->list)
+    {
+        struct folder *other = sw_list_entry(l, struct folder, link);
+
+        if (other->kept.waits && other->kept.like == &f->kept) {
+            files_kept_end_wait(&other->kept);
+            sw_timer_start(other->wake, 0);
+        }
+    }
+}
+
 void files_kept_mark_complete(struct kept *k)
 {
     struct folder *f = sw_container_of(k, struct folder, kept);
 
     f->full = files_tree_size(f->dir, &f->bytes);
+    wake_readers(f);
     drop_gone(f);
     drop_link_source(f);
 }
@@ -224,9 +258,11 @@ static void put_back(struct folder *f, bool good)
 {
     struct files_kept *all = f->all;
 
+    files_kept_end_wait(&f->kept);
     drop_link_source(f);
     f->taken = false;
     f->full = good && files_tree_size(f->dir, &f->bytes);
+    wake_readers(f);
     if (!f->full) {
         folder_drop(f);
         return;

@@ -14,6 +14,7 @@
 #include "common/base/err.h"
 
 struct files_kept; /* opaque; one per node */
+struct sw_timer;
 struct uv_loop_s;
 
 /** files_kept_new() - load the cache in @dir (copied). Blocks, so call it at startup only. A
@@ -45,10 +46,14 @@ void files_kept_remove_tmpdir(struct files_kept *all, char *path);
 struct kept {
     const char *dir;
     struct kept *like; /* entry from which unchanged files may be hard-linked, or NULL */
+    bool waits;        /* @like is still being received, so nothing may be written yet */
 };
 /** files_kept_take() - acquire an entry for exclusive use. @key has 32 hex digits for the directory
- * and 32 for the filters. */
-struct kept *files_kept_take(struct files_kept *all, const char key[2 * FILES_KEY_CHARS + 1]);
+ * and 32 for the filters. @wake: borrowed; it is fired when the entry no longer waits. */
+struct kept *files_kept_take(struct files_kept *all, const char key[2 * FILES_KEY_CHARS + 1],
+                             struct sw_timer *wake);
+/** files_kept_end_wait() - if the entry still waits, let it do without the files of the other one. */
+void files_kept_end_wait(struct kept *k);
 /** files_kept_mark_complete() - the entry now matches its file list and no longer changes, so other
  * builds may link to its files. */
 void files_kept_mark_complete(struct kept *k);

@@ -281,6 +281,32 @@ static void concurrent_builds_get_separate_directories(void **state)
     take_all(f);
 }
 
+static void concurrent_builds_receive_a_file_once(void **state)
+{
+    struct fixture *f = *state;
+    struct taken one, two;
+
+    start(f, &one, &all_files);
+    take(f, &two, &all_files);
+    assert_int_equal(f->asked, 3);
+    fake_check(&f->folder, two.dir);
+    files_end(two.files);
+    files_end(one.files);
+}
+
+static void waiting_transfer_continues_after_the_other_is_canceled(void **state)
+{
+    struct fixture *f = *state;
+    struct taken one, two;
+
+    start(f, &one, &all_files);
+    start(f, &two, &all_files);
+    files_end(one.files);
+    fake_client_run(&f->client, &two.done);
+    fake_check(&f->folder, two.dir);
+    files_end(two.files);
+}
+
 static void unreadable_file_is_named_in_the_error(void **state)
 {
     struct fixture *f = *state;
@@ -409,6 +435,8 @@ int main(void)
         T(context_is_transferred_and_cached),
         T(filters_are_passed_to_the_client),
         T(concurrent_builds_get_separate_directories),
+        T(concurrent_builds_receive_a_file_once),
+        T(waiting_transfer_continues_after_the_other_is_canceled),
         T(unreadable_file_is_named_in_the_error),
         T(client_error_is_reported),
         T(client_disconnect_fails_the_transfer),
