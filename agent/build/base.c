@@ -189,6 +189,8 @@ int build_find_image(struct stage_work *w, const char *name, const struct platfo
     const bool fits = r == 0 && is_for_platform(img, platform);
 
     if (fits && (!newest || w->fetched)) {
+        if (w->b->events->source != NULL)
+            w->b->events->source(w->b->arg, name, img->manifest);
         memcpy(id, img->id, IMAGE_DIGEST_LEN + 1);
         w->fetched = false;
         w->foreign[0] = '\0';
@@ -296,7 +298,8 @@ static int add_default_path(struct stage_work *w, struct sw_err *err)
 static int from_image(struct stage_work *w, const char *name, const struct platform *platform,
                       struct sw_err *err)
 {
-    int r = build_find_image(w, name, platform, w->b->o.pull, w->base, err);
+    const bool newest = w->b->o.pull && strchr(name, '@') == NULL; /* a digest cannot move */
+    int r = build_find_image(w, name, platform, newest, w->base, err);
 
     if (r == 0)
         r = build_document(w->b->all, w->base, &w->image, err);

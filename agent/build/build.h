@@ -200,6 +200,9 @@ struct build_events {
     void (*output)(void *arg, unsigned step, int stream, const void *p, size_t len);
     /** warning() - @line is set for a build check, and is 0 for any other warning. */
     void (*warning)(void *arg, const char *text, unsigned line);
+    /** source() - the build uses the image @name, whose manifest has this @digest. Both are NULL for
+     * a download without a checksum. The callback may be NULL. */
+    void (*source)(void *arg, const char *name, const char *digest);
     void (*drained)(void *arg); /* build_context() may continue; NULL if it is never used */
     /** ask() - call build_answer(), now or later. If NULL, every request is answered with
      * "none". */

@@ -140,6 +140,8 @@ int remotes_find(struct stage_work *w, struct sw_err *err)
         remote++;
         r = need(w, args->v[i], err);
     }
+    if (remote > 0 && instruction_flag(&w->in, "checksum") == NULL && w->b->events->source != NULL)
+        w->b->events->source(w->b->arg, NULL, NULL);
     if (r == 0 && instruction_flag(&w->in, "checksum") != NULL && (remote != 1 || args->n != 2))
         return sw_err_set(err, SW_E_INVALID,
                           remote == 0 ? "checksum requires HTTP(S) or Git sources"

@@ -11,7 +11,9 @@
  * is reachable is waited for. If it then refuses or fails, so does the request, because Docker's
  * client shows no warning from this route and would pin an outdated image unnoticed; only an image
  * that never came from a registry is still used. On a manager, the local image is used only if the
- * name has not since been assigned to a different image elsewhere. */
+ * name has not since been assigned to a different image elsewhere.
+ *
+ * With "registry=0", only the nodes are asked. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -34,6 +36,7 @@ struct lookup {
     char name[IMAGE_REF_MAX + 32];   /* as the client sent it */
     char why[SW_ERR_MSG_MAX];        /* the first error */
     struct registry_query *registry; /* NULL unless a query is in progress */
+    bool may_ask_registry;
     bool registry_asked;
     bool local_only; /* @known is this node's image, and was neither pulled nor pushed */
     bool nodes_asked;
@@ -160,8 +163,7 @@ static void advance(struct lookup *q)
     }
     if (q->req != NULL && q->known != NULL) {
         reply_known(q);
-    } else if (q->req != NULL && q->nodes_answered && !q->registry_asked &&
-               q->a->registry != NULL) {
+    } else if (q->req != NULL && q->nodes_answered && !q->registry_asked && q->may_ask_registry) {
         ask_registry(q);
         advance(q);
         return;
@@ -199,7 +201,7 @@ static void begin(void *arg, const char *digest)
         (digest != NULL && strcmp(digest, here->manifest) != 0))
         here = NULL;
     q->local_only = here != NULL && !image_is_in_registry(here);
-    if (q->a->registry != NULL && (!hub || (here != NULL && here->pulled)))
+    if (q->may_ask_registry && (!hub || (here != NULL && here->pulled)))
         ask_registry(q);
     if (here != NULL)
         q->known = describe(here->manifest, here->manifest_type, here->manifest_size, here->os,
@@ -238,6 +240,7 @@ static void on_distribution(struct http_request *req, void *arg)
     q->a = arg;
     sw_timer_init(&q->registry_wait, q->a->loop, on_registry_timeout, q);
     q->req = req;
+    q->may_ask_registry = q->a->registry != NULL && http_query_bool(req, "registry", true);
     (void)snprintf(q->name, sizeof(q->name), "%s", http_arg(req, "name"));
     if (!may_be_outdated(q) || image_locate_digest(q->a->swarm, q->name, on_digest, q, &err) < 0)
         begin(q, NULL);

@@ -246,11 +246,12 @@ static void answer_failure(struct job *j, const struct solve_failure *f)
     control_end(c, GRPC_UNKNOWN, f->err.msg, details.len > 0 ? &details : NULL);
 }
 
-static void answer_success(struct job *j, const char *image, const char *names)
+static void answer_success(struct job *j, const char *image, const char *names, const char *report)
 {
+    const char *const values[] = { image, image, names, report };
     Buildkit__SolveResponse m = BUILDKIT__SOLVE_RESPONSE__INIT;
     static char keys[][32] = { "containerimage.digest", "containerimage.config.digest",
-                               "image.name" };
+                               "image.name", "swarm.build" };
     Buildkit__Pair pairs[SW_ARRAY_LEN(keys)];
     Buildkit__Pair *all[SW_ARRAY_LEN(keys)];
     struct control_call *c = j->solve;
@@ -258,14 +259,14 @@ static void answer_success(struct job *j, const char *image, const char *names)
     j->solve = NULL;
     if (c == NULL)
         return;
-    for (size_t i = 0; i < SW_ARRAY_LEN(keys); i++) {
+    for (size_t i = 0; *image != '\0' && i < SW_ARRAY_LEN(keys); i++) {
         buildkit__pair__init(&pairs[i]);
         pairs[i].key = keys[i];
-        pairs[i].value = (char *)(uintptr_t)(i < 2 ? image : names);
-        all[i] = &pairs[i];
+        pairs[i].value = (char *)(uintptr_t)values[i];
+        if (values[i] != NULL && *values[i] != '\0')
+            all[m.n_exporter_response++] = &pairs[i];
     }
     m.exporter_response = all;
-    m.n_exporter_response = *image == '\0' ? 0 : *names == '\0' ? 2 : 3;
     control_reply(c, &m);
 }
 
@@ -276,7 +277,7 @@ static void end(struct job *j)
     update_idle_timer(j);
 }
 
-static void on_done(void *arg, const char *image, const char *names,
+static void on_done(void *arg, const char *image, const char *names, const char *report,
                     const struct solve_failure *failure)
 {
     struct job *j = arg;
@@ -285,7 +286,7 @@ static void on_done(void *arg, const char *image, const char *names,
     if (failure != NULL)
         answer_failure(j, failure);
     else
-        answer_success(j, image, names);
+        answer_success(j, image, names, report);
     end(j);
 }
 
@@ -335,7 +336,7 @@ static void begin_if_complete(struct job *j)
     } else if (j->selected < j->n_requests) {
         begin(j);
     } else {
-        answer_success(j, "", "");
+        answer_success(j, "", "", NULL);
         end(j);
     }
 }

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "agent/build/buildkit/ask.h"
@@ -35,6 +36,7 @@ static void solve_free(struct solve *s)
     options_fini(&s->o);
     sw_strs_fini(&s->ignore);
     sw_buf_fini(&s->text);
+    json_decref(s->report);
     pb_free(s->req);
     sw_free(s);
 }
@@ -66,7 +68,7 @@ void solve_fail(struct solve *s, const struct sw_err *err)
     why.end_line = s->end_line;
     /* If a step failed, it already carries the error, and the others were merely canceled. */
     status_end_all(s->status, s->why.code != 0 ? "context canceled" : err->msg);
-    s->events->done(s->arg, NULL, NULL, &why);
+    s->events->done(s->arg, NULL, NULL, NULL, &why);
     solve_free(s);
 }
 
@@ -102,8 +104,34 @@ unsigned solve_begin_step(struct solve *s, const char *name)
 
 /* ---- the result ------------------------------------------------------------------------------ */
 
+static void on_source(void *arg, const char *name, const char *digest)
+{
+    const struct solve *s = arg;
+
+    if (name == NULL)
+        (void)json_object_set_new(s->report, "Downloads", json_true());
+    else
+        (void)json_object_set_new(json_object_get(s->report, "Sources"), name, json_string(digest));
+}
+
+/* Return: a text for free(); NULL if the result is not an image. */
+static char *make_report(const struct solve *s)
+{
+    const struct image *img = NULL;
+    struct sw_err ignored;
+
+    if (s->o.output != OPTIONS_IMAGE || image_find(s->host->images, s->image, &img, &ignored) < 0)
+        return NULL;
+    (void)json_object_set_new(s->report, "Digest", json_string(img->manifest));
+    (void)json_object_set_new(
+        s->report, "Platform",
+        json_pack("{s:s, s:s}", "os", img->os, "architecture", img->architecture));
+    return json_dumps(s->report, JSON_COMPACT);
+}
+
 static void succeed(struct solve *s)
 {
+    char *report = make_report(s);
     SW_CLEANUP(sw_buf_fini) struct sw_buf names = SW_BUF_INIT;
     char name[IMAGE_REF_MAX + 32];
 
@@ -111,7 +139,9 @@ static void succeed(struct solve *s)
         image_ref_full(&s->o.tags[i], name);
         sw_buf_printf(&names, "%s%s", i > 0 ? "," : "", name);
     }
-    s->events->done(s->arg, s->o.output == OPTIONS_IMAGE ? s->image : "", sw_buf_str(&names), NULL);
+    s->events->done(s->arg, s->o.output == OPTIONS_IMAGE ? s->image : "", sw_buf_str(&names),
+                    report, NULL);
+    free(report); /* allocated by jansson */
     solve_free(s);
 }
 
@@ -268,6 +298,7 @@ static void begin_build(struct solve *s)
     static const struct build_events events = { .step = on_step,
                                                 .output = on_printed,
                                                 .warning = on_warning,
+                                                .source = on_source,
                                                 .drained = on_drained,
                                                 .ask = on_ask,
                                                 .done = on_done };
@@ -276,6 +307,7 @@ static void begin_build(struct solve *s)
 
     for (size_t i = 0; i < s->o.warnings.n; i++)
         on_warning(s, s->o.warnings.v[i], 0);
+    s->report = sw_allocated(json_pack("{s:{}, s:b}", "Sources", "Downloads", o->remote != NULL));
     o->dockerfile = s->o.filename;
     o->no_image = s->o.output != OPTIONS_IMAGE;
     o->ask_for_files = !s->o.streamed;

@@ -45,8 +45,9 @@ struct solve_events {
     char *(*login)(void *arg, const char *reference);
     /** done() - the last event. It runs once, never from within solve_start(). @image is the image
      * ID, or "" if no image was requested. @names is the comma-separated list of its fully
-     * qualified tags. Both are NULL if @failure is set. */
-    void (*done)(void *arg, const char *image, const char *names,
+     * qualified tags. @report is the JSON text that README.md describes, or NULL without an image.
+     * All are NULL if @failure is set. */
+    void (*done)(void *arg, const char *image, const char *names, const char *report,
                  const struct solve_failure *failure);
 };
 

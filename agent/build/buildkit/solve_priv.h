@@ -11,6 +11,8 @@
 #ifndef SWARM_AGENT_BUILD_BUILDKIT_SOLVE_PRIV_H
 #define SWARM_AGENT_BUILD_BUILDKIT_SOLVE_PRIV_H
 
+#include <jansson.h>
+
 #include "agent/build/build.h"
 #include "agent/build/buildkit/options.h"
 #include "agent/build/buildkit/solve.h"
@@ -53,6 +55,7 @@ struct solve {
     struct sw_err why;       /* error of the failed step; code 0 if no step failed */
     unsigned line, end_line; /* that step's lines in the Dockerfile */
 
+    json_t *report; /* see solve_events.done() */
     char image[IMAGE_DIGEST_LEN + 1];
     struct build_hold hold; /* protects @image from pruning during an export */
     struct output *output;

@@ -148,11 +148,12 @@ static void send_error(struct http_request *req, const char *text)
         req, json_pack("{s:{s:s}, s:s}", "errorDetail", "message", text, "error", text));
 }
 
-static void on_done(void *arg, const char *image, const char *names,
+static void on_done(void *arg, const char *image, const char *names, const char *report,
                     const struct solve_failure *failure)
 {
     struct building *b = arg;
 
+    (void)report;
     start_response(b);
     if (failure != NULL)
         send_error(b->req, failure->err.msg);

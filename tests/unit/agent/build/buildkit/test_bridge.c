@@ -87,7 +87,7 @@ static void succeed(void)
 {
     pb_free(build.req);
     build.req = NULL;
-    build.events->done(build.arg, "sha256:abc", "docker.io/library/x:latest", NULL);
+    build.events->done(build.arg, "sha256:abc", "docker.io/library/x:latest", NULL, NULL);
 }
 
 /* ---- the connection -------------------------------------------------------------------------- */
@@ -381,7 +381,7 @@ static void errors_are_returned_by_control_solve(void **state)
 
     (void)return_result(a, w);
     pb_free(build.req);
-    build.events->done(build.arg, NULL, NULL, &why);
+    build.events->done(build.arg, NULL, NULL, NULL, &why);
     assert_int_equal(s->status, GRPC_UNKNOWN);
     assert_string_equal(s->text, "exit code: 3");
     assert_true(s->details > 0);
