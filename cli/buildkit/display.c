@@ -89,14 +89,22 @@ static void print_status(struct display *d, const struct step *s, char *text)
     sw_free(text);
 }
 
-static void begin(struct display *d, const Buildkit__Vertex *v)
+/* "[2/3] RUN make" becomes "[web 2/3] RUN make". */
+static char *step_name(const char *build, const char *name)
+{
+    if (build == NULL)
+        return cli_strdup(name);
+    return cli_printf("[%s%s%s", build, *name == '[' ? " " : "] ", name + (*name == '['));
+}
+
+static void begin(struct display *d, const char *build, const Buildkit__Vertex *v)
 {
     if ((v->started == NULL && v->completed == NULL) || find(d, v->digest) != NULL)
         return;
     d->steps = cli_grow(d->steps, (d->n + 1) * sizeof(*d->steps));
     d->steps[d->n++] =
         (struct step){ .digest = cli_strdup(v->digest),
-                       .name = cli_strdup(v->name),
+                       .name = step_name(build, v->name),
                        .started_s = seconds(v->started != NULL ? v->started : v->completed) };
     if (v->completed == NULL)
         print_status(d, &d->steps[d->n - 1], cli_strdup(""));
@@ -169,7 +177,7 @@ static void end(struct display *d, const Buildkit__Vertex *v)
         print_status(d, s, cli_printf("DONE %.1fs", seconds(v->completed) - s->started_s));
 }
 
-void display_put(struct display *d, const void *message, size_t len)
+void display_put(struct display *d, const char *build, const void *message, size_t len)
 {
     SW_CLEANUP(pb_free_ptr) Buildkit__StatusResponse *m = NULL;
     struct sw_err ignored;
@@ -177,7 +185,7 @@ void display_put(struct display *d, const void *message, size_t len)
     if (pb_unpack(&buildkit__status_response__descriptor, message, len, &m, &ignored) < 0)
         return;
     for (size_t i = 0; i < m->n_vertexes; i++)
-        begin(d, m->vertexes[i]);
+        begin(d, build, m->vertexes[i]);
     for (size_t i = 0; i < m->n_statuses; i++)
         put_bar(d, m->statuses[i]);
     for (size_t i = 0; i < m->n_logs; i++)
@@ -188,7 +196,8 @@ void display_put(struct display *d, const void *message, size_t len)
         const ProtobufCBinaryData *text = &m->warnings[i]->short_;
 
         if (text->len > 0)
-            sw_buf_printf(&d->warnings, "WARNING: %.*s\n", (int)text->len, text->data);
+            sw_buf_printf(&d->warnings, "WARNING: %s%s%.*s\n", build != NULL ? build : "",
+                          build != NULL ? ": " : "", (int)text->len, text->data);
     }
 }
 

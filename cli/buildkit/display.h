@@ -15,8 +15,9 @@ struct display; /* opaque */
 
 /** display_new() - @out: borrowed. Returned, release with display_end(). */
 struct display *display_new(FILE *out, enum solve_progress mode);
-/** display_put() - process one serialized StatusResponse. Invalid messages are ignored. */
-void display_put(struct display *d, const void *message, size_t len);
+/** display_put() - process one serialized StatusResponse. Invalid messages are ignored.
+ * @build: the name to show with its steps and warnings, or NULL. */
+void display_put(struct display *d, const char *build, const void *message, size_t len);
 /** display_end() - print the output of failed steps and the warnings, and free @d. */
 void display_end(struct display *d);
 

@@ -15,9 +15,9 @@
 #endif
 
 #include "cli/client/os.h"
+#include "common/base/id.h"
 #include "common/base/path.h"
 #include "common/base/time.h"
-#include "common/crypto/secret.h"
 #include "common/io/file.h"
 
 #define LINKS_MAX 40 /* longest chain of symbolic links, as in the kernel */
@@ -231,4 +231,48 @@ int listing_read(const char *root, const char *name, json_t *sums, struct listin
     read_xattrs(path, out);
 #endif
     return S_ISREG(st.st_mode) && st.st_size > 0 ? read_sum(path, &st, sums, &out->stat, err) : 0;
+}
+
+/* ---- the digest of a listing ----------------------------------------------------------------- */
+
+void listing_digest_add(struct sw_sha256 *sum, const struct packet_stat *entry)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf sent = SW_BUF_INIT;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf kept = SW_BUF_INIT;
+    struct packet_stat s;
+
+    packet_put_stat(&sent, entry);
+    (void)packet_stat(sent.data, sent.len, &s); /* it drops attributes such as those of SELinux */
+    s.mtime_ns = 0;
+    packet_put_stat(&kept, &s);
+    sw_sha256_add(sum, kept.data, kept.len); /* the path comes first, and separates the entries */
+}
+
+char *listing_digest_end(struct sw_sha256 *sum)
+{
+    uint8_t bytes[SW_SHA256_BYTES];
+    char *hex = cli_alloc(2 * sizeof(bytes) + 1);
+
+    sw_sha256_final(sum, bytes);
+    sw_hex(bytes, sizeof(bytes), hex);
+    return hex;
+}
+
+char *listing_digest(const char *root, const struct strv *wanted, const struct sw_ignore *ignore,
+                     json_t *sums)
+{
+    SW_CLEANUP(strv_fini) struct strv paths = { 0 };
+    struct listing_entry e;
+    struct sw_sha256 sum;
+    struct sw_err ignored;
+
+    if (listing_make(root, wanted, ignore, &paths, &ignored) < 0)
+        return NULL;
+    sw_sha256_init(&sum);
+    for (size_t i = 0; i < paths.n; i++) {
+        if (listing_read(root, paths.v[i], sums, &e, &ignored) < 0)
+            return NULL;
+        listing_digest_add(&sum, &e.stat);
+    }
+    return listing_digest_end(&sum);
 }

@@ -7,6 +7,7 @@
 
 #include "cli/base/js.h"
 #include "common/base/err.h"
+#include "common/crypto/secret.h"
 #include "common/grpc/packet.h"
 #include "common/rules/ignore.h"
 
@@ -36,5 +37,14 @@ struct listing_entry {
  */
 int listing_read(const char *root, const char *name, json_t *sums, struct listing_entry *out,
                  struct sw_err *err);
+
+/** listing_digest_add() - add to @sum what an image can keep of @entry, except its time. */
+void listing_digest_add(struct sw_sha256 *sum, const struct packet_stat *entry);
+/** listing_digest_end() - the digest in hexadecimal digits. Release with sw_free(). */
+char *listing_digest_end(struct sw_sha256 *sum);
+/** listing_digest() - the digest of all entries of listing_make(). @sums: as for listing_read().
+ * Return: release with sw_free(); NULL if one cannot be read. */
+char *listing_digest(const char *root, const struct strv *wanted, const struct sw_ignore *ignore,
+                     json_t *sums);
 
 #endif

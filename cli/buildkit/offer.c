@@ -215,7 +215,7 @@ void offer_call(void *offer, struct grpc_call *call)
     grpc_end(call, GRPC_UNIMPLEMENTED, "unknown method", NULL, 0);
 }
 
-/* The shared key is a hash of the host name and the context directories. The daemon uses it to find
+/* By default, the shared key is a hash of the host name and the context directories. The daemon uses it to find
  * the files that it cached from an earlier build, so that only changes are transferred. */
 char *offer_headers(const struct offer *o, const char *session)
 {
@@ -226,7 +226,7 @@ char *offer_headers(const struct offer *o, const char *session)
     (void)gethostname(host, sizeof(host) - 1);
     sw_buf_puts(&text, host);
     gojson_compact(&text, o->request->folders, true);
-    key = digest_hex(sw_buf_str(&text));
+    key = digest_hex(o->request->shared_key != NULL ? o->request->shared_key : sw_buf_str(&text));
     sw_buf_clear(&text);
     sw_buf_printf(&text, SESSION "Uuid: %s\r\n" SESSION "Sharedkey: %s\r\n", session, key);
     for (size_t i = 0; i < SW_ARRAY_LEN(methods); i++)

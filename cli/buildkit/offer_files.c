@@ -13,6 +13,7 @@
 
 #include "cli/buildkit/listing.h"
 #include "cli/buildkit/offer.h"
+#include "cli/client/digest.h"
 #include "cli/client/url.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
@@ -31,6 +32,8 @@ struct sending {
     size_t n_requested, n_sent;
     int file;                 /* open file of asked[n_sent], or -1 */
     struct sw_sha256 content; /* of what was read from @file */
+    struct sw_sha256 listing; /* of the entries sent */
+    bool is_ignore_file;      /* only .dockerignore is requested, which shows in the next listing */
     bool full;                /* the send buffer is full; wait for on_drained() */
 };
 
@@ -65,6 +68,17 @@ static const struct sw_buf *text_of(const struct sending *s, size_t id)
 
 /* ---- metadata -------------------------------------------------------------------------------- */
 
+static void note_sent(struct sending *s)
+{
+    const struct solve_request *o = s->offer->request;
+    SW_CLEANUP(sw_free_ptr)
+    char *digest = s->root != NULL ? listing_digest_end(&s->listing)
+                                   : digest_hex_of(sw_buf_str(&o->dockerfile), o->dockerfile.len);
+
+    if (!s->is_ignore_file)
+        json_object_set_new(o->sent, digest, json_true());
+}
+
 static int list_next(struct sending *s, struct sw_err *err)
 {
     struct listing_entry e;
@@ -73,6 +87,7 @@ static int list_next(struct sending *s, struct sw_err *err)
     SW_CLEANUP(sw_buf_fini) struct sw_buf m = SW_BUF_INIT;
 
     if (id == s->paths.n) {
+        note_sent(s);
         send_packet(s, PACKET_STAT, 0, NULL, 0);
         return 0;
     }
@@ -85,6 +100,7 @@ static int list_next(struct sending *s, struct sw_err *err)
     else if (listing_read(s->root, s->paths.v[id], s->offer->request->sums, &e, err) < 0)
         return err->code;
     s->sums[id] = e.stat.sum;
+    listing_digest_add(&s->listing, &e.stat);
     packet_put_stat(&entry, &e.stat);
     field_put(&m, 2, entry.data, entry.len);
     s->full = grpc_send(s->call, m.data, m.len) > GRPC_HIGH;
@@ -208,6 +224,7 @@ static int list_folder(struct sending *s, struct sw_err *err)
     read_meta(s->call, "followpaths", &wanted);
     read_meta(s->call, "include-patterns", &wanted);
     read_meta(s->call, "exclude-patterns", &excluded);
+    s->is_ignore_file = wanted.n == 1 && strcmp(wanted.v[0], ".dockerignore") == 0;
     for (size_t i = 0; i < excluded.n; i++)
         sw_buf_printf(&lines, "%s%s\n", *excluded.v[i] == '#' ? "/" : "", excluded.v[i]);
     if (sw_ignore_parse(&ignore, &lines, err) < 0)
@@ -226,6 +243,7 @@ void offer_files(struct offer *o, struct grpc_call *call)
 
     *s = (struct sending){ .offer = o, .call = call, .file = -1 };
     s->root = json_string_value(json_object_get(o->request->folders, name));
+    sw_sha256_init(&s->listing);
     grpc_serve(call, &events, s);
     if (name != NULL && strcmp(name, "dockerfile") == 0) {
         strv_add(&s->paths, file);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * solve.c - call Solve and Status, and run an event loop until both have ended. */
+ * solve.c - call Solve and Status, and run an event loop until both have ended for a build. */
 #include "cli/buildkit/solve.h"
 
 #include <errno.h>
@@ -12,6 +12,7 @@
 #include "cli/buildkit/offer.h"
 #include "cli/buildkit/wire.h"
 #include "common/base/id.h"
+#include "common/base/list.h"
 #include "common/grpc/field.h"
 #include "common/io/timer.h"
 #include "proto/pb.h"
@@ -20,13 +21,21 @@
 #define CONTROL         "/moby.buildkit.v1.Control/"
 #define STATUS_GRACE_MS 3000 /* how long to wait for Status to end after Solve has */
 
-struct solving {
+struct solver {
     uv_loop_t loop;
     uv_signal_t interrupt;
+    struct display *display; /* NULL before the first build */
+    struct sw_list builds;
+    void (*on_pipe)(int); /* the former handler of SIGPIPE */
+    bool interrupted;
+};
+
+struct solving {
+    struct sw_list link;
+    struct solver *all;
     struct sw_timer status_timer;
     struct wire *control, *session;
     struct offer offer;
-    struct display *display;
     char id[SW_ID_CHARS + 1]; /* used for both the build and its session */
     json_t *result;
     struct sw_err error;
@@ -39,6 +48,7 @@ void solve_request_init(struct solve_request *o)
                                  .folders = json_object(),
                                  .secrets = json_object(),
                                  .agents = json_object(),
+                                 .sent = json_object(),
                                  .sums = json_object(),
                                  .exporter = "moby" };
 }
@@ -50,6 +60,7 @@ void solve_request_fini(struct solve_request *o)
     json_decref(o->secrets);
     json_decref(o->agents);
     json_decref(o->sums);
+    json_decref(o->sent);
     sw_buf_fini(&o->dockerfile);
     sw_buf_fini(&o->ignore);
     sw_buf_fini(&o->stdin_head);
@@ -82,7 +93,9 @@ static void on_solved(void *arg, int status, const char *text)
 
 static void on_status(void *arg, const void *p, size_t len)
 {
-    display_put(((struct solving *)arg)->display, p, len);
+    const struct solving *s = arg;
+
+    display_put(s->all->display, s->offer.request->name, p, len);
 }
 
 static void on_status_end(void *arg, int status, const char *text)
@@ -97,16 +110,13 @@ static void on_status_timeout(void *arg)
     struct solving *s = arg;
 
     s->status_ended = true;
-    uv_stop(&s->loop);
+    uv_stop(&s->all->loop);
 }
 
 static void on_interrupt(uv_signal_t *handle, int number)
 {
-    struct solving *s = handle->data;
-
     (void)number;
-    (void)sw_err_set(&s->error, SW_E_CANCELED, "context canceled");
-    s->solved = s->status_ended = true;
+    ((struct solver *)handle->data)->interrupted = true;
 }
 
 /* ---- requests -------------------------------------------------------------------------------- */
@@ -160,59 +170,113 @@ static int start(struct solving *s, struct client *c, struct sw_err *err)
     static const struct grpc_events solve = { .message = on_result, .end = on_solved };
     static const struct grpc_events status = { .message = on_status, .end = on_status_end };
     SW_CLEANUP(sw_free_ptr) char *headers = offer_headers(&s->offer, s->id);
-    const struct wire_options session = { "/session", headers, offer_call, &s->offer };
-    const struct wire_options control = { "/grpc", "", NULL, NULL };
+    const struct wire_options session = { "/session", headers, offer_call, &s->offer,
+                                          &s->offer.failed };
+    const struct wire_options control = { "/grpc", "", NULL, NULL, &s->offer.failed };
     SW_CLEANUP(sw_buf_fini) struct sw_buf request = SW_BUF_INIT;
     SW_CLEANUP(sw_buf_fini) struct sw_buf which = SW_BUF_INIT;
 
     if (encode_request(s->offer.request, s->id, &request) < 0)
         return sw_err_set(err, -ENOMEM, "encode the build request");
     field_put(&which, 1, s->id, strlen(s->id));
-    sw_timer_init(&s->status_timer, &s->loop, on_status_timeout, s);
-    if (wire_open(&s->session, &s->loop, c, &session, err) < 0 ||
-        wire_open(&s->control, &s->loop, c, &control, err) < 0 ||
+    sw_timer_init(&s->status_timer, &s->all->loop, on_status_timeout, s);
+    if (wire_open(&s->session, &s->all->loop, c, &session, err) < 0 ||
+        wire_open(&s->control, &s->all->loop, c, &control, err) < 0 ||
         call_control(s, CONTROL "Solve", &request, &solve, err) < 0)
         return err->code;
     return call_control(s, CONTROL "Status", &which, &status, err);
 }
 
-static int run(struct solving *s, struct sw_err *err)
+/* ---- the solver ------------------------------------------------------------------------------ */
+
+static void solving_free(struct solving *s)
 {
-    (void)uv_signal_init(&s->loop, &s->interrupt);
-    s->interrupt.data = s;
-    (void)uv_signal_start_oneshot(&s->interrupt, on_interrupt, SIGINT);
-    while (!s->solved || !s->status_ended)
-        (void)uv_run(&s->loop, UV_RUN_ONCE);
-    uv_close((uv_handle_t *)&s->interrupt, NULL);
-    *err = s->offer.failed.code != 0 ? s->offer.failed : s->error;
-    return err->code;
+    wire_close(s->control);
+    wire_close(s->session);
+    sw_timer_fini(&s->status_timer);
+    sw_list_del(&s->link);
+    json_decref(s->result);
+    sw_free(s);
 }
 
-int solve_run(struct client *c, const struct solve_request *o, json_t **result, struct sw_err *err)
+int solver_new(struct solver **out, struct sw_err *err)
 {
-    json_auto_t *answer = json_object();
-    struct solving s = { .offer = { .loop = &s.loop, .request = o }, .result = answer };
-    void (*before)(int);
-    struct sw_id id;
-    int r = uv_loop_init(&s.loop);
+    SW_CLEANUP(sw_free_ptr) struct solver *all = cli_alloc(sizeof(*all));
+    const int r = uv_loop_init(&all->loop);
 
     if (r < 0)
         return sw_err_errno(err, -r, "start the build");
-    before = signal(SIGPIPE, SIG_IGN);
+    sw_list_init(&all->builds);
+    (void)uv_signal_init(&all->loop, &all->interrupt);
+    all->interrupt.data = all;
+    all->on_pipe = signal(SIGPIPE, SIG_IGN);
+    *out = sw_steal(all);
+    return 0;
+}
+
+void solver_free(struct solver *all)
+{
+    if (all == NULL)
+        return;
+    sw_list_each_safe(l, &all->builds) solving_free(sw_list_entry(l, struct solving, link));
+    uv_close((uv_handle_t *)&all->interrupt, NULL);
+    (void)uv_run(&all->loop, UV_RUN_DEFAULT);
+    (void)uv_loop_close(&all->loop);
+    if (all->display != NULL)
+        display_end(all->display);
+    (void)signal(SIGPIPE, all->on_pipe);
+    sw_free(all);
+}
+
+int solver_start(struct solver *all, struct client *c, const struct solve_request *o,
+                 struct sw_err *err)
+{
+    struct solving *s = cli_alloc(sizeof(*s));
+    struct sw_id id;
+
+    *s = (struct solving){ .all = all,
+                           .offer = { .loop = &all->loop, .request = o },
+                           .result = json_object() };
+    sw_list_init(&s->link);
+    sw_list_push_back(&all->builds, &s->link);
     sw_id_random(&id);
-    sw_id_format(&id, s.id);
-    s.display = display_new(stderr, o->progress);
-    r = start(&s, c, err);
+    sw_id_format(&id, s->id);
+    if (all->display == NULL)
+        all->display = display_new(stderr, o->progress);
+    if (start(s, c, err) == 0)
+        return 0;
+    solving_free(s);
+    return err->code;
+}
+
+static struct solving *find_ended(struct solver *all)
+{
+    sw_list_each(l, &all->builds)
+    {
+        struct solving *s = sw_list_entry(l, struct solving, link);
+
+        if (all->interrupted)
+            (void)sw_err_set(&s->error, SW_E_CANCELED, "context canceled");
+        if (all->interrupted || (s->solved && s->status_ended))
+            return s;
+    }
+    return NULL;
+}
+
+int solver_wait(struct solver *all, const struct solve_request **ended, json_t **result,
+                struct sw_err *err)
+{
+    struct solving *s;
+    int r;
+
+    (void)uv_signal_start_oneshot(&all->interrupt, on_interrupt, SIGINT);
+    while ((s = find_ended(all)) == NULL)
+        (void)uv_run(&all->loop, UV_RUN_ONCE);
+    *ended = s->offer.request;
+    *err = s->offer.failed.code != 0 ? s->offer.failed : s->error;
+    r = err->code;
     if (r == 0)
-        r = run(&s, err);
-    wire_close(s.control);
-    wire_close(s.session);
-    sw_timer_fini(&s.status_timer);
-    (void)uv_run(&s.loop, UV_RUN_DEFAULT);
-    (void)uv_loop_close(&s.loop);
-    display_end(s.display);
-    (void)signal(SIGPIPE, before);
-    if (r == 0)
-        *result = json_incref(answer);
+        *result = sw_steal(s->result);
+    solving_free(s);
     return r;
 }

@@ -16,7 +16,7 @@ struct wire {
     size_t sent;       /* bytes of @sending already sent */
     struct sw_buf out; /* data queued after @sending */
     struct wire_options o;
-    bool lost;
+    bool upgraded, lost;
 };
 
 static void on_ready(uv_poll_t *handle, int status, int events);
@@ -24,7 +24,8 @@ static void on_ready(uv_poll_t *handle, int status, int events);
 static void watch(struct wire *w, bool writable)
 {
     if (!w->lost)
-        (void)uv_poll_start(&w->poll, UV_READABLE | (writable ? UV_WRITABLE : 0), on_ready);
+        (void)uv_poll_start(&w->poll, UV_READABLE | (writable && w->upgraded ? UV_WRITABLE : 0),
+                            on_ready);
 }
 
 static size_t waiting(const struct wire *w)
@@ -55,6 +56,20 @@ static bool flush(struct wire *w)
     return n >= 0;
 }
 
+/* Return: whether the stream has begun. */
+static bool read_upgrade(struct wire *w)
+{
+    struct sw_err why;
+    const int r = hijack_response(w->h, &why);
+
+    if (r < 0 && w->o.refusal->code == 0)
+        *w->o.refusal = why;
+    if (r < 0)
+        grpc_input(w->grpc, NULL, 0);
+    w->upgraded = r == 0;
+    return w->upgraded;
+}
+
 /* Reads until EAGAIN, because the TLS library may have buffered data that poll(2) does not see. */
 static void on_ready(uv_poll_t *handle, int status, int events)
 {
@@ -63,6 +78,8 @@ static void on_ready(uv_poll_t *handle, int status, int events)
     ssize_t n;
 
     (void)events;
+    if (!w->upgraded && !read_upgrade(w))
+        return;
     while (!w->lost && (n = hijack_receive(w->h, block, sizeof(block))) >= 0)
         grpc_input(w->grpc, block, (size_t)n);
     if (!w->lost && (status < 0 || !flush(w)))
@@ -123,7 +140,7 @@ int wire_open(struct wire **out, struct uv_loop_s *loop, struct client *c,
     SW_CLEANUP(sw_free_ptr) char *headers = cli_printf("Upgrade: h2c\r\n%s", o->headers);
     struct wire *w = cli_alloc(sizeof(*w));
     bool serves = o->on_call != NULL;
-    int r = hijack_upgrade(&w->h, c, o->path, headers, NULL, err);
+    int r = hijack_request(&w->h, c, o->path, headers, NULL, err);
 
     if (r == 0 && uv_poll_init(loop, &w->poll, hijack_fd(w->h)) < 0)
         r = sw_err_set(err, SW_E_INTERNAL, "cannot watch the connection to the daemon");
@@ -138,7 +155,7 @@ int wire_open(struct wire **out, struct uv_loop_s *loop, struct client *c,
         wire_close(w);
         return err->code;
     }
-    watch(w, true); /* data may have arrived with the response headers */
+    watch(w, false);
     *out = w;
     return 0;
 }

@@ -13,10 +13,11 @@ struct wire_options {
     const char *headers; /* additional header lines, each ending in CR LF */
     void (*on_call)(void *arg, struct grpc_call *call); /* NULL: act as the gRPC client */
     void *arg;
+    struct sw_err *refusal; /* borrowed; set if the upgrade fails, unless it has an error already */
 };
 
 /**
- * wire_open() - connect and upgrade
+ * wire_open() - connect and request the upgrade. Calls can be started before the response has come.
  * @out:  returned; release with wire_close()
  * @loop: borrowed; must run once more after wire_close()
  *

@@ -5,14 +5,26 @@
 #include <unistd.h>
 
 #include "cli/base/text.h"
+#include "cli/client/digest.h"
 #include "cli/project/archive.h"
 #include "common/base/macro.h"
 #include "common/dockerfile/address.h"
-#include "common/dockerfile/stage.h"
+#include "common/dockerfile/paths.h"
 #include "common/io/file.h"
-#include "common/rules/ignore.h"
 
 #define SELECTED_MAX 100
+
+/* A pass over the instructions that a build executes, with their variables expanded. */
+struct pass {
+    const json_t *build;
+    void (*instruction)(struct pass *p, size_t stage, const struct instruction *in);
+    void (*planned)(struct pass *p); /* after the instructions of one architecture; may be NULL */
+    void *arg;
+    char *path, *digest; /* of the Dockerfile */
+    struct dockerfile file;
+    struct strv args;
+    struct stages stages;
+};
 
 struct selection {
     const struct build_context *c;
@@ -75,10 +87,12 @@ static void select_source(const struct selection *s, const struct instruction *i
     sw_ignore_free(taken);
 }
 
-static void select_instruction(const struct selection *s, const struct instruction *in)
+static void select_instruction(struct pass *p, size_t stage, const struct instruction *in)
 {
+    const struct selection *s = p->arg;
     const char *from = instruction_flag(in, "from");
 
+    (void)stage;
     if ((in->kind == INSTRUCTION_COPY || in->kind == INSTRUCTION_ADD) &&
         strcmp(from != NULL ? from : "", s->c->name) == 0) {
         for (size_t i = 0; i + 1 < in->args.n; i++) {
@@ -100,30 +114,28 @@ static void select_instruction(const struct selection *s, const struct instructi
 }
 
 /* @env gets the variables of the stage, which begin with those of its base stage. */
-static void select_stage(const struct selection *s, const struct dockerfile *file,
-                         const struct stages *all, size_t index, const struct strv *args,
-                         struct strv *env)
+static void pass_stage(struct pass *p, size_t index, struct strv *env)
 {
-    const struct stage *st = &all->v[index];
-    const struct expand x = { .env = env, .escape = file->escape };
+    const struct stage *st = &p->stages.v[index];
+    const struct expand x = { .env = env, .escape = p->file.escape };
     struct sw_err ignored;
 
     if (st->parent != STAGE_NONE)
-        select_stage(s, file, all, st->parent, args, env);
+        pass_stage(p, st->parent, env);
     for (size_t i = st->first; i < st->end; i++) {
         SW_CLEANUP(instruction_fini) struct instruction in = { 0 };
 
-        if (instruction_expand(&file->v[i], &x, &in, &ignored) < 0)
+        if (instruction_expand(&p->file.v[i], &x, &in, &ignored) < 0)
             continue;
         for (size_t k = 0; in.kind == INSTRUCTION_ARG && k < in.args.n; k++) {
-            char *pair = args_value(in.args.v[k], args, &all->args);
+            char *pair = args_value(in.args.v[k], &p->args, &p->stages.args);
 
             if (pair != NULL)
                 strv_take(env, pair);
         }
         for (size_t k = 0; in.kind == INSTRUCTION_ENV && k + 1 < in.args.n; k += 2)
             strv_take(env, cli_printf("%s=%s", in.args.v[k], in.args.v[k + 1]));
-        select_instruction(s, &in);
+        p->instruction(p, index, &in);
     }
 }
 
@@ -139,55 +151,149 @@ static void add_pairs(json_t *object, struct strv *out)
     }
 }
 
-static void select_for_arch(const struct selection *s, const struct dockerfile *file,
-                            const char *arch)
+static bool pass_for_arch(struct pass *p, const char *arch)
 {
     static const char *const prefixes[] = { "TARGET", "BUILD" };
-    SW_CLEANUP(strv_fini) struct strv args = { 0 };
     SW_CLEANUP(strv_fini) struct strv contexts = { 0 };
-    SW_CLEANUP(stages_fini) struct stages stages = { 0 };
     struct sw_err ignored;
+    bool valid;
 
     for (size_t i = 0; i < SW_ARRAY_LEN(prefixes); i++) {
-        strv_take(&args, cli_printf("%sPLATFORM=linux/%s", prefixes[i], arch));
-        strv_take(&args, cli_printf("%sOS=linux", prefixes[i]));
-        strv_take(&args, cli_printf("%sARCH=%s", prefixes[i], arch));
+        strv_take(&p->args, cli_printf("%sPLATFORM=linux/%s", prefixes[i], arch));
+        strv_take(&p->args, cli_printf("%sOS=linux", prefixes[i]));
+        strv_take(&p->args, cli_printf("%sARCH=%s", prefixes[i], arch));
     }
-    add_pairs(js_get(s->c->build, "args"), &args);
-    add_pairs(js_get(s->c->build, "additional_contexts"), &contexts);
-    if (stages_plan(file, &contexts, &args, js_str(s->c->build, "target"), &stages, &ignored) < 0)
-        return;
-    for (size_t i = 0; i < stages.n; i++) {
+    add_pairs(js_get(p->build, "args"), &p->args);
+    add_pairs(js_get(p->build, "additional_contexts"), &contexts);
+    valid = stages_plan(&p->file, &contexts, &p->args, js_str(p->build, "target"), &p->stages,
+                        &ignored) == 0;
+    for (size_t i = 0; valid && i < p->stages.n; i++) {
         SW_CLEANUP(strv_fini) struct strv env = { 0 };
 
-        if (stages.v[i].needed)
-            select_stage(s, file, &stages, i, &args, &env);
+        if (p->stages.v[i].needed)
+            pass_stage(p, i, &env);
     }
+    if (valid && p->planned != NULL)
+        p->planned(p);
+    stages_fini(&p->stages);
+    strv_fini(&p->args);
+    return valid;
+}
+
+/* Return: false if the Dockerfile cannot be used. The build reports why. */
+static bool pass_run(struct pass *p)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    struct sw_err ignored;
+    unsigned line;
+    bool amd64;
+
+    sw_buf_puts(&text, js_str(p->build, "dockerfile_inline"));
+    p->path = text.len > 0 ? cli_strdup("dockerfile_inline") : dockerfile_of(p->build);
+    if (text.len == 0 && sw_file_read(p->path, DOCKERFILE_MAX, &text, &ignored) != 0)
+        return false;
+    p->digest = digest_hex_of(sw_buf_str(&text), text.len);
+    if (dockerfile_read(&text, &p->file, &line, &ignored) < 0 ||
+        dockerfile_check(&p->file, &line, &ignored) < 0)
+        return false;
+    /* Stages and sources may depend on the manager's architecture, as in "FROM base-$TARGETARCH". */
+    amd64 = pass_for_arch(p, "amd64");
+    return pass_for_arch(p, "arm64") || amd64;
+}
+
+static void pass_fini(struct pass *p)
+{
+    sw_free(p->path);
+    sw_free(p->digest);
+    dockerfile_fini(&p->file);
+}
+
+int build_context_rules(const struct build_context *c, struct sw_ignore **out, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = build_context_ignore_file(c);
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+
+    return sw_file_read(path, DOCKERFILE_MAX, &text, err) == 0 ? sw_ignore_parse(out, &text, err)
+                                                               : 0;
 }
 
 void build_context_select(const struct build_context *c, const struct strv *paths, bool mounts,
                           struct strv *out)
 {
-    SW_CLEANUP(sw_free_ptr) char *path = dockerfile_of(c->build);
-    SW_CLEANUP(sw_free_ptr) char *ignore_file = build_context_ignore_file(c);
-    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
-    SW_CLEANUP(sw_buf_fini) struct sw_buf rules = SW_BUF_INIT;
-    SW_CLEANUP(dockerfile_fini) struct dockerfile file = { 0 };
     struct selection s = { c, paths, mounts, NULL, out };
+    SW_CLEANUP(pass_fini)
+    struct pass p = { .build = c->build, .instruction = select_instruction, .arg = &s };
     struct sw_err ignored; /* the build reports it */
-    unsigned line;
 
-    sw_buf_puts(&text, js_str(c->build, "dockerfile_inline"));
-    if (paths->n == 0 ||
-        (text.len == 0 && sw_file_read(path, DOCKERFILE_MAX, &text, &ignored) != 0) ||
-        dockerfile_read(&text, &file, &line, &ignored) < 0 ||
-        dockerfile_check(&file, &line, &ignored) < 0)
-        return;
-    if (sw_file_read(ignore_file, DOCKERFILE_MAX, &rules, &ignored) == 0 &&
-        sw_ignore_parse(&s.ignore, &rules, &ignored) < 0)
-        return;
-    /* Stages and sources may depend on the manager's architecture, as in "FROM base-$TARGETARCH". */
-    select_for_arch(&s, &file, "amd64");
-    select_for_arch(&s, &file, "arm64");
+    if (paths->n > 0 && build_context_rules(c, &s.ignore, &ignored) == 0)
+        (void)pass_run(&p);
     sw_ignore_free(s.ignore);
+}
+
+/* ---- images and folders ---------------------------------------------------------------------- */
+
+static void use_folder(struct pass *p, const char *name, const char *dir, const struct strv *paths)
+{
+    json_auto_t *folder = json_pack("{s:o, s:o, s:o}", "name", js_string(name), "dir",
+                                    js_string(dir), "paths", js_strings(paths));
+    json_t *folders = js_arr(p->arg, "folders");
+
+    for (size_t i = 0; i < json_array_size(folders); i++) {
+        if (json_equal(json_array_get(folders, i), folder))
+            return;
+    }
+    json_array_append(folders, folder);
+}
+
+/* @name: the argument of FROM or --from, if it is not a stage. */
+static void use_source(struct pass *p, const char *name, unsigned line, bool is_base)
+{
+    const char *context = stages_context(&p->stages, name);
+    SW_CLEANUP(sw_free_ptr) char *place = cli_printf("%s:%u", p->path, line);
+    SW_CLEANUP(strv_fini) struct strv paths = { 0 };
+
+    if (context == NULL || text_prefix(context, BUILD_IMAGE_SCHEME))
+        js_put(js_obj(p->arg, "images"),
+               context != NULL ? context + strlen(BUILD_IMAGE_SCHEME) : name, place);
+    else if (is_base || stages_paths(&p->file, &p->stages, name, &paths))
+        use_folder(p, name, context, &paths);
+}
+
+static void use_instruction(struct pass *p, size_t stage, const struct instruction *in)
+{
+    for (size_t i = 0; i < in->flags.n; i++) {
+        SW_CLEANUP(sw_free_ptr) char *mounted = mount_option(in->flags.v[i], "from");
+        const char *from =
+            text_prefix(in->flags.v[i], "--from=") ? instruction_flag(in, "from") : mounted;
+
+        if (from != NULL && stages_find(&p->stages, stage, from) == STAGE_NONE)
+            use_source(p, from, in->line, false);
+    }
+}
+
+static void use_stages(struct pass *p)
+{
+    SW_CLEANUP(strv_fini) struct strv paths = { 0 };
+
+    for (const struct stage *st = p->stages.v; st < p->stages.v + p->stages.n; st++) {
+        js_append_str(js_arr(p->arg, "stages"), st->name);
+        if (st->needed && st->parent == STAGE_NONE)
+            use_source(p, st->base, st->line, true);
+    }
+    if (stages_paths(&p->file, &p->stages, "", &paths))
+        use_folder(p, "", js_str(p->build, "context"), &paths);
+}
+
+json_t *build_uses(const json_t *build)
+{
+    json_auto_t *uses = json_object();
+    SW_CLEANUP(pass_fini)
+    struct pass p = {
+        .build = build, .instruction = use_instruction, .planned = use_stages, .arg = uses
+    };
+
+    if (!pass_run(&p))
+        return NULL;
+    js_set_str(uses, "dockerfile", p.digest);
+    return sw_steal(uses);
 }

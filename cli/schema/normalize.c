@@ -49,12 +49,14 @@ static int normalize_string(const struct normalizer *x, struct yn *n, const char
     return set_string(n, n->kind == YN_BOOL ? text_lower(n->text) : cli_strdup(n->text));
 }
 
-static int normalize_client_path(const struct normalizer *x, struct yn *n)
+static int normalize_client_path(const struct normalizer *x, struct yn *n, const struct schema *s)
 {
     if (x->format == STACK_FILE)
         return set_string(n, normalize_path(n->text, x->dir));
     if (text_prefix(n->text, "service:"))
-        return yn_fail(n, x->err, "a service cannot be a build context: use docker-image://");
+        return strcmp(s->key, "additional_contexts") == 0
+                   ? 0
+                   : yn_fail(n, x->err, "a service can only be one of the additional_contexts");
     return text_is_remote(n->text) ? 0 : set_string(n, normalize_source(n->text, x->dir, x->world));
 }
 
@@ -83,7 +85,7 @@ static int normalize_scalar(const struct normalizer *x, struct yn *n, const stru
 
     switch (s->type) {
     case SCHEMA_PATH:
-        return normalize_client_path(x, n);
+        return normalize_client_path(x, n, s);
     case SCHEMA_INT:
     case SCHEMA_REAL:
     case SCHEMA_FILE_MODE: /* validation has already cast the numbers of a stack file */

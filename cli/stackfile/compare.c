@@ -13,6 +13,7 @@
 #include "common/rules/service/autoscale.h"
 #include "common/rules/service/exclusive.h"
 #include "common/rules/service/host_options.h"
+#include "common/rules/service/project_labels.h"
 
 #define TASK      "TaskTemplate."
 #define REPLICAS  "Mode.Replicated.Replicas"
@@ -154,8 +155,9 @@ json_t *compare_service(const json_t *stored, const json_t *wanted, const json_t
     for (size_t i = 0; i < SW_ARRAY_LEN(both); i++) {
         fill_defaults(both[i]);
         name_networks(both[i], js_get(cluster, "Networks"));
-        json_object_del(js_get(both[i], "Labels"), IMAGE_LABEL); /* it repeats the image */
-        js_del(both[i], TASK "ForceUpdate");                     /* a deploy keeps it */
+        json_object_del(js_get(both[i], "Labels"), IMAGE_LABEL);    /* it repeats the image */
+        json_object_del(js_get(both[i], "Labels"), SW_LABEL_BUILD); /* it describes the image */
+        js_del(both[i], TASK "ForceUpdate");                        /* a deploy keeps it */
     }
     resolve_host_ips(after);
     for (size_t i = 0; i < SW_ARRAY_LEN(kinds); i++)

@@ -8,8 +8,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     FILE *out = fopen("/dev/null", "we");
     struct display *d = display_new(out, (enum solve_progress)(size % 3));
 
-    display_put(d, data, size);
-    display_put(d, data, size);
+    display_put(d, size % 2 ? "web" : NULL, data, size);
+    display_put(d, NULL, data, size);
     display_end(d);
     return fclose(out);
 }

@@ -18,8 +18,8 @@ int build_run(struct cli *cli, const struct args *args, struct sw_err *err);
 int build_run_classic(struct cli *cli, const struct args *args, struct sw_err *err);
 int build_run_session(struct cli *cli, const struct args *args, struct sw_err *err);
 /** build_session() - build with BuildKit. @dockerfile: the text of an inline Dockerfile, or NULL to
- * read the file that the options name. @id: unless NULL, the ID of the image; release it with sw_free(). */
-int build_session(struct cli *cli, const struct args *args, const char *dockerfile, char **id,
+ * read the file that the options name. */
+int build_session(struct cli *cli, const struct args *args, const char *dockerfile,
                   struct sw_err *err);
 /** build_refuse() - reject options that the protocol (@session: BuildKit) does not support.
  * Return: 0; SW_E_UNSUPPORTED with a message that names the option. */

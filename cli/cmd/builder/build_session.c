@@ -166,37 +166,60 @@ static int report_result(const struct args *args, const json_t *result, struct s
                : 0;
 }
 
-int build_session(struct cli *cli, const struct args *args, const char *dockerfile, char **id,
+int build_job_open(struct build_job *job, struct cli *cli, const struct args *args,
+                   const char *dockerfile, struct sw_err *err)
+{
+    struct solve_request *o = &job->request;
+
+    solve_request_init(o);
+    if (build_refuse(args, true, err) < 0 || read_progress(args, &o->progress, err) < 0 ||
+        put_attrs(cli, args, o->attrs, err) < 0 ||
+        build_output_open(&job->output, o, args, err) < 0 ||
+        build_sources(o, args, dockerfile, err) < 0)
+        return err->code;
+    return build_secrets(o, args, &job->agents, err);
+}
+
+void build_job_fini(struct build_job *job)
+{
+    build_output_fini(&job->output);
+    build_agents_fini(&job->agents);
+    solve_request_fini(&job->request);
+    *job = (struct build_job){ 0 };
+}
+
+static int run_alone(struct client *c, const struct solve_request *o, json_t **result,
+                     struct sw_err *err)
+{
+    SW_CLEANUP(solver_free_ptr) struct solver *solver = NULL;
+
+    if (solver_new(&solver, err) < 0 || solver_start(solver, c, o, err) < 0)
+        return err->code;
+    return solver_wait(solver, &o, result, err);
+}
+
+int build_session(struct cli *cli, const struct args *args, const char *dockerfile,
                   struct sw_err *err)
 {
-    SW_CLEANUP(solve_request_fini) struct solve_request o = { 0 };
-    SW_CLEANUP(build_agents_fini) struct build_agents agents = { 0 };
-    SW_CLEANUP(build_output_fini) struct build_output output = { 0 };
+    SW_CLEANUP(build_job_fini) struct build_job job = { 0 };
+    const struct solve_request *o = &job.request;
     json_auto_t *result = NULL;
     struct client *c = NULL;
 
-    solve_request_init(&o);
-    if (build_refuse(args, true, err) < 0 || cli_client(cli, &c, err) < 0 ||
-        read_progress(args, &o.progress, err) < 0 || put_attrs(cli, args, o.attrs, err) < 0 ||
-        build_output_open(&output, &o, args, err) < 0 ||
-        build_sources(&o, args, dockerfile, err) < 0 || build_secrets(&o, args, &agents, err) < 0)
+    if (cli_client(cli, &c, err) < 0 || build_job_open(&job, cli, args, dockerfile, err) < 0)
         return err->code;
-    if (solve_run(c, &o, &result, err) < 0 || build_output_end(&output, err) < 0)
+    if (run_alone(c, o, &result, err) < 0 || build_output_end(&job.output, err) < 0)
         return sw_err_wrap(err, "failed to build");
-    for (size_t i = 0; output.push && i < o.tags.n; i++) {
-        if (image_push(cli, o.tags.v[i], stderr, o.progress == SOLVE_QUIET, err) < 0)
+    for (size_t i = 0; job.output.push && i < o->tags.n; i++) {
+        if (image_push(cli, o->tags.v[i], stderr, o->progress == SOLVE_QUIET, err) < 0)
             return err->code;
     }
-    if (report_result(args, result, err) < 0)
-        return err->code;
-    if (id != NULL)
-        *id = cli_strdup(js_text(json_object_get(result, "containerimage.digest")));
-    return 0;
+    return report_result(args, result, err);
 }
 
 int build_run_session(struct cli *cli, const struct args *args, struct sw_err *err)
 {
-    if (build_session(cli, args, NULL, NULL, err) == 0)
+    if (build_session(cli, args, NULL, err) == 0)
         return 0;
     escape_printf(stderr, "ERROR: %s\n", err->msg);
     return err->code == SW_E_CANCELED ? EXIT_INTERRUPTED : 1;

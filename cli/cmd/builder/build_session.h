@@ -45,4 +45,16 @@ int build_output_open(struct build_output *out, struct solve_request *o, const s
 int build_output_end(struct build_output *out, struct sw_err *err);
 void build_output_fini(struct build_output *out);
 
+/* A request, and the resources that it uses. Initialize with {0}, and do not move it. */
+struct build_job {
+    struct solve_request request;
+    struct build_agents agents;
+    struct build_output output;
+};
+/** build_job_open() - convert @args. @dockerfile is as for build_session(). Call build_job_fini() even
+ * after a failure. */
+int build_job_open(struct build_job *job, struct cli *cli, const struct args *args,
+                   const char *dockerfile, struct sw_err *err);
+void build_job_fini(struct build_job *job); /* it is {0} afterwards */
+
 #endif

@@ -38,6 +38,10 @@ static int add_named(struct solve_request *o, const char *pair, struct sw_err *e
 
     if (where == NULL || *name == '\0')
         return sw_err_set(err, SW_E_INVALID, "invalid context value: %s, expected key=value", pair);
+    if (text_prefix(where, "service:"))
+        return sw_err_set(
+            err, SW_E_UNSUPPORTED,
+            "%s: only a deploy takes a service as a build context; use docker-image://", pair);
     if (text_suffix(name, ":latest"))
         name[strlen(name) - strlen(":latest")] = '\0';
     key = cli_printf("context:%s", name);

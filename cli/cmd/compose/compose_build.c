@@ -141,7 +141,7 @@ int compose_build_one(struct composing *x, const char *service, struct sw_err *e
     if (make_build_args(x, service, &words, err) < 0 ||
         args_parse(&args, build_options, options_count(build_options), words.v, words.n, true,
                    err) < 0 ||
-        build_session(x->cli, &args, text, NULL, err) < 0)
+        build_session(x->cli, &args, text, err) < 0)
         return sw_err_wrap(err, "service %s", service);
     compose_report(x, "Image", image, "Built");
     return 0;

@@ -26,6 +26,8 @@ const struct option deploy_project_options[] = {
     { "forget", 0, OPT_LIST, "option",
       "Do not use what the stack remembers of \"file\", \"env-file\", \"profile\" or \"upload\"",
       NULL, deploy_check_forget, false },
+    { "no-cache", 0, OPT_BOOL, NULL, "Build all images again, without the build cache", NULL, NULL,
+      false },
     { "no-upload", 0, OPT_LIST, "path", "Do not send this mounted path, because it has local data",
       NULL, NULL, false },
     { "profile", 0, OPT_LIST, "strings", "Also deploy the services of this profile", NULL, NULL,

@@ -7,12 +7,14 @@
 #include <string.h>
 
 #include "cli/base/text.h"
-#include "cli/cmd/builder/build.h"
 #include "cli/cmd/compose/compose.h"
 #include "cli/cmd/service/service.h"
-#include "cli/cmd/stack/stack_deploy.h"
+#include "cli/cmd/stack/build_graph.h"
+#include "cli/project/build_inputs.h"
 #include "cli/spec/imageref.h"
 #include "cli/spec/platform.h"
+#include "cli/stackfile/adapt.h"
+#include "common/rules/service/project_labels.h"
 
 #define IMAGE     "TaskTemplate.ContainerSpec.Image"
 #define PLATFORMS "TaskTemplate.Placement.Platforms"
@@ -57,6 +59,47 @@ static int add_secret(const struct compose *c, const struct compose_world *w,
     return 0;
 }
 
+/* Replaces each "service:NAME" among the @contexts of @service by the image of that service. */
+static void resolve_services(struct deploy *d, const struct compose *c, const struct yn *service,
+                             json_t *contexts)
+{
+    const struct yn *services = yn_get(c->root, "services");
+    const char *name;
+    json_t *value;
+
+    json_object_foreach(contexts, name, value)
+    {
+        const char *key =
+            text_prefix(js_text(value), "service:") ? strchr(js_text(value), ':') + 1 : NULL;
+        SW_CLEANUP(sw_free_ptr)
+        char *adapted = key != NULL ? adapt_service_key(d->stack, key) : NULL;
+        const struct yn *other =
+            key != NULL ? yn_get(services, d->as_project ? adapted : key) : NULL;
+        SW_CLEANUP(sw_free_ptr) char *place = NULL;
+        SW_CLEANUP(sw_free_ptr) char *image = NULL;
+
+        if (key == NULL)
+            continue;
+        place = yn_place(yn_at(service, "build.additional_contexts"));
+        if (other == service)
+            stack_refuse(d, "%s: the context %s is the service's own image", place, name);
+        else if (other == NULL)
+            stack_refuse(d,
+                         "%s: service %s is not in the files, or not in a selected profile\n"
+                         "  For a service that is only built, set deploy.replicas to 0.",
+                         place, key);
+        image = cli_printf(BUILD_IMAGE_SCHEME "%s", yn_text(yn_get(other, "image")));
+        (void)json_string_set(value, image);
+    }
+}
+
+static void add_tag(json_t *build, const char *image)
+{
+    SW_CLEANUP(sw_free_ptr) char *tagged = imageref_tagged(image);
+
+    js_append_str(js_arr(build, "tags"), tagged != NULL ? tagged : image);
+}
+
 static int read_build(const struct compose *c, struct stack_files *files, const struct yn *service,
                       json_t *out, struct sw_err *err)
 {
@@ -74,6 +117,9 @@ static int read_build(const struct compose *c, struct stack_files *files, const 
         return err->code;
     js_set(out, "build", section);
     js_set_str(out, "image", image);
+    add_tag(out, image);
+    json_array_foreach(js_get(section, "tags"), i, use) add_tag(out, js_text(use));
+    js_del(section, "tags");
     if (yn_get(service, "platform") != NULL)
         js_set_str(out, "platform", yn_text(yn_get(service, "platform")));
     json_array_foreach(js_get(section, "secrets"), i, use)
@@ -89,101 +135,83 @@ int stack_read_builds(struct deploy *d, const struct compose *c, struct stack_fi
 {
     const struct yn *services = yn_get(c->root, "services");
 
-    for (size_t i = 0; services != NULL && i < services->n; i++) {
-        SW_CLEANUP(sw_free_ptr) char *name = compose_scope(d->stack, services->items[i].key);
-        SW_CLEANUP(sw_free_ptr) char *tagged = NULL;
+    for (size_t i = 0; i < yn_count(services); i++) {
+        /* A project is in the order of depends_on, which is all that is known about remote Dockerfiles. */
+        const char *sorted = js_str(json_array_get(js_get(d->wanted, "services"), i), "Name");
+        const char *key = d->as_project ? sorted + strlen(d->stack) + 1 : services->items[i].key;
+        const struct yn *service = yn_get(services, key);
+        SW_CLEANUP(sw_free_ptr) char *name = compose_scope(d->stack, key);
         json_t *build;
 
-        if (yn_get(services->items[i].value, "build") == NULL)
+        if (yn_get(service, "build") == NULL)
             continue;
         build = json_object();
         json_object_set_new(d->builds, name, build);
-        if (read_build(c, files, services->items[i].value, build, err) < 0)
+        if (read_build(c, files, service, build, err) < 0)
             return err->code;
-        tagged = imageref_tagged(js_str(build, "image"));
-        if (tagged != NULL)
-            json_object_set_new(d->built, tagged, json_null());
+        resolve_services(d, c, service, js_get(build, "build.additional_contexts"));
+        json_object_set_new(d->built, js_text(json_array_get(js_get(build, "tags"), 0)),
+                            json_null());
     }
+    d->graph = build_graph_new(d);
     return 0;
 }
 
-static int build_image(struct deploy *d, const char *name, json_t *service, char **id,
-                       struct sw_err *err)
+/* For a daemon that has returned only an ID. The tag is not looked up, because another deploy may have moved it since.
+ * @list: of its images; read once. */
+static int complete_image(struct deploy *d, const struct build_node *n, json_t **list,
+                          struct sw_err *err)
 {
-    SW_CLEANUP(args_fini) struct args args = { 0 };
-    SW_CLEANUP(strv_fini) struct strv words = { 0 };
-
-    strv_take(&words, cli_printf("--tag=%s", js_str(service, "image")));
-    compose_build_options(service, name, &words);
-    compose_append_option(&words, "secret", js_get(service, "secrets"));
-    if (args_bool(d->args, "pull"))
-        strv_add(&words, "--pull");
-    if (args_bool(d->args, "quiet"))
-        strv_add(&words, "--progress=quiet");
-    strv_add(&words, js_str(service, "build.context"));
-    if (args_parse(&args, build_options, options_count(build_options), words.v, words.n, true,
-                   err) < 0)
-        return err->code;
-    return build_session(d->cli, &args,
-                         json_string_value(js_get(service, "build.dockerfile_inline")), id, err);
-}
-
-/* @ids: tag -> the ID that its build has returned. The tag is not looked up, because another deploy may have
- * moved it since. */
-static int record_images(struct deploy *d, json_t *ids, struct sw_err *err)
-{
-    json_auto_t *manifests = json_object();
-    json_auto_t *list = NULL;
-    const char *tagged;
     json_t *each;
     size_t i;
 
-    if (json_object_size(ids) > 0 &&
-        cli_get(d->cli, "/images/json?all=1&manifests=1", &list, err) < 0)
+    if (*list == NULL && cli_get(d->cli, "/images/json?all=1&manifests=1", list, err) < 0)
         return err->code;
-    json_array_foreach(list, i, each) json_object_set(manifests, js_str(each, "Id"),
-                                                      json_array_get(js_get(each, "Manifests"), 0));
-    json_object_foreach(ids, tagged, each)
+    json_array_foreach(*list, i, each)
     {
-        json_t *manifest = json_object_get(manifests, js_text(each));
+        const json_t *manifest = json_array_get(js_get(each, "Manifests"), 0);
 
-        if (*js_str(manifest, "Descriptor.digest") == '\0')
-            return sw_err_set(
-                err, SW_E_UNSUPPORTED,
-                "the manager does not report the digest of %s: the image was removed, "
-                "or the API is older than 1.47",
-                tagged);
-        json_object_set(d->built, tagged, manifest);
+        if (!js_is(each, "Id", js_str(n->image, "Id")) ||
+            *js_str(manifest, "Descriptor.digest") == '\0')
+            continue;
+        js_set_str(n->image, "Digest", js_str(manifest, "Descriptor.digest"));
+        json_object_set(n->image, "Platform", js_get(manifest, "ImageData.Platform"));
+        return 0;
     }
-    return 0;
+    return sw_err_set(err, SW_E_UNSUPPORTED,
+                      "the manager does not report the digest of %s: the image was removed, "
+                      "or the API is older than 1.47",
+                      n->tags.v[0]);
 }
 
 int stack_build(struct deploy *d, struct sw_err *err)
 {
-    json_auto_t *ordered = json_object();
-    json_auto_t *ids = json_object();
-    const char *name;
-    json_t *service;
+    struct build_graph *g = d->graph;
+    json_auto_t *list = NULL;
 
-    /* In a project, an image may be based on that of a dependency. */
-    for (size_t i = 0; d->as_project && i < js_len(d->wanted, "services"); i++) {
-        name = js_str(json_array_get(js_get(d->wanted, "services"), i), "Name");
-        if (json_object_get(d->builds, name) != NULL)
-            json_object_set(ordered, name, json_object_get(d->builds, name));
-    }
-    json_object_update_missing(ordered, d->builds);
-    json_object_foreach(ordered, name, service)
-    {
-        SW_CLEANUP(sw_free_ptr) char *tagged = imageref_tagged(js_str(service, "image"));
-        SW_CLEANUP(sw_free_ptr) char *id = NULL;
+    if (g == NULL)
+        return 0;
+    if (d->uses_leader && build_reuse(d, g, err) < 0)
+        return err->code;
+    for (const struct build_node *n = g->v; n < g->v + g->n; n++) {
+        SW_CLEANUP(sw_free_ptr) char *tags = strv_join(&n->tags, ", ");
 
-        printf("Building image %s\n", js_str(service, "image"));
-        fflush(stdout);
-        if (build_image(d, name, service, &id, err) < 0)
-            return stack_place(d, "service", name, err);
-        js_put(ids, tagged != NULL ? tagged : js_str(service, "image"), id);
+        printf(n->image != NULL ? "Keeping image %s: its inputs have not changed\n"
+                                : "Building image %s\n",
+               tags);
     }
-    return record_images(d, ids, err);
+    fflush(stdout);
+    if (build_graph_run(d, g, err) < 0)
+        return err->code;
+    for (const struct build_node *n = g->v; n < g->v + g->n; n++) {
+        if (js_get(n->image, "Digest") == NULL && complete_image(d, n, &list, err) < 0)
+            return err->code;
+        for (size_t i = 0; i < n->tags.n; i++) {
+            if (json_object_get(d->built, n->tags.v[i]) != NULL)
+                json_object_set(d->built, n->tags.v[i], n->image);
+        }
+    }
+    return 0;
 }
 
 /* ---- pinning --------------------------------------------------------------------------------- */
@@ -196,24 +224,23 @@ static void copy_image(json_t *spec, const json_t *from, bool with_platforms)
         js_set(spec, PLATFORMS, json_deep_copy(js_get(from, PLATFORMS)));
 }
 
-/* @manifest: of d->built. @old: the stored specification, or NULL. */
-static void pin_built(json_t *spec, const json_t *old, const char *tagged, const json_t *manifest)
+/* @built: of d->built. @old: the stored specification, or NULL. */
+static void pin_built(json_t *spec, const json_t *old, const char *tagged, const json_t *built)
 {
     SW_CLEANUP(sw_free_ptr) char *deployed = imageref_undigested(js_str(old, IMAGE));
     SW_CLEANUP(sw_free_ptr) char *pinned = NULL;
 
-    if (json_is_null(manifest)) {
+    if (json_is_null(built)) {
         copy_image(spec, old, true);
         if (strcmp(deployed, tagged) != 0)
             js_set_str(spec, IMAGE, tagged);
         return;
     }
-    pinned = imageref_pinned(tagged, js_str(manifest, "Descriptor.digest"));
+    pinned = imageref_pinned(tagged, js_str(built, "Digest"));
     js_set_str(spec, IMAGE, pinned != NULL ? pinned : tagged);
-    js_set(
-        spec, PLATFORMS,
-        json_pack("[o]", platform_of_service(js_str(manifest, "ImageData.Platform.os"),
-                                             js_str(manifest, "ImageData.Platform.architecture"))));
+    js_set(spec, PLATFORMS,
+           json_pack("[o]", platform_of_service(js_str(built, "Platform.os"),
+                                                js_str(built, "Platform.architecture"))));
 }
 
 /* One answer serves all services, so that a tag which moves meanwhile does not give them two images. */
@@ -248,6 +275,19 @@ static bool still_has_image(const json_t *old, const char *image)
     return strcmp(js_str(old, IMAGE), image) == 0 || (tagged != NULL && strcmp(tagged, image) == 0);
 }
 
+/* The record stays with its image, also in a deploy that does not build. @built: of d->built, or NULL. */
+static void set_record(const struct deploy *d, json_t *spec, const json_t *old, const json_t *built)
+{
+    json_t *record = js_get(built, "Record");
+
+    if (!json_is_object(built) && js_is(old, IMAGE, js_str(spec, IMAGE)))
+        record = json_object_get(js_get(old, "Labels"), SW_LABEL_BUILD);
+    if (record != NULL && d->uses_leader)
+        json_object_set(js_obj(spec, "Labels"), SW_LABEL_BUILD, record);
+    else
+        json_object_del(js_get(spec, "Labels"), SW_LABEL_BUILD);
+}
+
 void stack_pin_image(struct deploy *d, json_t *spec)
 {
     const char *name = js_str(spec, "Name");
@@ -268,4 +308,5 @@ void stack_pin_image(struct deploy *d, json_t *spec)
         pin_resolved(d, spec, image);
     else
         js_set_str(spec, IMAGE, image);
+    set_record(d, spec, old, json_object_get(d->built, image));
 }

@@ -27,8 +27,9 @@ struct deploy {
     json_t *wanted;  /* the result of compose_convert(); "relative" is adapt_relative_mounts() */
     json_t *specs;   /* name -> element of its "services" */
     json_t *awaited; /* the result of compose_awaited() */
-    json_t
-        *builds; /* service -> {"image", "build", "platform", "secrets"}; empty without --build */
+    json_t *
+        builds; /* service -> {"image", "tags", "build", "platform", "secrets"}; empty without --build */
+    struct build_graph *graph; /* of @builds; NULL without --build */
 
     /* From the cluster. */
     bool is_swarmd;   /* the daemon is not dockerd */
@@ -42,7 +43,7 @@ struct deploy {
         *plan; /* of the dry run: kind -> name -> element of "Objects"; NULL without @uses_leader */
 
     json_t *
-        built; /* tag of @builds -> the manifest that this run has built, as the API lists it; or null */
+        built; /* tag of @builds -> the image that this run has built or kept (build_graph.h); or null */
     json_t *resolved; /* image -> a specification with the registry's answer */
 
     /* Only for "swarm deploy". */
@@ -192,10 +193,10 @@ int stack_explain_generated(const struct compose *c, struct sw_err *err);
 /** stack_name_built_images() - give the services of @c that have "build" and no "image" the image
  * "<stack>-<service>". As "docker", it does so only with --build. */
 void stack_name_built_images(const struct deploy *d, struct compose *c);
-/** stack_read_builds() - fill d->builds. Return: 0; SW_E_INVALID. */
+/** stack_read_builds() - fill d->builds and d->graph. Return: 0; SW_E_INVALID. */
 int stack_read_builds(struct deploy *d, const struct compose *c, struct stack_files *files,
                       struct sw_err *err);
-/** stack_build() - build the images of d->builds on the manager, and fill d->built. */
+/** stack_build() - build the images of d->builds on the manager, or keep the deployed ones, and fill d->built. */
 int stack_build(struct deploy *d, struct sw_err *err);
 /** stack_pin_image() - set the image of @spec as --build and --resolve-image say. Before stack_build(), a
  * built image is taken to be the deployed one. It may be called again. */

@@ -5,6 +5,7 @@
 
 #include "cli/base/text.h"
 #include "cli/cmd/service/service.h"
+#include "cli/cmd/stack/build_graph.h"
 #include "cli/cmd/stack/project_files.h"
 #include "cli/cmd/stack/project_inputs.h"
 #include "cli/cmd/stack/stack_deploy.h"
@@ -337,6 +338,7 @@ static void deploy_fini(struct deploy *d)
 
     for (size_t i = 0; i < SW_ARRAY_LEN(owned); i++)
         json_decref(owned[i]);
+    build_graph_free(d->graph);
     sw_free(d->commit);
     sw_free(d->project_dir);
     sw_free(d->project_name);

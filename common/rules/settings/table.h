@@ -185,6 +185,7 @@
           INTERNAL(SW_ON_CONTAINER))                                                               \
     LABEL("swarm.adopt.carrier", TEXT, NULL, "Marks a container that copies an adopted volume",    \
           INTERNAL(SW_ON_CONTAINER))                                                               \
+    LABEL("swarm.build", TEXT, NULL, "Digests of the inputs of a built image", INTERNAL(SW_ON_SERVICE)) \
     LABEL("swarm.project.path", TEXT, NULL, "The path of a Compose project that a volume holds",   \
           INTERNAL(SW_ON_VOLUME))                                                                  \
     LABEL("swarm.image-files", TEXT, NULL, "Checksum of the image's files that filled a volume",   \

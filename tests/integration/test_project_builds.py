@@ -1,0 +1,212 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The order of the builds of a deploy, and when it keeps the deployed image."""
+import contextlib
+import os
+import re
+import select
+import shutil
+import socket
+import subprocess
+import threading
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from helpers.cli import SWARM, swarm
+from helpers.lab import Lab, make_lab, wait_for
+from helpers.project_folder import write
+
+BASE = "FROM busybox:1\nCOPY version /version\n"
+UNIQUE = "RUN cat /proc/sys/kernel/random/uuid >/unique\n"
+
+
+@pytest.fixture(scope="module")
+def lab() -> Iterator[Lab]:
+    lab = make_lab("builds", 2, managers=2)
+    yield lab
+    lab.down()
+
+
+class Project:
+    """Its services have no tasks."""
+
+    def __init__(self, lab: Lab, folder: Path, name: str, files: dict[str, Any], **services: str) -> None:
+        self.lab, self.folder, self.name = lab, folder, name
+        write(folder, files)
+        self.describe(**services)
+
+    def describe(self, **services: str) -> None:
+        write(self.folder, {"compose.yaml": "services:\n" + "".join(
+            f"  {key}: {{deploy: {{replicas: 0}}, {text}}}\n" for key, text in services.items())})
+
+    def deploy(self, *options: str, **how: Any) -> str:
+        return swarm(self.lab, "deploy", *options, self.name, cwd=self.folder, **how).output
+
+    def built(self, *options: str, **how: Any) -> list[str]:
+        """Deploys, and returns the first service of each build that has run."""
+        return sorted(re.findall(rf"^Building image {self.name}-(\w+)", self.deploy(*options, **how), re.M))
+
+    def image(self, service: str) -> str:
+        return self.lab.service(f"{self.name}_{service}")["Spec"]["TaskTemplate"]["ContainerSpec"]["Image"]
+
+    def read(self, service: str, *paths: str) -> str:
+        return swarm(self.lab, "run", "--rm", "--network=none", self.image(service), "cat", *paths).stdout
+
+
+def test_builds_get_the_images_of_this_deploy(lab: Lab, tmp_path: Path) -> None:
+    files = {"base/Dockerfile": BASE, "base/version": "1", "own/Dockerfile": "FROM shared\nCOPY mine /\n",
+             "own/mine": "a", "copy/Dockerfile": "FROM busybox:1\nCOPY --from=lib /version /\n"}
+    p = Project(lab, tmp_path, "graph", files,
+                child="build: {dockerfile_inline: FROM lib}", copy="build: copy",
+                named="build: {context: own, additional_contexts: {shared: 'service:web'}}",
+                web="build: base, image: lib", worker="build: base, image: lib")
+    said = p.deploy()
+    assert "Building image graph-web:graph, graph-worker:graph\n" in said
+    assert "[web 2/2] COPY version" in said and "[worker" not in said
+    write(tmp_path, {"base/version": "2"})
+    assert p.built() == ["child", "copy", "named", "web"]
+    assert [p.read(each, "/version") for each in ("child", "copy", "named", "worker")] == ["2"] * 4
+    write(tmp_path, {"own/mine": "b"})
+    assert p.built(node=2) == ["named"]
+    assert p.read("named", "/version", "/mine") == "2b"
+    assert p.built() == []
+
+
+def test_stack_file_orders_its_builds_too(lab: Lab, tmp_path: Path) -> None:
+    p = Project(lab, tmp_path, "plain", {"Dockerfile": BASE},
+                a="build: {dockerfile_inline: FROM plain-lib, pull: true}", b="build: ., image: plain-lib")
+    for version in "12":
+        write(tmp_path, {"version": version})
+        swarm(lab, "stack", "deploy", "--build", "-c", "compose.yaml", "plain", cwd=tmp_path)
+        assert p.read("a", "/version") == version
+
+
+@pytest.mark.skipif(len(os.sched_getaffinity(0)) < 2, reason="a node runs one RUN for each processor")
+def test_independent_builds_run_together(lab: Lab, tmp_path: Path) -> None:
+    meet = ("FROM busybox:1\nRUN --mount=type=cache,target=/met touch /met/%s; "
+            "timeout 100 sh -c 'until test -e /met/%s; do sleep 0.1; done'\n")
+    p = Project(lab, tmp_path, "together", {"a/Dockerfile": meet % ("a", "b"), "b/Dockerfile": meet % ("b", "a")},
+                a="build: a", b="build: b")
+    p.deploy()
+    write(tmp_path, {"a/Dockerfile": "FROM busybox:1\nRUN sleep 1000\n",
+                     "b/Dockerfile": "FROM busybox:1\nRUN echo bro''ken; exit 3\n"})
+    said = p.deploy("--quiet", fails=True)
+    assert "[b 2/2] RUN" in said and "\nbroken\n" in said and "compose.yaml:3: " in said
+
+
+def test_cycle_and_unknown_service_are_refused(lab: Lab, tmp_path: Path) -> None:
+    files = {"a/Dockerfile": "FROM two\n", "b/Dockerfile": "FROM busybox:1\nCOPY --from=first /a /\n"}
+    p = Project(lab, tmp_path, "cycle", files, a="build: a",
+                b="image: two, build: {context: b, additional_contexts: {first: 'service:a'}}",
+                c="build: {context: a, additional_contexts: {two: 'service:c', x: 'service:gone'}}")
+    said = p.deploy("--dry-run", fails=True)
+    for text in ("compose.yaml:2: ", "a/Dockerfile:1: cycle_a uses the image of cycle_b",
+                 "b/Dockerfile:2: cycle_b uses the image of cycle_a", "two is the service's own image",
+                 "service gone is not in the files"):
+        assert text in said
+
+
+def test_only_a_change_of_the_inputs_causes_a_build(lab: Lab, tmp_path: Path) -> None:
+    def make_base(version: int) -> None:
+        swarm(lab, "buildx", "build", "-t", "kept-base", "-", stdin=f"FROM busybox:1\nENV V={version}\n")
+
+    files = {"Dockerfile": "FROM kept-base\nARG A\nCOPY src /src\n" + UNIQUE, "src/page": "one",
+             ".dockerignore": "src/*.log\n"}
+    make_base(1)
+    p = Project(lab, tmp_path / "first", "kept", files, db="build: {args: [A]}")
+    assert p.built() == ["db"]
+    image = p.image("db")
+    p.folder = shutil.copytree(p.folder, tmp_path / "clone", copy_function=shutil.copy)
+    write(p.folder, {"README": "", "src/a.log": ""})
+    p.deploy("--build=false")
+    swarm(lab, "builder", "prune", "-af")
+    assert p.built(node=2) == p.built() == [] and p.image("db") == image
+
+    page = p.folder / "src/page"
+    times = page.stat()
+    page.write_text("two")
+    os.utime(page, ns=(times.st_atime_ns, times.st_mtime_ns))
+    assert p.built() == ["db"] and p.read("db", "/src/page") == "two"
+    page.chmod(0o755)
+    assert p.built() == ["db"]
+    make_base(2)
+    assert p.built(node=2) == ["db"] and p.built() == []
+    assert p.built(env={"A": "1"}) == p.built() == ["db"]
+    image = p.image("db")
+    assert p.built("--no-cache") == ["db"] and p.image("db") != image and p.built() == []
+
+    swarm(lab, "rmi", "-f", "kept-db:kept")
+    swarm(lab, "tag", "busybox:1", "kept-db:kept")
+    assert p.built() == ["db"]
+
+
+def test_files_of_an_onbuild_trigger_are_never_outdated(lab: Lab, tmp_path: Path) -> None:
+    swarm(lab, "buildx", "build", "-t", "triggers", "-", stdin="FROM busybox:1\nONBUILD COPY version /\n")
+    p = Project(lab, tmp_path, "onbuild", {"Dockerfile": "FROM triggers\n"}, a="build: .")
+    for version in "12":
+        write(tmp_path, {"version": version})
+        p.deploy()
+        assert p.read("a", "/version") == version
+
+
+def test_download_without_a_checksum_is_repeated(lab: Lab, tmp_path: Path) -> None:
+    swarm(lab, "run", "-d", "--name=files", "--network=host", "busybox:1", "httpd", "-f", "-p", "8123", "-h", "/etc")
+    url = "http://127.0.0.1:8123/hosts"
+    wait_for("the server", lambda: swarm(lab, "exec", "files", "wget", "-qO-", url, check=False).returncode == 0)
+    p = Project(lab, tmp_path, "download", {"Dockerfile": f"FROM busybox:1\nADD {url} /\n"}, a="build: .")
+    assert p.built() == p.built() == ["a"]
+
+
+def test_clone_sends_only_missing_content(lab: Lab, tmp_path: Path) -> None:
+    files = {"Dockerfile": "FROM busybox:1\nARG A\nCOPY . /app\n", "large": os.urandom(2 << 20), "small": "1"}
+    p = Project(lab, tmp_path / "first", "clone", files, a="build: {args: [A=1]}", b="build: {args: [A=2]}")
+    assert p.deploy().count("MB done") == 1
+    p.folder = shutil.copytree(p.folder, tmp_path / "second", copy_function=shutil.copy)
+    write(p.folder, {"small": "2"})
+    assert "MB done" not in p.deploy()
+    assert p.read("a", "/app/small") == p.read("b", "/app/small") == "2"
+
+
+@contextlib.contextmanager
+def relay(path: Path, target: str, on_data: Callable[[bytes], None]) -> Iterator[None]:
+    """Forwards connections from the socket at path. on_data sees each piece before it is passed on."""
+    def forward(near: socket.socket) -> None:
+        with near, socket.socket(socket.AF_UNIX) as far, contextlib.suppress(OSError):
+            far.connect(target)
+            while ready := select.select([near, far], [], [], 100)[0]:
+                if not (data := ready[-1].recv(1 << 20)):
+                    return
+                on_data(data)
+                (far if ready[-1] is near else near).sendall(data)
+
+    def accept() -> None:
+        with contextlib.suppress(OSError):
+            while True:
+                threading.Thread(target=forward, args=[server.accept()[0]], daemon=True).start()
+
+    with socket.create_server(str(path), family=socket.AF_UNIX) as server:
+        threading.Thread(target=accept, daemon=True).start()
+        try:
+            yield
+        finally:
+            server.shutdown(socket.SHUT_RDWR)
+
+
+def test_file_that_changes_while_it_is_sent_fails_the_deploy(lab: Lab, tmp_path: Path) -> None:
+    """The file is far larger than the buffers, so the client has not read its end when its start arrives."""
+    def rewrite(data: bytes) -> None:
+        if b"old " * 4 in data and not changed:
+            changed.append(True)
+            with open(p.folder / "version", "r+b") as f:
+                f.write(b"new " * (8 << 20))
+
+    changed: list[bool] = []
+    p = Project(lab, tmp_path / "p", "torn", {"Dockerfile": BASE, "version": b"old " * (8 << 20)}, a="build: .")
+    with relay(tmp_path / "s", lab.sock(1), rewrite):
+        r = subprocess.run([SWARM, "-H", f"unix://{tmp_path}/s", "deploy", "torn"], cwd=p.folder, text=True,
+                           capture_output=True, timeout=180)
+    assert r.returncode == 1 and "version changed while it was sent" in r.stderr, r.stderr
+    p.deploy()
+    assert "old" not in p.read("a", "/version")
