@@ -91,7 +91,7 @@ static void on_write(void *arg, int wd)
             (p->job == NULL &&
              (wd >= 0 ? sw_map_get(&p->watches, (uint64_t)wd) == NULL : p->watches.len == 0)))
             continue;
-        scanner_renew(p);
+        scanner_note_write(p);
         if (!m->written && !scanner_is_busy(&m->scanner))
             sw_timer_start(&m->round, WRITE_DELAY_MS);
         m->changed = m->written = true;

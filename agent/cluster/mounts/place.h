@@ -53,11 +53,14 @@ struct place {
     bool is_file;
     bool incomplete;           /* the last search has failed, has reached a limit, or is overdue */
     bool outdated;             /* a task has started or ended since the last search began */
+    bool written;              /* likewise, inotify has reported a write */
     uint64_t added_ms, due_ms; /* loop time */
-    uint64_t pending_ms;       /* since when a search has been due without a result; or 0 */
-    int64_t searched_ns;       /* by sw_mono_ns(), the beginning of the last search with a result */
-    struct sw_list queue;      /* scanner.queue */
-    struct scan_job *job;      /* while a thread examines it */
+    uint64_t renew_ms;         /* loop time at which it is due if it is @outdated */
+    uint64_t charged_ms;  /* loop time up to which searches after writes have used the rate limit */
+    uint64_t pending_ms;  /* since when a search has been due without a result; or 0 */
+    int64_t searched_ns;  /* by sw_mono_ns(), the beginning of the last search with a result */
+    struct sw_list queue; /* scanner.queue */
+    struct scan_job *job; /* while a thread examines it */
 };
 
 /** place_add() - add a place to @table, which maps keys to places. The strings are copied; @volume may be

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/cluster/mounts/scanner.h"
 
+#include <time.h>
+
 #include <uv.h>
 
 #include "agent/cluster/mounts/path_changes.h"
@@ -19,6 +21,9 @@
 #define MS_PER_PLACE    200    /* limits the threads that many empty places start */
 #define MS_PER_ENTRY    3      /* limits the time that is spent on a large tree */
 
+#define MS_PER_CPU_MS  50    /* the searches after writes to one place use 2 % of a core */
+#define WRITE_BURST_MS 10000 /* of that rate limit */
+
 #define ENTRIES_MAX      10000 /* a task waits for the checksum of that many */
 #define ENTRIES_MAX_SLOT 1000000
 
@@ -29,6 +34,7 @@ struct scan_job {
     struct sw_work *work;
     int64_t begun_ns;
     bool queued; /* false for scanner_examine_now() */
+    bool after_write;
 };
 
 struct request { /* belongs to the thread */
@@ -37,6 +43,8 @@ struct request { /* belongs to the thread */
     struct mount_probe p;
     int watch_fd; /* negative: no watches are wanted */
     struct sw_map watches;
+    bool was_watched; /* and unwritten, at the last search */
+    int64_t cpu_ns;
 };
 
 static void probe(enum place_kind kind, struct mount_probe *p)
@@ -49,24 +57,42 @@ static void probe(enum place_kind kind, struct mount_probe *p)
         mount_probe_named(p);
 }
 
-static int run_request(void *data, struct sw_err *err)
+/* The last search must follow the watches, or a write in between would be missed. Volumes with data are not walked for
+ * watches, so a place that had none is searched twice. */
+static void search_and_watch(struct request *r)
 {
-    struct request *r = data;
-
-    (void)err;
-    r->probe(r->kind, &r->p);
-    if (r->watch_fd < 0 ||
-        !(r->kind == PLACE_HOST_PATH ? r->p.has_checksum : r->p.content == MOUNT_CONTENT(EMPTY)))
-        return 0;
+    if (!r->was_watched) {
+        r->probe(r->kind, &r->p);
+        if (r->watch_fd < 0 || !(r->kind == PLACE_HOST_PATH ? r->p.has_checksum
+                                                            : r->p.content == MOUNT_CONTENT(EMPTY)))
+            return;
+    }
     if (!write_watch_add(r->watch_fd, r->p.path, &r->watches)) {
         sw_map_fini(&r->watches);
         sw_map_init(&r->watches);
     }
-    /* Volumes with data are not walked for watches. The price is a second search, for a write in between. */
     r->p.content = MOUNT_CONTENT(UNKNOWN);
     r->p.entries = 0;
     r->p.checksum = 0;
     r->probe(r->kind, &r->p);
+}
+
+static int64_t thread_cpu_ns(void)
+{
+    struct timespec t = { 0 };
+
+    (void)clock_gettime(CLOCK_THREAD_CPUTIME_ID, &t);
+    return t.tv_sec * SW_NS_PER_S + t.tv_nsec;
+}
+
+static int run_request(void *data, struct sw_err *err)
+{
+    const int64_t begun_ns = thread_cpu_ns();
+    struct request *r = data;
+
+    (void)err;
+    search_and_watch(r);
+    r->cpu_ns = thread_cpu_ns() - begun_ns;
     return 0;
 }
 
@@ -93,7 +119,7 @@ static uint64_t next_due_ms(const struct scanner *s, const struct place *p, size
     uint64_t wait_ms = p->added_ms != 0 ? SW_MIN((now_ms - p->added_ms) / 2, INTERVAL_MAX_MS) : 0;
 
     if (p->outdated)
-        return 0;
+        return p->renew_ms;
     if ((p->of_project || p->kind == PLACE_SLOT) && p->content == MOUNT_CONTENT(EMPTY) &&
         p->watches.len == 0)
         wait_ms = 0;
@@ -148,6 +174,9 @@ static void on_probed(void *arg, void *data, const struct sw_err *err)
         j->place->watches = r->watches;
         sw_map_init(&r->watches);
         j->place->searched_ns = j->begun_ns;
+        if (j->after_write)
+            j->place->charged_ms = SW_MAX(j->place->charged_ms, uv_now(s->loop)) +
+                                   (uint64_t)(r->cpu_ns * MS_PER_CPU_MS / SW_NS_PER_MS);
         use_result(s, j->place, &r->p);
     }
     if (s->current == j || (s->current == NULL && j->queued))
@@ -180,16 +209,16 @@ static struct scan_job *start_job(struct scanner *s, struct place *p)
                                      .what = "examine a mount" };
     struct sw_err ignored;
 
-    *r =
-        (struct request){ s->probe,
-                          p->kind,
-                          { .path = sw_strdup(p->path),
-                            .created_ns = p->created_ns,
-                            .started_ns = p->started_ns,
-                            .of_project = p->of_project,
-                            .max_entries = p->kind == PLACE_SLOT ? ENTRIES_MAX_SLOT : ENTRIES_MAX },
-                          write_watch_dup(s->watch),
-                          { 0 } };
+    *r = (struct request){ .probe = s->probe,
+                           .kind = p->kind,
+                           .p = { .path = sw_strdup(p->path),
+                                  .created_ns = p->created_ns,
+                                  .started_ns = p->started_ns,
+                                  .of_project = p->of_project,
+                                  .max_entries =
+                                      p->kind == PLACE_SLOT ? ENTRIES_MAX_SLOT : ENTRIES_MAX },
+                           .watch_fd = write_watch_dup(s->watch),
+                           .was_watched = p->watches.len > 0 && place_is_unwritten(p) };
     request_checksum(p, &r->p);
     if (sw_work_start(&j->work, s->loop, &ops, &ignored) < 0) {
         free_request(r);
@@ -199,8 +228,9 @@ static struct scan_job *start_job(struct scanner *s, struct place *p)
     j->s = s;
     j->place = p;
     j->begun_ns = begun_ns;
+    j->after_write = p->written;
     p->job = j;
-    p->outdated = false;
+    p->outdated = p->written = false;
     sw_list_push_back(&s->jobs, &j->link);
     s->n_jobs++;
     return j;
@@ -282,8 +312,15 @@ void scanner_renew(struct place *p)
 {
     p->outdated = true;
     p->examined = false;
-    p->due_ms = 0;
+    p->due_ms = p->renew_ms = 0;
     p->added_ms = 0;
+}
+
+void scanner_note_write(struct place *p)
+{
+    scanner_renew(p);
+    p->written = true;
+    p->due_ms = p->renew_ms = p->charged_ms - SW_MIN(p->charged_ms, WRITE_BURST_MS);
 }
 
 void scanner_examine_now(struct scanner *s, struct place *p)

@@ -39,6 +39,9 @@ bool scanner_is_busy(const struct scanner *s);
 void scanner_forget(struct place *p);
 /** scanner_renew() - a task of @p has started or ended: examine it again, as often as a new place. */
 void scanner_renew(struct place *p);
+/** scanner_note_write() - like scanner_renew(), for a write to @p. These searches are rate limited by their CPU time,
+ * because a lock file causes one after the other without ever being found. */
+void scanner_note_write(struct place *p);
 /** scanner_examine_now() - examine @p outside the queue, unless it has a job or no thread is left. */
 void scanner_examine_now(struct scanner *s, struct place *p);
 

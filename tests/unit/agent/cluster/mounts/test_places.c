@@ -7,6 +7,7 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -184,6 +185,38 @@ static void place_without_a_thread_is_incomplete(void **state)
     scanner_fini(&s);
 }
 
+static void probe_for_300_ms_of_cpu_time(enum place_kind kind, struct mount_probe *p)
+{
+    struct timespec used = { 0 }; /* each search has a new thread */
+
+    (void)kind;
+    while (used.tv_sec == 0 && used.tv_nsec < 300 * SW_NS_PER_MS)
+        (void)clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
+    p->content = MOUNT_CONTENT(EMPTY);
+}
+
+static void expensive_search_after_a_write_delays_the_next_but_not_that_of_a_task(void **state)
+{
+    struct place *p = add_host_path("app", "/srv");
+    const uint64_t begun_ms = uv_now(&f.loop);
+    struct scanner s;
+
+    (void)state;
+    scanner_init(&s, &f.loop, on_scanned, NULL);
+    s.probe = probe_for_300_ms_of_cpu_time;
+    scanner_note_write(p);
+    assert_int_equal(p->due_ms, 0);
+    scanner_run(&s, &f.places);
+    while (!p->examined)
+        finish_round();
+    scanner_note_write(p);
+    assert_true(p->due_ms >= begun_ms + 4900);
+    assert_false(p->examined);
+    scanner_renew(p);
+    assert_int_equal(p->due_ms, 0);
+    scanner_fini(&s);
+}
+
 /* ---- unchanged paths ---- */
 
 static struct path_record *path_at(struct path_changes *c, const char *service, const char *target)
@@ -345,6 +378,7 @@ int main(void)
         TEST(volume_that_only_readers_have_had_is_empty_despite_the_files_of_the_image),
         TEST(path_that_hangs_delays_no_other_and_gets_no_second_thread),
         TEST(place_without_a_thread_is_incomplete),
+        TEST(expensive_search_after_a_write_delays_the_next_but_not_that_of_a_task),
         TEST(change_counts_only_while_a_task_may_run),
         TEST(path_in_use_is_compared_after_a_restart_and_a_change_is_remembered),
         TEST(task_whose_start_was_not_seen_counts_as_a_change),
