@@ -14,7 +14,8 @@
 #include "common/log/log.h"
 #include "common/rules/service/project_labels.h"
 
-#define WAITING_MS       100
+#define WAITING_MIN_MS   20
+#define WAITING_MAX_MS   100
 #define RUNNING_MIN_MS   250
 #define AGE_PER_INTERVAL 6
 
@@ -75,6 +76,7 @@ static void on_found(void *arg, const struct ctr_listening *found)
     const bool waits = !is_running(u);
     const uint32_t missing =
         waits && found != NULL ? awaited_ports_missing(t, task_status(u->task), found) : 0;
+    const uint64_t pause_ms = (uint64_t)(age_ns / SW_NS_PER_MS / AGE_PER_INTERVAL);
     struct ctr_listening selected = { 0 };
 
     u->listen->query = NULL;
@@ -85,10 +87,9 @@ static void on_found(void *arg, const struct ctr_listening *found)
         task_set_listening(u->task, selected.ports, selected.n);
     if (waits)
         continue_wait(u, missing, age_ns);
-    sw_timer_start(
-        &u->listen->next,
-        waits ? WAITING_MS
-              : (uint64_t)SW_MAX(age_ns / SW_NS_PER_MS / AGE_PER_INTERVAL, RUNNING_MIN_MS));
+    sw_timer_start(&u->listen->next, waits
+                                         ? SW_MIN(SW_MAX(pause_ms, WAITING_MIN_MS), WAITING_MAX_MS)
+                                         : SW_MAX(pause_ms, RUNNING_MIN_MS));
     unit_run(u);
 }
 
@@ -115,7 +116,7 @@ void unit_listen_update(struct unit *u)
         u->listen = sw_calloc(1, sizeof(*u->listen));
         u->listen->started_ns = sw_mono_ns() - SW_MAX(sw_now_ns() - i.started_ns, 0);
         sw_timer_init(&u->listen->next, u->w->o.loop, on_next, u);
-        sw_timer_start(&u->listen->next, WAITING_MS);
+        sw_timer_start(&u->listen->next, is_running(u) ? WAITING_MAX_MS : WAITING_MIN_MS);
     }
 }
 
