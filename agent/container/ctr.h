@@ -164,6 +164,7 @@ enum ctr_op { CTR_PREPARE, CTR_START, CTR_STOP, CTR_REMOVE };
 #define CTR_NO_FILES     1
 #define CTR_DRAIN_MAX_MS 5000 /* see ctr_set_draining() */
 
+struct ctr_listening;
 struct ctr_probe;
 
 /* The callbacks of an owner; each may be NULL. Those up to broken() run on the loop, never inside a
@@ -202,6 +203,9 @@ struct ctr_ops {
     uint64_t (*pull_task)(void *arg);
     /** probed() - a health probe has ended; health() follows if it is due. @probe: borrowed. */
     void (*probed)(void *arg, const struct ctr_probe *probe);
+    /** may_probe_early() - whether a health probe may run before it is due, if the container listens
+     * on @ports (borrowed). If this callback is NULL, probes follow Docker's schedule. */
+    bool (*may_probe_early)(void *arg, const struct ctr_listening *ports);
     /** image_found() - the prepare operation has the @image, which is borrowed. It is called again after each
      * later step that had to wait. May be NULL. */
     void (*image_found)(void *arg, const struct image_config *image);

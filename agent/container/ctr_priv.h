@@ -107,8 +107,9 @@ struct ctr_table {
     struct sw_map by_id;         /* the containers that have an id */
     struct sw_strs held_volumes; /* see volume_hold.h */
     struct ctr_probe_counts probe_counts;
-    uint64_t kernel_oom_kills; /* in /proc/vmstat, at the last check */
-    struct adoption *adoption; /* set while ctr_table_start() is in progress */
+    int64_t next_early_probe_ns; /* monotonic; see health.c */
+    uint64_t kernel_oom_kills;   /* in /proc/vmstat, at the last check */
+    struct adoption *adoption;   /* set while ctr_table_start() is in progress */
 };
 
 static inline const Swarm__V1__ContainerConfig *ctr_spec(const struct ctr *ctr)

@@ -8,13 +8,18 @@
  * that a pause has interrupted is not counted if it fails, and a pause extends start_period.
  * Nor is a probe counted if swarmd has no descriptors for it, or if it fails while others use all
  * processes of the node. Its error cannot tell that, because it may start and then fail to fork.
- * Source: moby daemon/health.go. */
+ * Source: moby daemon/health.go.
+ *
+ * From the start of a task until its first success, *early probes* run between those regular ones,
+ * unless start_interval is set. A success counts like any other. A failure is not even recorded, and
+ * does not move the next regular probe, which only waits if the early one is still running. */
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "agent/container/ctr_priv.h"
+#include "agent/container/monitor/listening.h"
 #include "agent/container/spec/probe.h"
 #include "agent/sandbox/pause_hold.h"
 #include "agent/sandbox/process_limit.h"
@@ -33,6 +38,11 @@
 #define PROBES_KEPT         5     /* as Docker */
 #define OUTPUT_MAX          4096  /* bytes */
 
+#define EARLY_PAUSE_MIN_NS (50 * SW_NS_PER_MS)
+#define AGE_PER_PAUSE      10 /* a task is found healthy at most a tenth of its age too late */
+#define PAUSE_PER_DURATION 4  /* the early probes of a task run for at most a fifth of the time */
+#define TURN_MAX_NS        SW_NS_PER_S /* a probe that hangs delays those of other tasks that long */
+
 struct ctr_health {
     struct ctr *ctr;
     struct sw_timer next;    /* the next probe */
@@ -44,6 +54,13 @@ struct ctr_health {
     bool succeeded; /* at least once */
     bool stopped;   /* the timers are released, and only the results are kept */
     bool writes_data;
+    bool wants_early; /* probes, until the first success */
+    bool is_early;    /* the next or current probe */
+    bool awaits_port; /* see may_probe_early() */
+    struct ctr_listening_query *query;
+    int64_t regular_ns;  /* monotonic time at which the next regular probe is due */
+    int64_t exec_ns;     /* monotonic time at which the current probe began */
+    int64_t duration_ns; /* of the last probe */
     unsigned failures;
     int64_t began_ns;
     int64_t interval_ns, timeout_ns, start_period_ns, start_interval_ns;
@@ -89,14 +106,15 @@ static char *result_text(struct ctr_health *h, const char *why)
 
 static void record_result(struct ctr_health *h, int exit_code, const char *why)
 {
-    struct ctr_probe p = { h->probed_ns, sw_now_ns(), exit_code, result_text(h, why) };
-
+    if (h->is_early && exit_code != 0)
+        return;
     if (h->n_log == PROBES_KEPT) {
         sw_free(h->log[0].output);
         memmove(&h->log[0], &h->log[1], sizeof(h->log) - sizeof(h->log[0]));
         h->n_log--;
     }
-    h->log[h->n_log++] = p;
+    h->log[h->n_log++] =
+        (struct ctr_probe){ h->probed_ns, sw_now_ns(), exit_code, result_text(h, why) };
 }
 
 static void on_output(struct container_exec *x, enum container_stdio which, const uint8_t *p,
@@ -124,10 +142,18 @@ static bool is_in_start_period(const struct ctr_health *h)
 
 static void schedule(struct ctr_health *h)
 {
-    bool starting = !h->succeeded && is_in_start_period(h);
+    const bool starting = !h->succeeded && is_in_start_period(h);
+    const int64_t now_ns = sw_mono_ns();
+    const int64_t pause_ns =
+        SW_MAX(SW_MAX(EARLY_PAUSE_MIN_NS, (now_ns - h->began_ns) / AGE_PER_PAUSE),
+               h->duration_ns * PAUSE_PER_DURATION);
+    int64_t wait_ns;
 
-    sw_timer_start(&h->next,
-                   (uint64_t)((starting ? h->start_interval_ns : h->interval_ns) / SW_NS_PER_MS));
+    if (!h->is_early || h->succeeded)
+        h->regular_ns = now_ns + (starting ? h->start_interval_ns : h->interval_ns);
+    wait_ns = SW_MAX(h->regular_ns - now_ns, 0);
+    h->is_early = h->wants_early && !h->succeeded && pause_ns + h->duration_ns < wait_ns;
+    sw_timer_start(&h->next, (uint64_t)((h->is_early ? pause_ns : wait_ns) / SW_NS_PER_MS));
 }
 
 static void update_status(struct ctr_health *h, bool ok)
@@ -163,7 +189,12 @@ static void probe_over(struct ctr_health *h, bool ok)
     if (h->ctr->container == NULL || container_state(h->ctr->container) == CONTAINER_DEAD)
         return; /* ended with its container, which tells that itself in a moment */
     ok = ok && !h->timed_out;
-    if (!ok && (paused_ns(h) != h->paused_ns || process_limit_reached_by_others(h->ctr->container)))
+    h->duration_ns = sw_mono_ns() - h->exec_ns;
+    if (h->is_early)
+        h->ctr->table->next_early_probe_ns =
+            sw_mono_ns() + (ok ? 0 : SW_MIN(h->duration_ns, TURN_MAX_NS));
+    if (!ok && (h->is_early || paused_ns(h) != h->paused_ns ||
+                process_limit_reached_by_others(h->ctr->container)))
         schedule(h);
     else
         update_status(h, ok);
@@ -221,9 +252,18 @@ static void on_timeout(void *arg)
     }
 }
 
-static void on_next(void *arg)
+/* The early probes of a node run one at a time, and a failure is followed by a pause of its own length.
+ * The first probe of a task does not wait, because it is often the only one. */
+static bool take_turn(const struct ctr_health *h)
 {
-    struct ctr_health *h = arg;
+    if (h->exec_ns != 0 && sw_mono_ns() < h->ctr->table->next_early_probe_ns)
+        return false;
+    h->ctr->table->next_early_probe_ns = sw_mono_ns() + TURN_MAX_NS;
+    return true;
+}
+
+static void probe(struct ctr_health *h)
+{
     struct container_exec_options o = { .argv = (const char *const *)h->argv };
     struct container_exec_events e = { .started = on_started,
                                        .failed = on_failed,
@@ -234,11 +274,12 @@ static void on_next(void *arg)
 
     if (h->ctr->container == NULL || h->ctr->stage != CTR_RUNNING)
         return;
-    if (container_is_paused(h->ctr->container)) {
+    if (container_is_paused(h->ctr->container) || (h->is_early && !take_turn(h))) {
         schedule(h);
         return;
     }
     h->probed_ns = sw_now_ns();
+    h->exec_ns = sw_mono_ns();
     h->paused_ns = paused_ns(h);
     h->in_start_period = is_in_start_period(h);
     h->output_cut = false;
@@ -246,13 +287,51 @@ static void on_next(void *arg)
     if (container_exec(&h->exec, h->ctr->container, &o, &e, &err) < 0) {
         h->exec = NULL;
         record_result(h, -1, err.msg);
-        if (err.code == -EMFILE || err.code == -ENFILE)
+        if (h->is_early || err.code == -EMFILE || err.code == -ENFILE)
             schedule(h);
         else
             update_status(h, false);
         return;
     }
     start_timeout(h);
+}
+
+/* Many checks pass too soon, and work only because the first regular probe comes late. The images of
+ * PostgreSQL and MySQL create their database with a temporary server, which answers on the Unix
+ * socket but not on TCP. */
+static bool may_probe_early(const struct ctr_health *h, const struct ctr_listening *found)
+{
+    const struct ctr_ops *ops = h->ctr->ops;
+
+    return (found->n > 0 || !h->awaits_port) && ops->may_probe_early != NULL &&
+           ops->may_probe_early(h->ctr->arg, found);
+}
+
+static void on_listed(void *arg, const struct ctr_listening *found)
+{
+    struct ctr_health *h = arg;
+
+    h->query = NULL;
+    if (may_probe_early(h, found))
+        probe(h);
+    else
+        schedule(h);
+}
+
+static void on_next(void *arg)
+{
+    static const struct ctr_listening no_ports;
+    struct ctr_health *h = arg;
+
+    if (!h->is_early || may_probe_early(h, &no_ports)) {
+        probe(h);
+        return;
+    }
+    h->query = ctr_listening_query(h->ctr, false, on_listed, h);
+    if (h->query == NULL) {
+        h->wants_early = false;
+        schedule(h);
+    }
 }
 
 static int64_t or_default(int64_t v, int64_t fallback)
@@ -262,12 +341,6 @@ static int64_t or_default(int64_t v, int64_t fallback)
 
 static void health_free(struct ctr_health *h)
 {
-    if (!h->stopped) {
-        sw_timer_fini(&h->next);
-        sw_timer_fini(&h->timeout);
-    }
-    if (h->exec != NULL)
-        container_exec_free(h->exec);
     probe_argv_free(h->argv);
     sw_buf_fini(&h->output);
     for (size_t i = 0; i < h->n_log; i++)
@@ -302,6 +375,15 @@ static bool writes_data(const Swarm__V1__ContainerSpec *c, const struct image_co
     return image == NULL;
 }
 
+static bool exposes_tcp_port(const struct image_config *image)
+{
+    for (size_t i = 0; image != NULL && i < image->n_ports; i++) {
+        if (strstr(image->ports[i], "/tcp") != NULL)
+            return true;
+    }
+    return false;
+}
+
 /* Merges the container's health check with the image's. @image: NULL if it has been removed. */
 static void begin(struct ctr *ctr, const struct image_config *image)
 {
@@ -319,6 +401,10 @@ static void begin(struct ctr *ctr, const struct image_config *image)
     sw_timer_init(&h->timeout, ctr->table->o.loop, on_timeout, h);
     h->ctr = ctr;
     h->writes_data = writes_data(ctr_spec(ctr)->container, image);
+    h->awaits_port = h->writes_data && exposes_tcp_port(image);
+    /* Not after an adoption, which would probe all containers of the node at once. */
+    h->wants_early = ctr->ops->may_probe_early != NULL && ctr->work == CTR_WORK_START &&
+                     c.start_interval_ns == 0;
     configure(h, &c);
     h->began_ns = sw_mono_ns();
     ctr->health = h;
@@ -345,6 +431,7 @@ void ctr_health_stop(struct ctr *ctr)
     if (h == NULL || h->stopped)
         return;
     h->stopped = true;
+    ctr_listening_cancel(sw_steal(h->query));
     sw_timer_fini(&h->next);
     sw_timer_fini(&h->timeout);
     if (h->exec != NULL)
@@ -354,6 +441,7 @@ void ctr_health_stop(struct ctr *ctr)
 
 void ctr_health_free(struct ctr *ctr)
 {
+    ctr_health_stop(ctr);
     if (ctr->health != NULL)
         health_free(ctr->health);
     ctr->health = NULL;

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 
+#include "agent/cluster/worker/listen/awaited_ports.h"
 #include "agent/cluster/worker/unit.h"
 #include "agent/cluster/worker/unit_proxy.h"
 #include "agent/container/policy.h"
@@ -307,6 +308,15 @@ static uint64_t pull_task(void *arg)
     return ((struct unit *)arg)->key;
 }
 
+/* A check such as "pidof nginx" passes before the task accepts connections. */
+static bool may_probe_early(void *arg, const struct ctr_listening *ports)
+{
+    const struct unit *u = arg;
+
+    return u->task != NULL &&
+           awaited_ports_missing(task_assigned(u->task), task_status(u->task), ports) == 0;
+}
+
 const struct ctr_ops unit_ctr_ops = {
     .done = on_done,
     .ended = on_ended,
@@ -319,6 +329,7 @@ const struct ctr_ops unit_ctr_ops = {
     .drop_files = drop_files,
     .pull_task = pull_task,
     .probed = on_probed,
+    .may_probe_early = may_probe_early,
     .image_found = on_image_found,
     .check_volumes = check_volumes,
     .before_mount = before_mount,

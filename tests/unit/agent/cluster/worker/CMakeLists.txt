@@ -13,5 +13,6 @@ foreach(t adopt requests health log_tail assignments volume_servers volume_wait 
     swarm_test(test_worker_${t} SOURCES test_${t}.c world.c fake_net.c USES agent_worker test_lib)
     swarm_test_clock(test_worker_${t})
 endforeach()
+target_link_options(test_worker_health PRIVATE -Wl,--wrap=ctr_listening_query)
 swarm_test(test_worker_logs SOURCES test_logs.c ${CMAKE_SOURCE_DIR}/agent/cluster/worker/logs.c
            USES agent_container agent_task swarm_rpc)

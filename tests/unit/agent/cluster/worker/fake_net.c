@@ -28,6 +28,8 @@ int image_resolve(const struct image_store *s, const char *what, struct image_co
         return sw_err_set(err, SW_E_NOT_FOUND, "no such image: %s", what);
     image.volumes = &world.image_volume;
     image.n_volumes = world.image_volume != NULL;
+    image.ports = &world.image_port;
+    image.n_ports = world.image_port != NULL;
     image.n_lower = world.image_volume == NULL;
     *out = &image;
     return 0;

@@ -3,12 +3,13 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/container/monitor/listening.h"
 #include "tests/unit/agent/cluster/worker/world.h"
 
 static char *check[] = { TEXT("CMD"), TEXT("check") };
 static Swarm__V1__HealthConfig health;
 
-/* A check with an interval of 2 s, a timeout of 1 s and 2 retries. */
+/* A check with an interval of 2 s, a timeout of 1 s and 2 retries, and without early probes. */
 static struct world *begin(void **state)
 {
     struct world *w = *state;
@@ -19,6 +20,7 @@ static struct world *begin(void **state)
     health.interval_ns = 2 * SW_NS_PER_S;
     health.timeout_ns = SW_NS_PER_S;
     health.retries = 2;
+    health.start_interval_ns = 5 * SW_NS_PER_S;
     w->container.health = &health;
     return w;
 }
@@ -322,6 +324,167 @@ static void long_output_is_cut_and_marked(void **state)
     assert_string_equal(i.probes[0].output + 4095, "x...");
 }
 
+/* ---- early probes ---- */
+
+static struct {
+    void (*done)(void *arg, const struct ctr_listening *found);
+    void *arg;
+} query;
+
+__typeof__(ctr_listening_query) __wrap_ctr_listening_query;
+
+struct ctr_listening_query *
+__wrap_ctr_listening_query(const struct ctr *ctr, bool with_connections,
+                           void (*done)(void *arg, const struct ctr_listening *found), void *arg)
+{
+    (void)ctr;
+    (void)with_connections;
+    query.done = done;
+    query.arg = arg;
+    return (void *)&query;
+}
+
+/* Answers the query for the ports that is due after the shortest pause. @port: 0 for none. */
+static void listen_on(uint32_t port)
+{
+    query.done = NULL;
+    test_clock_pass(50);
+    assert_non_null(query.done);
+    query.done(query.arg, &(struct ctr_listening){ .ports = { port }, .n = port != 0 });
+}
+
+static struct world *begin_early(void **state)
+{
+    struct world *w = begin(state);
+
+    health.start_interval_ns = 0;
+    return w;
+}
+
+/* Fails each probe after @duration_ms, for @ms in all. Return: how many have begun. */
+static unsigned fail_probes(struct world *w, unsigned ms, unsigned duration_ms)
+{
+    unsigned n = 0;
+
+    for (unsigned now_ms = 0; now_ms < ms; now_ms++) {
+        test_clock_pass(1);
+        if (w->probe == NULL)
+            continue;
+        world_expect_calls(w, "probe check, ");
+        test_clock_pass(duration_ms);
+        world_probe(w, 1, "");
+        now_ms += duration_ms;
+        n++;
+    }
+    return n;
+}
+
+static void task_is_probed_early_until_its_first_success(void **state)
+{
+    struct world *w = begin_early(state);
+    struct found f;
+
+    (void)world_run(w);
+    for (unsigned i = 0; i < 5; i++)
+        probe(w, 50, 1);
+    world_expect_states(w, "");
+    probe(w, 50, 0);
+    world_expect_states(w, "RUNNING, ");
+    worker_each(w->worker, look_at, &f);
+    assert_int_equal(f.n, 1);
+    probe(w, 2000, 0);
+}
+
+static void early_failures_do_not_change_when_a_task_is_unhealthy(void **state)
+{
+    struct world *w = begin_early(state);
+    struct found f;
+
+    (void)world_run(w);
+    assert_in_range(fail_probes(w, 3999, 0), 25, 35);
+    world_expect_calls(w, "");
+    worker_each(w->worker, look_at, &f);
+    assert_int_equal(f.failures, 1);
+    assert_int_equal(f.n, 1);
+    assert_int_equal(fail_probes(w, 1, 0), 1);
+    world_expect_calls(w, "stop 0 10000, ");
+}
+
+static void slow_early_probes_run_for_a_fifth_of_the_time(void **state)
+{
+    struct world *w = begin_early(state);
+
+    health.interval_ns = 30 * SW_NS_PER_S;
+    (void)world_run(w);
+    assert_int_equal(fail_probes(w, 10000, 500), 4);
+}
+
+static void regular_probe_waits_for_an_early_one(void **state)
+{
+    struct world *w = begin_early(state);
+
+    health.timeout_ns = 10 * SW_NS_PER_S;
+    (void)world_run(w);
+    test_clock_pass(5000);
+    world_expect_calls(w, "probe check, ");
+    world_probe(w, 1, "");
+    test_clock_pass(1);
+    world_expect_calls(w, "probe check, ");
+}
+
+static void early_probes_of_a_node_take_turns(void **state)
+{
+    struct world *w = begin_early(state);
+
+    (void)world_run(w);
+    probe(w, 50, 1);
+    test_clock_pass(10);
+    w->task.key++;
+    (void)world_run(w);
+    probe(w, 40, 1);
+    test_clock_pass(10);
+    world_expect_calls(w, "probe check, "); /* of the second task, and it hangs */
+    test_clock_pass(900);
+    world_expect_calls(w, "");
+}
+
+static void adopted_task_is_not_probed_early(void **state)
+{
+    struct world *w = begin_early(state);
+
+    (void)world_run(w);
+    probe(w, 50, 0);
+    restart_agent(w);
+    probe(w, 2000, 0);
+}
+
+static void database_is_not_probed_early_before_it_listens_on_tcp(void **state)
+{
+    struct world *w = begin_early(state);
+
+    w->image_volume = TEXT("/var/lib/db");
+    w->image_port = TEXT("5432/tcp");
+    (void)world_run(w);
+    listen_on(0);
+    world_expect_calls(w, "");
+    listen_on(5432);
+    world_expect_calls(w, "probe check, ");
+}
+
+static void task_is_not_probed_early_before_it_has_the_ports_of_its_predecessor(void **state)
+{
+    static uint32_t ports[] = { 80 };
+    struct world *w = begin_early(state);
+
+    w->task.awaited_ports = ports;
+    w->task.n_awaited_ports = 1;
+    (void)world_run(w);
+    listen_on(9090);
+    world_expect_calls(w, "");
+    listen_on(80);
+    world_expect_calls(w, "probe check, ");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -340,6 +503,14 @@ int main(void)
         WORLD_CASE(probe_that_a_pause_interrupted_is_not_counted),
         WORLD_CASE(pause_extends_the_start_period),
         WORLD_CASE(long_output_is_cut_and_marked),
+        WORLD_CASE(task_is_probed_early_until_its_first_success),
+        WORLD_CASE(early_failures_do_not_change_when_a_task_is_unhealthy),
+        WORLD_CASE(slow_early_probes_run_for_a_fifth_of_the_time),
+        WORLD_CASE(regular_probe_waits_for_an_early_one),
+        WORLD_CASE(early_probes_of_a_node_take_turns),
+        WORLD_CASE(adopted_task_is_not_probed_early),
+        WORLD_CASE(database_is_not_probed_early_before_it_listens_on_tcp),
+        WORLD_CASE(task_is_not_probed_early_before_it_has_the_ports_of_its_predecessor),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

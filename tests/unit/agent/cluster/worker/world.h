@@ -55,6 +55,7 @@ struct world {
     bool (*find_written)(void *arg, const struct worker_task *t, int64_t since_ns,
                          struct sw_strs *out);
     char *image_volume; /* the VOLUME of the image, which then has no layers; or NULL */
+    char *image_port;   /* its EXPOSE; or NULL */
     struct ctr_table *ctr_table;
     struct worker *worker;
     char calls[2048];    /* "create, attach 5:10.0.0.2, start, " */
