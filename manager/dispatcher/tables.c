@@ -14,6 +14,7 @@
 #include "manager/dispatcher/hostname.h"
 #include "manager/view/node/reboot.h"
 #include "manager/view/predicates.h"
+#include "manager/view/rollout.h"
 #include "manager/view/stack/state.h"
 #include "manager/view/status.h"
 #include "manager/view/subnets.h"
@@ -135,14 +136,10 @@ static uint32_t vip_on(const Swarm__V1__Service *s, uint64_t network)
 /* The stack's state covers the time from a failed update to the start of its withdrawal. */
 bool tables_service_is_replacing(const struct view *v, const Swarm__V1__Service *s)
 {
-    const Swarm__V1__UpdateStatus *u = s->update_status;
-
     if (s->stopped_ns != 0 || mode_is_job(s->spec) ||
         (!mode_is_global(s->spec) && mode_replicas(s->spec) == 0))
         return false;
-    return (u != NULL && (u->state == SWARM__V1__UPDATE_STATUS__STATE__UPDATING ||
-                          u->state == SWARM__V1__UPDATE_STATUS__STATE__ROLLBACK_STARTED)) ||
-           stack_is_replacing(v, s);
+    return rollout_is_active(s) || stack_is_replacing(v, s);
 }
 
 bool tables_service_attaches(const struct view *v, const Swarm__V1__Service *s, uint64_t network,

@@ -114,6 +114,13 @@ void rollout_start(Swarm__V1__Service *edit)
 
 /* ---- promotion ------------------------------------------------------------------------------- */
 
+bool rollout_is_active(const Swarm__V1__Service *s)
+{
+    const Swarm__V1__UpdateStatus *u = s != NULL ? s->update_status : NULL;
+
+    return u != NULL && (u->state == STATE(UPDATING) || u->state == STATE(ROLLBACK_STARTED));
+}
+
 bool rollout_awaits_promotion(const Swarm__V1__Service *s)
 {
     return s->update_status != NULL && s->update_status->awaits_promotion;

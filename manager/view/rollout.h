@@ -32,6 +32,8 @@ void rollout_stop(Swarm__V1__Service *edit, int64_t now_ns);
 /** rollout_start() - undo rollout_stop(). */
 void rollout_start(Swarm__V1__Service *edit);
 
+/** rollout_is_active() - true if @s, which may be NULL, has an update or a rollback that is neither paused nor completed. */
+bool rollout_is_active(const Swarm__V1__Service *s);
 /** rollout_awaits_promotion() - true if the update of @s is paused until it is promoted. */
 bool rollout_awaits_promotion(const Swarm__V1__Service *s);
 /** rollout_is_unpromoted() - true if @s has an update, in progress or paused for any reason, that

@@ -7,6 +7,7 @@
 #include "manager/dispatcher/image/copy_queue.h"
 #include "manager/dispatcher/image/failover.h"
 #include "manager/dispatcher/image/keep.h"
+#include "manager/dispatcher/image/prefetch.h"
 #include "manager/dispatcher/image/unpublished.h"
 #include "manager/dispatcher/session.h"
 #include "manager/view/loader.h"
@@ -19,6 +20,7 @@ struct image_copies {
     struct view_observer observer;
     struct sw_timer step;
     struct inventory *inv;
+    struct prefetch *prefetch;
     struct view_loader loader; /* of the names, services and stacks */
     uint64_t loaded_node;      /* the key of the last one */
     /* Both are NULL while loading, because a partial list would unprotect a node's images. */
@@ -45,13 +47,16 @@ void image_copies_on_node(const struct dispatcher *d, uint64_t node)
 
 static void note(void *arg, const struct view_change *change)
 {
-    inventory_note(arg, change);
+    struct image_copies *c = arg;
+
+    inventory_note(c->inv, change);
+    prefetch_note(c->prefetch, change);
 }
 
 /* Return: true when everything is loaded. */
 static bool load_some(struct image_copies *c)
 {
-    if (!view_loader_run(&c->loader, c->d->view, note, c->inv))
+    if (!view_loader_run(&c->loader, c->d->view, note, c))
         return false;
     for (size_t i = 0; i < NODES_PER_STEP; i++) {
         const struct view_object *o = view_after(c->d->view, VIEW_NODE, c->loaded_node);
@@ -78,6 +83,7 @@ static void on_step(void *arg)
     }
     keep_calls_step(c->keep);
     copy_queue_step(c->queue);
+    prefetch_step(c->prefetch);
 }
 
 static void on_change(void *arg, const struct view *v, const struct view_change *change)
@@ -89,7 +95,7 @@ static void on_change(void *arg, const struct view *v, const struct view_change 
          resource_changed(change, RESOURCE_STACK) == NULL) ||
         !view_loader_has_passed(&c->loader, change))
         return;
-    inventory_note(c->inv, change);
+    note(c, change);
     step_soon(c);
 }
 
@@ -97,6 +103,7 @@ static void unload(struct image_copies *c)
 {
     keep_calls_free(sw_steal(c->keep));
     copy_queue_free(sw_steal(c->queue));
+    prefetch_free(sw_steal(c->prefetch));
     inventory_free(sw_steal(c->inv));
 }
 
@@ -108,6 +115,7 @@ static void on_reset(void *arg, const struct view *v)
     (void)v;
     unload(c);
     c->inv = inventory_new();
+    c->prefetch = prefetch_new(c->d, c->inv, &c->step);
     c->loaded_node = 0;
     view_loader_start(&c->loader, kinds, SW_ARRAY_LEN(kinds));
     step_soon(c);
@@ -142,7 +150,7 @@ void image_copies_stop(struct dispatcher *d)
 static const struct inventory *loaded_inventory(struct dispatcher *d)
 {
     image_copies_start(d);
-    while (!view_loader_run(&d->copies->loader, d->view, note, d->copies->inv))
+    while (!view_loader_run(&d->copies->loader, d->view, note, d->copies))
         continue;
     return d->copies->inv;
 }
@@ -180,7 +188,8 @@ bool image_copies_is_missing(const struct dispatcher *d, const char *digest)
 bool image_copies_is_pulling(const struct dispatcher *d, uint64_t node, uint64_t service)
 {
     return d->copies != NULL && d->copies->queue != NULL &&
-           copy_queue_is_pulling(d->copies->queue, node, service);
+           (copy_queue_is_pulling(d->copies->queue, node, service) ||
+            prefetch_is_pulling(d->copies->prefetch, node, service));
 }
 
 bool image_copies_lacks_space(const struct dispatcher *d, uint64_t node)

@@ -4,7 +4,8 @@
  * How it works. The leader keeps an inventory of the needed images and their holders (inventory.h).
  * It tells each node which of its images are needed (keep.h), and the node protects those from
  * prunes. Every holder does so, not only two, so simultaneous prunes need no coordination. If a copy
- * is missing, another node is asked to fetch the image (copy_queue.h).
+ * is missing, another node is asked to fetch the image (copy_queue.h). So are the nodes that an update
+ * is going to reach (prefetch.h).
  *
  * Nothing is replicated: a new leader loads the inventory from its view, in steps, and tells all
  * nodes again. Loop thread only. */

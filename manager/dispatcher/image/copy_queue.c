@@ -15,6 +15,7 @@
 #include "common/base/time.h"
 #include "common/io/timer.h"
 #include "common/log/log.h"
+#include "manager/dispatcher/image/copy_request.h"
 #include "manager/dispatcher/image/failover.h"
 #include "manager/dispatcher/session.h"
 #include "manager/view/predicates.h"
@@ -22,9 +23,6 @@
 
 #define DELAYS             7u
 #define ATTEMPTS_PER_DELAY 3u
-#define DEADLINE_MS        (30 * 60 * 1000)
-#define RUNNING_MIN        4 /* transfers at a time, plus one for every NODES_PER_TRANSFER nodes */
-#define NODES_PER_TRANSFER 200
 #define RUNNING_PER_NODE   2  /* a node fetches three images at a time; one is left for its tasks */
 #define CANDIDATES_MAX     64 /* nodes or tasks that are looked at for one attempt */
 #define REFUSALS_MAX       8 /* a further one is reported, even if some nodes have not been asked yet */
@@ -36,9 +34,7 @@ struct job {
     struct copy_queue *q;
     int64_t due_ns; /* monotonic */
     unsigned attempts;
-    uint64_t node;    /* of the last attempt */
-    uint64_t service; /* whose registry credentials that attempt may use; 0: none */
-    struct node_request request;
+    struct copy_request copy; /* the last attempt */
     bool running, blocked;
     unsigned refusals;      /* for lack of disk space, since the last copy */
     uint64_t full_node;     /* the one that is reported for them */
@@ -109,7 +105,7 @@ static void job_add(struct copy_queue *q, const char *key)
 
 static void job_free(struct job *j)
 {
-    node_request_cancel(&j->request);
+    node_request_cancel(&j->copy.request);
     sw_list_del(&j->link);
     sw_list_del(&j->refused);
     sw_free(sw_strmap_del(&j->q->jobs, j->key));
@@ -139,7 +135,7 @@ static bool is_busy(const struct copy_queue *q, const struct inventory_node *nod
 {
     unsigned n = 0;
 
-    sw_list_each(l, &q->running) n += sw_list_entry(l, struct job, link)->node == node->key;
+    sw_list_each(l, &q->running) n += sw_list_entry(l, struct job, link)->copy.node == node->key;
     return n >= RUNNING_PER_NODE;
 }
 
@@ -173,7 +169,7 @@ static struct inventory_node *next_target(const struct job *j, const struct inve
                                           const struct inventory_use *use, bool *busy)
 {
     struct inventory *inv = j->q->inv;
-    struct inventory_node *last = sw_map_get(&inv->nodes, j->node);
+    struct inventory_node *last = sw_map_get(&inv->nodes, j->copy.node);
     struct sw_list *l =
         last != NULL && !sw_list_empty(&last->target) ? &last->target : &inv->targets;
     struct inventory_node *other_arch = NULL;
@@ -202,7 +198,7 @@ static struct inventory_node *next_target(const struct job *j, const struct inve
 
 static void log_attempt(const struct job *j, const struct sw_err *err)
 {
-    const struct view_node *n = view_node(j->q->d->view, j->node);
+    const struct view_node *n = view_node(j->q->d->view, j->copy.node);
     const char *hostname = node_hostname(view_node_msg(n));
 
     if (err == NULL)
@@ -227,7 +223,7 @@ static void count_refusal(struct job *j)
     if (++j->refusals <= SW_MIN(j->q->inv->nodes.len, (size_t)REFUSALS_MAX) ||
         (reported != NULL && !sw_list_empty(&reported->target)))
         return;
-    j->full_node = j->node;
+    j->full_node = j->copy.node;
     sw_list_del(&j->refused);
     sw_list_push_back(&j->q->refused, &j->refused);
 }
@@ -239,11 +235,11 @@ static void on_reply(void *arg, const void *reply, const struct sw_err *err)
 
     (void)reply;
     q->n_running--;
-    if (!j->request.unreachable)
+    if (!j->copy.request.unreachable)
         log_attempt(j, err);
     if (err == NULL)
         forget_refusals(j);
-    else if (err->code == SW_E_EXHAUSTED && !j->request.unreachable)
+    else if (err->code == SW_E_EXHAUSTED && !j->copy.request.unreachable)
         count_refusal(j);
     /* A copy counts only when the node's description lists it. */
     if (needs_job(sw_strmap_get(&q->inv->images, j->key)))
@@ -256,23 +252,9 @@ static void on_reply(void *arg, const void *reply, const struct sw_err *err)
 static void call_node(struct job *j, const struct inventory_image *image,
                       const struct inventory_use *use, const struct inventory_node *node)
 {
-    Swarm__V1__NeededImage request = SWARM__V1__NEEDED_IMAGE__INIT;
-    const struct node_request_options o = { .conns = &j->q->d->conns,
-                                            .node = node->key,
-                                            .method = SWARM__V1__METHOD__METHOD_COPY_IMAGE,
-                                            .deadline_ms = DEADLINE_MS,
-                                            .message = &request,
-                                            .reply_type = &swarm__v1__copy_image_reply__descriptor,
-                                            .done = on_reply,
-                                            .arg = j };
-
-    request.reference = image->reference;
-    request.known_local = true;
-    request.service = use != NULL && failover_needs_registry(image, node) ? use->service : 0;
-    j->service = request.service;
-    j->node = node->key;
+    j->copy = (struct copy_request){ .conns = &j->q->d->conns, .done = on_reply, .arg = j };
     j->attempts++;
-    node_request_start(&j->request, &o);
+    copy_request_start(&j->copy, image, use, node);
     j->q->n_running++;
     job_move(j, &j->q->running);
 }
@@ -323,7 +305,7 @@ static bool job_run(struct job *j)
         job_free(j);
         return true;
     }
-    if (q->n_running >= RUNNING_MIN + q->inv->nodes.len / NODES_PER_TRANSFER)
+    if (q->n_running >= copy_requests_max(q->inv))
         return false;
     use = next_use(j, image);
     if (use == NULL && j->n_checked < image->n_uses)
@@ -418,7 +400,7 @@ bool copy_queue_is_pulling(const struct copy_queue *q, uint64_t node, uint64_t s
     {
         const struct job *j = sw_list_entry(l, struct job, link);
 
-        if (service != 0 && j->service == service && j->node == node)
+        if (service != 0 && j->copy.service == service && j->copy.node == node)
             return true;
     }
     return false;

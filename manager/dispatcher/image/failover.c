@@ -26,7 +26,7 @@ static bool is_tag(const struct inventory_image *image)
 
 /* The tasks of a service pull an image that no node has. One without tasks is pulled for it, but only
  * if the client has resolved it. A tag from no registry is copied by its digest. */
-static bool can_be_copied(const struct inventory_use *use)
+bool failover_can_copy(const struct inventory_use *use)
 {
     const struct inventory_image *image = use->image;
 
@@ -70,7 +70,7 @@ enum failover_verdict failover_check(const struct inventory *inv, const struct v
     bool had_no_node = use->no_node_version != 0;
 
     ++*looks;
-    if (!can_be_copied(use) || (!had_no_node && has_enough_copies(v, use, looks)))
+    if (!failover_can_copy(use) || (!had_no_node && has_enough_copies(v, use, looks)))
         return FAILOVER_NO_COPY_NEEDED;
     if (!has_target(inv, v, use, looks)) {
         use->no_node_version = inv->version;

@@ -21,6 +21,9 @@ enum failover_verdict {
 bool failover_can_run(const struct view *v, const struct inventory_use *use,
                       const struct inventory_node *node);
 
+/** failover_can_copy() - whether a node may be asked to fetch the image of @use now. */
+bool failover_can_copy(const struct inventory_use *use);
+
 /**
  * failover_check() - does @use need another copy of its image?
  * @looks: increased by the number of nodes that were looked at

@@ -10,6 +10,7 @@
 #include "manager/service/scheduler/scheduler_priv.h"
 #include "manager/view/predicates.h"
 #include "manager/view/resource/holds.h"
+#include "manager/view/rollout.h"
 #include "manager/view/status.h"
 #include "manager/volume/local_volume.h"
 #include "manager/volume/moving_volume.h"
@@ -447,14 +448,6 @@ static size_t try_spec(struct scheduler *s, struct spec *p, uint32_t most, struc
     return cost;
 }
 
-static bool is_updating(const Swarm__V1__Service *s)
-{
-    const Swarm__V1__UpdateStatus *u = s != NULL ? s->update_status : NULL;
-
-    return u != NULL && (u->state == SWARM__V1__UPDATE_STATUS__STATE__UPDATING ||
-                         u->state == SWARM__V1__UPDATE_STATUS__STATE__ROLLBACK_STARTED);
-}
-
 /* During an update, the newer versions of a service are tried first, even before their retry is due.
  * If outdated tasks took all the capacity, a canary would never start and could not be promoted. */
 static void order_by_version(struct scheduler *s)
@@ -463,7 +456,7 @@ static void order_by_version(struct scheduler *s)
     {
         const struct spec *p = sw_list_entry(l, struct spec, dirty);
 
-        if (!is_updating(p->svc->msg))
+        if (!rollout_is_active(p->svc->msg))
             continue;
         for (size_t i = p->svc->n_specs; i-- > 0 && p->svc->specs[i] != p;) {
             struct spec *newer = p->svc->specs[i];

@@ -531,6 +531,84 @@ static void change_that_needs_no_other_image_calls_no_node(void **state)
     assert_int_equal(f.n[0].keep_calls, 0);
 }
 
+/* ---- prefetch.h ---- */
+
+/* Runs A on the first four nodes, and begins an update to B, which no node has. The last node is paused, and the
+ * first new task is placed on the first. */
+static uint64_t begin_update(const char *constraint)
+{
+    Swarm__V1__Service *s = build_service("s", 4);
+    uint64_t key;
+
+    model_node_availability(&f.m, f.n[4].key, AVAILABILITY(PAUSE));
+    for (size_t i = 1; i < 4; i++)
+        add_image(&f.n[i], A);
+    build_image(s, "web@" A);
+    key = model_create(&f.m, VIEW_SERVICE, s);
+    model_run(&f.m);
+    s = model_edit(&f.m, key);
+    build_image(s, "web@" B);
+    if (constraint != NULL)
+        build_constraint(s, constraint);
+    model_update(&f.m, s);
+    model_settle(&f.m);
+    model_node_availability(&f.m, f.n[4].key, AVAILABILITY(ACTIVE));
+    assert_string_equal(copies_after(1), "00000");
+    return key;
+}
+
+static void nodes_of_the_old_tasks_fetch_the_image_of_an_update_once_a_node_has_it(void **state)
+{
+    (void)state;
+    begin_update(NULL);
+    add_image(&f.n[0], B);
+    assert_string_equal(copies_after(1), "01110");
+    assert_int_equal(f.n[1].pulled_for, 0);
+    assert_int_equal(f.n[1].n_kept, 2);
+}
+
+static void failed_prefetch_is_not_repeated(void **state)
+{
+    (void)state;
+    begin_update(NULL);
+    f.n[1].fails = true;
+    add_image(&f.n[0], B);
+    assert_string_equal(copies_after(60), "01110");
+}
+
+static void node_that_the_update_excludes_does_not_prefetch(void **state)
+{
+    (void)state;
+    begin_update("node.hostname!=n3");
+    add_image(&f.n[0], B);
+    assert_int_equal(copies_after(1)[3], '0');
+}
+
+static void image_of_a_withdrawn_update_is_not_prefetched(void **state)
+{
+    (void)state;
+    model_rollback(&f.m, begin_update(NULL));
+    add_image(&f.n[0], B);
+    assert_string_equal(copies_after(1), "00000");
+}
+
+static void new_leader_prefetches_and_another_platform_gets_the_credentials(void **state)
+{
+    uint64_t key;
+
+    (void)state;
+    all_images_are_from_a_registry();
+    DESCRIBE(&f.n[2], pb_set_string(&d->arch, "riscv64"));
+    key = begin_update(NULL);
+    f.n[1].slow = f.n[2].slow = true;
+    add_image(&f.n[0], B);
+    image_copies_stop(f.d);
+    image_copies_start(f.d);
+    assert_string_equal(copies_after(1), "01110");
+    assert_false(image_copies_is_pulling(f.d, f.n[1].key, key));
+    assert_true(image_copies_is_pulling(f.d, f.n[2].key, key));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -555,6 +633,11 @@ int main(void)
         TEST(retries_end_when_the_node_is_down),
         TEST(transfers_are_limited_and_a_new_leader_completes_them),
         TEST(change_that_needs_no_other_image_calls_no_node),
+        TEST(nodes_of_the_old_tasks_fetch_the_image_of_an_update_once_a_node_has_it),
+        TEST(failed_prefetch_is_not_repeated),
+        TEST(node_that_the_update_excludes_does_not_prefetch),
+        TEST(image_of_a_withdrawn_update_is_not_prefetched),
+        TEST(new_leader_prefetches_and_another_platform_gets_the_credentials),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
