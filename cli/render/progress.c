@@ -16,8 +16,10 @@ void progress_init(struct progress *p, FILE *out, bool quiet)
 
     *p = (struct progress){ .out = out, .quiet = quiet, .width = 200 };
     p->terminal = isatty(fileno(out)) != 0;
-    if (p->terminal && ioctl(fileno(out), TIOCGWINSZ, &ws) == 0 && ws.ws_col > 0)
+    if (p->terminal && ioctl(fileno(out), TIOCGWINSZ, &ws) == 0 && ws.ws_col > 0) {
         p->width = ws.ws_col;
+        p->height = ws.ws_row;
+    }
 }
 
 void progress_fini(struct progress *p)
@@ -59,7 +61,8 @@ void progress_bar(struct sw_buf *out, long current, long total)
     sw_buf_puts(out, "] ");
 }
 
-/* How far above the cursor the line of @id is; a new id gets a line at the bottom. */
+/* How far above the cursor the line of @id is; a new id gets a line at the bottom. So does one whose line has
+ * left the screen, because the cursor stops at the top row. */
 static size_t place(struct progress *p, const char *id)
 {
     size_t line = 0;
@@ -70,6 +73,10 @@ static size_t place(struct progress *p, const char *id)
         strv_add(&p->ids, id);
         if (p->terminal)
             fputc('\n', p->out);
+        if (p->height > 1 && p->ids.n == p->height) {
+            strv_remove(&p->ids, 0);
+            line--;
+        }
     }
     return p->ids.n - line;
 }

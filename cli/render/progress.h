@@ -15,6 +15,7 @@ struct progress {
     bool quiet;
     bool terminal;
     size_t width;     /* of the terminal */
+    size_t height;    /* likewise; 0 if it is not known */
     struct strv ids;  /* lines now on the screen, from the top */
     bool once;        /* outside a terminal: a line only when it says something new */
     struct strv said; /* "id: action", the last of each id; for once */

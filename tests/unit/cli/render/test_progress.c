@@ -85,12 +85,41 @@ static void a_terminal_rewrites_lines(void **state)
     fclose(f);
 }
 
+static void line_that_has_left_the_screen_is_printed_again(void **state)
+{
+    char *text = NULL;
+    size_t n = 0;
+    FILE *f = tmpfile();
+    struct progress p;
+
+    (void)state;
+    progress_init(&p, f, false);
+    p.terminal = true;
+    p.height = 3;
+    progress_put(&p, "a", "x", 0, 0);
+    progress_put(&p, "b", "x", 0, 0);
+    progress_put(&p, "c", "x", 0, 0);
+    progress_put(&p, "b", "y", 0, 0);
+    progress_put(&p, "a", "y", 0, 0);
+    progress_fini(&p);
+    rewind(f);
+    assert_true(getdelim(&text, &n, '\0', f) > 0);
+    assert_string_equal(text, "\n\033[1A\033[2K\ra: x \r\033[1B"
+                              "\n\033[1A\033[2K\rb: x \r\033[1B"
+                              "\n\033[1A\033[2K\rc: x \r\033[1B"
+                              "\033[2A\033[2K\rb: y \r\033[2B"
+                              "\n\033[1A\033[2K\ra: y \r\033[1B");
+    free(text);
+    fclose(f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(outside_a_terminal_bars_are_left_out),
         cmocka_unit_test(outside_a_terminal_lines_may_come_once),
         cmocka_unit_test(a_terminal_rewrites_lines),
+        cmocka_unit_test(line_that_has_left_the_screen_is_printed_again),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
