@@ -73,6 +73,7 @@ void client_free(struct client *c)
     sw_free(c->base);
     ssh_proxy_unref(c->ssh);
     failover_free(c->failover);
+    prefetch_drop_all(c);
     sw_free((char *)(uintptr_t)c->tls.ca);
     sw_free((char *)(uintptr_t)c->tls.cert);
     sw_free((char *)(uintptr_t)c->tls.key);
@@ -528,11 +529,15 @@ static int check_fields(struct client *c, const char *path, const json_t *body, 
 static int request(struct client *c, struct transfer *t, const struct client_stream *s,
                    struct sw_err *err)
 {
+    int r = prefetch_take(c, s, &t->body, err);
+
+    t->c = c;
+    if (r != PREFETCH_ABSENT)
+        return r;
     if (s->json != NULL && check_fields(c, s->path, s->json, err) < 0)
         return err->code;
     for (unsigned repeats = 0;; repeats++) {
         bool may_repeat = false;
-        int r;
 
         if (client_prepare(c, t, s, err) < 0)
             return err->code;

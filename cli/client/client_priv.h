@@ -23,8 +23,9 @@ struct client {
     bool refuses_stale;    /* an answer that is marked as stale is an error; see poll.h */
     unsigned
         silence_ms; /* a request fails without progress for so long after the login; 0: never */
-    struct ssh_policy policy;  /* its timeout also applies to TCP */
-    struct failover *failover; /* NULL if there is only @host */
+    struct ssh_policy policy;    /* its timeout also applies to TCP */
+    struct failover *failover;   /* NULL if there is only @host */
+    struct prefetch *prefetches; /* the announced requests, in order */
     char *product;
     char *version; /* negotiated, NULL before */
     char *server_version;
@@ -88,6 +89,16 @@ int client_fail_transport(struct client *c, CURLcode rc, struct sw_err *err);
 int client_fail_status(struct client *c, long status, const struct sw_buf *body,
                        struct sw_err *err);
 
+/* ---- prefetch.c ------------------------------------------------------------------------------ */
+
+#define PREFETCH_ABSENT 1
+
+/** prefetch_take() - answer @s if it was announced. The response goes to its on_data, or else to @body.
+ * Return: as client_stream(); PREFETCH_ABSENT if the caller must send the request. */
+int prefetch_take(struct client *c, const struct client_stream *s, struct sw_buf *body,
+                  struct sw_err *err);
+void prefetch_drop_all(struct client *c);
+
 /* ---- failover.c ------------------------------------------------------------------------------ */
 
 /** failover_connect() - select a manager, unless one has just answered or @c has no failover.
@@ -96,6 +107,8 @@ int failover_connect(struct client *c, struct sw_err *err);
 /** failover_perform() - run the prepared transfer. @may_repeat: set if it has failed and can safely be
  * sent to another manager. Return: as client_outcome(). */
 int failover_perform(struct transfer *t, bool *may_repeat, struct sw_err *err);
+/** failover_note_answer() - record that the manager in use has sent data to a clone of @c. */
+void failover_note_answer(struct client *c);
 /** failover_is_silent() - whether to abort @t. It may block for a ping. */
 bool failover_is_silent(struct transfer *t);
 /** failover_free() - also drops the reference to the manager list. NULL is legal. */

@@ -320,6 +320,12 @@ int failover_connect(struct client *c, struct sw_err *err)
 
 /* ---- requests -------------------------------------------------------------------------------- */
 
+void failover_note_answer(struct client *c)
+{
+    if (c->failover != NULL)
+        c->failover->answered_ns = sw_mono_ns();
+}
+
 static bool is_read(const struct client_stream *s)
 {
     return strcmp(s->method, "GET") == 0 || strcmp(s->method, "HEAD") == 0;

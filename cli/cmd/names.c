@@ -3,8 +3,12 @@
 
 #include <string.h>
 
+#include "cli/client/prefetch.h"
 #include "cli/cmd/common.h"
 #include "cli/cmd/system/context_managers.h"
+#include "common/base/macro.h"
+
+#define IDS_PER_URL ((size_t)100) /* 4 KB; some proxies refuse 8 */
 
 void names_init(struct names *n, struct cli *cli, bool off)
 {
@@ -16,35 +20,101 @@ void names_fini(struct names *n)
     json_decref(n->known);
 }
 
-static const char *lookup(struct names *n, const char *before, const char *id, const char *path,
-                          const char *fallback)
+/* @object is NULL if nobody knows the name. */
+static void remember(struct names *n, const char *list, const char *id, const json_t *object)
 {
-    SW_CLEANUP(sw_free_ptr) char *key = cli_printf("%s%s", before, id);
-    json_auto_t *object = NULL;
-    struct sw_err err;
-    const char *name = "";
+    SW_CLEANUP(sw_free_ptr) char *key = cli_printf("%s/%s", list, id);
+    const char *name = js_str(object, "Spec.Name");
 
-    if (n->off || *id == '\0')
-        return id;
-    if (json_object_get(n->known, key) == NULL) {
-        if (cmd_get(n->cli, before, id, &object, &err) == 0) {
-            name = js_str(object, path);
-            if (*name == '\0' && fallback != NULL)
-                name = js_str(object, fallback);
-        }
-        json_object_set_new(n->known, key, js_string(*name != '\0' ? name : id));
+    if (*name == '\0')
+        name = js_str(object, "Description.Hostname");
+    json_object_set_new(n->known, key, js_string(*name != '\0' ? name : id));
+}
+
+/* Return: NULL if the name must be asked for. */
+static const char *recall(const struct names *n, const char *list, const char *id)
+{
+    SW_CLEANUP(sw_free_ptr) char *key = cli_printf("%s/%s", list, id);
+
+    return n->off || *id == '\0' ? id : json_string_value(json_object_get(n->known, key));
+}
+
+static const char *lookup(struct names *n, const char *list, const char *id)
+{
+    SW_CLEANUP(sw_free_ptr) char *before = cli_printf("%s/", list);
+    json_auto_t *object = NULL;
+    struct sw_err ignored;
+
+    if (recall(n, list, id) == NULL) {
+        (void)cmd_get(n->cli, before, id, &object, &ignored);
+        remember(n, list, id, object);
     }
-    return json_string_value(json_object_get(n->known, key));
+    return recall(n, list, id);
 }
 
 const char *names_node(struct names *n, const char *id)
 {
-    return lookup(n, "/nodes/", id, "Spec.Name", "Description.Hostname");
+    return lookup(n, "/nodes", id);
 }
 
 const char *names_service(struct names *n, const char *id)
 {
-    return lookup(n, "/services/", id, "Spec.Name", NULL);
+    return lookup(n, "/services", id);
+}
+
+/* Adds {"List", "URL", "IDs"} to @requests, for the unknown IDs that @tasks have as @member. */
+static void plan_requests(const struct names *n, const json_t *tasks, const char *member,
+                          const char *list, json_t *requests)
+{
+    json_auto_t *unknown = json_object();
+    SW_CLEANUP(strv_fini) struct strv ids = { 0 };
+    const json_t *task;
+    size_t i;
+
+    json_array_foreach(tasks, i, task)
+    {
+        if (recall(n, list, js_str(task, member)) == NULL)
+            json_object_set_new(unknown, js_str(task, member), json_true());
+    }
+    js_sorted_keys(unknown, &ids);
+    for (size_t first = 0; first < ids.n; first += IDS_PER_URL) {
+        const struct strv some = { .v = ids.v + first, .n = SW_MIN(ids.n - first, IDS_PER_URL) };
+        SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+        json_auto_t *filters = json_object();
+
+        for (i = 0; i < some.n; i++)
+            filters_set(filters, "id", some.v[i]);
+        sw_buf_puts(&url, list);
+        url_filters(&url, filters);
+        json_array_append_new(requests, json_pack("{s:s,s:s,s:o}", "List", list, "URL",
+                                                  sw_buf_str(&url), "IDs", js_strings(&some)));
+    }
+}
+
+void names_read(struct names *n, const json_t *tasks)
+{
+    json_auto_t *requests = json_array();
+    const json_t *request, *each;
+    struct sw_err ignored;
+    struct client *c;
+    size_t i, k;
+
+    if (cli_client(n->cli, &c, &ignored) < 0)
+        return;
+    plan_requests(n, tasks, "ServiceID", "/services", requests);
+    plan_requests(n, tasks, "NodeID", "/nodes", requests);
+    json_array_foreach(requests, i, request) client_prefetch(c, js_str(request, "URL"));
+    json_array_foreach(requests, i, request)
+    {
+        json_auto_t *objects = NULL;
+
+        if (cli_get(n->cli, js_str(request, "URL"), &objects, &ignored) < 0)
+            continue;
+        json_array_foreach(js_get(request, "IDs"), k, each) /* some may have been removed */
+            remember(n, js_str(request, "List"), js_text(each), NULL);
+        json_array_foreach(objects, k, each)
+            remember(n, js_str(request, "List"), js_str(each, "ID"), each);
+    }
 }
 
 int names_node_in_use(struct cli *cli, char **out, struct sw_err *err)

@@ -8,12 +8,15 @@
 struct names {
     struct cli *cli;
     bool off;      /* --no-resolve: an id is its own name */
-    json_t *known; /* "node/<id>" -> name */
+    json_t *known; /* "/nodes/<id>" -> name */
 };
 
 /** names_init() - an empty cache. @cli is borrowed, and must outlive it. Release it with names_fini(). */
 void names_init(struct names *n, struct cli *cli, bool off);
 void names_fini(struct names *n);
+/** names_read() - learn the names of the services and nodes of @tasks in one round trip. After an error, each
+ * name is asked for when it is needed. */
+void names_read(struct names *n, const json_t *tasks);
 const char *names_node(struct names *n,
                        const char *id); /* the id itself when nobody knows; "" for "" */
 const char *names_service(struct names *n, const char *id);

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/id.h"
 #include "common/crypto/secret.h"
 #include "common/http/peer.h"
 #include "common/json/member.h"
@@ -206,6 +207,30 @@ static void update(struct http_request *req, void *arg)
     sw_wipe(u.data.data, u.data.len);
 }
 
+/* The response has another member than that for the content, because earlier versions ignore the query. */
+static void compare_digest(struct http_request *req, const struct view_object *o)
+{
+    const ProtobufCBinaryData *data = revision_fields(o->kind, o->msg).data;
+    char hex[2 * SW_SHA256_BYTES + 1];
+    uint8_t digest[SW_SHA256_BYTES];
+    json_auto_t *body = NULL;
+    struct sw_err err;
+
+    if (http_body_json(req, false, &body, &err) < 0) {
+        http_reply_err(req, &err);
+        return;
+    }
+    if (strlen(sw_json_text(body, "Digest")) != sizeof(hex) - 1) {
+        http_reply_error(req, 400, "Digest must be a SHA-256 in hexadecimal");
+        return;
+    }
+    sw_sha256(data->len > 0 ? (const void *)data->data : "", data->len, digest);
+    sw_hex(digest, sizeof(digest), hex);
+    http_reply_json(req, 200,
+                    json_pack("{s:b}", "Same",
+                              sw_secret_equal(hex, sw_json_text(body, "Digest"), sizeof(hex))));
+}
+
 /* An extension for "stack diff": tells whether an update with this body would replace the content. */
 static void compare(struct http_request *req, void *arg)
 {
@@ -216,6 +241,10 @@ static void compare(struct http_request *req, void *arg)
 
     if (o == NULL)
         return;
+    if (http_query_bool(req, "digest", false)) {
+        compare_digest(req, o);
+        return;
+    }
     copy = pb_clone(o->msg);
     if (read_update(req, copy, &u, &err) < 0)
         http_reply_err(req, &err);

@@ -196,6 +196,19 @@ def test_daemon_that_stops_answering_is_left(cluster, request_line):
     assert cluster.run("secret ls -q").stdout == "from-b\n"
 
 
+@pytest.mark.parametrize("fault", [None, "drops", pytest.param("hangs", marks=pytest.mark.slow)])
+def test_requests_that_are_sent_together_fail_over(cluster, fault):
+    ids = range(350)  # their names take four requests
+    for name, daemon in cluster.daemons.items():
+        daemon.answers += [("GET /tasks", [{"ServiceID": f"id{i}", "Slot": 1} for i in ids]),
+                           ("GET /services", [{"ID": f"id{i}", "Spec": {"Name": f"{name}{i}"}} for i in ids])]
+    if fault:
+        setattr(cluster.daemons["a"], fault, "GET /services")
+    lines = cluster.run("stack ps shop --format {{.Name}}").stdout.split()
+    assert lines == [f"{'b' if fault else 'a'}{i}.1" for i in ids]
+    assert fault or [path for _, path, *_ in cluster.daemons["a"].asked].count("/services") == 4
+
+
 def assert_command_waits_for(cluster, slow):
     slow.hangs = "GET /secrets"
 

@@ -69,6 +69,8 @@
 int service_flags(json_t *spec, const struct args *args, struct sw_err *err);
 /** service_networks() - replace names in the Networks array of the task template by ids. */
 int service_network_id(struct cli *cli, const char *name, char **id, struct sw_err *err);
+/** service_network_url() - the path that inspects the cluster's network @name. Release with sw_free(). */
+char *service_network_url(const char *name);
 /** service_refs() - look the ids of Secrets or Configs up. @kind: "Secret" or "Config".
  * @refs: array of references, changed in place. Return: 0; SW_E_NOT_FOUND "secret not found: x". */
 int service_refs(struct cli *cli, const char *kind, json_t *refs, struct sw_err *err);
@@ -76,6 +78,9 @@ int service_refs(struct cli *cli, const char *kind, json_t *refs, struct sw_err 
  * platforms. Never fails: what could not be found out is said on standard error by the caller.
  * @auth: X-Registry-Auth or NULL. Return: true when the registry answered. */
 bool service_resolve_image(struct cli *cli, json_t *spec, const char *auth);
+/** service_prefetch_image() - announce the request of service_resolve_image() for @image, which has a tag.
+ * @with_auth: that call will get the result of service_auth() */
+void service_prefetch_image(struct client *c, const char *image, bool with_auth);
 void service_warn_unresolved(const char *image);
 /** service_auth() - X-Registry-Auth for the spec's image, NULL when nobody is logged in. Returned.
  */

@@ -9,6 +9,7 @@
 #include "cli/cmd/names.h"
 #include "cli/cmd/service/service.h"
 #include "cli/cmd/since.h"
+#include "cli/stackfile/compose.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
 
@@ -17,11 +18,22 @@ struct logs {
     const struct args *args;
     struct names names;
     struct frames frames;
+    json_t *filters;  /* that select the tasks */
+    json_t *tasks;    /* ID -> task, of those that existed at the start */
     json_t *speakers; /* attributes -> formatted name */
     size_t pad;       /* digits of the largest slot */
     size_t name_pad;  /* length of the longest service name of a stack */
     bool tty;
 };
+
+static void logs_fini(struct logs *l)
+{
+    names_fini(&l->names);
+    frames_fini(&l->frames);
+    json_decref(l->filters);
+    json_decref(l->tasks);
+    json_decref(l->speakers);
+}
 
 static size_t digits(int64_t n)
 {
@@ -88,7 +100,8 @@ static char *speaker(struct logs *l, const struct origin *o)
 
     if (json_object_get(l->speakers, key) != NULL)
         return cli_strdup(json_string_value(json_object_get(l->speakers, key)));
-    if (cmd_get(l->cli, "/tasks/", o->task, &task, &err) < 0)
+    task = json_incref(json_object_get(l->tasks, o->task));
+    if (task == NULL && cmd_get(l->cli, "/tasks/", o->task, &task, &err) < 0)
         task = NULL; /* gone meanwhile: slot 0 */
     service = names_service(&l->names, o->service);
     spaces =
@@ -169,6 +182,7 @@ static int find(struct logs *l, const char *name, struct sw_buf *url, struct sw_
         replicas = js_int(object, "Spec.Mode.Replicated.Replicas");
         url_path(url, "/services/", name, "/logs");
         l->pad = digits(replicas);
+        filters_set(l->filters, "service", js_str(object, "ID"));
         return 0;
     }
     if (r != SW_E_NOT_FOUND)
@@ -181,6 +195,7 @@ static int find(struct logs *l, const char *name, struct sw_buf *url, struct sw_
     l->tty = js_bool(object, "Spec.ContainerSpec.TTY");
     l->pad = digits(js_int(object, "Slot"));
     url_path(url, "/tasks/", name, "/logs");
+    filters_set(l->filters, "id", js_str(object, "ID"));
     return 0;
 }
 
@@ -211,13 +226,27 @@ static int check_until(struct cli *cli, const char *path, struct sw_err *err)
     return r;
 }
 
+/* speaker() asks for each task and name that this has not found. */
+static void read_tasks(struct logs *l)
+{
+    json_auto_t *tasks = NULL;
+    struct sw_err ignored;
+    json_t *task;
+    size_t i;
+
+    l->tasks = json_object();
+    if (args_bool(l->args, "raw") || cmd_list(l->cli, "/tasks", l->filters, &tasks, &ignored) < 0)
+        return;
+    json_array_foreach(tasks, i, task) json_object_set(l->tasks, js_str(task, "ID"), task);
+    names_read(&l->names, tasks);
+}
+
 /* @url has the path, and gets the query. */
 static int print_logs(struct logs *l, struct sw_buf *url, struct sw_err *err)
 {
     struct client_stream s = { .method = "GET", .upload_fd = -1, .on_data = on_data, .arg = l };
-    struct client *side = NULL; /* names are asked for while the stream is open */
+    SW_CLEANUP(client_free_ptr) struct client *side = NULL; /* names may be needed meanwhile */
     struct client *c = NULL;
-    int r;
 
     if (args_set(l->args, "until") && check_until(l->cli, sw_buf_str(url), err) < 0)
         return err->code;
@@ -225,24 +254,20 @@ static int print_logs(struct logs *l, struct sw_buf *url, struct sw_err *err)
         return err->code;
     if (l->tty && !args_bool(l->args, "raw"))
         return sw_err_set(err, SW_E_INVALID, "tty service logs only supported with --raw");
+    names_init(&l->names, l->cli, args_bool(l->args, "no-resolve"));
+    read_tasks(l);
     if (cli_client(l->cli, &c, err) < 0 || client_clone(&side, c, err) < 0)
         return err->code;
     l->speakers = json_object();
     l->frames = (struct frames){ .on_frame = on_frame, .arg = l };
-    names_init(&l->names, l->cli, args_bool(l->args, "no-resolve"));
     s.path = sw_buf_str(url);
-    r = client_stream(side, &s, err);
-    names_fini(&l->names);
-    frames_fini(&l->frames);
-    json_decref(l->speakers);
-    client_free(side);
-    return r;
+    return client_stream(side, &s, err);
 }
 
 int service_run_logs(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
-    struct logs l = { .cli = cli, .args = args };
+    SW_CLEANUP(logs_fini) struct logs l = { .cli = cli, .args = args, .filters = json_object() };
 
     return find(&l, args->pos.v[0], &url, err) < 0 ? err->code : print_logs(&l, &url, err);
 }
@@ -251,8 +276,10 @@ int service_print_stack_logs(struct cli *cli, const struct args *args, const jso
                              struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
-    struct logs l = { .cli = cli, .args = args };
+    SW_CLEANUP(sw_free_ptr) char *label = cli_printf(STACK_LABEL "=%s", args->pos.v[0]);
+    SW_CLEANUP(logs_fini) struct logs l = { .cli = cli, .args = args, .filters = json_object() };
 
+    filters_set(l.filters, "label", label);
     for (size_t i = 0; i < json_array_size(services); i++) {
         const json_t *s = json_array_get(services, i);
 

@@ -6,6 +6,7 @@
 
 #include "cli/base/text.h"
 #include "cli/client/auth.h"
+#include "cli/client/prefetch.h"
 #include "cli/cmd/service/service.h"
 #include "cli/provision/skew.h"
 #include "cli/spec/imageref.h"
@@ -14,15 +15,23 @@
 #include "common/rules/label.h"
 
 #define IMAGE "TaskTemplate.ContainerSpec.Image"
+#define CONCURRENT_LOOKUPS_MAX                                                                     \
+    32 /* each takes a process on the manager, and a connection to a registry */
+
+char *service_network_url(const char *name)
+{
+    struct sw_buf url = SW_BUF_INIT;
+
+    url_path(&url, "/networks/", name, "?scope=swarm");
+    return cli_take(&url);
+}
 
 int service_network_id(struct cli *cli, const char *name, char **id, struct sw_err *err)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+    SW_CLEANUP(sw_free_ptr) char *url = service_network_url(name);
     json_auto_t *network = NULL;
 
-    url_path(&url, "/networks/", name, "");
-    url_query(&url, "scope", "swarm");
-    if (cli_get(cli, sw_buf_str(&url), &network, err) < 0)
+    if (cli_get(cli, url, &network, err) < 0)
         return err->code;
     *id =
         cli_strdup(*js_str(network, "Id") != '\0' ? js_str(network, "Id") : js_str(network, "ID"));
@@ -76,21 +85,39 @@ static json_t *platforms(const json_t *distribution)
     return out;
 }
 
+static char *distribution_url(const char *image)
+{
+    struct sw_buf url = SW_BUF_INIT;
+
+    url_path(&url, "/distribution/", image, "/json");
+    return cli_take(&url);
+}
+
+void service_prefetch_image(struct client *c, const char *image, bool with_auth)
+{
+    SW_CLEANUP(sw_free_ptr) char *url = distribution_url(image);
+    SW_CLEANUP(sw_free_ptr) char *auth = with_auth ? auth_header(image) : NULL;
+
+    client_prefetch_request(c,
+                            &(struct prefetch_request){ .method = "GET",
+                                                        .path = url,
+                                                        .registry_auth = auth,
+                                                        .concurrent_max = CONCURRENT_LOOKUPS_MAX });
+}
+
 bool service_resolve_image(struct cli *cli, json_t *spec, const char *auth)
 {
     SW_CLEANUP(sw_free_ptr) char *image = cli_strdup(js_str(spec, IMAGE));
     SW_CLEANUP(sw_free_ptr) char *pinned = NULL;
-    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
-    struct client_stream s = { .method = "GET", .upload_fd = -1, .registry_auth = auth };
+    SW_CLEANUP(sw_free_ptr) char *url = distribution_url(image);
+    struct client_stream s = {
+        .method = "GET", .path = url, .upload_fd = -1, .registry_auth = auth
+    };
     json_auto_t *answer = NULL;
     struct client *c = NULL;
     struct sw_err err;
 
-    url_path(&url, "/distribution/", image, "/json");
-    if (cli_client(cli, &c, &err) < 0)
-        return false;
-    s.path = sw_buf_str(&url);
-    if (client_call_auth(c, &s, &answer, &err) < 0)
+    if (cli_client(cli, &c, &err) < 0 || client_call_auth(c, &s, &answer, &err) < 0)
         return false;
     cmd_warnings(answer);
     pinned = imageref_pinned(image, js_str(answer, "Descriptor.digest"));

@@ -104,6 +104,8 @@ static int measure(struct sample *s, struct sw_buf *text, struct sw_err *err)
 
     for (size_t i = 0; r == 0 && i < s->args->pos.n; i++)
         r = task_select(s->cli, s->args->pos.v[i], tasks, err);
+    if (r == 0)
+        names_read(s->names, tasks);
     for (size_t i = 0; r == 0 && i < json_array_size(tasks); i += CONCURRENT_MAX)
         r = measure_some(s, tasks, i, err);
     if (r < 0)

@@ -168,6 +168,7 @@ int tasks_print(struct cli *cli, const json_t *tasks, const struct args *args, b
     json_t *each;
 
     names_init(&names, cli, args_bool(args, "no-resolve"));
+    names_read(&names, tasks);
     json_array_foreach(sorted, i, each)
     {
         json_array_append_new(rows, row_of(&names, each, full));

@@ -294,7 +294,8 @@ static int run(struct deploy *d, struct sw_err *err)
         return err->code;
     notices = project_notices_read(d);
     r = stack_apply(d, err);
-    project_notices_print(d, notices);
+    if (r != 0 || !d->starts_no_task)
+        project_notices_print(d, notices);
     return r;
 }
 

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "cli/base/text.h"
+#include "cli/client/prefetch.h"
 #include "cli/cmd/stack/project_data.h"
 #include "cli/cmd/stack/project_inputs.h"
 #include "cli/cmd/stack/project_parts.h"
@@ -186,6 +187,8 @@ struct source {
     const json_t *copies;              /* as for project_plan_apply() */
     char *relative;
     struct project_archive archive;
+    struct sw_err error; /* why there is no archive; code 0 if there is one */
+    json_t *labels;
     json_t *version;   /* NULL if it has no archive */
     const char *state; /* compared with the cluster; NULL if there is nothing to say */
     bool is_kept;      /* @version is the deployed one, and not @archive */
@@ -195,6 +198,7 @@ static void source_fini(struct source *s)
 {
     sw_free(s->relative);
     project_archive_fini(&s->archive);
+    json_decref(s->labels);
     json_decref(s->version);
 }
 
@@ -296,7 +300,6 @@ static int choose_version(struct deploy *d, const struct project_tree *tree, con
 {
     const struct project_archive *a = &s->archive;
     char *path = s->mount->path;
-    json_auto_t *labels = labels_for(d, tree, s);
     json_t *newest = json_array_get(versions, 0), *same = NULL;
 
     /* A fresh clone does not have the untracked keys, and must not remove them from the nodes. */
@@ -305,7 +308,7 @@ static int choose_version(struct deploy *d, const struct project_tree *tree, con
         s->version = json_incref(newest);
         return 0;
     }
-    if (parts_find(d, versions, labels, &a->tar, &same, err) < 0)
+    if (parts_find(d, versions, s->labels, &a->tar, &same, err) < 0)
         return err->code;
     if (same == NULL && newest != NULL)
         check_removals(d, tree, newest, s);
@@ -316,7 +319,7 @@ static int choose_version(struct deploy *d, const struct project_tree *tree, con
              project_data_check(d, tree, s->copies, s->mount, a))
         same = NULL;
     if (a->tar.len > 0)
-        s->version = same != NULL ? json_incref(same) : parts_add(d, labels, &a->tar);
+        s->version = same != NULL ? json_incref(same) : parts_add(d, s->labels, &a->tar);
     if (newest != NULL)
         s->state = same != NULL ? "unchanged" : "changed";
     return 0;
@@ -372,31 +375,73 @@ static void print_source(const struct source *s)
                      s->mount->place, s->relative);
 }
 
-static int prepare_source(struct deploy *d, struct project_tree *tree, const json_t *deployed,
-                          const json_t *copies, const char *path, struct sw_err *err)
+static void pack_source(struct deploy *d, struct project_tree *tree, const json_t *deployed,
+                        const char *path, struct source *s)
+{
+    s->relative = project_relative(tree->plan->dir, path);
+    s->mount = tree->plan->mounts;
+    while (strcmp(s->mount->path, path) != 0)
+        s->mount++;
+    s->error.code = project_archive_make(tree, path, &s->archive, &s->error);
+    if (s->error.code < 0)
+        return;
+    s->labels = labels_for(d, tree, s);
+    parts_prefetch(d, json_object_get(deployed, s->relative), s->labels, &s->archive.tar);
+}
+
+static int prepare_source(struct deploy *d, const struct project_tree *tree, const json_t *deployed,
+                          struct source *s, struct sw_err *err)
 {
     const struct project_plan *plan = tree->plan;
-    SW_CLEANUP(source_fini)
-    struct source s = { .mount = plan->mounts,
-                        .copies = copies,
-                        .relative = project_relative(plan->dir, path) };
-    int r;
 
-    while (strcmp(s.mount->path, path) != 0)
-        s.mount++;
-    r = project_archive_make(tree, path, &s.archive, err);
-    if (r == SW_E_INVALID) {
-        stack_refuse(d, "%s: %s: %s", s.mount->place, s.relative, err->msg);
+    if (s->error.code == SW_E_INVALID) {
+        stack_refuse(d, "%s: %s: %s", s->mount->place, s->relative, s->error.msg);
         return 0;
     }
-    if (r < 0 || choose_version(d, tree, json_object_get(deployed, s.relative), &s, err) < 0)
-        return sw_err_wrap(err, "%s: %s", s.mount->place, s.relative);
-    print_source(&s);
-    for (const struct project_mount *m = s.mount; m < plan->mounts + plan->n_mounts; m++) {
-        if (strcmp(m->path, path) == 0)
-            parts_refer(m->spec, js_str(m->mount, "Target"), s.version);
+    if (s->error.code < 0)
+        *err = s->error;
+    if (s->error.code < 0 ||
+        choose_version(d, tree, json_object_get(deployed, s->relative), s, err) < 0)
+        return sw_err_wrap(err, "%s: %s", s->mount->place, s->relative);
+    print_source(s);
+    for (const struct project_mount *m = s->mount; m < plan->mounts + plan->n_mounts; m++) {
+        if (strcmp(m->path, s->mount->path) == 0)
+            parts_refer(m->spec, js_str(m->mount, "Target"), s->version);
     }
     return 0;
+}
+
+/* All paths are packed first, so that they are compared with the cluster in one round trip. */
+static int prepare_sources(struct deploy *d, struct project_tree *tree, const json_t *deployed,
+                           const json_t *copies, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) struct source *all = cli_alloc((tree->sources.n + 1) * sizeof(*all));
+    int r = 0;
+
+    for (size_t i = 0; i < tree->sources.n; i++) {
+        all[i].copies = copies;
+        pack_source(d, tree, deployed, tree->sources.v[i], &all[i]);
+    }
+    for (size_t i = 0; i < tree->sources.n; i++) {
+        if (r == 0)
+            r = prepare_source(d, tree, deployed, &all[i], err);
+        source_fini(&all[i]);
+    }
+    return r;
+}
+
+/* An imported volume has no record until a task has used it. */
+static char *copies_url(const struct deploy *d)
+{
+    return cli_printf("/nodes/volumes/copies?unrecorded=%s.", d->stack);
+}
+
+void project_files_prefetch(struct deploy *d)
+{
+    SW_CLEANUP(sw_free_ptr) char *url = copies_url(d);
+
+    if (js_len(d->wanted, "relative") > 0)
+        client_prefetch(d->client, url);
 }
 
 int project_files_prepare(struct deploy *d, struct sw_err *err)
@@ -404,9 +449,7 @@ int project_files_prepare(struct deploy *d, struct sw_err *err)
     SW_CLEANUP(project_plan_fini)
     struct project_plan plan = { .stack = d->stack, .dir = d->project_dir };
     SW_CLEANUP(project_tree_fini) struct project_tree tree = { .plan = &plan };
-    /* An imported volume has no record until a task has used it. */
-    SW_CLEANUP(sw_free_ptr)
-    char *url = cli_printf("/nodes/volumes/copies?unrecorded=%s.", d->stack);
+    SW_CLEANUP(sw_free_ptr) char *url = copies_url(d);
     json_auto_t *copies = NULL;
     json_auto_t *deployed = NULL;
 
@@ -435,11 +478,7 @@ int project_files_prepare(struct deploy *d, struct sw_err *err)
         if (project_nearest(&tree.sources, path) != NULL)
             strv_add(&plan.writable, path);
     }
-    for (size_t i = 0; i < tree.sources.n; i++) {
-        if (prepare_source(d, &tree, deployed, copies, tree.sources.v[i], err) < 0)
-            return err->code;
-    }
-    return 0;
+    return prepare_sources(d, &tree, deployed, copies, err);
 }
 
 void project_files_take_changes(json_t *changes, struct strv *targets)

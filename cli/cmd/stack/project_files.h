@@ -5,6 +5,8 @@
 
 #include "cli/cmd/stack/stack_deploy.h"
 
+/** project_files_prefetch() - announce the first request of project_files_prepare(). */
+void project_files_prefetch(struct deploy *d);
 /** project_files_prepare() - rewrite the relative mounts of d->wanted, fill d->parts, and print what is
  * sent and what is left out. It changes nothing in the cluster.
  * Return: 0; SW_E_UNSUPPORTED if the daemon is not swarmd; as project_archive_make(); the API's error. */

@@ -3,20 +3,39 @@
 
 #include <string.h>
 
+#include "cli/client/prefetch.h"
 #include "cli/render/escape.h"
 #include "common/rules/service/project_files.h"
+
+static char *tasks_url(const struct deploy *d)
+{
+    struct sw_buf url = SW_BUF_INIT;
+    json_auto_t *filters = NULL;
+    struct sw_err impossible;
+
+    (void)stack_filter(NULL, d->stack, &filters, &impossible);
+    sw_buf_puts(&url, "/tasks");
+    url_filters(&url, filters);
+    return cli_take(&url);
+}
+
+void project_notices_prefetch(const struct deploy *d)
+{
+    SW_CLEANUP(sw_free_ptr) char *url = tasks_url(d);
+
+    client_prefetch(d->client, url);
+}
 
 json_t *project_notices_read(const struct deploy *d)
 {
     json_t *notices = json_object();
-    json_auto_t *filters = NULL;
+    SW_CLEANUP(sw_free_ptr) char *url = tasks_url(d);
     json_auto_t *tasks = NULL;
     struct sw_err ignored;
     const json_t *task;
     size_t i;
 
-    if (stack_filter(NULL, d->stack, &filters, &ignored) < 0 ||
-        cmd_list(d->cli, "/tasks", filters, &tasks, &ignored) < 0)
+    if (cli_get(d->cli, url, &tasks, &ignored) < 0)
         return notices;
     json_array_foreach(tasks, i, task)
     {

@@ -5,6 +5,8 @@
 
 #include "cli/cmd/stack/stack_deploy.h"
 
+/** project_notices_prefetch() - announce the request of the next project_notices_read(). */
+void project_notices_prefetch(const struct deploy *d);
 /** project_notices_read() - task ID -> the notices in its status. Return: release with json_decref(). It is
  * empty after an error, because the list of problems has the same warning. */
 json_t *project_notices_read(const struct deploy *d);

@@ -5,14 +5,24 @@
 
 #include "cli/base/base64.h"
 #include "cli/base/text.h"
+#include "cli/client/digest.h"
+#include "cli/client/prefetch.h"
 #include "cli/cmd/stack/project_data.h"
+#include "cli/render/human.h"
+#include "cli/render/progress.h"
 #include "common/base/id.h"
 #include "common/base/macro.h"
+#include "common/base/time.h"
 #include "common/rules/limit.h"
 #include "common/rules/service/project_files.h"
 
 #define SECRETS    "TaskTemplate.ContainerSpec.Secrets"
 #define PART_BYTES ((size_t)SW_SECRET_BYTES_MAX - 1024)
+
+/* A smaller upload shows no progress. */
+#define PROGRESS_BYTES_MIN 1000000
+#define PROGRESS_PARTS_MIN 10
+#define PLAIN_LINE_NS      (5 * SW_NS_PER_S) /* between two lines outside a terminal */
 
 /* Return: NULL if @secret is not a part. */
 static const char *path_of(const json_t *secret)
@@ -87,7 +97,7 @@ static json_t *part_spec(const json_t *version, const struct sw_buf *tar, size_t
                      "Labels", js_get(version, "Labels"), "Data", data);
 }
 
-static bool has_labels(const json_t *version, const json_t *labels)
+static bool may_be_same(const json_t *version, const json_t *labels, const struct sw_buf *tar)
 {
     json_auto_t *a = json_deep_copy(js_get(version, "Labels"));
     json_auto_t *b = json_deep_copy(labels);
@@ -96,7 +106,69 @@ static bool has_labels(const json_t *version, const json_t *labels)
     json_object_del(b, PARTS_LABEL_NO_PRIVATE);
     json_object_del(a, PARTS_LABEL_UNTRACKED);
     json_object_del(b, PARTS_LABEL_UNTRACKED);
-    return json_equal(a, b);
+    return js_len(version, "Parts") == count_parts(tar) && json_equal(a, b);
+}
+
+/* The request that compares one part of a version with that of an archive. */
+struct comparison {
+    char *url;
+    json_t *body;
+};
+
+static struct comparison comparison_of(const struct deploy *d, const json_t *version,
+                                       const struct sw_buf *tar, size_t index)
+{
+    const size_t offset = index * PART_BYTES;
+    const char *name = js_text(json_array_get(js_get(version, "Parts"), index));
+    SW_CLEANUP(sw_free_ptr)
+    char *digest = digest_hex_of(tar->data + offset, SW_MIN(PART_BYTES, tar->len - offset));
+
+    return (struct comparison){ cli_printf("/secrets/%s/compare?digest=1",
+                                           js_str(stack_existing(d, "secrets", name), "ID")),
+                                json_pack("{s:s}", "Digest", digest) };
+}
+
+static void comparison_fini(struct comparison *c)
+{
+    sw_free(c->url);
+    json_decref(c->body);
+}
+
+void parts_prefetch(struct deploy *d, const json_t *versions, const json_t *labels,
+                    const struct sw_buf *tar)
+{
+    const json_t *version;
+    size_t i;
+
+    json_array_foreach(versions, i, version)
+    {
+        const size_t n = may_be_same(version, labels, tar) ? count_parts(tar) : 0;
+
+        for (size_t k = 0; k < n; k++) {
+            SW_CLEANUP(comparison_fini) struct comparison c = comparison_of(d, version, tar, k);
+
+            client_prefetch_request(
+                d->client,
+                &(struct prefetch_request){ .method = "POST", .path = c.url, .json = c.body });
+        }
+    }
+}
+
+static int compare_part(struct deploy *d, const json_t *version, const struct sw_buf *tar,
+                        size_t index, enum stack_content *out, struct sw_err *err)
+{
+    SW_CLEANUP(comparison_fini) struct comparison c = comparison_of(d, version, tar, index);
+    json_auto_t *answer = NULL;
+    json_auto_t *spec = NULL;
+
+    if (client_call(d->client, "POST", c.url, c.body, &answer, err) == SW_E_UNAVAILABLE)
+        return err->code;
+    if (json_is_boolean(js_get(answer, "Same"))) {
+        *out = js_bool(answer, "Same") ? STACK_CONTENT_SAME : STACK_CONTENT_CHANGED;
+        return 0;
+    }
+    spec = part_spec(version, tar, index); /* an older manager needs the content */
+    return stack_compare_content(d, "secrets", spec, out, err);
 }
 
 int parts_find(struct deploy *d, const json_t *versions, const json_t *labels,
@@ -109,12 +181,10 @@ int parts_find(struct deploy *d, const json_t *versions, const json_t *labels,
     {
         enum stack_content content = STACK_CONTENT_SAME;
 
-        if (js_len(version, "Parts") != count_parts(tar) || !has_labels(version, labels))
+        if (!may_be_same(version, labels, tar))
             continue;
         for (size_t k = 0; content == STACK_CONTENT_SAME && k < count_parts(tar); k++) {
-            json_auto_t *spec = part_spec(version, tar, k);
-
-            if (stack_compare_content(d, "secrets", spec, &content, err) < 0)
+            if (compare_part(d, version, tar, k, &content, err) < 0)
                 return err->code;
         }
         if (content == STACK_CONTENT_SAME)
@@ -162,17 +232,54 @@ void parts_refer(json_t *spec, const char *target, const json_t *version)
     }
 }
 
+struct upload {
+    struct progress progress;
+    size_t sent_bytes, total_bytes;
+    int64_t next_line_ns; /* monotonic */
+};
+
+static void upload_fini(struct upload *u)
+{
+    progress_fini(&u->progress);
+}
+
+static size_t bytes_of(const json_t *part)
+{
+    return json_string_length(js_get(part, "Data")) / 4 * 3;
+}
+
+static void show_upload(struct upload *u)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+
+    if (!u->progress.terminal && u->sent_bytes < u->total_bytes && sw_mono_ns() < u->next_line_ns)
+        return;
+    u->next_line_ns = sw_mono_ns() + PLAIN_LINE_NS;
+    human_size(&text, (double)u->sent_bytes, 3);
+    sw_buf_puts(&text, " of ");
+    human_size(&text, (double)u->total_bytes, 3);
+    progress_put(&u->progress, "Sending files", sw_buf_str(&text), 0, 0);
+}
+
 int parts_upload(struct deploy *d, struct sw_err *err)
 {
+    SW_CLEANUP(upload_fini) struct upload u = { 0 };
     const json_t *spec;
     size_t i;
 
+    json_array_foreach(d->parts, i, spec) u.total_bytes += bytes_of(spec);
+    progress_init(&u.progress, stdout,
+                  args_bool(d->args, "quiet") || (u.total_bytes < PROGRESS_BYTES_MIN &&
+                                                  json_array_size(d->parts) < PROGRESS_PARTS_MIN));
+    show_upload(&u);
     json_array_foreach(d->parts, i, spec)
     {
         if (client_call(d->client, "POST", "/secrets/create", spec, NULL, err) < 0)
             return sw_err_wrap(
                 err, "failed to send %s",
                 js_text(json_object_get(js_get(spec, "Labels"), SW_LABEL_PROJECT_PATH)));
+        u.sent_bytes += bytes_of(spec);
+        show_upload(&u);
     }
     return project_data_permit(d, err);
 }

@@ -18,6 +18,9 @@
 /** parts_deployed() - the versions that d->services have.
  * Return: for json_decref(); relative path -> list of versions, the newest first. */
 json_t *parts_deployed(const struct deploy *d);
+/** parts_prefetch() - announce the requests of parts_find() with the same arguments. */
+void parts_prefetch(struct deploy *d, const json_t *versions, const json_t *labels,
+                    const struct sw_buf *tar);
 /** parts_find() - the element of @versions that has @labels and the content @tar.
  * @out: borrowed from @versions; NULL if there is none. */
 int parts_find(struct deploy *d, const json_t *versions, const json_t *labels,

@@ -51,8 +51,9 @@ struct deploy {
     json_t *inputs;              /* what the stack is to remember; see deploy_inputs.c */
     json_t *inactive, *exposing; /* sets of full names; see struct project_options */
     json_t
-        *keep_replicas; /* the set of the services whose number of replicas the files leave open */
-    json_t *parts;      /* the secrets to create for the project's files, or NULL */
+        *keep_replicas;  /* the set of the services whose number of replicas the files leave open */
+    json_t *parts;       /* the secrets to create for the project's files, or NULL */
+    bool starts_no_task; /* stack_apply() has only repeated a revision that worked */
     struct strv inactive_writable; /* see struct project_options */
     struct strv private_files;     /* absolute; see project_inputs.h */
     struct strv files_only;        /* see struct project_plan */
@@ -155,6 +156,15 @@ bool deploy_writes_host_path(const json_t *mount);
 /** deploy_may_write_data() - whether a task of @spec can write to a volume or folder that its replacement
  * would mount too. The mounts must be final. */
 bool deploy_may_write_data(const json_t *spec);
+
+/* ---- stack_prefetch.c ------------------------------------------------------------------------ */
+
+/** stack_prefetch_lists() - announce what the checks read besides d->all. Call it after stack_open(). */
+void stack_prefetch_lists(struct deploy *d);
+/** stack_prefetch_networks() - announce the networks that d->services have and d->all lacks, for stack_diff(). */
+void stack_prefetch_networks(struct deploy *d);
+/** stack_prefetch_images() - announce the lookups of stack_pin_image(), for the new or the existing services. */
+void stack_prefetch_images(struct deploy *d, bool of_new_services);
 
 /* ---- stack_conflicts.c ----------------------------------------------------------------------- */
 

@@ -171,14 +171,12 @@ static int name_networks(struct diff *x, const json_t *stored, struct sw_err *er
     json_array_foreach(js_get(stored, "TaskTemplate.Networks"), i, attachment)
     {
         const char *id = js_str(attachment, "Target");
-        SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+        SW_CLEANUP(sw_free_ptr) char *url = service_network_url(id);
         json_auto_t *network = NULL;
 
         if (json_object_get(names, id) != NULL)
             continue;
-        url_path(&url, "/networks/", id, "");
-        url_query(&url, "scope", "swarm");
-        if (cli_get(x->d->cli, sw_buf_str(&url), &network, err) < 0)
+        if (cli_get(x->d->cli, url, &network, err) < 0)
             return err->code;
         js_put(names, id, js_str(network, "Name"));
     }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cli/base/text.h"
+#include "cli/client/prefetch.h"
 #include "cli/cmd/service/service.h"
 #include "cli/cmd/stack/build_graph.h"
 #include "cli/cmd/stack/project_files.h"
@@ -54,18 +55,26 @@ static int check_manager(struct deploy *d, struct sw_err *err)
 
 int stack_open(struct deploy *d, struct sw_err *err)
 {
+    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     int r;
 
-    if (cli_client(d->cli, &d->client, err) < 0 || check_manager(d, err) < 0)
+    if (cli_client(d->cli, &d->client, err) < 0)
         return err->code;
-    r = d->uses_leader ? cmd_get(d->cli, "/stacks/", d->stack, &d->record, err) : 0;
+    url_path(&url, "/stacks/", d->stack, "");
+    if (!d->as_docker) {
+        client_prefetch(d->client, "/info");
+        client_prefetch(d->client, sw_buf_str(&url));
+    }
+    if (check_manager(d, err) < 0)
+        return err->code;
+    r = d->uses_leader ? cli_get(d->cli, sw_buf_str(&url), &d->record, err) : 0;
     return r == SW_E_NOT_FOUND ? 0 : r;
 }
 
-/* Fills @section of d->all. The objects of the stack are also added to @own, unless that is NULL. */
-static int read_section(struct deploy *d, const char *section, json_t *own, struct sw_err *err)
+/* Fills the section of d->all for @path. The objects of the stack are also added to @own, unless that is NULL. */
+static int read_section(struct deploy *d, const char *path, json_t *own, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *path = cli_printf("/%s", section);
+    const char *section = path + 1;
     json_auto_t *list = NULL;
     json_t *object;
     size_t i;
@@ -81,6 +90,29 @@ static int read_section(struct deploy *d, const char *section, json_t *own, stru
             json_object_set(own, js_str(spec, "Name"), object);
         json_object_set(js_obj(d->all, js_is(object, "Scope", "local") ? "local" : section),
                         js_str(spec, "Name"), object);
+    }
+    return 0;
+}
+
+static int read_sections(struct deploy *d, struct sw_err *err)
+{
+    const struct {
+        const char *path;
+        bool is_needed;
+        json_t *own;
+    } lists[] = { { "/services", true, d->services },
+                  { "/networks", true, d->networks },
+                  { "/secrets", d->as_project || js_len(d->wanted, "secrets") > 0, NULL },
+                  { "/configs", js_len(d->wanted, "configs") > 0, NULL } };
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(lists); i++) {
+        if (lists[i].is_needed)
+            client_prefetch(d->client, lists[i].path);
+    }
+    stack_prefetch_lists(d);
+    for (size_t i = 0; i < SW_ARRAY_LEN(lists); i++) {
+        if (lists[i].is_needed && read_section(d, lists[i].path, lists[i].own, err) < 0)
+            return err->code;
     }
     return 0;
 }
@@ -301,14 +333,13 @@ static int check_cluster(struct deploy *d, struct sw_err *err)
 {
     SW_CLEANUP(strv_fini) struct strv warnings = { 0 };
 
-    if ((!d->as_project && stack_open(d, err) < 0) ||
-        read_section(d, "services", d->services, err) < 0 ||
-        read_section(d, "networks", d->networks, err) < 0 ||
-        ((d->as_project || js_len(d->wanted, "secrets") > 0) &&
-         read_section(d, "secrets", NULL, err) < 0) ||
-        (js_len(d->wanted, "configs") > 0 && read_section(d, "configs", NULL, err) < 0) ||
+    if ((!d->as_project && stack_open(d, err) < 0) || read_sections(d, err) < 0 ||
         (!d->uses_leader && stack_plain_check(d, err) < 0))
         return err->code;
+    if (d->as_project || d->run == stack_diff)
+        stack_prefetch_networks(d);
+    if (d->uses_leader)
+        stack_prefetch_images(d, false);
     if (d->uses_leader && d->run != stack_diff)
         d->commit = project_git_commit(d->project_dir);
     adapt_to_existing(d);

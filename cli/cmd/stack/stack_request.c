@@ -212,6 +212,7 @@ static int submit(struct deploy *d, json_t **plan, struct sw_err *err)
     SW_CLEANUP(sw_free_ptr) char *url = url_of(d, "/deploy");
     SW_CLEANUP(sw_free_ptr) char *folder = stack_folder(d->project_dir);
 
+    stack_prefetch_images(d, true);
     if (make_request(d, false, &r, err) < 0 || parts_upload(d, err) < 0)
         return err->code;
     js_set_str(r.body, "Commit", d->commit);
@@ -265,6 +266,20 @@ static void print_object(const struct deploy *d, const json_t *object, const jso
     }
 }
 
+static bool starts_no_task(const struct deploy *d, const json_t *plan)
+{
+    const json_t *service;
+    const char *name;
+
+    json_object_foreach(d->services, name, service)
+    {
+        if (stack_is_step(d, name) || js_get(service, "JobStatus") != NULL)
+            return false;
+    }
+    return js_is(d->record, "State", "done") && js_len(d->record, "Modified") == 0 &&
+           js_int(plan, "Revision") == js_int(d->record, "Revision");
+}
+
 int stack_apply(struct deploy *d, struct sw_err *err)
 {
     const bool as_in_docker = !verdict_is_requested(d->args) && args_set(d->args, "detach") &&
@@ -281,6 +296,7 @@ int stack_apply(struct deploy *d, struct sw_err *err)
     take_refusals(d, plan);
     if (stack_print_refusals(d) != 0)
         return 1;
+    d->starts_no_task = starts_no_task(d, plan);
     json_array_foreach(js_get(d->wanted, "secrets"), i, each)
     {
         if (stack_is_generated(each))

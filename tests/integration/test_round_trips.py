@@ -1,0 +1,138 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The everyday commands take as many sequential round trips for a large project as for a small one."""
+import dataclasses
+import hashlib
+import json
+import os
+import pathlib
+import re
+import socket
+import subprocess
+import tempfile
+from collections.abc import Iterator
+
+import pytest
+
+from helpers.cli import SWARM, swarm
+from helpers.lab import ApiError, Lab, make_lab
+from helpers.project_folder import write
+from helpers.slow_link import Link
+
+NODE = 2  # a follower, which forwards all requests
+IMAGES = 30
+SIZES = {"small": (3, 2), "large": (300, 8)}  # services, and how many of them have a task
+
+
+@dataclasses.dataclass
+class Result:
+    output: str
+    round_trips: int
+    sent_bytes: int
+
+
+@pytest.fixture(scope="module")
+def lab() -> Iterator[Lab]:
+    made = make_lab("trips", 2, managers=2, images=())
+    try:
+        made.images("busybox", node=NODE)
+        for i in range(IMAGES):
+            made.api("POST", f"/images/busybox:1/tag?repo=image{i}&tag=1", node=NODE)
+        yield made
+    finally:
+        made.down()
+
+
+def count(lab: Lab, folder: pathlib.Path, *args: str) -> Result:
+    def connect() -> socket.socket:
+        far = socket.socket(socket.AF_UNIX)
+        far.connect(lab.sock(NODE))
+        return far
+
+    with tempfile.TemporaryDirectory() as directory, Link() as link:
+        listener = socket.socket(socket.AF_UNIX)
+        listener.bind(f"{directory}/api")
+        listener.listen(socket.SOMAXCONN)
+        with subprocess.Popen(["sh", "-c", 'read _; exec "$@"', "-", SWARM, "-H", f"unix://{directory}/api", *args],
+                              cwd=folder, text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                              stderr=subprocess.STDOUT) as client:
+            link.client_pid = client.pid
+            link.relay(listener, connect)
+            try:
+                output = client.communicate("\n", timeout=180)[0]
+            finally:
+                client.kill()
+    # The cluster's problems, such as its even number of managers, do not matter here.
+    assert client.returncode == 0 or args == ("status",), output
+    return Result(output, link.round_trips, link.up.total_bytes)
+
+
+def service(i: int, replicas: int) -> dict[str, object]:
+    return {"image": f"image{i % IMAGES}:1", "command": ["sh", "-c", "cat /conf/text; exec sleep 100000"],
+            "stop_grace_period": "0s", "volumes": [f"./conf{i}:/conf:ro"],
+            "deploy": {"replicas": replicas, "update_config": {"monitor": "1ms"}}}
+
+
+@pytest.fixture(scope="module", params=SIZES)
+def project(request: pytest.FixtureRequest, lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
+    """A deployed project with the name of its directory. Each service mounts a path of its own."""
+    folder = tmp_path_factory.mktemp(request.param, numbered=False)
+    total, running = SIZES[request.param]
+    services = {f"s{i}": service(i, int(i < running)) for i in range(total)}
+    services["s0"]["configs"] = ["settings"]
+    services["s2"]["network_mode"] = "host"
+    for i in range(3, total):  # one network has too few addresses
+        services[f"s{i}"]["networks"] = [f"n{i % 3}"]
+    write(folder, {f"conf{i}/text": f"this is {i}\n" for i in range(total)})
+    write(folder, {"settings": "a=1\n", "compose.yaml": json.dumps(
+        {"services": services, "configs": {"settings": {"file": "settings"}},
+         "networks": {f"n{i}": {} for i in range(3)}})})
+    # Each upload is a request, and a long wait opens its stream again. The images are resolved together.
+    assert count(lab, folder, "deploy").round_trips < total + IMAGES
+    return folder
+
+
+@pytest.mark.parametrize("options", [(), ("--pull",)], ids=["plain", "pull"])
+def test_unchanged_deploy(lab: Lab, project: pathlib.Path, options: tuple[str, ...]) -> None:
+    """The ping, the record, the lists, the files and images, the dry run, the deploy, and its result."""
+    result = count(lab, project, "deploy", *options)
+    assert "No changes." in result.output and "WARNING" not in result.output
+    assert result.round_trips == 7
+
+
+def test_stack_ps(lab: Lab, project: pathlib.Path) -> None:
+    result = count(lab, project, "stack", "ps", project.name, "--format", "{{.Name}} {{.Node}}")
+    assert re.fullmatch(rf"({project.name}_s\d\.1 node\d\n){{{SIZES[project.name][1]}}}", result.output)
+    assert result.round_trips == 3
+
+
+def test_stack_logs(lab: Lab, project: pathlib.Path) -> None:
+    result = count(lab, project, "stack", "logs", project.name)
+    assert re.fullmatch(rf"({project.name}_s(\d)\.1\.\w+@node\d +\| this is \2\n)+", result.output)
+    assert result.round_trips == 5
+
+
+@pytest.mark.parametrize("command, expected", [("status", 3), ("service ls", 2)])
+def test_overview(lab: Lab, project: pathlib.Path, command: str, expected: int) -> None:
+    assert count(lab, project, *command.split()).round_trips == expected
+
+
+def test_files_are_compared_without_sending_them_and_their_upload_shows_progress(
+        lab: Lab, tmp_path: pathlib.Path) -> None:
+    content = os.urandom(3_000_000)
+    write(tmp_path, {"compose.yaml": json.dumps({"services": {"s0": service(0, 0)}}), "conf0/text": content})
+    first = swarm(lab, "deploy", "files", cwd=tmp_path, node=NODE).stdout
+    assert "Sending files: 0B of 3MB\n" in first and "Sending files: 3MB of 3MB\n" in first
+    same = count(lab, tmp_path, "deploy", "files")
+    assert "conf0: unchanged" in same.output and same.round_trips == 7 and same.sent_bytes < 100_000
+    write(tmp_path, {"conf0/text": content[:-1] + bytes([content[-1] ^ 1])})
+    changed = swarm(lab, "deploy", "--quiet", "files", cwd=tmp_path, node=NODE).stdout
+    assert "conf0: changed" in changed and "Sending files" not in changed
+
+
+def test_secret_is_compared_with_a_digest(lab: Lab) -> None:
+    swarm(lab, "secret", "create", "word", "-", stdin="right")
+    path = "/secrets/word/compare?digest=1"
+    for content, is_same in ((b"right", True), (b"wrong", False)):
+        assert lab.api("POST", path, {"Digest": hashlib.sha256(content).hexdigest()}) == {"Same": is_same}
+    with pytest.raises(ApiError, match="400: Digest must be"):
+        lab.api("POST", path, {"Digest": "00"})
