@@ -4,7 +4,7 @@
 Volumes move back and forth between two workers of a lab, whose state directories are on the same file system. The
 source's files are in the page cache. A move is timed from the request until the copy is verified, synced and in
 place. Before each move, `rsync -aHAXS` copies the same files between the same nodes over SSH with its default
-cipher, followed by `sync -f`. `sshd` is unpacked from Debian's package, not installed.
+cipher, followed by `sync -f`.
 
 For the pause, a task keeps files of 1 GiB open and changes 128 KiB in each, twice a second and when it is stopped.
 The final pass must therefore read the whole volume. The pause lasts from the task's stop signal to the start of
@@ -28,8 +28,8 @@ import time
 from typing import Callable, Iterator
 
 from engines import Swarm, emit
-from helpers.empty_machines import server_programs
 from helpers.lab import LAB, wait_for
+from sshd import Servers
 
 MIB = 1 << 20
 LARGE_MIB = int(os.environ.get("MOVE_LARGE_MIB", "1024"))
@@ -39,15 +39,6 @@ ROUNDS = int(os.environ.get("MOVE_ROUNDS", "3"))
 SOURCE, TARGET = 2, 3
 MOVES = "/nodes/volumes/moves"
 PEER = "rsync over ssh"
-
-# sshd gets a mount namespace with the user and the directory that it needs, so it is not installed on this machine.
-SSHD = """
-mount --bind passwd /etc/passwd
-mount --bind shadow /etc/shadow
-mount -t tmpfs -o mode=755 none /run
-mkdir /run/sshd
-LD_LIBRARY_PATH=$(echo "$PWD"/usr/lib/*-linux-gnu) exec "$PWD/usr/sbin/sshd" -D -e -f sshd_config
-"""
 
 # Like a database, it keeps its files open and writes to each, for the last time when it is stopped.
 WRITER = """
@@ -105,27 +96,12 @@ class Cluster(Swarm):
 @contextlib.contextmanager
 def ssh_servers(lab: Cluster) -> Iterator[str]:
     """Runs sshd on both workers, and yields the ssh command that logs in to them."""
-    with tempfile.TemporaryDirectory() as work, contextlib.ExitStack() as stack:
-        subprocess.run(["tar", "-C", work, "-xf", server_programs()], check=True, timeout=60)
-        subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", f"{work}/key"], check=True, timeout=30)
-        pathlib.Path(work, "passwd").write_text("root:*:0:0::/:/bin/sh\nsshd:*:61000:65534::/run/sshd:/bin/false\n")
-        pathlib.Path(work, "shadow").write_text("root:*:20000::::::\n")
-        helpers = [f"{option} {work}/usr/lib/openssh/{program}\n"  # since OpenSSH 9.8 and 10.0
-                   for option, program in (("SshdSessionPath", "sshd-session"), ("SshdAuthPath", "sshd-auth"))
-                   if os.path.exists(f"{work}/usr/lib/openssh/{program}")]
-        pathlib.Path(work, "sshd_config").write_text(
-            f"HostKey {work}/key\nAuthorizedKeysFile {work}/key.pub\nStrictModes no\nPidFile none\nLogLevel ERROR\n"
-            + "".join(helpers))
-        public = pathlib.Path(work, "key.pub").read_text()
-        pathlib.Path(work, "hosts").write_text("".join(f"{lab.ip(node)} {public}" for node in (SOURCE, TARGET)))
-        ssh = ["ssh", "-F", "none", "-i", f"{work}/key", "-o", f"UserKnownHostsFile={work}/hosts",
-               "-o", "BatchMode=yes"]
+    with contextlib.ExitStack() as stack:
+        servers = Servers(stack)
+        ssh = ["ssh", "-F", "none", *servers.client_options]
         for node in (SOURCE, TARGET):
             # "lab exec" would stay between this process and sshd.
-            holder = pathlib.Path(f"/run/swarm-lab/{lab.name}/{node}/holder").read_text().strip()
-            server = subprocess.Popen(["nsenter", "-t", holder, "-n", "unshare", "-m", "sh", "-ec", SSHD], cwd=work)
-            stack.callback(server.wait, 30)
-            stack.callback(server.terminate)
+            servers.start(int(pathlib.Path(f"/run/swarm-lab/{lab.name}/{node}/holder").read_text()))
             login = lab.command(node, *ssh, "-q", lab.ip(node), "true")
             wait_for("sshd", lambda: subprocess.run(login, timeout=30).returncode == 0, 20)
         yield shlex.join(ssh)
