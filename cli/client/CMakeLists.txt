@@ -1,1 +1,2 @@
-swarm_library(cli_client USES cli_spec cli_render swarm_io swarm_rules PkgConfig::CURL PkgConfig::OPENSSL)
+swarm_library(cli_client SUBDIRS concurrent
+              USES cli_spec cli_render swarm_io swarm_rules PkgConfig::CURL PkgConfig::OPENSSL)

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "cli/client/prefetch.h"
+#include "cli/client/concurrent/prefetch.h"
 #include "cli/cmd/common.h"
 #include "cli/cmd/system/context_managers.h"
 #include "common/base/macro.h"

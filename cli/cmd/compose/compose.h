@@ -7,7 +7,7 @@
 #ifndef SWARM_CLI_CMD_COMPOSE_COMPOSE_H
 #define SWARM_CLI_CMD_COMPOSE_COMPOSE_H
 
-#include "cli/client/streams.h"
+#include "cli/client/concurrent/streams.h"
 #include "cli/cmd/common.h"
 #include "cli/composefile/request.h"
 

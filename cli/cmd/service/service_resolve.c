@@ -6,7 +6,7 @@
 
 #include "cli/base/text.h"
 #include "cli/client/auth.h"
-#include "cli/client/prefetch.h"
+#include "cli/client/concurrent/prefetch.h"
 #include "cli/cmd/service/service.h"
 #include "cli/provision/skew.h"
 #include "cli/spec/imageref.h"

@@ -7,8 +7,8 @@
 
 #include <string.h>
 
+#include "cli/client/concurrent/streams.h"
 #include "cli/client/frames.h"
-#include "cli/client/streams.h"
 #include "cli/cmd/names.h"
 #include "cli/cmd/service/service.h"
 #include "cli/render/escape.h"

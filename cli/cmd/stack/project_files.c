@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "cli/base/text.h"
-#include "cli/client/prefetch.h"
+#include "cli/client/concurrent/prefetch.h"
 #include "cli/cmd/stack/project_data.h"
 #include "cli/cmd/stack/project_inputs.h"
 #include "cli/cmd/stack/project_parts.h"

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "cli/client/prefetch.h"
+#include "cli/client/concurrent/prefetch.h"
 #include "cli/render/escape.h"
 #include "common/rules/service/project_files.h"
 

@@ -5,8 +5,8 @@
 
 #include "cli/base/base64.h"
 #include "cli/base/text.h"
+#include "cli/client/concurrent/prefetch.h"
 #include "cli/client/digest.h"
-#include "cli/client/prefetch.h"
 #include "cli/cmd/stack/project_data.h"
 #include "cli/render/human.h"
 #include "cli/render/progress.h"

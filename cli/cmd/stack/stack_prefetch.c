@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
- * stack_prefetch.c - announce the requests that later steps of a deploy will make (cli/client/prefetch.h).
+ * stack_prefetch.c - announce the requests that later steps of a deploy will make (cli/client/concurrent/prefetch.h).
  *
  * A missing or needless announcement costs only time. tests/integration/test_round_trips.py counts the result. */
 #include <string.h>
 
-#include "cli/client/prefetch.h"
+#include "cli/client/concurrent/prefetch.h"
 #include "cli/cmd/service/service.h"
 #include "cli/cmd/stack/project_files.h"
 #include "cli/cmd/stack/project_notices.h"

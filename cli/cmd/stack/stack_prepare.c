@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "cli/base/text.h"
-#include "cli/client/prefetch.h"
+#include "cli/client/concurrent/prefetch.h"
 #include "cli/cmd/service/service.h"
 #include "cli/cmd/stack/build_graph.h"
 #include "cli/cmd/stack/project_files.h"

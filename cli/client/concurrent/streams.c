@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * streams.c - concurrent streaming requests on one libcurl multi handle. */
-#include "cli/client/streams.h"
+#include "cli/client/concurrent/streams.h"
 
 #include "cli/client/client_priv.h"
 

@@ -7,8 +7,8 @@
  *
  * An announced request may be sent although it is never made, and is sent again if no daemon has answered. So it
  * must change nothing. Clones, and clients with a timeout, do not use announcements. */
-#ifndef SWARM_CLI_CLIENT_PREFETCH_H
-#define SWARM_CLI_CLIENT_PREFETCH_H
+#ifndef SWARM_CLI_CLIENT_CONCURRENT_PREFETCH_H
+#define SWARM_CLI_CLIENT_CONCURRENT_PREFETCH_H
 
 #include "cli/client/client.h"
 

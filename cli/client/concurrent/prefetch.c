@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cli/client/prefetch.h"
+#include "cli/client/concurrent/prefetch.h"
 
 #include <string.h>
 #include <sys/resource.h>
 
 #include "cli/client/client_priv.h"
-#include "cli/client/streams.h"
+#include "cli/client/concurrent/streams.h"
 #include "common/base/macro.h"
 
 #define CHEAP_CONNECTIONS_MAX  400u /* a daemon accepts 1024 from all clients */

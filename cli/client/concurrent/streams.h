@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  * streams.h - a set of concurrent streaming requests that the caller polls and can add to at any
  * time. */
-#ifndef SWARM_CLI_CLIENT_STREAMS_H
-#define SWARM_CLI_CLIENT_STREAMS_H
+#ifndef SWARM_CLI_CLIENT_CONCURRENT_STREAMS_H
+#define SWARM_CLI_CLIENT_CONCURRENT_STREAMS_H
 
 #include "cli/client/client.h"
 
