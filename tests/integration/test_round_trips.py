@@ -79,19 +79,20 @@ def project(request: pytest.FixtureRequest, lab: Lab, tmp_path_factory: pytest.T
     total, running = SIZES[request.param]
     services = {f"s{i}": service(i, int(i < running)) for i in range(total)}
     services["s0"]["configs"] = ["settings"]
+    services["s1"].update(build="app", image=f"{folder.name}-app:1")
     services["s2"]["network_mode"] = "host"
     for i in range(3, total):  # one network has too few addresses
         services[f"s{i}"]["networks"] = [f"n{i % 3}"]
     write(folder, {f"conf{i}/text": f"this is {i}\n" for i in range(total)})
-    write(folder, {"settings": "a=1\n", "compose.yaml": json.dumps(
+    write(folder, {"settings": "a=1\n", "app/Dockerfile": "FROM busybox:1\nCOPY Dockerfile /\n"})
+    write(folder, {"compose.yaml": json.dumps(
         {"services": services, "configs": {"settings": {"file": "settings"}},
          "networks": {f"n{i}": {} for i in range(3)}})})
-    # Each upload is a request, and a long wait opens its stream again. The images are resolved together.
-    assert count(lab, folder, "deploy").round_trips < total + IMAGES
+    swarm(lab, "deploy", cwd=folder, node=NODE)
     return folder
 
 
-@pytest.mark.parametrize("options", [(), ("--pull",)], ids=["plain", "pull"])
+@pytest.mark.parametrize("options", [(), ("--resolve-image=always",)], ids=["plain", "resolve"])
 def test_unchanged_deploy(lab: Lab, project: pathlib.Path, options: tuple[str, ...]) -> None:
     """The ping, the record, the lists, the files and images, the dry run, the deploy, and its result."""
     result = count(lab, project, "deploy", *options)

@@ -24,6 +24,16 @@ static bool has_driver_options(const json_t *spec)
     return false;
 }
 
+/* For build_reuse(). */
+static void prefetch_local_images(struct deploy *d)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+
+    sw_buf_puts(&url, "/images/json?manifests=1");
+    url_query(&url, "filters", "{\"dangling\":{\"false\":true}}");
+    client_prefetch(d->client, sw_buf_str(&url));
+}
+
 void stack_prefetch_lists(struct deploy *d)
 {
     const json_t *spec;
@@ -34,6 +44,8 @@ void stack_prefetch_lists(struct deploy *d)
         if (has_driver_options(spec))
             client_prefetch(d->client, "/volumes");
     }
+    if (d->uses_leader && json_object_size(d->builds) > 0)
+        prefetch_local_images(d);
     if (!d->as_project)
         return;
     client_prefetch(d->client, "/nodes");
