@@ -401,7 +401,8 @@ static void begin(struct ctr *ctr, const struct image_config *image)
     sw_timer_init(&h->timeout, ctr->table->o.loop, on_timeout, h);
     h->ctr = ctr;
     h->writes_data = writes_data(ctr_spec(ctr)->container, image);
-    h->awaits_port = h->writes_data && exposes_tcp_port(image);
+    h->awaits_port =
+        exposes_tcp_port(image) || ctr_spec(ctr)->n_ports > 0 || ctr_spec(ctr)->n_mesh_ports > 0;
     /* Not after an adoption, which would probe all containers of the node at once. */
     h->wants_early = ctr->ops->may_probe_early != NULL && ctr->work == CTR_WORK_START &&
                      c.start_interval_ns == 0;
