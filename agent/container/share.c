@@ -65,7 +65,7 @@ static const struct ctr *join(const struct ctr *ctr, const char *id, not_running
         (void)sw_err_set(err, SW_E_NOT_FOUND, "No such container: %s", id);
         return NULL;
     }
-    if (of->stage != CTR_RUNNING) {
+    if (of->stage != CTR_RUNNING || container_pid(of->container) == 0) {
         (void)sw_err_set(err, SW_E_CONFLICT, "%s%s%s", message[0], of->id, message[1]);
         return NULL;
     }

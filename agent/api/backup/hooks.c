@@ -80,7 +80,7 @@ struct container *hooks_find_sandbox(const struct agent_api *a, const char *id)
 
     if (ctr != NULL)
         ctr_get_info(ctr, &info);
-    return info.stage == CTR_RUNNING ? info.container : NULL;
+    return info.stage == CTR_RUNNING && container_pid(info.container) != 0 ? info.container : NULL;
 }
 
 /* ---- one command ----------------------------------------------------------------------------- */

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "agent/api/backup/hooks.h"
 #include "agent/api/volume/users.h"
 #include "common/base/alloc.h"
 #include "common/rules/service/backup_mount.h"
@@ -75,7 +76,7 @@ static void add(const struct search *s, const struct ctr *ctr, const struct work
                          .name = info.spec->name,
                          .spec = info.spec->container,
                          .task = task,
-                         .running = info.stage == CTR_RUNNING,
+                         .running = hooks_find_sandbox(s->a, info.id) != NULL,
                          .pid = info.pid,
                          .mounts = mounts,
                          .should_run = t != NULL ? task_should_run(t) : info.restarting,
