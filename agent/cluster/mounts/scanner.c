@@ -209,16 +209,17 @@ static struct scan_job *start_job(struct scanner *s, struct place *p)
                                      .what = "examine a mount" };
     struct sw_err ignored;
 
-    *r = (struct request){ .probe = s->probe,
-                           .kind = p->kind,
-                           .p = { .path = sw_strdup(p->path),
-                                  .created_ns = p->created_ns,
-                                  .started_ns = p->started_ns,
-                                  .of_project = p->of_project,
-                                  .max_entries =
-                                      p->kind == PLACE_SLOT ? ENTRIES_MAX_SLOT : ENTRIES_MAX },
-                           .watch_fd = write_watch_dup(s->watch),
-                           .was_watched = p->watches.len > 0 && place_is_unwritten(p) };
+    *r = (struct request){
+        .probe = s->probe,
+        .kind = p->kind,
+        .p = { .path = sw_strdup(p->path),
+               .created_ns = p->created_ns,
+               .started_ns = p->started_ns,
+               .of_project = p->of_project,
+               .max_entries = p->kind == PLACE_SLOT ? ENTRIES_MAX_SLOT : ENTRIES_MAX },
+        .watch_fd = write_watch_dup(s->watch),
+        .was_watched = p->watches.len > 0 && !p->remote && place_is_unwritten(p)
+    };
     request_checksum(p, &r->p);
     if (sw_work_start(&j->work, s->loop, &ops, &ignored) < 0) {
         free_request(r);
