@@ -47,6 +47,7 @@ class Application:
     A subclass implements post(), read() and about() with requests, and query() and check_rows() with SQL."""
     name: str  # of the directory and the stack; the route is NAME.test
     source: str  # the file that has the number of the release
+    crash: tuple[str, str]  # a file, and a first line for it with which a server exits at its start
     local_port: int  # of a local run
     facts: dict  # what about() returns besides the release
     command = "swarm deploy"
@@ -55,7 +56,7 @@ class Application:
     def __init__(self, machines):
         self.machines, self.lab, self.https = machines, machines.lab, Https(machines.lab)
         self.nodes = range(1, machines.laptop)  # those that must answer
-        self.folder = pathlib.Path(machines.socket(machines.laptop)).parents[2] / "root" / self.name
+        self.folder = machines.home() / self.name
         self.release, self.written, self.passwords, self.outputs = 1, [], [], []
         shutil.copytree(PROJECTS / self.name, self.folder, ignore=shutil.ignore_patterns("__pycache__"))
         self.env = {}
@@ -163,6 +164,7 @@ class Application:
 class Blog(Application):
     """WordPress with MariaDB and nginx. A text is a comment."""
     name, source, local_port = "blog", "mu-plugins/site.php", 8001
+    crash = "nginx.conf", "no_such_directive;"
     command = "swarm deploy -f compose.yaml"
     database_ports = (3306,)
     facts = {"invoices": DUMP_ROWS}
@@ -198,6 +200,7 @@ class Blog(Application):
 class Shop(Application):
     """Django with PostgreSQL, Redis, a Celery worker and a migration. A text is an order that the worker confirms."""
     name, source, local_port = "shop", "shop/urls.py", 8002
+    crash = "shop/__init__.py", "assert 'migrate' in __import__('sys').argv, 'broken release'"
     command = "swarm deploy -f compose.yaml"
     database_ports = (5432, 6379)
     facts = {"invoices": DUMP_ROWS, "debug": False}
@@ -224,6 +227,7 @@ class Shop(Application):
 class Notes(Application):
     """A server with SQLite in WAL mode. Git tracks the database, which is in a mounted directory."""
     name, source, local_port = "notes", "app.py", 8003
+    crash = "app.py", "raise SystemExit('broken release')"
     facts = {}
 
     def prepare_files(self):

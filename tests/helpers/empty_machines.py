@@ -193,6 +193,10 @@ class Machines:
         for node in nodes:
             self.client(f'echo "{self.lab.ip(node)} $(cat /mnt/share/key.pub)" >>.ssh/known_hosts')
 
+    def home(self) -> pathlib.Path:
+        """The directory in which client() runs, as this process sees it."""
+        return pathlib.Path(self.socket(self.laptop)).parents[2] / "root"
+
     def socket(self, node):
         holder = pathlib.Path(f"/run/swarm-lab/{self.lab.name}/{node}/holder").read_text().strip()
         return f"/proc/{holder}/root/run/swarm/swarm.sock"
