@@ -9,7 +9,8 @@ foreach(t ctr adoption connect standalone restart events volumes races random)
     swarm_test_clock(test_container_${t})
 endforeach()
 target_link_libraries(test_container_adoption PRIVATE agent_upgrade)
-target_link_options(test_container_random PRIVATE -Wl,--wrap=ctr_go,--wrap=sw_random,--wrap=node_db_run)
+target_link_options(test_container_random PRIVATE -Wl,--wrap=ctr_go,--wrap=sw_random,--wrap=node_db_run
+    -Wl,--wrap=ctr_listening_query,--wrap=ctr_listening_cancel)
 
 # This test has its own container_proxy().
 swarm_test(test_container_publish SOURCES test_publish.c USES agent_container)

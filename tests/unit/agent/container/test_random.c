@@ -29,6 +29,7 @@
 #include <uv.h>
 
 #include "agent/container/ctr_priv.h"
+#include "agent/container/monitor/listening.h"
 #include "agent/container/standalone.h"
 #include "common/base/alloc.h"
 #include "common/base/parse.h"
@@ -42,6 +43,7 @@
 #define STEPS       500
 #define SLOTS       2 /* containers of each kind of owner at a time */
 #define LOOKUPS_MAX 64
+#define QUERIES_MAX 16
 
 /* A caller of ctr.h. */
 struct owner {
@@ -60,6 +62,11 @@ struct lookup {
     uv_getaddrinfo_cb cb;
 };
 
+struct ctr_listening_query {
+    void (*done)(void *arg, const struct ctr_listening *found); /* NULL: this entry is free */
+    void *arg;
+};
+
 static struct {
     uint64_t random;
     struct standalone_table *standalone;
@@ -76,6 +83,7 @@ static struct {
     struct ctr *waited_for;
     struct lookup lookups[LOOKUPS_MAX];
     unsigned n_lookups;
+    struct ctr_listening_query queries[QUERIES_MAX];
 } t;
 
 static unsigned long long seed;
@@ -131,6 +139,40 @@ void __wrap_sw_random(void *out, size_t n)
 {
     for (size_t i = 0; i < n; i++)
         ((uint8_t *)out)[i] = (uint8_t)below(256);
+}
+
+__typeof__(ctr_listening_query) __wrap_ctr_listening_query;
+__typeof__(ctr_listening_cancel) __wrap_ctr_listening_cancel;
+
+struct ctr_listening_query *
+__wrap_ctr_listening_query(const struct ctr *ctr, bool with_connections,
+                           void (*done)(void *arg, const struct ctr_listening *found), void *arg)
+{
+    struct ctr_listening_query *q = t.queries;
+
+    (void)ctr;
+    (void)with_connections;
+    while (q->done != NULL)
+        assert_true(++q < t.queries + QUERIES_MAX);
+    *q = (struct ctr_listening_query){ done, arg };
+    return q;
+}
+
+void __wrap_ctr_listening_cancel(struct ctr_listening_query *q)
+{
+    if (q != NULL)
+        q->done = NULL;
+}
+
+static void answer_queries(void)
+{
+    for (size_t i = 0; i < QUERIES_MAX; i++) {
+        const struct ctr_listening_query q = t.queries[i];
+
+        t.queries[i].done = NULL;
+        if (q.done != NULL)
+            q.done(q.arg, &(struct ctr_listening){ .ports = { 80 }, .n = below(2) });
+    }
 }
 
 /* SQLite syncs at each simulated restart, which would take most of the test's time. */
@@ -536,6 +578,12 @@ static struct world_sandbox *random_living(void)
     return n > 0 ? living[below(n)] : NULL;
 }
 
+static void start_all_late(void)
+{
+    for (size_t i = 0; i < world.n_sandboxes; i++)
+        world_start_late(&world.sandbox[i], outcome());
+}
+
 static void check_all_answered(void)
 {
     for (unsigned i = 0; i < t.n_calls; i++)
@@ -550,6 +598,8 @@ static void stop_swarmd(void)
         answer_lookup(true);
     memset(t.owner, 0, sizeof(t.owner)); /* the next swarmd removes their containers */
     check_all_answered();
+    for (size_t i = 0; i < QUERIES_MAX; i++)
+        assert_null(t.queries[i].done);
     assert_null(t.waited_for);
 }
 
@@ -606,12 +656,14 @@ static void check_step(void)
 static void settle(void)
 {
     world.is_silent = world.no_image = world.refuse_next = false;
-    for (unsigned rounds = 0, quiet = 0; quiet < 8; rounds++) {
-        bool busy = world.open != NULL || t.n_lookups > 0 || !t.adopted;
+    for (unsigned rounds = 0, quiet = 0; quiet < 8 || t.n_lookups > 0; rounds++) {
+        /* A container that joins a removed one is tried again without end, each time with a lookup. */
+        bool busy = world.open != NULL || (t.n_lookups > 0 && rounds < 100) || !t.adopted;
 
         assert_true(rounds < 200);
         while (t.n_lookups > 0)
             answer_lookup(true);
+        answer_queries();
         for (size_t i = 0; i < SLOTS; i++) {
             busy |= t.owner[i].files_pending;
             if (t.owner[i].files_pending)
@@ -747,6 +799,8 @@ static void step(void)
         world_probe(&world, (int)below(2), "output");
     else if (what < 62)
         world_answer_nth(&world, below(16), outcome());
+    else if (what < 68)
+        answer_queries();
     else if (what < 92)
         test_clock_pass(0);
     else if (what < 106)
@@ -759,8 +813,8 @@ static void step(void)
         step_task(&t.task[below(SLOTS)]);
     else if (what < 178 && b != NULL)
         world_exit_now(b, (int)below(2));
-    else if (what < 186 && b != NULL)
-        world_start_late(b, outcome());
+    else if (what < 186)
+        start_all_late();
     else if (what < 191 && t.n_lookups > 0)
         answer_lookup(!one_in(5));
     else if (what == 191 || what == 192)
