@@ -54,7 +54,9 @@ static void explain_move(const Swarm__V1__VolumeMove *move, const struct volume_
 static void explain_home(const struct volume_wait *w, const char *detail, struct sw_buf *out)
 {
     const char *name = w->need->name;
-    const bool has_several = w->need->record != NULL && volume_count_homes(w->need->record) > 1;
+    /* "--from" names a home. A copy that the task has only found is none yet. */
+    const bool has_several = w->need->home != NULL && w->need->home->n_users > 0 &&
+                             volume_count_homes(w->need->record) > 1;
     char limit[SW_DURATION_MAX];
 
     sw_buf_printf(out, "it %s on %s, which %s%s", tense(w->need->home), w->hostname, w->why,
