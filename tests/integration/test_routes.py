@@ -131,9 +131,9 @@ def test_wrong_routes_are_refused_and_others_report_their_problem(https):
     ]:
         assert warning in https.create(name, "--constraint", "node.hostname==none", *options)
         assert advice in problem(https, name, cause)
+    https.expect("f.test", 503)  # during an update, the request would wait
     assert "also for the old tasks" in update(https, "--no-resolve-image", "--image", "busybox:2",
                                               "--route-add", "f.test,port=81", "empty")
-    https.expect("f.test", 503)
     assert https.get("shop.test").text == "shop"
 
 
