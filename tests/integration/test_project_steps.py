@@ -68,7 +68,8 @@ def test_old_tasks_stop_for_a_step_and_return_with_their_files(lab, tmp_path):
 
 def test_rollback_waits_for_a_running_step_and_names_the_command_that_ends_it(lab, tmp_path):
     def advice():
-        return re.search(r'run "swarm (stop \w+)" on node', str([t["Status"].get("Err") for t in lab.tasks("hang_web")]))
+        errors = [t["Status"].get("Err") for t in lab.tasks("hang_web")]
+        return re.search(r'run "swarm (stop \w+)" on node', str(errors))
 
     services = {"migrate": service("grep -q 1 /app/code || exec sleep 1000", restart="no"),
                 "web": service(depends_on=AFTER_STEP)}

@@ -74,8 +74,7 @@ struct ctr_unsent *ctr_unsent_new(const struct ctr *ctr)
         return NULL;
     u = sw_calloc(1, sizeof(*u));
     u->loop = ctr->table->o.loop;
-    u->ns = ns;
-    ns = -1;
+    u->ns = sw_steal_fd(&ns);
     sw_timer_init(&u->poll, u->loop, on_poll, u);
     return u;
 }
