@@ -1,6 +1,6 @@
 # swarm - cluster manager. One target per folder; each names what it may use, so that an include
 # against the grain does not build (and tests/unit/test_includes.py says which line it was).
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 # Docker's clients are told another version: API_REPORTED_VERSION in agent/api/api.h.
 project(swarm VERSION 2.0.0 LANGUAGES C)
 

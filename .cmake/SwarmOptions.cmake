@@ -1,5 +1,12 @@
 # Compiler flags: warnings, hardening, sanitizers.
-set(CMAKE_C_STANDARD 11)
+set(oldest.GNU 16)
+set(oldest.Clang 19) # the first with #embed
+set(oldest.AppleClang 17)
+if(CMAKE_C_COMPILER_VERSION VERSION_LESS "${oldest.${CMAKE_C_COMPILER_ID}}")
+    message(FATAL_ERROR "swarm is written in C23 and needs GCC 16, Clang 19 or Apple Clang 17, but ${CMAKE_C_COMPILER} is "
+                        "version ${CMAKE_C_COMPILER_VERSION}: see deploy/docs/reference/install.md")
+endif()
+set(CMAKE_C_STANDARD 23)
 set(CMAKE_C_EXTENSIONS ON)
 set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
@@ -43,6 +50,8 @@ if(CMAKE_C_COMPILER_ID MATCHES "Clang")
     # macro comes from a system header, clang blames the line that uses it. gcc's check is enough.
     add_compile_options(-Wno-cast-qual)
 endif()
+# Otherwise "= { 0 }" clears only the first member of a union, and the kernel reads all of union bpf_attr or struct ifreq.
+add_compile_options($<$<C_COMPILER_ID:GNU>:-fzero-init-padding-bits=all>)
 if(SWARM_WERROR)
     add_compile_options(-Werror)
 endif()
@@ -53,10 +62,6 @@ if(SWARM_SANITIZE)
     add_link_options(-fsanitize=${SWARM_SANITIZE})
     # gcc's -Wnull-dereference and -Wmaybe-uninitialized misfire on instrumented code.
     add_compile_options(-Wno-null-dereference $<$<C_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
-    # Clang 14 compiles this check into every function, but its runtime leaves it switched off.
-    if(SWARM_SANITIZE MATCHES address AND "${CMAKE_C_COMPILER_ID} ${CMAKE_C_COMPILER_VERSION}" MATCHES "^Clang 14")
-        add_compile_options(-fsanitize-address-use-after-return=never)
-    endif()
 elseif(APPLE) # PIE and _FORTIFY_SOURCE are the default there
     add_compile_options(-fstack-protector-strong)
     add_link_options(-Wl,-dead_strip)

@@ -2,7 +2,6 @@
 #     a static library of all *.c files in the caller's directory and in SUBDIRS, compiled with
 #     ${SWARM_MODULE_OPTIONS}; SWARM_CLIENT_ONLY leaves out the files of NODE_ONLY
 # swarm_program(name SOURCES ... USES ...)
-# swarm_embed(target symbol file)   a text file of the source tree as a C string in the target
 # swarm_printed(file folder program argument...)   a program's output, installed as a file under share/
 # swarm_test(name SOURCES ... USES ...)   a cmocka program, run by ctest
 #
@@ -65,14 +64,6 @@ function(swarm_program name)
     swarm_link_map(${name})
     add_dependencies(programs ${name})
     install(TARGETS ${name} RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
-endfunction()
-
-function(swarm_embed target symbol file)
-    set(script ${CMAKE_SOURCE_DIR}/.cmake/embed.cmake)
-    set(source ${CMAKE_CURRENT_BINARY_DIR}/${symbol}.c)
-    add_custom_command(OUTPUT ${source} DEPENDS ${CMAKE_SOURCE_DIR}/${file} ${script}
-                       COMMAND ${CMAKE_COMMAND} -DIN=${CMAKE_SOURCE_DIR}/${file} -DOUT=${source} -DNAME=${symbol} -P ${script})
-    target_sources(${target} PRIVATE ${source})
 endfunction()
 
 function(swarm_printed file folder program)

@@ -5,5 +5,3 @@ swarm_library(agent_sandbox
                    PkgConfig::JANSSON Threads::Threads)
 
 # The default profiles as C strings.
-swarm_embed(agent_sandbox seccomp_default_json deploy/seccomp/default.json)
-swarm_embed(agent_sandbox apparmor_default_text deploy/apparmor/swarm-default)

@@ -18,7 +18,9 @@
 #define PARSER_MS   30000
 #define MESSAGE_MAX 159u /* bytes of its first line */
 
-extern const char apparmor_default_text[];
+static const char apparmor_default_text[] = {
+#embed "../../deploy/apparmor/swarm-default" suffix(, 0)
+};
 
 bool apparmor_is_enabled(void)
 {

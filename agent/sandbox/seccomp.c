@@ -22,6 +22,10 @@
 #include "common/base/json_limit.h"
 #include "common/base/macro.h"
 
+const char seccomp_default_json[] = {
+#embed "../../deploy/seccomp/default.json" suffix(, 0)
+};
+
 #define SECCOMP_ARGS_MAX  6
 #define SECCOMP_TESTS_MAX 64 /* conditions of one rule: several on one argument mean "or" */
 /* From 424 on all processors number system calls alike. */

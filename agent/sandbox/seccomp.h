@@ -21,6 +21,6 @@
 int seccomp_compile(const char *json, uint64_t capabilities, struct sw_buf *out, uint32_t *flags,
                     struct sw_err *err);
 
-extern const char seccomp_default_json[]; /* generated from deploy/seccomp/default.json */
+extern const char seccomp_default_json[]; /* deploy/seccomp/default.json */
 
 #endif

@@ -46,7 +46,9 @@
 #define SUDO               "env LC_ALL=C sudo -k -n "
 #define SUDO_WITH_PASSWORD "env LC_ALL=C sudo -k -S -p '' "
 
-extern const char install_script[]; /* deploy/install */
+static const char install_script[] = {
+#embed "../../deploy/install" suffix(, 0)
+};
 
 struct machine {
     char *name;

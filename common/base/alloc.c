@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <stdarg.h>
+#include <stdckdint.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -49,7 +50,7 @@ static void *zeroed(realloc_fn *hook, size_t n, size_t size)
     size_t total;
     void *p;
 
-    if (__builtin_mul_overflow(n, size, &total))
+    if (ckd_mul(&total, n, size))
         return NULL;
     if (hook == libc_allocator.realloc && total > CACHED_BYTES_MAX)
         return calloc(total, 1); /* fresh pages are zero, and stay untouched */

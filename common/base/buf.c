@@ -2,6 +2,7 @@
 #include "common/base/buf.h"
 
 #include <stdarg.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -34,7 +35,7 @@ uint8_t *sw_buf_reserve(struct sw_buf *b, size_t n)
 
     if (b->failed)
         return NULL;
-    if (__builtin_add_overflow(b->len, n, &need) || need == SIZE_MAX) {
+    if (ckd_add(&need, b->len, n) || need == SIZE_MAX) {
         b->failed = true;
         return NULL;
     }

@@ -2,6 +2,7 @@
 #include "common/base/time.h"
 
 #include <ctype.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
@@ -230,7 +231,7 @@ bool sw_timestamp_parse(const char *s, int64_t now_ns, int64_t *ns)
     if (parse_unix_time(s, ns) || sw_rfc3339_parse(s, ns))
         return true;
     if (sw_duration_parse(s, &age_ns))
-        return !__builtin_sub_overflow(now_ns, age_ns, ns);
+        return !ckd_sub(ns, now_ns, age_ns);
     for (size_t i = 0; i < sizeof(formats) / sizeof(formats[0]); i++)
         if (parse_calendar_time(s, formats[i], ns))
             return true;
@@ -275,8 +276,7 @@ static bool parse_term(const char **s, int64_t *ns)
     int64_t total;
 
     for (; isdigit((unsigned char)**s); (*s)++, digits = true)
-        if (__builtin_mul_overflow(whole, 10, &whole) ||
-            __builtin_add_overflow(whole, **s - '0', &whole))
+        if (ckd_mul(&whole, whole, 10) || ckd_add(&whole, whole, **s - '0'))
             return false;
     if (expect(s, '.')) {
         fraction_at = *s;
@@ -284,7 +284,7 @@ static bool parse_term(const char **s, int64_t *ns)
             digits = true;
     }
     unit = find_unit(*s);
-    if (!digits || unit == NULL || __builtin_mul_overflow(whole, unit->ns, &total))
+    if (!digits || unit == NULL || ckd_mul(&total, whole, unit->ns))
         return false;
     *s += strlen(unit->name);
     if (fraction_at != NULL) {
@@ -296,7 +296,7 @@ static bool parse_term(const char **s, int64_t *ns)
             rest += (*p - '0') * scale / 10;
             scale /= 10;
         }
-        if (__builtin_add_overflow(total, rest, &total))
+        if (ckd_add(&total, total, rest))
             return false;
     }
     *ns = total;
@@ -318,7 +318,7 @@ bool sw_duration_parse(const char *s, int64_t *ns)
     if (*s == '\0')
         return false;
     while (*s != '\0')
-        if (!parse_term(&s, &term) || __builtin_add_overflow(total, term, &total))
+        if (!parse_term(&s, &term) || ckd_add(&total, total, term))
             return false;
     *ns = negative ? -total : total;
     return true;

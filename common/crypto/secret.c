@@ -2,6 +2,7 @@
 #include "common/crypto/secret.h"
 
 #include <assert.h>
+#include <stdckdint.h>
 #include <string.h>
 
 #include <sodium.h>
@@ -23,7 +24,7 @@ void *sw_secret_alloc(size_t n)
     struct header *h;
     size_t total;
 
-    if (__builtin_add_overflow(n, sizeof(*h), &total))
+    if (ckd_add(&total, n, sizeof(*h)))
         return NULL;
     h = sw_try_calloc(1, total);
     if (h == NULL)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <assert.h>
 #include <errno.h>
+#include <stdckdint.h>
 #include <string.h>
 
 #include <protobuf-c/protobuf-c.h>
@@ -138,7 +139,7 @@ int rpc_stream_credit(struct sw_rpc_stream *s, uint32_t n, struct sw_err *err)
 {
     uint32_t sum;
 
-    if (__builtin_add_overflow(s->credit, n, &sum) || sum > SW_RPC_CREDIT + s->widened)
+    if (ckd_add(&sum, s->credit, n) || sum > SW_RPC_CREDIT + s->widened)
         return sw_err_set(err, SW_E_PROTOCOL, "%u bytes of credit on top of %u", n, s->credit);
     s->credit = sum;
     rpc_stream_ready(s);

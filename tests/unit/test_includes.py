@@ -334,7 +334,7 @@ class Tree(unittest.TestCase):
                                 "libarchive", "libnl-3.0"],
                                capture_output=True, text=True, check=True).stdout.split()
         # raft.h's and others' own headers are none of ours: system includes
-        command = [CC, "-std=gnu11", "-D_GNU_SOURCE", "-fsyntax-only", "-w", f"-I{TOP}",
+        command = [CC, "-std=gnu23", "-D_GNU_SOURCE", "-fsyntax-only", "-w", f"-I{TOP}",
                    f"-isystem{BUILD}/proto", *flags]
         # The build has already shown this for a header that some source file includes before anything else.
         first = {name for path in files(*CODE, ends=(".c",)) for _, _, name in itertools.islice(includes(path), 1)}

@@ -5,6 +5,7 @@
  * with the flag NFT_SET_ELEM_INTERVAL_END. An interval that includes the highest value has no end.
  * By convention, an end at zero marks the gap below the first interval. */
 #include <linux/netlink.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -247,7 +248,7 @@ static uint32_t parse_duration_ms(struct nft_parser *p)
     uint32_t unit, ms;
     uint32_t number = nft_parse_quantity(p, units, &unit);
 
-    if (__builtin_mul_overflow(number, unit, &ms))
+    if (ckd_mul(&ms, number, unit))
         nft_fail(p, "the duration is too long");
     return ms;
 }

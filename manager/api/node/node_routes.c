@@ -237,7 +237,7 @@ static bool refuse_labels(struct http_request *req, const Swarm__V1__NodeSpec *s
 
 static void update(struct http_request *req, void *arg)
 {
-    Swarm__V1__NodeSpec *spec;
+    Swarm__V1__NodeSpec *spec = NULL;
     struct view_object *o;
     struct api *a = arg;
     struct api_write *w;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/service/scheduler/nodes.h"
 
+#include <stdckdint.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -284,7 +285,7 @@ static int64_t needed(const struct nodes *t, uint32_t i, const struct spec *spec
             continue;
         if (g->count == SW_GENERIC_ALL)
             all = SW_MAX(nodes_generic_total(t, i, any), 1);
-        else if (__builtin_add_overflow(sum, is_named(g) ? 1 : SW_MAX(g->count, 0), &sum))
+        else if (ckd_add(&sum, sum, is_named(g) ? 1 : SW_MAX(g->count, 0)))
             return INT64_MAX;
     }
     return SW_MAX(sum, all);

@@ -1,11 +1,23 @@
 # The page is embedded at build time: no file is read at run time.
 set(page ${CMAKE_CURRENT_BINARY_DIR}/page.c)
 file(GLOB files CONFIGURE_DEPENDS page/*.html page/*.css page/*.js page/*.svg)
-add_custom_command(
-    OUTPUT ${page}
-    COMMAND ${CMAKE_COMMAND} -DOUT=${page} "-DFILES=${files}" -P ${CMAKE_CURRENT_SOURCE_DIR}/embed.cmake
-    DEPENDS ${files} embed.cmake
-    VERBATIM)
+block()
+    set(type.html "text/html; charset=utf-8")
+    set(type.css "text/css; charset=utf-8")
+    set(type.js "text/javascript; charset=utf-8")
+    set(type.svg "image/svg+xml")
+    set(text "/* generated */\n#include \"manager/status/visualizer/page.h\"\n")
+    set(rows "")
+    foreach(file ${files})
+        cmake_path(GET file FILENAME name)
+        cmake_path(GET file EXTENSION LAST_ONLY ending)
+        string(MAKE_C_IDENTIFIER ${name} id)
+        string(REPLACE "index.html" "" path "/${name}")
+        string(APPEND text "static const unsigned char ${id}[] = {\n#embed \"${file}\"\n};\n")
+        string(APPEND rows "{ \"${path}\", \"${type${ending}}\", ${id}, sizeof(${id}) },\n")
+    endforeach()
+    file(CONFIGURE OUTPUT ${page} CONTENT "${text}const struct page_file page_files[] = {\n${rows}{} };\n")
+endblock()
 swarm_library(manager_visualizer USES swarm_base swarm_rules swarm_log swarm_io swarm_http swarm_proto
     swarm_crypto swarm_json manager_view manager_problems manager_snapshot_policy manager_volume manager_why PkgConfig::JANSSON)
 target_sources(manager_visualizer PRIVATE ${page})

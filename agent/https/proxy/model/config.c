@@ -4,7 +4,13 @@
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 
-extern const char proxy_config_text[]; /* haproxy.cfg */
+static const char proxy_config_text[] = {
+#embed "haproxy.cfg" suffix(, 0)
+};
+
+const char proxy_actions_text[] = {
+#embed "actions.lua" suffix(, 0)
+};
 
 const char *const proxy_empty_files[PROXY_EMPTY_FILES] = {
     "certificates", "backends", "values",  "trusted", "allowed",
