@@ -26,8 +26,10 @@ LAPTOP = 3
 PROJECTS = Blog, Notes, Shop
 # Compose gives up on a database that imports its dump for long.
 PATIENT = {"healthcheck": {"retries": 100}}
-# WordPress looks up the author of each comment, and dockerd would wait 10 s for a name server that the lab lacks.
-NO_DNS = {"dns": "127.0.0.1"}
+# WordPress looks up the address of each comment's author, which is the gateway's. Without an entry in /etc/hosts,
+# that would wait 10 s for a name server that the lab lacks.
+NO_DNS = {"extra_hosts": ["visitor:172.30.0.1"]}
+NETWORKS = {"blog": {"default": {"ipam": {"config": [{"subnet": "172.30.0.0/24"}]}}}}
 OVERRIDES = {"blog": {"nginx": {"ports": ["8001:80"]}, "wordpress": NO_DNS, "db": PATIENT}, "notes": {},
              "shop": {"web": {"ports": ["8002:8000"]}, "db": PATIENT}}
 # Compose does not notice a change of mounted code. PHP reads it again by itself, but Python does not.
@@ -59,7 +61,8 @@ class ComposeHost:
 
 
 def run_with_compose(app: Any) -> Visitors:
-    (app.folder / "compose.override.yaml").write_text(json.dumps({"services": OVERRIDES[app.name]}))
+    override = {"services": OVERRIDES[app.name], "networks": NETWORKS.get(app.name, {})}
+    (app.folder / "compose.override.yaml").write_text(json.dumps(override))
     app.command = f'"$COMPOSE" up --detach --wait {UP_OPTIONS[app.name]}'
     app.deploy()
     app.set_up(local=True)
