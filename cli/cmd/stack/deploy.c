@@ -158,7 +158,7 @@ static int find_name(struct loading *l, struct sw_err *err)
     const struct compose_world world = { .getenv = lookup, .read = read_and_keep, .arg = l };
     struct composing *x = &l->project;
     SW_CLEANUP(strv_fini) struct strv files = { 0 };
-    struct project_options o = { .world = &world };
+    struct project_options o = { .world = &world, .name = "" };
 
     if (compose_find_files(x, &world, err) < 0 || choose_name(x, &world, &o.name, err) < 0)
         return err->code;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/backup/data_places/backup_choice.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "common/rules/service/backup.h"
@@ -47,6 +48,7 @@ static bool saves_path(const struct view *v, const Swarm__V1__ServiceSpec *spec,
 {
     const Swarm__V1__ContainerSpec *c = spec->task->container;
 
+    assert(path != NULL);
     for (size_t i = 0; i < c->n_mounts; i++) {
         const char *source = folder_path(spec->annotations, c->mounts[i]);
         char name[FOLDER_NAME_BYTES];
