@@ -27,7 +27,7 @@ static void outside_a_terminal_bars_are_left_out(void **state)
     progress_message(&p, "", "job complete");
     progress_message(&p, "rollback", "done");
     progress_fini(&p);
-    rewind(f);
+    assert_int_equal(fseek(f, 0, SEEK_SET), 0);
     assert_true(getdelim(&text, &n, '\0', f) > 0);
     assert_string_equal(
         text, "overall progress: 0 out of 2 tasks\n1/2:  \njob complete\nrollback: done\n");
@@ -52,7 +52,7 @@ static void outside_a_terminal_lines_may_come_once(void **state)
     progress_put(&p, "a", "x", 0, 0);
     progress_put(&p, "b", "x", 0, 0);
     progress_fini(&p);
-    rewind(f);
+    assert_int_equal(fseek(f, 0, SEEK_SET), 0);
     assert_true(getdelim(&text, &n, '\0', f) > 0);
     assert_string_equal(text, "a: x\nb: x\na: y\na: x\n");
     free(text);
@@ -74,7 +74,7 @@ static void a_terminal_rewrites_lines(void **state)
     progress_put(&p, "b", "y", 0, 0);
     progress_put(&p, "a", "z", 1, 2);
     progress_fini(&p);
-    rewind(f);
+    assert_int_equal(fseek(f, 0, SEEK_SET), 0);
     assert_true(getdelim(&text, &n, '\0', f) > 0);
     assert_string_equal(
         text,
@@ -102,7 +102,7 @@ static void line_that_has_left_the_screen_is_printed_again(void **state)
     progress_put(&p, "b", "y", 0, 0);
     progress_put(&p, "a", "y", 0, 0);
     progress_fini(&p);
-    rewind(f);
+    assert_int_equal(fseek(f, 0, SEEK_SET), 0);
     assert_true(getdelim(&text, &n, '\0', f) > 0);
     assert_string_equal(text, "\n\033[1A\033[2K\ra: x \r\033[1B"
                               "\n\033[1A\033[2K\rb: x \r\033[1B"
