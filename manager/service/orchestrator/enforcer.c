@@ -90,8 +90,10 @@ bool enforce_is_gradual(const struct svc *s, const struct entry *e)
     if (s->mode == SVC_REPLICATED && update_config(s)->parallelism != 0 &&
         s->msg->spec->replicated->replicas > update_config(s)->parallelism)
         return true;
-    /* Only a task that is stopped reports whether it has written. */
-    if ((s->mode == SVC_REPLICATED || s->mode == SVC_JOB) && may_have_local_data(e->t))
+    /* Only a task that is stopped reports whether it has written. Until it is READY, its image may have a VOLUME. */
+    if ((s->mode == SVC_REPLICATED || s->mode == SVC_JOB) &&
+        (may_have_local_data(e->t) || (e->t->desired == SWARM__V1__TASK_STATE__TASK_RUNNING &&
+                                       status_state(e->t) < SWARM__V1__TASK_STATE__TASK_READY)))
         return true;
     /* The data may be on a file server, where the replacement would be a second writer. */
     for (size_t i = 0; s->mode == SVC_REPLICATED && c != NULL && i < c->n_mounts; i++) {
