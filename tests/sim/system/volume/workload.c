@@ -483,6 +483,20 @@ static void remove_constraint(void *arg, int status, json_t *service)
     submit(arg, json_object_get(service, "Spec"), "");
 }
 
+/* A paused rollback can leave a task with the constraint of the rejected version. Any update replaces it. */
+static bool has_constraint(const struct view_service *s)
+{
+    sw_list_each(l, &s->tasks)
+    {
+        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
+
+        if (t->t->node == 0 && task_is_live(t->t) &&
+            view_task_spec(t, NULL)->placement->n_constraints > 1)
+            return true;
+    }
+    return s->s->spec->task->placement->n_constraints > 1;
+}
+
 bool volume_workload_is_unrestricted(void)
 {
     bool is_done = true;
@@ -502,7 +516,7 @@ bool volume_workload_is_unrestricted(void)
     for (struct data_service *d = services; d < services + n_services; d++) {
         const struct view_service *s = data_service_object(d);
 
-        if (s == NULL || s->s->spec->task->placement->n_constraints == 1)
+        if (s == NULL || !has_constraint(s))
             continue;
         client_call(client_any_manager(), NULL, remove_constraint, d, "GET", "/services/%s",
                     d->name);
