@@ -775,12 +775,25 @@ bool volume_answer_allows(const struct volume_answer *a, uint64_t node)
     return true;
 }
 
+/* Return: the node that is down and that @move waits for, or NULL. */
+static const struct view_node *stalled_by(const struct view *v, const Swarm__V1__VolumeMove *move)
+{
+    const struct view_node *source = view_node(v, move->source);
+    const struct view_node *target = view_node(v, move->target);
+    const struct view_node *down = source != NULL && node_is_down(source->n) ? source : target;
+
+    return moving_volume_is_active(move) && down != NULL && node_is_down(down->n) ? down : NULL;
+}
+
 void volume_answer_refuse(struct volume_answer *a, uint64_t node)
 {
+    const struct view *v = a->question.view;
+    const Swarm__V1__VolumeMove *move;
+
     each_need(n, a)
     {
-        struct volume_wait w = wait_of(SW_REASON_VOLUME_OCCUPIED, n,
-                                       view_node_name(view_node(a->question.view, node)), NULL);
+        struct volume_wait w =
+            wait_of(SW_REASON_VOLUME_OCCUPIED, n, view_node_name(view_node(v, node)), NULL);
 
         w.lacks = lacked_volume(a, n, node);
         if (w.lacks != NULL) {
@@ -791,6 +804,13 @@ void volume_answer_refuse(struct volume_answer *a, uint64_t node)
             w.reason = SW_REASON_VOLUME_NODE_REFUSES;
             w.hostname = n->home->hostname;
             w.why = "has to be left, but the services that use it have no other node in common";
+        }
+        /* See wait_for_stalled_move(), which the scheduler's own refusals do not pass. */
+        for (size_t i = 0; (move = moving_volume_at(v, i)) != NULL; i++) {
+            if (w.lacks == NULL && moving_volume_includes(move, n->name) &&
+                stalled_by(v, move) != NULL)
+                w = wait_of(SW_REASON_VOLUME_MOVE_FAILED, n, view_node_name(stalled_by(v, move)),
+                            "is down");
         }
         a->may_release = false;
         (void)wait_for(a, VOLUME_WAIT, node, w);
@@ -842,13 +862,10 @@ static void wait_for_stalled_move(const struct placement *p, const Swarm__V1__Vo
                                   const struct volume_need *n)
 {
     struct volume_answer *a = p->answer;
-    const struct view_node *source = view_node(p->view, move->source);
-    const struct view_node *target = view_node(p->view, move->target);
-    const struct view_node *down = source != NULL && node_is_down(source->n) ? source : target;
+    const struct view_node *down = stalled_by(p->view, move);
 
-    if (n == NULL || a->verdict != VOLUME_WAIT || !moving_volume_is_active(move) || down == NULL ||
-        !node_is_down(down->n) || a->wait.reason < SW_REASON_VOLUME_HELD ||
-        a->wait.reason > SW_REASON_VOLUME_OCCUPIED ||
+    if (n == NULL || a->verdict != VOLUME_WAIT || down == NULL ||
+        a->wait.reason < SW_REASON_VOLUME_HELD || a->wait.reason > SW_REASON_VOLUME_OCCUPIED ||
         !(moving_volume_includes(move, n->name) || is_companion(p, move, n)))
         return;
     a->wait = wait_of(SW_REASON_VOLUME_MOVE_FAILED, n, view_node_name(down), "is down");
