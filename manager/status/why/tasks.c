@@ -83,9 +83,10 @@ static const char *reason_of(const struct view *v, const struct view_task *t, in
         return "its node is down";
     if (s->err[0] != '\0')
         return s->err;
-    /* After a reboot, a task stays on its node and waits there for its replicated volumes. */
-    if (status_current_state(t->t) == STATE(STARTING) && s->pid == 0 &&
-        !replicated_task_node(v, t, &primary, text))
+    /* A task waits on its node for its replicated volumes: a new one as READY, and after a reboot as STARTING. */
+    if ((status_current_state(t->t) == STATE(STARTING) ||
+         (status_current_state(t->t) == STATE(READY) && t->t->desired > STATE(READY))) &&
+        s->pid == 0 && !replicated_task_node(v, t, &primary, text))
         return sw_buf_str(text);
     if (status_current_state(t->t) != STATE(RUNNING))
         return why_not_running(v, t->t, now_ns);

@@ -288,13 +288,13 @@ static void replica_that_has_succeeded_is_reported_as_completed(void **state)
                         "after a failure");
 }
 
-static const char *reason_while_starting(uint64_t service, int pid)
+static const char *reason_in(uint64_t service, Swarm__V1__TaskState state, int pid)
 {
     struct txn *x = model_begin(&m);
     Swarm__V1__Task *t = txn_edit_task(x, view_task(m.view, model_in_slot(&m, service, 1)));
 
     t->node = n[0];
-    assert_int_equal(status_write(t, TASK_STATE(STARTING), m.now_ns, "starting", ""), 0);
+    assert_int_equal(status_write(t, state, m.now_ns, "", ""), 0);
     t->status->pid = pid;
     model_commit(&m, x);
     ask(service, true);
@@ -315,8 +315,11 @@ static void starting_task_waits_for_its_replicated_volume_until_it_has_a_process
     pb_set_string(&mount->target, "/data");
     pb_add(&c->n_mounts, &c->mounts, mount);
     db = create(s);
-    assert_non_null(strstr(reason_while_starting(db, 0), "waiting for replicated volume data: "));
-    assert_string_equal(reason_while_starting(db, 42),
+    assert_non_null(
+        strstr(reason_in(db, TASK_STATE(READY), 0), "waiting for replicated volume data: "));
+    assert_non_null(
+        strstr(reason_in(db, TASK_STATE(STARTING), 0), "waiting for replicated volume data: "));
+    assert_string_equal(reason_in(db, TASK_STATE(STARTING), 42),
                         "waiting for its process or its health check");
 }
 
