@@ -319,7 +319,7 @@ static int find_base(struct stage_work *w, struct sw_err *err)
 
     if (has_own && platform_parse(&platform, st->platform, err) < 0)
         return err->code;
-    if (named == NULL && st->parent != STAGE_NONE) {
+    if (st->parent != STAGE_NONE) {
         const struct stage_work *parent = &w->b->works[st->parent];
 
         w->b->stages.expanded.line = st->line;

@@ -105,8 +105,8 @@ static int ask_for(struct stage_work *w, const char *name, struct origin *o, str
 static int find(struct stage_work *w, struct origin *o, struct sw_err *err)
 {
     struct build *b = w->b;
-    const char *named = stages_context(&b->stages, o->name);
-    size_t stage;
+    const size_t stage = stages_find(&b->stages, w->stage, o->name);
+    const char *named = stage == STAGE_NONE ? stages_context(&b->stages, o->name) : NULL;
 
     if (*o->name == '\0' && b->context_dir != NULL) {
         o->folder = sw_strdup(b->context_dir);
@@ -116,7 +116,6 @@ static int find(struct stage_work *w, struct origin *o, struct sw_err *err)
         return ask_for(w, o->name, o, err);
     if (named != NULL)
         return build_find_image(w, named, build_asked_platform(b), false, o->image, err);
-    stage = stages_find(&b->stages, w->stage, o->name);
     if (stage == STAGE_NONE)
         return build_find_image(w, o->name, build_asked_platform(b), false, o->image, err);
     if (!b->stages.v[stage].needed)

@@ -46,6 +46,11 @@ static char *dockerfile_of(const json_t *build)
     return sw_steal(path);
 }
 
+const char *build_context_image(const char *value)
+{
+    return text_prefix(value, BUILD_IMAGE_SCHEME) ? value + strlen(BUILD_IMAGE_SCHEME) : "";
+}
+
 char *build_context_ignore_file(const struct build_context *c)
 {
     SW_CLEANUP(sw_free_ptr) char *dockerfile = dockerfile_of(c->build);
@@ -253,8 +258,8 @@ static void use_source(struct pass *p, const char *name, unsigned line, bool is_
     SW_CLEANUP(strv_fini) struct strv paths = { 0 };
 
     if (context == NULL || text_prefix(context, BUILD_IMAGE_SCHEME))
-        js_put(js_obj(p->arg, "images"),
-               context != NULL ? context + strlen(BUILD_IMAGE_SCHEME) : name, place);
+        js_put(js_obj(p->arg, "images"), context != NULL ? build_context_image(context) : name,
+               place);
     else if (is_base || stages_paths(&p->file, &p->stages, name, &paths))
         use_folder(p, name, context, &paths);
 }

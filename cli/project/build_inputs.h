@@ -16,6 +16,8 @@ struct build_context {
     const char *dir;     /* absolute */
 };
 
+/** build_context_image() - the image that the @value of an additional context names; "" if none. Borrowed. */
+const char *build_context_image(const char *value);
 /** build_context_ignore_file() - the path of the .dockerignore that applies. Release with sw_free(). */
 char *build_context_ignore_file(const struct build_context *c);
 /** build_context_rules() - read that file. @out: must point to NULL, and stays so if the file cannot be read;

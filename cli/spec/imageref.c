@@ -35,12 +35,18 @@ char *imageref_familiar_name(const struct imageref *r)
     return cli_strdup(sw_image_name_familiar(full));
 }
 
-char *imageref_familiar(const struct imageref *r)
+/* @owned_name: of @r, without tag and digest. */
+static char *format_with(const struct imageref *r, char *owned_name)
 {
-    SW_CLEANUP(sw_free_ptr) char *name = imageref_familiar_name(r);
+    SW_CLEANUP(sw_free_ptr) char *name = owned_name;
 
     return cli_printf("%s%s%s%s%s", name, r->tag != NULL ? ":" : "", r->tag != NULL ? r->tag : "",
                       r->digest != NULL ? "@" : "", r->digest != NULL ? r->digest : "");
+}
+
+char *imageref_familiar(const struct imageref *r)
+{
+    return format_with(r, imageref_familiar_name(r));
 }
 
 char *imageref_tagged(const char *s)
@@ -52,6 +58,14 @@ char *imageref_tagged(const char *s)
     if (r.tag == NULL && r.digest == NULL)
         r.tag = cli_strdup("latest");
     return imageref_familiar(&r);
+}
+
+char *imageref_qualified(const char *s)
+{
+    SW_CLEANUP(imageref_fini) struct imageref r = { 0 };
+
+    return imageref_parse(s, &r) ? format_with(&r, cli_printf("%s/%s", r.domain, r.path))
+                                 : cli_strdup(s);
 }
 
 char *imageref_pinned(const char *s, const char *digest)

@@ -22,6 +22,8 @@ char *imageref_familiar_name(const struct imageref *r); /* without tag and diges
 /** imageref_tagged() - @s with ":latest" when it has neither tag nor digest, familiar form.
  * Return: NULL when @s is no image name; returned otherwise. */
 char *imageref_tagged(const char *s);
+/** imageref_qualified() - @s with its domain and whole path; as it is if it is no image name. Returned. */
+char *imageref_qualified(const char *s);
 /** imageref_pinned() - @s with @digest added; NULL when @s is no name or has a digest already. */
 char *imageref_pinned(const char *s, const char *digest);
 /** imageref_undigested() - "web:1@sha256:..." -> "web:1", anything else as it is. Returned. */

@@ -87,16 +87,29 @@ static bool same_image(const char *a, const char *b)
     return tagged_a != NULL && tagged_b != NULL && strcmp(tagged_a, tagged_b) == 0;
 }
 
-/* Other services may run the built image, or name it in FROM.
+/* @n: how many of the @contexts are from the files. */
+static bool has_context(const struct yn *contexts, size_t n, const char *image)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (same_image(contexts->items[i].key, image))
+            return true;
+    }
+    return false;
+}
+
+/* Other services may run the built image, or name it in FROM. The context has the qualified name, so that
+ * it does not replace a stage (stages_plan()).
  * @tags: the name under Compose -> the tag here. @own: that name of the service's own image. */
 static void use_built_images(struct yn *service, const char *own, json_t *tags)
 {
     struct yn *build = yn_get(service, "build");
+    const size_t n_given = yn_count(yn_get(build, "additional_contexts"));
     const char *name;
     json_t *tag;
 
     json_object_foreach(tags, name, tag)
     {
+        SW_CLEANUP(sw_free_ptr) char *qualified = imageref_qualified(name);
         SW_CLEANUP(sw_free_ptr) char *source = cli_printf("docker-image://%s", js_text(tag));
         struct yn *contexts;
 
@@ -105,8 +118,8 @@ static void use_built_images(struct yn *service, const char *own, json_t *tags)
         if (build == NULL || same_image(own, name))
             continue;
         contexts = yn_ensure(build, "additional_contexts", YN_MAP);
-        if (yn_get(contexts, name) == NULL)
-            yn_set(contexts, name, yn_string(source, build));
+        if (!has_context(contexts, n_given, name))
+            yn_set(contexts, qualified, yn_string(source, build));
     }
 }
 

@@ -94,7 +94,7 @@ static const char *familiar(const char *name, size_t *n)
     return name;
 }
 
-const char *stages_context(const struct stages *s, const char *name)
+static const char *find_context(const struct stages *s, const char *name, bool for_stage)
 {
     size_t n = strlen(name);
     const char *wanted = familiar(name, &n);
@@ -105,15 +105,20 @@ const char *stages_context(const struct stages *s, const char *name)
         const char *value = one + len + 1;
         const char *known = familiar(one, &len);
 
-        if (len == n && strncasecmp(known, wanted, n) == 0)
+        if (len == n && strncasecmp(known, wanted, n) == 0 && (!for_stage || known == one))
             return value;
     }
     return NULL;
 }
 
+const char *stages_context(const struct stages *s, const char *name)
+{
+    return find_context(s, name, false);
+}
+
 static size_t by_name(const struct stages *s, size_t before, const char *name)
 {
-    for (size_t i = stages_context(s, name) == NULL ? before : 0; i > 0; i--) {
+    for (size_t i = find_context(s, name, true) == NULL ? before : 0; i > 0; i--) {
         if (s->v[i - 1].name[0] != '\0' && strcasecmp(s->v[i - 1].name, name) == 0)
             return i - 1;
     }

@@ -35,7 +35,8 @@ struct stages {
 /**
  * stages_plan() - split a Dockerfile into stages and mark those that the target needs
  * @file:     already checked; borrowed until stages_fini(), like @contexts
- * @contexts: named contexts as "name=value"; they override stages and images of the same name
+ * @contexts: named contexts as "name=value"; they override stages and images of the same name, but
+ *            one with a name such as "docker.io/library/alpine" overrides only the image
  * @given:    "NAME=value" of each --build-arg, and of TARGETPLATFORM and the like
  * @target:   name or index of the target stage; NULL or "" for the last stage
  * @out:      must be zeroed; needs stages_fini() even after a failure
@@ -47,8 +48,8 @@ int stages_plan(const struct dockerfile *file, const struct sw_strs *contexts,
                 struct sw_err *err);
 void stages_fini(struct stages *s);
 
-/** stages_context() - look up a named context. "alpine" and "docker.io/library/alpine:latest" are
- * the same name.
+/** stages_context() - look up the named context for a @name that is not a stage. "alpine" and
+ * "docker.io/library/alpine:latest" are the same name.
  * Return: its value (borrowed), which may be ""; NULL if there is no such context. */
 const char *stages_context(const struct stages *s, const char *name);
 /** stages_find() - resolve "--from=@name" among the stages with an index below @before.

@@ -83,6 +83,21 @@ def test_stack_file_orders_its_builds_too(lab: Lab, tmp_path: Path) -> None:
         assert p.read("a", "/version") == version
 
 
+@pytest.mark.parametrize("command", [("deploy",), ("stack", "deploy", "--build", "-c", "compose.yaml")],
+                         ids=["project", "stack"])
+def test_image_of_a_service_replaces_no_stage(lab: Lab, tmp_path: Path, command: tuple[str, ...]) -> None:
+    name = f"stages{len(command)}"
+    files = {"Dockerfile": BASE, "version": "image ", "mine": "stage",
+             "own": f"FROM busybox:1 AS {name}\nCOPY mine /version\nFROM {name}\n",
+             "both": f"FROM {name}:latest AS {name}\nCOPY mine /\nFROM busybox:1\nCOPY --from={name} version mine /\n"}
+    p = Project(lab, tmp_path, name, files, own="build: {context: ., dockerfile: own}",
+                both="build: {context: ., dockerfile: both}", lib=f"build: ., image: {name}",
+                given=f"build: {{dockerfile_inline: FROM {name}, additional_contexts: {{{name}: 'service:own'}}}}")
+    swarm(lab, *command, name, cwd=tmp_path)
+    assert p.read("own", "/version") == p.read("given", "/version") == "stage"
+    assert p.read("both", "/version", "/mine") == "image stage"
+
+
 @pytest.mark.skipif(len(os.sched_getaffinity(0)) < 2, reason="a node runs one RUN for each processor")
 def test_independent_builds_run_together(lab: Lab, tmp_path: Path) -> None:
     meet = ("FROM busybox:1\nRUN --mount=type=cache,target=/met touch /met/%s; "

@@ -3,7 +3,6 @@
 
 #include <string.h>
 
-#include "cli/base/text.h"
 #include "cli/project/build_inputs.h"
 #include "cli/render/gojson.h"
 #include "cli/spec/imageref.h"
@@ -15,21 +14,11 @@ static json_t *member_for(const json_t *by_tag, const char *reference)
     return json_object_get(by_tag, tag != NULL ? tag : reference);
 }
 
-static const char *image_of_context(const char *value)
-{
-    return text_prefix(value, BUILD_IMAGE_SCHEME) ? value + strlen(BUILD_IMAGE_SCHEME) : "";
-}
-
 struct build_node *build_graph_find(const struct build_graph *g, const char *reference)
 {
     const json_t *index = member_for(g->tags, reference);
 
     return index != NULL ? &g->v[json_integer_value(index)] : NULL;
-}
-
-struct build_node *build_graph_find_context(const struct build_graph *g, const char *value)
-{
-    return build_graph_find(g, image_of_context(value));
 }
 
 void build_graph_free(struct build_graph *g)
@@ -66,7 +55,7 @@ static json_t *settings_of(const json_t *build, const json_t *uses, const json_t
     js_del(settings, "tags");
     json_object_foreach_safe(contexts, next, name, value)
     {
-        const char *image = image_of_context(js_text(value));
+        const char *image = build_context_image(js_text(value));
 
         if (uses != NULL && member_for(owners, image) != NULL &&
             json_object_get(js_get(uses, "images"), image) == NULL)

@@ -36,8 +36,6 @@ struct build_graph *build_graph_new(struct deploy *d);
 void build_graph_free(struct build_graph *g);
 /** build_graph_find() - the node that builds the image @reference. Borrowed; NULL if there is none. */
 struct build_node *build_graph_find(const struct build_graph *g, const char *reference);
-/** build_graph_find_context() - likewise, for the value of an additional context. */
-struct build_node *build_graph_find_context(const struct build_graph *g, const char *value);
 
 /** build_reuse() - give the nodes whose inputs have not changed their deployed image. Return: 0; an error of the
  * client. */

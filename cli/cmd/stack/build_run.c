@@ -2,11 +2,14 @@
  * build_run.c - run the builds of a graph, each as soon as the images that it needs exist. */
 #include <string.h>
 
+#include "cli/base/text.h"
 #include "cli/cmd/builder/build_session.h"
 #include "cli/cmd/compose/compose.h"
 #include "cli/cmd/stack/build_graph.h"
 #include "cli/project/build_inputs.h"
 #include "cli/project/path.h"
+#include "cli/spec/imageref.h"
+#include "common/rules/image_ref.h"
 
 #define RUNNING_MAX 8 /* each has two connections; the manager itself limits the RUN commands */
 
@@ -35,27 +38,52 @@ static void runs_fini(struct runs *all)
     sw_free(all->v);
 }
 
-static void pin_context(const char *name, const struct build_node *other, struct strv *words)
+static void pin_context(const struct build_graph *g, const char *name, const char *image,
+                        struct strv *words)
 {
+    const struct build_node *other = build_graph_find(g, image);
+
     if (other != NULL && *js_str(other->image, "Digest") != '\0')
         strv_take(words, cli_printf("--build-context=%s=" BUILD_IMAGE_SCHEME "%s@%s", name,
                                     other->tags.v[0], js_str(other->image, "Digest")));
 }
 
 /* A tag is not enough: another deploy may move it, this manager may have an older one, and --pull would look for it
- * in a registry. A context would also replace a stage of its name. */
+ * in a registry. A context with a qualified name does not replace a stage. */
 static void pin_needs(const struct build_graph *g, const struct build_node *n, struct strv *words)
 {
+    json_t *contexts = js_get(n->build, "build.additional_contexts");
     const char *name;
     json_t *value;
 
-    json_object_foreach(js_get(n->build, "build.additional_contexts"), name, value)
-        pin_context(name, build_graph_find_context(g, js_text(value)), words);
+    json_object_foreach(contexts, name, value)
+        pin_context(g, name, build_context_image(js_text(value)), words);
     json_object_foreach(n->needs, name, value)
     {
-        if (!js_array_has(js_get(n->uses, "stages"), name) &&
-            json_object_get(js_get(n->build, "build.additional_contexts"), name) == NULL)
-            pin_context(name, build_graph_find(g, name), words);
+        SW_CLEANUP(sw_free_ptr) char *qualified = imageref_qualified(name);
+
+        if (json_object_get(contexts, qualified) == NULL)
+            pin_context(g, qualified, name, words);
+    }
+}
+
+/* dockerd finds a context only by its familiar name, and replaces a stage of that name too. */
+static void add_familiar_contexts(const struct build_node *n, struct strv *words)
+{
+    json_t *contexts = js_get(n->build, "build.additional_contexts");
+    const char *name;
+    json_t *value;
+
+    json_object_foreach(contexts, name, value)
+    {
+        const char *familiar = sw_image_name_familiar(name);
+        SW_CLEANUP(sw_free_ptr)
+        char *stage =
+            cli_strndup(familiar, strlen(familiar) -
+                                      (text_suffix(familiar, ":latest") ? strlen(":latest") : 0));
+
+        if (familiar != name && !js_array_has(js_get(n->uses, "stages"), stage))
+            strv_take(words, cli_printf("--build-context=%s=%s", familiar, js_text(value)));
     }
 }
 
@@ -67,6 +95,8 @@ static int open_job(const struct runs *all, struct run *r, struct sw_err *err)
 
     for (size_t i = 0; i < n->tags.n; i++)
         strv_take(&words, cli_printf("--tag=%s", n->tags.v[i]));
+    if (!all->d->is_swarmd) /* first, so that the contexts of the file replace these */
+        add_familiar_contexts(n, &words);
     compose_build_options(n->build, n->service, &words);
     compose_append_option(&words, "secret", js_get(n->build, "secrets"));
     pin_needs(all->g, n, &words);

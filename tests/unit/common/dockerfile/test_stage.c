@@ -130,6 +130,17 @@ static void named_contexts_override_stages_and_images(void **state)
     assert_true(stages.v[1].needed && !stages.v[0].needed);
 }
 
+static void context_with_a_qualified_name_overrides_no_stage(void **state)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs contexts = { 0 };
+
+    (void)state;
+    sw_strs_add(&contexts, "docker.io/library/lib=other:1");
+    assert_int_equal(plan_with("FROM lib AS lib\nFROM lib\n", &contexts, NULL), 0);
+    assert_string_equal(stages_context(&stages, stages.v[0].base), "other:1");
+    assert_true(stages.v[0].parent == STAGE_NONE && stages.v[1].parent == 0);
+}
+
 static void total_expansion_is_limited(void **state)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
@@ -161,6 +172,7 @@ int main(void)
         cmocka_unit_test(number_of_stages_is_limited),
         cmocka_unit_test(total_expansion_is_limited),
         cmocka_unit_test(named_contexts_override_stages_and_images),
+        cmocka_unit_test(context_with_a_qualified_name_overrides_no_stage),
     };
 
     return cmocka_run_group_tests(tests, NULL, teardown);
