@@ -98,6 +98,24 @@ def test_image_of_a_service_replaces_no_stage(lab: Lab, tmp_path: Path, command:
     assert p.read("both", "/version", "/mine") == "image stage"
 
 
+def test_image_is_rebuilt_when_its_base_no_longer_shares_a_build(lab: Lab, tmp_path: Path) -> None:
+    files = {"one/Dockerfile": BASE, "one/version": "1", "two/Dockerfile": BASE, "two/version": "2"}
+    same = {"child": "build: {dockerfile_inline: FROM second}", "a": "build: one"}
+    p = Project(lab, tmp_path, "parted", files, **same, b="build: one, image: second")
+    assert p.built() == ["a", "child"]
+    p.describe(**same, b="build: two, image: second")
+    assert p.built() == ["b", "child"] and p.read("child", "/version") == "2"
+
+
+def test_stack_file_rebuilds_an_image_with_its_base(lab: Lab, tmp_path: Path) -> None:
+    p = Project(lab, tmp_path, "based", {"Dockerfile": BASE}, a="build: {dockerfile_inline: FROM based-b}",
+                b="build: .")
+    for version in "12":
+        write(tmp_path, {"version": version})
+        swarm(lab, "stack", "deploy", "--build", "-c", "compose.yaml", "based", cwd=tmp_path)
+        assert p.read("a", "/version") == version
+
+
 @pytest.mark.skipif(len(os.sched_getaffinity(0)) < 2, reason="a node runs one RUN for each processor")
 def test_independent_builds_run_together(lab: Lab, tmp_path: Path) -> None:
     meet = ("FROM busybox:1\nRUN --mount=type=cache,target=/met touch /met/%s; "

@@ -38,14 +38,16 @@ static void runs_fini(struct runs *all)
     sw_free(all->v);
 }
 
+/* The record of the build gets the tag @image. Another tag of the node may later belong to another build. */
 static void pin_context(const struct build_graph *g, const char *name, const char *image,
                         struct strv *words)
 {
     const struct build_node *other = build_graph_find(g, image);
+    SW_CLEANUP(sw_free_ptr) char *tag = imageref_tagged(image);
 
     if (other != NULL && *js_str(other->image, "Digest") != '\0')
-        strv_take(words, cli_printf("--build-context=%s=" BUILD_IMAGE_SCHEME "%s@%s", name,
-                                    other->tags.v[0], js_str(other->image, "Digest")));
+        strv_take(words, cli_printf("--build-context=%s=" BUILD_IMAGE_SCHEME "%s@%s", name, tag,
+                                    js_str(other->image, "Digest")));
 }
 
 /* A tag is not enough: another deploy may move it, this manager may have an older one, and --pull would look for it
