@@ -235,6 +235,14 @@ int listing_read(const char *root, const char *name, json_t *sums, struct listin
 
 /* ---- the digest of a listing ----------------------------------------------------------------- */
 
+void listing_digest_begin(struct sw_sha256 *sum, const struct strv *wanted)
+{
+    sw_sha256_init(sum);
+    for (size_t i = 0; i < wanted->n; i++)
+        sw_sha256_add(sum, wanted->v[i], strlen(wanted->v[i]) + 1);
+    sw_sha256_add(sum, "", 1);
+}
+
 void listing_digest_add(struct sw_sha256 *sum, const struct packet_stat *entry)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf sent = SW_BUF_INIT;
@@ -268,7 +276,7 @@ char *listing_digest(const char *root, const struct strv *wanted, const struct s
 
     if (listing_make(root, wanted, ignore, &paths, &ignored) < 0)
         return NULL;
-    sw_sha256_init(&sum);
+    listing_digest_begin(&sum, wanted);
     for (size_t i = 0; i < paths.n; i++) {
         if (listing_read(root, paths.v[i], sums, &e, &ignored) < 0)
             return NULL;

@@ -38,6 +38,9 @@ struct listing_entry {
 int listing_read(const char *root, const char *name, json_t *sums, struct listing_entry *out,
                  struct sw_err *err);
 
+/** listing_digest_begin() - initialize @sum with the patterns @wanted. Others may match the same entries now, and
+ * further ones later. */
+void listing_digest_begin(struct sw_sha256 *sum, const struct strv *wanted);
 /** listing_digest_add() - add to @sum what an image can keep of @entry, except its time. */
 void listing_digest_add(struct sw_sha256 *sum, const struct packet_stat *entry);
 /** listing_digest_end() - the digest in hexadecimal digits. Release with sw_free(). */

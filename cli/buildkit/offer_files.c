@@ -224,6 +224,7 @@ static int list_folder(struct sending *s, struct sw_err *err)
     read_meta(s->call, "followpaths", &wanted);
     read_meta(s->call, "include-patterns", &wanted);
     read_meta(s->call, "exclude-patterns", &excluded);
+    listing_digest_begin(&s->listing, &wanted);
     s->is_ignore_file = wanted.n == 1 && strcmp(wanted.v[0], ".dockerignore") == 0;
     for (size_t i = 0; i < excluded.n; i++)
         sw_buf_printf(&lines, "%s%s\n", *excluded.v[i] == '#' ? "/" : "", excluded.v[i]);

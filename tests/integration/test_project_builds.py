@@ -184,6 +184,16 @@ def test_files_of_an_onbuild_trigger_are_never_outdated(lab: Lab, tmp_path: Path
         assert p.read("a", "/version") == version
 
 
+def test_new_file_of_an_onbuild_trigger_causes_a_build(lab: Lab, tmp_path: Path) -> None:
+    """At first, the trigger and the Dockerfile read the same files."""
+    swarm(lab, "buildx", "build", "-t", "wildcard", "-", stdin="FROM busybox:1\nONBUILD COPY *.conf /\n")
+    p = Project(lab, tmp_path, "wild", {"Dockerfile": "FROM wildcard\nCOPY a.conf /etc/\n", "a.conf": "a"},
+                a="build: .")
+    p.deploy()
+    write(tmp_path, {"b.conf": "b"})
+    assert p.built() == ["a"] and p.read("a", "/b.conf") == "b"
+
+
 def test_download_without_a_checksum_is_repeated(lab: Lab, tmp_path: Path) -> None:
     swarm(lab, "run", "-d", "--name=files", "--network=host", "busybox:1", "httpd", "-f", "-p", "8123", "-h", "/etc")
     url = "http://127.0.0.1:8123/hosts"
