@@ -116,6 +116,16 @@ def test_stack_file_rebuilds_an_image_with_its_base(lab: Lab, tmp_path: Path) ->
         assert p.read("a", "/version") == version
 
 
+def test_build_waits_for_a_service_context_that_only_a_trigger_uses(lab: Lab, tmp_path: Path) -> None:
+    swarm(lab, "buildx", "build", "-t", "copies", "-", stdin="FROM busybox:1\nONBUILD COPY --from=lib /version /\n")
+    p = Project(lab, tmp_path, "declared", {"Dockerfile": BASE + "RUN sleep 1\n"}, b="build: .",
+                a="build: {dockerfile_inline: FROM copies, additional_contexts: {lib: 'service:b'}}")
+    for version in "12":
+        write(tmp_path, {"version": version})
+        assert p.built() == ["a", "b"] and p.read("a", "/version") == version
+    assert p.built() == []
+
+
 @pytest.mark.skipif(len(os.sched_getaffinity(0)) < 2, reason="a node runs one RUN for each processor")
 def test_independent_builds_run_together(lab: Lab, tmp_path: Path) -> None:
     meet = ("FROM busybox:1\nRUN --mount=type=cache,target=/met touch /met/%s; "

@@ -42,7 +42,7 @@ void build_graph_free(struct build_graph *g)
 
 /* ---- nodes ----------------------------------------------------------------------------------- */
 
-/* A project offers each build the images of all others as contexts. Only those that it uses count. */
+/* A project offers each build the images of all others as contexts. Only those that it uses or declares count. */
 static json_t *settings_of(const json_t *build, const json_t *uses, const json_t *owners)
 {
     json_t *settings = json_deep_copy(build);
@@ -53,12 +53,14 @@ static json_t *settings_of(const json_t *build, const json_t *uses, const json_t
 
     js_del(settings, "image");
     js_del(settings, "tags");
+    js_del(settings, "needs");
     json_object_foreach_safe(contexts, next, name, value)
     {
         const char *image = build_context_image(js_text(value));
 
         if (uses != NULL && member_for(owners, image) != NULL &&
-            json_object_get(js_get(uses, "images"), image) == NULL)
+            json_object_get(js_get(uses, "images"), image) == NULL &&
+            json_object_get(js_get(build, "needs"), image) == NULL)
             json_object_del(contexts, name);
     }
     return settings;
@@ -98,12 +100,12 @@ static void add_build(struct build_graph *g, const char *service, json_t *build,
 /* ---- edges ----------------------------------------------------------------------------------- */
 
 /* A Dockerfile that names its own tag means the image that had the tag before. */
-static void add_needs(const struct build_graph *g, struct build_node *n)
+static void add_needs(const struct build_graph *g, struct build_node *n, json_t *images)
 {
     const char *image;
     json_t *place;
 
-    json_object_foreach(js_get(n->uses, "images"), image, place)
+    json_object_foreach(images, image, place)
     {
         const struct build_node *other = build_graph_find(g, image);
 
@@ -181,8 +183,11 @@ struct build_graph *build_graph_new(struct deploy *d)
         json_array_foreach(js_get(build, "tags"), i, tag) js_put(owners, js_text(tag), service);
     }
     json_object_foreach(d->builds, service, build) add_build(g, service, build, owners, known);
-    for (i = 0; i < g->n; i++)
-        add_needs(g, &g->v[i]);
+    for (struct build_node *n = g->v; n < g->v + g->n; n++) {
+        /* A remote Dockerfile or an ONBUILD trigger may use a "service:" context. */
+        add_needs(g, n, js_get(n->build, "needs"));
+        add_needs(g, n, js_get(n->uses, "images"));
+    }
     refuse_cycle(d, g);
     return g;
 }

@@ -14,7 +14,7 @@ struct build_node {
     struct strv tags;    /* of all those services */
     json_t *uses;        /* of build_uses(), or NULL */
     json_t *settings;    /* @build without what cannot affect the image */
-    json_t *needs;       /* a tag of another node -> where the Dockerfile uses it */
+    json_t *needs;       /* a tag of another node -> where it is named */
 
     /* Of build_reuse(). */
     json_t *files; /* the digests that solve_request.sent may have */

@@ -148,18 +148,20 @@ static bool is_ready(const struct build_graph *g, const struct build_node *n)
         if (build_graph_find(g, image)->image == NULL)
             return false;
     }
-    return n->uses != NULL;
+    return true;
 }
 
-/* What a remote Dockerfile needs is not known, so it is built alone, when no other build can run. */
+/* What else a remote Dockerfile needs is not known, so it is built alone, when no other build can run. */
 static struct run *next_run(const struct runs *all, bool is_idle)
 {
     struct run *unknown = NULL;
 
     for (struct run *r = all->v; r < all->v + all->n; r++) {
-        if (!r->started && is_ready(all->g, r->node))
+        if (r->started || !is_ready(all->g, r->node))
+            continue;
+        if (r->node->uses != NULL)
             return r;
-        if (!r->started && r->node->uses == NULL && unknown == NULL)
+        if (unknown == NULL)
             unknown = r;
     }
     return is_idle ? unknown : NULL;

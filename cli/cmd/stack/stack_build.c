@@ -59,10 +59,12 @@ static int add_secret(const struct compose *c, const struct compose_world *w,
     return 0;
 }
 
-/* Replaces each "service:NAME" among the @contexts of @service by the image of that service. */
+/* Replaces each "service:NAME" among the contexts of @build by the image of that service, and adds that to its
+ * "needs". */
 static void resolve_services(struct deploy *d, const struct compose *c, const struct yn *service,
-                             json_t *contexts)
+                             json_t *build)
 {
+    json_t *contexts = js_get(build, "build.additional_contexts");
     const struct yn *services = yn_get(c->root, "services");
     const char *name;
     json_t *value;
@@ -90,6 +92,7 @@ static void resolve_services(struct deploy *d, const struct compose *c, const st
                          place, key);
         image = cli_printf(BUILD_IMAGE_SCHEME "%s", yn_text(yn_get(other, "image")));
         (void)json_string_set(value, image);
+        js_put(js_obj(build, "needs"), build_context_image(image), place);
     }
 }
 
@@ -149,7 +152,7 @@ int stack_read_builds(struct deploy *d, const struct compose *c, struct stack_fi
         json_object_set_new(d->builds, name, build);
         if (read_build(c, files, service, build, err) < 0)
             return err->code;
-        resolve_services(d, c, service, js_get(build, "build.additional_contexts"));
+        resolve_services(d, c, service, build);
         json_object_set_new(d->built, js_text(json_array_get(js_get(build, "tags"), 0)),
                             json_null());
     }
