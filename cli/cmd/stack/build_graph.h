@@ -40,6 +40,8 @@ struct build_node *build_graph_find(const struct build_graph *g, const char *ref
 /** build_reuse() - give the nodes whose inputs have not changed their deployed image. Return: 0; an error of the
  * client. */
 int build_reuse(struct deploy *d, struct build_graph *g, struct sw_err *err);
+/** build_reuse_prefetch() - announce the first request of build_reuse(). */
+void build_reuse_prefetch(struct deploy *d);
 /** build_record() - set "Record" in the @report of swarmd, unless the build had inputs that the key of @n does
  * not cover. @sent: of its solve_request. */
 void build_record(const struct build_graph *g, const struct build_node *n, json_t *sent,

@@ -11,6 +11,7 @@
 
 #include "cli/base/text.h"
 #include "cli/buildkit/listing.h"
+#include "cli/client/concurrent/prefetch.h"
 #include "cli/client/digest.h"
 #include "cli/cmd/stack/build_graph.h"
 #include "cli/project/build_inputs.h"
@@ -113,17 +114,24 @@ static json_t *describe(const char *digest, const json_t *platform)
     return json_pack("{s:s, s:o*}", "Digest", digest, "Platform", json_deep_copy(platform));
 }
 
+static char *local_images_url(void)
+{
+    struct sw_buf url = SW_BUF_INIT;
+
+    sw_buf_puts(&url, "/images/json?manifests=1");
+    url_query(&url, "filters", "{\"dangling\":{\"false\":true}}");
+    return cli_take(&url);
+}
+
 /* @images: tag -> image. */
 static int read_local(struct deploy *d, json_t *images, struct sw_err *err)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+    SW_CLEANUP(sw_free_ptr) char *url = local_images_url();
     json_auto_t *list = NULL;
     const json_t *each, *tag;
     size_t i, k;
 
-    sw_buf_puts(&url, "/images/json?manifests=1");
-    url_query(&url, "filters", "{\"dangling\":{\"false\":true}}");
-    if (cli_get(d->cli, sw_buf_str(&url), &list, err) < 0)
+    if (cli_get(d->cli, url, &list, err) < 0)
         return err->code;
     json_array_foreach(list, i, each)
     {
@@ -235,12 +243,28 @@ static bool is_current(const struct build_graph *g, const struct build_node *n,
     return true;
 }
 
+/* As "docker", a diff uses the leader, but the deploy does not. */
+static bool may_reuse(const struct deploy *d)
+{
+    return d->uses_leader && !d->as_docker && json_object_size(d->builds) > 0;
+}
+
+void build_reuse_prefetch(struct deploy *d)
+{
+    SW_CLEANUP(sw_free_ptr) char *url = local_images_url();
+
+    if (may_reuse(d))
+        client_prefetch(d->client, url);
+}
+
 int build_reuse(struct deploy *d, struct build_graph *g, struct sw_err *err)
 {
     const bool is_forced = args_bool(d->args, "pull") || args_bool(d->args, "no-cache");
     json_auto_t *images = json_object();
     bool is_open = false;
 
+    if (!may_reuse(d))
+        return 0;
     for (struct build_node *n = g->v; n < g->v + g->n; n++) {
         set_key(g, n);
         n->image = is_forced ? NULL : recorded_image(d, n);

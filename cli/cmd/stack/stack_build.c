@@ -194,7 +194,7 @@ int stack_build(struct deploy *d, struct sw_err *err)
 
     if (g == NULL)
         return 0;
-    if (d->uses_leader && build_reuse(d, g, err) < 0)
+    if (build_reuse(d, g, err) < 0)
         return err->code;
     for (const struct build_node *n = g->v; n < g->v + g->n; n++) {
         SW_CLEANUP(sw_free_ptr) char *tags = strv_join(&n->tags, ", ");
@@ -291,25 +291,76 @@ static void set_record(const struct deploy *d, json_t *spec, const json_t *old, 
         json_object_del(js_get(spec, "Labels"), SW_LABEL_BUILD);
 }
 
-void stack_pin_image(struct deploy *d, json_t *spec)
+/* Return: the image of @spec in the files, with a tag. Release with sw_free(). */
+static char *wanted_image(const json_t *spec)
 {
-    const char *name = js_str(spec, "Name");
-    const json_t *old = js_get(json_object_get(d->services, name), "Spec");
+    char *tagged = imageref_tagged(image_in_file(spec));
+
+    return tagged != NULL ? tagged : cli_strdup(image_in_file(spec));
+}
+
+static const json_t *stored_spec(const struct deploy *d, const json_t *spec)
+{
+    return js_get(json_object_get(d->services, js_str(spec, "Name")), "Spec");
+}
+
+enum pin { PIN_BUILT, PIN_DEPLOYED, PIN_RESOLVED, PIN_NONE };
+
+/* @image: of wanted_image(). */
+static enum pin choose_pin(const struct deploy *d, const json_t *spec, const char *image)
+{
+    const json_t *old = stored_spec(d, spec);
     const char *how =
         args_set(d->args, "resolve-image") ? args_str(d->args, "resolve-image") : "always";
-    SW_CLEANUP(sw_free_ptr) char *tagged = imageref_tagged(image_in_file(spec));
-    const char *image = tagged != NULL ? tagged : image_in_file(spec);
 
-    if (strcmp(how, "changed") == 0 && js_array_has(js_get(d->wanted, "always_pulled"), name))
+    if (strcmp(how, "changed") == 0 &&
+        js_array_has(js_get(d->wanted, "always_pulled"), js_str(spec, "Name")))
         how = "always";
     if (json_object_get(d->built, image) != NULL)
-        pin_built(spec, old, image, json_object_get(d->built, image));
-    else if (old != NULL && strcmp(image_in_file(old), image_in_file(spec)) == 0 &&
-             strcmp(how, "always") != 0 && (!d->as_project || still_has_image(old, image)))
-        copy_image(spec, old, d->as_project); /* the pinned one stays, or tasks would restart */
-    else if (strcmp(how, "never") != 0)
+        return PIN_BUILT;
+    if (old != NULL && strcmp(image_in_file(old), image_in_file(spec)) == 0 &&
+        strcmp(how, "always") != 0 && (!d->as_project || still_has_image(old, image)))
+        return PIN_DEPLOYED; /* or tasks would restart */
+    return strcmp(how, "never") != 0 ? PIN_RESOLVED : PIN_NONE;
+}
+
+void stack_pin_image(struct deploy *d, json_t *spec)
+{
+    SW_CLEANUP(sw_free_ptr) char *image = wanted_image(spec);
+    const json_t *old = stored_spec(d, spec);
+    const json_t *built = json_object_get(d->built, image);
+
+    switch (choose_pin(d, spec, image)) {
+    case PIN_BUILT:
+        pin_built(spec, old, image, built);
+        break;
+    case PIN_DEPLOYED:
+        copy_image(spec, old, d->as_project);
+        break;
+    case PIN_RESOLVED:
         pin_resolved(d, spec, image);
-    else
+        break;
+    case PIN_NONE:
         js_set_str(spec, IMAGE, image);
-    set_record(d, spec, old, json_object_get(d->built, image));
+        break;
+    }
+    set_record(d, spec, old, built);
+}
+
+void stack_prefetch_images(struct deploy *d, bool of_new_services)
+{
+    json_auto_t *seen = json_copy(d->resolved);
+    const json_t *spec;
+    size_t i;
+
+    json_array_foreach(js_get(d->wanted, "services"), i, spec)
+    {
+        SW_CLEANUP(sw_free_ptr) char *image = imageref_tagged(image_in_file(spec));
+
+        if (image == NULL || (stored_spec(d, spec) == NULL) != of_new_services ||
+            json_object_get(seen, image) != NULL || choose_pin(d, spec, image) != PIN_RESOLVED)
+            continue;
+        json_object_set_new(seen, image, json_true());
+        service_prefetch_image(d->client, image, args_bool(d->args, "with-registry-auth"));
+    }
 }

@@ -163,8 +163,6 @@ bool deploy_may_write_data(const json_t *spec);
 void stack_prefetch_lists(struct deploy *d);
 /** stack_prefetch_networks() - announce the networks that d->services have and d->all lacks, for stack_diff(). */
 void stack_prefetch_networks(struct deploy *d);
-/** stack_prefetch_images() - announce the lookups of stack_pin_image(), for the new or the existing services. */
-void stack_prefetch_images(struct deploy *d, bool of_new_services);
 
 /* ---- stack_conflicts.c ----------------------------------------------------------------------- */
 
@@ -211,5 +209,7 @@ int stack_build(struct deploy *d, struct sw_err *err);
 /** stack_pin_image() - set the image of @spec as --build and --resolve-image say. Before stack_build(), a
  * built image is taken to be the deployed one. It may be called again. */
 void stack_pin_image(struct deploy *d, json_t *spec);
+/** stack_prefetch_images() - announce the lookups of stack_pin_image(), for the new or the existing services. */
+void stack_prefetch_images(struct deploy *d, bool of_new_services);
 
 #endif
