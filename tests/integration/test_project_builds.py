@@ -185,6 +185,19 @@ def test_only_a_change_of_the_inputs_causes_a_build(lab: Lab, tmp_path: Path) ->
     assert p.built() == ["db"]
 
 
+def test_dry_run_lists_only_the_builds_that_would_run(lab: Lab, tmp_path: Path) -> None:
+    def listed(*options: str) -> list[str]:
+        return sorted(re.findall(r"^build +image dry-(\w+)", p.deploy("--dry-run", *options), re.M))
+
+    p = Project(lab, tmp_path, "dry", {"Dockerfile": BASE, "version": "1"}, a="build: .",
+                b="build: {dockerfile_inline: FROM dry-a}", c="build: {dockerfile_inline: 'FROM busybox:1'}")
+    assert listed() == p.built() == ["a", "b", "c"]
+    assert listed() == [] and "No changes." in p.deploy("--dry-run")
+    assert listed("--no-cache") == ["a", "b", "c"]
+    write(tmp_path, {"version": "2"})
+    assert listed() == p.built() == ["a", "b"]
+
+
 def test_files_of_an_onbuild_trigger_are_never_outdated(lab: Lab, tmp_path: Path) -> None:
     swarm(lab, "buildx", "build", "-t", "triggers", "-", stdin="FROM busybox:1\nONBUILD COPY version /\n")
     p = Project(lab, tmp_path, "onbuild", {"Dockerfile": "FROM triggers\n"}, a="build: .")

@@ -187,6 +187,33 @@ static int complete_image(struct deploy *d, const struct build_node *n, json_t *
                       n->tags.v[0]);
 }
 
+static void fill_built(struct deploy *d)
+{
+    const json_t *image;
+    const char *tag;
+
+    json_object_foreach(d->built, tag, image)
+    {
+        const struct build_node *n = build_graph_find(d->graph, tag);
+
+        if (n->image != NULL)
+            json_object_set(d->built, tag, n->image);
+    }
+}
+
+int stack_keep_images(struct deploy *d, struct sw_err *err)
+{
+    if (build_reuse(d, d->graph, err) < 0)
+        return err->code;
+    fill_built(d);
+    return 0;
+}
+
+bool stack_must_build(const struct deploy *d, const json_t *build)
+{
+    return build_graph_find(d->graph, js_str(build, "image"))->image == NULL;
+}
+
 int stack_build(struct deploy *d, struct sw_err *err)
 {
     struct build_graph *g = d->graph;
@@ -209,11 +236,8 @@ int stack_build(struct deploy *d, struct sw_err *err)
     for (const struct build_node *n = g->v; n < g->v + g->n; n++) {
         if (js_get(n->image, "Digest") == NULL && complete_image(d, n, &list, err) < 0)
             return err->code;
-        for (size_t i = 0; i < n->tags.n; i++) {
-            if (json_object_get(d->built, n->tags.v[i]) != NULL)
-                json_object_set(d->built, n->tags.v[i], n->image);
-        }
     }
+    fill_built(d);
     return 0;
 }
 

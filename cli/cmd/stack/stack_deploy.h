@@ -204,6 +204,10 @@ void stack_name_built_images(const struct deploy *d, struct compose *c);
 /** stack_read_builds() - fill d->builds and d->graph. Return: 0; SW_E_INVALID. */
 int stack_read_builds(struct deploy *d, const struct compose *c, struct stack_files *files,
                       struct sw_err *err);
+/** stack_keep_images() - for a diff: fill d->built with the images that stack_build() would keep. */
+int stack_keep_images(struct deploy *d, struct sw_err *err);
+/** stack_must_build() - whether the element @build of d->builds has no image yet. */
+bool stack_must_build(const struct deploy *d, const json_t *build);
 /** stack_build() - build the images of d->builds on the manager, or keep the deployed ones, and fill d->built. */
 int stack_build(struct deploy *d, struct sw_err *err);
 /** stack_pin_image() - set the image of @spec as --build and --resolve-image say. Before stack_build(), a

@@ -294,10 +294,12 @@ static int diff_objects(struct diff *x, struct sw_err *err)
 
     json_object_foreach(js_get(d->all, "networks"), name, each)
         js_put(js_obj(x->cluster, "Networks"), js_str(each, "Id"), name);
+    if (!x->is_applied && stack_keep_images(d, err) < 0)
+        return err->code;
     json_object_foreach(d->builds, name, each)
     {
-        if (x->is_applied)
-            break;
+        if (!stack_must_build(d, each))
+            continue;
         printf("build   image %s\n        service %s restarts if the image changes\n",
                js_str(each, "image"), name);
         x->uncertain = true;
