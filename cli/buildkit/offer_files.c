@@ -82,6 +82,7 @@ static void note_sent(struct sending *s)
 static int list_next(struct sending *s, struct sw_err *err)
 {
     struct listing_entry e;
+    uint8_t sum[SW_SHA256_BYTES];
     size_t id = s->listed++;
     SW_CLEANUP(sw_buf_fini) struct sw_buf entry = SW_BUF_INIT;
     SW_CLEANUP(sw_buf_fini) struct sw_buf m = SW_BUF_INIT;
@@ -91,15 +92,21 @@ static int list_next(struct sending *s, struct sw_err *err)
         send_packet(s, PACKET_STAT, 0, NULL, 0);
         return 0;
     }
-    if (s->root == NULL)
+    if (s->root == NULL) {
+        const struct sw_buf *text = text_of(s, id);
+
+        sw_sha256(sw_buf_str(text), text->len, sum);
         e.stat = (struct packet_stat){ .path = s->paths.v[id],
                                        .path_len = strlen(s->paths.v[id]),
                                        .mode = S_IFREG | 0644,
-                                       .size = text_of(s, id)->len,
-                                       .mtime_ns = sw_now_ns() };
-    else if (listing_read(s->root, s->paths.v[id], s->offer->request->sums, &e, err) < 0)
-        return err->code;
-    s->sums[id] = e.stat.sum;
+                                       .size = text->len,
+                                       .mtime_ns = sw_now_ns(),
+                                       .sum = sum };
+    } else {
+        if (listing_read(s->root, s->paths.v[id], s->offer->request->sums, &e, err) < 0)
+            return err->code;
+        s->sums[id] = e.stat.sum;
+    }
     listing_digest_add(&s->listing, &e.stat);
     packet_put_stat(&entry, &e.stat);
     field_put(&m, 2, entry.data, entry.len);

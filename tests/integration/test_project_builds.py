@@ -225,6 +225,21 @@ def test_download_without_a_checksum_is_repeated(lab: Lab, tmp_path: Path) -> No
     assert p.built() == p.built() == ["a"]
 
 
+def test_changed_file_takes_two_transfers(lab: Lab, tmp_path: Path) -> None:
+    """One for the Dockerfile with the ignore file, of which only the list is sent, and one for the context."""
+    files = {"Dockerfile": "FROM busybox:1\nCOPY . /app\n" + "# comment\n" * 500, ".dockerignore": "hidden\n",
+             "hidden": "", "code": "1"}
+    p = Project(lab, tmp_path, "transfers", files, a="build: .")
+    assert re.search(r"transferring dockerfile: \S+kB done", p.deploy())
+    write(tmp_path, {"code": "2"})
+    said = p.deploy()
+    assert re.search(r"transferring dockerfile: \d+B done", said) and "load .dockerignore" not in said
+    assert swarm(lab, "run", "--rm", "--network=none", p.image("a"), "ls", "/app").stdout.split() == [
+        "Dockerfile", "code", "compose.yaml"]
+    write(tmp_path, {".dockerignore": "hidden\u00a0\n"})
+    assert " .dockerignore: " in p.deploy(fails=True)
+
+
 def test_clone_sends_only_missing_content(lab: Lab, tmp_path: Path) -> None:
     files = {"Dockerfile": "FROM busybox:1\nARG A\nCOPY . /app\n", "large": os.urandom(2 << 20), "small": "1"}
     p = Project(lab, tmp_path / "first", "clone", files, a="build: {args: [A=1]}", b="build: {args: [A=2]}")

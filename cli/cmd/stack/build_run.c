@@ -9,6 +9,8 @@
 #include "cli/project/build_inputs.h"
 #include "cli/project/path.h"
 #include "cli/spec/imageref.h"
+#include "common/dockerfile/dockerfile.h"
+#include "common/io/file.h"
 #include "common/rules/image_ref.h"
 
 #define RUNNING_MAX 8 /* each has two connections; the manager itself limits the RUN commands */
@@ -116,6 +118,21 @@ static int open_job(const struct runs *all, struct run *r, struct sw_err *err)
                           json_string_value(js_get(n->build, "build.dockerfile_inline")), err);
 }
 
+/* As the Dockerfile's own ignore file, that of the context needs no transfer of its own. If it is invalid, the daemon
+ * requests it, and reports that. */
+static void attach_ignore_file(const struct build_node *n, struct solve_request *o)
+{
+    const struct build_context c = { js_get(n->build, "build"), "",
+                                     js_str(n->build, "build.context") };
+    SW_CLEANUP(sw_free_ptr) char *path = build_context_ignore_file(&c);
+    struct sw_ignore *rules = NULL;
+    struct sw_err ignored;
+
+    o->has_ignore = build_context_rules(&c, &rules, &ignored) == 0 &&
+                    sw_file_read(path, DOCKERFILE_MAX, &o->ignore, &ignored) >= 0;
+    sw_ignore_free(rules);
+}
+
 static int start(struct runs *all, struct run *r, struct sw_err *err)
 {
     const struct deploy *d = all->d;
@@ -125,6 +142,8 @@ static int start(struct runs *all, struct run *r, struct sw_err *err)
     r->started = true;
     if (open_job(all, r, err) < 0)
         return err->code;
+    if (*context == '/' && !o->has_ignore)
+        attach_ignore_file(r->node, o);
     /* Where content decides, a checkout on any machine can use the files that the manager has. */
     if (d->uses_leader && *context == '/') {
         SW_CLEANUP(sw_free_ptr) char *relative = project_relative(d->project_dir, context);
