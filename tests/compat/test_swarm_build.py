@@ -16,6 +16,7 @@ from helpers.cli import SWARM
 from helpers.guarded_registry import guarded
 from helpers.lab import make_lab, wait_for
 from helpers.mock_registry import Odd, basic
+from helpers.shared_libraries import shared_libraries
 from helpers.swarm_cli import User
 
 HELPER = """#!/bin/sh
@@ -92,7 +93,7 @@ def test_secrets_are_in_no_layer(swarm):
 
 def test_run_step_reaches_the_ssh_agent(swarm):
     ssh_add = shutil.which("ssh-add")
-    for path in [ssh_add, *re.findall(r"/\S+", swarm(ssh_add, program=["ldd"]).stdout)]:
+    for path in [ssh_add, *shared_libraries(ssh_add)]:
         (swarm.folder / ("root" + path)).parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(path, swarm.folder / ("root" + path))
     swarm("-q", "-t", "ed25519", "-N", "", "-f", "key", program=["ssh-keygen"])

@@ -2,12 +2,12 @@
 """Builds test images from busybox and a few extra files."""
 import io
 import os
-import re
 import shutil
 import subprocess
 import tarfile
 
 from helpers.own_names import own_folder
+from helpers.shared_libraries import shared_libraries
 
 USERS = {"etc/passwd": "root:x:0:0:root:/root:/bin/sh\nnobody:x:65534:65534:nobody:/nonexistent:/bin/sh\n",
          "etc/group": "root:x:0:\nnogroup:x:65534:\n"}
@@ -22,7 +22,7 @@ def pack(path, files, programs=()):
         tar.add(shutil.which("busybox"), "bin/busybox")
         for program in map(shutil.which, programs):
             tar.add(os.path.realpath(program), os.path.basename(program))
-            for library in re.findall(r"/\S+", subprocess.check_output(["ldd", program], text=True, timeout=10)):
+            for library in shared_libraries(program):
                 tar.add(os.path.realpath(library), library)
         for applet in applets:
             if applet != "busybox":

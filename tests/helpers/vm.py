@@ -11,6 +11,8 @@ import shutil
 import subprocess
 import tempfile
 
+from helpers.shared_libraries import shared_libraries
+
 CACHE = os.environ.get("SWARM_VM_CACHE", "/var/cache/swarm-vm")
 MODULES = ("fs/overlayfs", "net", "lib", "crypto", "drivers/net/tun.ko", "drivers/net/veth.ko",
            "drivers/net/vxlan", "drivers/virtio", "drivers/block/virtio_blk.ko")
@@ -48,8 +50,7 @@ def put(root, path, target=None, strip=False):
         run("strip", "-o", dst, path)
     else:
         shutil.copy(path, dst)
-    r = subprocess.run(["ldd", path], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
-    for lib in re.findall(r"(/\S+) \(0x", r.stdout):
+    for lib in shared_libraries(path):
         if not os.path.exists(root + lib):
             os.makedirs(os.path.dirname(root + lib), exist_ok=True)
             shutil.copy(lib, root + lib)

@@ -3,7 +3,6 @@
 directory, under "swarm deploy" over SSH. Machines 1 and 2 are the cluster, and 3 and 4 replace them."""
 import glob
 import os
-import re
 import shutil
 import subprocess
 
@@ -13,6 +12,7 @@ from helpers import snapshots, ssh_lab
 from helpers.dockerd import Dockerd
 from helpers.lab import wait_for
 from helpers.project_folder import commit, git, write
+from helpers.shared_libraries import shared_libraries
 from helpers.third_party import tool
 
 MACHINES = 5
@@ -101,8 +101,7 @@ def make_image(root, archive):
     programs = ["/usr/sbin/nginx", "/usr/bin/setpriv", "/bin/busybox",
                 *(f"{postgres}/bin/{name}" for name in ("postgres", "initdb", "psql", "pg_isready")),
                 *(f"{postgres}/lib/{name}.so" for name in ("plpgsql", "dict_snowball"))]
-    needed = subprocess.run(["ldd", *programs], capture_output=True, text=True, timeout=60).stdout
-    for path in {*programs, *re.findall(r"(/\S+) \(0x", needed), "/usr/share/zoneinfo/UTC"}:
+    for path in {*programs, *shared_libraries(*programs), "/usr/share/zoneinfo/UTC"}:
         os.makedirs(f"{root}{os.path.dirname(path)}", exist_ok=True)
         shutil.copy(path, f"{root}{path}")
     share = postgres.replace("/lib/", "/share/")

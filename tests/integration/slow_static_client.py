@@ -9,7 +9,6 @@ import json
 import os
 import pathlib
 import platform
-import re
 import shutil
 import socketserver
 import ssl
@@ -22,6 +21,7 @@ import pytest
 from helpers.empty_machines import BIN, Machines, built_version, make_package
 from helpers.lab import make_lab
 from helpers.own_names import TOP
+from helpers.shared_libraries import shared_libraries
 
 CLONE_NEWNET = 0x40000000
 PLAIN, TLS = "tcp://manager.test:2375", "https://manager.test:2376"
@@ -48,8 +48,7 @@ class Root:
             self.command.insert(0, self.add_program("/usr/bin/qemu-aarch64"))
 
     def add_program(self, program):
-        libraries = subprocess.run(["ldd", program], capture_output=True, text=True, timeout=60).stdout
-        run("cp", "-L", "--parents", program, *re.findall(r"/\S+", libraries), self.path)
+        run("cp", "-L", "--parents", program, *shared_libraries(program), self.path)
         return program
 
     def write(self, name, text):

@@ -4,10 +4,8 @@ import gzip
 import json
 import os
 import pathlib
-import re
 import shutil
 import signal
-import subprocess
 import urllib.parse
 
 import docker
@@ -19,6 +17,7 @@ from helpers.lab import ApiError, Lab, wait_for
 from helpers.mock_registry import Odd
 from helpers.mock_volume_plugin import MockVolumePlugin, plugin_dir
 from helpers.registries import LAYER, MANIFEST, Registry, layer
+from helpers.shared_libraries import shared_libraries
 
 PLUGIN = "application/vnd.docker.plugin.v1+json"
 RCLONE = "localhost:5000/rclone:1"
@@ -52,8 +51,7 @@ def names(lab):
 
 def plugin_folder(folder, config, *programs):
     for program in map(shutil.which, programs):
-        libraries = subprocess.run(["ldd", program], text=True, capture_output=True, timeout=30).stdout
-        for path in [program, *re.findall(r"(/\S+) \(", libraries)]:
+        for path in [program, *shared_libraries(program)]:
             target = folder / "rootfs" / path[1:]
             target.parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(path, target)

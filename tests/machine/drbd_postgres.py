@@ -16,6 +16,8 @@ from drbd_host import CLIENT_NETNS, connect, host, wait_for
 from drbd_node import Node
 from machine import Failed
 
+from helpers.shared_libraries import shared_libraries
+
 BIN = max(glob.glob("/usr/lib/postgresql/*/bin"))
 NOBODY = "65534"
 VOLUME_MIB = 64
@@ -55,7 +57,7 @@ def guest_files(folder: str) -> dict[str, str]:
     programs = f"{BIN}/postgres", f"{BIN}/pg_basebackup"
     paths = [*programs, f"{top}/lib/amcheck.so",
              f"{top.replace('/lib/', '/share/')}/timezonesets/Default",
-             *re.findall(r"(/\S+) \(", host("ldd", *programs))]
+             *shared_libraries(*programs)]
     return {"database.tar": f"{root}.tar", **{"pg" + re.sub("^/lib/", "/usr/lib/", path): path for path in paths}}
 
 
