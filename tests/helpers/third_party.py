@@ -23,8 +23,8 @@ PACKAGES = {"docker": "docker-cli=29.5.2", "docker-buildx": "docker-buildx=0.34.
 OLDEST_PLUGINS = {"docker-buildx": (0, 19), "docker-compose": (2, 40)}
 # conda-forge's buildx reports no version, and later versions of compose refuse to use bake with it.
 TOOLS = ("act=0.2.87", "traefik=3.7.1", "docker-compose=2.40.1")
-NODE = "nodejs=20.20.2"
-NODE_MAJOR = 20  # Testcontainers needs it; Debian 12 has Node.js 18
+NODE = "nodejs=26.10.0"
+NODE_MAJOR = 26  # as in tests/compat/npm/package.json
 FAILED_INSTALLS: dict[str, str] = {}  # the error by directory name, so that only one test waits for a timeout
 
 
