@@ -16,6 +16,11 @@ PROGRAMS = ("swarm", "swarmd", "swarm-manager", "swarm-netd", "swarm-shim", "swa
             "swarm-registry", "swarm-tls", "swarm-acme", "swarm-snapshot", "swarm-socket", "swarm-htpasswd")
 CACHE = os.path.expanduser("~/.cache/swarm-releases")
 TODAYS = BIN
+# Without optimization or debug information, to save time. These releases rely on "= { 0 }" clearing a whole union,
+# which GCC did by default before version 15.
+OPTIONS = ("-G", "Ninja", "-DBUILD_TESTING=OFF", "-DCMAKE_BUILD_TYPE=Debug",
+           "-DCMAKE_C_FLAGS_DEBUG=-O0 -fzero-init-padding-bits=unions",
+           *(["-DCMAKE_C_COMPILER_LAUNCHER=ccache"] if shutil.which("ccache") else []))
 
 
 def git(*args):
@@ -29,18 +34,16 @@ def skip_without(commit):
 
 
 def compile_release(commit, source):
-    """Clones and compiles a commit, without optimization or debug information to save time. Returns its bin folder."""
+    """Clones and compiles a commit. Returns its bin folder."""
     def run(*command):
         r = subprocess.run(command, cwd=source, env=dict(os.environ, CCACHE_BASEDIR=source, CCACHE_NOHASHDIR="1"),
                            timeout=900, stdin=subprocess.DEVNULL, capture_output=True, text=True)
         assert r.returncode == 0, f"{' '.join(command)}: {r.stdout[-3000:]}{r.stderr[-3000:]}"
         return r.stdout
 
-    ccache = ["-DCMAKE_C_COMPILER_LAUNCHER=ccache"] if shutil.which("ccache") else []
     git("clone", "--quiet", "--shared", "--no-checkout", TOP, source).check_returncode()
     run("git", "checkout", "--quiet", commit)
-    run("cmake", "-S", ".", "-B", "build", "-G", "Ninja", "-DCMAKE_BUILD_TYPE=Debug", "-DCMAKE_C_FLAGS_DEBUG=-O0",
-        "-DBUILD_TESTING=OFF", *ccache)
+    run("cmake", "-S", ".", "-B", "build", *OPTIONS)
     targets = {line.partition(":")[0] for line in run("ninja", "-C", "build", "-t", "targets", "all").splitlines()}
     run("ninja", "-C", "build", *targets.intersection(PROGRAMS))
     return f"{source}/build/bin"

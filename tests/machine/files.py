@@ -10,7 +10,7 @@ import tarfile
 import tempfile
 from typing import Optional
 
-from helpers.earlier import PREVIOUS, cached_release
+from helpers.earlier import OPTIONS, PREVIOUS, cached_release
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
@@ -66,10 +66,7 @@ class Packages:
         source = f"{self.folder}/{commit}"
         run("git", "-c", "safe.directory=*", "clone", "--quiet", "--shared", "--no-checkout", TOP, source)
         run("git", "-C", source, "checkout", "--quiet", commit)
-        # Without optimization, and with the options of tests/helpers/earlier.py so that ccache has the objects.
-        ccache = ["-DCMAKE_C_COMPILER_LAUNCHER=ccache"] if shutil.which("ccache") else []
-        run("cmake", "-S", source, "-B", f"{source}/build", "-G", "Ninja", "-DCMAKE_BUILD_TYPE=Debug",
-            "-DCMAKE_C_FLAGS_DEBUG=-O0", "-DBUILD_TESTING=OFF", "-DCMAKE_INSTALL_PREFIX=/usr", *ccache)
+        run("cmake", "-S", source, "-B", f"{source}/build", *OPTIONS, "-DCMAKE_INSTALL_PREFIX=/usr")
         run("env", f"CCACHE_BASEDIR={source}", "CCACHE_NOHASHDIR=1", "ninja", "-C", f"{source}/build")
         return source
 
