@@ -17,7 +17,8 @@ class Library(TypedDict):
     license: str  # an SPDX expression
     linkage: str  # "static", "shared" or "indirect"
     programs: list[str]
-    source: str  # the Debian source package
+    package: str  # the Debian package; empty for the libgcc of another compiler
+    source: str  # its source package
     version: str
     copyright: str  # the path of its notice
     source_required: bool

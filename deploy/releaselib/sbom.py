@@ -29,8 +29,9 @@ def _library(library: Library) -> dict[str, object]:
     if library["linkage"] == "static":
         system = platform.freedesktop_os_release()
         component["version"] = library["version"]
-        component["purl"] = (f"pkg:deb/{system['ID']}/{library['source']}@{quote(library['version'], safe=':')}"
-                             f"?arch=source&distro={system['VERSION_CODENAME']}")
+        name = f"{library['source']}@{quote(library['version'], safe=':')}"
+        component["purl"] = (f"pkg:deb/{system['ID']}/{name}?arch=source&distro={system['VERSION_CODENAME']}"
+                             if library["package"] else f"pkg:generic/{name}")
     return component
 
 

@@ -176,7 +176,7 @@ def test_bill_of_materials_agrees_with_built_using(deb, linked):
     assert "libc:static" in uses["swarm-shim"] and "libc:shared" in uses["swarmd"]
     contained = {f"{re.search('([^/]+)@', c['purl'])[1]} (= {c['version']})" for c in bom["components"] if "purl" in c}
     # The licence of libgcc does not require its source, so Built-Using omits it.
-    assert {name for name in contained if not name.startswith("gcc-")} == set(deb.fields["Built-Using"].split(", "))
+    assert {name for name in contained if not name.startswith("gcc")} == set(deb.fields["Built-Using"].split(", "))
 
 
 def test_signing_again_gives_the_same_files(work, release, key, inputs):
