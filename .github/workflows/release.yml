@@ -8,7 +8,7 @@ concurrency: pages
 
 jobs:
   build:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04 # has conda, for deploy/toolchain
     timeout-minutes: 120
     permissions:
       contents: read
@@ -27,10 +27,12 @@ jobs:
         # The image's libraries are upgraded, because the mirror has only the sources of their current versions.
         run: |
           printf '%s\n' "${RELEASE_KEY:?the repository needs this secret}" |
-            docker run --rm --interactive --env URL --volume "$PWD:/source" --workdir /source debian:12 sh -ec '
+            docker run --rm --interactive --env URL --env CONDA --volume "$CONDA:$CONDA" \
+              --volume "$PWD:/source" --workdir /source debian:12 sh -ec '
               (umask 077; cat >/run/release.key)
               apt-get update
               DEBIAN_FRONTEND=noninteractive apt-get upgrade -y
+              PATH=$PATH:$CONDA/condabin deploy/toolchain install
               deploy/packages package release
               deploy/release --url "$URL" --key /run/release.key --out build/release'
       - uses: actions/upload-pages-artifact@v4

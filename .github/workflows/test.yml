@@ -11,7 +11,7 @@ concurrency:
 
 jobs:
   test:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04 # has conda, for deploy/toolchain
     timeout-minutes: 180
     permissions:
       contents: read
@@ -26,8 +26,9 @@ jobs:
         run: |
           docker run --rm --init --privileged --cgroupns host \
             --volume /tmp --volume /var/tmp --volume /var/lib/swarm-lab \
-            --volume "$PWD:/source" --workdir /source debian:12 sh -ec '
+            --env CONDA --volume "$CONDA:$CONDA" --volume "$PWD:/source" --workdir /source debian:12 sh -ec '
               chown -R root: .
+              PATH=$PATH:$CONDA/condabin deploy/toolchain install
               ./tests/run'
       - if: failure()
         uses: actions/upload-artifact@v4

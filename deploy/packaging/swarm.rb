@@ -23,6 +23,20 @@ class Swarm < Formula
   depends_on "pcre2"
   depends_on "protobuf-c"
 
+  on_macos do
+    depends_on "llvm" => :build if DevelopmentTools.clang_build_version < 1700
+  end
+
+  fails_with :clang do
+    build 1699
+    cause "Requires C23 with #embed"
+  end
+
+  fails_with :gcc do
+    version "15"
+    cause "Requires GCC 16"
+  end
+
   def install
     # The machines download their package from this release, and verify it with this key.
     inreplace "cli/provision/release.c", "@SWARM_RELEASE@", '@URL@\n@KEY@\n'

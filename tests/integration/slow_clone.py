@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """From a clone of the last commit to the five commands, as in the README.
 
-The machines have this computer's Debian packages. To get results from its ccache, they compile with the options of
-tests/run."""
+The machines have this computer's Debian packages, CMake and compiler. To get results from its ccache, they compile with
+the options of tests/run."""
 import io
 import os
 import shutil
@@ -18,13 +18,15 @@ from helpers.own_names import TOP
 lab = ssh_lab.lab  # fixture
 # ccache hashes the locale, and paths relative to the build directory, which is the fourth argument.
 LOCALE = " ".join(f"{name}={value}" for name, value in os.environ.items() if name.startswith(("LANG", "LC_")))
+TOOLS = {name: "/mnt/base" + os.path.realpath(shutil.which(name)) for name in ("cc", "cmake")}
 CMAKE = f"""#!/bin/sh
-[ ! -e /run/slow-cmake ] || exec flock /run/slow-cmake sh -c 'echo cmake is running; sleep 100; exit 1'
+[ ! -e /run/slow-cmake ] || [ "$1" = --version ] ||
+    exec flock /run/slow-cmake sh -c 'echo cmake is running; sleep 100; exit 1'
 if [ "$1" = -S ]; then
     mkdir -p "$2/build" && ln -sfn . "$4"
     set -- "$@" -B "$2/build" -DSWARM_WERROR=ON -DCMAKE_C_FLAGS_RELWITHDEBINFO=-O2
 fi
-exec env -u LC_ALL {LOCALE} /usr/bin/cmake "$@"
+exec env -u LC_ALL {LOCALE} {TOOLS["cmake"]} "$@"
 """
 
 
@@ -40,7 +42,7 @@ def machines(lab, tmp_path_factory):
         # Both changes of mounts expose parts of the throwaway root, so nothing is written to this computer's.
         made.sh(node, f"""umount /var/lib/dpkg; mkdir /mnt/base; mount --bind / /mnt/base
             echo 'cache_dir = /mnt/base{cache}' >/etc/ccache.conf
-            install /mnt/share/cmake /usr/local/bin
+            install /mnt/share/cmake /usr/local/bin; ln -s {TOOLS["cc"]} /usr/local/bin/cc
             {five_commands.USE_NAME_SERVER}""")
     made.client("rm /usr/local/bin/swarm")
     made.sh(1, """chown ann /home/ann; chown bob /home/bob
@@ -57,6 +59,15 @@ def in_clone(machines, command, status=0):
 def test_failures_are_explained_and_leave_nothing(lab, machines):
     assert "cannot copy the source" in in_clone(machines, f"deploy/package --on ann@{lab.ip(1)}:23", 1)
     assert "password is required" in in_clone(machines, f"deploy/package --on bob@{lab.ip(1)}", 1)
+
+
+def test_machine_with_debians_compiler_is_refused_before_anything_is_installed(lab, machines):
+    machines.sh(1, "mv /usr/local/bin/cc /usr/local/cc")
+    try:
+        output = in_clone(machines, f"deploy/package --on ann@{lab.ip(1)}", 1)
+    finally:
+        machines.sh(1, "mv /usr/local/cc /usr/local/bin/cc")
+    assert "GCC 16" in output and "deploy/toolchain install" in output and "installing:" not in output
 
 
 @pytest.mark.parametrize("user, end", [("bob", "ctrl-c"), ("bob", "disconnect"), ("root", "disconnect")])
