@@ -7,6 +7,7 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
+#include <pthread.h>
 #include <signal.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -23,6 +24,7 @@
 
 #define PROBE_MS   500
 #define RETRY_MS   500
+#define ATTEMPT_NS (12 * SW_NS_PER_S) /* a daemon tries to connect for 10 seconds */
 #define CONNECT_NS (60 * SW_NS_PER_S)
 
 enum step { STEP_BLOCKED, STEP_PROGRESS, STEP_ENDED }; /* the larger value takes precedence */
@@ -36,14 +38,31 @@ struct connection {
     int fd;
     size_t listener;
     struct hijack *remote; /* NULL between attempts */
+    struct sw_buf path;    /* of the last attempt */
     bool established;
     bool knows_secret;
     bool ready; /* it has made progress, and TLS may hold data that poll(2) does not see */
-    int64_t retry_ns, deadline_ns; /* monotonic; until it is established */
+    int64_t requested_ns, retry_ns, deadline_ns; /* monotonic; until it is established */
     struct buffer up, down;
     struct sw_chunks chunks;
     unsigned ends_sent;
     bool end_delivered;
+};
+
+/* Each thread has one. A connection belongs to one thread at a time, and its address is passed through
+ * a pipe: to the relay when it is established, and back when it has ended. */
+struct loop {
+    const struct port_forward *o;
+    int in, out; /* the pipes */
+    struct connection *connections[PORT_FORWARD_CONNECTIONS];
+    size_t n;
+    /* These are zero in the relay: */
+    size_t n_listeners;
+    size_t n_relayed;
+    struct client *client; /* a clone, which does not check its manager before each request */
+    int64_t accept_ns;     /* monotonic; no connection is accepted before it */
+    /* the listeners, two for each connection, and @in */
+    struct pollfd fds[PORT_FORWARD_PORTS + 2 * PORT_FORWARD_CONNECTIONS + 1];
 };
 
 /* Until the output is complete, any end of the socket is a reset, also that by Ctrl-C. */
@@ -107,14 +126,36 @@ static struct connection *connection_new(int fd, size_t listener)
 static void connection_free(struct connection *c)
 {
     hijack_close(c->remote);
-    (void)close(c->fd);
+    sw_close_ptr(&c->fd);
+    sw_buf_fini(&c->path);
     sw_free(c);
 }
 
-/* Nothing has been read from the local socket yet, so the request can be repeated. */
-static enum step establish(const struct port_forward *o, struct connection *c)
+static int request(struct loop *l, struct connection *c, struct sw_err *err)
+{
+    sw_buf_clear(&c->path);
+    if (l->o->path(l->o->arg, c->listener, false, &c->path, err) < 0 ||
+        (l->client == NULL && client_clone(&l->client, l->o->client, err) < 0))
+        return err->code;
+    c->requested_ns = sw_mono_ns();
+    return hijack_request(&c->remote, l->client, sw_buf_str(&c->path), "Upgrade: tcp\r\n", NULL,
+                          err);
+}
+
+/* The manager and the target are looked up only after a failure, which saves all other connections
+ * those round trips. Return: whether the target has changed. @err is replaced if there is none. */
+static bool find_other_target(struct loop *l, const struct connection *c, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf path = SW_BUF_INIT;
+
+    client_free(sw_steal(l->client));
+    return l->o->path(l->o->arg, c->listener, true, &path, err) == 0 &&
+           strcmp(sw_buf_str(&path), sw_buf_str(&c->path)) != 0;
+}
+
+/* Nothing has been read from the local socket yet, so the request can be repeated. */
+static enum step establish(struct loop *l, struct connection *c)
+{
     const bool late = sw_mono_ns() >= c->deadline_ns;
     struct sw_err err;
     bool retries;
@@ -122,20 +163,22 @@ static enum step establish(const struct port_forward *o, struct connection *c)
 
     if (c->remote == NULL && sw_mono_ns() < c->retry_ns)
         return STEP_BLOCKED;
-    if (c->remote == NULL && (r = o->path(o->arg, c->listener, &path, &err)) == 0)
-        r = hijack_request(&c->remote, o->client, sw_buf_str(&path), "Upgrade: tcp\r\n", NULL,
-                           &err);
+    if (c->remote == NULL)
+        r = request(l, c, &err);
     if (r == 0)
         r = hijack_response(c->remote, &err);
-    if (r == HIJACK_PENDING && late)
-        r = sw_err_set(&err, SW_E_DEADLINE, "timed out");
+    if (r == HIJACK_PENDING && sw_mono_ns() - c->requested_ns >= ATTEMPT_NS)
+        r = sw_err_set(&err, SW_E_UNAVAILABLE, "timed out");
     c->established = r == 0;
     if (r >= 0)
         return c->established ? STEP_PROGRESS : STEP_BLOCKED;
+    hijack_close(sw_steal(c->remote));
+    if (!late && find_other_target(l, c, &err))
+        return STEP_PROGRESS;
+    r = err.code;
     retries = !late && (r == SW_E_NOT_FOUND || r == SW_E_CONFLICT || r == SW_E_UNAVAILABLE);
     if (!retries || c->retry_ns == 0)
         escape_printf(stderr, "A connection %s: %s\n", retries ? "is waiting" : "failed", err.msg);
-    hijack_close(sw_steal(c->remote));
     c->retry_ns = sw_mono_ns() + RETRY_MS * SW_NS_PER_MS;
     return retries ? STEP_BLOCKED : STEP_ENDED;
 }
@@ -227,15 +270,6 @@ static enum step relay(const struct port_forward *o, struct connection *c)
 
 /* ---- the loop -------------------------------------------------------------------------------- */
 
-struct loop {
-    const struct port_forward *o;
-    struct connection *connections[PORT_FORWARD_CONNECTIONS];
-    size_t n;
-    int64_t accept_ns; /* monotonic; no connection is accepted before it */
-    /* the listeners, and then two for each connection */
-    struct pollfd fds[PORT_FORWARD_PORTS + 2 * PORT_FORWARD_CONNECTIONS];
-};
-
 /* POLLHUP cannot be masked, so a socket without events is left out. */
 static struct pollfd watch(int fd, bool in, bool out)
 {
@@ -243,13 +277,19 @@ static struct pollfd watch(int fd, bool in, bool out)
                             .events = (short)((in ? POLLIN : 0) | (out ? POLLOUT : 0)) };
 }
 
-static int wait_for_events(struct loop *l)
+static bool has_room(const struct loop *l)
 {
-    const bool accepts = l->n < PORT_FORWARD_CONNECTIONS && sw_mono_ns() >= l->accept_ns;
+    return l->n + l->n_relayed < PORT_FORWARD_CONNECTIONS;
+}
+
+/* Return: false, with errno. */
+static bool wait_for_events(struct loop *l)
+{
+    const bool accepts = has_room(l) && sw_mono_ns() >= l->accept_ns;
     bool ready = false;
     nfds_t n = 0;
 
-    for (size_t i = 0; i < l->o->n_listeners; i++)
+    for (size_t i = 0; i < l->n_listeners; i++)
         l->fds[n++] = watch(l->o->listeners[i], accepts, false);
     for (size_t i = 0; i < l->n; i++) {
         const struct connection *c = l->connections[i];
@@ -260,7 +300,8 @@ static int wait_for_events(struct loop *l)
             watch(c->remote != NULL ? hijack_fd(c->remote) : -1, c->down.len == 0, c->up.len > 0);
         ready |= c->ready;
     }
-    return poll(l->fds, n, ready ? 0 : RETRY_MS);
+    l->fds[n++] = watch(l->in, true, false);
+    return poll(l->fds, n, ready ? 0 : RETRY_MS) >= 0 || errno == EINTR;
 }
 
 /* Under WSL, a program of Windows has no socket in this kernel. A peer that has closed or reset the
@@ -278,10 +319,10 @@ static bool refuses_user(int fd)
     return true;
 }
 
-/* One for each listener, so that established connections are served between two TLS handshakes. */
+/* One for each listener, so that responses are read between two TLS handshakes. */
 static void accept_connections(struct loop *l)
 {
-    for (size_t i = 0; i < l->o->n_listeners && l->n < PORT_FORWARD_CONNECTIONS; i++) {
+    for (size_t i = 0; i < l->n_listeners && has_room(l); i++) {
         int fd;
 
         if (l->fds[i].revents == 0)
@@ -296,39 +337,133 @@ static void accept_connections(struct loop *l)
     }
 }
 
-static void serve_connections(struct loop *l)
+/* The pipe has room for the addresses of all connections. */
+static bool pass_on(const struct loop *l, struct connection *c)
+{
+    return write(l->out, &c, sizeof(struct connection *)) > 0;
+}
+
+/* Takes one connection from the other thread. Return: false at EOF. */
+static bool receive(const struct loop *l, struct connection **out)
+{
+    *out = NULL;
+    return read(l->in, out, sizeof(struct connection *)) != 0;
+}
+
+static void open_connections(struct loop *l)
 {
     size_t kept = 0;
 
     for (size_t i = 0; i < l->n; i++) {
-        const struct pollfd *p = &l->fds[l->o->n_listeners + 2 * i];
+        struct connection *c = l->connections[i];
+        const enum step step = establish(l, c);
+
+        c->ready = step == STEP_PROGRESS;
+        if (step != STEP_ENDED && !c->established)
+            l->connections[kept++] = c;
+        else if (step != STEP_ENDED && pass_on(l, c))
+            l->n_relayed++;
+        else
+            connection_free(c);
+    }
+    l->n = kept;
+}
+
+static void relay_connections(struct loop *l)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < l->n; i++) {
+        const struct pollfd *p = &l->fds[2 * i];
         struct connection *c = l->connections[i];
         enum step step = STEP_BLOCKED;
 
-        if (!c->established)
-            step = establish(l->o, c);
-        else if (c->ready || p[0].revents != 0 || p[1].revents != 0)
+        if (c->ready || p[0].revents != 0 || p[1].revents != 0)
             step = relay(l->o, c);
         c->ready = step == STEP_PROGRESS;
+        /* The reset must not wait for the other thread, which may be blocked. */
         if (step == STEP_ENDED)
-            connection_free(c);
-        else
+            sw_close_ptr(&c->fd);
+        if (step != STEP_ENDED || !pass_on(l, c))
             l->connections[kept++] = c;
     }
     l->n = kept;
 }
 
+/* It frees no connection, because the last one of an SSH proxy has to stop that process. */
+static void *run_relay(void *arg)
+{
+    struct loop *l = arg;
+    struct connection *c;
+
+    while (wait_for_events(l)) {
+        const bool has_input = l->fds[2 * l->n].revents != 0;
+
+        relay_connections(l);
+        if (has_input && !receive(l, &c))
+            break;
+        if (has_input && c != NULL)
+            l->connections[l->n++] = c;
+    }
+    sw_close_ptr(&l->out);
+    return NULL;
+}
+
+static int run_listeners(struct loop *l, struct sw_err *err)
+{
+    struct connection *c;
+
+    while (wait_for_events(l)) {
+        if (!receive(l, &c))
+            return sw_err_set(err, SW_E_INTERNAL, "cannot wait for the open connections");
+        if (c != NULL) {
+            connection_free(c);
+            l->n_relayed--;
+        }
+        accept_connections(l);
+        open_connections(l);
+    }
+    return sw_err_errno(err, errno, "poll");
+}
+
+static bool connect_loops(struct loop *from, struct loop *to)
+{
+    int fds[2];
+
+    if (os_pipe(fds, O_NONBLOCK) < 0)
+        return false;
+    to->in = fds[0];
+    from->out = fds[1];
+    return true;
+}
+
+static void loop_fini(struct loop *l)
+{
+    while (l->n > 0)
+        connection_free(l->connections[--l->n]);
+    client_free(l->client);
+    sw_close_ptr(&l->in);
+    sw_close_ptr(&l->out);
+}
+
 int port_forward_run(const struct port_forward *o, struct sw_err *err)
 {
-    struct loop l = { .o = o };
+    SW_CLEANUP(loop_fini)
+    struct loop opening = { .o = o, .in = -1, .out = -1, .n_listeners = o->n_listeners };
+    SW_CLEANUP(loop_fini) struct loop relaying = { .o = o, .in = -1, .out = -1 };
+    pthread_t thread;
+    int r;
 
     (void)signal(SIGPIPE, SIG_IGN);
-    while (wait_for_events(&l) >= 0 || errno == EINTR) {
-        accept_connections(&l);
-        serve_connections(&l);
-    }
-    (void)sw_err_errno(err, errno, "poll");
-    while (l.n > 0)
-        connection_free(l.connections[--l.n]);
-    return err->code;
+    if (client_clone(&opening.client, o->client, err) < 0)
+        return err->code;
+    if (!connect_loops(&opening, &relaying) || !connect_loops(&relaying, &opening))
+        return sw_err_errno(err, errno, "create a pipe");
+    r = pthread_create(&thread, NULL, run_relay, &relaying);
+    if (r != 0)
+        return sw_err_errno(err, r, "start a thread");
+    r = run_listeners(&opening, err);
+    sw_close_ptr(&opening.out);
+    (void)pthread_join(thread, NULL);
+    return r;
 }

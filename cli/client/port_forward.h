@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  * port_forward.h - relays the connections of local TCP ports through a daemon.
  *
- * Each connection is one hijacked request, with the framing of common/io/chunks.h. One thread serves
- * them all, because a failover over SSH has to fork. */
+ * Each connection is one hijacked request, with the framing of common/io/chunks.h. The calling
+ * thread opens them, because that may block, and a failover over SSH has to fork. A second thread
+ * relays the data of all open ones. */
 #ifndef SWARM_CLI_CLIENT_PORT_FORWARD_H
 #define SWARM_CLI_CLIENT_PORT_FORWARD_H
 
@@ -19,8 +20,9 @@ struct port_forward { /* everything is borrowed */
     int listeners[PORT_FORWARD_PORTS];
     size_t n_listeners;
     /** path() - append the request path for a connection of listener @index to @out.
+     * @failed: a request has just failed, so the target may have been replaced
      * Return: 0; < 0, which counts as a failure of that request. */
-    int (*path)(void *arg, size_t index, struct sw_buf *out, struct sw_err *err);
+    int (*path)(void *arg, size_t index, bool failed, struct sw_buf *out, struct sw_err *err);
     void *arg;
     bool own_user; /* refuse the connections of other users than this one and root */
     /* NULL, or a secret first segment of the path, such as "/0a1b". A connection must begin with an

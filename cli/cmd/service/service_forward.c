@@ -66,7 +66,7 @@ static int check_access(struct forward *f, struct sw_err *err)
     int r;
 
     sw_fd_allow(DESCRIPTORS); /* before the SSH proxy inherits the limit */
-    if (cli_client(f->cli, &f->relay.client, err) < 0 || f->relay.path(f, 0, &path, err) < 0)
+    if (cli_client(f->cli, &f->relay.client, err) < 0 || f->relay.path(f, 0, false, &path, err) < 0)
         return err->code;
     url_query(&path, "check", "1");
     r = cmd_post(f->cli, sw_buf_str(&path), NULL, err);
@@ -93,12 +93,12 @@ static int select_task(struct forward *f, struct sw_err *err)
     return 0;
 }
 
-/* The result of a selection is used for a second, so a burst of connections needs only one. */
-static int task_path(void *arg, size_t index, struct sw_buf *out, struct sw_err *err)
+/* A task is used until a request fails. A burst of failures needs only one selection. */
+static int task_path(void *arg, size_t index, bool failed, struct sw_buf *out, struct sw_err *err)
 {
     struct forward *f = arg;
 
-    if (f->container == NULL || sw_mono_ns() - f->selected_ns >= SW_NS_PER_S) {
+    if (f->container == NULL || (failed && sw_mono_ns() - f->selected_ns >= SW_NS_PER_S)) {
         f->selection.code = select_task(f, &f->selection);
         f->selected_ns = sw_mono_ns();
     }
@@ -151,10 +151,12 @@ int service_run_forward(struct cli *cli, const struct args *args, struct sw_err 
 
 /* ---- visualizer ------------------------------------------------------------------------------ */
 
-static int visualizer_path(void *arg, size_t index, struct sw_buf *out, struct sw_err *err)
+static int visualizer_path(void *arg, size_t index, bool failed, struct sw_buf *out,
+                           struct sw_err *err)
 {
     (void)arg;
     (void)index;
+    (void)failed;
     (void)err;
     sw_buf_puts(out, "/visualizer/forward");
     return 0;
