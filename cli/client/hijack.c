@@ -179,7 +179,10 @@ int hijack_dial(struct hijack **out, struct client *c, struct sw_err *err)
 int hijack_open(struct hijack **out, struct client *c, const char *path, const json_t *body,
                 struct sw_err *err)
 {
-    return hijack_upgrade(out, c, path, "Upgrade: tcp\r\n", body, err);
+    if (hijack_upgrade(out, c, path, "Upgrade: tcp\r\n", body, err) < 0)
+        return err->code;
+    ssh_proxy_set_interactive(c->ssh);
+    return 0;
 }
 
 int hijack_request(struct hijack **out, struct client *c, const char *path, const char *headers,

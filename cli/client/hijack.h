@@ -16,7 +16,7 @@ struct hijack; /* opaque */
  */
 int hijack_dial(struct hijack **out, struct client *c, struct sw_err *err);
 /**
- * hijack_open() - POST to @path on a new connection and upgrade it to a raw stream
+ * hijack_open() - POST to @path on a new connection and upgrade it to the stream of a process
  * @out:  returned; release with hijack_close()
  * @c:    selects the daemon; remains usable for other requests
  * @body: may be NULL

@@ -1,7 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * The transport is always read, so a stream whose reader has stopped never delays another one. The
- * window limits what is buffered for it. */
+ * window limits what is buffered for it.
+ *
+ * OpenSSH leaves Nagle's algorithm on for sessions without a terminal, so the second of two small
+ * writes waits for a round trip. Output that is of no use alone is therefore deferred until more
+ * follows. */
 #include "cli/client/mux.h"
 
 #include <arpa/inet.h>
@@ -13,11 +17,14 @@
 
 #include "cli/base/mem.h"
 #include "cli/client/os.h"
+#include "common/base/macro.h"
+#include "common/base/time.h"
 
 #define HEADER_BYTES 8u
 #define DATA_MAX     (64u << 10)  /* bytes in one frame */
 #define WINDOW_BYTES (2u << 20)   /* the same as that of an OpenSSH session */
 #define OUTPUT_HIGH  (128u << 10) /* no stream is read while this much waits for the transport */
+#define HEARTBEAT_NS SW_NS_PER_S  /* without other output */
 
 enum frame_type { FRAME_OPEN = 1, FRAME_DATA, FRAME_WINDOW, FRAME_EOF, FRAME_CLOSE };
 
@@ -38,6 +45,10 @@ struct mux {
     struct stream *streams;
     size_t n_streams;
     uint32_t last_id;
+    size_t deferred;               /* @output is not written until it has more bytes than this */
+    bool has_heartbeats;           /* the server has sent the first one */
+    int64_t written_ns, polled_ns; /* monotonic */
+    int64_t silence_ns;
 };
 
 struct mux *mux_new(int in, int out, mux_connect *on_connect, void *arg)
@@ -45,6 +56,7 @@ struct mux *mux_new(int in, int out, mux_connect *on_connect, void *arg)
     struct mux *m = cli_alloc(sizeof(*m));
 
     *m = (struct mux){ .in = in, .out = out, .on_connect = on_connect, .arg = arg };
+    m->written_ns = m->polled_ns = sw_mono_ns();
     return m;
 }
 
@@ -73,11 +85,27 @@ static void append(struct sw_buf *b, const void *data, size_t len)
         sw_out_of_memory();
 }
 
-static void send_header(struct mux *m, uint32_t id, enum frame_type type, size_t len)
+static void append_header(struct sw_buf *b, uint32_t id, enum frame_type type, size_t len)
 {
     const uint32_t header[] = { htonl(id), htonl((uint32_t)type << 24 | (uint32_t)len) };
 
-    append(&m->output, header, HEADER_BYTES);
+    append(b, header, HEADER_BYTES);
+}
+
+static void send_header(struct mux *m, uint32_t id, enum frame_type type, size_t len)
+{
+    append_header(&m->output, id, type, len);
+}
+
+/* No stream has the ID 0, so a client of 1.9 ignores this frame. */
+static void send_heartbeat(struct mux *m)
+{
+    send_header(m, 0, FRAME_WINDOW, 0);
+}
+
+static bool has_output(const struct mux *m)
+{
+    return m->output.len > m->deferred;
 }
 
 static bool would_block(ssize_t result)
@@ -98,6 +126,7 @@ void mux_open(struct mux *m, int fd)
 {
     add_stream(m, ++m->last_id, fd);
     send_header(m, m->last_id, FRAME_OPEN, 0);
+    m->deferred += HEADER_BYTES; /* an HTTP client speaks first */
 }
 
 static struct stream *find_stream(const struct mux *m, uint32_t id)
@@ -194,6 +223,12 @@ static void accept_stream(struct mux *m, uint32_t id)
 {
     int fd = m->on_connect(m->arg);
 
+    /* Not earlier, because a client of 1.9 requires that nothing follows MUX_RESPONSE. */
+    if (!m->has_heartbeats) {
+        m->has_heartbeats = true;
+        send_heartbeat(m);
+        m->deferred += HEADER_BYTES;
+    }
     if (fd >= 0)
         add_stream(m, id, fd);
     else
@@ -209,6 +244,7 @@ static bool handle_frame(struct mux *m, uint32_t id, unsigned type, const uint8_
         accept_stream(m, id);
         return true;
     }
+    m->has_heartbeats |= id == 0;
     if (s == NULL) /* it was closed here while the frame was in transit */
         return type > FRAME_OPEN && type <= FRAME_CLOSE;
     switch (type) {
@@ -232,15 +268,12 @@ static bool handle_frame(struct mux *m, uint32_t id, unsigned type, const uint8_
     return true;
 }
 
-static int read_transport(struct mux *m, struct sw_err *err)
+static int handle_input(struct mux *m, const void *data, size_t n, struct sw_err *err)
 {
-    char block[2 * DATA_MAX];
-    ssize_t n = read(m->in, block, sizeof(block));
     size_t at = 0;
 
-    if (n <= 0)
-        return would_block(n) ? 0 : MUX_ENDED;
-    append(&m->input, block, (size_t)n);
+    m->silence_ns = 0;
+    append(&m->input, data, n);
     while (m->input.len - at >= HEADER_BYTES) {
         uint32_t header[2], type, len, payload;
 
@@ -259,6 +292,16 @@ static int read_transport(struct mux *m, struct sw_err *err)
     return 0;
 }
 
+static int read_transport(struct mux *m, struct sw_err *err)
+{
+    char block[2 * DATA_MAX];
+    ssize_t n = read(m->in, block, sizeof(block));
+
+    if (n <= 0)
+        return would_block(n) ? 0 : MUX_ENDED;
+    return handle_input(m, block, (size_t)n, err);
+}
+
 static int write_transport(struct mux *m)
 {
     ssize_t n = write(m->out, m->output.data, m->output.len);
@@ -266,7 +309,27 @@ static int write_transport(struct mux *m)
     if (n < 0)
         return would_block(n) ? 0 : MUX_ENDED;
     sw_buf_consume(&m->output, (size_t)n);
+    m->deferred = 0;
+    m->written_ns = sw_mono_ns();
     return 0;
+}
+
+/* Heartbeats come unasked, because a ping would wait behind an upload on a slow link. */
+static void advance_time(struct mux *m)
+{
+    const int64_t now_ns = sw_mono_ns();
+
+    /* The time for which this process was stopped says nothing about the peer. */
+    m->silence_ns += SW_MIN(now_ns - m->polled_ns, HEARTBEAT_NS);
+    m->polled_ns = now_ns;
+    if (m->on_connect != NULL && m->has_heartbeats && !has_output(m) &&
+        now_ns - m->written_ns >= HEARTBEAT_NS)
+        send_heartbeat(m);
+}
+
+int64_t mux_silence_ms(const struct mux *m)
+{
+    return m->has_heartbeats ? m->silence_ns / SW_NS_PER_MS : 0;
 }
 
 int mux_poll(struct mux *m, struct pollfd *others, size_t n_others, int timeout_ms,
@@ -278,7 +341,7 @@ int mux_poll(struct mux *m, struct pollfd *others, size_t n_others, int timeout_
     int r = 0;
 
     fds[0] = (struct pollfd){ .fd = m->in, .events = POLLIN };
-    fds[1] = (struct pollfd){ .fd = m->output.len > 0 ? m->out : -1, .events = POLLOUT };
+    fds[1] = (struct pollfd){ .fd = has_output(m) ? m->out : -1, .events = POLLOUT };
     for (size_t i = 0; i < n_others; i++)
         fds[2 + i] = (struct pollfd){ .fd = others[i].fd, .events = others[i].events };
     for (size_t i = 0; i < m->n_streams; i++)
@@ -289,8 +352,40 @@ int mux_poll(struct mux *m, struct pollfd *others, size_t n_others, int timeout_
         others[i].revents = fds[2 + i].revents;
     for (size_t i = 0; i < m->n_streams; i++)
         serve_stream(m, &m->streams[i], &streams[i]);
+    advance_time(m);
     if (fds[0].revents != 0)
         r = read_transport(m, err);
     remove_closed_streams(m);
-    return r == 0 && m->output.len > 0 ? write_transport(m) : r;
+    return r == 0 && has_output(m) ? write_transport(m) : r;
+}
+
+/* ---- the start of a session ------------------------------------------------------------------ */
+
+void mux_request(struct sw_buf *out, const void *data, size_t len)
+{
+    append(out, MUX_REQUEST, strlen(MUX_REQUEST));
+    if (len == 0)
+        return;
+    append_header(out, 1, FRAME_OPEN, 0);
+    append_header(out, 1, FRAME_DATA, len);
+    append(out, data, len);
+}
+
+void mux_respond(struct mux *m)
+{
+    append(&m->output, MUX_RESPONSE, strlen(MUX_RESPONSE));
+    if (poll(&(struct pollfd){ .fd = m->in, .events = POLLIN }, 1, 0) > 0)
+        m->deferred = m->output.len; /* the client has not waited for it */
+}
+
+int mux_open_first(struct mux *m, int fd, size_t len, const struct sw_buf *received,
+                   struct sw_err *err)
+{
+    if (len == 0) {
+        mux_open(m, fd);
+    } else {
+        add_stream(m, ++m->last_id, fd);
+        m->streams[0].window -= len;
+    }
+    return handle_input(m, sw_buf_str(received), received->len, err);
 }

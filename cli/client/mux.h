@@ -9,15 +9,18 @@
 
 #include <poll.h>
 #include <stddef.h>
+#include <stdint.h>
 
 #include "common/base/alloc.h"
+#include "common/base/buf.h"
 #include "common/base/err.h"
 
 /* A "dial-stdio" that does not know this request passes it to the daemon, which answers the ping. */
 #define MUX_REQUEST  "HEAD /_ping HTTP/1.1\r\nX-Swarm-Mux: 1\r\nHost: localhost\r\n\r\n"
 #define MUX_RESPONSE "HTTP/1.1 101 Switching Protocols\r\nUpgrade: swarm-mux/1\r\n\r\n"
 
-#define MUX_ENDED 1
+#define MUX_ENDED   1
+#define MUX_POLL_MS 500 /* the longest timeout of mux_poll() that heartbeats allow */
 
 struct mux; /* opaque */
 
@@ -38,6 +41,24 @@ SW_DEFINE_CLEANUP(mux_free, struct mux *);
 
 /** mux_open() - open a stream for the connected unix socket @fd, which is owned. */
 void mux_open(struct mux *m, int fd);
+
+/** mux_request() - append MUX_REQUEST to @out, and open the first stream with @len bytes of @data
+ * without waiting for the response. @len is at most 64 KiB; with 0, no stream is opened. */
+void mux_request(struct sw_buf *out, const void *data, size_t len);
+/** mux_respond() - send MUX_RESPONSE from the new server @m. */
+void mux_respond(struct mux *m);
+/**
+ * mux_open_first() - mux_open() for the first stream of a client that has used mux_request()
+ * @len:      as it was given there; that data has been read from @fd
+ * @received: copied; the bytes that were read after MUX_RESPONSE
+ *
+ * Return: 0; SW_E_PROTOCOL.
+ */
+int mux_open_first(struct mux *m, int fd, size_t len, const struct sw_buf *received,
+                   struct sw_err *err);
+
+/** mux_silence_ms() - for how long nothing has arrived; 0 if the server sends no heartbeats. */
+int64_t mux_silence_ms(const struct mux *m);
 
 /**
  * mux_poll() - wait once, and transfer what can be transferred without blocking

@@ -87,6 +87,9 @@ char *client_ssh_error(struct client *c)
 
     if (status == SSH_PROXY_CONNECTED)
         return cli_printf("error during connect to %s: the daemon closed the connection", c->host);
+    if (status == SSH_PROXY_SILENT)
+        return cli_printf("error during connect to %s: the SSH server has stopped answering",
+                          c->host);
     if (status == 127)
         return cli_printf(
             "error during connect to %s: %s", c->host,

@@ -20,14 +20,16 @@
 #include "cli/client/ssh_session.h"
 #include "common/base/macro.h"
 
-#define TEMPLATE        "/tmp/swarm-proxy-XXXXXX" /* $TMPDIR may be too long for a socket's path */
-#define EXIT_WAIT_MS    2000
-#define PROXY_WAIT_MS   10000
-#define SHARED_SESSIONS 9u /* sshd's default MaxSessions, less one that it may still be closing */
+#define TEMPLATE               "/tmp/swarm-proxy-XXXXXX" /* $TMPDIR may be too long for a socket's path */
+#define EXIT_WAIT_MS           2000
+#define PROXY_WAIT_MS          10000
+#define SILENCE_MS             10000
+#define INTERACTIVE_SILENCE_MS 60000
+#define SHARED_SESSIONS        9u /* sshd's default MaxSessions, less one that it may still be closing */
 
 struct shared {        /* in memory that both processes share */
     atomic_int status; /* for ssh_proxy_status() */
-    atomic_bool logged_in;
+    atomic_bool logged_in, interactive;
 };
 
 struct ssh_proxy {
@@ -87,6 +89,13 @@ static int accept_client(const struct server *s)
     return fd;
 }
 
+static bool is_silent(const struct server *s, const struct mux *m)
+{
+    return !s->target.has_keepalive &&
+           mux_silence_ms(m) >=
+               (s->proxy->shared->interactive ? INTERACTIVE_SILENCE_MS : SILENCE_MS);
+}
+
 /* @fd: the first connection; owned */
 static void serve_mux(struct server *s, struct ssh_session *session, int fd)
 {
@@ -96,14 +105,20 @@ static void serve_mux(struct server *s, struct ssh_session *session, int fd)
 
     s->proxy->shared->status = SSH_PROXY_CONNECTED;
     s->proxy->shared->logged_in = true;
-    mux_open(m, fd);
-    while ((r = mux_poll(m, s->watch, WATCH_CHILDREN, -1, &err)) == 0 && !is_stopping(s))
-        if (s->watch[WATCH_LISTENER].revents != 0 && (fd = accept_client(s)) >= 0)
+    r = mux_open_first(m, fd, session->sent, &session->received, &err);
+    while (r == 0 && !is_stopping(s) && !is_silent(s, m)) {
+        r = mux_poll(m, s->watch, WATCH_CHILDREN, MUX_POLL_MS, &err);
+        if (r == 0 && s->watch[WATCH_LISTENER].revents != 0 && (fd = accept_client(s)) >= 0)
             mux_open(m, fd);
+    }
     s->proxy->shared->logged_in = false;
     if (r < 0)
         (void)dprintf(STDERR_FILENO, "%s\n", err.msg);
     s->proxy->shared->status = ssh_session_end(session, r == MUX_ENDED ? EXIT_WAIT_MS : 0);
+    if (r == 0 && !is_stopping(s)) {
+        s->proxy->shared->status = SSH_PROXY_SILENT;
+        ssh_retire_master(&s->target);
+    }
 }
 
 /* Removes the children that have exited from the @n in @pids. Return: how many are left. */
@@ -171,7 +186,7 @@ static void serve(struct server *s)
 
         if (fd < 0)
             continue;
-        switch (ssh_log_in(&s->target, &session, &status)) {
+        switch (ssh_log_in(&s->target, fd, &session, &status)) {
         case SSH_LOGIN_MUX:
             serve_mux(s, &session, fd);
             break;
@@ -311,6 +326,12 @@ const char *ssh_proxy_socket(const struct ssh_proxy *p, bool *abstract)
 bool ssh_proxy_is_logged_in(const struct ssh_proxy *p)
 {
     return p->shared->logged_in;
+}
+
+void ssh_proxy_set_interactive(struct ssh_proxy *p)
+{
+    if (p != NULL)
+        p->shared->interactive = true;
 }
 
 int ssh_proxy_status(const struct ssh_proxy *p)

@@ -16,16 +16,18 @@
 #include "cli/client/os.h"
 #include "cli/client/ssh.h"
 #include "cli/client/ssh_masters.h"
+#include "cli/client/ssh_persist.h"
 #include "common/base/bytes.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
 
-#define LOGIN_TIMEOUT_S 300
-#define JUMP_TIMEOUT_S  15u /* ConnectTimeout includes the login to a jump host */
-#define EXIT_WAIT_MS    2000
-#define TEXT_MAX        (1u << 20) /* bytes before the first response */
-#define SSH_FAILED      255        /* ssh's own exit status */
-#define STATUS_LINE     "HTTP/1."
+#define LOGIN_TIMEOUT_S   300
+#define JUMP_TIMEOUT_S    15u /* ConnectTimeout includes the login to a jump host */
+#define SESSION_TIMEOUT_S 5u  /* on a master that is already logged in */
+#define EXIT_WAIT_MS      2000
+#define TEXT_MAX          (1u << 20) /* bytes before the first response */
+#define SSH_FAILED        255        /* ssh's own exit status */
+#define STATUS_LINE       "HTTP/1."
 
 /* ---- processes ------------------------------------------------------------------------------- */
 
@@ -76,7 +78,7 @@ static void start_session(const struct ssh_target *t, const char *option, bool c
 {
     int pair[2] = { -1, -1 };
 
-    s->errors = collect_errors ? os_temporary_file() : -1;
+    *s = (struct ssh_session){ .errors = collect_errors ? os_temporary_file() : -1 };
     s->pid = os_socketpair(pair) == 0 ? fork() : -1;
     if (s->pid == 0)
         exec_ssh(t, option, (int[]){ pair[1], pair[1], s->errors >= 0 ? s->errors : 2 });
@@ -130,6 +132,7 @@ int ssh_session_end(struct ssh_session *s, int wait_ms)
     int status = stop_session(s, wait_ms);
 
     print_errors(s);
+    sw_buf_fini(&s->received);
     return status;
 }
 
@@ -161,21 +164,87 @@ static const char *find_response(const struct sw_buf *text)
     return sw_memmem(sw_buf_str(text), text->len, STATUS_LINE, strlen(STATUS_LINE));
 }
 
-/* Runs ssh with an @option that makes it exit without a login. Return: whether it succeeded. */
-static bool run_local(const struct ssh_target *t, const char *option, struct sw_buf *output)
+/* Runs ssh without input. @logs_in: it may prompt and print. Return: as ssh_stop(). */
+static int run_ssh(const struct ssh_target *t, const char *option, bool logs_in,
+                   struct sw_buf *output)
 {
     int64_t deadline_ns = sw_mono_ns() + LOGIN_TIMEOUT_S * SW_NS_PER_S; /* Match exec may prompt */
     struct ssh_session s;
 
-    start_session(t, option, true, &s);
+    start_session(t, option, !logs_in, &s);
     sw_close_ptr(&s.errors);
     (void)shutdown(s.fd, SHUT_WR);
     while (read_more(s.fd, t->cancel_fd, deadline_ns, output))
         continue;
-    return stop_session(&s, EXIT_WAIT_MS) == 0;
+    return stop_session(&s, logs_in && is_cancelled(t) ? 0 : EXIT_WAIT_MS);
+}
+
+/* ---- the user's configuration ---------------------------------------------------------------- */
+
+/* The timeout is left out, so that commands with and without failover share a master. */
+static bool read_config(const struct ssh_target *t, struct sw_buf *config)
+{
+    struct ssh_target same = *t;
+
+    same.policy.connect_timeout_s = 0;
+    return run_ssh(&same, "-G", false, config) == 0;
+}
+
+/* @config: the output of "ssh -G". @line: "keyword value\n", or its beginning. */
+static bool has_line(const char *config, const char *line)
+{
+    SW_CLEANUP(sw_free_ptr) char *text = cli_printf("\n%s", line);
+
+    return strstr(config, text) != NULL;
+}
+
+/* With BatchMode, Debian's ssh has a default of 300 seconds. */
+static bool has_keepalive(const char *config)
+{
+    return !has_line(config, "serveraliveinterval 0\n") &&
+           !(has_line(config, "serveraliveinterval 300\n") && has_line(config, "batchmode yes\n"));
+}
+
+/* "ssh -G" prints the same for "ControlMaster no" and for no setting. So it gets a file that has other
+ * defaults after the usual two files; the first value for a keyword is used (ssh_config(5)). */
+static bool configures_sharing(const struct ssh_target *t)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = cli_printf("%s.conf", t->control_path);
+    SW_CLEANUP(sw_buf_fini) struct sw_buf config = SW_BUF_INIT;
+    SW_CLEANUP(sw_close_ptr) int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    struct ssh_target probe = *t;
+
+    (void)dprintf(fd,
+                  "Include \"%s/.ssh/config\" /etc/ssh/ssh_config\n"
+                  "ControlMaster autoask\nControlPath /unset\nControlPersist 1\n",
+                  ssh_persist_home());
+    probe.options = (struct strv){ 0 };
+    strv_take(&probe.options, cli_printf("-F%s", path));
+    (void)read_config(&probe, &config);
+    (void)unlink(path);
+    strv_fini(&probe.options);
+    return !has_line(sw_buf_str(&config), "controlmaster autoask\n") ||
+           !has_line(sw_buf_str(&config), "controlpath /unset\n") ||
+           !has_line(sw_buf_str(&config), "controlpersist 1\n");
+}
+
+/* A master would keep forwarded ports and the forwarded agent open after the command. */
+static bool may_keep_master(const struct ssh_target *t, const char *config)
+{
+    return *t->control_path != '\0' && has_line(config, "forwardagent no\n") &&
+           has_line(config, "tunnel false\n") && !has_line(config, "localforward ") &&
+           !has_line(config, "remoteforward ") && !has_line(config, "dynamicforward ") &&
+           !configures_sharing(t);
 }
 
 /* ---- the control master ---------------------------------------------------------------------- */
+
+enum master {
+    MASTER_NEW,     /* ssh may have to log in */
+    MASTER_KEPT,    /* of an earlier command */
+    MASTER_USER,    /* at the user's ControlPath */
+    MASTER_PROCESS, /* of ssh_masters.h */
+};
 
 static void reset_options(struct ssh_target *t)
 {
@@ -183,64 +252,112 @@ static void reset_options(struct ssh_target *t)
     strv_add(&t->options, "-oRemoteCommand=none");
 }
 
-/* @config: the output of "ssh -G" */
-static void use_own_master(struct ssh_target *t, const char *config)
+/* Selects @t->master, or a new one if that is NULL. */
+static void use_own_master(struct ssh_target *t)
 {
+    if (t->master == NULL && t->link != NULL)
+        t->master = ssh_persist_new_socket(t->link);
+    else if (t->master == NULL && *t->control_path != '\0')
+        t->master = cli_printf("%s.socket", t->control_path);
     reset_options(t);
-    /* ssh_log_out() stops the master. It has to outlast the pauses between plain sessions. */
-    text_split("-oControlMaster=auto -oControlPersist=120 -x", ' ', &t->options);
-    strv_take(&t->options,
-              cli_printf("-oControlPath=%s", *t->control_path != '\0' ? t->control_path : "none"));
-    if (strstr(config, "\nserveraliveinterval 0\n") != NULL)
+    text_split("-oControlMaster=auto -oControlPersist=" SSH_PERSIST_S " -x", ' ', &t->options);
+    strv_take(&t->options, cli_printf("-oControlPath=%s", t->master != NULL ? t->master : "none"));
+    if (!t->has_keepalive)
         text_split("-oServerAliveInterval=15 -oServerAliveCountMax=4", ' ', &t->options);
+    if (t->master != NULL && symlink(t->master, t->control_path) < 0)
+        return; /* it exists already, or installation steps will log in themselves */
 }
 
-/* Sets @t->options and fills @config. Return: true if they select a master that someone else has
- * already started. */
-static bool choose_master(struct ssh_target *t, struct sw_buf *config)
+/* @request: the option that stops the master, unless it is kept */
+static void leave_master(struct ssh_target *t, const char *request)
 {
-    const char *ours = ssh_masters_find(t->destination);
-    SW_CLEANUP(sw_free_ptr) char *path = NULL;
-    const char *text, *line;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf unused = SW_BUF_INIT;
 
-    reset_options(t);
-    if (!run_local(t, "-G", config)) { /* not OpenSSH, or older than 7.6 */
-        strv_fini(&t->options);
-        return false;
+    if (t->master != NULL && !t->is_kept && access(t->master, F_OK) == 0) {
+        use_own_master(t);
+        strv_add(&t->options, "-F/dev/null");
+        (void)run_ssh(t, request, false, &unused);
+        (void)unlink(t->master);
     }
-    text = sw_buf_str(config);
-    if (t->policy.connect_timeout_s != 0 &&
-        (strstr(text, "\nproxyjump ") != NULL || strstr(text, "\nproxycommand ") != NULL))
-        t->policy.connect_timeout_s = SW_MAX(t->policy.connect_timeout_s, JUMP_TIMEOUT_S);
-    if (ours != NULL) {
-        text_split("-oControlMaster=no -oClearAllForwardings=yes -x -S", ' ', &t->options);
-        strv_add(&t->options, ours);
-        return true;
-    }
-    line = strstr(text, "\ncontrolpath ");
-    if (line != NULL) {
-        line += strlen("\ncontrolpath ");
-        path = cli_strndup(line, strcspn(line, "\n"));
-        if (access(path, F_OK) == 0)
-            return true;
-    }
-    if (path == NULL || strstr(text, "\ncontrolmaster false\n") != NULL ||
-        strstr(text, "\ncontrolpersist no\n") != NULL)
-        use_own_master(t, text);
-    return false;
+    (void)unlink(t->control_path);
+    sw_free(sw_steal(t->master));
+    t->is_kept = false;
+}
+
+void ssh_retire_master(struct ssh_target *t)
+{
+    if (t->is_kept)
+        ssh_persist_remove(t->link, t->master);
+    leave_master(t, "-Ostop");
 }
 
 void ssh_log_out(struct ssh_target *t)
 {
+    leave_master(t, "-Oexit");
+    sw_free(sw_steal(t->link));
+    strv_fini(&t->options);
+}
+
+static enum master choose_own_master(struct ssh_target *t, const char *config)
+{
+    if (t->master == NULL) {
+        sw_free(t->link);
+        t->link = may_keep_master(t, config) ? ssh_persist_link(config, t->command) : NULL;
+        t->master = t->link != NULL ? ssh_persist_find(t->link) : NULL;
+        t->is_kept = t->master != NULL;
+    }
+    use_own_master(t);
+    return t->is_kept ? MASTER_KEPT : MASTER_NEW;
+}
+
+/* Sets @t->options. */
+static enum master choose_master(struct ssh_target *t)
+{
+    const char *ours = ssh_masters_find(t->destination);
+    SW_CLEANUP(sw_buf_fini) struct sw_buf output = SW_BUF_INIT;
+    SW_CLEANUP(sw_free_ptr) char *path = NULL;
+    const char *config, *line;
+
+    if (t->is_kept) /* it may have been retired since */
+        leave_master(t, NULL);
+    reset_options(t);
+    if (!read_config(t, &output)) { /* not OpenSSH, or older than 7.6 */
+        strv_fini(&t->options);
+        return MASTER_NEW;
+    }
+    config = sw_buf_str(&output);
+    t->has_keepalive = has_keepalive(config);
+    if (t->policy.connect_timeout_s != 0 &&
+        (has_line(config, "proxyjump ") || has_line(config, "proxycommand ")))
+        t->policy.connect_timeout_s = SW_MAX(t->policy.connect_timeout_s, JUMP_TIMEOUT_S);
+    if (ours != NULL) {
+        text_split("-oControlMaster=no -oClearAllForwardings=yes -x -S", ' ', &t->options);
+        strv_add(&t->options, ours);
+        return MASTER_PROCESS;
+    }
+    line = strstr(config, "\ncontrolpath ");
+    if (line != NULL) {
+        line += strlen("\ncontrolpath ");
+        path = cli_strndup(line, strcspn(line, "\n"));
+        if (access(path, F_OK) == 0)
+            return MASTER_USER;
+    }
+    if (path == NULL || has_line(config, "controlmaster false\n") ||
+        has_line(config, "controlpersist no\n"))
+        return choose_own_master(t, config);
+    return MASTER_NEW;
+}
+
+/* A master holds the standard error of a session until the server has confirmed its end, and a pipe
+ * would stay open for that long. So only the login gets ours, for its banners and instructions. */
+static bool start_kept_master(const struct ssh_target *t, int *status)
+{
     SW_CLEANUP(sw_buf_fini) struct sw_buf unused = SW_BUF_INIT;
 
-    if (access(t->control_path, F_OK) == 0) {
-        use_own_master(t, "");
-        strv_add(&t->options, "-F/dev/null");
-        (void)run_local(t, "-Oexit", &unused);
-        (void)unlink(t->control_path);
-    }
-    strv_fini(&t->options);
+    if (access(t->master, F_OK) == 0)
+        return true;
+    *status = run_ssh(t, "-N", true, &unused);
+    return !is_cancelled(t) && (*status == 0 || access(t->master, F_OK) == 0);
 }
 
 /* ---- login ----------------------------------------------------------------------------------- */
@@ -257,49 +374,96 @@ static void print_remote_text(struct sw_buf *text)
         (void)dprintf(STDERR_FILENO, "%.*s\n", (int)SW_MIN(text->len, 1024u), sw_buf_str(text));
 }
 
-static enum ssh_login negotiate(struct ssh_target *t, int fd, int64_t deadline_ns,
-                                struct sw_buf *text)
+/* Return: the length of the request that waits in @fd, if that can safely be repeated; otherwise 0. */
+static size_t peek_read_request(int fd, char *out, size_t size)
 {
+    const ssize_t n = recv(fd, out, size - 1, MSG_PEEK | MSG_DONTWAIT);
+    const char *end;
+
+    out[SW_MAX(n, 0)] = '\0';
+    end = strstr(out, "\r\n\r\n");
+    return end != NULL && (text_prefix(out, "GET ") || text_prefix(out, "HEAD "))
+               ? (size_t)(end - out) + 4
+               : 0;
+}
+
+/* @first: a connection whose request is sent with the offer, which saves a round trip; or -1 */
+static enum ssh_login negotiate(struct ssh_target *t, int first, struct ssh_session *s,
+                                int64_t deadline_ns, struct sw_buf *text)
+{
+    char request[1024];
+
+    s->sent = peek_read_request(first, request, sizeof(request));
     sw_buf_clear(text);
-    (void)send(fd, MUX_REQUEST, strlen(MUX_REQUEST), MSG_NOSIGNAL);
-    while (read_more(fd, t->cancel_fd, deadline_ns, text)) {
+    mux_request(text, request, s->sent);
+    (void)send(s->fd, text->data, text->len, MSG_NOSIGNAL);
+    sw_buf_clear(text);
+    while (read_more(s->fd, t->cancel_fd, deadline_ns, text)) {
         const char *response = find_response(text);
 
         if (response == NULL || strstr(response, "\r\n\r\n") == NULL)
             continue;
         t->prints_text = response != sw_buf_str(text);
-        return text_suffix(response, MUX_RESPONSE) ? SSH_LOGIN_MUX : SSH_LOGIN_PLAIN;
+        if (!text_prefix(response, MUX_RESPONSE))
+            return SSH_LOGIN_PLAIN;
+        if (s->sent > 0 && recv(first, request, s->sent, 0) < 0)
+            break;
+        sw_buf_consume(text, (size_t)(response - sw_buf_str(text)) + strlen(MUX_RESPONSE));
+        sw_buf_add(&s->received, sw_buf_str(text), text->len);
+        return SSH_LOGIN_MUX;
     }
     return SSH_LOGIN_FAILED;
 }
 
-enum ssh_login ssh_log_in(struct ssh_target *t, struct ssh_session *out, int *status)
+/* ConnectTimeout does not apply to a running master, whose server may be gone. */
+static unsigned session_timeout_s(const struct ssh_target *t, enum master master)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf config = SW_BUF_INIT;
+    const unsigned policy_s = t->policy.connect_timeout_s;
+
+    if (master == MASTER_NEW || (master == MASTER_PROCESS && policy_s == 0))
+        return LOGIN_TIMEOUT_S;
+    return policy_s != 0 && (master != MASTER_KEPT || policy_s < SESSION_TIMEOUT_S)
+               ? policy_s
+               : SESSION_TIMEOUT_S;
+}
+
+enum ssh_login ssh_log_in(struct ssh_target *t, int first, struct ssh_session *out, int *status)
+{
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     enum ssh_login result;
 
-    for (bool shared = choose_master(t, &config);; shared = false) {
-        /* ConnectTimeout does not apply to a running master, whose server may be gone. */
-        bool limited = shared && t->policy.connect_timeout_s != 0;
-        int64_t deadline_ns =
-            sw_mono_ns() + (limited ? t->policy.connect_timeout_s : LOGIN_TIMEOUT_S) * SW_NS_PER_S;
+    for (enum master master = choose_master(t);; master = MASTER_NEW) {
+        const int64_t deadline_ns = sw_mono_ns() + session_timeout_s(t, master) * SW_NS_PER_S;
+        const bool keeps = master == MASTER_NEW && t->master != NULL && t->link != NULL;
+        /* Docker's "dial-stdio" would pass frames on to the daemon. */
+        const bool expects_mux = master == MASTER_KEPT || text_prefix(t->command, "swarm ");
         bool silent;
 
-        start_session(t, NULL, shared, out);
-        result = negotiate(t, out->fd, deadline_ns, &text);
-        if (result == SSH_LOGIN_MUX)
+        if (keeps && !start_kept_master(t, status))
+            return SSH_LOGIN_FAILED;
+        /* If a master refuses the session, ssh logs in itself, and would prompt under our deadline. */
+        start_session(t, master == MASTER_KEPT ? "-oProxyCommand=false" : NULL,
+                      master != MASTER_NEW || keeps, out);
+        result = negotiate(t, expects_mux ? first : -1, out, deadline_ns, &text);
+        if (result == SSH_LOGIN_MUX) {
+            /* A plain session may never end on the server, and would keep its master running. */
+            t->is_kept |= keeps && ssh_persist_add(t->link, t->master);
             return result;
-        silent =
-            limited && sw_mono_ns() + SW_NS_PER_MS >= deadline_ns; /* poll(2) has milliseconds */
+        }
+        silent = sw_mono_ns() + SW_NS_PER_MS >= deadline_ns; /* poll(2) has milliseconds */
         *status = stop_session(out, silent || is_cancelled(t) ? 0 : EXIT_WAIT_MS);
-        if (result == SSH_LOGIN_PLAIN || !shared ||
-            (!silent && (*status == SSH_FAILED || *status == SSH_NO_STATUS)))
+        if (master == MASTER_NEW || is_cancelled(t))
+            break;
+        if (master != MASTER_KEPT &&
+            (result == SSH_LOGIN_PLAIN ||
+             (!silent && (*status == SSH_FAILED || *status == SSH_NO_STATUS))))
             break;
         /* The sessions of a master have the groups that the user had at its login, and the group of
          * the API socket may have been added since. */
         sw_close_ptr(&out->errors);
-        use_own_master(t, sw_buf_str(&config));
+        if (master == MASTER_KEPT)
+            ssh_retire_master(t);
+        use_own_master(t);
     }
     print_errors(out);
     if (result == SSH_LOGIN_FAILED && !is_cancelled(t))

@@ -14,18 +14,25 @@
 struct ssh_target {           /* the strings are borrowed */
     const char *destination;  /* valid for ssh_add_destination() */
     const char *command;      /* for the remote shell */
-    const char *control_path; /* for a master of our own; "" if there can be none */
+    const char *control_path; /* becomes a link to our own master; "" if there can be none */
     int cancel_fd;            /* a login is abandoned when this becomes readable */
     struct ssh_policy policy;
     /* Set by ssh_log_in(): */
     struct strv options;
-    bool prints_text; /* the remote shell prints something before it runs the command */
+    bool prints_text;   /* the remote shell prints something before it runs the command */
+    bool has_keepalive; /* the user's configuration says when a connection counts as lost */
+    char *master;       /* the socket of our own master, or NULL */
+    char *link;         /* its name for later commands (ssh_persist.h); NULL if it gets none */
+    bool is_kept;       /* it has got that name, so it is not stopped */
 };
 
 struct ssh_session {
     pid_t pid;
     int fd;     /* ssh's standard input and output; non-blocking */
     int errors; /* a file that collects its standard error, or -1 */
+    /* For mux_open_first(): */
+    size_t sent;
+    struct sw_buf received;
 };
 
 enum ssh_login {
@@ -36,10 +43,11 @@ enum ssh_login {
 
 /**
  * ssh_log_in() - log in and offer multiplexing; ssh may prompt on the terminal for five minutes
+ * @first:  borrowed; the first connection. With SSH_LOGIN_MUX, @out->sent bytes were read from it.
  * @out:    with SSH_LOGIN_MUX, returned; release with ssh_session_end()
  * @status: with SSH_LOGIN_FAILED, ssh's exit status or SSH_NO_STATUS; the reason has been printed
  */
-enum ssh_login ssh_log_in(struct ssh_target *t, struct ssh_session *out, int *status);
+enum ssh_login ssh_log_in(struct ssh_target *t, int first, struct ssh_session *out, int *status);
 
 /** ssh_session_end() - close the session. @wait_ms and the result are those of ssh_stop(). */
 int ssh_session_end(struct ssh_session *s, int wait_ms);
@@ -53,7 +61,10 @@ pid_t ssh_start_plain(const struct ssh_target *t, int fd, bool new_login);
  * Return: its exit status; SSH_NO_STATUS. */
 int ssh_stop(pid_t pid, int wait_ms);
 
-/** ssh_log_out() - stop our own control master, if there is one, and release @t->options. */
+/** ssh_retire_master() - let no later login use our own control master. Its sessions continue. */
+void ssh_retire_master(struct ssh_target *t);
+
+/** ssh_log_out() - stop our own control master unless it is kept, and release what @t owns. */
 void ssh_log_out(struct ssh_target *t);
 
 #endif

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Each command over ssh:// logs in once and leaves nothing behind, with a real sshd. Node 2 is the laptop."""
+"""Commands over ssh:// share a login and leave nothing else behind, with a real sshd. Node 2 is the laptop."""
 import contextlib
 import shutil
+from collections.abc import Iterator
 
 import pytest
 
@@ -15,6 +16,9 @@ SHARING = "ControlMaster auto\nControlPath ~/.ssh/%C\nControlPersist 10m"
 UFW_LIMIT = """new="INPUT -p tcp --dport 22 -m conntrack --ctstate NEW -m recent"
 iptables {0} $new --set; iptables {0} $new --update --seconds 30 --hitcount 6 -j REJECT"""
 LEFT = "ls /tmp; pgrep --ns $$ --nslist net -a '^(ssh|swarm)$' || true"
+KEPT = "/tmp/.swarm-ssh-0"
+LOG_OUT = f'for s in {KEPT}/*.*; do [ ! -S "$s" ] || ssh -q -S "$s" -O exit any || true; done'
+PS = f"swarm -H {OURS} ps"
 both = pytest.mark.parametrize("url", [OURS, STOCK], ids=["ours", "stock"])
 
 
@@ -23,9 +27,11 @@ def logins(machines, expected):
     def count():
         return machines.sh(1, "cat /var/log/sshd").count("Accepted")
 
+    machines.client(LOG_OUT)
     before = count()
     yield
     assert count() - before == expected
+    machines.client(LOG_OUT)
     wait_for("nothing left on the laptop", lambda: machines.client(LEFT) == "")
     wait_for("no session left", lambda: machines.sh(1, "pgrep --ns $$ --nslist net -u ann || true") == "")
 
@@ -65,7 +71,7 @@ def machines(tmp_path_factory):
 def test_five_commands_pass_the_rate_limit_of_ufw(machines, url):
     machines.sh(1, UFW_LIMIT.format("-A"))
     try:
-        with logins(machines, 5):
+        with logins(machines, 1 if url == OURS else 5):
             output = machines.client(f"""export SWARM_HOST={url}; mkdir -p app; head -c 20M /dev/urandom >app/data
                 printf 'FROM busybox:1\\nCOPY data /\\n' >app/Dockerfile
                 swarm build -q -t app app
@@ -82,7 +88,7 @@ def test_five_commands_pass_the_rate_limit_of_ufw(machines, url):
 def test_parallel_requests_share_the_login(machines, url, count):
     project = (f"name: p\nservices:\n  s: {{image: 'busybox:1', network_mode: none, scale: {count}, "
                "command: sh -c 'sleep 3; echo finished'}")
-    with file(machines, 2, "compose.yaml", project), logins(machines, 3):
+    with file(machines, 2, "compose.yaml", project), logins(machines, 1 if url == OURS else 3):
         assert machines.client(f"swarm -H {url} compose up").count("| finished") == count
         assert len(machines.client(f"swarm -H {url} rm $(swarm ps -aq -f name=p-s)").split()) == count
 
@@ -94,7 +100,7 @@ def test_signals_reach_the_container_and_leave_nothing(machines, url):
             timeout 60 sh -c 'until grep -q ready out; do sleep 0.1; done'; kill {signal}$!; wait; cat out""")
 
     machines.client("swarm run -d --name waits busybox:1 sh -c 'echo ready; sleep 1000'")
-    with logins(machines, 5):
+    with logins(machines, 1 if url == OURS else 5):
         trap = """run --rm busybox:1 sh -c 'trap "echo interrupted; exit" INT; echo ready; sleep 100 & wait'"""
         assert send("-INT -", trap) == "ready\ninterrupted\n"
         send("-TERM -", "logs -f waits")
@@ -123,6 +129,71 @@ def test_port_forwardings_of_the_user_are_opened(machines, url):
         assert "127.0.0.1:5000" in machines.client(f"swarm -H {url} run --rm --network host busybox:1 netstat -ltn")
 
 
+@pytest.mark.parametrize("line", ["ControlMaster no", "ControlPath none", "ControlPersist no", "ForwardAgent yes",
+                                  "LocalForward 5000 localhost:5000"])
+def test_configuration_of_the_user_prevents_a_kept_login(machines: Machines, line: str) -> None:
+    with file(machines, 2, ".ssh/config", f"Host {HOST}\n{line}"), logins(machines, 2):
+        machines.client(f"{PS}; {PS}")
+
+
+def test_kept_login_is_private_and_holds_no_pipe(machines: Machines) -> None:
+    with logins(machines, 1):
+        machines.client(f"timeout 60 sh -c '{PS} 2>&1 3>&1 | cat'; {PS}")
+        assert machines.client(f"stat -c %a {KEPT} {KEPT}/*.*") == "700\n600\n"
+
+
+@pytest.mark.parametrize("change", [
+    f"touch -h -d '16 minutes ago' {KEPT}/*", "export SSH_AUTH_SOCK=/absent", "echo Compression yes >.ssh/config",
+    f"chown bob {KEPT}", f"chmod 755 {KEPT}", "echo >>.ssh/known_hosts", "touch .ssh/id_ed25519",
+    rf"kill -KILL $(ssh -S {KEPT}/*.* -O check any 2>&1 | sed -n 's/^Master running (pid=\([0-9]*\)).*/\1/p')"],
+    ids=["age", "agent", "config", "owner", "mode", "hosts", "identity", "killed"])
+def test_kept_login_is_not_used_after_a_change(machines: Machines, change: str) -> None:
+    with logins(machines, 2):
+        output = machines.client(f"{PS} -q; {change}; {PS} -q; rm -f .ssh/config; chown root {KEPT}; chmod 700 {KEPT}")
+        assert output == ""
+
+
+def test_concurrent_commands_keep_one_login_and_print_no_warning(machines: Machines) -> None:
+    machines.client(LOG_OUT)
+    assert machines.client(f"for i in 1 2 3 4; do {PS} -q & done; wait") == ""
+    wait_for("one master", lambda: machines.client(f"find {KEPT} -type s | wc -l") == "1\n")
+
+
+@contextlib.contextmanager
+def dropping_rule(machines: Machines) -> Iterator[str]:
+    """Yields a command that makes the laptop's open SSH connection silent, as a NAT router does after a sleep."""
+    try:
+        yield ("iptables -A INPUT -p tcp -j DROP --dport "
+               """$(ss -Htn state established dport = :22 | awk '{sub(/.*:/, "", $3); print $3}')""")
+    finally:
+        machines.client("iptables -F INPUT")
+
+
+def test_silent_kept_login_is_replaced(machines: Machines) -> None:
+    with logins(machines, 2), dropping_rule(machines) as drop:
+        assert machines.client(f"{PS} -q; {drop}; timeout 40 {PS} -q; {PS} -q") == ""
+
+
+def test_command_ends_when_its_connection_is_silent(machines: Machines) -> None:
+    machines.client("swarm run -d --name quiet busybox:1 sh -c 'echo ready; sleep 1000'")
+    with logins(machines, 2), dropping_rule(machines) as drop:
+        output = machines.client(f""": >out; timeout 50 sh -c 'swarm -H {OURS} logs -f quiet 2>&1 | cat >out' &
+            timeout 40 sh -c 'until grep -q ready out; do sleep 0.1; done'; {drop}; wait $!; cat out
+            swarm -H {OURS} rm -f quiet""")
+        assert "the SSH server has stopped answering" in output
+
+
+def test_slow_upload_is_not_taken_for_silence(machines: Machines) -> None:
+    """It takes 15 seconds, and is too small for a window update."""
+    machines.client("tc qdisc add dev eth0 root tbf rate 128kbit burst 4kb latency 1s")
+    try:
+        with logins(machines, 1):
+            machines.client(f"""head -c 240000 /dev/urandom | swarm -H {OURS} config create slow -
+                swarm -H {OURS} config rm slow""")
+    finally:
+        machines.client("tc qdisc del dev eth0 root")
+
+
 def test_login_is_repeated_for_a_new_group_if_sg_is_missing(machines):
     machines.sh(1, "gpasswd -d ann swarm-users; mv /usr/bin/sg /usr/bin/sg.away")
     try:
@@ -131,6 +202,16 @@ def test_login_is_repeated_for_a_new_group_if_sg_is_missing(machines):
             assert "denied" not in machines.client(f"swarm -H {OURS} ps; ssh -O exit ann@{HOST}")
     finally:
         machines.sh(1, "mv /usr/bin/sg.away /usr/bin/sg")
+
+
+def test_kept_login_without_the_group_of_the_socket_is_replaced(machines: Machines) -> None:
+    with logins(machines, 2):
+        machines.client(PS)
+        machines.sh(1, "groupadd later; gpasswd -a ann later; chgrp later /run/swarm/swarm.sock; mv /usr/bin/sg /sg")
+        try:
+            assert machines.client(f"{PS} -q; {PS} -q") == ""
+        finally:
+            machines.sh(1, "chgrp swarm-users /run/swarm/swarm.sock; mv /sg /usr/bin/sg")
 
 
 def test_client_needs_no_writable_directory(machines):

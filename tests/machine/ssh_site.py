@@ -6,6 +6,7 @@ import contextlib
 import dataclasses
 import os
 import shutil
+import signal
 import subprocess
 import tempfile
 from typing import Iterator
@@ -124,4 +125,8 @@ def site(machines: Machines, empty: bool = False) -> Iterator[Site]:
     finally:
         for server in made.servers:
             machines.end(server)
+        for pid in host("ip", "netns", "pids", NAMESPACE).split():  # the logins that the client keeps
+            with contextlib.suppress(OSError), open(f"/proc/{pid}/comm") as name:
+                if name.read() == "ssh\n":
+                    os.kill(int(pid), signal.SIGTERM)
         host("ip", "netns", "del", NAMESPACE)

@@ -143,8 +143,9 @@ static int serve_mux(struct client *c, struct sw_err *err)
     struct mux *m = mux_new(STDIN_FILENO, STDOUT_FILENO, connect_stream, c);
     int r = 0;
 
+    mux_respond(m);
     while (r == 0)
-        r = mux_poll(m, NULL, 0, -1, err);
+        r = mux_poll(m, NULL, 0, MUX_POLL_MS, err);
     return r == MUX_ENDED ? 0 : r;
 }
 
@@ -165,10 +166,8 @@ int system_run_dial(struct cli *cli, const struct args *args, struct sw_err *err
         socket_group_exec_dial(cli->host + strlen("unix://"));
     if (hijack_dial(&h, c, err) < 0)
         return err->code;
-    if (local && read_mux_request(h, &up)) {
+    if (local && read_mux_request(h, &up))
         hijack_close(sw_steal(h));
-        (void)dprintf(STDOUT_FILENO, MUX_RESPONSE);
-    }
     (void)fcntl(STDOUT_FILENO, F_SETFL, out | O_NONBLOCK);
     r = h != NULL ? relay(h, &up, &down, err) : serve_mux(c, err);
     (void)fcntl(STDOUT_FILENO, F_SETFL, out);

@@ -1,7 +1,7 @@
 foreach(t url frames auth api_fields mux port_forward)
     swarm_test(test_cli_${t} SOURCES test_${t}.c USES cli_client)
 endforeach()
-target_link_options(test_cli_mux PRIVATE -Wl,--wrap=poll)
+target_link_options(test_cli_mux PRIVATE -Wl,--wrap=poll,--wrap=sw_mono_ns)
 target_link_options(test_cli_port_forward PRIVATE -Wl,--wrap=setsockopt)
 swarm_test(test_cli_poll SOURCES test_poll.c USES cli_client)
 target_link_options(test_cli_poll PRIVATE -Wl,--wrap=usleep,--wrap=sw_mono_ns)

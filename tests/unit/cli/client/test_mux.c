@@ -11,6 +11,7 @@
 #include <cmocka.h>
 
 #include "cli/client/mux.h"
+#include "common/base/time.h"
 
 struct fixture {
     int transport[2];
@@ -24,8 +25,16 @@ struct ends {
     int client, daemon;
 };
 
+static int64_t now_ns;
+
+int64_t __wrap_sw_mono_ns(void);
 int __real_poll(struct pollfd *fds, nfds_t n, int timeout_ms);
 int __wrap_poll(struct pollfd *fds, nfds_t n, int timeout_ms);
+
+int64_t __wrap_sw_mono_ns(void)
+{
+    return now_ns;
+}
 
 /* As on macOS, a descriptor without requested events is not watched. */
 int __wrap_poll(struct pollfd *fds, nfds_t n, int timeout_ms)
@@ -80,19 +89,23 @@ static void transfer(struct fixture *f)
     }
 }
 
-static struct ends open_stream(struct fixture *f)
-{
-    struct ends e;
-
-    mux_open(f->client, make_pair(&e.client));
-    transfer(f);
-    e.daemon = f->accepted;
-    return e;
-}
-
 static void put(int fd, const char *text)
 {
     assert_int_equal(write(fd, text, strlen(text)), strlen(text));
+}
+
+/* A stream is opened with its first data. */
+static struct ends open_stream(struct fixture *f)
+{
+    struct ends e;
+    char first;
+
+    mux_open(f->client, make_pair(&e.client));
+    put(e.client, "x");
+    transfer(f);
+    e.daemon = f->accepted;
+    assert_true(f->refuse || read(e.daemon, &first, 1) == 1);
+    return e;
 }
 
 /* "" stands for EOF. */
@@ -177,6 +190,75 @@ static void server_cannot_open_a_stream_or_get_an_oversized_frame(void **state)
     assert_int_equal(mux_poll(f->server, NULL, 0, 0, &f->err), SW_E_PROTOCOL);
 }
 
+static bool is_readable(int fd)
+{
+    return poll(&(struct pollfd){ .fd = fd, .events = POLLIN }, 1, 0) > 0;
+}
+
+/* @m polls once a second. */
+static void run_alone(struct fixture *f, struct mux *m, int seconds)
+{
+    for (int i = 0; i < seconds; i++) {
+        now_ns += SW_NS_PER_S;
+        assert_int_equal(mux_poll(m, NULL, 0, 0, &f->err), 0);
+    }
+}
+
+static void first_request_and_its_answer_are_one_write_each(void **state)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    struct fixture *f = *state;
+    char got[256];
+    int client;
+    ssize_t n;
+
+    mux_request(&text, "request", 7);
+    sw_buf_consume(&text, strlen(MUX_REQUEST)); /* "dial-stdio" reads that itself */
+    assert_int_equal(write(f->transport[0], text.data, text.len), text.len);
+    mux_respond(f->server);
+    for (int i = 0; i < 3; i++)
+        assert_int_equal(mux_poll(f->server, NULL, 0, 0, &f->err), 0);
+    assert_int_equal(read(f->accepted, got, sizeof(got)), 7);
+    assert_false(is_readable(f->transport[0]));
+    put(f->accepted, "answer");
+    assert_int_equal(mux_poll(f->server, NULL, 0, 0, &f->err), 0);
+    n = read(f->transport[0], got, sizeof(got));
+    assert_memory_equal(got, MUX_RESPONSE, strlen(MUX_RESPONSE));
+    sw_buf_clear(&text);
+    sw_buf_add(&text, got + strlen(MUX_RESPONSE), (size_t)n - strlen(MUX_RESPONSE));
+    assert_int_equal(mux_open_first(f->client, make_pair(&client), 7, &text, &f->err), 0);
+    assert_receives(f, client, "answer");
+}
+
+static void client_that_waits_for_the_response_gets_nothing_else(void **state)
+{
+    struct fixture *f = *state;
+    char got[256];
+
+    mux_respond(f->server);
+    run_alone(f, f->server, 3);
+    assert_int_equal(read(f->transport[0], got, sizeof(got)), strlen(MUX_RESPONSE));
+}
+
+static void silence_is_counted_once_the_server_has_sent_a_heartbeat(void **state)
+{
+    struct fixture *f = *state;
+
+    run_alone(f, f->client, 20);
+    assert_int_equal(mux_silence_ms(f->client), 0);
+    (void)open_stream(f);
+    for (int i = 0; i < 20; i++) { /* the daemon does not answer */
+        run_alone(f, f->server, 1);
+        assert_int_equal(mux_poll(f->client, NULL, 0, 0, &f->err), 0);
+        assert_int_equal(mux_silence_ms(f->client), 0);
+    }
+    run_alone(f, f->client, 7);
+    assert_int_equal(mux_silence_ms(f->client), 7000);
+    now_ns += 3600 * SW_NS_PER_S; /* the process was stopped */
+    run_alone(f, f->client, 1);
+    assert_int_equal(mux_silence_ms(f->client), 8000);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -187,6 +269,9 @@ int main(void)
         TEST(response_to_a_refused_upload_arrives),
         TEST(stream_that_cannot_be_connected_is_closed),
         TEST(server_cannot_open_a_stream_or_get_an_oversized_frame),
+        TEST(first_request_and_its_answer_are_one_write_each),
+        TEST(client_that_waits_for_the_response_gets_nothing_else),
+        TEST(silence_is_counted_once_the_server_has_sent_a_heartbeat),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
