@@ -80,7 +80,7 @@ static void describe_file(const char *name, struct sw_buf *key)
 
     if (stat(path, &st) == 0 && S_ISREG(st.st_mode))
         sw_buf_printf(key, "%s %lld %lld.%ld\n", name, (long long)st.st_size,
-                      (long long)OS_MTIME(&st).tv_sec, (long)OS_MTIME(&st).tv_nsec);
+                      (long long)OS_CTIME(&st).tv_sec, (long)OS_CTIME(&st).tv_nsec);
 }
 
 /* A removed host key or a replaced identity takes effect at once. */
@@ -92,8 +92,9 @@ static void describe_key_files(const char *config, struct sw_buf *key)
     for (size_t i = 0; i < lines.n; i++) {
         SW_CLEANUP(strv_fini) struct strv words = { 0 };
 
-        if (text_prefix(lines.v[i], "identityfile ") ||
-            strstr(lines.v[i], "knownhostsfile ") != NULL)
+        if (text_prefix(lines.v[i], "identityfile ") || text_prefix(lines.v[i], "certificatefile "))
+            describe_file(strchr(lines.v[i], ' ') + 1, key);
+        else if (strstr(lines.v[i], "knownhostsfile ") != NULL)
             text_split(lines.v[i], ' ', &words);
         for (size_t k = 1; k < words.n; k++)
             describe_file(words.v[k], key);
@@ -112,6 +113,8 @@ char *ssh_persist_link(const char *config, const char *command)
     sw_buf_printf(&key, "%s\n%s\n%s\n%s\n%llu\n", config, command, variable("HOME"),
                   variable("SSH_AUTH_SOCK"), network_namespace());
     describe_key_files(config, &key);
+    describe_file("~/.ssh/config", &key); /* @config lacks the settings for a jump host */
+    describe_file("/etc/hosts", &key);
     hash = digest_hex(sw_buf_str(&key));
     return cli_printf("%s/%.24s", dir, hash);
 }

@@ -33,7 +33,8 @@
 
 /* ssh stays in the foreground process group for its prompts, so it would get the SIGINT that the
  * client passes on to a container. As the client of a control master, it installs handlers even for
- * ignored signals, so they are blocked too. */
+ * ignored signals, so they are blocked too. The proxy is not stopped by Ctrl-Z, and would take a stopped
+ * ssh or ProxyCommand for a silent server. */
 static void set_child_signals(void)
 {
     struct sigaction hangup;
@@ -41,6 +42,7 @@ static void set_child_signals(void)
 
     (void)signal(SIGTERM, SIG_DFL);
     (void)signal(SIGINT, SIG_IGN);
+    (void)signal(SIGTSTP, SIG_IGN);
     (void)sigemptyset(&blocked);
     (void)sigaddset(&blocked, SIGINT);
     if (sigaction(SIGHUP, NULL, &hangup) == 0 && hangup.sa_handler == SIG_IGN) /* nohup */
@@ -215,7 +217,7 @@ static bool configures_sharing(const struct ssh_target *t)
     struct ssh_target probe = *t;
 
     (void)dprintf(fd,
-                  "Include \"%s/.ssh/config\" /etc/ssh/ssh_config\n"
+                  "Include \"%s/.ssh/config\" /etc/ssh/ssh_config\nMatch final all\n"
                   "ControlMaster autoask\nControlPath /unset\nControlPersist 1\n",
                   ssh_persist_home());
     probe.options = (struct strv){ 0 };
@@ -228,10 +230,12 @@ static bool configures_sharing(const struct ssh_target *t)
            !has_line(sw_buf_str(&config), "controlpersist 1\n");
 }
 
-/* A master would keep forwarded ports and the forwarded agent open after the command. */
+/* A master would keep forwarded ports and the forwarded agent open after the command. Before OpenSSH
+ * 8.4, one started with -N keeps its standard input and error open; SessionType is new in 8.7. */
 static bool may_keep_master(const struct ssh_target *t, const char *config)
 {
-    return *t->control_path != '\0' && has_line(config, "forwardagent no\n") &&
+    return *t->control_path != '\0' && has_line(config, "sessiontype default\n") &&
+           !has_line(config, "controlpath ") && has_line(config, "forwardagent no\n") &&
            has_line(config, "tunnel false\n") && !has_line(config, "localforward ") &&
            !has_line(config, "remoteforward ") && !has_line(config, "dynamicforward ") &&
            !configures_sharing(t);
@@ -243,6 +247,7 @@ enum master {
     MASTER_NEW,     /* ssh may have to log in */
     MASTER_KEPT,    /* of an earlier command */
     MASTER_USER,    /* at the user's ControlPath */
+    MASTER_ASKING,  /* likewise, but the user has to confirm each session */
     MASTER_PROCESS, /* of ssh_masters.h */
 };
 
@@ -310,6 +315,14 @@ static enum master choose_own_master(struct ssh_target *t, const char *config)
     return t->is_kept ? MASTER_KEPT : MASTER_NEW;
 }
 
+/* With a stale socket, ssh logs in, and the user may need longer for that than a session does. */
+static bool is_running(const struct ssh_target *t, const char *path)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf unused = SW_BUF_INIT;
+
+    return access(path, F_OK) == 0 && run_ssh(t, "-Ocheck", false, &unused) == 0;
+}
+
 /* Sets @t->options. */
 static enum master choose_master(struct ssh_target *t)
 {
@@ -339,8 +352,11 @@ static enum master choose_master(struct ssh_target *t)
     if (line != NULL) {
         line += strlen("\ncontrolpath ");
         path = cli_strndup(line, strcspn(line, "\n"));
-        if (access(path, F_OK) == 0)
-            return MASTER_USER;
+        if (is_running(t, path))
+            return has_line(config, "controlmaster ask\n") ||
+                           has_line(config, "controlmaster autoask\n")
+                       ? MASTER_ASKING
+                       : MASTER_USER;
     }
     if (path == NULL || has_line(config, "controlmaster false\n") ||
         has_line(config, "controlpersist no\n"))
@@ -420,11 +436,11 @@ static unsigned session_timeout_s(const struct ssh_target *t, enum master master
 {
     const unsigned policy_s = t->policy.connect_timeout_s;
 
-    if (master == MASTER_NEW || (master == MASTER_PROCESS && policy_s == 0))
+    if (master == MASTER_NEW)
         return LOGIN_TIMEOUT_S;
-    return policy_s != 0 && (master != MASTER_KEPT || policy_s < SESSION_TIMEOUT_S)
-               ? policy_s
-               : SESSION_TIMEOUT_S;
+    if (policy_s != 0)
+        return master == MASTER_KEPT ? SW_MIN(policy_s, SESSION_TIMEOUT_S) : policy_s;
+    return master == MASTER_KEPT || master == MASTER_USER ? SESSION_TIMEOUT_S : LOGIN_TIMEOUT_S;
 }
 
 enum ssh_login ssh_log_in(struct ssh_target *t, int first, struct ssh_session *out, int *status)

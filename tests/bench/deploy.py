@@ -5,7 +5,7 @@ The laptop reaches all servers by SSH, over a relay with a round trip of 80 ms, 
 has three managers, and a context with failover. The peers share one dockerd. "rsync" copies the project to the server
 and runs Compose there; "compose" runs on the laptop with an ssh:// host, and only its mounted directory is copied.
 Compose does not notice a changed mount, so it is told to recreate that container. All steps run without and then with
-ControlPersist in the laptop's SSH configuration.
+ControlPersist in the laptop's SSH configuration. Without it, only swarm keeps its login for the next command.
 
 A metric is STEP_FIGURE, then _persist in the second mode, and then _to_PEER if there are peers:
 - live: until the site has begun to answer only with the new version; for a step that changes nothing, the same as exit

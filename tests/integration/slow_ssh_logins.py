@@ -13,6 +13,7 @@ HOST = "192.168.150.1"
 OURS = f"ssh://ann@{HOST}/run/swarm/swarm.sock"
 STOCK = f"ssh://ann@{HOST}"  # runs Docker's dial-stdio, which does not multiplex
 SHARING = "ControlMaster auto\nControlPath ~/.ssh/%C\nControlPersist 10m"
+JUMP = f"Host {HOST}\nProxyJump jump\nHost jump\nHostName {HOST}\nUser ann"
 UFW_LIMIT = """new="INPUT -p tcp --dport 22 -m conntrack --ctstate NEW -m recent"
 iptables {0} $new --set; iptables {0} $new --update --seconds 30 --hitcount 6 -j REJECT"""
 LEFT = "ls /tmp; pgrep --ns $$ --nslist net -a '^(ssh|swarm)$' || true"
@@ -130,14 +131,37 @@ def test_port_forwardings_of_the_user_are_opened(machines, url):
 
 
 @pytest.mark.parametrize("line", ["ControlMaster no", "ControlPath none", "ControlPersist no", "ForwardAgent yes",
-                                  "LocalForward 5000 localhost:5000"])
+                                  "LocalForward 5000 localhost:5000", "Match final all\nControlMaster no"])
 def test_configuration_of_the_user_prevents_a_kept_login(machines: Machines, line: str) -> None:
     with file(machines, 2, ".ssh/config", f"Host {HOST}\n{line}"), logins(machines, 2):
         machines.client(f"{PS}; {PS}")
 
 
-def test_kept_login_is_private_and_holds_no_pipe(machines: Machines) -> None:
-    with logins(machines, 1):
+def test_no_login_is_kept_with_an_old_openssh(machines: Machines) -> None:
+    old = """case "$*" in -G*) /usr/bin/ssh "$@" | grep -v ^sessiontype ;; *) exec /usr/bin/ssh "$@" ;; esac"""
+    with file(machines, 2, "/usr/local/bin/ssh", f"#!/bin/sh\n{old}"), logins(machines, 2):
+        machines.client(f"chmod +x /usr/local/bin/ssh; {PS}; {PS}")
+
+
+def test_slow_login_replaces_a_stale_socket_of_the_user(machines: Machines) -> None:
+    """The ProxyCommand takes as long as a user who types a password."""
+    config = f"{SHARING}\nProxyCommand sh -c 'sleep 6; exec ssh -F none -W %h:%p ann@%h'"
+    stale = """perl -MIO::Socket::UNIX -e 'IO::Socket::UNIX->new(Local => shift, Listen => 1) or die'"""
+    with file(machines, 2, ".ssh/config", config), logins(machines, 2):
+        machines.client(f"""{stale} $(ssh -G ann@{HOST} | sed -n 's/^controlpath //p')
+            {PS}; ssh -O exit ann@{HOST}""")
+
+
+def test_session_of_the_user_may_wait_for_a_confirmation(machines: Machines) -> None:
+    with (file(machines, 2, ".ssh/config", SHARING.replace("auto", "autoask")),
+          file(machines, 2, "confirm", "#!/bin/sh\nsleep 6"), logins(machines, 1)):
+        machines.client(f"""chmod +x confirm; DISPLAY=none SSH_ASKPASS=/root/confirm ssh -N ann@{HOST}
+            {PS}; ssh -O exit ann@{HOST}""")
+
+
+@pytest.mark.parametrize("config, count", [("", 1), (JUMP, 2)], ids=["direct", "jump"])
+def test_kept_login_is_private_and_holds_no_pipe(machines: Machines, config: str, count: int) -> None:
+    with file(machines, 2, ".ssh/config", config), logins(machines, count):
         machines.client(f"timeout 60 sh -c '{PS} 2>&1 3>&1 | cat'; {PS}")
         assert machines.client(f"stat -c %a {KEPT} {KEPT}/*.*") == "700\n600\n"
 
@@ -145,8 +169,9 @@ def test_kept_login_is_private_and_holds_no_pipe(machines: Machines) -> None:
 @pytest.mark.parametrize("change", [
     f"touch -h -d '16 minutes ago' {KEPT}/*", "export SSH_AUTH_SOCK=/absent", "echo Compression yes >.ssh/config",
     f"chown bob {KEPT}", f"chmod 755 {KEPT}", "echo >>.ssh/known_hosts", "touch .ssh/id_ed25519",
+    "echo Host jump >.ssh/config", "echo >>/etc/hosts",
     rf"kill -KILL $(ssh -S {KEPT}/*.* -O check any 2>&1 | sed -n 's/^Master running (pid=\([0-9]*\)).*/\1/p')"],
-    ids=["age", "agent", "config", "owner", "mode", "hosts", "identity", "killed"])
+    ids=["age", "agent", "config", "owner", "mode", "hosts", "identity", "jump", "names", "killed"])
 def test_kept_login_is_not_used_after_a_change(machines: Machines, change: str) -> None:
     with logins(machines, 2):
         output = machines.client(f"{PS} -q; {change}; {PS} -q; rm -f .ssh/config; chown root {KEPT}; chmod 700 {KEPT}")
@@ -181,6 +206,17 @@ def test_command_ends_when_its_connection_is_silent(machines: Machines) -> None:
             timeout 40 sh -c 'until grep -q ready out; do sleep 0.1; done'; {drop}; wait $!; cat out
             swarm -H {OURS} rm -f quiet""")
         assert "the SSH server has stopped answering" in output
+
+
+def test_suspended_command_is_not_taken_for_silence(machines: Machines) -> None:
+    """timeout creates the process group, as a shell does for a job."""
+    script = "trap 'echo continued; exit' TERM; echo ready; sleep 100 & wait"
+    with file(machines, 2, ".ssh/config", JUMP), logins(machines, 2):
+        machines.client(f'swarm run -d --name suspended busybox:1 sh -c "{script}"')
+        assert machines.client(""": >out; timeout 90 swarm logs -f suspended >out 2>&1 &
+            timeout 40 sh -c 'until grep -q ready out; do sleep 0.1; done'
+            kill -TSTP -$!; sleep 12; kill -CONT -$!
+            swarm stop suspended >/dev/null; wait $!; cat out; swarm rm suspended""") == "ready\ncontinued\nsuspended\n"
 
 
 def test_slow_upload_is_not_taken_for_silence(machines: Machines) -> None:
