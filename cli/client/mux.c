@@ -371,8 +371,9 @@ void mux_request(struct sw_buf *out, const void *data, size_t len)
     append(out, data, len);
 }
 
-void mux_respond(struct mux *m)
+void mux_respond(struct mux *m, const char *text)
 {
+    append(&m->output, text, strlen(text));
     append(&m->output, MUX_RESPONSE, strlen(MUX_RESPONSE));
     if (poll(&(struct pollfd){ .fd = m->in, .events = POLLIN }, 1, 0) > 0)
         m->deferred = m->output.len; /* the client has not waited for it */

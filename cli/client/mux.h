@@ -45,8 +45,8 @@ void mux_open(struct mux *m, int fd);
 /** mux_request() - append MUX_REQUEST to @out, and open the first stream with @len bytes of @data
  * without waiting for the response. @len is at most 64 KiB; with 0, no stream is opened. */
 void mux_request(struct sw_buf *out, const void *data, size_t len);
-/** mux_respond() - send MUX_RESPONSE from the new server @m. */
-void mux_respond(struct mux *m);
+/** mux_respond() - send @text, which is copied, and MUX_RESPONSE from the new server @m. */
+void mux_respond(struct mux *m, const char *text);
 /**
  * mux_open_first() - mux_open() for the first stream of a client that has used mux_request()
  * @len:      as it was given there; that data has been read from @fd

@@ -16,11 +16,13 @@
 #define OS_NAME      "darwin"
 #define OS_MTIME(st) ((st)->st_mtimespec)
 #define OS_CTIME(st) ((st)->st_ctimespec)
+#define OS_GROUP_ID  int /* for getgrouplist(3) */
 #else
 #include <sys/sysmacros.h> /* major(), minor() and makedev() */
 #define OS_NAME      "linux"
 #define OS_MTIME(st) ((st)->st_mtim)
 #define OS_CTIME(st) ((st)->st_ctim)
+#define OS_GROUP_ID  gid_t
 #endif
 
 /** os_set_flags() - make @fd close-on-exec, and set its status @flags: 0 or O_NONBLOCK.

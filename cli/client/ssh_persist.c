@@ -2,7 +2,7 @@
 #include "cli/client/ssh_persist.h"
 
 #include <dirent.h>
-#include <fcntl.h>
+#include <grp.h>
 #include <pwd.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,12 +15,15 @@
 #include "cli/client/digest.h"
 #include "cli/client/os.h"
 #include "common/base/id.h"
+#include "common/base/macro.h"
 
 /* The home directory may be read-only or on NFS. It and $TMPDIR may be too long for a socket's path. */
 #define DIRECTORY "/tmp/.swarm-ssh-%u"
-/* A login does not notice a revoked key, a removed group or a changed DNS record, so constant use must not
- * keep it forever. The wall clock includes the time that the computer was suspended. */
-#define AGE_MAX_S (15 * 60)
+/* A login does not notice an expired certificate or a changed DNS record, so constant use must not keep it
+ * forever. The wall clock includes the time that the computer was suspended. */
+#define AGE_MAX_S      (15 * 60)
+#define ACCOUNT_PREFIX "swarm-account "
+#define DIGEST_LEN     (sizeof(struct ssh_account) - 1)
 
 /* Another user may have created @path first. */
 static bool make_private_directory(const char *path)
@@ -40,11 +43,12 @@ static void remove_outdated_links(const char *path)
     if (dir == NULL)
         return;
     for (const struct dirent *e; (e = readdir(dir)) != NULL;) {
-        if (fstatat(dirfd(dir), e->d_name, &st, AT_SYMLINK_NOFOLLOW) < 0 || !S_ISLNK(st.st_mode))
-            continue;
-        if (llabs(time(NULL) - st.st_mtime) > AGE_MAX_S ||
-            fstatat(dirfd(dir), e->d_name, &st, 0) < 0)
-            (void)unlinkat(dirfd(dir), e->d_name, 0);
+        SW_CLEANUP(sw_free_ptr) char *link = cli_printf("%s/%s", path, e->d_name);
+        SW_CLEANUP(sw_free_ptr) char *socket = ssh_persist_find(link);
+
+        if (socket != NULL && lstat(link, &st) == 0 &&
+            (llabs(time(NULL) - st.st_mtime) > AGE_MAX_S || access(socket, F_OK) < 0))
+            (void)unlink(link);
     }
     (void)closedir(dir);
 }
@@ -119,12 +123,22 @@ char *ssh_persist_link(const char *config, const char *command)
     return cli_printf("%s/%.24s", dir, hash);
 }
 
-char *ssh_persist_find(const char *link)
+/* Return: "SOCKET DIGEST", or NULL. Release with sw_free(). */
+static char *read_link(const char *link)
 {
     char target[256];
     const ssize_t n = readlink(link, target, sizeof(target));
 
     return n > 0 ? cli_strndup(target, (size_t)n) : NULL;
+}
+
+char *ssh_persist_find(const char *link)
+{
+    char *target = read_link(link);
+
+    if (target != NULL)
+        target[strcspn(target, " ")] = '\0';
+    return target;
 }
 
 char *ssh_persist_new_socket(const char *link)
@@ -135,9 +149,19 @@ char *ssh_persist_new_socket(const char *link)
     return cli_printf("%s.%08x", link, number);
 }
 
-bool ssh_persist_add(const char *link, const char *socket)
+bool ssh_persist_add(const char *link, const char *socket, const struct ssh_account *account)
 {
-    return symlink(socket, link) == 0;
+    SW_CLEANUP(sw_free_ptr) char *target = cli_printf("%s %s", socket, account->digest);
+
+    return *account->digest != '\0' && symlink(target, link) == 0;
+}
+
+bool ssh_persist_is_current(const char *link, const char *socket, const struct ssh_account *account)
+{
+    SW_CLEANUP(sw_free_ptr) char *expected = cli_printf("%s %s", socket, account->digest);
+    SW_CLEANUP(sw_free_ptr) char *target = read_link(link);
+
+    return target != NULL && strcmp(target, expected) == 0;
 }
 
 void ssh_persist_remove(const char *link, const char *socket)
@@ -146,4 +170,44 @@ void ssh_persist_remove(const char *link, const char *socket)
 
     if (current != NULL && strcmp(current, socket) == 0)
         (void)unlink(link);
+}
+
+/* ---- the account on the server ---------------------------------------------------------------- */
+
+/* These are the groups that a new login would get. */
+static void describe_groups(struct sw_buf *key)
+{
+    const struct passwd *user = getpwuid(getuid());
+    OS_GROUP_ID groups[1024] = { 0 };
+    int n = SW_ARRAY_LEN(groups);
+
+    if (user == NULL)
+        return;
+    (void)getgrouplist(user->pw_name, (OS_GROUP_ID)user->pw_gid, groups, &n);
+    for (int i = 0; i < n && (size_t)i < SW_ARRAY_LEN(groups); i++)
+        sw_buf_printf(key, "%u ", (unsigned)groups[i]);
+}
+
+void ssh_persist_print_account(struct sw_buf *out)
+{
+    static const char *const files[] = { "/etc/passwd", "/etc/shadow", "~/.ssh/authorized_keys",
+                                         "~/.ssh/authorized_keys2" };
+    SW_CLEANUP(sw_buf_fini) struct sw_buf key = SW_BUF_INIT;
+    SW_CLEANUP(sw_free_ptr) char *hash = NULL;
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(files); i++)
+        describe_file(files[i], &key);
+    describe_groups(&key);
+    hash = digest_hex(sw_buf_str(&key));
+    sw_buf_printf(out, ACCOUNT_PREFIX "%.*s\n", (int)DIGEST_LEN, hash);
+}
+
+struct ssh_account ssh_persist_parse_account(const char *text, size_t len)
+{
+    const size_t prefix = strlen(ACCOUNT_PREFIX), line = prefix + DIGEST_LEN + 1;
+    struct ssh_account account = { 0 };
+
+    if (len >= line && memcmp(text + len - line, ACCOUNT_PREFIX, prefix) == 0)
+        memcpy(account.digest, text + len - line + prefix, DIGEST_LEN);
+    return account;
 }

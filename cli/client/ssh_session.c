@@ -16,7 +16,6 @@
 #include "cli/client/os.h"
 #include "cli/client/ssh.h"
 #include "cli/client/ssh_masters.h"
-#include "cli/client/ssh_persist.h"
 #include "common/base/bytes.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
@@ -422,6 +421,10 @@ static enum ssh_login negotiate(struct ssh_target *t, int first, struct ssh_sess
         t->prints_text = response != sw_buf_str(text);
         if (!text_prefix(response, MUX_RESPONSE))
             return SSH_LOGIN_PLAIN;
+        s->account =
+            ssh_persist_parse_account(sw_buf_str(text), (size_t)(response - sw_buf_str(text)));
+        if (t->is_kept && !ssh_persist_is_current(t->link, t->master, &s->account))
+            break;
         if (s->sent > 0 && recv(first, request, s->sent, 0) < 0)
             break;
         sw_buf_consume(text, (size_t)(response - sw_buf_str(text)) + strlen(MUX_RESPONSE));
@@ -463,7 +466,7 @@ enum ssh_login ssh_log_in(struct ssh_target *t, int first, struct ssh_session *o
         result = negotiate(t, expects_mux ? first : -1, out, deadline_ns, &text);
         if (result == SSH_LOGIN_MUX) {
             /* A plain session may never end on the server, and would keep its master running. */
-            t->is_kept |= keeps && ssh_persist_add(t->link, t->master);
+            t->is_kept |= keeps && ssh_persist_add(t->link, t->master, &out->account);
             return result;
         }
         silent = sw_mono_ns() + SW_NS_PER_MS >= deadline_ns; /* poll(2) has milliseconds */

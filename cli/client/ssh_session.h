@@ -8,6 +8,7 @@
 
 #include "cli/base/mem.h"
 #include "cli/client/ssh.h"
+#include "cli/client/ssh_persist.h"
 
 #define SSH_NO_STATUS (-1) /* ssh was killed, or has not exited */
 
@@ -30,6 +31,7 @@ struct ssh_session {
     pid_t pid;
     int fd;     /* ssh's standard input and output; non-blocking */
     int errors; /* a file that collects its standard error, or -1 */
+    struct ssh_account account;
     /* For mux_open_first(): */
     size_t sent;
     struct sw_buf received;

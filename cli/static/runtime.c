@@ -43,5 +43,6 @@ __attribute__((constructor)) static void disable_modules(void)
     (void)__nss_configure_lookup("services", "files");
     (void)__nss_configure_lookup("passwd", "files");
     (void)__nss_configure_lookup("group", "files");
+    (void)__nss_configure_lookup("initgroups", "files");
     (void)OPENSSL_init_crypto(OPENSSL_INIT_NO_LOAD_CONFIG, NULL);
 }

@@ -1,11 +1,13 @@
 // uses: cli_client
 /* SPDX-License-Identifier: Apache-2.0
- * The frames that "system dial-stdio" receives in a multiplexed SSH session. */
+ * The frames that "system dial-stdio" receives in a multiplexed SSH session, and the
+ * line with the account's digest that its client receives. */
 #include <assert.h>
 #include <stdint.h>
 #include <sys/socket.h>
 
 #include "cli/client/mux.h"
+#include "cli/client/ssh_persist.h"
 
 /* Each new stream closes the daemon's end of the previous one. */
 static int on_connect(void *daemon)
@@ -27,6 +29,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     int r = socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, pair);
 
     assert(r == 0);
+    (void)ssh_persist_parse_account((const char *)data, size);
     m = mux_new(pair[0], pair[0], on_connect, &daemon);
     for (size_t at = 0; at < size && r == 0; at += 13) {
         (void)send(pair[1], data + at, size - at < 13 ? size - at : 13, 0);

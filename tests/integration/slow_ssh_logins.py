@@ -68,6 +68,15 @@ def machines(tmp_path_factory):
         lab.down()
 
 
+@pytest.fixture
+def carol(machines: Machines) -> Iterator[str]:
+    """Yields the client's command for a colleague who has her own key."""
+    machines.client("""rm -f /mnt/share/carol*; ssh-keygen -q -t ed25519 -N '' -f /mnt/share/carol
+        swarm node grant --key /mnt/share/carol.pub carol node1""")
+    with file(machines, 2, ".ssh/config", "Match user carol\nIdentityFile /mnt/share/carol\nIdentitiesOnly yes"):
+        yield f"swarm -H {OURS.replace('ann', 'carol')}"
+
+
 @both
 def test_five_commands_pass_the_rate_limit_of_ufw(machines, url):
     machines.sh(1, UFW_LIMIT.format("-A"))
@@ -176,6 +185,21 @@ def test_kept_login_is_not_used_after_a_change(machines: Machines, change: str) 
     with logins(machines, 2):
         output = machines.client(f"{PS} -q; {change}; {PS} -q; rm -f .ssh/config; chown root {KEPT}; chmod 700 {KEPT}")
         assert output == ""
+
+
+@pytest.mark.parametrize("revoke, restore, count, error", [
+    ("gpasswd -d carol swarm-users", "gpasswd -a carol swarm-users", 3, "permission denied"),
+    ("usermod --expiredate 1 carol", "usermod --expiredate '' carol", 2, "ssh exited with status 255"),
+    (": >~carol/.ssh/authorized_keys", "cp /mnt/share/carol.pub ~carol/.ssh/authorized_keys", 2, "Permission denied")],
+    ids=["group", "account", "key"])
+def test_access_that_is_removed_by_hand_ends_with_the_next_command(
+        machines: Machines, carol: str, revoke: str, restore: str, count: int, error: str) -> None:
+    with logins(machines, count):
+        machines.client(f"{carol} ps; {carol} ps")
+        machines.sh(1, revoke)
+        assert error in machines.client(f"{carol} ps", 1)
+        machines.sh(1, restore)
+        machines.client(f"{carol} ps; {carol} ps")
 
 
 def test_concurrent_commands_keep_one_login_and_print_no_warning(machines: Machines) -> None:

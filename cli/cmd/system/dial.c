@@ -14,6 +14,7 @@
 #include "cli/base/text.h"
 #include "cli/client/hijack.h"
 #include "cli/client/mux.h"
+#include "cli/client/ssh_persist.h"
 #include "cli/cmd/system/socket_group.h"
 #include "cli/cmd/system/system.h"
 #include "common/base/macro.h"
@@ -141,9 +142,12 @@ static int serve_mux(struct client *c, struct sw_err *err)
 {
     SW_CLEANUP(mux_free_ptr)
     struct mux *m = mux_new(STDIN_FILENO, STDOUT_FILENO, connect_stream, c);
+    SW_CLEANUP(sw_buf_fini) struct sw_buf account = SW_BUF_INIT;
     int r = 0;
 
-    mux_respond(m);
+    /* It is no header, because a client of 1.9 compares the response and skips what precedes it. */
+    ssh_persist_print_account(&account);
+    mux_respond(m, sw_buf_str(&account));
     while (r == 0)
         r = mux_poll(m, NULL, 0, MUX_POLL_MS, err);
     return r == MUX_ENDED ? 0 : r;

@@ -215,7 +215,7 @@ static void first_request_and_its_answer_are_one_write_each(void **state)
     mux_request(&text, "request", 7);
     sw_buf_consume(&text, strlen(MUX_REQUEST)); /* "dial-stdio" reads that itself */
     assert_int_equal(write(f->transport[0], text.data, text.len), text.len);
-    mux_respond(f->server);
+    mux_respond(f->server, "");
     for (int i = 0; i < 3; i++)
         assert_int_equal(mux_poll(f->server, NULL, 0, 0, &f->err), 0);
     assert_int_equal(read(f->accepted, got, sizeof(got)), 7);
@@ -235,7 +235,7 @@ static void client_that_waits_for_the_response_gets_nothing_else(void **state)
     struct fixture *f = *state;
     char got[256];
 
-    mux_respond(f->server);
+    mux_respond(f->server, "");
     run_alone(f, f->server, 3);
     assert_int_equal(read(f->transport[0], got, sizeof(got)), strlen(MUX_RESPONSE));
 }
