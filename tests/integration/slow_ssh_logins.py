@@ -202,10 +202,40 @@ def test_access_that_is_removed_by_hand_ends_with_the_next_command(
         machines.client(f"{carol} ps; {carol} ps")
 
 
+def wait_for_kept_logins(machines: Machines, count: int) -> None:
+    wait_for(f"{count} masters", lambda: machines.client(f"find {KEPT} -type s | wc -l") == f"{count}\n")
+
+
+@pytest.mark.parametrize("command", ["revoke carol", "grant --key /mnt/share/key.pub carol"])
+def test_revoke_and_a_replaced_key_close_a_kept_login(machines: Machines, carol: str, command: str) -> None:
+    machines.client(f"{LOG_OUT}; {carol} ps; swarm node grant --key /mnt/share/carol.pub carol node1")
+    wait_for_kept_logins(machines, 2)
+    machines.client(f"swarm node {command} node1")
+    wait_for_kept_logins(machines, 1)
+    machines.client(f"{carol} ps", 1)
+
+
+def test_revoke_closes_only_the_logins_of_the_client_for_another_account(machines: Machines) -> None:
+    machines.sh(1, "useradd --create-home --password '*' --groups swarm-users dave")
+    dave = f"swarm -H {OURS.replace('ann', 'dave')}"
+    machines.client(f"{LOG_OUT}; {dave} ps")
+    assert "warning" not in machines.client("swarm node revoke dave node1")
+    wait_for_kept_logins(machines, 1)
+    assert "permission denied" in machines.client(f"{dave} ps", 1)
+
+    machines.client("swarm node grant dave node1")
+    machines.client(f""": >out; timeout 90 {dave} events --since 0 >out & events=$!
+        timeout 90 ssh dave@{HOST} 'touch runs; while [ -e runs ]; do sleep 0.1; done' & shell=$!
+        timeout 40 sh -c 'until [ -s out ] && ssh dave@{HOST} test -e runs; do sleep 0.1; done'
+        swarm node revoke dave node1
+        wait $events || [ $? = 1 ]
+        ssh dave@{HOST} rm runs; wait $shell""")
+
+
 def test_concurrent_commands_keep_one_login_and_print_no_warning(machines: Machines) -> None:
     machines.client(LOG_OUT)
     assert machines.client(f"for i in 1 2 3 4; do {PS} -q & done; wait") == ""
-    wait_for("one master", lambda: machines.client(f"find {KEPT} -type s | wc -l") == "1\n")
+    wait_for_kept_logins(machines, 1)
 
 
 @contextlib.contextmanager

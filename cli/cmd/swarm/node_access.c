@@ -33,9 +33,10 @@ const char node_grant_more[] =
     "of one that it has created. Other accounts keep their keys and rules for sudo.";
 
 const char node_revoke_more[] =
-    "Removes USER from the group swarm-users. An account that 'node grant' has created\n"
-    "is also disabled, and its sessions are ended. Its home directory is kept. If any\n"
-    "other account can still use sudo, the command says so and fails.";
+    "Removes USER from the group swarm-users, and ends the SSH connections of its clients.\n"
+    "An account that 'node grant' has created is also disabled, and all its sessions are\n"
+    "ended. Its home directory is kept. If any other account can still use sudo, the\n"
+    "command says so and fails.";
 
 struct change {
     struct cli *cli;
