@@ -92,7 +92,7 @@ bool enforce_is_gradual(const struct svc *s, const struct entry *e)
         return true;
     /* Only a task that is stopped reports whether it has written. Until it is READY, its image may have a VOLUME. */
     if ((s->mode == SVC_REPLICATED || s->mode == SVC_JOB) &&
-        (may_have_local_data(e->t) || (e->t->desired == SWARM__V1__TASK_STATE__TASK_RUNNING &&
+        (may_have_local_data(e->t) || (e->t->desired > SWARM__V1__TASK_STATE__TASK_READY &&
                                        status_state(e->t) < SWARM__V1__TASK_STATE__TASK_READY)))
         return true;
     /* The data may be on a file server, where the replacement would be a second writer. */

@@ -306,6 +306,8 @@ static bool may_leave(const struct slot_eval *v, const struct live *l, const str
         return true;
     if (next == NULL)
         return !v->created;
+    if (e->unfit && status_state(e->t) < SWARM__V1__TASK_STATE__TASK_READY)
+        return true; /* it is not to start there */
     if ((e->unfit || slot_node_lost(v->x, e->t)) && dependency_is_unmet(v, next))
         return true;
     return succeed_is_stuck(next) || succeed_may_stop(v, e, next) ||

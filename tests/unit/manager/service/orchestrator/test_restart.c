@@ -544,6 +544,30 @@ static void a_task_that_no_longer_meets_constraints_is_rejected_and_replaced(voi
     model_run(&f->m);
 }
 
+/* Its image may have a VOLUME, and no status of a rejected task would be accepted. */
+static void unprepared_task_that_a_constraint_excludes_is_stopped_at_once(void **state)
+{
+    struct fixture *f = *state;
+    Swarm__V1__Service *s = build_service("db", 1);
+    uint64_t second = model_node(&f->m, "n2", 4 * CPU, 8 * GIB);
+    uint64_t db;
+    uint64_t old;
+
+    model_node_label(&f->m, f->node, "disk", "ssd");
+    build_constraint(s, "node.labels.disk == ssd");
+    db = model_create(&f->m, VIEW_SERVICE, s);
+    model_settle(&f->m);
+    old = model_in_slot(&f->m, db, 1);
+    model_node_label(&f->m, second, "disk", "ssd");
+    model_node_label(&f->m, f->node, "disk", "hdd");
+    model_settle(&f->m);
+    assert_int_equal(status_state(model_task(&f->m, old)), TASK_STATE(ASSIGNED));
+    assert_int_equal(model_task(&f->m, old)->desired, TASK_STATE(SHUTDOWN));
+    model_run(&f->m);
+    assert_int_equal(model_task(&f->m, model_in_slot(&f->m, db, 1))->node, second);
+    assert_int_equal(model_count(&f->m, db, TASK_STATE(RUNNING), TASK_STATE(RUNNING)), 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -574,6 +598,7 @@ int main(void)
         T(history_keeps_five_tasks_of_a_slot),
         T(history_limit_zero_keeps_the_live_one),
         T(a_task_that_no_longer_meets_constraints_is_rejected_and_replaced),
+        T(unprepared_task_that_a_constraint_excludes_is_stopped_at_once),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
