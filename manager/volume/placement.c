@@ -807,7 +807,7 @@ void volume_answer_refuse(struct volume_answer *a, uint64_t node)
         }
         /* See wait_for_stalled_move(), which the scheduler's own refusals do not pass. */
         for (size_t i = 0; (move = moving_volume_at(v, i)) != NULL; i++) {
-            if (w.lacks == NULL && moving_volume_includes(move, n->name) &&
+            if (w.reason == SW_REASON_VOLUME_OCCUPIED && moving_volume_includes(move, n->name) &&
                 stalled_by(v, move) != NULL)
                 w = wait_of(SW_REASON_VOLUME_MOVE_FAILED, n, view_node_name(stalled_by(v, move)),
                             "is down");
