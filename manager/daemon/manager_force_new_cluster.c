@@ -154,20 +154,6 @@ static void list_lost_managers(const struct manager *m, Swarm__V1__Cluster *edit
     }
 }
 
-/* A node that is younger than the restore is not awaited, and this machine's clock may be behind. */
-static uint64_t time_of_restore(const struct view *v, int64_t now_ns)
-{
-    uint64_t ns = SW_MAX((uint64_t)now_ns, view_cluster(v)->restored_ns + 1);
-
-    sw_list_each(l, view_list(v, VIEW_NODE))
-    {
-        const Swarm__V1__Node *n = sw_list_entry(l, struct view_object, link)->msg;
-
-        ns = SW_MAX(ns, n->meta->created_ns);
-    }
-    return ns;
-}
-
 static void write_restored(void *arg)
 {
     struct manager *m = arg;
@@ -182,7 +168,8 @@ static void write_restored(void *arg)
     x = txn_new(proposer_keys(m->proposer), now_ns, proposer_random());
     edit = txn_edit(x, view_object(m->view, cluster->meta->key));
     list_lost_managers(m, edit, now_ns);
-    edit->restored_ns = time_of_restore(m->view, now_ns);
+    edit->restored_ns = (uint64_t)now_ns;
+    edit->restored_key = view_next_key(m->view);
     volume_restored_renew(m->view, now_ns, x);
     /* Only a new object stores the gap in the keys, which must survive a restart. */
     volume_batch_consume_key(m->view, x);

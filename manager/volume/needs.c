@@ -142,11 +142,7 @@ static const struct view_service *keeper(const struct search *q, const char *ser
 /* A restored record says nothing about the disk until the node has reported again. */
 static bool is_up(const struct view *v, const Swarm__V1__Node *n)
 {
-    const uint64_t restored_ns = view_cluster(v) != NULL ? view_cluster(v)->restored_ns : 0;
-
-    return n != NULL && !node_is_down(n) &&
-           (n->meta->created_ns > restored_ns ||
-            (n->status != NULL && n->status->restored_ns == restored_ns));
+    return n != NULL && !node_is_down(n) && !volume_node_is_unreported(v, n);
 }
 
 /* True if there is a home, all homes are up and have their data, and no choice of a copy is due. */

@@ -481,3 +481,14 @@ void volume_use_index_fini(struct volume_use_index *x)
     }
     sw_map_fini(&x->by_node);
 }
+
+bool volume_node_is_unreported(const struct view *v, const Swarm__V1__Node *n)
+{
+    const Swarm__V1__Cluster *c = view_cluster(v);
+
+    if (c == NULL || (n->status != NULL ? n->status->restored_ns : 0) == c->restored_ns)
+        return false;
+    /* The clock of the restoring machine may be behind, so the time counts only if no key was stored. */
+    return c->restored_key != 0 ? n->meta->key < c->restored_key
+                                : n->meta->created_ns <= c->restored_ns;
+}

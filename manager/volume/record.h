@@ -129,5 +129,7 @@ bool volume_node_is_down(const struct view_node *node);
 /** volume_node_may_be_former() - true if @n is down, is NULL, or never had a session. Such a node is left if the reply to
  * a join is lost, and is never declared down. */
 bool volume_node_may_be_former(const Swarm__V1__Node *n);
+/** volume_node_is_unreported() - true if @n is from a restored state, and has not described itself since then. */
+bool volume_node_is_unreported(const struct view *v, const Swarm__V1__Node *n);
 
 #endif

@@ -56,7 +56,7 @@ void volume_unreported_update(struct volume_unreported *u, const struct view *v)
         const Swarm__V1__Node *n = sw_list_entry(l, struct view_object, link)->msg;
 
         /* The records keep the copies of a machine with its former node until that is down. */
-        if (reported_ns(n) != c->restored_ns && n->meta->created_ns <= c->restored_ns &&
+        if (volume_node_is_unreported(v, n) &&
             (n->description == NULL || !volume_node_may_be_former(n) ||
              !has_rejoined(v, n->description->hostname, n->meta->key))) {
             u->node = n->meta->key;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * page.h - the page's files, embedded by embed.cmake. */
+ * page.h - the page's files, which CMakeLists.txt embeds. */
 #ifndef SWARM_MANAGER_STATUS_VISUALIZER_PAGE_H
 #define SWARM_MANAGER_STATUS_VISUALIZER_PAGE_H
 
