@@ -301,6 +301,19 @@ static int put_header(struct walk *w, const char *path, struct tar_entry e, stru
     return 0;
 }
 
+/* A write(2) that is in progress may change neither the size nor the times, so the file is read again. */
+static bool still_has(int fd, const uint8_t *data, size_t size)
+{
+    uint8_t piece[16384];
+    size_t done = 0;
+    ssize_t n;
+
+    while ((n = pread(fd, piece, sizeof(piece), (off_t)done)) > 0 && (size_t)n <= size - done &&
+           memcmp(piece, data + done, (size_t)n) == 0)
+        done += (size_t)n;
+    return n == 0 && done == size;
+}
+
 static int put_file(struct walk *w, const char *path, const struct stat *st, struct sw_err *err)
 {
     const struct tar_entry e = { .type = TAR_FILE,
@@ -324,8 +337,9 @@ static int put_file(struct walk *w, const char *path, const struct stat *st, str
         done += (size_t)n;
     if (n < 0)
         return sw_err_errno(err, errno, "read %s", path);
-    if (done != size)
+    if (done != size || !still_has(fd, data, size))
         return sw_err_set(err, -EAGAIN, "%s changed while it was read", path);
+    strv_take(&w->out->files, cli_strdup(path));
     is_binary = memchr(data, 0, size) != NULL;
     if (path == w->root)
         w->out->may_be_data =
@@ -543,6 +557,7 @@ void project_archive_fini(struct project_archive *a)
 {
     sw_buf_fini(&a->tar);
     sw_free(a->first_untracked);
+    strv_fini(&a->files);
     strv_fini(&a->untracked);
     strv_fini(&a->special);
     strv_fini(&a->unsent);

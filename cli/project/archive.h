@@ -27,6 +27,7 @@ struct project_tree {
 struct project_archive { /* {0} is empty */
     struct sw_buf tar;   /* empty if the path is a directory without files of the project */
     size_t n_files;      /* regular files and symbolic links, without mount points */
+    struct strv files;   /* the regular files that were read; absolute */
     bool is_missing;     /* the path does not exist */
     bool is_declined;    /* --no-upload applies to all of it */
     bool may_be_data;    /* it is a single file that is binary, or untracked in a Git repository */

@@ -22,6 +22,7 @@ class Swarm < Formula
   depends_on "openssl@3"
   depends_on "pcre2"
   depends_on "protobuf-c"
+  depends_on "zlib" # that of macOS has no file for pkg-config
 
   on_macos do
     depends_on "llvm" => :build if DevelopmentTools.clang_build_version < 1700

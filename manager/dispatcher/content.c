@@ -3,10 +3,14 @@
 
 #include <string.h>
 
+#include "common/base/macro.h"
 #include "common/crypto/secret.h"
+#include "common/project/chunks.h"
+#include "common/project/mount.h"
 #include "manager/dispatcher/assign.h"
 #include "manager/storage/move/orders.h"
 #include "manager/view/revision.h"
+#include "manager/view/stack/stack.h"
 #include "manager/volume/replicated/tasks.h"
 #include "proto/pb.h"
 
@@ -62,6 +66,48 @@ static void fill(Swarm__V1__ContentReply *r, struct revision_fields f)
     pb_set_string(&r->templating, *f.templating);
 }
 
+/* A secret that the container gets as a file is sent as it is, whatever it begins with. */
+static bool is_index(const struct view *v, const Swarm__V1__ContentRequest *req,
+                     const struct view_object *o)
+{
+    const Swarm__V1__ContainerSpec *c = view_task_spec(view_task(v, req->task), NULL)->container;
+
+    if (o->kind != VIEW_SECRET || stack_chunk_count(o->msg) == 0 || !sw_project_has_mounts(c))
+        return false;
+    for (size_t i = 0; i < c->n_secrets; i++) {
+        if (c->secrets[i]->key == req->key && sw_project_is_part(c->secrets[i]))
+            return true;
+    }
+    return false;
+}
+
+/* Appends what lies after the first *@skip bytes of @data and fits, and deducts the skipped ones. */
+static void add_to_page(ProtobufCBinaryData *page, uint64_t *skip, const void *data, size_t len)
+{
+    const size_t from = (size_t)SW_MIN(*skip, (uint64_t)len);
+    const size_t n = SW_MIN(len - from, SW_CHUNKS_PAGE_BYTES - page->len);
+
+    memcpy(page->data + page->len, (const uint8_t *)data + from, n);
+    page->len += n;
+    *skip -= from;
+}
+
+/* Return: false if a chunk is missing. */
+static bool fill_page(ProtobufCBinaryData *page, const struct view *v,
+                      const Swarm__V1__Secret *index, uint64_t offset)
+{
+    page->data = sw_malloc(SW_CHUNKS_PAGE_BYTES);
+    add_to_page(page, &offset, SW_CHUNKS_MAGIC, SW_CHUNKS_MAGIC_BYTES);
+    for (size_t i = 0; i < stack_chunk_count(index) && page->len < SW_CHUNKS_PAGE_BYTES; i++) {
+        const Swarm__V1__Resource *chunk = stack_chunk(v, index, i);
+
+        if (chunk == NULL)
+            return false;
+        add_to_page(page, &offset, chunk->payload.data, chunk->payload.len);
+    }
+    return true;
+}
+
 int content_for(const struct view *v, uint64_t node, const Swarm__V1__ContentRequest *req,
                 Swarm__V1__ContentReply **out, struct sw_err *err)
 {
@@ -74,10 +120,14 @@ int content_for(const struct view *v, uint64_t node, const Swarm__V1__ContentReq
     if (o == NULL && !req->registry_auth)
         return sw_err_set(err, SW_E_NOT_FOUND, "it was removed");
     r = pb_new(&swarm__v1__content_reply__descriptor);
-    if (o != NULL)
-        fill(r, revision_fields(o->kind, o->msg));
-    else
+    if (o == NULL) {
         pb_set_bytes(&r->data, auth_of(v, req->task), strlen(auth_of(v, req->task)));
+    } else if (!is_index(v, req, o)) {
+        fill(r, revision_fields(o->kind, o->msg));
+    } else if (!fill_page(&r->data, v, o->msg, req->offset)) {
+        content_free(r);
+        return sw_err_set(err, SW_E_NOT_FOUND, "its files were not uploaded completely");
+    }
     *out = r;
     return 0;
 }

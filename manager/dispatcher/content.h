@@ -13,9 +13,9 @@
  * @out:  returned; release with content_free()
  *
  * The content is given only to the node of a task that should run and that refers to the secret or
- * config.
+ * config. For an index of chunks, it is one page of the compressed archive.
  *
- * Return: 0; SW_E_PERMISSION; SW_E_NOT_FOUND if the object was removed.
+ * Return: 0; SW_E_PERMISSION; SW_E_NOT_FOUND if the object was removed or a chunk is missing.
  */
 int content_for(const struct view *v, uint64_t node, const Swarm__V1__ContentRequest *req,
                 Swarm__V1__ContentReply **out, struct sw_err *err);

@@ -1,6 +1,6 @@
 // uses: agent_project
 /* SPDX-License-Identifier: Apache-2.0
- * Fuzzes the manifest of a project volume and the archive of a mount. No accepted path may leave the project's
+ * Fuzzes the manifest of a project volume and the archive of a mount, also compressed or as a listing. No accepted path may leave the project's
  * root, and no content may lie outside the archive. */
 #include <stdio.h>
 #include <stdlib.h>
@@ -46,6 +46,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     for (size_t i = 0; m != NULL && i < m->n_pending; i++)
         check_path(m->pending[i]->path);
     sw_buf_add(&archive, data, size);
+    if (project_archive_expand(&archive, &err) < 0)
+        return 0;
     for (size_t at = 0; at + TAR_BLOCK <= archive.len; at += TAR_BLOCK)
         correct_checksum(archive.data + at);
     if (project_items_read(&items, size % 2 == 0 ? "files" : "files/a/b", &archive, &err) < 0)

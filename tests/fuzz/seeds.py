@@ -13,6 +13,7 @@ import struct
 import subprocess
 import sys
 import tarfile
+import zlib
 from pathlib import Path
 from typing import Callable, Iterator
 
@@ -155,9 +156,13 @@ def project_files() -> Seeds:
     headers = b""
     for name, kind in (("", tarfile.DIRTYPE), ("l" * 120, tarfile.SYMTYPE), ("f", tarfile.REGTYPE)):
         info = tarfile.TarInfo("mount/" + name)
-        info.type, info.linkname, info.size = kind, "f", 4 * (kind == tarfile.REGTYPE)
+        info.type, info.linkname, info.size = kind, "f" * (kind == tarfile.SYMTYPE), 4 * (kind == tarfile.REGTYPE)
         headers += info.tobuf()
     yield headers + bytes(3 * tarfile.BLOCKSIZE)
+    yield b"swarm-chunks-v1\n" + zlib.compress(headers) + zlib.compress(bytes(3 * tarfile.BLOCKSIZE))
+    info = tarfile.TarInfo("mount")
+    info.linkname = "0" * 64 + "*4"
+    yield info.tobuf() + bytes(2 * tarfile.BLOCKSIZE)
 
 
 @generator

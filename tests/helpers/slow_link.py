@@ -65,6 +65,12 @@ class Link:
         """Joins each connection to listener, which is owned, with a result of connect()."""
         self._listeners = {**self._listeners, listener: connect}
 
+    def cut(self) -> None:
+        """Ends the connections that are open. New ones are accepted."""
+        for pipe in [pipe for pair in self._pairs for pipe in pair]:
+            with contextlib.suppress(OSError):
+                pipe.source.shutdown(socket.SHUT_RDWR)
+
     def __enter__(self) -> "Link":
         self._thread.start()
         return self

@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Backs up a busy swarm and restores it on other machines. Nodes 1 and 2 are managers, 3 is a worker, 4 and 5 are
 new."""
+import json
 import os
+import pathlib
 import re
 import subprocess
 
@@ -9,11 +11,14 @@ import pytest
 
 from helpers import cli
 from helpers.lab import make_lab, wait_for
+from helpers.project_folder import write
 from helpers.steps import step
+from helpers.task_files import inside
 from helpers.writers import Writer
 
 KEY = re.compile(r"SWMKEY-1-[A-Za-z0-9+/]{43}")
 WEB = ("--network", "inner", "--stop-signal", "KILL", "--restart-delay", "100ms", "busybox:1", "httpd", "-f", "-h", "/")
+MOUNTED = os.urandom(600_000)  # compression leaves it as it is
 
 
 @pytest.fixture(scope="module")
@@ -57,6 +62,10 @@ def test_follower_writes_a_backup_under_load(lab):
     lab.docker("config", "create", "words", "-", stdin="the config")
     lab.docker("node", "update", "--label-add", "room=cellar", "node2")
     lab.docker("service", "create", "-d", "--name", "web", "--replicas", "3", "--secret", "key", "-p", "8086:80", *WEB)
+    project = lab.folder.with_name("backup-project")
+    write(project, {"file": MOUNTED, "compose.yaml": json.dumps({"services": {"reader": {
+        "image": "busybox:1", "command": "sleep 100000", "volumes": ["./file:/file:ro"], "deploy": {"replicas": 0}}}})})
+    cli.swarm(lab, "deploy", "site", cwd=project)
     lab.kept = next(t for t in lab.wait_running("web", 3, 60) if lab.number_of(t["NodeID"]) == 3)
     lab.then, lab.image = objects(lab, 1), swarm(lab, 1, "image", "save", "busybox:1")
     for node in (1, 2):
@@ -67,6 +76,8 @@ def test_follower_writes_a_backup_under_load(lab):
         (lab.folder / "key").write_bytes(swarm(lab, 2, "backup", "good"))
     assert sorted(os.listdir(lab.folder)) == ["good", "key"] and (lab.folder / "good").stat().st_mode & 0o77 == 0
     assert not re.search(b"the secret|cellar|SQLite", (lab.folder / "good").read_bytes())
+    log = [path for path in pathlib.Path(f"/var/lib/swarm-lab/{lab.name}/2").glob("**/raft/*") if path.is_file()]
+    assert log and not any(MOUNTED[100:132] in path.read_bytes() for path in (*log, lab.folder / "good"))
 
 
 @step(test_follower_writes_a_backup_under_load)
@@ -163,6 +174,8 @@ def test_restore_with_autolock_and_no_surviving_node(lab):
     assert objects(lab, 5) == then
     wait_for("all tasks", lambda: lab.docker("ps", node=5).stdout.count(" web.") == 3, 60)
     wait_for("an answer", lambda: lab.get(5, 8086, "/run/secrets/key") == "the secret")
+    swarm(lab, 5, "service", "scale", "site_reader=1")
+    assert pathlib.Path(inside(lab.wait_running("site_reader", 1, node=5)[0], "/file")).read_bytes() == MOUNTED
 
 
 @step(test_restore_with_autolock_and_no_surviving_node)

@@ -1,15 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
 """Which files "swarm deploy" sends, and how long the cluster keeps them. test_stack.py has a quick test."""
+import base64
+import hashlib
 import os
 import pathlib
 import shutil
 import subprocess
+import zlib
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
 from helpers.cli import SWARM, swarm
-from helpers.lab import make_lab, wait_for
+from helpers.lab import ApiError, UnixHTTP, make_lab, wait_for
 from helpers.project_folder import commit, git, write
 from helpers.task_files import inside, wait_content
 
@@ -263,7 +266,7 @@ def test_files_are_stored_as_long_as_a_recent_version_has_them(lab, tmp_path):
         wait_content(lab, "kept_a", "/again", content)
         return wait_content(lab, "kept_b", "/w", "w")
 
-    other = deploy("1" * 5_000_000)
+    other = deploy(os.urandom(2_500_000).hex())
     first = objects(lab, "kept")
     assert all(deploy(content) == other for content in "2344")
     assert len(objects(lab, "kept") - first) == 3
@@ -275,6 +278,60 @@ def test_files_are_stored_as_long_as_a_recent_version_has_them(lab, tmp_path):
     wait_for("the removal of the first version", lambda: len(objects(lab, "kept") & first) == 1)
     swarm(lab, "stack", "rm", "kept")
     assert not objects(lab, "kept")
+
+
+def test_stacks_that_send_the_same_files_at_once_all_get_them(lab, tmp_path):
+    large, names = os.urandom(6_000_000), ["equal1", "equal2", "equal3"]
+    write(tmp_path, {**compose(a=["./d:/d:ro"]), "d/f": large})
+    with ThreadPoolExecutor() as pool:
+        list(pool.map(lambda name: swarm(lab, "deploy", name, cwd=tmp_path), names))
+    assert all(file_of(lab, f"{name}_a", "/d/f").read_bytes() == large for name in names)
+    swarm(lab, "stack", "rm", *names)
+
+
+def test_a_chunk_is_stored_as_long_as_any_index_lists_it(lab):
+    def is_missing(name, content):
+        data = base64.b64encode(b"swarm-chunks-v1\n" + hashlib.sha256(content).digest()).decode()
+        return bool(lab.api("POST", f"/stacks/{name}/indexes", {"Secrets": [{"Name": name, "Data": data}]})["Missing"])
+
+    def is_collected(content):
+        result = is_missing("probe", content)
+        lab.api("DELETE", "/secrets/probe")
+        return result
+
+    def send(body):
+        connection = UnixHTTP(lab.sock(1), 30)
+        connection.request("POST", "/stacks/one/chunks", body)
+        with connection.sock:
+            return connection.getresponse().status
+
+    assert is_missing("one", b"shared") and is_missing("two", b"shared") and is_missing("three", b"own")
+    assert send(b"not zlib") == send(zlib.compress(bytes(131073))) == 400
+    assert send(zlib.compress(b"shared") * 2 + zlib.compress(b"own")) == send(b"") == 200
+    assert not is_missing("three", b"own")
+    with pytest.raises(ApiError, match="409"):
+        is_missing("one", b"own")
+    swarm(lab, "secret", "rm", "one", "three")
+    wait_for("the collection", lambda: is_collected(b"own"), every=0.5)
+    assert not is_missing("two", b"shared")
+    swarm(lab, "secret", "rm", "two")
+
+
+def test_deploy_is_refused_while_its_index_lacks_a_chunk(lab, tmp_path):
+    write(tmp_path, {**compose(a=["./f:/f:ro"]), "f": "complete"})
+    swarm(lab, "deploy", "lacking", cwd=tmp_path)
+    spec, index = lab.service("lacking_a")["Spec"], b"swarm-chunks-v1\n" + bytes(32)
+    lab.api("POST", "/stacks/lacking/indexes",
+            {"Secrets": [{"Name": "incomplete", "Data": base64.b64encode(index).decode()}]})
+    spec["TaskTemplate"]["ContainerSpec"]["Secrets"][0].update(SecretName="incomplete", SecretID="")
+    plan = lab.api("POST", "/stacks/lacking/deploy",
+                   {"Base": lab.api("GET", "/stacks/lacking")["Serial"], "Services": [{"Spec": spec}]})
+    assert "Serial" not in plan and "files of this version" in plan["Refusals"][0]["Message"]
+
+    # As an ordinary secret, it is a file like any other.
+    swarm(lab, "service", "update", "--secret-add", "incomplete", "lacking_a")
+    assert file_of(lab, "lacking_a", "/run/secrets/incomplete").read_bytes() == index
+    swarm(lab, "stack", "rm", "lacking")
 
 
 def test_data_is_found_after_stack_rm_and_a_change_of_the_mount(lab, tmp_path):

@@ -6,17 +6,19 @@ import json
 import os
 import pathlib
 import re
+import signal
 import socket
 import subprocess
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
 import pytest
 
 from helpers.cli import SWARM, swarm
-from helpers.lab import ApiError, Lab, make_lab
-from helpers.project_folder import write
+from helpers.lab import ApiError, Lab, make_lab, wait_for
+from helpers.project_folder import commit, write
 from helpers.slow_link import Link
+from helpers.task_files import inside
 
 NODE = 2  # a follower, which forwards all requests
 IMAGES = 30
@@ -42,13 +44,14 @@ def lab() -> Iterator[Lab]:
         made.down()
 
 
-def count(lab: Lab, folder: pathlib.Path, *args: str) -> Result:
+def count(lab: Lab, folder: pathlib.Path, *args: str, while_sending: Callable[[Link], None] | None = None,
+          status: int = 0) -> Result:
     def connect() -> socket.socket:
         far = socket.socket(socket.AF_UNIX)
         far.connect(lab.sock(NODE))
         return far
 
-    with tempfile.TemporaryDirectory() as directory, Link() as link:
+    with tempfile.TemporaryDirectory() as directory, Link(up_bits=16e6 if while_sending else float("inf")) as link:
         listener = socket.socket(socket.AF_UNIX)
         listener.bind(f"{directory}/api")
         listener.listen(socket.SOMAXCONN)
@@ -58,11 +61,15 @@ def count(lab: Lab, folder: pathlib.Path, *args: str) -> Result:
             link.client_pid = client.pid
             link.relay(listener, connect)
             try:
-                output = client.communicate("\n", timeout=180)[0]
+                print(file=client.stdin, flush=True)
+                if while_sending:
+                    wait_for("the upload", lambda: link.up.total_bytes > 200_000)
+                    while_sending(link)
+                output = client.communicate(timeout=180)[0]
             finally:
                 client.kill()
     # The cluster's problems, such as its even number of managers, do not matter here.
-    assert client.returncode == 0 or args == ("status",), output
+    assert client.returncode == status or args == ("status",), output
     return Result(output, link.round_trips, link.up.total_bytes)
 
 
@@ -130,6 +137,55 @@ def test_files_are_compared_without_sending_them_and_their_upload_shows_progress
     assert "conf0: changed" in changed and "Sending files" not in changed
 
 
+def mounted(lab: Lab, name: str, path: str) -> bytes:
+    return pathlib.Path(inside(lab.wait_running(name, 1)[0], f"/conf/{path}")).read_bytes()
+
+
+@pytest.mark.parametrize("mode", ["ro", "rw"])
+def test_only_missing_content_is_sent_compressed(lab: Lab, tmp_path: pathlib.Path, mode: str) -> None:
+    text, large = os.urandom(1_000_000).hex(), os.urandom(3_000_000)
+    services = {"s0": {**service(0, 1), "volumes": [f"./conf0:/conf:{mode}"]}}
+    commit(tmp_path, {"compose.yaml": json.dumps({"services": services}), "conf0/a": "1", "conf0/hex": text,
+                      "conf0/large": large, "conf0/same": large})
+    assert 4_000_000 < count(lab, tmp_path, "deploy", mode).sent_bytes < 4_700_000
+    large = large[:1_000_000] + b"inserted" + large[1_000_000:]
+    write(tmp_path, {"conf0/a": "2" * 1000, "conf0/large": large})
+    assert count(lab, tmp_path, "deploy", mode).sent_bytes < 700_000
+    assert mounted(lab, f"{mode}_s0", "large") == large and mounted(lab, f"{mode}_s0", "hex") == text.encode()
+    assert count(lab, tmp_path, "deploy", f"other-{mode}").sent_bytes < 50_000
+    swarm(lab, "stack", "rm", mode, node=NODE)
+    swarm(lab, "service", "update", "--force", f"other-{mode}_s0", node=NODE)
+    assert mounted(lab, f"other-{mode}_s0", "large") == large
+
+
+def test_upload_takes_as_many_round_trips_for_any_size(lab: Lab, tmp_path: pathlib.Path) -> None:
+    trips = set()
+    for mounts, size in (1, 10), (40, 300_000):
+        write(tmp_path, {f"conf{i}/text": os.urandom(size) for i in range(mounts)})
+        write(tmp_path, {"compose.yaml": json.dumps({"services": {f"s{i}": service(i, 0) for i in range(mounts)}})})
+        trips.add(count(lab, tmp_path, "deploy", "--detach", f"sized{mounts}").round_trips)
+    assert len(trips) == 1
+
+
+def test_new_content_with_the_same_size_and_time_is_never_missed(lab: Lab, tmp_path: pathlib.Path) -> None:
+    path = tmp_path / "conf0/data"
+
+    def overwrite(_: Link | None = None) -> None:
+        before = path.stat()
+        with path.open("r+b") as file:
+            file.write(os.urandom(before.st_size))
+        os.utime(path, ns=(before.st_atime_ns, before.st_mtime_ns))
+
+    write(tmp_path, {"compose.yaml": json.dumps({"services": {"s0": service(0, 1)}}), "conf0/data": bytes(3_000_000)})
+    swarm(lab, "deploy", "timed", cwd=tmp_path, node=NODE)
+    overwrite()
+    assert "/conf0/data changed while it was sent" in count(
+        lab, tmp_path, "deploy", "timed", while_sending=overwrite, status=1).output
+    assert mounted(lab, "timed_s0", "data") == bytes(3_000_000)
+    swarm(lab, "deploy", "timed", cwd=tmp_path, node=NODE)
+    assert mounted(lab, "timed_s0", "data") == path.read_bytes()
+
+
 def test_secret_is_compared_with_a_digest(lab: Lab) -> None:
     swarm(lab, "secret", "create", "word", "-", stdin="right")
     path = "/secrets/word/compare?digest=1"
@@ -137,3 +193,18 @@ def test_secret_is_compared_with_a_digest(lab: Lab) -> None:
         assert lab.api("POST", path, {"Digest": hashlib.sha256(content).hexdigest()}) == {"Same": is_same}
     with pytest.raises(ApiError, match="400: Digest must be"):
         lab.api("POST", path, {"Digest": "00"})
+
+
+@pytest.mark.parametrize("size", [3_000_000, 7_000_000], ids=["one-request", "several"])
+@pytest.mark.parametrize("lost", ["connection", "leader"])
+def test_interrupted_upload_goes_on(lab: Lab, tmp_path: pathlib.Path, lost: str, size: int) -> None:
+    def interrupt(link: Link) -> None:
+        if lost == "connection":
+            link.cut()
+        else:
+            os.kill(lab.manager_pid(lab.leader((1, 2))), signal.SIGKILL)
+
+    content, name = os.urandom(size), f"{lost}{size}"
+    write(tmp_path, {"compose.yaml": json.dumps({"services": {"s0": service(0, 1)}}), "conf0/data": content})
+    count(lab, tmp_path, "deploy", name, while_sending=interrupt)
+    assert mounted(lab, f"{name}_s0", "data") == content

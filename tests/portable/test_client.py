@@ -13,7 +13,7 @@ from helpers.own_names import TOP
 from helpers.third_party import BUILD, from_conda
 
 ZIG = "zig=0.15.2"
-LIBRARIES = ["libcurl", "libnghttp2", "libsodium", "openssl", "yaml"]
+LIBRARIES = ["libcurl", "libnghttp2", "libsodium", "openssl", "yaml", "zlib"]
 # These are taken from Debian: the module of pkg-config, and its files in /usr/include.
 IMPORTED = {"jansson": "jansson*.h", "libprotobuf-c": "protobuf-c", "libuv": "uv*", "nettle": "nettle",
             "libpcre2-8": "pcre2.h"}

@@ -329,6 +329,7 @@ static void on_next(void *arg)
     req.task = c->task->key;
     req.key = c->items[c->at].key;
     req.config = c->items[c->at].config;
+    req.offset = c->o.offset;
     c->asking = true;
     if (w->ask_content(w->arg, &req, on_answer, c, &err) == 0)
         return;

@@ -27,6 +27,7 @@ struct contents_options {
     const struct worker_options *worker; /* borrowed: loop, ask_content() */
     const Swarm__V1__AssignedTask *task; /* copied */
     struct template_node node;           /* borrowed */
+    uint64_t offset;                     /* see ContentRequest.offset */
     /** done() - called once, in a later loop iteration, but not after contents_free(). @err: code 0
      * on success. */
     void (*done)(void *arg, const struct sw_err *err);

@@ -18,10 +18,10 @@
 #include "common/crypto/secret.h"
 #include "common/io/work.h"
 #include "common/log/log.h"
+#include "common/project/chunks.h"
 #include "proto/pb.h"
 
-#define JOB_DEADLINE_S    300
-#define ARCHIVE_BYTES_MAX (2 * SW_PROJECT_BYTES_MAX) /* with the headers */
+#define JOB_DEADLINE_S 300
 
 struct installation {
     struct sw_list link; /* unit.installations; only the first is in progress */
@@ -31,7 +31,7 @@ struct installation {
     struct sw_work *work;
     struct project_job *job; /* belongs to @work */
     struct contents *part;
-    size_t fetched; /* parts */
+    size_t fetched; /* complete parts */
     struct sw_buf archive;
 };
 
@@ -204,16 +204,23 @@ static void on_timer(void *arg)
         end(in, &err);
 }
 
+static bool is_compressed(const struct installation *in)
+{
+    return sw_chunks_have_magic(in->archive.data, in->archive.len);
+}
+
 static int append_part(struct installation *in, struct sw_err *err)
 {
     size_t n;
     const struct container_file *part = contents_files(in->part, &n);
 
-    if (part->len == 0 || in->archive.len + part->len > ARCHIVE_BYTES_MAX)
+    if ((part->len == 0 && !is_compressed(in)) ||
+        in->archive.len + part->len > PROJECT_ARCHIVE_BYTES_MAX)
         return sw_err_set(err, SW_E_INVALID, "the archive is empty or too large");
     sw_buf_add(&in->archive, part->data, part->len);
+    if (!is_compressed(in) || part->len < SW_CHUNKS_PAGE_BYTES)
+        in->fetched++;
     contents_free(sw_steal(in->part));
-    in->fetched++;
     return sw_buf_failed(&in->archive) ? sw_err_set(err, -ENOMEM, "out of memory") : 0;
 }
 
@@ -227,7 +234,7 @@ static void on_part(void *arg, const struct sw_err *result)
         fetch_next(arg);
 }
 
-/* Only one part at a time is in locked memory. The archive need not be, because it goes to the disk. */
+/* Only one part or page at a time is in locked memory. The archive need not be, because it goes to the disk. */
 static void fetch_next(struct installation *in)
 {
     const Swarm__V1__ContainerSpec *c = unit_container(in->u);
@@ -238,6 +245,7 @@ static void fetch_next(struct installation *in)
     const struct contents_options o = { .worker = &in->u->w->o,
                                         .task = &task,
                                         .node = unit_node(in->u->w),
+                                        .offset = is_compressed(in) ? in->archive.len : 0,
                                         .done = on_part,
                                         .arg = in };
     struct sw_err err;

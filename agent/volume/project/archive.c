@@ -4,7 +4,10 @@
 #include <string.h>
 
 #include "agent/volume/project/priv.h"
+#include "common/base/id.h"
+#include "common/base/parse.h"
 #include "common/crypto/secret.h"
+#include "common/project/chunks.h"
 #include "common/tar/tar.h"
 #include "proto/pb.h"
 
@@ -48,6 +51,21 @@ static void set_content(Swarm__V1__ProjectEntry *e, uint32_t type, const void *d
     e->mode |= type;
 }
 
+static int set_listed(struct project_item *it, const char *text, struct sw_err *err)
+{
+    uint8_t digest[SW_SHA256_BYTES];
+
+    if (strlen(text) > 2 * sizeof(digest) && sw_hex_parse(text, digest, sizeof(digest))) {
+        text += 2 * sizeof(digest);
+        it->is_binary = *text == SW_PROJECT_LISTED_BINARY;
+        it->entry->mode |= S_IFREG;
+        pb_set_bytes(&it->entry->sha256, digest, sizeof(digest));
+        if (sw_uint_parse(text + it->is_binary, SW_PROJECT_BYTES_MAX, &it->entry->size) == 0)
+            return 0;
+    }
+    return sw_err_set(err, SW_E_INVALID, "the listing has an invalid digest or size");
+}
+
 /* Return: NULL unless @name is new, and is the first entry or is in a directory of the archive. */
 static char *path_in_volume(const struct reading *r, const char *name)
 {
@@ -85,8 +103,12 @@ static int on_entry(void *arg, const struct tar_entry *e, struct sw_err *err)
     it->unsent = e->uid == SW_PROJECT_UID_UNSENT && e->type == TAR_FILE;
     if (e->type == TAR_FOLDER) {
         it->entry->mode |= S_IFDIR;
+    } else if (e->type == TAR_FILE && e->link[0] != '\0') {
+        r->items->is_listing = true;
+        return set_listed(it, e->link, err);
     } else if (e->type == TAR_FILE) {
         it->data = r->next;
+        it->is_binary = memchr(it->data, 0, (size_t)e->size) != NULL;
         set_content(it->entry, S_IFREG, it->data, (size_t)e->size);
     } else if (e->type == TAR_SYMLINK && strcmp(path, r->subpath) != 0) {
         it->link = sw_strdup(e->link);
@@ -106,6 +128,27 @@ static int on_data(void *arg, const char *data, size_t n, struct sw_err *err)
 static int on_end(void *arg, struct sw_err *err)
 {
     (void)arg, (void)err;
+    return 0;
+}
+
+int project_archive_expand(struct sw_buf *archive, struct sw_err *err)
+{
+    SW_CLEANUP(sw_secret_buf_fini) struct sw_buf tar = SW_BUF_INIT;
+    const uint8_t *at, *end;
+
+    if (!sw_chunks_have_magic(archive->data, archive->len))
+        return 0;
+    at = archive->data + SW_CHUNKS_MAGIC_BYTES;
+    end = archive->data + archive->len;
+    do { /* without any chunk, it would pass for an empty directory */
+        if (sw_chunk_expand(&at, end, &tar, err) < 0)
+            return err->code;
+        if (tar.len > PROJECT_ARCHIVE_BYTES_MAX)
+            return sw_err_set(err, SW_E_INVALID, "the archive is too large");
+    } while (at < end);
+    sw_secret_buf_fini(archive);
+    *archive = tar;
+    sw_buf_init(&tar);
     return 0;
 }
 

@@ -83,8 +83,7 @@ bool project_holds_data(struct project_volume *v, const char *path, const struct
         return false;
     if (!S_ISREG(f.st.st_mode)) /* a database would apply the journal of another machine */
         return f.st.st_mode == 0 && next != NULL && is_journal(path) && is_beside_database(v, path);
-    binary = is_binary(&f) || (next != NULL && next->data != NULL &&
-                               memchr(next->data, 0, next->entry->size) != NULL);
+    binary = is_binary(&f) || (next != NULL && next->is_binary);
     written = is_written(v, &f, path);
     return (binary && written) ||
            ((binary || written) && !sw_project_is_asset(path) && is_beside_database(v, path));

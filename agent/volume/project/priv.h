@@ -17,12 +17,13 @@
 
 struct project_item {
     Swarm__V1__ProjectEntry *entry;
-    const uint8_t *data;         /* of a regular file; borrowed from the archive */
-    char *link;                  /* the target of a symbolic link */
+    const uint8_t *data; /* of a regular file, unless it is listed; borrowed from the archive */
+    char *link;          /* the target of a symbolic link */
     struct project_item *parent; /* NULL for SW_PROJECT_ROOT */
     bool implied;                /* a directory that only the subpath calls for */
     bool has_children;
-    bool unsent; /* see SW_PROJECT_UID_UNSENT */
+    bool is_binary; /* a regular file with a zero byte */
+    bool unsent;    /* see SW_PROJECT_UID_UNSENT */
     /* For update.c: */
     bool needed;  /* it must exist, for the mount or for a change below it */
     bool missing; /* it is needed, but a task has removed it; or that is true of its parent */
@@ -34,8 +35,11 @@ struct project_items { /* parents first; a zeroed struct is empty */
     struct project_item **v;
     size_t n;
     struct sw_map by_path;
+    bool is_listing; /* the content of a file is missing */
 };
 
+/** project_archive_expand() - if @archive is compressed, replace it. Return: 0; SW_E_INVALID; -ENOMEM. */
+int project_archive_expand(struct sw_buf *archive, struct sw_err *err);
 /** project_items_read() - list the directories above the valid @subpath, and then the entries of @archive.
  * An empty buffer stands for an empty directory. Release @out also after a failure.
  * Return: 0; SW_E_INVALID; SW_E_PROTOCOL. */

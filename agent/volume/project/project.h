@@ -15,18 +15,19 @@
 
 #define PROJECT_KEPT "kept" /* a directory beside SW_PROJECT_ROOT */
 
-#define PROJECT_NEEDS_ARCHIVE 1
+#define PROJECT_NEEDS_ARCHIVE     1
+#define PROJECT_ARCHIVE_BYTES_MAX (2 * SW_PROJECT_BYTES_MAX) /* with the headers */
 
 struct project_update {          /* owns its members; release with project_update_fini() */
     char *volume;                /* its directory */
     char *subpath;               /* has passed sw_project_check() */
     uint64_t version;            /* identifies the archive; 0: the project has no files there */
-    struct sw_buf archive;       /* empty if it has not been fetched */
+    struct sw_buf archive;       /* may be compressed; empty if it has not been fetched */
     struct sw_strs mount_points; /* of the container, relative to the volume */
     uint32_t uid, gid;           /* of the container's user */
     bool read_only;
     bool is_outdated;     /* other archives decide the files; see rule 11 of the README */
-    bool check_only;      /* change nothing, ignore permissions to replace, and only fill @data */
+    bool check_only;      /* only fill @data, ignoring permissions; @archive may be a listing */
     atomic_bool canceled; /* may be set by another thread */
 
     /* The result: where files were kept aside, relative to the volume. */

@@ -657,8 +657,11 @@ int project_update(struct project_update *u, struct sw_err *err)
     keeps_files &= u->is_outdated; /* without a plan, only mount points and owners change */
     if (!keeps_files && u->version != 0 && u->archive.len == 0)
         return PROJECT_NEEDS_ARCHIVE;
-    if (!keeps_files && project_items_read(&x.items, u->subpath, &u->archive, err) < 0)
+    if (!keeps_files && (project_archive_expand(&u->archive, err) < 0 ||
+                         project_items_read(&x.items, u->subpath, &u->archive, err) < 0))
         return err->code;
+    if (x.items.is_listing && !u->check_only)
+        return sw_err_set(err, SW_E_INVALID, "the archive lacks the content of its files");
     for (size_t i = keeps_files ? 1 : 0; r == 0 && i < (u->check_only ? 1 : SW_ARRAY_LEN(steps));
          i++)
         r = u->canceled ? -ECANCELED : steps[i](&x);

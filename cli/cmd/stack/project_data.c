@@ -4,16 +4,66 @@
 #include <string.h>
 
 #include "cli/base/text.h"
+#include "cli/client/digest.h"
 #include "cli/cmd/stack/project_inputs.h"
 #include "common/base/id.h"
 #include "common/base/macro.h"
 #include "common/crypto/secret.h"
+#include "common/project/chunks.h"
 #include "common/rules/service/project_files.h"
+#include "common/tar/tar.h"
 
 #define NAMED_MAX 20 /* files in one refusal */
 
+struct listing {
+    const char *next; /* what the reader has not been given yet */
+    struct sw_buf tar;
+};
+
+static int list_entry(void *arg, const struct tar_entry *e, struct sw_err *err)
+{
+    struct listing *l = arg;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf link = SW_BUF_INIT;
+    SW_CLEANUP(sw_free_ptr) char *digest = digest_hex_of(l->next, (size_t)e->size);
+    struct tar_entry listed = *e;
+
+    (void)err;
+    if (e->type == TAR_FILE) {
+        sw_buf_puts(&link, digest);
+        if (memchr(l->next, 0, (size_t)e->size) != NULL)
+            sw_buf_putc(&link, SW_PROJECT_LISTED_BINARY);
+        sw_buf_printf(&link, "%zu", (size_t)e->size);
+        listed.link = (char *)link.data;
+        listed.size = 0;
+    }
+    tar_put(&l->tar, &listed);
+    return 0;
+}
+
+/* Appends the compressed listing of @tar to @out; nothing if that is empty. */
+static void make_listing(const struct sw_buf *tar, struct sw_buf *out)
+{
+    struct listing l = { sw_buf_str(tar), SW_BUF_INIT };
+    SW_CLEANUP(tar_fini)
+    struct tar_reader reader = { .on_entry = list_entry, .arg = &l, .list_only = true };
+    struct sw_err ignored; /* the archive is our own */
+
+    if (tar->len == 0)
+        return;
+    /* With one block at a time, list_entry() finds a file's content at l.next. */
+    while (l.next < sw_buf_str(tar) + tar->len) {
+        l.next += TAR_BLOCK;
+        (void)tar_push(&reader, l.next - TAR_BLOCK, TAR_BLOCK, &ignored);
+    }
+    tar_put_end(&l.tar);
+    sw_buf_puts(out, SW_CHUNKS_MAGIC);
+    for (size_t at = 0; at < l.tar.len; at += SW_CHUNK_BYTES_MAX)
+        sw_chunk_compress(l.tar.data + at, SW_MIN(l.tar.len - at, SW_CHUNK_BYTES_MAX), out);
+    sw_buf_fini(&l.tar);
+}
+
 struct exchange {
-    const struct sw_buf *tar;
+    struct sw_buf listing;
     size_t sent;
     struct sw_buf answer;
 };
@@ -21,9 +71,9 @@ struct exchange {
 static ssize_t on_upload(void *arg, char *out, size_t room)
 {
     struct exchange *x = arg;
-    const size_t n = SW_MIN(room, x->tar->len - x->sent);
+    const size_t n = SW_MIN(room, x->listing.len - x->sent);
 
-    memcpy(out, sw_buf_str(x->tar) + x->sent, n);
+    memcpy(out, sw_buf_str(&x->listing) + x->sent, n);
     x->sent += n;
     return (ssize_t)n;
 }
@@ -62,17 +112,20 @@ static int ask_node(struct deploy *d, const json_t *copy, const struct project_m
 {
     SW_CLEANUP(sw_free_ptr)
     char *url = url_of(copy, "/check-project", js_str(m->mount, "VolumeOptions.Subpath"));
-    struct exchange x = { tar, 0, SW_BUF_INIT };
+    struct exchange x = { 0 };
     const struct client_stream request = { .method = "POST",
                                            .path = url,
                                            .upload_fd = -1,
                                            .on_upload = on_upload,
-                                           .content_type = "application/x-tar",
+                                           .content_type = "application/octet-stream",
                                            .on_data = on_data,
                                            .arg = &x };
-    const int r = client_stream(d->client, &request, err);
+    int r;
 
+    make_listing(tar, &x.listing);
+    r = client_stream(d->client, &request, err);
     *out = r == 0 ? json_loads(sw_buf_str(&x.answer), 0, NULL) : NULL;
+    sw_buf_fini(&x.listing);
     sw_buf_fini(&x.answer);
     return r;
 }

@@ -187,7 +187,8 @@ struct source {
     const json_t *copies;              /* as for project_plan_apply() */
     char *relative;
     struct project_archive archive;
-    struct sw_err error; /* why there is no archive; code 0 if there is one */
+    struct parts_content content; /* of @archive */
+    struct sw_err error;          /* why there is no archive; code 0 if there is one */
     json_t *labels;
     json_t *version;   /* NULL if it has no archive */
     const char *state; /* compared with the cluster; NULL if there is nothing to say */
@@ -198,6 +199,7 @@ static void source_fini(struct source *s)
 {
     sw_free(s->relative);
     project_archive_fini(&s->archive);
+    parts_content_fini(&s->content);
     json_decref(s->labels);
     json_decref(s->version);
 }
@@ -282,6 +284,7 @@ static json_t *labels_for(const struct deploy *d, const struct project_tree *t,
 
     js_put(labels, STACK_LABEL, d->stack);
     js_put(labels, SW_LABEL_PROJECT_PATH, s->relative);
+    js_put(labels, PARTS_LABEL_INDEX, "true");
     if (a->n_files > 0)
         js_put(labels, LABEL_TYPE, strv_has(&t->files, s->mount->path) ? "file" : "directory");
     if (a->needs_upload)
@@ -308,7 +311,7 @@ static int choose_version(struct deploy *d, const struct project_tree *tree, con
         s->version = json_incref(newest);
         return 0;
     }
-    if (parts_find(d, versions, s->labels, &a->tar, &same, err) < 0)
+    if (parts_find(d, versions, s->labels, &s->content, &same, err) < 0)
         return err->code;
     if (same == NULL && newest != NULL)
         check_removals(d, tree, newest, s);
@@ -319,7 +322,7 @@ static int choose_version(struct deploy *d, const struct project_tree *tree, con
              project_data_check(d, tree, s->copies, s->mount, a))
         same = NULL;
     if (a->tar.len > 0)
-        s->version = same != NULL ? json_incref(same) : parts_add(d, s->labels, &a->tar);
+        s->version = same != NULL ? json_incref(same) : parts_add(d, s->labels, &s->content);
     if (newest != NULL)
         s->state = same != NULL ? "unchanged" : "changed";
     return 0;
@@ -386,7 +389,8 @@ static void pack_source(struct deploy *d, struct project_tree *tree, const json_
     if (s->error.code < 0)
         return;
     s->labels = labels_for(d, tree, s);
-    parts_prefetch(d, json_object_get(deployed, s->relative), s->labels, &s->archive.tar);
+    parts_content_init(&s->content, &s->archive);
+    parts_prefetch(d, json_object_get(deployed, s->relative), s->labels, &s->content);
 }
 
 static int prepare_source(struct deploy *d, const struct project_tree *tree, const json_t *deployed,

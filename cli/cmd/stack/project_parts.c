@@ -7,22 +7,15 @@
 #include "cli/base/text.h"
 #include "cli/client/concurrent/prefetch.h"
 #include "cli/client/digest.h"
-#include "cli/cmd/stack/project_data.h"
-#include "cli/render/human.h"
-#include "cli/render/progress.h"
 #include "common/base/id.h"
 #include "common/base/macro.h"
-#include "common/base/time.h"
+#include "common/crypto/secret.h"
+#include "common/project/chunks.h"
 #include "common/rules/limit.h"
 #include "common/rules/service/project_files.h"
 
 #define SECRETS    "TaskTemplate.ContainerSpec.Secrets"
-#define PART_BYTES ((size_t)SW_SECRET_BYTES_MAX - 1024)
-
-/* A smaller upload shows no progress. */
-#define PROGRESS_BYTES_MIN 1000000
-#define PROGRESS_PARTS_MIN 10
-#define PLAIN_LINE_NS      (5 * SW_NS_PER_S) /* between two lines outside a terminal */
+#define PART_BYTES ((size_t)SW_SECRET_BYTES_MAX - 1024) /* an index is smaller */
 
 /* Return: NULL if @secret is not a part. */
 static const char *path_of(const json_t *secret)
@@ -82,22 +75,52 @@ json_t *parts_deployed(const struct deploy *d)
     return all;
 }
 
-static size_t count_parts(const struct sw_buf *tar)
+void parts_content_init(struct parts_content *c, const struct project_archive *archive)
 {
-    return (tar->len + PART_BYTES - 1) / PART_BYTES;
+    const struct sw_buf *tar = &archive->tar;
+
+    c->archive = archive;
+    sw_buf_puts(&c->index, SW_CHUNKS_MAGIC);
+    for (size_t at = 0, n; at < tar->len; at += n) {
+        uint8_t digest[SW_SHA256_BYTES];
+
+        n = sw_chunk_length(tar->data + at, tar->len - at);
+        sw_sha256(tar->data + at, n, digest);
+        sw_buf_add(&c->index, digest, sizeof(digest));
+    }
+    if (sw_buf_failed(&c->index))
+        sw_out_of_memory();
 }
 
-static json_t *part_spec(const json_t *version, const struct sw_buf *tar, size_t index)
+void parts_content_fini(struct parts_content *c)
+{
+    sw_buf_fini(&c->index);
+}
+
+/* What the parts of @version have together if it is that of @c. */
+static const struct sw_buf *stored_form(const json_t *version, const struct parts_content *c)
+{
+    return json_object_get(js_get(version, "Labels"), PARTS_LABEL_INDEX) != NULL ? &c->index
+                                                                                 : &c->archive->tar;
+}
+
+static size_t count_parts(const struct sw_buf *stored)
+{
+    return (stored->len + PART_BYTES - 1) / PART_BYTES;
+}
+
+static json_t *part_spec(const json_t *version, const struct sw_buf *stored, size_t index)
 {
     size_t offset = index * PART_BYTES;
     SW_CLEANUP(sw_free_ptr)
-    char *data = base64_encode(tar->data + offset, SW_MIN(PART_BYTES, tar->len - offset), false);
+    char *data =
+        base64_encode(stored->data + offset, SW_MIN(PART_BYTES, stored->len - offset), false);
 
     return json_pack("{s:O,s:O,s:s}", "Name", json_array_get(js_get(version, "Parts"), index),
                      "Labels", js_get(version, "Labels"), "Data", data);
 }
 
-static bool may_be_same(const json_t *version, const json_t *labels, const struct sw_buf *tar)
+static bool may_be_same(const json_t *version, const json_t *labels, const struct sw_buf *stored)
 {
     json_auto_t *a = json_deep_copy(js_get(version, "Labels"));
     json_auto_t *b = json_deep_copy(labels);
@@ -106,7 +129,9 @@ static bool may_be_same(const json_t *version, const json_t *labels, const struc
     json_object_del(b, PARTS_LABEL_NO_PRIVATE);
     json_object_del(a, PARTS_LABEL_UNTRACKED);
     json_object_del(b, PARTS_LABEL_UNTRACKED);
-    return js_len(version, "Parts") == count_parts(tar) && json_equal(a, b);
+    json_object_del(a, PARTS_LABEL_INDEX);
+    json_object_del(b, PARTS_LABEL_INDEX);
+    return js_len(version, "Parts") == count_parts(stored) && json_equal(a, b);
 }
 
 /* The request that compares one part of a version with that of an archive. */
@@ -116,12 +141,12 @@ struct comparison {
 };
 
 static struct comparison comparison_of(const struct deploy *d, const json_t *version,
-                                       const struct sw_buf *tar, size_t index)
+                                       const struct sw_buf *stored, size_t index)
 {
     const size_t offset = index * PART_BYTES;
     const char *name = js_text(json_array_get(js_get(version, "Parts"), index));
     SW_CLEANUP(sw_free_ptr)
-    char *digest = digest_hex_of(tar->data + offset, SW_MIN(PART_BYTES, tar->len - offset));
+    char *digest = digest_hex_of(stored->data + offset, SW_MIN(PART_BYTES, stored->len - offset));
 
     return (struct comparison){ cli_printf("/secrets/%s/compare?digest=1",
                                            js_str(stack_existing(d, "secrets", name), "ID")),
@@ -135,17 +160,18 @@ static void comparison_fini(struct comparison *c)
 }
 
 void parts_prefetch(struct deploy *d, const json_t *versions, const json_t *labels,
-                    const struct sw_buf *tar)
+                    const struct parts_content *content)
 {
     const json_t *version;
     size_t i;
 
     json_array_foreach(versions, i, version)
     {
-        const size_t n = may_be_same(version, labels, tar) ? count_parts(tar) : 0;
+        const struct sw_buf *stored = stored_form(version, content);
+        const size_t n = may_be_same(version, labels, stored) ? count_parts(stored) : 0;
 
         for (size_t k = 0; k < n; k++) {
-            SW_CLEANUP(comparison_fini) struct comparison c = comparison_of(d, version, tar, k);
+            SW_CLEANUP(comparison_fini) struct comparison c = comparison_of(d, version, stored, k);
 
             client_prefetch_request(
                 d->client,
@@ -154,10 +180,10 @@ void parts_prefetch(struct deploy *d, const json_t *versions, const json_t *labe
     }
 }
 
-static int compare_part(struct deploy *d, const json_t *version, const struct sw_buf *tar,
+static int compare_part(struct deploy *d, const json_t *version, const struct sw_buf *stored,
                         size_t index, enum stack_content *out, struct sw_err *err)
 {
-    SW_CLEANUP(comparison_fini) struct comparison c = comparison_of(d, version, tar, index);
+    SW_CLEANUP(comparison_fini) struct comparison c = comparison_of(d, version, stored, index);
     json_auto_t *answer = NULL;
     json_auto_t *spec = NULL;
 
@@ -167,24 +193,25 @@ static int compare_part(struct deploy *d, const json_t *version, const struct sw
         *out = js_bool(answer, "Same") ? STACK_CONTENT_SAME : STACK_CONTENT_CHANGED;
         return 0;
     }
-    spec = part_spec(version, tar, index); /* an older manager needs the content */
+    spec = part_spec(version, stored, index); /* an older manager needs the content */
     return stack_compare_content(d, "secrets", spec, out, err);
 }
 
 int parts_find(struct deploy *d, const json_t *versions, const json_t *labels,
-               const struct sw_buf *tar, json_t **out, struct sw_err *err)
+               const struct parts_content *c, json_t **out, struct sw_err *err)
 {
     json_t *version;
     size_t i;
 
     json_array_foreach(versions, i, version)
     {
+        const struct sw_buf *stored = stored_form(version, c);
         enum stack_content content = STACK_CONTENT_SAME;
 
-        if (!may_be_same(version, labels, tar))
+        if (!may_be_same(version, labels, stored))
             continue;
-        for (size_t k = 0; content == STACK_CONTENT_SAME && k < count_parts(tar); k++) {
-            if (compare_part(d, version, tar, k, &content, err) < 0)
+        for (size_t k = 0; content == STACK_CONTENT_SAME && k < count_parts(stored); k++) {
+            if (compare_part(d, version, stored, k, &content, err) < 0)
                 return err->code;
         }
         if (content == STACK_CONTENT_SAME)
@@ -194,24 +221,32 @@ int parts_find(struct deploy *d, const json_t *versions, const json_t *labels,
     return 0;
 }
 
-json_t *parts_add(struct deploy *d, json_t *labels, const struct sw_buf *tar)
+json_t *parts_add(struct deploy *d, json_t *labels, const struct parts_content *c)
 {
-    json_t *version = json_pack("{s:O,s:[]}", "Labels", labels, "Parts");
+    const struct sw_buf *tar = &c->archive->tar;
     uint8_t bytes[8];
     char generation[2 * sizeof(bytes) + 1];
+    json_t *version;
 
     sw_random(bytes, sizeof(bytes));
     sw_hex(bytes, sizeof(bytes), generation);
-    if (d->parts == NULL)
+    /* The name of a secret has at most 64 characters. */
+    version = json_pack("{s:O,s:[o]}", "Labels", labels, "Parts",
+                        json_sprintf("%.36s.files-%s-1", d->stack, generation));
+    if (d->parts == NULL) {
         d->parts = json_array();
-    for (size_t i = 0; i < count_parts(tar); i++) {
-        /* The name of a secret has at most 64 characters. */
-        SW_CLEANUP(sw_free_ptr)
-        char *name = cli_printf("%.36s.files-%s-%zu", d->stack, generation, i + 1);
-
-        js_append_str(js_get(version, "Parts"), name);
-        json_array_append_new(d->parts, part_spec(version, tar, i));
+        d->chunks = json_object();
     }
+    json_array_append_new(d->parts, part_spec(version, &c->index, 0));
+    for (size_t i = 0, at = 0, n; at < tar->len; i++, at += n) {
+        char name[SW_CHUNK_NAME_BYTES];
+
+        n = sw_chunk_length(tar->data + at, tar->len - at);
+        sw_chunk_index_name(c->index.data, i, name);
+        json_object_set_new(d->chunks, name, json_stringn_nocheck(sw_buf_str(tar) + at, n));
+    }
+    for (size_t i = 0; i < c->archive->files.n; i++)
+        strv_take(&d->sent_files, cli_strdup(c->archive->files.v[i]));
     return version;
 }
 
@@ -230,56 +265,4 @@ void parts_refer(json_t *spec, const char *target, const json_t *version)
                               json_pack("{s:{s:s,s:s,s:s,s:i},s:O}", "File", "Name", file, "UID",
                                         "0", "GID", "0", "Mode", 0400, "SecretName", name));
     }
-}
-
-struct upload {
-    struct progress progress;
-    size_t sent_bytes, total_bytes;
-    int64_t next_line_ns; /* monotonic */
-};
-
-static void upload_fini(struct upload *u)
-{
-    progress_fini(&u->progress);
-}
-
-static size_t bytes_of(const json_t *part)
-{
-    return json_string_length(js_get(part, "Data")) / 4 * 3;
-}
-
-static void show_upload(struct upload *u)
-{
-    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
-
-    if (!u->progress.terminal && u->sent_bytes < u->total_bytes && sw_mono_ns() < u->next_line_ns)
-        return;
-    u->next_line_ns = sw_mono_ns() + PLAIN_LINE_NS;
-    human_size(&text, (double)u->sent_bytes, 3);
-    sw_buf_puts(&text, " of ");
-    human_size(&text, (double)u->total_bytes, 3);
-    progress_put(&u->progress, "Sending files", sw_buf_str(&text), 0, 0);
-}
-
-int parts_upload(struct deploy *d, struct sw_err *err)
-{
-    SW_CLEANUP(upload_fini) struct upload u = { 0 };
-    const json_t *spec;
-    size_t i;
-
-    json_array_foreach(d->parts, i, spec) u.total_bytes += bytes_of(spec);
-    progress_init(&u.progress, stdout,
-                  args_bool(d->args, "quiet") || (u.total_bytes < PROGRESS_BYTES_MIN &&
-                                                  json_array_size(d->parts) < PROGRESS_PARTS_MIN));
-    show_upload(&u);
-    json_array_foreach(d->parts, i, spec)
-    {
-        if (client_call(d->client, "POST", "/secrets/create", spec, NULL, err) < 0)
-            return sw_err_wrap(
-                err, "failed to send %s",
-                js_text(json_object_get(js_get(spec, "Labels"), SW_LABEL_PROJECT_PATH)));
-        u.sent_bytes += bytes_of(spec);
-        show_upload(&u);
-    }
-    return project_data_permit(d, err);
 }

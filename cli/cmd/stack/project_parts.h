@@ -2,7 +2,8 @@
  * project_parts.h - the secrets that hold the archives of a project's mounts.
  *
  * A part is never changed, so an interrupted deploy cannot mix two versions. Its name is random,
- * because a read-only client could test guessed passwords against a digest.
+ * because a read-only client could test guessed passwords against a digest. A new version has one
+ * part, the index of its chunks (common/project/chunks.h).
  *
  * A *version* is {"Labels": those of each part, "Parts": their names, in order}. Functions that take
  * @err return 0 or an error of the client. */
@@ -10,28 +11,39 @@
 #define SWARM_CLI_CMD_STACK_PROJECT_PARTS_H
 
 #include "cli/cmd/stack/stack_deploy.h"
+#include "cli/project/archive.h"
 
 /* These labels are not compared, so that neither an upgrade nor "git add" restarts a task. */
 #define PARTS_LABEL_NO_PRIVATE "swarm.project.no-private-files"
 #define PARTS_LABEL_UNTRACKED  "swarm.project.untracked" /* project_archive.first_untracked */
+#define PARTS_LABEL_INDEX      "swarm.project.index" /* without it, the parts are the archive itself */
+
+struct parts_content { /* {0} is empty */
+    const struct project_archive *archive;
+    struct sw_buf index;
+};
+
+/** parts_content_init() - make the index of @archive, which is borrowed. Release with parts_content_fini(). */
+void parts_content_init(struct parts_content *c, const struct project_archive *archive);
+void parts_content_fini(struct parts_content *c);
 
 /** parts_deployed() - the versions that d->services have.
  * Return: for json_decref(); relative path -> list of versions, the newest first. */
 json_t *parts_deployed(const struct deploy *d);
 /** parts_prefetch() - announce the requests of parts_find() with the same arguments. */
 void parts_prefetch(struct deploy *d, const json_t *versions, const json_t *labels,
-                    const struct sw_buf *tar);
-/** parts_find() - the element of @versions that has @labels and the content @tar.
+                    const struct parts_content *c);
+/** parts_find() - the element of @versions that has @labels and the content @c.
  * @out: borrowed from @versions; NULL if there is none. */
 int parts_find(struct deploy *d, const json_t *versions, const json_t *labels,
-               const struct sw_buf *tar, json_t **out, struct sw_err *err);
-/** parts_add() - add the secrets for @tar to d->parts. Return: the version, for json_decref(). */
-json_t *parts_add(struct deploy *d, json_t *labels, const struct sw_buf *tar);
+               const struct parts_content *c, json_t **out, struct sw_err *err);
+/** parts_add() - add the index of @c to d->parts, and its chunks to d->chunks. Return: the version, for json_decref(). */
+json_t *parts_add(struct deploy *d, json_t *labels, const struct parts_content *c);
 /** parts_refer() - give the mount of the service @spec at @target the files of @version, if any. */
 void parts_refer(json_t *spec, const char *target, const json_t *version);
 
-/** parts_upload() - create the secrets of d->parts, and call project_data_permit(). The leader removes the
- * parts that nothing needs. */
+/** parts_upload() - create the secrets of d->parts, send the chunks that the cluster lacks, and call
+ * project_data_permit(). The leader removes what nothing needs. Return: also -EAGAIN if a file changes meanwhile. */
 int parts_upload(struct deploy *d, struct sw_err *err);
 
 #endif

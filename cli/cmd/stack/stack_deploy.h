@@ -51,9 +51,11 @@ struct deploy {
     json_t *inputs;              /* what the stack is to remember; see deploy_inputs.c */
     json_t *inactive, *exposing; /* sets of full names; see struct project_options */
     json_t
-        *keep_replicas;  /* the set of the services whose number of replicas the files leave open */
-    json_t *parts;       /* the secrets to create for the project's files, or NULL */
-    bool starts_no_task; /* stack_apply() has only repeated a revision that worked */
+        *keep_replicas; /* the set of the services whose number of replicas the files leave open */
+    json_t *parts;      /* the secrets to create for the project's files, or NULL */
+    json_t *chunks;     /* of @parts: SHA-256 in hex -> the bytes; or NULL */
+    struct strv sent_files;        /* the regular files in @parts; absolute */
+    bool starts_no_task;           /* stack_apply() has only repeated a revision that worked */
     struct strv inactive_writable; /* see struct project_options */
     struct strv private_files;     /* absolute; see project_inputs.h */
     struct strv files_only;        /* see struct project_plan */

@@ -362,10 +362,10 @@ static int check_cluster(struct deploy *d, struct sw_err *err)
 
 static void deploy_fini(struct deploy *d)
 {
-    json_t *const owned[] = { d->wanted,   d->specs,         d->awaited,  d->builds,
-                              d->record,   d->all,           d->services, d->networks,
-                              d->plan,     d->built,         d->resolved, d->inputs,
-                              d->inactive, d->keep_replicas, d->exposing, d->parts };
+    json_t *const owned[] = { d->wanted,   d->specs,    d->awaited,  d->builds,        d->record,
+                              d->all,      d->services, d->networks, d->plan,          d->built,
+                              d->resolved, d->inputs,   d->inactive, d->keep_replicas, d->exposing,
+                              d->parts,    d->chunks };
 
     for (size_t i = 0; i < SW_ARRAY_LEN(owned); i++)
         json_decref(owned[i]);
@@ -378,6 +378,7 @@ static void deploy_fini(struct deploy *d)
     strv_fini(&d->inactive_writable);
     strv_fini(&d->files_only);
     strv_fini(&d->private_files);
+    strv_fini(&d->sent_files);
 }
 
 int stack_with_deploy(struct cli *cli, const struct args *args, enum file_format format,

@@ -25,12 +25,16 @@ struct sending {
     json_t **plan;
 };
 
+unsigned stack_send_ms(size_t len_bytes)
+{
+    return SEND_MS + (unsigned)(len_bytes / SEND_BYTES_PER_MS);
+}
+
 static int try_send(void *arg, struct sw_err *err)
 {
     const struct sending *s = arg;
 
-    client_set_timeout(s->client, SEND_MS + (unsigned)(json_dumpb(s->body, NULL, 0, JSON_COMPACT) /
-                                                       SEND_BYTES_PER_MS));
+    client_set_timeout(s->client, stack_send_ms(json_dumpb(s->body, NULL, 0, JSON_COMPACT)));
     return client_call(s->client, s->method, s->path, s->body, s->plan, err) < 0
                ? poll_request_failed(err)
                : 0;

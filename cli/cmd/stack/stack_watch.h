@@ -21,6 +21,8 @@ struct stack_watch { /* all borrowed */
  * Return: as client_call() and poll_until(). */
 int stack_send(struct cli *cli, const char *method, const char *path, const json_t *body,
                json_t **plan, struct sw_err *err);
+/** stack_send_ms() - how long a request with a body of @len_bytes may take. */
+unsigned stack_send_ms(size_t len_bytes);
 /** stack_patience_ns() - the member "Patience" of a request with these options. */
 int64_t stack_patience_ns(const struct args *args);
 /** stack_watch() - show the progress, and explain any result but success. Return: the exit status, 0 or 1. */

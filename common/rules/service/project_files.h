@@ -12,8 +12,10 @@
  * The *archive* of a mount has the project's files for that Subpath. It is an uncompressed tar archive
  * of directories, regular files and symbolic links, parents first, without times or owners. Its
  * first entry is SW_PROJECT_ENTRY and stands for the Subpath itself, a directory or a regular file.
- * All others are below it. The archive is split into secrets, which are not mounted. The file name
- * in the reference to part N (from 1) of COUNT is
+ * All others are below it. The service refers to it through secrets, the *parts*, which are not
+ * mounted. These are either one index of its chunks (common/project/chunks.h), or consecutive pieces
+ * of the archive itself, as 1.9 stored them. The file name in the reference to part N (from 1) of
+ * COUNT is
  *
  *     SW_PROJECT_PARTS "N-COUNT" TARGET      such as /.swarm-project/1-2/etc/nginx/conf.d
  *
@@ -38,10 +40,14 @@
 /* An empty file with this UID means that the node leaves whatever it has at and below that path. */
 #define SW_PROJECT_UID_UNSENT 2u
 
+/* A *listing* is an archive without the content of its regular files. In its place, the link name of such an
+ * entry is the SHA-256 in hex, this mark if the content has a zero byte, and the size in decimal. */
+#define SW_PROJECT_LISTED_BINARY '*'
+
 /* In the message of a task's status, this precedes each warning about files that were kept aside. */
 #define SW_PROJECT_KEPT_NOTICE "; warning: "
 
-/* For all archives of a stack together. Every manager keeps them in memory, with the previous version. */
+/* For all archives of a stack together. Every manager keeps their chunks in memory. */
 #define SW_PROJECT_BYTES_MAX   (32u << 20)
 #define SW_PROJECT_ENTRIES_MAX 10000u
 #define SW_PROJECT_DEPTH_MAX   32u

@@ -202,6 +202,8 @@
           INTERNAL(0))                                                                             \
     LABEL("swarm.project.no-private-files", TEXT, NULL, "On a secret of a project: has no .env",   \
           INTERNAL(0))                                                                             \
+    LABEL("swarm.project.index", TEXT, NULL, "On a secret of a project: lists its chunks",         \
+          INTERNAL(0))                                                                             \
     LABEL("swarm.image.repo-digest", TEXT, NULL, "Annotation for the digest in a registry",        \
           INTERNAL(SW_ON_IMAGE))                                                                   \
     LABEL("swarm.image.original-manifest", TEXT, NULL, "Annotation for the original manifest",     \

@@ -86,9 +86,11 @@ void control_service_bind(const struct view *v, Swarm__V1__ServiceSpec *spec)
 static void check_file(const struct view *v, enum view_kind kind, const char *name, bool is_part,
                        const struct control_missing *m)
 {
+    const struct view_object *o = view_by_name(v, kind, name);
     char text[SW_ERR_MSG_MAX];
 
-    if (view_by_name(v, kind, name) != NULL || m->is_pending(m->arg, kind, name))
+    if ((o != NULL && (!is_part || stack_has_chunks(v, o->msg))) ||
+        m->is_pending(m->arg, kind, name))
         return;
     (void)snprintf(text, sizeof(text), "%s not found: %s", view_kind_name(kind), name);
     if (is_part)

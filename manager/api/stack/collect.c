@@ -15,10 +15,11 @@
 /* Of the project's files, beyond those of the current, the previous and the last good revision. Every manager has them in
  * memory. */
 #define OLDER_FILES_BYTES (8u << 20)
+#define CHUNKS_PER_STEP   1000
 
 struct collection {
     struct stack_step *x;
-    struct sw_map needed; /* the keys of items and secrets */
+    struct sw_map needed; /* the keys of items, secrets and chunks */
     size_t n_deleted;
 };
 
@@ -33,8 +34,17 @@ static void need(struct collection *c, uint64_t key)
         sw_map_set(&c->needed, key, c);
 }
 
-/* Return: the bytes that were not needed before. With @only_counts, they do not become needed. */
-static size_t need_parts(struct collection *c, const Swarm__V1__TaskSpec *t, bool only_counts)
+/* Adds @key to @into. Return: false if it is there or needed already. */
+static bool add_key(struct collection *c, uint64_t key, struct sw_map *into)
+{
+    if (sw_map_get(&c->needed, key) != NULL || sw_map_get(into, key) != NULL)
+        return false;
+    sw_map_set(into, key, c);
+    return true;
+}
+
+/* Adds the parts of @t and their chunks to @into. Return: the bytes of those that are new. */
+static size_t add_parts(struct collection *c, const Swarm__V1__TaskSpec *t, struct sw_map *into)
 {
     size_t bytes = 0;
 
@@ -43,16 +53,20 @@ static size_t need_parts(struct collection *c, const Swarm__V1__TaskSpec *t, boo
         const struct view_object *o =
             sw_project_is_part(ref) ? view_by_name(c->x->view, VIEW_SECRET, ref->name) : NULL;
 
-        if (o == NULL || sw_map_get(&c->needed, o->key) != NULL)
+        if (o == NULL || !add_key(c, o->key, into))
             continue;
         bytes += ((const Swarm__V1__Secret *)o->msg)->spec->data.len;
-        if (!only_counts)
-            need(c, o->key);
+        for (size_t k = 0; k < stack_chunk_count(o->msg); k++) {
+            const Swarm__V1__Resource *chunk = stack_chunk(c->x->view, o->msg, k);
+
+            if (chunk != NULL && add_key(c, chunk->meta->key, into))
+                bytes += chunk->payload.len;
+        }
     }
     return bytes;
 }
 
-static size_t need_files_of(struct collection *c, uint64_t number, bool only_counts)
+static size_t add_files_of(struct collection *c, uint64_t number, struct sw_map *into)
 {
     const Swarm__V1__StackManifest *m = stack_manifest(c->x->view, c->x->stack, number);
     size_t bytes = 0;
@@ -61,7 +75,7 @@ static size_t need_files_of(struct collection *c, uint64_t number, bool only_cou
         const Swarm__V1__StackService *item = stack_service_at(c->x->view, m, i);
 
         if (item != NULL)
-            bytes += need_parts(c, item->spec->task, only_counts);
+            bytes += add_parts(c, item->spec->task, into);
     }
     return bytes;
 }
@@ -90,13 +104,15 @@ static void need_revisions(struct collection *c)
     const Swarm__V1__StackRevision *previous = stack_previous(s);
     size_t older_bytes = 0;
 
-    (void)need_files_of(c, s->target, false);
-    (void)need_files_of(c, s->good, false);
-    (void)need_files_of(c, previous != NULL ? previous->number : 0, false);
+    (void)add_files_of(c, s->target, &c->needed);
+    (void)add_files_of(c, s->good, &c->needed);
+    (void)add_files_of(c, previous != NULL ? previous->number : 0, &c->needed);
     for (size_t i = s->n_revisions; i-- > 0;) {
+        SW_CLEANUP(sw_map_fini) struct sw_map more = { 0 };
+
         need_items_of(c, s->revisions[i]);
-        if (older_bytes + need_files_of(c, s->revisions[i]->number, true) <= OLDER_FILES_BYTES)
-            older_bytes += need_files_of(c, s->revisions[i]->number, false);
+        if (older_bytes + add_files_of(c, s->revisions[i]->number, &more) <= OLDER_FILES_BYTES)
+            older_bytes += add_files_of(c, s->revisions[i]->number, &c->needed);
     }
 }
 
@@ -109,7 +125,7 @@ static void need_service(struct collection *c, const struct view_service *vs)
 
     need(c, stack_member(c->x->view, s) != NULL ? stack_member(c->x->view, s)->item : 0);
     for (size_t i = 0; i < SW_ARRAY_LEN(specs); i++)
-        (void)need_parts(c, specs[i] != NULL ? specs[i]->task : NULL, false);
+        (void)add_parts(c, specs[i] != NULL ? specs[i]->task : NULL, &c->needed);
     sw_list_each(l, &vs->tasks)
     {
         const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
@@ -117,7 +133,7 @@ static void need_service(struct collection *c, const struct view_service *vs)
         if (status_ended(t->t) || t->t->spec_version == version)
             continue;
         version = t->t->spec_version;
-        (void)need_parts(c, view_task_spec(t, NULL), false);
+        (void)add_parts(c, view_task_spec(t, NULL), &c->needed);
     }
 }
 
@@ -181,4 +197,28 @@ bool stack_collect(struct stack_step *x)
     if (s != NULL && !is_empty)
         delete_parts(&c);
     return is_empty && c.n_deleted <= x->batch;
+}
+
+void stack_collect_chunks(const struct view *v, struct txn *x)
+{
+    SW_CLEANUP(sw_map_fini) struct sw_map listed = { 0 };
+
+    sw_list_each(l, view_list(v, VIEW_SECRET))
+    {
+        const Swarm__V1__Secret *secret = sw_list_entry(l, struct view_object, link)->msg;
+
+        for (size_t i = 0; i < stack_chunk_count(secret); i++) {
+            const Swarm__V1__Resource *chunk = stack_chunk(v, secret, i);
+
+            if (chunk != NULL)
+                sw_map_set(&listed, chunk->meta->key, x);
+        }
+    }
+    resource_each(r, v, RESOURCE_STACK_CHUNK)
+    {
+        if (sw_map_get(&listed, r->meta->key) == NULL && txn_len(x) < CHUNKS_PER_STEP) {
+            resource_delete(x, r);
+            txn_mark(x);
+        }
+    }
 }

@@ -13,12 +13,14 @@
 #include "common/base/macro.h"
 #include "common/base/time.h"
 #include "manager/api/api_priv.h"
+#include "manager/api/stack/routes.h"
 #include "manager/api/stack/steps.h"
 #include "manager/view/predicates.h"
 #include "proto/pb.h"
 
 #define BATCH       64   /* objects; a service is two changes */
 #define STOPPING_MS 5000 /* a task that does not end causes no change */
+#define CHUNKS_MS   100  /* until their collection is tried again */
 
 struct stack_loop {
     struct api *const *api;
@@ -29,6 +31,7 @@ struct stack_loop {
     bool is_removing, is_discarded; /* in the last step */
     struct sw_strs untidy;          /* the stacks that may have something to collect */
     int64_t sweep_ns;               /* when all may; 0: never */
+    bool has_unused_chunks;         /* possibly */
     struct {                        /* why the store cannot take the next objects of a pass */
         uint64_t key, pass;
         struct sw_err err;
@@ -246,6 +249,7 @@ static void note_untidy(struct stack_loop *l, const char *name, size_t n)
 static void note_all_untidy(struct stack_loop *l)
 {
     l->sweep_ns = 0;
+    l->has_unused_chunks = true;
     resource_each(r, view_of(l), RESOURCE_STACK) note_untidy(l, r->name, strlen(r->name));
     resource_each(r, view_of(l), RESOURCE_STACK_ITEM)
     {
@@ -282,11 +286,18 @@ static int64_t step(void *arg, struct txn *txn)
         note_all_untidy(l);
     if (txn_len(txn) == 0 && l->untidy.n > 0)
         collect_next(l, txn);
+    if (txn_len(txn) == 0 && l->has_unused_chunks && !api_stack_proposes_indexes(*l->api)) {
+        stack_collect_chunks(view_of(l), txn);
+        l->has_unused_chunks = txn_len(txn) > 0;
+        l->writer = 0;
+    }
     if (txn_len(txn) > 0 && !l->is_discarded)
         return LEADER_LOOP_NEVER; /* a step follows the outcome */
     if (l->is_discarded || l->untidy.n > 0)
         return 0;
     delay_ms = SW_MIN(delay_ms, other_ms);
+    if (l->has_unused_chunks)
+        delay_ms = SW_MIN(delay_ms, CHUNKS_MS);
     return l->sweep_ns != 0 ? SW_MIN(delay_ms, (l->sweep_ns - sw_now_ns()) / SW_NS_PER_MS + 1)
                             : delay_ms;
 }
@@ -338,7 +349,13 @@ static bool on_change(void *arg, const struct view_change *c)
 
     if (r != NULL)
         return on_stack_change(l, r, c);
-    if (c->before == NULL && resource_changed(c, RESOURCE_STACK_ITEM) != NULL && l->sweep_ns == 0) {
+    if (c->kind == VIEW_SECRET && c->after == NULL && stack_chunk_count(c->before) > 0) {
+        l->has_unused_chunks = true;
+        return true;
+    }
+    if (c->before == NULL && l->sweep_ns == 0 &&
+        (resource_changed(c, RESOURCE_STACK_ITEM) != NULL ||
+         resource_changed(c, RESOURCE_STACK_CHUNK) != NULL)) {
         l->sweep_ns = sw_now_ns() + STACK_ABANDONED_NS + SW_NS_PER_S;
         return true;
     }
@@ -355,7 +372,8 @@ static bool on_change(void *arg, const struct view_change *c)
 static bool is_needed(const struct view *v)
 {
     return resource_after(v, RESOURCE_STACK, 0) != NULL ||
-           resource_after(v, RESOURCE_STACK_ITEM, 0) != NULL;
+           resource_after(v, RESOURCE_STACK_ITEM, 0) != NULL ||
+           resource_after(v, RESOURCE_STACK_CHUNK, 0) != NULL;
 }
 
 static void start(void *arg)

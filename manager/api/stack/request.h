@@ -65,4 +65,14 @@ enum { STACK_COMMIT_ITEMS = 1 };
  * Return: 0; STACK_COMMIT_ITEMS if @x has only items, and the call must be repeated after their commit; SW_E_CONFLICT. */
 int stack_commit(struct stack_request *r, struct txn *x, struct sw_err *err);
 
+/* ---- upload.c -------------------------------------------------------------------------------- */
+
+/** stack_upload_indexes() - add those "Secrets" of r->body to @x that are not stored yet. If there are none, r->missing
+ * has the chunks that they lack. Return: 0; SW_E_INVALID; SW_E_CONFLICT if a name is taken. */
+int stack_upload_indexes(struct stack_request *r, struct txn *x, struct sw_err *err);
+/** stack_upload_chunks() - read a few streams at *@at, advance it towards @end, and add the new chunks to @x.
+ * Return: 0; as sw_chunk_expand(). */
+int stack_upload_chunks(const struct view *v, const uint8_t **at, const uint8_t *end, struct txn *x,
+                        struct sw_err *err);
+
 #endif

@@ -4,7 +4,8 @@
  *                 ^--'          |            ^--'
  *                               '--> the plan, after a refusal or in a dry run
  *
- * Each arrow is a turn of the loop. Until COMMITTING has proposed the record, nothing has been changed. */
+ * Each arrow is a turn of the loop. Until COMMITTING has proposed the record, nothing has been changed.
+ * An upload stays in INDEXES or CHUNKS, until it has nothing more to propose. */
 #include "manager/api/stack/routes.h"
 
 #include <string.h>
@@ -13,6 +14,7 @@
 #include "common/base/time.h"
 #include "common/http/object_name.h"
 #include "common/http/peer.h"
+#include "common/project/chunks.h"
 #include "common/rules/limit.h"
 #include "common/rules/name.h"
 #include "manager/api/service/zones.h"
@@ -21,19 +23,20 @@
 #include "proto/pb.h"
 
 #define SERVICES_PER_TURN 16
-#define COMMITS_MAX       16 /* of one request; all but two are repeats after a conflict */
+#define COMMITS_MAX       16 /* of one request or the same chunks; all but two follow a conflict */
 
-enum stage { OBJECTS, SERVICES, TOGETHER, COMMITTING };
+enum stage { OBJECTS, SERVICES, TOGETHER, COMMITTING, INDEXES, CHUNKS };
 
 struct submission {
     struct stack_request r;
-    struct sw_list link;      /* api.stack_requests, until it is answered */
+    struct sw_list link;      /* api.stack_requests, until it is answered and decided */
     struct http_request *req; /* NULL once it is answered */
     char *name, *author;
     struct sw_turn turn;
     struct sw_timer deadline;
     enum stage stage;
-    size_t next; /* service */
+    size_t next;     /* service, or byte of the chunks */
+    size_t proposed; /* where the chunks of the last proposal end */
     unsigned n_commits;
     bool is_proposing, has_record;
 };
@@ -43,9 +46,9 @@ static void finish(struct submission *s)
     s->req = NULL;
     sw_turn_fini(&s->turn);
     sw_timer_fini(&s->deadline);
-    sw_list_del(&s->link);
     if (s->is_proposing) /* on_decided() comes back here */
         return;
+    sw_list_del(&s->link);
     stack_request_fini(&s->r);
     sw_free(s->name);
     sw_free(s->author);
@@ -72,7 +75,7 @@ static void reply_plan(struct submission *s)
                                                      "Revision", (json_int_t)r->revision));
     if (r->restores != 0)
         (void)json_object_set_new(plan, "Restores", json_integer((json_int_t)r->restores));
-    if (json_array_size(r->refusals) + json_array_size(r->missing) > 0)
+    if (s->stage != INDEXES && json_array_size(r->refusals) + json_array_size(r->missing) > 0)
         http_set_refused(s->req);
     http_reply_json(s->req, 200, plan);
     finish(s);
@@ -97,6 +100,12 @@ static void on_decided(void *arg, uint64_t index, const struct sw_err *err)
 
     (void)index;
     s->is_proposing = false;
+    if (s->req != NULL)
+        sw_timer_stop(&s->deadline);
+    if (err->code == 0 && s->stage == CHUNKS) {
+        s->next = s->proposed;
+        s->n_commits = 0;
+    }
     if (s->req == NULL)
         finish(s);
     else if (err->code == 0 && s->has_record)
@@ -107,22 +116,37 @@ static void on_decided(void *arg, uint64_t index, const struct sw_err *err)
         fail(s, err);
 }
 
+static int add_chunks(struct submission *s, struct txn *x, struct sw_err *err)
+{
+    size_t len;
+    const uint8_t *body = (const uint8_t *)http_body(s->req, &len), *at = body + s->next;
+
+    if (stack_upload_chunks(s->r.a->view, &at, body + len, x, err) < 0)
+        return err->code;
+    s->proposed = (size_t)(at - body);
+    return 0;
+}
+
 static void commit(struct submission *s)
 {
     struct proposer *proposer = s->r.a->control->proposer;
     struct txn *x = txn_new(proposer_keys(proposer), sw_now_ns(), proposer_random());
     struct sw_err err;
-    const int r = stack_commit(&s->r, x, &err);
+    const int r = s->stage == INDEXES  ? stack_upload_indexes(&s->r, x, &err)
+                  : s->stage == CHUNKS ? add_chunks(s, x, &err)
+                                       : stack_commit(&s->r, x, &err);
 
     if (r < 0 || txn_len(x) == 0) {
         txn_free(x);
         if (r < 0)
             fail(s, &err);
+        else if (s->stage == CHUNKS && s->proposed > s->next) /* they are stored already */
+            on_decided(s, 0, &(struct sw_err){ 0 });
         else
             reply_plan(s);
         return;
     }
-    s->has_record = r == 0;
+    s->has_record = s->stage == COMMITTING && r == 0;
     s->n_commits++;
     if (proposer_propose_all(proposer, x, on_decided, s, &err) < 0) {
         fail(s, &err);
@@ -210,6 +234,8 @@ static void step(void *arg)
         s->stage = COMMITTING;
         break;
     case COMMITTING:
+    case INDEXES:
+    case CHUNKS:
         commit(s);
         return;
     }
@@ -232,7 +258,8 @@ static bool enter(struct api *a, struct http_request *req)
     return !forwards || api_enter(a, req);
 }
 
-static void submit(struct api *a, struct http_request *req, Swarm__V1__StackAttempt__Kind kind)
+static void submit(struct api *a, struct http_request *req, Swarm__V1__StackAttempt__Kind kind,
+                   enum stage stage)
 {
     struct submission *s;
     json_t *body = NULL;
@@ -240,13 +267,14 @@ static void submit(struct api *a, struct http_request *req, Swarm__V1__StackAtte
 
     if (!enter(a, req))
         return;
-    if (kind != STACK_KIND(REMOVAL) &&
+    if (kind != STACK_KIND(REMOVAL) && stage != CHUNKS &&
         http_body_json(req, kind == STACK_KIND(ROLLBACK), &body, &err) < 0) {
         http_reply_err(req, &err);
         return;
     }
     s = sw_calloc(1, sizeof(*s));
     s->req = req;
+    s->stage = stage;
     s->name = sw_strdup(http_arg(req, "name"));
     s->author = sw_strdup(http_author(req) != NULL ? http_author(req) : "");
     s->r = (struct stack_request){ .a = a,
@@ -269,24 +297,49 @@ void api_stack_requests_stop(struct api *a)
     {
         struct submission *s = sw_list_entry(l, struct submission, link);
 
+        sw_list_del(l);
+        if (s->req == NULL)
+            continue;
         http_reply_error(s->req, 503, "this manager is stopping");
         finish(s);
     }
 }
 
+bool api_stack_proposes_indexes(const struct api *a)
+{
+    sw_list_each(l, &a->stack_requests)
+    {
+        const struct submission *s = sw_list_entry(l, struct submission, link);
+
+        if (s->stage == INDEXES && s->is_proposing)
+            return true;
+    }
+    return false;
+}
+
 static void deploy(struct http_request *req, void *arg)
 {
-    submit(arg, req, STACK_KIND(DEPLOY));
+    submit(arg, req, STACK_KIND(DEPLOY), OBJECTS);
 }
 
 static void rollback(struct http_request *req, void *arg)
 {
-    submit(arg, req, STACK_KIND(ROLLBACK));
+    submit(arg, req, STACK_KIND(ROLLBACK), OBJECTS);
 }
 
 static void remove_stack(struct http_request *req, void *arg)
 {
-    submit(arg, req, STACK_KIND(REMOVAL));
+    submit(arg, req, STACK_KIND(REMOVAL), OBJECTS);
+}
+
+static void upload_indexes(struct http_request *req, void *arg)
+{
+    submit(arg, req, STACK_KIND(DEPLOY), INDEXES);
+}
+
+static void upload_chunks(struct http_request *req, void *arg)
+{
+    submit(arg, req, STACK_KIND(DEPLOY), CHUNKS);
 }
 
 static void reply_digest(struct http_request *req, const char *id)
@@ -333,6 +386,8 @@ static void upload(struct http_request *req, void *arg)
 
 const struct http_route api_stack_write_routes[] = {
     { "POST", "/stacks/{name}/content", upload, HTTP_BODY_WHOLE, SW_CONFIG_BYTES_MAX },
+    { "POST", "/stacks/{name}/indexes", upload_indexes, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/stacks/{name}/chunks", upload_chunks, HTTP_BODY_WHOLE, SW_CHUNKS_UPLOAD_BYTES_MAX },
     { "POST", "/stacks/{name}/deploy", deploy, HTTP_BODY_WHOLE, 0 },
     { "POST", "/stacks/{name}/rollback", rollback, HTTP_BODY_WHOLE, 0 },
     { "DELETE", "/stacks/{name}", remove_stack, HTTP_BODY_WHOLE, 0 },

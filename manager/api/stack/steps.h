@@ -59,5 +59,8 @@ bool stack_service_has_started(const struct view_service *s);
 /** stack_collect() - delete items, members and project files that nothing needs. x->stack may be NULL.
  * Return: true if the stack has no service and nothing is left, so that its record can be deleted. */
 bool stack_collect(struct stack_step *x);
+/** stack_collect_chunks() - delete some of the chunks that no secret lists. Do not call it while
+ * api_stack_proposes_indexes(), because the deletion would follow the answer that a chunk is stored. */
+void stack_collect_chunks(const struct view *v, struct txn *x);
 
 #endif

@@ -32,6 +32,7 @@ enum resource_type {
     RESOURCE_STACK = 60,
     RESOURCE_STACK_ITEM = 61,
     RESOURCE_STACK_MEMBER = 62,
+    RESOURCE_STACK_CHUNK = 63, /* its payload is no message; see stack_chunk() */
 
     RESOURCE_TYPE_MAX = 255,
 };

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/strs.h"
+#include "common/project/chunks.h"
 #include "common/rules/label.h"
 #include "manager/view/predicates.h"
 #include "manager/view/revision.h"
@@ -166,6 +167,29 @@ bool stack_service_is_modified(const struct view *v, const Swarm__V1__Service *s
 bool stack_object_is_used(const struct view *v, uint64_t key)
 {
     return sw_map_get(&v->uses, key) != NULL;
+}
+
+size_t stack_chunk_count(const Swarm__V1__Secret *secret)
+{
+    return sw_chunk_index_count(secret->spec->data.data, secret->spec->data.len);
+}
+
+const Swarm__V1__Resource *stack_chunk(const struct view *v, const Swarm__V1__Secret *index,
+                                       size_t i)
+{
+    char name[SW_CHUNK_NAME_BYTES];
+
+    sw_chunk_index_name(index->spec->data.data, i, name);
+    return resource_find(v, RESOURCE_STACK_CHUNK, name);
+}
+
+bool stack_has_chunks(const struct view *v, const Swarm__V1__Secret *secret)
+{
+    for (size_t i = 0; i < stack_chunk_count(secret); i++) {
+        if (stack_chunk(v, secret, i) == NULL)
+            return false;
+    }
+    return true;
 }
 
 void stack_list_services(const struct view *v, const char *name, struct keys *out)

@@ -59,6 +59,14 @@ bool stack_service_is_modified(const struct view *v, const Swarm__V1__Service *s
 /** stack_object_is_used() - true if the specification of any service has the network, secret or config @key. */
 bool stack_object_is_used(const struct view *v, uint64_t key);
 
+/** stack_chunk_count() - the number of chunks that @secret lists; 0 unless it is an index (common/project/chunks.h). */
+size_t stack_chunk_count(const Swarm__V1__Secret *secret);
+/** stack_chunk() - the chunk @i of @index. It is named after its digest, and its payload is its zlib stream. */
+const Swarm__V1__Resource *stack_chunk(const struct view *v, const Swarm__V1__Secret *index,
+                                       size_t i);
+/** stack_has_chunks() - whether all chunks are stored that @secret lists, if any. */
+bool stack_has_chunks(const struct view *v, const Swarm__V1__Secret *secret);
+
 /** stack_list_services() - append the keys of the services with the label of the stack @name to @out, oldest
  * first. It reads all services of the cluster. */
 void stack_list_services(const struct view *v, const char *name, struct keys *out);

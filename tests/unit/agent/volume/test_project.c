@@ -742,6 +742,27 @@ static void no_update_loses_what_a_task_has_written(void **state)
     assert_true(t.kept > 0);
 }
 
+static void listing_is_checked_but_never_installed(void **state)
+{
+    SW_CLEANUP(project_update_fini)
+    struct project_update u = { .volume = sw_strdup("v"),
+                                .subpath = sw_strdup("files"),
+                                .version = 1 };
+    SW_CLEANUP(sw_free_ptr) char *link = sw_asprintf("%064d*4", 0);
+    char root[] = "mount", file[] = "mount/f";
+
+    (void)state;
+    update("/ /f=text");
+    put("v/files/f", "rows");
+    tar_put(&u.archive, &(struct tar_entry){ TAR_FOLDER, root, .mode = 0755 });
+    tar_put(&u.archive, &(struct tar_entry){ TAR_FILE, file, link, .mode = 0644 });
+    tar_put_end(&u.archive);
+    assert_int_equal(project_update(&u, &t.err), SW_E_INVALID);
+    u.check_only = true;
+    assert_int_equal(project_update(&u, &t.err), 0);
+    assert_int_equal(u.data.n, 1);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -766,6 +787,7 @@ int main(void)
         TEST(imported_file_stays_if_the_project_does_not_send_it),
         TEST(link_that_replaces_a_subpath_is_not_mounted),
         TEST(invalid_archives_change_nothing),
+        TEST(listing_is_checked_but_never_installed),
         TEST(link_of_a_task_is_not_followed_at_any_step),
         TEST(update_is_a_three_way_merge),
         TEST(any_version_can_follow_interrupted_updates),
