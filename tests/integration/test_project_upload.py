@@ -280,6 +280,34 @@ def test_files_are_stored_as_long_as_a_recent_version_has_them(lab, tmp_path):
     assert not objects(lab, "kept")
 
 
+def test_a_node_stores_equal_files_of_the_read_only_mounts_of_a_stack_once(lab, tmp_path):
+    def inode_of(service):
+        return file_of(lab, service, "/d/f").stat().st_ino
+
+    def deploy(stack, version):
+        files = compose(a=["./d:/d:ro"], b=["./d:/d:ro"], admin=["./d:/d:ro"])
+        write(tmp_path, {"compose.yaml": files["compose.yaml"] + "    cap_add: [SYS_ADMIN]\n",
+                         "d/version": version * 100_000})
+        swarm(lab, "deploy", "--upload", "d", stack, cwd=tmp_path)
+        assert file_of(lab, f"{stack}_a", "/d/version").read_text() == version * 100_000
+        assert file_of(lab, f"{stack}_a", "/d/crontab").stat().st_nlink == 1
+        assert inode_of(f"{stack}_a") == inode_of(f"{stack}_b") != inode_of(f"{stack}_admin")
+        return inode_of(f"{stack}_a")
+
+    content = os.urandom(5_000_000)
+    write(tmp_path, {"d/f": content, "d/crontab": "* * * * * root true\n", "other/d/f": "copied"})
+    assert deploy("linked", "1") == deploy("linked", "2") != deploy("beside", "1")
+    for task in lab.tasks("linked_b"):  # one runs, and one has ended
+        container = task["Status"]["ContainerStatus"]["ContainerID"]
+        swarm(lab, "cp", tmp_path / "other/d", f"{container}:/", check=False)
+    assert file_of(lab, "linked_a", "/d/f").read_bytes() == content
+    changed = file_of(lab, "linked_a", "/d/version").stat().st_mtime_ns
+    swarm(lab, "rollback", "linked", cwd=tmp_path)
+    wait_content(lab, "linked_a", "/d/version", "1" * 100_000)
+    assert file_of(lab, "linked_a", "/d/version").stat().st_mtime_ns > changed
+    swarm(lab, "stack", "rm", "linked", "beside")
+
+
 def test_stacks_that_send_the_same_files_at_once_all_get_them(lab, tmp_path):
     large, names = os.urandom(6_000_000), ["equal1", "equal2", "equal3"]
     write(tmp_path, {**compose(a=["./d:/d:ro"]), "d/f": large})

@@ -151,7 +151,8 @@ def check_project(lab, then):
     folder = frozen.data_folder(lab) / "project"
     project_folder.commit(folder, {name: (folder / name).read_bytes() for name in ("compose.yaml", *frozen.PROJECT)})
     frozen.check_project_files(lab, full)
-    swarm(lab, "deploy", "shop", cwd=folder)
+    said = swarm(lab, "deploy", "shop", cwd=folder).stdout
+    assert not full or ("./conf: unchanged" in said and "./motd: unchanged" in said), said
     frozen.check_project_files(lab, full)
     if full:
         project_folder.write(folder, {"conf/site.conf": "second", "uploads/seed": "changed", "web/built": "again"})

@@ -15,13 +15,17 @@
 #include "agent/cluster/worker/unit.h"
 #include "agent/container/layout.h"
 #include "common/base/text.h"
+#include "common/crypto/anonymous_volume.h"
 #include "common/crypto/secret.h"
 #include "common/io/work.h"
 #include "common/log/log.h"
 #include "common/project/chunks.h"
+#include "common/rules/label.h"
 #include "proto/pb.h"
 
 #define JOB_DEADLINE_S 300
+#define PEERS_MAX      8 /* of the same service, and as many of others */
+#define PEER_WAIT_MS   20
 
 struct installation {
     struct sw_list link; /* unit.installations; only the first is in progress */
@@ -33,6 +37,8 @@ struct installation {
     struct contents *part;
     size_t fetched; /* complete parts */
     struct sw_buf archive;
+    bool has_waited; /* for a peer */
+    bool is_awaited; /* @work writes files that its peers will link to */
 };
 
 static struct ctr_info info_of(const struct unit *u)
@@ -66,6 +72,78 @@ static uint64_t version_of(const struct unit *u, size_t index)
         version = sw_hash_u64(version + (part->revision != NULL ? part->revision->number : 0)) | 1;
     }
     return version;
+}
+
+/* ---- peers: the anonymous volumes of the stack's other tasks with the same path -------------- */
+
+/* Return: NULL if it has none, or if its capabilities may let it remount a volume for writing. */
+static const char *sharing_stack(const struct unit *u)
+{
+    const Swarm__V1__ContainerSpec *c = unit_container(u);
+
+    if (c->n_cap_add > 0 || (c->host_options != NULL && c->host_options->privileged))
+        return NULL;
+    for (size_t i = 0; i < c->n_labels; i++) {
+        if (strcmp(c->labels[i]->key, SW_LABEL_STACK) == 0)
+            return c->labels[i]->value;
+    }
+    return NULL;
+}
+
+static bool are_equal(const char *a, const char *b)
+{
+    return a != NULL && b != NULL && strcmp(a, b) == 0;
+}
+
+/* Stacks share no inode, because its locks and its inotify events would be shared too. */
+static bool is_peer(const struct installation *in, const struct unit *u, size_t index)
+{
+    const Swarm__V1__Mount *a = mount_of(in->u, in->index), *b = mount_of(u, index);
+
+    return a->source[0] == '\0' && b->source[0] == '\0' &&
+           are_equal(sw_project_mount_path(a), sw_project_mount_path(b)) &&
+           are_equal(sharing_stack(in->u), sharing_stack(u));
+}
+
+/* Adds the newest of the same service, or those of other services whose tasks have not ended. */
+static void add_peers(const struct installation *in, bool of_own_service, struct sw_strs *peers)
+{
+    const struct sw_list *all = &in->u->w->units;
+    const size_t max = peers->n + PEERS_MAX;
+
+    for (const struct sw_list *l = all->prev; l != all && peers->n < max; l = l->prev) {
+        const struct unit *u = sw_list_entry(l, struct unit, link);
+
+        if (u->task == NULL || u->ctr == NULL || (!of_own_service && task_is_ending(u->task)) ||
+            (task_assigned(u->task)->service == task_assigned(in->u->task)->service) !=
+                of_own_service)
+            continue;
+        for (size_t i = 0; i < info_of(u).spec->container->n_mounts; i++) {
+            SW_CLEANUP(sw_free_ptr) char *bundle = NULL;
+            char name[SW_ANONYMOUS_VOLUME_BYTES];
+
+            if ((u == in->u && i == in->index) || !is_peer(in, u, i))
+                continue;
+            bundle = ctr_bundle(u->ctr);
+            sw_anonymous_volume_name(info_of(u).id, mount_of(u, i)->target, name);
+            sw_strs_take(peers, sw_asprintf("%s/volumes/%s/_data", bundle, name));
+        }
+    }
+}
+
+/* Tasks that start together would each write a copy. The first one does, and then the others go on at once. */
+static bool must_await_peer(const struct installation *in)
+{
+    sw_list_each(l, &in->u->w->units)
+    {
+        const struct sw_list *its = &sw_list_entry(l, struct unit, link)->installations;
+        const struct installation *other =
+            sw_list_empty(its) ? NULL : sw_list_entry(its->next, struct installation, link);
+
+        if (other != NULL && other->is_awaited && is_peer(in, other->u, other->index))
+            return true;
+    }
+    return false;
 }
 
 /* ---- one installation ------------------------------------------------------------------------ */
@@ -182,6 +260,10 @@ static int start_job(void *arg, const struct container_spec *spec, struct sw_err
     ops.data = in->job = project_job_new(spec, unit_container(in->u), in->index);
     in->job->update.version = version_of(in->u, in->index);
     in->job->update.is_outdated = !decides(task_assigned(in->u->task), in->index);
+    add_peers(in, true, &in->job->update.peers);
+    in->job->update.n_own_peers = in->job->update.peers.n;
+    add_peers(in, false, &in->job->update.peers);
+    in->is_awaited = in->archive.len > 0 && !in->has_waited;
     in->job->update.archive = in->archive;
     sw_buf_init(&in->archive);
     if (sw_work_start(&in->work, in->u->w->o.loop, &ops, err) < 0) {
@@ -197,6 +279,11 @@ static void on_timer(void *arg)
     struct installation *in = arg;
     struct sw_err err;
 
+    if (in->work == NULL && in->archive.len > 0 && must_await_peer(in)) {
+        in->has_waited = true;
+        sw_timer_start(&in->timer, PEER_WAIT_MS);
+        return;
+    }
     if (in->work != NULL)
         (void)sw_err_set(&err, SW_E_INTERNAL, "not written within %d s: check the node's disk",
                          JOB_DEADLINE_S);

@@ -54,6 +54,13 @@ int project_file_chmod(const struct project_file *f, mode_t mode)
     return !S_ISLNK(f->st.st_mode) && chmod(path, mode & (ACCESSPERMS | S_ISVTX)) < 0 ? -errno : 0;
 }
 
+int project_file_link(const struct project_file *f, int dir, const char *name)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf(FD_PATH, f->fd);
+
+    return linkat(AT_FDCWD, path, dir, name, AT_SYMLINK_FOLLOW) < 0 ? -errno : 0;
+}
+
 static bool has_digest(const void *data, size_t len, const Swarm__V1__ProjectEntry *e)
 {
     uint8_t digest[SW_SHA256_BYTES];

@@ -62,6 +62,8 @@ void project_file_close(struct project_file *f);
 /** project_file_read() - append the content of a regular file to @out. */
 int project_file_read(const struct project_file *f, size_t max_bytes, struct sw_buf *out);
 int project_file_chmod(const struct project_file *f, mode_t mode);
+/** project_file_link() - give it the further @name in @dir. */
+int project_file_link(const struct project_file *f, int dir, const char *name);
 /** project_file_matches() - whether it has the type and content of @e. An unreadable file does not. */
 bool project_file_matches(const struct project_file *f, const Swarm__V1__ProjectEntry *e);
 /** project_open_dir() - open a directory for reading. Return: a descriptor; -errno. */
@@ -118,6 +120,13 @@ bool project_may_replace(const struct project_volume *v, const char *path,
                          const struct sw_buf *archive);
 /** project_permission_name() - the file that records this, for sw_free(). */
 char *project_permission_name(const char *path);
+
+/* ---- peers.c ---- */
+
+/** project_link_from_peer() - create @name in @dir as a hard link to the regular file @e of one of u->peers.
+ * Return: false if none is suitable, or the link fails. */
+bool project_link_from_peer(const struct project_update *u, const Swarm__V1__ProjectEntry *e,
+                            int dir, const char *name);
 
 /* ---- import.c ---- */
 

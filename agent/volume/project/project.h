@@ -2,7 +2,7 @@
  * project.h - put the files of a Compose project into a volume, and tell them from the data of tasks.
  *
  * All functions block, and may run on any thread while tasks use the volume. The README has the rules.
- * syscalls: openat2, renameat2, flock, syncfs */
+ * syscalls: openat2, renameat2, linkat, flock, syncfs */
 #ifndef SWARM_AGENT_VOLUME_PROJECT_PROJECT_H
 #define SWARM_AGENT_VOLUME_PROJECT_PROJECT_H
 
@@ -24,7 +24,11 @@ struct project_update {          /* owns its members; release with project_updat
     uint64_t version;            /* identifies the archive; 0: the project has no files there */
     struct sw_buf archive;       /* may be compressed; empty if it has not been fetched */
     struct sw_strs mount_points; /* of the container, relative to the volume */
-    uint32_t uid, gid;           /* of the container's user */
+    /* Only if no task can write to @volume: the directories of other such volumes, with which it may share
+     * files. The first @n_own_peers are those of the same service. */
+    struct sw_strs peers;
+    size_t n_own_peers;
+    uint32_t uid, gid; /* of the container's user */
     bool read_only;
     bool is_outdated;     /* other archives decide the files; see rule 11 of the README */
     bool check_only;      /* only fill @data, ignoring permissions; @archive may be a listing */

@@ -290,6 +290,9 @@ static int stage_item(struct update *x, const struct project_item *it, const cha
         return symlinkat(it->link, x->staging, name) < 0 ? -errno : 0;
     if (S_ISDIR(it->entry->mode))
         return mkdirat(x->staging, name, 0700) < 0 ? -errno : 0;
+    /* A file that replaces another may get its owner and mode. */
+    if (it->missing && project_link_from_peer(x->u, it->entry, x->staging, name))
+        return 0;
     fd = openat(x->staging, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     r = fd < 0 ? -errno : sw_write_all(fd, it->data, (size_t)it->entry->size);
     return r < 0 ? r : sync_in_step(x, fd);
@@ -674,6 +677,7 @@ void project_update_fini(struct project_update *u)
     sw_free(u->subpath);
     sw_secret_buf_fini(&u->archive);
     sw_strs_fini(&u->mount_points);
+    sw_strs_fini(&u->peers);
     sw_strs_fini(&u->kept);
     sw_strs_fini(&u->kept_untracked);
     sw_strs_fini(&u->data);

@@ -34,7 +34,7 @@ static struct {
     unsigned seed;
     uint32_t uid;
     bool read_only, offline, check_only, is_outdated;
-    const char *mount_point;
+    const char *mount_point, *peer;
     size_t kept, data;
     char kept_first[128];
     uint64_t tokens; /* see find_tokens() */
@@ -152,6 +152,8 @@ static int update_at(const char *subpath, const char *words)
         pack(words, &u.archive);
     if (t.mount_point != NULL)
         sw_strs_add(&u.mount_points, t.mount_point);
+    if (t.peer != NULL)
+        sw_strs_add(&u.peers, t.peer);
     r = project_update(&u, &t.err);
     t.kept += u.kept.n + u.kept_untracked.n;
     t.data = u.data.n;
@@ -763,6 +765,39 @@ static void listing_is_checked_but_never_installed(void **state)
     assert_int_equal(u.data.n, 1);
 }
 
+static nlink_t links_of(const char *path)
+{
+    struct stat st;
+
+    assert_int_equal(stat(path, &st), 0);
+    return st.st_nlink;
+}
+
+static void only_large_files_with_equal_content_and_mode_are_shared_with_a_peer(void **state)
+{
+    SW_CLEANUP(sw_free_ptr) char *x = sw_asprintf("%065535d", 0);
+    SW_CLEANUP(sw_free_ptr) char *written = sw_asprintf("%s2", x);
+    SW_CLEANUP(sw_free_ptr)
+    char *first =
+        sw_asprintf("/ /same=%s1 /small=%s /changed=%s1 /written=%s1 /mode=%s1", x, x, x, x, x);
+    SW_CLEANUP(sw_free_ptr)
+    char *second =
+        sw_asprintf("/ /same=%s1 /small=%s /changed=%s2 /written=%s1 /mode*%s1", x, x, x, x, x);
+
+    (void)state;
+    t.read_only = true;
+    update(first);
+    put("v/files/written", written);
+    assert_int_equal(rename("v", t.peer = "peer"), 0);
+    new_volume();
+    update(second);
+    assert_int_equal(links_of("v/files/same"), 2);
+    assert_int_equal(links_of("v/files/small"), 1);
+    assert_int_equal(links_of("v/files/changed"), 1);
+    assert_int_equal(links_of("v/files/written"), 1);
+    assert_int_equal(links_of("v/files/mode"), 1);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -786,6 +821,7 @@ int main(void)
         TEST(imported_directory_is_moved_to_the_root_despite_interruptions),
         TEST(imported_file_stays_if_the_project_does_not_send_it),
         TEST(link_that_replaces_a_subpath_is_not_mounted),
+        TEST(only_large_files_with_equal_content_and_mode_are_shared_with_a_peer),
         TEST(invalid_archives_change_nothing),
         TEST(listing_is_checked_but_never_installed),
         TEST(link_of_a_task_is_not_followed_at_any_step),
