@@ -4,7 +4,8 @@ set(oldest.Clang 19) # the first with #embed
 set(oldest.AppleClang 17)
 if(CMAKE_C_COMPILER_VERSION VERSION_LESS "${oldest.${CMAKE_C_COMPILER_ID}}")
     message(FATAL_ERROR "swarm is written in C23 and needs GCC 16, Clang 19 or Apple Clang 17, but ${CMAKE_C_COMPILER} is "
-                        "version ${CMAKE_C_COMPILER_VERSION}: see deploy/docs/reference/install.md")
+                        "version ${CMAKE_C_COMPILER_VERSION}. See deploy/docs/install.md#build-tools. A build directory keeps "
+                        "its compiler, so then delete ${CMAKE_BINARY_DIR} or run \"cmake --fresh\".")
 endif()
 set(CMAKE_C_STANDARD 23)
 set(CMAKE_C_EXTENSIONS ON)
