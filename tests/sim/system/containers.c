@@ -675,6 +675,11 @@ void ctr_bundle_path(const struct ctr *c, char *out, size_t size_bytes)
     (void)snprintf(out, size_bytes, "%s", c->id);
 }
 
+char *ctr_bundle(const struct ctr *c)
+{
+    return sw_strdup(c->id);
+}
+
 int ctr_log_open(const struct ctr *c, struct container_log **out,
                  const struct container_log_options *o, struct sw_err *err)
 {
