@@ -207,6 +207,9 @@ static bool is_known_by_machine(const struct inventory *x, const struct view_nod
 
         if (copy->machine_id != machine_of(node) || copy->loss > VOLUME_LOSS(NODE_REMOVED))
             continue;
+        /* The former node's last report may be older than a write. */
+        if (!copy->has_data && copy->n_users + copy->n_departed == 0 && !copy->outdated)
+            continue;
         /* Clones of a virtual machine have the same machine ID, but create their own volumes. */
         if (is == NULL || is->id == volume_copy_id(copy) ||
             (copy->n_users > 0 && is_copy_of_home(copy, is)))

@@ -685,6 +685,19 @@ static bool is_reserved(const struct view_task *t, const Swarm__V1__VolumeCopy *
                most;
 }
 
+/* True if @copy was_own() for another replica of @t, which has no home yet and is about to return there. */
+static bool awaits_owner(const struct view_task *t, const Swarm__V1__Volume *record,
+                         const Swarm__V1__VolumeCopy *copy)
+{
+    const Swarm__V1__ServiceSpec *spec = t->service->s->spec;
+    const uint64_t owner = copy->identity != NULL ? copy->identity->slot : 0;
+
+    return copy->n_users == 0 && copy->token == 0 && owner != 0 && owner != t->t->slot &&
+           volume_slot_key(spec, owner) == owner && mode_is_replicated(spec) &&
+           owner <= mode_replicas(spec) &&
+           volume_copy_of(record, (struct volume_slot){ t->service->o->name, owner }) == NULL;
+}
+
 /* True if the task would find data on @node that is not its own. Whoever limits the wait accepts that, as in Docker. */
 static bool is_occupied(const struct volume_answer *a, const struct volume_need *n, uint64_t node)
 {
@@ -699,7 +712,7 @@ static bool is_occupied(const struct volume_answer *a, const struct volume_need 
     /* The source of a move is about to delete its copy, even an empty one. */
     if (there->outdated && moving_volume_find(a->question.view, n->name, node) != NULL)
         return true;
-    if (there == n->home || !there->has_data)
+    if (there == n->home || (!there->has_data && !awaits_owner(a->question.task, n->record, there)))
         return false;
     is_limited =
         volume_policy_wait_ns(a->question.view, spec, n->record, n->home) != SW_LOST_VOLUME_WAIT;
