@@ -74,9 +74,12 @@ void volume_check_at_rest(const struct mount *m, write_set found)
 {
     const struct data_volume *v = m->volume;
     const write_set lacking = history_needed(m) & ~found & ~v->given_up;
+    /* With a limited wait, a restored state may make any copy the home of another replica. */
+    const write_set taken_over = m->service->spreads && v->app->is_limited ? v->before_restore : 0;
 
     REQUIRE((lacking & ~v->left) == 0, "V2: a task runs without data, and nobody has decided", v);
-    REQUIRE(lacking == 0 || m->service->read_only || service_has_diverged(m->service),
+    REQUIRE((lacking & ~taken_over) == 0 || m->service->read_only ||
+                service_has_diverged(m->service),
             "V2: data was left behind, and no problem says so", v);
 }
 
