@@ -89,5 +89,9 @@ const struct view_node *volume_holders_rejoined(const struct volume_holders *h,
 {
     const uint64_t newest = (uintptr_t)sw_map_get(&h->by_machine, machine);
 
-    return volume_holders_is_former(h, v, machine, node) ? view_node(v, newest) : NULL;
+    /* A node that never opens a session is not declared down, so a wait for it could not be ended. */
+    if (!volume_holders_is_former(h, v, machine, node) ||
+        node_state(view_node_msg(view_node(v, newest))) == SWARM__V1__NODE_STATE__NODE_UNKNOWN)
+        return NULL;
+    return view_node(v, newest);
 }

@@ -95,7 +95,7 @@ static void home_does_not_stay_with_a_node_whose_join_was_repeated(void **state)
     txn_edit_node(x, view_node(m.view, first))->status->state = NODE_STATE(UNKNOWN);
     model_commit(&m, x);
     elapse(6);
-    assert_non_null(volume_copy_on(volume_record(m.view, "data"), first));
+    assert_non_null(volume_copy_on(volume_record(m.view, "data"), n[0]));
     n[0] = join("n0");
     switch_on(0);
     assert_runs(db, 1, 0, "rows");
