@@ -205,7 +205,7 @@ def test_the_package_holds_what_is_installed(deb):
 OLDEST_LIBRARIES = {
     "libarchive13": "3.5.3", "libc6": "2.34", "libcurl4": "7.76.1", "liblz4-1": "1.9.3", "libmicrohttpd12": "0.9.72",
     "libnettle8": "3.7.3", "libnghttp2-14": "1.43.0", "libnl-3-200": "3.5.0", "libpcre2-8-0": "10.37",
-    "libseccomp2": "2.5.2", "libssl3": "3.0.1", "libyaml-0-2": "0.2.2", "libzstd1": "1.4.8", "zlib1g": "1:1.2.11"}
+    "libseccomp2": "2.5.2", "libssl3": "3.0.1", "libyaml-0-2": "0.2.2", "libzstd1": "1.4.8", "zlib1g": "1:1.2.11.dfsg"}
 
 
 def test_the_package_needs_what_programs_are_linked_with(deb):
