@@ -37,6 +37,7 @@ static const struct sw_reason_info reasons[] = {
     ROW(NOT_LISTENING, "not-listening", SW_WAIT_PLANNED, false),
     ROW(FILES_CHANGING, "files-changing", SW_WAIT_PLANNED, false),
     ROW(FILES_IN_USE, "files-in-use", SW_WAIT_PLANNED, false),
+    ROW(AWAITS_CLIENT, "awaits-client", SW_WAIT_PLANNED, false),
 };
 
 const struct sw_reason_info *sw_reason_info(uint32_t reason)

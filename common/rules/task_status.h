@@ -78,6 +78,8 @@ enum sw_task_reason {
     /* It waits because a step changes the files of its project volume. */
     SW_REASON_FILES_CHANGING = 27, /* for tasks with earlier files, which are stopped for it */
     SW_REASON_FILES_IN_USE = 28,
+
+    SW_REASON_AWAITS_CLIENT = 29, /* a one-off task is prepared, and its client may connect */
 };
 
 /* The bits of UpdateStatus.reason, which are stored too. */
