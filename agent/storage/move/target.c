@@ -219,6 +219,16 @@ void target_copy(struct move *m)
         run(m, TRANSFER_CATCH_UP);
 }
 
+/* Only managers whose state was restored order INSTALL after the move has ended. */
+static void refuse_install(struct move *m)
+{
+    struct sw_err err;
+
+    m->reached = STEP(DISCARD);
+    (void)sw_err_set(&err, SW_E_CONFLICT, "this move has already ended");
+    move_fail(m, &err);
+}
+
 /* A verified copy is never written to again: the leader may already have committed the move. */
 void target_finish(struct move *m)
 {
@@ -232,6 +242,8 @@ void target_finish(struct move *m)
         move_save(m, VOLUME_MOVE_INSTALLED, NULL);
     else if (stage == VOLUME_MOVE_VERIFIED || stage == VOLUME_MOVE_INSTALLED)
         move_reach(m);
+    else if (m->order->step == STEP(INSTALL))
+        refuse_install(m);
     else
         start_receiving(m);
 }

@@ -19,8 +19,7 @@
 #include "manager/volume/record.h"
 
 /* How long a move waits for its tasks to run again. */
-#define INSTALL_NS (120 * SW_NS_PER_S) /* for a target to rename a copy that it has verified */
-#define RESUME_NS  (30 * SW_NS_PER_S)
+#define RESUME_NS (30 * SW_NS_PER_S)
 /* A report of progress causes no step, and gets its time from the next one. */
 #define PROGRESS_CHECK_NS (10 * SW_NS_PER_S)
 
@@ -310,26 +309,6 @@ static bool only_target_has_volumes(const struct move *m)
     return true;
 }
 
-/* True if a node reports each volume as the result of a later move. */
-static bool has_moved_on(const struct move *m)
-{
-    for (size_t i = 0; i < m->record->n_volumes; i++) {
-        const Swarm__V1__Volume *record = volume_record(m->s->view, m->record->volumes[i]);
-        const Swarm__V1__VolumeCopy *moved = volume_copy_on(record, m->record->target);
-        bool found = false;
-
-        for (size_t k = 0; moved != NULL && k < record->n_copies; k++) {
-            const Swarm__V1__VolumeIdentity *identity = record->copies[k]->identity;
-
-            found |= identity != NULL && identity->id == volume_copy_id(moved) &&
-                     identity->move > m->record->id;
-        }
-        if (!found)
-            return false;
-    }
-    return true;
-}
-
 /* True if the target's machine, which may have joined again, is a node and has listed each volume since the commit.
  * It deletes one that is empty, to receive it again. */
 static bool was_installed(const struct move *m)
@@ -346,30 +325,17 @@ static bool was_installed(const struct move *m)
     return true;
 }
 
-/* True if the commit is older than the last restore, and the target has had time to install a copy. */
-static bool has_nothing_to_install(const struct move *m)
-{
-    const uint64_t restored_ns = view_cluster(m->s->view)->restored_ns;
-    const Swarm__V1__NodeStatus *target = m->target->n->status;
-
-    return m->record->stage_ns < restored_ns && node_is_ready(m->target->n) &&
-           target->restored_ns == restored_ns && m->reports->target.error[0] == '\0' &&
-           has_passed(m, (int64_t)SW_MAX(restored_ns, target->since_ns), INSTALL_NS);
-}
-
-/* The store may have been restored from a backup that was taken in the stage COMMITTED. If the nodes
- * have ended the move since, the target refuses INSTALL, because it already has these volumes.
- * If they have moved on from there, only the source fails, because it has nothing to freeze. */
+/* The store may have been restored from a backup that was taken in the stage COMMITTED. If the nodes have ended the
+ * move since, the target has no copy to install. The source's answer then tells whether that end was an abort. */
 static bool has_already_ended(const struct move *m)
 {
-    const bool has_no_source = m->source == NULL || m->reports->source.error[0] != '\0';
+    const struct node_report *source = &m->reports->source;
 
-    if (has_no_source && has_moved_on(m))
-        return true;
-    if (has_no_source && local_volume_on(m->source, m->record->volumes[0]) == NULL &&
-        (was_installed(m) || has_nothing_to_install(m)))
-        return true;
-    return m->reports->target.error[0] != '\0' && only_target_has_volumes(m);
+    if (m->reports->target.reached != MOVE_STEP(DISCARD))
+        return false;
+    if (m->source != NULL && source->reached == MOVE_STEP(RELEASE))
+        return only_target_has_volumes(m);
+    return m->source == NULL || source->reached == MOVE_STEP(FREEZE) || source->error[0] != '\0';
 }
 
 /* No task has run on a target that is removed in this stage, unless it has joined again with the volumes. Otherwise

@@ -127,6 +127,10 @@ static int receive(struct move *m, struct sw_err *err)
 
     if (m->order->step == STEP(COPY) && m->stage != RECEIVING) /* also after a restore */
         m->stage = NONE;
+    if (m->order->step == STEP(INSTALL) && m->stage == NONE) {
+        m->reached = STEP(DISCARD);
+        return sw_err_set(err, SW_E_CONFLICT, "this move has already ended");
+    }
     r = check_volumes(m, false, err);
     if (r != 0)
         return r;

@@ -443,6 +443,17 @@ static void released_volumes_are_kept_if_a_restore_has_lost_the_abort(void **sta
     assert_has(n, 'b');
 }
 
+static void target_refuses_to_install_after_it_has_forgotten_the_move(void **state)
+{
+    struct node *n = &((struct fixture *)*state)->target;
+
+    order(n, STEP(INSTALL));
+    RUN_UNTIL(n->f, n->error[0] != '\0');
+    assert_string_equal(n->error, "this move has already ended");
+    assert_int_equal(n->reached, STEP(DISCARD));
+    assert_no_state(n);
+}
+
 static void passes_continue_while_the_leader_waits(void **state)
 {
     struct fixture *f = *state;
@@ -496,12 +507,13 @@ static void freeze_and_final_pass_wait_for_running_containers(void **state)
     RUN_UNTIL(f, f->source.waiting[0] != '\0');
     assert_string_equal(f->source.waiting, "waiting for container 0123456789ab to stop");
     assert_int_equal(use(&f->source), SW_E_CONFLICT);
-    order(&f->target, STEP(INSTALL));
+    order(&f->target, STEP(FINISH));
     RUN_UNTIL(f, f->target.waiting[0] != '\0');
     assert_int_equal(volume_move_stage(f->target.volumes, MOVE_ID), VOLUME_MOVE_RECEIVING);
     put(&f->source, 'c');
     f->source.users.active = NULL;
-    RUN_UNTIL(f, f->target.reached == STEP(INSTALL));
+    RUN_UNTIL(f, f->target.reached == STEP(FINISH));
+    reach(&f->target, STEP(INSTALL));
     assert_has(&f->target, 'c');
 }
 
@@ -546,6 +558,7 @@ static void target_replaces_only_a_volume_that_is_empty_and_unused(void **state)
     fails(&f->target, STEP(COPY), NAME_TAKEN);
     f->target.users.standalone = NULL;
     reach(&f->source, STEP(FREEZE));
+    reach(&f->target, STEP(FINISH));
     reach(&f->target, STEP(INSTALL));
     assert_has(&f->target, 'a');
 }
@@ -643,6 +656,7 @@ int main(void)
         T(source_remembers_the_move_until_it_has_the_volume_again),
         T(abort_leaves_only_the_source),
         T(released_volumes_are_kept_if_a_restore_has_lost_the_abort),
+        T(target_refuses_to_install_after_it_has_forgotten_the_move),
         T(passes_continue_while_the_leader_waits),
         T(abort_interrupts_a_running_copy),
         T(install_is_completed_after_a_crash_between_two_renames),

@@ -374,11 +374,14 @@ static void restored_move_ends_if_only_the_target_has_the_volume(void **state)
     (void)state;
     move_until(0, 1, MOVE_STAGE(COMMITTED));
     w.nodes[1].copies[0] = (struct copy){ .exists = true, .writes = w.writes[0] };
-    w.nodes[0].error = "the source node has no volume named a";
-    w.nodes[1].error = "the target node already has a volume named a";
-    wait_s(60);
-    assert_int_equal(world_last_move(&w)->stage, MOVE_STAGE(COMMITTED)); /* both have one */
     w.nodes[0].copies[0] = (struct copy){ 0 };
+    w.nodes[0].error = "the source node has no volume named a";
+    w.nodes[0].slow = true;
+    world_new_leader(&w);
+    wait_s(60);
+    assert_int_equal(world_last_move(&w)->stage,
+                     MOVE_STAGE(COMMITTED)); /* it may have been aborted */
+    w.nodes[0].slow = false;
     until_stage(MOVE_STAGE(COMPLETE));
     assert_int_not_equal(world_last_move(&w)->resumed_ns, 0);
     ticks(5);
@@ -396,9 +399,6 @@ static void restored_move_ends_if_the_volume_was_moved_again(void **state)
     w.nodes[2].copies[0] = w.nodes[0].copies[0];
     w.nodes[0].copies[0] = w.nodes[1].copies[0] = (struct copy){ 0 };
     w.nodes[0].error = "the source node has no volume named a";
-    w.nodes[1].slow = true;
-    wait_s(60);
-    assert_int_equal(world_last_move(&w)->stage, MOVE_STAGE(COMMITTED)); /* it may be older data */
     w.nodes[2].copies[0].installed_by = world_last_move(&w)->id + 1;
     until_stage(MOVE_STAGE(COMPLETE));
     wait_s(30);
@@ -408,26 +408,29 @@ static void restored_move_ends_if_the_volume_was_moved_again(void **state)
 /* The node to which it was moved afterwards is lost. */
 static void restored_move_ends_if_no_node_has_the_volume(void **state)
 {
-    struct txn *x;
-
     (void)state;
     (void)database(NULL);
     move_until(0, 1, MOVE_STAGE(COMMITTED));
     w.nodes[0].copies[0] = w.nodes[1].copies[0] = (struct copy){ 0 };
     w.nodes[0].error = "the source node has no volume named a";
-    w.nodes[1].slow = true;
+    until_stage(MOVE_STAGE(COMPLETE));
+}
+
+/* The end of the move would delete the only copy. */
+static void move_waits_for_a_target_that_fails_to_install_the_last_copy(void **state)
+{
+    const uint64_t db = database(NULL);
+
+    (void)state;
+    move_until(0, 1, MOVE_STAGE(COMMITTED));
+    w.nodes[0].copies[0] = (struct copy){ 0 };
+    w.nodes[0].error = "the source node has no volume named a";
+    w.nodes[1].error = "rename: Input/output error";
     wait_s(300);
     assert_int_equal(world_last_move(&w)->stage, MOVE_STAGE(COMMITTED));
-    x = model_begin(&w.m);
-    ((Swarm__V1__Cluster *)txn_edit(x, view_object(w.m.view, view_cluster(w.m.view)->meta->key)))
-        ->restored_ns = (uint64_t)w.m.now_ns;
-    txn_edit_node(x, view_node(w.m.view, w.nodes[1].key))->status->restored_ns =
-        (uint64_t)w.m.now_ns;
-    model_commit(&w.m, x);
-    wait_s(110);
-    assert_int_equal(world_last_move(&w)->stage, MOVE_STAGE(COMMITTED));
-    wait_s(20);
-    assert_int_equal(world_last_move(&w)->stage, MOVE_STAGE(COMPLETE));
+    w.nodes[0].error = w.nodes[1].error = NULL;
+    until_stage(MOVE_STAGE(COMPLETE));
+    assert_runs_on(db, 1);
 }
 
 /* The target has not heard of the abort, and still has its final copy. */
@@ -1866,6 +1869,7 @@ int main(void)
         TEST(restored_move_ends_if_only_the_target_has_the_volume),
         TEST(restored_move_ends_if_the_volume_was_moved_again),
         TEST(restored_move_ends_if_no_node_has_the_volume),
+        TEST(move_waits_for_a_target_that_fails_to_install_the_last_copy),
         TEST(restored_move_is_aborted_if_its_source_was_released),
         TEST(restored_commit_is_undone_if_its_source_was_released),
         TEST(target_holds_the_volume_after_a_restored_commit_was_undone),

@@ -251,15 +251,20 @@ void world_carry_out(struct world *w, struct node *n)
     for (size_t i = 0; !n->dead && !n->slow && n->orders != NULL && i < n->orders->n_moves; i++) {
         const Swarm__V1__VolumeMoveOrder *o = n->orders->moves[i];
         Swarm__V1__VolumeMoveReport report = SWARM__V1__VOLUME_MOVE_REPORT__INIT;
+        const struct copy *first = &n->copies[index_of(o->volumes[0])];
         SW_CLEANUP(sw_free_ptr) char *error = NULL;
         bool done = true;
 
         report.id = o->id;
         if (n->error != NULL && o->step != MOVE_STEP(RELEASE) && o->step != MOVE_STEP(DISCARD)) {
             report.error = error = sw_strdup(n->error);
-        } else if (o->was_frozen && n->copies[index_of(o->volumes[0])].frozen_by != o->id) {
+        } else if (o->was_frozen && first->frozen_by != o->id) {
             report.error = error = sw_strdup("this move has already ended");
             report.reached = MOVE_STEP(RELEASE);
+        } else if (o->step == MOVE_STEP(INSTALL) && first->hidden_for != o->id &&
+                   first->installed_by != o->id) {
+            report.error = error = sw_strdup("this move has already ended");
+            report.reached = MOVE_STEP(DISCARD);
         }
         for (size_t k = 0; error == NULL && k < o->n_volumes; k++)
             done &= carry_out(w, n, o, index_of(o->volumes[k]));
