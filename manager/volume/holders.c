@@ -6,6 +6,7 @@
 #include "common/base/alloc.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/record.h"
+#include "proto/pb.h"
 
 struct entry {
     uint64_t *nodes;
@@ -94,4 +95,28 @@ const struct view_node *volume_holders_rejoined(const struct volume_holders *h,
         node_state(view_node_msg(view_node(v, newest))) == SWARM__V1__NODE_STATE__NODE_UNKNOWN)
         return NULL;
     return view_node(v, newest);
+}
+
+bool volume_holders_forget_former(const struct volume_holders *h, const struct view *v,
+                                  struct txn *x)
+{
+    bool any = false;
+
+    sw_list_each(l, view_list(v, VIEW_NODE))
+    {
+        const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
+        Swarm__V1__NodeDescription *d = node->n->description;
+
+        if (d == NULL || d->n_volumes + d->n_mounts == 0 ||
+            volume_holders_rejoined(h, v, d->machine_id, node->o->key) == NULL)
+            continue;
+        d = txn_edit_node(x, node)->description;
+        while (d->n_volumes > 0)
+            pb_free(d->volumes[--d->n_volumes]);
+        while (d->n_mounts > 0)
+            pb_free(d->mounts[--d->n_mounts]);
+        txn_mark(x);
+        any = true;
+    }
+    return any;
 }

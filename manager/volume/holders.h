@@ -4,7 +4,7 @@
 #ifndef SWARM_MANAGER_VOLUME_HOLDERS_H
 #define SWARM_MANAGER_VOLUME_HOLDERS_H
 
-#include "manager/view/view.h"
+#include "manager/view/txn.h"
 
 /* Nodes report paths with their templates expanded. For each folder with a template, volume_holders_of() therefore
  * returns the nodes that were added with this name: all that have a written folder. */
@@ -33,5 +33,9 @@ bool volume_holders_is_former(const struct volume_holders *h, const struct view 
 const struct view_node *volume_holders_rejoined(const struct volume_holders *h,
                                                 const struct view *v, uint64_t machine,
                                                 uint64_t node);
+/** volume_holders_forget_former() - remove the last reports of such former nodes in @x. They are outdated, but only the
+ * machine's newer node shows that, and it may be removed first. Return: true if there were any. */
+bool volume_holders_forget_former(const struct volume_holders *h, const struct view *v,
+                                  struct txn *x);
 
 #endif

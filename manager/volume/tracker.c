@@ -389,7 +389,7 @@ static void sweep(struct volume_tracker *t)
 {
     if (t->wants_sweep && !t->sweeping) {
         t->wants_sweep = false;
-        t->sweeping = true;
+        t->sweeping = t->has_former_nodes = true;
         t->swept = 0;
     }
     for (size_t n = 0; t->sweeping && n < SWEPT_PER_STEP; n++) {
@@ -422,6 +422,9 @@ void volume_tracker_begin(struct volume_tracker *t, const struct view *v, int64_
         work_add_name(&t->todo, t->batch.records[i]->name);
     if (t->todo.tasks.n > 0)
         return;
+    /* The records must have passed the copies of a former node to its machine's new one. */
+    if (t->has_former_nodes && t->todo.names.n == 0 && !t->wants_sweep && !t->sweeping)
+        t->has_former_nodes = volume_holders_forget_former(&t->holders, v, x);
     check_names(t);
     sweep(t);
 }
@@ -453,5 +456,5 @@ bool volume_tracker_end(struct volume_tracker *t)
     volume_batch_write(&t->batch, true);
     t->batch.txn = NULL;
     sw_map_fini(&t->placed);
-    return volume_tracker_is_behind(t) || t->wants_sweep || t->sweeping;
+    return volume_tracker_is_behind(t) || t->wants_sweep || t->sweeping || t->has_former_nodes;
 }

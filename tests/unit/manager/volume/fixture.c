@@ -86,7 +86,7 @@ void run(void)
             const Swarm__V1__VolumeClaim *claim = t->t->volume->claims[i];
 
             if (local_volume_on(t->node, claim->name) == NULL && !claim->must_exist &&
-                !folder_is_name(claim->name))
+                !folder_is_name(claim->name) && !volume_node_is_down(t->node))
                 report(t->t->node, claim->name, IDENTITY(.id = ++last_id, .token = claim->token));
         }
     }

@@ -101,6 +101,23 @@ static void home_does_not_stay_with_a_node_whose_join_was_repeated(void **state)
     assert_runs(db, 1, 0, "rows");
 }
 
+static void last_report_of_a_former_node_holds_nothing_after_its_machine_was_removed(void **state)
+{
+    const uint64_t db = deploy_db(NAMED, NULL);
+
+    (void)state;
+    switch_off(0);
+    n[0] = join("n0");
+    switch_on(0);
+    create_volume(1, "data", "rows");
+    assert_int_equal(use_copy(1, "data", NULL, false), 0);
+    delete_volume(0, "data", true);
+    remove_node(0);
+    model_new_leader(&m);
+    elapse(6);
+    assert_runs(db, 1, 1, "rows");
+}
+
 static void other_machine_with_the_same_hostname_is_not_the_home(void **state)
 {
     const uint64_t db = deploy_db(NAMED, NULL);
@@ -583,6 +600,7 @@ int main(void)
         ALL_KINDS(copy_is_not_chosen_on_a_machine_whose_former_node_is_not_down),
         M(home_does_not_stay_with_a_node_whose_join_was_repeated),
         LATE_KINDS(write_that_only_a_later_node_of_its_machine_has_reported_ties),
+        M(last_report_of_a_former_node_holds_nothing_after_its_machine_was_removed),
         M(other_machine_with_the_same_hostname_is_not_the_home),
         M(machine_that_joins_again_after_a_failover_has_a_diverged_copy),
         M(running_task_survives_a_restore_and_its_node_stores_a_new_token),
