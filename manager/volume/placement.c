@@ -798,10 +798,42 @@ static const struct view_node *stalled_by(const struct view *v, const Swarm__V1_
     return moving_volume_is_active(move) && down != NULL && node_is_down(down->n) ? down : NULL;
 }
 
-void volume_answer_refuse(struct volume_answer *a, uint64_t node)
+/* True if @move has the volume of @n, or another one of a user of its home. */
+static bool is_moved_with(const struct view *v, const Swarm__V1__VolumeMove *move,
+                          const struct volume_need *n)
+{
+    for (size_t i = 0; n->home != NULL && i < n->home->n_users; i++) {
+        const struct volume_slot slot = { n->home->users[i]->service, n->home->users[i]->slots[0] };
+
+        for (size_t k = 0; k < move->n_volumes; k++) {
+            if (volume_copy_of(volume_record(v, move->volumes[k]), slot) != NULL)
+                return true;
+        }
+    }
+    return moving_volume_includes(move, n->name);
+}
+
+/* "volume use" is refused during a move, so the task must not ask for it while a move waits for a node that is down. */
+static void wait_for_stalled_move(struct volume_answer *a)
 {
     const struct view *v = a->question.view;
     const Swarm__V1__VolumeMove *move;
+
+    each_need(n, a)
+    {
+        for (size_t i = 0; (move = moving_volume_at(v, i)) != NULL; i++) {
+            if (a->verdict == VOLUME_WAIT && a->wait.reason >= SW_REASON_VOLUME_HELD &&
+                a->wait.reason <= SW_REASON_VOLUME_OCCUPIED && stalled_by(v, move) != NULL &&
+                is_moved_with(v, move, n))
+                a->wait = wait_of(SW_REASON_VOLUME_MOVE_FAILED, n,
+                                  view_node_name(stalled_by(v, move)), "is down");
+        }
+    }
+}
+
+void volume_answer_refuse(struct volume_answer *a, uint64_t node)
+{
+    const struct view *v = a->question.view;
 
     each_need(n, a)
     {
@@ -818,15 +850,9 @@ void volume_answer_refuse(struct volume_answer *a, uint64_t node)
             w.hostname = n->home->hostname;
             w.why = "has to be left, but the services that use it have no other node in common";
         }
-        /* See wait_for_stalled_move(), which the scheduler's own refusals do not pass. */
-        for (size_t i = 0; (move = moving_volume_at(v, i)) != NULL; i++) {
-            if (w.reason == SW_REASON_VOLUME_OCCUPIED && moving_volume_includes(move, n->name) &&
-                stalled_by(v, move) != NULL)
-                w = wait_of(SW_REASON_VOLUME_MOVE_FAILED, n, view_node_name(stalled_by(v, move)),
-                            "is down");
-        }
         a->may_release = false;
         (void)wait_for(a, VOLUME_WAIT, node, w);
+        wait_for_stalled_move(a);
         return;
     }
     assert(false);
@@ -855,35 +881,6 @@ static bool wait_for_reports(const struct placement *p)
     return false;
 }
 
-/* True if a user of the home of @n (may be NULL) also has a volume of @move. */
-static bool is_companion(const struct placement *p, const Swarm__V1__VolumeMove *move,
-                         const struct volume_need *n)
-{
-    for (size_t i = 0; n != NULL && n->home != NULL && i < n->home->n_users; i++) {
-        const struct volume_slot slot = { n->home->users[i]->service, n->home->users[i]->slots[0] };
-
-        for (size_t k = 0; k < move->n_volumes; k++) {
-            if (volume_copy_of(volume_batch_get(&p->records, move->volumes[k]), slot) != NULL)
-                return true;
-        }
-    }
-    return false;
-}
-
-/* "volume use" is refused during a move, so the task must not ask for it while a move waits for a node that is down. */
-static void wait_for_stalled_move(const struct placement *p, const Swarm__V1__VolumeMove *move,
-                                  const struct volume_need *n)
-{
-    struct volume_answer *a = p->answer;
-    const struct view_node *down = stalled_by(p->view, move);
-
-    if (n == NULL || a->verdict != VOLUME_WAIT || down == NULL ||
-        a->wait.reason < SW_REASON_VOLUME_HELD || a->wait.reason > SW_REASON_VOLUME_OCCUPIED ||
-        !(moving_volume_includes(move, n->name) || is_companion(p, move, n)))
-        return;
-    a->wait = wait_of(SW_REASON_VOLUME_MOVE_FAILED, n, view_node_name(down), "is down");
-}
-
 /* A task that is tied to no node is held too, because it could be placed on the source. */
 static void wait_for_move(const struct placement *p, const char *name, const struct volume_need *n)
 {
@@ -904,10 +901,8 @@ static void wait_for_move(const struct placement *p, const char *name, const str
             !(moving_volume_is_active(move) ||
               moving_volume_lost_node(move, view_node(p->view, node))) ||
             !(moving_volume_holds_tasks(move) ? is_involved || home == NULL || n->left != NULL
-                                              : is_involved && may_leave)) {
-            wait_for_stalled_move(p, move, n);
+                                              : is_involved && may_leave))
             continue;
-        }
         if (n == NULL) {
             a->needs[a->volumes.n] = (struct volume_need){ .name = name };
             w.need = &a->needs[a->volumes.n];
@@ -1002,6 +997,7 @@ void volume_place(const struct volume_tracker *t, const struct volume_question *
         out->wait = wait_of(SW_REASON_VOLUME_MOVE_FAILED, out->wait.need, view_node_name(silent),
                             "is down");
     each_need(n, out) wait_for_move(&p, n->name, n);
+    wait_for_stalled_move(out);
     for (size_t i = 0; i < out->volumes.n_disposable; i++)
         wait_for_move(&p, out->volumes.disposable[i], NULL);
 }
