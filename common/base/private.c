@@ -66,8 +66,9 @@ void sw_heap_discard(void *p, size_t len)
     while (at + page <= len) {
         size_t n = len - at < step ? (len - at) / page * page : step;
 
-        if (madvise((char *)p + at, n, MADV_DONTNEED) < 0)
-            return; /* locked memory: it is returned when it is freed */
+        if (madvise((char *)p + at, n, MADV_DONTNEED) < 0 &&
+            madvise((char *)p + at, n, MADV_DONTNEED_LOCKED) < 0)
+            return; /* locked memory before Linux 5.18: it is returned when it is freed */
         at += n;
     }
 }

@@ -439,6 +439,7 @@ void manager_stop(struct manager *m)
     sw_timer_fini(&m->restored_timer);
     sw_timer_fini(&m->keys.timer);
     sw_timer_fini(&m->write_timer);
+    sw_timer_fini(&m->trim_timer);
     discovery_free(sw_steal(m->discovery));
     runner_stop(m->migration);
     runner_stop(m->runner);

@@ -88,6 +88,8 @@ struct manager {
     struct view *view;
     struct view_observer observer;
     struct store *store;
+    size_t deleted_bytes; /* of files, since the heap was last trimmed */
+    struct sw_timer trim_timer;
     struct proposer *proposer;
     struct sw_turn_queue *turns; /* for all long jobs */
     struct consensus *loading;   /* becomes @consensus when it has started */
@@ -204,6 +206,9 @@ const Swarm__V1__Alerts *manager_own_alerts(void *arg);
 void manager_save_own_alerts(void *arg, Swarm__V1__Alerts *state);
 const Swarm__V1__Alerts *manager_own_webhooks(void *arg);
 void manager_save_own_webhooks(void *arg, Swarm__V1__Alerts *webhooks);
+
+/* manager_memory.c */
+void manager_memory_on_change(struct manager *m, const struct view_change *c);
 
 /* manager_writable.c */
 /* manager_writable_load() - report it if the previous process could not write. */

@@ -157,6 +157,7 @@ static void on_view_change(void *arg, const struct view *v, const struct view_ch
     }
     if (c->kind == VIEW_NODE)
         manager_watch_node(arg, before, after);
+    manager_memory_on_change(arg, c);
     if (holds_changed(c))
         alerts_changed(((struct manager *)arg)->alerts);
     if (c->kind == VIEW_CLUSTER) {

@@ -355,6 +355,11 @@ int consensus_barrier(struct consensus *c, consensus_done_cb *done, void *arg, s
 int consensus_read_barrier(struct consensus *c, consensus_done_cb *done, void *arg,
                            struct sw_err *err);
 
+/** consensus_note_deleted() - the entry that is being applied deletes @bytes of the state. They count towards the
+ * next snapshot, which frees the entries that have written them. */
+void consensus_note_deleted(struct consensus *c, size_t bytes);
+bool consensus_is_taking_snapshot(const struct consensus *c);
+
 /**
  * consensus_snapshot_now() - take a snapshot, for example after the data key has changed.
  *

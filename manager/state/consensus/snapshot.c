@@ -18,7 +18,8 @@
  * size:
  *
  * - A snapshot is taken when those entries are as large as the last snapshot, or 16 MiB if that
- *   is more. The cost of snapshots per written byte is therefore constant.
+ *   is more. The cost of snapshots per written byte is therefore constant. What the entries have
+ *   deleted counts too (consensus_note_deleted()), so the log shrinks with the state.
  * - It is also taken after the configured number of entries. That number is multiplied by the
  *   size of the last snapshot in units of 16 MiB, up to 32,768 entries.
  * - The configured number of earlier entries is kept for slow members, but at most about 4 MiB
@@ -115,6 +116,16 @@ void consensus_set_snapshots(struct consensus *c, unsigned entries, unsigned tra
     c->o.snapshot_entries = entries;
     c->o.trailing_entries = trailing;
     set_threshold(c);
+}
+
+void consensus_note_deleted(struct consensus *c, size_t bytes)
+{
+    c->snap.applied_bytes += bytes;
+}
+
+bool consensus_is_taking_snapshot(const struct consensus *c)
+{
+    return c->guard.taking;
 }
 
 void cons_snap_applied(struct consensus *c, uint64_t index, size_t bytes)

@@ -39,7 +39,7 @@ struct cons_snapshots {
 
     uint64_t last_index;
     size_t last_size;
-    size_t applied_bytes;            /* of the entries after the last snapshot */
+    size_t applied_bytes; /* of the entries after the last snapshot, and what they delete */
     uint64_t marks[CONS_SNAP_MARKS]; /* the applied index at every 256 KiB, newest first */
     size_t bytes_since_mark;
     unsigned sending; /* snapshots on their way to other members */

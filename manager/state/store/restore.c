@@ -2,9 +2,10 @@
  * restore.c - build a store from a snapshot, and exchange it with the current one.
  *
  * The snapshot is read in place. Its objects are decoded into a new view, and its rows, except
- * those of tasks, are copied into a new database. */
+ * those of tasks and the data of resources, are copied into a new database. */
 #include <errno.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "common/base/alloc.h"
 #include "manager/state/store/memfile.h"
@@ -35,7 +36,11 @@ static int copy_table(sqlite3 *to, sqlite3 *from, const char *table, struct sw_e
     int columns;
     int rc;
 
-    (void)snprintf(sql, sizeof(sql), "SELECT * FROM %s", table);
+    (void)snprintf(sql, sizeof(sql), "SELECT %s FROM %s",
+                   strcmp(table, schema_table(VIEW_RESOURCE)) == 0
+                       ? "key, id, version, updated, name, zeroblob(0)"
+                       : "*",
+                   table);
     rc = sqlite3_prepare_v2(from, sql, -1, &select, NULL);
     if (rc != SQLITE_OK)
         return failed(rc, table, err);

@@ -120,7 +120,7 @@ int rows_write(struct rows *r, enum view_kind kind, const void *msg, bool create
     (void)sqlite3_bind_int64(s, 4, (sqlite3_int64)meta->updated_ns);
     rc = sqlite3_bind_text(s, 5, a != NULL ? a->name : "", -1, SQLITE_TRANSIENT);
     if (rc == SQLITE_OK)
-        rc = bind_message(s, 6, msg);
+        rc = kind == VIEW_RESOURCE ? sqlite3_bind_zeroblob(s, 6, 0) : bind_message(s, 6, msg);
     if (rc == SQLITE_OK)
         rc = rows_step(s);
     (void)sqlite3_clear_bindings(s);

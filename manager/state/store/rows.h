@@ -19,7 +19,7 @@ struct rows {
 /** rows_fini() - at the end of the transaction. */
 void rows_fini(struct rows *r);
 
-/* For all kinds except tasks. */
+/* For all kinds except tasks. The column "data" of a resource stays empty. */
 int rows_write(struct rows *r, enum view_kind kind, const void *msg, bool create);
 int rows_delete(struct rows *r, enum view_kind kind, uint64_t key);
 

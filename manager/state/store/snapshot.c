@@ -2,9 +2,10 @@
  * snapshot.c - see snapshot.h.
  *
  * How it works: the store's database is copied on write (memfile.h), and the worker adds the tasks
- * to that copy. The steps go through the view's tasks in order of keys and encode those whose
- * version is not newer than the snapshot. If a task changes or is deleted before its turn, an
- * observer encodes what it was until then. So each task is encoded exactly once. */
+ * and the data of the resources to that copy. The steps go through each of these kinds in order of
+ * keys, and encode the objects whose version is not newer than the snapshot. If one changes or is
+ * deleted before its turn, an observer encodes what it was until then. So each is encoded exactly
+ * once. */
 #include "manager/state/store/snapshot.h"
 
 #include <errno.h>
@@ -18,73 +19,88 @@
 #define STEP_BYTES ((size_t)1 << 20)
 #define GROUP_ROWS 32 /* in one INSERT; starting a statement costs about as much as adding a row */
 
-/* In a batch, followed by the id, the task without its status, and the status. */
+/* In a batch, followed by the id, the object without the status of a task, and that status. */
 struct record {
     uint64_t key;
     uint64_t version;
     uint64_t updated_ns;
     size_t id_len;
-    size_t task_len;
+    size_t data_len;
     size_t status_len;
     bool has_status;
 };
 
+struct source {
+    enum view_kind kind;
+    uint64_t last_key;       /* the loop's; objects up to this key have had their turn */
+    struct sw_buf collected; /* the loop's */
+    struct sw_buf batch;     /* the worker's */
+};
+
 struct store_snapshot {
+    struct source tasks, resources;
+
     /* The loop's. */
     struct view *view;
     struct view_observer observer;
-    uint64_t last_key; /* tasks up to this key have had their turn */
-    bool replaced;     /* the view was restored from another snapshot */
-    struct sw_buf collected;
+    bool replaced; /* the view was restored from another snapshot */
 
     /* The worker's during store_snapshot_work(). */
     uint64_t index;
     uint64_t next_key;
-    struct sw_buf batch;
     bool last_batch;
     struct memfile base;
     sqlite3 *db;
     sqlite3_stmt *insert_one;
     sqlite3_stmt *insert_group;
+    sqlite3_stmt *fill_resource;
     uint8_t *data;
     size_t len;
 };
 
-static void encode(struct store_snapshot *snap, const Swarm__V1__Task *t)
+static void encode(const struct store_snapshot *snap, struct source *from, const void *msg)
 {
-    Swarm__V1__Task bare = *t;
-    struct record r = {
-        t->meta->key,     t->meta->version, t->meta->updated_ns, t->meta->id.len, 0, 0,
-        t->status != NULL
-    };
+    const Swarm__V1__Meta *meta = view_meta(msg);
+    const Swarm__V1__Task *t = from->kind == VIEW_TASK ? msg : NULL;
+    struct record r = { .key = meta->key,
+                        .version = meta->version,
+                        .updated_ns = meta->updated_ns,
+                        .id_len = meta->id.len,
+                        .has_status = t != NULL && t->status != NULL };
+    Swarm__V1__Task bare;
     size_t size;
     uint8_t *p;
 
     if (r.version > snap->index)
         return;
-    bare.status = NULL;
-    r.task_len = protobuf_c_message_get_packed_size(&bare.base);
+    if (t != NULL) {
+        bare = *t;
+        bare.status = NULL;
+        msg = &bare;
+    }
+    r.data_len = protobuf_c_message_get_packed_size(msg);
     r.status_len = r.has_status ? protobuf_c_message_get_packed_size(&t->status->base) : 0;
-    size = sizeof(r) + r.id_len + r.task_len + r.status_len;
-    p = sw_buf_reserve(&snap->collected, size);
+    size = sizeof(r) + r.id_len + r.data_len + r.status_len;
+    p = sw_buf_reserve(&from->collected, size);
     if (p == NULL)
         return; /* the next step sees that the buffer has failed */
     p = mempcpy(p, &r, sizeof(r));
     if (r.id_len > 0)
-        p = mempcpy(p, t->meta->id.data, r.id_len);
-    p += protobuf_c_message_pack(&bare.base, p);
+        p = mempcpy(p, meta->id.data, r.id_len);
+    p += protobuf_c_message_pack(msg, p);
     if (r.has_status)
         (void)protobuf_c_message_pack(&t->status->base, p);
-    sw_buf_commit(&snap->collected, size);
+    sw_buf_commit(&from->collected, size);
 }
 
 static void on_change(void *arg, const struct view *v, const struct view_change *c)
 {
     struct store_snapshot *snap = arg;
+    struct source *from = c->kind == VIEW_TASK ? &snap->tasks : &snap->resources;
 
     (void)v;
-    if (c->kind == VIEW_TASK && c->before != NULL && c->key > snap->last_key)
-        encode(snap, c->before);
+    if (c->kind == from->kind && c->before != NULL && c->key > from->last_key)
+        encode(snap, from, c->before);
 }
 
 static void on_reset(void *arg, const struct view *v)
@@ -107,6 +123,8 @@ int store_snapshot_begin(struct store_snapshot **out, struct store *s, struct sw
         sw_free(snap);
         return sw_err_set(err, -ENOMEM, "take a snapshot");
     }
+    snap->tasks.kind = VIEW_TASK;
+    snap->resources.kind = VIEW_RESOURCE;
     snap->view = s->view;
     snap->index = view_index(s->view);
     snap->next_key = view_next_key(s->view);
@@ -117,12 +135,12 @@ int store_snapshot_begin(struct store_snapshot **out, struct store *s, struct sw
     return 0;
 }
 
-/* Return: true when no task is left. */
-static bool collect(struct store_snapshot *snap)
+/* Return: true when no object is left. */
+static bool collect(const struct store_snapshot *snap, struct source *from)
 {
-    const struct sw_list *head = view_list(snap->view, VIEW_TASK);
-    const struct view_object *first = view_after(snap->view, VIEW_TASK, snap->last_key);
-    size_t max_bytes = snap->collected.len + STEP_BYTES;
+    const struct sw_list *head = view_list(snap->view, from->kind);
+    const struct view_object *first = view_after(snap->view, from->kind, from->last_key);
+    size_t max_bytes = from->collected.len + STEP_BYTES;
     size_t n = 0;
 
     for (const struct sw_list *l = first != NULL ? &first->link : head; l != head; l = l->next) {
@@ -130,29 +148,35 @@ static bool collect(struct store_snapshot *snap)
 
         if (o->key >= snap->next_key)
             break;
-        if (n++ == STORE_SNAPSHOT_STEP_TASKS || snap->collected.len >= max_bytes)
+        if (n++ == STORE_SNAPSHOT_STEP_TASKS || from->collected.len >= max_bytes)
             return false;
-        encode(snap, o->msg);
-        snap->last_key = o->key;
+        encode(snap, from, o->msg);
+        from->last_key = o->key;
     }
     return true;
 }
 
+static void hand_over(struct source *from)
+{
+    const struct sw_buf empty = from->batch;
+
+    from->batch = from->collected;
+    from->collected = empty;
+}
+
 int store_snapshot_step(struct store_snapshot *snap, struct sw_err *err)
 {
-    struct sw_buf empty = snap->batch;
-
     if (snap->last_batch)
         return 0;
     if (snap->replaced)
         return sw_err_set(err, SW_E_UNAVAILABLE, "the state was replaced by the leader's snapshot");
-    snap->last_batch = collect(snap);
+    snap->last_batch = collect(snap, &snap->resources) && collect(snap, &snap->tasks);
     if (snap->last_batch)
         view_unobserve(&snap->observer);
-    if (sw_buf_failed(&snap->collected))
+    if (sw_buf_failed(&snap->tasks.collected) || sw_buf_failed(&snap->resources.collected))
         return sw_err_set(err, -ENOMEM, "take a snapshot");
-    snap->batch = snap->collected;
-    snap->collected = empty;
+    hand_over(&snap->tasks);
+    hand_over(&snap->resources);
     return 1;
 }
 
@@ -195,6 +219,9 @@ static int open_database(struct store_snapshot *snap)
         rc = prepare_insert(snap->db, 1, &snap->insert_one);
     if (rc == SQLITE_OK)
         rc = prepare_insert(snap->db, GROUP_ROWS, &snap->insert_group);
+    if (rc == SQLITE_OK) /* it uses two of the parameters of bind_record() */
+        rc = sqlite3_prepare_v2(snap->db, "UPDATE OR FAIL resources SET data = ?5 WHERE key = ?1",
+                                -1, &snap->fill_resource, NULL);
     return rc;
 }
 
@@ -210,10 +237,10 @@ static size_t bind_record(sqlite3_stmt *s, int row, const uint8_t *p)
     (void)sqlite3_bind_blob64(s, first + 1, id, r.id_len, SQLITE_STATIC);
     (void)sqlite3_bind_int64(s, first + 2, (sqlite3_int64)r.version);
     (void)sqlite3_bind_int64(s, first + 3, (sqlite3_int64)r.updated_ns);
-    (void)sqlite3_bind_blob64(s, first + 4, id + r.id_len, r.task_len, SQLITE_STATIC);
-    (void)sqlite3_bind_blob64(s, first + 5, r.has_status ? id + r.id_len + r.task_len : NULL,
+    (void)sqlite3_bind_blob64(s, first + 4, id + r.id_len, r.data_len, SQLITE_STATIC);
+    (void)sqlite3_bind_blob64(s, first + 5, r.has_status ? id + r.id_len + r.data_len : NULL,
                               r.status_len, SQLITE_STATIC);
-    return sizeof(r) + r.id_len + r.task_len + r.status_len;
+    return sizeof(r) + r.id_len + r.data_len + r.status_len;
 }
 
 /* Inserts the records from the offset *@at, @rows at a time, until fewer than that are left. */
@@ -238,11 +265,14 @@ static int insert_rows(const struct sw_buf *batch, size_t *at, sqlite3_stmt *s, 
 static int insert_batch(struct store_snapshot *snap)
 {
     size_t at = 0;
-    int rc = insert_rows(&snap->batch, &at, snap->insert_group, GROUP_ROWS);
+    int rc = insert_rows(&snap->tasks.batch, &at, snap->insert_group, GROUP_ROWS);
 
     if (rc == SQLITE_OK)
-        rc = insert_rows(&snap->batch, &at, snap->insert_one, 1);
-    sw_buf_clear(&snap->batch);
+        rc = insert_rows(&snap->tasks.batch, &at, snap->insert_one, 1);
+    if (rc == SQLITE_OK)
+        rc = insert_rows(&snap->resources.batch, &(size_t){ 0 }, snap->fill_resource, 1);
+    sw_buf_clear(&snap->tasks.batch);
+    sw_buf_clear(&snap->resources.batch);
     return rc;
 }
 
@@ -294,11 +324,14 @@ void store_snapshot_free(struct store_snapshot *snap)
     if (snap == NULL)
         return;
     view_unobserve(&snap->observer);
-    sw_buf_fini(&snap->collected);
-    sw_buf_fini(&snap->batch);
+    sw_buf_fini(&snap->tasks.collected);
+    sw_buf_fini(&snap->tasks.batch);
+    sw_buf_fini(&snap->resources.collected);
+    sw_buf_fini(&snap->resources.batch);
     memfile_fini(&snap->base);
     (void)sqlite3_finalize(snap->insert_one);
     (void)sqlite3_finalize(snap->insert_group);
+    (void)sqlite3_finalize(snap->fill_resource);
     (void)sqlite3_close(snap->db);
     sw_free(snap);
 }

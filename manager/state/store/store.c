@@ -216,12 +216,14 @@ static int verify_objects(struct store *s, enum view_kind kind, struct sw_err *e
 
     while (r == 0 && sqlite3_step(stmt) == SQLITE_ROW) {
         SW_CLEANUP(pb_free_ptr) void *msg = NULL;
+        const void *viewed = l != head ? sw_list_entry(l, struct view_object, link)->msg : NULL;
+        const uint64_t version = (uint64_t)sqlite3_column_int64(stmt, 0);
 
-        r = rows_decode(kind, stmt, &msg, err);
-        if (r == 0 &&
-            (l == head || !pb_equal(msg, sw_list_entry(l, struct view_object, link)->msg)))
-            r = sw_err_set(err, SW_E_CORRUPT, "%s %llu: SQLite and the view differ",
-                           view_kind_name(kind), (unsigned long long)view_meta(msg)->key);
+        r = kind != VIEW_RESOURCE ? rows_decode(kind, stmt, &msg, err) : 0;
+        if (r == 0 && (viewed == NULL || view_meta(viewed)->version != version ||
+                       (msg != NULL && !pb_equal(msg, viewed))))
+            r = sw_err_set(err, SW_E_CORRUPT, "%s of version %llu: SQLite and the view differ",
+                           view_kind_name(kind), (unsigned long long)version);
         l = l->next;
     }
     (void)sqlite3_finalize(stmt);

@@ -7,7 +7,7 @@
 #include "manager/state/store/store.h"
 
 struct store {
-    sqlite3 *db; /* its table of tasks is empty, and its position is not maintained */
+    sqlite3 *db; /* it lacks the tasks, the data of resources, and the position */
     struct statements st;
     struct view *view;
     bool owns_view;                  /* it came from store_load() */

@@ -526,6 +526,20 @@ static void many_bytes_trigger_a_snapshot(void **state)
     free(data);
 }
 
+static void deleted_bytes_trigger_a_snapshot(void **state)
+{
+    struct fixture *f = *state;
+
+    f->cl.tweak = by_bytes;
+    assert_int_equal(cluster_open(&f->cl, 0, true, &f->err), 0);
+    assert_int_equal(cluster_leader(&f->cl, 5000), 0);
+    assert_int_equal(cluster_propose(&f->cl, 0, "a", 1, NULL), 0);
+    assert_int_equal(f->cl.n[0].m.snapshots, 0);
+    consensus_note_deleted(f->cl.n[0].c, 1 << 20);
+    assert_int_equal(cluster_propose(&f->cl, 0, "b", 1, NULL), 0);
+    assert_int_equal(f->cl.n[0].m.snapshots, 1);
+}
+
 static void a_long_log_is_sent_in_pieces(void **state)
 {
     struct fixture *f = *state;
@@ -685,6 +699,7 @@ int main(void)
         T(closing_abandons_a_snapshot_that_is_being_built),
         T(the_log_before_a_snapshot_is_limited_in_bytes),
         T(many_bytes_trigger_a_snapshot),
+        T(deleted_bytes_trigger_a_snapshot),
         T(a_long_log_is_sent_in_pieces),
         T(a_large_snapshot_is_sent_in_parts),
         T(malformed_messages_are_refused),

@@ -3,6 +3,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <string.h>
 
 #include <cmocka.h>
@@ -21,14 +22,17 @@ struct fixture {
     struct sw_err err;
     struct sw_err result;
     uint64_t index;
-    uint8_t seed;
+    uint16_t seed;
     struct txn_random rnd;
     struct txn *txn;
 };
 
 static void fill(void *arg, void *out, size_t n)
 {
-    memset(out, ++*(uint8_t *)arg, n);
+    const uint16_t seed = ++*(uint16_t *)arg;
+
+    memset(out, (uint8_t)seed, n);
+    ((uint8_t *)out)[n - 1] ^= (uint8_t)(seed >> 8);
 }
 
 static int setup(void **state)
@@ -259,6 +263,41 @@ static void resources_are_indexed_by_type_and_name_after_a_restore(void **state)
     assert_int_equal(resource_value(f, 2, "b"), 20);
 }
 
+static void a_snapshot_has_the_resources_as_they_were_at_its_start(void **state)
+{
+    struct fixture *f = *state;
+    struct store_snapshot *snap = NULL;
+    const uint8_t *data;
+    char name[16];
+    size_t len;
+    int steps = 0;
+
+    for (int i = 0; i < 3 * STORE_SNAPSHOT_STEP_TASKS; i++) {
+        (void)snprintf(name, sizeof(name), "%d", i);
+        assert_int_equal(put_resource(f, 1, name, i), 0);
+    }
+    assert_int_equal(store_snapshot_begin(&snap, f->store, &f->err), 0);
+    for (; store_snapshot_step(snap, &f->err) > 0; steps++) {
+        assert_int_equal(put_resource(f, 1, "1", -2 - steps), 0);
+        assert_int_equal(put_resource(f, 1, "3000", -2 - steps), 0);
+        assert_int_equal(put_resource(f, 1, "new", steps), 0);
+        (void)snprintf(name, sizeof(name), "%d", 2500 + steps);
+        resource_delete(begin(f), resource_find(f->view, 1, name));
+        assert_int_equal(commit(f), 0);
+        assert_int_equal(store_snapshot_work(snap, &f->err), 0);
+    }
+    assert_int_equal(steps, 3);
+    data = store_snapshot_data(snap, &len);
+    assert_int_equal(store_restore(f->store, data, len, &f->err), 0);
+    store_snapshot_free(snap);
+    assert_int_equal(store_verify(f->store, &f->err), 0);
+    assert_int_equal(resource_value(f, 1, "new"), -1);
+    for (int i = 0; i < 3 * STORE_SNAPSHOT_STEP_TASKS; i++) {
+        (void)snprintf(name, sizeof(name), "%d", i);
+        assert_int_equal(resource_value(f, 1, name), i);
+    }
+}
+
 static void duplicate_resources_and_stale_writes_are_refused(void **state)
 {
     const Swarm__V1__OptionalInt64 payload = SWARM__V1__OPTIONAL_INT64__INIT;
@@ -400,6 +439,7 @@ int main(void)
         T(a_snapshot_restores_objects_links_and_position),
         T(image_names_are_restored_and_old_snapshots_get_the_table),
         T(resources_are_indexed_by_type_and_name_after_a_restore),
+        T(a_snapshot_has_the_resources_as_they_were_at_its_start),
         T(duplicate_resources_and_stale_writes_are_refused),
         T(malformed_record_of_a_replicated_volume_is_refused),
         T(replicated_volume_with_an_unknown_state_and_field_is_accepted),
