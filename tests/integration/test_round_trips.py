@@ -186,6 +186,22 @@ def test_new_content_with_the_same_size_and_time_is_never_missed(lab: Lab, tmp_p
     assert mounted(lab, "timed_s0", "data") == path.read_bytes()
 
 
+def test_waiting_takes_as_many_round_trips_however_long_it_lasts(lab: Lab, tmp_path: pathlib.Path) -> None:
+    trips = []
+    for seconds in 1, 3:
+        name = f"waits{seconds}"
+        services = {"s0": {**service(0, 1), "volumes": [], "stop_grace_period": f"{seconds}s"}}
+        write(tmp_path, {"compose.yaml": json.dumps({"services": services})})
+        swarm(lab, "deploy", name, cwd=tmp_path, node=NODE)
+        update = count(lab, tmp_path, "service", "update", "--wait", "--force", f"{name}_s0")
+        assert f"{name}_s0: 1 of 1 tasks running\n" in update.output
+        process = pathlib.Path(inside(lab.wait_running(f"{name}_s0", 1)[0], "/bin"))
+        assert process.exists()
+        trips.append((update.round_trips, count(lab, tmp_path, "stack", "rm", "--detach=false", name).round_trips))
+        assert not process.exists()
+    assert trips[0] == trips[1]
+
+
 def test_secret_is_compared_with_a_digest(lab: Lab) -> None:
     swarm(lab, "secret", "create", "word", "-", stdin="right")
     path = "/secrets/word/compare?digest=1"

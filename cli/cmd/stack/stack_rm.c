@@ -89,7 +89,7 @@ static void remove_list(struct removal *x, json_t *list, const char *before, con
     }
 }
 
-/* Pending while a task of the stack runs. */
+/* Pending while a task of the stack runs. Only if the leader has no part in the removal. */
 static int check_tasks(void *arg, struct sw_err *err)
 {
     const struct removal *x = arg;
@@ -161,11 +161,24 @@ static void print_kept_volumes(const json_t *services)
     }
 }
 
-/* Return: 0; 1 if the leader has no part in it, so the services are still there; < 0. */
-static int ask_leader(struct removal *x, json_t *services, struct sw_err *err)
+static int follow_leader(struct removal *x, const json_t *plan, bool awaits_tasks,
+                         struct sw_err *err)
+{
+    if (stack_watch(x->cli, &(struct stack_watch){ .stack = x->stack,
+                                                   .plan = plan,
+                                                   .request = STACK_REMOVAL,
+                                                   .awaits_tasks = awaits_tasks,
+                                                   .waits = true,
+                                                   .is_quiet = true }) != 0)
+        return sw_err_set(err, SW_E_INTERNAL, "failed to remove some resources from stack: %s",
+                          x->stack);
+    return 0;
+}
+
+/* @plan: returned. Return: 0; 1 if the leader has no part in it, so the services are still there; < 0. */
+static int ask_leader(struct removal *x, json_t *services, json_t **plan, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
-    json_auto_t *plan = NULL;
     const json_t *each;
     size_t i;
     int r;
@@ -173,7 +186,7 @@ static int ask_leader(struct removal *x, json_t *services, struct sw_err *err)
     if (strcmp(x->cli->program, "docker") == 0)
         return 1;
     url_path(&url, "/stacks/", x->stack, "");
-    r = stack_send(x->cli, "DELETE", sw_buf_str(&url), NULL, &plan, err);
+    r = stack_send(x->cli, "DELETE", sw_buf_str(&url), NULL, plan, err);
     /* There is no record or no such route, the cluster is mixed, or a proxy allows only Docker's routes. */
     if (r == SW_E_NOT_FOUND || r == SW_E_INVALID || r == SW_E_FORBIDDEN)
         return 1;
@@ -183,15 +196,8 @@ static int ask_leader(struct removal *x, json_t *services, struct sw_err *err)
     json_array_foreach(services, i, each)
         printf("Removing service %s\n", js_str(each, "Spec.Name"));
     fflush(stdout);
-    json_array_foreach(js_get(plan, "Objects"), i, each) cmd_warnings(each);
-    if (stack_watch(x->cli, &(struct stack_watch){ .stack = x->stack,
-                                                   .plan = plan,
-                                                   .request = STACK_REMOVAL,
-                                                   .waits = true,
-                                                   .is_quiet = true }) != 0)
-        return sw_err_set(err, SW_E_INTERNAL, "failed to remove some resources from stack: %s",
-                          x->stack);
-    return 0;
+    json_array_foreach(js_get(*plan, "Objects"), i, each) cmd_warnings(each);
+    return follow_leader(x, *plan, false, err);
 }
 
 static int remove_stack(struct removal *x, bool wait, struct sw_err *err)
@@ -204,6 +210,7 @@ static int remove_stack(struct removal *x, bool wait, struct sw_err *err)
     json_auto_t *networks = NULL;
     json_auto_t *secrets = NULL;
     json_auto_t *configs = NULL;
+    json_auto_t *plan = NULL;
     int r;
 
     if (stack_filter(NULL, x->stack, &filters, err) < 0 ||
@@ -215,7 +222,7 @@ static int remove_stack(struct removal *x, bool wait, struct sw_err *err)
     x->failed = x->unavailable = false;
     print_kept_secrets(x, services);
     print_kept_volumes(services);
-    r = ask_leader(x, services, err);
+    r = ask_leader(x, services, &plan, err);
     if (r < 0)
         return r;
     if (r > 0 && json_array_size(services) + json_array_size(networks) + json_array_size(secrets) +
@@ -232,7 +239,9 @@ static int remove_stack(struct removal *x, bool wait, struct sw_err *err)
     if (x->failed)
         return sw_err_set(err, SW_E_INTERNAL, "failed to remove some resources from stack: %s",
                           x->stack);
-    return wait ? poll_until(&poll, err) : 0;
+    if (!wait)
+        return 0;
+    return r == 0 ? follow_leader(x, plan, true, err) : poll_until(&poll, err);
 }
 
 int stack_run_rm(struct cli *cli, const struct args *args, struct sw_err *err)

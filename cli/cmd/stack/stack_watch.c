@@ -195,19 +195,26 @@ static int follow(void *arg, struct sw_err *err)
     const int64_t left_ms =
         w->deadline_ns != 0 ? (w->deadline_ns - sw_mono_ns()) / SW_NS_PER_MS + 1 : CONNECTION_MS;
     SW_CLEANUP(sw_free_ptr)
-    char *query = cli_printf("/watch?serial=%lld", (long long)js_int(w->o->plan, "Serial"));
+    char *query = cli_printf("/watch?serial=%lld%s", (long long)js_int(w->o->plan, "Serial"),
+                             w->o->awaits_tasks ? "&tasks=1" : "");
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     SW_CLEANUP(json_lines_fini) struct json_lines lines;
-    struct client_stream s = {
-        .method = "GET", .upload_fd = -1, .on_data = json_lines_push, .arg = &lines
-    };
+    struct client_stream s = { .method = "POST",
+                               .path = "/services/watch",
+                               .upload_fd = -1,
+                               .json = w->o->services,
+                               .on_data = json_lines_push,
+                               .arg = &lines };
     int r;
 
     json_lines_init(&lines, stdout, true);
     lines.on_object = on_line;
     lines.arg = w;
-    url_path(&url, "/stacks/", w->o->stack, query);
-    s.path = sw_buf_str(&url);
+    if (w->o->services == NULL) {
+        url_path(&url, "/stacks/", w->o->stack, query);
+        s.method = "GET";
+        s.path = sw_buf_str(&url);
+    }
     w->has_answer = false;
     client_set_timeout(w->cli->client,
                        (unsigned)SW_MAX(FIRST_LINE_MS, SW_MIN(left_ms, CONNECTION_MS)));
@@ -241,9 +248,9 @@ static void print_completed_steps(FILE *out, const json_t *steps)
                           js_text(json_array_get(steps, i)));
 }
 
-static void print_timeout(struct watching *w)
+/* Prints the services that have failed, and at a @timeout those that are pending. Return: their number. */
+static unsigned explain_services(struct watching *w, bool timeout)
 {
-    SW_CLEANUP(sw_free_ptr) char *program = stack_program(w->cli);
     char duration[SW_DURATION_MAX];
     const json_t *line;
     const char *name;
@@ -254,7 +261,7 @@ static void print_timeout(struct watching *w)
     {
         if (js_is(line, "State", "failed"))
             escape_print_line(stderr, "%s: %s", name, js_str(line, "Text"));
-        else if (js_is(line, "State", "pending"))
+        else if (timeout && js_is(line, "State", "pending"))
             escape_print_line(stderr, "%s: timed out after %s: %s", name, duration,
                               js_str(line, "Text"));
         else
@@ -262,6 +269,16 @@ static void print_timeout(struct watching *w)
         if (n++ < 3) /* each takes its own requests */
             task_report_id(w->cli, js_str(line, "TaskID"), "");
     }
+    return n;
+}
+
+static void print_timeout(struct watching *w)
+{
+    SW_CLEANUP(sw_free_ptr) char *program = stack_program(w->cli);
+    char duration[SW_DURATION_MAX];
+
+    sw_duration_format(w->o->timeout_ns, duration);
+    (void)explain_services(w, true);
     print_completed_steps(stderr, js_get(w->last, "Failure.CompletedSteps"));
     print_completed_steps(stderr, js_get(w->last, "CompletedSteps"));
     escape_print_line(stderr,
@@ -353,6 +370,20 @@ static int conclude(struct watching *w)
     return 0;
 }
 
+/* @result is that of poll_until(). Return: as stack_watch(). */
+static int conclude_services(struct watching *w, int result, const struct sw_err *err)
+{
+    if (result == 0 && is_in(w, "done"))
+        return 0;
+    if (result < 0 && result != SW_E_DEADLINE && result != SW_E_UNAVAILABLE)
+        return -1;
+    if (result == 0)
+        (void)explain_services(w, false);
+    else if (result != SW_E_DEADLINE || explain_services(w, true) == 0)
+        cli_report(w->cli, err);
+    return 1;
+}
+
 int stack_watch(struct cli *cli, const struct stack_watch *o)
 {
     struct watching w = {
@@ -362,14 +393,17 @@ int stack_watch(struct cli *cli, const struct stack_watch *o)
         .client = cli->client, .check = follow, .arg = &w, .deadline_ns = w.deadline_ns
     };
     struct sw_err err;
+    int status = 1;
     int r;
 
     progress_init(&w.progress, stdout, o->is_quiet);
     w.progress.once = true;
     r = poll_until(&poll, &err);
     end_progress(&w);
-    if (r == 0)
-        r = conclude(&w);
+    if (o->services != NULL)
+        status = conclude_services(&w, r, &err);
+    else if (r == 0)
+        status = conclude(&w);
     else if (r == SW_E_DEADLINE)
         print_timeout(&w);
     else
@@ -378,5 +412,5 @@ int stack_watch(struct cli *cli, const struct stack_watch *o)
     json_decref(w.findings);
     json_decref(w.last);
     sw_free(w.shown);
-    return r != 0;
+    return status;
 }

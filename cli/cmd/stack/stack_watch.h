@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * stack_watch.h - send a request about a stack to the leader, and follow it to its result.
+ * stack_watch.h - send a request about a stack to the leader, and follow it, or a change of services, to its result.
  * manager/api/stack/README.md has the protocol. The leader goes on without this client. */
 #ifndef SWARM_CLI_CMD_STACK_STACK_WATCH_H
 #define SWARM_CLI_CMD_STACK_STACK_WATCH_H
@@ -10,9 +10,11 @@ enum stack_request { STACK_DEPLOY, STACK_ROLLBACK, STACK_REMOVAL };
 
 struct stack_watch { /* all borrowed */
     const char *stack;
-    const json_t *plan; /* the leader's response to the request */
+    const json_t *plan;     /* the leader's response to the request */
+    const json_t *services; /* in place of those two: the body of POST /services/watch */
     enum stack_request request;
-    bool waits; /* false: only until the objects are written */
+    bool awaits_tasks; /* of a removal that has its result */
+    bool waits;        /* false: only until the objects are written */
     bool is_quiet;
     int64_t timeout_ns; /* it ends only the waiting; 0: none */
 };
@@ -25,7 +27,8 @@ int stack_send(struct cli *cli, const char *method, const char *path, const json
 unsigned stack_send_ms(size_t len_bytes);
 /** stack_patience_ns() - the member "Patience" of a request with these options. */
 int64_t stack_patience_ns(const struct args *args);
-/** stack_watch() - show the progress, and explain any result but success. Return: the exit status, 0 or 1. */
+/** stack_watch() - show the progress, and explain any result but success. Return: the exit status, 0 or 1;
+ * -1 if the daemon refuses to watch @o->services, as dockerd does, and nothing was explained. */
 int stack_watch(struct cli *cli, const struct stack_watch *o);
 
 #endif

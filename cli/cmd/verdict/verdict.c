@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cli/client/poll.h"
+#include "cli/cmd/stack/stack_watch.h"
 #include "cli/cmd/verdict/change.h"
 #include "cli/cmd/verdict/replicas.h"
 #include "cli/cmd/verdict/requests.h"
@@ -232,6 +233,27 @@ void verdict_expect(struct verdict *v, struct cli *cli, const struct args *args,
 
 /* ---- all services ---------------------------------------------------------------------------- */
 
+/* Return: as stack_watch(). */
+static int follow_leader(const struct verdict *v, struct cli *cli, const struct args *args)
+{
+    json_auto_t *body = json_pack("{s:[]}", "Services");
+
+    for (const struct awaited *a = v->services; a < v->services + v->n; a++) {
+        if (a->change.version == 0 || a->finding.state == FINDING_FAILED)
+            return -1; /* the daemon has no history, or the first check has the result */
+        (void)json_array_append_new(
+            js_get(body, "Services"),
+            json_pack("{s:s,s:s,s:I,s:s,s:b,s:b}", "ID", js_str(a->change.after, "ID"), "Name",
+                      js_str(a->change.after, "Spec.Name"), "Version",
+                      (json_int_t)a->change.version, "Since", js_str(a->change.after, "UpdatedAt"),
+                      "Changed", !change_is_empty(&a->change), "IsStep", a->until_complete));
+    }
+    return stack_watch(cli, &(struct stack_watch){ .services = body,
+                                                   .waits = true,
+                                                   .is_quiet = args_bool(args, "quiet"),
+                                                   .timeout_ns = verdict_timeout_ns(args) });
+}
+
 static int check(void *arg, struct sw_err *err)
 {
     struct waiting *w = arg;
@@ -290,8 +312,9 @@ int verdict_wait(struct verdict *v, struct cli *cli, const struct args *args)
     bool changed = false;
     int r;
 
-    if (v->n == 0)
-        return 0;
+    r = v->n > 0 ? follow_leader(v, cli, args) : 0;
+    if (r >= 0)
+        return r;
     for (size_t i = 0; i < v->n; i++)
         changed |= !change_is_empty(&v->services[i].change);
     for (size_t i = 0; i < v->n; i++)

@@ -193,5 +193,6 @@ const struct http_route api_stack_read_routes[] = {
     { "GET", "/stacks", on_get, HTTP_BODY_WHOLE, 0 },
     { "GET", "/stacks/{name}", on_get, HTTP_BODY_WHOLE, 0 },
     { "GET", "/stacks/{name}/watch", stack_on_watch, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/services/watch", stack_on_watch_services, HTTP_BODY_WHOLE, 0 },
 };
 const size_t api_stack_read_routes_n = SW_ARRAY_LEN(api_stack_read_routes);

@@ -40,6 +40,7 @@ struct pass {
 struct stack_judge {
     struct api *a;
     struct sw_map passes; /* by the name of the stack */
+    struct pass *only;    /* of stack_judge_new_for() */
     size_t n_followed;
     uint64_t changes;    /* of findings */
     char *proxy_problem; /* https_health_problem() */
@@ -69,6 +70,19 @@ static void pass_free(struct stack_judge *j, struct pass *p)
     sw_free(p);
 }
 
+static struct pass *pass_new(struct stack_judge *j, const char *stack, size_t n)
+{
+    struct pass *p = sw_calloc(1, sizeof(*p));
+
+    p->stack = sw_strdup(stack);
+    p->is_followed = true;
+    p->n = n;
+    p->findings = sw_calloc(n + 1, sizeof(*p->findings));
+    sw_strmap_set(&j->passes, p->stack, p);
+    j->n_followed++;
+    return p;
+}
+
 static struct pass *follow(struct stack_judge *j, const Swarm__V1__Resource *r)
 {
     const Swarm__V1__Stack *stack = stack_of(j->a->view, r);
@@ -78,15 +92,9 @@ static struct pass *follow(struct stack_judge *j, const Swarm__V1__Resource *r)
         return p;
     if (p != NULL)
         pass_free(j, p);
-    p = sw_calloc(1, sizeof(*p));
-    p->stack = sw_strdup(r->name);
+    p = pass_new(j, r->name, stack_manifest(j->a->view, stack, stack->target)->n_services);
     p->key = r->meta->key;
     p->number = stack->pass;
-    p->is_followed = true;
-    p->n = stack_manifest(j->a->view, stack, stack->target)->n_services;
-    p->findings = sw_calloc(p->n + 1, sizeof(*p->findings));
-    sw_strmap_set(&j->passes, p->stack, p);
-    j->n_followed++;
     return p;
 }
 
@@ -94,7 +102,7 @@ static const struct view_service *service_of(const struct view *v, const struct 
 {
     const struct view_object *o = view_by_name(v, VIEW_SERVICE, f->name);
 
-    return o != NULL ? view_as_service(o) : NULL;
+    return o != NULL && (f->version == 0 || f->key == o->key) ? view_as_service(o) : NULL;
 }
 
 static void load_next(const struct view *v, const Swarm__V1__Stack *stack, struct pass *p)
@@ -120,7 +128,8 @@ static void load_next(const struct view *v, const Swarm__V1__Stack *stack, struc
 
 static bool mark_name(struct stack_judge *j, const char *stack, const char *service)
 {
-    const struct pass *p = stack != NULL ? sw_strmap_get(&j->passes, stack) : NULL;
+    const struct pass *p =
+        j->only != NULL || stack == NULL ? j->only : sw_strmap_get(&j->passes, stack);
     struct finding *f = p != NULL && p->is_followed ? sw_strmap_get(&p->by_name, service) : NULL;
 
     if (f != NULL)
@@ -271,18 +280,18 @@ static size_t continue_current(struct stack_judge *j, const struct judge_context
     return WORK_SERVICE;
 }
 
-/* Return: false if there is work left. */
+/* @stack is NULL for j->only. Return: false if there is work left. */
 static bool work_on(struct stack_judge *j, const Swarm__V1__Stack *stack, struct pass *p)
 {
     struct judge_context c = {
         .a = j->a,
         .now_ms = sw_now_ms(),
-        .is_going_back =
-            stack->attempt->is_withdrawn || stack->attempt->kind == STACK_KIND(ROLLBACK),
+        .is_going_back = stack != NULL && (stack->attempt->is_withdrawn ||
+                                           stack->attempt->kind == STACK_KIND(ROLLBACK)),
     };
     size_t work = 0;
 
-    for (; p->n_loaded < p->n && work < API_WORK_SLICE; work += WORK_SERVICE / 4)
+    for (; stack != NULL && p->n_loaded < p->n && work < API_WORK_SLICE; work += WORK_SERVICE / 4)
         load_next(j->a->view, stack, p);
     if (p->n_loaded < p->n || problem_monitor_recount(j->a->o.problems))
         return false;
@@ -322,7 +331,8 @@ static void summarize(const struct pass *p, struct stack_verdict *out)
         if (f->state == STACK_PENDING && f->text != NULL && pending == NULL)
             pending = f;
         /* The orchestrator acts a moment after a change. */
-        if (f->is_changed && f->ready_ms != 0 && llabs(now_ms - f->ready_ms) < SETTLE_MS) {
+        if ((f->is_changed || f->version != 0) && f->ready_ms != 0 &&
+            llabs(now_ms - f->ready_ms) < SETTLE_MS) {
             out->again_ms = SW_MIN(out->again_ms, f->ready_ms + SETTLE_MS);
             is_settled = false;
         }
@@ -358,6 +368,14 @@ void stack_judge_step(struct stack_judge *j, const char *name, struct stack_verd
     if (j->changes != changes || p->is_paused != (out->finding == STACK_PAUSED))
         stack_watch_wake(j->a, name);
     p->is_paused = out->finding == STACK_PAUSED;
+}
+
+void stack_judge_step_services(struct stack_judge *j, struct stack_verdict *out)
+{
+    *out = (struct stack_verdict){ .service = "", .text = "", .again_ms = INT64_MAX };
+    if (!work_on(j, NULL, j->only))
+        out->again_ms = 0;
+    summarize(j->only, out);
 }
 
 void stack_judge_note_removal(struct stack_judge *j, const char *name)
@@ -396,6 +414,32 @@ struct stack_judge *stack_judge_new(struct api *a)
     struct stack_judge *j = sw_calloc(1, sizeof(*j));
 
     j->a = a;
+    return j;
+}
+
+struct stack_judge *stack_judge_new_for(struct api *a, const struct stack_judged_service *services,
+                                        size_t n)
+{
+    struct stack_judge *j = stack_judge_new(a);
+    struct pass *p = j->only = pass_new(j, "", n);
+
+    for (const struct stack_judged_service *s = services; s < services + n; s++) {
+        struct finding *f = &p->findings[p->n_loaded];
+
+        if (sw_strmap_get(&p->by_name, s->name) != NULL) /* as in "service scale a=1 a=1" */
+            continue;
+        *f = (struct finding){ .name = sw_strdup(s->name),
+                               .is_step = s->is_step,
+                               .is_changed = s->is_changed,
+                               .since_ms = s->since_ms,
+                               .key = s->key,
+                               .version = s->version,
+                               .is_outdated = true };
+        p->has_changes |= f->is_changed;
+        sw_strmap_set(&p->by_name, f->name, f);
+        p->n_loaded++;
+    }
+    p->n = p->n_loaded;
     return j;
 }
 

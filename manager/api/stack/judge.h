@@ -51,6 +51,20 @@ void stack_judge_forget(struct stack_judge *j, const char *name);
 /** stack_judge_on_change() - Return: true if @c may change the verdict on a stack that is followed. */
 bool stack_judge_on_change(struct stack_judge *j, const struct view_change *c);
 
+struct stack_judged_service {
+    const char *name; /* copied */
+    uint64_t key;     /* 0 if it has been removed */
+    uint64_t version; /* the number of the request's entry in its history; not 0 */
+    int64_t since_ms; /* failures count from then */
+    bool is_changed, is_step;
+};
+
+/** stack_judge_new_for() - a judge that follows only these @n services, as the pass 0 of the stack "". */
+struct stack_judge *stack_judge_new_for(struct api *a, const struct stack_judged_service *services,
+                                        size_t n);
+/** stack_judge_step_services() - stack_judge_step() for such a judge. */
+void stack_judge_step_services(struct stack_judge *j, struct stack_verdict *out);
+
 /** stack_judge_is_paused() - true if the last verdict on the current pass of the stack @name was STACK_PAUSED. */
 bool stack_judge_is_paused(const struct stack_judge *j, const char *name);
 

@@ -14,6 +14,7 @@
 #include "manager/view/predicates.h"
 #include "manager/view/spec_history.h"
 #include "manager/volume/rename.h"
+#include "proto/pb.h"
 
 /* For conditions that no change of the service or its tasks ends. */
 #define PROXY_AGAIN_NS SW_NS_PER_S
@@ -67,6 +68,25 @@ static enum stack_finding fail_update(struct examination *e)
     return fail_after(e, 2 * SW_SETTLE_NS);
 }
 
+static enum stack_finding fail_by_rollback(struct examination *e, const Swarm__V1__SpecChange *last)
+{
+    const Swarm__V1__UpdateStatus *u = e->s->s->update_status;
+
+    sw_wait_describe_rollback(u != NULL && *u->failure != '\0' ? u->failure : last->reason,
+                              &e->text);
+    return fail_update(e);
+}
+
+static enum stack_finding fail_by_user(struct examination *e, const Swarm__V1__SpecChange *last)
+{
+    if (last->action == SPEC_ACTION(ROLLBACK))
+        sw_wait_describe_rollback("manually requested rollback", &e->text);
+    else
+        sw_wait_describe_later_change(last->author, &e->text);
+    e->f->task = 0;
+    return fail_as(e, FAILURE_EXTERNAL);
+}
+
 /* Return: STACK_READY if the service still has what the stack has given it. The fingerprint alone cannot tell,
  * because it ignores restarts and the content of secrets. */
 static enum stack_finding judge_change(struct examination *e)
@@ -80,20 +100,24 @@ static enum stack_finding judge_change(struct examination *e)
     if (last == NULL || m == NULL || m->spec_version == s->spec_version)
         last = &unknown;
     if (e->f->is_changed && last->action == SPEC_ACTION(AUTOMATIC_ROLLBACK) &&
-        last->time_ns >= m->changed_ns) {
-        const char *failure = s->update_status != NULL ? s->update_status->failure : "";
+        last->time_ns >= m->changed_ns)
+        return fail_by_rollback(e, last);
+    return stack_service_is_modified(e->c->a->view, s) ? fail_by_user(e, last) : STACK_READY;
+}
 
-        sw_wait_describe_rollback(*failure != '\0' ? failure : last->reason, &e->text);
-        return fail_update(e);
-    }
-    if (!stack_service_is_modified(e->c->a->view, s))
+/* The same for a service that a client has named. The autoscaler adds no entry to the history. */
+static enum stack_finding judge_version(struct examination *e)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Service *s = pb_clone(e->s->s);
+    const Swarm__V1__SpecHistoryEntry *last;
+
+    spec_history_complete(s);
+    last = s->spec_history[s->n_spec_history - 1];
+    if (last->number == e->f->version)
         return STACK_READY;
-    if (last->action == SPEC_ACTION(ROLLBACK))
-        sw_wait_describe_rollback("manually requested rollback", &e->text);
-    else
-        sw_wait_describe_later_change(last->author, &e->text);
-    e->f->task = 0;
-    return fail_as(e, FAILURE_EXTERNAL);
+    return last->change->action == SPEC_ACTION(AUTOMATIC_ROLLBACK)
+               ? fail_by_rollback(e, last->change)
+               : fail_by_user(e, last->change);
 }
 
 static bool lacks_certificate(const struct examination *e, const json_t *route)
@@ -191,7 +215,7 @@ static enum stack_finding judge_tasks(struct examination *e)
 static enum stack_finding judge_existing(struct examination *e)
 {
     const Swarm__V1__Service *s = e->s->s;
-    const enum stack_finding change = judge_change(e);
+    const enum stack_finding change = e->f->version != 0 ? judge_version(e) : judge_change(e);
 
     if (change != STACK_READY)
         return change;

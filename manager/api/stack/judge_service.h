@@ -19,8 +19,9 @@ enum failure_kind {
 struct finding {
     char *name;
     bool is_step;
-    bool is_changed;  /* by this pass */
-    int64_t since_ms; /* failures count from then */
+    bool is_changed;       /* by this pass */
+    int64_t since_ms;      /* failures count from then */
+    uint64_t key, version; /* as in struct stack_judged_service; 0 in the pass of a stack */
 
     /* Set by judge_service(). */
     enum stack_finding state;

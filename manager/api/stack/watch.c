@@ -8,11 +8,14 @@
 
 #include "common/base/alloc.h"
 #include "common/base/time.h"
+#include "common/json/member.h"
 #include "manager/api/stack/describe.h"
 #include "manager/api/stack/judge.h"
 #include "manager/status/problems/text.h"
+#include "manager/view/predicates.h"
 
 #define KEEPALIVE_MS 5000
+#define SERVICES_MAX 2000
 
 struct watch {
     struct sw_list link;
@@ -20,7 +23,10 @@ struct watch {
     struct http_request *req;
     struct view_observer observer;
     struct sw_timer turn, keepalive;
-    char *name;
+    char *name;                /* of the stack */
+    struct stack_judge *judge; /* its own, if it follows services instead */
+    bool awaits_tasks;         /* of the stack's removed services, instead of a request */
+    struct sw_map tasks;       /* the keys of those that have not ended */
     uint64_t serial;
     uint64_t pass;     /* the last one of that request */
     uint64_t reported; /* see stack_judge_report() */
@@ -41,6 +47,8 @@ static struct http_request *watch_free(struct watch *w)
     sw_timer_fini(&w->keepalive);
     json_decref(w->sent);
     json_decref(w->result);
+    stack_judge_free(w->judge);
+    sw_map_fini(&w->tasks);
     sw_free(w->name);
     sw_free(w);
     return req;
@@ -95,6 +103,29 @@ static json_t *examine(struct watch *w, const Swarm__V1__Resource *r)
     return json_incref(w->result);
 }
 
+/* These two are like examine(). */
+static json_t *examine_services(struct watch *w)
+{
+    struct stack_verdict v;
+
+    stack_judge_step_services(w->judge, &v);
+    if (v.finding == STACK_PENDING) {
+        if (v.again_ms != INT64_MAX)
+            sw_timer_start(&w->turn, (uint64_t)SW_MAX(v.again_ms - sw_now_ms(), 0));
+        return json_pack("{s:s}", "State", "verifying");
+    }
+    w->result = json_pack("{s:s}", "State", v.finding == STACK_FAILED ? "failed" : "done");
+    return json_incref(w->result);
+}
+
+static json_t *examine_tasks(struct watch *w)
+{
+    if (w->tasks.len > 0)
+        return json_pack("{s:s}", "State", "removing");
+    w->result = json_pack("{s:s}", "State", "removed");
+    return json_incref(w->result);
+}
+
 static void on_turn(void *arg)
 {
     struct watch *w = arg;
@@ -104,7 +135,9 @@ static void on_turn(void *arg)
         http_abort(watch_free(w));
         return;
     }
-    line = examine(w, resource_find(w->a->view, RESOURCE_STACK, w->name));
+    line = w->judge != NULL  ? examine_services(w)
+           : w->awaits_tasks ? examine_tasks(w)
+                             : examine(w, resource_find(w->a->view, RESOURCE_STACK, w->name));
     if (w->result == NULL && w->full_ms != 0)
         return;
     /* The findings of a withdrawal follow the line that announces it, and all precede the result. */
@@ -113,7 +146,8 @@ static void on_turn(void *arg)
         w->sent = json_incref(line);
         put(w, json_incref(line));
     }
-    w->reported = stack_judge_report(w->a->judge, w->name, w->pass, w->reported, put_finding, w);
+    w->reported = stack_judge_report(w->judge != NULL ? w->judge : w->a->judge, w->name, w->pass,
+                                     w->reported, put_finding, w);
     if (w->result == NULL)
         return;
     put(w, json_incref(line));
@@ -144,7 +178,14 @@ static void on_change(void *arg, const struct view *v, const struct view_change 
     struct watch *w = arg;
 
     (void)v;
-    if (r != NULL && strcmp(r->name, w->name) == 0) {
+    if (w->judge != NULL) {
+        if (stack_judge_on_change(w->judge, c))
+            wake(w);
+    } else if (w->awaits_tasks) {
+        if (c->kind == VIEW_TASK && (c->after == NULL || status_ended(c->after)) &&
+            sw_map_del(&w->tasks, c->key) != NULL)
+            wake(w);
+    } else if (r != NULL && strcmp(r->name, w->name) == 0) {
         json_decref(examine(w, c->after));
         wake(w);
     } else if (c->kind == VIEW_SERVICE && c->after == NULL) {
@@ -170,6 +211,38 @@ static void on_gone(struct http_request *req, void *arg)
     http_abort(watch_free(arg));
 }
 
+/* @w is owned. */
+static void start(struct watch *w, struct api *a, struct http_request *req, const char *name)
+{
+    w->a = a;
+    w->req = req;
+    w->name = sw_strdup(name);
+    w->observer = (struct view_observer){ .on_change = on_change, .arg = w };
+    view_observe(a->view, &w->observer);
+    sw_list_push_back(&a->stack_watches, &w->link);
+    sw_timer_init(&w->turn, a->o.loop, on_turn, w);
+    sw_timer_init(&w->keepalive, a->o.loop, on_keepalive, w);
+    sw_timer_start(&w->keepalive, KEEPALIVE_MS);
+    http_set_stall_timeout(req, HTTP_STALL_S);
+    http_stream_start(req, 200, "application/json");
+    http_on_close(req, on_gone, w);
+    http_on_drain(req, on_drain, w);
+    on_turn(w);
+}
+
+static void find_stopping_tasks(const struct view *v, const char *stack, struct sw_map *out)
+{
+    sw_list_each(l, view_list(v, VIEW_TASK))
+    {
+        const struct view_task *t = view_as_task(sw_list_entry(l, struct view_object, link));
+        const char *its =
+            t->service == NULL && !status_ended(t->t) ? stack_name_of(view_task_service(t)) : NULL;
+
+        if (its != NULL && strcmp(its, stack) == 0)
+            sw_map_set(out, t->o->key, out);
+    }
+}
+
 void stack_on_watch(struct http_request *req, void *arg)
 {
     const char *name = http_arg(req, "name");
@@ -192,21 +265,59 @@ void stack_on_watch(struct http_request *req, void *arg)
         return;
     }
     w = sw_calloc(1, sizeof(*w));
-    w->a = a;
-    w->req = req;
-    w->name = sw_strdup(name);
     w->serial = (uint64_t)serial;
-    w->observer = (struct view_observer){ .on_change = on_change, .arg = w };
-    view_observe(a->view, &w->observer);
-    sw_list_push_back(&a->stack_watches, &w->link);
-    sw_timer_init(&w->turn, a->o.loop, on_turn, w);
-    sw_timer_init(&w->keepalive, a->o.loop, on_keepalive, w);
-    sw_timer_start(&w->keepalive, KEEPALIVE_MS);
-    http_set_stall_timeout(req, HTTP_STALL_S);
-    http_stream_start(req, 200, "application/json");
-    http_on_close(req, on_gone, w);
-    http_on_drain(req, on_drain, w);
-    on_turn(w);
+    w->awaits_tasks = http_query_bool(req, "tasks", false);
+    if (w->awaits_tasks)
+        find_stopping_tasks(a->view, name, &w->tasks);
+    start(w, a, req, name);
+}
+
+static bool read_service(const struct view *v, const json_t *o, struct stack_judged_service *out)
+{
+    const struct view_object *s = view_by_name(v, VIEW_SERVICE, sw_json_text(o, "Name"));
+    int64_t since_ns;
+
+    if (!sw_rfc3339_parse(sw_json_text(o, "Since"), &since_ns) || sw_json_int(o, "Version") <= 0)
+        return false;
+    *out = (struct stack_judged_service){
+        .name = sw_json_text(o, "Name"),
+        .key = s != NULL && strcmp(s->id, sw_json_text(o, "ID")) == 0 ? s->key : 0,
+        .version = (uint64_t)sw_json_int(o, "Version"),
+        .since_ms = SW_MAX(since_ns / SW_NS_PER_MS, 1),
+        .is_changed = json_is_true(json_object_get(o, "Changed")),
+        .is_step = json_is_true(json_object_get(o, "IsStep")),
+    };
+    return true;
+}
+
+void stack_on_watch_services(struct http_request *req, void *arg)
+{
+    SW_CLEANUP(sw_free_ptr) struct stack_judged_service *services = NULL;
+    json_auto_t *body = NULL;
+    struct api *a = arg;
+    const json_t *list;
+    struct sw_err err;
+    struct watch *w;
+    size_t n = 0;
+
+    if (!api_enter(a, req))
+        return;
+    if (http_body_json(req, false, &body, &err) < 0) {
+        http_reply_err(req, &err);
+        return;
+    }
+    list = json_object_get(body, "Services");
+    services = sw_calloc(SW_MIN(json_array_size(list), SERVICES_MAX) + 1, sizeof(*services));
+    while (n < SERVICES_MAX && read_service(a->view, json_array_get(list, n), &services[n]))
+        n++;
+    if (n == 0 || n < json_array_size(list)) {
+        http_reply_error(req, 400, "Services must have 1 to %d objects with Version and Since",
+                         SERVICES_MAX);
+        return;
+    }
+    w = sw_calloc(1, sizeof(*w));
+    w->judge = stack_judge_new_for(a, services, n);
+    start(w, a, req, "");
 }
 
 void stack_watch_wake(struct api *a, const char *name)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * watch.h - GET /stacks/{name}/watch: the progress of a request, until it has a result. Leader only. */
+ * watch.h - GET /stacks/{name}/watch and POST /services/watch: the progress of a request, until it has a result.
+ * Leader only. */
 #ifndef SWARM_MANAGER_API_STACK_WATCH_H
 #define SWARM_MANAGER_API_STACK_WATCH_H
 
@@ -7,7 +8,7 @@
 
 struct api;
 
-http_handler stack_on_watch; /* its arg is the struct api */
+http_handler stack_on_watch, stack_on_watch_services; /* their arg is the struct api */
 
 /** stack_watch_wake() - let the watches of the stack @name, or all if it is NULL, send what has changed. They do
  * so on a later turn of the loop, and are cut off if this manager no longer leads. */

@@ -12,6 +12,7 @@
 #include "common/rules/label.h"
 #include "manager/api/api_priv.h"
 #include "manager/api/stack/judge.h"
+#include "manager/api/stack/loop.h"
 #include "manager/status/problems/monitor.h"
 #include "proto/pb.h"
 #include "tests/lib/test_clock.h"
@@ -539,6 +540,93 @@ static void watch_ends_with_a_canary_or_with_the_leadership(void **state)
     answer_is(&a, 200, "the update awaits promotion\"}\n{\"State\":\"paused\",\"Revision\":1}\n");
 }
 
+static void watch_service(struct answer *a, const char *id, int version)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *body = sw_asprintf("{\"Services\":[{\"ID\":\"%s\",\"Name\":\"shop_web\",\"Version\":%d,"
+                             "\"Since\":\"2020-01-01T00:00:00Z\"}]}",
+                             id, version);
+
+    answer_ask(a, t.router, "POST", "/services/watch", body);
+}
+
+static void watch_of_a_service_ends_once_that_version_has_worked_for_a_second(void **state)
+{
+    const uint64_t web = deploy_web();
+    struct answer a;
+
+    (void)state;
+    watch_service(&a, id_of(web), 1);
+    expect_body(&a, "{'State':'verifying'}\n" WEB_IS_READY);
+    test_clock_pass(999);
+    expect_body(&a, "");
+    test_clock_pass(1);
+    expect_body(&a, "{'State':'done'}\n");
+    assert_null(a.req);
+    watch_service(&a, id_of(web), 1);
+    model_delete(&f.m, web);
+    test_clock_pass(0);
+    answer_is(&a, 200, "has been removed\"}\n{\"State\":\"failed\"}\n");
+}
+
+static void watch_of_another_version_or_service_fails(void **state)
+{
+    const uint64_t web = deploy_web();
+    struct answer a;
+
+    (void)state;
+    watch_service(&a, id_of(web), 7);
+    answer_is(&a, 200, "overtaken by a later");
+    watch_service(&a, "earlier", 1);
+    answer_is(&a, 200, "has been removed");
+    watch_service(&a, id_of(web), 0);
+    answer_is(&a, 400, "Version");
+}
+
+#define INDEX                                                                                      \
+    "c3dhcm0tY2h1bmtzLXYxCgAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA" /* of a chunk whose digest is zero */
+
+/* Return: what the first step of a leader's loop would write, if that chunk is stored. */
+static size_t chunks_to_delete(void)
+{
+    SW_CLEANUP(sw_free_ptr) char *name = sw_asprintf("%064d", 0);
+    void *loop = stack_loop_new(&t.api, NULL);
+    struct txn *x = model_begin(&f.m);
+    size_t n;
+
+    resource_put(x, f.m.view, RESOURCE_STACK_CHUNK, name, &t.attempt);
+    model_commit(&f.m, x);
+    x = model_begin(&f.m);
+    stack_loop_ops.start(loop);
+    (void)stack_loop_ops.step(loop, x);
+    stack_loop_ops.stop(loop);
+    stack_loop_ops.free(loop);
+    n = txn_len(x);
+    txn_free(x);
+    return n;
+}
+
+/* A deletion would follow the index in the log, and so the answer that its chunks are stored. */
+static void
+chunks_are_not_collected_while_an_index_is_undecided_even_after_its_timeout(void **state)
+{
+    struct answer a;
+
+    (void)state;
+    answer_ask(&a, t.router, "POST", "/stacks/shop/indexes",
+               "{\"Secrets\":[{\"Name\":\"index\",\"Data\":\"" INDEX "\"}]}");
+    test_clock_pass(0);
+    (void)uv_run(&t.loop, UV_RUN_NOWAIT);
+    assert_int_equal(f.n, 1);
+    assert_int_equal(chunks_to_delete(), 0);
+    test_clock_pass(API_DEADLINE_MS);
+    answer_is(&a, 500, "may still happen");
+    assert_int_equal(chunks_to_delete(), 0);
+    f.fail = SW_E_UNAVAILABLE;
+    decide();
+    assert_int_equal(chunks_to_delete(), 1);
+}
+
 static void slow_client_gets_only_the_present_findings(void **state)
 {
     const uint64_t web = deploy_web();
@@ -664,6 +752,9 @@ int main(void)
         TEST(watch_has_each_change_and_a_late_one_has_the_findings_and_the_result),
         TEST(later_request_supersedes_a_watch_but_does_not_hide_its_result),
         TEST(watch_ends_with_a_canary_or_with_the_leadership),
+        TEST(watch_of_a_service_ends_once_that_version_has_worked_for_a_second),
+        TEST(watch_of_another_version_or_service_fails),
+        TEST(chunks_are_not_collected_while_an_index_is_undecided_even_after_its_timeout),
         TEST(slow_client_gets_only_the_present_findings),
         TEST(stack_names_the_services_that_were_changed_added_or_removed_by_hand),
         TEST(failed_step_that_was_skipped_since_is_no_problem),
