@@ -17,6 +17,7 @@ import pytest
 from helpers.cli import SWARM, swarm
 from helpers.lab import Lab, make_lab, wait_for
 from helpers.project_folder import write
+from helpers.terminal import Terminal
 
 BASE = "FROM busybox:1\nCOPY version /version\n"
 UNIQUE = "RUN cat /proc/sys/kernel/random/uuid >/unique\n"
@@ -248,6 +249,32 @@ def test_clone_sends_only_missing_content(lab: Lab, tmp_path: Path) -> None:
     write(p.folder, {"small": "2"})
     assert "MB done" not in p.deploy()
     assert p.read("a", "/app/small") == p.read("b", "/app/small") == "2"
+
+
+def test_kept_context_gets_new_content_with_the_same_size_and_time(lab: Lab, tmp_path: Path) -> None:
+    p = Project(lab, tmp_path, "stamped", {"Dockerfile": BASE}, a="build: .")
+    for version in "121":
+        write(tmp_path, {"version": version})
+        os.utime(tmp_path / "version", (1_700_000_000, 1_700_000_000))
+        p.deploy()
+        assert p.read("a", "/version") == version
+
+
+def test_progress_is_redrawn_on_a_terminal_and_plain_elsewhere(lab: Lab, tmp_path: Path) -> None:
+    def change() -> None:
+        write(tmp_path, {"version": os.urandom(8).hex(), "mounted": os.urandom(2_000_000)})
+
+    p = Project(lab, tmp_path, "shown", {"Dockerfile": BASE}, a="build: ., volumes: ['./mounted:/mounted:ro']")
+    subjects = ("COPY version", "Sending files: 2MB of 2MB", "shown_a: 0 of 0 tasks")
+    change()
+    plain = p.deploy()
+    assert all(text in plain for text in subjects) and "\x1b" not in plain, plain
+    change()
+    with contextlib.chdir(tmp_path):
+        terminal = Terminal(lab, "deploy", "shown", program=SWARM)
+    assert terminal.end(120) == 0
+    shown = terminal.seen.decode()
+    assert all(re.search(r"\x1b\[[^\n]*" + text, shown) for text in subjects), shown
 
 
 @contextlib.contextmanager
