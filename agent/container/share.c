@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "agent/container/ctr_priv.h"
+#include "agent/volume/project/project.h"
 #include "agent/volume/volume.h"
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
@@ -288,9 +289,11 @@ static int transfer_all(const struct ctr *ctr, struct volumes *node, bool own, s
         return errno == ENOENT ? 0 : sw_err_errno(err, errno, "read '%s'", path);
     while (r == 0 && (e = readdir(d)) != NULL) {
         SW_CLEANUP(sw_free_ptr) char *dir = sw_asprintf("%s/%s", path, e->d_name);
+        SW_CLEANUP(sw_free_ptr) char *data = sw_asprintf("%s/_data", dir);
 
+        /* The files of a project are hard links to those of tasks, and a volume of the node is writable. */
         if (e->d_name[0] == '.' || transfer_volume(ctr, e->d_name) || node == NULL ||
-            (!own && !uses_volume(ctr, ctr->id, e->d_name)))
+            project_has_records(data) || (!own && !uses_volume(ctr, ctr->id, e->d_name)))
             continue;
         r = volume_take(node, e->d_name, dir, err);
     }

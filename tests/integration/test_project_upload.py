@@ -291,11 +291,13 @@ def test_a_node_stores_equal_files_of_the_read_only_mounts_of_a_stack_once(lab, 
         swarm(lab, "deploy", "--upload", "d", stack, cwd=tmp_path)
         assert file_of(lab, f"{stack}_a", "/d/version").read_text() == version * 100_000
         assert file_of(lab, f"{stack}_a", "/d/crontab").stat().st_nlink == 1
+        assert file_of(lab, f"{stack}_a", "/d/small").samefile(file_of(lab, f"{stack}_b", "/d/small"))
         assert inode_of(f"{stack}_a") == inode_of(f"{stack}_b") != inode_of(f"{stack}_admin")
         return inode_of(f"{stack}_a")
 
     content = os.urandom(5_000_000)
-    write(tmp_path, {"d/f": content, "d/crontab": "* * * * * root true\n", "other/d/f": "copied"})
+    write(tmp_path, {"d/f": content, "d/crontab": "* * * * * root true\n", "d/small": "1",
+                     "other/d/f": "copied"})
     assert deploy("linked", "1") == deploy("linked", "2") != deploy("beside", "1")
     for task in lab.tasks("linked_b"):  # one runs, and one has ended
         container = task["Status"]["ContainerStatus"]["ContainerID"]
@@ -306,6 +308,27 @@ def test_a_node_stores_equal_files_of_the_read_only_mounts_of_a_stack_once(lab, 
     wait_content(lab, "linked_a", "/d/version", "1" * 100_000)
     assert file_of(lab, "linked_a", "/d/version").stat().st_mtime_ns > changed
     swarm(lab, "stack", "rm", "linked", "beside")
+
+
+def test_shared_files_cannot_be_mounted_writable(lab, tmp_path):
+    def refusal():
+        return swarm(lab, "run", "--rm", "--network=none", "-v", f"{volume}:/v", "busybox:1", "true", fails=True).stderr
+
+    write(tmp_path, {**compose(a=["./d:/d:ro"], b=["./d:/d:ro"]), "d/f": "shared"})
+    swarm(lab, "deploy", "guarded", cwd=tmp_path)
+    container = lab.wait_running("guarded_a", 1)[0]["Status"]["ContainerStatus"]["ContainerID"]
+    volume = lab.api("GET", f"/containers/{container}/json")["Mounts"][0]["Name"]
+    assert "mount it read-only" in refusal()
+    assert "Read-only" in swarm(lab, "run", "--rm", "--network=none", "--volumes-from", f"{container}:rw", "busybox:1",
+                                "touch", "/d/f", fails=True).stderr
+    assert swarm(lab, "run", "--name=reader", "--network=none", "-v", f"{volume}:/v:ro", "busybox:1",
+                 "cat", "/v/files/f").stdout == "shared"
+    swarm(lab, "service", "rm", "guarded_a")
+    wait_for("the removal", lambda: swarm(lab, "inspect", container, check=False).returncode != 0)
+    assert "mount it read-only" in refusal()
+    swarm(lab, "rm", "reader")
+    assert volume not in swarm(lab, "volume", "ls", "-q").stdout
+    swarm(lab, "stack", "rm", "guarded")
 
 
 def test_stacks_that_send_the_same_files_at_once_all_get_them(lab, tmp_path):

@@ -14,6 +14,7 @@
 #include "agent/api/container/inspect.h"
 #include "agent/api/create/priv.h"
 #include "agent/container/spec/spec.h"
+#include "agent/volume/project/project.h"
 #include "common/base/alloc.h"
 #include "common/json/member.h"
 #include "proto/pb.h"
@@ -138,9 +139,19 @@ static void visit_owner(void *arg, const struct container_view *b)
     pb_set_string(&m->volume_of, b->container_id);
 }
 
+static bool has_project_files(const struct agent_api *n, const Swarm__V1__Mount *m)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *path =
+        sw_asprintf("%s/containers/%s/volumes/%s/_data", n->state_dir, m->volume_of, m->source);
+
+    return project_has_records(path);
+}
+
 /* When docker compose recreates a container, it mounts the old one's anonymous volumes by the names
  * that inspect shows, and then removes the old container. */
-static void find_anonymous_owners(const struct agent_api *n, Swarm__V1__ContainerSpec *to)
+static int find_anonymous_owners(const struct agent_api *n, Swarm__V1__ContainerSpec *to,
+                                 struct sw_err *err)
 {
     for (size_t i = 0; i < to->n_mounts; i++) {
         Swarm__V1__Mount *m = to->mounts[i];
@@ -149,7 +160,13 @@ static void find_anonymous_owners(const struct agent_api *n, Swarm__V1__Containe
             strlen(m->source) == ANONYMOUS_NAME_CHARS &&
             strspn(m->source, "0123456789abcdef") == ANONYMOUS_NAME_CHARS)
             container_view_each(n, visit_owner, m);
+        if (m->volume_of[0] != '\0' && !m->read_only && has_project_files(n, m))
+            return sw_err_set(err, SW_E_INVALID,
+                              "volume %.12s has the files of a project, which several tasks share: "
+                              "mount it read-only",
+                              m->source);
     }
+    return 0;
 }
 
 int create_volumes_from(const struct agent_api *n, const json_t *host, Swarm__V1__ContainerSpec *to,
@@ -168,7 +185,7 @@ int create_volumes_from(const struct agent_api *n, const json_t *host, Swarm__V1
                                  "HostConfig.VolumesFrom must be an array of strings");
     }
     if (r == 0)
-        find_anonymous_owners(n, to);
+        r = find_anonymous_owners(n, to, err);
     if (r == 0)
         create_mounts_sort(to);
     return r;

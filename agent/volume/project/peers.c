@@ -1,13 +1,43 @@
 /* SPDX-License-Identifier: Apache-2.0
  * peers.c - share equal files between the read-only volumes of tasks. See rule 12 of the README. */
+#include <ctype.h>
 #include <fcntl.h>
+#include <string.h>
 
 #include "agent/volume/project/priv.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
 
-/* Smaller files may be configuration, and cron refuses a crontab that has more than one link. */
-constexpr uint64_t SHARED_BYTES_MIN = 64 << 10;
+/* Whether @line begins like a job of crontab(5): with a keyword, or with a minute, an hour and a day. */
+static bool is_cron_job(const char *line)
+{
+    static const char *const keywords[] = { "@reboot", "@yearly", "@annually", "@monthly",
+                                            "@weekly", "@daily",  "@midnight", "@hourly" };
+    int fields = 0;
+
+    line += strspn(line, " \t-");
+    for (size_t i = 0; *line == '@' && i < SW_ARRAY_LEN(keywords); i++) {
+        if (strncasecmp(line, keywords[i], strlen(keywords[i])) == 0)
+            return true;
+    }
+    for (size_t n; (n = strspn(line, "0123456789*,-/~")) > 0 && isblank((unsigned char)line[n]);
+         fields++)
+        line += n + strspn(line + n, " \t");
+    return fields >= 3;
+}
+
+/* Cron ignores a crontab that has more than one link, and a symbolic link can make any file one. */
+static bool may_be_crontab(const struct project_item *it)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *text = it->is_binary ? NULL : sw_strndup((const char *)it->data, (size_t)it->entry->size);
+
+    for (char *rest = text, *line; (line = strsep(&rest, "\n")) != NULL;) {
+        if (is_cron_job(line))
+            return true;
+    }
+    return false;
+}
 
 /* Return: its modification time in nanoseconds; -1 if the peer lacks it. */
 static int64_t open_in_peer(struct project_file *f, const char *peer, const char *path)
@@ -19,12 +49,13 @@ static int64_t open_in_peer(struct project_file *f, const char *peer, const char
     return f->st.st_mtim.tv_sec * SW_NS_PER_S + f->st.st_mtim.tv_nsec;
 }
 
-bool project_link_from_peer(const struct project_update *u, const Swarm__V1__ProjectEntry *e,
-                            int dir, const char *name)
+bool project_link_from_peer(const struct project_update *u, const struct project_item *it, int dir,
+                            const char *name)
 {
+    const Swarm__V1__ProjectEntry *e = it->entry;
     int64_t latest_ns = 0;
 
-    if (e->size < SHARED_BYTES_MIN)
+    if (u->peers.n == 0 || e->size == 0 || may_be_crontab(it))
         return false;
     for (size_t i = 0; i < u->n_own_peers; i++) {
         PROJECT_FILE(f);

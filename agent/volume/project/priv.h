@@ -123,10 +123,10 @@ char *project_permission_name(const char *path);
 
 /* ---- peers.c ---- */
 
-/** project_link_from_peer() - create @name in @dir as a hard link to the regular file @e of one of u->peers.
+/** project_link_from_peer() - create @name in @dir as a hard link to the regular file @it of one of u->peers.
  * Return: false if none is suitable, or the link fails. */
-bool project_link_from_peer(const struct project_update *u, const Swarm__V1__ProjectEntry *e,
-                            int dir, const char *name);
+bool project_link_from_peer(const struct project_update *u, const struct project_item *it, int dir,
+                            const char *name);
 
 /* ---- import.c ---- */
 

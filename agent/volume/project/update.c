@@ -291,7 +291,7 @@ static int stage_item(struct update *x, const struct project_item *it, const cha
     if (S_ISDIR(it->entry->mode))
         return mkdirat(x->staging, name, 0700) < 0 ? -errno : 0;
     /* A file that replaces another may get its owner and mode. */
-    if (it->missing && project_link_from_peer(x->u, it->entry, x->staging, name))
+    if (it->missing && project_link_from_peer(x->u, it, x->staging, name))
         return 0;
     fd = openat(x->staging, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     r = fd < 0 ? -errno : sw_write_all(fd, it->data, (size_t)it->entry->size);

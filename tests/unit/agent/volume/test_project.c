@@ -773,29 +773,36 @@ static nlink_t links_of(const char *path)
     return st.st_nlink;
 }
 
-static void only_large_files_with_equal_content_and_mode_are_shared_with_a_peer(void **state)
+static void only_files_with_equal_content_and_mode_are_shared_with_a_peer(void **state)
 {
-    SW_CLEANUP(sw_free_ptr) char *x = sw_asprintf("%065535d", 0);
-    SW_CLEANUP(sw_free_ptr) char *written = sw_asprintf("%s2", x);
-    SW_CLEANUP(sw_free_ptr)
-    char *first =
-        sw_asprintf("/ /same=%s1 /small=%s /changed=%s1 /written=%s1 /mode=%s1", x, x, x, x, x);
-    SW_CLEANUP(sw_free_ptr)
-    char *second =
-        sw_asprintf("/ /same=%s1 /small=%s /changed=%s2 /written=%s1 /mode*%s1", x, x, x, x, x);
-
     (void)state;
     t.read_only = true;
-    update(first);
-    put("v/files/written", written);
+    update("/ /same=1 /changed=1 /written=1 /mode=1");
+    put("v/files/written", "2");
     assert_int_equal(rename("v", t.peer = "peer"), 0);
     new_volume();
-    update(second);
+    update("/ /same=1 /changed=2 /written=1 /mode*1");
     assert_int_equal(links_of("v/files/same"), 2);
-    assert_int_equal(links_of("v/files/small"), 1);
     assert_int_equal(links_of("v/files/changed"), 1);
     assert_int_equal(links_of("v/files/written"), 1);
     assert_int_equal(links_of("v/files/mode"), 1);
+}
+
+static void crontab_is_not_shared(void **state)
+{
+    const char *files =
+        "/ /times=A=b\n\t*/5\t1-3,7\t*\tjan\tmon\troot\ttrue\n /keyword=#\n@daily\ttrue"
+        " /code=/**\n\t*\t@daily\n\t*/\n@media\n1\t2\tx";
+
+    (void)state;
+    t.read_only = true;
+    update(files);
+    assert_int_equal(rename("v", t.peer = "peer"), 0);
+    new_volume();
+    update(files);
+    assert_int_equal(links_of("v/files/times"), 1);
+    assert_int_equal(links_of("v/files/keyword"), 1);
+    assert_int_equal(links_of("v/files/code"), 2);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -821,7 +828,8 @@ int main(void)
         TEST(imported_directory_is_moved_to_the_root_despite_interruptions),
         TEST(imported_file_stays_if_the_project_does_not_send_it),
         TEST(link_that_replaces_a_subpath_is_not_mounted),
-        TEST(only_large_files_with_equal_content_and_mode_are_shared_with_a_peer),
+        TEST(only_files_with_equal_content_and_mode_are_shared_with_a_peer),
+        TEST(crontab_is_not_shared),
         TEST(invalid_archives_change_nothing),
         TEST(listing_is_checked_but_never_installed),
         TEST(link_of_a_task_is_not_followed_at_any_step),
