@@ -104,6 +104,16 @@ static bool is_for_one_replica(const Swarm__V1__Volume *record, const Swarm__V1_
     return to->slot != from->slot;
 }
 
+/* True if other replicas of @s need all the room on the node of @to, even if they were scaled away. One of them, or
+ * the one that joins them, would then have to start empty elsewhere. */
+static bool is_full(const struct view_service *s, const Swarm__V1__VolumeCopy *to)
+{
+    const Swarm__V1__VolumeUser *user = volume_users_find(to->users, to->n_users, s->o->name);
+    const uint64_t most = volume_policy_replicas_per_node(s->s->spec);
+
+    return most != 0 && user != NULL && user->n_slots >= most;
+}
+
 static int switch_users(struct use *u, const Swarm__V1__Volume *record, Swarm__V1__VolumeCopy *from,
                         Swarm__V1__VolumeCopy *to, struct sw_err *err)
 {
@@ -116,6 +126,11 @@ static int switch_users(struct use *u, const Swarm__V1__Volume *record, Swarm__V
             return sw_err_set(err, SW_E_PRECONDITION,
                               "the constraints of service %s exclude %s: change them first",
                               s->s->spec->annotations->name, to->hostname);
+        if (is_full(s, to))
+            return sw_err_set(err, SW_E_PRECONDITION,
+                              "%s has the data of another replica of service %s, and no room for "
+                              "this one: name another node",
+                              to->hostname, s->s->spec->annotations->name);
         if (to->has_data || from->has_data)
             sw_strs_take(&u->notes,
                          sw_asprintf("service %s now uses %s%s %s on %s instead of the copy on %s",
@@ -265,12 +280,17 @@ static int find_replaced(const struct use *u, const Swarm__V1__Volume *record,
                       record->name, count[ANY]);
 }
 
-/* Return: the first task with the volume that waits although its slot has no home to join, or NULL. */
+/* Return: the first task with the volume that waits although its slot has no home to join; NULL if there is none, or
+ * if @target holds the home of another replica, whose choice it therefore is. */
 static const struct view_task *find_homeless(const struct view *v, const Swarm__V1__Volume *record,
                                              const Swarm__V1__VolumeCopy *target)
 {
     const struct view_task *found = NULL;
 
+    for (size_t i = 0; volume_copy_holds(target) && i < record->n_copies; i++) {
+        if (record->copies[i]->n_users > 0 && has_left(record->copies[i], target))
+            return NULL;
+    }
     sw_list_each(l, view_list(v, VIEW_TASK))
     {
         const struct view_task *t = view_as_task(sw_list_entry(l, struct view_object, link));

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * Which tasks share a home, and when a home ties them to its machine. */
 #include "manager/service/exclusive/labels.h"
+#include "manager/volume/edit.h"
 #include "tests/unit/manager/volume/machines.h"
 
 static Swarm__V1__Service *forced(uint64_t key)
@@ -682,12 +683,18 @@ replica_with_a_limited_wait_takes_over_the_home_of_one_that_was_scaled_away(void
 static void replica_leaves_the_only_room_of_a_shared_home_to_its_owner(void **state)
 {
     const uint64_t db = deploy(one_per_node(service("db", 2, NAMED)));
+    Swarm__V1__Volume *record;
+    struct txn *x;
 
     (void)state;
     task_writes(db, 1, "one");
     task_writes(db, 2, "two");
     set_replicas(db, 0);
-    assert_int_equal(use_copy(1, "data", "n0", false), 0);
+    x = model_begin(&m);
+    record = txn_edit(x, view_object(m.view, volume_record(m.view, "data")->meta->key));
+    volume_edit_bind_all(record->copies[0], record->copies[1]);
+    volume_edit_set_outdated(record->copies[0], true);
+    model_commit(&m, x);
     set_replicas(db, 2);
     assert_runs(db, 2, 1, "two");
     assert_runs(db, 1, 2, "");

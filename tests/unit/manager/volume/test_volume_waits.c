@@ -457,6 +457,39 @@ static void use_with_from_changes_only_that_replica(void **state)
     assert_runs(db, 2, 2, "import");
 }
 
+static void use_refuses_a_node_that_another_replica_fills(void **state)
+{
+    const uint64_t db = deploy(one_per_node(service("db", 2, NAMED)));
+
+    (void)state;
+    task_writes(db, 1, "one");
+    task_writes(db, 2, "two");
+    elapse(6);
+    assert_int_equal(use_copy(1, "data", "n0", false), SW_E_PRECONDITION);
+    set_replicas(db, 1);
+    assert_int_equal(use_copy(1, "data", "n0", false), SW_E_PRECONDITION);
+    assert_runs(db, 1, 0, "one");
+}
+
+static void copy_that_holds_one_replica_is_not_given_to_a_new_one(void **state)
+{
+    const uint64_t db = deploy(one_per_node(service("db", 1, NAMED)));
+
+    (void)state;
+    task_writes(db, 1, "old");
+    elapse(6);
+    back_up_state();
+    create_volume(1, "data", "new");
+    assert_int_equal(use_copy(1, "data", NULL, false), 0);
+    restore_state();
+    set_availability(2, AVAILABILITY(DRAIN));
+    for (int i = 0; i < 3; i++)
+        switch_on(i);
+    set_replicas(db, 2);
+    assert_int_equal(use_copy(1, "data", NULL, false), 0);
+    assert_runs(db, 1, 1, "new");
+}
+
 /* The record is that of a backup from the time when only one node was active. */
 static void choose_copies_of_replicas_that_share_a_home(int first)
 {
@@ -654,6 +687,8 @@ int main(void)
         M(use_stops_the_former_task_before_the_next_starts_and_can_be_undone),
         M(use_needs_all_volumes_of_the_task_and_switches_them),
         M(use_with_from_changes_only_that_replica),
+        M(use_refuses_a_node_that_another_replica_fills),
+        M(copy_that_holds_one_replica_is_not_given_to_a_new_one),
         M(copy_of_the_first_replica_in_a_shared_home_is_chosen_only_for_it),
         M(copy_of_the_second_replica_in_a_shared_home_is_chosen_only_for_it),
         M(use_is_refused_if_it_cannot_start_empty_as_asked_and_during_a_move),
