@@ -227,13 +227,27 @@ static bool may_follow_more(const Swarm__V1__Service *was, const Swarm__V1__Serv
            !pb_equal(was->spec->annotations, is->spec->annotations);
 }
 
+/* After a rollback, tasks that already run may show which of the recorded paths the image lacks. */
+static bool changes_image(const struct view *v, const Swarm__V1__Service *was,
+                          const Swarm__V1__Service *is)
+{
+    SW_CLEANUP(sw_free_ptr) char *paths = NULL;
+
+    if (v == NULL || was == NULL || is == NULL || was->spec->task->container == NULL ||
+        is->spec->task->container == NULL ||
+        strcmp(was->spec->task->container->image, is->spec->task->container->image) == 0)
+        return false;
+    paths = local_volume_paths_name(is->spec->annotations->name);
+    return volume_record(v, paths) != NULL;
+}
+
 static void note_service(struct volume_tracker *t, const struct view_change *c)
 {
     const Swarm__V1__Service *was = c->before;
     const Swarm__V1__Service *is = c->after;
 
     t->wants_sweep |= changes_interest(t->batch.view, was, is);
-    if (may_follow_more(was, is))
+    if (may_follow_more(was, is) || changes_image(t->batch.view, was, is))
         keys_push(&t->todo.tasks, c->key);
 }
 

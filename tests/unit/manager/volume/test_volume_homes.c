@@ -802,6 +802,19 @@ static void volume_that_the_image_lacks_ties_only_the_images_that_have_it(void *
     assert_runs(db, 1, 0, "rows");
 }
 
+static void earlier_task_shows_after_a_rollback_that_the_image_lacks_the_volume(void **state)
+{
+    const uint64_t db = deploy_db(IMAGE, NULL);
+
+    (void)state;
+    set_image(db, "stateless:1");
+    set_image(db, "stateless:2");
+    for (int i = 0; i < 3; i++)
+        machines[i].delays_starts = true;
+    set_image(db, "stateless:1");
+    assert_string_equal(volume_record(m.view, "@db")->image, "stateless:1");
+}
+
 static void slot_volume_that_is_listed_only_between_two_steps_delays_no_task(void **state)
 {
     char name[] = "old", target[] = "/data";
@@ -961,6 +974,7 @@ int main(void)
         M(task_is_not_stopped_on_a_node_whose_volume_has_driver_options),
         M(spread_readers_that_started_before_the_writer_can_be_updated),
         M(volume_that_the_image_lacks_ties_only_the_images_that_have_it),
+        M(earlier_task_shows_after_a_rollback_that_the_image_lacks_the_volume),
         M(slot_volume_that_is_listed_only_between_two_steps_delays_no_task),
         M(group_runs_on_one_machine_before_the_service_that_connects_it_exists),
         M(services_that_are_pinned_to_different_nodes_have_a_folder_each),
