@@ -3,6 +3,8 @@
  * manager/volume. The rules are those of tests/sim/homes/model.py. */
 #include "tests/sim/system/volume/check.h"
 
+#include "manager/view/predicates.h"
+
 #define REQUIRE(condition, text, v)                                                                \
     ((condition) ? (void)0 : sim_fail(text " (volume %s)", (v)->name))
 
@@ -59,6 +61,11 @@ void volume_check_assignment(struct mount *m)
         v->left |= m->write;
         v->given_up |= m->write;
     }
+    /* Rule 2: with a limited wait, a replica may take over the home of one that was scaled away. */
+    for (uint64_t slot = mode_replicas(data_service_object(m->service)->s->spec) + 1;
+         v->app->is_limited && m->service->spreads && slot <= REPLICAS_MAX; slot++)
+        v->taken_over |= slot != m->slot ? v->of_slot[slot] & history_on_machine(v, m->node) : 0;
+    v->left |= v->taken_over;
 }
 
 void volume_check_start(const struct mount *m, write_set found)
@@ -75,7 +82,8 @@ void volume_check_at_rest(const struct mount *m, write_set found)
     const struct data_volume *v = m->volume;
     const write_set lacking = history_needed(m) & ~found & ~v->given_up;
     /* With a limited wait, a restored state may make any copy the home of another replica. */
-    const write_set taken_over = m->service->spreads && v->app->is_limited ? v->before_restore : 0;
+    const write_set taken_over =
+        m->service->spreads && v->app->is_limited ? v->before_restore | v->taken_over : 0;
 
     REQUIRE((lacking & ~v->left) == 0, "V2: a task runs without data, and nobody has decided", v);
     REQUIRE((lacking & ~taken_over) == 0 || m->service->read_only ||

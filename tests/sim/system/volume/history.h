@@ -34,6 +34,7 @@ struct data_volume {
         shown; /* likewise, but also before a restore, or only by the last status of their task */
     write_set overlooked;    /* the leader was free to go on without their machine */
     write_set left;          /* tasks may do without them, but they must be kept and reported */
+    write_set taken_over;    /* likewise, but another replica has them, so nothing is reported */
     write_set given_up;      /* a user has chosen other data */
     uint64_t chosen_index;   /* of the committed state after the last choice */
     uint64_t reported_index; /* of the last entry that has added to @reported */
