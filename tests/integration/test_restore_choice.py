@@ -177,3 +177,16 @@ def test_sparse_file_and_hard_link_are_restored_under_a_running_service(lab):
     restored = (root / "pair/b").stat()
     assert (restored.st_nlink, restored.st_size) == (2, (1 << 24) + 3) and restored.st_blocks < 1000
     wait_content(lab, "site", "/data/value", "newer")
+
+
+def test_a_path_in_the_volume_of_a_project_may_be_relative_to_its_mount(lab):
+    root = snapshots.make_volume(lab, 1, "shop.data", Labels={"swarm.project.path": "./data"})
+    wait_for("the node's report", lambda: reported(lab, 1, "shop.data").get("CopyID"))
+    (root / "files").mkdir()
+    (root / "files/plan").write_text("saved")
+    snapshots.create(lab)
+    for path in "plan", "files/plan":
+        (root / "files/plan").write_text("newer")
+        assert set(files(lab, "shop.data", path)) == {"files/plan"}
+        restore_path(lab, "shop.data", path)
+        assert (root / "files/plan").read_text() == "saved"

@@ -12,6 +12,7 @@
 #include "common/base/text.h"
 #include "common/base/time.h"
 #include "common/json/member.h"
+#include "common/rules/service/project_files.h"
 
 #define PATHS_MAX_BYTES ((size_t)512 << 10) /* the list must fit in one RPC message */
 
@@ -158,16 +159,32 @@ static void add_warnings(Swarm__V1__BackupFiles *list, size_t n, char *const *te
     }
 }
 
+char *list_files_resolve(const Swarm__V1__ManifestEntry *entry, const char *path)
+{
+    static const char *const top[] = { "", SW_PROJECT_ROOT, SW_PROJECT_RECORDS, "kept" };
+    SW_CLEANUP(sw_free_ptr) char *first = sw_strndup(path, strcspn(path, "/"));
+    bool is_in_mount = false;
+
+    for (size_t i = 0; entry != NULL && i < entry->n_labels; i++)
+        is_in_mount |= strcmp(entry->labels[i]->key, SW_LABEL_PROJECT_PATH) == 0;
+    for (size_t i = 0; i < SW_ARRAY_LEN(top); i++)
+        is_in_mount &= strcmp(first, top[i]) != 0;
+    return sw_asprintf("%s%s", is_in_mount ? SW_PROJECT_ROOT "/" : "", path);
+}
+
 int list_files(struct operation *op, json_t **result, struct sw_err *err)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__Manifest *m = NULL;
+    SW_CLEANUP(sw_free_ptr) char *given = NULL;
     SW_CLEANUP(sw_free_ptr) char *path = NULL;
     const Swarm__V1__ManifestEntry *entry = NULL;
     SW_CLEANUP(pb_free_ptr) Swarm__V1__BackupFiles *list = NULL;
 
-    if (backup_path_clean(op->request->file, &path, err) < 0 || choose_manifest(op, &m, err) < 0 ||
-        find_entry(m, op->request->volume, &entry, err) < 0 ||
-        (manifest_has_files(entry)
+    if (backup_path_clean(op->request->file, &given, err) < 0 || choose_manifest(op, &m, err) < 0 ||
+        find_entry(m, op->request->volume, &entry, err) < 0)
+        return err->code;
+    path = list_files_resolve(entry, given);
+    if ((manifest_has_files(entry)
              ? list_directory(op, entry, path, &list, err)
              : list_files_of_tar(op, entry, path, op->request->recursive, &list, err)) < 0)
         return err->code;

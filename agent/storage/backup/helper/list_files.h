@@ -14,4 +14,8 @@ operation_fn list_files;
 int list_files_of_tar(struct operation *op, const Swarm__V1__ManifestEntry *entry, const char *path,
                       bool recursive, Swarm__V1__BackupFiles **out, struct sw_err *err);
 
+/** list_files_resolve() - the clean @path relative to the volume of @entry, which may be NULL. In the volume of a
+ * project, a path that begins with none of its top-level entries is relative to the mount. Release with sw_free(). */
+char *list_files_resolve(const Swarm__V1__ManifestEntry *entry, const char *path);
+
 #endif

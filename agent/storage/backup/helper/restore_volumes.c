@@ -73,7 +73,8 @@ static int stage_all(struct operation *op, const char *node, const char *id,
         const bool empty = op->request->volumes[i]->empty;
         Swarm__V1__RestoreCommitVolume *v = restore_commit_add(commit, name, item);
         SW_CLEANUP(sw_free_ptr) char *escaped = engine_escape(name);
-        SW_CLEANUP(sw_free_ptr) char *file = engine_escape(op->request->file);
+        SW_CLEANUP(sw_free_ptr) char *resolved = list_files_resolve(item, op->request->file);
+        SW_CLEANUP(sw_free_ptr) char *file = engine_escape(resolved);
         SW_CLEANUP(sw_free_ptr)
         char *path = sw_asprintf("/nodes/%s/volumes/%s/stage?restore=%s%s%s", node, escaped, id,
                                  *file != '\0' ? "&path=" : "", file);
@@ -85,7 +86,7 @@ static int stage_all(struct operation *op, const char *node, const char *id,
             return err->code;
         v->has_selection = true;
         v->empty = empty;
-        pb_set_string(&v->path, op->request->file);
+        pb_set_string(&v->path, resolved);
     }
     (void)codec_write_into(&restore_commit_codec, commit, body);
     return operation_tick(op, err);
