@@ -213,8 +213,8 @@ static int extend(struct unit *u, struct yn *root, const char *name, unsigned de
 
 static int merge_unit(struct unit *u, struct yn *files, struct yn **out, struct sw_err *err);
 
-/* Copies a section of an included unit. A duplicate is allowed if both definitions are equal: a
- * file may be included twice, and two files may declare the same network. */
+/* Copies a section of an included unit. A file may be included twice, but two different services with one name
+ * are a mistake. Other definitions are merged, and the one that was there first takes precedence. */
 static int import(struct yn *root, const struct yn *from, const char *section, struct sw_err *err)
 {
     const struct schema entry = schema_item(schema_member(&schema_root, section, COMPOSE_FILE));
@@ -227,11 +227,14 @@ static int import(struct yn *root, const struct yn *from, const char *section, s
         const struct yn *existing = yn_get(yn_get(root, section), item->key);
         json_auto_t *a = existing != NULL ? model_of(existing, &entry) : NULL;
         json_auto_t *b = existing != NULL ? model_of(item->value, &entry) : NULL;
+        SW_CLEANUP(yn_free_ptr) struct yn *value = yn_copy(item->value);
 
-        if (existing != NULL && !json_equal(a, b))
+        if (existing != NULL && !json_equal(a, b) && strcmp(section, "services") == 0)
             return yn_fail(existing, err, "conflicts with the definition at %s:%u",
                            item->value->file, item->value->line);
-        yn_set(yn_get(root, section), item->key, yn_copy(item->value));
+        if (existing != NULL && !json_equal(a, b))
+            merge(&value, existing, &entry, COMPOSE_FILE);
+        yn_set(yn_get(root, section), item->key, sw_steal(value));
     }
     return 0;
 }

@@ -111,7 +111,7 @@ static const struct schema build[] = {
     FILE_REFERENCES("secrets", NO),
     SIZE("shm_size", NO),
     STRING("tags", NO, LIST),
-    UNSUPPORTED("ulimits", "build steps run with the daemon's limits"),
+    MAP("ulimits", NO, ulimit, NAMED, .flags = SCHEMA_REPLACE, .short_key = "single"),
     STRING("platforms", NO, LIST),
     BOOL("privileged", NO),
     END,
@@ -368,7 +368,8 @@ const struct schema schema_service[] = {
         .stack.merge_key = "published"),
     BOOL("privileged", YES),
     STRING("pull_policy", IGNORED | UNORDERED,
-           .choices = "always, never, missing, if_not_present, build"),
+           .choices =
+               "always, never, missing, if_not_present, build, daily, weekly, every_DURATION"),
     BOOL("read_only", YES),
     STRING("restart", IGNORED),
     STRING("runtime", DROPPED),

@@ -2,6 +2,7 @@
 #include "cli/schema/normalize.h"
 
 #include <math.h>
+#include <stdckdint.h>
 #include <string.h>
 
 #include "cli/base/text.h"
@@ -31,12 +32,36 @@ static int set_string(struct yn *n, char *text)
     return 0;
 }
 
+/* Compose also has weeks and days, which come first. */
+static bool parse_duration(const char *text, enum file_format format, int64_t *ns)
+{
+    const char *at = text;
+    int64_t total = 0, term = 0;
+
+    for (const char *unit = "wd"; format == COMPOSE_FILE && *unit != '\0'; unit++) {
+        const size_t n = strspn(at, "0123456789.");
+        SW_CLEANUP(sw_free_ptr) char *hours = cli_printf("%.*sh", (int)n, at);
+
+        if (at[n] != *unit)
+            continue;
+        if (!sw_duration_parse(hours, &term) || ckd_mul(&term, term, *unit == 'w' ? 7 * 24 : 24) ||
+            ckd_add(&total, total, term))
+            return false;
+        at += n + 1;
+    }
+    return sw_duration_parse(at > text && *at == '\0' ? "0" : at, &term) &&
+           !ckd_add(ns, total, term);
+}
+
 /* Docker Compose converts the parsed value back to a string, so 1.50 becomes "1.5". Stack files
  * keep the text as it was written. */
 static int normalize_string(const struct normalizer *x, struct yn *n, const char *choices)
 {
     SW_CLEANUP(sw_free_ptr) char *all = cli_printf(", %s,", choices != NULL ? choices : "");
-    SW_CLEANUP(sw_free_ptr) char *one = cli_printf(", %s,", n->text);
+    int64_t ns;
+    const bool is_period = text_prefix(n->text, "every_") &&
+                           parse_duration(n->text + strlen("every_"), x->format, &ns);
+    SW_CLEANUP(sw_free_ptr) char *one = cli_printf(", %s,", is_period ? "every_DURATION" : n->text);
 
     if (x->format == STACK_FILE)
         return set_string(n, cli_strdup(n->text));
@@ -97,7 +122,7 @@ static int normalize_scalar(const struct normalizer *x, struct yn *n, const stru
             return yn_fail(n, x->err, "%s", why.msg);
         return set_string(n, cli_printf("%lld", (long long)number));
     case SCHEMA_DURATION:
-        if (!sw_duration_parse(n->text, &number))
+        if (!parse_duration(n->text, x->format, &number))
             return yn_fail(n, x->err, "\"%s\" is not a duration such as 1m30s", n->text);
         sw_duration_format(number, duration);
         return set_string(n, cli_strdup(duration));

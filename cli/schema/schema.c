@@ -44,3 +44,9 @@ bool schema_is_name(const char *s)
 {
     return *s != '\0' && s[strspn(s, NAME_CHARACTERS)] == '\0';
 }
+
+bool schema_always_pulls(const char *policy)
+{
+    return strcmp(policy, "always") == 0 || strcmp(policy, "daily") == 0 ||
+           strcmp(policy, "weekly") == 0 || strncmp(policy, "every_", strlen("every_")) == 0;
+}

@@ -105,6 +105,9 @@ struct schema schema_item(const struct schema *s);
 /** schema_child() - the row of an item or a member of @s. @key: NULL for an item of a list.
  * A key that the schema does not describe, such as "x-foo", gets a row without any rules. */
 struct schema schema_child(const struct schema *s, const char *key, enum file_format format);
+/** schema_always_pulls() - whether a deploy with this pull_policy asks the registry. The time of the last pull is
+ * not known, so that includes the periodic ones. */
+bool schema_always_pulls(const char *policy);
 /** schema_is_name() - whether @s is not empty and has only letters, digits, '.', '_' and '-'. */
 bool schema_is_name(const char *s);
 

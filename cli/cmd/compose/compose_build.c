@@ -87,6 +87,21 @@ static void add_given(struct composing *x, struct strv *words)
         strv_take(words, cli_printf("--progress=%s", progress));
 }
 
+static void append_ulimits(struct strv *words, json_t *ulimits)
+{
+    const char *name;
+    json_t *limit;
+
+    json_object_foreach(ulimits, name, limit)
+    {
+        const bool is_single = json_is_integer(limit);
+
+        strv_take(words, cli_printf("--ulimit=%s=%lld:%lld", name,
+                                    json_integer_value(is_single ? limit : js_get(limit, "soft")),
+                                    json_integer_value(is_single ? limit : js_get(limit, "hard"))));
+    }
+}
+
 void compose_build_options(const json_t *service, const char *name, struct strv *words)
 {
     const char *context = js_str(service, "build.context");
@@ -104,6 +119,7 @@ void compose_build_options(const json_t *service, const char *name, struct strv 
                 name);
     for (size_t i = 0; i < SW_ARRAY_LEN(option_of_key); i++)
         compose_append_option(words, option_of_key[i][1], js_get(service, option_of_key[i][0]));
+    append_ulimits(words, js_get(service, "build.ulimits"));
     if (*file != '\0')
         strv_take(words, cli_printf("--file=%s", path));
 }

@@ -7,6 +7,7 @@
 #include "cli/cmd/compose/compose.h"
 #include "cli/cmd/image/image.h"
 #include "cli/render/escape.h"
+#include "cli/schema/schema.h"
 
 char *compose_image_name(const struct composing *x, const char *service)
 {
@@ -67,7 +68,7 @@ static int ensure_image(struct composing *x, const char *name, struct sw_err *er
         return r;
     if (builds && (args_bool(x->args, "build") || strcmp(policy, "build") == 0))
         return compose_build_one(x, name, err);
-    if (r == 0 && strcmp(policy, "always") != 0)
+    if (r == 0 && !schema_always_pulls(policy))
         return 0;
     if (js_get(service, "image") != NULL && strcmp(policy, "never") != 0) {
         if (pull(x, service, js_str(service, "image"), err) == 0)
@@ -94,7 +95,7 @@ static int ensure_mounted_images(struct composing *x, const json_t *service, str
         if (strcmp(js_str(mount, "type"), "image") != 0 || strcmp(policy, "never") == 0)
             continue;
         r = inspect_path(x->cli, "/images/", name, "/json", &raw, err);
-        if (r == SW_E_NOT_FOUND || (r == 0 && strcmp(policy, "always") == 0))
+        if (r == SW_E_NOT_FOUND || (r == 0 && schema_always_pulls(policy)))
             r = pull(x, service, name, err);
         if (r < 0)
             return r;

@@ -91,8 +91,10 @@ static bool add_first(struct strv *files, const char *dir, const char *middle)
     };
 
     for (size_t i = 0; i < SW_ARRAY_LEN(names); i++) {
+        /* Compose prefers ".yml" for an override file. */
+        const char *suffix = *middle == '\0' ? names[i][1] : i % 2 == 0 ? "yml" : "yaml";
         SW_CLEANUP(sw_free_ptr)
-        char *path = cli_printf("%s/%s%s.%s", dir, names[i][0], middle, names[i][1]);
+        char *path = cli_printf("%s/%s%s.%s", dir, names[i][0], middle, suffix);
 
         if (access(path, F_OK) == 0) {
             strv_add(files, path);

@@ -184,7 +184,7 @@ static void each_format_refuses_what_only_the_other_allows(void **state)
         { "cgroupns_mode: host", "services.w.cgroupns_mode: additional property", NULL },
         { "credential_spec: {file: f}", "services.w.credential_spec: credential_spec is not",
           NULL },
-        { "pull_policy: daily", "services.w.pull_policy: \"daily\" is not supported", NULL },
+        { "pull_policy: hourly", "services.w.pull_policy: \"hourly\" is not supported", NULL },
         { "healthcheck: {test: [a]}", "services.w.healthcheck.test: must start with CMD", NULL },
         { "build: {unknown: 1}", "services.w.build.unknown: additional property", NULL },
         { "labels: [=x]", "services.w.labels.0: must be a string", NULL },
