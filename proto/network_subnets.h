@@ -6,6 +6,8 @@
 #ifndef SWARM_PROTO_NETWORK_SUBNETS_H
 #define SWARM_PROTO_NETWORK_SUBNETS_H
 
+#include <string.h>
+
 #include "common/base/subnets.h"
 #include "swarm/v1/network.pb-c.h"
 
@@ -34,6 +36,18 @@ static inline struct sw_subnets table_subnets(const Swarm__V1__NetworkTable *t)
     for (size_t i = 0; i < t->n_more_subnets; i++)
         sw_subnets_add(&s, t->more_subnets[i]->addr, t->more_subnets[i]->len);
     return s;
+}
+
+/** service_vip6() - the static IPv6 address of @m; empty if it has none. */
+static inline struct sw_ip service_vip6(const Swarm__V1__NetworkService *m)
+{
+    struct sw_ip ip = { 0 };
+
+    if (m->vip != 0 && m->vip6.len == sizeof(ip.b)) {
+        ip.len = sizeof(ip.b);
+        memcpy(ip.b, m->vip6.data, sizeof(ip.b));
+    }
+    return ip;
 }
 
 #endif

@@ -159,7 +159,10 @@ int expand_volumes(const struct normalizer *x, struct yn **n)
             strcmp(yn_text(yn_get(options, "o")), "bind") != 0 || !yn_is(device, YN_STRING))
             continue;
         path = normalize_source(device->text, x->dir, x->world);
+        const bool was_relative = *device->text != '/' && *device->text != '~';
+
         yn_replace(yn_slot(options, "device"), yn_string(path, device));
+        yn_get(options, "device")->was_relative = was_relative;
     }
     return expand_external(x, n);
 }

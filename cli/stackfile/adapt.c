@@ -140,17 +140,18 @@ static void adapt_restart_condition(struct yn *policy)
 static void adapt_restart(const struct adapter *a, const char *name, struct yn *service)
 {
     const struct yn *restart = yn_get(service, "restart");
-    bool never = strcmp(yn_text(restart), "no") == 0;
+    const bool is_step = must_complete(a, name);
+    const bool retries = text_prefix(yn_text(restart), "on-failure");
     const char *mode = yn_text(yn_at(service, "deploy.mode"));
 
-    if (restart == NULL || yn_at(service, "deploy.restart_policy") != NULL)
+    if (is_step)
+        yn_set(service, ADAPT_STEP, yn_bool(true, service));
+    if (yn_at(service, "deploy.restart_policy") != NULL ||
+        !(is_step || retries || strcmp(yn_text(restart), "no") == 0))
         return;
-    if (!never && !text_prefix(yn_text(restart), "on-failure")) {
-        if (must_complete(a, name)) /* "always" from a shared anchor would prevent that */
-            yn_del(service, "restart");
-        return;
-    }
-    if (never)
+    /* For a step, this also replaces "always" from a shared anchor, with which it would never complete. */
+    restart = restart != NULL ? restart : service;
+    if (!retries)
         set_default_text(service, "deploy.restart_policy.condition", "none", restart);
     /* A task that exits early pauses an update or rollback even with status 0. With one replica, there is
      * no other task that the pause would protect. */

@@ -6,6 +6,10 @@
 
 #include "cli/stackfile/compose.h"
 
+/* Keys that adapt_project() adds to a service, for the conversion. No file can have them. */
+#define ADAPT_STEP ":step" /* others wait for it to complete */
+#define ADAPT_VIPS ":vips" /* the list of its static addresses */
+
 /**
  * adapt_project() - prepare a project for compose_convert()
  * @c:   its root is the result of project_load_tree(), and is changed in place, also on failure
@@ -22,7 +26,7 @@ int adapt_project(struct compose *c, const char *dir, const struct compose_world
 /** adapt_service_key() - the key that adapt_project() gives the service @key. Release with sw_free(). */
 char *adapt_service_key(const char *stack, const char *key);
 
-/** adapt_relative_mounts() - the bind mounts of @c whose source was written as a relative path, or is
+/** adapt_relative_mounts() - the mounts of @c whose source or device was written as a relative path, or is
  * inside the absolute @dir. Returned: {"<full service name>": {"<target>": "file:line"}}. */
 json_t *adapt_relative_mounts(const struct compose *c, const char *stack, const char *dir);
 

@@ -136,6 +136,17 @@ static bool is_relative(const struct yn *source, const char *dir)
            (len > 1 && text_prefix(path, dir) && (path[len] == '/' || path[len] == '\0'));
 }
 
+/* A declared volume can stand for a directory too. */
+static bool is_bound_to_project(const struct compose *c, const struct yn *mount, const char *dir)
+{
+    const struct yn *options =
+        yn_get(yn_get(yn_get(c->root, "volumes"), yn_text(yn_get(mount, "source"))), "driver_opts");
+    const struct yn *device = yn_get(options, "device");
+
+    return has_type(mount, "volume") && strstr(yn_text(yn_get(options, "o")), "bind") != NULL &&
+           (*yn_text(device) == '.' || is_relative(device, dir));
+}
+
 json_t *adapt_relative_mounts(const struct compose *c, const char *stack, const char *dir)
 {
     const struct yn *services = yn_get(c->root, "services");
@@ -149,7 +160,8 @@ json_t *adapt_relative_mounts(const struct compose *c, const char *stack, const 
             const struct yn *mount = mounts->items[k].value;
             SW_CLEANUP(sw_free_ptr) char *place = cli_printf("%s:%u", mount->file, mount->line);
 
-            if (has_type(mount, "bind") && is_relative(yn_get(mount, "source"), dir))
+            if ((has_type(mount, "bind") && is_relative(yn_get(mount, "source"), dir)) ||
+                is_bound_to_project(c, mount, dir))
                 js_put(js_obj(all, name), yn_text(yn_get(mount, "target")), place);
         }
     }

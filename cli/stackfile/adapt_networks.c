@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
  * adapt_networks.c - the networks, DNS names and ports of a project. Bridge networks become overlays. */
-#include <ctype.h>
 #include <string.h>
 
 #include "cli/base/text.h"
@@ -57,7 +56,11 @@ static int adapt_mode(const struct adapter *a, struct yn *service)
         return 0;
     if (strchr(name, ':') != NULL)
         return yn_fail(mode, a->err,
-                       "not supported in a cluster: tasks cannot share a network namespace");
+                       "not supported in a cluster: tasks cannot share a network namespace\n"
+                       "  Remove the key, and connect to the other service by its name in place of "
+                       "localhost.\n"
+                       "  If all traffic must pass the other service, as with a VPN, run both "
+                       "programs in one image.");
     if (strcmp(name, "bridge") == 0 || strcmp(name, "default") == 0) {
         yn_set(yn_get(service, "networks"), "default", yn_new(YN_MAP, mode));
         return 0;
@@ -72,59 +75,73 @@ static int adapt_mode(const struct adapter *a, struct yn *service)
     return 0;
 }
 
-/* Return: another value at or below @n that contains @address, or NULL. */
-static const struct yn *find_address(const struct yn *n, const struct yn *address)
+static bool is_in_subnet(const struct yn *network, struct sw_ip ip)
 {
-    const char *text = yn_text(n);
-    const char *wanted = yn_text(address);
-    const struct yn *found = NULL;
+    const struct yn *pools = yn_at(network, "ipam.config");
 
-    for (const char *p = text; n != address && (p = strstr(p, wanted)) != NULL; p++) {
-        if ((p == text || !isxdigit((unsigned char)p[-1])) &&
-            !isxdigit((unsigned char)p[strlen(wanted)]))
-            return n;
+    for (size_t i = 0; i < yn_count(pools); i++) {
+        const struct yn *pool = pools->items[i].value;
+        struct sw_prefix subnet;
+        struct sw_ip gateway;
+
+        if (!sw_prefix_parse(yn_text(yn_get(pool, "subnet")), &subnet) ||
+            !sw_prefix_has(subnet, ip))
+            continue;
+        if (!sw_ip_parse(yn_text(yn_get(pool, "gateway")), &gateway)) {
+            gateway = subnet.ip;
+            gateway.b[gateway.len - 1] |= 1;
+        }
+        return !sw_ip_equal(ip, gateway) && !sw_ip_equal(ip, subnet.ip);
     }
-    for (size_t i = 0; found == NULL && i < n->n; i++)
-        found = find_address(n->items[i].value, address);
-    return found;
+    return false;
 }
 
-static int adapt_address(const struct adapter *a, const char *service, struct yn *network,
-                         const struct yn *address)
+/* The address becomes the service's VIP. @taken: the addresses so far -> their places. */
+static int adapt_address(const struct adapter *a, struct yn *service, const struct yn *network,
+                         const struct yn *address, json_t *taken)
 {
     SW_CLEANUP(sw_free_ptr) char *place = NULL;
-    const struct yn *user;
+    struct sw_ip ip;
 
     if (*yn_text(address) == '\0')
         return 0;
     if (text_suffix(yn_text(yn_get(network, "driver")), "vlan"))
-        return yn_fail(address, a->err, "not supported in a cluster: a task has no static address");
-    user = find_address(a->services, address);
-    place = yn_place(user != NULL ? user : address);
-    if (user != NULL)
         return yn_fail(address, a->err,
-                       "not supported in a cluster: a task has no static address, and %s needs it",
-                       place);
-    compose_warn(
-        a->world,
-        "%s: a task has no static address; where a file of the project has %s, use the name %s",
-        place, yn_text(address), service);
-    /* Static addresses need a subnet, which a second stack of the project could not have too. */
-    if (yn_get(network, "driver") == NULL)
-        yn_del(network, "ipam");
+                       "not supported in a cluster: a static address needs an overlay network; "
+                       "on the LAN, publish the ports on a floating address");
+    if (!sw_ip_parse(yn_text(address), &ip))
+        return yn_fail(address, a->err, "\"%s\" is not an IP address", yn_text(address));
+    if (!yn_is_true(yn_get(network, "external")) && !is_in_subnet(network, ip))
+        return yn_fail(
+            address, a->err,
+            "%s must be in a subnet under the network's ipam.config, and not be its gateway",
+            yn_text(address));
+    if (!yn_is_true(yn_get(network, "external")) && ip.len == 16 &&
+        !yn_is_true(yn_get(network, "enable_ipv6")))
+        return yn_fail(address, a->err, "the network needs enable_ipv6: true");
+    if (json_object_get(taken, sw_ip_text(ip).s) != NULL)
+        return yn_fail(address, a->err, "%s has the same address",
+                       js_text(json_object_get(taken, sw_ip_text(ip).s)));
+    place = yn_place(address);
+    js_put(taken, sw_ip_text(ip).s, place);
+    yn_append(yn_ensure(service, ADAPT_VIPS, YN_SEQ), yn_string(sw_ip_text(ip).s, address));
     return 0;
 }
 
-static void adapt_attachments(const struct adapter *a, const char *name, const struct yn *all)
+static void adapt_attachments(const struct adapter *a, struct yn *service, json_t *addresses)
 {
+    const struct yn *all = yn_get(service, "networks");
+
     for (size_t i = 0; i < yn_count(all); i++) {
-        struct yn *network = yn_get(yn_get(a->root, "networks"), all->items[i].key);
+        const struct yn *network = yn_get(yn_get(a->root, "networks"), all->items[i].key);
         struct yn *attachment = all->items[i].value;
         const struct yn *interface = yn_get(attachment, "interface_name");
 
         adapt_refuse(a, attachment, attachment_keys);
-        adapt_collect(a, adapt_address(a, name, network, yn_get(attachment, "ipv4_address")));
-        adapt_collect(a, adapt_address(a, name, network, yn_get(attachment, "ipv6_address")));
+        adapt_collect(
+            a, adapt_address(a, service, network, yn_get(attachment, "ipv4_address"), addresses));
+        adapt_collect(
+            a, adapt_address(a, service, network, yn_get(attachment, "ipv6_address"), addresses));
         if (interface != NULL)
             yn_set(yn_ensure(attachment, "driver_opts", YN_MAP), SW_ENDPOINT_IFNAME,
                    yn_copy(interface));
@@ -215,6 +232,7 @@ void adapt_networks(const struct adapter *a)
 {
     const struct yn *networks = yn_get(a->root, "networks");
     json_auto_t *link_targets = json_object();
+    json_auto_t *addresses = json_object();
 
     for (size_t i = 0; i < yn_count(networks); i++)
         adapt_network(a, networks->items[i].value);
@@ -225,7 +243,7 @@ void adapt_networks(const struct adapter *a)
         struct yn *service = a->services->items[i].value;
         const char *container = yn_text(yn_get(service, "container_name"));
 
-        adapt_attachments(a, name, yn_get(service, "networks"));
+        adapt_attachments(a, service, addresses);
         adapt_collect(a, adapt_links(a, yn_get(service, "links"), link_targets));
         adapt_collect(a, check_external_links(a, yn_get(service, "external_links")));
         adapt_collect(a, adapt_ports(a, yn_get(service, "ports")));

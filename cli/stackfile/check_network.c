@@ -12,6 +12,7 @@ int check_data(struct convert *x, const struct yn *at, bool secret, const char *
 {
     struct sw_err why;
 
+    bytes += bytes == 0 && x->c->project_dir != NULL; /* Compose accepts an empty secret */
     if (sw_name_data(name, &why) < 0 ||
         (secret ? sw_limit_secret(bytes, &why) : sw_limit_config(bytes, &why)) < 0)
         return yn_fail(at, x->err, "%s: %s", name, why.msg);

@@ -5,8 +5,11 @@
 #include "cli/base/base64.h"
 #include "cli/base/text.h"
 #include "cli/spec/hostconfig.h"
+#include "cli/stackfile/adapt.h"
 #include "cli/stackfile/convert.h"
+#include "common/rules/service/cron.h"
 #include "common/rules/service/project_labels.h"
+#include "common/rules/service/static_vip.h"
 
 #define CONTAINER "TaskTemplate.ContainerSpec."
 
@@ -94,13 +97,25 @@ int convert_project_keys(struct convert *x, const struct yn *service, json_t *sp
     list_creatable(x, yn_get(service, "volumes"), js_str(spec, "Name"));
     if (yn_count(yn_get(service, "ulimits")) > 0)
         set_default_label(spec, SW_LABEL_CLAMP_ULIMITS, "true");
-    if (strcmp(js_str(spec, "TaskTemplate.RestartPolicy.Condition"), "none") == 0)
+    /* An interrupted migration or job may have done a part of its work. */
+    if (js_is(spec, "TaskTemplate.RestartPolicy.Condition", "none") &&
+        (yn_get(service, ADAPT_STEP) != NULL ||
+         text_suffix(yn_text(yn_at(service, "deploy.mode")), "-job") ||
+         json_object_get(js_get(spec, "Labels"), SW_CRON) != NULL))
         set_default_label(spec, SW_LABEL_AFTER_REBOOT, "false");
+    if (yn_count(yn_get(service, ADAPT_VIPS)) > 0) {
+        SW_CLEANUP(sw_buf_fini) struct sw_buf list = SW_BUF_INIT;
+        const struct yn *vips = yn_get(service, ADAPT_VIPS);
+
+        for (size_t i = 0; i < vips->n; i++)
+            sw_buf_printf(&list, "%s%s", i > 0 ? "," : "", yn_text(vips->items[i].value));
+        set_default_label(spec, SW_LABEL_VIP, sw_buf_str(&list));
+    }
     if (yn_count(yn_get(service, "group_add")) > 0)
         js_set(spec, CONTAINER "Groups", yn_strings(yn_get(service, "group_add")));
     if (yn_count(yn_get(service, "dns_opt")) > 0)
         js_set(spec, CONTAINER "DNSConfig.Options", yn_strings(yn_get(service, "dns_opt")));
-    if (strcmp(yn_text(yn_get(service, "pull_policy")), "always") == 0)
+    if (schema_always_pulls(yn_text(yn_get(service, "pull_policy"))))
         js_append_str(js_arr(x->result, "always_pulled"), js_str(spec, "Name"));
     for (size_t i = 0; i < yn_count(security); i++) {
         if (set_security_option(x, security->items[i].value, js_obj(spec, CONTAINER "Privileges")) <

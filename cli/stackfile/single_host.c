@@ -4,7 +4,10 @@
 #include <ctype.h>
 #include <string.h>
 
+#include "cli/base/text.h"
 #include "common/base/alloc.h"
+#include "common/base/macro.h"
+#include "common/rules/service/placement.h"
 #include "common/rules/service/project_labels.h"
 #include "common/rules/service/volume.h"
 
@@ -199,6 +202,74 @@ void compose_group_volumes(json_t *services, const json_t *deployed, const struc
     }
     for (size_t i = 0; i < n; i++)
         strv_fini(&all[i].volumes);
+}
+
+/* ---- the Docker socket ----------------------------------------------------------------------- */
+
+static bool mounts_socket(const json_t *spec)
+{
+    const json_t *mount;
+    size_t i;
+
+    json_array_foreach(js_get(spec, "TaskTemplate.ContainerSpec.Mounts"), i, mount)
+    {
+        const char *source = js_str(mount, "Source");
+
+        if (js_is(mount, "Type", "bind") &&
+            (text_suffix(source, "/docker.sock") || text_suffix(source, "/swarm.sock")))
+            return true;
+    }
+    return false;
+}
+
+static bool is_placed_on_managers(const json_t *spec)
+{
+    for (size_t i = 0; i < js_len(spec, CONSTRAINTS); i++) {
+        const char *text = js_text(json_array_get(js_get(spec, CONSTRAINTS), i));
+
+        if (strstr(text, "node.role") != NULL &&
+            strstr(text, strstr(text, "!=") != NULL ? "worker" : "manager") != NULL)
+            return true;
+    }
+    return false;
+}
+
+/* False if the file says how its tasks are distributed, or a replicated volume decides that. */
+static bool may_join_group(const json_t *spec)
+{
+    static const char *const labels[] = { SW_LABEL_NODE_GROUP, SW_LABEL_ANTI_AFFINITY,
+                                          SW_LABEL_REBALANCE };
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(labels); i++) {
+        if (label_of(spec, labels[i]) != NULL)
+            return false;
+    }
+    return js_get(spec, "Mode.Global") == NULL && js_get(spec, "Mode.GlobalJob") == NULL &&
+           !spreads_replicas(spec) && *replicated_volume_of(spec) == '\0';
+}
+
+const char *compose_group_nodes(json_t *services, const char *stack, struct strv *apart)
+{
+    const char *cause = NULL;
+    json_t *spec;
+    size_t i;
+
+    json_array_foreach(services, i, spec)
+    {
+        if (cause == NULL && mounts_socket(spec) && may_join_group(spec) &&
+            !is_placed_on_managers(spec))
+            cause = js_str(spec, "Name");
+    }
+    if (cause == NULL || json_array_size(services) == 1)
+        return NULL;
+    json_array_foreach(services, i, spec)
+    {
+        if (may_join_group(spec))
+            js_put(js_obj(spec, "Labels"), SW_LABEL_NODE_GROUP, stack);
+        else
+            strv_add(apart, js_str(spec, "Name"));
+    }
+    return cause;
 }
 
 /* ---- a service's own names ------------------------------------------------------------------- */

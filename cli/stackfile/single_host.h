@@ -13,8 +13,13 @@
 void compose_group_volumes(json_t *services, const json_t *deployed, const struct strv *ignored,
                            struct strv *warnings);
 
+/** compose_group_nodes() - if one of the @services mounts the Docker socket and is not written for a swarm, put them
+ * into the node group @stack. The names of those that cannot join are appended to @apart.
+ * Return: the name of that service, borrowed; NULL if there is no group. */
+const char *compose_group_nodes(json_t *services, const char *stack, struct strv *apart);
+
 /** compose_add_own_names() - make the aliases of each of the @services resolve to the task itself inside its
- * containers, if a health check may use them. A task is behind its service's address only once it is healthy. */
+ * containers, if a health check may use them. The service's address may lead to another replica. */
 void compose_add_own_names(json_t *services);
 
 #endif

@@ -141,6 +141,8 @@ int sw_name_data(const char *s, struct sw_err *err)
 
 int sw_name_network(const char *s, struct sw_err *err)
 {
+    if (strlen(s) > 64)
+        return sw_err_set(err, SW_E_INVALID, "network name \"%s\" is longer than 64 characters", s);
     if (!sw_name_is_data(s))
         return sw_err_set(err, SW_E_INVALID,
                           "network name \"%s\" must be letters, digits, '-', '_' or '.'", s);

@@ -12,9 +12,11 @@
 #include "common/rules/settings/settings.h"
 #include "manager/dispatcher/assign.h"
 #include "manager/dispatcher/hostname.h"
+#include "manager/view/network/static_vip.h"
 #include "manager/view/node/reboot.h"
 #include "manager/view/predicates.h"
 #include "manager/view/rollout.h"
+#include "manager/view/stack/compose.h"
 #include "manager/view/stack/state.h"
 #include "manager/view/status.h"
 #include "manager/view/subnets.h"
@@ -39,13 +41,20 @@ static bool task_is_starting(const Swarm__V1__Task *t)
            t->desired <= SWARM__V1__TASK_STATE__TASK_COMPLETE;
 }
 
+static bool listens_while_starting(const Swarm__V1__Task *t)
+{
+    return task_is_starting(t) && t->status->n_listening > 0;
+}
+
 bool tables_differ(const Swarm__V1__Task *before, const Swarm__V1__Task *after)
 {
     if (before == NULL || after == NULL)
         return true;
     return tables_task_is_live(before) != tables_task_is_live(after) ||
            tables_task_serves(before) != tables_task_serves(after) ||
-           task_is_starting(before) != task_is_starting(after) || assign_differs(before, after);
+           task_is_starting(before) != task_is_starting(after) ||
+           listens_while_starting(before) != listens_while_starting(after) ||
+           assign_differs(before, after);
 }
 
 bool tables_node_takes_part(const struct view_node *n, const Swarm__V1__Network *net)
@@ -85,6 +94,19 @@ static bool is_about_to_stop(const struct view_task *t)
            (!mode_is_replicated(spec) || spec->replicated->replicas > 1);
 }
 
+/* Adds the name that Compose gives the container of a replica: PROJECT-SERVICE-NUMBER. */
+static void add_container_name(const Swarm__V1__ServiceSpec *spec, uint64_t slot, size_t *n,
+                               char ***names)
+{
+    const char *stack =
+        compose_applies(spec) ? view_label(spec->annotations, SW_LABEL_STACK) : NULL;
+
+    if (stack != NULL && strlen(spec->annotations->name) > strlen(stack))
+        pb_add(n, names,
+               sw_asprintf("%s-%s-%llu", stack, spec->annotations->name + strlen(stack) + 1,
+                           (unsigned long long)slot));
+}
+
 Swarm__V1__NetworkEndpoint *tables_endpoint(const struct view_task *t,
                                             const Swarm__V1__NetworkAttachment *at)
 {
@@ -109,6 +131,13 @@ Swarm__V1__NetworkEndpoint *tables_endpoint(const struct view_task *t,
     pb_set_string(&e->task_id, t->o->id);
     pb_set_string(&e->container_name, name);
     copy_strings(at->n_aliases, at->aliases, &e->n_aliases, &e->aliases);
+    /* An attachment to the ingress network has no aliases, so clients from outside reach only healthy tasks. */
+    if (at->n_aliases == 0 || t->service == NULL)
+        return e;
+    e->fallback = e->starting && compose_applies(t->service->s->spec);
+    e->listens = e->fallback && listens_while_starting(t->t);
+    if (mode_is_replicated(t->service->s->spec))
+        add_container_name(t->service->s->spec, t->t->slot, &e->n_aliases, &e->aliases);
     return e;
 }
 
@@ -167,6 +196,15 @@ Swarm__V1__NetworkService *tables_service(const struct view *v, const struct vie
     out->prefer_local = sw_setting_value(SW_LABEL_PREFER_LOCAL, prefer_local) != 0;
     if (as != NULL)
         copy_strings(as->n_aliases, as->aliases, &out->n_aliases, &out->aliases);
+    /* Unlike the address of a task, the VIP stays valid for a client that has cached it. */
+    if (as != NULL && mode_is_replicated(svc->s->spec) && mode_replicas(svc->s->spec) <= 1)
+        add_container_name(svc->s->spec, 1, &out->n_aliases, &out->aliases);
+    if (as != NULL && out->vip != 0) {
+        const struct sw_ip vip6 = static_vip_on(svc->s->spec, view_network(v, network)).ip6;
+
+        if (vip6.len != 0)
+            pb_set_bytes(&out->vip6, vip6.b, vip6.len);
+    }
     for (size_t i = 0; ingress && svc->s->endpoint != NULL && i < svc->s->endpoint->n_ports; i++) {
         const Swarm__V1__PortConfig *p = svc->s->endpoint->ports[i];
 

@@ -9,6 +9,7 @@
 #include "common/base/ip.h"
 #include "common/json/codec.h"
 #include "common/rules/predefined.h"
+#include "common/rules/service/placement.h"
 
 #define SHORT_ID 12
 
@@ -153,6 +154,17 @@ static const A *attachment_of(const struct container_view *t, const Swarm__V1__N
     return NULL;
 }
 
+/* A proxy on the Docker socket takes any address of a container, but tasks cannot reach each other on the ingress
+ * network. */
+static bool hides_ingress(const struct container_view *t)
+{
+    for (size_t i = 0; i < t->spec->container->n_labels; i++) {
+        if (strcmp(t->spec->container->labels[i]->key, SW_LABEL_NODE_GROUP) == 0)
+            return true;
+    }
+    return false;
+}
+
 /* Adds the endpoints by network name. The node's bridge is shown, as Docker's default bridge, only
  * if there is no other network. */
 static void put_task_endpoints(json_t *o, const struct agent_api *n, const struct container_view *t,
@@ -161,6 +173,8 @@ static void put_task_endpoints(json_t *o, const struct agent_api *n, const struc
     for (size_t i = 0; r != NULL && i < r->n_ifaces; i++) {
         const Swarm__V1__NetworkTable *table = net_table_of(n->net, r->ifaces[i].network);
 
+        if (r->ifaces[i].ingress && hides_ingress(t))
+            continue;
         if (table != NULL)
             (void)json_object_set_new(
                 o, table->name,

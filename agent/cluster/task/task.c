@@ -492,6 +492,11 @@ bool task_on_probe(struct task *t, int64_t end_ns, int exit_code, const char *ou
     return true;
 }
 
+bool task_probe_has_failed(const struct task *t)
+{
+    return t->probe != NULL && t->probe->exit_code != 0;
+}
+
 void task_on_broken(struct task *t, const char *why)
 {
     if (t->status->state < STATE(STARTING))

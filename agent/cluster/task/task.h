@@ -144,6 +144,8 @@ void task_on_prepared(struct task *t, int result, const struct sw_err *err);
 void task_on_started(struct task *t, int result, const char *container_id, int pid, bool healthy,
                      const struct sw_err *err);
 void task_on_health(struct task *t, enum task_health health);
+/** task_probe_has_failed() - true if the last health probe that counts has failed. */
+bool task_probe_has_failed(const struct task *t);
 /** task_on_not_listening() - say @why, which is copied, a task that has started is not healthy yet. */
 void task_on_not_listening(struct task *t, const char *why);
 /** task_set_listening() - set TaskStatus.listening while the process runs. @ports: copied; @n > 0. */

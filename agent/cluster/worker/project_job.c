@@ -77,10 +77,13 @@ int project_job_run(void *arg, struct sw_err *err)
     const struct user user = resolve_in_layers(&job->layers, "/etc/passwd", name);
     int r;
 
-    job->update.uid = user.uid;
-    job->update.gid = strlen(job->user) > n + 1
-                          ? resolve_in_layers(&job->layers, "/etc/group", group).gid
-                          : user.gid;
+    job->update.is_root = user.uid == 0;
+    if (user.uid != 0 || job->update.uid == 0) {
+        job->update.uid = user.uid;
+        job->update.gid = strlen(job->user) > n + 1
+                              ? resolve_in_layers(&job->layers, "/etc/group", group).gid
+                              : user.gid;
+    }
     r = project_update(&job->update, err);
     job->needs_archive = r == PROJECT_NEEDS_ARCHIVE;
     return r < 0 ? r : 0;

@@ -9,6 +9,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/rules/plugin_name.h"
+#include "common/rules/service/placement.h"
 #include "common/rules/settings/settings.h"
 #include "proto/pb.h"
 
@@ -75,13 +76,18 @@ static void add_label(Swarm__V1__ContainerSpec *c, const char *key, const char *
     pb_add(&c->n_labels, &c->labels, l);
 }
 
-int64_t translate_setting(const Swarm__V1__AssignedTask *t, const char *key)
+const char *translate_label(const Swarm__V1__AssignedTask *t, const char *key)
 {
     for (size_t i = 0; i < t->n_service_labels; i++) {
         if (strcmp(t->service_labels[i]->key, key) == 0)
-            return sw_setting_value(key, t->service_labels[i]->value);
+            return t->service_labels[i]->value;
     }
-    return sw_setting_value(key, NULL);
+    return NULL;
+}
+
+int64_t translate_setting(const Swarm__V1__AssignedTask *t, const char *key)
+{
+    return sw_setting_value(key, translate_label(t, key));
 }
 
 /* The label is accepted on the service as well as on its containers. */
@@ -110,6 +116,8 @@ static void add_task_metadata(const Swarm__V1__AssignedTask *t, Swarm__V1__Conta
     };
 
     inherit_userns(t, c);
+    if (translate_label(t, SW_LABEL_NODE_GROUP) != NULL) /* for inspect */
+        add_label(c, SW_LABEL_NODE_GROUP, translate_label(t, SW_LABEL_NODE_GROUP));
     resources_add_env(c, t);
     for (size_t i = 0; i < SW_ARRAY_LEN(labels); i++)
         add_label(c, labels[i][0], labels[i][1]);

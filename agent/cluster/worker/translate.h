@@ -20,5 +20,7 @@ int translate_task(Swarm__V1__ContainerConfig **out, const Swarm__V1__AssignedTa
 
 /** translate_setting() - sw_setting_value() of the label @key of the task's service. */
 int64_t translate_setting(const Swarm__V1__AssignedTask *t, const char *key);
+/** translate_label() - the value of a label of the task's service. Borrowed; NULL if it has none. */
+const char *translate_label(const Swarm__V1__AssignedTask *t, const char *key);
 
 #endif

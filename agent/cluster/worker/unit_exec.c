@@ -201,7 +201,8 @@ static void on_probed(void *arg, const struct ctr_probe *p)
 {
     struct unit *u = arg;
 
-    if (u->task != NULL && task_on_probe(u->task, p->end_ns, p->exit_code, p->output))
+    if (u->task != NULL && (task_on_probe(u->task, p->end_ns, p->exit_code, p->output) ||
+                            (p->exit_code != 0 && u->listen == NULL)))
         sw_timer_start(&u->step, 0); /* a step may request operations */
 }
 

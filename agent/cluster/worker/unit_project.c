@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "agent/cluster/worker/project_job.h"
+#include "agent/cluster/worker/translate.h"
 #include "agent/cluster/worker/unit.h"
 #include "agent/container/layout.h"
 #include "common/base/text.h"
@@ -21,6 +22,7 @@
 #include "common/log/log.h"
 #include "common/project/chunks.h"
 #include "common/rules/label.h"
+#include "common/rules/service/project_labels.h"
 #include "proto/pb.h"
 
 #define JOB_DEADLINE_S 300
@@ -258,6 +260,8 @@ static int start_job(void *arg, const struct container_spec *spec, struct sw_err
     if (spec->mounts[in->index].type != CONTAINER_MOUNT_BIND)
         return sw_err_set(err, SW_E_INVALID, "the volume must not have driver options");
     ops.data = in->job = project_job_new(spec, unit_container(in->u), in->index);
+    (void)sw_files_owner_parse(translate_label(task_assigned(in->u->task), SW_LABEL_FILES_OWNER),
+                               &in->job->update.uid, &in->job->update.gid);
     in->job->update.version = version_of(in->u, in->index);
     in->job->update.is_outdated = !decides(task_assigned(in->u->task), in->index);
     add_peers(in, true, &in->job->update.peers);

@@ -348,12 +348,11 @@ static void overlay_scan_flood(void *arg, const struct sw_ip *dst)
 
 /* The bridge answers neighbor solicitations from these entries, as it answers ARP. */
 static void overlay_neigh6(struct kern *k, const struct kern_net *n, const struct table *t,
-                           uint32_t addr, bool put)
+                           struct sw_ip ip, uint32_t addr, bool put)
 {
-    struct sw_ip ip = table_ip6(t, addr);
     uint8_t mac[6];
 
-    if (!ip6_is_usable(k, t, n->mtu))
+    if (ip.len == 0 || !ip6_is_usable(k, t, n->mtu))
         return;
     link_mac_of(addr, mac);
     if (put)
@@ -366,6 +365,7 @@ static void overlay_resident(struct kern *k, const struct kern_net *n, const str
                              const struct table_resident *m, bool put)
 {
     overlay_neighbor(k, n, t, m->addr, put);
+    overlay_neigh6(k, n, t, m->vip6, m->addr, put);
     if (m->vip && put)
         link_fdb_local(&k->over, n->uplink, m->addr);
     else if (m->vip)
@@ -380,7 +380,7 @@ static void overlay_residents(struct kern *k, const struct kern_net *n, const st
         const struct table_resident *m = &t->residents[i];
         const struct table_resident *o = other != NULL ? table_resident_find(other, m->addr) : NULL;
 
-        if (o == NULL || o->vip != m->vip)
+        if (o == NULL || o->vip != m->vip || !sw_ip_equal(o->vip6, m->vip6))
             overlay_resident(k, n, t, m, put);
     }
 }
@@ -393,7 +393,7 @@ static void overlay_scan_apply(struct kern *k, struct kern_net *n, const struct 
 
     for (size_t i = 0; i < s->gone.len / sizeof(*gone); i++) {
         if (gone[i].what == SCAN_NEIGH) {
-            overlay_neigh6(k, n, s->t, gone[i].addr, false);
+            overlay_neigh6(k, n, s->t, table_ip6(s->t, gone[i].addr), gone[i].addr, false);
             link_neigh_del(&k->over, n->bridge, gone[i].addr);
         } else if (gone[i].what != SCAN_FLOOD) {
             link_fdb_del(&k->over, n->uplink, gone[i].addr,
@@ -409,7 +409,7 @@ static void overlay_scan_apply(struct kern *k, struct kern_net *n, const struct 
             link_neigh_put(&k->over, n->bridge, m->addr);
             link_fdb_put(&k->over, n->uplink, m->addr, s->t->encrypted ? NULL : &m->dst);
         }
-        overlay_neigh6(k, n, s->t, m->addr, true);
+        overlay_neigh6(k, n, s->t, table_ip6(s->t, m->addr), m->addr, true);
     }
     overlay_residents(k, n, s->t, NULL, true);
 }
@@ -439,7 +439,7 @@ void overlay_neighbor(struct kern *k, const struct kern_net *n, const struct tab
                       uint32_t addr, bool put)
 {
     (put ? link_neigh_put : link_neigh_del)(&k->over, n->bridge, addr);
-    overlay_neigh6(k, n, t, addr, put);
+    overlay_neigh6(k, n, t, table_ip6(t, addr), addr, put);
 }
 
 static void overlay_entry(struct kern *k, struct kern_net *n, const struct table *t,

@@ -282,47 +282,60 @@ void rules_vip_network(struct sw_buf *b, const struct rules_balancers *lb,
     }
 }
 
-struct vip_key {
-    char s[80];
+struct vip_keys {
+    size_t n;
+    char v[2][80];
 };
 
-static struct vip_key vip_key(const struct rules_vip_net *net, const struct table *t, uint32_t vip,
-                              size_t family)
+/* The frontends of @s in one family. */
+static struct vip_keys vip_keys(const struct rules_vip_net *net, const struct table *t,
+                                const struct table_service *s, size_t family)
 {
-    struct sw_ip ip = family == RULES_IP6 ? table_ip6(t, vip) : sw_ip4(vip);
-    struct vip_key key;
+    const struct sw_ip ips[] = { family == RULES_IP6 ? table_ip6(t, s->vip) : sw_ip4(s->vip),
+                                 s->vip6 };
+    struct vip_keys keys = { .n = s->vip == 0                               ? 0
+                                  : family == RULES_IP6 && s->vip6.len != 0 ? 2
+                                                                            : 1 };
 
-    (void)snprintf(key.s, sizeof(key.s), "%u . %s", net->mark, sw_ip_text(ip).s);
-    return key;
+    for (size_t i = 0; i < keys.n; i++)
+        (void)snprintf(keys.v[i], sizeof(keys.v[i]), "%u . %s", net->mark, sw_ip_text(ips[i]).s);
+    return keys;
 }
 
 /* Add or delete the VIPs of @t, which may be NULL, in the set of ip_drop_copies(). */
 static void vip_elements(struct sw_buf *b, const char *verb, const struct rules_vip_net *net,
                          const struct table *t, size_t family)
 {
-    for (size_t i = 0; t != NULL && i < t->n_services; i++)
-        if (t->services[i].vip != 0)
+    for (size_t i = 0; t != NULL && i < t->n_services; i++) {
+        const struct vip_keys keys = vip_keys(net, t, &t->services[i], family);
+
+        for (size_t k = 0; k < keys.n; k++)
             sw_buf_printf(b, "%s element %s vips { %s }\n", verb, families[family].balancer.table,
-                          vip_key(net, t, t->services[i].vip, family).s);
+                          keys.v[k]);
+    }
 }
 
 void rules_vip(struct sw_buf *b, struct rules_balancers *lb, const struct rules_vip_net *net,
                const struct table *old, const struct table *new)
 {
     for (size_t family = 0; family < families_of(lb, net); family++) {
-        for (size_t i = 0; old != NULL && i < old->n_services; i++)
-            if (old->services[i].vip != 0)
-                balancer_retire(&lb->of[family], vip_key(net, old, old->services[i].vip, family).s);
+        for (size_t i = 0; old != NULL && i < old->n_services; i++) {
+            const struct vip_keys keys = vip_keys(net, old, &old->services[i], family);
+
+            for (size_t k = 0; k < keys.n; k++)
+                balancer_retire(&lb->of[family], keys.v[k]);
+        }
         for (size_t i = 0; new != NULL &&i < new->n_services; i++) {
             const struct table_service *s = &new->services[i];
+            const struct vip_keys keys = vip_keys(net, new, s, family);
             struct balancer_backends backends = { .addrs = s->backends,
                                                   .n = s->n_backends,
                                                   .waits = s->waits };
 
             if (family == RULES_IP6)
                 backends.subnet6 = new->subnet6;
-            if (s->vip != 0)
-                balancer_set(&lb->of[family], vip_key(net, new, s->vip, family).s, &backends, b);
+            for (size_t k = 0; k < keys.n; k++)
+                balancer_set(&lb->of[family], keys.v[k], &backends, b);
         }
         balancer_sweep(&lb->of[family], b);
         if (lb->promiscuous) {

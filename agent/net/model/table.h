@@ -34,6 +34,7 @@ struct table_owner {
 struct table_resident {
     uint32_t addr;
     bool vip;
+    struct sw_ip vip6; /* as in struct table_service */
 };
 
 #define TABLE_IP4 1u
@@ -50,9 +51,10 @@ struct table_port {
 
 struct table_service {
     uint64_t key;
-    bool removed; /* only its VIP is left, for the connections to its remaining endpoints */
-    bool waits;   /* it is being replaced and has no backend, so new connections wait */
-    uint32_t vip; /* 0: none */
+    bool removed;      /* only its VIP is left, for the connections to its remaining endpoints */
+    bool waits;        /* it is being replaced and has no backend, so new connections wait */
+    uint32_t vip;      /* 0: none */
+    struct sw_ip vip6; /* a static address besides table_ip6() of @vip; or empty */
     const uint32_t *backends; /* the endpoints that get new connections, ascending */
     size_t n_backends;
     const uint32_t *backends6; /* ingress only: likewise among the nodes that have IPv6 */

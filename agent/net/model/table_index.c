@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "agent/net/model/table_index_priv.h"
+#include "proto/network_subnets.h"
 #include "proto/pb.h"
 
 /* ---- addresses, nodes and services are created on first use ---------------------------------- */
@@ -132,6 +133,8 @@ static void endpoint_set(struct table_index *x, const Swarm__V1__NetworkEndpoint
 
     memcpy(e->task_id, m->task_id, size);
     e->serving = m->serving;
+    e->fallback = m->fallback;
+    e->listens = m->listens;
     e->at = addr_get(x, m->addr);
     e->node = node_get(x, m->node);
     e->service = service_get(x, m->service);
@@ -252,6 +255,7 @@ static void service_set(struct table_index *x, const Swarm__V1__NetworkService *
     claim_remove(x, claim_of_vip(s->vip), s->key);
     s->listed = true;
     s->vip = m->vip;
+    s->vip6 = service_vip6(m);
     s->prefer_local = m->prefer_local;
     s->replacing = m->replacing;
     if (m->n_ports > 0)
@@ -358,7 +362,7 @@ static void select_endpoint(const struct table_index *x, const char *task_id,
     if (e == NULL)
         return;
     index_select(&s->addrs, e->at->addr);
-    select_backend(e->service, e->serving, s);
+    select_backend(e->service, e->serving || e->fallback, s);
     if (!e->service->listed && e->service->vip != 0)
         select_service(x, e->service->key, s);
 }
@@ -396,7 +400,7 @@ static void select_diff(const struct table_index *x, const Swarm__V1__NetworkTab
 
         select_endpoint(x, e->task_id, s);
         index_select(&s->addrs, e->addr);
-        select_backend(sw_map_get(&x->services, e->service), e->serving, s);
+        select_backend(sw_map_get(&x->services, e->service), e->serving || e->fallback, s);
     }
 }
 

@@ -34,6 +34,7 @@ struct index_service {
     bool prefer_local;
     bool replacing;
     uint32_t vip;
+    struct sw_ip vip6;
     struct table_port *ports; /* by protocol, then published */
     size_t n_ports;
     struct sw_list endpoints; /* index_endpoint.of_service */
@@ -44,7 +45,7 @@ struct index_endpoint {
     struct index_node *node;
     struct index_service *service;
     struct sw_list of_addr, of_node, of_service;
-    bool serving;
+    bool serving, fallback, listens;
     char task_id[];
 };
 

@@ -43,11 +43,31 @@ static const struct index_node *better_remote(const struct table_index *x,
     return best == NULL || node->key > best->key ? node : best;
 }
 
+static bool wins_vip(const struct table_index *x, const struct index_service *s)
+{
+    const struct index_claim *c = sw_map_get(&x->claims, claim_of_vip(s->vip));
+
+    for (size_t i = 0; c != NULL && i < c->n; i++) {
+        const struct index_service *other = sw_map_get(&x->services, c->services[i]);
+
+        if (other->listed != s->listed ? other->listed : other->key > s->key)
+            return false;
+    }
+    return true;
+}
+
 /* The ingress network has no VIP rules, so its bridge routes nothing. */
 static void add_resident(const struct table_index *x, uint32_t addr, bool vip, struct lists *out)
 {
-    struct table_resident r = { addr, vip };
+    const struct index_claim *c = vip ? sw_map_get(&x->claims, claim_of_vip(addr)) : NULL;
+    struct table_resident r = { .addr = addr, .vip = vip };
 
+    for (size_t i = 0; c != NULL && i < c->n; i++) {
+        const struct index_service *s = sw_map_get(&x->services, c->services[i]);
+
+        if (wins_vip(x, s))
+            r.vip6 = s->vip6;
+    }
     if (!x->settings->ingress)
         sw_buf_add(&out->residents, &r, sizeof(r));
 }
@@ -102,19 +122,6 @@ static void add_owner(const struct index_addr *a, struct lists *out)
     sw_buf_add(&out->owners, &owner, sizeof(owner));
 }
 
-static bool wins_vip(const struct table_index *x, const struct index_service *s)
-{
-    const struct index_claim *c = sw_map_get(&x->claims, claim_of_vip(s->vip));
-
-    for (size_t i = 0; c != NULL && i < c->n; i++) {
-        const struct index_service *other = sw_map_get(&x->services, c->services[i]);
-
-        if (other->listed != s->listed ? other->listed : other->key > s->key)
-            return false;
-    }
-    return true;
-}
-
 /* The address families in which the service @key has the protocol, port and host address of @p. With
  * @overlap, a port on all addresses matches every host address. */
 static unsigned families_in_use(const struct table_index *x, uint64_t key,
@@ -149,10 +156,12 @@ static bool add_port(const struct table_index *x, uint64_t service, struct table
 }
 
 /* New connections go to the endpoints of the highest rank that the service has. */
-enum rank { RANK_UNUSABLE, RANK_SILENT, RANK_REACHABLE, RANK_PREFERRED };
+enum rank { RANK_UNUSABLE, RANK_STARTING, RANK_SILENT, RANK_REACHABLE, RANK_PREFERRED };
 
 static enum rank rank_of(const struct table_index *x, const struct index_endpoint *e, bool ip6)
 {
+    if (e->fallback && !ip6 && !e->node->silent && (e->listens || !e->service->replacing))
+        return RANK_STARTING;
     if (!e->serving || (ip6 && !e->node->ip6))
         return RANK_UNUSABLE;
     if (e->service->prefer_local && e->node->key == x->node_key)
@@ -165,7 +174,7 @@ static size_t add_backends(const struct table_index *x, const struct index_servi
                            struct lists *out)
 {
     size_t start = out->backends.len;
-    enum rank best = RANK_SILENT;
+    enum rank best = RANK_STARTING;
 
     sw_list_each(l, &s->endpoints)
     {
@@ -194,8 +203,10 @@ static void add_service(const struct table_index *x, const struct index_service 
 {
     struct table_service service = { .key = s->key, .removed = !s->listed };
 
-    if (wins_vip(x, s))
+    if (wins_vip(x, s)) {
         service.vip = s->vip;
+        service.vip6 = s->vip6;
+    }
     for (size_t i = 0; i < s->n_ports; i++)
         service.n_ports += add_port(x, s->key, s->ports[i], out);
     if (s->listed && index_service_is_balanced(s))

@@ -28,7 +28,8 @@ struct project_update {          /* owns its members; release with project_updat
      * files. The first @n_own_peers are those of the same service. */
     struct sw_strs peers;
     size_t n_own_peers;
-    uint32_t uid, gid; /* of the container's user */
+    uint32_t uid, gid; /* of new files */
+    bool is_root;      /* the container starts as root, although @uid may be another user */
     bool read_only;
     bool is_outdated;     /* other archives decide the files; see rule 11 of the README */
     bool check_only;      /* only fill @data, ignoring permissions; @archive may be a listing */

@@ -97,7 +97,7 @@ static int end_step(struct update *x)
 
 static bool is_unprivileged_writer(const struct project_update *u)
 {
-    return !u->read_only && u->uid != 0;
+    return !u->read_only && u->uid != 0 && !u->is_root;
 }
 
 /* Forget the version of our subpath, and of those whose archives have @changing, which may be NULL. */

@@ -5,6 +5,7 @@
 
 #include "cli/cmd/verdict/replicas.h"
 #include "common/base/macro.h"
+#include "common/rules/service/project_labels.h"
 
 #define BARS_MAX         20
 #define STEPS_TO_RUNNING 9
@@ -53,6 +54,9 @@ static bool may_complete(const json_t *service)
 {
     const char *condition = js_str(service, "Spec.TaskTemplate.RestartPolicy.Condition");
 
+    if (*condition == '\0')
+        return strcmp(js_text(json_object_get(js_get(service, "Spec.Labels"), SW_LABEL_COMPOSE)),
+                      "true") == 0;
     return strcmp(condition, "none") == 0 || strcmp(condition, "on-failure") == 0;
 }
 

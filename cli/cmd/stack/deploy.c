@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  * deploy.c - "swarm deploy": "stack deploy" for a Compose project, with other defaults. */
+#include <fcntl.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "cli/base/text.h"
 #include "cli/cmd/compose/compose.h"
@@ -13,6 +16,9 @@
 #include "cli/stackfile/adapt.h"
 #include "cli/yaml/dotenv.h"
 #include "cli/yaml/unset.h"
+#include "common/base/alloc.h"
+
+#define STACK_NAME_MAX 56 /* with "_default", the longest name of a network */
 
 const struct option deploy_project_options[] = {
     { "build", 0, OPT_BOOL, NULL, "Build the images of services that have a \"build\" section",
@@ -171,6 +177,11 @@ static int find_name(struct loading *l, struct sw_err *err)
     if (project_name(&o, &l->d->project_name, err) < 0)
         return x->files.n == 0 && *o.name == '\0' ? refuse_without_files(x, err) : err->code;
     l->d->stack = l->d->project_name;
+    if (strlen(l->d->stack) > STACK_NAME_MAX)
+        return sw_err_set(err, SW_E_INVALID,
+                          "the project's name %s is longer than %d characters; choose another with "
+                          "\"swarm deploy NAME\", or with the key \"name\"",
+                          l->d->stack, STACK_NAME_MAX);
     return 0;
 }
 
@@ -246,6 +257,38 @@ static void print_remembered(const struct strv *options)
     fflush(stdout);
 }
 
+/* On Windows drives every file is executable, so the content must agree. */
+static bool is_program(const char *path)
+{
+    char start[4] = { 0 };
+    struct stat st;
+
+    if (stat(path, &st) < 0 || !S_ISREG(st.st_mode) || !(st.st_mode & S_IXUSR))
+        return false;
+    SW_CLEANUP(sw_close_ptr) int fd = open(path, O_RDONLY | O_CLOEXEC);
+
+    return read(fd, start, sizeof(start)) > 0 &&
+           (memcmp(start, "#!", 2) == 0 || memcmp(start, "\177ELF", 4) == 0);
+}
+
+/* Compose mounts the file of a secret or config with its mode. */
+static void keep_executable(const struct yn *root, const char *section)
+{
+    const struct yn *services = yn_get(root, "services");
+
+    for (size_t i = 0; i < yn_count(services); i++) {
+        const struct yn *uses = yn_get(services->items[i].value, section);
+
+        for (size_t k = 0; k < yn_count(uses); k++) {
+            struct yn *use = uses->items[k].value;
+            const struct yn *object = yn_get(yn_get(root, section), yn_text(yn_get(use, "source")));
+
+            if (yn_get(use, "mode") == NULL && is_program(yn_text(yn_get(object, "file"))))
+                yn_set(use, "mode", yn_string("0555", use));
+        }
+    }
+}
+
 int deploy_load(struct deploy *d, struct stack_files *files, struct compose *out,
                 struct sw_err *err)
 {
@@ -277,6 +320,8 @@ int deploy_load(struct deploy *d, struct stack_files *files, struct compose *out
     print_remembered(&remembered);
     if (project_find_private(d, &files->read, &files->names, out->root, err) < 0)
         return err->code;
+    keep_executable(out->root, "configs");
+    keep_executable(out->root, "secrets");
     return adapt_project(out, d->project_dir, &stack_world, err);
 }
 
@@ -307,6 +352,7 @@ int deploy_arguments(struct deploy *d, const struct strv *remembered, struct sw_
 
     /* The defaults come first, so that the given options replace them. */
     strv_add(&words, "--build");
+    strv_add(&words, "--with-registry-auth");
     strv_add(&words,
              args_bool(typed, "pull") ? "--resolve-image=always" : "--resolve-image=changed");
     if (!args_bool(typed, "detach"))

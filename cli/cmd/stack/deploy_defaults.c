@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
  * deploy_defaults.c - what "swarm deploy" derives from the deployed services and the cluster. */
 #include <string.h>
+#include <sys/stat.h>
 
 #include "cli/base/text.h"
 #include "cli/cmd/stack/stack_deploy.h"
+#include "cli/project/plan.h"
 #include "cli/render/escape.h"
 #include "cli/spec/ports.h"
 #include "cli/stackfile/single_host.h"
@@ -12,7 +14,9 @@
 #include "common/rules/host_ip.h"
 #include "common/rules/route.h"
 #include "common/rules/service/exclusive.h"
+#include "common/rules/service/project_files.h"
 #include "common/rules/service/project_labels.h"
+#include "common/rules/service/static_vip.h"
 #include "common/rules/settings/settings.h"
 
 #define REPLICAS "Mode.Replicated.Replicas"
@@ -104,8 +108,58 @@ static void set_listen_timeout(const struct deploy *d, json_t *spec)
     js_put(js_obj(spec, "Labels"), SW_LABEL_LISTEN_TIMEOUT, text);
 }
 
+static void set_default_label(json_t *spec, const char *key, json_t *value)
+{
+    if (value != NULL && json_object_get(js_get(spec, "Labels"), key) == NULL)
+        json_object_set(js_obj(spec, "Labels"), key, value);
+}
+
+static bool mounts_project(const json_t *spec)
+{
+    for (size_t i = 0; i < js_len(spec, PROJECT_MOUNTS); i++) {
+        if (json_object_get(
+                js_get(json_array_get(js_get(spec, PROJECT_MOUNTS), i), "VolumeOptions.Labels"),
+                SW_LABEL_PROJECT_PATH) != NULL)
+            return true;
+    }
+    return false;
+}
+
+/* The files of a service keep their owner, whoever deploys it later. Without capabilities, root could not use those
+ * of another user. */
+static void set_files_owner(const struct deploy *d, json_t *spec)
+{
+    const json_t *stored = stored_spec(d, spec);
+    json_auto_t *owner = NULL;
+    struct stat st;
+
+    if (!mounts_project(spec) ||
+        js_array_has(js_get(spec, "TaskTemplate.ContainerSpec.CapabilityDrop"), "ALL"))
+        return;
+    if (mounts_project(stored))
+        owner = json_incref(json_object_get(js_get(stored, "Labels"), SW_LABEL_FILES_OWNER));
+    else if (stat(d->project_dir, &st) == 0 && st.st_uid != 0 && st.st_uid <= UINT16_MAX &&
+             st.st_gid <= UINT16_MAX)
+        owner = json_sprintf("%u:%u", (unsigned)st.st_uid, (unsigned)st.st_gid);
+    set_default_label(spec, SW_LABEL_FILES_OWNER, owner);
+}
+
+static void group_nodes(const struct deploy *d)
+{
+    SW_CLEANUP(strv_fini) struct strv apart = { 0 };
+    const char *cause = compose_group_nodes(js_get(d->wanted, "services"), d->stack, &apart);
+    SW_CLEANUP(sw_free_ptr) char *names = strv_join(&apart, ", ");
+
+    if (cause != NULL)
+        escape_print_line(stdout,
+                          "The services run on one node, because %s mounts the Docker socket, "
+                          "which shows only that node%s%s",
+                          cause, apart.n > 0 ? ". These are placed as the file says: " : "", names);
+}
+
 void deploy_set_defaults(struct deploy *d)
 {
+    json_auto_t *yes = json_string("true");
     json_t *spec;
     size_t i;
 
@@ -121,8 +175,14 @@ void deploy_set_defaults(struct deploy *d)
         if (d->is_swarmd) {
             set_order(d, spec);
             set_listen_timeout(d, spec);
+            set_default_label(spec, SW_LABEL_COMPOSE, yes);
+            set_files_owner(d, spec);
+        } else if (json_object_get(js_get(spec, "Labels"), SW_LABEL_VIP) != NULL) {
+            stack_refuse_at(d, "service", js_str(spec, "Name"), "a static address needs swarmd");
         }
     }
+    if (d->is_swarmd)
+        group_nodes(d);
     compose_add_own_names(js_get(d->wanted, "services"));
 }
 

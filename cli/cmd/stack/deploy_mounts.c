@@ -81,6 +81,57 @@ static void create_host_path(const struct deploy *d, const json_t *spec, json_t 
     }
 }
 
+/* ---- volumes that are bound to a directory of the project ------------------------------------- */
+
+static bool is_deployed_volume(const struct deploy *d, const char *volume)
+{
+    const json_t *service, *mount;
+    const char *name;
+    size_t i;
+
+    json_object_foreach(d->services, name, service)
+    {
+        json_array_foreach(js_get(service, "Spec." PROJECT_MOUNTS), i, mount)
+        {
+            if (js_is(mount, "Source", volume))
+                return true;
+        }
+    }
+    return false;
+}
+
+void deploy_unbind_volumes(const struct deploy *d)
+{
+    json_t *spec, *mount;
+    size_t i, k;
+
+    json_array_foreach(js_get(d->wanted, "services"), i, spec)
+    {
+        json_t *places = json_object_get(js_get(d->wanted, "relative"), js_str(spec, "Name"));
+
+        json_array_foreach(js_get(spec, PROJECT_MOUNTS), k, mount)
+        {
+            if (!js_is(mount, "Type", "volume") ||
+                json_object_get(places, js_str(mount, "Target")) == NULL)
+                continue;
+            if (is_deployed_volume(d, js_str(mount, "Source"))) {
+                json_object_del(places, js_str(mount, "Target"));
+                continue;
+            }
+            SW_CLEANUP(sw_free_ptr)
+            char *device = normalize_path(
+                js_str(mount, "VolumeOptions.DriverConfig.Options.device"), d->project_dir);
+            SW_CLEANUP(sw_free_ptr)
+            char *path = normalize_path(js_str(mount, "VolumeOptions.Subpath"), device);
+
+            js_set_str(mount, "Type", "bind");
+            js_set_str(mount, "Source",
+                       js_get(mount, "VolumeOptions.Subpath") != NULL ? path : device);
+            js_del(mount, "VolumeOptions");
+        }
+    }
+}
+
 /* ---- mounts without a source ----------------------------------------------------------------- */
 
 /* Return: the value of the label for the mount at @target; "" if there is none. */

@@ -298,6 +298,29 @@ static json_t *labels_for(const struct deploy *d, const struct project_tree *t,
     return labels;
 }
 
+/* Ignored directories usually have a local database. One with the output of a build would be missed. */
+static void check_build_output(struct deploy *d, const struct source *s)
+{
+    static const char *const names[] = {
+        "/dist", "/build", "/out", "/public", "/_site", "/target"
+    };
+    SW_CLEANUP(sw_free_ptr) char *index = cli_printf("%s/index.html", s->mount->path);
+    SW_CLEANUP(sw_free_ptr) char *word = project_shell_word(s->relative);
+    bool is_output = access(index, F_OK) == 0;
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(names); i++)
+        is_output |= text_suffix(s->mount->path, names[i]);
+    if (is_output && s->archive.n_files == 0 && s->archive.untracked.n > 0 &&
+        !s->archive.is_declined &&
+        json_object_get(d->services, js_str(s->mount->spec, "Name")) == NULL)
+        stack_refuse(
+            d,
+            "%s: Git tracks no file of %s and a service can write there, so it would be empty\n"
+            "  To send its files, mount it with :ro, or pass --upload %s.\n"
+            "  To start with an empty directory, pass --no-upload %s.",
+            s->mount->place, s->relative, word, word);
+}
+
 static int choose_version(struct deploy *d, const struct project_tree *tree, const json_t *versions,
                           struct source *s, struct sw_err *err)
 {
@@ -407,6 +430,7 @@ static int prepare_source(struct deploy *d, const struct project_tree *tree, con
     if (s->error.code < 0 ||
         choose_version(d, tree, json_object_get(deployed, s->relative), s, err) < 0)
         return sw_err_wrap(err, "%s: %s", s->mount->place, s->relative);
+    check_build_output(d, s);
     print_source(s);
     for (const struct project_mount *m = s->mount; m < plan->mounts + plan->n_mounts; m++) {
         if (strcmp(m->path, s->mount->path) == 0)

@@ -147,6 +147,9 @@ void deploy_set_defaults(struct deploy *d);
 /** deploy_adapt_mounts() - have the missing host paths of @spec created, and declare the mounts without a
  * source disposable that expose the files of a build. */
 void deploy_adapt_mounts(const struct deploy *d, json_t *spec);
+/** deploy_unbind_volumes() - turn the volumes whose device is a path of the project into relative mounts, unless
+ * they are deployed. Call it before project_files_prepare(). */
+void deploy_unbind_volumes(const struct deploy *d);
 /** deploy_check_shared() - warn of what another stack uses too. The mounts must be final. It refuses
  * an object that cannot be shared, and a missing external volume. */
 void deploy_check_shared(struct deploy *d);

@@ -343,6 +343,8 @@ static int check_cluster(struct deploy *d, struct sw_err *err)
     if (d->uses_leader && d->run != stack_diff)
         d->commit = project_git_commit(d->project_dir);
     adapt_to_existing(d);
+    if (d->as_project)
+        deploy_unbind_volumes(d);
     if (d->as_project && project_files_prepare(d, err) < 0)
         return err->code;
     if (d->as_project)

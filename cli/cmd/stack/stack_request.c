@@ -12,6 +12,7 @@
 #include "cli/cmd/stack/stack_watch.h"
 #include "cli/render/escape.h"
 #include "cli/render/gojson.h"
+#include "cli/spec/imageref.h"
 
 #define REPLICAS          "Mode.Replicated.Replicas"
 #define INLINE_BYTES_MAX  ((size_t)2 << 20)
@@ -33,21 +34,27 @@ static json_t *service_entry(struct deploy *d, const json_t *spec, json_t *auths
 {
     const char *name = js_str(spec, "Name");
     const char *image = js_str(spec, "TaskTemplate.ContainerSpec.Image");
+    SW_CLEANUP(imageref_fini) struct imageref ref = { 0 };
+    /* No registry has the images that a project builds. */
+    const char *registry = args_bool(d->args, "with-registry-auth") &&
+                                   !(d->as_project && json_object_get(d->builds, name) != NULL) &&
+                                   imageref_parse(image, &ref)
+                               ? ref.domain
+                               : "";
     json_t *copy = json_deep_copy(spec);
 
     if (json_object_get(d->keep_replicas, name) != NULL)
         js_del(copy, REPLICAS);
     else if (js_get(copy, "Mode.Replicated") != NULL && js_get(copy, REPLICAS) == NULL)
         js_set_int(copy, REPLICAS, 1); /* as in Docker */
-    if (args_bool(d->args, "with-registry-auth") && json_object_get(auths, image) == NULL) {
+    if (*registry != '\0' && json_object_get(auths, registry) == NULL) {
         SW_CLEANUP(sw_free_ptr) char *auth = service_auth(spec); /* it may run a helper program */
 
-        if (auth != NULL)
-            js_put(auths, image, auth);
+        json_object_set_new(auths, registry, auth != NULL ? js_string(auth) : json_null());
     }
-    return json_pack("{s:o,s:b,s:O*,s:O*}", "Spec", copy, "IsStep", stack_is_step(d, name),
+    return json_pack("{s:o,s:b,s:O*,s:s*}", "Spec", copy, "IsStep", stack_is_step(d, name),
                      "RestartsWith", json_object_get(js_get(d->wanted, "restart_with"), name),
-                     "RegistryAuth", json_object_get(auths, image));
+                     "RegistryAuth", json_string_value(json_object_get(auths, registry)));
 }
 
 static size_t size_of(const json_t *body)

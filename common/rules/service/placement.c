@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "common/base/macro.h"
+#include "common/base/time.h"
 #include "common/rules/label.h"
 #include "common/rules/name.h"
 
@@ -75,6 +76,7 @@ static int check_combination(const struct sw_labels *l, const struct sw_placemen
     bool has_rebalance = sw_label_get(l, SW_LABEL_REBALANCE) != NULL;
     const char *key = p->affinity.n > 0        ? SW_LABEL_AFFINITY
                       : p->anti_affinity.n > 0 ? SW_LABEL_ANTI_AFFINITY
+                      : p->group[0] != '\0'    ? SW_LABEL_NODE_GROUP
                                                : SW_LABEL_PLACEMENT_STRATEGY;
 
     if (p->rebalance && l->mode != SW_SERVICE_REPLICATED)
@@ -96,6 +98,7 @@ static int check_combination(const struct sw_labels *l, const struct sw_placemen
 static int parse(const struct sw_labels *l, struct sw_placement *p, struct sw_label_err *e)
 {
     const char *stack = sw_label_get(l, SW_LABEL_STACK);
+    const char *group = sw_label_get(l, SW_LABEL_NODE_GROUP);
     int64_t strategy = 0, rebalance = 0, parallelism = 0;
 
     if (parse_names(l, SW_LABEL_AFFINITY, &p->affinity, e) < 0 ||
@@ -105,6 +108,11 @@ static int parse(const struct sw_labels *l, struct sw_placement *p, struct sw_la
         sw_setting_read(l, SW_LABEL_REBALANCE_PARALLELISM, &parallelism, e) < 0 ||
         sw_setting_read(l, SW_LABEL_REBALANCE_DELAY, &p->delay_ns, e) < 0)
         return SW_E_INVALID;
+    if (group != NULL && !copy_lower(p->group, group, strlen(group)))
+        return sw_label_fail(e, SW_LABEL_NODE_GROUP, "must be shorter than %d characters",
+                             SW_AFFINITY_NAME_SIZE);
+    if (p->group[0] != '\0' && sw_label_get(l, SW_LABEL_REBALANCE_DELAY) == NULL)
+        p->delay_ns = SW_NS_PER_S; /* the group does not work while it is apart */
     p->pack = strategy == 1;
     p->rebalance = rebalance != 0;
     if (p->rebalance)
@@ -127,7 +135,8 @@ int sw_placement_parse(const struct sw_labels *l, struct sw_placement *out, stru
 
 bool sw_placement_is_default(const struct sw_placement *p)
 {
-    return p->affinity.n == 0 && p->anti_affinity.n == 0 && !p->pack && !p->rebalance;
+    return p->affinity.n == 0 && p->anti_affinity.n == 0 && p->group[0] == '\0' && !p->pack &&
+           !p->rebalance;
 }
 
 bool sw_placement_stack_name(const struct sw_placement *p, const char *name,

@@ -8,6 +8,7 @@
 
 #define SW_LABEL_AFFINITY              "swarm.affinity"
 #define SW_LABEL_ANTI_AFFINITY         "swarm.anti-affinity"
+#define SW_LABEL_NODE_GROUP            "swarm.node-group"
 #define SW_LABEL_PLACEMENT_STRATEGY    "swarm.placement.strategy"
 #define SW_LABEL_REBALANCE             "swarm.rebalance"
 #define SW_LABEL_REBALANCE_PARALLELISM "swarm.rebalance.parallelism"
@@ -27,6 +28,7 @@ struct sw_placement {
     struct sw_service_names affinity;
     struct sw_service_names anti_affinity;
     char stack[SW_AFFINITY_NAME_SIZE]; /* of the service, in lower case; "" if it is in none */
+    char group[SW_AFFINITY_NAME_SIZE]; /* in lower case; "": none */
     bool pack;
     bool rebalance;
     uint64_t parallelism; /* tasks that are moved at a time */

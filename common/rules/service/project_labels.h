@@ -3,6 +3,18 @@
 #ifndef SWARM_COMMON_RULES_SERVICE_PROJECT_LABELS_H
 #define SWARM_COMMON_RULES_SERVICE_PROJECT_LABELS_H
 
+#include <stdint.h>
+
+/* Restarts, DNS names and reachability before health follow Compose; see manager/view/stack/compose.h. It is a label
+ * because a change of the task template would replace the tasks of the stacks that are deployed. */
+#define SW_LABEL_COMPOSE "swarm.compose"
+
+/* The owner of the project's directory. Many images start as root and then change to that user. */
+#define SW_LABEL_FILES_OWNER "swarm.files-owner"
+
+/** sw_files_owner_parse() - parse "UID:GID". Return: false if @text is NULL or malformed. */
+bool sw_files_owner_parse(const char *text, uint32_t *uid, uint32_t *gid);
+
 /* The names of local volumes, separated by commas. The service need not mount all of them. */
 #define SW_LABEL_VOLUME_GROUP "swarm.volume-group"
 

@@ -9,7 +9,9 @@
 #include "common/rules/service/depends_on.h"
 #include "common/rules/service/host_options.h"
 #include "common/rules/service/placement.h"
+#include "common/rules/service/project_labels.h"
 #include "common/rules/service/restart.h"
+#include "common/rules/service/static_vip.h"
 #include "common/rules/service/update.h"
 #include "common/rules/service/volume.h"
 
@@ -53,6 +55,16 @@ static int check_route(const struct sw_labels *l, struct sw_label label, struct 
     return sw_route_parse(label.value, &route, &why) < 0
                ? sw_label_fail(e, label.key, "%s", why.msg)
                : 0;
+}
+
+static int check_owner(const struct sw_labels *l, struct sw_label label, struct sw_label_err *e)
+{
+    uint32_t uid, gid;
+
+    (void)l;
+    return sw_files_owner_parse(label.value, &uid, &gid)
+               ? 0
+               : sw_label_fail(e, label.key, "must be two numbers, such as 1000:1000");
 }
 
 /* It is not in the group, so that a stored invalid value leaves autoscaling on. */

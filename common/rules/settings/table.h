@@ -86,6 +86,8 @@
     FLAG("swarm.rebalance.parallelism", NUMBER, "1", "rebalance-parallelism", "uint",              \
          "Maximum number of tasks moved simultaneously",                                           \
          SERVICE, GROUP(placement), RANGE(1, SW_REBALANCE_PARALLELISM_MAX))                        \
+    LABEL("swarm.node-group", TEXT, NULL,                                                          \
+          "Run on the same node as the other services with this value", SERVICE, GROUP(placement)) \
     /* host options */                                                                             \
     FLAG("swarm.devices", LIST, NULL, "device", "device",                                          \
          "Add a device of the node (PATH[:PATH][:rwm] or a CDI name); an update replaces the list", \
@@ -148,6 +150,8 @@
           "Address of one published port, whose number ends the key", HOST_IP)                     \
     LABEL("swarm.prefer-local", BOOL, NULL,                                                        \
           "Send new connections to tasks on the same node if it has any", SERVICE)                 \
+    LABEL("swarm.vip", LIST, NULL, "Static virtual IPs, each in a subnet of one of its networks",  \
+          SERVICE, .check = sw_static_vips_check)                                                  \
     /* HTTPS */                                                                                    \
     LABEL("swarm.route", TEXT, NULL, "Serve the service at HOST[/PATH][,OPTION...]", ROUTE)        \
     LABEL("swarm.route.*", TEXT, NULL, "A further route; any name may end the key", ROUTE)         \
@@ -157,6 +161,11 @@
     LABEL("swarm.https", BOOL, NULL,                                                               \
           "Let this worker run the HTTPS proxy and hold its private keys", .places = SW_ON_NODE)   \
     /* containers and nodes */                                                                     \
+    LABEL("swarm.compose", BOOL, "false",                                                          \
+          "Restart, name and reach the tasks like the containers of a Compose project", SERVICE)   \
+    LABEL("swarm.files-owner", TEXT, NULL,                                                         \
+          "UID:GID of the project's files in a container that starts as root",                     \
+          SERVICE, .check = check_owner)                                                           \
     LABEL("swarm.clamp-ulimits", BOOL, "false",                                                    \
           "Lower a ulimit to the hard limit of a node that cannot raise it", SERVICE)              \
     LABEL("swarm.resume-after-reboot", BOOL, "true",                                               \

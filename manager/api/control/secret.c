@@ -40,7 +40,7 @@ static int check_new(struct control *c, enum view_kind kind, const Swarm__V1__An
 
     if (sw_name_data(name, &why) < 0)
         return sw_err_set(err, why.code, INVALID "%.400s", why.msg);
-    if (check_size(kind, len, err) < 0)
+    if (len > 0 && check_size(kind, len, err) < 0)
         return err->code;
     if (view_by_name(c->view, kind, name) != NULL)
         return sw_err_set(err, SW_E_CONFLICT,
@@ -120,7 +120,9 @@ static int create(struct control *c, enum view_kind kind, void *spec, control_do
 {
     SW_CLEANUP(pb_free_ptr) void *msg = object_of(kind, spec);
 
-    if (complete_new(c, kind, msg, err) < 0)
+    /* Only a deploy may make an empty secret, as Compose does. */
+    if (complete_new(c, kind, msg, err) < 0 ||
+        check_size(kind, revision_fields(kind, msg).data->len, err) < 0)
         return err->code;
     return control_create(c, kind, sw_steal(msg), done, arg, err);
 }
@@ -162,7 +164,8 @@ static int update_make(struct control *c, void *op, const struct view_object *o,
     void *edit = txn_edit(x, o);
 
     if (control_version(o, u->version, err) < 0 ||
-        (u->has_data && check_size(o->kind, u->data.len, err) < 0))
+        (u->has_data && (u->data.len > 0 || u->all_users) &&
+         check_size(o->kind, u->data.len, err) < 0))
         return err->code;
     if (strcmp(view_annotations(o->kind, o->msg)->name, next->name) != 0)
         return sw_err_set(err, SW_E_INVALID, INVALID "a %s can't be renamed",

@@ -28,6 +28,7 @@
 #include "manager/service/exclusive/labels.h"
 #include "manager/service/scheduler/closed_ports.h"
 #include "manager/view/cron_job.h"
+#include "manager/view/network/static_vip.h"
 #include "manager/view/predicates.h"
 #include "manager/view/rollout.h"
 #include "manager/view/spec_compare.h"
@@ -144,6 +145,14 @@ static int check_port_of(const Swarm__V1__PortConfig *want, const struct view_ob
     for (size_t i = 0; i < n; i++) {
         const char *how = ingress_clash(want, ports[i]);
 
+        if (how != NULL && proxy_service_protect(s, &(struct sw_err){ 0 }) < 0)
+            return sw_err_set(
+                err, SW_E_INVALID,
+                INVALID
+                "port '%u' is already in use by service '%s', the HTTPS proxy; remove the port, "
+                "and give "
+                "the service the label swarm.route=HOST,port=%u (in a file, under deploy.labels)",
+                want->published, s->spec->annotations->name, want->target);
         if (how != NULL)
             return sw_err_set(err, SW_E_INVALID,
                               INVALID
@@ -280,6 +289,8 @@ int control_check_service(struct control *c, Swarm__V1__ServiceSpec *spec,
         r = volume_check_options(c->view, spec, was, err);
     if (r == 0)
         r = control_check_ports(c, spec->endpoint, self, stack, err);
+    if (r == 0 && stack == NULL) /* a stack was checked as a whole */
+        r = static_vips_check(c->view, spec, view_service(c->view, self), err);
     if (r == 0)
         r = resolve_secrets(c, spec->task->container, err);
     return r;
@@ -637,6 +648,8 @@ void control_service_prepare(struct control *c, const struct view_service *s,
     if (check_ingress(c, spec, &why) < 0)
         sw_strs_add(out, why.msg);
     if (volume_check_options(c->view, spec, was, &why) < 0)
+        sw_strs_add(out, why.msg);
+    if (static_vips_check(c->view, spec, s, &why) < 0)
         sw_strs_add(out, why.msg);
     if (spec->annotations != NULL && exclusive_check_order(c->view, spec, NULL, &why) < 0)
         sw_strs_add(out, why.msg);

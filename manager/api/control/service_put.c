@@ -16,6 +16,7 @@
 #include "manager/view/predicates.h"
 #include "manager/view/spec_compare.h"
 #include "manager/view/spec_history.h"
+#include "manager/view/stack/compose.h"
 #include "manager/view/stack/stack.h"
 #include "manager/view/update/attempt.h"
 #include "manager/volume/rename.h"
@@ -179,6 +180,13 @@ static bool has_live_task(const struct view_service *s)
     return false;
 }
 
+static bool must_start_again(const struct view_service *s, const Swarm__V1__ServiceSpec *next,
+                             const struct control_put *p)
+{
+    return p->mode == CONTROL_PUT_DEPLOY && !p->is_step && s->s->stopped_ns == 0 &&
+           compose_applies(next) && compose_has_lost_replica(s);
+}
+
 static void complete_update(const struct view *v, const struct view_service *s,
                             Swarm__V1__ServiceSpec *next, struct control_put *p)
 {
@@ -195,7 +203,7 @@ static void complete_update(const struct view *v, const struct view_service *s,
     take_counters(v, was->task, next->task);
     p->replaces_tasks = p->restarts || !spec_same_tasks(was, next);
     if (spec_same_tasks(was, next) && !mode_is_job(next) && !p->skips &&
-        (p->restarts || (p->runs && !has_live_task(s))))
+        (p->restarts || (p->runs && !has_live_task(s)) || must_start_again(s, next, p)))
         next->task->force_update++;
 }
 

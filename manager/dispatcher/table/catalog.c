@@ -8,6 +8,7 @@
 #include "manager/dispatcher/table/catalog_priv.h"
 #include "manager/dispatcher/tables.h"
 #include "manager/view/resource/holds.h"
+#include "manager/view/stack/compose.h"
 #include "manager/view/stack/state.h"
 #include "proto/pb.h"
 
@@ -288,6 +289,7 @@ static bool changes_endpoints(const Swarm__V1__Service *before, const Swarm__V1_
     if (a == NULL || b == NULL)
         return false;
     return strcmp(a->name, b->name) != 0 ||
+           compose_applies(before->spec) != compose_applies(after->spec) ||
            strcmp(hostname_in(before->spec->task), hostname_in(after->spec->task)) != 0 ||
            (has_hostname_template(after) && !pb_equal(a, b));
 }

@@ -37,7 +37,7 @@ uint32_t alloc_room(const struct net *n)
     return room;
 }
 
-uint32_t alloc_next_free(struct net *n)
+static uint32_t next_free(struct net *n)
 {
     size_t at = pool_index(n, n->next_addr);
     uint32_t addr = pool_next(pool_at(n, at), n->next_addr);
@@ -49,6 +49,39 @@ uint32_t alloc_next_free(struct net *n)
 
         if (other != 0)
             return other;
+    }
+    return addr;
+}
+
+/* Return: the half of the first subnet that has fewer static VIPs; all of the range if there are none, or the user
+ * has chosen one. Files usually number their services in sequence, so the next address must stay free. */
+static struct subnet dynamic_range(const struct allocator *a, const struct pool *p)
+{
+    struct subnet half = { p->net.base, p->net.len + 1 };
+    size_t n = 0, n_lower = 0;
+    uint64_t addr;
+
+    for (size_t it = 0; sw_map_next_key(&a->static_vips, &it, &addr) != NULL;) {
+        n += subnet_has(p->net, (uint32_t)addr);
+        n_lower += subnet_has(half, (uint32_t)addr);
+    }
+    if (n == 0 || p->range.len != p->net.len)
+        return p->range;
+    half.base += 2 * n_lower >= n ? subnet_size(half) : 0;
+    return half;
+}
+
+uint32_t alloc_next_free(const struct allocator *a, struct net *n)
+{
+    const struct subnet range = dynamic_range(a, &n->pool);
+    uint32_t addr = next_free(n);
+
+    if (range.len != n->pool.range.len && !subnet_has(range, addr) &&
+        subnet_has(range, pool_next(&n->pool, range.base)))
+        addr = pool_next(&n->pool, range.base);
+    for (size_t i = 0; i < a->static_vips.len && sw_map_get(&a->static_vips, addr) != NULL; i++) {
+        n->next_addr = addr + 1;
+        addr = next_free(n);
     }
     return addr;
 }

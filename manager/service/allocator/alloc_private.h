@@ -75,6 +75,7 @@ struct allocator {
     uint32_t top_vni;              /* the highest that a network has or has had */
     uint64_t ports[3][65536 / 64]; /* published on all addresses */
     struct sw_map host_ips;        /* the other ports: host_ips.c */
+    struct sw_map static_vips;     /* IPv4 address -> the number of services that ask for it */
     uint64_t ingress;              /* key of the ingress network, 0: none */
     /* Enlarging the ingress network was checked, or tried, and nothing has changed since that could
      * give another result. */
@@ -83,7 +84,7 @@ struct allocator {
     struct keys dirty_nets, dirty_services, dirty_tasks, dirty_nodes;
     struct keys freed_nets;
     struct waiters waiting;        /* for a network object to appear or get its subnet */
-    struct waiters waiting_ports;  /* for a published port */
+    struct waiters waiting_ports;  /* for a published port or a static VIP */
     struct sw_map waits;           /* who is in which list of waiters */
     struct sw_map service_waiters; /* service -> struct keys: tasks that wait for its endpoint */
     struct sw_map replacements;    /* live task -> key of its replacement, which lacks an address */
@@ -149,8 +150,9 @@ void alloc_port_set(struct allocator *a, unsigned protocol, unsigned port, bool 
 /** alloc_pool_of() - the pool of the subnet that contains @addr, or else the first. */
 struct pool *alloc_pool_of(struct net *n, uint32_t addr);
 uint32_t alloc_room(const struct net *n); /* free addresses in all subnets */
-/** alloc_next_free() - the first free address from n->next_addr on, wrapping around; 0 if none. */
-uint32_t alloc_next_free(struct net *n);
+/** alloc_next_free() - the first free address from n->next_addr on, wrapping around; 0 if none. It avoids the
+ * static VIPs and their half of the subnet. */
+uint32_t alloc_next_free(const struct allocator *a, struct net *n);
 /** alloc_add_pools() - create the pools of the subnets that have none yet. Return: 0 or -ENOMEM. */
 int alloc_add_pools(struct net *n, const Swarm__V1__Network *network);
 void alloc_net_free(struct net *n);

@@ -136,7 +136,7 @@ uint32_t alloc_addr(struct alloc_step *s, uint64_t network, uint64_t owner, stru
     edit = txn_edit(s->txn, view_object(s->view, network));
     if (edit == NULL)
         return 0;
-    addr = alloc_next_free(n);
+    addr = alloc_next_free(s->a, n);
     pool_take(alloc_pool_of(n, addr), addr);
     alloc_claim(s->a, (struct claim){ CLAIM_ADDR, addr, owner, network });
     n->next_addr = addr + 1;

@@ -5,6 +5,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "manager/service/allocator/alloc_private.h"
+#include "manager/view/network/static_vip.h"
 #include "manager/view/status.h"
 #include "proto/pb.h"
 
@@ -120,6 +121,7 @@ void alloc_hold(struct allocator *a, uint64_t network, uint32_t addr, bool taken
     } else {
         pool_give(alloc_pool_of(n, addr), addr);
         wake_later(a, n);
+        a->ports_freed |= sw_map_get(&a->static_vips, addr) != NULL;
     }
 }
 
@@ -236,10 +238,25 @@ static void note_task(struct allocator *a, const Swarm__V1__Task *before,
 
 /* ---- services, nodes, networks -------------------------------------------------------------- */
 
+static void count_static_vips(struct allocator *a, const Swarm__V1__Service *s, bool add)
+{
+    struct sw_static_vips all;
+
+    static_vips_of(s != NULL ? s->spec : NULL, &all);
+    for (size_t i = 0; i < all.n; i++) {
+        const uint32_t addr = all.v[i].len == 4 ? sw_ip4_number(all.v[i]) : 0;
+        const uintptr_t n = (uintptr_t)sw_map_del(&a->static_vips, addr);
+
+        if (addr != 0 && (add || n > 1))
+            sw_map_set(&a->static_vips, addr, (void *)(add ? n + 1 : n - 1));
+    }
+}
+
 static void hold_service(struct allocator *a, const Swarm__V1__Service *s, bool taken)
 {
     const Swarm__V1__Endpoint *e = s != NULL ? s->endpoint : NULL;
 
+    count_static_vips(a, s, taken);
     for (size_t i = 0; e != NULL && i < e->n_vips; i++) {
         alloc_hold(a, e->vips[i]->network, e->vips[i]->addr, taken);
         use(a, e->vips[i]->network, taken ? 1 : -1);
@@ -442,6 +459,7 @@ void alloc_cache_clear(struct allocator *a)
     sw_map_fini(&a->nets);
     sw_map_fini(&a->nodes);
     sw_map_fini(&a->vnis);
+    sw_map_fini(&a->static_vips);
     alloc_host_ips_clear(a);
     keys_fini(&a->dirty_nets);
     keys_fini(&a->dirty_services);

@@ -5,6 +5,7 @@
 
 #include "common/base/alloc.h"
 #include "manager/service/allocator/alloc_private.h"
+#include "manager/view/network/static_vip.h"
 #include "proto/pb.h"
 
 bool alloc_publishes(const Swarm__V1__EndpointSpec *e)
@@ -155,7 +156,18 @@ static uint32_t vip_on(const Swarm__V1__Endpoint *e, uint64_t network)
 static bool vip_possible(struct alloc_step *s, const struct view_service *vs, uint64_t network,
                          const Swarm__V1__Endpoint *old, struct sw_buf *why)
 {
-    return vip_on(old, network) != 0 || alloc_has_room(s, network, vs->o->key, why);
+    const Swarm__V1__Network *n = view_network(s->view, network);
+    const uint32_t wanted = static_vip_on(vs->s->spec, n).addr;
+    struct net *net = alloc_net(s->a, network);
+
+    if (wanted == 0 || net == NULL || net->pool.bits == NULL)
+        return vip_on(old, network) != 0 || alloc_has_room(s, network, vs->o->key, why);
+    if (wanted == vip_on(old, network) || !pool_taken(alloc_pool_of(net, wanted), wanted))
+        return true;
+    sw_buf_printf(why, "network %s: the address %s is reserved or in use",
+                  n->spec->annotations->name, sw_ip4_text(wanted).s);
+    (void)alloc_wait(s->a, &s->a->waiting_ports, vs->o->key);
+    return false;
 }
 
 /* Return: 1: nothing to do or done, 0: cannot be had, -ENOMEM. */
@@ -163,12 +175,17 @@ static int add_vip(struct alloc_step *s, const struct view_service *vs, uint64_t
                    const Swarm__V1__Endpoint *old, Swarm__V1__Endpoint *next, struct sw_buf *why)
 {
     const Swarm__V1__Network *n = view_network(s->view, network);
+    const uint32_t wanted = static_vip_on(vs->s->spec, n).addr;
     uint32_t addr = vip_on(old, network);
     Swarm__V1__VirtualIp *vip;
 
     if (vip_on(next, network) != 0 || (n != NULL && !alloc_is_addressed(n)))
         return 1;
-    if (addr == 0) {
+    if (wanted != 0 && wanted != addr) {
+        addr = wanted;
+        alloc_hold(s->a, network, addr, true);
+        alloc_claim(s->a, (struct claim){ CLAIM_ADDR, addr, vs->o->key, network });
+    } else if (addr == 0) {
         addr = alloc_addr(s, network, vs->o->key, why);
         if (addr == 0)
             return 0;

@@ -9,6 +9,7 @@
 #include "manager/view/exclusive.h"
 #include "manager/view/predicates.h"
 #include "manager/view/spec_history.h"
+#include "manager/view/stack/compose.h"
 
 #define BACKOFF_MIN_NS (100 * SW_NS_PER_MS) /* a restart delay of 0 could not be doubled */
 
@@ -84,8 +85,10 @@ bool restart_is_allowed(const struct slot_eval *v, const struct entry *newest)
     bool completed = status_state(newest->t) == SWARM__V1__TASK_STATE__TASK_COMPLETE;
 
     if (p->condition == SWARM__V1__RESTART_POLICY__CONDITION__NONE)
-        return lost_its_lease(newest, job) || (newest == v->kept && has_made_way(v, newest));
-    if (completed && (job || p->condition == SWARM__V1__RESTART_POLICY__CONDITION__ON_FAILURE))
+        return lost_its_lease(newest, job) || (newest == v->kept && has_made_way(v, newest)) ||
+               compose_replaces(v->msg->spec, newest->t);
+    if (completed && (job || p->condition == SWARM__V1__RESTART_POLICY__CONDITION__ON_FAILURE ||
+                      compose_ends_on_success(v->msg->spec, view_task_spec(newest->vt, NULL))))
         return false;
     return p->max_attempts == 0 || !task_ended_by_itself(newest->t) ||
            restarts_so_far(v, newest, p->window_ns) < p->max_attempts;

@@ -40,6 +40,7 @@
 #include "manager/view/rollout.h"
 #include "manager/view/spec_compare.h"
 #include "manager/view/spec_history.h"
+#include "manager/view/stack/compose.h"
 #include "manager/view/update/attempt.h"
 #include "proto/pb.h"
 
@@ -148,7 +149,8 @@ uint64_t update_restart_version(struct slot_eval *v, const struct entry *newest)
 
 /* ---- what a slot tells ---------------------------------------------------------------------- */
 
-static bool ended_early(const Swarm__V1__Task *t, int64_t monitor_ns)
+static bool ended_early(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__Task *t,
+                        int64_t monitor_ns)
 {
     Swarm__V1__TaskState s = status_state(t);
 
@@ -157,6 +159,9 @@ static bool ended_early(const Swarm__V1__Task *t, int64_t monitor_ns)
         return false; /* running, or stopped because it was told to */
     if (t->status->interrupted && t->desired == SWARM__V1__TASK_STATE__TASK_REMOVE)
         return false; /* see dependency_keep_version() */
+    if (s == SWARM__V1__TASK_STATE__TASK_COMPLETE && compose_ends_on_success(spec, spec->task) &&
+        !compose_is_server(spec, t))
+        return false;
     return t->status->running_ns == 0 ||
            t->status->applied_ns <= t->status->running_ns + (uint64_t)monitor_ns;
 }
@@ -275,7 +280,7 @@ void update_measure(struct slot_eval *v)
         replaceable = !task_ended_by_itself(t) && update_waits_for(v, &v->e[i]);
         if (last == NULL || status_wanted(t) || !status_wanted(last))
             last = t; /* a replacement is dropped if the node of the first task returns */
-        if (!ended_early(t, monitor))
+        if (!ended_early(v->msg->spec, t, monitor))
             continue;
         slot->failures++;
         v->svc->failed_task = SW_MAX(v->svc->failed_task, t->meta->key);

@@ -8,6 +8,7 @@
 #include "common/rules/host_ip.h"
 #include "common/rules/plugin_name.h"
 #include "manager/service/scheduler/policy/affinity.h"
+#include "manager/service/scheduler/policy/node_group.h"
 #include "manager/service/scheduler/shortage.h"
 #include "manager/view/description.h"
 #include "manager/view/node/reboot.h"
@@ -374,6 +375,8 @@ const struct filter_type filter_types[FILTERS] = {
                           "has no task of a service in its affinity" },
     [FILTER_ANTI_AFFINITY] = { "anti-affinity", anti_affinity_passes, anti_affinity_describe,
                                "anti-affinity not satisfied", "is excluded by an anti-affinity" },
+    [FILTER_NODE_GROUP] = { "node-group", node_group_passes, node_group_describe,
+                            "node group not present", "is not the node of its node group" },
 };
 
 bool filter_allows(const struct filter_run *f, uint32_t node)

@@ -93,8 +93,12 @@ static void use_ranking(struct place *p)
     size_t i = find_ranking(p);
 
     k.ranking = i < PLACE_RANKINGS ? kept[i].ranking : ranking_new();
-    if (i == PLACE_RANKINGS)
+    if (i == PLACE_RANKINGS) {
         ranking_free(kept[--i].ranking);
+    } else if (p->in.f->svc->policy != NULL && p->in.f->svc->policy->next_member != NULL) {
+        ranking_free(k.ranking); /* a node group depends on more than the nodes that have changed */
+        k.ranking = ranking_new();
+    }
     memmove(kept + 1, kept, i * sizeof(*kept));
     kept[0] = k;
     p->ranking = k.ranking;

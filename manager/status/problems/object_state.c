@@ -4,6 +4,7 @@
 #include "common/base/time.h"
 #include "manager/view/predicates.h"
 #include "manager/view/spec_compare.h"
+#include "manager/view/stack/compose.h"
 #include "manager/view/status.h"
 
 int64_t state_ms(uint64_t ns)
@@ -57,7 +58,8 @@ bool state_restarts_after_exit_0(const struct view *v, const Swarm__V1__Task *t)
     if (s == NULL || s->s->spec == NULL || mode_is_job(s->s->spec))
         return false;
     policy = state_restart_policy(v, t);
-    return policy == NULL || policy->condition == SWARM__V1__RESTART_POLICY__CONDITION__ANY;
+    return policy == NULL ? !compose_applies(s->s->spec)
+                          : policy->condition == SWARM__V1__RESTART_POLICY__CONDITION__ANY;
 }
 
 int64_t state_task_ms(const Swarm__V1__Task *t)

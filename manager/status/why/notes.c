@@ -12,6 +12,7 @@
 #include "manager/status/problems/verdict/input.h"
 #include "manager/view/cron_job.h"
 #include "manager/view/predicates.h"
+#include "manager/view/stack/compose.h"
 #include "manager/view/status.h"
 
 #define LONG_DELAY_NS (10 * SW_NS_PER_S) /* a shorter restart delay needs no advice */
@@ -53,7 +54,11 @@ static void explain_restart_policy(const struct view *v, const struct view_servi
                                    int64_t now_ns, struct sw_buf *out)
 {
     const Swarm__V1__ServiceSpec *spec = s->s->spec;
-    const Swarm__V1__RestartPolicy *p = spec->task->restart;
+    static const Swarm__V1__RestartPolicy on_failure = {
+        .condition = SWARM__V1__RESTART_POLICY__CONDITION__ON_FAILURE
+    };
+    const Swarm__V1__RestartPolicy *p =
+        compose_ends_on_success(spec, spec->task) ? &on_failure : spec->task->restart;
     bool completed = false;
     uint64_t n_live = 0;
 

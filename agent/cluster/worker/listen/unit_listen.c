@@ -24,6 +24,7 @@ struct unit_listen {
     struct ctr_listening_query *query; /* or NULL */
     int64_t started_ns;                /* of the process, by sw_mono_ns() */
     bool timed_out;
+    bool has_check; /* the health check decides when the task runs */
 };
 
 static int64_t timeout_ns(const Swarm__V1__AssignedTask *t)
@@ -73,9 +74,9 @@ static void on_found(void *arg, const struct ctr_listening *found)
     struct unit *u = arg;
     const Swarm__V1__AssignedTask *t = task_assigned(u->task);
     const int64_t age_ns = sw_mono_ns() - u->listen->started_ns;
-    const bool waits = !is_running(u);
+    const bool waits = !is_running(u) && !u->listen->has_check;
     const uint32_t missing =
-        waits && found != NULL ? awaited_ports_missing(t, task_status(u->task), found) : 0;
+        !is_running(u) && found != NULL ? awaited_ports_missing(t, task_status(u->task), found) : 0;
     const uint64_t pause_ms = (uint64_t)(age_ns / SW_NS_PER_MS / AGE_PER_INTERVAL);
     struct ctr_listening selected = { 0 };
 
@@ -102,18 +103,29 @@ static void on_next(void *arg)
         on_found(u, NULL);
 }
 
+/* A task of a project that listens but fails its check may be waiting for a peer; see NetworkEndpoint.listens. */
+static bool must_watch(const struct unit *u, const struct ctr_info *i)
+{
+    const Swarm__V1__AssignedTask *t = task_assigned(u->task);
+
+    if (is_running(u))
+        return timeout_ns(t) != 0;
+    /* A wait is also ended by the watch if the label has been removed since it began. */
+    return i->health == NULL ||
+           (task_probe_has_failed(u->task) && translate_setting(t, SW_LABEL_COMPOSE));
+}
+
 void unit_listen_update(struct unit *u)
 {
     struct ctr_info i = { .stage = CTR_IDLE };
 
     if (u->ctr != NULL && !task_is_ending(u->task) && !unit_is_proxy(u))
         ctr_get_info(u->ctr, &i);
-    /* A wait is also ended here if the label has been removed since it began. */
-    if (i.stage != CTR_RUNNING ||
-        (is_running(u) ? timeout_ns(task_assigned(u->task)) == 0 : i.health != NULL)) {
+    if (i.stage != CTR_RUNNING || !must_watch(u, &i)) {
         unit_listen_free(u);
     } else if (u->listen == NULL) {
         u->listen = sw_calloc(1, sizeof(*u->listen));
+        u->listen->has_check = i.health != NULL;
         u->listen->started_ns = sw_mono_ns() - SW_MAX(sw_now_ns() - i.started_ns, 0);
         sw_timer_init(&u->listen->next, u->w->o.loop, on_next, u);
         sw_timer_start(&u->listen->next, is_running(u) ? WAITING_MAX_MS : WAITING_MIN_MS);

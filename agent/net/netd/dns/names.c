@@ -17,8 +17,9 @@
 
 /* The kinds of contributions. A name answers with the addresses of the first kind that it has. A
  * hostname comes last because the names of services and containers take precedence. A task that
- * is not healthy yet answers to its hostname only if no healthy one does. */
-enum kind { KIND_VIP, KIND_TASK, KIND_HOSTNAME, KIND_STARTING, KINDS };
+ * is not healthy yet answers to its hostname only if no healthy one does. Nor is a fallback
+ * used while a task serves. */
+enum kind { KIND_VIP, KIND_TASK, KIND_FALLBACK, KIND_HOSTNAME, KIND_STARTING, KINDS };
 
 struct name {
     size_t refs[KINDS]; /* contributions, with or without an address */
@@ -111,9 +112,10 @@ static struct name *contribute(struct dns_names *d, bool add, const char *prefix
     if (addr != 0)
         d->error = (add ? addr_set_add : addr_set_remove)(&n->addrs[kind], addr);
     n->refs[kind] = add ? n->refs[kind] + 1 : n->refs[kind] - 1;
-    if (n->refs[KIND_VIP] + n->refs[KIND_TASK] + n->refs[KIND_HOSTNAME] + n->refs[KIND_STARTING] >
-        0)
-        return n;
+    for (size_t i = 0; i < KINDS; i++) {
+        if (n->refs[i] > 0)
+            return n;
+    }
     name_free(sw_strmap_del(&d->by_name, full));
     return NULL;
 }
@@ -183,6 +185,7 @@ static void contribute_service(struct dns_names *d, bool add, struct service *s)
     if (stack_prefixes(s->m->stack, &stack))
         contribute_service_names(d, add, s->m, &stack);
     s->owner.name = contribute_service_names(d, add, s->m, &no_stack);
+    s->owner.ip6 = service_vip6(s->m).len != 0 ? s->m->vip6.data : NULL;
     (add ? owner_add : owner_remove)(d, &s->owner, s->m->vip);
 }
 
@@ -191,12 +194,14 @@ static void contribute_backend_names(struct dns_names *d, bool add, const struct
 {
     const Swarm__V1__NetworkService *s = e->service->m;
 
-    for (size_t i = 0; e->m->serving && i <= s->n_aliases; i++) {
+    for (size_t i = 0; (e->m->serving || e->m->fallback) && i <= s->n_aliases; i++) {
         const char *text = i < s->n_aliases ? s->aliases[i] : s->name;
 
         if (s->vip == 0)
-            contribute(d, add, p->plain, text, KIND_TASK, e->m->addr);
-        contribute(d, add, p->tasks, text, KIND_TASK, e->m->addr);
+            contribute(d, add, p->plain, text, e->m->serving ? KIND_TASK : KIND_FALLBACK,
+                       e->m->addr);
+        if (e->m->serving)
+            contribute(d, add, p->tasks, text, KIND_TASK, e->m->addr);
     }
 }
 
@@ -236,6 +241,8 @@ static void contribute_endpoint(struct dns_names *d, bool add, struct endpoint *
         contribute(d, add, "", m->aliases[i], KIND_TASK, m->addr);
         contribute(d, add, "tasks.", m->aliases[i], KIND_TASK, m->addr);
     }
+    for (size_t i = 0; m->fallback && i < m->n_aliases; i++)
+        contribute(d, add, "", m->aliases[i], KIND_FALLBACK, m->addr);
     contribute_hostname(d, add, "", m);
     contribute_backend(d, add, e);
 }
@@ -420,6 +427,8 @@ bool dns_names_find(const struct dns_names *d, const char *name, struct dns_reco
         return false;
     while (kind < KIND_STARTING && n->refs[kind] == 0)
         kind++;
+    if (kind == KIND_TASK && n->addrs[kind].n == 0)
+        kind = KIND_FALLBACK;
     *out = (struct dns_record){ n->addrs[kind].n, n->addrs[kind].addrs };
     return true;
 }
@@ -468,8 +477,10 @@ struct sw_ip dns_names_ip4(const struct dns_names *d, uint32_t addr)
 
 struct sw_ip dns_names_ip6(const struct dns_names *d, uint32_t addr)
 {
-    return d->subnets.v6.ip.len != 0 ? sw_ip6_embed(d->subnets.v6, addr)
-                                     : listed_ip6(sw_map_get(&d->by_addr, addr));
+    const struct sw_ip listed = listed_ip6(sw_map_get(&d->by_addr, addr));
+
+    return listed.len != 0 || d->subnets.v6.ip.len == 0 ? listed
+                                                        : sw_ip6_embed(d->subnets.v6, addr);
 }
 
 static const struct owner *owner_of(const struct dns_names *d, struct sw_ip ip)

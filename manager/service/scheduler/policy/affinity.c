@@ -88,7 +88,8 @@ void anti_affinity_describe(const struct filter_run *f, uint32_t node, struct sw
 
 bool affinity_is_violated(const struct filter_run *f, uint32_t node)
 {
-    return f->svc->policy != NULL && (!affinity_passes(f, node) || avoided_on(f, node) != NULL);
+    return f->svc->policy != NULL && (!affinity_passes(f, node) || avoided_on(f, node) != NULL ||
+                                      !node_group_passes(f, node));
 }
 
 uint32_t affinity_previous_node(const struct filter_run *f, const struct view_task *old,

@@ -42,7 +42,7 @@ static bool may_move(const struct policy *p)
 {
     const struct sw_placement *l = &p->labels;
 
-    return (l->rebalance || l->affinity.n > 0 || l->anti_affinity.n > 0) &&
+    return (l->rebalance || l->affinity.n > 0 || l->anti_affinity.n > 0 || l->group[0] != '\0') &&
            mode_is_replicated(p->svc->msg->spec);
 }
 
@@ -106,7 +106,10 @@ static void note_task(struct scheduler *s, const Swarm__V1__Task *before,
         mark_changed(&s->mover, p->followers.v[i]);
     for (size_t i = 0; i < p->avoiders.n; i++)
         mark_changed(&s->mover, p->avoiders.v[i]);
-    s->event |= p->followers.n > 0; /* their pending tasks may have a node now */
+    for (struct policy *m = p->next_member; m != NULL && m != p; m = m->next_member)
+        mark_changed(&s->mover, m);
+    s->event |=
+        p->followers.n > 0 || p->next_member != NULL; /* their pending tasks may have a node now */
 }
 
 static void note_service(struct scheduler *s, const Swarm__V1__Service *before,

@@ -25,6 +25,8 @@ static void unlink_policy(struct policy *p)
 {
     memset(p->affinity, 0, sizeof(p->affinity));
     memset(p->anti_affinity, 0, sizeof(p->anti_affinity));
+    p->next_member = NULL;
+    p->choice = (struct node_group_choice){ 0 };
     sw_free(p->followers.v);
     sw_free(p->avoiders.v);
     p->followers = p->avoiders = (struct policy_list){ 0 };
@@ -143,8 +145,23 @@ static void link_policy(const struct linker *k, struct policy *p)
     }
 }
 
+/* @first: name of a group -> one of its members. */
+static void join_group(struct sw_map *first, struct policy *p)
+{
+    struct policy *other = sw_strmap_get(first, p->labels.group);
+
+    if (p->labels.group[0] == '\0')
+        return;
+    p->next_member = other != NULL ? other->next_member : p;
+    if (other != NULL)
+        other->next_member = p;
+    else
+        sw_strmap_set(first, p->labels.group, p);
+}
+
 void policies_link(struct policies *all, const struct specs *specs, const struct view *v)
 {
+    SW_CLEANUP(sw_map_fini) struct sw_map groups = { 0 };
     const struct linker k = { all, specs, v };
 
     sw_list_each_safe(l, &all->all)
@@ -157,6 +174,7 @@ void policies_link(struct policies *all, const struct specs *specs, const struct
     sw_list_each(l, &all->all)
     {
         link_policy(&k, sw_list_entry(l, struct policy, link));
+        join_group(&groups, sw_list_entry(l, struct policy, link));
     }
     all->unlinked = false;
 }

@@ -12,6 +12,7 @@
 
 #include "common/rules/service/placement.h"
 #include "manager/service/scheduler/policy/mover.h"
+#include "manager/service/scheduler/policy/node_group.h"
 #include "manager/service/scheduler/specs.h"
 #include "manager/view/view.h"
 
@@ -29,6 +30,8 @@ struct policy {
     struct policy *anti_affinity[SW_AFFINITY_MAX];
     struct policy_list followers; /* those with an affinity to this service */
     struct policy_list avoiders;  /* the others with an anti-affinity to it */
+    struct policy *next_member;   /* the ring of its node group; NULL without one */
+    struct node_group_choice choice;
     struct mover_service mover;
 };
 

@@ -4,6 +4,7 @@
 #include "common/base/macro.h"
 #include "manager/status/problems/object_state.h"
 #include "manager/view/predicates.h"
+#include "manager/view/stack/compose.h"
 
 #define STATE(x)   SWARM__V1__TASK_STATE__TASK_##x
 #define UPDATE(x)  SWARM__V1__UPDATE_STATUS__STATE__##x
@@ -19,6 +20,7 @@ struct sw_verdict_service verdict_input_service(const Swarm__V1__Service *s)
         update >= UPDATE(ROLLBACK_STARTED) ? spec->rollback : spec->update;
     const bool canary = u != NULL && u->awaits_promotion;
     const bool is_skipped = s->skipped_version != 0 && s->skipped_version == s->spec_version;
+    const bool ends = !mode_is_job(spec) && compose_ends_on_success(spec, spec->task);
 
     return (struct sw_verdict_service){
         .replicas = mode_is_replicated_job(spec)
@@ -28,9 +30,10 @@ struct sw_verdict_service verdict_input_service(const Swarm__V1__Service *s)
         .is_job = mode_is_job(spec),
         .is_idle = s->stopped_ns != 0 || s->cron != NULL || is_skipped,
         .is_skipped = is_skipped,
-        .completes = mode_is_job(spec) || (restart != NULL && restart->condition != RESTART(ANY)),
+        .completes =
+            mode_is_job(spec) || ends || (restart != NULL && restart->condition != RESTART(ANY)),
         .never_restarts = restart != NULL && restart->condition == RESTART(NONE),
-        .limits_attempts = restart != NULL && restart->max_attempts > 0,
+        .limits_attempts = ends || (restart != NULL && restart->max_attempts > 0),
         .is_updating = update == UPDATE(UPDATING) || update == UPDATE(ROLLBACK_STARTED),
         .is_paused = !canary && (update == UPDATE(PAUSED) || update == UPDATE(ROLLBACK_PAUSED)),
         .awaits_promotion = canary,
@@ -38,8 +41,14 @@ struct sw_verdict_service verdict_input_service(const Swarm__V1__Service *s)
     };
 }
 
-static enum sw_task_phase phase_of(Swarm__V1__TaskState state)
+static enum sw_task_phase phase_of(const Swarm__V1__ServiceSpec *spec, const struct view_task *t)
 {
+    const Swarm__V1__TaskState state = status_current_state(t->t);
+
+    /* It is not restarted, but its clients still need it. */
+    if (state == STATE(COMPLETE) && !mode_is_job(spec) && compose_is_server(spec, t->t) &&
+        compose_ends_on_success(spec, spec->task))
+        return SW_PHASE_FAILED;
     if (state <= STATE(RUNNING))
         return state == STATE(RUNNING) ? SW_PHASE_RUNNING : SW_PHASE_STARTING;
     if (state == STATE(FAILED) || state == STATE(REJECTED))
@@ -54,7 +63,7 @@ struct sw_verdict_task verdict_input_task(const struct view_task *t)
     return (struct sw_verdict_task){
         .key = t->o->key,
         .replica = mode_is_global(s->spec) ? t->t->node : t->t->slot,
-        .phase = phase_of(status_current_state(t->t)),
+        .phase = phase_of(s->spec, t),
         .is_wanted = status_wanted(t->t) && !view_task_is_away(t),
         .is_obsolete = t->t->desired >= STATE(REMOVE) ||
                        (s->job_status != NULL && t->t->job_iteration != s->job_status->iteration),

@@ -16,6 +16,7 @@
 #define TASK      "TaskTemplate."
 #define CONTAINER TASK "ContainerSpec."
 #define WEB(keys) "services: {web: {image: i, " keys "}}\n"
+#define SUBNET    "networks: {n: {driver: bridge, ipam: {config: [{subnet: 10.1.0.0/24}]}}}"
 
 struct result {
     const char *text;
@@ -116,7 +117,7 @@ static void restart_has_the_meaning_of_compose(void **state)
     check(WEB("tty: true"), TASK "RestartPolicy", "");
     check("services: {a: {image: i, restart: always},\n"
           "  b: {image: i, depends_on: {a: {condition: service_completed_successfully}}}}",
-          TASK "RestartPolicy", "{'Condition':'on-failure'}");
+          TASK "RestartPolicy", "{'Condition':'none'}");
 }
 
 static void limits_of_version_2_become_resources(void **state)
@@ -182,19 +183,26 @@ static void ports_keep_their_address(void **state)
     check(WEB("ports: ['80:80'], network_mode: host"), "EndpointSpec.Ports", "");
 }
 
-static void unused_static_address_is_left_out_with_its_subnet(void **state)
+static void static_address_becomes_the_vip(void **state)
 {
     SW_CLEANUP(result_fini)
-    struct result r = convert(WEB(
-        "networks: {n: {ipv4_address: 10.1.0.2}}, dns: 10.1.0.22") "networks: {n: {driver: bridge, "
-                                                                   "ipam: {config: [{subnet: "
-                                                                   "10.1.0.0/24}]}}}");
-    const json_t *network = json_array_get(js_get(r.wanted, "networks"), 0);
+    struct result r = convert(WEB("networks: {n: {ipv4_address: 10.1.0.2}}") SUBNET);
+    const json_t *labels = js_get(json_array_get(js_get(r.wanted, "services"), 0), "Labels");
 
     (void)state;
-    assert_non_null(strstr(r.warning.msg, "has 10.1.0.2, use the name web"));
-    assert_string_equal(js_str(network, "Driver"), "overlay");
-    assert_int_equal(js_len(network, "IPAM"), 0);
+    assert_string_equal(r.warning.msg, "");
+    assert_json(json_object_get(labels, "swarm.vip"), "'10.1.0.2'");
+    assert_json(js_get(json_array_get(js_get(r.wanted, "networks"), 0), "IPAM.Config"),
+                "[{'Subnet':'10.1.0.0/24'}]");
+}
+
+static void durations_have_days_and_weeks(void **state)
+{
+    (void)state;
+    check(WEB("stop_grace_period: 1d, pull_policy: every_2w"), CONTAINER "StopGracePeriod",
+          "86400000000000");
+    check(WEB("stop_grace_period: 1w0.5d1s, pull_policy: daily"), CONTAINER "StopGracePeriod",
+          "648001000000000");
 }
 
 static void built_image_has_a_tag_of_its_stack(void **state)
@@ -253,7 +261,13 @@ static void what_cannot_work_is_refused_by_name(void **state)
         { WEB("tmpfs: '/t:uid=5,mode=0700'"), "web.tmpfs: not" },
         { WEB("logging: {driver: splunk}"), "web.logging:" },
         { WEB("memswap_limit: 1g"), "needs a mem_limit" },
-        { WEB("networks: {default: {ipv4_address: 10.1.0.2}}, dns: 10.1.0.2"), "web.dns needs it" },
+        { WEB("networks: {default: {ipv4_address: 10.1.0.2}}"), "must be in a subnet" },
+        { WEB("networks: {n: {ipv4_address: 10.1.0.1}}") SUBNET, "not be its gateway" },
+        { "services: {a: &a {image: i, networks: {n: {ipv4_address: 10.1.0.2}}}, b: *a}\n" SUBNET,
+          "the same address" },
+        { WEB("pull_policy: every_day"), "valid values" },
+        { WEB("stop_grace_period: 1d1w"), "not a duration" },
+        { WEB("stop_grace_period: 99999999w"), "not a duration" },
         { WEB("tty: true") "networks: {default: {enable_ipv4: false}}", "enable_ipv4: not" },
         { "services: {a.b: {image: i}, a-b: {image: i}}", "its name is a-b" },
         { "services: {a: {image: i, links: ['b:a']}, b: {image: i}}", "also a name of service a" },
@@ -277,7 +291,8 @@ int main(void)
         cmocka_unit_test(settings_of_the_container_are_kept),
         cmocka_unit_test(every_name_of_a_service_resolves),
         cmocka_unit_test(ports_keep_their_address),
-        cmocka_unit_test(unused_static_address_is_left_out_with_its_subnet),
+        cmocka_unit_test(static_address_becomes_the_vip),
+        cmocka_unit_test(durations_have_days_and_weeks),
         cmocka_unit_test(built_image_has_a_tag_of_its_stack),
         cmocka_unit_test(only_secrets_of_services_and_routes_are_stored),
         cmocka_unit_test(relative_mounts_are_listed_also_after_volumes_from),

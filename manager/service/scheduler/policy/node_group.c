@@ -1,0 +1,136 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/service/scheduler/policy/node_group.h"
+
+#include "common/base/alloc.h"
+#include "common/base/macro.h"
+#include "manager/service/scheduler/policy/policy.h"
+#include "manager/view/description.h"
+#include "manager/view/node/reboot.h"
+#include "manager/view/predicates.h"
+#include "manager/volume/moving_volume.h"
+#include "manager/volume/record.h"
+
+struct score {
+    uint32_t homes, constrained, tasks; /* compared in this order */
+};
+
+static bool is_usable(const struct nodes *t, uint32_t node)
+{
+    const Swarm__V1__Node *n = node != NODES_NONE ? t->rare[node].msg : NULL;
+
+    return n != NULL && !node_is_down(n) && !node_is_drained(n) && !node_reboot_is_planned(n);
+}
+
+/* Return: the node that has data of @p or is getting it; or NODES_NONE. */
+static uint32_t home_of(const struct filter_run *f, const struct policy *p)
+{
+    SW_CLEANUP(local_volumes_fini) struct local_volumes data = { 0 };
+    const Swarm__V1__ServiceSpec *spec = p->svc->msg->spec;
+
+    local_data_of_slot(f->view, spec, NULL, 1, &data);
+    for (size_t i = 0; i < data.n; i++) {
+        const Swarm__V1__VolumeMove *move = moving_volume_find(f->view, data.names[i], 0);
+        const Swarm__V1__VolumeCopy *home =
+            volume_home_for(volume_record(f->view, data.names[i]), spec, 1);
+
+        if (move != NULL && move->stage <= MOVE_STAGE(CLEANING))
+            return nodes_find(f->nodes, move->target);
+        if (home != NULL && home->has_data)
+            return nodes_find(f->nodes, home->node);
+    }
+    return NODES_NONE;
+}
+
+static struct filter_run run_of(const struct filter_run *f, const struct policy *p)
+{
+    return (struct filter_run){ .view = f->view,
+                                .nodes = f->nodes,
+                                .svc = p->svc,
+                                .spec = specs_find(p->svc, p->svc->msg->spec_version) };
+}
+
+static void add_scores(const struct filter_run *f, const struct policy *p, struct score *scores)
+{
+    const struct spec *spec = run_of(f, p).spec;
+    const uint32_t home = home_of(f, p);
+
+    if (home != NODES_NONE)
+        scores[home].homes++;
+    for (size_t i = 0; i < p->svc->cap_counts; i++) {
+        const struct spec_count *c = &p->svc->counts[i];
+
+        if (c->node == 0)
+            continue;
+        scores[c->node - 1].tasks += c->n;
+        scores[c->node - 1].constrained += c->n > 0 && spec != NULL && spec->constraints.n > 0;
+    }
+}
+
+static bool exceeds(struct score a, struct score b)
+{
+    if (a.homes != b.homes)
+        return a.homes > b.homes;
+    return a.constrained != b.constrained ? a.constrained > b.constrained : a.tasks > b.tasks;
+}
+
+static bool all_allow(const struct filter_run *f, uint32_t node)
+{
+    for (const struct policy *p = f->svc->policy->next_member; p != f->svc->policy;
+         p = p->next_member) {
+        const struct filter_run other = run_of(f, p);
+
+        if (other.spec != NULL && !filter_allows(&other, node))
+            return false;
+    }
+    return true;
+}
+
+static uint32_t choose_node(const struct filter_run *f)
+{
+    SW_CLEANUP(sw_free_ptr) struct score *scores = sw_calloc(f->nodes->n, sizeof(*scores));
+    const struct policy *p = f->svc->policy;
+    uint32_t best = NODES_NONE;
+    struct score most = { 0 };
+
+    do {
+        add_scores(f, p, scores);
+    } while ((p = p->next_member) != f->svc->policy);
+    for (uint32_t node = 0; node < f->nodes->n; node++) {
+        if (exceeds(scores[node], most) && is_usable(f->nodes, node))
+            most = scores[best = node];
+    }
+    if (best != NODES_NONE)
+        return best;
+    for (uint32_t node = 0; node < f->nodes->n; node++) {
+        if (is_usable(f->nodes, node) &&
+            (best == NODES_NONE || f->nodes->active[node] < f->nodes->active[best]) &&
+            filter_refusal(f, node) == FILTERS && all_allow(f, node))
+            best = node;
+    }
+    return best;
+}
+
+bool node_group_passes(const struct filter_run *f, uint32_t node)
+{
+    struct policy *p = f->svc->policy;
+
+    if (p == NULL || p->next_member == NULL)
+        return true;
+    if (p->choice.view_index != view_index(f->view) || p->choice.n_changes != f->nodes->n_changes) {
+        /* Until the node is set, this filter passes for choose_node(). */
+        p->choice = (struct node_group_choice){ view_index(f->view), f->nodes->n_changes,
+                                                NODES_NONE, home_of(f, p) };
+        if (!is_usable(f->nodes, p->choice.home))
+            p->choice.node = choose_node(f);
+    }
+    return p->choice.node == NODES_NONE || node == p->choice.node || node == p->choice.home ||
+           !filter_allows(f, p->choice.node);
+}
+
+void node_group_describe(const struct filter_run *f, uint32_t node, struct sw_buf *out)
+{
+    (void)node;
+    sw_buf_printf(
+        out, "its node group is on %s",
+        description_hostname(f->nodes->rare[f->svc->policy->choice.node].msg->description));
+}

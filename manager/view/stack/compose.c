@@ -1,0 +1,65 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/view/stack/compose.h"
+
+#include "common/base/alloc.h"
+#include "common/base/macro.h"
+#include "common/base/map.h"
+#include "common/rules/service/project_labels.h"
+#include "common/rules/settings/settings.h"
+#include "common/rules/task_status.h"
+#include "manager/view/predicates.h"
+
+static bool setting_of(const Swarm__V1__ServiceSpec *spec, const char *key)
+{
+    return sw_setting_value(key, view_label(spec->annotations, key)) != 0;
+}
+
+bool compose_applies(const Swarm__V1__ServiceSpec *spec)
+{
+    return spec != NULL && view_label(spec->annotations, SW_LABEL_COMPOSE) != NULL &&
+           setting_of(spec, SW_LABEL_COMPOSE);
+}
+
+bool compose_ends_on_success(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__TaskSpec *task)
+{
+    return task != NULL && task->restart == NULL && compose_applies(spec);
+}
+
+bool compose_replaces(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__Task *t)
+{
+    if (!compose_applies(spec) || mode_is_job(spec))
+        return false;
+    if (task_ended_by_itself(t) && status_reason(t) != SW_REASON_UNHEALTHY)
+        return false;
+    return status_state(t) < SWARM__V1__TASK_STATE__TASK_STARTING ||
+           setting_of(spec, SW_LABEL_AFTER_REBOOT);
+}
+
+bool compose_is_server(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__Task *t)
+{
+    return t->n_ports > 0 || (spec->endpoint != NULL && spec->endpoint->routed) ||
+           t->n_awaited_ports > 0 || (t->status != NULL && t->status->n_listening > 0);
+}
+
+bool compose_has_lost_replica(const struct view_service *s)
+{
+    SW_CLEANUP(sw_map_fini) struct sw_map deciding = { 0 }; /* slot -> its wanted or newest task */
+    const struct view_task *t;
+
+    sw_list_each(l, &s->tasks)
+    {
+        struct view_task *next = sw_list_entry(l, struct view_task, of_service);
+
+        t = sw_map_get(&deciding, next->t->slot + 1);
+        if (next->t->desired < SWARM__V1__TASK_STATE__TASK_REMOVE &&
+            (t == NULL || status_wanted(next->t) ||
+             (!status_wanted(t->t) && next->o->key > t->o->key)))
+            sw_map_set(&deciding, next->t->slot + 1, next);
+    }
+    for (size_t it = 0; (t = sw_map_next(&deciding, &it)) != NULL;) {
+        if (!status_wanted(t->t) && (status_state(t->t) != SWARM__V1__TASK_STATE__TASK_COMPLETE ||
+                                     compose_is_server(s->s->spec, t->t)))
+            return true;
+    }
+    return false;
+}
