@@ -11,6 +11,7 @@
 struct offer {
     struct uv_loop_s *loop;
     const struct solve_request *request;
+    bool is_remote;       /* the daemon is on another machine */
     struct sw_err failed; /* a local error; more precise than the daemon's report of it */
 };
 

@@ -20,6 +20,10 @@
 #include "common/crypto/secret.h"
 #include "common/grpc/field.h"
 #include "common/grpc/packet.h"
+#include "common/project/chunks.h"
+
+#define FIELD_HEADER_MAX 4 /* bytes before a packet in a chunk */
+#define PLAIN_CHUNKS     16 /* after one that has hardly shrunk, because zlib would limit a fast link */
 
 struct sending {
     struct offer *offer;
@@ -35,12 +39,16 @@ struct sending {
     struct sw_sha256 listing; /* of the entries sent */
     bool is_ignore_file;      /* only .dockerignore is requested, which shows in the next listing */
     bool full;                /* the send buffer is full; wait for on_drained() */
+    bool compresses;
+    struct sw_buf chunk; /* packets that wait for compression */
+    unsigned plain_left; /* of PLAIN_CHUNKS */
 };
 
 static void sending_free(struct sending *s)
 {
     sw_close_ptr(&s->file);
     strv_fini(&s->paths);
+    sw_buf_fini(&s->chunk);
     sw_free(s->sums);
     sw_free(s->requested);
     sw_free(s);
@@ -52,13 +60,59 @@ static void finish(struct sending *s, int status)
     sending_free(s);
 }
 
+static void send_now(struct sending *s, const void *p, size_t n)
+{
+    s->full = grpc_send(s->call, p, n) > GRPC_HIGH;
+}
+
+static void send_chunk(struct sending *s)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf stream = SW_BUF_INIT;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf m = SW_BUF_INIT;
+    const uint8_t *at = s->chunk.data;
+    struct field each;
+
+    if (s->chunk.len == 0)
+        return;
+    if (s->plain_left > 0) {
+        s->plain_left--;
+        while (field_next(&at, s->chunk.data + s->chunk.len, &each) > 0)
+            send_now(s, each.p, each.len);
+    } else {
+        sw_chunk_compress_fast(s->chunk.data, s->chunk.len, &stream);
+        field_put(&m, PACKET_FIELD_CHUNK, stream.data, stream.len);
+        if (sw_buf_failed(&stream) || sw_buf_failed(&m))
+            sw_out_of_memory();
+        if (s->chunk.len > OFFER_PIECE && stream.len > s->chunk.len / 10 * 9)
+            s->plain_left = PLAIN_CHUNKS;
+        send_now(s, m.data, m.len);
+    }
+    sw_buf_clear(&s->chunk);
+}
+
+/* The empty message that ends the list cannot be a field. */
+static void send_message(struct sending *s, const struct sw_buf *m)
+{
+    const bool fits =
+        s->compresses && m->len > 0 && m->len + FIELD_HEADER_MAX <= SW_CHUNK_BYTES_MAX;
+
+    if (!fits || s->chunk.len + m->len + FIELD_HEADER_MAX > SW_CHUNK_BYTES_MAX)
+        send_chunk(s);
+    if (fits)
+        field_put(&s->chunk, 1, m->data, m->len);
+    else
+        send_now(s, sw_buf_str(m), m->len);
+    if (sw_buf_failed(&s->chunk))
+        sw_out_of_memory();
+}
+
 static void send_packet(struct sending *s, enum packet_type type, uint32_t id, const void *p,
                         size_t n)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf m = SW_BUF_INIT;
 
     packet_put(&m, type, id, p, n);
-    s->full = grpc_send(s->call, sw_buf_str(&m), m.len) > GRPC_HIGH;
+    send_message(s, &m);
 }
 
 static const struct sw_buf *text_of(const struct sending *s, size_t id)
@@ -110,7 +164,7 @@ static int list_next(struct sending *s, struct sw_err *err)
     listing_digest_add(&s->listing, &e.stat);
     packet_put_stat(&entry, &e.stat);
     field_put(&m, 2, entry.data, entry.len);
-    s->full = grpc_send(s->call, m.data, m.len) > GRPC_HIGH;
+    send_message(s, &m);
     return 0;
 }
 
@@ -172,6 +226,8 @@ static void send_more(struct sending *s)
     }
     if (r < 0)
         finish(s, GRPC_UNKNOWN);
+    else if (!s->full)
+        send_chunk(s);
 }
 
 /* ---- the call -------------------------------------------------------------------------------- */
@@ -187,6 +243,7 @@ static void on_message(void *arg, const void *bytes, size_t len)
         send_more(s);
     } else if (known && p.type == PACKET_FIN) {
         send_packet(s, PACKET_FIN, 0, NULL, 0);
+        send_chunk(s);
         finish(s, GRPC_OK);
     } else {
         finish(s, GRPC_INVALID_ARGUMENT);
@@ -251,6 +308,7 @@ void offer_files(struct offer *o, struct grpc_call *call)
 
     *s = (struct sending){ .offer = o, .call = call, .file = -1 };
     s->root = json_string_value(json_object_get(o->request->folders, name));
+    s->compresses = o->is_remote && grpc_meta(call, PACKET_META_CHUNKS, 0, NULL) != NULL;
     sw_sha256_init(&s->listing);
     grpc_serve(call, &events, s);
     if (name != NULL && strcmp(name, "dockerfile") == 0) {

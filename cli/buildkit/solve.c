@@ -234,9 +234,11 @@ int solver_start(struct solver *all, struct client *c, const struct solve_reques
     struct solving *s = cli_alloc(sizeof(*s));
     struct sw_id id;
 
-    *s = (struct solving){ .all = all,
-                           .offer = { .loop = &all->loop, .request = o },
-                           .result = json_object() };
+    *s = (struct solving){
+        .all = all,
+        .offer = { .loop = &all->loop, .request = o, .is_remote = client_is_remote(c) },
+        .result = json_object()
+    };
     sw_list_init(&s->link);
     sw_list_push_back(&all->builds, &s->link);
     sw_id_random(&id);

@@ -21,10 +21,15 @@ struct wire {
 
 static void on_ready(uv_poll_t *handle, int status, int events);
 
+static bool may_send(const struct wire *w)
+{
+    return w->upgraded || hijack_takes_early_data(w->h);
+}
+
 static void watch(struct wire *w, bool writable)
 {
     if (!w->lost)
-        (void)uv_poll_start(&w->poll, UV_READABLE | (writable && w->upgraded ? UV_WRITABLE : 0),
+        (void)uv_poll_start(&w->poll, UV_READABLE | (writable && may_send(w) ? UV_WRITABLE : 0),
                             on_ready);
 }
 
@@ -78,8 +83,11 @@ static void on_ready(uv_poll_t *handle, int status, int events)
     ssize_t n;
 
     (void)events;
-    if (!w->upgraded && !read_upgrade(w))
+    if (!w->upgraded && !read_upgrade(w)) {
+        /* After an error, the response has the reason. */
+        watch(w, !w->lost && may_send(w) && flush(w) && waiting(w) > 0);
         return;
+    }
     while (!w->lost && (n = hijack_receive(w->h, block, sizeof(block))) >= 0)
         grpc_input(w->grpc, block, (size_t)n);
     if (!w->lost && (status < 0 || !flush(w)))
@@ -155,7 +163,7 @@ int wire_open(struct wire **out, struct uv_loop_s *loop, struct client *c,
         wire_close(w);
         return err->code;
     }
-    watch(w, false);
+    watch(w, waiting(w) > 0);
     *out = w;
     return 0;
 }

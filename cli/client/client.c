@@ -98,6 +98,11 @@ const char *client_api_version(const struct client *c)
     return c->version != NULL ? c->version : CLIENT_API_VERSION;
 }
 
+bool client_is_remote(const struct client *c)
+{
+    return c->socket == NULL;
+}
+
 bool client_has_answered(const struct client *c)
 {
     return c->server_version[0] != '\0';

@@ -49,6 +49,8 @@ void client_set_timeout(struct client *c, unsigned timeout_ms);
 /** client_negotiate() - ask _ping once. Return: 0; SW_E_UNAVAILABLE when nobody answers. */
 int client_negotiate(struct client *c, struct sw_err *err);
 const char *client_api_version(const struct client *c);
+/** client_is_remote() - whether the host of @c is not a unix socket. */
+bool client_is_remote(const struct client *c);
 /** client_has_answered() - whether a daemon has answered any request of @c. */
 bool client_has_answered(const struct client *c);
 /** client_may_be_old_swarmd() - false if the last answer shows that the daemon is no swarmd before 2.0. Its

@@ -107,8 +107,6 @@ int failover_connect(struct client *c, struct sw_err *err);
 /** failover_perform() - run the prepared transfer. @may_repeat: set if it has failed and can safely be
  * sent to another manager. Return: as client_outcome(). */
 int failover_perform(struct transfer *t, bool *may_repeat, struct sw_err *err);
-/** failover_note_answer() - record that the manager in use has sent data to a clone of @c. */
-void failover_note_answer(struct client *c);
 /** failover_is_silent() - whether to abort @t. It may block for a ping. */
 bool failover_is_silent(struct transfer *t);
 /** failover_free() - also drops the reference to the manager list. NULL is legal. */

@@ -26,4 +26,7 @@ int failover_client_new(struct client **out, const struct client_options *opt,
  * Return: 0 if it is a manager of the cluster; SW_E_UNAVAILABLE with the reason. */
 int failover_check(struct client *c, size_t index, struct sw_err *err);
 
+/** failover_note_answer() - record that the manager in use has sent data to a clone of @c. */
+void failover_note_answer(struct client *c);
+
 #endif

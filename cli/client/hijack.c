@@ -37,6 +37,11 @@ int hijack_fd(const struct hijack *h)
     return h->socket;
 }
 
+bool hijack_takes_early_data(const struct hijack *h)
+{
+    return h->c->ssh_runs_swarm;
+}
+
 ssize_t hijack_send(struct hijack *h, const void *p, size_t n)
 {
     size_t sent = 0;

@@ -38,6 +38,8 @@ int hijack_request(struct hijack **out, struct client *c, const char *path, cons
 int hijack_response(struct hijack *h, struct sw_err *err);
 void hijack_close(struct hijack *h);
 int hijack_fd(const struct hijack *h); /* for poll(2) */
+/** hijack_takes_early_data() - whether the stream may begin before the response. dockerd and proxies would lose it. */
+bool hijack_takes_early_data(const struct hijack *h);
 /** hijack_send() - Return: the number of bytes sent; 0 if it would block; -EPIPE on errors. */
 ssize_t hijack_send(struct hijack *h, const void *p, size_t n);
 void hijack_send_end(struct hijack *h); /* half-close: signal EOF but keep receiving */

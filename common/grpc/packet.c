@@ -75,6 +75,9 @@ bool packet_read(const void *p, size_t len, struct packet *out)
         } else if (f.no == 4 && f.p != NULL) {
             out->data = f.p;
             out->len = f.len;
+        } else if (f.no == PACKET_FIELD_CHUNK && f.p != NULL) {
+            out->chunk = f.p;
+            out->chunk_len = f.len;
         }
     }
     return r == 0 && out->type <= PACKET_ERR;

@@ -46,7 +46,14 @@ struct packet {
     size_t len;
     const void *stat; /* input for packet_stat(); NULL if absent */
     size_t stat_len;
+    const uint8_t *chunk; /* the field PACKET_FIELD_CHUNK, which replaces the others; or NULL */
+    size_t chunk_len;
 };
+
+/* Our extension: a receiver whose call has this metadata also takes packets in a chunk of common/project/chunks.h.
+ * Its content is a message in which each field is one packet. */
+#define PACKET_META_CHUNKS "swarm-chunks"
+#define PACKET_FIELD_CHUNK 100
 
 /** packet_read() - decode a packet; @out points into @p. Return: false if it is malformed. */
 bool packet_read(const void *p, size_t len, struct packet *out);

@@ -34,15 +34,25 @@ size_t sw_chunk_length(const uint8_t *data, size_t len)
     return end;
 }
 
-void sw_chunk_compress(const void *data, size_t len, struct sw_buf *out)
+static void compress_at(int level, const void *data, size_t len, struct sw_buf *out)
 {
     uLongf n = compressBound(len);
     uint8_t *room = sw_buf_reserve(out, n);
 
-    if (room != NULL && compress(room, &n, data, len) == Z_OK)
+    if (room != NULL && compress2(room, &n, data, len, level) == Z_OK)
         sw_buf_commit(out, n);
     else
         out->failed = true;
+}
+
+void sw_chunk_compress(const void *data, size_t len, struct sw_buf *out)
+{
+    compress_at(Z_DEFAULT_COMPRESSION, data, len, out);
+}
+
+void sw_chunk_compress_fast(const void *data, size_t len, struct sw_buf *out)
+{
+    compress_at(Z_BEST_SPEED, data, len, out);
 }
 
 int sw_chunk_expand(const uint8_t **at, const uint8_t *end, struct sw_buf *out, struct sw_err *err)

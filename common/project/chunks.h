@@ -28,6 +28,8 @@
 size_t sw_chunk_length(const uint8_t *data, size_t len);
 /** sw_chunk_compress() - append the stream of one chunk to @out, which fails if memory runs out. */
 void sw_chunk_compress(const void *data, size_t len, struct sw_buf *out);
+/** sw_chunk_compress_fast() - likewise, for a chunk that is only sent, and not stored. */
+void sw_chunk_compress_fast(const void *data, size_t len, struct sw_buf *out);
 /** sw_chunk_expand() - append the chunk whose stream begins at *@at to @out, and advance *@at towards @end.
  * Return: 0; SW_E_INVALID; -ENOMEM. */
 int sw_chunk_expand(const uint8_t **at, const uint8_t *end, struct sw_buf *out, struct sw_err *err);

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The order of the builds of a deploy, and when it keeps the deployed image."""
 import contextlib
+import hashlib
 import os
 import re
 import select
@@ -17,6 +18,7 @@ import pytest
 from helpers.cli import SWARM, swarm
 from helpers.lab import Lab, make_lab, wait_for
 from helpers.project_folder import write
+from helpers.slow_link import Link
 from helpers.terminal import Terminal
 
 BASE = "FROM busybox:1\nCOPY version /version\n"
@@ -275,6 +277,26 @@ def test_progress_is_redrawn_on_a_terminal_and_plain_elsewhere(lab: Lab, tmp_pat
     assert terminal.end(120) == 0
     shown = terminal.seen.decode()
     assert all(re.search(r"\x1b\[[^\n]*" + text, shown) for text in subjects), shown
+
+
+def test_context_for_another_machine_is_compressed(lab: Lab, tmp_path: Path) -> None:
+    """The random files shrink too little, so those after them are sent as they are for a while."""
+    def connect() -> socket.socket:
+        far = socket.socket(socket.AF_UNIX)
+        far.connect(lab.sock(1))
+        return far
+
+    data = {"a/large": b"a line of text\n" * 600_000, "b/random": os.urandom(1 << 20), "c/empty": b"",
+            **{f"d/{i:03}": b"%d\n" % i * 5000 for i in range(500)}}
+    p = Project(lab, tmp_path, "compressed", {"Dockerfile": "FROM busybox:1\nCOPY . /app\n", **data}, a="build: .")
+    with Link() as link:
+        listener = socket.create_server(("127.0.0.1", 0))
+        link.relay(listener, connect)
+        subprocess.run([SWARM, "-H", f"tcp://127.0.0.1:{listener.getsockname()[1]}", "deploy", p.name], cwd=p.folder,
+                       check=True, timeout=180)
+    assert link.up.total_bytes < sum(map(len, data.values())) / 4
+    said = swarm(lab, "run", "--rm", "--network=none", p.image("a"), "sh", "-c", "cat /app/*/* | sha256sum").stdout
+    assert said.split()[0] == hashlib.sha256(b"".join(data.values())).hexdigest()
 
 
 @contextlib.contextmanager

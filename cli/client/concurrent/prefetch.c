@@ -6,7 +6,9 @@
 
 #include "cli/client/client_priv.h"
 #include "cli/client/concurrent/streams.h"
+#include "cli/client/failover.h"
 #include "common/base/macro.h"
+#include "common/base/time.h"
 
 #define CHEAP_CONNECTIONS_MAX  400u /* a daemon accepts 1024 from all clients */
 #define COSTLY_CONNECTIONS_MAX 8u   /* more sessions of OpenSSH would log in again */
@@ -19,6 +21,7 @@ struct prefetch {
     char *method, *path, *registry_auth;
     json_t *json;
     unsigned concurrent_max;
+    unsigned timeout_ms; /* of the client, when it was announced */
     bool is_sent;
     struct sw_err outcome;
     struct sw_buf body;
@@ -59,7 +62,7 @@ void client_prefetch_request(struct client *c, const struct prefetch_request *r)
 {
     struct prefetch **at = find(c, r->method, r->path, r->json);
 
-    if (*at != NULL || c->timeout_ms != 0)
+    if (*at != NULL || c->refuses_stale)
         return;
     *at = cli_alloc(sizeof(**at));
     **at = (struct prefetch){
@@ -68,6 +71,7 @@ void client_prefetch_request(struct client *c, const struct prefetch_request *r)
         .path = cli_strdup(r->path),
         .registry_auth = r->registry_auth != NULL ? cli_strdup(r->registry_auth) : NULL,
         .json = json_deep_copy(r->json),
+        .timeout_ms = c->timeout_ms,
         .concurrent_max = r->concurrent_max != 0 ? r->concurrent_max : CHEAP_CONNECTIONS_MAX,
     };
 }
@@ -135,15 +139,18 @@ static size_t send_more(struct client *c, struct streams *streams)
 }
 
 /* With failover, client_negotiate() checks the manager after each second without data. If it then has another
- * one or a new login, the open requests are given up. Return: 0; as client_negotiate(). */
+ * one or a new login, the open requests are given up, as they are at its timeout.
+ * Return: 0; as client_negotiate(). */
 static int send_all(struct client *c, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *host = cli_strdup(c->host);
     struct ssh_proxy *login = ssh_proxy_ref(c->ssh);
     struct streams *streams = streams_new();
+    const int64_t end_ms = c->timeout_ms != 0 ? sw_mono_ms() + c->timeout_ms : INT64_MAX;
     int r = 0;
 
-    while (r == 0 && c->ssh == login && strcmp(c->host, host) == 0 && send_more(c, streams) > 0) {
+    while (r == 0 && c->ssh == login && strcmp(c->host, host) == 0 && sw_mono_ms() < end_ms &&
+           send_more(c, streams) > 0) {
         streams_turn(streams, TURN_MS);
         r = client_negotiate(c, err);
     }
@@ -179,7 +186,7 @@ int prefetch_take(struct client *c, const struct client_stream *s, struct sw_buf
     const struct prefetch *p = *at;
     int r = 0;
 
-    if (p == NULL || c->timeout_ms != 0)
+    if (p == NULL || c->refuses_stale || c->timeout_ms != p->timeout_ms)
         return PREFETCH_ABSENT;
     if (!p->is_sent && (client_negotiate(c, err) < 0 || (saves_time(c) && send_all(c, err) < 0)))
         return err->code;

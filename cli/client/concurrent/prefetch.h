@@ -6,7 +6,8 @@
  * first request. So announce a request only when all that must precede it has been answered.
  *
  * An announced request may be sent although it is never made, and is sent again if no daemon has answered. So it
- * must change nothing. Clones, and clients with a timeout, do not use announcements. */
+ * must change nothing. Clones and the checks of poll_until() do not use announcements, and neither does a request
+ * with another timeout than the client had at the announcement. */
 #ifndef SWARM_CLI_CLIENT_CONCURRENT_PREFETCH_H
 #define SWARM_CLI_CLIENT_CONCURRENT_PREFETCH_H
 

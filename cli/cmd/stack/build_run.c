@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "cli/base/text.h"
+#include "cli/client/failover.h"
 #include "cli/cmd/builder/build_session.h"
 #include "cli/cmd/compose/compose.h"
 #include "cli/cmd/stack/build_graph.h"
@@ -201,6 +202,7 @@ static int wait_for_one(struct runs *all, struct sw_err *err)
         (void)sw_err_wrap(err, "failed to build");
         return stack_place(all->d, "service", n->service, err);
     }
+    failover_note_answer(all->d->client);
     n->image = json_loads(js_text(json_object_get(result, "swarm.build")), 0, NULL);
     if (n->image != NULL)
         build_record(all->g, n, o->sent, n->image);

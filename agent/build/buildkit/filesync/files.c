@@ -22,12 +22,15 @@
 #include "common/base/id.h"
 #include "common/base/macro.h"
 #include "common/crypto/secret.h"
+#include "common/grpc/field.h"
 #include "common/grpc/grpc.h"
 #include "common/grpc/packet.h"
 #include "common/io/timer.h"
 #include "common/io/work.h"
+#include "common/project/chunks.h"
 
 #define METHOD        "/moby.filesync.v1.FileSync/DiffCopy"
+#define MALFORMED     "the client sent a malformed file transfer packet"
 #define QUEUE_HIGH    ((size_t)8 << 20)
 #define WAIT_MS       30000 /* for another transfer of the same files, whose client may hang */
 #define DEFAULT_BYTES ((uint64_t)64 << 30)
@@ -86,23 +89,50 @@ static int take_stat(struct files *f, const struct packet *p, struct sw_err *err
     return 0;
 }
 
-static int take_packet(struct files *f, const void *bytes, size_t len, struct sw_err *err)
+static int take_packet(struct files *f, const struct packet *p, struct sw_err *err)
+{
+    switch (p->type) {
+    case PACKET_STAT:
+        return take_stat(f, p, err);
+    case PACKET_DATA:
+        return files_tree_data(f->tree, p->id, p->data, p->len, err);
+    case PACKET_ERR:
+        return sw_err_set(err, SW_E_INVALID, "%.*s", (int)SW_MIN(p->len, (size_t)400),
+                          p->len > 0 ? (const char *)p->data : "");
+    default:
+        return 0;
+    }
+}
+
+static int take_chunk(struct files *f, const uint8_t *at, const uint8_t *end, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf packets = SW_BUF_INIT;
+    struct field each;
+    struct packet p;
+    int r;
+
+    if (sw_chunk_expand(&at, end, &packets, err) < 0)
+        return err->code;
+    if (at != end)
+        return sw_err_set(err, SW_E_PROTOCOL, MALFORMED);
+    at = packets.data;
+    while ((r = field_next(&at, packets.data + packets.len, &each)) != 0) {
+        if (r < 0 || each.p == NULL || !packet_read(each.p, each.len, &p) || p.chunk != NULL)
+            return sw_err_set(err, SW_E_PROTOCOL, MALFORMED);
+        if (take_packet(f, &p, err) < 0)
+            return err->code;
+    }
+    return 0;
+}
+
+static int take_message(struct files *f, const void *bytes, size_t len, struct sw_err *err)
 {
     struct packet p;
 
     if (!packet_read(bytes, len, &p))
-        return sw_err_set(err, SW_E_PROTOCOL, "the client sent a malformed file transfer packet");
-    switch (p.type) {
-    case PACKET_STAT:
-        return take_stat(f, &p, err);
-    case PACKET_DATA:
-        return files_tree_data(f->tree, p.id, p.data, p.len, err);
-    case PACKET_ERR:
-        return sw_err_set(err, SW_E_INVALID, "%.*s", (int)SW_MIN(p.len, (size_t)400),
-                          p.len > 0 ? (const char *)p.data : "");
-    default:
-        return 0;
-    }
+        return sw_err_set(err, SW_E_PROTOCOL, MALFORMED);
+    return p.chunk != NULL ? take_chunk(f, p.chunk, p.chunk + p.chunk_len, err)
+                           : take_packet(f, &p, err);
 }
 
 static int take_batch(struct files *f, struct sw_err *err)
@@ -118,7 +148,7 @@ static int take_batch(struct files *f, struct sw_err *err)
     if (f->tree == NULL)
         r = files_tree_open(&f->tree, &o, err);
     while (r == 0 && packet_next(&f->batch.in, &at, &p, &len))
-        r = take_packet(f, p, len, err);
+        r = take_message(f, p, len, err);
     if (r == 0 && sw_buf_failed(&f->batch.out))
         r = sw_err_set(err, -ENOMEM, "ask a client for files");
     if (r < 0 || files_tree_waits(f->tree))
@@ -358,12 +388,13 @@ static int start_call(struct files *f, struct session *s, const struct files_opt
     static const struct grpc_events events = { .message = on_message, .end = on_end };
     struct grpc *g = session_grpc(s);
     SW_CLEANUP(sw_free_ptr)
-    struct grpc_meta *meta = sw_calloc(1 + o->follow.n + o->exclude.n, sizeof(*meta));
+    struct grpc_meta *meta = sw_calloc(2 + o->follow.n + o->exclude.n, sizeof(*meta));
     size_t n = 0;
 
     if (g == NULL)
         return sw_err_set(err, SW_E_UNAVAILABLE, "the client is gone");
     meta[n++] = (struct grpc_meta){ "dir-name", o->name, strlen(o->name) };
+    meta[n++] = (struct grpc_meta){ PACKET_META_CHUNKS, "1", 1 };
     n += add_meta(meta + n, "followpaths", &o->follow);
     n += add_meta(meta + n, "exclude-patterns", &o->exclude);
     return grpc_call_new(&f->call, g, METHOD, meta, n, &events, f, err);

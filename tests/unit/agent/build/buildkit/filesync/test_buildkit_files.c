@@ -16,6 +16,7 @@
 #include "common/base/macro.h"
 #include "common/grpc/field.h"
 #include "common/io/remove.h"
+#include "common/project/chunks.h"
 #include "tests/unit/agent/build/buildkit/fake_client.h"
 #include "tests/unit/agent/build/buildkit/fake_folder.h"
 
@@ -40,6 +41,7 @@ struct fixture {
     bool fails;     /* fail in the middle of the file list */
     bool silent;    /* does not answer requests */
     char asked_for[256];
+    const char *chunk; /* the content of one that is sent first, or NULL */
 };
 
 /* ---- the client ------------------------------------------------------------------------------ */
@@ -65,6 +67,17 @@ static void send_stat(const struct fake_folder *folder, size_t i, struct grpc_ca
     (void)grpc_send(c, b.data, b.len);
     sw_buf_fini(&b);
     sw_buf_fini(&s);
+}
+
+static void send_chunk(struct grpc_call *c, const char *content)
+{
+    struct sw_buf b = SW_BUF_INIT, stream = SW_BUF_INIT;
+
+    sw_chunk_compress_fast(content, strlen(content), &stream);
+    field_put(&b, PACKET_FIELD_CHUNK, stream.data, stream.len);
+    (void)grpc_send(c, b.data, b.len);
+    sw_buf_fini(&b);
+    sw_buf_fini(&stream);
 }
 
 static void on_message(void *arg, const void *p, size_t len)
@@ -116,6 +129,8 @@ static void serve(void *arg, struct grpc_call *c)
                            sizeof(f->asked_for) - strlen(f->asked_for), "%s ", value);
     }
     *s = (struct sending){ .f = f, .call = c };
+    if (f->chunk != NULL)
+        send_chunk(c, f->chunk);
     for (size_t i = 0; i < f->folder.n; i++) {
         if (f->fails && i == f->folder.n / 2) {
             grpc_end(c, GRPC_UNKNOWN, "open src/x: permission denied", NULL, 0);
@@ -333,6 +348,29 @@ static void client_error_is_reported(void **state)
     take_all(f);
 }
 
+static void chunk_must_hold_only_plain_packets(void **state)
+{
+    static const char malformed[] = "the client sent a malformed file transfer packet";
+    static const char *const cases[][2] = {
+        { "\x0a\x06\x08\x04\x22\x02no", "no" }, /* a packet of the type ERR */
+        { "\x0a\x07\x08\x04", malformed },      /* truncated */
+        { "\x08\x01", malformed },              /* a number */
+        { "\x0a\x04\xa2\x06\x01x", malformed }, /* another chunk */
+        { "", "a chunk must be a zlib stream of 1 to 131072 bytes" },
+    };
+    struct fixture *f = *state;
+    struct taken t;
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(cases); i++) {
+        f->chunk = cases[i][0];
+        take(f, &t, &all_files);
+        assert_string_equal(t.err.msg, cases[i][1]);
+        files_end(t.files);
+    }
+    f->chunk = NULL;
+    take_all(f);
+}
+
 static void client_disconnect_fails_the_transfer(void **state)
 {
     struct fixture *f = *state;
@@ -439,6 +477,7 @@ int main(void)
         T(waiting_transfer_continues_after_the_other_is_canceled),
         T(unreadable_file_is_named_in_the_error),
         T(client_error_is_reported),
+        T(chunk_must_hold_only_plain_packets),
         T(client_disconnect_fails_the_transfer),
         T(transfer_can_be_canceled_at_any_point),
         T(cache_can_be_freed_during_a_transfer),
