@@ -267,7 +267,7 @@ char *listing_digest_end(struct sw_sha256 *sum)
 }
 
 char *listing_digest(const char *root, const struct strv *wanted, const struct sw_ignore *ignore,
-                     json_t *sums)
+                     json_t *sums, const atomic_bool *stop)
 {
     SW_CLEANUP(strv_fini) struct strv paths = { 0 };
     struct listing_entry e;
@@ -278,7 +278,7 @@ char *listing_digest(const char *root, const struct strv *wanted, const struct s
         return NULL;
     listing_digest_begin(&sum, wanted);
     for (size_t i = 0; i < paths.n; i++) {
-        if (listing_read(root, paths.v[i], sums, &e, &ignored) < 0)
+        if (atomic_load(stop) || listing_read(root, paths.v[i], sums, &e, &ignored) < 0)
             return NULL;
         listing_digest_add(&sum, &e.stat);
     }

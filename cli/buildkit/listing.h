@@ -4,6 +4,7 @@
 #define SWARM_CLI_BUILDKIT_LISTING_H
 
 #include <limits.h>
+#include <stdatomic.h>
 
 #include "cli/base/js.h"
 #include "common/base/err.h"
@@ -46,8 +47,8 @@ void listing_digest_add(struct sw_sha256 *sum, const struct packet_stat *entry);
 /** listing_digest_end() - the digest in hexadecimal digits. Release with sw_free(). */
 char *listing_digest_end(struct sw_sha256 *sum);
 /** listing_digest() - the digest of all entries of listing_make(). @sums: as for listing_read().
- * Return: release with sw_free(); NULL if one cannot be read. */
+ * Return: release with sw_free(); NULL if one cannot be read, or another thread has set *@stop. */
 char *listing_digest(const char *root, const struct strv *wanted, const struct sw_ignore *ignore,
-                     json_t *sums);
+                     json_t *sums, const atomic_bool *stop);
 
 #endif

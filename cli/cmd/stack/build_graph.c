@@ -25,6 +25,9 @@ void build_graph_free(struct build_graph *g)
 {
     if (g == NULL)
         return;
+    atomic_store(&g->stop, true);
+    if (g->is_reading)
+        (void)pthread_join(g->reader, NULL);
     for (struct build_node *n = g->v; n < g->v + g->n; n++) {
         strv_fini(&n->tags);
         json_decref(n->uses);

@@ -6,6 +6,9 @@
 #ifndef SWARM_CLI_CMD_STACK_BUILD_GRAPH_H
 #define SWARM_CLI_CMD_STACK_BUILD_GRAPH_H
 
+#include <pthread.h>
+#include <stdatomic.h>
+
 #include "cli/cmd/stack/stack_deploy.h"
 
 struct build_node {
@@ -17,7 +20,7 @@ struct build_node {
     json_t *needs;       /* a tag of another node -> where it is named */
 
     /* Of build_reuse(). */
-    json_t *files; /* the digests that solve_request.sent may have */
+    json_t *files; /* the digests that solve_request.sent may have; NULL if there is no key */
     char *key;     /* the digest of @settings and @files; NULL if the image must always be built */
 
     json_t *image; /* NULL until it is kept or built; from dockerd, it first has only "Id" */
@@ -28,6 +31,11 @@ struct build_graph {
     size_t n;
     json_t *tags; /* tag -> index in @v */
     json_t *sums; /* for listing_read() */
+
+    /* While @is_reading, the thread @reader owns @sums and the nodes' @files, and their other JSON must not change. */
+    pthread_t reader;
+    bool is_reading;
+    atomic_bool stop;
 };
 
 /** build_graph_new() - the graph of d->builds, whose contexts must not be "service:". A cycle is recorded with
@@ -40,7 +48,7 @@ struct build_node *build_graph_find(const struct build_graph *g, const char *ref
 /** build_reuse() - give the nodes whose inputs have not changed their deployed image. Return: 0; an error of the
  * client. */
 int build_reuse(struct deploy *d, struct build_graph *g, struct sw_err *err);
-/** build_reuse_prefetch() - announce the first request of build_reuse(). */
+/** build_reuse_prefetch() - announce the first request of build_reuse(), and begin to read the files for it. */
 void build_reuse_prefetch(struct deploy *d);
 /** build_record() - set "Record" in the @report of swarmd, unless the build had inputs that the key of @n does
  * not cover. @sent: of its solve_request. */

@@ -36,15 +36,36 @@ static bool add_folder(const struct build_graph *g, struct build_node *n, const 
     for (size_t i = 0; i < js_len(folder, "paths"); i++)
         strv_add(&paths, js_text(json_array_get(js_get(folder, "paths"), i)));
     if (*c.dir == '/' && build_context_rules(&c, &rules, &ignored) == 0)
-        digest = listing_digest(c.dir, &paths, rules, g->sums);
+        digest = listing_digest(c.dir, &paths, rules, g->sums, &g->stop);
     sw_ignore_free(rules);
     if (digest != NULL)
         js_append_str(n->files, digest);
     return digest != NULL;
 }
 
+static void read_files(const struct build_graph *g, struct build_node *n)
+{
+    if (n->uses == NULL || js_bool(n->settings, "build.no_cache") ||
+        js_bool(n->settings, "build.pull") || js_get(n->settings, "build.no_cache_filter") != NULL)
+        return;
+    n->files = json_pack("[s]", js_str(n->uses, "dockerfile"));
+    for (size_t i = 0; n->files != NULL && i < js_len(n->uses, "folders"); i++) {
+        if (!add_folder(g, n, json_array_get(js_get(n->uses, "folders"), i)))
+            json_decref(sw_steal(n->files));
+    }
+}
+
+static void *read_all_files(void *graph)
+{
+    const struct build_graph *g = graph;
+
+    for (struct build_node *n = g->v; n < g->v + g->n; n++)
+        read_files(g, n);
+    return NULL;
+}
+
 /* No path of this machine counts, so all clones agree. As in the build cache, the values of secrets do not either. */
-static void set_key(const struct build_graph *g, struct build_node *n)
+static void set_key(struct build_node *n)
 {
     static const char *const local[] = { "secrets", "build.context", "build.dockerfile",
                                          "build.ssh" };
@@ -52,18 +73,10 @@ static void set_key(const struct build_graph *g, struct build_node *n)
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     const char *name;
     json_t *each;
-    size_t i;
 
-    if (n->uses == NULL || js_bool(inputs, "build.no_cache") || js_bool(inputs, "build.pull") ||
-        js_get(inputs, "build.no_cache_filter") != NULL)
+    if (n->files == NULL)
         return;
-    n->files = json_pack("[O]", js_get(n->uses, "dockerfile"));
-    json_array_foreach(js_get(n->uses, "folders"), i, each)
-    {
-        if (!add_folder(g, n, each))
-            return;
-    }
-    for (i = 0; i < SW_ARRAY_LEN(local); i++)
+    for (size_t i = 0; i < SW_ARRAY_LEN(local); i++)
         js_del(inputs, local[i]);
     json_object_foreach(js_get(inputs, "build.additional_contexts"), name, each)
     {
@@ -253,8 +266,10 @@ void build_reuse_prefetch(struct deploy *d)
 {
     SW_CLEANUP(sw_free_ptr) char *url = local_images_url();
 
-    if (may_reuse(d))
-        client_prefetch(d->client, url);
+    if (!may_reuse(d))
+        return;
+    client_prefetch(d->client, url);
+    d->graph->is_reading = pthread_create(&d->graph->reader, NULL, read_all_files, d->graph) == 0;
 }
 
 int build_reuse(struct deploy *d, struct build_graph *g, struct sw_err *err)
@@ -265,8 +280,13 @@ int build_reuse(struct deploy *d, struct build_graph *g, struct sw_err *err)
 
     if (!may_reuse(d))
         return 0;
+    if (g->is_reading)
+        (void)pthread_join(g->reader, NULL);
+    else
+        (void)read_all_files(g);
+    g->is_reading = false;
     for (struct build_node *n = g->v; n < g->v + g->n; n++) {
-        set_key(g, n);
+        set_key(n);
         n->image = is_forced ? NULL : recorded_image(d, n);
         is_open |= n->image != NULL;
     }
