@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- *   LISTING --the peers are known--> PINGING --a path MTU is small--> SEARCHING
- *      \-- no peers, or an error -------\---------------------------------\--> done
+ *   LISTING --the peers are known--> PINGING --not all is well--> WAITING --a path MTU is small--> SEARCHING
+ *      \-- no peers, or an error -------\----------------------------\--------------------------------\--> done
  *
  * Each state ends with a report from swarm-netd. A request for one cannot be cancelled, so a probe
  * that is cancelled meanwhile is freed when the report arrives. */
@@ -14,9 +14,10 @@
 #include "common/io/timer.h"
 
 #define FULL_MTU  1500u /* a smaller value may be an intermediate result of the search */
+#define PROBES_MS 1100  /* of NET_PING_MS; by then a near peer has answered all probes */
 #define SEARCH_MS 2500  /* the rest of that search, at 200 ms a round */
 
-enum probe_state { PROBE_LISTING, PROBE_PINGING, PROBE_SEARCHING };
+enum probe_state { PROBE_LISTING, PROBE_PINGING, PROBE_WAITING, PROBE_SEARCHING };
 
 struct overlay_probe {
     struct overlay_probe_options o; /* done is NULL after a cancel */
@@ -81,6 +82,14 @@ static bool has_small_mtu(const Swarm__V1__PathsReport *r)
     return false;
 }
 
+static bool lacks_answers(const Swarm__V1__PathsReport *r)
+{
+    for (size_t i = 0; i < r->n_paths; i++)
+        if (r->paths[i]->sent == 0 || r->paths[i]->received < r->paths[i]->sent)
+            return true;
+    return false;
+}
+
 static json_t *overlay_json(const Swarm__V1__PathsReport *r)
 {
     json_t *paths = json_array();
@@ -108,7 +117,7 @@ static void start_ping(struct overlay_probe *p, const Swarm__V1__PathsReport *al
         return;
     }
     p->state = PROBE_PINGING;
-    sw_timer_start(&p->wait, NET_PING_MS);
+    sw_timer_start(&p->wait, PROBES_MS);
 }
 
 static void on_report(void *arg, const Swarm__V1__PathsReport *report, const struct sw_err *err)
@@ -122,7 +131,10 @@ static void on_report(void *arg, const Swarm__V1__PathsReport *report, const str
         finish(p, NULL, err);
     } else if (p->state == PROBE_LISTING && report->n_paths > 0) {
         start_ping(p, report);
-    } else if (p->state == PROBE_PINGING && has_small_mtu(report)) {
+    } else if (p->state == PROBE_PINGING && (lacks_answers(report) || has_small_mtu(report))) {
+        p->state = PROBE_WAITING;
+        sw_timer_start(&p->wait, NET_PING_MS - PROBES_MS);
+    } else if (p->state == PROBE_WAITING && has_small_mtu(report)) {
         p->state = PROBE_SEARCHING;
         sw_timer_start(&p->wait, SEARCH_MS);
     } else {

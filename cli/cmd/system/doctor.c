@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "cli/base/text.h"
+#include "cli/client/concurrent/prefetch.h"
 #include "cli/client/os.h"
 #include "cli/client/process.h"
 #include "cli/cmd/common.h"
@@ -19,12 +20,19 @@
 #include "cli/cmd/system/doctor_report.h"
 #include "cli/doctor/doctor.h"
 #include "cli/render/gojson.h"
+#include "common/base/macro.h"
 
 #define BATCH_NODES   64u /* that the leader asks at the same time */
 #define REPORT_NODES  16u /* the same, if they send their logs */
 #define LOCAL_PING_MS 5000
 #define REQUEST_MS    30000 /* longer than the daemon's deadlines; enough to type an SSH password */
 #define DEFAULT_HOST  "unix:///run/swarm/swarm.sock"
+
+#define PROBLEMS_PATH   "/problems"
+#define SERVICES_PATH   "/services?status=true"
+#define BACKUPS_PATH    "/snapshots/schedule"
+#define REPLICATED_PATH "/replicated-volumes?unconverted=1"
+#define IMPACT_PATH     "/nodes/failure/impact"
 
 const struct option doctor_options[] = {
     { "format", 0, OPT_STRING, NULL, "Output format: \"text\" or \"json\"", "text", NULL, false },
@@ -214,7 +222,7 @@ static void collect_node_failure(struct client *c, json_t *facts, bool one_node)
         if (one_node && js_bool(node, "Selected"))
             id = js_str(node, "ID");
     }
-    path = cli_printf("/nodes/failure/impact%s%s", id[0] != '\0' ? "?node=" : "", id);
+    path = cli_printf(IMPACT_PATH "%s%s", id[0] != '\0' ? "?node=" : "", id);
     if (client_call(c, "GET", path, NULL, &answer, &err) == 0)
         js_set(facts, "NodeFailure", answer);
     else
@@ -259,11 +267,20 @@ static void collect_restic(struct client *c, json_t *facts)
 
 static void collect_data(struct client *c, json_t *facts)
 {
-    collect_optional(c, facts, "Services", "/services?status=true");
-    collect_optional(c, facts, "Backups", "/snapshots/schedule");
+    collect_optional(c, facts, "Services", SERVICES_PATH);
+    collect_optional(c, facts, "Backups", BACKUPS_PATH);
+    collect_optional(c, facts, "ReplicatedVolumes", REPLICATED_PATH);
     if (js_get(facts, "Backups") != NULL)
         collect_restic(c, facts);
-    collect_optional(c, facts, "ReplicatedVolumes", "/replicated-volumes?unconverted=1");
+}
+
+static void prefetch_cluster(struct client *c)
+{
+    static const char *const paths[] = { PROBLEMS_PATH, SERVICES_PATH, BACKUPS_PATH,
+                                         REPLICATED_PATH, IMPACT_PATH };
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(paths); i++)
+        client_prefetch(c, paths[i]);
 }
 
 /* No check reads these. */
@@ -334,7 +351,9 @@ static int collect(struct cli *cli, const struct args *args, json_t *facts, stru
         if (collect_nodes(cli, &args->pos, details, nodes, err) < 0)
             return err->code;
         js_set_bool(facts, "OnlyNamedNodes", args->pos.n > 0 && !details);
-        collect_optional(c, facts, "Problems", "/problems");
+        if (args->pos.n == 0 && !details)
+            prefetch_cluster(c);
+        collect_optional(c, facts, "Problems", PROBLEMS_PATH);
         if (args->pos.n == 0 || details)
             collect_data(c, facts);
         if (details)
@@ -348,7 +367,7 @@ static int collect(struct cli *cli, const struct args *args, json_t *facts, stru
                           "this node is not part of a swarm, so it knows no nodes");
     collect_own_node(c, details, facts);
     if (js_bool(facts, "NoLeader") && !details && !args_bool(args, "local"))
-        collect_optional(c, facts, "Problems", "/problems");
+        collect_optional(c, facts, "Problems", PROBLEMS_PATH);
     return 0;
 }
 
