@@ -11,8 +11,6 @@
 #include "cli/render/progress.h"
 #include "common/base/macro.h"
 
-#define POLL_MS 500
-
 struct moved_service {
     char *id;
     struct replicas replicas;
@@ -176,12 +174,14 @@ static int examine(struct drain *d, struct sw_err *err)
     json_auto_t *node = NULL;
 
     d->suspect = NULL;
-    if (cmd_get(d->cli, "/nodes/", d->id, &node, err) < 0)
+    if (d->since == NULL && cmd_get(d->cli, "/nodes/", d->id, &node, err) < 0)
         return err->code;
     if (d->since == NULL)
         d->since = cli_strdup(js_str(node, "UpdatedAt"));
     url_path(&url, "/nodes/", d->id, "/verdict");
     if (verdict_get(d->cli, &url, d->since, d->slots, &verdict, err) < 0)
+        return err->code;
+    if (verdict == NULL && node == NULL && cmd_get(d->cli, "/nodes/", d->id, &node, err) < 0)
         return err->code;
     if (verdict == NULL)
         return examine_lists(d, node, err);
@@ -217,7 +217,6 @@ int drain_wait(struct cli *cli, const struct args *args, const char *id, json_t 
     const struct poll_options poll = { .client = cli->client,
                                        .check = check,
                                        .arg = &d,
-                                       .interval_ms = POLL_MS,
                                        .deadline_ns = poll_deadline(verdict_timeout_ns(args)) };
     struct sw_err err;
     int r;
