@@ -69,6 +69,8 @@ struct api_options {
     const struct Swarm__V1__NodeUsage *(*node_usage)(void *arg, uint64_t node);
     /** proxy_is_current() - true if @node has acknowledged all HTTPS routes and certificates. */
     bool (*proxy_is_current)(void *arg, uint64_t node);
+    /** port_is_suspect() - https_port_is_suspect(). May be NULL. */
+    bool (*port_is_suspect)(void *arg, uint64_t service, uint32_t port);
     /** unpublished_images() - image_copies_unpublished() of the dispatcher. */
     struct json_t *(*unpublished_images)(void *arg);
     struct backups *backups;                 /* borrowed */

@@ -339,6 +339,7 @@ static int build_api(struct manager *m, struct sw_err *err)
                              .lock = manager_autolock_state,
                              .unlock_key = manager_autolock_fetch,
                              .proxy_is_current = manager_proxy_is_current,
+                             .port_is_suspect = manager_port_is_suspect,
                              .arg = m };
     char path[512];
 

@@ -39,6 +39,11 @@ bool manager_proxy_is_current(void *arg, uint64_t node)
     return https_node_is_current(((struct manager *)arg)->https, node);
 }
 
+bool manager_port_is_suspect(void *arg, uint64_t service, uint32_t port)
+{
+    return https_port_is_suspect(((struct manager *)arg)->https, service, port);
+}
+
 void *manager_certs_new(void *manager, struct leader_loop *loop)
 {
     struct manager *m = manager;

@@ -188,6 +188,8 @@ void *manager_certs_new(void *manager, struct leader_loop *loop);
 void *manager_https_new(void *manager, struct leader_loop *loop);
 /* manager_proxy_is_current() - proxy_is_current() of struct api_options; @arg is the manager. */
 bool manager_proxy_is_current(void *arg, uint64_t node);
+/* manager_port_is_suspect() - likewise, port_is_suspect(). */
+bool manager_port_is_suspect(void *arg, uint64_t service, uint32_t port);
 
 /* manager_alerts.c */
 void *manager_alerts_new(void *manager, struct leader_loop *loop);

@@ -250,6 +250,11 @@ bool https_node_is_current(const struct https *h, uint64_t node)
     return h->leader != NULL && https_nodes_is_current(&h->leader->nodes, node);
 }
 
+bool https_port_is_suspect(const struct https *h, uint64_t service, uint32_t port)
+{
+    return h->leader == NULL || backend_failures_has(&h->leader->failures, service, port);
+}
+
 struct https *https_new(struct leader_loop *loop, const struct https_options *o)
 {
     struct https *h = sw_calloc(1, sizeof(*h));

@@ -33,5 +33,8 @@ struct https *https_new(struct leader_loop *loop, const struct https_options *o)
 void https_on_session(struct https *h, uint64_t node);
 /** https_node_is_current() - true if @node has acknowledged all routes and certificates. */
 bool https_node_is_current(const struct https *h, uint64_t node);
+/** https_port_is_suspect() - true if the last probe of some proxy has not reached @port of @service, or if that
+ * is not known. */
+bool https_port_is_suspect(const struct https *h, uint64_t service, uint32_t port);
 
 #endif

@@ -314,6 +314,16 @@ def test_a_known_user_does_not_wait_behind_wrong_passwords(https):
 
 
 @pytest.mark.slow
+def test_a_wait_does_not_end_before_a_failed_probe_is_confirmed(https):
+    https.create("early", "--route", "early.test")
+    https.expect("early.test", "early")
+    waited = https.swarm("service", "update", "--wait-timeout", "12s", "--route-add", "early.test,port=8000", "early",
+                         ok=False)
+    assert "nothing listens on port 8000" in waited and "route working" not in waited
+    https.swarm("service", "rm", "early")
+
+
+@pytest.mark.slow
 def test_a_wrong_port_is_explained_and_alerted(https):
     with serve(https.lab, 9000) as server:
         https.swarm("alert", "add", "test", f"http://{HOST}:9000/")

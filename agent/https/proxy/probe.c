@@ -19,14 +19,12 @@
 #define CONNECT_NS   (1500 * SW_NS_PER_MS) /* allows for one lost SYN */
 #define TASKS        8                     /* of a target, that are tried */
 #define AT_ONCE      32                    /* targets */
-#define FAILURES     2                     /* in a row, before a target is reported */
 #define REPORTED_MAX 1024
 
 #define SCRAPE_TICKS 4 /* so that each of the leader's intervals of 10 s has a report */
 
 struct due {
-    unsigned failures;
-    int error;
+    int error;      /* of the last probe */
     uint64_t round; /* in which it last changed */
     char name[];
 };
@@ -126,11 +124,6 @@ static void job_free(void *data)
 
 /* ---- on the loop ----------------------------------------------------------------------------- */
 
-static int reported_error(const struct due *d)
-{
-    return d->failures >= FAILURES ? d->error : 0;
-}
-
 static void job_done(void *arg, void *data, const struct sw_err *err)
 {
     const struct job *j = data;
@@ -140,11 +133,9 @@ static void job_done(void *arg, void *data, const struct sw_err *err)
     p->probes.job = NULL;
     for (size_t i = 0; err == NULL && i < j->n; i++) {
         struct due *d = j->probes[i].due;
-        const int before = reported_error(d);
 
+        changed = changed || d->error != j->probes[i].error;
         d->error = j->probes[i].error;
-        d->failures = d->error != 0 ? d->failures + 1 : 0;
-        changed = changed || reported_error(d) != before;
         if (d->error == 0 && d->round != p->probes.rounds)
             sw_free(sw_strmap_del(&p->probes.due, d->name));
     }
@@ -224,7 +215,7 @@ void proxy_probes_describe(const struct proxy *p, Swarm__V1__HttpsReport *report
     for (size_t it = 0; (d = sw_map_next(&p->probes.due, &it)) != NULL;) {
         Swarm__V1__HttpsBackendFailure *f;
 
-        if (reported_error(d) == 0 || report->n_failures == REPORTED_MAX ||
+        if (d->error == 0 || report->n_failures == REPORTED_MAX ||
             !proxy_target_parse(d->name, &target))
             continue;
         f = pb_new(&swarm__v1__https_backend_failure__descriptor);

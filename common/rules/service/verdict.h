@@ -22,7 +22,7 @@
 #define SW_SETTLE_NS SW_NS_PER_S
 /* A node checks every 10 s whether it can hold a replicated volume, and DRBD may just have been installed. */
 #define SW_BLOCKED_SETTLE_NS (12 * SW_NS_PER_S)
-/* The leader knows by then that a port refuses connections: two rounds of agent/https/proxy/probe.c and the
+/* The leader knows by then that a port refuses connections: a round of agent/https/proxy/probe.c and the
  * grace period of manager/https/policy/failures.h. It is also ample for a route to change its owner. */
 #define SW_ROUTE_SETTLE_NS (10 * SW_NS_PER_S)
 

@@ -19,6 +19,8 @@
 /* For conditions that no change of the service or its tasks ends. */
 #define PROXY_AGAIN_NS SW_NS_PER_S
 #define DATA_AGAIN_NS  (5 * SW_NS_PER_S)
+/* By then each proxy has reported a failure of its first probe (agent/https/proxy/probe.c), also a timeout. */
+#define PROBED_NS (5 * SW_NS_PER_S)
 
 struct examination {
     const struct judge_context *c;
@@ -129,6 +131,21 @@ static bool lacks_certificate(const struct examination *e, const json_t *route)
             expires_ns / SW_NS_PER_MS <= e->c->now_ms);
 }
 
+static bool has_suspect_port(const struct examination *e, const json_t *routes)
+{
+    const struct api_options *o = &e->c->a->o;
+
+    for (size_t i = 0; i < json_array_size(routes); i++) {
+        const json_t *port = json_object_get(json_array_get(routes, i), "Port");
+
+        if (port != NULL &&
+            (o->port_is_suspect == NULL ||
+             o->port_is_suspect(o->arg, e->s->o->key, (uint32_t)json_integer_value(port))))
+            return true;
+    }
+    return false;
+}
+
 static enum sw_wait_result examine_routes(struct examination *e, int64_t unchanged_ns)
 {
     const Swarm__V1__ServiceSpec *spec = e->s->s->spec;
@@ -137,7 +154,8 @@ static enum sw_wait_result examine_routes(struct examination *e, int64_t unchang
         .is_scaled_to_zero = mode_is_replicated(spec) && mode_replicas(spec) == 0,
         .awaits_promotion = e->v->service.awaits_promotion,
         .only_others_changed = e->c->has_changes && !e->f->is_changed,
-        .has_settled = unchanged_ns >= SW_ROUTE_SETTLE_NS,
+        .has_settled = unchanged_ns >= SW_ROUTE_SETTLE_NS ||
+                       (unchanged_ns >= PROBED_NS && !has_suspect_port(e, routes)),
         /* A later change of the routes of other services says nothing about these. */
         .updating_proxy = e->f->ready_ms == 0 ? e->c->updating_proxy : NULL,
     };
@@ -156,7 +174,7 @@ static enum sw_wait_result examine_routes(struct examination *e, int64_t unchang
         sw_wait_routes_add(&w, &in);
     }
     if (!w.has_settled)
-        again_in(e, SW_ROUTE_SETTLE_NS - unchanged_ns);
+        again_in(e, unchanged_ns < PROBED_NS ? PROBED_NS - unchanged_ns : PROXY_AGAIN_NS);
     if (w.updating_proxy != NULL)
         again_in(e, PROXY_AGAIN_NS);
     sw_buf_puts(&e->text, "; ");

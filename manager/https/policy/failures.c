@@ -70,3 +70,8 @@ const Swarm__V1__HttpsBackendFailure *backend_failures_get(const struct backend_
 
     return e != NULL && e->confirmed ? &e->what : NULL;
 }
+
+bool backend_failures_has(const struct backend_failures *f, uint64_t service, uint32_t port)
+{
+    return sw_map_get(&f->by_port, key_of(service, port)) != NULL;
+}

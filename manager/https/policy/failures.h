@@ -11,7 +11,7 @@
 #include "common/base/map.h"
 #include "swarm/v1/https.pb-c.h"
 
-#define BACKEND_FAILURE_GRACE_MS 3000
+#define BACKEND_FAILURE_GRACE_MS 5000
 #define BACKEND_FAILURES_MAX     1024 /* in one report */
 
 struct backend_failures { /* zero is empty */
@@ -30,5 +30,7 @@ bool backend_failures_confirm(struct backend_failures *f, int64_t now_ms);
 /** backend_failures_get() - a confirmed failure, borrowed, or NULL. */
 const Swarm__V1__HttpsBackendFailure *backend_failures_get(const struct backend_failures *f,
                                                            uint64_t service, uint32_t port);
+/** backend_failures_has() - whether there is a failure, confirmed or not. */
+bool backend_failures_has(const struct backend_failures *f, uint64_t service, uint32_t port);
 
 #endif

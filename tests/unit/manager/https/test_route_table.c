@@ -724,11 +724,14 @@ static void a_closed_port_is_a_problem_after_the_grace_period(void **state)
     receive();
     backend_failures_replace(&failures, NULL, &report, 0);
     backend_failures_replace(&failures, &report, &report, 2000);
-    assert_true(backend_failures_confirm(&failures, 2999));
+    assert_true(backend_failures_confirm(&failures, 4999));
+    assert_true(backend_failures_has(&failures, s, 80));
+    assert_false(backend_failures_has(&failures, s, 81));
     assert_string_equal(store_status(s, false)->cause, "");
-    assert_false(backend_failures_confirm(&failures, 3000));
+    assert_false(backend_failures_confirm(&failures, 5000));
     assert_string_equal(store_status(s, false)->cause, "port");
-    backend_failures_replace(&failures, &report, NULL, 4000);
+    backend_failures_replace(&failures, &report, NULL, 6000);
+    assert_false(backend_failures_has(&failures, s, 80));
     assert_string_equal(store_status(s, true)->cause, "port");
     assert_string_equal(store_status(s, false)->cause, "");
 }
