@@ -97,6 +97,13 @@ const struct view_node *volume_holders_rejoined(const struct volume_holders *h,
     return view_node(v, newest);
 }
 
+static bool is_any(void *arg, const struct volume_visit *at)
+{
+    (void)arg;
+    (void)at;
+    return true;
+}
+
 bool volume_holders_forget_former(const struct volume_holders *h, const struct view *v,
                                   struct txn *x)
 {
@@ -107,8 +114,10 @@ bool volume_holders_forget_former(const struct volume_holders *h, const struct v
         const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
         Swarm__V1__NodeDescription *d = node->n->description;
 
+        /* A node that is still a home may be a clone of the other one, and only down. */
         if (d == NULL || d->n_volumes + d->n_mounts == 0 ||
-            volume_holders_rejoined(h, v, d->machine_id, node->o->key) == NULL)
+            volume_holders_rejoined(h, v, d->machine_id, node->o->key) == NULL ||
+            volume_visit_users(v, node->o->key, is_any, NULL))
             continue;
         d = txn_edit_node(x, node)->description;
         while (d->n_volumes > 0)

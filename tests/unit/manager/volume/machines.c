@@ -273,7 +273,7 @@ static void send_description(int machine)
         node->status->since_ns = (uint64_t)m.now_ns;
     node->status->state = NODE_STATE(READY);
     node->status->restored_ns = view_cluster(m.view)->restored_ns;
-    d->machine_id = 1000 + machine;
+    d->machine_id = 1000 + (machines[machine].is_clone ? 0 : machine);
     d->removed_volumes = sw_realloc(d->removed_volumes, sizeof(uint64_t));
     d->removed_volumes[0] = machines[machine].removed_id;
     d->n_removed_volumes = machines[machine].removed_id != 0;

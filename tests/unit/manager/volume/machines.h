@@ -58,6 +58,7 @@ struct machine {
     uint64_t removed_id;
     bool is_off;
     bool has_bound;
+    bool is_clone;       /* of machine 0, whose ID it has */
     bool delays_reports; /* it sends the statuses of tasks, but not its description */
     bool delays_starts, delays_stops;
     bool rejects_tasks; /* as if it could not pull the image */

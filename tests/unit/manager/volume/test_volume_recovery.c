@@ -118,6 +118,19 @@ static void last_report_of_a_former_node_holds_nothing_after_its_machine_was_rem
     assert_runs(db, 1, 1, "rows");
 }
 
+static void home_is_down_and_not_missing_if_a_clone_of_its_machine_is_up(void **state)
+{
+    machines[1].is_clone = true;
+    const uint64_t db = deploy(one_per_node(service("db", 2, NAMED)));
+
+    (void)state;
+    task_writes(db, 1, "one");
+    task_writes(db, 2, "two");
+    elapse(6);
+    switch_off(0);
+    assert_waits(db, 1, REASON(DOWN), 0, "swarm ");
+}
+
 static void other_machine_with_the_same_hostname_is_not_the_home(void **state)
 {
     const uint64_t db = deploy_db(NAMED, NULL);
@@ -601,6 +614,7 @@ int main(void)
         M(home_does_not_stay_with_a_node_whose_join_was_repeated),
         LATE_KINDS(write_that_only_a_later_node_of_its_machine_has_reported_ties),
         M(last_report_of_a_former_node_holds_nothing_after_its_machine_was_removed),
+        M(home_is_down_and_not_missing_if_a_clone_of_its_machine_is_up),
         M(other_machine_with_the_same_hostname_is_not_the_home),
         M(machine_that_joins_again_after_a_failover_has_a_diverged_copy),
         M(running_task_survives_a_restore_and_its_node_stores_a_new_token),
