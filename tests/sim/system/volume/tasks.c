@@ -58,6 +58,16 @@ int tasks_create(const struct node *n, struct unit *u, struct sw_err *err)
     return 0;
 }
 
+/* A node keeps such data as NAME.other-ID, so it no longer belongs to this volume. */
+static void set_aside(struct copy *c)
+{
+    sim_note("volume %s is set aside on %s", c->volume->name, c->node->host.name);
+    c->volume->written &= ~c->writes;
+    c->state = COPY_DELETED;
+    for (struct mount *m = mounts; m != NULL; m = m->next)
+        m->write = m->copy == c ? 0 : m->write;
+}
+
 static void examine(void *arg)
 {
     struct copy *c = arg;
@@ -65,7 +75,9 @@ static void examine(void *arg)
     if (c->writes == 0 || c->found_written || c->state == COPY_DELETED)
         return;
     c->found_written = true;
-    if (c->state == COPY_ANONYMOUS && copy_find(c->node, c->volume->name) == NULL)
+    if (c->state == COPY_ANONYMOUS && moves_reserve(c->node, c->volume->name))
+        set_aside(c);
+    else if (c->state == COPY_ANONYMOUS && copy_find(c->node, c->volume->name) == NULL)
         copy_install(c);
     copies_report_later(c->node);
 }
