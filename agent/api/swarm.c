@@ -161,6 +161,7 @@ static const struct http_route routes[] = {
     { "*", "/stacks/{rest:.*}", api_proxy, HTTP_BODY_STREAM, 0 },
     { "GET", "/tasks", api_proxy, HTTP_BODY_STREAM, 0 },
     { "GET", "/tasks/{rest:.*}", api_proxy, HTTP_BODY_STREAM, 0 },
+    { "POST", "/watch", api_proxy, HTTP_BODY_STREAM, 0 },
     { "GET", "/https", api_proxy, HTTP_BODY_STREAM, 0 },
     { "POST", "/https/enable", api_proxy, HTTP_BODY_STREAM, 0 },
     { "POST", "/https/disable", api_proxy, HTTP_BODY_STREAM, 0 },

@@ -10,6 +10,7 @@
 
 #include "cli/client/config.h"
 #include "cli/cmd/output_file.h"
+#include "cli/cmd/watch.h"
 #include "cli/render/escape.h"
 #include "cli/render/human.h"
 #include "cli/spec/parts.h"
@@ -41,7 +42,7 @@ int cmd_list(struct cli *cli, const char *path, const json_t *filters, json_t **
 
     sw_buf_puts(&url, path);
     url_filters(&url, filters);
-    if (cli_get(cli, sw_buf_str(&url), out, err) < 0)
+    if (watch_get(cli, sw_buf_str(&url), out, err) < 0)
         return err->code;
     if (json_is_null(*out)) { /* Go servers say null for an empty list */
         json_decref(*out);
@@ -91,7 +92,7 @@ int cmd_get(struct cli *cli, const char *before, const char *name, json_t **out,
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
 
     url_path(&url, before, name, "");
-    return cli_get(cli, sw_buf_str(&url), out, err);
+    return watch_get(cli, sw_buf_str(&url), out, err);
 }
 
 int cmd_post(struct cli *cli, const char *path, const json_t *body, struct sw_err *err)

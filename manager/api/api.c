@@ -16,6 +16,7 @@
 #include "manager/api/forward.h"
 #include "manager/api/object_name.h"
 #include "manager/api/read_only/read_only.h"
+#include "manager/api/response_watch.h"
 #include "manager/api/service/zones.h"
 #include "manager/api/stack/describe.h"
 #include "manager/api/stack/judge.h"
@@ -40,6 +41,7 @@ int api_new(struct api **out, const struct api_options *o, struct sw_err *err)
     sw_list_init(&a->zones);
     sw_list_init(&a->stack_watches);
     sw_list_init(&a->stack_requests);
+    sw_list_init(&a->response_watches);
     a->judge = stack_judge_new(a);
     api_logs_init(a);
     a->task_json = task_json_new(a->view);
@@ -58,6 +60,7 @@ int api_new(struct api **out, const struct api_options *o, struct sw_err *err)
 void api_stop(struct api *a)
 {
     read_only_free(sw_steal(a->read_only));
+    response_watch_stop(a);
     api_waiting_free(a->waiting);
     a->waiting = NULL;
     api_barrier_free(a->barrier);
@@ -81,6 +84,7 @@ void api_free(struct api *a)
     api_zones_fini(a);
     api_events_free(a->events);
     task_json_free(a->task_json);
+    http_router_free(a->watched_routes);
     sw_free(a);
 }
 
@@ -135,7 +139,7 @@ int api_add_routes(struct api *a, struct http_router *router, struct sw_err *err
         { api_volume_routes, api_volume_routes_n },
         { api_volume_backup_routes, api_volume_backup_routes_n },
     };
-    int r = 0;
+    int r = response_watch_add_route(a, router, err);
 
     for (size_t i = 0; r == 0 && i < SW_ARRAY_LEN(tables); i++)
         r = http_router_add(router, tables[i].routes, tables[i].n, a, err);

@@ -38,8 +38,10 @@ struct api {
     struct interrupted_execs interrupted_execs;
     struct read_only *read_only; /* NULL until its first request, and once stopped */
     struct stack_judge *judge;
-    struct sw_list stack_watches;  /* see stack/watch.h */
-    struct sw_list stack_requests; /* see stack/routes.h */
+    struct sw_list stack_watches;       /* see stack/watch.h */
+    struct sw_list stack_requests;      /* see stack/routes.h */
+    struct sw_list response_watches;    /* see response_watch.h */
+    struct http_router *watched_routes; /* the routes that those may use */
 };
 
 /* A write under way: the request waits for the store. One per request. */

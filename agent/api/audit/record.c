@@ -22,7 +22,7 @@ static const char *const unlogged_posts[] = {
     "/nodes/*/ping",      "/services/preview",
     "/snapshots/list",    "/snapshots/local/list",
     "/snapshots/probe",   "/nodes/*/volumes/*/check-project",
-    "/services/watch",
+    "/services/watch",    "/watch",
 };
 
 /* GET routes that return data or keys. Here '*' matches any text. */

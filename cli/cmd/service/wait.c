@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * How it works: at each poll the service, its tasks and the nodes are read. Once all tasks are as
+ * How it works: at each check the service, its tasks and the nodes are read. Once all tasks are as
  * asked a clock starts; when they stay so for the monitor time (5 s, or the update's) the service
  * has converged. A failure in between stops the clock. The update's own verdict ends it at once. */
 #include "cli/cmd/service/wait.h"
@@ -9,10 +9,10 @@
 #include <string.h>
 
 #include "cli/base/text.h"
-#include "cli/client/poll.h"
 #include "cli/cmd/common.h"
 #include "cli/cmd/service/converge.h"
 #include "cli/cmd/verdict/finding.h"
+#include "cli/cmd/watch.h"
 #include "cli/render/escape.h"
 #include "common/base/time.h"
 #include "common/rules/port_conflict.h"
@@ -44,6 +44,7 @@ struct waiter {
     bool saw_update; /* the state has been other than "completed" */
     int64_t failed_ns, unhealthy_ns;
     int64_t since_ns; /* monotonic; 0: not converged */
+    int64_t read_ns;  /* monotonic; when the tasks were last read */
     int64_t monitor_ns;
     char *port_conflict; /* what a node last reported about a port of the service, or NULL */
     char *last_word;     /* printed behind "converged" */
@@ -240,6 +241,7 @@ static int round_of(struct waiter *w, struct sw_err *err)
     json_auto_t *nodes = NULL;
     json_auto_t *active = NULL;
     struct converge_input in;
+    bool is_stable;
     int r;
 
     if (cmd_get(w->cli, "/services/", w->service, &service, err) < 0)
@@ -254,12 +256,15 @@ static int round_of(struct waiter *w, struct sw_err *err)
     r = update_verdict(w, service, err);
     if (r != 0)
         return r;
-    if (w->converged && sw_mono_ns() - w->since_ns >= w->monitor_ns) {
+    is_stable = w->converged && sw_mono_ns() - w->since_ns >= w->monitor_ns;
+    /* After a connection has been silent, the tasks are read once more. */
+    if (is_stable && sw_mono_ns() - w->read_ns < SW_NS_PER_S) {
         say_converged(w);
         return 1;
     }
     if (get_tasks(w, service, &tasks, err) < 0 || cmd_list(w->cli, "/nodes", NULL, &nodes, err) < 0)
         return request_failed(w, err);
+    w->read_ns = sw_mono_ns();
     active = active_nodes(nodes);
     sw_free(w->port_conflict);
     w->port_conflict = find_port_conflict(service, nodes);
@@ -267,6 +272,10 @@ static int round_of(struct waiter *w, struct sw_err *err)
     if (converge_step(&w->converge, &in, &w->progress, &w->converged, err) < 0 ||
         check_final_failure(w, &in, err) < 0 || check_health(w, tasks, err) < 0)
         return err->code;
+    if (is_stable && w->converged) {
+        say_converged(w);
+        return 1;
+    }
     return judge(w, service);
 }
 
@@ -328,7 +337,7 @@ int wait_change(struct cli *cli, const struct wait_request *request, struct sw_e
     w.progress.once = strcmp(cli->program, "swarm") == 0; /* docker repeats itself in a log */
     interrupted = 0;
     sigaction(SIGINT, &act, &old);
-    r = poll_until(&poll, err);
+    r = watch_until(&poll, err);
     sigaction(SIGINT, &old, NULL);
     progress_fini(&w.progress);
     if (w.finished && w.undone)

@@ -12,7 +12,7 @@ struct wait_request {
     bool until_complete; /* if it runs once, until its tasks have exited with status 0 */
 };
 
-/** wait_change() - polls until the service is as asked and stayed so for its monitor time.
+/** wait_change() - waits until the service is as asked and stayed so for its monitor time.
  * An interrupt ends the waiting, not the service: a hint is printed and 0 returned.
  * Return: 0; SW_E_INTERNAL "service update paused: ...", "service rollback paused: ...", "the change was
  * undone: ..."; errors of the requests. */
