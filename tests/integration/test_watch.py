@@ -10,7 +10,7 @@ import tempfile
 
 import pytest
 
-from helpers.cli import SWARM
+from helpers.cli import SWARM, swarm
 from helpers.lab import ApiError, make_lab, wait_for
 from helpers.slow_link import Link
 from helpers.task_files import inside
@@ -70,6 +70,19 @@ def test_progress_bars(lab):
             ("create", "--name", name, *options, *SLEEP), ("scale", f"{name}=2"),
             ("update", "--env-add", "A=1", name), ("rollback", name))])
     assert trips[0] == trips[1]
+
+
+def test_drain(lab):
+    trips = set()
+    for seconds in 1, 3:
+        name = f"drain{seconds}"
+        swarm(lab, "service", "create", "-d", "--name", name, "--stop-grace-period", f"{seconds}s", *SLEEP)
+        node = lab.wait_running(name, 1)[0]["NodeID"]
+        trips.add(round_trips(lab, "node", "update", "--availability", "drain", "--wait", node, says=node))
+        assert [t["NodeID"] != node for t in lab.running(name)] == [True]
+        swarm(lab, "node", "update", "--availability", "active", node)
+        swarm(lab, "service", "rm", name)
+    assert len(trips) == 1
 
 
 @pytest.mark.parametrize("lost", ["connection", "leader"])

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * converge.h - the progress bars of Docker's client, and whether they are full. Pure.
  *
- * wait.c polls and calls converge_step(). The kind of service is fixed by the first step. Which replicas
+ * wait.c reads the tasks and calls converge_step(). The kind of service is fixed by the first step. Which replicas
  * are up, and which failure is final, is decided by common/rules/service/verdict.h. That runs on the
  * tasks that the bars show, so the requests are those of Docker's client. */
 #ifndef SWARM_CLI_CMD_SERVICE_CONVERGE_H

@@ -3,11 +3,11 @@
 
 #include <string.h>
 
-#include "cli/client/poll.h"
 #include "cli/cmd/service/service.h"
 #include "cli/cmd/verdict/replicas.h"
 #include "cli/cmd/verdict/requests.h"
 #include "cli/cmd/verdict/verdict.h"
+#include "cli/cmd/watch.h"
 #include "cli/render/progress.h"
 #include "common/base/macro.h"
 
@@ -223,7 +223,7 @@ int drain_wait(struct cli *cli, const struct args *args, const char *id, json_t 
 
     progress_init(&d.progress, stdout, false);
     d.progress.once = true;
-    r = poll_until(&poll, &err);
+    r = watch_until(&poll, &err);
     if (r == 0 && d.finding.state == FINDING_READY)
         verdict_show(&d.progress, &d.line, d.name, &d.finding, sw_mono_ns());
     progress_fini(&d.progress);
