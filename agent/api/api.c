@@ -25,7 +25,7 @@ static const struct api_table *const tables[] = {
     &api_execs,           &api_services,      &api_swarm,           &api_networks,
     &api_network_connect, &api_network_prune, &api_volumes,         &api_system_df,
     &api_events,          &api_audit,         &api_plugins,         &api_backup_repository,
-    &api_port_forward,    &api_absent,
+    &api_port_forward,    &api_one_off,       &api_absent,
 };
 
 const struct http_route *api_table_find(const struct api_table *table, const char *method,
@@ -71,6 +71,7 @@ void agent_api_fini(struct agent_api *a)
     http_router_free(sw_steal(a->task_router));
     sw_free(sw_steal(a->task_routes));
     sw_free(sw_steal(a->closed_execs));
+    sw_map_fini(&a->one_offs);
     http_router_free(sw_steal(a->read_only_router));
     http_router_free(sw_steal(a->leader_events_router));
     execs_free(sw_steal(a->execs));

@@ -15,6 +15,7 @@
 #include "agent/container/cdi/cdi.h"
 #include "agent/image/image.h"
 #include "common/base/id.h"
+#include "common/base/map.h"
 #include "common/http/docker.h"
 #include "common/json/member.h"
 
@@ -79,6 +80,7 @@ struct agent_api {
     struct http_router *task_router; /* for requests from the leader; see task/access.h */
     struct task_route *task_routes;
     struct closed_execs *closed_execs;
+    struct sw_map one_offs;                   /* see container/one_off.c */
     struct http_router *read_only_router;     /* see read_only/read_only.h */
     struct http_router *leader_events_router; /* for the requests of read_only/events.c */
 };

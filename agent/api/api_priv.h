@@ -29,7 +29,7 @@ extern const struct api_table api_system, api_images, api_transfer, api_registry
     api_distribution, api_build, api_build_cache, api_containers, api_lifecycle,
     api_container_prune, api_commit, api_logs_stats, api_attach, api_archive, api_top_resize,
     api_execs, api_services, api_swarm, api_networks, api_network_connect, api_network_prune,
-    api_volumes, api_system_df, api_events, api_audit, api_plugins, api_absent;
+    api_volumes, api_system_df, api_events, api_audit, api_plugins, api_one_off, api_absent;
 
 /** api_table_find() - the row of @table with exactly this @method and @pattern, which must exist. */
 const struct http_route *api_table_find(const struct api_table *table, const char *method,

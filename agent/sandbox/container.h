@@ -535,13 +535,14 @@ struct container_stream_events {
 struct container_attach_options {
     bool in, out, err; /* which streams */
     bool close_stdin;  /* StdinOnce: the container's stdin ends with this client */
+    bool lossless;     /* the container waits for this client, however slowly it reads */
 };
 
 /**
  * container_attach() - join the container's stdio; allowed from CREATED on, before the start
  *
  * Output from the moment of the call on; earlier output is in the log. A client that does not
- * take its output for 10 s is cut off: the container never waits longer for it.
+ * take its output for 10 s is cut off, unless it is lossless.
  * Return: 0; SW_E_CONFLICT when dead; negative errno.
  */
 int container_attach(struct container_stream **out, struct container *c,

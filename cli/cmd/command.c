@@ -14,7 +14,9 @@
 #include "cli/cmd/failover_rules.h"
 #include "cli/cmd/hints.h"
 #include "cli/cmd/root.h"
+#include "cli/cmd/service/run_result.h"
 #include "cli/cmd/service/service.h"
+#include "cli/cmd/stack/short_names.h"
 #include "cli/cmd/system/context_managers.h"
 #include "cli/render/escape.h"
 #include "common/base/macro.h"
@@ -76,6 +78,16 @@ static char *path_text(const struct cli *cli, const struct path *p)
 static const struct command *leaf(const struct path *p)
 {
     return p->step[p->n - 1];
+}
+
+static bool is_dockers(const struct cli *cli, const struct command *c)
+{
+    return c->docker_usage != NULL && strcmp(cli->program, "docker") == 0;
+}
+
+static const char *usage_of(const struct cli *cli, const struct command *c)
+{
+    return is_dockers(cli, c) ? c->docker_usage : c->usage != NULL ? c->usage : "";
 }
 
 static void help_aliases(struct sw_buf *out, const struct cli *cli, const struct path *p)
@@ -150,8 +162,8 @@ static void help_leaf(const struct cli *cli, const struct path *p)
         help_subs(&out, c->subs, "Commands");
         sw_buf_printf(&out, "\nRun '%s COMMAND --help' for more information on a command.\n", path);
     } else {
-        sw_buf_printf(&out, "Usage:  %s%s%s\n\n%s\n", path, *c->usage != '\0' ? " " : "", c->usage,
-                      c->summary);
+        sw_buf_printf(&out, "Usage:  %s%s%s\n\n%s\n", path, *c->usage != '\0' ? " " : "",
+                      usage_of(cli, c), c->summary);
         if (c->more != NULL)
             sw_buf_printf(&out, "\n%s\n", c->more);
         help_aliases(&out, cli, p);
@@ -224,16 +236,15 @@ static void usage_hint(const struct cli *cli, const struct path *p, const char *
     const struct command *c = leaf(p);
 
     fprintf(stderr, "\nUsage:  %s%s%s\n\n%s '%s --help' for more information\n", path,
-            c->usage != NULL && *c->usage != '\0' ? " " : "", c->usage != NULL ? c->usage : "",
-            verb, path);
+            *usage_of(cli, c) != '\0' ? " " : "", usage_of(cli, c), verb, path);
 }
 
 /* Return: an exit status when the number of operands is wrong, 0 when it is right. */
 static int check_count(const struct cli *cli, const struct path *p, size_t n)
 {
     const struct command *c = leaf(p);
-    size_t min = (size_t)c->min;
-    size_t max = c->max == CMD_ANY ? SIZE_MAX : (size_t)c->max;
+    size_t min = is_dockers(cli, c) ? 1 : (size_t)c->min;
+    size_t max = is_dockers(cli, c) ? 1 : c->max == CMD_ANY ? SIZE_MAX : (size_t)c->max;
     SW_CLEANUP(sw_free_ptr) char *path = path_text(cli, p);
     const char *verb = "Run";
 
@@ -270,8 +281,26 @@ void cli_report(const struct cli *cli, const struct sw_err *err)
         escape_printf(stderr, "%s\n", cli_error(cli, err));
 }
 
-static int run_command(struct cli *cli, const struct path *p, const struct args *args,
-                       struct sw_err *err)
+/* Return: as command.run. */
+static int complete_operands(struct cli *cli, const struct path *p, struct args *args,
+                             struct sw_err *err)
+{
+    const struct command *group =
+        p->n > 1 && strcmp(cli->program, "swarm") == 0 ? p->step[0]->subs : NULL;
+    SW_CLEANUP(sw_free_ptr) char *command = cli_printf("stack %s", leaf(p)->name);
+    int r;
+
+    if (group == cmd_stack && args->pos.n == 0 && text_suffix(leaf(p)->usage, "[STACK]"))
+        return short_names_only_stack(cli, command, &args->pos, err);
+    r = group == cmd_service ? short_names_expand(cli, leaf(p)->usage, &args->pos, err) : 0;
+    if (r == 0 || leaf(p)->run != service_run_job)
+        return r;
+    if (r < 0)
+        cli_report(cli, err);
+    return RUN_EXIT_ERROR; /* any other status is the command's */
+}
+
+static int run_command(struct cli *cli, const struct path *p, struct args *args, struct sw_err *err)
 {
     const struct command *c = leaf(p);
     enum failover_rule rule = failover_rule_of(p->n > 1 ? p->step[0]->name : NULL, c);
@@ -279,7 +308,9 @@ static int run_command(struct cli *cli, const struct path *p, const struct args 
 
     if (cli->client == NULL)
         cli->without_failover = rule == FAILOVER_NEVER;
-    r = c->run(cli, args, err);
+    r = complete_operands(cli, p, args, err);
+    if (r == 0)
+        r = c->run(cli, args, err);
     if (r == 0 && (rule == FAILOVER_CHANGES_MANAGERS || rule == FAILOVER_ADDS_MACHINES))
         context_managers_refresh(cli, rule == FAILOVER_ADDS_MACHINES);
     return r;

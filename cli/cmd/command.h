@@ -41,7 +41,9 @@ struct command {
     int (*run)(struct cli *cli, const struct args *args, struct sw_err *err);
     const struct command *subs; /* ends with a row without name */
     bool hidden;
-    const char *top;  /* top-level shortcut, such as "ps" for "container ls"; or NULL */
+    const char *top; /* top-level shortcut, such as "ps" for "container ls"; or NULL */
+    /* Docker's usage line, if that has exactly one operand and ours has not. It applies when called as "docker". */
+    const char *docker_usage;
     const char *more; /* long description that --help prints below the summary; or NULL */
 };
 

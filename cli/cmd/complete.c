@@ -11,6 +11,8 @@
 #include "cli/client/context.h"
 #include "cli/cmd/endpoint.h"
 #include "cli/cmd/root.h"
+#include "cli/cmd/stack/short_names.h"
+#include "cli/stackfile/compose.h"
 #include "common/base/macro.h"
 
 #define DAEMON_TIMEOUT_S 3 /* after this, SIGALRM ends the process; earlier output is kept */
@@ -73,7 +75,7 @@ static const struct kind {
 
 static void add_names(struct strv *names, const json_t *value)
 {
-    const char *stack = json_string_value(json_object_get(value, "com.docker.stack.namespace"));
+    const char *stack = json_string_value(json_object_get(value, STACK_LABEL));
     const json_t *one;
     size_t i;
 
@@ -82,6 +84,30 @@ static void add_names(struct strv *names, const json_t *value)
     json_array_foreach((json_t *)(uintptr_t)value, i, one) add_names(names, one);
     if (stack != NULL && !strv_has(names, stack))
         strv_add(names, stack + (*stack == '/'));
+}
+
+/* @names has the full names of @services. */
+static void add_short_names(const struct complete *c, const json_t *services, struct strv *names)
+{
+    json_auto_t *stacks = NULL;
+    struct sw_err ignored;
+    const json_t *each;
+    const char *stack;
+    size_t i;
+
+    if (short_names_stacks(c->cli, "", &stacks, &ignored) < 0 || json_array_size(stacks) != 1)
+        return;
+    stack = js_str(json_array_get(stacks, 0), "Name");
+    json_array_foreach(services, i, each)
+    {
+        const char *name = js_str(each, "Spec.Name");
+
+        if (strcmp(js_text(json_object_get(js_get(each, "Spec.Labels"), STACK_LABEL)), stack) ==
+                0 &&
+            text_prefix(name, stack) && name[strlen(stack)] == '_' &&
+            !strv_has(names, name + strlen(stack) + 1))
+            strv_add(names, name + strlen(stack) + 1);
+    }
 }
 
 /* @after is appended to each name. */
@@ -98,9 +124,11 @@ static void offer_names(const struct complete *c, const struct kind *k, const ch
     (void)alarm(DAEMON_TIMEOUT_S);
     if (cli_get(c->cli, k->path, &answer, &err) < 0)
         return; /* without a daemon, offer no names */
-    (void)alarm(0);
     list = *k->list != '\0' ? js_get(answer, k->list) : answer;
     json_array_foreach((json_t *)(uintptr_t)list, i, one) add_names(&names, js_get(one, k->field));
+    if (strcmp(k->name, "SERVICE") == 0 && strcmp(c->cli->program, "swarm") == 0)
+        add_short_names(c, list, &names);
+    (void)alarm(0);
     strv_sort(&names);
     for (i = 0; i < names.n; i++) {
         SW_CLEANUP(sw_free_ptr) char *name = cli_printf("%s%s", names.v[i], after);

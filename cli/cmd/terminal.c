@@ -53,9 +53,11 @@ int terminal_check(bool in, bool tty, struct sw_err *err)
 static int put_frame(void *arg, enum frame_stream stream, const char *data, size_t n,
                      struct sw_err *err)
 {
+    const struct terminal *s = ((struct running *)arg)->s;
     int r = sw_write_all(stream == FRAME_STDERR ? 2 : 1, data, n);
 
-    (void)arg;
+    if (s->n_output != NULL)
+        *s->n_output += n;
     return r < 0 ? sw_err_errno(err, -r, "write") : 0;
 }
 
@@ -125,7 +127,7 @@ static void read_typed(struct running *r)
     char block[32768];
     ssize_t n = read(0, block, sizeof(block));
 
-    if (n > 0 && r->s->tty)
+    if (n > 0 && r->s->tty && r->s->keys != NULL)
         r->detached = sw_detach_keys_filter(&r->keys, (const uint8_t *)block, (size_t)n, &r->typed);
     else if (n > 0)
         sw_buf_add(&r->typed, block, (size_t)n);
@@ -189,13 +191,13 @@ static int relay(struct running *r, struct sw_err *err)
 
 int terminal_run(struct cli *cli, const struct terminal *s, struct sw_err *err)
 {
-    struct running r = { .cli = cli, .s = s, .frames = { .on_frame = put_frame } };
+    struct running r = { .cli = cli, .s = s, .frames = { .on_frame = put_frame, .arg = &r } };
     sigset_t signals = watched(s);
     struct termios was;
     bool raw = s->tty && s->in && tcgetattr(0, &was) == 0;
     int result;
 
-    if (sw_detach_keys_parse(&r.keys, s->keys, err) < 0)
+    if (s->keys != NULL && sw_detach_keys_parse(&r.keys, s->keys, err) < 0)
         return err->code;
     terminal_hold_signals(s);
     r.signals = os_signals_open(&signals);

@@ -12,8 +12,9 @@ struct terminal {
     bool tty;           /* the process has a TTY: no multiplexing, and our terminal is raw */
     const char *resize; /* API path for size changes ("/exec/ID/resize"); may be NULL */
     const char *kill;   /* API path to forward signals to; NULL: they terminate us */
-    const char *keys;   /* detach keys; "" means ctrl-p,ctrl-q */
+    const char *keys;   /* detach keys; "" means ctrl-p,ctrl-q, and NULL none */
     bool redraw;        /* already running: force a resize, so that it redraws its prompt */
+    uint64_t *n_output; /* if not NULL, the bytes of output are added to it */
 };
 #define TERMINAL_DETACHED      1 /* the user typed the detach keys */
 #define TERMINAL_DETACHED_TEXT "read escape sequence"

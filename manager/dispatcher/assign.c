@@ -6,6 +6,7 @@
 
 #include "common/rules/service/project_labels.h"
 #include "common/rules/settings/settings.h"
+#include "manager/view/job/one_off.h"
 #include "manager/view/revision.h"
 #include "manager/view/service_labels.h"
 #include "manager/view/status.h"
@@ -69,6 +70,7 @@ void assign_view_own(struct assign_view *a, const struct view_task *t)
     a->task.state = task->status->state;
     a->task.spec_version = task->spec_version;
     a->task.in_place = task->in_place;
+    a->task.one_off = one_off_of(task) != NULL;
     a->task.restart_wait = task->restart_wait;
     a->task.n_decides_files = task->n_decides_files;
     a->task.decides_files = task->decides_files;

@@ -9,6 +9,7 @@
 #include "common/project/mount.h"
 #include "manager/dispatcher/assign.h"
 #include "manager/storage/move/orders.h"
+#include "manager/view/job/one_off.h"
 #include "manager/view/revision.h"
 #include "manager/view/stack/stack.h"
 #include "manager/volume/replicated/tasks.h"
@@ -48,8 +49,11 @@ static bool is_authorized(const struct view *v, uint64_t node, const Swarm__V1__
 static const char *auth_of(const struct view *v, uint64_t task)
 {
     const struct view_task *t = view_task(v, task);
+    const struct view_service *s = t == NULL                  ? NULL
+                                   : one_off_of(t->t) != NULL ? one_off_as_replica(v, t).service
+                                                              : t->service;
 
-    return t != NULL && t->service != NULL ? t->service->s->spec->registry_auth : "";
+    return s != NULL ? s->s->spec->registry_auth : "";
 }
 
 /* Return: the object that holds the revision that the task refers to. */

@@ -12,6 +12,7 @@
 #include "common/rules/settings/settings.h"
 #include "manager/dispatcher/assign.h"
 #include "manager/dispatcher/hostname.h"
+#include "manager/view/job/one_off.h"
 #include "manager/view/network/static_vip.h"
 #include "manager/view/node/reboot.h"
 #include "manager/view/predicates.h"
@@ -126,7 +127,7 @@ Swarm__V1__NetworkEndpoint *tables_endpoint(const struct view_task *t,
                       (t->t->n_awaited_ports > 0 || t->t->status->n_listening > 0);
     if (hostname_of_task(t, &hostname, &err) == -ENOMEM)
         sw_out_of_memory();
-    if (hostname != NULL)
+    if (hostname != NULL && one_off_of(t->t) == NULL) /* it is the replica's name too */
         pb_set_string(&e->hostname, hostname);
     pb_set_string(&e->task_id, t->o->id);
     pb_set_string(&e->container_name, name);

@@ -109,6 +109,7 @@ void rollout_stop(Swarm__V1__Service *edit, int64_t now_ns)
 void rollout_start(Swarm__V1__Service *edit)
 {
     edit->stopped_ns = 0;
+    edit->stopped_with_stack = false;
     pb_free(sw_steal(edit->update_status));
 }
 

@@ -8,6 +8,7 @@
 #include <strings.h>
 
 #include "common/base/alloc.h"
+#include "manager/view/job/one_off.h"
 #include "manager/view/revision.h"
 #include "manager/view/view_private.h"
 #include "proto/pb.h"
@@ -378,7 +379,7 @@ const Swarm__V1__TaskSpec *view_task_spec(const struct view_task *t,
 {
     const Swarm__V1__Service *s;
 
-    if (t->service == NULL) {
+    if (t->service == NULL || one_off_of(t->t) != NULL) {
         const Swarm__V1__TaskOrigin *from = t->t->origin;
 
         if (endpoint != NULL && from != NULL)

@@ -5,11 +5,11 @@ import socket
 
 import pytest
 
-from helpers import remedies
+from helpers import project_folder, remedies
 from helpers.applications import TIMEOUT_S, Blog, Notes, Shop, set_up_cluster
 from helpers.empty_machines import Machines
 from helpers.inside import Netns
-from helpers.lab import make_lab
+from helpers.lab import make_lab, wait_for
 from helpers.steps import step
 
 pytestmark = pytest.mark.slow
@@ -20,6 +20,25 @@ MIGRATION = """from django.db import migrations
 class Migration(migrations.Migration):
     dependencies = [("shop", "0001_initial")]
     operations = [migrations.RunSQL("create index order_text on shop_order (text)")]
+"""
+CHECK_AT_START = """import os
+import sys
+
+if "gunicorn" in sys.argv[0]:
+    import psycopg2
+
+    with psycopg2.connect(host="db", user="shop", password=os.environ["DB_PASSWORD"]).cursor() as sql:
+        sql.execute("select count(*) from shop_order where text = 'poison'")
+        assert sql.fetchone() == (0,), "a broken order"
+"""
+REPAIR = """from django.core.management.base import BaseCommand
+
+from shop.models import Order
+
+
+class Command(BaseCommand):
+    def handle(self, *args, **options):
+        self.stdout.write(f"deleted {Order.objects.filter(text='poison').delete()[0]}")
 """
 
 
@@ -282,6 +301,27 @@ def test_shop_passwords_are_in_no_output(lab, shop):
     check_outputs(shop, "web", "redis", "db")
     shop.write("with the new passwords")
     shop.check()
+
+
+@step(test_shop_imports_its_whole_dump_before_the_migration)
+def test_shop_that_crashes_at_its_start_is_repaired_by_a_management_command(lab, shop):
+    project_folder.write(shop.folder, {"shop/__init__.py": CHECK_AT_START,
+                                       "shop/management/commands/repair.py": REPAIR})
+    shop.commit()
+    shop.deploy()
+    shop.query("insert into shop_order (text, confirmed) values ('poison', false)")
+    shop.sh("swarm service stop web; swarm service start --detach web")
+    wait_for("the crash", lambda: "a broken order" in shop.sh("swarm service logs web"), 60, every=1)
+    assert shop.sh("swarm service run web python manage.py repair </dev/null") == "deleted 1\n"
+    shop.check()
+
+
+@step(test_shop_imports_its_whole_dump_before_the_migration)
+def test_shop_has_an_exact_dump_through_a_pipe(lab, shop):
+    dump = "PGPASSWORD=$POSTGRES_PASSWORD pg_dump -h db -U shop -Fc -Z0 shop | tee /tmp/dump; sha256sum </tmp/dump >&2"
+    sums = shop.sh(f"swarm service run db sh -c '{dump}' </dev/null 2>../sum | tee ../dump | sha256sum; cat ../sum")
+    assert len(sums.splitlines()) == 2 and len(set(sums.splitlines())) == 1
+    assert "TABLE DATA public shop_order" in shop.sh("swarm service run db pg_restore --list <../dump")
 
 
 @step(test_shop_imports_its_whole_dump_before_the_migration)

@@ -119,6 +119,13 @@ def test_stack_logs(lab: Lab, project: pathlib.Path) -> None:
     assert result.round_trips == 5
 
 
+def test_short_names_take_one_round_trip(lab: Lab, project: pathlib.Path) -> None:
+    assert count(lab, project, "stack", "ps").round_trips == 4
+    result = count(lab, project, "service", "logs", "s0", "s1")
+    assert "this is 0" in result.output and "this is 1" in result.output and "this is 2" not in result.output
+    assert result.round_trips == 6
+
+
 @pytest.mark.parametrize("command, expected", [("status", 3), ("service ls", 2)])
 def test_overview(lab: Lab, project: pathlib.Path, command: str, expected: int) -> None:
     assert count(lab, project, *command.split()).round_trips == expected

@@ -8,6 +8,8 @@
  * A client may attach before the process starts, as docker run does; its input is buffered until
  * then. The session ends when the output ends, the client disconnects or the detach keys are typed.
  * The process keeps running. */
+#include "agent/api/container/attach.h"
+
 #include <stdio.h>
 #include <string.h>
 
@@ -28,7 +30,9 @@ struct attach {
     struct container_stream *joined; /* NULL until attached */
     bool paused;                     /* the client must read pending output first */
     struct sw_buf early;             /* input received before attaching */
-    bool input_ended;
+    bool input_ended, has_left;
+    struct attach_observer observer; /* or zero */
+    uint64_t n_bytes;                /* of output */
 };
 
 static void attach_free(struct attach *t)
@@ -38,6 +42,8 @@ static void attach_free(struct attach *t)
     container_log_close(t->log);
     container_stream_close(t->joined);
     sw_buf_fini(&t->early);
+    if (t->observer.ended != NULL)
+        t->observer.ended(t->observer.arg, t->n_bytes, t->has_left);
     sw_free(t);
 }
 
@@ -60,8 +66,11 @@ static void emit_event(const struct attach *t, const char *action)
 static void on_output(struct container_stream *s, enum container_stdio which, const uint8_t *p,
                       size_t len, void *data)
 {
+    struct attach *t = data;
+
     (void)s;
-    console_output(((struct attach *)data)->console, which, p, len);
+    t->n_bytes += len;
+    console_output(t->console, which, p, len);
 }
 
 static void on_drained(struct container_stream *s, void *data)
@@ -191,6 +200,7 @@ static void client_pause(void *arg, bool pause)
 
 static void client_left(void *arg)
 {
+    ((struct attach *)arg)->has_left = true;
     emit_event(arg, "detach");
     attach_free(arg);
 }
@@ -225,12 +235,13 @@ static int check(const struct agent_api *n, struct http_request *req, const char
     return c->tty ? console_parse_keys(&o->keys, http_query(req, "detachKeys"), err) : 0;
 }
 
-static void on_attach(struct http_request *req, void *arg)
+/* Return: NULL if @req has been answered. */
+static struct attach *attach_new(struct http_request *req, const struct agent_api *n,
+                                 bool with_logs)
 {
     const char *name = http_arg(req, "id");
     static const struct console_ops ops = { client_write, client_queued, client_shutdown,
                                             client_pause, client_left };
-    const struct agent_api *n = arg;
     struct attach *t = sw_calloc(1, sizeof(*t));
     struct console_options o = { 0 };
     bool close_stdin = false;
@@ -240,7 +251,7 @@ static void on_attach(struct http_request *req, void *arg)
 
     if (r == 0 && o.in && !c.tty)
         r = read_stdin_once(n, c.id, &close_stdin, &err);
-    if (r == 0 && http_query_bool(req, "logs", false)) {
+    if (r == 0 && with_logs) {
         const struct container_log_options all = { .out = o.out, .err = o.err, .tail = -1 };
 
         r = container_log_open(&t->log, n->host, c.bundle, &all, &err);
@@ -248,7 +259,7 @@ static void on_attach(struct http_request *req, void *arg)
     if (r < 0) {
         sw_free(t);
         http_reply_err(req, &err);
-        return;
+        return NULL;
     }
     t->n = n;
     memcpy(t->id, c.id, sizeof(t->id));
@@ -258,13 +269,40 @@ static void on_attach(struct http_request *req, void *arg)
     t->console = console_new(req, &o, &ops, t);
     if (t->console == NULL) {
         attach_free(t);
-        return;
+        return NULL;
     }
     emit_event(t, "attach");
-    if (t->log != NULL)
+    return t;
+}
+
+static void on_attach(struct http_request *req, void *arg)
+{
+    struct attach *t = attach_new(req, arg, http_query_bool(req, "logs", false));
+
+    if (t != NULL && t->log != NULL)
         container_log_next(t->log, on_entries, t);
-    else
+    else if (t != NULL)
         join_or_wait(t);
+}
+
+struct attach *attach_observed(struct http_request *req, const struct agent_api *n,
+                               const struct attach_observer *o)
+{
+    struct attach *t = attach_new(req, n, false);
+
+    if (t == NULL)
+        return NULL;
+    t->observer = *o;
+    t->o.lossless = t->o.close_stdin = t->waits = true;
+    t->wait.joined = on_start;
+    ctr_client_wait(ctr_table_find(n->ctr_table, t->id), &t->wait);
+    return t;
+}
+
+void attach_cancel(struct attach *t)
+{
+    if (t->joined == NULL)
+        attach_end(t);
 }
 
 static const struct http_route routes[] = {

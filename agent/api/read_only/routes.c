@@ -51,6 +51,7 @@ static const struct http_route routes[] = {
     { "GET", "/networks/{id}", read_only_forward, HTTP_BODY_WHOLE, BODY_MAX_BYTES },
     { "GET", "/stacks", read_only_forward, HTTP_BODY_WHOLE, BODY_MAX_BYTES },
     { "GET", "/stacks/{name}", read_only_forward, HTTP_BODY_WHOLE, BODY_MAX_BYTES },
+    { "GET", "/stacks/folders/{digest}", read_only_forward, HTTP_BODY_WHOLE, BODY_MAX_BYTES },
     { "GET", "/problems", read_only_forward, HTTP_BODY_WHOLE, BODY_MAX_BYTES },
     { "*", "/{rest:.*}", on_other, HTTP_BODY_STREAM, 0 },
 };

@@ -6,25 +6,30 @@
 #include "agent/api/container/port_forward.h"
 #include "common/base/alloc.h"
 
-/* The routes that start, stop or remove a container are left out: a manager changes the service. */
+/* The routes that start, stop or remove a container are left out: a manager changes the service.
+ * A one-off task has none to change, and belongs to its client. */
 static const struct {
     const struct api_table *table; /* that has the ordinary route */
     const char *method, *pattern;
-    bool enters;
+    bool enters, only_one_off;
 } rows[] = {
-    { &api_containers, "GET", "/containers/{id:.*}/json", false },
-    { &api_logs_stats, "GET", "/containers/{id:.*}/logs", false },
-    { &api_logs_stats, "GET", "/containers/{id:.*}/stats", false },
-    { &api_top_resize, "GET", "/containers/{id:.*}/top", true },
-    { &api_archive, "GET", "/containers/{id:.*}/changes", true },
-    { &api_archive, "GET", "/containers/{id:.*}/archive", true },
-    { &api_archive, "PUT", "/containers/{id:.*}/archive", true },
-    { &api_port_forward, "POST", "/containers/{id:.*}/forward", true },
-    { &api_execs, "POST", "/containers/{id:.*}/exec", true },
-    { &api_execs, "POST", "/exec/{id}/start", true },
-    { &api_execs, "POST", "/exec/{id}/resize", true },
-    { &api_execs, "POST", "/exec/{id}/kill", true },
-    { &api_execs, "GET", "/exec/{id}/json", true },
+    { &api_containers, "GET", "/containers/{id:.*}/json", false, false },
+    { &api_logs_stats, "GET", "/containers/{id:.*}/logs", false, false },
+    { &api_logs_stats, "GET", "/containers/{id:.*}/stats", false, false },
+    { &api_top_resize, "GET", "/containers/{id:.*}/top", true, false },
+    { &api_archive, "GET", "/containers/{id:.*}/changes", true, false },
+    { &api_archive, "GET", "/containers/{id:.*}/archive", true, false },
+    { &api_archive, "PUT", "/containers/{id:.*}/archive", true, false },
+    { &api_port_forward, "POST", "/containers/{id:.*}/forward", true, false },
+    { &api_execs, "POST", "/containers/{id:.*}/exec", true, false },
+    { &api_execs, "POST", "/exec/{id}/start", true, false },
+    { &api_execs, "POST", "/exec/{id}/resize", true, false },
+    { &api_execs, "POST", "/exec/{id}/kill", true, false },
+    { &api_execs, "GET", "/exec/{id}/json", true, false },
+    { &api_one_off, "POST", "/containers/{id:.*}/run", true, true },
+    { &api_one_off, "POST", "/containers/{id:.*}/run-attach", true, true },
+    { &api_top_resize, "POST", "/containers/{id:.*}/resize", true, true },
+    { &api_lifecycle, "POST", "/containers/{id:.*}/kill", true, true },
 };
 
 int task_access_init(struct agent_api *a, struct sw_err *err)
@@ -42,6 +47,7 @@ int task_access_init(struct agent_api *a, struct sw_err *err)
         t->local = api_table_find(rows[i].table, rows[i].method, rows[i].pattern);
         t->for_exec = strncmp(rows[i].pattern, "/exec/", 6) == 0;
         t->enters = rows[i].enters;
+        t->only_one_off = rows[i].only_one_off;
         t->forward = t->serve = *t->local;
         t->forward.handler = task_on_client_request;
         t->serve.handler = task_on_manager_request;

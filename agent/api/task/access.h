@@ -27,6 +27,7 @@ struct task_route {
     const struct http_route *local; /* the ordinary route, whose argument is @a */
     bool for_exec;                  /* {id} names an exec instance, not a container */
     bool enters;                    /* it reaches the container's processes or files */
+    bool only_one_off;              /* a manager may use it only for a one-off task */
     struct http_route forward, serve;
 };
 

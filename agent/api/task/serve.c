@@ -7,13 +7,23 @@
 #include "agent/container/policy.h"
 #include "common/tunnel/tunnel.h"
 
+static void note_one_off(void *arg, const struct worker_task *t)
+{
+    *(bool *)arg = t->assigned->one_off;
+}
+
 static bool is_for_task(const struct task_route *route, const char *id)
 {
     const char *name = route->for_exec ? execs_container(route->a->execs, id) : id;
     struct container_ref c;
     struct sw_err ignored;
+    bool is_allowed = !route->only_one_off;
 
-    return name != NULL && api_container_find(route->a, name, &c, &ignored) == 0 && !c.standalone;
+    if (name == NULL || api_container_find(route->a, name, &c, &ignored) < 0 || c.standalone)
+        return false;
+    if (!is_allowed)
+        worker_visit_container(route->a->worker, c.id, note_one_off, &is_allowed);
+    return is_allowed;
 }
 
 /* Only the creation of an exec has such a field. It is read exactly as that handler reads it. */

@@ -679,6 +679,11 @@ void task_block_start(struct task *t, enum sw_task_reason reason, const char *wh
     explain(t, reason, why);
 }
 
+bool task_is_blocked(const struct task *t)
+{
+    return t->blocked;
+}
+
 void task_on_prepare_paused(struct task *t)
 {
     t->paused = true;

@@ -117,6 +117,8 @@ bool task_is_about_to_start(const struct task *t);
 /** task_block_start() - keep a task that is about to start in READY, with @reason and @why in its
  * status. @why: copied; NULL: it may start. Call task_step() next. */
 void task_block_start(struct task *t, enum sw_task_reason reason, const char *why);
+/** task_is_blocked() - as the last task_block_start() has said. */
+bool task_is_blocked(const struct task *t);
 /** task_on_prepare_paused() - the rest of prepare() must wait until the task may start, because it takes
  * something away from its predecessor. The task is reported as READY. Call task_step() next. */
 void task_on_prepare_paused(struct task *t);

@@ -103,6 +103,7 @@ void unit_free(struct unit *u)
     if (u->ctr != NULL)
         ctr_claim(u->ctr, NULL, NULL);
     unit_cancel_requests(u);
+    unit_one_off_tell(u, NULL);
     unit_proxy_free(u);
     unit_listen_free(u);
     unit_project_cancel(u);
@@ -135,6 +136,9 @@ void unit_run(struct unit *u)
 
     if (u->ctr != NULL && !task_assigned(u->task)->egress_held)
         ctr_release_egress(u->ctr);
+    if (task_assigned(u->task)->one_off)
+        task_block_start(u->task, SW_REASON_NONE,
+                         NULL); /* whatever still applies blocks it again */
     if (!task_lease_check(u) && !resource_wait_check(u))
         volume_wait_check(u);
     slot_volumes_update(u);
@@ -143,7 +147,10 @@ void unit_run(struct unit *u)
         ctr_mount_volumes(u->ctr);
     }
     unit_project_update(u);
+    unit_one_off_hold(u);
     next = task_step(u->task, now);
+    if (!task_holds_resources(u->task))
+        unit_one_off_tell(u, task_status(u->task));
     volume_wait_update(u);
     resource_wait_update(u);
     unit_serve_requests(u);

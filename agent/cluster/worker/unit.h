@@ -22,6 +22,12 @@
 #include "common/base/map.h"
 #include "common/io/timer.h"
 
+struct unit_one_off { /* see unit_one_off.c */
+    struct worker_client *client;
+    int64_t deadline_ns; /* for a start; by sw_mono_ns(). 0 until the task waits for its client */
+    bool may_start, has_left;
+};
+
 struct unit {
     struct sw_list link;     /* worker.units */
     struct sw_list unlisted; /* worker.unlisted, while it waits to be forgotten */
@@ -53,6 +59,7 @@ struct unit {
     struct sw_timer examination; /* see unit_end.c */
     int64_t stopped_ns;          /* when that began, by sw_mono_ns() */
     struct task_lease lease;
+    struct unit_one_off one_off;
     struct unit_proxy *proxy;   /* see unit_proxy.h; NULL for other tasks */
     struct unit_listen *listen; /* see listen/unit_listen.c; or NULL */
     /* Loaded from the database, and kept until @task is created. */
@@ -123,7 +130,15 @@ void unit_project_note_decision(struct unit *u, const Swarm__V1__AssignedTask *n
 /** unit_project_update() - if it is due, begin to give the volumes of a running task the files that it decides. */
 void unit_project_update(struct unit *u);
 
+/* unit_one_off.c */
+/** unit_one_off_hold() - before task_step(): keep a one-off task from running without its client. */
+void unit_one_off_hold(struct unit *u);
+/** unit_one_off_tell() - tell the client, if there is one, that the task has ended. @status: see worker_client.ended(). */
+void unit_one_off_tell(struct unit *u, const Swarm__V1__TaskStatus *status);
+
 /* unit_request.c */
+/** unit_of_container() - the unit whose container has the full ID @container_id, or NULL. */
+struct unit *unit_of_container(const struct worker *w, const char *container_id);
 /** unit_serve_requests() - after task_step(), go on with the requests that waited for the task to
  * end, and answer those that are complete. */
 void unit_serve_requests(struct unit *u);

@@ -90,7 +90,7 @@ void unit_cancel_requests(struct unit *u)
     sw_list_each_safe(l, &u->requests) answer(sw_list_entry(l, struct pending, link), &err);
 }
 
-static struct unit *find_unit(const struct worker *w, const char *container_id)
+struct unit *unit_of_container(const struct worker *w, const char *container_id)
 {
     const struct ctr *ctr = ctr_table_find(w->o.ctr_table, container_id);
     struct unit *u = ctr != NULL ? ctr_owner_arg(ctr, &unit_ctr_ops) : NULL;
@@ -100,7 +100,7 @@ static struct unit *find_unit(const struct worker *w, const char *container_id)
 
 bool worker_task_has_ended(const struct worker *w, const char *container_id)
 {
-    const struct unit *u = find_unit(w, container_id);
+    const struct unit *u = unit_of_container(w, container_id);
 
     return u != NULL && !task_holds_resources(u->task);
 }
@@ -108,7 +108,7 @@ bool worker_task_has_ended(const struct worker *w, const char *container_id)
 void worker_visit_container(const struct worker *w, const char *container_id,
                             void (*visit)(void *arg, const struct worker_task *t), void *arg)
 {
-    const struct unit *u = find_unit(w, container_id);
+    const struct unit *u = unit_of_container(w, container_id);
 
     if (u != NULL)
         unit_visit(u, visit, arg);
@@ -116,7 +116,7 @@ void worker_visit_container(const struct worker *w, const char *container_id,
 
 void worker_restart_container(struct worker *w, const char *container_id)
 {
-    struct unit *u = find_unit(w, container_id);
+    struct unit *u = unit_of_container(w, container_id);
 
     if (u != NULL && sw_list_empty(&u->requests) && task_restart(u->task))
         sw_timer_start(&u->step, 0);
@@ -149,7 +149,7 @@ static void end_task(struct unit *u, const struct ctr_info *i, int signo, int64_
 int worker_request(struct worker *w, const char *container_id, const struct worker_request *r,
                    struct sw_err *err)
 {
-    struct unit *u = find_unit(w, container_id);
+    struct unit *u = unit_of_container(w, container_id);
     int64_t grace_ms = r->remove ? 0 : r->grace_ms;
     struct pending *p;
     struct ctr_info i;

@@ -113,6 +113,22 @@ struct worker_request {
 int worker_request(struct worker *w, const char *container_id, const struct worker_request *r,
                    struct sw_err *err);
 
+/* The client of a one-off task, which runs only while that is connected. */
+struct worker_client {
+    /** ended() - the task has ended with @status, which is borrowed and NULL if swarmd stops. It is called at most
+     * once, and the client is detached by then. */
+    void (*ended)(struct worker_client *c, const Swarm__V1__TaskStatus *status);
+    struct unit *unit; /* private; NULL once it is detached */
+};
+/** worker_client_join() - make @c, which is borrowed until it is detached, the client of the container with the full
+ * ID @container_id. Return: 0; SW_E_CONFLICT unless that has a one-off task that waits for one. */
+int worker_client_join(struct worker *w, const char *container_id, struct worker_client *c,
+                       struct sw_err *err);
+/** worker_client_start() - let the task start, if @c is not detached. */
+void worker_client_start(struct worker_client *c);
+/** worker_client_leave() - detach @c, unless it is detached already, and stop the task. */
+void worker_client_leave(struct worker_client *c);
+
 /** worker_task_has_ended() - whether the container with the full ID @container_id belongs to a task
  * that has ended, so that it will never run again. */
 bool worker_task_has_ended(const struct worker *w, const char *container_id);

@@ -26,7 +26,7 @@ struct conn {
     int fd;
     size_t slot; /* in the array of the last poll(2); 0: none */
     bool dead;
-    bool attached, in, out, err, close_stdin;
+    bool attached, in, out, err, close_stdin, lossless;
     bool input_ended;
     struct sw_buf rx; /* unparsed frames, or input the container has not taken yet */
     struct sw_buf tx;
@@ -43,7 +43,8 @@ static void conn_kill(struct shim *s, struct conn *c)
         return;
     c->dead = true;
     sw_buf_clear(&c->tx);
-    if (c->attached && c->in && c->close_stdin)
+    /* The process must not take a part of its input for all of it. swarmd stops it. */
+    if (c->attached && c->in && c->close_stdin && !c->lossless)
         stdio_close_stdin(s);
 }
 
@@ -167,9 +168,13 @@ bool ctl_blocked(const struct shim *s)
     return false;
 }
 
-bool ctl_flushed(const struct shim *s)
+bool ctl_flushed(const struct shim *s, bool only_lossless)
 {
-    sw_list_each(l, &s->conns) if (conn_of(l)->tx.len > 0) return false;
+    sw_list_each(l, &s->conns)
+    {
+        if (conn_of(l)->tx.len > 0 && (conn_of(l)->lossless || !only_lossless))
+            return false;
+    }
     return true;
 }
 
@@ -182,7 +187,7 @@ int64_t ctl_deadline_ms(const struct shim *s)
         const struct conn *c = conn_of(l);
         int64_t at = c->stalled_ms + SHIM_STALL_MS;
 
-        if (c->tx.len > 0 && (first == 0 || at < first))
+        if (c->tx.len > 0 && !c->lossless && (first == 0 || at < first))
             first = at;
     }
     return first;
@@ -194,7 +199,7 @@ void ctl_timeout(struct shim *s)
     {
         struct conn *c = conn_of(l);
 
-        if (c->tx.len > 0 && s->now_ms >= c->stalled_ms + SHIM_STALL_MS)
+        if (c->tx.len > 0 && !c->lossless && s->now_ms >= c->stalled_ms + SHIM_STALL_MS)
             conn_kill(s, c);
     }
 }
@@ -282,6 +287,7 @@ static void handle(struct shim *s, struct conn *c, const Swarm__V1__ShimRequest 
         c->out = req->attach->out;
         c->err = req->attach->err;
         c->close_stdin = req->attach->close_stdin;
+        c->lossless = req->attach->lossless;
         break;
     case SWARM__V1__SHIM_REQUEST__KIND_EXEC:
         handle_exec(s, c, req->exec);
@@ -439,7 +445,9 @@ void ctl_handle(struct shim *s, const struct pollfd *fds)
             continue;
         if (fds[1].revents != 0 && c->attached && c->rx.len > 0)
             feed_stdin(s, c);
-        if ((got & POLLIN) != 0 || ((got & POLLHUP) != 0 && !c->input_ended))
+        if (c->lossless && (got & POLLHUP) != 0)
+            conn_kill(s, c);
+        else if ((got & POLLIN) != 0 || ((got & POLLHUP) != 0 && !c->input_ended))
             conn_read(s, c);
         else if ((got & (POLLHUP | POLLERR)) != 0)
             conn_kill(s, c);

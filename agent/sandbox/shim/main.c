@@ -299,15 +299,12 @@ static void finish(struct shim *s)
         event_failed(s);
     else
         event_exited(s);
-    for (int64_t end = sw_mono_ms() + SHIM_LINGER_MS; !ctl_flushed(s);) {
+    for (int64_t end = sw_mono_ms() + SHIM_LINGER_MS; !ctl_flushed(s, s->now_ms >= end);) {
         struct pollfd fds[80];
-        size_t n;
+        const size_t n = ctl_poll(s, fds);
 
+        (void)poll(fds, n, s->now_ms < end ? (int)(end - s->now_ms) : -1);
         s->now_ms = sw_mono_ms();
-        if (s->now_ms >= end)
-            break;
-        n = ctl_poll(s, fds);
-        (void)poll(fds, n, (int)(end - s->now_ms));
         ctl_handle(s, fds);
         ctl_sweep(s);
     }

@@ -230,7 +230,7 @@ void ctl_event(struct shim *s, const Swarm__V1__ShimEvent *event);
 void ctl_output(struct shim *s, unsigned stream, const uint8_t *p, size_t len);
 /** ctl_blocked() - does an attached client have to take output first? */
 bool ctl_blocked(const struct shim *s);
-bool ctl_flushed(const struct shim *s);
+bool ctl_flushed(const struct shim *s, bool only_lossless);
 /** ctl_sweep() - free what has failed; once a turn of the loop. */
 void ctl_sweep(struct shim *s);
 void ctl_close_all(struct shim *s);

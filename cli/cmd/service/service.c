@@ -64,13 +64,6 @@ static const struct option ps_options[] = {
     { "quiet", 'q', OPT_BOOL, NULL, "Only display task IDs", NULL, NULL, false },
     OPTION_END,
 };
-static const struct option run_options[] = {
-    { "detach", 'd', OPT_BOOL, NULL, "Print the number of the run and exit immediately", NULL, NULL,
-      false },
-    { "quiet", 'q', OPT_BOOL, NULL, "Wait for the run without printing its output", NULL, NULL,
-      false },
-    OPTION_END,
-};
 static const struct option runs_options[] = { OPTION_FORMAT, OPTION_END };
 static const struct option inspect_options[] = { OPTION_INSPECT_FORMAT, OPTION_PRETTY, OPTION_END };
 static const struct option scale_options[] = {
@@ -172,11 +165,12 @@ const struct command cmd_service[] = {
       .max = CMD_ANY,
       .run = run_inspect },
     { .name = "logs",
-      .usage = "[OPTIONS] SERVICE|TASK",
+      .usage = "[OPTIONS] SERVICE|TASK [SERVICE...]",
+      .docker_usage = "[OPTIONS] SERVICE|TASK",
       .summary = "Fetch the logs of a service or task",
       .options = service_logs_options,
       .min = 1,
-      .max = 1,
+      .max = CMD_ANY,
       .run = service_run_logs },
     { .name = "ls",
       .aliases = "list",
@@ -220,15 +214,22 @@ const struct command cmd_service[] = {
       .max = 1,
       .run = service_run_rollback },
     { .name = "run",
-      .usage = "[OPTIONS] SERVICE",
-      .summary = "Run a job now, follow its output and return its status",
+      .usage = "[OPTIONS] SERVICE [COMMAND] [ARG...]",
+      .summary = "Run a command once in a new container of a service, or run a job now",
       .more =
-          "The exit status is 0 if the run completes, or else that of a failed task, or 1.\n"
-          "It is 124 after a timeout, and 125 if the run was refused or its result is unknown.\n"
-          "After Ctrl-C, the run continues.",
-      .options = run_options,
+          "COMMAND gets the image, variables, secrets, networks and volumes of the service, also\n"
+          "while that is stopped. SERVICE.SLOT or SERVICE.NODE chooses the data of another "
+          "replica.\n"
+          "The exit status is that of COMMAND, which is stopped if this client disconnects.\n"
+          "Without COMMAND, it starts a run of a job and follows its output. The exit status is "
+          "then\n"
+          "0 if the run completes, or else that of a failed task, or 1, and 124 after a timeout.\n"
+          "After Ctrl-C, such a run continues.\n"
+          "In both cases, 125 means that it was refused or that its result is unknown.",
+      .options = service_run_options,
       .min = 1,
-      .max = 1,
+      .max = CMD_ANY,
+      .options_first = true,
       .run = service_run_job },
     { .name = "runs",
       .usage = "[OPTIONS] SERVICE",

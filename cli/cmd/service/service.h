@@ -120,11 +120,15 @@ int service_run_update(struct cli *cli, const struct args *args, struct sw_err *
 int service_run_rollback(struct cli *cli, const struct args *args, struct sw_err *err);
 int service_run_history(struct cli *cli, const struct args *args, struct sw_err *err);
 int service_run_stop(struct cli *cli, const struct args *args, struct sw_err *err);
+/** service_wait_stopped() - wait until the tasks of the stopped service @name have ended, or those of the stopped
+ * services of that stack. It warns of tasks on nodes that cannot be reached. */
+int service_wait_stopped(struct cli *cli, const char *name, bool is_stack, struct sw_err *err);
 int service_run_start(struct cli *cli, const struct args *args, struct sw_err *err);
 int service_run_restart(struct cli *cli, const struct args *args, struct sw_err *err);
 int service_run_promote(struct cli *cli, const struct args *args, struct sw_err *err);
 int service_run_scale(struct cli *cli, const struct args *args, struct sw_err *err);
 int service_run_ls(struct cli *cli, const struct args *args, struct sw_err *err);
+extern const struct option service_run_options[];
 int service_run_job(struct cli *cli, const struct args *args, struct sw_err *err);
 int service_run_runs(struct cli *cli, const struct args *args, struct sw_err *err);
 int service_run_ps(struct cli *cli, const struct args *args, struct sw_err *err);

@@ -45,21 +45,28 @@ static bool wants_tty(const struct args *args, bool interactive)
            isatty(STDOUT_FILENO);
 }
 
-int service_run_exec(struct cli *cli, const struct args *args, struct sw_err *err)
+struct exec_target service_exec_target(const struct args *args)
 {
-    SW_CLEANUP(strv_fini) struct strv containers = { 0 };
     struct exec_target t = { .interactive =
                                  !args_set(args, "interactive") || args_bool(args, "interactive") };
 
-    if (find_containers(cli, args->pos.v[0], &containers, err) < 0)
-        return err->code;
-    t.container = containers.v[0];
     t.separator = args->pos.n > 2 && strcmp(args->pos.v[1], "--") == 0; /* as with kubectl */
     t.tty = wants_tty(args, t.interactive);
     if (t.tty && !args_set(args, "interactive") && !isatty(STDIN_FILENO))
         t.interactive = false;
     /* A terminal that gets our input turns Ctrl-C into a signal by itself. */
     t.signals = !(t.tty && t.interactive);
+    return t;
+}
+
+int service_run_exec(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    SW_CLEANUP(strv_fini) struct strv containers = { 0 };
+    struct exec_target t = service_exec_target(args);
+
+    if (find_containers(cli, args->pos.v[0], &containers, err) < 0)
+        return err->code;
+    t.container = containers.v[0];
     return exec_in(cli, args, &t, err);
 }
 

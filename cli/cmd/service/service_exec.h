@@ -5,9 +5,12 @@
 #define SWARM_CLI_CMD_SERVICE_SERVICE_EXEC_H
 
 #include "cli/cmd/command.h"
+#include "cli/cmd/container/exec.h"
 
 extern const struct option service_exec_options[];
 extern const struct option service_stats_options[];
+/** service_exec_target() - how @args, of "service exec" or "service run", connects the streams. It has no container. */
+struct exec_target service_exec_target(const struct args *args);
 int service_run_exec(struct cli *cli, const struct args *args, struct sw_err *err);
 int service_run_cp(struct cli *cli, const struct args *args, struct sw_err *err);
 int service_run_stats(struct cli *cli, const struct args *args, struct sw_err *err);

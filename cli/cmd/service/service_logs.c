@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cli/base/text.h"
+#include "cli/client/concurrent/prefetch.h"
 #include "cli/client/frames.h"
 #include "cli/cmd/names.h"
 #include "cli/cmd/service/service.h"
@@ -218,7 +219,8 @@ static int build_query(struct sw_buf *url, const struct args *args, struct sw_er
 /* dockerd accepts "until" and ignores it. It refuses this request, which selects no stream. */
 static int check_until(struct cli *cli, const char *path, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *url = cli_printf("%s?check-until=1", path);
+    SW_CLEANUP(sw_free_ptr)
+    char *url = cli_printf("%.*s?check-until=1", (int)strcspn(path, "?"), path);
     const int r = cli_get(cli, url, NULL, err);
 
     if (r == SW_E_INVALID)
@@ -264,12 +266,56 @@ static int print_logs(struct logs *l, struct sw_buf *url, struct sw_err *err)
     return client_stream(side, &s, err);
 }
 
+static void widen_for(struct logs *l, const json_t *service)
+{
+    l->pad = SW_MAX(l->pad, digits(js_int(service, "Spec.Mode.Replicated.Replicas")));
+    l->name_pad =
+        SW_MAX(l->name_pad,
+               strlen(js_str(service, args_bool(l->args, "no-resolve") ? "ID" : "Spec.Name")));
+}
+
+/* dockerd would ignore all but the first. */
+static int find_several(struct logs *l, const struct strv *names, struct sw_buf *url,
+                        struct sw_err *err)
+{
+    json_auto_t *info = NULL;
+    struct client *c;
+
+    if (cli_client(l->cli, &c, err) < 0)
+        return err->code;
+    client_prefetch(c, "/info");
+    for (size_t i = 0; i < names->n; i++) {
+        SW_CLEANUP(sw_buf_fini) struct sw_buf path = SW_BUF_INIT;
+
+        url_path(&path, "/services/", names->v[i], "");
+        client_prefetch(c, sw_buf_str(&path));
+    }
+    if (cli_get(l->cli, "/info", &info, err) < 0)
+        return err->code;
+    if (!cmd_is_swarmd(info))
+        return sw_err_set(err, SW_E_UNSUPPORTED, "this daemon shows the logs of only one service");
+    url_path(url, "/services/", names->v[0], "/logs");
+    for (size_t i = 0; i < names->n; i++) {
+        json_auto_t *service = NULL;
+
+        if (cmd_get(l->cli, "/services/", names->v[i], &service, err) < 0)
+            return err->code;
+        url_query(url, "with", js_str(service, "ID"));
+        filters_set(l->filters, "service", js_str(service, "ID"));
+        widen_for(l, service);
+    }
+    return 0;
+}
+
 int service_run_logs(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     SW_CLEANUP(logs_fini) struct logs l = { .cli = cli, .args = args, .filters = json_object() };
 
-    return find(&l, args->pos.v[0], &url, err) < 0 ? err->code : print_logs(&l, &url, err);
+    if ((args->pos.n > 1 ? find_several(&l, &args->pos, &url, err)
+                         : find(&l, args->pos.v[0], &url, err)) < 0)
+        return err->code;
+    return print_logs(&l, &url, err);
 }
 
 int service_print_stack_logs(struct cli *cli, const struct args *args, const json_t *services,
@@ -280,13 +326,8 @@ int service_print_stack_logs(struct cli *cli, const struct args *args, const jso
     SW_CLEANUP(logs_fini) struct logs l = { .cli = cli, .args = args, .filters = json_object() };
 
     filters_set(l.filters, "label", label);
-    for (size_t i = 0; i < json_array_size(services); i++) {
-        const json_t *s = json_array_get(services, i);
-
-        l.pad = SW_MAX(l.pad, digits(js_int(s, "Spec.Mode.Replicated.Replicas")));
-        l.name_pad = SW_MAX(l.name_pad,
-                            strlen(js_str(s, args_bool(args, "no-resolve") ? "ID" : "Spec.Name")));
-    }
+    for (size_t i = 0; i < json_array_size(services); i++)
+        widen_for(&l, json_array_get(services, i));
     url_path(&url, "/stacks/", args->pos.v[0], "/logs");
     return print_logs(&l, &url, err);
 }

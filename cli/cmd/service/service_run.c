@@ -5,10 +5,12 @@
 #include <string.h>
 
 #include "cli/client/poll.h"
+#include "cli/cmd/service/one_off.h"
 #include "cli/cmd/service/run_result.h"
 #include "cli/cmd/service/service.h"
 #include "cli/cmd/service/task_output.h"
 #include "cli/render/escape.h"
+#include "cli/spec/parts.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
 
@@ -217,9 +219,55 @@ static int run_job(struct cli *cli, const struct args *args, struct sw_err *err)
     return 0;
 }
 
+/* clang-format off */
+#define JOB_OPTIONS                                                                                \
+    { "detach", 'd', OPT_BOOL, NULL, "For a job: print the number of the run and exit immediately", NULL, NULL, false }, \
+    { "quiet", 'q', OPT_BOOL, NULL, "For a job: wait for the run without printing its output", NULL, NULL, false }
+/* clang-format on */
+
+const struct option service_run_options[] = {
+    JOB_OPTIONS,
+    { "entrypoint", 0, OPT_STRING, NULL, "Override the entrypoint of the service and its image",
+      NULL, NULL, false },
+    { "env", 'e', OPT_LIST, NULL, "Set environment variables", NULL, env_check, false },
+    { "env-file", 0, OPT_LIST, NULL, "Read in a file of environment variables", NULL, NULL, false },
+    { "interactive", 'i', OPT_BOOL, NULL, "Forward STDIN", "true", NULL, false },
+    { "no-tty", 'T', OPT_BOOL, NULL, "Do not allocate a pseudo-TTY", NULL, NULL, false },
+    { "rm", 0, OPT_BOOL, NULL, "Accepted for compatibility", NULL, NULL, true },
+    { "tty", 't', OPT_BOOL, NULL,
+      "Allocate a pseudo-TTY (the default if STDIN and STDOUT are terminals)", NULL, NULL, false },
+    { "user", 'u', OPT_STRING, NULL, "Username or UID (format: \"<name|uid>[:<group|gid>]\")", NULL,
+      NULL, false },
+    { "workdir", 'w', OPT_STRING, NULL, "Working directory inside the container", NULL, NULL,
+      false },
+    OPTION_END,
+};
+
+/* In "service run JOB --detach", the last word is no command. Return: the exit status; < 0. */
+static int run_either(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    static const struct option job_options[] = { JOB_OPTIONS, OPTION_END };
+    static const char *const of_command[] = { "env", "env-file", "user", "workdir" };
+    SW_CLEANUP(strv_fini) struct strv words = { 0 };
+    SW_CLEANUP(args_fini) struct args job = { 0 };
+    int r;
+
+    args_pass_on(args, job_options, &words);
+    for (size_t i = 0; i < args->pos.n; i++)
+        strv_add(&words, args->pos.v[i]);
+    r = args_parse(&job, job_options, options_count(job_options), words.v, words.n, true, err);
+    if (r != 0 || job.pos.n > 1 || args_set(args, "entrypoint"))
+        return one_off_run(cli, args, err);
+    for (size_t i = 0; i < SW_ARRAY_LEN(of_command); i++) {
+        if (args_set(args, of_command[i]))
+            return sw_err_set(err, SW_E_INVALID, "--%s needs a command", of_command[i]);
+    }
+    return run_job(cli, &job, err);
+}
+
 int service_run_job(struct cli *cli, const struct args *args, struct sw_err *err)
 {
-    int status = run_job(cli, args, err);
+    int status = run_either(cli, args, err);
 
     if (status >= 0)
         return status;

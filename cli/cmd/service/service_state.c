@@ -7,6 +7,7 @@
 #include "cli/cmd/service/service.h"
 #include "cli/cmd/service/wait.h"
 #include "cli/render/escape.h"
+#include "cli/stackfile/compose.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
 
@@ -38,23 +39,23 @@ struct remaining {
     int64_t grace_ns; /* the longest of the reachable ones */
 };
 
-static int count_remaining(struct cli *cli, const char *id, struct remaining *out,
-                           struct sw_err *err)
+/* @stopped: an object whose keys are the IDs of the services that count. */
+static int count_remaining(struct cli *cli, const json_t *filters, const json_t *stopped,
+                           struct remaining *out, struct sw_err *err)
 {
-    json_auto_t *filters = json_object();
     json_auto_t *tasks = NULL;
     json_auto_t *nodes = NULL;
     json_t *task;
     size_t i;
 
-    filters_set(filters, "service", id);
     if (cmd_list(cli, "/tasks", filters, &tasks, err) < 0 ||
         cmd_list(cli, "/nodes", NULL, &nodes, err) < 0)
         return err->code;
     *out = (struct remaining){ .grace_ns = STOP_GRACE_NS };
     json_array_foreach(tasks, i, task)
     {
-        if (task_has_ended(task) || *js_str(task, "NodeID") == '\0')
+        if (task_has_ended(task) || *js_str(task, "NodeID") == '\0' || js_bool(task, "OneOff") ||
+            json_object_get(stopped, js_str(task, "ServiceID")) == NULL)
             continue;
         if (is_unreachable(nodes, js_str(task, "NodeID"))) {
             out->unreachable++;
@@ -69,22 +70,51 @@ static int count_remaining(struct cli *cli, const char *id, struct remaining *ou
 struct stopping {
     struct cli *cli;
     const char *name;
+    bool is_stack;
     int64_t since_ns;
     struct remaining left;
 };
 
+/* Sets @filters to those of the tasks, and adds the IDs of the stopped services to the object @stopped. */
+static int find_stopped(const struct stopping *s, json_t *filters, json_t *stopped,
+                        struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *label = cli_printf(STACK_LABEL "=%s", s->name);
+    json_auto_t *found = NULL;
+
+    if (s->is_stack)
+        filters_set(filters, "label", label);
+    if ((s->is_stack ? cmd_list(s->cli, "/services", filters, &found, err)
+                     : cmd_get(s->cli, "/services/", s->name, &found, err)) < 0)
+        return err->code;
+    if (!s->is_stack) {
+        filters_set(filters, "service", js_str(found, "ID"));
+        found = json_pack("[o]", found);
+    }
+    for (size_t i = 0; i < json_array_size(found); i++) {
+        if (js_get(json_array_get(found, i), "StoppedAt") != NULL)
+            json_object_set(stopped, js_str(json_array_get(found, i), "ID"), json_true());
+    }
+    return 0;
+}
+
 static int check_stopped(void *arg, struct sw_err *err)
 {
     struct stopping *s = arg;
-    json_auto_t *service = NULL;
+    json_auto_t *filters = json_object();
+    json_auto_t *stopped = json_object();
+    const long before = s->left.reachable;
 
-    if (cmd_get(s->cli, "/services/", s->name, &service, err) < 0 ||
-        count_remaining(s->cli, js_str(service, "ID"), &s->left, err) < 0) {
+    if (find_stopped(s, filters, stopped, err) < 0 ||
+        count_remaining(s->cli, filters, stopped, &s->left, err) < 0) {
         s->since_ns = sw_mono_ns(); /* without a leader, no node can report */
         return poll_request_failed(err);
     }
-    if (js_get(service, "StoppedAt") == NULL)
-        return sw_err_set(err, SW_E_CONFLICT, "the service has been started again");
+    if (json_object_size(stopped) == 0 && (!s->is_stack || before > 0))
+        return sw_err_set(err, SW_E_CONFLICT, "the %s has been started again",
+                          s->is_stack ? "stack" : "service");
+    if (s->left.reachable < before) /* the services of a stack stop one after another */
+        s->since_ns = sw_mono_ns();
     if (s->left.reachable == 0)
         return 0;
     if (sw_mono_ns() - s->since_ns - STOP_SLACK_NS > s->left.grace_ns)
@@ -93,10 +123,11 @@ static int check_stopped(void *arg, struct sw_err *err)
     return POLL_PENDING;
 }
 
-static int wait_stopped(struct cli *cli, const struct wait_request *request, struct sw_err *err)
+int service_wait_stopped(struct cli *cli, const char *name, bool is_stack, struct sw_err *err)
 {
-    const char *name = request->service;
-    struct stopping s = { .cli = cli, .name = name, .since_ns = sw_mono_ns() };
+    struct stopping s = {
+        .cli = cli, .name = name, .is_stack = is_stack, .since_ns = sw_mono_ns()
+    };
     const struct poll_options poll = { .client = cli->client, .check = check_stopped, .arg = &s };
 
     if (poll_until(&poll, err) < 0)
@@ -107,6 +138,11 @@ static int wait_stopped(struct cli *cli, const struct wait_request *request, str
                 "their nodes return.\n",
                 name);
     return 0;
+}
+
+static int wait_stopped(struct cli *cli, const struct wait_request *request, struct sw_err *err)
+{
+    return service_wait_stopped(cli, request->service, false, err);
 }
 
 /* Sends the request for all services before it waits for any. @verb: the last part of the path. */

@@ -54,6 +54,9 @@ int deploy_run(struct cli *cli, const struct args *given, struct sw_err *err); /
 int stack_run_deploy(struct cli *cli, const struct args *args, struct sw_err *err);
 int stack_run_diff(struct cli *cli, const struct args *args, struct sw_err *err);
 int stack_run_history(struct cli *cli, const struct args *args, struct sw_err *err);
+extern const struct option stack_start_options[], stack_stop_options[];
+int stack_run_start(struct cli *cli, const struct args *args, struct sw_err *err);
+int stack_run_stop(struct cli *cli, const struct args *args, struct sw_err *err);
 extern const struct option stack_rollback_options[];
 int stack_run_rollback(struct cli *cli, const struct args *args, struct sw_err *err);
 int stack_run_rm(struct cli *cli, const struct args *args, struct sw_err *err);

@@ -7,6 +7,7 @@
 
 #include "cli/client/digest.h"
 #include "cli/cmd/compose/compose.h"
+#include "cli/cmd/stack/short_names.h"
 #include "cli/cmd/stack/stack.h"
 #include "cli/cmd/stack/stack_deploy.h"
 #include "cli/cmd/stack/stack_watch.h"
@@ -112,42 +113,6 @@ char *stack_folder(const char *dir)
     return digest_hex(sw_buf_str(&text));
 }
 
-/* Appends the names of the stacks at @path to @out. */
-static int list_stacks(struct cli *cli, const char *path, struct strv *out, struct sw_err *err)
-{
-    json_auto_t *list = NULL;
-
-    if (cli_get(cli, path, &list, err) < 0)
-        return err->code;
-    for (size_t i = 0; i < json_array_size(list); i++)
-        strv_add(out, js_str(json_array_get(list, i), "Name"));
-    strv_sort(out);
-    return 0;
-}
-
-/* Return: 0 if @names has the one stack of this folder; 1 if the candidates have been printed; < 0. */
-static int find_stack(struct cli *cli, struct strv *names, struct sw_err *err)
-{
-    SW_CLEANUP(sw_free_ptr) char *here = cmd_absolute("");
-    SW_CLEANUP(sw_free_ptr) char *folder = stack_folder(here);
-    SW_CLEANUP(sw_free_ptr) char *url = cli_printf("/stacks?folder=%s", folder);
-    SW_CLEANUP(sw_free_ptr) char *program = stack_program(cli);
-    size_t n;
-
-    if (list_stacks(cli, url, names, err) < 0)
-        return err->code;
-    n = names->n;
-    if (n == 1)
-        return 0;
-    if (n == 0 && list_stacks(cli, "/stacks", names, err) < 0)
-        return err->code;
-    fprintf(stderr, "%s deployed from this directory%s\n",
-            n == 0 ? "no stack was" : "several stacks were", names->n > 0 ? ", so name one:" : "");
-    for (size_t i = 0; i < names->n; i++)
-        escape_print_line(stderr, "  %s rollback %s", program, names->v[i]);
-    return 1;
-}
-
 static void print_plan(const char *stack, const json_t *plan, bool is_dry)
 {
     const json_t *object, *warning;
@@ -219,6 +184,6 @@ int stack_run_rollback(struct cli *cli, const struct args *args, struct sw_err *
         return sw_err_set(err, SW_E_INVALID, "--to needs the number of a revision");
     if (args->pos.n > 0)
         return roll_back(cli, args, args->pos.v[0], err);
-    r = find_stack(cli, &found, err);
+    r = short_names_only_stack(cli, "rollback", &found, err);
     return r != 0 ? r : roll_back(cli, args, found.v[0], err);
 }

@@ -7,7 +7,9 @@
 #include "cli/client/poll.h"
 #include "cli/cmd/natural.h"
 #include "cli/cmd/stack/stack_deploy.h"
+#include "cli/cmd/stack/stack_volumes.h"
 #include "cli/cmd/stack/stack_watch.h"
+#include "cli/cmd/system/all_nodes.h"
 #include "cli/render/escape.h"
 #include "common/base/time.h"
 #include "common/rules/service/project_files.h"
@@ -21,6 +23,7 @@ struct removal {
     const char *stack;
     bool failed;
     bool unavailable;
+    bool with_volumes;
 };
 
 static bool is_busy(const char *message)
@@ -221,7 +224,8 @@ static int remove_stack(struct removal *x, bool wait, struct sw_err *err)
         return err->code;
     x->failed = x->unavailable = false;
     print_kept_secrets(x, services);
-    print_kept_volumes(services);
+    if (!x->with_volumes)
+        print_kept_volumes(services);
     r = ask_leader(x, services, &plan, err);
     if (r < 0)
         return r;
@@ -244,9 +248,57 @@ static int remove_stack(struct removal *x, bool wait, struct sw_err *err)
     return r == 0 ? follow_leader(x, plan, true, err) : poll_until(&poll, err);
 }
 
+static void remove_volume(struct removal *x, const json_t *copy)
+{
+    struct sw_err err;
+
+    escape_print_line(stdout, "Removing volume %s on %s", js_str(copy, "Name"),
+                      js_str(copy, "Node"));
+    fflush(stdout);
+    if (delete_path(x, js_str(copy, "Path"), &err) == 0)
+        return;
+    escape_printf(stderr, "failed to remove volume %s: %s\n", js_str(copy, "Name"), err.msg);
+    x->failed = true;
+}
+
+/* The volumes are listed again, because another service may have begun to use one while the user was reading. */
+static int remove_with_volumes(struct removal *x, bool force, struct sw_err *err)
+{
+    SW_CLEANUP(stack_volumes_fini) struct stack_volumes confirmed = { 0 };
+    SW_CLEANUP(stack_volumes_fini) struct stack_volumes now = { 0 };
+    json_auto_t *filters = NULL;
+    json_auto_t *services = NULL;
+    const json_t *copy;
+    size_t i;
+
+    if (stack_filter(NULL, x->stack, &filters, err) < 0 ||
+        cmd_list(x->cli, "/services", filters, &services, err) < 0 ||
+        stack_volumes_find(x->cli, x->stack, services, &confirmed, err) < 0)
+        return err->code;
+    if (json_array_size(services) + json_array_size(confirmed.copies) > 0 &&
+        !stack_volumes_confirm(x->stack, &confirmed, force))
+        return sw_err_set(err, SW_E_CANCELED, "nothing was removed");
+    if (remove_stack(x, true, err) < 0 ||
+        stack_volumes_find(x->cli, x->stack, services, &now, err) < 0)
+        return err->code;
+    json_array_foreach(now.copies, i, copy)
+    {
+        if (stack_volumes_is_confirmed(&confirmed, services, copy))
+            remove_volume(x, copy);
+        else
+            escape_print_line(stdout, "Keeping volume %s on %s", js_str(copy, "Name"),
+                              js_str(copy, "Node"));
+    }
+    fflush(stdout);
+    if (all_nodes_report(now.nodes) != 0 || x->failed)
+        return sw_err_set(err, SW_E_INTERNAL,
+                          "stack %s may have volumes left: repeat the command later", x->stack);
+    return 0;
+}
+
 int stack_run_rm(struct cli *cli, const struct args *args, struct sw_err *err)
 {
-    struct removal x = { .cli = cli };
+    struct removal x = { .cli = cli, .with_volumes = args_bool(args, "volumes") };
     bool wait = args_set(args, "detach") && !args_bool(args, "detach");
     int status = 0;
 
@@ -254,7 +306,8 @@ int stack_run_rm(struct cli *cli, const struct args *args, struct sw_err *err)
         return err->code;
     for (size_t i = 0; i < args->pos.n; i++) {
         x.stack = args->pos.v[i];
-        if (remove_stack(&x, wait, err) < 0) {
+        if ((x.with_volumes ? remove_with_volumes(&x, args_bool(args, "force"), err)
+                            : remove_stack(&x, wait, err)) < 0) {
             fflush(stdout);
             cli_report(cli, err);
             status = 1;

@@ -9,6 +9,7 @@
 #include "common/rules/task_status.h"
 #include "manager/api/api_priv.h"
 #include "manager/status/problems/diverged.h"
+#include "manager/view/job/one_off.h"
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "manager/view/subnets.h"
@@ -418,6 +419,8 @@ size_t task_json_write(struct task_json *j, const struct view_task *t, struct sw
     if (left != NULL && t->service != NULL &&
         volume_policy_wait_ns(j->view, t->service->s->spec, NULL, NULL) != 0) /* an extension */
         PUT(out, ",\"WithoutData\":true");
+    if (one_off_of(task) != NULL) /* an extension */
+        PUT(out, ",\"OneOff\":true");
     if (task->n_networks > 0)
         put_attachments(j, out, task);
     if (task->n_assigned_generic > 0) {

@@ -66,6 +66,17 @@ int control_service_remove(struct control *c, const char *what, control_done *do
 int control_service_run(struct control *c, const char *what, control_done *done, void *arg,
                         struct sw_err *err);
 
+struct one_off_request;
+/** control_one_off() - one_off_create() with @r, which is borrowed during the call. @done gets the task's ID. */
+int control_one_off(struct control *c, const struct view_service *s,
+                    const struct one_off_request *r, control_done *done, void *arg,
+                    struct sw_err *err);
+
+/** control_stack_act() - stop or start the services of the stack @name, which is copied.
+ * Return: 0; SW_E_NOT_FOUND; SW_E_CONFLICT for a stop while a deploy or a job without a schedule is running. */
+int control_stack_act(struct control *c, const char *name, bool stops, control_done *done,
+                      void *arg, struct sw_err *err);
+
 enum control_service_action {
     CONTROL_SERVICE_STOP,    /* end all tasks until the next start; no error if it is stopped */
     CONTROL_SERVICE_START,   /* no error if it is not stopped */

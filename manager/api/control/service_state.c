@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * service_state.c - stop, start, restart, promote and run a service. These requests carry no
+ * service_state.c - stop, start, restart, promote and run a service, and stop and start a stack. These requests carry no
  * specification, and so no version: they apply to the service as it is. */
 #include <inttypes.h>
 #include <stdio.h>
@@ -9,8 +9,12 @@
 #include "manager/api/control/submit.h"
 #include "manager/https/policy/proxy_service.h"
 #include "manager/view/job/manual_run.h"
+#include "manager/view/job/one_off.h"
+#include "manager/view/node/release.h"
 #include "manager/view/rollout.h"
 #include "manager/view/spec_history.h"
+#include "manager/view/stack/stack.h"
+#include "manager/view/stack/stop.h"
 #include "proto/pb.h"
 
 static int refuse_job(const Swarm__V1__Service *s, struct sw_err *err)
@@ -35,6 +39,7 @@ static int stop_make(struct control *c, void *op, const struct view_object *o, s
     edit = txn_edit(x, o);
     if (edit->stopped_ns == 0)
         rollout_stop(edit, sw_now_ns());
+    edit->stopped_with_stack = false;
     return 0;
 }
 
@@ -145,4 +150,53 @@ int control_service_run(struct control *c, const char *what, control_done *done,
 
     *r = (struct run_request){ .done = done, .arg = arg };
     return control_change(c, &how, what, r, on_run_done, r, err);
+}
+
+int control_one_off(struct control *c, const struct view_service *s,
+                    const struct one_off_request *r, control_done *done, void *arg,
+                    struct sw_err *err)
+{
+    struct txn *x = control_txn(c);
+    char id[SW_ID_CHARS + 1];
+
+    if (one_off_create(x, c->view, s, r, id, err) == 0)
+        return control_submit(c, x, id, done, arg, err);
+    txn_free(x);
+    return err->code;
+}
+
+/* ---- all services of a stack ----------------------------------------------------------------- */
+
+/* @o is any service of the stack. It is written too, because a transaction cannot be empty. */
+static int stop_stack_make(struct control *c, void *name, const struct view_object *o,
+                           struct txn *x, struct sw_err *err)
+{
+    if (release_check(c->view, "stopping a stack", err) < 0 ||
+        stack_stop(x, c->view, name, sw_now_ns(), err) < 0)
+        return err->code;
+    (void)txn_edit(x, o);
+    return 0;
+}
+
+static int start_stack_make(struct control *c, void *name, const struct view_object *o,
+                            struct txn *x, struct sw_err *err)
+{
+    (void)err;
+    stack_start(x, c->view, name);
+    (void)txn_edit(x, o);
+    return 0;
+}
+
+int control_stack_act(struct control *c, const char *name, bool stops, control_done *done,
+                      void *arg, struct sw_err *err)
+{
+    static const struct control_change stop = { VIEW_SERVICE, stop_stack_make, sw_free };
+    static const struct control_change start = { VIEW_SERVICE, start_stack_make, sw_free };
+    SW_CLEANUP(keys_fini) struct keys all = { 0 };
+
+    stack_list_services(c->view, name, &all);
+    if (all.n == 0)
+        return sw_err_set(err, SW_E_NOT_FOUND, "nothing found in stack: %.200s", name);
+    return control_change(c, stops ? &stop : &start, view_service(c->view, all.v[0])->o->id,
+                          sw_strdup(name), done, arg, err);
 }

@@ -174,6 +174,8 @@ static const struct json_field task[] = {
 
 /* ---- stacks ---------------------------------------------------------------------------------- */
 
+static const struct json_field folder[] = { VALUE("Name"), VALUE("Services"), END };
+
 static const struct json_field stack[] = {
     VALUE("Name"),
     VALUE("Serial"),
@@ -290,6 +292,7 @@ const struct read_only_route read_only_routes[READ_ONLY_ROUTES] = {
     { "/networks/{id}", NAMES("verbose", "scope"), none, network, NULL },
     { "/stacks", none, none, stack, NULL },
     { "/stacks/{name}", none, none, stack, NULL },
+    { "/stacks/folders/{digest}", NAMES("services"), none, folder, NULL },
     { "/problems", none, none, problems, NULL },
     { "/events", NAMES("after"), none, event_line, NAMES("service", "node", "network", "stack") },
 };

@@ -14,7 +14,7 @@ struct read_only_route { /* the lists of names end with NULL */
     const char *const *event_types;
 };
 
-#define READ_ONLY_ROUTES 13 /* the rows of the table */
+#define READ_ONLY_ROUTES 14 /* the rows of the table */
 extern const struct read_only_route read_only_routes[READ_ONLY_ROUTES];
 extern const struct json_field read_only_error_fields[]; /* of a response other than 200 */
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * history_routes.c - the history of a service, the rollback to one of its versions, and the requests
- * to stop, start, restart, promote and run it. Docker has none of these routes. */
+ * to stop, start, restart, promote and run it, or to stop and start its stack. Docker has none of these routes. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -11,6 +11,7 @@
 #include "common/json/spec_diff.h"
 #include "manager/api/api_priv.h"
 #include "manager/api/object_name.h"
+#include "manager/api/service/one_off_route.h"
 #include "manager/api/service/warnings.h"
 #include "manager/view/rollout.h"
 #include "manager/view/spec_history.h"
@@ -195,6 +196,26 @@ static void promote(struct http_request *req, void *arg)
     act(arg, req, CONTROL_SERVICE_PROMOTE);
 }
 
+static void act_on_stack(struct api *a, struct http_request *req, bool stops)
+{
+    struct api_write *w = api_enter(a, req) ? api_write_new(a, req, api_ok_no_content) : NULL;
+    struct sw_err err;
+
+    if (w != NULL &&
+        control_stack_act(a->control, http_arg(req, "name"), stops, api_done, w, &err) < 0)
+        api_refuse(w, &err);
+}
+
+static void stop_stack(struct http_request *req, void *arg)
+{
+    act_on_stack(arg, req, true);
+}
+
+static void start_stack(struct http_request *req, void *arg)
+{
+    act_on_stack(arg, req, false);
+}
+
 static void reply_run(struct http_request *req, const char *iteration)
 {
     http_reply_json(
@@ -223,5 +244,8 @@ const struct http_route api_history_routes[] = {
     { "POST", "/services/{id}/restart", restart, HTTP_BODY_WHOLE, 0 },
     { "POST", "/services/{id}/promote", promote, HTTP_BODY_WHOLE, 0 },
     { "POST", "/services/{id}/run", run, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/services/{id}/one-off", api_on_one_off, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/stacks/{name}/stop", stop_stack, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/stacks/{name}/start", start_stack, HTTP_BODY_WHOLE, 0 },
 };
 const size_t api_history_routes_n = SW_ARRAY_LEN(api_history_routes);

@@ -85,15 +85,15 @@ struct source {
 struct merge {
     struct sw_list link; /* in api.follows if the client follows a service or a stack */
     struct api *a;
-    uint64_t service;  /* 0 for a task or a stack */
-    char *stack;       /* NULL for a task or a service */
-    bool waits;        /* for later tasks */
-    bool lost_service; /* a service has been removed, which may have been the last one */
+    struct sw_map named; /* the keys of the services; empty for a task or a stack */
+    char *stack;         /* NULL for a task or services */
+    bool waits;          /* for later tasks */
+    bool lost_service;   /* a service has been removed, which may have been the last one */
     struct http_request *req;
     struct sw_list sources;
     struct log_order order;
     struct docker_log_query r;
-    struct view_cursor services; /* of a stack: open while some have not been visited */
+    struct view_cursor services; /* of a stack, or several: open while some have not been visited */
     struct view_cursor tasks; /* open while the current service has tasks that were not visited */
     uint64_t end_key;         /* tasks from this key on are left to on_change() */
     struct sw_turn turn;
@@ -415,6 +415,12 @@ static bool is_in_stack(const struct view_object *service, const char *stack)
     return name != NULL && strcmp(name, stack) == 0;
 }
 
+static bool is_selected(const struct merge *m, const struct view_object *service)
+{
+    return m->stack != NULL ? is_in_stack(service, m->stack)
+                            : sw_map_get(&m->named, service->key) != NULL;
+}
+
 static bool stack_exists(const struct view *v, const char *stack)
 {
     sw_list_each(l, view_list(v, VIEW_SERVICE))
@@ -511,7 +517,7 @@ static void visit_next_service(struct merge *m)
 
     if (o == NULL)
         view_cursor_close(&m->services);
-    else if (is_in_stack(o, m->stack))
+    else if (is_selected(m, o))
         view_cursor_open_tasks(&m->tasks, m->a->view, o->key);
 }
 
@@ -570,6 +576,7 @@ static void merge_free(struct merge *m)
     view_cursor_close(&m->services);
     view_cursor_close(&m->tasks);
     sw_free(m->stack);
+    sw_map_fini(&m->named);
     sw_turn_fini(&m->turn);
     sw_timer_fini(&m->patience);
     sw_timer_fini(&m->resume);
@@ -588,7 +595,7 @@ static void on_turn(void *arg)
     struct merge *m = arg;
 
     if (m->lost_service)
-        m->waits = m->stack != NULL && stack_exists(m->a->view, m->stack);
+        m->waits = m->stack != NULL ? stack_exists(m->a->view, m->stack) : m->named.len > 0;
     m->lost_service = false;
     visit_some(m);
     for (unsigned n = 0; n < LINES_PER_TURN && can_send(m); n++)
@@ -620,11 +627,6 @@ static void on_client_gone(struct http_request *req, void *arg)
 
 /* ---- following a service or a stack ---------------------------------------------------------- */
 
-static bool is_followed(const struct merge *m, const struct view_service *s)
-{
-    return m->stack != NULL ? is_in_stack(s->o, m->stack) : s->o->key == m->service;
-}
-
 static void on_change(void *arg, const struct view *v, const struct view_change *c)
 {
     struct api *a = arg;
@@ -637,10 +639,10 @@ static void on_change(void *arg, const struct view *v, const struct view_change 
         struct merge *m = sw_list_entry(l, struct merge, link);
 
         if (c->kind == VIEW_SERVICE && c->after == NULL &&
-            (m->stack != NULL || c->key == m->service)) {
+            (m->stack != NULL || sw_map_del(&m->named, c->key) != NULL)) {
             m->lost_service = true;
             sw_turn_ask(&m->turn);
-        } else if (starts && is_followed(m, t->service) && !will_visit(m, t)) {
+        } else if (starts && is_selected(m, t->service->o) && !will_visit(m, t)) {
             add_source(m, t, true);
         }
     }
@@ -710,15 +712,33 @@ void api_logs(struct api *a, struct http_request *req, const struct view_object 
               const struct docker_log_query *r)
 {
     const struct view_task *t = view_as_task(of);
-    struct merge *m = merge_start(a, req, r, t != NULL ? has_tty(t) : service_has_tty(of->msg));
+    struct sw_map others = { 0 };
+    struct view_object *other;
+    struct sw_err err;
+    const char *name;
+    struct merge *m;
 
+    for (size_t i = 0; t == NULL && (name = http_query_nth(req, "with", i)) != NULL; i++) {
+        if (view_find(a->view, VIEW_SERVICE, name, &other, &err) < 0) {
+            sw_map_fini(&others);
+            http_reply_err(req, &err);
+            return;
+        }
+        sw_map_set(&others, other->key, a);
+    }
+    m = merge_start(a, req, r,
+                    t != NULL ? has_tty(t) : others.len == 0 && service_has_tty(of->msg));
     if (t != NULL) {
         visit(m, t);
         return;
     }
-    m->service = of->key;
+    m->named = others;
+    sw_map_set(&m->named, of->key, m);
     follow_if_asked(m);
-    view_cursor_open_tasks(&m->tasks, a->view, of->key);
+    if (m->named.len > 1)
+        view_cursor_open(&m->services, a->view, VIEW_SERVICE);
+    else
+        view_cursor_open_tasks(&m->tasks, a->view, of->key);
 }
 
 void api_on_stack_logs(struct http_request *req, void *arg)

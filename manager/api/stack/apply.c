@@ -10,6 +10,7 @@
 #include "manager/api/stack/steps.h"
 #include "manager/view/cron_job.h"
 #include "manager/view/predicates.h"
+#include "manager/view/rollout.h"
 #include "proto/pb.h"
 
 #define BATCH_BYTES (TXN_MAX_BYTES / 2) /* a larger object has a transaction of its own */
@@ -131,6 +132,8 @@ static int write_service(struct batch *b, uint64_t key, bool is_kept, struct sw_
     b->is_full = stack_changes_relations(x->view, spec);
     if (control_service_put(x->control, x->txn, spec, &p, err) < 0)
         return err->code;
+    if (s != NULL && s->s->stopped_with_stack)
+        rollout_start(txn_edit_service(x->txn, s));
     if (p.replaces_tasks)
         sw_strmap_set(&b->replaced, name, b);
     write_member(b, key, item, &p);

@@ -6,6 +6,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "manager/service/allocator/alloc_private.h"
+#include "manager/view/job/one_off.h"
 #include "manager/view/spec_compare.h"
 #include "manager/view/status.h"
 #include "proto/pb.h"
@@ -171,9 +172,9 @@ void alloc_task(struct alloc_step *s, const struct view_task *vt)
     int r;
 
     if (status_state(cur) != SWARM__V1__TASK_STATE__TASK_NEW || !status_wanted(cur) ||
-        vt->service == NULL)
+        (vt->service == NULL && one_off_of(cur) == NULL))
         return;
-    if (!service_is_allocated(s, vt->service)) {
+    if (vt->service != NULL && !service_is_allocated(s, vt->service)) {
         alloc_wait_for_service(s->a, vt->service->o->key, vt->o->key);
         tell_why(s, vt, sw_buf_str(&s->service_why));
         return;
@@ -188,7 +189,7 @@ void alloc_task(struct alloc_step *s, const struct view_task *vt)
         return;
     }
     t = txn_edit_task(s->txn, vt);
-    if (t == NULL || copy_ports(s, vt, t) < 0 ||
+    if (t == NULL || (vt->service != NULL && copy_ports(s, vt, t) < 0) ||
         status_write(t, SWARM__V1__TASK_STATE__TASK_PENDING, s->now_ns, "pending task scheduling",
                      "") < 0) {
         attachments_free(s, &got);

@@ -12,6 +12,7 @@
 #include "manager/service/exclusive/labels.h"
 #include "manager/service/exclusive/occupants.h"
 #include "manager/view/exclusive.h"
+#include "manager/view/job/one_off.h"
 #include "manager/view/key_queue.h"
 #include "manager/view/loader.h"
 #include "manager/view/predicates.h"
@@ -240,8 +241,8 @@ static char *reason_to_wait(const struct exclusive *e, const struct view_task *t
 
 static bool wants_to_start(const struct view_task *t)
 {
-    return t != NULL && t->service != NULL && t->t->desired >= STATE(RUNNING) &&
-           task_is_live(t->t) && exclusive_task(t);
+    return t != NULL && (t->service != NULL || one_off_of(t->t) != NULL) &&
+           t->t->desired >= STATE(RUNNING) && task_is_live(t->t) && exclusive_task(t);
 }
 
 /* An expired lease is not renewed, because its removal may already have been proposed. */

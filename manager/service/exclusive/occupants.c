@@ -8,6 +8,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "manager/view/exclusive.h"
+#include "manager/view/job/one_off.h"
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"
 
@@ -19,6 +20,8 @@ struct occupied_slot {
 /* The mode of a removed service is not known, but global tasks have no slot number. */
 static bool is_global(const struct view_task *t)
 {
+    if (one_off_of(t->t) != NULL)
+        return one_off_of(t->t)->is_global;
     return t->t->slot == 0 && (t->service == NULL || !mode_is_replicated_job(t->service->s->spec));
 }
 

@@ -366,7 +366,8 @@ static bool status_changed(const Swarm__V1__Service *a, const Swarm__V1__Service
     unsigned x = a->update_status != NULL ? a->update_status->state : 0;
     unsigned y = b->update_status != NULL ? b->update_status->state : 0;
 
-    return x != y || a->stopped_ns != b->stopped_ns || a->stopped_version != b->stopped_version;
+    return x != y || a->stopped_ns != b->stopped_ns || a->stopped_version != b->stopped_version ||
+           a->stopped_with_stack != b->stopped_with_stack;
 }
 
 static void read_settings(struct svc *s)

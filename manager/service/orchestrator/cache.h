@@ -121,7 +121,8 @@ struct svc {
     uint32_t n_class[4];
     uint32_t n_progress[PROGRESS_KINDS];
     uint32_t n_touched, n_outdated, n_failures, n_current;
-    uint32_t held_step; /* the last step that restarted a task with an earlier specification */
+    uint32_t needed_step; /* stop.c: the last step in which a dependent had yet to stop */
+    uint32_t held_step;   /* the last step that restarted a task with an earlier specification */
     struct sw_update_settings update_settings;
     struct sw_restart_settings restart_settings;
     uint64_t failed_task;              /* newest of them */
@@ -157,7 +158,8 @@ struct orchestrator {
     bool stale; /* rebuild from the view */
     struct view_loader loader;
     struct orchestrator_sessions sessions;
-    uint32_t step; /* the number of the current step; never 0 during one */
+    uint32_t step;        /* the number of the current step; never 0 during one */
+    uint32_t needed_step; /* the last one in which svc.needed_step was set */
     struct sw_map svcs;
     struct sw_list dirty_svcs, globals;
     struct sw_list queue;                /* services with dirty slots or a sweep */

@@ -12,6 +12,7 @@
  *   scale.c      there are too few or too many slots
  *   stop.c       the service is stopped, or was started again
  *   global.c     a node became fit or unfit for the service
+ *   one_off.c    the task of "service run" has ended, or must end
  *   job.c        completions are missing
  *   cron.c       a scheduled run of a job is due, or has ended
  *   dependency.c a task must wait for other services

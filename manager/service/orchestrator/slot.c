@@ -28,6 +28,7 @@
 #include "manager/service/orchestrator/step.h"
 #include "manager/service/scheduler/volume_drain.h"
 #include "manager/view/exclusive.h"
+#include "manager/view/job/one_off.h"
 #include "manager/view/node/reboot.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/replicated/tasks.h"
@@ -510,7 +511,9 @@ void slot_evaluate(struct orch_step *x, struct slot *slot)
             enforce_reject(x, &v.e[i]);
     }
     project_files_decide(&v);
-    if (s->msg == NULL)
+    if (v.n == 1 && one_off_of(v.e[0].t) != NULL)
+        one_off_evaluate(&v);
+    else if (s->msg == NULL)
         stop_all(&v, SWARM__V1__TASK_STATE__TASK_REMOVE);
     else if (step_is_skipped(s) && s->msg->stopped_ns == 0)
         evaluate_skipped(&v);

@@ -224,6 +224,10 @@ void failure_of_task(const Swarm__V1__Task *t, char out[FAILURE_MAX]);
 /** failure_of_deadline() - name the deadline of @s, and the latest error of its current tasks. */
 void failure_of_deadline(struct orch_step *x, struct svc *s, char out[FAILURE_MAX]);
 
+/* ---- one_off.c ------------------------------------------------------------------------------- */
+/** one_off_evaluate() - for a slot whose only task is a one-off task: remove that when it is due. */
+void one_off_evaluate(struct slot_eval *v);
+
 /* ---- stop.c ---------------------------------------------------------------------------------- */
 /** stop_evaluate() - for a replicated or global service that has ever been stopped: shut down the
  * tasks from before that, and create the slot's first task after a start.

@@ -4,8 +4,75 @@
  * Stopping gives the service a new specification version (rollout_stop()). The tasks of earlier
  * versions are shut down, even if the service has been started again by then, and stay as history
  * with their logs. Their slots remain occupied, so a start uses the same slot numbers and thus the
- * same volumes. A start is not a restart: the restart policy does not apply to it. */
+ * same volumes. A start is not a restart: the restart policy does not apply to it.
+ *
+ * After "stack stop", a task keeps running until the stopped services that depend on it have no task left. */
+#include "common/base/time.h"
+#include "common/rules/service/depends_on.h"
 #include "manager/service/orchestrator/step.h"
+#include "manager/view/key_queue.h"
+#include "manager/view/service_labels.h"
+
+#define DEPENDENTS_POLL_NS (100 * SW_NS_PER_MS)
+
+static bool has_process(const struct orch_step *x, const Swarm__V1__Task *t)
+{
+    return status_state(t) >= SWARM__V1__TASK_STATE__TASK_STARTING && !slot_is_over(x, t);
+}
+
+static bool is_stopping(const struct orch_step *x, const struct view_service *s)
+{
+    sw_list_each(l, &s->tasks)
+    {
+        if (has_process(x, sw_list_entry(l, struct view_task, of_service)->t))
+            return true;
+    }
+    return false;
+}
+
+/* The search goes on through services without tasks, such as a migration between an application and its database. */
+static void mark_needed(struct orch_step *x)
+{
+    SW_CLEANUP(keys_fini) struct keys todo = { 0 };
+    struct sw_dependencies list;
+    struct sw_label_err ignored;
+    uint64_t key;
+
+    x->o->needed_step = x->o->step;
+    sw_list_each(l, view_list(x->view, VIEW_SERVICE))
+    {
+        const struct view_service *s = view_as_service(sw_list_entry(l, struct view_object, link));
+
+        if (s->s->stopped_with_stack && is_stopping(x, s))
+            keys_push(&todo, s->o->key);
+    }
+    while (keys_pop(&todo, &key)) {
+        const struct sw_labels labels = service_labels(view_service(x->view, key)->s->spec);
+
+        (void)sw_dependencies_parse(&labels, &list, &ignored);
+        for (size_t i = 0; i < list.n; i++) {
+            const struct view_object *o = view_by_name(x->view, VIEW_SERVICE, list.v[i].service);
+            struct svc *s = o != NULL ? cache_svc(x->o, o->key) : NULL;
+
+            if (s == NULL || s->needed_step == x->o->step)
+                continue;
+            s->needed_step = x->o->step;
+            keys_push(&todo, s->key);
+        }
+    }
+}
+
+static bool waits_for_dependents(struct slot_eval *v, const struct entry *e)
+{
+    if (!v->msg->stopped_with_stack || !status_wanted(e->t) || !has_process(v->x, e->t))
+        return false;
+    if (v->x->o->needed_step != v->x->o->step)
+        mark_needed(v->x);
+    if (v->svc->needed_step != v->x->o->step)
+        return false;
+    cache_wake_slot(v->x->o, v->slot, step_later(v->x->now_ns, DEPENDENTS_POLL_NS));
+    return true;
+}
 
 static bool predates_stop(const struct slot_eval *v, const struct entry *e)
 {
@@ -38,7 +105,7 @@ bool stop_evaluate(struct slot_eval *v)
         if (v->e[i].t->desired >= SWARM__V1__TASK_STATE__TASK_REMOVE)
             continue;
         newest = &v->e[i];
-        if (predates_stop(v, newest))
+        if (predates_stop(v, newest) && !waits_for_dependents(v, newest))
             slot_desire(v->x, newest, SWARM__V1__TASK_STATE__TASK_SHUTDOWN);
     }
     if (newest == NULL)

@@ -10,6 +10,7 @@
 #include "manager/service/scheduler/scheduler_priv.h"
 #include "manager/service/scheduler/shortage.h"
 #include "manager/service/scheduler/volume_affinity.h"
+#include "manager/view/job/one_off.h"
 #include "manager/view/node/reboot.h"
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"
@@ -206,10 +207,8 @@ static void bind_to_data(struct attempt *a, const struct view_task *vt)
     volume_answer_bind(&answer, &a->s->volumes);
 }
 
-/* Return: true if the task has to wait, whichever node has room. Otherwise @primary is the node of its replicated
- * volumes, or 0. A task that waits for a stopping one is bound to its data meanwhile. */
-static bool is_held(struct attempt *a, const struct view_task *vt, uint64_t *primary,
-                    enum sw_task_reason *reason, struct sw_buf *why)
+bool attempt_is_held(struct attempt *a, const struct view_task *vt, uint64_t *primary,
+                     enum sw_task_reason *reason, struct sw_buf *why)
 {
     const struct view *v = a->f.view;
 
@@ -556,7 +555,10 @@ size_t attempt_run(struct attempt *a, size_t budget)
         if (sw_map_get(&seen, key) != NULL)
             continue;
         sw_map_set(&seen, key, p);
-        if (is_held(a, vt, &primary, &reason, &why))
+        if (one_off_of(t) != NULL) {
+            if (!one_off_place(a, vt))
+                keep_waiting(a, vt, 0);
+        } else if (attempt_is_held(a, vt, &primary, &reason, &why))
             wait_because(a, vt, reason, sw_buf_str(&why));
         else if (t->node != 0)
             try_preassigned(a, vt);

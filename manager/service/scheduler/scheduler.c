@@ -8,6 +8,7 @@
 
 #include "common/base/alloc.h"
 #include "manager/service/scheduler/scheduler_priv.h"
+#include "manager/view/job/one_off.h"
 #include "manager/view/predicates.h"
 #include "manager/view/resource/holds.h"
 #include "manager/view/rollout.h"
@@ -181,7 +182,8 @@ static void make_dirty(struct scheduler *s, struct spec *p)
 
 static void enqueue(struct scheduler *s, const Swarm__V1__Task *t)
 {
-    struct spec *p = specs_lookup(&s->specs, t->service, t->spec_version);
+    const uint64_t service = one_off_of(t) != NULL ? one_off_of(t)->service : t->service;
+    struct spec *p = specs_lookup(&s->specs, service, t->spec_version);
 
     if (p == NULL)
         return; /* its service is gone: the orchestrator removes it */

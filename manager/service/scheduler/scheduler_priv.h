@@ -9,6 +9,7 @@
 
 #include "common/base/list.h"
 #include "common/base/map.h"
+#include "common/rules/task_status.h"
 #include "manager/service/scheduler/filter.h"
 #include "manager/service/scheduler/nodes.h"
 #include "manager/service/scheduler/place.h"
@@ -60,6 +61,13 @@ struct attempt {
     uint32_t put_off;
     bool full; /* output: no node could take another ordinary task */
 };
+
+/** attempt_is_held() - true if @vt has to wait, whichever node has room. Otherwise @primary is the node of its
+ * replicated volumes, or 0. A task that waits for a stopping one is bound to its data meanwhile. */
+bool attempt_is_held(struct attempt *a, const struct view_task *vt, uint64_t *primary,
+                     enum sw_task_reason *reason, struct sw_buf *why);
+/** one_off_place() - assign or reject the one-off task @vt of the service of @a. Return: false if it has to wait. */
+bool one_off_place(struct attempt *a, const struct view_task *vt);
 
 /** sched_earlier() - the earlier of two times, where 0 means never. */
 static inline int64_t sched_earlier(int64_t a_ns, int64_t b_ns)

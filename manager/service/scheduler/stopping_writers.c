@@ -9,6 +9,7 @@
 #include "common/base/macro.h"
 #include "common/rules/service/program.h"
 #include "common/rules/task_status.h"
+#include "manager/view/job/one_off.h"
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "proto/data_mount.h"
@@ -167,8 +168,8 @@ static void writer_add(struct stopping_writers *w, const Swarm__V1__Task *t, con
  * rounds. */
 static bool is_stopping(const Swarm__V1__Task *t)
 {
-    return (t->origin != NULL || !status_wanted(t)) && t->node != 0 && !status_ended(t) &&
-           status_state(t) >= SWARM__V1__TASK_STATE__TASK_ASSIGNED;
+    return ((t->origin != NULL && one_off_of(t) == NULL) || !status_wanted(t)) && t->node != 0 &&
+           !status_ended(t) && status_state(t) >= SWARM__V1__TASK_STATE__TASK_ASSIGNED;
 }
 
 void stopping_writers_note(struct stopping_writers *w, const struct specs *specs,

@@ -13,6 +13,7 @@
 #include "manager/storage/move/orders.h"
 #include "manager/storage/move/record.h"
 #include "manager/storage/move/transfer.h"
+#include "manager/view/job/one_off.h"
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "manager/volume/folder.h"
@@ -86,7 +87,7 @@ static bool has_passed(const struct move *m, int64_t since_ns, int64_t span_ns)
     return false;
 }
 
-/* The run of a job is not interrupted. The move waits for it before it stops the other tasks. */
+/* The run of a job, or a one-off command, is not interrupted. The move waits for it before it stops the other tasks. */
 const struct view_task *stages_blocking_task(const struct view *v,
                                              const Swarm__V1__VolumeMove *move)
 {
@@ -98,8 +99,10 @@ const struct view_task *stages_blocking_task(const struct view *v,
     {
         const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
 
-        if (!task_is_live(t->t) || t->service == NULL ||
-            (move->stage == MOVE_STAGE(COPYING) && !mode_is_replicated_job(t->service->s->spec)))
+        if (!task_is_live(t->t) ||
+            (one_off_of(t->t) == NULL &&
+             (t->service == NULL || (move->stage == MOVE_STAGE(COPYING) &&
+                                     !mode_is_replicated_job(t->service->s->spec)))))
             continue;
         if (moving_volume_is_used_by(v, move, t))
             return t;

@@ -132,8 +132,9 @@ void volume_moves_progress(const struct volume_moves *m, const struct view *v,
         return;
     job = stages_blocking_task(v, move);
     if (job != NULL)
-        (void)snprintf(out->waiting, sizeof(out->waiting), "the job %.255s is using the volume",
-                       job->service->s->spec->annotations->name);
+        (void)snprintf(out->waiting, sizeof(out->waiting), "%s %.255s is using the volume",
+                       job->service != NULL ? "the job" : "a command of",
+                       view_task_service(job)->name);
 }
 
 /* ---- a step ---------------------------------------------------------------------------------- */

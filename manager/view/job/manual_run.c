@@ -28,7 +28,8 @@ int manual_run_start(struct txn *x, const struct view_service *s, int64_t now_ns
     Swarm__V1__Service *edit;
 
     if (s->s->job_status == NULL)
-        return sw_err_set(err, SW_E_INVALID, "service %s is not a job", name);
+        return sw_err_set(err, SW_E_INVALID, "service %s is not a job, so name a command to run",
+                          name);
     if (s->s->stopped_ns != 0)
         return sw_err_set(err, SW_E_CONFLICT, "job %s is stopped: start it first", name);
     if (scheduled ? cron_history_refusal(s->s->cron, &job) != NULL : has_active_task(s))

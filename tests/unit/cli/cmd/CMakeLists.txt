@@ -1,4 +1,4 @@
-foreach(t option natural since output_file verdict key_file)
+foreach(t option natural since output_file verdict key_file project_names)
     swarm_test(test_cli_${t} SOURCES test_${t}.c USES cli_cmd)
 endforeach()
 swarm_test(test_cli_converge SOURCES service/test_converge.c USES cli_cmd)

@@ -11,3 +11,4 @@ swarm_test(test_failed_migration SOURCES test_failed_migration.c USES sim_model 
 swarm_test(test_update_rollout SOURCES test_rollout.c USES sim_model)
 swarm_test(test_first_start SOURCES test_first_start.c USES sim_model manager_control)
 swarm_test(test_project_files SOURCES test_project_files.c USES sim_model)
+swarm_test(test_one_off SOURCES test_one_off.c USES sim_model)

@@ -5,6 +5,7 @@
 #include "manager/api/control/dependency_cycle.h"
 #include "manager/service/orchestrator/dependency.h"
 #include "manager/view/rollout.h"
+#include "manager/view/stack/stop.h"
 
 static Swarm__V1__Service *depending(Swarm__V1__Service *s, const char *on)
 {
@@ -308,6 +309,50 @@ static void order_applies_again_after_services_were_stopped(void **state)
     assert_int_equal(running(f, web), 1);
 }
 
+static Swarm__V1__Service *in_shop(Swarm__V1__Service *s)
+{
+    build_label(s, "com.docker.stack.namespace", "shop");
+    return s;
+}
+
+static void stack_stops_in_reverse_order_through_a_service_without_tasks(void **state)
+{
+    struct fixture *f = *state;
+    Swarm__V1__Service *step = in_shop(depending(build_service("migrate", 1), "db"));
+    const uint64_t db = create(f, in_shop(build_service("db", 1)));
+    const uint64_t web =
+        create(f, in_shop(depending(build_service("web", 2), "migrate:completed")));
+    uint64_t migrate;
+    struct sw_err err;
+    struct txn *x;
+
+    build_restart(step, CONDITION(NONE), 0, 0, 0);
+    migrate = create(f, step);
+    model_run(&f->m);
+    report(f, migrate, 1, TASK_STATE(COMPLETE));
+    model_run(&f->m);
+    x = model_begin(&f->m);
+    assert_int_equal(stack_stop(x, f->m.view, "shop", f->m.now_ns, &err), 0);
+    model_commit(&f->m, x);
+    model_new_leader(&f->m);
+    model_advance(&f->m, MODEL_S(5));
+    assert_int_equal(model_in_slot(&f->m, web, 1), 0);
+    assert_int_not_equal(model_in_slot(&f->m, db, 1), 0);
+    run_only(f, web);
+    model_advance(&f->m, MODEL_S(1));
+    assert_int_equal(model_in_slot(&f->m, db, 1), 0);
+    model_run(&f->m);
+    x = model_begin(&f->m);
+    stack_start(x, f->m.view, "shop");
+    model_commit(&f->m, x);
+    assert_string_equal(reason(f, migrate), "waiting for service db to start");
+    model_run(&f->m);
+    assert_int_equal(running(f, web), 0);
+    report(f, migrate, 1, TASK_STATE(COMPLETE));
+    model_run(&f->m);
+    assert_int_equal(running(f, web) + running(f, db), 3);
+}
+
 static void invalid_label_of_an_earlier_build_is_ignored(void **state)
 {
     struct fixture *f = *state;
@@ -350,6 +395,7 @@ int main(void)
         TEST(tasks_start_when_the_dependency_is_scaled_to_zero_or_the_label_changes),
         TEST(reason_follows_a_dependency_that_is_no_longer_met),
         TEST(order_applies_again_after_services_were_stopped),
+        TEST(stack_stops_in_reverse_order_through_a_service_without_tasks),
         TEST(invalid_label_of_an_earlier_build_is_ignored),
         TEST(task_waits_after_a_reboot_only_for_healthy_dependencies),
         TEST(dependency_on_a_node_without_a_session_is_not_healthy),

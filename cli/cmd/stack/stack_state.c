@@ -1,0 +1,105 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * stack_state.c - "stack stop" and "stack start". Each is one request, which the leader carries out without this client. */
+#include "cli/client/concurrent/prefetch.h"
+#include "cli/cmd/natural.h"
+#include "cli/cmd/service/service.h"
+#include "cli/cmd/stack/stack.h"
+#include "cli/cmd/verdict/verdict.h"
+#include "cli/render/escape.h"
+
+const struct option stack_stop_options[] = {
+    { "detach", 'd', OPT_BOOL, NULL, "Do not wait for the tasks to end", NULL, NULL, false },
+    OPTION_END,
+};
+const struct option stack_start_options[] = {
+    { "detach", 'd', OPT_BOOL, NULL, "Do not wait for the result", NULL, NULL, false },
+    { "quiet", 'q', OPT_BOOL, NULL, "Suppress progress output", NULL, NULL, false },
+    VERDICT_OPTIONS("Fail unless the services run and are healthy (the default without --detach)"),
+    OPTION_END,
+};
+
+static int post(struct cli *cli, const char *stack, const char *verb, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+
+    url_path(&url, "/stacks/", stack, verb);
+    return cmd_post(cli, sw_buf_str(&url), NULL, err);
+}
+
+/* @out: returned. */
+static int list_stopped(struct cli *cli, const char *stack, json_t **out, struct sw_err *err)
+{
+    json_auto_t *filters = NULL;
+
+    if (stack_filter(NULL, stack, &filters, err) < 0 ||
+        cmd_list(cli, "/services", filters, out, err) < 0)
+        return err->code;
+    for (size_t i = json_array_size(*out); i-- > 0;) {
+        if (js_get(json_array_get(*out, i), "StoppedAt") == NULL)
+            json_array_remove(*out, i);
+    }
+    natural_sort(*out, "Spec.Name");
+    return 0;
+}
+
+static void print_all(const char *verb, const json_t *services)
+{
+    for (size_t i = 0; i < json_array_size(services); i++)
+        escape_print_line(stdout, "%s service %s", verb,
+                          js_str(json_array_get(services, i), "Spec.Name"));
+    fflush(stdout);
+}
+
+int stack_run_stop(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    const char *stack = args->pos.v[0];
+    json_auto_t *services = NULL;
+
+    if (post(cli, stack, "/stop", err) < 0 || list_stopped(cli, stack, &services, err) < 0)
+        return err->code;
+    print_all("Stopping", services);
+    return args_bool(args, "detach") ? 0 : service_wait_stopped(cli, stack, true, err);
+}
+
+/* Return: the exit status; < 0. */
+static int wait_started(struct cli *cli, const struct args *args, const json_t *services,
+                        struct sw_err *err)
+{
+    SW_CLEANUP(verdict_fini) struct verdict verdict = { 0 };
+    SW_CLEANUP(strv_fini) struct strv words = { 0 };
+    SW_CLEANUP(args_fini) struct args waiting = { 0 };
+    const json_t *each;
+    size_t i;
+
+    strv_add(&words, "--wait");
+    args_pass_on(args, stack_start_options, &words);
+    if (args_parse(&waiting, stack_start_options, options_count(stack_start_options), words.v,
+                   words.n, false, err) < 0)
+        return err->code;
+    for (i = 0; verdict_is_requested(&waiting) && i < 2 * json_array_size(services); i++) {
+        SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+
+        url_path(&url, "/services/", js_str(json_array_get(services, i / 2), "ID"),
+                 i % 2 == 0 ? "/history" : "");
+        client_prefetch(cli->client, sw_buf_str(&url));
+    }
+    json_array_foreach(services, i, each) verdict_expect(
+        &verdict, cli, &waiting,
+        &(struct verdict_request){
+            .id = js_str(each, "ID"), .name = js_str(each, "Spec.Name"), .before = each });
+    return verdict_wait(&verdict, cli, &waiting);
+}
+
+int stack_run_start(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    const char *stack = args->pos.v[0];
+    json_auto_t *services = NULL;
+
+    if (verdict_check_options(args, err) < 0 || list_stopped(cli, stack, &services, err) < 0 ||
+        post(cli, stack, "/start", err) < 0)
+        return err->code;
+    if (json_array_size(services) == 0)
+        escape_print_line(stdout, "No service of stack %s is stopped", stack);
+    print_all("Starting", services);
+    return args_bool(args, "detach") ? 0 : wait_started(cli, args, services, err);
+}

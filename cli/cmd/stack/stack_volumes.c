@@ -1,0 +1,245 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * A volume belongs to a stack if it has the stack's label. So does one that the stack's file defines and that has the
+ * label of no stack, as after an import. One that the file calls external does not. */
+#include "cli/cmd/stack/stack_volumes.h"
+
+#include <string.h>
+
+#include "cli/base/text.h"
+#include "cli/cmd/natural.h"
+#include "cli/cmd/system/all_nodes.h"
+#include "cli/render/escape.h"
+#include "cli/render/gojson.h"
+#include "cli/stackfile/compose.h"
+#include "common/base/macro.h"
+
+static const char *stack_of(const json_t *labels)
+{
+    return js_text(json_object_get(labels, STACK_LABEL));
+}
+
+/* A template may stand for any name with its prefix and its suffix. */
+static bool may_mount(const json_t *mount, const char *name)
+{
+    const char *source = js_str(mount, "Source");
+
+    if (!js_is(mount, "Type", "volume") || strchr(source, '}') == NULL)
+        return js_is(mount, "Type", "volume") && strcmp(source, name) == 0;
+    return strncmp(source, name, strcspn(source, "{")) == 0 &&
+           text_suffix(name, strrchr(source, '}') + 1);
+}
+
+static const json_t *find_mount(const json_t *spec, const char *name)
+{
+    const json_t *mount;
+    size_t i;
+
+    json_array_foreach(js_get(spec, "TaskTemplate.ContainerSpec.Mounts"), i, mount)
+    {
+        if (may_mount(mount, name))
+            return mount;
+    }
+    return NULL;
+}
+
+/* True for "SERVICE.PATH.SLOT", and for the name of a task's container. */
+static bool is_named_after(const json_t *services, const char *name)
+{
+    for (size_t i = 0; i < json_array_size(services); i++) {
+        const char *service = js_str(json_array_get(services, i), "Spec.Name");
+
+        if (text_prefix(name, service) && name[strlen(service)] == '.')
+            return true;
+    }
+    return false;
+}
+
+const char *stack_volumes_user(const json_t *services, const char *stack, const char *name)
+{
+    const json_t *s;
+    size_t i;
+
+    json_array_foreach(services, i, s)
+    {
+        if (strcmp(stack_of(js_get(s, "Spec.Labels")), stack) != 0 &&
+            (find_mount(js_get(s, "Spec"), name) != NULL ||
+             find_mount(js_get(s, "PreviousSpec"), name) != NULL))
+            return js_str(s, "Spec.Name");
+    }
+    return NULL;
+}
+
+struct search {
+    const char *stack;
+    const json_t *own;
+    json_t *services; /* of the cluster */
+    json_t *copies;
+};
+
+/* @owner: the stack whose label it has; "" if none, and any other text for another stack. @path: for DELETE. */
+static void consider(const struct search *s, const json_t *volume, const char *owner,
+                     const char *node, const char *path)
+{
+    const char *name = js_str(volume, "Name");
+    const char *user = stack_volumes_user(s->services, s->stack, name);
+    bool is_defined = false, is_external = false;
+    json_t *copy;
+
+    for (size_t i = 0; i < json_array_size(s->own); i++) {
+        const json_t *mount = find_mount(js_get(json_array_get(s->own, i), "Spec"), name);
+        const bool has_label =
+            strcmp(stack_of(js_get(mount, "VolumeOptions.Labels")), s->stack) == 0;
+
+        is_defined |= has_label && js_is(mount, "Source", name);
+        is_external |= mount != NULL && !has_label;
+    }
+    if (strcmp(owner, s->stack) != 0 && !(is_defined && *owner == '\0'))
+        return;
+    for (size_t i = 0; user == NULL && i < js_len(volume, "Users"); i++) {
+        const char *container = js_str(json_array_get(js_get(volume, "Users"), i), "Name");
+
+        if (!is_named_after(s->own, container))
+            user = *container != '\0' ? container : "a standalone container";
+    }
+    copy = json_pack("{s:s,s:s,s:s}", "Name", name, "Node", node, "Path", path);
+    if (user != NULL || is_external)
+        js_set(copy, "Kept",
+               user != NULL ? json_sprintf("%s uses it", user) : json_string("it is external"));
+    json_array_append_new(s->copies, copy);
+}
+
+/* @label: a filter, or NULL. @out: returned. */
+static int ask_nodes(struct cli *cli, const char *label, json_t **out, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    json_auto_t *filters = json_object();
+    json_auto_t *body = json_object();
+
+    if (label != NULL)
+        filters_set(filters, "label", label);
+    gojson_compact(&text, filters, false);
+    js_set_str(body, "Filters", sw_buf_str(&text));
+    return all_nodes_ask(cli, "/nodes/volumes", body, out, err);
+}
+
+/* Return: -1 if @node has not answered; otherwise whether it lists the volume @name. */
+static int lists(const json_t *nodes, const json_t *node, const char *name)
+{
+    const json_t *each, *volume;
+    size_t i, k;
+
+    json_array_foreach(nodes, i, each)
+    {
+        if (!js_is(each, "ID", js_str(node, "ID")) || !all_nodes_answered(each))
+            continue;
+        json_array_foreach(js_get(each, "Volumes"), k, volume)
+        {
+            if (js_is(volume, "Name", name))
+                return 1;
+        }
+        return js_len(each, "Warnings") > 0 ? -1 : 0;
+    }
+    return -1;
+}
+
+/* The nodes' lists have no labels, so three filters tell them apart. */
+static int add_local(struct cli *cli, const struct search *s, json_t **nodes, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *label = cli_printf(STACK_LABEL "=%s", s->stack);
+    json_auto_t *of_stack = NULL;
+    json_auto_t *of_any = NULL;
+    const json_t *node, *volume;
+    size_t i, k;
+
+    if (ask_nodes(cli, NULL, nodes, err) < 0 || ask_nodes(cli, label, &of_stack, err) < 0 ||
+        ask_nodes(cli, STACK_LABEL, &of_any, err) < 0)
+        return err->code;
+    json_array_foreach(*nodes, i, node)
+    {
+        json_array_foreach(js_get(node, "Volumes"), k, volume)
+        {
+            SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+            SW_CLEANUP(sw_free_ptr)
+            char *before = cli_printf("/nodes/%s/volumes/", js_str(node, "ID"));
+            const char *name = js_str(volume, "Name");
+
+            url_path(&url, before, name, "");
+            consider(s, volume,
+                     lists(of_stack, node, name) == 1 ? s->stack
+                     : lists(of_any, node, name) == 0 ? ""
+                                                      : "/",
+                     js_str(node, "Hostname"), sw_buf_str(&url));
+        }
+    }
+    return 0;
+}
+
+int stack_volumes_find(struct cli *cli, const char *stack, const json_t *own,
+                       struct stack_volumes *out, struct sw_err *err)
+{
+    json_auto_t *filters = json_object();
+    json_auto_t *services = NULL;
+    json_auto_t *replicated = NULL;
+    struct search s = { .stack = stack, .own = own, .copies = out->copies = json_array() };
+    const json_t *volume;
+    size_t i;
+
+    filters_set(filters, "driver", "replicated");
+    if (cli_get(cli, "/services", &services, err) < 0 ||
+        cmd_list(cli, "/volumes", filters, &replicated, err) < 0)
+        return err->code;
+    s.services = services;
+    json_array_foreach(js_get(replicated, "Volumes"), i, volume)
+    {
+        SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+
+        url_path(&url, "/replicated-volumes/", js_str(volume, "Name"), "");
+        consider(&s, volume, stack_of(js_get(volume, "Labels")), "both of its nodes",
+                 sw_buf_str(&url));
+    }
+    if (add_local(cli, &s, &out->nodes, err) < 0)
+        return err->code;
+    natural_sort(out->copies, "Name");
+    return 0;
+}
+
+void stack_volumes_fini(struct stack_volumes *v)
+{
+    json_decref(v->copies);
+    json_decref(v->nodes);
+}
+
+bool stack_volumes_confirm(const char *stack, const struct stack_volumes *v, bool force)
+{
+    const json_t *copy;
+    size_t i;
+
+    escape_print_line(stdout, "Stack %s is removed, and this data is deleted:", stack);
+    json_array_foreach(v->copies, i, copy)
+    {
+        if (js_get(copy, "Kept") == NULL)
+            escape_print_line(stdout, "  volume %s on %s", js_str(copy, "Name"),
+                              js_str(copy, "Node"));
+    }
+    puts("  whatever else its tasks have written to a VOLUME of their images");
+    json_array_foreach(v->copies, i, copy)
+    {
+        if (js_get(copy, "Kept") != NULL)
+            escape_print_line(stdout, "Volume %s on %s is not deleted, because %s",
+                              js_str(copy, "Name"), js_str(copy, "Node"), js_str(copy, "Kept"));
+    }
+    return force || cmd_confirm("Are you sure you want to continue?");
+}
+
+/* A VOLUME of an image gets its name only once it is written, and many programs first write when they are stopped. */
+bool stack_volumes_is_confirmed(const struct stack_volumes *confirmed, const json_t *own,
+                                const json_t *copy)
+{
+    for (size_t i = 0; i < json_array_size(confirmed->copies); i++) {
+        const json_t *listed = json_array_get(confirmed->copies, i);
+
+        if (js_is(listed, "Path", js_str(copy, "Path")))
+            return js_get(listed, "Kept") == NULL && js_get(copy, "Kept") == NULL;
+    }
+    return js_get(copy, "Kept") == NULL && is_named_after(own, js_str(copy, "Name"));
+}

@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * Which operands are short names, and which volumes other services use. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "cli/cmd/stack/short_names.h"
+#include "cli/cmd/stack/stack_volumes.h"
+
+static void only_operands_that_name_a_service_are_expanded(void **state)
+{
+    const char *cp = "[OPTIONS] SERVICE:SRC_PATH|SRC_PATH|- SERVICE:DEST_PATH|DEST_PATH|-";
+    const char *run = "[OPTIONS] SERVICE [COMMAND] [ARG...]";
+
+    (void)state;
+    assert_int_equal(short_names_length(run, 0, "web.2"), 3);
+    assert_int_equal(short_names_length(run, 1, "web"), 0);
+    assert_int_equal(short_names_length(run, 5, "web"), 0);
+    assert_int_equal(short_names_length("[OPTIONS] [SERVICE|TASK...]", 4, "my_db"), 5);
+    assert_int_equal(short_names_length("SERVICE=REPLICAS [SERVICE=REPLICAS...]", 1, "db=3"), 2);
+    assert_int_equal(short_names_length("[OPTIONS] IMAGE [COMMAND] [ARG...]", 0, "web"), 0);
+    assert_int_equal(short_names_length(cp, 1, "web.1:/tmp"), 3);
+    assert_int_equal(short_names_length(cp, 0, "web"), 0);
+    assert_int_equal(short_names_length(cp, 0, "web.d/a:b"), 0);
+}
+
+static json_t *spec_with(const char *name, const char *stack, const char *source)
+{
+    return json_pack("{s:s,s:{s:s*},s:{s:{s:[{s:s,s:s}]}}}", "Name", name, "Labels",
+                     "com.docker.stack.namespace", stack, "TaskTemplate", "ContainerSpec", "Mounts",
+                     "Type", "volume", "Source", source);
+}
+
+static void volumes_of_other_services_and_of_their_rollbacks_are_used(void **state)
+{
+    json_auto_t *services =
+        json_pack("[{s:o},{s:o,s:o},{s:o}]", "Spec", spec_with("shop_db", "shop", "shop_rows"),
+                  "Spec", spec_with("blog_web", "blog", "new"), "PreviousSpec",
+                  spec_with("blog_web", "blog", "shop_media"), "Spec",
+                  spec_with("alone", NULL, "shop_part{{.Task.Slot}}-data"));
+
+    (void)state;
+    assert_null(stack_volumes_user(services, "shop", "shop_rows"));
+    assert_string_equal(stack_volumes_user(services, "blog", "shop_rows"), "shop_db");
+    assert_string_equal(stack_volumes_user(services, "shop", "shop_media"), "blog_web");
+    assert_string_equal(stack_volumes_user(services, "shop", "shop_part2-data"), "alone");
+    assert_null(stack_volumes_user(services, "shop", "shop_part2"));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(only_operands_that_name_a_service_are_expanded),
+        cmocka_unit_test(volumes_of_other_services_and_of_their_rollbacks_are_used),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
