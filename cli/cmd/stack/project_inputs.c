@@ -7,6 +7,7 @@
 
 #include "cli/base/base64.h"
 #include "cli/base/text.h"
+#include "cli/cmd/stack/build_graph.h"
 #include "cli/project/archive.h"
 #include "cli/project/build_inputs.h"
 
@@ -170,14 +171,13 @@ static void check_contents(struct deploy *d, const char *section, const char *ki
 
 int project_check_inputs(struct deploy *d, struct sw_err *err)
 {
-    const char *service, *name;
-    const json_t *each, *where;
+    const json_t *where;
+    const char *name;
 
     check_contents(d, "configs", "config");
     check_contents(d, "secrets", "secret");
-    json_object_foreach(d->builds, service, each)
-    {
-        const json_t *build = js_get(each, "build");
+    for (size_t i = 0; d->graph != NULL && i < d->graph->n; i++) {
+        const json_t *build = js_get(d->graph->v[i].build, "build");
 
         if (check_context(d, build, "", js_str(build, "context"), err) < 0)
             return err->code;
