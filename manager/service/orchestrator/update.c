@@ -673,6 +673,24 @@ static bool has_serving_task(const struct orch_step *x, struct svc *s)
     return false;
 }
 
+/* A task that has completed and is not restarted cannot fail any more. */
+static bool has_only_completed_tasks(const struct orch_step *x, const struct svc *s)
+{
+    const Swarm__V1__RestartPolicy *restart = s->msg->spec->task->restart;
+
+    if (restart == NULL || restart->condition == SWARM__V1__RESTART_POLICY__CONDITION__ANY)
+        return false;
+    sw_list_each(l, &view_service(x->view, s->key)->tasks)
+    {
+        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
+
+        if (update_attempt_created(s->msg, t) &&
+            (status_state(t) != SWARM__V1__TASK_STATE__TASK_COMPLETE || t->status->interrupted))
+            return false;
+    }
+    return true;
+}
+
 /* The update has taken all the slots that it may, and waits for none of their tasks to start. */
 static void finish(struct orch_step *x, struct svc *s)
 {
@@ -683,7 +701,7 @@ static void finish(struct orch_step *x, struct svc *s)
 
     if (s->held_step == x->o->step)
         return; /* that slot counts as outdated again once its new task is stored */
-    if (s->n_touched > 0 && at > x->now_ns) {
+    if (s->n_touched > 0 && at > x->now_ns && !has_only_completed_tasks(x, s)) {
         cache_wake_svc(x->o, s, at);
         return;
     }

@@ -217,6 +217,25 @@ static void failing_within_the_monitor_period_counts_later_does_not(void **state
     assert_int_equal(update_state(f, web), UPDATE(PAUSED));
 }
 
+static void monitor_period_ends_when_all_tasks_have_completed_for_good(void **state)
+{
+    struct fixture *f = *state;
+    uint64_t step = service(f, 2, 2, 0, MODEL_S(30), ORDER(STOP_FIRST));
+    Swarm__V1__Service *s = model_edit(&f->m, step);
+
+    build_restart(s, CONDITION(NONE), 0, 0, 0);
+    build_image(s, "nginx:2");
+    s->spec->update->failure_action = ACTION(CONTINUE);
+    model_update(&f->m, s);
+    model_run(&f->m);
+    for (unsigned slot = 1; slot <= 2; slot++) {
+        assert_int_equal(update_state(f, step), UPDATE(UPDATING));
+        model_report(&f->m, model_in_slot(&f->m, step, slot), TASK_STATE(COMPLETE));
+        model_run(&f->m);
+    }
+    assert_int_equal(update_state(f, step), UPDATE(COMPLETED));
+}
+
 /* O8: strictly more than the ratio triggers. */
 static void the_ratio_is_of_all_slots_to_be_updated(void **state)
 {
@@ -554,6 +573,7 @@ int main(void)
         T(a_placement_that_no_longer_fits_moves_tasks),
         T(the_first_failure_pauses_by_default),
         T(failing_within_the_monitor_period_counts_later_does_not),
+        T(monitor_period_ends_when_all_tasks_have_completed_for_good),
         T(the_ratio_is_of_all_slots_to_be_updated),
         T(continue_never_acts),
         T(automatic_rollback_keeps_its_cause_and_a_manual_one_has_none),
