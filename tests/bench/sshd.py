@@ -11,11 +11,11 @@ from helpers.empty_machines import server_programs
 START = """
 mount --bind passwd /etc/passwd
 mount --bind shadow /etc/shadow
-[ -z "$1" ] || mount --bind "$1" socket
+[ -z "$1" ] || mount --bind "${1%/*}" api # the daemon may restart, and make a new socket
 mount -t tmpfs -o mode=755 none /run
 mkdir /run/sshd /run/swarm
-ln -s "$PWD/socket" /run/swarm/swarm.sock
-ln -s "$PWD/socket" /run/docker.sock
+ln -s "$PWD/api/${1##*/}" /run/swarm/swarm.sock
+ln -s "$PWD/api/${1##*/}" /run/docker.sock
 LD_LIBRARY_PATH=$(echo "$PWD"/usr/lib/*-linux-gnu) exec "$PWD/usr/sbin/sshd" -D -e -f sshd_config
 """
 
@@ -28,7 +28,7 @@ class Servers:
         self._work = work = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory()))
         subprocess.run(["tar", "-C", work, "-xf", server_programs()], check=True, timeout=60)
         subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", work / "key"], check=True, timeout=30)
-        (work / "socket").touch()
+        (work / "api").mkdir()
         (work / "passwd").write_text("root:*:0:0::/:/bin/sh\nsshd:*:61000:65534::/run/sshd:/bin/false\n")
         (work / "shadow").write_text("root:*:20000::::::\n")
         helpers = [f"{option} {work}/usr/lib/openssh/{program}\n"  # since OpenSSH 9.8 and 10.0

@@ -109,11 +109,14 @@ class Application:
 
     # ---- as a visitor ----
 
+    def local_network(self):
+        return Netns(name=f"swl-{self.lab.name}-{self.machines.laptop}")
+
     def request(self, path, form=None, node=1, local=False):
         """Through the route on a node, from a host outside the cluster; or to the local run."""
         if local:
             connection = http.client.HTTPConnection("localhost", self.local_port, timeout=60)
-            with Netns(name=f"swl-{self.lab.name}-{self.machines.laptop}"):
+            with self.local_network():
                 connection.connect()
         else:
             connection = self.https.connect(f"{self.name}.test", node, timeout=60)

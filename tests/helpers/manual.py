@@ -1,8 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
 """Parses the examples on a page of the manual, and compares a command's output with what the page shows."""
 import dataclasses
+import pathlib
 import re
 
+from helpers.own_names import TOP
+
+GUIDES = pathlib.Path(TOP, "deploy/docs")
+# To save the time of starting a lab, these short guides run after another one, in its lab.
+SAME_LAB = {"jobs.md": ("secrets.md", "sizing.md", "backups.md"),
+            "images.md": ("install.md", "access.md", "operations.md", "logs.md")}
+# slow_tutorial.py and slow_postgres_upgrade.py follow these guides.
+OWN_TEST = ("tutorial.md", "postgresql.md")
 PROMPT = re.compile(r"(node[123]#|client\$|#) (.*)")
 PLACEHOLDER = re.compile(r"<([a-z]+)>")
 # These commands change nothing, so they are repeated until the cluster has reached the state that the page shows.

@@ -8,18 +8,13 @@ import pathlib
 import pytest
 
 from helpers.lab import make_lab
-from helpers.manual import match, parse
+from helpers.manual import GUIDES, OWN_TEST, SAME_LAB, match, parse
 from helpers.manual_reader import Reader
 from helpers.own_names import TOP
 
-PAGES = [pathlib.Path(TOP, "README.md"), *sorted(pathlib.Path(TOP, "deploy/docs").rglob("*.md"))]
-# To save the time of starting a lab, these short pages run after another page, in its lab.
-SAME_LAB = {pathlib.Path(TOP, "deploy/docs/jobs.md"): ("secrets.md", "sizing.md", "backups.md"),
-            pathlib.Path(TOP, "deploy/docs/images.md"): ("install.md", "access.md", "operations.md", "logs.md")}
-# slow_tutorial.py and slow_postgres_upgrade.py follow these pages.
-OWN_TEST = ("tutorial.md", "postgresql.md")
+PAGES = [pathlib.Path(TOP, "README.md"), *sorted(GUIDES.rglob("*.md"))]
 OWN_LAB = [page for page in PAGES if page.name not in OWN_TEST
-           and all(page != first.with_name(name) for first, names in SAME_LAB.items() for name in names)]
+           and all(page != GUIDES / name for names in SAME_LAB.values() for name in names)]
 # Guides that have no example, or whose examples need more than a lab.
 WITHOUT_LAB = ("changelog.md", "ci.md", "lxc.md", "performance.md", "replicated-volumes.md", "traefik.md",
                "upgrading.md")
@@ -45,7 +40,7 @@ def test_examples_work_as_shown(page, tmp_path, monkeypatch):
     join = all(step.action != "no-join" for step in steps)
     steps = [step for step in steps if step.action != "no-join"]
     if not steps:
-        assert page.parent != pathlib.Path(TOP, "deploy/docs") or page.name in WITHOUT_LAB, \
+        assert page.parent != GUIDES or page.name in WITHOUT_LAB, \
             "a topic page needs an example"
         return
     with contextlib.ExitStack() as cleanup:
@@ -54,7 +49,7 @@ def test_examples_work_as_shown(page, tmp_path, monkeypatch):
         reader = Reader(lab, tmp_path, cleanup)
         for step in steps:
             getattr(reader, step.action)(step)
-        for name in SAME_LAB.get(page, ()):
+        for name in SAME_LAB.get(page.name, ()) if page.parent == GUIDES else ():
             print(f"continuing with {name}")
             for step in parse(page.with_name(name).read_text()):
                 getattr(reader, step.action)(step)
