@@ -119,6 +119,7 @@ def test_wait_fails_while_requests_fail_but_not_for_those_of_the_previous_versio
 def test_wrong_routes_are_refused_and_others_report_their_problem(https):
     assert 'unknown option "prot"' in https.create("b", "--route", "b.test,prot=80", ok=False)
     assert "shop already has the route" in https.create("b", "--route", "shop.test", ok=False)
+    assert "swarm.route=HOST,port=8000" in https.create("b", "--publish", "80:8000", ok=False)
     for options, cause in [(["-l", "swarm.route=b.test,prot=80"], "the options are port"),
                            (["-l", "swarm.route=b.test", "-l", "swarm.route.2=b.test,allow=::1"], "same host and path"),
                            (["--container-label", "swarm.route=c.test"], "deploy.labels"),
