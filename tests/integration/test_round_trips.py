@@ -209,6 +209,23 @@ def test_waiting_takes_as_many_round_trips_however_long_it_lasts(lab: Lab, tmp_p
     assert trips[0] == trips[1]
 
 
+def test_removal_takes_as_many_round_trips_for_more_objects(lab: Lab, tmp_path: pathlib.Path) -> None:
+    trips = set()
+    for n in 1, 10:
+        name, names = f"many{n}", [f"o{i}" for i in range(n)]
+        files = {each: {"file": "text"} for each in names}
+        services = {"s0": {**service(0, 0), "volumes": [], "secrets": names, "configs": names, "networks": names}}
+        write(tmp_path, {"text": "1", "compose.yaml": json.dumps(
+            {"services": services, "secrets": files, "configs": files, "networks": {each: {} for each in names}})})
+        swarm(lab, "deploy", name, cwd=tmp_path, node=NODE)
+        result = count(lab, tmp_path, "stack", "rm", name)
+        trips.add(result.round_trips)
+        for kind in "secret", "config", "network":
+            assert result.output.count(f"Removing {kind} {name}_") == n
+            assert name not in json.dumps(lab.api("GET", f"/{kind}s"))
+    assert len(trips) == 1
+
+
 def test_secret_is_compared_with_a_digest(lab: Lab) -> None:
     swarm(lab, "secret", "create", "word", "-", stdin="right")
     path = "/secrets/word/compare?digest=1"

@@ -136,8 +136,10 @@ int client_together(struct client *c, const char *method, const struct strv *pat
         errs[i].code = 0;
         p->s = (struct client_stream){ .method = method, .path = paths->v[i], .upload_fd = -1 };
         r = client_check_release(c, paths->v[i], err) < 0 ? err->code : client_clone(&p->c, c, err);
-        if (r == 0)
+        if (r == 0) {
+            p->c->timeout_ms = c->timeout_ms;
             r = client_prepare(p->c, &p->t, &p->s, &errs[i]);
+        }
         if (r == 0)
             curl_multi_add_handle(multi, p->c->curl);
     }

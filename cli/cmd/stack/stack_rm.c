@@ -11,9 +11,11 @@
 #include "cli/cmd/stack/stack_watch.h"
 #include "cli/cmd/system/all_nodes.h"
 #include "cli/render/escape.h"
+#include "common/base/macro.h"
 #include "common/base/time.h"
 #include "common/rules/service/project_files.h"
 
+#define TOGETHER_MAX 100 /* each takes a connection */
 #define RETRY_MS     250
 #define RETRY_MAX_NS (60 * SW_NS_PER_S)
 
@@ -69,6 +71,46 @@ static int delete_path(struct removal *x, const char *path, struct sw_err *err)
     return r;
 }
 
+static const char *id_of(const json_t *o)
+{
+    return *js_str(o, "ID") != '\0' ? js_str(o, "ID") : js_str(o, "Id");
+}
+
+/* Sets "Removed" in the objects that are gone. remove_list() tries the others again, and reports their errors. */
+static void delete_together(struct removal *x, json_t *secrets, json_t *configs, json_t *networks)
+{
+    static const char *const prefixes[] = { "/secrets/", "/configs/", "/networks/" };
+    json_t *const lists[] = { secrets, configs, networks };
+    SW_CLEANUP(strv_fini) struct strv paths = { 0 };
+    json_auto_t *objects = json_array();
+    bool has_answer = true;
+
+    for (size_t k = 0; k < SW_ARRAY_LEN(lists); k++) {
+        for (size_t i = 0; i < json_array_size(lists[k]); i++) {
+            SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+
+            url_path(&url, prefixes[k], id_of(json_array_get(lists[k], i)), "");
+            strv_add(&paths, sw_buf_str(&url));
+        }
+        json_array_extend(objects, lists[k]);
+    }
+    client_set_timeout(x->client, stack_send_ms(0));
+    for (size_t at = 0; has_answer && at < paths.n; at += TOGETHER_MAX) {
+        const struct strv some = { .v = paths.v + at, .n = SW_MIN(paths.n - at, TOGETHER_MAX) };
+        struct sw_err errs[TOGETHER_MAX], ignored;
+        json_t *answers[TOGETHER_MAX] = {};
+        const int r = client_together(x->client, "DELETE", &some, errs, answers, &ignored);
+
+        for (size_t i = 0; i < some.n; i++) {
+            cmd_warnings(answers[i]);
+            json_decref(answers[i]);
+            js_set_bool(json_array_get(objects, at + i), "Removed", r == 0 && errs[i].code == 0);
+            has_answer &= r == 0 && errs[i].code != SW_E_UNAVAILABLE;
+        }
+    }
+    client_set_timeout(x->client, 0);
+}
+
 static void remove_list(struct removal *x, json_t *list, const char *before, const char *kind,
                         const char *name_path)
 {
@@ -78,14 +120,14 @@ static void remove_list(struct removal *x, json_t *list, const char *before, con
     natural_sort(list, name_path);
     json_array_foreach(list, i, o)
     {
-        const char *id = *js_str(o, "ID") != '\0' ? js_str(o, "ID") : js_str(o, "Id");
+        const char *id = id_of(o);
         SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
         struct sw_err err;
 
         printf("Removing %s %s\n", kind, js_str(o, name_path));
         fflush(stdout);
         url_path(&url, before, id, "");
-        if (delete_path(x, sw_buf_str(&url), &err) < 0) {
+        if (!js_bool(o, "Removed") && delete_path(x, sw_buf_str(&url), &err) < 0) {
             escape_printf(stderr, "failed to remove %s %s: %s\n", kind, id, err.msg);
             x->failed = true;
         }
@@ -237,6 +279,8 @@ static int remove_stack(struct removal *x, bool wait, struct sw_err *err)
     }
     if (r > 0)
         remove_list(x, services, "/services/", "service", "Spec.Name");
+    else
+        delete_together(x, secrets, configs, networks);
     remove_list(x, secrets, "/secrets/", "secret", "Spec.Name");
     remove_list(x, configs, "/configs/", "config", "Spec.Name");
     remove_list(x, networks, "/networks/", "network", "Name");
