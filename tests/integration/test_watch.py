@@ -72,6 +72,27 @@ def test_progress_bars(lab):
     assert trips[0] == trips[1]
 
 
+def test_stop(lab):
+    trips = set()
+    for seconds in 2, 4:
+        name = f"stop{seconds}"
+        swarm(lab, "service", "create", "-d", "--name", name, "--stop-grace-period", f"{seconds}s", *SLEEP)
+        lab.wait_running(name, 1)
+        trips.add(round_trips(lab, "service", "stop", name, says=name))
+        assert [t["Status"]["State"] for t in lab.tasks(name)] == ["shutdown"]
+    assert len(trips) == 1
+
+
+def test_run_of_a_job(lab):
+    trips = set()
+    for seconds in 2, 4:
+        name = f"job{seconds}"
+        swarm(lab, "service", "create", "-d", "--name", name, "--mode", "replicated-job", "--restart-condition", "none",
+              "--label", "swarm.cron=0 0 1 1 *", "busybox:1", "sh", "-c", f"sleep {seconds}; exit 7")
+        trips.add(round_trips(lab, "service", "run", "--quiet", name, says=f"of {name}", status=7))
+    assert len(trips) == 1
+
+
 def test_drain(lab):
     trips = set()
     for seconds in 1, 3:

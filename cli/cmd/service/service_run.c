@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0
- * service_run.c - "service run": start a run of a job, and poll until it has ended and its output
+ * service_run.c - "service run": start a run of a job, and wait until it has ended and its output
  * is printed. Only the output of the tasks goes to stdout. */
 #include <signal.h>
 #include <string.h>
 
-#include "cli/client/poll.h"
 #include "cli/cmd/service/one_off.h"
 #include "cli/cmd/service/run_result.h"
 #include "cli/cmd/service/service.h"
 #include "cli/cmd/service/task_output.h"
+#include "cli/cmd/watch.h"
 #include "cli/render/escape.h"
 #include "cli/spec/parts.h"
 #include "common/base/macro.h"
@@ -152,7 +152,7 @@ static int wait_for_end(struct run *r, struct sw_err *err)
                                        .arg = r,
                                        .interval_ms = POLL_MS };
 
-    if (poll_until(&poll, err) < 0)
+    if (watch_until(&poll, err) < 0)
         return sw_err_wrap(err, "the result of run %lld is unknown", r->iteration);
     return 0;
 }

@@ -3,9 +3,9 @@
  * service stop, start, restart and promote. */
 #include <string.h>
 
-#include "cli/client/poll.h"
 #include "cli/cmd/service/service.h"
 #include "cli/cmd/service/wait.h"
+#include "cli/cmd/watch.h"
 #include "cli/render/escape.h"
 #include "cli/stackfile/compose.h"
 #include "common/base/macro.h"
@@ -130,7 +130,7 @@ int service_wait_stopped(struct cli *cli, const char *name, bool is_stack, struc
     };
     const struct poll_options poll = { .client = cli->client, .check = check_stopped, .arg = &s };
 
-    if (poll_until(&poll, err) < 0)
+    if (watch_until(&poll, err) < 0)
         return err->code;
     if (s.left.unreachable > 0)
         fprintf(stderr,
