@@ -38,6 +38,8 @@ void volume_check_choice(struct data_volume *v, const struct node *chosen, write
 {
     v->chosen_index = view_index(cluster.committed);
     v->was_chosen |= !empty;
+    if (!empty && v->name[0] == '/') /* the user says that this folder has data */
+        v->shown |= history_on_machine(v, chosen);
     for (unsigned i = 0; i < cluster.n_nodes; i++) {
         const write_set here = history_on_machine(v, cluster.nodes[i]);
         const write_set other = here & ~kept & (cluster.nodes[i] == chosen ? v->written : here);
