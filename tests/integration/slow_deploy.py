@@ -205,9 +205,9 @@ def test_ulimit_is_lowered_only_if_the_node_cannot_grant_it(lab, tmp_path, deplo
     assert inside(lab, "six_db", "grep msgqueue /proc/1/limits").split()[3:5] == [limit, limit]
 
 
-def test_finished_steps_do_not_run_again_after_a_reboot_or_a_drain(lab, tmp_path, deploy):
+def test_only_interrupted_services_run_again_after_a_reboot_or_a_drain(lab, tmp_path, deploy):
     def runs():
-        return {name: swarm(lab, "service", "logs", "--raw", "seven_" + name).stdout.count("ran")
+        return {name: swarm(lab, "service", "logs", "--raw", "seven_" + name, check=False).stdout.count("ran")
                 for name in ("seed", "retried", "interrupted")}
 
     (tmp_path / "compose.yaml").write_text(TASK + """services:
@@ -224,14 +224,12 @@ def test_finished_steps_do_not_run_again_after_a_reboot_or_a_drain(lab, tmp_path
             "--run-dir", os.path.dirname(lab.sock(2)), "--cgroup-parent", f"swarm-lab-{lab.name}-2")
     lab.run("kill", 2, "all")
     lab.run("start", 2)
-    wait_for("the end of the interrupted task", lambda: not lab.running("seven_interrupted"))
+    wait_for("the interrupted task to run again", lambda: runs()["interrupted"] == 2)
     swarm(lab, "node", "update", "--availability", "active", "node1")
     swarm(lab, "node", "update", "--availability", "drain", "node2")
-    wait_for("the server on node1", lambda: [lab.number_of(t["NodeID"]) for t in lab.running("seven_server")] == [1])
+    for name in "seven_server", "seven_interrupted":
+        wait_for(f"{name} on node1", lambda: [lab.number_of(t["NodeID"]) for t in lab.running(name)] == [1])
     said = swarm(lab, "deploy", "--detach", "seven", cwd=tmp_path).stdout
     assert "No changes." in said and "Updating" not in said
-    assert runs() == {"seed": 1, "retried": 1, "interrupted": 1}
-    assert [len(lab.tasks("seven_" + name)) for name in runs()] == [1, 1, 1]
-    assert "its node was shut down" in lab.tasks("seven_interrupted")[0]["Status"]["Err"]
-    swarm(lab, "service", "restart", "--detach", "seven_interrupted")
-    lab.wait_running("seven_interrupted", 1)
+    wait_for("one more run after the drain", lambda: runs() == {"seed": 1, "retried": 1, "interrupted": 3})
+    assert [len(lab.tasks("seven_" + name)) for name in runs()] == [1, 1, 2]
