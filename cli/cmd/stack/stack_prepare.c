@@ -369,9 +369,9 @@ static void deploy_fini(struct deploy *d)
                               d->resolved, d->inputs,   d->inactive, d->keep_replicas, d->exposing,
                               d->parts,    d->chunks };
 
+    build_graph_free(d->graph); /* its thread reads d->builds */
     for (size_t i = 0; i < SW_ARRAY_LEN(owned); i++)
         json_decref(owned[i]);
-    build_graph_free(d->graph);
     sw_free(d->commit);
     sw_free(d->project_dir);
     sw_free(d->project_name);
