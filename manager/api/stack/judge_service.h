@@ -31,6 +31,7 @@ struct finding {
     bool has_routes;
     int64_t failing_ms; /* since when a failure is seen; 0: none is */
     int64_t ready_ms;   /* likewise */
+    int64_t proxies_ms; /* since when all proxies are seen to have the routes; 0: they are not */
     int64_t again_ms;   /* when time alone may change it; INT64_MAX: never */
 
     /* Of judge.c. */
