@@ -183,7 +183,12 @@ def test_refusals_give_the_reason_of_the_registry(lab, start):
     assert "do not have permission on this repository" in refusal(pull, lab, f"{private.name}/app:1", None)[1]
     wrong = {**ANN, "password": "wrong"}
     assert "unauthorized: incorrect username or password" in refusal(pull, lab, f"{hub.name}/app:1", wrong)[1]
-    assert hub.requests("GET", "/token") == [401]  # a second attempt could lock the account
+    assert hub.requests("GET", "/token").count(401) == 1  # a second attempt could lock the account
+    publish(lab, f"{hub.name}/library/web:1")
+    assert "Downloaded newer image" in pull(lab, f"{hub.name}/library/web:1", wrong)  # it is public
+    assert hub.requests("GET", "/token").count(401) == 2
+    assert "Status: " in pull(lab, f"{hub.name}/library/web:1", {**wrong, "serveraddress": private.name})
+    assert hub.requests("GET", "/token").count(401) == 2  # the login of another registry was not sent
     status, message = refusal(pull, lab, f"{hub.name}/unknown:1")
     assert status == 404 and "pull access denied" in message
     hub.intercept = lambda h: h.refuse(403, "DENIED", "\x1b[2J\u009bno\n")

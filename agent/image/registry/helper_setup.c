@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "common/base/alloc.h"
 #include "common/base/base64.h"
@@ -18,10 +19,25 @@ static json_t *list_of(const char *const *v, size_t n)
     return list;
 }
 
+/* A service keeps its login when an update or a rollback changes the registry of its image. */
+static bool is_for_other_registry(const json_t *auth, const char *host)
+{
+    const char *server = docker_json_str(auth, "serveraddress");
+    char own[IMAGE_NAME_MAX + 1], wanted[IMAGE_NAME_MAX + 1];
+
+    if (server == NULL || *server == '\0')
+        return false;
+    setup_host(server, own);
+    setup_host(host, wanted);
+    return strcasecmp(own, wanted) != 0;
+}
+
 /* Go matches JSON keys in any case. docker-py relies on that for what a credential store
  * returns. */
-static json_t *credentials_of(const json_t *auth)
+static json_t *credentials_of(const json_t *auth, const char *host)
 {
+    if (is_for_other_registry(auth, host))
+        return json_object();
     return json_pack("{s:s*, s:s*, s:s*, s:s*}", "username", docker_json_str(auth, "username"),
                      "password", docker_json_str(auth, "password"), "identitytoken",
                      docker_json_str(auth, "identitytoken"), "registrytoken",
@@ -33,7 +49,7 @@ json_t *setup_json(const struct registry_settings *s, const char *host, json_t *
     json_t *setup = json_pack("{s:s, s:s, s:o, s:o, s:o, s:I}", "registry", host, "config",
                               s->config_dir, "mirrors", list_of(s->mirrors, s->n_mirrors),
                               "insecure", list_of(s->insecure, s->n_insecure), "auth",
-                              credentials_of(auth), "timeout_ms", (json_int_t)s->timeout_ms);
+                              credentials_of(auth, host), "timeout_ms", (json_int_t)s->timeout_ms);
 
     if (s->plugins)
         (void)json_object_set_new(setup, "plugins", json_true());

@@ -8,7 +8,8 @@
 #include "agent/image/registry/registry.h"
 
 /** setup_json() - @host is the registry as in image references. @auth is owned, and has the format
- * of X-Registry-Auth, with keys in any case; NULL means anonymous.
+ * of X-Registry-Auth, with keys in any case; NULL means anonymous, and so does a
+ * "serveraddress" that names another registry.
  * Return: the message; NULL if a string is not valid UTF-8. */
 json_t *setup_json(const struct registry_settings *s, const char *host, json_t *auth);
 /** setup_auth() - decode an X-Registry-Auth header, which may be NULL. As in dockerd, a header that

@@ -308,5 +308,5 @@ int lane_ask(struct lane *l, struct lane_call *c, struct sw_err *err)
             return 0;
         r = handle_failure(&a, r, err);
     } while (r == 0);
-    return r;
+    return token_explain(l, c, r, err);
 }

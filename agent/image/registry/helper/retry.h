@@ -73,6 +73,11 @@ int lane_report_alive(struct lane *l);
  * l->pass.
  * Return: 0; SW_E_UNAUTHORIZED; an error from the token server. */
 int token_get(struct lane *l, const struct lane_call *c, struct sw_err *err);
+/** token_login_is_refused() - true if @c is a pull, and is anonymous because the login was refused. */
+bool token_login_is_refused(const struct lane_call *c);
+/** token_explain() - report the refused login in @err if it may have caused the failure @r of @c.
+ * Return: the error. */
+int token_explain(struct lane *l, const struct lane_call *c, int r, struct sw_err *err);
 /** token_renew() - replace l->pass before the request @c if it is about to expire. If that fails,
  * the old token stays, and the registry's 401 leads to token_get(). */
 void token_renew(struct lane *l, const struct lane_call *c);

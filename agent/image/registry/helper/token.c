@@ -3,6 +3,7 @@
  *
  * Source: distribution docs/spec/auth/{token,oauth}.md. */
 #include <errno.h>
+#include <stdatomic.h>
 #include <string.h>
 
 #include <curl/curl.h>
@@ -23,6 +24,15 @@
 #define LIFETIME_S     60 /* of a token without "expires_in" */
 #define LIFETIME_MAX_S 86400
 #define RENEW_EARLY_MS 10000
+
+struct refusal {
+    struct sw_err err;
+    char error_code[sizeof(((struct lane *)NULL)->error_code)];
+};
+
+/* Set once, if the token server refuses the login of this process for a pull. All lanes share it,
+ * because more attempts could lock the account. */
+static const struct refusal *_Atomic login_refusal;
 
 static void drop(char *secret)
 {
@@ -71,6 +81,7 @@ struct token_request {
     const struct lane_call *call;
     const struct challenge *challenge;
     bool anonymous;
+    bool login_refused;
     struct sw_buf response;
     char *pass;       /* the result: "Bearer .." */
     int64_t renew_ns; /* and when to renew it */
@@ -219,20 +230,63 @@ static int ask_token(struct token_request *t, struct sw_err *err)
     if (r == 0)
         r = ask.status >= 300 ? token_refused(l, &ask, who != NULL || identity != NULL, err)
                               : read_token(t, err);
+    t->login_refused =
+        (who != NULL || identity != NULL) && (ask.status == 401 || ask.status == 403);
     sw_buf_fini(&ask.refusal);
     sw_secret_buf_fini(&t->response);
     return r;
 }
 
-/* For a mirror, the token is requested anonymously. */
+static bool is_pull(const struct lane_call *c)
+{
+    return c->actions != NULL && strcmp(c->actions, "pull") == 0;
+}
+
+static void keep_refusal(const struct lane *l, const struct sw_err *err)
+{
+    struct refusal *refusal = sw_calloc(1, sizeof(*refusal));
+    const struct refusal *none = NULL;
+
+    refusal->err = *err;
+    memcpy(refusal->error_code, l->error_code, sizeof(refusal->error_code));
+    if (!atomic_compare_exchange_strong(&login_refusal, &none, refusal))
+        sw_free(refusal);
+}
+
+bool token_login_is_refused(const struct lane_call *c)
+{
+    return is_pull(c) && login_refusal != NULL;
+}
+
+int token_explain(struct lane *l, const struct lane_call *c, int r, struct sw_err *err)
+{
+    if (!token_login_is_refused(c))
+        return r;
+    if (r == SW_E_NOT_FOUND) /* some registries answer so for a private repository */
+        return sw_err_wrap(err, "the login was refused, and without it");
+    if (r != SW_E_UNAUTHORIZED && r != SW_E_PERMISSION)
+        return r;
+    memcpy(l->error_code, login_refusal->error_code, sizeof(l->error_code));
+    *err = login_refusal->err;
+    return err->code;
+}
+
+/* The token is requested anonymously for a mirror, and for a pull whose login is refused, because
+ * the image may be public. */
 static int get_bearer(struct lane *l, const struct lane_call *c, struct sw_err *err)
 {
     struct token_request t = { .lane = l,
                                .call = c,
                                .challenge = &l->challenge,
-                               .anonymous = l->endpoints->ends[l->end].mirror };
+                               .anonymous =
+                                   l->endpoints->ends[l->end].mirror || token_login_is_refused(c) };
     int r = ask_token(&t, err);
 
+    if (r < 0 && t.login_refused && is_pull(c)) {
+        keep_refusal(l, err);
+        t.anonymous = true;
+        r = ask_token(&t, err);
+    }
     if (r < 0)
         return r;
     set_pass(l, t.pass);

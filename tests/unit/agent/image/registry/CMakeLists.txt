@@ -4,3 +4,4 @@ swarm_test(test_registry_gzip SOURCES helper/test_gzip.c USES agent_registry_hel
 swarm_test(test_registry_headers SOURCES helper/test_response_headers.c USES agent_registry_helper)
 swarm_test(test_registry_endpoints SOURCES helper/test_endpoints.c USES agent_registry_helper)
 target_link_options(test_registry_endpoints PRIVATE -Wl,--wrap=curl_version_info)
+swarm_test(test_registry_setup SOURCES test_helper_setup.c USES agent_registry)
