@@ -13,6 +13,7 @@
 #include "manager/api/control/submit.h"
 #include "manager/service/autoscaler/policy.h"
 #include "manager/service/scheduler/closed_ports.h"
+#include "manager/service/scheduler/constraint.h"
 #include "manager/view/predicates.h"
 #include "manager/view/spec_compare.h"
 #include "manager/view/spec_history.h"
@@ -180,11 +181,22 @@ static bool has_live_task(const struct view_service *s)
     return false;
 }
 
+static bool takes_global_task(const void *spec, const Swarm__V1__Node *node)
+{
+    const Swarm__V1__Placement *p = ((const Swarm__V1__ServiceSpec *)spec)->task->placement;
+    SW_CLEANUP(constraint_fini) struct constraint_set set = { 0 };
+    struct sw_err ignored;
+
+    return node_is_ready(node) && !node_is_drained(node) && !node_is_paused(node) &&
+           (p == NULL || constraint_parse(p->constraints, p->n_constraints, &set, &ignored) == 0) &&
+           constraint_match(&set, node);
+}
+
 static bool must_start_again(const struct view_service *s, const Swarm__V1__ServiceSpec *next,
                              const struct control_put *p)
 {
     return p->mode == CONTROL_PUT_DEPLOY && !p->is_step && s->s->stopped_ns == 0 &&
-           compose_applies(next) && compose_has_lost_replica(s);
+           compose_applies(next) && compose_has_lost_replica(s, takes_global_task, next);
 }
 
 static void complete_update(const struct view *v, const struct view_service *s,

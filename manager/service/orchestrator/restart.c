@@ -83,12 +83,15 @@ bool restart_is_allowed(const struct slot_eval *v, const struct entry *newest)
     const Swarm__V1__RestartPolicy *p = policy_of(newest);
     bool job = v->svc->mode == SVC_JOB || v->svc->mode == SVC_GLOBAL_JOB;
     bool completed = status_state(newest->t) == SWARM__V1__TASK_STATE__TASK_COMPLETE;
+    /* Adding or removing the default policy leaves a task clean. */
+    const Swarm__V1__TaskSpec *spec =
+        newest->clean ? v->msg->spec->task : view_task_spec(newest->vt, NULL);
 
     if (p->condition == SWARM__V1__RESTART_POLICY__CONDITION__NONE)
         return lost_its_lease(newest, job) || (newest == v->kept && has_made_way(v, newest)) ||
                compose_replaces(v->msg->spec, newest->t);
     if (completed && (job || p->condition == SWARM__V1__RESTART_POLICY__CONDITION__ON_FAILURE ||
-                      compose_ends_on_success(v->msg->spec, view_task_spec(newest->vt, NULL))))
+                      compose_ends_on_success(v->msg->spec, spec)))
         return false;
     return p->max_attempts == 0 || !task_ended_by_itself(newest->t) ||
            restarts_so_far(v, newest, p->window_ns) < p->max_attempts;

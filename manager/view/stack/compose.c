@@ -7,6 +7,7 @@
 #include "common/rules/service/project_labels.h"
 #include "common/rules/settings/settings.h"
 #include "common/rules/task_status.h"
+#include "manager/view/job/one_off.h"
 #include "manager/view/predicates.h"
 
 static bool setting_of(const Swarm__V1__ServiceSpec *spec, const char *key)
@@ -25,11 +26,17 @@ bool compose_ends_on_success(const Swarm__V1__ServiceSpec *spec, const Swarm__V1
     return task != NULL && task->restart == NULL && compose_applies(spec);
 }
 
+static bool program_has_exited(const Swarm__V1__Task *t)
+{
+    if (status_state(t) != SWARM__V1__TASK_STATE__TASK_FAILED)
+        return status_state(t) == SWARM__V1__TASK_STATE__TASK_COMPLETE;
+    return t->status->has_exit_code && !t->status->interrupted &&
+           status_reason(t) != SW_REASON_UNHEALTHY;
+}
+
 bool compose_replaces(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__Task *t)
 {
-    if (!compose_applies(spec) || mode_is_job(spec))
-        return false;
-    if (task_ended_by_itself(t) && status_reason(t) != SW_REASON_UNHEALTHY)
+    if (!compose_applies(spec) || mode_is_job(spec) || program_has_exited(t))
         return false;
     return status_state(t) < SWARM__V1__TASK_STATE__TASK_STARTING ||
            setting_of(spec, SW_LABEL_AFTER_REBOOT);
@@ -41,20 +48,27 @@ bool compose_is_server(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__Task
            t->n_awaited_ports > 0 || (t->status != NULL && t->status->n_listening > 0);
 }
 
-bool compose_has_lost_replica(const struct view_service *s)
+bool compose_has_lost_replica(const struct view_service *s, compose_node_fn *is_eligible,
+                              const void *arg)
 {
-    SW_CLEANUP(sw_map_fini) struct sw_map deciding = { 0 }; /* slot -> its wanted or newest task */
+    const bool global = mode_is_global(s->s->spec);
+    SW_CLEANUP(sw_map_fini)
+    struct sw_map deciding = { 0 }; /* slot or node -> its wanted or newest task */
     const struct view_task *t;
 
     sw_list_each(l, &s->tasks)
     {
         struct view_task *next = sw_list_entry(l, struct view_task, of_service);
+        const uint64_t key = (global ? next->t->node : next->t->slot) + 1;
 
-        t = sw_map_get(&deciding, next->t->slot + 1);
+        if (one_off_of(next->t) != NULL ||
+            (global && (next->node == NULL || !is_eligible(arg, next->node->n))))
+            continue;
+        t = sw_map_get(&deciding, key);
         if (next->t->desired < SWARM__V1__TASK_STATE__TASK_REMOVE &&
             (t == NULL || status_wanted(next->t) ||
              (!status_wanted(t->t) && next->o->key > t->o->key)))
-            sw_map_set(&deciding, next->t->slot + 1, next);
+            sw_map_set(&deciding, key, next);
     }
     for (size_t it = 0; (t = sw_map_next(&deciding, &it)) != NULL;) {
         if (!status_wanted(t->t) && (status_state(t->t) != SWARM__V1__TASK_STATE__TASK_COMPLETE ||

@@ -17,8 +17,12 @@ bool compose_ends_on_success(const Swarm__V1__ServiceSpec *spec, const Swarm__V1
 bool compose_replaces(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__Task *t);
 /** compose_is_server() - true if @t has a published port or a route, or it or its predecessor has listened. */
 bool compose_is_server(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__Task *t);
+
+typedef bool compose_node_fn(const void *arg, const Swarm__V1__Node *node);
+
 /** compose_has_lost_replica() - true if a replica of @s has ended for good, other than by completing a job that
- * is no server. It reads all tasks of @s. */
-bool compose_has_lost_replica(const struct view_service *s);
+ * is no server. It reads all tasks of @s. For a global service, only nodes that @is_eligible accepts count. */
+bool compose_has_lost_replica(const struct view_service *s, compose_node_fn *is_eligible,
+                              const void *arg);
 
 #endif

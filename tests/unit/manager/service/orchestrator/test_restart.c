@@ -6,6 +6,7 @@
 
 #include <cmocka.h>
 
+#include "manager/view/stack/compose.h"
 #include "proto/pb.h"
 #include "tests/sim/model.h"
 
@@ -568,6 +569,93 @@ static void unprepared_task_that_a_constraint_excludes_is_stopped_at_once(void *
     assert_int_equal(model_count(&f->m, db, TASK_STATE(RUNNING), TASK_STATE(RUNNING)), 1);
 }
 
+static uint64_t create_for_compose(struct fixture *f, Swarm__V1__Service *s)
+{
+    uint64_t key;
+
+    build_label(s, "swarm.compose", "true");
+    key = model_create(&f->m, VIEW_SERVICE, s);
+    model_run(&f->m);
+    return key;
+}
+
+static void completed_worker_starts_again_when_it_gets_a_policy(void **state)
+{
+    struct fixture *f = *state;
+    uint64_t worker = create_for_compose(f, build_service("worker", 1));
+    Swarm__V1__Service *s;
+
+    (void)end(f, worker, TASK_STATE(COMPLETE));
+    assert_int_equal(model_in_slot(&f->m, worker, 1), 0);
+    s = model_edit(&f->m, worker);
+    s->spec->task->restart = pb_new(&swarm__v1__restart_policy__descriptor);
+    s->spec->task->restart->condition_set = true;
+    model_update(&f->m, s);
+    model_run(&f->m);
+    model_advance(&f->m, MODEL_S(5));
+    model_run(&f->m);
+    assert_int_equal(model_count(&f->m, worker, TASK_STATE(RUNNING), TASK_STATE(RUNNING)), 1);
+}
+
+static void exit_with_1(struct fixture *f, uint64_t task, bool interrupted)
+{
+    struct txn *x = model_begin(&f->m);
+    Swarm__V1__TaskStatus *status = txn_edit_task(x, view_task(f->m.view, task))->status;
+
+    status->state = TASK_STATE(FAILED);
+    status->has_exit_code = true;
+    status->exit_code = 1;
+    status->interrupted = interrupted;
+    model_commit(&f->m, x);
+    model_run(&f->m);
+}
+
+static void assert_runs_after_the_delay(struct fixture *f, uint64_t key)
+{
+    assert_int_equal(model_count(&f->m, key, TASK_STATE(RUNNING), TASK_STATE(RUNNING)), 0);
+    model_advance(&f->m, MODEL_S(5));
+    model_run(&f->m);
+    assert_int_equal(model_count(&f->m, key, TASK_STATE(RUNNING), TASK_STATE(RUNNING)), 1);
+}
+
+static void with_compose_condition_none_governs_only_the_own_exit(void **state)
+{
+    struct fixture *f = *state;
+    Swarm__V1__Service *s = build_service("web", 1);
+    uint64_t web;
+
+    build_restart(s, CONDITION(NONE), MODEL_S(5), 0, 0);
+    web = create_for_compose(f, s);
+    (void)end(f, web, TASK_STATE(REJECTED));
+    assert_runs_after_the_delay(f, web);
+    (void)end(f, web, TASK_STATE(FAILED)); /* without an exit code, as if its container is gone */
+    assert_runs_after_the_delay(f, web);
+    exit_with_1(f, model_in_slot(&f->m, web, 1), true);
+    assert_runs_after_the_delay(f, web);
+    exit_with_1(f, model_in_slot(&f->m, web, 1), false);
+    assert_int_equal(model_in_slot(&f->m, web, 1), 0);
+}
+
+static bool is_other_node(const void *key, const Swarm__V1__Node *node)
+{
+    return node->meta->key != *(const uint64_t *)key;
+}
+
+static void global_replica_is_lost_only_on_an_eligible_node(void **state)
+{
+    struct fixture *f = *state;
+    uint64_t second = model_node(&f->m, "n2", 4 * CPU, 8 * GIB);
+    Swarm__V1__Service *s = build_global("web");
+    uint64_t web;
+
+    build_restart(s, CONDITION(NONE), 0, 0, 0);
+    web = create_for_compose(f, s);
+    exit_with_1(f, model_on_node(&f->m, web, second), false);
+    assert_true(
+        compose_has_lost_replica(view_service(f->m.view, web), is_other_node, &(uint64_t){ 0 }));
+    assert_false(compose_has_lost_replica(view_service(f->m.view, web), is_other_node, &second));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -578,6 +666,9 @@ int main(void)
         T(delay_written_with_a_wrong_clock_is_ignored),
         T(failing_again_during_the_delay_waits_for_it_first),
         T(condition_none_never_restarts),
+        T(completed_worker_starts_again_when_it_gets_a_policy),
+        T(with_compose_condition_none_governs_only_the_own_exit),
+        T(global_replica_is_lost_only_on_an_eligible_node),
         T(on_failure_lets_a_completed_task_be),
         T(max_attempts_counts_replacements),
         T(a_new_specification_starts_counting_again),
