@@ -4,9 +4,9 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "cli/base/text.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/rules/service/engine_socket.h"
 #include "common/rules/service/placement.h"
 #include "common/rules/service/project_labels.h"
 #include "common/rules/service/volume.h"
@@ -213,10 +213,7 @@ static bool mounts_socket(const json_t *spec)
 
     json_array_foreach(js_get(spec, "TaskTemplate.ContainerSpec.Mounts"), i, mount)
     {
-        const char *source = js_str(mount, "Source");
-
-        if (js_is(mount, "Type", "bind") &&
-            (text_suffix(source, "/docker.sock") || text_suffix(source, "/swarm.sock")))
+        if (js_is(mount, "Type", "bind") && sw_is_engine_socket(js_str(mount, "Source")))
             return true;
     }
     return false;

@@ -3,6 +3,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/rules/service/engine_socket.h"
 #include "manager/service/scheduler/policy/policy.h"
 #include "manager/view/description.h"
 #include "manager/view/node/reboot.h"
@@ -12,6 +13,7 @@
 
 struct score {
     uint32_t homes, constrained, tasks; /* compared in this order */
+    bool excluded;                      /* a member with the Docker socket is tied to other nodes */
 };
 
 static bool is_usable(const struct nodes *t, uint32_t node)
@@ -49,11 +51,44 @@ static struct filter_run run_of(const struct filter_run *f, const struct policy 
                                 .spec = specs_find(p->svc, p->svc->msg->spec_version) };
 }
 
+static bool mounts_socket(const struct spec *spec)
+{
+    const Swarm__V1__ContainerSpec *c = spec != NULL ? spec->task->container : NULL;
+
+    for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
+        if (c->mounts[i]->type == SWARM__V1__MOUNT__TYPE__BIND &&
+            sw_is_engine_socket(c->mounts[i]->source))
+            return true;
+    }
+    return false;
+}
+
+/* True if the member of @f, whose data is on @home, can run on @node. */
+static bool can_run_on(const struct filter_run *f, uint32_t home, uint32_t node)
+{
+    return is_usable(f->nodes, home) ? node == home
+                                     : is_usable(f->nodes, node) && filter_allows(f, node);
+}
+
+/* Excludes the nodes on which the member of @f cannot run, unless no other would be left. */
+static void exclude_other_nodes(const struct filter_run *f, uint32_t home, struct score *scores)
+{
+    bool any = false;
+
+    for (uint32_t node = 0; node < f->nodes->n && !any; node++)
+        any = !scores[node].excluded && can_run_on(f, home, node);
+    for (uint32_t node = 0; node < f->nodes->n && any; node++)
+        scores[node].excluded |= !can_run_on(f, home, node);
+}
+
 static void add_scores(const struct filter_run *f, const struct policy *p, struct score *scores)
 {
-    const struct spec *spec = run_of(f, p).spec;
+    const struct filter_run member = run_of(f, p);
+    const struct spec *spec = member.spec;
     const uint32_t home = home_of(f, p);
 
+    if (mounts_socket(spec))
+        exclude_other_nodes(&member, home, scores);
     if (home != NODES_NONE)
         scores[home].homes++;
     for (size_t i = 0; i < p->svc->cap_counts; i++) {
@@ -88,15 +123,19 @@ static bool all_allow(const struct filter_run *f, uint32_t node)
 static uint32_t choose_node(const struct filter_run *f)
 {
     SW_CLEANUP(sw_free_ptr) struct score *scores = sw_calloc(f->nodes->n, sizeof(*scores));
-    const struct policy *p = f->svc->policy;
+    const struct policy *first = f->svc->policy, *p;
     uint32_t best = NODES_NONE;
     struct score most = { 0 };
 
+    /* All members must get the same result if several have the socket. */
+    for (p = first->next_member; p != f->svc->policy; p = p->next_member)
+        first = p->svc->key < first->svc->key ? p : first;
+    p = first;
     do {
         add_scores(f, p, scores);
-    } while ((p = p->next_member) != f->svc->policy);
+    } while ((p = p->next_member) != first);
     for (uint32_t node = 0; node < f->nodes->n; node++) {
-        if (exceeds(scores[node], most) && is_usable(f->nodes, node))
+        if (!scores[node].excluded && exceeds(scores[node], most) && is_usable(f->nodes, node))
             most = scores[best = node];
     }
     if (best != NODES_NONE)
@@ -108,6 +147,12 @@ static uint32_t choose_node(const struct filter_run *f)
             best = node;
     }
     return best;
+}
+
+static bool refuses_new_tasks(const struct filter_run *f, uint32_t node)
+{
+    return node_is_paused(f->nodes->rare[node].msg) ||
+           !filter_types[FILTER_PROBLEM].passes(f, node);
 }
 
 bool node_group_passes(const struct filter_run *f, uint32_t node)
@@ -124,7 +169,7 @@ bool node_group_passes(const struct filter_run *f, uint32_t node)
             p->choice.node = choose_node(f);
     }
     return p->choice.node == NODES_NONE || node == p->choice.node || node == p->choice.home ||
-           !filter_allows(f, p->choice.node);
+           !filter_allows(f, p->choice.node) || refuses_new_tasks(f, p->choice.node);
 }
 
 void node_group_describe(const struct filter_run *f, uint32_t node, struct sw_buf *out)

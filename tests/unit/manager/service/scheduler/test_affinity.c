@@ -219,6 +219,50 @@ static void cycle_of_affinities_is_found(void **state)
     pb_free(s);
 }
 
+static Swarm__V1__Service *member(const char *name, uint64_t replicas, const char *constraint)
+{
+    Swarm__V1__Service *s = labeled(name, replicas, "swarm.node-group", "shop");
+
+    if (constraint != NULL)
+        build_constraint(s, constraint);
+    return s;
+}
+
+static void node_group_follows_the_member_with_the_socket(void **state)
+{
+    Swarm__V1__Service *proxy = member("proxy", 1, "node.hostname==n2");
+    Swarm__V1__ContainerSpec *c = proxy->spec->task->container;
+    Swarm__V1__Mount *mount = pb_new(&swarm__v1__mount__descriptor);
+    uint64_t db = create(member("db", 2, "node.hostname==n1"));
+    uint64_t web = create(member("web", 2, NULL));
+
+    (void)state;
+    assert_string_equal(layout(web), "020");
+    mount->type = SWARM__V1__MOUNT__TYPE__BIND;
+    pb_set_string(&mount->source, "/var/run/docker.sock");
+    pb_set_string(&mount->target, "/var/run/docker.sock");
+    pb_add(&c->n_mounts, &c->mounts, mount);
+    assert_string_equal(layout(create(proxy)), "001");
+    assert_string_equal(layout(web), "002");
+    assert_string_equal(layout(db), "020");
+}
+
+static void new_member_starts_elsewhere_while_the_node_of_its_group_is_paused(void **state)
+{
+    uint64_t web, app;
+
+    (void)state;
+    (void)create(member("db", 1, "node.hostname==n1"));
+    app = create(member("app", 1, NULL));
+    model_node_availability(&m, nodes[1], AVAILABILITY(PAUSE));
+    web = create(member("web", 2, NULL));
+    assert_string_equal(layout(web), "101");
+    assert_string_equal(layout(app), "010");
+    model_node_availability(&m, nodes[1], AVAILABILITY(ACTIVE));
+    run_to_rest();
+    assert_string_equal(layout(web), "020");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -235,6 +279,8 @@ int main(void)
         TEST(task_follows_in_the_update_order_and_stays_if_no_node_fits),
         TEST(replacement_stays_with_the_tasks_that_follow_it),
         TEST(drain_places_the_follower_in_the_same_round),
+        TEST(node_group_follows_the_member_with_the_socket),
+        TEST(new_member_starts_elsewhere_while_the_node_of_its_group_is_paused),
         TEST(cycle_of_affinities_is_found),
     };
 
