@@ -108,7 +108,16 @@ static void add_container_name(const Swarm__V1__ServiceSpec *spec, uint64_t slot
                            (unsigned long long)slot));
 }
 
-Swarm__V1__NetworkEndpoint *tables_endpoint(const struct view_task *t,
+static bool is_network_of_stack(const Swarm__V1__Network *net, const Swarm__V1__ServiceSpec *spec)
+{
+    const char *stack = view_label(spec->annotations, SW_LABEL_STACK);
+    const char *owner =
+        net != NULL ? view_label(view_annotations(VIEW_NETWORK, net), SW_LABEL_STACK) : NULL;
+
+    return stack != NULL && owner != NULL && strcmp(stack, owner) == 0;
+}
+
+Swarm__V1__NetworkEndpoint *tables_endpoint(const struct view *v, const struct view_task *t,
                                             const Swarm__V1__NetworkAttachment *at)
 {
     Swarm__V1__NetworkEndpoint *e = pb_new(&swarm__v1__network_endpoint__descriptor);
@@ -135,7 +144,8 @@ Swarm__V1__NetworkEndpoint *tables_endpoint(const struct view_task *t,
     /* An attachment to the ingress network has no aliases, so clients from outside reach only healthy tasks. */
     if (at->n_aliases == 0 || t->service == NULL)
         return e;
-    e->fallback = e->starting && compose_applies(t->service->s->spec);
+    e->fallback = e->starting && compose_applies(t->service->s->spec) &&
+                  is_network_of_stack(view_network(v, at->network), t->service->s->spec);
     e->listens = e->fallback && listens_while_starting(t->t);
     if (mode_is_replicated(t->service->s->spec))
         add_container_name(t->service->s->spec, t->t->slot, &e->n_aliases, &e->aliases);

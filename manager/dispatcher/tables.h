@@ -34,7 +34,7 @@ bool tables_service_attaches(const struct view *v, const Swarm__V1__Service *s, 
 
 /** tables_settings() - a network's table without endpoints, services, nodes and version. */
 Swarm__V1__NetworkTable *tables_settings(const struct view *v, const Swarm__V1__Network *net);
-Swarm__V1__NetworkEndpoint *tables_endpoint(const struct view_task *t,
+Swarm__V1__NetworkEndpoint *tables_endpoint(const struct view *v, const struct view_task *t,
                                             const Swarm__V1__NetworkAttachment *at);
 Swarm__V1__NetworkService *tables_service(const struct view *v, const struct view_service *svc,
                                           uint64_t network, bool ingress);

@@ -280,7 +280,7 @@ static bool has_hostname_template(const Swarm__V1__Service *s)
     return strstr(hostname_in(s->spec->task), "{{") != NULL;
 }
 
-/* An endpoint has the name of its service, and a hostname that may depend on the labels. */
+/* An endpoint has the name of its service, and other fields that may depend on the labels. */
 static bool changes_endpoints(const Swarm__V1__Service *before, const Swarm__V1__Service *after)
 {
     const Swarm__V1__Annotations *a = view_annotations(VIEW_SERVICE, before);
@@ -291,7 +291,7 @@ static bool changes_endpoints(const Swarm__V1__Service *before, const Swarm__V1_
     return strcmp(a->name, b->name) != 0 ||
            compose_applies(before->spec) != compose_applies(after->spec) ||
            strcmp(hostname_in(before->spec->task), hostname_in(after->spec->task)) != 0 ||
-           (has_hostname_template(after) && !pb_equal(a, b));
+           ((has_hostname_template(after) || compose_applies(after->spec)) && !pb_equal(a, b));
 }
 
 static void on_service_change(struct catalog *c, const struct view_change *change)
@@ -376,7 +376,7 @@ static size_t put_endpoints(struct catalog *c, const struct view_task *t)
 
         if (n == NULL || t->t->networks[i]->addr == 0)
             continue;
-        entry = tables_endpoint(t, t->t->networks[i]);
+        entry = tables_endpoint(c->o.view, t, t->t->networks[i]);
         u.n_endpoints = 1;
         u.endpoints = &entry;
         catalog_put(c, &n->entries, t->o->key, &u);

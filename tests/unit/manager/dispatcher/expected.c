@@ -68,7 +68,7 @@ Swarm__V1__NetworkTable *expected_network(const struct view *v, const Swarm__V1_
         const Swarm__V1__NetworkAttachment *at = endpoint_on(t->t, tab->key);
 
         if (at != NULL)
-            pb_add(&tab->n_endpoints, &tab->endpoints, tables_endpoint(t, at));
+            pb_add(&tab->n_endpoints, &tab->endpoints, tables_endpoint(v, t, at));
     }
     sw_list_each(l, view_list(v, VIEW_NODE))
     {

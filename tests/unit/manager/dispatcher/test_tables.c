@@ -6,6 +6,7 @@
 
 #include <cmocka.h>
 
+#include "common/rules/label.h"
 #include "manager/dispatcher/tables.h"
 #include "proto/pb.h"
 #include "tests/sim/model.h"
@@ -241,11 +242,60 @@ static void keys_message_has_the_peers_and_the_send_epoch(void **state)
     model_fini(&m);
 }
 
+static uint64_t network_of(struct model *m, const char *name, const char *stack)
+{
+    uint64_t key = model_network(m, name, "");
+    struct txn *x;
+    Swarm__V1__Annotations *a = ((Swarm__V1__Network *)edit(m, &x, key))->spec->annotations;
+    Swarm__V1__Label *label = pb_new(&swarm__v1__label__descriptor);
+
+    pb_set_string(&label->key, SW_LABEL_STACK);
+    pb_set_string(&label->value, stack);
+    pb_add(&a->n_labels, &a->labels, label);
+    model_commit(m, x);
+    return key;
+}
+
+static bool is_fallback(struct model *m, uint64_t task, uint64_t network)
+{
+    Swarm__V1__NetworkAttachment at = SWARM__V1__NETWORK_ATTACHMENT__INIT;
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__NetworkEndpoint *e = NULL;
+    char alias[] = "db", *aliases[] = { alias };
+
+    at.network = network;
+    at.n_aliases = 1;
+    at.aliases = aliases;
+    e = tables_endpoint(m->view, view_task(m->view, task), &at);
+    return e->fallback;
+}
+
+static void starting_task_is_a_fallback_only_on_the_networks_of_its_stack(void **state)
+{
+    struct model m;
+    Swarm__V1__Service *s = build_service("shop_db", 1);
+    uint64_t db, task;
+
+    (void)state;
+    model_init(&m, 5);
+    (void)model_node(&m, "n0", CPU, GIB);
+    build_label(s, "swarm.compose", "true");
+    build_label(s, SW_LABEL_STACK, "shop");
+    db = model_create(&m, VIEW_SERVICE, s);
+    model_settle(&m);
+    task = model_in_slot(&m, db, 1);
+    model_report(&m, task, TASK_STATE(STARTING));
+    assert_true(is_fallback(&m, task, network_of(&m, "shop_default", "shop")));
+    assert_false(is_fallback(&m, task, network_of(&m, "proxy_default", "proxy")));
+    assert_false(is_fallback(&m, task, model_network(&m, "shared", "")));
+    model_fini(&m);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(tasks_on_a_down_node_are_not_serving),
         cmocka_unit_test(a_table_has_all_that_a_network_needs),
+        cmocka_unit_test(starting_task_is_a_fallback_only_on_the_networks_of_its_stack),
         cmocka_unit_test(ingress_table_has_the_published_ports),
         cmocka_unit_test(service_is_replacing_only_while_an_update_should_give_it_a_task),
         cmocka_unit_test(keys_message_has_the_peers_and_the_send_epoch),
