@@ -190,3 +190,11 @@ def test_a_path_in_the_volume_of_a_project_may_be_relative_to_its_mount(lab):
         assert set(files(lab, "shop.data", path)) == {"files/plan"}
         restore_path(lab, "shop.data", path)
         assert (root / "files/plan").read_text() == "saved"
+    (root / "files/files").mkdir()
+    (root / "files/files/upload").write_text("saved")
+    snapshots.create(lab)
+    for path in "plan", "files/upload":
+        (root / "files" / path).write_text("newer")
+    assert "use files/files" in refusal(lab, "volume", "restore", "--path", "files", "shop.data")
+    restore_path(lab, "shop.data", "files/files")
+    assert [(root / "files" / path).read_text() for path in ("plan", "files/upload")] == ["newer", "saved"]

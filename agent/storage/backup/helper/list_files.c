@@ -159,17 +159,64 @@ static void add_warnings(Swarm__V1__BackupFiles *list, size_t n, char *const *te
     }
 }
 
+static bool is_of_project(const Swarm__V1__ManifestEntry *entry)
+{
+    for (size_t i = 0; entry != NULL && i < entry->n_labels; i++) {
+        if (strcmp(entry->labels[i]->key, SW_LABEL_PROJECT_PATH) == 0)
+            return true;
+    }
+    return false;
+}
+
+static int list_path(struct operation *op, const Swarm__V1__ManifestEntry *entry, const char *path,
+                     Swarm__V1__BackupFiles **out, struct sw_err *err)
+{
+    return manifest_has_files(entry)
+               ? list_directory(op, entry, path, out, err)
+               : list_files_of_tar(op, entry, path, op->request->recursive, out, err);
+}
+
 char *list_files_resolve(const Swarm__V1__ManifestEntry *entry, const char *path)
 {
     static const char *const top[] = { "", SW_PROJECT_ROOT, SW_PROJECT_RECORDS, "kept" };
     SW_CLEANUP(sw_free_ptr) char *first = sw_strndup(path, strcspn(path, "/"));
-    bool is_in_mount = false;
+    bool is_in_mount = is_of_project(entry);
 
-    for (size_t i = 0; entry != NULL && i < entry->n_labels; i++)
-        is_in_mount |= strcmp(entry->labels[i]->key, SW_LABEL_PROJECT_PATH) == 0;
     for (size_t i = 0; i < SW_ARRAY_LEN(top); i++)
         is_in_mount &= strcmp(first, top[i]) != 0;
     return sw_asprintf("%s%s", is_in_mount ? SW_PROJECT_ROOT "/" : "", path);
+}
+
+static bool is_at_or_below(const char *path, const char *directory)
+{
+    const size_t n = strlen(directory);
+
+    return strncmp(path, directory, n) == 0 && (path[n] == '\0' || path[n] == '/');
+}
+
+int list_files_check_path(struct operation *op, const Swarm__V1__ManifestEntry *entry,
+                          const char *path, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *resolved = list_files_resolve(entry, path);
+    /* The rest of the path is ignored below "files", where the other meaning would replace data. */
+    SW_CLEANUP(sw_free_ptr)
+    char *other = sw_asprintf(SW_PROJECT_ROOT "/%s",
+                              is_at_or_below(path, SW_PROJECT_ROOT) ? SW_PROJECT_ROOT : path);
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__BackupFiles *list = NULL;
+
+    if (!is_of_project(entry) || *path == '\0' || strcmp(resolved, path) != 0 ||
+        is_at_or_below(path, other))
+        return 0;
+    if (list_path(op, entry, other, &list, err) < 0)
+        return err->code;
+    assert(list != NULL);
+    if (list->n_files == 0)
+        return 0;
+    return sw_err_set(
+        err, SW_E_INVALID,
+        "the path %s is ambiguous, because it may be relative to volume %s or to its mount; "
+        "for the one in the mount, use " SW_PROJECT_ROOT "/%s",
+        path, entry->name, path);
 }
 
 int list_files(struct operation *op, json_t **result, struct sw_err *err)
@@ -184,9 +231,7 @@ int list_files(struct operation *op, json_t **result, struct sw_err *err)
         find_entry(m, op->request->volume, &entry, err) < 0)
         return err->code;
     path = list_files_resolve(entry, given);
-    if ((manifest_has_files(entry)
-             ? list_directory(op, entry, path, &list, err)
-             : list_files_of_tar(op, entry, path, op->request->recursive, &list, err)) < 0)
+    if (list_path(op, entry, path, &list, err) < 0)
         return err->code;
     assert(list != NULL);
     if (*path != '\0' && list->n_files == 0)

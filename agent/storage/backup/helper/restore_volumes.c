@@ -82,7 +82,8 @@ static int stage_all(struct operation *op, const char *node, const char *id,
         if (!empty && item == NULL)
             return sw_err_set(err, SW_E_INVALID, "the request has no item for volume %s", name);
         if (!empty && restore_reply_find(state, name) == NULL &&
-            item_restore(op, item, path, NULL, err) < 0)
+            (list_files_check_path(op, item, op->request->file, err) < 0 ||
+             item_restore(op, item, path, NULL, err) < 0))
             return err->code;
         v->has_selection = true;
         v->empty = empty;
