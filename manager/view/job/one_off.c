@@ -5,11 +5,13 @@
 
 #include "common/base/buf.h"
 #include "common/base/macro.h"
+#include "common/base/map.h"
 #include "common/project/mount.h"
 #include "common/rules/service/backup.h"
 #include "common/rules/service/depends_on.h"
 #include "common/rules/service/project_labels.h"
 #include "manager/view/exclusive.h"
+#include "manager/view/job/cron_history.h"
 #include "manager/view/predicates.h"
 #include "proto/pb.h"
 
@@ -164,12 +166,46 @@ static const Swarm__V1__Task *find_last_task(const struct view_service *s,
     return last;
 }
 
-/* The lease is what makes it safe. This only keeps the user from waiting for a task that does not end. */
+static bool has_several_completions(const Swarm__V1__ServiceSpec *spec)
+{
+    return mode_is_replicated_job(spec) && spec->replicated_job->total_completions > 1;
+}
+
+/* True while a task of the replicated job @s may run, or its run has slots left. */
+static bool has_unfinished_run(const struct view_service *s)
+{
+    SW_CLEANUP(sw_map_fini) struct sw_map slots = { 0 };
+
+    sw_list_each(l, &s->tasks)
+    {
+        struct view_task *t = sw_list_entry(l, struct view_task, of_service);
+
+        if ((status_wanted(t->t) || t->t->lease != NULL) &&
+            status_state(t->t) != SWARM__V1__TASK_STATE__TASK_COMPLETE)
+            return true;
+        if (s->s->job_status != NULL && t->t->job_iteration == s->s->job_status->iteration)
+            sw_map_set(&slots, t->t->slot + 1, t);
+    }
+    if (s->s->cron != NULL)
+        return cron_history_running(s->s->cron) > 0;
+    return s->s->stopped_ns == 0 && slots.len > 0 &&
+           slots.len < s->s->spec->replicated_job->total_completions;
+}
+
+/* A lease covers one slot. That makes the command safe, and this only keeps the user from waiting for a task that
+ * does not end. But a job with several completions goes on to other slots, which the lease does not stop.
+ */
 static int check_exclusive(const struct view *v, const struct view_service *s,
                            const Swarm__V1__Task *new, struct sw_err *err)
 {
     const Swarm__V1__OneOff *own = one_off_of(new);
+    const bool any_slot = has_several_completions(s->s->spec);
 
+    if (any_slot && has_unfinished_run(s))
+        return sw_err_set(err, SW_E_CONFLICT,
+                          "job %s is exclusive, and the command would be a second writer: "
+                          "wait for the run to end, or use \"service stop\" first",
+                          s->s->spec->annotations->name);
     sw_list_each(l, view_list(v, VIEW_TASK))
     {
         const struct view_task *t = view_as_task(sw_list_entry(l, struct view_object, link));
@@ -177,7 +213,7 @@ static int check_exclusive(const struct view *v, const struct view_service *s,
 
         if ((other != NULL ? other->service : t->t->service) != s->o->key || !task_is_live(t->t) ||
             status_state(t->t) < SWARM__V1__TASK_STATE__TASK_STARTING ||
-            (own->is_global ? t->t->node != own->node : t->t->slot != new->slot))
+            (own->is_global ? t->t->node != own->node : !any_slot && t->t->slot != new->slot))
             continue;
         return sw_err_set(err, SW_E_CONFLICT,
                           "service %s is exclusive, and the command would be a second writer "

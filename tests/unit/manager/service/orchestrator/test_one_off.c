@@ -104,11 +104,44 @@ static void it_ends_with_its_service_and_is_not_replaced_with_its_node(void **st
     assert_null(model_task(&f->m, task));
 }
 
+static int try_command(struct fixture *f, uint64_t service)
+{
+    SW_CLEANUP(one_off_request_fini)
+    struct one_off_request r = { .user = sw_strdup(""), .dir = sw_strdup("") };
+    struct txn *x = model_begin(&f->m);
+    char id[SW_ID_CHARS + 1];
+    struct sw_err err;
+    const int result = one_off_create(x, f->m.view, view_service(f->m.view, service), &r, id, &err);
+
+    txn_free(x);
+    return result;
+}
+
+static void it_is_refused_until_the_run_of_an_exclusive_job_has_ended(void **state)
+{
+    struct fixture *f = *state;
+    Swarm__V1__Service *s = build_job("import", 1, 2);
+    uint64_t job;
+
+    s->spec->task->container->exclusive_lease_ns = MODEL_S(10);
+    job = create(f, s);
+    model_report(&f->m, model_in_slot(&f->m, job, 0), TASK_STATE(COMPLETE));
+    assert_int_equal(model_in_slot(&f->m, job, 1), 0);
+    assert_int_equal(try_command(f, job), SW_E_CONFLICT);
+    model_settle(&f->m);
+    assert_int_equal(try_command(f, job), SW_E_CONFLICT);
+    model_report(&f->m, model_in_slot(&f->m, job, 1), TASK_STATE(RUNNING));
+    assert_int_equal(try_command(f, job), SW_E_CONFLICT);
+    model_report(&f->m, model_in_slot(&f->m, job, 1), TASK_STATE(COMPLETE));
+    assert_int_equal(try_command(f, job), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
 #define T(x) cmocka_unit_test_setup_teardown(x, setup, teardown)
         T(it_runs_beside_a_replica_that_fills_its_node_and_is_removed_at_its_end),
+        T(it_is_refused_until_the_run_of_an_exclusive_job_has_ended),
         T(it_never_starts_without_the_data),
         T(it_ends_with_its_service_and_is_not_replaced_with_its_node),
     };
