@@ -4,6 +4,7 @@
 
 #include "common/base/alloc.h"
 #include "manager/storage/replication/loop.h"
+#include "manager/view/job/one_off.h"
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "manager/volume/replicated/tasks.h"
@@ -121,6 +122,8 @@ static void add_users(struct replicator *r, struct tracked_volume *volume, struc
         const struct view_task *t = view_task(r->view, volume->tasks.v[i]);
 
         q->g->has_placed_task |= t->node != NULL;
+        /* A one-off command has no service, and like a job it must not be stopped halfway. */
+        q->g->has_running_job |= t->node != NULL && one_off_of(t->t) != NULL;
         if (t->service == NULL || !status_wanted(t->t))
             continue;
         q->g->has_pending_task |= t->t->node == 0 && !mode_is_job(t->service->s->spec);

@@ -6,6 +6,8 @@
 
 #include <cmocka.h>
 
+#include "common/base/alloc.h"
+#include "manager/view/job/one_off.h"
 #include "tests/sim/model_reboot.h"
 #include "tests/unit/manager/storage/replication/fixture.h"
 
@@ -108,6 +110,30 @@ static void move_waits_for_a_running_job(void **state)
     assert_int_equal(runs_on(db), 1);
 }
 
+static void move_waits_for_a_one_off_command(void **state)
+{
+    SW_CLEANUP(one_off_request_fini)
+    struct one_off_request r = { .user = sw_strdup(""), .dir = sw_strdup("") };
+    uint64_t db = deploy_db();
+    struct txn *x = model_begin(&w.m);
+    char id[SW_ID_CHARS + 1];
+    struct sw_err err;
+    uint64_t task;
+
+    (void)state;
+    assert_int_equal(one_off_create(x, w.m.view, view_service(w.m.view, db), &r, id, &err), 0);
+    model_commit(&w.m, x);
+    task = view_by_id(w.m.view, VIEW_TASK, id)->key;
+    world_run(&w, 3);
+    assert_int_equal(request(REPLICATOR_MOVE, "data", 1, 0), 0);
+    world_run(&w, 100);
+    assert_int_equal(runs_on(db), 0);
+    assert_int_equal(status_state(model_task(&w.m, task)), TASK_STATE(RUNNING));
+    model_report(&w.m, task, TASK_STATE(COMPLETE));
+    world_run(&w, 5);
+    assert_int_equal(runs_on(db), 1);
+}
+
 static void job_follows_a_failover(void **state)
 {
     Swarm__V1__Service *s = build_job("dump", 1, 1);
@@ -171,6 +197,7 @@ int main(void)
         TEST(volume_moves_on_if_its_task_does_not_fit_after_a_failover),
         TEST(group_moves_as_soon_as_the_obstacle_of_one_volume_is_gone),
         TEST(move_waits_for_a_running_job),
+        TEST(move_waits_for_a_one_off_command),
         TEST(job_follows_a_failover),
         TEST(reboot_that_expires_during_a_job_moves_nothing_later),
         TEST(planned_reboot_swaps_the_roles_but_uses_no_third_node),
