@@ -12,6 +12,7 @@
 #include "common/rules/shown_text.h"
 
 #define CREATED_BYTES_MAX 4096 /* a longer response is not searched for an ID */
+#define LIST_BYTES_MAX    8192 /* of a list of objects: 300 IDs, and the line can still be read */
 
 /* POST routes that change nothing. Here '*' matches one path segment. */
 static const char *const unlogged_posts[] = {
@@ -38,7 +39,6 @@ static const char *const logged_gets[] = {
  * labels, changes, remote, fromSrc, and whatever a future route adds. */
 static const char *const logged_parameters[] = {
     "name",
-    "names",
     "container",
     "fromImage",
     "repo",
@@ -92,15 +92,20 @@ bool audit_only_reads(const char *method, const char *path)
     return strcmp(method, "GET") == 0 || fnmatch("*/volumes/*/export", path, 0) == 0;
 }
 
-void audit_record_set(json_t *object, const char *key, const char *text)
+static void set_text(json_t *object, const char *key, const char *text, size_t max_bytes)
 {
-    char shown[AUDIT_TEXT_MAX + 1];
+    char shown[LIST_BYTES_MAX + 1];
 
     if (text == NULL || text[0] == '\0')
         return;
-    (void)snprintf(shown, sizeof(shown), "%.*s", AUDIT_TEXT_MAX, text);
-    sw_shown_text(shown, sizeof(shown));
+    (void)snprintf(shown, sizeof(shown), "%.*s", (int)max_bytes, text);
+    sw_shown_text(shown, max_bytes + 1);
     (void)json_object_set_new(object, key, json_string(shown));
+}
+
+void audit_record_set(json_t *object, const char *key, const char *text)
+{
+    set_text(object, key, text, AUDIT_TEXT_MAX);
 }
 
 /* A user may give a URL where a name belongs, and a URL may hold a password or a token. */
@@ -114,17 +119,19 @@ static void add_without_url(struct sw_buf *out, const char *text)
 }
 
 /* The values of a repeated parameter are separated by commas. */
-static void add_parameter(json_t *query, const struct http_request *req, const char *name)
+static void add_parameter(json_t *query, const struct http_request *req, const char *name,
+                          size_t max_bytes)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf values = SW_BUF_INIT;
     const char *value;
 
-    for (size_t i = 0; i < AUDIT_TEXT_MAX && (value = http_query_nth(req, name, i)) != NULL; i++) {
+    for (size_t i = 0; values.len < max_bytes && (value = http_query_nth(req, name, i)) != NULL;
+         i++) {
         if (i > 0)
             sw_buf_putc(&values, ',');
         add_without_url(&values, value);
     }
-    audit_record_set(query, name, sw_buf_str(&values));
+    set_text(query, name, sw_buf_str(&values), max_bytes);
 }
 
 json_t *audit_record_new(const struct http_request *req)
@@ -137,9 +144,12 @@ json_t *audit_record_new(const struct http_request *req)
     audit_record_set(record, "Method", http_method(req));
     audit_record_set(record, "Path", sw_buf_str(&path));
     for (size_t i = 0; i < SW_ARRAY_LEN(logged_parameters); i++)
-        add_parameter(query, req, logged_parameters[i]);
+        add_parameter(query, req, logged_parameters[i], AUDIT_TEXT_MAX);
+    add_parameter(query, req, "names", LIST_BYTES_MAX); /* the images of "save" */
+    add_parameter(query, req, "with", LIST_BYTES_MAX);  /* the services of "service logs" */
     if (fnmatch("/plugins/*", http_path(req), 0) == 0)
-        add_parameter(query, req, "remote"); /* an image reference, unlike that of a build */
+        add_parameter(query, req, "remote",
+                      AUDIT_TEXT_MAX); /* an image reference, unlike that of a build */
     if (fnmatch("/stacks/*", http_path(req), 0) == 0) {
         const char *name = http_path(req) + strlen("/stacks/");
         SW_CLEANUP(sw_free_ptr) char *stack = sw_asprintf("%.*s", (int)strcspn(name, "/"), name);

@@ -15,6 +15,7 @@
 #include "agent/api/audit/audit.h"
 #include "agent/api/audit/record.h"
 #include "common/base/alloc.h"
+#include "common/base/buf.h"
 #include "common/http/docker.h"
 #include "common/http/object_name.h"
 #include "common/http/peer.h"
@@ -207,6 +208,24 @@ static void stack_is_named_and_its_dry_runs_are_not_logged(void **state)
     assert_string_equal(member(1, "Name"), "shop");
 }
 
+static void line_names_all_services_whose_logs_are_read(void **state)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf ids = SW_BUF_INIT;
+
+    (void)state;
+    sw_buf_puts(&url, "/services/a/logs?stdout=1");
+    for (int i = 0; i < 50; i++) {
+        sw_buf_printf(&url, "&with=%025d", i);
+        sw_buf_printf(&ids, "%s%025d", i > 0 ? "," : "", i);
+    }
+    http_reply_empty(request("GET", sw_buf_str(&url)), 200);
+    assert_int_equal(read_all(), 1);
+    assert_string_equal(json_string_value(json_object_get(
+                            json_object_get(json_array_get(f.lines, 0), "Query"), "with")),
+                        sw_buf_str(&ids));
+}
+
 static void client_cannot_choose_its_author(void **state)
 {
     (void)state;
@@ -387,6 +406,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         T(unknown_changes_and_reads_of_data_are_logged),
         T(stack_is_named_and_its_dry_runs_are_not_logged),
+        T(line_names_all_services_whose_logs_are_read),
         T(client_cannot_choose_its_author),
         T(line_has_names_and_the_created_id_but_no_secrets),
         T(line_has_the_name_of_the_object_unless_it_is_a_url),
