@@ -317,13 +317,18 @@ static int remove_with_volumes(struct removal *x, bool force, struct sw_err *err
 
     if (stack_filter(NULL, x->stack, &filters, err) < 0 ||
         cmd_list(x->cli, "/services", filters, &services, err) < 0 ||
-        stack_volumes_find(x->cli, x->stack, services, &confirmed, err) < 0)
+        stack_volumes_find(x->cli, x->stack, services, NULL, &confirmed, err) < 0)
         return err->code;
+    /* A second attempt would lack the services, which show what is external. */
+    if (all_nodes_report(confirmed.nodes) != 0)
+        return sw_err_set(err, SW_E_CONFLICT,
+                          "nothing was removed, because not every node has listed its volumes: "
+                          "repeat the command later, or omit --volumes");
     if (json_array_size(services) + json_array_size(confirmed.copies) > 0 &&
-        !stack_volumes_confirm(x->stack, &confirmed, force))
+        !stack_volumes_confirm(x->stack, services, &confirmed, force))
         return sw_err_set(err, SW_E_CANCELED, "nothing was removed");
     if (remove_stack(x, true, err) < 0 ||
-        stack_volumes_find(x->cli, x->stack, services, &now, err) < 0)
+        stack_volumes_find(x->cli, x->stack, services, &confirmed, &now, err) < 0)
         return err->code;
     json_array_foreach(now.copies, i, copy)
     {

@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0
  * A volume belongs to a stack if it has the stack's label. So does one that the stack's file defines and that has the
- * label of no stack, as after an import. One that the file calls external does not. */
+ * label of no stack, as after an import, on the nodes where its services have used it. One that the file calls external does not. */
 #include "cli/cmd/stack/stack_volumes.h"
 
+#include <fnmatch.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "cli/base/text.h"
 #include "cli/cmd/natural.h"
+#include "cli/cmd/resource/volume_copy.h"
 #include "cli/cmd/system/all_nodes.h"
 #include "cli/render/escape.h"
 #include "cli/render/gojson.h"
@@ -18,15 +21,38 @@ static const char *stack_of(const json_t *labels)
     return js_text(json_object_get(labels, STACK_LABEL));
 }
 
-/* A template may stand for any name with its prefix and its suffix. */
-static bool may_mount(const json_t *mount, const char *name)
+/* Appends a pattern for fnmatch() that matches each name that the template @source can give in @service. */
+static void add_pattern(struct sw_buf *out, const char *source, const char *service)
 {
-    const char *source = js_str(mount, "Source");
+    for (const char *action; (action = strstr(source, "{{")) != NULL;) {
+        char field[32];
+        int len = 0;
 
-    if (!js_is(mount, "Type", "volume") || strchr(source, '}') == NULL)
-        return js_is(mount, "Type", "volume") && strcmp(source, name) == 0;
-    return strncmp(source, name, strcspn(source, "{")) == 0 &&
-           text_suffix(name, strrchr(source, '}') + 1);
+        sw_buf_add(out, source, (size_t)(action - source));
+        if (sscanf(action, "{{ .%31[.A-Za-z] }}%n", field, &len) != 1 || len == 0) {
+            /* After "if" and the like, only the text behind the last action is certain. */
+            const char *end = strrchr(action, '}');
+
+            sw_buf_printf(out, "*%s", end != NULL ? end + 1 : "");
+            return;
+        }
+        if (strcmp(field, "Service.Name") == 0)
+            sw_buf_puts(out, service);
+        else if (strcmp(field, "Task.Name") == 0)
+            sw_buf_printf(out, "%s.*", service);
+        else
+            sw_buf_putc(out, '*');
+        source = action + len;
+    }
+    sw_buf_puts(out, source);
+}
+
+static bool may_mount(const json_t *spec, const json_t *mount, const char *name)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf pattern = SW_BUF_INIT;
+
+    add_pattern(&pattern, js_str(mount, "Source"), js_str(spec, "Name"));
+    return js_is(mount, "Type", "volume") && fnmatch(sw_buf_str(&pattern), name, 0) == 0;
 }
 
 static const json_t *find_mount(const json_t *spec, const char *name)
@@ -36,7 +62,7 @@ static const json_t *find_mount(const json_t *spec, const char *name)
 
     json_array_foreach(js_get(spec, "TaskTemplate.ContainerSpec.Mounts"), i, mount)
     {
-        if (may_mount(mount, name))
+        if (may_mount(spec, mount, name))
             return mount;
     }
     return NULL;
@@ -73,12 +99,35 @@ struct search {
     const char *stack;
     const json_t *own;
     json_t *services; /* of the cluster */
+    const json_t *recorded;
     json_t *copies;
 };
 
-/* @owner: the stack whose label it has; "" if none, and any other text for another stack. @path: for DELETE. */
+/* True if the cluster records the volume @name on @node as a copy of one of the stack's services. */
+static bool is_recorded(const struct search *s, const json_t *node, const char *name)
+{
+    const json_t *copy, *user;
+    size_t i, k;
+
+    json_array_foreach(s->recorded, i, copy)
+    {
+        if (!js_is(copy, "Name", name) || !js_is(copy, "NodeID", js_str(node, "ID")))
+            continue;
+        json_array_foreach(js_get(copy, "Services"), k, user)
+        {
+            for (size_t n = 0; n < json_array_size(s->own); n++) {
+                if (js_is(json_array_get(s->own, n), "Spec.Name", js_text(user)))
+                    return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* @owner: the stack whose label it has; "" if none, and any other text for another stack.
+ * @node: NULL for a replicated volume. @path: for DELETE. */
 static void consider(const struct search *s, const json_t *volume, const char *owner,
-                     const char *node, const char *path)
+                     const json_t *node, const char *path)
 {
     const char *name = js_str(volume, "Name");
     const char *user = stack_volumes_user(s->services, s->stack, name);
@@ -101,10 +150,13 @@ static void consider(const struct search *s, const json_t *volume, const char *o
         if (!is_named_after(s->own, container))
             user = *container != '\0' ? container : "a standalone container";
     }
-    copy = json_pack("{s:s,s:s,s:s}", "Name", name, "Node", node, "Path", path);
+    copy = json_pack("{s:s,s:s,s:s}", "Name", name, "Node",
+                     node != NULL ? js_str(node, "Hostname") : "both of its nodes", "Path", path);
     if (user != NULL || is_external)
         js_set(copy, "Kept",
                user != NULL ? json_sprintf("%s uses it", user) : json_string("it is external"));
+    else if (*owner == '\0' && node != NULL && !is_recorded(s, node, name))
+        js_set_str(copy, "Kept", "it is not known to belong to the stack");
     json_array_append_new(s->copies, copy);
 }
 
@@ -168,14 +220,15 @@ static int add_local(struct cli *cli, const struct search *s, json_t **nodes, st
                      lists(of_stack, node, name) == 1 ? s->stack
                      : lists(of_any, node, name) == 0 ? ""
                                                       : "/",
-                     js_str(node, "Hostname"), sw_buf_str(&url));
+                     node, sw_buf_str(&url));
         }
     }
     return 0;
 }
 
 int stack_volumes_find(struct cli *cli, const char *stack, const json_t *own,
-                       struct stack_volumes *out, struct sw_err *err)
+                       const struct stack_volumes *before, struct stack_volumes *out,
+                       struct sw_err *err)
 {
     json_auto_t *filters = json_object();
     json_auto_t *services = NULL;
@@ -188,14 +241,18 @@ int stack_volumes_find(struct cli *cli, const char *stack, const json_t *own,
     if (cli_get(cli, "/services", &services, err) < 0 ||
         cmd_list(cli, "/volumes", filters, &replicated, err) < 0)
         return err->code;
+    if (before != NULL)
+        out->recorded = json_incref(before->recorded);
+    else if (volume_copies_get(cli, NULL, &out->recorded, err) < 0)
+        return err->code;
+    s.recorded = out->recorded;
     s.services = services;
     json_array_foreach(js_get(replicated, "Volumes"), i, volume)
     {
         SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
 
         url_path(&url, "/replicated-volumes/", js_str(volume, "Name"), "");
-        consider(&s, volume, stack_of(js_get(volume, "Labels")), "both of its nodes",
-                 sw_buf_str(&url));
+        consider(&s, volume, stack_of(js_get(volume, "Labels")), NULL, sw_buf_str(&url));
     }
     if (add_local(cli, &s, &out->nodes, err) < 0)
         return err->code;
@@ -207,16 +264,20 @@ void stack_volumes_fini(struct stack_volumes *v)
 {
     json_decref(v->copies);
     json_decref(v->nodes);
+    json_decref(v->recorded);
 }
 
-bool stack_volumes_confirm(const char *stack, const struct stack_volumes *v, bool force)
+bool stack_volumes_confirm(const char *stack, const json_t *own, const struct stack_volumes *v,
+                           bool force)
 {
+    bool deletes = false;
     const json_t *copy;
     size_t i;
 
     escape_print_line(stdout, "Stack %s is removed, and this data is deleted:", stack);
     json_array_foreach(v->copies, i, copy)
     {
+        deletes |= js_get(copy, "Kept") == NULL;
         if (js_get(copy, "Kept") == NULL)
             escape_print_line(stdout, "  volume %s on %s", js_str(copy, "Name"),
                               js_str(copy, "Node"));
@@ -227,6 +288,12 @@ bool stack_volumes_confirm(const char *stack, const struct stack_volumes *v, boo
         if (js_get(copy, "Kept") != NULL)
             escape_print_line(stdout, "Volume %s on %s is not deleted, because %s",
                               js_str(copy, "Name"), js_str(copy, "Node"), js_str(copy, "Kept"));
+    }
+    if (deletes && json_array_size(own) == 0) {
+        printf("The stack has no services, so it is not known which of these volumes it declared "
+               "external.%s\n",
+               force ? " --force does not apply." : "");
+        force = false;
     }
     return force || cmd_confirm("Are you sure you want to continue?");
 }

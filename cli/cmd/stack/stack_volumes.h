@@ -8,16 +8,21 @@
 struct stack_volumes { /* initialize with zeros */
     json_t *copies;    /* [{"Name", "Path", "Node", "Kept"}]; "Kept" says why one is not deleted */
     json_t *nodes;     /* as of all_nodes_ask() */
+    json_t *recorded;  /* as of volume_copies_get(), while the services existed */
 };
 
 /** stack_volumes_find() - list the volumes of @stack on all nodes. It works after the removal of its services too.
- * @own: those services, as they were before. Release @out with stack_volumes_fini(). */
+ * @own: those services, as they were before. @before: NULL, or the result from before their removal.
+ * Release @out with stack_volumes_fini(). */
 int stack_volumes_find(struct cli *cli, const char *stack, const json_t *own,
-                       struct stack_volumes *out, struct sw_err *err);
+                       const struct stack_volumes *before, struct stack_volumes *out,
+                       struct sw_err *err);
 void stack_volumes_fini(struct stack_volumes *v);
 
-/** stack_volumes_confirm() - print @v, and ask unless @force. Return: false if the user has declined. */
-bool stack_volumes_confirm(const char *stack, const struct stack_volumes *v, bool force);
+/** stack_volumes_confirm() - print @v, and ask unless @force. Only the services @own show which volumes are external,
+ * so without any it asks in spite of @force. Return: false if the user has declined. */
+bool stack_volumes_confirm(const char *stack, const json_t *own, const struct stack_volumes *v,
+                           bool force);
 
 /** stack_volumes_is_confirmed() - whether @copy, which was found after the removal, may be deleted. */
 bool stack_volumes_is_confirmed(const struct stack_volumes *confirmed, const json_t *own,

@@ -50,11 +50,32 @@ static void volumes_of_other_services_and_of_their_rollbacks_are_used(void **sta
     assert_null(stack_volumes_user(services, "shop", "shop_part2"));
 }
 
+static bool may_mount(const char *source, const char *name)
+{
+    json_auto_t *services = json_pack("[{s:o}]", "Spec", spec_with("blog_db", "blog", source));
+
+    return stack_volumes_user(services, "shop", name) != NULL;
+}
+
+static void template_matches_only_names_that_its_service_can_have(void **state)
+{
+    (void)state;
+    assert_false(may_mount("{{.Service.Name}}-{{.Task.Slot}}", "shop_db-1"));
+    assert_true(may_mount("{{.Service.Name}}-{{.Task.Slot}}", "blog_db-1"));
+    assert_false(may_mount("{{.Node.ID}}-{{ .Service.Name }}-{{.Task.Slot}}", "n-shop_db-1"));
+    assert_true(may_mount("{{.Node.ID}}-{{ .Service.Name }}-{{.Task.Slot}}", "n-blog_db-1"));
+    assert_false(may_mount("{{.Task.Name}}", "shop_rows"));
+    assert_true(may_mount("{{.Task.Name}}", "blog_db.1.abc"));
+    assert_true(may_mount("shop{{if .Task.Slot}}_a{{else}}_b{{end}}-data", "shop_b-data"));
+    assert_false(may_mount("shop{{if .Task.Slot}}_a{{else}}_b{{end}}-data", "shop_b"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_operands_that_name_a_service_are_expanded),
         cmocka_unit_test(volumes_of_other_services_and_of_their_rollbacks_are_used),
+        cmocka_unit_test(template_matches_only_names_that_its_service_can_have),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
