@@ -7,7 +7,7 @@ import subprocess
 import pytest
 
 from helpers import cli
-from helpers.lab import make_lab, wait_for
+from helpers.lab import ApiError, make_lab, wait_for
 
 # Each server logs its start and its end. It takes a moment to stop, and writes to its VOLUME only then.
 SERVE = """#!/bin/sh
@@ -190,5 +190,45 @@ def test_removal_asks_and_deletes_only_the_volumes_that_nobody_else_uses(lab, tm
     wait_for("the removal of the containers",
              lambda: "other_c" not in json.dumps(lab.api("GET", "/containers/json?all=1")))
     assert volumes(lab, "other")
-    old("stack", "rm", "--volumes", "--force", "old", "other")
+    old("stack", "rm", "--volumes", "old", "other", stdin="y\ny\n")
     assert volumes(lab, "o") == ["old_given"]
+
+
+def on_node1(*mounts, **definitions):
+    return {"services": {"a": {"image": "server:1", "command": "serve it", "volumes": mounts,
+                               "deploy": {**QUICK, "placement": {"constraints": ["node.hostname==node1"]}}}},
+            "volumes": definitions}
+
+
+def test_repeated_removal_asks_before_it_deletes_a_volume_that_became_external(lab, tmp_path):
+    deployed(lab, tmp_path, "twice", on_node1("rows:/data", rows={}))
+    here = deployed(lab, tmp_path, "twice", on_node1("rows:/data", rows={"external": True, "name": "twice_rows"}))
+    assert "because it is external" in here("stack", "rm", "--volumes", "--force", "twice").stdout
+    assert "--force does not apply" in here("stack", "rm", "--volumes", "--force", "twice", status=1).stdout
+    assert volumes(lab, "twice") == ["twice_rows"]
+
+
+def test_removal_keeps_an_unlabelled_volume_on_a_node_that_the_stack_never_used(lab, tmp_path):
+    cli.swarm(lab, "volume", "create", "plain_rows")
+    here = deployed(lab, tmp_path, "plain", on_node1("rows:/data", rows={}))
+    cli.swarm(lab, "volume", "create", "plain_rows", node=2)
+    assert "plain_rows on node2 is not deleted" in here("stack", "rm", "--volumes", "--force", "plain").stdout
+    listed = here("volume", "ls", "--all-nodes", "-q").stdout.split()
+    assert [ref for ref in listed if "plain" in ref] == ["node2/plain_rows"]
+
+
+def test_stack_may_be_named_folders(lab, tmp_path):
+    here = deployed(lab, tmp_path, "folders", on_node1())
+    with pytest.raises(ApiError, match="serial"):  # a parameter that only the watch reads
+        lab.api("GET", "/stacks/folders/watch?serial=x")
+    assert "it starts" in here("stack", "logs").stdout
+
+
+def test_removal_of_volumes_removes_nothing_while_a_node_is_down(lab, tmp_path):
+    here = deployed(lab, tmp_path, "early", on_node1("rows:/data", rows={}))
+    lab.run("kill", 2, "swarmd", "KILL")
+    try:
+        assert "nothing was removed" in here("stack", "rm", "--volumes", "--force", "early", status=1).stderr
+        assert len(lab.running("early_a")) == 1
+    finally:
+        lab.run("start", 2)

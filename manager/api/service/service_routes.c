@@ -20,7 +20,6 @@
 #include "manager/api/service/task_counts.h"
 #include "manager/api/service/warnings.h"
 #include "manager/api/service/zones.h"
-#include "manager/api/stack/folder.h"
 #include "manager/api/status/verdict.h"
 #include "manager/https/policy/proxy_service.h"
 #include "manager/status/problems/diverged.h"
@@ -466,7 +465,6 @@ const struct http_route api_service_routes[] = {
     { "GET", "/services/{id}/verdict", api_on_verdict, HTTP_BODY_WHOLE, 0 },
     { "GET", "/services/{id}/logs", service_logs, HTTP_BODY_WHOLE, 0 },
     { "GET", "/stacks/{name}/logs", api_on_stack_logs, HTTP_BODY_WHOLE, 0 },
-    { "GET", "/stacks/folders/{digest}", stack_on_folder, HTTP_BODY_WHOLE, 0 },
     { "GET", "/tasks/{id}/logs", task_logs, HTTP_BODY_WHOLE, 0 },
 };
 const size_t api_service_routes_n = SW_ARRAY_LEN(api_service_routes);

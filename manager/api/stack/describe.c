@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/json/codec.h"
+#include "manager/api/stack/folder.h"
 #include "manager/api/stack/judge.h"
 #include "manager/api/stack/modified.h"
 #include "manager/api/stack/watch.h"
@@ -193,6 +194,8 @@ const struct http_route api_stack_read_routes[] = {
     { "GET", "/stacks", on_get, HTTP_BODY_WHOLE, 0 },
     { "GET", "/stacks/{name}", on_get, HTTP_BODY_WHOLE, 0 },
     { "GET", "/stacks/{name}/watch", stack_on_watch, HTTP_BODY_WHOLE, 0 },
+    /* After each GET /stacks/{name}/..., because a stack may be named "folders". */
+    { "GET", "/stacks/folders/{digest}", stack_on_folder, HTTP_BODY_WHOLE, 0 },
     { "POST", "/services/watch", stack_on_watch_services, HTTP_BODY_WHOLE, 0 },
 };
 const size_t api_stack_read_routes_n = SW_ARRAY_LEN(api_stack_read_routes);
