@@ -21,7 +21,7 @@ static bool is_for_task(const struct task_route *route, const char *id)
 
     if (name == NULL || api_container_find(route->a, name, &c, &ignored) < 0 || c.standalone)
         return false;
-    if (!is_allowed)
+    if (!is_allowed && route->a->worker != NULL)
         worker_visit_container(route->a->worker, c.id, note_one_off, &is_allowed);
     return is_allowed;
 }
