@@ -19,7 +19,7 @@ from helpers.third_party import tool
 TOP = pathlib.Path(__file__).resolve().parents[2]
 LABEL = "swarm.read-only-api"
 PLANTED = "PLANTED"  # a part of every value that must not be served
-SERVED = {"/_ping", "/version", "/info", "/events", "/problems", "/status",
+SERVED = {"/_ping", "/version", "/info", "/events", "/problems", "/status", "/stacks/folders/{id}",
           *(f"/{kind}{rest}" for kind in ("stacks", "services", "tasks", "nodes", "networks")
             for rest in ("", "/{id}"))}
 SERVE = f"echo {PLANTED}-log; mkdir /www; echo hello >/www/index.html; exec httpd -f -p 80 -h /www"
