@@ -112,7 +112,7 @@ class Deployment:
             wait_for(f"an answer from {self.name}", self.is_new, 60)
         with self.host.without_delay():
             self.host.run(f"ssh {PEER_HOST} compose -p {self.name} down --timeout 0" if self.is_peer else
-                          f"swarm stack rm --detach=false {self.name}")
+                          f"swarm stack rm --detach=false --volumes --force {self.name}")
         return figures
 
 
