@@ -81,7 +81,8 @@ static void managers_reach_only_some_routes_and_only_task_containers(void **stat
         { "PUT", "/containers/standalone/archive?path=/", 404, "No such container: standalone" },
         { "POST", "/containers/standalone/exec", 404, "No such container: standalone" },
         { "POST", "/exec/abc/start", 404, "No such exec instance: abc" },
-        { "POST", "/containers/dead/kill", 404, "page not found" },
+        { "POST", "/containers/dead/kill", 404, "No such container: dead" }, /* no one-off task */
+        { "POST", "/containers/dead/stop", 404, "page not found" },
         { "POST", "/containers/create", 404, "page not found" },
         { "GET", "/containers/json", 404, "page not found" },
     };
