@@ -11,6 +11,7 @@
 #include "manager/api/service/route_list.h"
 #include "manager/api/status/examine.h"
 #include "manager/https/policy/labels.h"
+#include "manager/status/why/awaited_move.h"
 #include "manager/view/predicates.h"
 #include "manager/view/spec_history.h"
 #include "manager/volume/rename.h"
@@ -18,6 +19,7 @@
 
 /* For conditions that no change of the service or its tasks ends. */
 #define PROXY_AGAIN_NS SW_NS_PER_S
+#define MOVE_AGAIN_NS  SW_NS_PER_S
 #define DATA_AGAIN_NS  (5 * SW_NS_PER_S)
 /* By then each proxy has reported a failure of its first probe (agent/https/proxy/probe.c), also a timeout. */
 #define PROBED_NS (5 * SW_NS_PER_S)
@@ -225,6 +227,16 @@ static enum stack_finding judge_tasks(struct examination *e)
 {
     const struct sw_verdict *v = e->v;
 
+    /* A task stays on a node that its constraints exclude until its data has been moved. */
+    if (!v->service.is_idle && (v->state == SW_VERDICT_READY || v->state == SW_VERDICT_PENDING)) {
+        const enum awaited_move move = awaited_move_explain(e->c->a->view, e->s, &e->text);
+
+        if (move != AWAITED_MOVE_NONE) {
+            again_in(e, MOVE_AGAIN_NS);
+            return move == AWAITED_MOVE_BLOCKED ? fail_after(e, SW_BLOCKED_SETTLE_NS)
+                                                : STACK_PENDING;
+        }
+    }
     if (v->state == SW_VERDICT_NOT_RESTARTED && fail_after(e, SW_SETTLE_NS) == STACK_PENDING) {
         sw_buf_puts(&e->text, SW_WAIT_MAY_END_TEXT);
         return STACK_PENDING;

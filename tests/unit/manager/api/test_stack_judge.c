@@ -540,6 +540,32 @@ static void watch_ends_with_a_canary_or_with_the_leadership(void **state)
     answer_is(&a, 200, "the update awaits promotion\"}\n{\"State\":\"paused\",\"Revision\":1}\n");
 }
 
+static void require_ssd(Swarm__V1__Service *s)
+{
+    build_constraint(s, "node.labels.disk==ssd");
+}
+
+static void task_that_stays_with_its_data_on_an_excluded_node_is_not_ready(void **state)
+{
+    Swarm__V1__Service *s = build_service("shop_db", 1);
+    Swarm__V1__Mount *mount = pb_new(&swarm__v1__mount__descriptor);
+    uint64_t db;
+
+    (void)state;
+    mount->type = SWARM__V1__MOUNT__TYPE__VOLUME;
+    pb_set_string(&mount->source, "data");
+    pb_add(&s->spec->task->container->n_mounts, &s->spec->task->container->mounts, mount);
+    db = add(s, false);
+    begin();
+    assert_int_equal(after_ms(7000), STACK_READY);
+    edit_service(db, require_ssd);
+    write_member(db, 0);
+    next_pass();
+    assert_int_equal(after_ms(11000), STACK_PENDING);
+    (void)after_ms(1100);
+    expect_failure("shop_db", "its constraints exclude node1, but its tasks stay", false);
+}
+
 static void watch_service(struct answer *a, const char *id, int version)
 {
     SW_CLEANUP(sw_free_ptr)
@@ -754,6 +780,7 @@ int main(void)
         TEST(watch_ends_with_a_canary_or_with_the_leadership),
         TEST(watch_of_a_service_ends_once_that_version_has_worked_for_a_second),
         TEST(watch_of_another_version_or_service_fails),
+        TEST(task_that_stays_with_its_data_on_an_excluded_node_is_not_ready),
         TEST(chunks_are_not_collected_while_an_index_is_undecided_even_after_its_timeout),
         TEST(slow_client_gets_only_the_present_findings),
         TEST(stack_names_the_services_that_were_changed_added_or_removed_by_hand),
