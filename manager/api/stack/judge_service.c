@@ -148,11 +148,13 @@ static bool has_suspect_port(const struct examination *e, const json_t *routes)
     return false;
 }
 
-/* A proxy probes a route only once it has it, which may be long after the tasks have started. */
+/* A proxy probes a route only once it has it, which may be long after the tasks have started. An update that begins
+ * long after the change is for the routes of other services. */
 static void note_proxies(struct examination *e)
 {
     if (e->c->updating_proxy != NULL || e->c->proxy_problem != NULL) {
-        e->f->proxies_ms = 0;
+        if (llabs(e->c->now_ms - e->f->since_ms) * SW_NS_PER_MS < SW_ROUTE_SETTLE_NS)
+            e->f->proxies_ms = 0;
         again_in(e, PROXY_AGAIN_NS);
     } else if (e->f->proxies_ms == 0) {
         e->f->proxies_ms = e->c->now_ms;
@@ -162,16 +164,17 @@ static void note_proxies(struct examination *e)
 static enum sw_wait_result examine_routes(struct examination *e, int64_t unchanged_ns)
 {
     const int64_t routed_ns =
-        e->f->proxies_ms != 0 ? llabs(e->c->now_ms - e->f->proxies_ms) * SW_NS_PER_MS : 0;
-    const int64_t probed_ns = e->f->is_changed ? SW_MIN(unchanged_ns, routed_ns) : unchanged_ns;
+        e->f->proxies_ms != 0 ? llabs(e->c->now_ms - e->f->proxies_ms) * SW_NS_PER_MS : INT64_MAX;
+    const int64_t probed_ns = SW_MIN(unchanged_ns, routed_ns);
+    const bool is_routed = !e->f->is_changed || e->f->proxies_ms != 0;
     const Swarm__V1__ServiceSpec *spec = e->s->s->spec;
     json_auto_t *routes = api_service_routes_json(e->c->a->view, e->s, e->c->proxy_problem);
     struct sw_wait_routes w = {
         .is_scaled_to_zero = mode_is_replicated(spec) && mode_replicas(spec) == 0,
         .awaits_promotion = e->v->service.awaits_promotion,
         .only_others_changed = e->c->has_changes && !e->f->is_changed,
-        .has_settled = unchanged_ns >= SW_ROUTE_SETTLE_NS ||
-                       (probed_ns >= PROBED_NS && !has_suspect_port(e, routes)),
+        .has_settled = probed_ns >= SW_ROUTE_SETTLE_NS ||
+                       (is_routed && probed_ns >= PROBED_NS && !has_suspect_port(e, routes)),
         /* A later change of the routes of other services says nothing about these. */
         .updating_proxy = e->f->ready_ms == 0 ? e->c->updating_proxy : NULL,
     };
@@ -190,9 +193,7 @@ static enum sw_wait_result examine_routes(struct examination *e, int64_t unchang
         sw_wait_routes_add(&w, &in);
     }
     if (!w.has_settled)
-        again_in(e, probed_ns < PROBED_NS
-                        ? SW_MIN(PROBED_NS - probed_ns, SW_ROUTE_SETTLE_NS - unchanged_ns)
-                        : PROXY_AGAIN_NS);
+        again_in(e, probed_ns < PROBED_NS ? PROBED_NS - probed_ns : PROXY_AGAIN_NS);
     if (w.updating_proxy != NULL)
         again_in(e, PROXY_AGAIN_NS);
     sw_buf_puts(&e->text, "; ");
