@@ -261,7 +261,7 @@ static const Swarm__V1__VolumeCopy *settle(const struct volume_answer *a, struct
            volume_policy_wait_ns(b->view, spec, record, former) != SW_LOST_VOLUME_WAIT);
     if (is_new || here->token == 0)
         volume_decide_home(b, record, here);
-    /* With a limited wait, a replica takes over the home of one that was scaled away (is_reserved()). */
+    /* With a limited wait, a replica takes over the home of one that was scaled away (is_occupied()). */
     if (is_new || (former != here && here->slot > mode_replicas(spec) &&
                    volume_policy_replicas_per_node(spec) == 1))
         here->slot = volume_slot_key(spec, slot.number);

@@ -670,21 +670,6 @@ static bool wait_for_last_writes(const struct placement *p)
 
 /* ---- new homes ------------------------------------------------------------------------------- */
 
-/* True if other replicas need all the room on the node of @home for their data, even if they have no task now.
- * @is_limited: those that were scaled away do not count */
-static bool is_reserved(const struct view_task *t, const Swarm__V1__VolumeCopy *home,
-                        bool is_limited)
-{
-    const Swarm__V1__ServiceSpec *spec = t->service->s->spec;
-    const Swarm__V1__VolumeUser *user =
-        volume_users_find(home->users, home->n_users, t->service->o->name);
-    const uint64_t most = volume_policy_replicas_per_node(spec);
-
-    return most != 0 && user != NULL &&
-           (is_limited ? volume_user_position(user, mode_replicas(spec) + 1) : user->n_slots) >=
-               most;
-}
-
 /* True if @copy was_own() for another replica of @t, which has no home yet and is about to return there. */
 static bool awaits_owner(const struct view_task *t, const Swarm__V1__Volume *record,
                          const Swarm__V1__VolumeCopy *copy)
@@ -716,9 +701,11 @@ static bool is_occupied(const struct volume_answer *a, const struct volume_need 
         return false;
     is_limited =
         volume_policy_wait_ns(a->question.view, spec, n->record, n->home) != SW_LOST_VOLUME_WAIT;
-    return there->n_users > 0
-               ? there != n->bound && is_reserved(a->question.task, there, is_limited)
-               : !is_limited;
+    if (there->n_users == 0)
+        return !is_limited;
+    /* With a limited wait, replicas that were scaled away keep no room. */
+    return there != n->bound &&
+           volume_policy_home_is_full(spec, there, is_limited ? mode_replicas(spec) : UINT64_MAX);
 }
 
 static bool users_can_follow(const struct volume_answer *a, const struct volume_need *n,

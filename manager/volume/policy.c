@@ -41,6 +41,16 @@ uint64_t volume_policy_replicas_per_node(const Swarm__V1__ServiceSpec *spec)
     return p != NULL ? p->max_replicas : 0;
 }
 
+bool volume_policy_home_is_full(const Swarm__V1__ServiceSpec *spec,
+                                const Swarm__V1__VolumeCopy *home, uint64_t last)
+{
+    const Swarm__V1__VolumeUser *user =
+        volume_users_find(home->users, home->n_users, spec->annotations->name);
+    const uint64_t most = volume_policy_replicas_per_node(spec);
+
+    return most != 0 && user != NULL && user->n_slots >= most && user->slots[most - 1] <= last;
+}
+
 bool volume_policy_spreads(const Swarm__V1__ServiceSpec *spec)
 {
     const Swarm__V1__Placement *p = spec->task->placement;

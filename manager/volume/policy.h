@@ -13,6 +13,10 @@ bool volume_policy_follows(const Swarm__V1__ServiceSpec *spec);
 
 /** volume_policy_replicas_per_node() - how many replicas of @spec fit on one node, or 0 if there is no limit. */
 uint64_t volume_policy_replicas_per_node(const Swarm__V1__ServiceSpec *spec);
+/** volume_policy_home_is_full() - true if replicas of @spec up to the slot @last need all the room on the node of @home,
+ * even if they have no task now. With a further one, one of them would have to start empty elsewhere. */
+bool volume_policy_home_is_full(const Swarm__V1__ServiceSpec *spec,
+                                const Swarm__V1__VolumeCopy *home, uint64_t last);
 /** volume_policy_spreads() - true if @spec asks to spread its replicas, so that each slot has a home of its own. */
 bool volume_policy_spreads(const Swarm__V1__ServiceSpec *spec);
 

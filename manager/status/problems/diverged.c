@@ -229,15 +229,6 @@ static const char *first_step(const struct view_service *s, const struct view_no
                                                           : "change the service's constraints and ";
 }
 
-static size_t count_homes(const Swarm__V1__Volume *record)
-{
-    size_t n = 0;
-
-    for (size_t i = 0; i < record->n_copies; i++)
-        n += record->copies[i]->n_users > 0;
-    return n;
-}
-
 static void describe_copy(const struct view *v, const struct view_service *s,
                           const struct diverged *d, const Swarm__V1__VolumeCopy *home,
                           struct sw_buf *out)
@@ -255,7 +246,7 @@ static void describe_copy(const struct view *v, const struct view_service *s,
     }
     sw_buf_printf(out, "on %s; to switch to that copy, %srun \"swarm volume use ", name,
                   first_step(s, node));
-    if (home != NULL && count_homes(d->record) > 1)
+    if (home != NULL && (volume_count_homes(d->record) > 1 || !volume_copy_concerns(d->copy, home)))
         sw_buf_printf(out, "--from %s ", diverged_node_name(v, home));
     sw_buf_printf(out, "%s/%s\"", name, d->record->name);
 }

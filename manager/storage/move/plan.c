@@ -504,7 +504,8 @@ static int check_existing(const struct move_plan *p, const struct view_node *tar
     if (there == NULL && (copy == NULL || !copy->has_data))
         return 0;
     if (copy != NULL && p->n_users > 0 && p->users[0]->service != NULL &&
-        volume_users_find(copy->users, copy->n_users, p->users[0]->service->o->name) != NULL)
+        volume_users_find(copy->users, copy->n_users, p->users[0]->service->o->name) != NULL &&
+        !volume_policy_home_is_full(p->users[0]->service->s->spec, copy, UINT64_MAX))
         return sw_err_set(
             err, SW_E_CONFLICT,
             "node %s already has another replica's volume; to give up this one and let both write "

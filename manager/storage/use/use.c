@@ -2,6 +2,7 @@
 #include "manager/storage/use/use.h"
 
 #include <assert.h>
+#include <inttypes.h>
 #include <string.h>
 
 #include "common/base/macro.h"
@@ -104,16 +105,6 @@ static bool is_for_one_replica(const Swarm__V1__Volume *record, const Swarm__V1_
     return to->slot != from->slot;
 }
 
-/* True if other replicas of @s need all the room on the node of @to, even if they were scaled away. One of them, or
- * the one that joins them, would then have to start empty elsewhere. */
-static bool is_full(const struct view_service *s, const Swarm__V1__VolumeCopy *to)
-{
-    const Swarm__V1__VolumeUser *user = volume_users_find(to->users, to->n_users, s->o->name);
-    const uint64_t most = volume_policy_replicas_per_node(s->s->spec);
-
-    return most != 0 && user != NULL && user->n_slots >= most;
-}
-
 static int switch_users(struct use *u, const Swarm__V1__Volume *record, Swarm__V1__VolumeCopy *from,
                         Swarm__V1__VolumeCopy *to, struct sw_err *err)
 {
@@ -126,7 +117,7 @@ static int switch_users(struct use *u, const Swarm__V1__Volume *record, Swarm__V
             return sw_err_set(err, SW_E_PRECONDITION,
                               "the constraints of service %s exclude %s: change them first",
                               s->s->spec->annotations->name, to->hostname);
-        if (is_full(s, to))
+        if (volume_policy_home_is_full(s->s->spec, to, UINT64_MAX))
             return sw_err_set(err, SW_E_PRECONDITION,
                               "%s has the data of another replica of service %s, and no room for "
                               "this one: name another node",
@@ -270,6 +261,13 @@ static int find_replaced(const struct use *u, const Swarm__V1__Volume *record,
         return 0;
     }
     for (size_t k = LEFT; k < KINDS; k++) {
+        if (count[k] == 1 && k != LEFT && target->has_data && found[k]->has_data &&
+            !volume_copy_concerns(target, found[k]))
+            return sw_err_set(
+                err, SW_E_PRECONDITION,
+                "%s has the data of replica %" PRIu64 ", which gets it when it starts: "
+                "to use it instead of the data on %s, add --from %s",
+                target->hostname, target->slot, found[k]->hostname, found[k]->hostname);
         if (count[k] == 1) {
             *out = found[k];
             return 0;

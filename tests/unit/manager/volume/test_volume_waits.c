@@ -471,6 +471,25 @@ static void use_refuses_a_node_that_another_replica_fills(void **state)
     assert_runs(db, 1, 0, "one");
 }
 
+static void copy_of_a_second_replica_replaces_that_of_the_first_only_with_from(void **state)
+{
+    const uint64_t db = deploy(one_per_node(service("db", 1, NAMED)));
+
+    (void)state;
+    task_writes(db, 1, "one");
+    elapse(6);
+    back_up_state();
+    set_replicas(db, 2);
+    task_writes(db, 2, "two");
+    restore_state();
+    for (int i = 0; i < 3; i++)
+        switch_on(i);
+    assert_int_equal(use_copy(1, "data", NULL, false), SW_E_PRECONDITION);
+    assert_runs(db, 1, 0, "one");
+    assert_int_equal(use_copy(1, "data", "n0", false), 0);
+    assert_runs(db, 1, 1, "two");
+}
+
 static void copy_that_holds_one_replica_is_not_given_to_a_new_one(void **state)
 {
     const uint64_t db = deploy(one_per_node(service("db", 1, NAMED)));
@@ -688,6 +707,7 @@ int main(void)
         M(use_needs_all_volumes_of_the_task_and_switches_them),
         M(use_with_from_changes_only_that_replica),
         M(use_refuses_a_node_that_another_replica_fills),
+        M(copy_of_a_second_replica_replaces_that_of_the_first_only_with_from),
         M(copy_that_holds_one_replica_is_not_given_to_a_new_one),
         M(copy_of_the_first_replica_in_a_shared_home_is_chosen_only_for_it),
         M(copy_of_the_second_replica_in_a_shared_home_is_chosen_only_for_it),
