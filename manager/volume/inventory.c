@@ -218,18 +218,20 @@ static bool is_known_by_machine(const struct inventory *x, const struct view_nod
     return false;
 }
 
-/* A home stays with the former node of its machine until that is down, and @node may be removed before then. */
+/* A home stays with the former node of its machine until that is down and @node has had a session, which may
+ * never happen. */
 static void note_data_of_rejoined(const struct inventory *x, const struct view_node *node)
 {
     const char *name = x->record->name;
     const Swarm__V1__VolumeCopy *home = volume_copy_of_former_node(x->record, node);
     const Swarm__V1__NodeVolume *reported = local_volume_on(node, name);
 
-    if (home == NULL || home->node == 0 || home->n_users == 0)
+    if (home == NULL || home->n_users == 0 ||
+        !(reported != NULL ? reported->content == MOUNT_CONTENT(HAS_DATA)
+                           : folder_is_name(name) && folder_is_written(x->view, node, name, true)))
         return;
-    if (reported != NULL ? reported->content == MOUNT_CONTENT(HAS_DATA)
-                         : folder_is_name(name) && folder_is_written(x->view, node, name, true))
-        volume_copy_on(x->record, home->node)->has_data = true;
+    for (size_t i = 0; i < x->record->n_copies; i++)
+        x->record->copies[i]->has_data |= x->record->copies[i] == home;
 }
 
 static void add_reported(const struct inventory *x)

@@ -604,6 +604,31 @@ static void write_that_only_a_later_node_of_its_machine_has_reported_ties(void *
     assert_runs(db, 1, 0, "rows");
 }
 
+static void write_that_a_later_node_has_reported_without_a_session_ties(void **state)
+{
+    const uint64_t db = deploy(service("db", 1, PROJECT));
+    Swarm__V1__NodeDescription *d;
+    Swarm__V1__Node *later;
+    struct txn *x;
+
+    (void)state;
+    elapse(6);
+    set_availability(1, AVAILABILITY(DRAIN));
+    set_availability(2, AVAILABILITY(DRAIN));
+    d = pb_clone(view_node(m.view, n[0])->n->description);
+    d->volumes[0]->content = SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA;
+    remove_node(0);
+    n[0] = join("n0");
+    x = model_begin(&m);
+    later = txn_edit_node(x, view_node(m.view, n[0]));
+    pb_free(later->description);
+    later->description = d;
+    later->status->state = NODE_STATE(UNKNOWN);
+    model_commit(&m, x);
+    set_availability(1, AVAILABILITY(ACTIVE));
+    assert_waits(db, 1, REASON(DOWN), 0, "swarm ");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -615,6 +640,7 @@ int main(void)
         LATE_KINDS(write_that_only_a_later_node_of_its_machine_has_reported_ties),
         M(last_report_of_a_former_node_holds_nothing_after_its_machine_was_removed),
         M(home_is_down_and_not_missing_if_a_clone_of_its_machine_is_up),
+        M(write_that_a_later_node_has_reported_without_a_session_ties),
         M(other_machine_with_the_same_hostname_is_not_the_home),
         M(machine_that_joins_again_after_a_failover_has_a_diverged_copy),
         M(running_task_survives_a_restore_and_its_node_stores_a_new_token),
