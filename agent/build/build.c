@@ -78,7 +78,8 @@ struct builds *builds_new(const struct builds_options *o)
     struct builds *all = sw_calloc(1, sizeof(*all));
 
     all->o = *o;
-    all->processors = uv_available_parallelism();
+    /* Most commands also wait for the network or the disk. The limit protects the memory of a small node. */
+    all->runs_max = uv_available_parallelism() + 2;
     sw_list_init(&all->list);
     sw_list_init(&all->runs);
     sw_list_init(&all->holds);

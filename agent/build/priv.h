@@ -7,7 +7,7 @@
  * cache key, where later builds find it.
  *
  * Every slow operation ends with one final callback, which calls stage_resume(). A stage that waits
- * for anything else (another stage, an answer from the client, a free processor, the same step in
+ * for anything else (another stage, an answer from the client, the end of a RUN, the same step in
  * another build) is simply retried on every pass of builds_schedule(). A pass is requested whenever
  * something changes. */
 #ifndef SWARM_AGENT_BUILD_PRIV_H
@@ -39,7 +39,7 @@ struct builds {
     struct sw_list runs;  /* includes containers that are being removed */
     struct sw_list holds; /* struct build_hold */
     struct sw_turn turn;
-    unsigned processors;
+    unsigned runs_max;
     struct usage *usage; /* build cache accounting; see usage.c */
 };
 
@@ -269,7 +269,7 @@ void stage_resume(struct stage_work *w);
  * Doing it twice would create two images, and later steps would find only one of them in the
  * cache. */
 bool build_key_in_progress(const struct stage_work *w);
-/** build_may_run() - whether fewer commands are running than there are processors. */
+/** build_may_run() - whether fewer than runs_max commands are running. */
 bool build_may_run(const struct builds *all);
 
 /* ask.c */

@@ -166,5 +166,5 @@ bool build_may_run(const struct builds *all)
         for (size_t i = 0; b->works != NULL && i < b->stages.n; i++)
             n += b->works[i].run != NULL;
     }
-    return n < all->processors;
+    return n < all->runs_max;
 }

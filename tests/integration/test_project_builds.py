@@ -129,12 +129,11 @@ def test_build_waits_for_a_service_context_that_only_a_trigger_uses(lab: Lab, tm
     assert p.built() == []
 
 
-@pytest.mark.skipif(len(os.sched_getaffinity(0)) < 2, reason="a node runs one RUN for each processor")
 def test_independent_builds_run_together(lab: Lab, tmp_path: Path) -> None:
     meet = ("FROM busybox:1\nRUN --mount=type=cache,target=/met touch /met/%s; "
-            "timeout 100 sh -c 'until test -e /met/%s; do sleep 0.1; done'\n")
-    p = Project(lab, tmp_path, "together", {"a/Dockerfile": meet % ("a", "b"), "b/Dockerfile": meet % ("b", "a")},
-                a="build: a", b="build: b")
+            "timeout 100 sh -c 'until cat /met/a /met/b /met/c; do sleep 0.1; done'\n")
+    p = Project(lab, tmp_path, "together", {f"{name}/Dockerfile": meet % name for name in "abc"},
+                a="build: a", b="build: b", c="build: c")
     p.deploy()
     write(tmp_path, {"a/Dockerfile": "FROM busybox:1\nRUN sleep 1000\n",
                      "b/Dockerfile": "FROM busybox:1\nRUN echo bro''ken; exit 3\n"})
