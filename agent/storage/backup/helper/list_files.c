@@ -207,11 +207,14 @@ int list_files_check_path(struct operation *op, const Swarm__V1__ManifestEntry *
     if (!is_of_project(entry) || *path == '\0' || strcmp(resolved, path) != 0 ||
         is_at_or_below(path, other))
         return 0;
-    if (list_path(op, entry, other, &list, err) < 0)
-        return err->code;
-    assert(list != NULL);
-    if (list->n_files == 0)
-        return 0;
+    /* The mount may have got such a directory since the backup. */
+    if (strcmp(path, SW_PROJECT_ROOT) != 0) {
+        if (list_path(op, entry, other, &list, err) < 0)
+            return err->code;
+        assert(list != NULL);
+        if (list->n_files == 0)
+            return 0;
+    }
     return sw_err_set(
         err, SW_E_INVALID,
         "the path %s is ambiguous, because it may be relative to volume %s or to its mount; "
