@@ -117,6 +117,17 @@ static bool is_network_of_stack(const Swarm__V1__Network *net, const Swarm__V1__
     return stack != NULL && owner != NULL && strcmp(stack, owner) == 0;
 }
 
+/* Other stacks reach a starting task only if its own stack has no other way to reach it. */
+static bool is_way_of_stack(const struct view *v, const struct view_task *t, uint64_t network)
+{
+    bool has_own = false;
+
+    for (size_t i = 0; i < t->t->n_networks; i++)
+        has_own |=
+            is_network_of_stack(view_network(v, t->t->networks[i]->network), t->service->s->spec);
+    return !has_own || is_network_of_stack(view_network(v, network), t->service->s->spec);
+}
+
 Swarm__V1__NetworkEndpoint *tables_endpoint(const struct view *v, const struct view_task *t,
                                             const Swarm__V1__NetworkAttachment *at)
 {
@@ -144,8 +155,8 @@ Swarm__V1__NetworkEndpoint *tables_endpoint(const struct view *v, const struct v
     /* An attachment to the ingress network has no aliases, so clients from outside reach only healthy tasks. */
     if (at->n_aliases == 0 || t->service == NULL)
         return e;
-    e->fallback = e->starting && compose_applies(t->service->s->spec) &&
-                  is_network_of_stack(view_network(v, at->network), t->service->s->spec);
+    e->fallback =
+        e->starting && compose_applies(t->service->s->spec) && is_way_of_stack(v, t, at->network);
     e->listens = e->fallback && listens_while_starting(t->t);
     if (mode_is_replicated(t->service->s->spec))
         add_container_name(t->service->s->spec, t->t->slot, &e->n_aliases, &e->aliases);

@@ -269,24 +269,36 @@ static bool is_fallback(struct model *m, uint64_t task, uint64_t network)
     return e->fallback;
 }
 
-static void starting_task_is_a_fallback_only_on_the_networks_of_its_stack(void **state)
+static uint64_t start_on(struct model *m, const char *name, uint64_t network)
+{
+    Swarm__V1__Service *s = build_service(name, 1);
+    uint64_t key;
+
+    build_label(s, "swarm.compose", "true");
+    build_label(s, SW_LABEL_STACK, "shop");
+    build_network(s, network);
+    key = model_create(m, VIEW_SERVICE, s);
+    model_settle(m);
+    key = model_in_slot(m, key, 1);
+    model_report(m, key, TASK_STATE(STARTING));
+    return key;
+}
+
+static void starting_task_is_a_fallback_on_other_networks_only_if_its_stack_gives_none(void **state)
 {
     struct model m;
-    Swarm__V1__Service *s = build_service("shop_db", 1);
-    uint64_t db, task;
+    uint64_t own, proxy, task;
 
     (void)state;
     model_init(&m, 5);
     (void)model_node(&m, "n0", CPU, GIB);
-    build_label(s, "swarm.compose", "true");
-    build_label(s, SW_LABEL_STACK, "shop");
-    db = model_create(&m, VIEW_SERVICE, s);
-    model_settle(&m);
-    task = model_in_slot(&m, db, 1);
-    model_report(&m, task, TASK_STATE(STARTING));
-    assert_true(is_fallback(&m, task, network_of(&m, "shop_default", "shop")));
-    assert_false(is_fallback(&m, task, network_of(&m, "proxy_default", "proxy")));
+    own = network_of(&m, "shop_default", "shop");
+    proxy = network_of(&m, "proxy_default", "proxy");
+    task = start_on(&m, "shop_db", own);
+    assert_true(is_fallback(&m, task, own));
+    assert_false(is_fallback(&m, task, proxy));
     assert_false(is_fallback(&m, task, model_network(&m, "shared", "")));
+    assert_true(is_fallback(&m, start_on(&m, "shop_cache", proxy), proxy));
     model_fini(&m);
 }
 
@@ -295,7 +307,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(tasks_on_a_down_node_are_not_serving),
         cmocka_unit_test(a_table_has_all_that_a_network_needs),
-        cmocka_unit_test(starting_task_is_a_fallback_only_on_the_networks_of_its_stack),
+        cmocka_unit_test(
+            starting_task_is_a_fallback_on_other_networks_only_if_its_stack_gives_none),
         cmocka_unit_test(ingress_table_has_the_published_ports),
         cmocka_unit_test(service_is_replacing_only_while_an_update_should_give_it_a_task),
         cmocka_unit_test(keys_message_has_the_peers_and_the_send_epoch),
