@@ -30,8 +30,9 @@ static bool program_has_exited(const Swarm__V1__Task *t)
 {
     if (status_state(t) != SWARM__V1__TASK_STATE__TASK_FAILED)
         return status_state(t) == SWARM__V1__TASK_STATE__TASK_COMPLETE;
-    return t->status->has_exit_code && !t->status->interrupted &&
-           status_reason(t) != SW_REASON_UNHEALTHY;
+    return status_reason(t) == SW_REASON_NOT_RUNNABLE ||
+           (t->status->has_exit_code && !t->status->interrupted &&
+            status_reason(t) != SW_REASON_UNHEALTHY);
 }
 
 bool compose_replaces(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__Task *t)

@@ -636,6 +636,26 @@ static void with_compose_condition_none_governs_only_the_own_exit(void **state)
     assert_int_equal(model_in_slot(&f->m, web, 1), 0);
 }
 
+static void with_compose_condition_none_tries_a_missing_command_once(void **state)
+{
+    struct fixture *f = *state;
+    Swarm__V1__Service *s = build_service("web", 1);
+    Swarm__V1__TaskStatus *status;
+    struct txn *x;
+    uint64_t web;
+
+    build_restart(s, CONDITION(NONE), 0, 0, 0);
+    web = create_for_compose(f, s);
+    x = model_begin(&f->m);
+    status = txn_edit_task(x, view_task(f->m.view, model_in_slot(&f->m, web, 1)))->status;
+    status->state = TASK_STATE(FAILED);
+    status->reason = SW_REASON_NOT_RUNNABLE;
+    pb_set_string(&status->err, "exec /missing: no such file or directory");
+    model_commit(&f->m, x);
+    model_run(&f->m);
+    assert_int_equal(model_in_slot(&f->m, web, 1), 0);
+}
+
 static bool is_other_node(const void *key, const Swarm__V1__Node *node)
 {
     return node->meta->key != *(const uint64_t *)key;
@@ -668,6 +688,7 @@ int main(void)
         T(condition_none_never_restarts),
         T(completed_worker_starts_again_when_it_gets_a_policy),
         T(with_compose_condition_none_governs_only_the_own_exit),
+        T(with_compose_condition_none_tries_a_missing_command_once),
         T(global_replica_is_lost_only_on_an_eligible_node),
         T(on_failure_lets_a_completed_task_be),
         T(max_attempts_counts_replacements),
