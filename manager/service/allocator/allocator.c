@@ -45,7 +45,8 @@ static void load_one(void *arg, const struct view_change *c)
 static bool load(struct allocator *a, const struct view *v)
 {
     /* Networks come first, because an address is only counted on a known network. */
-    static const enum view_kind order[] = { VIEW_NETWORK, VIEW_NODE, VIEW_SERVICE, VIEW_TASK };
+    static const enum view_kind order[] = { VIEW_NETWORK, VIEW_NODE, VIEW_SERVICE, VIEW_TASK,
+                                            VIEW_RESOURCE };
 
     if (a->stale) {
         alloc_cache_clear(a);

@@ -6,6 +6,7 @@
 #include "common/base/macro.h"
 #include "manager/service/allocator/alloc_private.h"
 #include "manager/view/network/static_vip.h"
+#include "manager/view/stack/stack.h"
 #include "manager/view/status.h"
 #include "proto/pb.h"
 
@@ -238,11 +239,11 @@ static void note_task(struct allocator *a, const Swarm__V1__Task *before,
 
 /* ---- services, nodes, networks -------------------------------------------------------------- */
 
-static void count_static_vips(struct allocator *a, const Swarm__V1__Service *s, bool add)
+static void count_static_vips(struct allocator *a, const Swarm__V1__ServiceSpec *spec, bool add)
 {
     struct sw_static_vips all;
 
-    static_vips_of(s != NULL ? s->spec : NULL, &all);
+    static_vips_of(spec, &all);
     for (size_t i = 0; i < all.n; i++) {
         const uint32_t addr = all.v[i].len == 4 ? sw_ip4_number(all.v[i]) : 0;
         const uintptr_t n = (uintptr_t)sw_map_del(&a->static_vips, addr);
@@ -252,11 +253,24 @@ static void count_static_vips(struct allocator *a, const Swarm__V1__Service *s, 
     }
 }
 
+/* A deploy stores its whole revision first, and then creates the services in several transactions. */
+static void note_stack_item(struct allocator *a, const Swarm__V1__Resource *r, bool add)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__StackItem *item = NULL;
+    struct sw_err ignored;
+
+    if (r != NULL && r->type == RESOURCE_STACK_ITEM &&
+        pb_unpack(&swarm__v1__stack_item__descriptor, r->payload.data, r->payload.len, &item,
+                  &ignored) == 0 &&
+        item->item_case == SWARM__V1__STACK_ITEM__ITEM_SERVICE)
+        count_static_vips(a, item->service->spec, add);
+}
+
 static void hold_service(struct allocator *a, const Swarm__V1__Service *s, bool taken)
 {
     const Swarm__V1__Endpoint *e = s != NULL ? s->endpoint : NULL;
 
-    count_static_vips(a, s, taken);
+    count_static_vips(a, s != NULL ? s->spec : NULL, taken);
     for (size_t i = 0; e != NULL && i < e->n_vips; i++) {
         alloc_hold(a, e->vips[i]->network, e->vips[i]->addr, taken);
         use(a, e->vips[i]->network, taken ? 1 : -1);
@@ -423,12 +437,15 @@ void alloc_cache_note(struct allocator *a, const struct view_change *c)
     case VIEW_NETWORK:
         note_network(a, c->before, c->after);
         break;
+    case VIEW_RESOURCE:
+        note_stack_item(a, c->before, false);
+        note_stack_item(a, c->after, true);
+        break;
     case VIEW_CLUSTER:
     case VIEW_SECRET:
     case VIEW_CONFIG:
     case VIEW_VOLUME:
     case VIEW_IMAGE_NAME:
-    case VIEW_RESOURCE:
     case VIEW_KINDS:
         break;
     }

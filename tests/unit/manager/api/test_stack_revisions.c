@@ -114,6 +114,8 @@ static void apply(void)
 
         assert_int_equal(stack_apply(&x, &name, &err), 0);
         end_step(&x);
+        if (stack()->attempt->n_written > x.batch) /* the loops run between the batches */
+            model_run(&m);
     }
     pass(10);
 }
@@ -438,6 +440,38 @@ static void service_that_waits_for_its_former_name_never_runs_beside_it(void **s
     assert_int_not_equal(task_of("new"), 0);
 }
 
+static void static_address_is_kept_for_a_service_that_a_later_batch_creates(void **state)
+{
+    json_t *body = json_pack("{s:[{s:s,s:s,s:{s:s},s:{s:[{s:s}]}}],s:[]}", "Networks", "Name",
+                             "net", "Driver", "overlay", "Labels", "com.docker.stack.namespace",
+                             "s", "IPAM", "Config", "Subnet", "172.30.0.0/24", "Services");
+
+    (void)state;
+    for (int i = 0; i <= 70; i++) {
+        SW_CLEANUP(sw_free_ptr) char *name = sw_asprintf("web%d", i);
+        json_t *e = entry(name, "web:1",
+                          "{\"Spec\":{\"TaskTemplate\":{\"Networks\":[{\"Target\":\"net\"}]}}}");
+
+        if (i == 70)
+            json_object_set_new(json_object_get(json_object_get(e, "Spec"), "Labels"), "swarm.vip",
+                                json_string("172.30.0.2"));
+        json_array_append_new(json_object_get(body, "Services"), e);
+    }
+    submit(STACK_KIND(DEPLOY), body);
+    assert_int_equal(service("web70")->s->endpoint->vips[0]->addr, 0xac1e0002);
+}
+
+static void rollback_to_another_registry_has_its_credentials(void **state)
+{
+    (void)state;
+    deploy(entry("web", "a.test/web:1", "{\"RegistryAuth\":\"a\"}"), NULL);
+    works();
+    deploy(entry("web", "b.test/web:1", "{\"RegistryAuth\":\"b\"}"), NULL);
+    works();
+    roll_back();
+    assert_string_equal(service("web")->s->spec->registry_auth, "a");
+}
+
 int main(void)
 {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
@@ -454,6 +488,8 @@ int main(void)
         TEST(step_that_the_restored_revision_lacks_is_removed_only_when_it_has_ended),
         TEST(step_that_the_restored_revision_lacks_is_not_retried),
         TEST(rollback_leaves_an_unchanged_job_and_the_credentials_alone),
+        TEST(rollback_to_another_registry_has_its_credentials),
+        TEST(static_address_is_kept_for_a_service_that_a_later_batch_creates),
         TEST(withdrawal_does_not_bring_back_a_kept_service_that_was_removed),
         TEST(service_that_waits_for_its_former_name_never_runs_beside_it),
     };
