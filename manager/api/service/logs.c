@@ -21,6 +21,9 @@
  * only for PATIENCE_MS. And memory is bounded: with BACKLOGS_MAX unfinished backlogs or QUEUED_MAX
  * bytes, lines are sent before further tasks are visited, which happens in the order of creation.
  *
+ * "tail" counts the lines of a replica. Only its newest task is visited, and a backlog that ends with
+ * fewer lines asks the task before it for the rest.
+ *
  * A client that follows a service also gets the logs of later tasks. That ends with the service,
  * with the client, or when this manager is no longer the leader. One that follows a stack also gets
  * those of later services, until the stack has none left. */
@@ -37,6 +40,7 @@
 #include "common/rules/label.h"
 #include "manager/api/api_priv.h"
 #include "manager/api/service/log_order.h"
+#include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "proto/pb.h"
 #include "swarm/v1/dispatcher.pb-c.h"
@@ -69,6 +73,7 @@ struct source {
     struct sw_rpc_stream *stream; /* NULL in SUSPENDED and ENDED */
     uint64_t task, node;
     int64_t since_ns, tail; /* for the next stream */
+    int64_t missing;        /* of "tail": the lines that the backlog has not delivered */
     int64_t opened_ns;      /* of the stream; CLOCK_MONOTONIC */
     unsigned attempts;      /* to resume, since a stream last worked */
     bool tty;
@@ -96,6 +101,9 @@ struct merge {
     struct view_cursor services; /* of a stack, or several: open while some have not been visited */
     struct view_cursor tasks; /* open while the current service has tasks that were not visited */
     uint64_t end_key;         /* tasks from this key on are left to on_change() */
+    struct sw_map
+        earlier; /* for "tail": task -> the key of the ended task before it in its replica */
+    struct sw_map replaced; /* the set of those ended tasks */
     struct sw_turn turn;
     struct sw_timer patience; /* runs while lines wait for an awaited source */
     struct sw_timer resume;   /* runs while a source is suspended */
@@ -168,14 +176,28 @@ static void source_free(struct source *s)
     sw_free(s);
 }
 
+static void add_source(struct merge *m, const struct view_task *t, bool is_new, int64_t tail);
+
+/* Return: the task that has to deliver the lines that @s lacks so far; or NULL. */
+static const struct view_task *earlier_task(const struct source *s)
+{
+    const struct view_task *t =
+        view_task(s->m->a->view, (uintptr_t)sw_map_get(&s->m->earlier, s->task));
+
+    return s->state == BACKLOG && s->missing > 0 && t != NULL && t->node != NULL ? t : NULL;
+}
+
 /* Closes the present stream. A move to ENDED may free @s. */
 static void source_go(struct source *s, enum source_state next)
 {
+    const struct view_task *earlier = earlier_task(s);
     struct merge *m = s->m;
 
     assert(source_states[s->state].next & SW_BIT(next));
     if (s->stream != NULL)
         sw_rpc_stream_cancel(sw_steal(s->stream));
+    if (earlier != NULL)
+        add_source(m, earlier, false, s->missing);
     m->n_backlogs -= s->state == BACKLOG;
     m->n_followed -= next == ENDED && s->followed;
     s->state = next;
@@ -237,6 +259,7 @@ static int queue_chunk(struct source *s, const Swarm__V1__LogsChunk *c, struct s
         if (line.ns < INT64_MAX)
             s->since_ns = SW_MAX(s->m->r.since_ns, line.ns + 1);
         s->tail = -1;
+        s->missing--;
     }
     return 0;
 }
@@ -258,7 +281,9 @@ static void on_message(struct sw_rpc_stream *stream, const uint8_t *bytes, size_
     }
     s->attempts = 0;
     s->warned = false;
-    if (log_queue_bytes(&s->queue) >= QUEUE_FULL) {
+    /* A full queue is sent, but the lines of an earlier task must come first. */
+    if (log_queue_bytes(&s->queue) >= QUEUE_FULL &&
+        (earlier_task(s) == NULL || s->m->order.bytes >= QUEUED_MAX)) {
         sw_rpc_stream_pause(stream);
         s->full = true;
         s->late = false;
@@ -439,7 +464,7 @@ static bool never_ran(const Swarm__V1__Task *t)
 }
 
 /* @is_new: the task has started after the request, so all its lines are wanted. */
-static void add_source(struct merge *m, const struct view_task *t, bool is_new)
+static void add_source(struct merge *m, const struct view_task *t, bool is_new, int64_t tail)
 {
     bool followed = m->r.follow && !status_ended(t->t);
     struct sw_err err;
@@ -452,7 +477,7 @@ static void add_source(struct merge *m, const struct view_task *t, bool is_new)
     s->task = s->queue.rank = t->o->key;
     s->node = t->node->o->key;
     s->since_ns = m->r.since_ns;
-    s->tail = is_new ? -1 : m->r.tail;
+    s->tail = s->missing = tail;
     s->tty = m->stack == NULL && has_tty(t);
     s->never_ran = never_ran(t->t);
     s->followed = followed;
@@ -484,8 +509,32 @@ static bool has_started(const Swarm__V1__Task *t)
 
 static void visit(struct merge *m, const struct view_task *t)
 {
-    if (t->node != NULL && has_started(t->t))
-        add_source(m, t, false);
+    if (t->node != NULL && has_started(t->t) && sw_map_del(&m->replaced, t->o->key) == NULL)
+        add_source(m, t, false, m->r.tail);
+}
+
+static void open_tasks(struct merge *m, const struct view_service *s)
+{
+    SW_CLEANUP(sw_map_fini) struct sw_map newest = { 0 }; /* slot or node -> task */
+
+    view_cursor_open_tasks(&m->tasks, m->a->view, s->o->key);
+    /* With "until", the last lines of a replica could all be left out. */
+    if (m->r.tail <= 0 || m->r.until_ns != 0)
+        return;
+    sw_list_each(l, &s->tasks)
+    {
+        struct view_task *t = sw_list_entry(l, struct view_task, of_service);
+        const uint64_t replica = (mode_is_global(s->s->spec) ? t->t->node : t->t->slot) + 1;
+        const struct view_task *before = sw_map_get(&newest, replica);
+
+        if (t->node == NULL || !has_started(t->t) || t->o->key >= m->end_key)
+            continue;
+        if (before != NULL && status_ended(before->t)) {
+            sw_map_set(&m->earlier, t->o->key, (void *)(uintptr_t)before->o->key);
+            sw_map_set(&m->replaced, before->o->key, m);
+        }
+        sw_map_set(&newest, replica, t);
+    }
 }
 
 static bool is_visiting(const struct merge *m)
@@ -518,7 +567,7 @@ static void visit_next_service(struct merge *m)
     if (o == NULL)
         view_cursor_close(&m->services);
     else if (is_selected(m, o))
-        view_cursor_open_tasks(&m->tasks, m->a->view, o->key);
+        open_tasks(m, view_as_service(o));
 }
 
 static void visit_some(struct merge *m)
@@ -577,6 +626,8 @@ static void merge_free(struct merge *m)
     view_cursor_close(&m->tasks);
     sw_free(m->stack);
     sw_map_fini(&m->named);
+    sw_map_fini(&m->earlier);
+    sw_map_fini(&m->replaced);
     sw_turn_fini(&m->turn);
     sw_timer_fini(&m->patience);
     sw_timer_fini(&m->resume);
@@ -643,7 +694,7 @@ static void on_change(void *arg, const struct view *v, const struct view_change 
             m->lost_service = true;
             sw_turn_ask(&m->turn);
         } else if (starts && is_selected(m, t->service->o) && !will_visit(m, t)) {
-            add_source(m, t, true);
+            add_source(m, t, true, -1);
         }
     }
 }
@@ -738,7 +789,7 @@ void api_logs(struct api *a, struct http_request *req, const struct view_object 
     if (m->named.len > 1)
         view_cursor_open(&m->services, a->view, VIEW_SERVICE);
     else
-        view_cursor_open_tasks(&m->tasks, a->view, of->key);
+        open_tasks(m, view_as_service(of));
 }
 
 void api_on_stack_logs(struct http_request *req, void *arg)

@@ -434,6 +434,44 @@ static void only_a_task_that_ran_causes_a_warning(void **state)
     }
 }
 
+static void tail_takes_from_ended_tasks_only_what_the_replica_lacks(void **state)
+{
+    static const struct http_exchange_ops ops = { on_start, on_write, on_read, on_end };
+    struct http_exchange_head head = { .method = "GET",
+                                       .target = "/services/web/logs?stdout=1&tail=3" };
+    uint64_t web, tasks[3];
+    struct sw_err err;
+
+    (void)state;
+    t.hold = true;
+    (void)model_node(&f.m, "a", 4000000000, 1 << 30);
+    web = model_create(&f.m, VIEW_SERVICE, build_service("web", 1));
+    model_run(&f.m);
+    for (size_t i = 0; i < 3; i++) {
+        if (i > 0)
+            model_report(&f.m, tasks[i - 1], TASK_STATE(FAILED));
+        model_run(&f.m);
+        model_advance(&f.m, MODEL_S(60));
+        model_run(&f.m);
+        tasks[i] = model_in_slot(&f.m, web, 1);
+    }
+    assert_int_equal(http_exchange_new(&t.req, t.router, &head, &ops, &t, &err), 0);
+    turns();
+    assert_int_equal(t.asked->task, tasks[2]);
+    send_line(t.held[0], 3);
+    sw_rpc_stream_end(t.held[0]);
+    turns();
+    assert_int_equal(t.asked->task, tasks[1]);
+    assert_int_equal(t.asked->tail, 2);
+    send_line(t.held[1], 1);
+    send_line(t.held[1], 2);
+    sw_rpc_stream_end(t.held[1]);
+    turns();
+    assert_null(t.req);
+    assert_int_equal(t.n_held, 2);
+    expect_lines(3);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -441,6 +479,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(followed_log_resumes_after_its_last_line, setup, teardown),
         cmocka_unit_test_setup_teardown(followed_log_continues_after_a_clock_was_set_back, setup,
                                         teardown),
+        cmocka_unit_test_setup_teardown(tail_takes_from_ended_tasks_only_what_the_replica_lacks,
+                                        setup, teardown),
         cmocka_unit_test_setup_teardown(a_slow_reader_gets_every_line, setup, teardown),
         cmocka_unit_test_setup_teardown(logs_of_many_tasks_are_read_a_few_at_a_time, setup,
                                         teardown),
