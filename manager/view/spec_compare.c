@@ -11,6 +11,7 @@
 #include "common/rules/service/exclusive.h"
 #include "manager/view/exclusive.h"
 #include "manager/view/predicates.h"
+#include "manager/view/stack/compose.h"
 #include "proto/pb.h"
 
 /* ---- sorting --------------------------------------------------------------------------------- */
@@ -175,11 +176,15 @@ static void normalize_update(Swarm__V1__UpdateConfig *c)
 static void normalize_service(void *msg)
 {
     Swarm__V1__ServiceSpec *s = msg;
+    /* It keeps the tasks, but with it they are restarted after status 0 too. */
+    const bool needs_policy = s->task != NULL && s->task->restart != NULL && compose_applies(s);
 
     if (s->annotations != NULL)
         sort(s->annotations->labels, s->annotations->n_labels, key_of_message);
     if (s->task != NULL)
         normalize_task(s->task);
+    if (needs_policy && s->task->restart == NULL)
+        s->task->restart = pb_new(&swarm__v1__restart_policy__descriptor);
     if (exclusive_lease_ns(s->task) != 0 && view_label(s->annotations, SW_LABEL_EXCLUSIVE) == NULL)
         s->task->container->exclusive_lease_ns = 0; /* the default depends on the replicas */
     for (size_t i = 0; s->endpoint != NULL && i < s->endpoint->n_ports; i++) {
