@@ -66,6 +66,7 @@ def test_success_is_final_and_a_failed_step_is_not_repeated(lab, tmp_path):
     deploy(lab, tmp_path, "once", services)
     deploy(lab, tmp_path, "once", services)
     assert [t["Status"]["State"] for t in lab.tasks("once_seed")] == ["complete"] * 2
+    assert [swarm(lab, "stack", "logs", "--raw", "--tail", n, "once").stdout for n in (1, 2)] == ["2\n", "1\n2\n"]
     services = {"step": service("exit 3"),
                 "web": service(depends_on={"step": {"condition": "service_completed_successfully"}})}
     assert "not restarted" in deploy(lab, tmp_path, "half", services, status=1)
@@ -83,8 +84,10 @@ def test_a_drain_and_a_deploy_start_a_server_again_whatever_its_policy(lab, tmp_
     task, = lab.wait_running("again_web", 1)
     os.kill(task["Status"]["ContainerStatus"]["PID"], signal.SIGKILL)
     wait_for("its end", lambda: not lab.tasks("again_web", desired_state="running"))
-    deploy(lab, tmp_path, "again", services)
+    said = deploy(lab, tmp_path, "again", services)
+    assert "restart service again_web\n        a task has ended" in said and "No changes" not in said
     lab.wait_running("again_web", 1)
+    assert "No changes." in deploy(lab, tmp_path, "again", services)
 
 
 def test_the_labels_replace_no_task_of_a_stack_that_lacks_them(lab, tmp_path):
@@ -200,6 +203,8 @@ def test_refusals_say_what_to_do(lab, tmp_path):
     assert "mount it with :ro" in deploy(lab, tmp_path, "dist", services, "--dry-run", status=1)
     deploy(lab, tmp_path, "dist", services, "--dry-run", "--no-upload", "dist")
     assert "longer than 56 characters" in deploy(lab, tmp_path, "n" * 57, services, "--dry-run", status=1)
+    services = {"vpn": service(), "app": service(network_mode="service:vpn")}
+    assert "by its name in place of localhost" in deploy(lab, tmp_path, "vpn", services, "--dry-run", status=1)
 
 
 def test_a_login_reaches_the_nodes(lab, tmp_path, monkeypatch):
@@ -213,6 +218,14 @@ def test_a_login_reaches_the_nodes(lab, tmp_path, monkeypatch):
         deploy(lab, tmp_path / "p", "private", {"app": app})
     finally:
         registry.end()
+
+
+def test_history_tells_no_restart_policy_from_always(lab, tmp_path):
+    deploy(lab, tmp_path, "policy", {"app": service()})
+    deploy(lab, tmp_path, "policy", {"app": service(restart="always")})
+    assert "RestartPolicy.Condition added: any" in swarm(lab, "service", "history", "policy_app").stdout
+    swarm(lab, "service", "rollback", "-d", "policy_app")
+    assert "RestartPolicy" not in lab.service("policy_app")["Spec"]["TaskTemplate"]
 
 
 def test_includes_build_limits_and_override_files_are_read_as_by_compose(lab, tmp_path):

@@ -138,8 +138,12 @@ static int diff_file(struct diff *x, size_t kind, const json_t *spec, struct sw_
 }
 
 /* Return: why tasks are started even if the specification is the same; or NULL. */
-static const char *reason_without_change(const json_t *spec, const json_t *old)
+static const char *reason_without_change(const json_t *spec, const json_t *old,
+                                         const json_t *planned)
 {
+    if (js_bool(planned, "StartsAgain"))
+        return js_get(old, "StoppedAt") != NULL ? "it was stopped with its stack"
+                                                : "a task has ended and was not replaced";
     if (js_get(old, "JobStatus") != NULL &&
         json_object_get(js_get(spec, "Labels"), "swarm.cron") == NULL)
         return "a job runs again on every deploy";
@@ -204,9 +208,9 @@ static int diff_service(struct diff *x, json_t *spec, struct sw_err *err)
     const json_t *old = json_object_get(d->services, name);
     const json_t *planned = json_object_get(js_get(d->plan, "service"), name);
     const char *dependency = restarted_dependency(x, name);
-    const char *reason = reason_without_change(spec, old);
+    const char *reason = reason_without_change(spec, old, planned);
     json_auto_t *changes = NULL;
-    bool stopped = js_get(old, "StoppedAt") != NULL; /* a deploy does not start it */
+    bool stopped = js_get(old, "StoppedAt") != NULL && !js_bool(planned, "StartsAgain");
     bool changed, replaced;
 
     if (old == NULL) {

@@ -280,7 +280,8 @@ static bool starts_no_task(const struct deploy *d, const json_t *plan)
 
     json_object_foreach(d->services, name, service)
     {
-        if (stack_is_step(d, name) || js_get(service, "JobStatus") != NULL)
+        if (stack_is_step(d, name) || js_get(service, "JobStatus") != NULL ||
+            js_bool(json_object_get(js_get(d->plan, "service"), name), "StartsAgain"))
             return false;
     }
     return js_is(d->record, "State", "done") && js_len(d->record, "Modified") == 0 &&

@@ -55,6 +55,8 @@ struct control_put {
  * Return: 0; the errors of control_service_create(). */
 int control_service_put(struct control *c, struct txn *x, const Swarm__V1__ServiceSpec *spec,
                         struct control_put *p, struct sw_err *err);
+/** control_service_has_ended() - true if a deploy of @next, unless it is a step, replaces the tasks of @s because one has ended. */
+bool control_service_has_ended(const struct view_service *s, const Swarm__V1__ServiceSpec *next);
 /** control_service_unbind() - make @spec refer to networks, secrets and configs only by name. */
 void control_service_unbind(const struct view *v, Swarm__V1__ServiceSpec *spec);
 /** control_service_bind() - give the secrets and configs of @spec the IDs that belong to their names. */

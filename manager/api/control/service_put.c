@@ -192,11 +192,10 @@ static bool takes_global_task(const void *spec, const Swarm__V1__Node *node)
            constraint_match(&set, node);
 }
 
-static bool must_start_again(const struct view_service *s, const Swarm__V1__ServiceSpec *next,
-                             const struct control_put *p)
+bool control_service_has_ended(const struct view_service *s, const Swarm__V1__ServiceSpec *next)
 {
-    return p->mode == CONTROL_PUT_DEPLOY && !p->is_step && s->s->stopped_ns == 0 &&
-           compose_applies(next) && compose_has_lost_replica(s, takes_global_task, next);
+    return !mode_is_job(next) && s->s->stopped_ns == 0 && compose_applies(next) &&
+           compose_has_lost_replica(s, takes_global_task, next);
 }
 
 static void complete_update(const struct view *v, const struct view_service *s,
@@ -215,7 +214,8 @@ static void complete_update(const struct view *v, const struct view_service *s,
     take_counters(v, was->task, next->task);
     p->replaces_tasks = p->restarts || !spec_same_tasks(was, next);
     if (spec_same_tasks(was, next) && !mode_is_job(next) && !p->skips &&
-        (p->restarts || (p->runs && !has_live_task(s)) || must_start_again(s, next, p)))
+        (p->restarts || (p->runs && !has_live_task(s)) ||
+         (p->mode == CONTROL_PUT_DEPLOY && !p->is_step && control_service_has_ended(s, next))))
         next->task->force_update++;
 }
 
