@@ -28,6 +28,7 @@ class Handler(BaseHTTPRequestHandler):
         status, reply, head = 200, {}, {}
         for pattern, found in self.server.answers:
             if re.fullmatch(pattern, f"{self.command} {path}"):
+                found = found() if callable(found) else found
                 status, reply, head = (*found, {})[:3] if isinstance(found, tuple) else (200, found, {})
                 break
         if path != "/_ping":
@@ -52,7 +53,9 @@ class Handler(BaseHTTPRequestHandler):
 
 
 class FakeDaemon(socketserver.ThreadingUnixStreamServer):
-    """answers: [("GET /containers/json", [...]), ("POST /x", (404, {"message": "no"}))]. The first match is used."""
+    """answers: [("GET /containers/json", [...]), ("POST /x", (404, {"message": "no"}))]. The first match is used.
+
+    An answer may also be a function that returns one."""
     daemon_threads = True
 
     def __init__(self, path, answers):

@@ -7,7 +7,9 @@ import subprocess
 import pytest
 
 from helpers import cli
+from helpers.fake_daemon import FakeDaemon
 from helpers.lab import ApiError, make_lab, wait_for
+from helpers.project_folder import commit
 
 # Each server logs its start and its end. It takes a moment to stop, and writes to its VOLUME only then.
 SERVE = """#!/bin/sh
@@ -141,6 +143,8 @@ def test_deploy_and_rollback_start_a_stopped_stack(lab, shop, folder):
     shop("stack", "stop", "shop")
     changed = json.loads(json.dumps(PROJECT))
     changed["services"]["web"]["environment"] = {"RELEASE": "2"}
+    plan = shop("deploy", "--dry-run", "shop").stdout
+    assert "restart service shop_db\n        it was stopped with its stack" in plan
     deployed(lab, folder, "shop", changed)
     assert "RELEASE=2" in shop("service", "exec", "web", "env").stdout
     shop("stack", "stop", "shop")
@@ -206,6 +210,52 @@ def test_repeated_removal_asks_before_it_deletes_a_volume_that_became_external(l
     assert "because it is external" in here("stack", "rm", "--volumes", "--force", "twice").stdout
     assert "--force does not apply" in here("stack", "rm", "--volumes", "--force", "twice", status=1).stdout
     assert volumes(lab, "twice") == ["twice_rows"]
+
+
+def test_removal_asks_if_the_service_with_the_external_volume_is_gone_already(lab, tmp_path):
+    deployed(lab, tmp_path, "half", on_node1("rows:/data", rows={}))
+    project = on_node1("rows:/data", rows={"external": True, "name": "half_rows"})
+    project["services"]["b"] = on_node1()["services"]["a"]
+    here = deployed(lab, tmp_path, "half", project)
+    here("service", "rm", "half_a")
+    wait_for("the removal of its container",
+             lambda: "half_a" not in json.dumps(lab.api("GET", "/containers/json?all=1")))
+    assert "--force does not apply" in here("stack", "rm", "--volumes", "--force", "half", status=1).stdout
+    assert volumes(lab, "half_rows") == ["half_rows"]
+
+
+def test_force_applies_to_relative_and_anonymous_mounts(lab, tmp_path):
+    commit(tmp_path, {"code/file": "code", "uploads/file": "plan", "conf": "a"})
+    before = volumes(lab, "")
+    here = deployed(lab, tmp_path, "kinds", on_node1("./code:/code:ro", "./uploads:/uploads", "./conf:/conf", "/own"))
+    here("service", "exec", "a", "touch", "/uploads/new", "/own/new")
+    here("stack", "rm", "--volumes", "--force", "kinds")
+    wait_for("the removal of its volumes", lambda: set(volumes(lab, "")) <= set(before))
+
+
+def test_template_in_a_name_keeps_no_unrelated_volume(lab, tmp_path):
+    cli.swarm(lab, "service", "create", "-d", "--name=pernode", "--replicas=0", "--mount=src={{.Node.ID}},dst=/a",
+              "--mount=src={{.Node.Hostname}},dst=/b", "busybox:1")
+    here = deployed(lab, tmp_path, "named",
+                    on_node1("rows:/data", "node:/node", rows={}, node={"name": "{{.Node.ID}}"}))
+    said = here("stack", "rm", "--volumes", "--force", "named").stdout
+    here("service", "rm", "pernode")
+    assert volumes(lab, "named") == [] and said.count("because pernode uses it") == 1, said
+
+
+@pytest.mark.parametrize("failing", range(6))
+def test_removal_fails_if_a_node_misses_one_request_for_its_volumes(tmp_path, failing):
+    replies = [{"Nodes": [{"Volumes": [{"Name": "shop_rows"}]}]}] * 6
+    replies[failing] = {"Nodes": [{"Reason": "failed", "Error": "it is not connected"}]}
+    daemon = FakeDaemon(str(tmp_path / "s"), [
+        ("POST /nodes/volumes", iter(replies).__next__),
+        ("GET /nodes", [{"ID": "n1"}]), ("DELETE /stacks/shop", (404, {"message": "no record"})), ("GET .*s", [])])
+    r = subprocess.run([cli.SWARM, "-H", daemon.host, "stack", "rm", "--volumes", "shop"], input="y\n",
+                       capture_output=True, text=True, timeout=30)
+    daemon.shutdown()
+    daemon.server_close()
+    assert r.returncode == 1 and "node n1: it " in r.stderr, r
+    assert ("nothing was removed" if failing < 3 else "may have volumes left") in r.stderr
 
 
 def test_removal_keeps_an_unlabelled_volume_on_a_node_that_the_stack_never_used(lab, tmp_path):

@@ -325,7 +325,7 @@ static int remove_with_volumes(struct removal *x, bool force, struct sw_err *err
                           "nothing was removed, because not every node has listed its volumes: "
                           "repeat the command later, or omit --volumes");
     if (json_array_size(services) + json_array_size(confirmed.copies) > 0 &&
-        !stack_volumes_confirm(x->stack, services, &confirmed, force))
+        !stack_volumes_confirm(x->stack, &confirmed, force))
         return sw_err_set(err, SW_E_CANCELED, "nothing was removed");
     if (remove_stack(x, true, err) < 0 ||
         stack_volumes_find(x->cli, x->stack, services, &confirmed, &now, err) < 0)

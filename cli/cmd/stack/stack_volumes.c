@@ -14,6 +14,7 @@
 #include "cli/render/escape.h"
 #include "cli/render/gojson.h"
 #include "cli/stackfile/compose.h"
+#include "common/base/id.h"
 #include "common/base/macro.h"
 
 static const char *stack_of(const json_t *labels)
@@ -21,9 +22,14 @@ static const char *stack_of(const json_t *labels)
     return js_text(json_object_get(labels, STACK_LABEL));
 }
 
-/* Appends a pattern for fnmatch() that matches each name that the template @source can give in @service. */
-static void add_pattern(struct sw_buf *out, const char *source, const char *service)
+/* Appends a pattern for fnmatch() that matches each name that the template @source can give in the service @spec,
+ * on the node @hostname. */
+static void add_pattern(struct sw_buf *out, const char *source, const json_t *spec,
+                        const char *hostname)
 {
+    const bool slot_is_node_id =
+        js_get(spec, "Mode.Global") != NULL || js_get(spec, "Mode.GlobalJob") != NULL;
+
     for (const char *action; (action = strstr(source, "{{")) != NULL;) {
         char field[32];
         int len = 0;
@@ -36,33 +42,50 @@ static void add_pattern(struct sw_buf *out, const char *source, const char *serv
             sw_buf_printf(out, "*%s", end != NULL ? end + 1 : "");
             return;
         }
-        if (strcmp(field, "Service.Name") == 0)
-            sw_buf_puts(out, service);
-        else if (strcmp(field, "Task.Name") == 0)
-            sw_buf_printf(out, "%s.*", service);
-        else
-            sw_buf_putc(out, '*');
+        const bool is_slot = strcmp(field, "Task.Slot") == 0;
+
+        if (strcmp(field, "Service.Name") == 0) {
+            sw_buf_puts(out, js_str(spec, "Name"));
+        } else if (strcmp(field, "Task.Name") == 0) {
+            sw_buf_printf(out, "%s.*", js_str(spec, "Name"));
+        } else if (strcmp(field, "Node.Hostname") == 0) {
+            sw_buf_puts(out, hostname);
+        } else if (strcmp(field, "Node.ID") == 0 || strcmp(field, "Service.ID") == 0 ||
+                   strcmp(field, "Task.ID") == 0 || (is_slot && slot_is_node_id)) {
+            for (size_t i = 0; i < SW_ID_CHARS; i++)
+                sw_buf_puts(out, "[0-9a-z]");
+        } else {
+            sw_buf_puts(out, is_slot ? "[0-9]*" : "*");
+        }
         source = action + len;
     }
     sw_buf_puts(out, source);
 }
 
-static bool may_mount(const json_t *spec, const json_t *mount, const char *name)
+static bool may_mount(const json_t *nodes, const json_t *spec, const json_t *mount,
+                      const char *name)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf pattern = SW_BUF_INIT;
+    const char *source = js_str(mount, "Source");
+    const size_t n = strstr(source, ".Node.Hostname") != NULL ? json_array_size(nodes) : 1;
 
-    add_pattern(&pattern, js_str(mount, "Source"), js_str(spec, "Name"));
-    return js_is(mount, "Type", "volume") && fnmatch(sw_buf_str(&pattern), name, 0) == 0;
+    for (size_t i = 0; i < n && js_is(mount, "Type", "volume"); i++) {
+        SW_CLEANUP(sw_buf_fini) struct sw_buf pattern = SW_BUF_INIT;
+
+        add_pattern(&pattern, source, spec, js_str(json_array_get(nodes, i), "Hostname"));
+        if (fnmatch(sw_buf_str(&pattern), name, 0) == 0)
+            return true;
+    }
+    return false;
 }
 
-static const json_t *find_mount(const json_t *spec, const char *name)
+static const json_t *find_mount(const json_t *nodes, const json_t *spec, const char *name)
 {
     const json_t *mount;
     size_t i;
 
     json_array_foreach(js_get(spec, "TaskTemplate.ContainerSpec.Mounts"), i, mount)
     {
-        if (may_mount(spec, mount, name))
+        if (may_mount(nodes, spec, mount, name))
             return mount;
     }
     return NULL;
@@ -80,7 +103,8 @@ static bool is_named_after(const json_t *services, const char *name)
     return false;
 }
 
-const char *stack_volumes_user(const json_t *services, const char *stack, const char *name)
+const char *stack_volumes_user(const json_t *nodes, const json_t *services, const char *stack,
+                               const char *name)
 {
     const json_t *s;
     size_t i;
@@ -88,8 +112,8 @@ const char *stack_volumes_user(const json_t *services, const char *stack, const 
     json_array_foreach(services, i, s)
     {
         if (strcmp(stack_of(js_get(s, "Spec.Labels")), stack) != 0 &&
-            (find_mount(js_get(s, "Spec"), name) != NULL ||
-             find_mount(js_get(s, "PreviousSpec"), name) != NULL))
+            (find_mount(nodes, js_get(s, "Spec"), name) != NULL ||
+             find_mount(nodes, js_get(s, "PreviousSpec"), name) != NULL))
             return js_str(s, "Spec.Name");
     }
     return NULL;
@@ -100,6 +124,7 @@ struct search {
     const json_t *own;
     json_t *services; /* of the cluster */
     const json_t *recorded;
+    json_t *nodes; /* with all their volumes */
     json_t *copies;
 };
 
@@ -130,17 +155,18 @@ static void consider(const struct search *s, const json_t *volume, const char *o
                      const json_t *node, const char *path)
 {
     const char *name = js_str(volume, "Name");
-    const char *user = stack_volumes_user(s->services, s->stack, name);
-    bool is_defined = false, is_external = false;
+    const char *user = stack_volumes_user(s->nodes, s->services, s->stack, name);
+    bool is_defined = false, is_external = false, is_mounted = false;
     json_t *copy;
 
     for (size_t i = 0; i < json_array_size(s->own); i++) {
-        const json_t *mount = find_mount(js_get(json_array_get(s->own, i), "Spec"), name);
+        const json_t *mount = find_mount(s->nodes, js_get(json_array_get(s->own, i), "Spec"), name);
         const bool has_label =
             strcmp(stack_of(js_get(mount, "VolumeOptions.Labels")), s->stack) == 0;
 
         is_defined |= has_label && js_is(mount, "Source", name);
         is_external |= mount != NULL && !has_label;
+        is_mounted |= mount != NULL;
     }
     if (strcmp(owner, s->stack) != 0 && !(is_defined && *owner == '\0'))
         return;
@@ -157,6 +183,8 @@ static void consider(const struct search *s, const json_t *volume, const char *o
                user != NULL ? json_sprintf("%s uses it", user) : json_string("it is external"));
     else if (*owner == '\0' && node != NULL && !is_recorded(s, node, name))
         js_set_str(copy, "Kept", "it is not known to belong to the stack");
+    else
+        js_set_bool(copy, "MayBeExternal", !is_mounted && !is_named_after(s->own, name));
     json_array_append_new(s->copies, copy);
 }
 
@@ -195,18 +223,17 @@ static int lists(const json_t *nodes, const json_t *node, const char *name)
 }
 
 /* The nodes' lists have no labels, so three filters tell them apart. */
-static int add_local(struct cli *cli, const struct search *s, json_t **nodes, struct sw_err *err)
+static int add_local(struct cli *cli, const struct search *s, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *label = cli_printf(STACK_LABEL "=%s", s->stack);
     json_auto_t *of_stack = NULL;
     json_auto_t *of_any = NULL;
-    const json_t *node, *volume;
+    json_t *node, *volume;
     size_t i, k;
 
-    if (ask_nodes(cli, NULL, nodes, err) < 0 || ask_nodes(cli, label, &of_stack, err) < 0 ||
-        ask_nodes(cli, STACK_LABEL, &of_any, err) < 0)
+    if (ask_nodes(cli, label, &of_stack, err) < 0 || ask_nodes(cli, STACK_LABEL, &of_any, err) < 0)
         return err->code;
-    json_array_foreach(*nodes, i, node)
+    json_array_foreach(s->nodes, i, node)
     {
         json_array_foreach(js_get(node, "Volumes"), k, volume)
         {
@@ -214,13 +241,15 @@ static int add_local(struct cli *cli, const struct search *s, json_t **nodes, st
             SW_CLEANUP(sw_free_ptr)
             char *before = cli_printf("/nodes/%s/volumes/", js_str(node, "ID"));
             const char *name = js_str(volume, "Name");
+            const int is_own = lists(of_stack, node, name), has_stack = lists(of_any, node, name);
 
+            if (is_own < 0 || has_stack < 0) {
+                js_append_str(js_arr(node, "Warnings"),
+                              "it has not listed the labels of its volumes");
+                break;
+            }
             url_path(&url, before, name, "");
-            consider(s, volume,
-                     lists(of_stack, node, name) == 1 ? s->stack
-                     : lists(of_any, node, name) == 0 ? ""
-                                                      : "/",
-                     node, sw_buf_str(&url));
+            consider(s, volume, is_own ? s->stack : has_stack ? "/" : "", node, sw_buf_str(&url));
         }
     }
     return 0;
@@ -239,7 +268,8 @@ int stack_volumes_find(struct cli *cli, const char *stack, const json_t *own,
 
     filters_set(filters, "driver", "replicated");
     if (cli_get(cli, "/services", &services, err) < 0 ||
-        cmd_list(cli, "/volumes", filters, &replicated, err) < 0)
+        cmd_list(cli, "/volumes", filters, &replicated, err) < 0 ||
+        ask_nodes(cli, NULL, &out->nodes, err) < 0)
         return err->code;
     if (before != NULL)
         out->recorded = json_incref(before->recorded);
@@ -247,6 +277,7 @@ int stack_volumes_find(struct cli *cli, const char *stack, const json_t *own,
         return err->code;
     s.recorded = out->recorded;
     s.services = services;
+    s.nodes = out->nodes;
     json_array_foreach(js_get(replicated, "Volumes"), i, volume)
     {
         SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
@@ -254,7 +285,7 @@ int stack_volumes_find(struct cli *cli, const char *stack, const json_t *own,
         url_path(&url, "/replicated-volumes/", js_str(volume, "Name"), "");
         consider(&s, volume, stack_of(js_get(volume, "Labels")), NULL, sw_buf_str(&url));
     }
-    if (add_local(cli, &s, &out->nodes, err) < 0)
+    if (add_local(cli, &s, err) < 0)
         return err->code;
     natural_sort(out->copies, "Name");
     return 0;
@@ -267,17 +298,15 @@ void stack_volumes_fini(struct stack_volumes *v)
     json_decref(v->recorded);
 }
 
-bool stack_volumes_confirm(const char *stack, const json_t *own, const struct stack_volumes *v,
-                           bool force)
+bool stack_volumes_confirm(const char *stack, const struct stack_volumes *v, bool force)
 {
-    bool deletes = false;
+    bool is_certain = true;
     const json_t *copy;
     size_t i;
 
     escape_print_line(stdout, "Stack %s is removed, and this data is deleted:", stack);
     json_array_foreach(v->copies, i, copy)
     {
-        deletes |= js_get(copy, "Kept") == NULL;
         if (js_get(copy, "Kept") == NULL)
             escape_print_line(stdout, "  volume %s on %s", js_str(copy, "Name"),
                               js_str(copy, "Node"));
@@ -288,14 +317,16 @@ bool stack_volumes_confirm(const char *stack, const json_t *own, const struct st
         if (js_get(copy, "Kept") != NULL)
             escape_print_line(stdout, "Volume %s on %s is not deleted, because %s",
                               js_str(copy, "Name"), js_str(copy, "Node"), js_str(copy, "Kept"));
+        if (js_bool(copy, "MayBeExternal"))
+            escape_print_line(stdout,
+                              "No service of the stack mounts %s on %s, so it is not known whether "
+                              "it is external",
+                              js_str(copy, "Name"), js_str(copy, "Node"));
+        is_certain &= !js_bool(copy, "MayBeExternal");
     }
-    if (deletes && json_array_size(own) == 0) {
-        printf("The stack has no services, so it is not known which of these volumes it declared "
-               "external.%s\n",
-               force ? " --force does not apply." : "");
-        force = false;
-    }
-    return force || cmd_confirm("Are you sure you want to continue?");
+    if (force && !is_certain)
+        puts("Therefore --force does not apply.");
+    return (force && is_certain) || cmd_confirm("Are you sure you want to continue?");
 }
 
 /* A VOLUME of an image gets its name only once it is written, and many programs first write when they are stopped. */
