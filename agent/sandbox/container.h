@@ -536,6 +536,7 @@ struct container_attach_options {
     bool in, out, err; /* which streams */
     bool close_stdin;  /* StdinOnce: the container's stdin ends with this client */
     bool lossless;     /* the container waits for this client, however slowly it reads */
+    bool aborts;       /* if the stream is closed, pending input is dropped and stdin stays open */
 };
 
 /**

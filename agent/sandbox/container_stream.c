@@ -119,6 +119,7 @@ int container_attach(struct container_stream **out, struct container *c,
     attach.err = opts->err;
     attach.close_stdin = opts->close_stdin;
     attach.lossless = opts->lossless;
+    attach.aborts = opts->aborts;
     req.kind_case = SWARM__V1__SHIM_REQUEST__KIND_ATTACH;
     req.attach = &attach;
     if (s == NULL || wire_add(&b, &req.base) < 0)

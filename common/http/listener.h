@@ -139,8 +139,8 @@ size_t raw_write(struct raw *r, const void *data, size_t len); /* bytes waiting 
  */
 void raw_hold(struct raw *r);
 void raw_read(struct raw *r, bool on);
-/** raw_close() - @flush: after what is queued was sent and the peer has closed its side, or after
- * 10 s. No callback but on_closed follows. */
+/** raw_close() - @flush: after what is queued was sent, and the peer has closed its side or 10 s
+ * more have passed. No callback but on_closed follows. */
 void raw_close(struct raw *r, bool flush);
 
 /* server.c */

@@ -3,7 +3,8 @@
  *
  *   OPEN --raw_close(flush)--> FLUSH --all sent--> LINGER --end of input--> CLOSED
  *
- * An error, raw_close(!flush) outside FLUSH, or 10 s in FLUSH and LINGER also lead to CLOSED.
+ * An error, raw_close(!flush) outside FLUSH, or 10 s in LINGER also lead to CLOSED. FLUSH waits for the client like
+ * OPEN, because a raw stream cannot show that its end is missing. After raw_close(!flush) it ends within 10 s.
  *
  * Closing a socket that has unread input resets the connection, and the client then fails instead
  * of reading the end of the output. So our side is shut down first, and input is discarded until the
@@ -20,7 +21,7 @@
 #include "common/base/macro.h"
 #include "common/http/listener.h"
 
-#define FLUSH_MS 10000 /* a client that reads nothing may not keep a finished stream */
+#define FLUSH_MS 10000 /* for a client to close a finished stream */
 #define HOLD_MS  1000  /* longest hold, if the client never reads the headers */
 #define HOLD_TCP 50    /* hold time in ms for TCP, where we cannot see when the client has read */
 
@@ -30,7 +31,7 @@ struct raw {
         uv_pipe_t pipe;
         uv_tcp_t tcp;
     } h;
-    uv_timer_t timer; /* FLUSH: its limit; OPEN: delivers early bytes outside the caller */
+    uv_timer_t timer; /* FLUSH, LINGER: the limit; OPEN: delivers early bytes outside the caller */
     struct sw_buf early;
     uv_timer_t hold; /* polls every millisecond while output is held, see raw_hold() */
     struct sw_buf held;
@@ -79,6 +80,12 @@ static void close_now(struct raw *r)
 static void on_flush_timeout(uv_timer_t *t)
 {
     close_now(t->data);
+}
+
+static void limit_wait(struct raw *r)
+{
+    if (!uv_is_active((uv_handle_t *)&r->timer))
+        uv_timer_start(&r->timer, on_flush_timeout, FLUSH_MS, 0);
 }
 
 struct raw *raw_new(uv_loop_t *loop, int fd, const struct raw_ops *ops, void *arg)
@@ -172,6 +179,7 @@ static void discard(struct raw *r, ssize_t n)
 static void linger(struct raw *r)
 {
     r->lingering = true;
+    limit_wait(r);
     if (r->eof || shutdown(raw_fd(r), SHUT_WR) < 0)
         close_now(r);
 }
@@ -279,8 +287,12 @@ size_t raw_write(struct raw *r, const void *data, size_t len)
 
 void raw_close(struct raw *r, bool flush)
 {
-    if (r->closing || (r->flushing && (flush || !r->lingering)))
+    if (r->closing || (r->flushing && flush))
         return;
+    if (r->flushing && !r->lingering) {
+        limit_wait(r);
+        return;
+    }
     if (!flush || r->failed) {
         close_now(r);
         return;
@@ -293,7 +305,6 @@ void raw_close(struct raw *r, bool flush)
         return;
     }
     r->flushing = true;
-    uv_timer_start(&r->timer, on_flush_timeout, FLUSH_MS, 0);
     if (uv_stream_get_write_queue_size(&r->h.stream) == 0)
         linger(r);
 }

@@ -58,6 +58,31 @@ def test_exec_reads_stdin_until_eof(lab, web):
     assert lab.docker("exec", web, "cat", stdin="not for it").stdout == ""
 
 
+@pytest.mark.slow
+def test_run_waits_for_a_reader_that_pauses(lab):
+    """The small outputs fit into the buffers, so those containers exit while their readers pause."""
+    def run(size, *options):
+        return subprocess.Popen([SWARM, "-H", "unix://" + lab.sock(1), "run", "--rm", *options, "busybox:1",
+                                 "head", "-c", str(size), "/dev/zero"],
+                                stdin=subprocess.DEVNULL, stdout=subprocess.PIPE)
+
+    clients = {size: run(size) for size in (300 << 10, 700 << 10, 1500 << 10, 30 << 20)}
+    removed, killed = run(30 << 20, "--name=removed"), run(30 << 20, "--name=killed")
+    try:
+        time.sleep(32)  # longer than the shim waits for a client that attaches later
+        lab.docker("rm", "-f", "removed")
+        removed.communicate(timeout=60)
+        assert removed.returncode == 137
+        killed.kill()
+        for size, client in clients.items():
+            assert (len(client.communicate(timeout=60)[0]), client.returncode) == (size, 0)
+        wait_for("its end without a reader", lambda: not lab.docker("ps", "-aq", "-f", "name=killed").stdout)
+    finally:
+        for client in (*clients.values(), removed, killed):
+            client.kill()
+            client.wait()
+
+
 def test_exec_output_is_complete_for_a_slow_client(lab, web):
     """The process blocks while the client's pipe is full, and exits before the client has read the last bytes."""
     env = dict(os.environ, DOCKER_HOST="unix://" + lab.sock(1))

@@ -125,6 +125,17 @@ def test_reader_that_pauses_loses_nothing(lab, size):
         assert len(client.communicate(timeout=60)[0]) == size and client.returncode == 0
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("command", ["run", "exec"])
+def test_reader_that_pauses_gets_the_end_of_a_finished_command(lab, command):
+    head = [cli.SWARM, "-H", "unix://" + lab.sock(FOLLOWER), "service", command, "web", "head", "-c"]
+    clients = {size: subprocess.Popen([*head, str(size), "/dev/zero"], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE)
+               for size in (300 << 10, 500 << 10, 1 << 20, 2 << 20)}
+    time.sleep(32)
+    assert {size: (len(c.communicate(timeout=60)[0]), c.returncode) for size, c in clients.items()} == {
+        size: (size, 0) for size in clients}
+
+
 def test_terminal_has_its_size_and_its_signals(lab):
     ours, theirs = pty.openpty()
     fcntl.ioctl(ours, termios.TIOCSWINSZ, struct.pack("4H", 31, 97, 0, 0))

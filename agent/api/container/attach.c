@@ -6,7 +6,7 @@
  *                               \-> wait for its start --> attached
  *
  * A client may attach before the process starts, as docker run does; its input is buffered until
- * then. The session ends when the output ends, the client disconnects or the detach keys are typed.
+ * then, and the process waits for it however slowly it reads. The session ends when the output ends, the client disconnects or the detach keys are typed.
  * The process keeps running. */
 #include "agent/api/container/attach.h"
 
@@ -113,6 +113,7 @@ static void on_start(struct ctr_client *w, struct container *c)
     struct attach *t = sw_container_of(w, struct attach, wait);
 
     t->waits = false;
+    t->o.lossless = true;
     if (c == NULL || join(t, c) < 0)
         attach_end(t);
 }
@@ -293,7 +294,7 @@ struct attach *attach_observed(struct http_request *req, const struct agent_api 
     if (t == NULL)
         return NULL;
     t->observer = *o;
-    t->o.lossless = t->o.close_stdin = t->waits = true;
+    t->o.aborts = t->o.close_stdin = t->waits = true;
     t->wait.joined = on_start;
     ctr_client_wait(ctr_table_find(n->ctr_table, t->id), &t->wait);
     return t;

@@ -26,7 +26,7 @@ struct conn {
     int fd;
     size_t slot; /* in the array of the last poll(2); 0: none */
     bool dead;
-    bool attached, in, out, err, close_stdin, lossless;
+    bool attached, in, out, err, close_stdin, lossless, aborts;
     bool input_ended;
     struct sw_buf rx; /* unparsed frames, or input the container has not taken yet */
     struct sw_buf tx;
@@ -44,7 +44,7 @@ static void conn_kill(struct shim *s, struct conn *c)
     c->dead = true;
     sw_buf_clear(&c->tx);
     /* The process must not take a part of its input for all of it. swarmd stops it. */
-    if (c->attached && c->in && c->close_stdin && !c->lossless)
+    if (c->attached && c->in && c->close_stdin && !c->aborts)
         stdio_close_stdin(s);
 }
 
@@ -288,6 +288,7 @@ static void handle(struct shim *s, struct conn *c, const Swarm__V1__ShimRequest 
         c->err = req->attach->err;
         c->close_stdin = req->attach->close_stdin;
         c->lossless = req->attach->lossless;
+        c->aborts = req->attach->aborts;
         break;
     case SWARM__V1__SHIM_REQUEST__KIND_EXEC:
         handle_exec(s, c, req->exec);
@@ -445,7 +446,7 @@ void ctl_handle(struct shim *s, const struct pollfd *fds)
             continue;
         if (fds[1].revents != 0 && c->attached && c->rx.len > 0)
             feed_stdin(s, c);
-        if (c->lossless && (got & POLLHUP) != 0)
+        if (c->aborts && (got & POLLHUP) != 0)
             conn_kill(s, c);
         else if ((got & POLLIN) != 0 || ((got & POLLHUP) != 0 && !c->input_ended))
             conn_read(s, c);
