@@ -246,6 +246,16 @@ int one_off_create(struct txn *x, const struct view *v, const struct view_servic
     o->one_off->node = last != NULL ? last->node : 0;
     o->one_off->is_global = mode_is_global(spec);
     t->slot = last != NULL ? last->slot : SW_MAX(r->slot, (uint64_t)mode_is_replicated(spec));
+    /* Only the lease of slot 0 keeps the next run from starting. */
+    if (exclusive_service(s->s) && has_several_completions(spec) && exclusive_has_one_task(spec)) {
+        if (r->slot != 0)
+            return sw_err_set(
+                err, SW_E_CONFLICT,
+                "job %s is exclusive, and its next run could write beside a command in "
+                "this slot: omit the number",
+                spec->annotations->name);
+        t->slot = 0;
+    }
     t->desired = SWARM__V1__TASK_STATE__TASK_RUNNING;
     t->service = txn_next_key(x);
     keep_project_files(t);

@@ -104,10 +104,10 @@ static void it_ends_with_its_service_and_is_not_replaced_with_its_node(void **st
     assert_null(model_task(&f->m, task));
 }
 
-static int try_command(struct fixture *f, uint64_t service)
+static int try_command(struct fixture *f, uint64_t service, uint64_t slot)
 {
     SW_CLEANUP(one_off_request_fini)
-    struct one_off_request r = { .user = sw_strdup(""), .dir = sw_strdup("") };
+    struct one_off_request r = { .slot = slot, .user = sw_strdup(""), .dir = sw_strdup("") };
     struct txn *x = model_begin(&f->m);
     char id[SW_ID_CHARS + 1];
     struct sw_err err;
@@ -127,13 +127,14 @@ static void it_is_refused_until_the_run_of_an_exclusive_job_has_ended(void **sta
     job = create(f, s);
     model_report(&f->m, model_in_slot(&f->m, job, 0), TASK_STATE(COMPLETE));
     assert_int_equal(model_in_slot(&f->m, job, 1), 0);
-    assert_int_equal(try_command(f, job), SW_E_CONFLICT);
+    assert_int_equal(try_command(f, job, 0), SW_E_CONFLICT);
     model_settle(&f->m);
-    assert_int_equal(try_command(f, job), SW_E_CONFLICT);
+    assert_int_equal(try_command(f, job, 0), SW_E_CONFLICT);
     model_report(&f->m, model_in_slot(&f->m, job, 1), TASK_STATE(RUNNING));
-    assert_int_equal(try_command(f, job), SW_E_CONFLICT);
+    assert_int_equal(try_command(f, job, 0), SW_E_CONFLICT);
     model_report(&f->m, model_in_slot(&f->m, job, 1), TASK_STATE(COMPLETE));
-    assert_int_equal(try_command(f, job), 0);
+    assert_int_equal(try_command(f, job, 0), 0);
+    assert_int_equal(try_command(f, job, 1), SW_E_CONFLICT);
 }
 
 int main(void)
