@@ -149,10 +149,18 @@ static uint32_t choose_node(const struct filter_run *f)
     return best;
 }
 
-static bool refuses_new_tasks(const struct filter_run *f, uint32_t node)
+/* A member with the Docker socket would not see a task on another node, or from there. */
+static bool may_avoid(const struct filter_run *f, uint32_t node)
 {
-    return node_is_paused(f->nodes->rare[node].msg) ||
-           !filter_types[FILTER_PROBLEM].passes(f, node);
+    const struct policy *p = f->svc->policy;
+
+    if (!node_is_paused(f->nodes->rare[node].msg) && filter_types[FILTER_PROBLEM].passes(f, node))
+        return false;
+    do {
+        if (mounts_socket(run_of(f, p).spec))
+            return false;
+    } while ((p = p->next_member) != f->svc->policy);
+    return true;
 }
 
 bool node_group_passes(const struct filter_run *f, uint32_t node)
@@ -169,7 +177,7 @@ bool node_group_passes(const struct filter_run *f, uint32_t node)
             p->choice.node = choose_node(f);
     }
     return p->choice.node == NODES_NONE || node == p->choice.node || node == p->choice.home ||
-           !filter_allows(f, p->choice.node) || refuses_new_tasks(f, p->choice.node);
+           !filter_allows(f, p->choice.node) || may_avoid(f, p->choice.node);
 }
 
 void node_group_describe(const struct filter_run *f, uint32_t node, struct sw_buf *out)

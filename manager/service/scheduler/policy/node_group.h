@@ -4,7 +4,8 @@
  * That node is not stored. It is where their data is or is being moved to; otherwise where the members with
  * constraints run; otherwise where most tasks run; otherwise the emptiest node that all members allow. A node that is
  * down, drained or about to reboot does not count. Nor does one on which a member with the Docker socket cannot run,
- * because of its data or constraints. While the node is paused or has a problem, new tasks may start on others.
+ * because of its data or constraints. While the node is paused or has a problem, new tasks may start on others, unless
+ * a member has the Docker socket.
  *
  * The group never keeps a service from its own data, or asks for a node that the service's constraints exclude. Pure. */
 #ifndef SWARM_MANAGER_SERVICE_SCHEDULER_POLICY_NODE_GROUP_H

@@ -245,6 +245,13 @@ static void node_group_follows_the_member_with_the_socket(void **state)
     assert_string_equal(layout(create(proxy)), "001");
     assert_string_equal(layout(web), "002");
     assert_string_equal(layout(db), "020");
+
+    model_node_availability(&m, nodes[2], AVAILABILITY(PAUSE));
+    web = create(member("api", 1, NULL));
+    assert_string_equal(layout(web), "000");
+    model_node_availability(&m, nodes[2], AVAILABILITY(ACTIVE));
+    run_to_rest();
+    assert_string_equal(layout(web), "001");
 }
 
 static void new_member_starts_elsewhere_while_the_node_of_its_group_is_paused(void **state)
