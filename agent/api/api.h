@@ -38,6 +38,12 @@ struct sw_rpc_stream;
 #define API_REPORTED_VERSION "1.9.0"
 
 /* The context of every handler. The caller fills in the first part, all of which is borrowed. */
+/** The last GET /containers/json of a local process; see events.c. */
+struct api_listing {
+    int pid;
+    int64_t time_ns; /* by event_now(); 0: unused */
+};
+
 struct agent_api {
     struct uv_loop_s *loop;
     const char *version;          /* "0.1.0" */
@@ -80,6 +86,7 @@ struct agent_api {
     struct http_router *task_router; /* for requests from the leader; see task/access.h */
     struct task_route *task_routes;
     struct closed_execs *closed_execs;
+    struct api_listing listings[16];
     struct sw_map one_offs;                   /* see container/one_off.c */
     struct http_router *read_only_router;     /* see read_only/read_only.h */
     struct http_router *leader_events_router; /* for the requests of read_only/events.c */

@@ -82,7 +82,10 @@ struct api_event_source {
     struct event_log *log;   /* borrowed; freeing it cuts the response off */
     void (*done)(void *arg); /* called once, just before the request is finished; may be NULL */
     void *arg;
+    int64_t listed_ns; /* when the client has listed the containers, or 0 */
 };
+/** api_events_note_listing() - remember that the client of @req lists the containers now. */
+void api_events_note_listing(struct agent_api *a, const struct http_request *req);
 /** api_events_serve() - answer GET /events from @source, which is copied, and finish @req. */
 void api_events_serve(struct http_request *req, const struct api_event_source *source);
 

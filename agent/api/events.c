@@ -2,6 +2,10 @@
  * events.c - GET /events: replays the stored events from `since`, then streams new ones up to
  * `until`.
  *
+ * Traefik and similar programs list the containers, and only then ask for events. They would never
+ * learn of a task that starts in between, as one often does when a drain starts a whole project.
+ * Such a process therefore also gets the events of tasks since its list.
+ *
  * Source: moby daemon/server/router/system (getEvents), api/types/events. */
 #include <stdlib.h>
 #include <string.h>
@@ -12,7 +16,10 @@
 #include "common/base/alloc.h"
 #include "common/base/parse.h"
 #include "common/base/time.h"
+#include "common/http/peer.h"
 #include "common/io/timer.h"
+
+#define LISTING_MAX_AGE_NS (10 * SW_NS_PER_S)
 
 struct listener {
     struct http_request *req;
@@ -20,6 +27,7 @@ struct listener {
     struct event_reader *reader;
     struct docker_filters *filters;
     struct sw_timer until;
+    int64_t only_tasks_before_ns;
     bool over; /* `until` has passed; only the queued events remain to be sent */
 };
 
@@ -80,6 +88,8 @@ static bool wants(const struct event *e, void *arg)
 
     if (http_api_version(l->req) < 146 && strcmp(e->type, "image") == 0 &&
         strcmp(e->action, "create") == 0)
+        return false;
+    if (e->time_ns < l->only_tasks_before_ns && event_value(e, "com.docker.swarm.task.id") == NULL)
         return false;
     return event_matches(e, l->filters);
 }
@@ -176,6 +186,10 @@ static int begin(struct listener *l, int64_t *left_ns, struct sw_err *err)
     struct event_reader_options o = { .wants = wants, .take = take, .ended = on_ended, .arg = l };
     int r = read_query(l, &o, err);
 
+    if (o.since_ns == 0 && o.until_ns == 0 && l->source.listed_ns != 0) {
+        o.since_ns = l->source.listed_ns;
+        l->only_tasks_before_ns = event_now(l->source.log);
+    }
     if (r == 0) {
         sw_timer_init(&l->until, l->source.loop, on_until, l);
         l->reader = event_reader_new(l->source.log, &o);
@@ -207,11 +221,49 @@ void api_events_serve(struct http_request *req, const struct api_event_source *s
         sw_timer_start(&l->until, (uint64_t)(left_ns / SW_NS_PER_MS) + 1);
 }
 
+/* Return: 0 unless the client is a local process. */
+static int pid_of(const struct http_request *req)
+{
+    struct http_peer peer;
+
+    http_peer(req, &peer);
+    return peer.kind == HTTP_PEER_UNIX ? peer.pid : 0;
+}
+
+/* Return: the entry of @pid, or else the oldest. */
+static struct api_listing *find_listing(struct agent_api *a, int pid)
+{
+    struct api_listing *oldest = a->listings;
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(a->listings); i++) {
+        if (a->listings[i].pid == pid)
+            return &a->listings[i];
+        if (a->listings[i].time_ns < oldest->time_ns)
+            oldest = &a->listings[i];
+    }
+    return oldest;
+}
+
+void api_events_note_listing(struct agent_api *a, const struct http_request *req)
+{
+    const int pid = pid_of(req);
+
+    if (pid != 0)
+        *find_listing(a, pid) = (struct api_listing){ pid, event_now(a->events) };
+}
+
 static void on_events(struct http_request *req, void *arg)
 {
-    const struct agent_api *a = arg;
+    struct agent_api *a = arg;
+    struct api_event_source source = { .loop = a->loop, .log = a->events };
+    const int pid = pid_of(req);
+    struct api_listing *listing = find_listing(a, pid);
 
-    api_events_serve(req, &(struct api_event_source){ .loop = a->loop, .log = a->events });
+    if (listing->pid == pid && event_now(a->events) - listing->time_ns < LISTING_MAX_AGE_NS) {
+        source.listed_ns = listing->time_ns;
+        *listing = (struct api_listing){ 0 };
+    }
+    api_events_serve(req, &source);
 }
 
 static const struct http_route routes[] = {

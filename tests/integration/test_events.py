@@ -111,6 +111,34 @@ def test_container_events_of_a_task_appear_only_on_its_node(lab):
         assert elsewhere.seen == []
 
 
+def test_a_process_gets_the_events_of_tasks_since_its_list_of_containers(lab):
+    def emit(name):
+        lab.api("POST", f"/containers/{container}/exec", {"Cmd": [name]})
+
+    def first_event():
+        c = UnixHTTP(lab.sock(1), 30)
+        try:
+            c.request("GET", "/v1.44/events")
+            stream = c.getresponse()
+            emit("new")
+            actions = (json.loads(line)["Action"] for line in stream)
+            return next(action for action in actions if action.startswith("exec_create")).split()[1]
+        finally:
+            c.close()
+
+    lab.create("listed", Placement={"Constraints": ["node.hostname==node1"]})
+    container = lab.wait_running("listed", 1)[0]["Status"]["ContainerStatus"]["ContainerID"]
+    other = lab.docker("run", "-d", "busybox:1", "sleep", "1000").stdout.strip()
+    emit("before")
+    lab.api("GET", "/containers/json")
+    lab.api("POST", f"/containers/{other}/exec", {"Cmd": ["standalone"]})
+    emit("between")
+    assert [first_event(), first_event()] == ["between", "new"]
+    lab.docker("rm", "-f", other)
+    lab.docker("service", "rm", "listed")
+    wait_for("its removal", lambda: not lab.docker("ps", "-aq", "-f", f"id={container}").stdout)
+
+
 def test_events_for_an_exit_and_for_an_unhealthy_container(lab):
     lab.docker("service", "create", "-d", "--name", "ends", "--constraint", "node.hostname==node1",
                "--restart-condition", "none", "busybox:1", "sh", "-c", "exit 3")

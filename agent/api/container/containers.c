@@ -134,6 +134,7 @@ static void on_list(struct http_request *req, void *arg)
     SW_CLEANUP(selection_fini) struct selection s = { .a = arg, .req = req };
     struct sw_err err = { 0 };
 
+    api_events_note_listing(arg, req);
     if (http_query_bool(req, "size", false))
         s.trees = json_array();
     if (query_read(&s.q, req, &err) < 0 ||

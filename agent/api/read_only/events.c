@@ -85,7 +85,7 @@ static void op_start(void *transport, const struct http_answer_head *head)
 static size_t op_write(void *transport, const void *data, size_t len)
 {
     struct feed *f = transport;
-    const struct api_event_source source = { f->a->loop, f->log, on_client_done, f };
+    const struct api_event_source source = { f->a->loop, f->log, on_client_done, f, 0 };
 
     if (f->client == NULL)
         return 0;
