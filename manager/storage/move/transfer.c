@@ -38,7 +38,7 @@ void transfer_commit(const struct view *v, const Swarm__V1__VolumeMove *move, in
             volume_edit_add_copy(record, view_node(v, move->target), now_ns);
 
         /* Slots that were only assigned to the target must not take this data for their own. */
-        while (!to->has_data && to->n_users > 0)
+        while (!to->written && to->n_users > 0)
             volume_edit_remove_user(to->users, &to->n_users, 0);
         volume_decide_move(&b, from, to, move->id);
         /* The target is about to install the copy, whatever it has listed so far. */
