@@ -51,12 +51,19 @@ static void explain_move(const Swarm__V1__VolumeMove *move, const struct volume_
                       w->hostname);
 }
 
+static void advise_use(const struct volume_need *n, const char *words, const char *option,
+                       struct sw_buf *out)
+{
+    sw_buf_printf(out, "; %s \"swarm volume use %s", words, option);
+    /* "--from" names a home. A copy that the task has only found is none yet. */
+    if (n->home != NULL && n->home->n_users > 0 && volume_count_homes(n->record) > 1)
+        sw_buf_printf(out, "--from %s ", n->home->hostname);
+    sw_buf_printf(out, "NODE/%s\"", n->name);
+}
+
 static void explain_home(const struct volume_wait *w, const char *detail, struct sw_buf *out)
 {
     const char *name = w->need->name;
-    /* "--from" names a home. A copy that the task has only found is none yet. */
-    const bool has_several = w->need->home != NULL && w->need->home->n_users > 0 &&
-                             volume_count_homes(w->need->record) > 1;
     char limit[SW_DURATION_MAX];
 
     sw_buf_printf(out, "it %s on %s, which %s%s", tense(w->need->home), w->hostname, w->why,
@@ -71,13 +78,9 @@ static void explain_home(const struct volume_wait *w, const char *detail, struct
             limit);
     }
     if (w->reason == SW_REASON_VOLUME_DOWN || w->reason == SW_REASON_VOLUME_MISSING)
-        sw_buf_printf(out,
-                      "; to start without the data, run \"swarm volume use --empty %s%s%sNODE/%s\"",
-                      has_several ? "--from " : "", has_several ? w->hostname : "",
-                      has_several ? " " : "", name);
+        advise_use(w->need, "to start without the data, run", "--empty ", out);
     else if (folder_is_name(name))
-        sw_buf_printf(
-            out, "; to run elsewhere, copy the folder and run \"swarm volume use NODE/%s\"", name);
+        advise_use(w->need, "to run elsewhere, copy the folder and run", "", out);
     else
         sw_buf_printf(out, "; to run elsewhere, run \"swarm volume move %s %s\"", name,
                       w->target != NULL ? w->target : "NODE");
@@ -94,6 +97,16 @@ void volume_answer_explain(const struct volume_answer *a, const char *detail, st
         return;
     }
     sw_buf_printf(out, "waiting for %s %s: ", folder_noun(name), name);
+    if (w->reason == SW_REASON_VOLUME_HELD) {
+        if (w->need->home != NULL)
+            sw_buf_printf(out, "it %s on %s, but %s has other data", tense(w->need->home),
+                          w->need->home->hostname, w->hostname);
+        else
+            sw_buf_printf(out, "it has no current copy, and %s has one that may be out of date",
+                          w->hostname);
+        advise_use(w->need, "choose one with", "", out);
+        return;
+    }
     if (w->lacks != NULL)
         sw_buf_printf(out,
                       "%s has no volume %s that is bound to it; to run there, run \"swarm volume "
@@ -104,16 +117,6 @@ void volume_answer_explain(const struct volume_answer *a, const char *detail, st
                       "%s may have it, and has not reported since the swarm was restored; if that "
                       "node will not return, run \"swarm node rm --force %s\"",
                       w->hostname, w->hostname);
-    else if (w->reason == SW_REASON_VOLUME_HELD && w->need->home != NULL)
-        sw_buf_printf(out,
-                      "it %s on %s, but %s has other data; choose one with \"swarm volume use "
-                      "NODE/%s\"",
-                      tense(w->need->home), w->need->home->hostname, w->hostname, name);
-    else if (w->reason == SW_REASON_VOLUME_HELD)
-        sw_buf_printf(out,
-                      "it has no current copy, and %s has one that may be out of date; choose one "
-                      "with \"swarm volume use NODE/%s\"",
-                      w->hostname, name);
     else if (w->reason == SW_REASON_VOLUME_OCCUPIED && there != NULL && there->n_users > 0)
         sw_buf_printf(
             out,
