@@ -123,6 +123,16 @@ enum find_flag {
     FIND_PREFER_UP = 2,
 };
 
+/* A join that was repeated leaves a node that never has a session, and so is never declared down. */
+static bool is_replaced_by(const Swarm__V1__Node *n, const Swarm__V1__Node *later)
+{
+    return node_state(n) == SWARM__V1__NODE_STATE__NODE_UNKNOWN &&
+           n->spec->desired_role != SWARM__V1__NODE_ROLE__MANAGER &&
+           n->meta->key < later->meta->key && n->description != NULL &&
+           later->description != NULL && n->description->machine_id != 0 &&
+           n->description->machine_id == later->description->machine_id;
+}
+
 /* By id, given name, hostname (unless several have it), prefix of an id. */
 static int find_node(const struct view *v, const char *what, unsigned flags,
                      struct view_object **out, struct sw_err *err)
@@ -147,9 +157,9 @@ static int find_node(const struct view *v, const char *what, unsigned flags,
         n_any++;
         ambiguous |=
             node_is_down(n->n) && n->n->spec->desired_role == SWARM__V1__NODE_ROLE__MANAGER;
-        if (!node_is_down(n->n)) {
+        if (!node_is_down(n->n) && (up == NULL || !is_replaced_by(n->n, up->msg))) {
+            n_up += up == NULL || !is_replaced_by(up->msg, n->n);
             up = o;
-            n_up++;
         }
     }
     if (n_any == 0)
