@@ -410,7 +410,8 @@ static bool is_needed(const struct inventory *x, Swarm__V1__VolumeCopy *copy, bo
                (has_service || x->batch->now_ns < (int64_t)copy->since_ns + MISSING_KEPT_NS);
     if (node == NULL)
         return copy->has_data && has_service;
-    if (copy->n_users > 0 || reported != NULL)
+    /* The target of a move may have joined again without installing its copy. */
+    if (copy->n_users > 0 || reported != NULL || (copy->written && !copy->listed))
         return true;
     /* "snapshot restore" may finish before the node has listed the last volumes that it got. */
     if (!copy->listed && volume_restored_is_unused(x->view, copy) &&
