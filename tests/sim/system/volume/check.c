@@ -38,8 +38,10 @@ void volume_check_choice(struct data_volume *v, const struct node *chosen, write
 {
     v->chosen_index = view_index(cluster.committed);
     v->was_chosen |= !empty;
-    if (!empty && v->name[0] == '/') /* the user says that this folder has data */
+    if (!empty && v->name[0] == '/') { /* the user says that this folder has data */
         v->shown |= history_on_machine(v, chosen);
+        v->declared = chosen;
+    }
     for (unsigned i = 0; i < cluster.n_nodes; i++) {
         const write_set here = history_on_machine(v, cluster.nodes[i]);
         const write_set other = here & ~kept & (cluster.nodes[i] == chosen ? v->written : here);
@@ -58,6 +60,7 @@ void volume_check_assignment(struct mount *m)
     const write_set known = v->reported_index <= cluster.decided_index ? v->reported : 0;
 
     m->expected = history_needed(m) & (known | ~v->overlooked);
+    v->shown |= m->node == v->declared ? m->write : 0;
     if (v->chosen_index >
         cluster.decided_index) { /* the choice also covers a task that was placed meanwhile */
         v->left |= m->write;

@@ -246,6 +246,7 @@ void history_observe(void)
     view_observe(cluster.committed, &observer);
     for (struct data_volume *v = volumes; v != NULL; v = v->next) {
         v->reported = v->chosen_index = 0;
+        v->declared = NULL;
         v->before_restore =
             v->n_writes > 0 ? ~(write_set)0 >> (CHAR_BIT * sizeof(write_set) - v->n_writes) : 0;
     }

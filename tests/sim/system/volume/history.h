@@ -20,7 +20,8 @@ struct data_volume {
     uint64_t slot;   /* if only this slot has the name; otherwise 0 */
     bool ties_when_written;
     bool had_writer; /* one was assigned, perhaps to a node that had just been removed */
-    bool was_chosen; /* by "volume use" without --empty, perhaps before a restore */
+    const struct node *declared; /* whose folder a user has last chosen, since the restore */
+    bool was_chosen;             /* by "volume use" without --empty, perhaps before a restore */
     unsigned n_writes;
     write_set written;
     write_set before_restore; /* of the tasks that were assigned before it */
