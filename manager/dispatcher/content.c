@@ -11,7 +11,6 @@
 #include "manager/storage/move/orders.h"
 #include "manager/view/job/one_off.h"
 #include "manager/view/revision.h"
-#include "manager/view/spec_history.h"
 #include "manager/view/stack/stack.h"
 #include "manager/volume/replicated/tasks.h"
 #include "proto/pb.h"
@@ -45,7 +44,8 @@ static bool is_authorized(const struct view *v, uint64_t node, const Swarm__V1__
            (req->registry_auth || uses(spec->container, req));
 }
 
-/* An update renews the credentials of older tasks too, unless it changes the registry. */
+/* Uses the service's current specification, so that an update renews the credentials of older tasks
+ * too. */
 static const char *auth_of(const struct view *v, uint64_t task)
 {
     const struct view_task *t = view_task(v, task);
@@ -53,8 +53,7 @@ static const char *auth_of(const struct view *v, uint64_t task)
                                    : one_off_of(t->t) != NULL ? one_off_as_replica(v, t).service
                                                               : t->service;
 
-    return s != NULL ? spec_history_login(s->s, view_task_spec(t, NULL), s->s->spec->registry_auth)
-                     : "";
+    return s != NULL ? s->s->spec->registry_auth : "";
 }
 
 /* Return: the object that holds the revision that the task refers to. */

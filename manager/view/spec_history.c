@@ -8,7 +8,6 @@
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/base/macro.h"
-#include "common/rules/image_ref.h"
 #include "manager/view/predicates.h"
 #include "manager/view/spec_compare.h"
 #include "proto/pb.h"
@@ -58,8 +57,10 @@ static void append(Swarm__V1__Service *s, const Swarm__V1__ServiceSpec *spec,
     Swarm__V1__SpecHistoryEntry *e = pb_new(&swarm__v1__spec_history_entry__descriptor);
     SW_CLEANUP(sw_buf_fini) struct sw_buf bytes = SW_BUF_INIT;
     const Swarm__V1__SpecHistoryEntry *last = newest(s);
+    Swarm__V1__ServiceSpec stored = *spec;
 
-    if (pb_pack(spec, &bytes) < 0)
+    stored.registry_auth = NULL;
+    if (pb_pack(&stored, &bytes) < 0)
         sw_out_of_memory();
     e->number = last != NULL ? last->number + 1 : 1;
     e->change = pb_clone(change);
@@ -161,27 +162,6 @@ const Swarm__V1__SpecHistoryEntry *spec_history_origin(const Swarm__V1__Service 
     return NULL;
 }
 
-static bool has_login_for(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__TaskSpec *task)
-{
-    if (spec == NULL || spec->registry_auth[0] == '\0')
-        return false;
-    SW_CLEANUP(sw_free_ptr) char *own = sw_strdup(spec->task->container->image);
-    SW_CLEANUP(sw_free_ptr) char *other = sw_strdup(task->container->image);
-    struct sw_image_ref a, b;
-    struct sw_err ignored;
-
-    return sw_image_ref_split(own, &a, &ignored) == 0 &&
-           sw_image_ref_split(other, &b, &ignored) == 0 && strcmp(a.domain, b.domain) == 0;
-}
-
-const char *spec_history_login(const Swarm__V1__Service *s, const Swarm__V1__TaskSpec *task,
-                               const char *otherwise)
-{
-    if (has_login_for(s->spec, task))
-        return s->spec->registry_auth;
-    return has_login_for(s->previous_spec, task) ? s->previous_spec->registry_auth : otherwise;
-}
-
 int spec_history_find(const Swarm__V1__Service *s, uint64_t number, Swarm__V1__ServiceSpec **out,
                       struct sw_err *err)
 {
@@ -190,7 +170,6 @@ int spec_history_find(const Swarm__V1__Service *s, uint64_t number, Swarm__V1__S
     spec_history_complete(copy);
     for (size_t i = 0; i < copy->n_spec_history; i++) {
         Swarm__V1__ServiceSpec *spec;
-        const char *login;
 
         if (copy->spec_history[i]->number != number)
             continue;
@@ -200,9 +179,6 @@ int spec_history_find(const Swarm__V1__Service *s, uint64_t number, Swarm__V1__S
         spec = decode(copy->spec_history[i]);
         if (spec == NULL)
             return sw_err_set(err, SW_E_CORRUPT, "version %" PRIu64 " cannot be decoded", number);
-        login = spec_history_login(s, spec->task, NULL);
-        if (login != NULL)
-            pb_set_string(&spec->registry_auth, login);
         *out = spec;
         return 0;
     }

@@ -43,13 +43,7 @@ Swarm__V1__ServiceSpec *spec_history_spec(const Swarm__V1__Service *s, size_t i)
  * Return: borrowed; NULL if the entry is not stored. */
 const Swarm__V1__SpecHistoryEntry *spec_history_origin(const Swarm__V1__Service *s, uint64_t at_ns);
 
-/** spec_history_login() - the credentials of the current or else the previous specification of @s, if its image is from
- * the same registry as that of @task. Return: borrowed; @otherwise if neither has such credentials. */
-const char *spec_history_login(const Swarm__V1__Service *s, const Swarm__V1__TaskSpec *task,
-                               const char *otherwise);
-
-/** spec_history_find() - the earlier specification of @s with @number, with the newest credentials for its registry.
- * @out: returned, pb_free().
+/** spec_history_find() - the earlier specification of @s with @number. @out: returned, pb_free().
  * Return: 0; SW_E_NOT_FOUND; SW_E_CONFLICT if that is the current one; SW_E_CORRUPT. */
 int spec_history_find(const Swarm__V1__Service *s, uint64_t number, Swarm__V1__ServiceSpec **out,
                       struct sw_err *err);

@@ -365,24 +365,6 @@ static void ingress_cannot_be_removed_while_tasks_of_an_earlier_version_use_it(v
     check_removal_during_update(view_by_name(f.m.view, VIEW_NETWORK, "ingress")->key, s);
 }
 
-static void rollback_to_another_registry_restores_its_credentials(void **state)
-{
-    static const char *const images[] = { "a.test/web:1", "b.test/web:1", "b.test/web:2" };
-
-    (void)state;
-    for (size_t i = 0; i < 3; i++) {
-        Swarm__V1__Service *s = model_edit(&f.m, web);
-
-        build_image(s, images[i]);
-        pb_set_string(&s->spec->registry_auth, images[i]);
-        accepted(post(s));
-    }
-    accepted(roll_back_to(2));
-    assert_string_equal(stored()->spec->registry_auth, "a.test/web:1");
-    accepted(roll_back_to(3));
-    assert_string_equal(stored()->spec->registry_auth, "b.test/web:2");
-}
-
 int main(void)
 {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, fake_teardown)
@@ -393,7 +375,6 @@ int main(void)
         T(history_is_bounded_by_count_and_by_size),
         T(changes_by_an_earlier_leader_are_added_as_far_as_they_are_known),
         T(rollback_restores_a_version_with_the_current_credentials),
-        T(rollback_to_another_registry_restores_its_credentials),
         T(promotion_holds_for_the_update_that_got_it),
         T(rollback_to_an_unpromoted_version_pauses_again),
         T(wrong_settings_are_stored),
