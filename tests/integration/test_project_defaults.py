@@ -45,8 +45,8 @@ def deploy(lab, folder, stack, services, *options, status=0, **top):
     return swarm(lab, "deploy", "--wait-timeout", "60s", *options, stack, cwd=folder, status=status).output
 
 
-def wait_answer(lab, client, host, text):
-    script = f"printf 'GET / HTTP/1.0\\r\\n\\r\\n' | nc -w 2 {host} 80 | tail -n 1"
+def wait_answer(lab, client, host, text, port=80):
+    script = f"printf 'GET / HTTP/1.0\\r\\n\\r\\n' | nc -w 2 {host} {port} | tail -n 1"
     wait_for(f"{text} from {host}", lambda: swarm(lab, "service", "exec", "-T", client, "sh", "-c", script,
                                                   check=False).stdout.strip() == text, 60)
 
@@ -133,6 +133,51 @@ def test_static_addresses_last_and_belong_to_one_stack(lab, tmp_path):
     output = deploy(lab, tmp_path, "guest", {"db": at("guest", ipv4_address="172.30.0.2")}, status=1,
                     networks={"default": {"name": "fixed_default", "external": True}})
     assert "compose.yaml:1" in output and "172.30.0.2 is in use by service fixed_db" in output
+
+
+def test_a_subnet_may_overlap_the_bridge_of_the_node(tmp_path):
+    def at(name, node, host, **keys):
+        return service(SERVE.format(name), networks={"default": {"ipv4_address": f"172.18.0.{host}"}},
+                       deploy={"placement": {"constraints": [f"node.hostname=={node}"]}}, **keys)
+
+    def ipam(**pool):
+        return {"default": {"ipam": {"config": [pool]}}}
+
+    def check():
+        for client in services:
+            for host, text in ("a", "a"), ("b", "b"), ("172.18.0.2", "b"), ("c", "c"), ("tasks.same_c", "c"):
+                wait_answer(lab, f"same_{client}", host, text)
+        for node in 1, 2:
+            wait_for("the routing mesh", lambda: lab.get(node, 8093) == "a\n")
+            wait_answer(lab, "same_a", lab.ip(node), "a", 8093)
+        wait_for("the host-mode port", lambda: lab.get(1, 8094) == "b\n")
+        wait_answer(lab, "same_c", lab.ip(1), "b", 8094)  # masqueraded
+        wait_answer(lab, "same_a", "172.18.0.1", "b", 8094)  # the node, as under Compose
+        wait_answer(lab, "same_b", "172.18.0.1", "a", 8093)
+        return [swarm(lab, "service", "exec", "-T", f"same_{name}", "sh", "-c", "ip -4 -o addr; ip route").stdout
+                for name in services]
+
+    lab = make_lab("projbridge", 2, managers=1)  # no container has taken an egress address yet
+    try:
+        assert lab.api("GET", "/networks/bridge")["IPAM"]["Config"][0]["Subnet"] == "172.18.0.0/16"
+        # a starts first, so the next egress address of its node is b's static address.
+        services = {"a": at("a", "node1", 3, ports=["8093:80"]), "c": at("c", "node2", 4),
+                    "b": at("b", "node1", 2, depends_on=["a"], ports=[{"target": 80, "published": 8094, "mode": "host"}])}
+        deploy(lab, tmp_path, "same", services, networks=ipam(subnet="172.18.0.0/16"))
+        before = check()
+        lab.run("kill", 1, "swarmd")
+        lab.run("start", 1)
+        assert check() == before
+
+        swarm(lab, "stack", "rm", "same")
+        output = deploy(lab, tmp_path, "wide", {"a": service(restart="no")}, networks=ipam(subnet="172.16.0.0/12"), status=1)
+        assert "the subnet 172.16.0.0/12 contains 172.18.0.1" in output
+        swarm(lab, "stack", "rm", "wide")
+        swarm(lab, "network", "create", "-d", "overlay", "--attachable", "--subnet", "172.18.128.0/24", "part")
+        lab.docker("run", "-d", "--name", "plain", "busybox:1", "sleep", "1000")
+        assert "172.18.128.0/24 overlaps 172.18.0.0/16" in lab.docker("network", "connect", "part", "plain", check=False).stderr
+    finally:
+        lab.down()
 
 
 def test_a_project_on_the_docker_socket_stays_together(lab, tmp_path):

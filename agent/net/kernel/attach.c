@@ -236,8 +236,8 @@ int attach_inside(struct kern *k, struct kern_cont *c, const struct net_attach *
         if (r == 0)
             r = choose_addr(k, &c->ports[i], a, err);
     }
-    if (r == 0 && choose_egress(c, a) && c->egress_addr == 0)
-        r = egress_addr_take(k, c->bridge, &c->egress_addr, err);
+    if (r == 0 && choose_egress(c, a))
+        r = egress_addr_choose(k, c, err);
     if (r == 0)
         r = choose_names(c, err);
     if (r == 0 && !adopt)

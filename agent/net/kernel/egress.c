@@ -5,7 +5,11 @@
  * on its own, with permanent neighbours at both ends. As bridge ports, a host with br_netfilter
  * (every host with Docker) would do NAT while bridging: a container could not reach a port
  * published by itself or by its neighbour. It also keeps containers apart without a filter on the
- * bridge. */
+ * bridge.
+ *
+ * An overlay's subnet may overlap that of swarm0. Its containers then get an alternate address
+ * (rules_alternate_addr()) and a host route to the gateway, which leaves all other addresses to the
+ * overlay. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <stdio.h>
@@ -233,7 +237,7 @@ static bool egress_addr_used(const struct kern *k, uint32_t addr)
     size_t it = 0;
 
     while ((c = sw_map_next(&k->conts, &it)) != NULL)
-        if (c->egress_addr == addr)
+        if (c->egress_addr == addr || c->egress_addr == rules_alternate_addr(addr))
             return true;
     return false;
 }
@@ -245,7 +249,7 @@ struct sw_prefix egress_default_bridge_range(const struct kern *k)
 
 /* In turn, so that an address comes back as late as possible: peers may still know the old owner.
  */
-int egress_addr_take(struct kern *k, bool default_bridge, uint32_t *addr, struct sw_err *err)
+static int egress_addr_take(struct kern *k, bool default_bridge, uint32_t *addr, struct sw_err *err)
 {
     uint32_t middle = sw_ip4_number(egress_default_bridge_range(k).ip);
     uint32_t first = default_bridge ? middle : k->bridge_subnet + 2;
@@ -263,6 +267,59 @@ int egress_addr_take(struct kern *k, bool default_bridge, uint32_t *addr, struct
         }
     }
     return sw_err_set(err, SW_E_EXHAUSTED, "bridge %s has no free address", k->bridge_name);
+}
+
+/* The subnet of the overlay @t that overlaps @with; 0 bits if there is none. The ingress network is
+ * routed by the node, so net_problem.c reports its conflicts. */
+static struct sw_prefix overlay_overlap(const struct table *t, struct sw_prefix with)
+{
+    for (size_t i = 0; t->local == NULL && !t->ingress && i <= t->n_more; i++) {
+        struct table_subnet s = i < t->n_more ? t->more[i] : table_subnet_of(t, t->subnet);
+
+        if (sw_prefix_overlap(sw_prefix4(s.base, s.len), with))
+            return sw_prefix4(s.base, s.len);
+    }
+    return (struct sw_prefix){ 0 };
+}
+
+static int check_overlay(const struct kern *k, const struct kern_cont *c, const struct table *t,
+                         struct sw_err *err)
+{
+    const struct sw_prefix own =
+        sw_prefix4(c->egress_addr & table_mask(k->bridge_len), k->bridge_len);
+    const uint32_t gateway = k->bridge_subnet + 1;
+    struct sw_prefix subnet = overlay_overlap(t, sw_prefix4(gateway, 32));
+
+    if (subnet.bits != 0 && t->gateway != gateway)
+        return sw_err_set(
+            err, SW_E_PRECONDITION,
+            "the subnet %s contains %s, the address of the node's bridge %s: choose a "
+            "subnet without that address, or make it the network's gateway",
+            sw_prefix_text(subnet).s, sw_ip4_text(gateway).s, k->bridge_name);
+    subnet = overlay_overlap(t, own);
+    if (subnet.bits != 0)
+        return sw_err_set(
+            err, SW_E_PRECONDITION,
+            "the subnet %s overlaps %s, which the container has for its default route: "
+            "choose another subnet, or start the container on this network and not "
+            "on \"bridge\"",
+            sw_prefix_text(subnet).s, sw_prefix_text(own).s);
+    return 0;
+}
+
+int egress_addr_choose(struct kern *k, struct kern_cont *c, struct sw_err *err)
+{
+    const struct sw_prefix bridge = sw_prefix4(k->bridge_subnet, k->bridge_len);
+    const bool fresh = c->egress_addr == 0;
+    int r = fresh ? egress_addr_take(k, c->bridge, &c->egress_addr, err) : 0;
+
+    for (size_t i = 0; r == 0 && fresh && !c->bridge && i < c->n_ports; i++)
+        if (overlay_overlap(c->ports[i].net->t, bridge).bits != 0)
+            c->egress_addr = rules_alternate_addr(c->egress_addr);
+    for (size_t i = 0; r == 0 && i < c->n_ports; i++)
+        if (fresh || c->ports[i].inner_name[0] == '\0')
+            r = check_overlay(k, c, c->ports[i].net->t, err);
+    return r;
 }
 
 /* ------------------------------------------------------------------------------------- ports */

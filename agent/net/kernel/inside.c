@@ -230,6 +230,9 @@ static int inside_egress(struct kern *k, struct nlk *nl, struct kern_cont *c,
         link_up(nl, l.index);
     link_neigh_put(nl, l.index, route.gateway);
     route.oif = l.index;
+    if (c->egress_addr == rules_alternate_addr(c->egress_addr))
+        link_route_add(nl,
+                       &(struct link_route){ .dst = route.gateway, .dst_len = 32, .oif = l.index });
     if (kern_gateway_port(c) == NULL)
         link_route_add(nl, &route);
     if (c->https_proxy)

@@ -160,10 +160,10 @@ int egress_link(struct kern *k, const struct kern_cont *c, const char *name, int
 /** egress_open() - set the sysctls "forwarding" and "route_localnet" on all interfaces that lead to
  * containers. They may be on only while the nftables rules are installed. */
 void egress_open(struct kern *k, bool on);
-/** egress_addr_take() - allocate an address in the subnet of the node's bridge. @default_bridge:
- * the container is on the default bridge network and gets its address from
- * egress_default_bridge_range(). */
-int egress_addr_take(struct kern *k, bool default_bridge, uint32_t *addr, struct sw_err *err);
+/** egress_addr_choose() - give @c an egress address unless it has one. Call it before new ports get
+ * their names. Return: 0; SW_E_EXHAUSTED; SW_E_PRECONDITION if the egress link would hide an address
+ * of an overlay. */
+int egress_addr_choose(struct kern *k, struct kern_cont *c, struct sw_err *err);
 /** egress_default_bridge_range() - the range of the default bridge network, whose containers can
  * reach each other: the upper half of the bridge's subnet. */
 struct sw_prefix egress_default_bridge_range(const struct kern *k);

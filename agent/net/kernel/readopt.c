@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "agent/net/kernel/kern_priv.h"
+#include "agent/net/model/rules.h"
 
 struct found {
     const struct kern *k;
@@ -40,23 +41,25 @@ static void found_addr(void *arg, int index, const struct sw_ip *ip, uint8_t len
 {
     struct found *f = arg;
     uint32_t a = sw_ip4_number(*ip);
+    uint32_t bridge = f->k->bridge_subnet, subnet = a & table_mask(f->k->bridge_len);
 
     if (ip->len != 4) {
         found_addr6(f, index, *ip, len);
         return;
     }
-    if (len == f->k->bridge_len && (a & table_mask(len)) == f->k->bridge_subnet) {
-        f->c->egress_addr = a;
-        f->egress = index;
-        return;
-    }
+    /* The ports come first, because an overlay may have the subnet of the node's bridge. */
     for (size_t i = 0; i < f->c->n_ports; i++) {
         struct kern_port *p = &f->c->ports[i];
 
-        if (!port_matches(p, a, len))
+        if (p->inner != 0 || !port_matches(p, a, len))
             continue;
         p->addr = a;
         p->inner = index;
+        return;
+    }
+    if (len == f->k->bridge_len && (subnet == bridge || subnet == rules_alternate_addr(bridge))) {
+        f->c->egress_addr = a;
+        f->egress = index;
     }
 }
 

@@ -125,6 +125,9 @@ void rules_metadata_reject(struct sw_buf *b, const char *table);
  * transaction. */
 void rules_node_base(struct sw_buf *b, const struct rules_node *n, bool fresh);
 
+/** rules_alternate_addr() - the address in the reserved range 240.0.0.0/4 (RFC 1112, section 4) that
+ * replaces @addr of the node's bridge in a container whose overlay network overlaps that bridge. */
+uint32_t rules_alternate_addr(uint32_t addr);
 /** rules_https_link() - let the HTTPS proxy behind the egress link @link reach only @leg. */
 void rules_https_link(struct sw_buf *b, const char *link, const char *leg);
 /** rules_https_filter() - in the proxy's namespace: declare the set of its destinations. With

@@ -174,9 +174,15 @@ static void snat_own_sources(struct sw_buf *b, const char *out, const char *also
                       own_sets[i], then);
 }
 
+uint32_t rules_alternate_addr(uint32_t addr)
+{
+    return 247u << 24 | (addr & 0xffffff);
+}
+
 static void node_sources(struct sw_buf *b, const struct rules_node *n)
 {
     struct sw_ip_text net = sw_ip4_text(n->bridge_subnet);
+    struct sw_ip_text alternate = sw_ip4_text(rules_alternate_addr(n->bridge_subnet));
     struct sw_ip_text default_bridge = sw_prefix_text(n->default_bridge);
     char leg[NET_IFNAME_MAX + 2], egress[NET_IFNAME_MAX + 3], snat[64];
 
@@ -186,6 +192,7 @@ static void node_sources(struct sw_buf *b, const struct rules_node *n)
     for (size_t i = 0; i < SW_ARRAY_LEN(own_sets); i++)
         sw_buf_printf(b, "add set " T "%s { type ipv4_addr ; flags interval ; }\n", own_sets[i]);
     sw_buf_printf(b, "add element " T "own { 127.0.0.0/8, %s/%u }\n", net.s, n->bridge_len);
+    sw_buf_printf(b, "add element " T "own { %s/%u }\n", alternate.s, n->bridge_len);
     rules_route_base(b, n->leg);
     snat_own_sources(b, leg, "", "masquerade");
     snat_own_sources(b, egress, "ct status dnat ", snat);
@@ -196,8 +203,9 @@ static void node_sources(struct sw_buf *b, const struct rules_node *n)
     sw_buf_printf(b,
                   "add rule " T "nat_post snat to ip saddr map @snat_addrs\n"
                   "add rule " T "nat_post ip saddr @hidden masquerade\n"
+                  "add rule " T "nat_post ip saddr %s/%u oifname != %s masquerade\n"
                   "add rule " T "nat_post ip saddr %s/%u oifname != %s masquerade\n",
-                  net.s, n->bridge_len, egress);
+                  net.s, n->bridge_len, egress, alternate.s, n->bridge_len, egress);
 }
 
 void rules_node_base(struct sw_buf *b, const struct rules_node *n, bool fresh)
