@@ -191,7 +191,7 @@ def test_a_path_in_the_volume_of_a_project_may_be_relative_to_its_mount(lab):
         restore_path(lab, "shop.data", path)
         assert (root / "files/plan").read_text() == "saved"
     (root / "files/files").mkdir()
-    assert "is ambiguous" in refusal(lab, "volume", "restore", "--path", "files", "shop.data")
+    assert "whole mount, leave out --path" in refusal(lab, "volume", "restore", "--path", "files", "shop.data")
     (root / "files/files/upload").write_text("saved")
     snapshots.create(lab)
     for path in "plan", "files/upload":

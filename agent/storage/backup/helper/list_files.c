@@ -203,12 +203,13 @@ int list_files_check_path(struct operation *op, const Swarm__V1__ManifestEntry *
     char *other = sw_asprintf(SW_PROJECT_ROOT "/%s",
                               is_at_or_below(path, SW_PROJECT_ROOT) ? SW_PROJECT_ROOT : path);
     SW_CLEANUP(pb_free_ptr) Swarm__V1__BackupFiles *list = NULL;
+    const bool is_root = strcmp(path, SW_PROJECT_ROOT) == 0;
 
     if (!is_of_project(entry) || *path == '\0' || strcmp(resolved, path) != 0 ||
         is_at_or_below(path, other))
         return 0;
     /* The mount may have got such a directory since the backup. */
-    if (strcmp(path, SW_PROJECT_ROOT) != 0) {
+    if (!is_root) {
         if (list_path(op, entry, other, &list, err) < 0)
             return err->code;
         assert(list != NULL);
@@ -218,8 +219,8 @@ int list_files_check_path(struct operation *op, const Swarm__V1__ManifestEntry *
     return sw_err_set(
         err, SW_E_INVALID,
         "the path %s is ambiguous, because it may be relative to volume %s or to its mount; "
-        "for the one in the mount, use " SW_PROJECT_ROOT "/%s",
-        path, entry->name, path);
+        "for the one in the mount, use " SW_PROJECT_ROOT "/%s%s",
+        path, entry->name, path, is_root ? "; to restore the whole mount, leave out --path" : "");
 }
 
 int list_files(struct operation *op, json_t **result, struct sw_err *err)

@@ -18,7 +18,8 @@ int list_files_of_tar(struct operation *op, const Swarm__V1__ManifestEntry *entr
  * project, a path that begins with none of its top-level entries is relative to the mount. Release with sw_free(). */
 char *list_files_resolve(const Swarm__V1__ManifestEntry *entry, const char *path);
 /** list_files_check_path() - refuse a @path that is relative to the volume of a project if the backup has a match in
- * the mount too. A path that begins with "files/files" is always accepted. Return: 0; SW_E_INVALID; the error of a listing. */
+ * the mount too. Below "files", that is any entry "files" of the mount. The path "files" itself is always refused, and
+ * one that begins with "files/files" is always accepted. Return: 0; SW_E_INVALID; the error of a listing. */
 int list_files_check_path(struct operation *op, const Swarm__V1__ManifestEntry *entry,
                           const char *path, struct sw_err *err);
 
