@@ -238,6 +238,18 @@ def test_global_services_and_jobs_take_commands_and_a_removal_ends_them(lab):
         assert b"its service was removed" in client.communicate(timeout=30)[1] and client.returncode == 125
 
 
+def test_node_chooses_the_replica_that_is_there_now(lab):
+    create(lab, "moved", "--constraint=node.hostname==node2", "-e", "WHO={{.Task.Slot}} {{.Node.Hostname}}")
+    lab.wait_running("moved", 1)
+    assert run(lab, "moved.node2", "echo $WHO").stdout == "1 node2\n"
+    swarm(lab, "service", "update", "--update-monitor=1ms", "--constraint-rm=node.hostname==node2",
+          "--constraint-add=node.hostname==node3", "moved")
+    assert run(lab, "moved.node3", "echo $WHO").stdout == "1 node3\n"
+    assert "no such replica" in run(lab, "moved.node2", "true", status=125).stderr
+    assert "node9" in run(lab, "moved.node9", "true", status=125).stderr
+    swarm(lab, "service", "rm", "moved")
+
+
 def test_change_of_the_leader_stops_the_command_without_ending_its_input(lab):
     create(lab, "import", ON_WORKER, "--mount=type=volume,src=import,dst=/data")
     lab.wait_running("import", 1)

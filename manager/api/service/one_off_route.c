@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/api/service/one_off_route.h"
 
+#include <string.h>
+
 #include "common/base/parse.h"
 #include "common/json/member.h"
 #include "manager/api/api_priv.h"
@@ -22,7 +24,7 @@ static int read_strings(const json_t *body, const char *key, struct sw_strs *out
     return 0;
 }
 
-/* @text: a slot, or the node of a global service's task; "" for the first. */
+/* @text: a slot, or the node of a task; "" for the first. */
 static int read_replica(const struct view *v, const Swarm__V1__ServiceSpec *spec, const char *text,
                         struct one_off_request *r, struct sw_err *err)
 {
@@ -30,7 +32,7 @@ static int read_replica(const struct view *v, const Swarm__V1__ServiceSpec *spec
 
     if (text[0] == '\0')
         return 0;
-    if (!mode_is_global(spec)) {
+    if (!mode_is_global(spec) && text[strspn(text, "0123456789")] == '\0') {
         r->slot = sw_uint_or(text, 0);
         return r->slot != 0 ? 0
                             : sw_err_set(err, SW_E_INVALID,

@@ -19,6 +19,17 @@ static bool has_active_task(const struct view_service *s)
     return false;
 }
 
+static bool has_completed_task(const struct view_service *s)
+{
+    sw_list_each(l, &s->tasks)
+    {
+        if (status_state(sw_list_entry(l, struct view_task, of_service)->t) ==
+            SWARM__V1__TASK_STATE__TASK_COMPLETE)
+            return true;
+    }
+    return false;
+}
+
 int manual_run_start(struct txn *x, const struct view_service *s, int64_t now_ns,
                      uint64_t *iteration, struct sw_err *err)
 {
@@ -27,6 +38,11 @@ int manual_run_start(struct txn *x, const struct view_service *s, int64_t now_ns
     bool scheduled = s->s->cron != NULL && cron_job_read(s->s->spec, &job);
     Swarm__V1__Service *edit;
 
+    if (s->s->job_status == NULL && has_completed_task(s))
+        return sw_err_set(err, SW_E_INVALID,
+                          "service %s is not a job, so name a command to run, or repeat its own "
+                          "command with \"swarm service restart %s\"",
+                          name, name);
     if (s->s->job_status == NULL)
         return sw_err_set(err, SW_E_INVALID, "service %s is not a job, so name a command to run",
                           name);

@@ -166,6 +166,22 @@ static const Swarm__V1__Task *find_last_task(const struct view_service *s,
     return last;
 }
 
+/* Return: the last task of the lowest slot that is on @node, or NULL. A slot that has left @node has its data elsewhere. */
+static const Swarm__V1__Task *find_slot_on_node(const struct view_service *s, uint64_t node)
+{
+    const Swarm__V1__Task *found = NULL;
+
+    sw_list_each(l, &s->tasks)
+    {
+        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
+
+        if (t->node == node && (found == NULL || t->slot < found->slot) &&
+            find_last_task(s, &(struct one_off_request){ .slot = t->slot }) == t)
+            found = t;
+    }
+    return found;
+}
+
 static bool has_several_completions(const Swarm__V1__ServiceSpec *spec)
 {
     return mode_is_replicated_job(spec) && spec->replicated_job->total_completions > 1;
@@ -231,7 +247,9 @@ int one_off_create(struct txn *x, const struct view *v, const struct view_servic
     SW_CLEANUP(pb_free_ptr) Swarm__V1__Task *t = pb_new(&swarm__v1__task__descriptor);
     Swarm__V1__TaskOrigin *o = t->origin = pb_new(&swarm__v1__task_origin__descriptor);
     const Swarm__V1__ServiceSpec *spec = s->s->spec;
-    const Swarm__V1__Task *last = find_last_task(s, r);
+    const Swarm__V1__Task *last = r->node != 0 && !mode_is_global(spec)
+                                      ? find_slot_on_node(s, r->node)
+                                      : find_last_task(s, r);
     struct sw_id binary;
 
     if (last == NULL && (r->node != 0 || r->slot > mode_replicas(spec)))
@@ -248,11 +266,11 @@ int one_off_create(struct txn *x, const struct view *v, const struct view_servic
     t->slot = last != NULL ? last->slot : SW_MAX(r->slot, (uint64_t)mode_is_replicated(spec));
     /* Only the lease of slot 0 keeps the next run from starting. */
     if (exclusive_service(s->s) && has_several_completions(spec) && exclusive_has_one_task(spec)) {
-        if (r->slot != 0)
+        if (r->slot != 0 || r->node != 0)
             return sw_err_set(
                 err, SW_E_CONFLICT,
                 "job %s is exclusive, and its next run could write beside a command in "
-                "this slot: omit the number",
+                "this slot: omit the number or the node",
                 spec->annotations->name);
         t->slot = 0;
     }

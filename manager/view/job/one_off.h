@@ -15,8 +15,8 @@
 #include "manager/view/txn.h"
 
 struct one_off_request {
-    uint64_t slot; /* the replica of a replicated service; 0: the first one */
-    uint64_t node; /* the key of the node, for a global service; 0: that of its first task */
+    uint64_t slot;             /* the replica of a replicated service; 0: the first one */
+    uint64_t node;             /* or the key of its node; 0: that of the first task */
     struct sw_strs entrypoint; /* empty: that of the service */
     struct sw_strs args, env;
     char *user, *dir; /* "": those of the service */
