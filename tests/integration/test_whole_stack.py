@@ -123,7 +123,7 @@ def test_stop_and_start_go_in_order_and_keep_data_and_replicas(lab, shop):
     shop("service", "exec", "db", "sh", "-c", "echo row >/data/rows")
     shop("service", "scale", "web=3")
     before = len(events(shop))
-    shop("stack", "stop", "shop")
+    assert shop("stack", "stop", "shop").stdout.split()[2:9:3] == ["shop_web", "shop_migrate", "shop_db"]
     assert events(shop)[before:] == ["web stops"] * 3 + ["db stops"]
     assert "StoppedAt" in lab.service("shop_report")
     problems = lab.api("GET", "/problems")
@@ -132,7 +132,7 @@ def test_stop_and_start_go_in_order_and_keep_data_and_replicas(lab, shop):
     shop("stack", "stop", "shop")
     assert shop("service", "run", "db", "cat", "/data/rows").stdout == "row\n"
 
-    shop("stack", "start", "shop")
+    assert shop("stack", "start", "shop").stdout.split()[2:6:3] == ["shop_db", "shop_migrate"]
     assert len(lab.running("shop_web")) == 3 and "StoppedAt" not in lab.service("shop_report")
     assert events(shop)[before + 4:] == ["db starts", "migrates"] + ["web starts"] * 3
     assert shop("service", "exec", "db", "cat", "/data/rows").stdout == "row\n"
@@ -166,6 +166,13 @@ def test_stopped_stack_has_its_data_after_a_drain(lab, shop):
     assert lab.number_of(lab.running("shop_db")[0]["NodeID"]) != home
     assert shop("service", "exec", "db", "cat", "/data/drained").stdout == "drained\n"
     shop("node", "update", "--availability", "active", f"node{home}")
+
+
+def test_run_of_a_step_names_the_command_that_repeats_it(shop):
+    before = events(shop).count("migrates")
+    assert '"swarm service restart shop_migrate"' in shop("service", "run", "migrate", status=125).stderr
+    shop("service", "restart", "shop_migrate")
+    wait_for("the output of the step", lambda: events(shop).count("migrates") == before + 1)
 
 
 def test_removal_asks_and_deletes_only_the_volumes_that_nobody_else_uses(lab, tmp_path):
@@ -202,6 +209,29 @@ def on_node1(*mounts, **definitions):
     return {"services": {"a": {"image": "server:1", "command": "serve it", "volumes": mounts,
                                "deploy": {**QUICK, "placement": {"constraints": ["node.hostname==node1"]}}}},
             "volumes": definitions}
+
+
+def test_removal_of_volumes_waits_for_the_tasks_of_an_earlier_removal(lab, tmp_path):
+    project = on_node1("rows:/data", rows={})
+    project["services"]["a"]["command"] = [
+        "sh", "-c", "trap 'sleep 4; touch /cache/last; exit' TERM; while :; do sleep 0.1; done"]
+    here = deployed(lab, tmp_path, "slow", project)
+    here("stack", "rm", "slow")
+    r = here("stack", "rm", "--volumes", "slow", stdin="y\n")
+    assert "Removing volume slow_rows on node1" in r.stdout and "Nothing found" not in r.stderr, r
+    assert "Removing volume slow_a.cache" in r.stdout and volumes(lab, "slow") == []
+
+
+def test_removal_of_an_unknown_stack_fails_only_with_volumes(lab):
+    assert "nothing found" in cli.swarm(lab, "stack", "rm", "--volumes", "--force", "shpo", status=1).stderr
+    assert "Nothing found" in cli.swarm(lab, "stack", "rm", "shpo").stderr
+
+
+def test_removal_reports_each_volume_that_it_has_listed(lab, tmp_path):
+    commit(tmp_path, {"site/index": "text"})
+    here = deployed(lab, tmp_path, "unwritten", on_node1("./site:/site"))
+    said = here("stack", "rm", "--volumes", "--force", "unwritten").stdout
+    assert said.count("volume unwritten.site on node1") == 2 and "Removing volume unwritten.site" in said, said
 
 
 def test_repeated_removal_asks_before_it_deletes_a_volume_that_became_external(lab, tmp_path):

@@ -26,6 +26,7 @@ struct removal {
     bool failed;
     bool unavailable;
     bool with_volumes;
+    bool is_confirmed; /* the user has agreed to the deletion of its volumes */
 };
 
 static bool is_busy(const char *message)
@@ -271,9 +272,12 @@ static int remove_stack(struct removal *x, bool wait, struct sw_err *err)
     r = ask_leader(x, services, &plan, err);
     if (r < 0)
         return r;
-    if (r > 0 && json_array_size(services) + json_array_size(networks) + json_array_size(secrets) +
-                         json_array_size(configs) ==
-                     0) {
+    if (r > 0 && !x->is_confirmed &&
+        json_array_size(services) + json_array_size(networks) + json_array_size(secrets) +
+                json_array_size(configs) ==
+            0) {
+        if (x->with_volumes)
+            return sw_err_set(err, SW_E_NOT_FOUND, "nothing found in stack: %s", x->stack);
         fprintf(stderr, "Nothing found in stack: %s\n", x->stack);
         return 0;
     }
@@ -292,13 +296,18 @@ static int remove_stack(struct removal *x, bool wait, struct sw_err *err)
     return r == 0 ? follow_leader(x, plan, true, err) : poll_until(&poll, err);
 }
 
+static void print_volume(const char *verb, const json_t *copy)
+{
+    escape_print_line(stdout, "%s volume %s on %s", verb, js_str(copy, "Name"),
+                      js_str(copy, "Node"));
+    fflush(stdout);
+}
+
 static void remove_volume(struct removal *x, const json_t *copy)
 {
     struct sw_err err;
 
-    escape_print_line(stdout, "Removing volume %s on %s", js_str(copy, "Name"),
-                      js_str(copy, "Node"));
-    fflush(stdout);
+    print_volume("Removing", copy);
     if (delete_path(x, js_str(copy, "Path"), &err) == 0)
         return;
     escape_printf(stderr, "failed to remove volume %s: %s\n", js_str(copy, "Name"), err.msg);
@@ -324,24 +333,28 @@ static int remove_with_volumes(struct removal *x, bool force, struct sw_err *err
         return sw_err_set(err, SW_E_CONFLICT,
                           "nothing was removed, because not every node has listed its volumes: "
                           "repeat the command later, or omit --volumes");
-    if (json_array_size(services) + json_array_size(confirmed.copies) > 0 &&
-        !stack_volumes_confirm(x->stack, &confirmed, force))
+    x->is_confirmed = json_array_size(services) + json_array_size(confirmed.copies) > 0;
+    if (x->is_confirmed && !stack_volumes_confirm(x->stack, &confirmed, force))
         return sw_err_set(err, SW_E_CANCELED, "nothing was removed");
     if (remove_stack(x, true, err) < 0 ||
         stack_volumes_find(x->cli, x->stack, services, &confirmed, &now, err) < 0)
         return err->code;
     json_array_foreach(now.copies, i, copy)
     {
-        if (stack_volumes_is_confirmed(&confirmed, services, copy))
+        if (x->is_confirmed && stack_volumes_is_confirmed(&confirmed, x->stack, services, copy))
             remove_volume(x, copy);
         else
-            escape_print_line(stdout, "Keeping volume %s on %s", js_str(copy, "Name"),
-                              js_str(copy, "Node"));
+            print_volume("Keeping", copy);
     }
-    fflush(stdout);
     if (all_nodes_report(now.nodes) != 0 || x->failed)
         return sw_err_set(err, SW_E_INTERNAL,
                           "stack %s may have volumes left: repeat the command later", x->stack);
+    /* A node deletes the volume of a relative mount by itself if no task has written to it. */
+    json_array_foreach(confirmed.copies, i, copy)
+    {
+        if (js_get(copy, "Kept") == NULL && stack_volumes_get(&now, copy) == NULL)
+            print_volume("Removing", copy);
+    }
     return 0;
 }
 

@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0
  * stack_state.c - "stack stop" and "stack start". Each is one request, which the leader carries out without this client. */
+#include <string.h>
+
 #include "cli/client/concurrent/prefetch.h"
 #include "cli/cmd/natural.h"
 #include "cli/cmd/service/service.h"
 #include "cli/cmd/stack/stack.h"
 #include "cli/cmd/verdict/verdict.h"
 #include "cli/render/escape.h"
+#include "common/rules/service/depends_on.h"
 
 const struct option stack_stop_options[] = {
     { "detach", 'd', OPT_BOOL, NULL, "Do not wait for the tasks to end", NULL, NULL, false },
@@ -42,11 +45,42 @@ static int list_stopped(struct cli *cli, const char *stack, json_t **out, struct
     return 0;
 }
 
-static void print_all(const char *verb, const json_t *services)
+static bool depends_on(const json_t *service, const json_t *other)
 {
+    const char *name = js_str(other, "Spec.Name");
+    const char *at = js_text(json_object_get(js_get(service, "Spec.Labels"), SW_LABEL_DEPENDS_ON));
+
+    for (; *(at += strspn(at, ", ")) != '\0'; at += strcspn(at, ",")) {
+        if (strcspn(at, ":, ") == strlen(name) && strncmp(at, name, strlen(name)) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* Prints @service once, after those of @services that the leader stops or starts before it. */
+static void print_in_order(bool stops, const json_t *services, const json_t *service, json_t *seen)
+{
+    const char *name = js_str(service, "Spec.Name");
+    const json_t *other;
+    size_t i;
+
+    if (json_object_get(seen, name) != NULL)
+        return;
+    json_object_set_new(seen, name, json_true());
+    json_array_foreach(services, i, other)
+    {
+        if (stops ? depends_on(other, service) : depends_on(service, other))
+            print_in_order(stops, services, other, seen);
+    }
+    escape_print_line(stdout, "%s service %s", stops ? "Stopping" : "Starting", name);
+}
+
+static void print_all(bool stops, const json_t *services)
+{
+    json_auto_t *seen = json_object();
+
     for (size_t i = 0; i < json_array_size(services); i++)
-        escape_print_line(stdout, "%s service %s", verb,
-                          js_str(json_array_get(services, i), "Spec.Name"));
+        print_in_order(stops, services, json_array_get(services, i), seen);
     fflush(stdout);
 }
 
@@ -57,7 +91,7 @@ int stack_run_stop(struct cli *cli, const struct args *args, struct sw_err *err)
 
     if (post(cli, stack, "/stop", err) < 0 || list_stopped(cli, stack, &services, err) < 0)
         return err->code;
-    print_all("Stopping", services);
+    print_all(true, services);
     return args_bool(args, "detach") ? 0 : service_wait_stopped(cli, stack, true, err);
 }
 
@@ -100,6 +134,6 @@ int stack_run_start(struct cli *cli, const struct args *args, struct sw_err *err
         return err->code;
     if (json_array_size(services) == 0)
         escape_print_line(stdout, "No service of stack %s is stopped", stack);
-    print_all("Starting", services);
+    print_all(false, services);
     return args_bool(args, "detach") ? 0 : wait_started(cli, args, services, err);
 }

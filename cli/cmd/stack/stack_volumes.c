@@ -103,6 +103,12 @@ static bool is_named_after(const json_t *services, const char *name)
     return false;
 }
 
+/* The same for any service that @stack may have had. */
+static bool is_named_after_stack(const char *stack, const char *name)
+{
+    return text_prefix(name, stack) && name[strlen(stack)] == '_' && strchr(name, '.') != NULL;
+}
+
 const char *stack_volumes_user(const json_t *nodes, const json_t *services, const char *stack,
                                const char *name)
 {
@@ -149,6 +155,15 @@ static bool is_recorded(const struct search *s, const json_t *node, const char *
     return false;
 }
 
+/* True if @container is of a task that is ending, because its service has been removed from the stack. */
+static bool is_of_removed_service(const struct search *s, const char *container)
+{
+    struct sw_id task;
+
+    return is_named_after_stack(s->stack, container) && !is_named_after(s->services, container) &&
+           sw_id_parse(strrchr(container, '.') + 1, &task);
+}
+
 /* @owner: the stack whose label it has; "" if none, and any other text for another stack.
  * @node: NULL for a replicated volume. @path: for DELETE. */
 static void consider(const struct search *s, const json_t *volume, const char *owner,
@@ -173,7 +188,7 @@ static void consider(const struct search *s, const json_t *volume, const char *o
     for (size_t i = 0; user == NULL && i < js_len(volume, "Users"); i++) {
         const char *container = js_str(json_array_get(js_get(volume, "Users"), i), "Name");
 
-        if (!is_named_after(s->own, container))
+        if (!is_named_after(s->own, container) && !is_of_removed_service(s, container))
             user = *container != '\0' ? container : "a standalone container";
     }
     copy = json_pack("{s:s,s:s,s:s}", "Name", name, "Node",
@@ -329,15 +344,23 @@ bool stack_volumes_confirm(const char *stack, const struct stack_volumes *v, boo
     return (force && is_certain) || cmd_confirm("Are you sure you want to continue?");
 }
 
-/* A VOLUME of an image gets its name only once it is written, and many programs first write when they are stopped. */
-bool stack_volumes_is_confirmed(const struct stack_volumes *confirmed, const json_t *own,
-                                const json_t *copy)
+const json_t *stack_volumes_get(const struct stack_volumes *v, const json_t *copy)
 {
-    for (size_t i = 0; i < json_array_size(confirmed->copies); i++) {
-        const json_t *listed = json_array_get(confirmed->copies, i);
-
-        if (js_is(listed, "Path", js_str(copy, "Path")))
-            return js_get(listed, "Kept") == NULL && js_get(copy, "Kept") == NULL;
+    for (size_t i = 0; i < json_array_size(v->copies); i++) {
+        if (js_is(json_array_get(v->copies, i), "Path", js_str(copy, "Path")))
+            return json_array_get(v->copies, i);
     }
-    return js_get(copy, "Kept") == NULL && is_named_after(own, js_str(copy, "Name"));
+    return NULL;
+}
+
+/* A VOLUME of an image gets its name only once it is written, and many programs first write when they are stopped. */
+bool stack_volumes_is_confirmed(const struct stack_volumes *confirmed, const char *stack,
+                                const json_t *own, const json_t *copy)
+{
+    const json_t *listed = stack_volumes_get(confirmed, copy);
+    const char *name = js_str(copy, "Name");
+
+    return js_get(copy, "Kept") == NULL &&
+           (listed != NULL ? js_get(listed, "Kept") == NULL
+                           : is_named_after(own, name) || is_named_after_stack(stack, name));
 }

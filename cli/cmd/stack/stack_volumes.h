@@ -23,9 +23,12 @@ void stack_volumes_fini(struct stack_volumes *v);
  * so it asks in spite of @force if no service of the stack mounts one. Return: false if the user has declined. */
 bool stack_volumes_confirm(const char *stack, const struct stack_volumes *v, bool force);
 
+/** stack_volumes_get() - the entry of @v for the same volume and node as @copy. Borrowed; NULL if there is none. */
+const json_t *stack_volumes_get(const struct stack_volumes *v, const json_t *copy);
+
 /** stack_volumes_is_confirmed() - whether @copy, which was found after the removal, may be deleted. */
-bool stack_volumes_is_confirmed(const struct stack_volumes *confirmed, const json_t *own,
-                                const json_t *copy);
+bool stack_volumes_is_confirmed(const struct stack_volumes *confirmed, const char *stack,
+                                const json_t *own, const json_t *copy);
 
 /** stack_volumes_user() - the name of a service among @services, outside of @stack, that may mount the volume @name now or
  * after a rollback, on one of @nodes, which have a "Hostname". Borrowed; NULL if there is none. Pure. */
