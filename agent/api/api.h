@@ -37,13 +37,13 @@ struct sw_rpc_stream;
  * versions below 1.6, and from 1.10 on cAdvisor expects files that only dockerd has. */
 #define API_REPORTED_VERSION "1.9.0"
 
-/* The context of every handler. The caller fills in the first part, all of which is borrowed. */
 /** The last GET /containers/json of a local process; see events.c. */
 struct api_listing {
     int pid;
     int64_t time_ns; /* by event_now(); 0: unused */
 };
 
+/* The context of every handler. The caller fills in the first part, all of which is borrowed. */
 struct agent_api {
     struct uv_loop_s *loop;
     const char *version;          /* "0.1.0" */

@@ -176,6 +176,8 @@ def test_a_subnet_may_overlap_the_bridge_of_the_node(tmp_path):
         swarm(lab, "network", "create", "-d", "overlay", "--attachable", "--subnet", "172.18.128.0/24", "part")
         lab.docker("run", "-d", "--name", "plain", "busybox:1", "sleep", "1000")
         assert "172.18.128.0/24 overlaps 172.18.0.0/16" in lab.docker("network", "connect", "part", "plain", check=False).stderr
+        lab.docker("run", "-d", "--name", "inner", "--network", "part", "busybox:1", "sleep", "1000")
+        assert "overlaps 172.18.0.0/16" in lab.docker("network", "connect", "bridge", "inner", check=False).stderr
     finally:
         lab.down()
 

@@ -294,7 +294,7 @@ static int check_overlay(const struct kern *k, const struct kern_cont *c, const 
         return sw_err_set(
             err, SW_E_PRECONDITION,
             "the subnet %s contains %s, the address of the node's bridge %s: choose a "
-            "subnet without that address, or make it the network's gateway",
+            "subnet without that address, or make it the gateway of the network's first subnet",
             sw_prefix_text(subnet).s, sw_ip4_text(gateway).s, k->bridge_name);
     subnet = overlay_overlap(t, own);
     if (subnet.bits != 0)
@@ -313,6 +313,11 @@ int egress_addr_choose(struct kern *k, struct kern_cont *c, struct sw_err *err)
     const bool fresh = c->egress_addr == 0;
     int r = fresh ? egress_addr_take(k, c->bridge, &c->egress_addr, err) : 0;
 
+    if (!fresh && c->bridge && c->egress_addr == rules_alternate_addr(c->egress_addr))
+        return sw_err_set(err, SW_E_PRECONDITION,
+                          "the container was started on a network whose subnet overlaps %s, that "
+                          "of \"bridge\"",
+                          sw_prefix_text(bridge).s);
     for (size_t i = 0; r == 0 && fresh && !c->bridge && i < c->n_ports; i++)
         if (overlay_overlap(c->ports[i].net->t, bridge).bits != 0)
             c->egress_addr = rules_alternate_addr(c->egress_addr);

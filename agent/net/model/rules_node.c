@@ -137,6 +137,9 @@ static void node_filters(struct sw_buf *b, const struct rules_node *n)
                   "add rule " T "guard iifname \"%s*\" fib saddr . iif oif missing drop\n"
                   "add rule " T "guard iifname @legs fib saddr . iif oif missing drop\n",
                   n->egress);
+    /* The node has no route for the alternate address of a container that has ended. */
+    sw_buf_printf(b, "add rule " T "forward ip daddr %s/%u oifname != \"%s*\" drop\n",
+                  sw_ip4_text(rules_alternate_addr(n->bridge_subnet)).s, n->bridge_len, n->egress);
     sw_buf_puts(b, "add rule " T "forward ct state established,related accept\n"
                    "add rule " T "forward ct status dnat accept\n");
     if (n->https_proxy)
