@@ -15,14 +15,16 @@ from helpers.project_folder import commit
 SERVE = """#!/bin/sh
 trap 'sleep 0.5; echo $1 stops | tee /cache/last; exit 0' TERM
 echo $1 starts
+touch /started
 while :; do sleep 0.1; done
 """
 QUICK = {"update_config": {"monitor": "1ms"}}
 PROJECT = {
     "services": {
         "db": {"image": "server:1", "command": "serve db", "volumes": ["rows:/data"], "deploy": QUICK,
-               "healthcheck": {"test": "true", "interval": "100ms"}},
-        "migrate": {"image": "busybox:1", "command": "echo migrates", "depends_on": ["db"]},
+               "healthcheck": {"test": "test -e /started", "interval": "100ms", "retries": 300}},
+        "migrate": {"image": "busybox:1", "command": "echo migrates",
+                    "depends_on": {"db": {"condition": "service_healthy"}}},
         "web": {"image": "server:1", "command": "serve web", "deploy": {**QUICK, "replicas": 2},
                 "depends_on": {"migrate": {"condition": "service_completed_successfully"}}},
         "report": {"image": "busybox:1", "command": "true", "deploy": {"labels": {"swarm.cron": "0 0 1 1 *"}}},
