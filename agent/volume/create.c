@@ -109,11 +109,6 @@ int volume_make_directory_for(const char *dir, const struct volume_wish *w, stru
     return fill(dir, &record, err);
 }
 
-int volume_make_directory(const char *dir, const char *name, struct sw_err *err)
-{
-    return volume_make_directory_for(dir, &(struct volume_wish){ .name = name }, err);
-}
-
 /* If a directory of that name already exists, for example one restored from a backup, it becomes
  * the volume and the new one is discarded. */
 static int make(struct volumes *all, const char *name, const struct sw_buf *record,

@@ -99,15 +99,21 @@ static void set_paths(struct volume_staging *s, const char *name)
 int volume_staging_new(struct volume_staging **out, struct volumes *all, const char *name,
                        bool replace, struct sw_err *err)
 {
+    return volume_staging_new_for(out, all, &(struct volume_wish){ .name = name }, replace, err);
+}
+
+int volume_staging_new_for(struct volume_staging **out, struct volumes *all,
+                           const struct volume_wish *w, bool replace, struct sw_err *err)
+{
     struct volume_staging *s;
 
-    if (sw_name_volume(name, err) < 0)
+    if (sw_name_volume(w->name, err) < 0)
         return err->code;
     s = sw_calloc(1, sizeof(*s));
     s->all = all;
     s->replace = replace;
-    set_paths(s, name);
-    if (volume_staging_check(s, err) < 0 || volume_make_directory(s->dir, name, err) < 0 ||
+    set_paths(s, w->name);
+    if (volume_staging_check(s, err) < 0 || volume_make_directory_for(s->dir, w, err) < 0 ||
         copy_owner_and_mode(s, err) < 0) {
         volume_staging_free(s);
         return err->code;

@@ -23,6 +23,10 @@ struct volume_staging; /* opaque */
 int volume_staging_new(struct volume_staging **out, struct volumes *all, const char *name,
                        bool replace, struct sw_err *err);
 
+/** volume_staging_new_for() - likewise. If the commit creates the volume, it gets the labels of @w (borrowed). */
+int volume_staging_new_for(struct volume_staging **out, struct volumes *all,
+                           const struct volume_wish *w, bool replace, struct sw_err *err);
+
 /** volume_check_replaceable() - the checks of volume_staging_new() with @replace, and no change. */
 int volume_check_replaceable(struct volumes *all, const char *name, struct sw_err *err);
 

@@ -108,10 +108,8 @@ void volume_set_labels(size_t *n, Swarm__V1__Label ***list, Swarm__V1__Label *co
 struct volume_wish volume_wish_of(const Swarm__V1__Mount *m);
 /** volume_write_file() - create or overwrite @path, without a sync. Return: 0; -errno. */
 int volume_write_file(const char *path, const struct sw_buf *bytes, struct sw_err *err);
-/** volume_make_directory() - create @dir with an empty "_data" and the record of an imported volume
- * @name, without labels and options. Nothing is synced. Return: 0; -errno. */
-int volume_make_directory(const char *dir, const char *name, struct sw_err *err);
-/** volume_make_directory_for() - the same, with the labels of @w. */
+/** volume_make_directory_for() - create @dir with an empty "_data" and the record of the imported volume @w.
+ * Nothing is synced. Return: 0; -errno. */
 int volume_make_directory_for(const char *dir, const struct volume_wish *w, struct sw_err *err);
 
 /* remove.c */

@@ -11,6 +11,7 @@
 
 #include "cli/client/os.h"
 #include "common/base/macro.h"
+#include "common/base/map.h"
 #include "common/tar/tar.h"
 
 struct pack {
@@ -22,11 +23,14 @@ struct pack {
     int fd;              /* the file being read */
     uint64_t left;       /* bytes of it still to send, according to its header */
     size_t padding;
-    uint64_t size;
+    uint64_t size, content_size;
     bool ended;
     enum pack_skip (*skips)(void *arg, const char *below); /* NULL: skip nothing */
     void *skips_arg;
     struct sw_err *why; /* NULL: pack_strict() was not called */
+    json_t *links;      /* "DEVICE:INODE" -> its first name; NULL: pack_exact() was not called */
+    uint64_t digest;    /* the sum of digest_of() for the entries so far */
+    const char *path;   /* of @fd; belongs to @walk */
 };
 
 void pack_close(struct pack *p)
@@ -38,6 +42,7 @@ void pack_close(struct pack *p)
     if (p->fd >= 0)
         (void)close(p->fd);
     sw_buf_fini(&p->ready);
+    json_decref(p->links);
     sw_free(p->root);
     sw_free(p->last);
     sw_free(p);
@@ -74,7 +79,7 @@ void pack_filter(struct pack *p, enum pack_skip (*skips)(void *arg, const char *
     p->skips_arg = arg;
 }
 
-static bool is_skipped(const struct pack *p, FTSENT *f)
+static bool is_skipped(const struct pack *p, FTS *walk, FTSENT *f)
 {
     const char *below = f->fts_path + strlen(p->root);
     enum pack_skip how;
@@ -83,13 +88,18 @@ static bool is_skipped(const struct pack *p, FTSENT *f)
         below++;
     how = p->skips != NULL && *below != '\0' ? p->skips(p->skips_arg, below) : PACK_TAKE;
     if (how == PACK_SKIP_ALL && f->fts_info == FTS_D)
-        (void)fts_set(p->walk, f, FTS_SKIP);
+        (void)fts_set(walk, f, FTS_SKIP);
     return how != PACK_TAKE;
 }
 
 uint64_t pack_size(const struct pack *p)
 {
     return p->size;
+}
+
+uint64_t pack_content_size(const struct pack *p)
+{
+    return p->content_size;
 }
 
 static char *name_of(const struct pack *p, const char *path)
@@ -143,10 +153,122 @@ void pack_strict(struct pack *p, struct sw_err *why)
     p->why = why;
 }
 
+void pack_exact(struct pack *p, struct sw_err *why)
+{
+    pack_strict(p, why);
+    p->links = json_object();
+}
+
+static int fail_exact(const char *path, int error, struct sw_err *err)
+{
+    if (error == ENOENT || error == EAGAIN)
+        return sw_err_set(err, -EAGAIN, "%s changed while it was read", path);
+    return sw_err_errno(err, error, "read %s", path);
+}
+
+/* The ctime also shows a write whose program has restored the mtime. */
+static uint64_t digest_of(const FTSENT *f)
+{
+    const struct stat *st = f->fts_statp;
+    const int64_t values[] = { (int64_t)sw_hash_bytes(f->fts_path, strlen(f->fts_path)),
+                               st->st_size,
+                               OS_MTIME(st).tv_sec,
+                               OS_MTIME(st).tv_nsec,
+                               OS_CTIME(st).tv_sec,
+                               OS_CTIME(st).tv_nsec };
+
+    return sw_hash_bytes(values, sizeof(values));
+}
+
+struct survey {
+    uint64_t digest, bytes;
+    char newest[PATH_MAX]; /* the entry with the latest ctime */
+    double newest_s;
+};
+
+static int survey_entry(const FTSENT *f, struct survey *s, struct sw_err *err)
+{
+    const struct stat *st = f->fts_statp;
+    double changed_s;
+
+    if (f->fts_info == FTS_ERR || f->fts_info == FTS_DNR || f->fts_info == FTS_NS)
+        return fail_exact(f->fts_path, f->fts_errno, err);
+    changed_s = (double)OS_CTIME(st).tv_sec + (double)OS_CTIME(st).tv_nsec / 1e9;
+    s->digest += digest_of(f);
+    s->bytes += S_ISREG(st->st_mode) ? (uint64_t)st->st_size : 0;
+    if (changed_s >= s->newest_s) {
+        s->newest_s = changed_s;
+        (void)snprintf(s->newest, sizeof(s->newest), "%s", f->fts_path);
+    }
+    return 0;
+}
+
+static int survey(const struct pack *p, bool checks_access, struct survey *s, struct sw_err *err)
+{
+    FTS *walk = fts_open((char *[]){ p->root, NULL }, FTS_PHYSICAL | FTS_NOCHDIR, NULL);
+    FTSENT *f;
+    int r = 0;
+
+    if (walk == NULL)
+        return fail_exact(p->root, errno, err);
+    for (errno = 0; r == 0 && (f = fts_read(walk)) != NULL; errno = 0) {
+        if (f->fts_info == FTS_DP || is_skipped(p, walk, f))
+            continue;
+        r = checks_access && f->fts_info == FTS_F && access(f->fts_accpath, R_OK) < 0
+                ? fail_exact(f->fts_path, errno, err)
+                : survey_entry(f, s, err);
+    }
+    if (errno != 0)
+        r = fail_exact(p->root, errno, err);
+    (void)fts_close(walk);
+    return r;
+}
+
+int pack_measure(const struct pack *p, uint64_t *bytes, struct sw_err *err)
+{
+    struct survey s = { 0 };
+
+    if (survey(p, true, &s, err) < 0)
+        return err->code;
+    *bytes = s.bytes;
+    return 0;
+}
+
+/* Each entry was examined before it was read, so all are of one instant if they are still the same. */
+static void check_unchanged(struct pack *p)
+{
+    struct survey s = { 0 };
+
+    if (survey(p, false, &s, p->why) == 0 && s.digest != p->digest)
+        (void)fail_exact(s.newest, EAGAIN, p->why);
+}
+
+static void set_exact(struct pack *p, const FTSENT *f, struct tar_entry *e)
+{
+    const struct stat *st = f->fts_statp;
+    char inode[48];
+
+    e->mtime_ns = (uint32_t)OS_MTIME(st).tv_nsec;
+    if (S_ISDIR(st->st_mode) || st->st_nlink < 2)
+        return;
+    (void)snprintf(inode, sizeof(inode), "%jx:%jx", (uintmax_t)st->st_dev, (uintmax_t)st->st_ino);
+    if (json_object_get(p->links, inode) == NULL) {
+        json_object_set_new(p->links, inode, json_string_nocheck(e->path));
+        return;
+    }
+    sw_free(e->link);
+    e->link = cli_strdup(js_text(json_object_get(p->links, inode)));
+    e->type = TAR_LINK;
+    p->content_size += e->size;
+    e->size = 0;
+}
+
 static void fail(struct pack *p, const char *path, int error)
 {
     if (p->why == NULL)
         fprintf(stderr, "%s: %s\n", path, strerror(error));
+    else if (p->why->code == 0 && p->links != NULL)
+        (void)fail_exact(path, error, p->why);
     else if (p->why->code == 0)
         (void)sw_err_set(p->why, -error, "error checking context: read %s: %s", path,
                          strerror(error));
@@ -162,13 +284,21 @@ static void add(struct pack *p, const FTSENT *f)
 
     if (f->fts_info == FTS_DP)
         return;
-    if (f->fts_info == FTS_ERR || f->fts_info == FTS_DNR || f->fts_info == FTS_NS ||
-        !set_type(&e, st, f->fts_accpath)) {
-        if (f->fts_errno != 0)
-            fail(p, f->fts_path, f->fts_errno);
+    if (f->fts_info == FTS_ERR || f->fts_info == FTS_DNR || f->fts_info == FTS_NS) {
+        fail(p, f->fts_path, f->fts_errno);
         return;
     }
+    p->digest += digest_of(f);
+    if (!set_type(&e, st, f->fts_accpath)) {
+        if (e.type == TAR_SYMLINK)
+            fail(p, f->fts_path, errno);
+        return;
+    }
+    e.path = name_of(p, f->fts_path);
+    if (p->links != NULL)
+        set_exact(p, f, &e);
     if (e.type == TAR_FILE) {
+        p->path = f->fts_path;
         p->fd = open(f->fts_accpath, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
         if (p->fd < 0) {
             fail(p, f->fts_path, errno);
@@ -177,7 +307,6 @@ static void add(struct pack *p, const FTSENT *f)
     }
     p->left = e.size;
     p->padding = tar_padding(e.size);
-    e.path = name_of(p, f->fts_path);
     tar_put(&p->ready, &e);
 }
 
@@ -195,11 +324,13 @@ static void next(struct pack *p)
     while (p->ready.len == 0) {
         f = p->why == NULL || p->why->code == 0 ? fts_read(p->walk) : NULL;
         if (f == NULL) {
+            if (p->links != NULL && p->why->code == 0)
+                check_unchanged(p);
             tar_put_end(&p->ready);
             p->ended = true;
             return;
         }
-        if (!is_skipped(p, f))
+        if (!is_skipped(p, p->walk, f))
             add(p, f);
     }
 }
@@ -213,11 +344,14 @@ static size_t read_file(struct pack *p, char *out, size_t room)
     do
         n = read(p->fd, out, want);
     while (n < 0 && errno == EINTR);
+    if ((n < 0 && p->why != NULL) || (n == 0 && p->links != NULL))
+        fail(p, p->path, n < 0 ? errno : EAGAIN);
     if (n <= 0) {
         memset(out, 0, want);
         n = (ssize_t)want;
     }
     p->left -= (uint64_t)n;
+    p->content_size += (uint64_t)n;
     return (size_t)n;
 }
 

@@ -21,9 +21,16 @@ void pack_filter(struct pack *p, enum pack_skip (*skips)(void *arg, const char *
 /** pack_strict() - make an unreadable file abort the archive and fill @why. By default such a file
  * is reported on standard error and skipped. */
 void pack_strict(struct pack *p, struct sw_err *why);
+/** pack_exact() - like pack_strict(), for data. Hard links and fractions of seconds are kept. If anything changes
+ * while it is read, the archive gets no end, and @why has -EAGAIN. */
+void pack_exact(struct pack *p, struct sw_err *why);
+/** pack_measure() - check that every file can be read, without reading it. @bytes: the sum of their sizes.
+ * Return: 0; as @why of pack_exact(). */
+int pack_measure(const struct pack *p, uint64_t *bytes, struct sw_err *err);
 /** pack_read() - produce the next bytes of the archive; usable as client_stream.on_upload. */
 ssize_t pack_read(void *pack, char *out, size_t room);
-uint64_t pack_size(const struct pack *p); /* bytes produced so far */
+uint64_t pack_size(const struct pack *p);         /* bytes produced so far */
+uint64_t pack_content_size(const struct pack *p); /* how much of pack_measure() that covers */
 void pack_close(struct pack *p);
 
 struct unpack; /* opaque */

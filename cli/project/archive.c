@@ -255,11 +255,11 @@ static int refuse_undecided(const struct walk *w, const char *path, struct sw_er
 
     return sw_err_set(err, SW_E_INVALID,
                       "%s. Pass --upload %s to send it as files of the project, or --no-upload %s "
-                      "if it is this machine's data%s%s",
+                      "if it is this machine's data, or --import %s to bring that along%s%s",
                       w->is_external ? "a symbolic link leads to content outside the project"
                                      : "a service can write there, and without Git it is not known "
                                        "whether its content belongs to the project",
-                      word, word, t->git.failure != NULL ? ". Git failed: " : "",
+                      word, word, word, t->git.failure != NULL ? ". Git failed: " : "",
                       t->git.failure != NULL ? t->git.failure : "");
 }
 

@@ -23,6 +23,7 @@ void project_plan_fini(struct project_plan *p)
     strv_fini(&p->written);
     strv_fini(&p->files_only);
     strv_fini(&p->omitted);
+    strv_fini(&p->imported);
     strv_fini(&p->notes);
 }
 
@@ -175,6 +176,10 @@ static void find_existing(struct project_plan *p, json_t *deployed, const json_t
     const char *name;
     size_t i;
 
+    for (i = 0; i < p->imported.n; i++) {
+        sw_strs_insert(&p->written, p->imported.v[i]);
+        sw_strs_insert(existing, p->imported.v[i]);
+    }
     json_array_foreach(copies, i, each)
     {
         SW_CLEANUP(sw_free_ptr)

@@ -40,6 +40,7 @@ void compose_fini(struct compose *c);
  *       "places": {"service st_web": "stack.yml:3: services.web", ...},
  *       "settings": {"st_web": {"places": {label: "stack.yml:9"}}, ...}}
  *       "refusals", if present, has texts with file and line; the result must then not be deployed.
+ *       "volume_names", if present, maps the key of each declared volume that is mounted to its name.
  *       A project may also have "always_pulled": [service names].
  * Return: 0; SW_E_INVALID. */
 int compose_convert(const struct compose *c, const char *stack, const struct compose_world *world,

@@ -19,6 +19,7 @@ static int named_volume(struct convert *x, const struct yn *v, json_t *m)
         return yn_fail(v, x->err, "undefined volume \"%s\"", source);
     name = convert_object_name(x, source, declared);
     js_set_str(m, "Source", name);
+    js_put(js_obj(x->result, "volume_names"), source, name);
     o = js_obj(m, "VolumeOptions");
     if (yn_is_true(yn_get(opts, "nocopy")))
         js_set_bool(o, "NoCopy", true);

@@ -13,7 +13,7 @@ http_handler volume_on_export;
 
 /** volume_on_import() - make the files in the request's body, which is streamed, those of the volume,
  * and create it if necessary. replace=1 accepts a volume that has files, and force=1 one that is in
- * use. */
+ * use. A new volume gets the JSON object in the parameter "labels". For content=1, see project_mark_as_content(). */
 http_handler volume_on_import;
 
 /** volume_on_check_project() - respond with the files with data that the archive in the body would change, if it

@@ -14,10 +14,12 @@
 #include "agent/api/volume/archive.h"
 #include "agent/api/volume/users.h"
 #include "agent/container/copy.h"
+#include "agent/volume/project/project.h"
 #include "agent/volume/staging.h"
 #include "common/base/alloc.h"
 #include "common/io/syncer.h"
 #include "common/io/work.h"
+#include "proto/pb.h"
 
 #define INPUT_HIGH_BYTES ((size_t)512 << 10) /* reading from the client pauses above this */
 #define SYNC_DEADLINE_MS (30u * 60u * 1000u)
@@ -288,6 +290,33 @@ static void on_body(struct http_request *req, const void *data, size_t len, void
         http_body_pause(req);
 }
 
+static int new_staging(struct import_job *x, struct sw_err *err)
+{
+    const char *text = http_query(x->req, "labels");
+    json_auto_t *given = json_loads(text != NULL ? text : "{}", 0, NULL);
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Annotations *a = pb_new(&swarm__v1__annotations__descriptor);
+    const char *key;
+    json_t *value;
+
+    json_object_foreach(given, key, value)
+    {
+        Swarm__V1__Label *l;
+
+        if (!json_is_string(value))
+            break;
+        l = pb_new(&swarm__v1__label__descriptor);
+        pb_set_string(&l->key, key);
+        pb_set_string(&l->value, json_string_value(value));
+        pb_add(&a->n_labels, &a->labels, l);
+    }
+    if (!json_is_object(given) || a->n_labels != json_object_size(given))
+        return sw_err_set(err, SW_E_INVALID, "labels must be a JSON object of strings");
+    return volume_staging_new_for(
+        &x->staging, x->a->volumes,
+        &(struct volume_wish){ .name = x->name, .labels = a->labels, .n_labels = a->n_labels },
+        x->replace, err);
+}
+
 static int start(struct import_job *x, struct sw_err *err)
 {
     const struct copy_events events = { .drained = on_drained, .done = on_extracted, .arg = x };
@@ -299,13 +328,13 @@ static int start(struct import_job *x, struct sw_err *err)
 
     if (http_body_length(x->req) == 0)
         return sw_err_set(err, SW_E_INVALID, "the request has no archive");
-    if (check_volume(x, err) < 0 ||
-        volume_staging_new(&x->staging, x->a->volumes, x->name, x->replace, err) < 0)
+    if (check_volume(x, err) < 0 || new_staging(x, err) < 0)
         return err->code;
     o.volume = volume_staging_path(x->staging);
     o.name = x->events.staged != NULL ? http_query(x->req, "path") : NULL;
     x->dir = open(o.volume, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (x->dir < 0)
+    if (x->dir < 0 ||
+        (http_query_bool(x->req, "content", false) && project_mark_as_content(x->dir) < 0))
         return sw_err_errno(err, errno, "open '%s'", o.volume);
     return copy_start(&x->copy, &o, &events, err);
 }

@@ -45,6 +45,11 @@ static int collect(int root, const struct sw_strs *names)
     return fsync(to) < 0 || fsync(root) < 0 ? -errno : 0;
 }
 
+int project_mark_as_content(int root)
+{
+    return mkdirat(root, COLLECTED, 0700) < 0 ? -errno : 0;
+}
+
 int project_import(int root, bool is_file)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };

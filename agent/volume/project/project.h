@@ -59,4 +59,8 @@ bool project_has_records(const char *volume);
  * owners, modes, sockets, FIFOs and mount points. @entries is increased by the number that were read. */
 Swarm__V1__MountContent project_compare(const char *volume, size_t *entries);
 
+/** project_mark_as_content() - the new, empty volume @root is to get the content of a mounted directory, which may consist of
+ * an entry named SW_PROJECT_ROOT. An export with records is still recognized. Return: 0; -errno. */
+int project_mark_as_content(int root);
+
 #endif

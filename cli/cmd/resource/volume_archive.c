@@ -161,13 +161,13 @@ static ssize_t on_upload(void *arg, char *out, size_t room)
     return n;
 }
 
-static int open_input(const char *file, int *fd, struct sw_err *err)
+int volume_open_archive(const char *file, int *fd, struct sw_err *err)
 {
     const bool is_stdin = *file == '\0' || strcmp(file, "-") == 0;
 
     if (is_stdin && isatty(STDIN_FILENO))
         return sw_err_set(err, SW_E_INVALID,
-                          "standard input is a terminal; use --input or redirect an archive");
+                          "standard input is a terminal; name or redirect an archive");
     *fd = is_stdin ? fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 3) : open(file, O_RDONLY | O_CLOEXEC);
     return *fd < 0 ? sw_err_errno(err, errno, "open %s", is_stdin ? "standard input" : file) : 0;
 }
@@ -188,7 +188,7 @@ int volume_import_run(struct cli *cli, const struct args *args, struct sw_err *e
         return sw_err_set(err, SW_E_INVALID, "--from needs --use");
     if (args_bool(args, "use") && volume_use_check(cli, args->pos.v[0], err) < 0)
         return sw_err_wrap(err, "--use");
-    if (open_input(args_str(args, "input"), &fd, err) < 0 ||
+    if (volume_open_archive(args_str(args, "input"), &fd, err) < 0 ||
         locate(cli, args->pos.v[0], args, &url, &found, err) < 0)
         return err->code;
     sw_buf_puts(&url, "/import");

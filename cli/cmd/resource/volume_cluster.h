@@ -12,5 +12,8 @@ int volume_ls_all_nodes(struct cli *cli, const struct args *args, struct sw_err 
 int volume_export_run(struct cli *cli, const struct args *args, struct sw_err *err);
 /** volume_import_run() - "volume import". */
 int volume_import_run(struct cli *cli, const struct args *args, struct sw_err *err);
+/** volume_open_archive() - open @file for an import; "" and "-" are standard input, unless that is a terminal.
+ * @fd: returned. Return: 0; SW_E_INVALID; -errno. */
+int volume_open_archive(const char *file, int *fd, struct sw_err *err);
 
 #endif

@@ -101,7 +101,7 @@ static const char *path_of(const json_t *found, const char *query, struct sw_buf
     return sw_buf_str(url);
 }
 
-int volume_copy_remove(struct cli *cli, const char *ref, bool force, struct sw_err *err)
+int volume_copy_delete(struct cli *cli, const char *ref, bool force, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     json_auto_t *found = NULL;
@@ -111,6 +111,13 @@ int volume_copy_remove(struct cli *cli, const char *ref, bool force, struct sw_e
         return err->code;
     /* A move to that node is refused until then. */
     (void)wait_for_report((struct report){ cli, ref, is_removed, NULL }, REMOVAL_REPORT_MS);
+    return 0;
+}
+
+int volume_copy_remove(struct cli *cli, const char *ref, bool force, struct sw_err *err)
+{
+    if (volume_copy_delete(cli, ref, force, err) < 0)
+        return err->code;
     printf("%s\n", ref);
     return 0;
 }
@@ -235,6 +242,18 @@ static bool has_data(const json_t *found, const json_t *before)
     return !js_bool(found, "NoData");
 }
 
+int volume_await_report(struct cli *cli, const json_t *before, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *ref = cli_printf("%s/%s", js_str(before, "NodeID"), js_str(before, "Name"));
+
+    if (!wait_for_report((struct report){ cli, ref, is_imported, before }, IMPORT_REPORT_MS))
+        return sw_err_set(err, SW_E_DEADLINE, "the managers have not got the node's report");
+    /* The node examines the files afterwards, and the archive may have none. */
+    (void)wait_for_report((struct report){ cli, ref, has_data, NULL }, CONTENT_REPORT_MS);
+    return 0;
+}
+
 static int use_imported(struct cli *cli, const struct args *args, const json_t *before,
                         struct sw_err *err)
 {
@@ -243,10 +262,8 @@ static int use_imported(struct cli *cli, const struct args *args, const json_t *
     const bool asked = args_bool(args, "use");
     json_auto_t *found = NULL;
 
-    if (!wait_for_report((struct report){ cli, ref, is_imported, before }, IMPORT_REPORT_MS))
-        return sw_err_set(err, SW_E_DEADLINE, "the managers have not got the node's report");
-    /* The node examines the files afterwards, and the archive may have none. */
-    (void)wait_for_report((struct report){ cli, ref, has_data, NULL }, CONTENT_REPORT_MS);
+    if (volume_await_report(cli, before, err) < 0)
+        return err->code;
     /* A task may have written during the upload, and then only the user may choose. */
     if (!asked && volume_import_locate(cli, ref, args, &found, err) < 0)
         return err->code;

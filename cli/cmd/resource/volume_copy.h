@@ -12,6 +12,8 @@ int volume_copies_get(struct cli *cli, const char *name, json_t **out, struct sw
 
 /** volume_copy_remove() - "volume rm" for the copy @ref. */
 int volume_copy_remove(struct cli *cli, const char *ref, bool force, struct sw_err *err);
+/** volume_copy_delete() - likewise, without output. */
+int volume_copy_delete(struct cli *cli, const char *ref, bool force, struct sw_err *err);
 /** volume_copy_inspect() - an inspect_get for the copy @ref. Its state is in the member "Status". */
 int volume_copy_inspect(struct cli *cli, const char *ref, struct sw_buf *raw, struct sw_err *err);
 
@@ -26,6 +28,8 @@ int volume_import_locate(struct cli *cli, const char *ref, const struct args *ar
 /** volume_await_import() - wait a while for the node's report of an import, so that the next command finds the volume.
  * @before: the result of volume_import_locate() before it. */
 void volume_await_import(struct cli *cli, const json_t *before);
+/** volume_await_report() - like volume_await_import(), but it waits longer, and fails without the report. */
+int volume_await_report(struct cli *cli, const json_t *before, struct sw_err *err);
 /** volume_use_imported() - "volume use", as soon as the node has reported the import. @before: the result of
  * volume_import_locate() before it. An error says that the import itself has succeeded. */
 int volume_use_imported(struct cli *cli, const struct args *args, const json_t *before,

@@ -7,6 +7,7 @@
 
 #include "cli/base/text.h"
 #include "cli/cmd/compose/compose.h"
+#include "cli/cmd/stack/deploy_import.h"
 #include "cli/cmd/stack/project_inputs.h"
 #include "cli/cmd/stack/project_notices.h"
 #include "cli/cmd/stack/stack_deploy.h"
@@ -32,6 +33,9 @@ const struct option deploy_project_options[] = {
     { "forget", 0, OPT_LIST, "option",
       "Do not use what the stack remembers of \"file\", \"env-file\", \"profile\" or \"upload\"",
       NULL, deploy_check_forget, false },
+    { "import", 0, OPT_LIST, "path",
+      "Fill a new volume with the data of this mounted path, or as VOLUME=FILE from a tar archive",
+      NULL, NULL, false },
     { "no-cache", 0, OPT_BOOL, NULL, "Build all images again, without the build cache", NULL, NULL,
       false },
     { "no-upload", 0, OPT_LIST, "path", "Do not send this mounted path, because it has local data",
@@ -337,6 +341,9 @@ static int run(struct deploy *d, struct sw_err *err)
         return stack_diff(d, err);
     if (stack_build(d, err) < 0 || (!args_bool(d->args, "quiet") && stack_diff(d, err) < 0))
         return err->code;
+    r = deploy_import_run(d, err);
+    if (r != 0)
+        return r;
     notices = project_notices_read(d);
     r = stack_apply(d, err);
     if (r != 0 || !d->starts_no_task)

@@ -237,6 +237,7 @@ static void check_external_volumes(struct deploy *d, const json_t *spec)
             js_get(mount, "VolumeOptions") != NULL && js_len(mount, "VolumeOptions.Labels") == 0;
 
         if (!is_external || strstr(name, "{{") != NULL ||
+            has_item(js_get(d->wanted, "imports"), "Name", name) ||
             has_item(js_get(old, "Spec." MOUNTS), "Source", name) || !is_missing_volume(d, name))
             continue;
         stack_refuse_at(d, "volume", name,

@@ -7,6 +7,7 @@
 
 #include "cli/base/text.h"
 #include "cli/client/concurrent/prefetch.h"
+#include "cli/cmd/stack/deploy_import.h"
 #include "cli/cmd/stack/project_data.h"
 #include "cli/cmd/stack/project_inputs.h"
 #include "cli/cmd/stack/project_parts.h"
@@ -172,6 +173,8 @@ static int read_tree(struct deploy *d, json_t *deployed, struct project_tree *tr
         return err->code;
     read_option(d, tree, "upload", &tree->upload);
     read_option(d, tree, "no-upload", &tree->no_upload);
+    for (size_t i = 0; i < tree->plan->imported.n; i++)
+        strv_add(&tree->no_upload, tree->plan->imported.v[i]);
     for (size_t i = 0; i < d->private_files.n; i++) {
         strv_add(&tree->private_files, d->private_files.v[i]);
         check_mounted_private(d, tree, d->private_files.v[i]);
@@ -285,7 +288,8 @@ static json_t *labels_for(const struct deploy *d, const struct project_tree *t,
     js_put(labels, STACK_LABEL, d->stack);
     js_put(labels, SW_LABEL_PROJECT_PATH, s->relative);
     js_put(labels, PARTS_LABEL_INDEX, "true");
-    if (a->n_files > 0)
+    if (a->n_files > 0 ||
+        (strv_has(&t->plan->imported, s->mount->path) && strv_has(&t->files, s->mount->path)))
         js_put(labels, LABEL_TYPE, strv_has(&t->files, s->mount->path) ? "file" : "directory");
     if (a->needs_upload)
         js_put(labels, LABEL_UPLOADED, "true");
@@ -431,7 +435,8 @@ static int prepare_source(struct deploy *d, const struct project_tree *tree, con
         choose_version(d, tree, json_object_get(deployed, s->relative), s, err) < 0)
         return sw_err_wrap(err, "%s: %s", s->mount->place, s->relative);
     check_build_output(d, s);
-    print_source(s);
+    if (!strv_has(&plan->imported, s->mount->path))
+        print_source(s);
     for (const struct project_mount *m = s->mount; m < plan->mounts + plan->n_mounts; m++) {
         if (strcmp(m->path, s->mount->path) == 0)
             parts_refer(m->spec, js_str(m->mount, "Target"), s->version);
@@ -482,11 +487,13 @@ int project_files_prepare(struct deploy *d, struct sw_err *err)
     json_auto_t *deployed = NULL;
 
     find_mounts(d, &plan);
+    deploy_import_read(d, &plan);
     if (plan.n_mounts == 0)
         return 0;
     if (cli_get(d->cli, url, &copies, err) < 0 && err->code != SW_E_NOT_FOUND)
         return err->code;
     project_plan_apply(&plan, d->services, copies);
+    deploy_import_relate(d, &plan);
     for (size_t i = 0; i < plan.files_only.n; i++)
         strv_add(&d->files_only, plan.files_only.v[i]);
     for (size_t i = 0; i < plan.notes.n; i++)
@@ -497,6 +504,12 @@ int project_files_prepare(struct deploy *d, struct sw_err *err)
         return sw_err_set(err, SW_E_UNSUPPORTED, "%s: a relative mount needs swarmd",
                           plan.mounts[0].place);
     deployed = parts_deployed(d);
+    /* The files of earlier deploys must not replace imported ones. */
+    for (size_t i = 0; i < plan.imported.n; i++) {
+        SW_CLEANUP(sw_free_ptr) char *relative = project_relative(plan.dir, plan.imported.v[i]);
+
+        json_object_del(deployed, relative);
+    }
     if (read_tree(d, deployed, &tree, err) < 0)
         return err->code;
     /* A database that runs only in development has written there too. */

@@ -7,6 +7,7 @@
 #include "cli/client/concurrent/prefetch.h"
 #include "cli/cmd/service/service.h"
 #include "cli/cmd/stack/build_graph.h"
+#include "cli/cmd/stack/deploy_import.h"
 #include "cli/cmd/stack/project_files.h"
 #include "cli/cmd/stack/project_inputs.h"
 #include "cli/cmd/stack/stack_deploy.h"
@@ -357,6 +358,7 @@ static int check_cluster(struct deploy *d, struct sw_err *err)
     if ((!d->as_docker && project_check_inputs(d, err) < 0) || stack_check_conflicts(d, err) < 0 ||
         (d->uses_leader && stack_dry_run(d, err) < 0))
         return err->code;
+    deploy_import_check(d);
     for (size_t i = 0; d->refusals.n == 0 && i < warnings.n; i++)
         compose_warn(&stack_world, "%s", warnings.v[i]);
     return 0;

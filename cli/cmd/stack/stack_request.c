@@ -106,8 +106,9 @@ static int make_request(struct deploy *d, bool is_dry, struct request *r, struct
                         "Patience", (json_int_t)stack_patience_ns(d->args), "Inputs", d->inputs);
     json_array_foreach(js_get(d->wanted, "services"), i, each)
     {
-        /* The check needs no registry for a new service. */
-        if (!is_dry || json_object_get(d->services, js_str(each, "Name")) != NULL)
+        /* The check needs no registry for a new service, unless its platforms decide where data goes. */
+        if (!is_dry || js_len(d->wanted, "imports") > 0 ||
+            json_object_get(d->services, js_str(each, "Name")) != NULL)
             stack_pin_image(d, each);
         json_array_append_new(js_get(r->body, "Services"), service_entry(d, each, auths));
     }
@@ -118,6 +119,9 @@ static int make_request(struct deploy *d, bool is_dry, struct request *r, struct
     }
     for (i = 0; is_dry && i < json_array_size(d->parts); i++)
         js_append_str(js_arr(r->body, "Files"), js_str(json_array_get(d->parts, i), "Name"));
+    for (i = 0; is_dry && i < js_len(d->wanted, "imports"); i++)
+        js_append_str(js_arr(r->body, "Imports"),
+                      js_str(json_array_get(js_get(d->wanted, "imports"), i), "Name"));
     size = size_of(r->body);
     room = size < INLINE_BYTES_MAX ? INLINE_BYTES_MAX - size : 0;
     add_files(r, js_get(d->wanted, "secrets"), "Secrets", &room);
@@ -170,6 +174,7 @@ int stack_dry_run(struct deploy *d, struct sw_err *err)
         client_call(d->client, "POST", url, r.body, &plan, err) < 0)
         return err->code;
     take_refusals(d, plan);
+    json_decref(d->plan);
     d->plan = json_object();
     json_array_foreach(js_get(plan, "Objects"), i, each)
         json_object_set(js_obj(d->plan, js_str(each, "Kind")), js_str(each, "Name"), each);

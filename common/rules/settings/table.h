@@ -197,6 +197,8 @@
     LABEL("swarm.build", TEXT, NULL, "Digests of the inputs of a built image", INTERNAL(SW_ON_SERVICE)) \
     LABEL("swarm.project.path", TEXT, NULL, "The path of a Compose project that a volume holds",   \
           INTERNAL(SW_ON_VOLUME))                                                                  \
+    LABEL("swarm.project.imported", TEXT, NULL, "The stack whose deploy has imported a volume",    \
+          INTERNAL(SW_ON_VOLUME))                                                                  \
     LABEL("swarm.image-files", TEXT, NULL, "Checksum of the image's files that filled a volume",   \
           INTERNAL(SW_ON_VOLUME))                                                                  \
     LABEL("swarm.cache_key", TEXT, NULL, "Build cache key in an entry of the history",             \

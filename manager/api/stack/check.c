@@ -301,21 +301,46 @@ static void check_cycles(struct stack_request *r)
     }
 }
 
+static void plan_import(struct stack_request *r, const struct data_import *im)
+{
+    if (im->refusal != NULL)
+        stack_refuse(r, VIEW_VOLUME, im->volume, im->refusal);
+    else
+        (void)json_array_append_new(
+            r->objects, json_pack("{s:s,s:s,s:s,s:s,s:s,s:b,s:b}", "Kind", "volume", "Name",
+                                  im->volume, "Action", "import", "NodeID", im->node->o->id, "Node",
+                                  api_node_name(im->node), "HasImport", im->has_import, "Unwritten",
+                                  im->is_unwritten));
+}
+
 static void check_data(struct stack_request *r)
 {
+    const json_t *names = r->is_dry_run ? json_object_get(r->body, "Imports") : NULL;
+    struct data_import imports[STACK_IMPORTS_MAX] = { 0 };
+    size_t n_imports = 0;
     const size_t n = r->draft.services.n;
     SW_CLEANUP(sw_free_ptr) Swarm__V1__ServiceSpec **specs = sw_calloc(n + 1, sizeof(void *));
     SW_CLEANUP(sw_free_ptr) struct sw_strs *reasons = sw_calloc(n + 1, sizeof(*reasons));
 
     for (size_t i = 0; i < n; i++)
         specs[i] = r->draft.services.v[i]->service->spec;
+    for (size_t i = 0; i < json_array_size(names); i++) {
+        imports[n_imports].volume = json_string_value(json_array_get(names, i));
+        n_imports += imports[n_imports].volume != NULL;
+    }
     data_refuse(&(struct data_deploy){ .view = r->a->view,
                                        .specs = specs,
                                        .n_specs = n,
                                        .dropped = sw_buf_str(&r->dropped),
                                        .prunes = r->prunes,
-                                       .scope = DATA_DEPLOY_WHOLE },
+                                       .scope = DATA_DEPLOY_WHOLE,
+                                       .imports = imports,
+                                       .n_imports = n_imports },
                 reasons);
+    for (size_t i = 0; i < n_imports; i++) {
+        plan_import(r, &imports[i]);
+        sw_free(imports[i].refusal);
+    }
     for (size_t i = 0; i < n; i++) {
         for (size_t k = 0; k < reasons[i].n; k++)
             stack_refuse(r, VIEW_SERVICE, specs[i]->annotations->name, reasons[i].v[k]);

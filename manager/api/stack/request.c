@@ -88,6 +88,9 @@ static int check_form(json_t *body, struct sw_err *err)
             return sw_err_set(err, SW_E_INVALID, "%s must be a list of at most %d objects",
                               lists[i], STACK_OBJECTS_MAX);
     }
+    if (json_array_size(json_object_get(body, "Imports")) > STACK_IMPORTS_MAX)
+        return sw_err_set(err, SW_E_INVALID, "a deploy can import at most %d volumes",
+                          STACK_IMPORTS_MAX);
     if (strlen(sw_json_text(body, "Commit")) > TEXT_BYTES_MAX ||
         strlen(sw_json_text(body, "Folder")) > TEXT_BYTES_MAX ||
         json_dumpb(inputs, NULL, 0, JSON_COMPACT) > INPUTS_BYTES_MAX)

@@ -11,6 +11,7 @@
 #include "manager/api/stack/draft.h"
 
 #define STACK_OBJECTS_MAX 2000 /* of each kind in a request */
+#define STACK_IMPORTS_MAX 32   /* each reads all services, nodes and tasks */
 
 struct stack_request {
     struct api *a;

@@ -182,7 +182,7 @@ void data_refuse(const struct data_deploy *d, struct sw_strs *out)
     SW_CLEANUP(sw_free_ptr) struct completed *specs = sw_calloc(d->n_specs + 1, sizeof(*specs));
     struct check_cluster k = { d, d->view, sw_calloc(d->n_specs + 1, sizeof(*k.services)),
                                d->n_specs };
-    bool is_needed = false;
+    bool is_needed = d->n_imports > 0;
 
     for (size_t i = 0; i < d->n_specs; i++) {
         const Swarm__V1__Annotations *a = d->specs[i]->annotations;
@@ -200,6 +200,7 @@ void data_refuse(const struct data_deploy *d, struct sw_strs *out)
         refuse_empty_starts(&k);
         refuse_other_stacks_volumes(&k);
         refuse_apart(&k);
+        place_imports(&k);
     }
     sw_free(k.services);
 }

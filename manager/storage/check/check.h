@@ -6,6 +6,15 @@
 #include "common/base/strs.h"
 #include "manager/view/view.h"
 
+/* A volume that the client will fill before it sends the deploy. Set the first member, and zero the rest. */
+struct data_import {
+    const char *volume; /* borrowed */
+    char *refusal;      /* returned, sw_free(); if it is NULL, the members below are valid */
+    const struct view_node *node; /* where the volume is to be */
+    bool has_import;              /* it has files there, from an import that no task has used */
+    bool is_unwritten;            /* it has files there, but only those of a project or an image */
+};
+
 /* Specifications that are to be stored. Everything is borrowed. */
 struct data_deploy {
     const struct view *view;
@@ -18,6 +27,8 @@ struct data_deploy {
         DATA_DEPLOY_REQUEST, /* other services of the stack may be changed next */
         DATA_DEPLOY_WHOLE,   /* these are all of its services */
     } scope;
+    struct data_import *imports; /* data_refuse() completes them */
+    size_t n_imports;
 };
 
 /** data_refuse() - append to @out[i] each reason against @d->specs[i]. A reason has the cause in its first line,

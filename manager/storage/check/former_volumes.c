@@ -91,8 +91,8 @@ static bool mounts(const struct check_service *s, const char *name, uint64_t slo
 }
 
 /* True if a user has imported @there, which @node lists, and no service has used it. */
-static bool is_unused_import(const struct view *v, const struct view_node *node,
-                             const Swarm__V1__NodeVolume *there)
+bool check_is_unused_import(const struct view *v, const struct view_node *node,
+                            const Swarm__V1__NodeVolume *there)
 {
     const Swarm__V1__Volume *record;
     const Swarm__V1__VolumeCopy *copy;
@@ -112,7 +112,7 @@ static uint64_t node_with_import(const struct view *v, const char *name)
     {
         const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
 
-        if (is_unused_import(v, node, local_volume_on(node, name)))
+        if (check_is_unused_import(v, node, local_volume_on(node, name)))
             return node->o->key;
     }
     return 0;
@@ -196,6 +196,10 @@ static void add_slot(struct replacement *r, const char *user, uint64_t slot, con
     if (from == NULL || to == NULL || strcmp(from, to) == 0 || r->n == COMMAND_SLOTS_MAX ||
         (r->n > 0 && strcmp(r->slots[0].to, to) == 0))
         return;
+    for (size_t i = 0; i < r->k->deploy->n_imports; i++) {
+        if (strcmp(r->k->deploy->imports[i].volume, to) == 0)
+            return;
+    }
     /* Only its node knows what a new folder contains. Unless it may create it, it rejects a missing one. */
     if (r->to != NULL && folder_is_name(to) && !r->to->create_mountpoint)
         return;
@@ -611,7 +615,7 @@ static void read_leftovers(struct leftovers *all, const struct view *v)
         const Swarm__V1__NodeDescription *d = node->n->description;
 
         for (size_t i = 0; d != NULL && i < d->n_volumes; i++) {
-            if (is_unused_import(v, node, d->volumes[i]))
+            if (check_is_unused_import(v, node, d->volumes[i]))
                 add_leftover(all, (struct leftover){ .volume = d->volumes[i]->name });
         }
     }

@@ -42,6 +42,23 @@ const char *check_node_word(const struct view *v, uint64_t node);
 /** check_stack_of_mount() - the stack whose file declares the volume of @m; NULL if it is external. Borrowed. */
 const char *check_stack_of_mount(const Swarm__V1__Mount *m);
 
+/** check_is_unused_import() - true if @there, which may be NULL, has files from an import, and its volume has no home. */
+bool check_is_unused_import(const struct view *v, const struct view_node *node,
+                            const Swarm__V1__NodeVolume *there);
+
+struct check_group {                      /* the slots that must run on one node; {0} is empty */
+    const Swarm__V1__ServiceSpec **specs; /* one for each slot; the first mounts the volume */
+    size_t n;
+    struct sw_strs volumes; /* their volumes and folders */
+    char *tied;             /* one that keeps them on the node with the key @home; or NULL */
+    uint64_t home;
+};
+
+/** check_group_find() - the group of the @volume that is to be imported. It stays empty unless a service would have only
+ * one copy of it. */
+void check_group_find(const struct check_cluster *k, const char *volume, struct check_group *out);
+void check_group_fini(struct check_group *g);
+
 /** check_is_plain() - true if a shell and the option --mount take @text as it is. */
 bool check_is_plain(const char *text);
 /** check_put_word() - append a space and @text, quoted for a shell if necessary. */
@@ -63,6 +80,8 @@ void check_put_own_volume(struct sw_buf *out, const struct view *v, const struct
 void refuse_apart(const struct check_cluster *k);
 void refuse_empty_starts(const struct check_cluster *k);
 void refuse_other_stacks_volumes(const struct check_cluster *k);
+/** place_imports() - complete k->deploy->imports. */
+void place_imports(const struct check_cluster *k);
 
 /* Each adds the warnings of one file. In these, c->next has a name and a mode. */
 void warn_of_placement(const struct data_change *c, struct data_answer *a);

@@ -278,6 +278,49 @@ static void find_group(struct group *g, const struct check_service *s, uint64_t 
     }
 }
 
+void check_group_find(const struct check_cluster *k, const char *volume, struct check_group *out)
+{
+    SW_CLEANUP(version_fini) struct version after = { .k = k };
+    SW_CLEANUP(group_fini) struct group g = { .k = k, .version = &after };
+    const struct users *u = users_of(&after, volume);
+
+    /* An import connects the readers of a volume as a writer does. */
+    for (size_t i = 0; i < k->deploy->n_imports; i++) {
+        struct users *imported = sw_strmap_get(&after.users, k->deploy->imports[i].volume);
+
+        if (imported != NULL)
+            imported->has_writer = true;
+    }
+    for (size_t i = 0; u != NULL && i < u->slots.n; i++) {
+        if (!volume_policy_spreads(u->slots.v[i].spec) || mode_replicas(u->slots.v[i].spec) <= 1)
+            add_member(&g, u->slots.v[i], volume);
+    }
+    if (g.members.n > 0)
+        find_group(&g, g.members.v->service, g.members.v->slot);
+    out->specs = sw_calloc(g.members.n + 1, sizeof(void *));
+    for (; out->n < g.members.n; out->n++) {
+        SW_CLEANUP(local_volumes_fini) struct local_volumes data = { 0 };
+
+        out->specs[out->n] = g.members.v[out->n].spec;
+        data_of(k->view, &g.members.v[out->n], &data);
+        for (size_t i = 0; i < data.n; i++)
+            sw_strs_insert(&out->volumes, data.names[i]);
+    }
+    for (size_t i = 0; out->tied == NULL && i < g.n_links; i++) {
+        if (g.links[i].is_tied) {
+            out->tied = sw_strdup(g.links[i].name);
+            out->home = g.links[i].home->node;
+        }
+    }
+}
+
+void check_group_fini(struct check_group *g)
+{
+    sw_free(g->specs);
+    sw_strs_fini(&g->volumes);
+    sw_free(g->tied);
+}
+
 /* ---- the conflicts --------------------------------------------------------------------------- */
 
 /* True if the client may be about to give @m other constraints. Docker's sends one service of a stack at a time. */

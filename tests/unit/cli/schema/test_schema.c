@@ -139,6 +139,7 @@ static void stack_config_output_and_specs_are_unchanged(void **state)
     assert_matches_sample(sw_buf_str(&yaml), "expected_stack.yml");
     js_del(specs, "places");
     js_del(specs, "settings");
+    js_del(specs, "volume_names");
     assert_json_matches_sample(specs, "expected_stack_specs.json");
 }
 

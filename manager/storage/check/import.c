@@ -1,0 +1,234 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * import.c - choose the node for a volume that a deploy fills first, and refuse a volume that has data.
+ *
+ * The tasks follow the imported data, so the node must suit all services that run together with it. The scheduler cannot
+ * be asked, because these do not exist yet. */
+#include <string.h>
+
+#include "common/base/alloc.h"
+#include "common/base/macro.h"
+#include "common/rules/service/placement.h"
+#include "manager/service/scheduler/constraint.h"
+#include "manager/service/scheduler/volume_drain.h"
+#include "manager/storage/check/parts.h"
+#include "manager/view/predicates.h"
+#include "manager/view/problems.h"
+#include "manager/view/status.h"
+#include "manager/volume/node_mounts.h"
+#include "manager/volume/project.h"
+#include "manager/volume/replicated/record.h"
+
+#define each_node(node, v)                                                                         \
+    for (const struct view_node *node = view_as_node(view_after(v, VIEW_NODE, 0)); node != NULL;   \
+         node = view_as_node(view_after(v, VIEW_NODE, node->o->key)))
+
+/* ---- the node -------------------------------------------------------------------------------- */
+
+static bool allows(const Swarm__V1__ServiceSpec *spec, const struct view_node *node)
+{
+    return volume_drain_allows(spec->task, node->n) &&
+           constraint_match_platform(spec->task->placement, node->n);
+}
+
+static bool can_run(const struct check_group *g, const struct view_node *node)
+{
+    bool can = node_is_ready(node->n) && node_is_active(node->n);
+
+    for (size_t i = 0; can && i < g->n; i++)
+        can = (i > 0 && g->specs[i] == g->specs[i - 1]) || allows(g->specs[i], node);
+    return can;
+}
+
+/* Return: a volume that keeps @g on @node, or NULL. */
+static const char *data_on(const struct view *v, const struct check_group *g,
+                           const struct view_node *node)
+{
+    if (g->tied != NULL)
+        return g->home == node->o->key ? g->tied : NULL;
+    for (size_t i = 0; i < g->volumes.n; i++) {
+        const Swarm__V1__ReplicatedVolume *r = replicated_volume_find(v, g->volumes.v[i]);
+
+        if (r != NULL && !r->from_local
+                ? r->config->primary == node->o->key
+                : check_is_unused_import(v, node, local_volume_on(node, g->volumes.v[i])))
+            return g->volumes.v[i];
+    }
+    return NULL;
+}
+
+/* Return: false if the node lacks a kind of generic resource, such as a GPU. */
+static bool reserve(Swarm__V1__Resources *left, const Swarm__V1__TaskSpec *task)
+{
+    const Swarm__V1__Resources *r = task->resources != NULL ? task->resources->reservations : NULL;
+
+    /* Only a shortage matters, so the values stop at -1 and cannot overflow. */
+    if (r != NULL) {
+        left->nano_cpus = SW_MAX(left->nano_cpus - SW_MAX(r->nano_cpus, 0), -1);
+        left->memory_bytes = SW_MAX(left->memory_bytes - SW_MAX(r->memory_bytes, 0), -1);
+    }
+    for (size_t i = 0; r != NULL && i < r->n_generic; i++) {
+        size_t at = 0;
+
+        while (at < left->n_generic && strcmp(left->generic[at]->kind, r->generic[i]->kind) != 0)
+            at++;
+        if (at == left->n_generic)
+            return false;
+    }
+    return true;
+}
+
+static bool in_same_node_group(const Swarm__V1__ServiceSpec *a, const Swarm__V1__ServiceSpec *b)
+{
+    const char *x = view_label(a->annotations, SW_LABEL_NODE_GROUP);
+    const char *y = view_label(b->annotations, SW_LABEL_NODE_GROUP);
+
+    return x != NULL && y != NULL && *x != '\0' && strcmp(x, y) == 0;
+}
+
+/* The highest rank wins. The criteria are in the order of their importance. */
+static uint64_t rank_of(const struct check_cluster *k, const struct check_group *g,
+                        const char *volume, const struct view_node *node)
+{
+    const Swarm__V1__NodeDescription *d = node->n->description;
+    Swarm__V1__Resources left = SWARM__V1__RESOURCES__INIT;
+    bool suits = true, has_peer = false;
+    uint32_t n_tasks = 0;
+
+    if (d != NULL && d->resources != NULL)
+        left = *d->resources;
+    for (size_t i = 0; i < g->n; i++) {
+        suits &= reserve(&left, g->specs[i]->task);
+        suits &= node_problem_for(k->view, node->n, g->specs[i]->task, false) == NULL;
+    }
+    for (size_t i = 0; i < k->deploy->n_specs; i++)
+        suits &= !in_same_node_group(g->specs[0], k->services[i].spec) ||
+                 allows(k->services[i].spec, node);
+    sw_list_each(l, &node->tasks)
+    {
+        const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
+
+        if (status_ended(t->t) || t->service == NULL)
+            continue;
+        n_tasks++;
+        (void)reserve(&left, view_task_spec(t, NULL));
+        has_peer |= in_same_node_group(g->specs[0], t->service->s->spec);
+    }
+    return (uint64_t)(data_on(k->view, g, node) != NULL) << 36 | (uint64_t)can_run(g, node) << 35 |
+           (uint64_t)(suits && left.nano_cpus >= 0 && left.memory_bytes >= 0) << 34 |
+           (uint64_t)has_peer << 33 | (uint64_t)(local_volume_on(node, volume) != NULL) << 32 |
+           (UINT32_MAX - n_tasks);
+}
+
+/* ---- refusals, for sw_free(); NULL if there is none ------------------------------------------- */
+
+static bool is_empty(const Swarm__V1__NodeVolume *there)
+{
+    return there != NULL && there->content == MOUNT_CONTENT(EMPTY);
+}
+
+static char *refuse_data(const struct view *v, const struct data_import *im)
+{
+    each_node(node, v)
+    {
+        const Swarm__V1__VolumeCopy *copy =
+            volume_copy_on(volume_record(v, im->volume), node->o->key);
+        const Swarm__V1__NodeVolume *there = local_volume_on(node, im->volume);
+        const char *word = check_node_word(v, node->o->key);
+
+        if ((there != NULL || (copy != NULL && copy->has_data)) && !is_empty(there) &&
+            !(node == im->node && im->has_import))
+            return sw_asprintf("volume %s has data on %s\n"
+                               "  To continue with that data, deploy without this --import.\n"
+                               "  To delete it, remove the services that mount it, and run: swarm "
+                               "volume rm %s/%s",
+                               im->volume, word, word, im->volume);
+    }
+    return NULL;
+}
+
+/* What a task wrote during the transfer would be lost. */
+static char *refuse_users(const struct view *v, const char *volume)
+{
+    sw_list_each(l, view_list(v, VIEW_SERVICE))
+    {
+        const struct view_service *s = view_as_service(sw_list_entry(l, struct view_object, link));
+        SW_CLEANUP(local_volumes_fini) struct local_volumes data = { 0 };
+        const char *name = s->s->spec->annotations->name;
+
+        local_data_of_slot(v, s->s->spec, s->o->id, check_first_slot(s->s->spec), &data);
+        if (local_volumes_has(&data, volume))
+            return sw_asprintf(
+                "service %s already mounts volume %s, and could write to it during "
+                "the import\n  The deploy creates it again after: swarm service rm %s",
+                name, volume, name);
+    }
+    each_node(node, v)
+    {
+        if (local_volume_on(node, volume) != NULL && local_volume_is_in_use(v, node, volume))
+            return sw_asprintf("a task on %s still mounts volume %s\n  Repeat the deploy when it "
+                               "has ended.",
+                               view_node_name(node), volume);
+    }
+    return NULL;
+}
+
+static char *refuse_node(const struct view *v, const struct check_group *g,
+                         const struct data_import *im)
+{
+    const char *tied = data_on(v, g, im->node);
+
+    if (can_run(g, im->node))
+        return NULL;
+    if (tied == NULL)
+        return sw_asprintf(
+            "no node that is ready and active meets the constraints and platforms of "
+            "all services that run together with volume %s",
+            im->volume);
+    return sw_asprintf(
+        "the services of volume %s must run on %s, which has %s, but that node is not "
+        "ready and active, or their constraints or platforms exclude it",
+        im->volume, view_node_name(im->node), tied);
+}
+
+static char *place(const struct check_cluster *k, const struct check_group *g,
+                   struct data_import *im)
+{
+    const struct view *v = k->view;
+    const Swarm__V1__NodeVolume *there;
+    const Swarm__V1__VolumeCopy *copy;
+    uint64_t best = 0;
+    char *why;
+
+    each_node(node, v)
+    {
+        const uint64_t rank = g->n > 0 ? rank_of(k, g, im->volume, node) : 0;
+
+        im->node = rank > best ? node : im->node;
+        best = SW_MAX(best, rank);
+    }
+    if (im->node == NULL || replicated_volume_find(v, im->volume) != NULL)
+        return sw_asprintf("volume %s is not a local volume that the stack's services have on one "
+                           "node\n  If it is replicated, or each replica or node has its own, use "
+                           "\"swarm volume import\".",
+                           im->volume);
+    there = local_volume_on(im->node, im->volume);
+    copy = volume_copy_on(volume_record(v, im->volume), im->node->o->key);
+    im->has_import = check_is_unused_import(v, im->node, there);
+    im->is_unwritten =
+        is_empty(there) && there->identity != NULL && there->identity->imported_ns == 0 &&
+        !there->identity->requested && (copy == NULL || !copy->has_data) &&
+        (there->identity->for_reader || volume_is_of_project(g->specs[0]->task, im->volume));
+    why = refuse_data(v, im);
+    why = why != NULL ? why : refuse_users(v, im->volume);
+    return why != NULL ? why : refuse_node(v, g, im);
+}
+
+void place_imports(const struct check_cluster *k)
+{
+    for (size_t i = 0; i < k->deploy->n_imports; i++) {
+        SW_CLEANUP(check_group_fini) struct check_group g = { 0 };
+
+        check_group_find(k, k->deploy->imports[i].volume, &g);
+        k->deploy->imports[i].refusal = place(k, &g, &k->deploy->imports[i]);
+    }
+}

@@ -1,0 +1,413 @@
+# SPDX-License-Identifier: Apache-2.0
+"""swarm deploy --import."""
+import contextlib
+import io
+import json
+import os
+import pathlib
+import re
+import shlex
+import socket
+import socketserver
+import stat
+import subprocess
+import tarfile
+import threading
+
+import pytest
+
+from helpers.cli import SWARM, swarm
+from helpers.lab import ApiError, make_lab, wait_for
+from helpers.project_folder import commit, write
+from helpers.small_disk import SMALL_DISK
+from helpers.task_files import inside
+
+LARGE = 16 << 20  # more than the buffers of a socket
+
+
+@pytest.fixture(scope="module")
+def lab():
+    lab = make_lab("projimp", 3, managers=1)
+    yield lab
+    lab.down()
+
+
+@pytest.fixture(autouse=True)
+def remove_stacks(lab):
+    yield
+    for stack in lab.api("GET", "/stacks"):
+        swarm(lab, "stack", "rm", "--volumes", "--force", stack["Name"], check=False)
+
+
+def service(*volumes, on=None, resources=None, **more):
+    return {"image": "busybox:1", "command": "sleep 1000", "stop_grace_period": "0s", "volumes": volumes, **more,
+            "deploy": {"update_config": {"monitor": "1ms"}, "rollback_config": {"monitor": "1ms"},
+                       "resources": resources or {},
+                       "placement": {"constraints": [f"node.hostname{on}"] if on else []}}}
+
+
+def compose(volumes=None, **services):
+    return {"compose.yaml": json.dumps({"services": services, "volumes": volumes or {}})}
+
+
+def archive(files):
+    out = io.BytesIO()
+    with tarfile.open(fileobj=out, mode="w:gz") as tar:
+        for name, text in files.items():
+            entry = tarfile.TarInfo(name)
+            entry.size, entry.uid = len(text), 70
+            tar.addfile(entry, io.BytesIO(text.encode()))
+    return out.getvalue()
+
+
+def seen(lab, name, path):
+    (task,) = lab.running(name)
+    return pathlib.Path(inside(task, path))
+
+
+def node_of(lab, name):
+    (task,) = lab.running(name)
+    return lab.number_of(task["NodeID"])
+
+
+def copies(lab, stack):
+    return [(node, v["Name"]) for node in (1, 2, 3) for v in lab.api("GET", "/volumes", node=node)["Volumes"]
+            if re.match(stack + "[._]", v["Name"])]
+
+
+def assert_nothing_is_left(lab, stack):
+    assert not copies(lab, stack)
+    assert not [s for s in lab.api("GET", "/services") if s["Spec"]["Name"].startswith(stack + "_")]
+
+
+def describe(top):
+    """Everything that an import keeps."""
+    def one(path):
+        st = path.lstat()
+        content = os.readlink(path) if path.is_symlink() else path.read_bytes() if path.is_file() else None
+        return (st.st_mode, st.st_uid, st.st_gid, st.st_mtime_ns, stat.S_ISDIR(st.st_mode) or st.st_nlink, content)
+    return {str(p.relative_to(top)): one(p) for p in [top, *(top.rglob("*") if top.is_dir() else ())]}
+
+
+def interrupted(lab, folder, volume, action, *args):
+    """Runs the client through a relay, which calls action(client) after 1 MiB of the import of this volume."""
+    class Relay(socketserver.BaseRequestHandler):
+        def handle(self):
+            def answer():
+                with contextlib.suppress(OSError):
+                    while data := server.recv(65536):
+                        self.request.sendall(data)
+
+            with socket.socket(socket.AF_UNIX) as server, contextlib.suppress(OSError):
+                server.connect(lab.sock(1))
+                threading.Thread(target=answer, daemon=True).start()
+                left = None
+                while data := self.request.recv(65536):
+                    if f"/volumes/{volume}/import".encode() in data:
+                        left = 1 << 20
+                    if left is not None and (left := left - len(data)) < 0:
+                        left = None
+                        action(client)
+                    server.sendall(data)
+                server.shutdown(socket.SHUT_RDWR)
+
+    path = f"{lab.sock(1)}.relay"
+    with socketserver.ThreadingUnixStreamServer(path, Relay) as relay:
+        threading.Thread(target=relay.serve_forever, daemon=True).start()
+        client = subprocess.Popen([SWARM, "-H", "unix://" + path, *args], cwd=folder, text=True,
+                                  stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE)
+        try:
+            errors = client.communicate(timeout=120)[1]
+        finally:
+            client.kill()
+            relay.shutdown()
+            os.unlink(path)
+    return client.returncode, errors
+
+
+def test_folder_keeps_owners_modes_links_and_times_through_later_deploys_and_a_rollback(lab, tmp_path):
+    data = tmp_path / "data"
+    write(tmp_path, compose(db=service("./data:/data", on="==node2")))
+    write(data, {"rows": "1", "sub/tool": "2", "empty": "", "ä\n" + "x" * 200: "3", ".git/HEAD": "4"})
+    (data / os.fsdecode(b"\xff")).mkdir()
+    os.link(data / "rows", data / "sub/hard")
+    os.symlink("../nowhere", data / "sub/soft")
+    os.mkfifo(data / "fifo")
+    for number, path in enumerate([data, *data.rglob("*")]):
+        os.lchown(path, 70 + number, 3_000_000)
+        os.utime(path, ns=(0, 1_500_000_000_123_456_789 + number), follow_symlinks=False)
+    os.utime(data / "empty", (0, -86400))
+    (data / "sub/tool").chmod(0o4751)
+    data.chmod(0o2700)
+    original = describe(data)
+
+    assert "--import ./data" in swarm(lab, "deploy", "shop", cwd=tmp_path, fails=True).stderr
+    plan = swarm(lab, "deploy", "--dry-run", "--import", "./data", "shop", cwd=tmp_path).stdout
+    assert "./data: to be imported into volume shop.data on node2\n" in plan
+    assert_nothing_is_left(lab, "shop")
+    assert "./data: imported 5B\n" in swarm(lab, "deploy", "--import", "./data", "shop", cwd=tmp_path).stdout
+    assert describe(seen(lab, "shop_db", "/data")) == original
+
+    first = lab.running("shop_db")[0]["ID"]
+    write(data, {"rows": "laptop", "new": "laptop"})
+    assert "./data: not sent" in swarm(lab, "deploy", "shop", cwd=tmp_path).stdout
+    assert lab.running("shop_db")[0]["ID"] == first
+    write(tmp_path, compose(db=service("./data:/data", on="==node2", environment=["V=2"])))
+    swarm(lab, "deploy", "shop", cwd=tmp_path)
+    assert describe(seen(lab, "shop_db", "/data")) == original
+
+    seen(lab, "shop_db", "/data/rows").write_text("cluster")
+    written = describe(seen(lab, "shop_db", "/data"))
+    swarm(lab, "rollback", "shop")
+    assert describe(seen(lab, "shop_db", "/data")) == written
+    assert "volume shop.data has data on node2" in swarm(lab, "deploy", "--import", "./data", "shop", cwd=tmp_path,
+                                                         fails=True).stderr
+    swarm(lab, "deploy", "shop", cwd=tmp_path)
+    assert describe(seen(lab, "shop_db", "/data")) == written
+
+
+@pytest.mark.slow
+def test_mounted_file_is_not_sent_again_nor_removed_by_a_clone(lab, tmp_path):
+    laptop, clone = tmp_path / "laptop", tmp_path / "clone"
+    for folder in laptop, clone:
+        commit(folder, compose(db=service("./app.db:/app.db")))
+    write(laptop, {"app.db": b"rows\0", "app.db-wal": "more rows"})
+    os.chown(laptop / "app.db", 70, 71)
+    (laptop / "app.db").chmod(0o640)
+    original = describe(laptop / "app.db")
+    command = ("deploy", "--import", "app.db", "one")
+    assert "app.db-wal has a part of its data" in swarm(lab, *command, cwd=laptop, fails=True).stderr
+    (laptop / "app.db-wal").unlink()
+    swarm(lab, *command, cwd=laptop)
+    first = lab.running("one_db")[0]["ID"]
+    write(laptop, {"app.db": "laptop"})
+    for folder in laptop, clone:
+        swarm(lab, "deploy", "one", cwd=folder)
+        assert lab.running("one_db")[0]["ID"] == first
+        assert describe(seen(lab, "one_db", "/app.db")) == original
+
+
+@pytest.mark.slow
+def test_data_inside_a_mount_gets_its_own_volume_and_the_code_is_still_deployed(lab, tmp_path):
+    commit(tmp_path, {**compose(web=service(".:/app")), "code": "1", "media/logo": "tracked"})
+    write(tmp_path, {"media/files/a": "a", "db.sqlite3": b"\0rows", "only/files/b": "b"})
+    swarm(lab, "deploy", "--import=./media", "--import=./db.sqlite3", "--import=./only", "in", cwd=tmp_path)
+    write(tmp_path, {"code": "2", "media/logo": "laptop"})
+    swarm(lab, "deploy", "in", cwd=tmp_path)
+    expected = {"code": "2", "media/logo": "tracked", "media/files/a": "a", "db.sqlite3": "\0rows", "only/files/b": "b"}
+    assert {name: seen(lab, "in_web", "/app/" + name).read_text() for name in expected} == expected
+
+    seen(lab, "in_web", "/app/cache").write_text("written")
+    write(tmp_path, {"later/a": "a"})
+    wait_for("the refusal", lambda: "it is in the volume of ., which has data" in swarm(
+        lab, "deploy", "--dry-run", "--import=./later", "in", cwd=tmp_path, check=False).stderr, 90, 0.5)
+
+
+@pytest.mark.slow
+def test_project_directory_is_imported_without_its_variables_and_other_volumes(lab, tmp_path):
+    commit(tmp_path, compose(web=service(".:/app"), db=service("./db:/db")))
+    write(tmp_path, {".env": "PASSWORD=x", "world": "w", "db/rows": "r"})
+    out = swarm(lab, "deploy", "--import=.", "--import=./db", "top", cwd=tmp_path).stdout
+    assert sorted(re.findall(r"left out .*: (.*)", out)) == [".env", ".git", "db"]
+    assert sorted(os.listdir(seen(lab, "top_web", "/app"))) == ["compose.yaml", "db", "world"]
+    assert seen(lab, "top_web", "/app/db/rows").read_text() == seen(lab, "top_db", "/db/rows").read_text() == "r"
+
+
+def test_declared_volumes_come_from_an_archive_a_pipe_and_a_directory(lab, tmp_path):
+    declared = {"a": {"labels": {"owner": "ann"}}, "b": {"name": "named"}, "c": {"external": True, "name": "outer"}}
+    commit(tmp_path, compose(declared, db=service("a:/a", "b:/b", "c:/c")))
+    write(tmp_path, {"a.tgz": archive({"rows": "archive"}), "old/rows": "directory"})
+    command = ("deploy", "--import", "a=a.tgz", "--import", "b=-", "--import", "c=old", "vol")
+    piped = archive({"rows": "pipe"})
+    assert b"--import b: " in swarm(lab, *command, cwd=tmp_path, stdin=piped[:len(piped) // 2], fails=True).stderr
+    assert_nothing_is_left(lab, "vol")
+    swarm(lab, *command, cwd=tmp_path, stdin=piped)
+    assert [seen(lab, "vol_db", f"/{name}/rows").read_text() for name in "abc"] == ["archive", "pipe", "directory"]
+    assert seen(lab, "vol_db", "/b/rows").stat().st_uid == 70
+    assert lab.api("GET", "/volumes/vol_a", node=node_of(lab, "vol_db"))["Labels"]["owner"] == "ann"
+    swarm(lab, "deploy", "vol", cwd=tmp_path)
+
+
+@pytest.mark.slow
+def test_archive_for_a_path_has_the_content_of_the_directory_or_is_an_export(lab, tmp_path):
+    """The project's directory in a volume is named "files" too."""
+    write(tmp_path, compose(db=service("./data:/data")))
+    content = archive({"files/a": "1"})
+    for stack in "first", "second":
+        swarm(lab, "deploy", "--import", "./data=-", stack, cwd=tmp_path, stdin=content)
+        assert list(describe(seen(lab, f"{stack}_db", "/data"))) == [".", "files", "files/a"]
+        content = swarm(lab, "volume", "export", f"{stack}.data", stdin=b"").stdout
+
+
+@pytest.mark.slow
+def test_invalid_options_are_refused_together(lab, tmp_path):
+    declared = {"a": {}, "b": {}, "nfs": {"driver_opts": {"type": "tmpfs", "device": "tmpfs"}}}
+    write(tmp_path, {**compose(declared, db=service("a:/a", "b:/b", "nfs:/n", "./gone:/g")), "x.tar": ""})
+    expected = {"": "expected PATH", "a=": "expected PATH", "a": "needs a source", "c=x.tar": "mounts a declared",
+                "./other": "no service mounts this path", "./gone": "o such file", "a=-": "", "a=x.tar": "same volume",
+                "b=-": "reads standard input", "nfs=x.tar": "bad_nfs is not a local volume"}
+    errors = swarm(lab, "deploy", *(f"--import={value}" for value in expected), "bad", cwd=tmp_path, fails=True).stderr
+    assert not [text for text in expected.values() if text not in errors], errors
+    assert_nothing_is_left(lab, "bad")
+    with pytest.raises(ApiError, match="400.*labels must be"):
+        lab.api("POST", "/volumes/bad_a/import?labels=%5B%5D", {"any": "body"})
+
+
+@pytest.mark.slow
+def test_volume_with_data_is_refused_until_it_is_removed(lab, tmp_path):
+    write(tmp_path, {**compose(db=service("./data:/data")), "data/rows": "new"})
+    command = ("deploy", "--import", "./data", "full")
+
+    def refuse_and_remove():
+        errors = swarm(lab, *command, cwd=tmp_path, fails=True).stderr
+        assert "volume full.data has data on node3" in errors
+        remedy = re.search("run: swarm (.*)", errors)[1].split()
+        assert b"rows" in swarm(lab, "volume", "export", remedy[-1], stdin=b"").stdout
+        wait_for("the removal", lambda: swarm(lab, *remedy, check=False).returncode == 0, every=0.3)
+
+    swarm(lab, "volume", "import", "node3/full.data", stdin=archive({"rows": "by hand"}))
+    refuse_and_remove()
+    write(tmp_path, compose(db=service("./data:/data", on="==node3")))
+    swarm(lab, *command, cwd=tmp_path)
+    swarm(lab, "stack", "rm", "--detach=false", "full")
+    refuse_and_remove()
+    write(tmp_path, compose(db=service("./data:/data", on="==node2")))
+    swarm(lab, *command, cwd=tmp_path)
+    assert seen(lab, "full_db", "/data/rows").read_text() == "new"
+
+
+@pytest.mark.slow
+def test_unwritten_volume_of_a_running_stack_is_filled_once_its_service_is_removed(lab, tmp_path):
+    commit(tmp_path, {**compose(db=service("./data:/data", on="==node2")), "data/conf": "tracked"})
+    swarm(lab, "deploy", "late", cwd=tmp_path)
+    write(tmp_path, {**compose(db=service("./data:/data", on="==node3")), "data/conf": "imported", "data/rows": "1"})
+    command = ("deploy", "--import", "./data", "late")
+    remedy = wait_for("the remedy", lambda: re.search("after: swarm (.*)", swarm(lab, *command, cwd=tmp_path,
+                                                                                 fails=True).stderr), every=0.3)
+    swarm(lab, *remedy[1].split())
+    wait_for("the task's end", lambda: swarm(lab, *command, "--dry-run", cwd=tmp_path, check=False).returncode == 0,
+             every=0.3)
+    swarm(lab, *command, cwd=tmp_path)
+    assert describe(seen(lab, "late_db", "/data")) == describe(tmp_path / "data")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("change", ["rewritten", "added", "deleted", "truncated", "archive"])
+def test_source_that_changes_is_refused(lab, tmp_path, change):
+    def act(_):
+        if change == "rewritten":  # after it was sent, with the same size and time
+            before = (data / "a").stat()
+            (data / "a").write_text("2")
+            os.utime(data / "a", ns=(before.st_atime_ns, before.st_mtime_ns))
+        elif change == "added":
+            (data / "0").touch()
+        elif change == "deleted":
+            (data / "z").unlink()
+        else:
+            os.truncate(tmp_path / ("data.tar" if change == "archive" else "data/large"), LARGE // 2)
+
+    data = tmp_path / "data"
+    write(tmp_path, {**compose(db=service("./data:/data")), "data/a": "1", "data/large": bytes(LARGE), "data/z": "1"})
+    subprocess.run(["tar", "-cf", "data.tar", "-C", "data", "."], cwd=tmp_path, check=True, timeout=30)
+    option = "./data=data.tar" if change == "archive" else "./data"
+    status, errors = interrupted(lab, tmp_path, f"{change}.data", act, "deploy", "--import", option, change)
+    assert status == 1 and "changed while it was read\n  Stop the programs" in errors
+    assert_nothing_is_left(lab, change)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("stack,path,closed", [("file", "data", "data/sub/rows"), ("dir", "data", "data/sub"),
+                                               ("top", "data", "data"), ("single", "data/sub/rows", "data/sub/rows")])
+def test_unreadable_file_is_an_error_whose_remedy_works(lab, tmp_path, stack, path, closed):
+    stack = "closed" + stack
+    write(tmp_path, {**compose(db=service(f"./{path}:/{path}")), "data/sub/rows": "1"})
+    os.chown(tmp_path / closed, 999, 999)
+    (tmp_path / closed).chmod(0o700)
+    client = f"setpriv --bounding-set=-all --inh-caps=-all {SWARM} -H unix://{lab.sock(1)} deploy"
+    r = subprocess.run([*shlex.split(client), "--import", path, stack], cwd=tmp_path, capture_output=True, text=True,
+                       timeout=60)
+    assert r.returncode == 1 and f"{closed}: permission denied" in r.stderr.lower()
+    assert_nothing_is_left(lab, stack)
+    option, tar = re.search("pass (.*) instead, .*: sudo (.*)", r.stderr).groups()
+    subprocess.run(f"{tar} {client} {option} {stack}", shell=True, cwd=tmp_path, check=True, timeout=60)
+    assert seen(lab, f"{stack}_db", "/data/sub/rows").read_text() == "1"
+    assert seen(lab, f"{stack}_db", "/" + closed).stat().st_uid == 999
+    subprocess.run([*shlex.split(client), stack], cwd=tmp_path, check=True, timeout=60)
+
+
+@pytest.mark.slow
+def test_command_of_a_killed_client_can_be_repeated(lab, tmp_path):
+    write(tmp_path, {**compose(db=service("./a:/a", "./b:/b")), "a/rows": "old", "b/large": os.urandom(LARGE)})
+    command = ("deploy", "--import", "./a", "--import", "./b", "kill")
+    assert interrupted(lab, tmp_path, "kill.b", lambda client: client.kill(), *command)[0] == -9
+    assert [name for _, name in copies(lab, "kill")] == ["kill.a"]
+    assert not lab.api("GET", "/services")
+    write(tmp_path, {"a/rows": "new"})
+    assert "in place of an unused import" in swarm(lab, *command, cwd=tmp_path).stdout
+    for name in "ab":
+        assert describe(seen(lab, "kill_db", "/" + name)) == describe(tmp_path / name)
+
+
+@pytest.mark.slow
+def test_command_can_be_repeated_after_a_full_disk(lab, tmp_path):
+    def on_node(script, *args):
+        lab.run("exec", 2, "--", "sh", "-ec", script, "sh", disk, *args)
+
+    disk = os.path.dirname(lab.api("POST", "/volumes/create", {"Name": "disk.data"}, node=2)["Mountpoint"])
+    write(tmp_path, {**compose(db=service("./data:/data", on="==node2")), "data/large": os.urandom(LARGE)})
+    command = ("deploy", "--import", "./data", "disk")
+    on_node(SMALL_DISK, lab.name, "4m")
+    try:
+        wait_for("the report", lambda: swarm(lab, *command, "--dry-run", cwd=tmp_path, check=False).returncode == 0)
+        assert re.search("too full|no space left", swarm(lab, *command, cwd=tmp_path, fails=True).stderr, re.I)
+        assert not lab.api("GET", "/services")
+        on_node('[ -z "$(ls -A "$1/_data")" ]; mount -o remount,size=64m "$1"')
+        swarm(lab, *command, cwd=tmp_path)
+        assert describe(seen(lab, "disk_db", "/data")) == describe(tmp_path / "data")
+    finally:
+        on_node('umount -l "$1"')
+
+
+def test_node_suits_all_services_that_share_the_mount(lab, tmp_path):
+    """Neither constraint includes the other, and "cache" is connected only through another volume."""
+    write(tmp_path, {"data/rows": "1", **compose(
+        {"tmp": {}}, a=service("./data:/data", on="!=node1"), b=service("./data:/data:ro", "tmp:/t"),
+        cache=service("tmp:/t", on="!=node2"))})
+    swarm(lab, "deploy", "--import", "./data", "two", cwd=tmp_path)
+    assert [node_of(lab, f"two_{name}") for name in ("a", "b", "cache")] == [3, 3, 3]
+    seen(lab, "two_a", "/data/rows").write_text("2")
+    assert seen(lab, "two_b", "/data/rows").read_text() == "2"
+
+
+@pytest.mark.slow
+def test_import_joins_the_other_data_of_its_service_and_needs_a_node_that_can_run_it(lab, tmp_path):
+    write(tmp_path, {"data/rows": "1", **compose({"db": {}}, db=service("db:/db", on="==node3"))})
+    swarm(lab, "deploy", "join", cwd=tmp_path)
+    command = ("deploy", "--import", "./data", "join")
+    write(tmp_path, compose(web=service("./data:/data", on="==node9")))
+    assert "no node that is ready and active meets" in swarm(lab, *command, cwd=tmp_path, fails=True).stderr
+    write(tmp_path, compose({"db": {}}, db=service("db:/db", "./data:/data")))
+    swarm(lab, "node", "update", "--availability", "pause", "node3")
+    try:
+        assert "must run on node3, which has join_db" in swarm(lab, *command, cwd=tmp_path, fails=True).stderr
+    finally:
+        swarm(lab, "node", "update", "--availability", "active", "node3")
+    swarm(lab, *command, cwd=tmp_path)
+    assert (node_of(lab, "join_db"), seen(lab, "join_db", "/data/rows").read_text()) == (3, "1")
+
+    swarm(lab, "rollback", "join")
+    assert not seen(lab, "join_db", "/data/rows").exists()
+    swarm(lab, "deploy", "join", cwd=tmp_path)
+    assert seen(lab, "join_db", "/data/rows").read_text() == "1"
+
+
+@pytest.mark.slow
+def test_node_has_room_for_the_reservations(lab, tmp_path):
+    memory = lab.api("GET", "/nodes")[0]["Description"]["Resources"]["MemoryBytes"]
+    most = {"reservations": {"memory": str(memory * 2 // 3)}}
+    write(tmp_path, compose(big=service(on="==node2", resources=most),
+                            a=service(on="==node3"), b=service(on="==node3")))
+    swarm(lab, "deploy", "busy", cwd=tmp_path)
+    write(tmp_path, {"data/rows": "1", **compose(db=service("./data:/data", on="!=node1", resources=most))})
+    swarm(lab, "deploy", "--import", "./data", "room", cwd=tmp_path)
+    assert node_of(lab, "room_db") == 3
