@@ -16,6 +16,7 @@
  *   clears it. */
 #include <errno.h>
 #include <fcntl.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "agent/volume/claim.h"
@@ -26,6 +27,7 @@
 #include "common/base/time.h"
 #include "common/io/file.h"
 #include "common/log/log.h"
+#include "common/rules/service/project_files.h"
 #include "proto/pb.h"
 
 uint64_t volume_random_id(void)
@@ -178,12 +180,29 @@ void volume_identity_replace(struct volumes *all, struct local_volume *v,
     volume_save(all, v, false);
 }
 
+/* Return: true if @v had the label; its record must then be saved. */
+static bool drop_import_label(struct local_volume *v)
+{
+    Swarm__V1__VolumeRecord *r = v->record;
+    size_t at = 0;
+
+    while (at < r->n_labels && strcmp(r->labels[at]->key, SW_LABEL_PROJECT_IMPORTED) != 0)
+        at++;
+    if (at == r->n_labels)
+        return false;
+    pb_free(r->labels[at]);
+    for (r->n_labels--; at < r->n_labels; at++)
+        r->labels[at] = r->labels[at + 1];
+    return true;
+}
+
 /* The former token may be retired, which would let a prune delete the new files. */
 void volume_identity_note_import(struct volumes *all, struct local_volume *v, bool whole)
 {
     v->missing = false;
     if (v->identity == NULL)
         return;
+    (void)drop_import_label(v);
     if (whole)
         v->identity->imported_ns = (uint64_t)sw_now_ns();
     volume_claim_set_token(v->identity, volume_random_id());
@@ -267,11 +286,19 @@ int volumes_admit_writer(struct volumes *all, const Swarm__V1__ContainerSpec *c,
 
     for (size_t i = 0; result >= 0 && i < c->n_mounts; i++) {
         const Swarm__V1__Mount *m = c->mounts[i];
-        struct local_volume *v = !m->read_only && volume_mount_driver(m) == &volume_driver_local
-                                     ? volume_refresh(all, m->source)
-                                     : NULL;
-        const int r = v != NULL && v->identity != NULL ? clear_for_reader(all, v, err) : 0;
+        struct local_volume *v;
+        int r;
 
+        if (volume_mount_driver(m) != &volume_driver_local)
+            continue;
+        v = m->read_only ? local_volume_get(all, m->source) : volume_refresh(all, m->source);
+        if (v == NULL || v->identity == NULL)
+            continue;
+        if (drop_import_label(v)) {
+            volume_save(all, v, false);
+            result = VOLUME_PENDING;
+        }
+        r = m->read_only ? 0 : clear_for_reader(all, v, err);
         if (r != 0)
             result = r;
     }

@@ -27,8 +27,8 @@ struct volume_save {
 
 struct local_volume {
     struct volume base;
-    char *path;                            /* directory of its files: ".../NAME/_data" */
-    const Swarm__V1__VolumeRecord *record; /* never NULL */
+    char *path;                      /* directory of its files: ".../NAME/_data" */
+    Swarm__V1__VolumeRecord *record; /* never NULL */
     bool recorded; /* false if it has no readable record, as with earlier versions */
     bool missing;  /* @path did not exist when it was last checked */
     /* NULL for anonymous volumes and those with driver options. The one in @record may be older. */

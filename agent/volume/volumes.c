@@ -46,7 +46,7 @@
 static void volume_free(struct volumes *all, struct local_volume *v)
 {
     volume_table_remove(all, &v->base);
-    pb_free((void *)(uintptr_t)v->record);
+    pb_free(v->record);
     pb_free(v->identity);
     pb_free(v->durable);
     pb_free(v->need);

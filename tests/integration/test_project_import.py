@@ -348,6 +348,60 @@ def test_command_of_a_killed_client_can_be_repeated(lab, tmp_path):
         assert describe(seen(lab, "kill_db", "/" + name)) == describe(tmp_path / name)
 
 
+def change_volume(lab, name, how):
+    if how == "container":
+        swarm(lab, "run", "--rm", "--network=none", "-v", f"{name}:/v", "busybox:1", "sh", "-c", "echo other > /v/rows")
+    else:
+        swarm(lab, "volume", "import", "--replace", name, stdin=archive({"rows": "other"}))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("how", ["container", "import"])
+@pytest.mark.parametrize("end", ["killed", "failed", "finished"])
+def test_import_that_somebody_has_changed_is_neither_removed_nor_deployed(lab, tmp_path, how, end):
+    def act(client):
+        change_volume(lab, f"{stack}_a", how)
+        if end == "killed":
+            client.kill()
+        elif end == "failed":
+            (tmp_path / "b/new").touch()
+
+    stack = end + how
+    write(tmp_path, {**compose({"a": {}}, db=service("a:/a", "./b:/b", on="==node1")), "old/rows": "1",
+                     "b/large": bytes(LARGE)})
+    command = ("deploy", "--import", "a=old", "--import", "./b", stack)
+    status, errors = interrupted(lab, tmp_path, f"{stack}.b", act, *command)
+    assert status != 0 and (end == "killed" or f"{stack}_a was not undone: another command" in errors)
+    assert f"volume {stack}_a has data on node1" in swarm(lab, *command, cwd=tmp_path, fails=True).stderr
+    assert not lab.api("GET", "/services")
+    assert "other" in swarm(lab, "run", "--rm", "--network=none", "-v", f"{stack}_a:/v:ro", "busybox:1", "cat",
+                            "/v/rows").stdout
+
+
+@pytest.mark.slow
+def test_volume_that_is_removed_during_a_later_import_fails_the_deploy(lab, tmp_path):
+    write(tmp_path, {**compose(db=service("./a:/a", "./b:/b", on="==node1")), "a/rows": "1", "b/large": bytes(LARGE)})
+    status, errors = interrupted(lab, tmp_path, "gone.b", lambda _: lab.api("DELETE", "/volumes/gone.a"),
+                                 "deploy", "--import", "./a", "--import", "./b", "gone")
+    assert status == 1 and "volume gone.a, after its import" in errors
+    assert_nothing_is_left(lab, "gone")
+
+
+@pytest.mark.slow
+def test_variables_stay_out_of_another_source_and_of_the_remedy(lab, tmp_path):
+    commit(tmp_path / "new", compose(web=service(".:/app")))
+    write(tmp_path / "old", {".env": "PASSWORD=x", "rows": "1"})
+    os.chown(tmp_path / "old/rows", 999, 999)
+    (tmp_path / "old/rows").chmod(0o600)
+    client = f"setpriv --bounding-set=-all --inh-caps=-all {SWARM} -H unix://{lab.sock(1)} deploy"
+    r = subprocess.run([*shlex.split(client), "--import=.=../old", "remedy"], cwd=tmp_path / "new", text=True,
+                       capture_output=True, timeout=60)
+    option, tar = re.search("pass (.*) instead, .*: sudo (.*)", r.stderr).groups()
+    subprocess.run(f"{tar} {client} {option} remedy", shell=True, cwd=tmp_path / "new", check=True, timeout=60)
+    swarm(lab, "deploy", "--import=.=../old", "other", cwd=tmp_path / "new")
+    assert os.listdir(seen(lab, "remedy_web", "/app")) == os.listdir(seen(lab, "other_web", "/app")) == ["rows"]
+
+
 @pytest.mark.slow
 def test_command_can_be_repeated_after_a_full_disk(lab, tmp_path):
     def on_node(script, *args):

@@ -2,7 +2,8 @@
  * Each element of "imports" in d->wanted is
  *
  *   {"Name": of the volume, "Shown": for messages, "Path": of the project, absent for a declared volume,
- *    "Source": a path or "-", "IsTree": the source is not an archive, "Skip": [below the source], "Bytes"} */
+ *    "Source": a path or "-", "IsTree": the source is not an archive, "Skip": [below the source], "Bytes",
+ *    "Filled": NODE/NAME once it has the files, "State": of read_state() after that} */
 #include "cli/cmd/stack/deploy_import.h"
 
 #include <errno.h>
@@ -25,9 +26,8 @@
 #include "common/base/time.h"
 #include "common/rules/service/project_files.h"
 
-#define LABEL_IMPORTED "swarm.project.imported"
-#define REDRAW_MS      200
-#define LINE_MS        10000 /* without a terminal */
+#define REDRAW_MS 200
+#define LINE_MS   10000 /* without a terminal */
 
 /* ---- the options ----------------------------------------------------------------------------- */
 
@@ -112,7 +112,12 @@ static void skip(json_t *im, const char *path)
 {
     const char *rest = project_below(js_str(im, "Path"), path);
 
-    if (rest != NULL && *rest != '\0' && js_bool(im, "IsTree") && access(path, F_OK) == 0)
+    if (rest == NULL || *rest == '\0' || !js_bool(im, "IsTree"))
+        return;
+    SW_CLEANUP(sw_free_ptr) char *in_source = cli_printf("%s%s", js_str(im, "Source"), rest);
+
+    /* An entry in a directory that only root can search counts too, because of put_sudo(). */
+    if (access(in_source, F_OK) == 0 || errno == EACCES)
         js_append_str(js_arr(im, "Skip"), rest + 1);
 }
 
@@ -120,6 +125,7 @@ static void relate(struct deploy *d, const struct project_plan *plan, json_t *im
 {
     const char *path = js_str(im, "Path");
     SW_CLEANUP(sw_free_ptr) char *git = project_join(d->project_dir, ".git");
+    SW_CLEANUP(sw_free_ptr) char *dotenv = project_join(d->project_dir, ".env");
 
     for (size_t i = 0; i < plan->volumes.n; i++) {
         const char *other = plan->volumes.v[i];
@@ -137,6 +143,9 @@ static void relate(struct deploy *d, const struct project_plan *plan, json_t *im
     }
     for (size_t i = 0; i < d->private_files.n; i++)
         skip(im, d->private_files.v[i]);
+    /* That of another source is not among the project's private files. */
+    if (!js_is(im, "Source", path) && !strv_has(&d->private_files, dotenv))
+        skip(im, dotenv);
     skip(im, git);
 }
 
@@ -264,8 +273,16 @@ static void put_sudo(struct sw_buf *out, const json_t *im)
 
     sw_buf_printf(out,
                   "\n  To read it as root, pass --import %s=- instead, and begin the command with: "
-                  "sudo tar -cf - -C %s %s |",
-                  target, dir_word, name_word);
+                  "sudo tar -cf -",
+                  target);
+    for (size_t i = 0; i < js_len(im, "Skip"); i++) {
+        SW_CLEANUP(sw_free_ptr)
+        char *skipped = cli_printf("./%s", js_text(json_array_get(js_get(im, "Skip"), i)));
+        SW_CLEANUP(sw_free_ptr) char *word = project_shell_word(skipped);
+
+        sw_buf_printf(out, " --exclude=%s", word);
+    }
+    sw_buf_printf(out, " -C %s %s |", dir_word, name_word);
 }
 
 static void refuse_source(struct deploy *d, const json_t *im, const struct sw_err *why)
@@ -320,25 +337,63 @@ static int check_source(json_t *im, struct sw_err *err)
 
 /* ---- the volume ------------------------------------------------------------------------------ */
 
+/* @out: returned; the value of SW_LABEL_PROJECT_IMPORTED of the volume @name on @node, or "". */
+static int read_importer(struct deploy *d, const char *node, const char *name, char **out,
+                         struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+    json_auto_t *volume = NULL;
+
+    url_path(&url, "/nodes/", node, "");
+    url_path(&url, "/volumes/", name, "");
+    if (cli_get(d->cli, sw_buf_str(&url), &volume, err) < 0)
+        return err->code;
+    *out =
+        cli_strdup(js_text(json_object_get(js_get(volume, "Labels"), SW_LABEL_PROJECT_IMPORTED)));
+    return 0;
+}
+
+/* @out: returned; a text that changes when somebody else replaces or mounts the filled volume. */
+static int read_state(struct deploy *d, const json_t *im, char **out, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *importer = NULL;
+    json_auto_t *found = NULL;
+
+    if (volume_import_locate(d->cli, js_str(im, "Filled"), d->args, &found, err) < 0 ||
+        read_importer(d, js_str(found, "NodeID"), js_str(im, "Name"), &importer, err) < 0)
+        return err->code;
+    *out = cli_printf("%s %s", js_str(found, "ImportedAt"), importer);
+    return 0;
+}
+
+static int check_untouched(struct deploy *d, const json_t *im, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *state = NULL;
+
+    if (js_get(im, "State") == NULL)
+        return sw_err_set(err, SW_E_UNAVAILABLE, "its state is not known");
+    if (read_state(d, im, &state, err) < 0)
+        return err->code;
+    return js_is(im, "State", state)
+               ? 0
+               : sw_err_set(err, SW_E_CONFLICT, "another command has replaced or mounted it");
+}
+
 /* Return: the leader's choice, borrowed until the next dry run; NULL after a refusal. */
 static const json_t *place_of(struct deploy *d, const json_t *im)
 {
     const char *name = js_str(im, "Name");
     const json_t *place = json_object_get(js_get(d->plan, "volume"), name);
-    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
-    json_auto_t *volume = NULL;
+    SW_CLEANUP(sw_free_ptr) char *importer = NULL;
     struct sw_err why;
 
     if (place == NULL && d->refusals.n == 0)
         stack_refuse(d, "--import needs managers with swarmd of this release");
     if (!js_bool(place, "HasImport"))
         return place;
-    url_path(&url, "/nodes/", js_str(place, "NodeID"), "");
-    url_path(&url, "/volumes/", name, "");
-    if (cli_get(d->cli, sw_buf_str(&url), &volume, &why) < 0)
+    if (read_importer(d, js_str(place, "NodeID"), name, &importer, &why) < 0)
         stack_refuse(d, "--import %s: %s", js_str(im, "Shown"), why.msg);
-    else if (strcmp(js_text(json_object_get(js_get(volume, "Labels"), LABEL_IMPORTED)), d->stack) ==
-             0)
+    else if (strcmp(importer, d->stack) == 0)
         return place;
     else
         stack_refuse(d,
@@ -388,15 +443,15 @@ static void add_labels(const struct deploy *d, const char *name, struct sw_buf *
                 (void)json_object_update(labels, js_get(mount, "VolumeOptions.Labels"));
         }
     }
-    js_put(labels, LABEL_IMPORTED, d->stack);
+    js_put(labels, SW_LABEL_PROJECT_IMPORTED, d->stack);
     gojson_compact(&text, labels, false);
     url_query(url, "labels", sw_buf_str(&text));
 }
 
-/* @filled: gets the volume as NODE/NAME, once it has the files. Return: as deploy_import_run(). */
-static int fill(struct deploy *d, json_t *im, const json_t *place, struct strv *filled,
-                struct sw_err *err)
+/* Return: as deploy_import_run(). */
+static int fill(struct deploy *d, json_t *im, const json_t *place, struct sw_err *err)
 {
+    SW_CLEANUP(sw_free_ptr) char *state = NULL;
     SW_CLEANUP(source_fini) struct source s = { .im = im, .fd = -1, .shown_ms = sw_mono_ms() };
     SW_CLEANUP(sw_free_ptr)
     char *ref = cli_printf("%s/%s", js_str(place, "NodeID"), js_str(im, "Name"));
@@ -430,36 +485,48 @@ static int fill(struct deploy *d, json_t *im, const json_t *place, struct strv *
         refuse_source(d, im, &s.why);
         return stack_print_refusals(d);
     }
-    strv_add(filled, ref);
+    js_set_str(im, "Filled", ref);
     show(&s, "imported", 0);
     /* Without the node's report, the first task could start elsewhere with an empty volume. */
-    return js_bool(found, "Use") ? volume_use_imported(d->cli, d->args, found, err)
-                                 : volume_await_report(d->cli, found, err);
+    if ((js_bool(found, "Use") ? volume_use_imported(d->cli, d->args, found, err)
+                               : volume_await_report(d->cli, found, err)) < 0 ||
+        read_state(d, im, &state, err) < 0)
+        return err->code;
+    js_set_str(im, "State", state);
+    return 0;
 }
 
 int deploy_import_run(struct deploy *d, struct sw_err *err)
 {
-    SW_CLEANUP(strv_fini) struct strv filled = { 0 };
+    const json_t *all = js_get(d->wanted, "imports");
     int r = 0;
 
-    for (size_t i = 0; r == 0 && i < js_len(d->wanted, "imports"); i++) {
-        json_t *im = json_array_get(js_get(d->wanted, "imports"), i);
+    for (size_t i = 0; r == 0 && i < json_array_size(all); i++) {
+        json_t *im = json_array_get(all, i);
         const json_t *place;
 
         /* A build or an import takes long, and may decide the node of the next one. */
         r = stack_dry_run(d, err);
         place = r == 0 ? place_of(d, im) : NULL;
         r = r != 0 ? r : stack_print_refusals(d);
-        r = r != 0 ? r : fill(d, im, place, &filled, err);
+        r = r != 0 ? r : fill(d, im, place, err);
         if (r < 0)
             (void)sw_err_wrap(err, "--import %s", js_str(im, "Shown"));
     }
-    for (size_t i = 0; r != 0 && i < filled.n; i++) {
-        const char *name = strchr(filled.v[i], '/') + 1;
+    /* No service needs the earlier volumes yet, so a prune or another deploy may have removed them. */
+    for (size_t i = 0; r == 0 && i < json_array_size(all); i++) {
+        if (check_untouched(d, json_array_get(all, i), err) < 0)
+            r = sw_err_wrap(err, "volume %s, after its import",
+                            js_str(json_array_get(all, i), "Name"));
+    }
+    for (size_t i = 0; r != 0 && js_get(json_array_get(all, i), "Filled") != NULL; i++) {
+        const json_t *im = json_array_get(all, i);
+        const char *name = js_str(im, "Name");
         struct sw_err why;
 
-        if (volume_copy_delete(d->cli, filled.v[i], false, &why) < 0)
-            escape_printf(stderr, "WARNING: volume %s keeps what was imported: %s\n", name,
+        if (check_untouched(d, im, &why) < 0 ||
+            volume_copy_delete(d->cli, js_str(im, "Filled"), false, &why) < 0)
+            escape_printf(stderr, "WARNING: the import into volume %s was not undone: %s\n", name,
                           why.msg);
         else
             escape_printf(stderr, "The import into volume %s was undone.\n", name);

@@ -28,6 +28,9 @@
 
 /* Its value is the path that SW_PROJECT_ROOT stands for, relative to the project, such as "./data". */
 #define SW_LABEL_PROJECT_PATH "swarm.project.path"
+/* The stack whose "deploy --import" has created a volume, and may remove it again. The node drops this label before
+ * a container mounts the volume, and when another import or a restore changes its files. */
+#define SW_LABEL_PROJECT_IMPORTED "swarm.project.imported"
 
 #define SW_PROJECT_ROOT    "files"
 #define SW_PROJECT_RECORDS ".swarm-project"
