@@ -6,6 +6,7 @@
 #include "common/backup/choice.h"
 #include "common/base/alloc.h"
 #include "common/rules/service/backup_mount.h"
+#include "common/rules/service/placement.h"
 #include "manager/backup/volume_restore/restore.h"
 #include "manager/service/scheduler/volume_drain.h"
 #include "manager/view/predicates.h"
@@ -284,30 +285,67 @@ static int check_substitute(const struct plan *p, const struct view_node *node, 
     return check_node(p, node, err);
 }
 
-static size_t count_tasks(const struct view_node *node)
+static const char *node_group_of(const struct view_service *s)
 {
-    size_t n = 0;
+    const char *group = view_label(s->s->spec->annotations, SW_LABEL_NODE_GROUP);
+
+    return group != NULL ? group : "";
+}
+
+/* Adds the names of the services that use the volumes, and their node groups. */
+static void find_users(const struct plan *p, struct sw_strs *services, struct sw_strs *groups)
+{
+    for (size_t i = 0; i < p->r->n_volumes; i++) {
+        const Swarm__V1__VolumeCopy *copy = p->items[i].replaced;
+
+        for (size_t k = 0; copy != NULL && k < copy->n_users; k++) {
+            const struct view_service *s =
+                volume_user_service(p->v, volume_record(p->v, p->items[i].name), copy->users[k]);
+
+            if (s != NULL)
+                sw_strs_insert(services, s->o->name);
+            if (s != NULL && node_group_of(s)[0] != '\0')
+                sw_strs_insert(groups, node_group_of(s));
+        }
+    }
+}
+
+/* The tasks must follow the data, so this keeps replicas apart and a node group together. */
+static uint64_t cost_of(const struct view_node *node, const struct sw_strs *services,
+                        const struct sw_strs *groups)
+{
+    bool has_replica = false, has_group = false;
+    uint64_t n = 1;
 
     sw_list_each(l, &node->tasks)
     {
-        n += sw_list_entry(l, struct view_task, of_node)->t->desired <
-             SWARM__V1__TASK_STATE__TASK_SHUTDOWN;
+        const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
+
+        if (t->service == NULL || !status_wanted(t->t))
+            continue;
+        n++;
+        has_replica |= sw_strs_has(services, t->service->o->name);
+        has_group |= sw_strs_has(groups, node_group_of(t->service));
     }
-    return n;
+    return (uint64_t)has_replica << 33 | (uint64_t)!has_group << 32 | n;
 }
 
-/* Prefers a reinstalled machine with the former hostname, and then the node with the fewest tasks. */
+/* Prefers a reinstalled machine with the former hostname. Among equals, the fewest tasks decide. */
 static int choose_substitute(struct plan *p, struct sw_err *err)
 {
+    SW_CLEANUP(sw_strs_fini) struct sw_strs services = { 0 };
+    SW_CLEANUP(sw_strs_fini) struct sw_strs groups = { 0 };
     struct sw_err why = { .msg = "no node is active" };
-    size_t lowest = SIZE_MAX;
+    uint64_t lowest = UINT64_MAX;
 
     assert(p->items[0].entry != NULL);
+    find_users(p, &services, &groups);
     sw_list_each(l, view_list(p->v, VIEW_NODE))
     {
         const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
-        const size_t cost =
-            same(p->items[0].entry->hostname, view_node_name(node)) ? 0 : 1 + count_tasks(node);
+        const uint64_t cost = same(p->items[0].entry->hostname, view_node_name(node))
+                                  ? 0
+                                  : cost_of(node, &services, &groups);
 
         if (cost < lowest && !volume_node_is_down(node) && node_is_active(node->n) &&
             check_substitute(p, node, &why) == 0) {

@@ -156,6 +156,48 @@ static void replica_is_not_restored_over_another_one(void **state)
     assert_int_equal(task(db, 2)->node, n[1]);
 }
 
+/* Tasks without data on n2, which make it the last choice by their number. */
+static void load_n2(const char *group)
+{
+    Swarm__V1__Service *s = on_n2(build_service("proxy", 3));
+
+    build_label(s, "swarm.node-group", group);
+    (void)model_create(&m, VIEW_SERVICE, s);
+    run();
+}
+
+static void replica_is_not_restored_beside_another_one(void **state)
+{
+    Swarm__V1__Service *s = mounting(build_service("db", 2), "data-{{.Task.Slot}}");
+    uint64_t db;
+
+    (void)state;
+    load_n2(NULL);
+    build_placement(s)->max_replicas = 1;
+    db = model_create(&m, VIEW_SERVICE, s);
+    run();
+    saved(n[0], "data-1", "current");
+    set_state(n[0], DOWN);
+    assert_string_equal(plan("data-1"), "n2");
+    carry_out();
+    assert_int_equal(task(db, 1)->node, n[2]);
+}
+
+static void volume_is_restored_where_its_node_group_runs(void **state)
+{
+    const uint64_t db = database("wait");
+    Swarm__V1__Service *edit;
+
+    (void)state;
+    saved(n[0], "data", "current");
+    set_state(n[0], DOWN);
+    load_n2("shop");
+    assert_string_equal(plan("data"), "n1");
+    build_label(edit = model_edit(&m, db), "swarm.node-group", "shop");
+    model_update(&m, edit);
+    assert_string_equal(plan("data"), "n2");
+}
+
 static void constraints_apply_unless_the_name_is_new(void **state)
 {
     static char copy[] = "copy", data[] = "data";
@@ -317,6 +359,8 @@ int main(void)
         TEST(only_a_temporary_error_is_retried),
         TEST(path_is_restored_only_into_the_current_copy_or_a_new_volume),
         TEST(replica_is_not_restored_over_another_one),
+        TEST(replica_is_not_restored_beside_another_one),
+        TEST(volume_is_restored_where_its_node_group_runs),
         TEST(stale_copy_is_restored_only_by_its_full_name),
         TEST(constraints_apply_unless_the_name_is_new),
         TEST(copy_that_was_saved_before_the_service_existed_replaces_no_home_unasked),
