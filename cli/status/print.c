@@ -517,6 +517,9 @@ static struct unprotected print_data(const struct page *p, const json_t *items)
     print_line(p, "Data", &text);
     print_rows(p, sorted, js_len(p->report, "Problems") > 0 ? ROWS_SHOWN : DATA_SHOWN,
                describe_data);
+    add_names(p, &text,
+              "outdated, and kept until \"swarm volume rm\": ", js_get(p->report, "Data.Outdated"));
+    print_line(p, "", &text);
     for (size_t i = 0; i < counts[UNPROTECTED]; i++)
         unprotected.bind_mounts += js_is(json_array_get(sorted, i), "Type", "bind");
     unprotected.volumes = (int64_t)counts[UNPROTECTED] - unprotected.bind_mounts;

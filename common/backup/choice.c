@@ -250,10 +250,22 @@ static void check_volumes(const struct backup_history *h, size_t index,
     }
 }
 
+static const char *saved_last(const struct backup_history *h, const struct sw_strs *references)
+{
+    for (size_t i = 0; i < h->n; i++) {
+        for (size_t k = 1; k < references->n; k++) {
+            if (has_volume(h, i, references->v[k]) && backup_is_own(h, i))
+                return references->v[k];
+        }
+    }
+    return references->v[references->n - 1];
+}
+
 int backup_choose_for_volumes(const struct backup_history *h, const struct sw_strs *references,
                               struct sw_strs *doubts, struct sw_err *err)
 {
-    const char *first = references->v[0];
+    const char *first =
+        is(references->v[0], BACKUP_ANY_VOLUME) ? saved_last(h, references) : references->v[0];
 
     for (size_t i = 0; i < h->n; i++) {
         if (has_volume(h, i, first) && backup_is_own(h, i)) {

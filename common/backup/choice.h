@@ -17,6 +17,8 @@
 #define COPY_ORIGIN_CREATED  "created"
 #define COPY_ORIGIN_IMPORTED "imported"
 
+#define BACKUP_ANY_VOLUME "*" /* as the first reference: whichever of the others was saved last */
+
 struct backup_history { /* all borrowed */
     const Swarm__V1__Manifest *const
         *manifests; /* newest first, with their IDs; NULL if unreadable */

@@ -249,9 +249,9 @@ const struct command cmd_volume[] = {
       .usage = "[OPTIONS] [NODE/]VOLUME [VOLUME...]",
       .summary = "Restore volumes from a scheduled backup",
       .more = "The containers that use them are restarted, on another node if theirs is gone.\n"
-              "The files that are replaced are kept as a new volume.",
+              "The files that are replaced are kept as a new volume.\n"
+              "--lost-node takes the place of the volumes.",
       .options = volume_restore_options,
-      .min = 1,
       .max = CMD_ANY,
       .run = volume_restore_run },
     { .name = "restores",

@@ -85,7 +85,7 @@ static void on_interrupt(int signal)
 
 struct following {
     struct cli *cli;
-    const char *id, *volume;
+    const char *id;
     struct progress *progress;
     json_t **ended;
 };
@@ -99,8 +99,8 @@ static int check_restore(void *arg, struct sw_err *err)
     if (cmd_get(f->cli, RESTORES_PATH "/", f->id, &answer, err) < 0)
         return poll_request_failed(err);
     restore = escape_json(answer);
-    progress_put(f->progress, f->volume, activity_of(restore),
-                 js_int(restore, "Progress.progressDetail.current"),
+    progress_put(f->progress, js_text(json_array_get(js_get(restore, "Requested"), 0)),
+                 activity_of(restore), js_int(restore, "Progress.progressDetail.current"),
                  js_int(restore, "Progress.progressDetail.total"));
     if (!has_ended(restore))
         return POLL_PENDING;
@@ -113,7 +113,7 @@ static int follow(struct cli *cli, const char *id, const struct args *args, json
                   struct sw_err *err)
 {
     SW_CLEANUP(progress_fini) struct progress p = { 0 };
-    struct following f = { cli, id, args->pos.v[0], &p, out };
+    struct following f = { cli, id, &p, out };
     const struct poll_options poll = {
         .client = cli->client, .check = check_restore, .arg = &f, .interval_ms = POLL_MS
     };
@@ -124,6 +124,80 @@ static int follow(struct cli *cli, const char *id, const struct args *args, json
     if (poll_until(&poll, err) < 0)
         return sw_err_wrap(err, "cannot follow the restore %s, which may still be in progress", id);
     return 0;
+}
+
+static int64_t wait_timeout_ns(const struct args *args)
+{
+    return args_set(args, "wait-timeout") ? args_ns(args, "wait-timeout") : VOLUME_TASKS_TIMEOUT_NS;
+}
+
+/* ---- a lost node ----------------------------------------------------------------------------- */
+
+/* Adds the volumes of @restore, which has ended, to @restored, or a sentence about them to @left. */
+static void take_result(const json_t *restore, struct strv *restored, int64_t *oldest_ns,
+                        json_t *left)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    struct sw_err failed;
+    json_t *each;
+    size_t i;
+
+    if (report(restore, &failed) == 0) {
+        json_array_foreach(js_get(restore, "Volumes"), i, each)
+        {
+            strv_add(restored, js_str(each, "Name"));
+            if (js_get(each, "SavedAt") != NULL)
+                *oldest_ns = SW_MIN(*oldest_ns, cmd_time(each, "SavedAt"));
+        }
+        return;
+    }
+    json_array_foreach(js_get(restore, "Requested"), i, each)
+        sw_buf_printf(&text, "%s%s", i > 0 ? ", " : "", js_text(each));
+    sw_buf_printf(&text, ": %s", js_str(restore, "Error"));
+    js_append_str(left, sw_buf_str(&text));
+}
+
+/* Return: as command.run. */
+static int follow_lost_node(struct cli *cli, const struct args *args, json_t *answer,
+                            struct sw_err *err)
+{
+    SW_CLEANUP(volume_tasks_fini) struct volume_tasks tasks = { 0 };
+    SW_CLEANUP(strv_fini) struct strv restored = { 0 };
+    json_t *left = js_arr(answer, "NotRestored"), *each;
+    int64_t oldest_ns = INT64_MAX;
+    size_t i;
+
+    if (js_len(answer, "IDs") + json_array_size(left) == 0)
+        escape_print_line(stdout, "No data is at home on %s.", args_str(args, "lost-node"));
+    json_array_foreach(js_get(answer, "IDs"), i, each)
+    {
+        json_auto_t *restore = NULL;
+
+        if (args_bool(args, "detach"))
+            escape_print_line(stdout, "%s", js_text(each));
+        else if (follow(cli, js_text(each), args, &restore, err) < 0)
+            return err->code;
+        else
+            take_result(restore, &restored, &oldest_ns, left);
+    }
+    if (oldest_ns != INT64_MAX) {
+        SW_CLEANUP(sw_free_ptr) char *ago = cmd_ago(oldest_ns);
+
+        printf("Oldest restored backup: %s. What was written later is only on the lost node.\n",
+               ago);
+        volume_tasks_expect(&tasks, restored.v, restored.n, args_bool(args, "quiet"));
+    }
+    (void)fflush(stdout);
+    json_array_foreach(left, i, each) escape_print_line(stderr, "Not restored: %s", js_text(each));
+    if (json_array_size(left) > 0)
+        fputs(
+            "To start a volume empty that the backup lacks, run \"swarm volume restore NAME\" for "
+            "another volume\nof its task, or if there is none, \"swarm volume use --empty "
+            "NODE/NAME\".\n",
+            stderr);
+    if (volume_tasks_wait(&tasks, cli, "", wait_timeout_ns(args), "restore", err) < 0)
+        return err->code;
+    return json_array_size(left) > 0;
 }
 
 /* ---- the commands ---------------------------------------------------------------------------- */
@@ -158,7 +232,7 @@ static int cancel(struct cli *cli, const char *what, struct sw_err *err)
 /* An unset shell variable must not turn "--name $NEW" into a restore over the volume itself. */
 static int check_options(const struct args *args, struct sw_err *err)
 {
-    static const char *const with_value[] = { "at", "name", "node", "path" };
+    static const char *const with_value[] = { "at", "lost-node", "name", "node", "path" };
     bool any = args->pos.n > 1 || args_bool(args, "only") || args_bool(args, "discard");
 
     for (size_t i = 0; i < SW_ARRAY_LEN(with_value); i++) {
@@ -166,6 +240,8 @@ static int check_options(const struct args *args, struct sw_err *err)
         if (args_set(args, with_value[i]) && args_str(args, with_value[i])[0] == '\0')
             return sw_err_set(err, SW_E_INVALID, "--%s must not be empty", with_value[i]);
     }
+    if (args_set(args, "lost-node") == (args->pos.n > 0))
+        return sw_err_set(err, SW_E_INVALID, "name either volumes, or a node with --lost-node");
     if (args_set(args, "wait-timeout") && args_ns(args, "wait-timeout") <= 0)
         return sw_err_set(err, SW_E_INVALID, "--wait-timeout must be positive");
     if (any && args_bool(args, "cancel"))
@@ -195,25 +271,27 @@ int volume_restore_run(struct cli *cli, const struct args *args, struct sw_err *
     js_set_str(body, "Backup", args_str(args, "at"));
     js_set_str(body, "Name", args_str(args, "name"));
     js_set_str(body, "Node", node);
+    if (args_set(args, "lost-node"))
+        js_set_str(body, "LostNode", args_str(args, "lost-node"));
     if (args_set(args, "path") &&
         json_object_set_new(body, "Path", json_string(args_str(args, "path"))) < 0)
         return sw_err_set(err, SW_E_INVALID, "--path is not valid UTF-8: restore its directory");
     if (args_bool(args, "discard"))
         js_set_bool(body, "Discard", true);
-    if (!args_set(args, "name"))
+    if (!args_set(args, "name") && args->pos.n > 0)
         volume_tasks_record(&tasks, cli, args, args->pos.n);
     if (cli_client(cli, &c, err) < 0 ||
         client_call(c, "POST", RESTORES_PATH, body, &answer, err) < 0)
         return err->code;
+    if (args_set(args, "lost-node"))
+        return follow_lost_node(cli, args, answer, err);
     if (args_bool(args, "detach")) {
         printf("%s\n", js_str(answer, "ID"));
         return 0;
     }
     if (follow(cli, js_str(answer, "ID"), args, &restore, err) < 0 || report(restore, err) < 0)
         return err->code;
-    return volume_tasks_wait(&tasks, cli, js_str(restore, "NodeID"),
-                             args_set(args, "wait-timeout") ? args_ns(args, "wait-timeout")
-                                                            : VOLUME_TASKS_TIMEOUT_NS,
+    return volume_tasks_wait(&tasks, cli, js_str(restore, "NodeID"), wait_timeout_ns(args),
                              "restore", err);
 }
 
@@ -281,6 +359,8 @@ const struct option volume_restore_options[] = {
       NULL, false },
     { "discard", 0, OPT_BOOL, NULL, "Delete the present files first if there is no room for both",
       NULL, NULL, false },
+    { "lost-node", 0, OPT_STRING, "node",
+      "Restore all volumes of this node, which is down or removed", NULL, NULL, false },
     { "name", 0, OPT_STRING, NULL, "Create a volume with this name, and leave the original alone",
       NULL, NULL, false },
     { "node", 0, OPT_STRING, NULL, "Node to restore to (default the one with the current copy)",

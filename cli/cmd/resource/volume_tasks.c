@@ -61,10 +61,26 @@ static int list_slots(const struct volume_tasks *t, struct cli *cli, json_t **ou
     return 0;
 }
 
-void volume_tasks_record(struct volume_tasks *t, struct cli *cli, const struct args *args, size_t n)
+void volume_tasks_expect(struct volume_tasks *t, char *const *volumes, size_t n, bool quiet)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     json_auto_t *filters = json_object();
+
+    for (size_t i = 0; i < n; i++) {
+        const char *slash = strrchr(volumes[i], '/');
+
+        js_append_str(js_arr(filters, "volume"), slash != NULL ? slash + 1 : volumes[i]);
+    }
+    gojson_compact(&text, filters, false);
+    sw_buf_puts(&t->url, "/tasks");
+    url_query(&t->url, "filters", sw_buf_str(&text));
+    t->quiet = quiet;
+    t->slots = json_object();
+    t->wants_all = true;
+}
+
+void volume_tasks_record(struct volume_tasks *t, struct cli *cli, const struct args *args, size_t n)
+{
     json_auto_t *slots = NULL;
     struct sw_err ignored;
     const char *key;
@@ -72,16 +88,8 @@ void volume_tasks_record(struct volume_tasks *t, struct cli *cli, const struct a
 
     if (args_bool(args, "detach"))
         return;
-    for (size_t i = 0; i < n; i++) {
-        const char *slash = strrchr(args->pos.v[i], '/');
-
-        js_append_str(js_arr(filters, "volume"), slash != NULL ? slash + 1 : args->pos.v[i]);
-    }
-    gojson_compact(&text, filters, false);
-    sw_buf_puts(&t->url, "/tasks");
-    url_query(&t->url, "filters", sw_buf_str(&text));
-    t->quiet = args_bool(args, "quiet");
-    t->slots = json_object();
+    volume_tasks_expect(t, args->pos.v, n, args_bool(args, "quiet"));
+    t->wants_all = false;
     (void)list_slots(t, cli, &slots, &ignored);
     json_object_foreach(slots, key, task)
     {
@@ -113,6 +121,15 @@ struct waiting {
     struct progress *progress;
 };
 
+static bool is_awaited(const struct waiting *w, const json_t *task, bool is_known)
+{
+    if (w->tasks->wants_all)
+        return !js_is(task, "Status.State", "complete") &&
+               (is_wanted(task) || has_failed_permanently(task));
+    return is_known ||
+           (*w->node_id != '\0' && js_is(task, "NodeID", w->node_id) && is_wanted(task));
+}
+
 /* Return: as for poll_until(); SW_E_PRECONDITION if a task will not run. */
 static int check(void *arg, struct sw_err *err)
 {
@@ -135,8 +152,7 @@ static int check(void *arg, struct sw_err *err)
         SW_CLEANUP(sw_free_ptr) char *name = NULL;
         const char *service;
 
-        if (known == NULL &&
-            !(*w->node_id != '\0' && js_is(task, "NodeID", w->node_id) && is_wanted(task)))
+        if (!is_awaited(w, task, known != NULL))
             continue;
         if (is_running(task) && *js_text(known) == '\0') /* it has no progress line to update */
             continue;
@@ -164,7 +180,7 @@ int volume_tasks_wait(struct volume_tasks *t, struct cli *cli, const char *node_
                                        .deadline_ns = sw_mono_ns() + timeout_ns };
     struct sw_err why;
 
-    if (t->url.len == 0 || (json_object_size(t->slots) == 0 && *node_id == '\0'))
+    if (t->url.len == 0 || (!t->wants_all && json_object_size(t->slots) == 0 && *node_id == '\0'))
         return 0;
     (void)fflush(stdout);
     (void)signal(SIGINT, SIG_DFL); /* the callers' handlers say that the operation continues */

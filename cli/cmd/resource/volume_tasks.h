@@ -14,12 +14,16 @@ struct volume_tasks {  /* initialize with zeros, and release with volume_tasks_f
     struct sw_buf url; /* lists the tasks; empty if there is nothing to wait for */
     json_t *slots;     /* "SERVICE-ID.SLOT" -> the name of the service, or "" until it is shown */
     bool quiet;
+    bool wants_all; /* see volume_tasks_expect() */
 };
 
 /** volume_tasks_record() - before the operation, record the running tasks of the volumes in the first
  * @n arguments, each [NODE/]NAME. It does nothing with --detach. */
 void volume_tasks_record(struct volume_tasks *t, struct cli *cli, const struct args *args,
                          size_t n);
+/** volume_tasks_expect() - in place of that, if the tasks did not run before: expect all tasks of the @n
+ * @volumes (borrowed) to run or complete. */
+void volume_tasks_expect(struct volume_tasks *t, char *const *volumes, size_t n, bool quiet);
 /**
  * volume_tasks_wait() - after the operation, wait until those tasks are running, and thus healthy
  * @node_id:    also wait for the volumes' other tasks on this node; "" for none

@@ -211,7 +211,7 @@ static const struct json_field summary[] = {
            OBJECT("Failing", VALUE("Name"), VALUE("ServiceName"), VALUE("Cause"))),
     OBJECT("Backups", VALUE("State"), VALUE("NextRunAt"), VALUE("LastCompleteAt")),
     OBJECT("Alerts", VALUE("Webhooks"), VALUE("Heartbeats")),
-    OBJECT("Data", VALUE("IncompleteNodes"),
+    OBJECT("Data", VALUE("IncompleteNodes"), VALUE("Outdated"),
            OBJECT("Items", VALUE("Type"), VALUE("Name"), VALUE("NodeID"), VALUE("Hostname"),
                   VALUE("NodeDown"), VALUE("External"), VALUE("Protection"), VALUE("Replication"),
                   VALUE("SavedAt"), VALUE("BackupFailed"), VALUE("BackupExcluded"),

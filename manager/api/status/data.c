@@ -100,7 +100,9 @@ bool status_data_step(struct status_data *s, struct api_list *l)
     examined = data_places_step(&s->places, l->a->view, &visitor);
     l->work += examined * WORK_OF_PLACE;
     if (examined == 0)
-        status_close_list(l, json_pack("{s:O}", "IncompleteNodes", s->incomplete));
+        status_close_list(
+            l, json_pack("{s:O,s:o*}", "IncompleteNodes", s->incomplete, "Outdated",
+                         s->places.outdated.n > 0 ? api_warnings_json(&s->places.outdated) : NULL));
     return examined > 0;
 }
 

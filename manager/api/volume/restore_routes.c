@@ -8,6 +8,7 @@
 #include "manager/api/control/backup/volume_restore.h"
 #include "manager/backup/scheduled/volume_restores.h"
 #include "manager/status/why/text.h"
+#include "manager/view/predicates.h"
 #include "proto/pb.h"
 
 static json_t *texts_json(char *const *texts, size_t n)
@@ -110,18 +111,19 @@ static int read_path(json_t *body, Swarm__V1__VolumeRestore *out, struct sw_err 
 static int read_request(const struct view *v, json_t *body, Swarm__V1__VolumeRestore *out,
                         struct sw_err *err)
 {
-    const char *backup = "", *node = "", *name = "";
-    struct view_object *target = NULL;
-    json_t *volumes, *volume;
+    const char *backup = "", *node = "", *name = "", *lost = "";
+    struct view_object *target = NULL, *found;
+    json_t *volumes = NULL, *volume;
+    struct sw_err ignored;
     json_error_t why;
     int only = 0, discard = 0;
     size_t i;
 
     if (read_path(body, out, err) < 0)
         return err->code;
-    if (json_unpack_ex(body, &why, JSON_STRICT, "{s:o,s?s,s?s,s?s,s?b,s?b}", "Volumes", &volumes,
-                       "Backup", &backup, "Node", &node, "Name", &name, "Only", &only, "Discard",
-                       &discard) < 0)
+    if (json_unpack_ex(body, &why, JSON_STRICT, "{s?o,s?s,s?s,s?s,s?b,s?b,s?s}", "Volumes",
+                       &volumes, "Backup", &backup, "Node", &node, "Name", &name, "Only", &only,
+                       "Discard", &discard, "LostNode", &lost) < 0)
         return sw_err_set(err, SW_E_INVALID, "invalid request: %s", why.text);
     if (node[0] != '\0' && api_find_node(v, node, false, &target, err) < 0)
         return err->code;
@@ -132,6 +134,10 @@ static int read_request(const struct view *v, json_t *body, Swarm__V1__VolumeRes
                               VOLUME_RESTORE_VOLUMES_MAX);
         pb_add(&out->n_references, &out->references, sw_strdup(json_string_value(volume)));
     }
+    /* A node that was removed is known only by the hostname in the records of its volumes. */
+    if (lost[0] != '\0' && api_find_node(v, lost, false, &found, &ignored) == 0)
+        lost = view_node_name(view_as_node(found));
+    pb_set_string(&out->lost_node, lost);
     pb_set_string(&out->backup_id, backup);
     pb_set_string(&out->new_name, name);
     out->node = target != NULL ? target->key : 0;
@@ -146,6 +152,7 @@ static void on_start(struct http_request *req, void *arg)
     Swarm__V1__VolumeRestore *r = pb_new(&swarm__v1__volume_restore__descriptor);
     json_auto_t *body = NULL;
     struct api *a = arg;
+    json_t *lost = NULL;
     struct api_write *w;
     struct sw_err err;
 
@@ -155,11 +162,13 @@ static void on_start(struct http_request *req, void *arg)
         http_reply_err(req, &err);
         return;
     }
-    if (r->n_references > 0)
-        http_set_object_name(req, r->references[0]);
     w = api_write_new(a, req, api_ok_created);
-    if (control_volume_restore(a->control, r, api_done, w, &err) < 0)
-        api_refuse(w, &err);
+    if (r->lost_node[0] != '\0')
+        api_write_created(w, lost = json_object());
+    if (r->n_references > 0 || lost != NULL)
+        http_set_object_name(req, lost != NULL ? r->lost_node : r->references[0]);
+    if (control_volume_restore(a->control, r, lost, api_done, w, &err) < 0)
+        api_done(w, "", err.code == SW_E_NOT_MODIFIED ? &(struct sw_err){ 0 } : &err);
 }
 
 static void on_cancel(struct http_request *req, void *arg)

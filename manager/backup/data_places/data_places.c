@@ -18,6 +18,7 @@
 #include "manager/view/service_labels.h"
 #include "manager/view/status.h"
 #include "manager/volume/bound_volume.h"
+#include "manager/volume/moving_volume.h"
 #include "manager/volume/project.h"
 #include "manager/volume/record.h"
 #include "manager/volume/replicated/record.h"
@@ -114,13 +115,12 @@ static Swarm__V1__MountContent known_content(Swarm__V1__MountContent c)
 /* ---- the volumes of a node ------------------------------------------------------------------- */
 
 /* A copy that a move, a restore or a user has replaced is kept only as a precaution. */
-static bool is_replaced(const struct node_search *s, const char *name)
+static bool is_outdated(const struct node_search *s, const char *name)
 {
     const Swarm__V1__VolumeCopy *copy =
         volume_copy_on(volume_record(s->view, name), s->node->o->key);
 
-    return sw_backup_is_replaced(name) ||
-           (copy != NULL && strcmp(volume_copy_state(copy), "outdated") == 0);
+    return copy != NULL && strcmp(volume_copy_state(copy), "outdated") == 0;
 }
 
 static void add_volume(struct node_search *s, const Swarm__V1__NodeVolume *volume)
@@ -128,7 +128,8 @@ static void add_volume(struct node_search *s, const Swarm__V1__NodeVolume *volum
     const bool external = volume->mounted || volume->driver[0] != '\0';
     struct data_place *p;
 
-    if (is_replaced(s, volume->name) || volume_is_unwritten_on(s->view, s->node, volume->name))
+    if (sw_backup_is_replaced(volume->name) ||
+        volume_is_unwritten_on(s->view, s->node, volume->name))
         return;
     p = place_of(s, volume->name, external ? DATA_MOUNT_EXTERNAL : DATA_MOUNT_NAMED);
     p->volume = volume->name;
@@ -350,8 +351,14 @@ static size_t visit_node(struct data_places *list, const struct view *v,
     struct node_search s = { .view = v, .node = node, .replicated = &list->replicated };
     const Swarm__V1__NodeMount *m;
 
-    for (size_t i = 0; d != NULL && i < d->n_volumes; i++)
-        add_volume(&s, d->volumes[i]);
+    for (size_t i = 0; d != NULL && i < d->n_volumes; i++) {
+        const char *name = d->volumes[i]->name;
+
+        if (!is_outdated(&s, name))
+            add_volume(&s, d->volumes[i]);
+        else if (!volume_node_is_down(node) && moving_volume_find(v, name, 0) == NULL)
+            sw_strs_take(&list->outdated, sw_asprintf("%s/%s", view_node_name(node), name));
+    }
     for (size_t i = 0; i < saved->n_volumes; i++)
         add_backup(&s, saved->volumes[i]);
     for (size_t i = 0; (m = node_mount_at(node->n, i)) != NULL; i++)
@@ -422,4 +429,5 @@ size_t data_places_step(struct data_places *list, const struct view *v,
 void data_places_fini(struct data_places *list)
 {
     free_entries(&list->replicated);
+    sw_strs_fini(&list->outdated);
 }

@@ -39,8 +39,12 @@ struct data_places_visitor {
     void *arg;
 };
 
-struct data_places { /* {0} is the start of the list. The members are private. */
-    uint64_t key;    /* of the last node or replicated volume */
+struct data_places { /* {0} is the start of the list */
+    /* NODE/NAME of the outdated copies so far, unless their node is down or a move will delete them */
+    struct sw_strs outdated;
+
+    /* Private: */
+    uint64_t key; /* of the last node or replicated volume */
     bool nodes_done;
     struct sw_map replicated; /* name -> what the nodes have shown of that volume */
 };

@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "common/backup/choice.h"
 #include "common/backup/line.h"
 #include "common/base/alloc.h"
 #include "common/base/text.h"
@@ -211,10 +212,12 @@ static int start_job(struct volume_restores *all, const Swarm__V1__Resource *sto
     Swarm__V1__BackupRequest *request = pb_new(&swarm__v1__backup_request__descriptor);
 
     if (r->stage == RESTORE_STAGE(PLANNING)) {
+        const bool any = r->lost_node[0] != '\0';
+
         job.operation = "manifest";
         pb_set_string(&request->id, r->backup_id);
-        pb_set_string(&request->volume, r->references[0]);
-        for (size_t i = 1; i < r->n_references; i++)
+        pb_set_string(&request->volume, any ? BACKUP_ANY_VOLUME : r->references[0]);
+        for (size_t i = any ? 0 : 1; i < r->n_references; i++)
             pb_add(&request->n_other_volumes, &request->other_volumes, sw_strdup(r->references[i]));
     } else if (node != NULL) {
         job.operation = "restore-volumes";

@@ -5,6 +5,8 @@
 
 #include "common/backup/choice.h"
 #include "common/base/alloc.h"
+#include "common/base/macro.h"
+#include "common/base/parse.h"
 #include "common/rules/service/backup_mount.h"
 #include "common/rules/service/placement.h"
 #include "manager/backup/volume_restore/restore.h"
@@ -397,6 +399,9 @@ static int add_companion(struct plan *p, const struct item *of, const char *name
             name, copy->hostname);
     if (local_volume_on(p->target, name) != NULL)
         return 0;
+    if (p->r->lost_node[0] != '\0')
+        return sw_err_set(err, SW_E_PRECONDITION, "the same tasks also use volume %s on %s", name,
+                          copy->hostname);
     if (find_entry(p, reference, &item.entry, &absent) < 0)
         pb_add(
             &p->r->n_notes, &p->r->notes,
@@ -549,6 +554,35 @@ static int add_reference(struct plan *p, const char *reference, struct sw_err *e
     return add_item(p, item, err);
 }
 
+/* True if @entry has the data of @home, or what its tasks used before it. */
+static bool is_backup_of(const Swarm__V1__ManifestEntry *entry, const Swarm__V1__VolumeCopy *home)
+{
+    return manifest_is_home(entry) || (home->id != 0 && sw_uint_or(entry->copy_id, 0) == home->id);
+}
+
+/* Rule 10. */
+static int add_lost(struct plan *p, const char *reference, struct sw_err *err)
+{
+    const char *name = volume_restore_name_in(reference), *lost = p->r->lost_node;
+    SW_CLEANUP(sw_free_ptr) char *there = sw_asprintf("%s/%s", lost, name);
+    const char *const choices[] = { there, reference };
+    struct item item = { .name = name };
+    struct sw_err absent;
+
+    if (p->r->new_name[0] != '\0') /* only a damaged record has both */
+        return sw_err_set(err, SW_E_INVALID, "a lost node's volumes keep their names");
+    item.replaced = volume_restore_lost_home(p->v, volume_record(p->v, name), lost);
+    if (item.replaced == NULL)
+        return sw_err_set(err, SW_E_CONFLICT, "%s has returned, or is no longer the home of %s",
+                          lost, name);
+    for (size_t i = 0; i < SW_ARRAY_LEN(choices); i++) {
+        if (find_entry(p, choices[i], &item.entry, &absent) == 0 &&
+            is_backup_of(item.entry, item.replaced))
+            return add_item(p, item, err);
+    }
+    return sw_err_set(err, SW_E_NOT_FOUND, "backup %s lacks %s", p->r->backup_id, there);
+}
+
 /* A restored copy beside the home would hold the volume, and so stop its tasks. */
 static int check_not_beside_home(const struct plan *p, struct sw_err *err)
 {
@@ -633,7 +667,7 @@ int volume_restore_plan(const struct view *v, const Swarm__V1__Manifest *manifes
     if (manifest->n_doubts > 0)
         return sw_err_set(err, SW_E_CONFLICT, "%s", manifest->doubts[0]);
     for (size_t i = 0; i < r->n_references; i++) {
-        if (add_reference(&p, r->references[i], err) < 0)
+        if ((r->lost_node[0] != '\0' ? add_lost : add_reference)(&p, r->references[i], err) < 0)
             return err->code;
     }
     if (choose_target(&p, err) < 0 || check_not_beside_home(&p, err) < 0 ||

@@ -54,16 +54,21 @@ static bool is_volume_name(const char *s)
            strlen(s) <= NAME_MAX_CHARS;
 }
 
+const char *volume_restore_name_in(const char *reference)
+{
+    const char *slash = strrchr(reference, '/');
+
+    return slash != NULL ? slash + 1 : reference;
+}
+
 static int check_request(const Swarm__V1__VolumeRestore *r, struct sw_err *err)
 {
     if (r->n_references == 0 || r->n_references > VOLUME_RESTORE_VOLUMES_MAX)
         return sw_err_set(err, SW_E_INVALID, "a restore takes 1 to %d volumes",
                           VOLUME_RESTORE_VOLUMES_MAX);
     for (size_t i = 0; i < r->n_references; i++) {
-        const char *slash = strrchr(r->references[i], '/');
-
         if (strlen(r->references[i]) > TEXT_MAX_CHARS ||
-            !is_volume_name(slash != NULL ? slash + 1 : r->references[i]))
+            !is_volume_name(volume_restore_name_in(r->references[i])))
             return sw_err_set(err, SW_E_INVALID, "invalid volume \"%.200s\": expected [NODE/]NAME",
                               r->references[i]);
     }

@@ -27,6 +27,26 @@ int volume_restore_create(const struct view *v, const char *id,
                           const Swarm__V1__VolumeRestore *request, struct txn *x,
                           struct sw_err *err);
 
+/**
+ * volume_restore_lost_node() - add to @x a restore for each group of volumes that tasks use together on
+ * @request->lost_node
+ * @id:     random; their names are derived from it
+ * @answer: an object that gets "IDs", also of the unfinished restores of an earlier request, and "NotRestored",
+ *          a sentence for each home that has no restore
+ *
+ * Return: 0, even if it adds nothing; SW_E_INVALID; SW_E_NOT_FOUND; SW_E_PRECONDITION if the node is not down.
+ */
+int volume_restore_lost_node(const struct view *v, const char *id,
+                             const Swarm__V1__VolumeRestore *request, struct txn *x, json_t *answer,
+                             struct sw_err *err);
+/** volume_restore_lost_home() - the home with data that @record (may be NULL) has on a node with @hostname that is
+ * down or was removed. Return: borrowed; NULL if there is none. */
+const Swarm__V1__VolumeCopy *volume_restore_lost_home(const struct view *v,
+                                                      const Swarm__V1__Volume *record,
+                                                      const char *hostname);
+/** volume_restore_name_in() - the NAME in @reference, which is [NODE/]NAME. Borrowed from it. */
+const char *volume_restore_name_in(const char *reference);
+
 /** volume_restore_plan() - take @r from PLANNING to RESTORING, with the volumes of @manifest.
  * Return: 0; SW_E_NOT_FOUND, SW_E_CONFLICT or SW_E_PRECONDITION with advice; @r is then partly changed. */
 int volume_restore_plan(const struct view *v, const Swarm__V1__Manifest *manifest,

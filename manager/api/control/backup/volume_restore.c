@@ -3,8 +3,9 @@
 
 #include "common/base/time.h"
 #include "manager/api/control/submit.h"
+#include "manager/view/node/release.h"
 
-int control_volume_restore(struct control *c, const Swarm__V1__VolumeRestore *request,
+int control_volume_restore(struct control *c, const Swarm__V1__VolumeRestore *request, json_t *lost,
                            control_done *done, void *arg, struct sw_err *err)
 {
     const Swarm__V1__Cluster *cluster = view_cluster(c->view);
@@ -17,7 +18,9 @@ int control_volume_restore(struct control *c, const Swarm__V1__VolumeRestore *re
     sw_id_format(&random, id);
     record.started_ns = sw_now_ns();
     record.restored_ns = cluster != NULL ? cluster->restored_ns : 0;
-    if (volume_restore_create(c->view, id, &record, x, err) < 0) {
+    if (lost == NULL ? volume_restore_create(c->view, id, &record, x, err) < 0
+                     : release_check(c->view, "the restore of a lost node", err) < 0 ||
+                           volume_restore_lost_node(c->view, id, &record, x, lost, err) < 0) {
         txn_free(x);
         return err->code;
     }

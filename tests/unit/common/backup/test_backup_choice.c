@@ -125,6 +125,26 @@ static void assert_cluster(const char *text, const char *doubt)
     fixture_fini(&f);
 }
 
+static void any_volume_means_the_newest_own_backup_that_has_one_of_them(void **state)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs references = { 0 };
+    struct fixture f;
+    struct sw_err err;
+
+    (void)state;
+    fixture_init(&f, "A 3Rc,B 1Pc,A 2Qc,A 1Pc 2Qc", "A", "");
+    sw_strs_add(&references, BACKUP_ANY_VOLUME);
+    sw_strs_add(&references, "node4/db");
+    assert_int_equal(backup_choose_for_volumes(&f.history, &references, &f.doubts, &err),
+                     SW_E_NOT_FOUND);
+    assert_string_equal(err.msg, "no backup has the volume node4/db");
+    sw_strs_add(&references, "node1/db");
+    sw_strs_add(&references, "node2/db");
+    assert_int_equal(backup_choose_for_volumes(&f.history, &references, &f.doubts, &err), 2);
+    assert_doubt(&f, NULL);
+    fixture_fini(&f);
+}
+
 static void newest_backup_with_the_data_is_chosen(void **state)
 {
     (void)state;
@@ -214,6 +234,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(newest_backup_with_the_data_is_chosen),
+        cmocka_unit_test(any_volume_means_the_newest_own_backup_that_has_one_of_them),
         cmocka_unit_test(empty_successor_names_the_last_backup_of_its_predecessor),
         cmocka_unit_test(copy_that_has_the_data_or_was_chosen_is_no_successor),
         cmocka_unit_test(volume_of_another_cluster_is_a_doubt),

@@ -313,6 +313,8 @@ static void restore_any_volume(void)
         pb_set_string(&r->references[i], PICK(volumes));
     if (!arbitrary_one_in(&a, 4))
         pb_set_string(&r->new_name, "");
+    pb_set_string(&r->lost_node,
+                  arbitrary_one_in(&a, 5) ? view_node_name(view_node(m.view, PICK(n))) : "");
     r->node = flag() ? any_node() : 0;
     assert_int_equal(codec_decode(&manifest_codec, manifest, &decoded, &err), 0);
     if (volume_restore_plan(m.view, decoded, r, &err) < 0)

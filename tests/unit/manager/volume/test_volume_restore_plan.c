@@ -5,6 +5,7 @@
 #include "manager/backup/volume_restore/restore.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/replicated/record.h"
+#include "swarm/v1/snapshot.pb-c.h"
 #include "tests/unit/manager/volume/fixture.h"
 
 #define DOWN  SWARM__V1__NODE_STATE__NODE_DOWN
@@ -345,6 +346,132 @@ static void path_is_restored_only_into_the_current_copy_or_a_new_volume(void **s
     assert_string_equal(plan("data"), "n1");
 }
 
+/* ---- a lost node ---- */
+
+/* Stores the restores for @hostname. Return: the answer with ' for ", or the error. */
+static const char *lose(const char *hostname)
+{
+    static char text[1024];
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__VolumeRestore *lost = pb_clone(&request);
+    json_auto_t *answer = json_object();
+    struct txn *x = model_begin(&m);
+
+    resource_put(x, m.view, RESOURCE_BACKUP_SCHEDULE, "",
+                 &(Swarm__V1__SnapshotSchedule)SWARM__V1__SNAPSHOT_SCHEDULE__INIT);
+    model_commit(&m, x);
+    pb_set_string(&lost->lost_node, hostname);
+    if (volume_restore_lost_node(m.view, "r", lost, x = model_begin(&m), answer, &err) < 0) {
+        txn_free(x);
+        return err.msg;
+    }
+    model_commit(&m, x);
+    text[json_dumpb(answer, text, sizeof(text) - 1, JSON_COMPACT)] = '\0';
+    for (char *c = text; (c = strchr(c, '"')) != NULL;)
+        *c = '\'';
+    return text;
+}
+
+/* Like plan(), for the stored restore @id. */
+static const char *plan_stored(const char *id)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Manifest *decoded = NULL;
+
+    assert_int_equal(codec_decode(&manifest_codec, manifest, &decoded, &err), 0);
+    pb_free(r);
+    r = pb_clone(volume_restore_of(m.view, resource_find(m.view, RESOURCE_VOLUME_RESTORE, id)));
+    return volume_restore_plan(m.view, decoded, r, &err) < 0 ? err.msg : r->hostname;
+}
+
+/* Return: a service with these volumes on n0, which has no constraint. @second may be NULL. */
+static uint64_t on_n0(const char *name, const char *first, const char *second)
+{
+    Swarm__V1__Service *s = mounting(build_service(name, 1), first);
+    uint64_t key;
+
+    build_constraint(s, "node.hostname==n0");
+    key = model_create(&m, VIEW_SERVICE, second != NULL ? mounting(s, second) : s);
+    run();
+    constrain(key, NULL, false);
+    run();
+    return key;
+}
+
+static void volumes_that_tasks_use_together_share_a_restore_which_is_not_repeated(void **state)
+{
+    const uint64_t db = on_n0("db", "data", "wal"), wiki = on_n0("wiki", "pages", NULL);
+    const uint64_t shipper = on_n0("shipper", "wal", "sent");
+
+    (void)state;
+    saved(n[0], "data", "current");
+    saved(n[0], "wal", "current");
+    saved(n[0], "sent", "current");
+    saved(n[0], "pages", "current");
+    assert_non_null(strstr(lose("n0"), "node n0 is not down"));
+    assert_string_equal(lose("n9"), "node n9 not found");
+    set_state(n[0], DOWN);
+    assert_string_equal(lose("n0"), "{'IDs':['r00','r01'],'NotRestored':[]}");
+    assert_string_equal(lose("n0"), "{'IDs':['r00','r01'],'NotRestored':[]}");
+    assert_string_equal(plan_stored("r00"), "n1");
+    assert_int_equal(r->n_volumes, 3);
+    carry_out();
+    assert_string_equal(plan_stored("r01"), "n2");
+    carry_out();
+    assert_int_equal(task(db, 1)->node, n[1]);
+    assert_int_equal(task(shipper, 1)->node, n[1]);
+    assert_int_equal(task(wiki, 1)->node, n[2]);
+    assert_non_null(strstr(plan_stored("r00"), "is no longer the home of"));
+}
+
+static void lost_node_that_has_returned_is_not_restored(void **state)
+{
+    (void)state;
+    (void)database("wait");
+    saved(n[0], "data", "current");
+    set_state(n[0], DOWN);
+    (void)lose("n0");
+    set_state(n[0], READY);
+    assert_non_null(strstr(plan_stored("r00"), "n0 has returned"));
+}
+
+static void no_volume_of_a_lost_node_starts_empty(void **state)
+{
+    (void)state;
+    (void)on_n0("db", "data", "wal");
+    saved(n[0], "data", "current");
+    saved(n[1], "wal", "outdated");
+    set_state(n[0], DOWN);
+    (void)lose("n0");
+    assert_string_equal(plan_stored("r00"), "backup b1 lacks n0/wal");
+    saved(n[2], "wal", "current"); /* from before a move */
+    assert_string_equal(plan_stored("r00"), "n1");
+}
+
+static void removed_node_is_named_by_its_hostname(void **state)
+{
+    const uint64_t db = database("wait");
+
+    (void)state;
+    saved(n[0], "data", "current");
+    set_state(n[0], DOWN);
+    model_node_remove(&m, n[0]);
+    run();
+    assert_string_equal(lose("n0"), "{'IDs':['r00'],'NotRestored':[]}");
+    assert_string_equal(plan_stored("r00"), "n1");
+    assert_string_equal(r->references[0], "n0/data");
+    carry_out();
+    assert_int_equal(task(db, 1)->node, n[1]);
+}
+
+static void volume_that_has_failed_over_is_not_at_home_on_the_lost_node(void **state)
+{
+    (void)state;
+    (void)database("new");
+    set_state(n[0], DOWN);
+    assert_string_equal(lose("n0"), "{'IDs':[],'NotRestored':[]}");
+    request.discard = true;
+    assert_non_null(strstr(lose("n0"), "a lost node is restored whole"));
+}
+
 #define TEST(fn) cmocka_unit_test_setup_teardown(fn, begin, end)
 
 int main(void)
@@ -361,6 +488,11 @@ int main(void)
         TEST(replica_is_not_restored_over_another_one),
         TEST(replica_is_not_restored_beside_another_one),
         TEST(volume_is_restored_where_its_node_group_runs),
+        TEST(volumes_that_tasks_use_together_share_a_restore_which_is_not_repeated),
+        TEST(lost_node_that_has_returned_is_not_restored),
+        TEST(no_volume_of_a_lost_node_starts_empty),
+        TEST(removed_node_is_named_by_its_hostname),
+        TEST(volume_that_has_failed_over_is_not_at_home_on_the_lost_node),
         TEST(stale_copy_is_restored_only_by_its_full_name),
         TEST(constraints_apply_unless_the_name_is_new),
         TEST(copy_that_was_saved_before_the_service_existed_replaces_no_home_unasked),
