@@ -5,6 +5,7 @@
 
 #include "manager/service/scheduler/scheduler_priv.h"
 #include "manager/view/predicates.h"
+#include "manager/volume/replicated/tasks.h"
 
 struct replacement {
     const struct view_task *task;
@@ -50,6 +51,31 @@ static int by_demand(const void *left, const void *right)
     return a->svc->key < b->svc->key ? -1 : a->svc->key > b->svc->key;
 }
 
+/* A node group leaves a node that is down, and a standby takes its tasks even while it is drained (attempt.c). */
+static bool takes(struct filter_run *f, uint32_t node, bool is_standby)
+{
+    const Swarm__V1__Node *n = f->nodes->rare[node].msg;
+    enum filter k = FILTER_READY;
+
+    if (is_standby && node_is_drained(n) && node_is_ready(n))
+        k++;
+    while (k < FILTERS && (k == FILTER_NODE_GROUP || filter_types[k].passes(f, node)))
+        k++;
+    return k == FILTERS || filter_node(f, node); /* which counts the refusal */
+}
+
+/* Return: false unless @task has a replicated volume. @standby is 0 if that has none. */
+static bool find_standby(const struct view *v, const struct view_task *task, uint64_t *standby)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
+    const Swarm__V1__ReplicatedVolume *record;
+
+    replicated_task_volumes(task, &names);
+    record = names.n > 0 ? replicated_volume_find(v, names.v[0]) : NULL;
+    *standby = record != NULL ? record->config->standby : 0;
+    return names.n > 0;
+}
+
 /* Return: true if a node took the task. */
 static bool try_nodes(struct trial *t, struct replacement *r)
 {
@@ -58,14 +84,17 @@ static bool try_nodes(struct trial *t, struct replacement *r)
     struct filter_run f = {
         .view = t->q->view, .nodes = nodes, .svc = r->at.spec->svc, .spec = r->at.spec
     };
+    uint64_t standby;
+    const bool is_replicated = find_standby(t->q->view, r->task, &standby);
 
     for (size_t i = 0; i < nodes->n; i++, t->next = (uint32_t)((t->next + 1) % nodes->n)) {
-        if (t->next == t->failed || nodes->rare[t->next].msg == NULL)
+        if (t->next == t->failed || nodes->rare[t->next].msg == NULL ||
+            (is_replicated && nodes->rare[t->next].key != standby))
             continue;
         if (t->q->looks == t->q->max_looks)
             return false;
         t->q->looks++;
-        if (filter_node(&f, t->next)) {
+        if (takes(&f, t->next, is_replicated)) {
             r->at.node = t->next;
             sched_reserve(t->s, &r->at);
             return true;
@@ -87,7 +116,8 @@ static bool try_tasks(struct trial *t)
             continue;
         r->retry = false;
         sw_free(sw_steal(r->reason));
-        if (r > t->all && r[-1].at.spec == r->at.spec && r[-1].reason != NULL) {
+        if (r > t->all && r[-1].at.spec == r->at.spec && r[-1].reason != NULL &&
+            !replicated_mounts_any(r->at.spec->task)) {
             r->reason = sw_strdup(r[-1].reason);
             r->retry = r[-1].retry;
         } else if (try_nodes(t, r)) {

@@ -412,6 +412,21 @@ static void task_with_an_affinity_follows_the_replacement(void **state)
     expect_impact(0, "Unschedulable", "[]");
 }
 
+static void node_group_leaves_the_failed_node(void **state)
+{
+    Swarm__V1__Service *members[] = { build_service("proxy", 1), build_service("web", 1) };
+
+    (void)state;
+    set_others(SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_PAUSE);
+    for (size_t i = 0; i < 2; i++) {
+        build_label(members[i], "swarm.node-group", "shop");
+        create(members[i]);
+    }
+    set_others(SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE);
+    expect_impact(0, "Services", "['proxy','web']");
+    expect_impact(0, "Unschedulable", "[]");
+}
+
 static void pending_tasks_are_not_visited_once_for_each_node(void **state)
 {
     Swarm__V1__Service *s = build_service("web", 3000);
@@ -455,6 +470,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(tasks_of_a_failed_node_must_fit_elsewhere_together, setup,
                                         teardown),
+        T(node_group_leaves_the_failed_node),
         cmocka_unit_test_setup_teardown(task_with_an_affinity_follows_the_replacement, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(outdated_copies_of_volumes_are_not_reported, setup,
