@@ -526,6 +526,77 @@ static struct unprotected print_data(const struct page *p, const json_t *items)
     return unprotected;
 }
 
+/* ---- the loss of a machine ---- */
+
+/* The read-only API has no messages. */
+static const char *text_of(const json_t *cause)
+{
+    return js_str(cause, js_get(cause, "Text") != NULL ? "Text" : "Kind");
+}
+
+const char *status_survival(struct sw_buf *out, const json_t *stack, int64_t now_ns)
+{
+    const json_t *cause = json_array_get(js_get(stack, "Causes"), 0);
+    const int64_t more = (int64_t)js_len(stack, "Causes") - 1, unsaved = js_int(stack, "Unsaved");
+    const int64_t saved_ns = time_ns(stack, "SavedAt");
+
+    sw_buf_printf(out, "%s %s the loss of one machine", js_str(stack, "Name"),
+                  js_bool(stack, "Survives")        ? "survives"
+                  : js_is(cause, "Kind", "unknown") ? "may not survive"
+                                                    : "does not survive");
+    if (js_bool(stack, "Survives")) {
+        add_names(&(struct page){ 0 }, out, ", until a task writes to ",
+                  js_get(stack, "Unwritten"));
+        return "";
+    }
+    sw_buf_printf(out, ": %s", text_of(cause));
+    if (more > 0)
+        sw_buf_printf(out, ", and %lld more cause%s", (long long)more, plural(more));
+    if (saved_ns != 0)
+        add_span(out, "; backed up ", now_ns - saved_ns, " ago");
+    if (saved_ns != 0 && unsaved > 0)
+        sw_buf_printf(out, ", except for %lld volume%s", (long long)unsaved, plural(unsaved));
+    else if (unsaved > 0)
+        sw_buf_puts(out, "; no backup recorded");
+    return js_str(cause, "Command");
+}
+
+static void print_command(const struct page *p, const char *command)
+{
+    if (*command == '\0')
+        return;
+    sw_buf_printf(p->out, "%*s$ ", (int)LABEL_COLUMNS, "");
+    escape_value(p->out, command); /* not wrapped, so that it can be copied */
+    sw_buf_putc(p->out, '\n');
+}
+
+/* The stacks that do not survive come first. */
+static void print_survival(const struct page *p, const json_t *stacks)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    const size_t n = json_array_size(stacks);
+    const size_t most = shown(p, n, js_len(p->report, "Problems") > 0 ? 1 : ROWS_SHOWN);
+
+    for (size_t i = 0, printed = 0; i < 2 * n && printed < most; i++) {
+        const json_t *stack = json_array_get(stacks, i % n);
+        const char *command;
+
+        if (js_bool(stack, "Survives") != (i >= n))
+            continue;
+        sw_buf_clear(&text);
+        command = status_survival(&text, stack, p->now_ns);
+        print_text(p, printed++ == 0 ? "Failover" : "", sw_buf_str(&text), TEXT_LINES + 1);
+        print_command(p, command);
+        for (size_t k = 1; p->all && k < js_len(stack, "Causes"); k++) {
+            const json_t *cause = json_array_get(js_get(stack, "Causes"), k);
+
+            print_text(p, "", text_of(cause), 1);
+            print_command(p, js_str(cause, "Command"));
+        }
+    }
+    print_more(p, n - most);
+}
+
 /* ---- problems ---- */
 
 static void print_alerts(const struct page *p, const json_t *alerts)
@@ -567,11 +638,7 @@ static void print_problem(const struct page *p, const json_t *problem)
 {
     print_cause(p, problem, TEXT_LINES + 1);
     print_text(p, "", js_str(problem, "Remedy"), is_warning(problem) ? TEXT_LINES + 1 : SIZE_MAX);
-    if (js_is(problem, "Command", ""))
-        return;
-    sw_buf_printf(p->out, "%*s$ ", (int)LABEL_COLUMNS, "");
-    escape_value(p->out, js_str(problem, "Command")); /* not wrapped, so that it can be copied */
-    sw_buf_putc(p->out, '\n');
+    print_command(p, js_str(problem, "Command"));
 }
 
 static size_t count_lines(const struct sw_buf *text)
@@ -684,6 +751,7 @@ static struct unprotected print_summary(const struct page *p)
     print_services(p, js_get(r, "Services"));
     if (js_int(r, "Stacks.Total") > 0)
         print_stacks(p, js_get(r, "Stacks"));
+    print_survival(p, js_get(r, "Stacks.Survival"));
     print_routes(p, js_get(r, "Routes"));
     print_backups(p, js_get(r, "Backups"));
     print_alerts(p, js_get(r, "Alerts"));

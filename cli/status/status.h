@@ -33,5 +33,8 @@ enum status_result status_result(const json_t *report);
  * @lines: the height of the screen; remedies are left out, from the last problem on, until @out fits
  * @now_ns: the time for ages, if the report has none of its own */
 void status_print(struct sw_buf *out, const json_t *report, bool all, size_t lines, int64_t now_ns);
+/** status_survival() - append a sentence without its period about @stack, an element of Stacks.Survival. It is not
+ * escaped. @now_ns: the manager's time. Return: the command for its first cause, borrowed; "" if there is none. */
+const char *status_survival(struct sw_buf *out, const json_t *stack, int64_t now_ns);
 
 #endif

@@ -21,6 +21,7 @@ struct alerts;
 struct Swarm__V1__NodeUsage;
 struct problem_monitor;
 struct replicator;
+struct scheduler;
 struct json_t;
 struct backups;
 struct sw_strs;
@@ -65,6 +66,10 @@ struct api_options {
     bool (*images_only_on)(void *arg, uint64_t node, struct sw_strs *out);
     /** image_is_missing() - image_copies_is_missing() of the dispatcher. May be NULL. */
     bool (*image_is_missing)(void *arg, const char *digest);
+    /** image_needs_node() - image_copies_needs_node() of the dispatcher. May be NULL. */
+    bool (*image_needs_node)(void *arg, uint64_t service, uint64_t node);
+    /** scheduler() - driver_scheduler(). May be NULL. */
+    struct scheduler *(*scheduler)(void *arg);
     /** node_usage() - dispatcher_node_usage(). May be NULL. */
     const struct Swarm__V1__NodeUsage *(*node_usage)(void *arg, uint64_t node);
     /** proxy_is_current() - true if @node has acknowledged all HTTPS routes and certificates. */

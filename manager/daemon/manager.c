@@ -307,6 +307,16 @@ static bool image_is_missing(void *arg, const char *digest)
     return image_copies_is_missing(((struct manager *)arg)->dispatcher, digest);
 }
 
+static bool image_needs_node(void *arg, uint64_t service, uint64_t node)
+{
+    return image_copies_needs_node(((struct manager *)arg)->dispatcher, service, node);
+}
+
+static struct scheduler *scheduler(void *arg)
+{
+    return driver_scheduler(((struct manager *)arg)->driver);
+}
+
 static int build_api(struct manager *m, struct sw_err *err)
 {
     static const struct http_route backup = { "GET", "/swarm/backup", manager_on_backup,
@@ -329,6 +339,8 @@ static int build_api(struct manager *m, struct sw_err *err)
                              .conns = &m->conns,
                              .images_only_on = images_only_on,
                              .image_is_missing = image_is_missing,
+                             .image_needs_node = image_needs_node,
+                             .scheduler = scheduler,
                              .node_usage = node_usage,
                              .unpublished_images = unpublished_images,
                              .backups = m->backups,

@@ -285,6 +285,11 @@ struct replicator *driver_replicator(const struct driver *d)
     return d->replicator;
 }
 
+struct scheduler *driver_scheduler(const struct driver *d)
+{
+    return leader_loop_is_running(d->loop) ? d->scheduler : NULL;
+}
+
 void driver_wake(struct driver *d)
 {
     leader_loop_wake(d->loop, 0);

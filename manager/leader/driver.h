@@ -47,6 +47,8 @@ void driver_report_volume_move(struct driver *d, uint64_t node,
 struct volume_moves *driver_volume_moves(const struct driver *d);
 /** driver_replicator() - the loop for replicated volumes, borrowed until runner_free(). */
 struct replicator *driver_replicator(const struct driver *d);
+/** driver_scheduler() - for scheduler/inspect.h, borrowed for this turn of the loop; NULL unless this manager leads. */
+struct scheduler *driver_scheduler(const struct driver *d);
 /** driver_wake() - run a round soon, because a loop has input that is not in the view. */
 void driver_wake(struct driver *d);
 

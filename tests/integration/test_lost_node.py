@@ -37,6 +37,9 @@ def service(**keys):
             "stop_signal": "SIGKILL", "deploy": {"update_config": {"monitor": "1ms"}}, **keys}
 
 
+WIKI = {"volumes": {"pages": {}}, "services": {"editor": service(volumes=["pages:/pages"])}}
+
+
 def set_managers(lab, availability):
     for node in 1, 2, 3:
         swarm(lab, "node", "update", "--availability", availability, f"node{node}")
@@ -76,7 +79,7 @@ def test_node_that_is_not_down_is_refused(lab):
     wait_for("the reports of the writes", lambda: len(copies(lab, "node4")) == len(DATA), 60)
     snapshots.create(lab)
     write(lab, "newer")
-    deploy(lab, "wiki", {"volumes": {"pages": {}}, "services": {"editor": service(volumes=["pages:/pages"])}})
+    deploy(lab, "wiki", WIKI)
     set_managers(lab, "active")
 
     pathlib.Path(inside(lab.running("wiki_editor")[0], "/pages/index")).write_text("never saved")
@@ -90,9 +93,33 @@ def test_node_that_is_not_down_is_refused(lab):
 
 
 @step(test_node_that_is_not_down_is_refused)
+def test_status_and_deploy_say_which_stacks_survive(lab):
+    docs = {"services": {"page": service()}}
+    set_managers(lab, "pause")
+    assert deploy(lab, "docs", docs).splitlines()[-1] == (
+        "Stack docs does not survive the loss of one machine: without node4, service docs_page has no suitable node "
+        "(3 nodes not available for new tasks). Next: swarm service why docs_page")
+    set_managers(lab, "active")
+    wait_for("the answer", lambda: "docs survives the loss of one machine" in status_text(lab))
+    assert deploy(lab, "docs", docs).splitlines()[-1] == "Stack docs survives the loss of one machine."
+    assert "survive" not in deploy(lab, "docs", docs, "--quiet")
+
+    wiki = "wiki does not survive the loss of one machine: volume wiki_pages is only on node4; no backup recorded"
+    convert = "swarm volume convert wiki_pages replicated"
+    assert deploy(lab, "wiki", WIKI).splitlines()[-1] == f"Stack {wiki}. Next: {convert}"
+    said = status_text(lab)
+    assert f"{wiki} $ {convert}" in said
+    assert re.search(r"shop does not survive [^;]* and \d more causes; backed up [^,$]* ago ", said), said
+    for *_, volume in DATA:
+        assert f"volume {volume} is only on node4" in said
+    assert re.findall(r"convert (shop\S+)", said) == ["shop_rows", "shop_sessions"]
+
+
+@step(test_status_and_deploy_say_which_stacks_survive)
 def test_interrupted_restore_is_repeated_and_names_the_volume_without_a_backup(lab):
     lab.run("kill", 4, "all")
     wait_for("the node to be down", lambda: lab.api("GET", "/nodes/node4")["Status"]["State"] == "down", 60)
+    wait_for("its new task", lambda: [t for t in lab.running("docs_page") if lab.number_of(t["NodeID"]) != 4])
     reached, resume = threading.Event(), threading.Event()
 
     def stall(*_):

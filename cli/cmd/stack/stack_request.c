@@ -316,11 +316,14 @@ int stack_apply(struct deploy *d, struct sw_err *err)
             json_object_set(generated, js_str(each, "Name"), each);
     }
     json_array_foreach(js_get(plan, "Objects"), i, each) print_object(d, each, generated);
-    return stack_watch(d->cli, &(struct stack_watch){
-                                   .stack = d->stack,
-                                   .plan = plan,
-                                   .request = STACK_DEPLOY,
-                                   .waits = as_in_docker || verdict_is_requested(d->args),
-                                   .is_quiet = args_bool(d->args, "quiet"),
-                                   .timeout_ns = as_in_docker ? 0 : verdict_timeout_ns(d->args) });
+    return stack_watch(
+        d->cli,
+        &(struct stack_watch){ .stack = d->stack,
+                               .plan = plan,
+                               .request = STACK_DEPLOY,
+                               .waits = as_in_docker || verdict_is_requested(d->args),
+                               .is_quiet = args_bool(d->args, "quiet"),
+                               .shows_survival = d->as_project && verdict_is_requested(d->args) &&
+                                                 !args_bool(d->args, "quiet"),
+                               .timeout_ns = as_in_docker ? 0 : verdict_timeout_ns(d->args) });
 }

@@ -9,6 +9,7 @@
 #include "cli/cmd/verdict/task_report.h"
 #include "cli/cmd/verdict/verdict.h"
 #include "cli/render/escape.h"
+#include "cli/status/status.h"
 #include "common/base/macro.h"
 
 #define SEND_MS           30000 /* and then the request is repeated */
@@ -196,7 +197,9 @@ static int follow(void *arg, struct sw_err *err)
         w->deadline_ns != 0 ? (w->deadline_ns - sw_mono_ns()) / SW_NS_PER_MS + 1 : CONNECTION_MS;
     SW_CLEANUP(sw_free_ptr)
     char *query = cli_printf("/watch?serial=%lld%s", (long long)js_int(w->o->plan, "Serial"),
-                             w->o->awaits_tasks ? "&tasks=1" : "");
+                             w->o->awaits_tasks     ? "&tasks=1"
+                             : w->o->shows_survival ? "&survival=1"
+                                                    : "");
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     SW_CLEANUP(json_lines_fini) struct json_lines lines;
     struct client_stream s = { .method = "POST",
@@ -331,6 +334,16 @@ static void print_failed(struct watching *w)
         escape_print_line(stderr, "  To go back: %s rollback %s", program, w->o->stack);
 }
 
+static void print_survival(const json_t *result)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    const char *command =
+        status_survival(&text, js_get(result, "Survival"), cmd_time(result, "Time"));
+
+    escape_print_line(stdout, "Stack %s.%s%s", sw_buf_str(&text), *command != '\0' ? " Next: " : "",
+                      command);
+}
+
 /* Return: the exit status. */
 static int conclude(struct watching *w)
 {
@@ -367,6 +380,8 @@ static int conclude(struct watching *w)
     }
     name_removals(w);
     print_completed_steps(stdout, js_get(w->last, "CompletedSteps"));
+    if (js_get(w->last, "Survival") != NULL)
+        print_survival(w->last);
     return 0;
 }
 

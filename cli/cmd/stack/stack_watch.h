@@ -16,7 +16,8 @@ struct stack_watch { /* all borrowed */
     bool awaits_tasks; /* of a removal that has its result */
     bool waits;        /* false: only until the objects are written */
     bool is_quiet;
-    int64_t timeout_ns; /* it ends only the waiting; 0: none */
+    bool shows_survival; /* after a success */
+    int64_t timeout_ns;  /* it ends only the waiting; 0: none */
 };
 
 /** stack_send() - client_call() for a request that is safe to repeat, which it does while there is no answer.

@@ -11,6 +11,7 @@
 #include "common/json/member.h"
 #include "manager/api/stack/describe.h"
 #include "manager/api/stack/judge.h"
+#include "manager/api/status/survival.h"
 #include "manager/status/problems/text.h"
 #include "manager/view/predicates.h"
 
@@ -28,11 +29,14 @@ struct watch {
     bool awaits_tasks;         /* of the stack's removed services, instead of a request */
     struct sw_map tasks;       /* the keys of those that have not ended */
     uint64_t serial;
-    uint64_t pass;     /* the last one of that request */
-    uint64_t reported; /* see stack_judge_report() */
-    json_t *sent;      /* the last line about the stack */
-    json_t *result;    /* NULL until the request has one */
-    int64_t full_ms;   /* since when the client has had too much unread; 0: it has not */
+    uint64_t pass;       /* the last one of that request */
+    uint64_t reported;   /* see stack_judge_report() */
+    json_t *sent;        /* the last line about the stack */
+    json_t *result;      /* NULL until the request has one */
+    int64_t full_ms;     /* since when the client has had too much unread; 0: it has not */
+    bool wants_survival; /* in the result "done" */
+    struct survival survival;
+    struct keys unexamined; /* the services that @survival still lacks; filled at the result */
 };
 
 static struct http_request *watch_free(struct watch *w)
@@ -49,6 +53,8 @@ static struct http_request *watch_free(struct watch *w)
     json_decref(w->result);
     stack_judge_free(w->judge);
     sw_map_fini(&w->tasks);
+    survival_fini(&w->survival);
+    keys_fini(&w->unexamined);
     sw_free(w->name);
     sw_free(w);
     return req;
@@ -99,6 +105,8 @@ static json_t *examine(struct watch *w, const Swarm__V1__Resource *r)
         if (stack_present_state(w->a, r) < STACK_IS_PAUSED)
             return line;
         w->result = line;
+        if (w->wants_survival && stack_present_state(w->a, r) == STACK_IS_DONE)
+            stack_list_services(w->a->view, w->name, &w->unexamined);
     }
     return json_incref(w->result);
 }
@@ -126,6 +134,25 @@ static json_t *examine_tasks(struct watch *w)
     return json_incref(w->result);
 }
 
+/* Return: false if it needs another turn. */
+static bool add_survival(struct watch *w)
+{
+    json_auto_t *stacks = NULL;
+    uint64_t key;
+
+    for (size_t work = 0; keys_pop(&w->unexamined, &key);) {
+        survival_add(&w->survival, w->a, view_service(w->a->view, key), &work);
+        if (work >= API_WORK_SLICE)
+            return false;
+    }
+    stacks = w->a->o.is_leader(w->a->o.arg) ? survival_json(&w->survival, w->a) : NULL;
+    if (json_array_size(stacks) == 1) {
+        (void)json_object_set(w->result, "Survival", json_array_get(stacks, 0));
+        api_set_time(w->result, "Time", (uint64_t)sw_now_ns());
+    }
+    return true;
+}
+
 static void on_turn(void *arg)
 {
     struct watch *w = arg;
@@ -150,6 +177,10 @@ static void on_turn(void *arg)
                                      w->reported, put_finding, w);
     if (w->result == NULL)
         return;
+    if (w->wants_survival && !add_survival(w)) {
+        sw_timer_start(&w->turn, 1); /* with 0, it could run again before the loop has polled */
+        return;
+    }
     put(w, json_incref(line));
     http_stream_end(watch_free(w));
 }
@@ -266,6 +297,7 @@ void stack_on_watch(struct http_request *req, void *arg)
     }
     w = sw_calloc(1, sizeof(*w));
     w->serial = (uint64_t)serial;
+    w->wants_survival = http_query_bool(req, "survival", false);
     w->awaits_tasks = http_query_bool(req, "tasks", false);
     if (w->awaits_tasks)
         find_stopping_tasks(a->view, name, &w->tasks);

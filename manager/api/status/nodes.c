@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "manager/api/status/sections.h"
+#include "manager/view/node_index.h"
 #include "manager/view/predicates.h"
 #include "swarm/v1/dispatcher.pb-c.h"
 
@@ -69,11 +70,32 @@ static void count_node(struct status_nodes *s, const struct api *a, const struct
         count_manager(s, a, n);
 }
 
-/* Only the leader knows which managers take part in Raft. One that is joining has no vote. */
+/* A manager that is joining has no vote. */
+static int quorum_of(const struct status_nodes *s)
+{
+    return (s->managers - s->joining) / 2 + 1;
+}
+
+int status_managers_may_fail(const struct api *a, int *total)
+{
+    struct status_nodes s = { 0 };
+
+    sw_list_each(l, view_managers(a->view))
+    {
+        const struct view_node *n = sw_list_entry(l, struct view_node, of_managers);
+
+        if (n->n->manager != NULL)
+            count_manager(&s, a, n);
+    }
+    *total = s.managers;
+    return s.reachable - quorum_of(&s);
+}
+
+/* Only the leader knows which managers take part in Raft. */
 static json_t *managers_json(const struct status_nodes *s, const struct api *a)
 {
     const struct view_node *leader = view_node(a->view, s->leader);
-    int quorum = (s->managers - s->joining) / 2 + 1;
+    int quorum = quorum_of(s);
     json_t *o = json_pack("{s:i,s:i}", "Total", s->managers, "Quorum", quorum);
 
     if (leader == NULL || !a->o.is_leader(a->o.arg))

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * The response is written in slices, like a list. It counts what is as specified and lists only the
- * rest, so its size depends on the number of volumes, but not on that of nodes, services or tasks. */
+ * rest, so its size depends on the numbers of volumes and stacks, but not on that of nodes, services or tasks. */
 #include "manager/api/status/route.h"
 
 #include "common/base/time.h"

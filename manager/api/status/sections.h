@@ -9,6 +9,7 @@
 
 #include "common/rules/service/verdict.h"
 #include "manager/api/api_priv.h"
+#include "manager/api/status/survival.h"
 #include "manager/backup/data_places/data_places.h"
 
 /* ---- nodes.c: "Nodes", "Managers" and "FullestDisk" ---- */
@@ -23,6 +24,8 @@ struct status_nodes {
 
 bool status_nodes_step(struct status_nodes *s, struct api_list *l);
 void status_nodes_fini(struct status_nodes *s);
+/** status_managers_may_fail() - on the leader, how many further managers the quorum can lose. @total: all managers. */
+int status_managers_may_fail(const struct api *a, int *total);
 
 /* ---- services.c: "Services" and "Stacks" ---- */
 
@@ -34,6 +37,7 @@ struct status_services {
     json_t *modified;  /* see stack/modified.h */
     bool has_services; /* they have been written, and the records of stacks follow */
     uint64_t stack;    /* the key of the last of those */
+    struct survival survival;
 };
 
 bool status_services_step(struct status_services *s, struct api_list *l);

@@ -93,7 +93,10 @@ static bool step_stacks(struct status_services *s, struct api_list *l)
     enum stack_state state;
 
     if (r == NULL) {
-        status_close_list(l, json_pack("{s:i}", "Total", (int)json_object_size(s->stacks)));
+        status_close_list(
+            l,
+            json_pack("{s:i,s:o*}", "Total", (int)json_object_size(s->stacks), "Survival",
+                      l->a->o.is_leader(l->a->o.arg) ? survival_json(&s->survival, l->a) : NULL));
         return false;
     }
     s->stack = r->meta->key;
@@ -127,6 +130,7 @@ bool status_services_step(struct status_services *s, struct api_list *l)
     v = view_as_service(api_list_next(l, VIEW_SERVICE));
     if (v != NULL) {
         stack_note_service(l->a->view, v->s, s->modified, &l->work);
+        survival_add(&s->survival, l->a, v, &l->work);
         begin_service(s, l->a->view, v);
         return true;
     }
@@ -143,4 +147,5 @@ void status_services_fini(struct status_services *s)
     sw_verdict_fini(&s->verdict);
     json_decref(s->stacks);
     json_decref(s->modified);
+    survival_fini(&s->survival);
 }

@@ -198,6 +198,12 @@ bool image_copies_lacks_space(const struct dispatcher *d, uint64_t node)
            copy_queue_lacks_space(d->copies->queue, node);
 }
 
+bool image_copies_needs_node(const struct dispatcher *d, uint64_t service, uint64_t node)
+{
+    return d->copies == NULL || d->copies->queue == NULL ||
+           failover_service_needs(d->copies->inv, d->view, service, node);
+}
+
 bool image_copies_only_on(const struct dispatcher *d, uint64_t node, struct sw_strs *out)
 {
     const struct inventory_node *n;

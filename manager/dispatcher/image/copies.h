@@ -43,6 +43,8 @@ bool image_copies_lacks_space(const struct dispatcher *d, uint64_t node);
  * that no other ready node could supply. An earlier version counts only if it is from no registry.
  * Return: false if the inventory is not loaded. */
 bool image_copies_only_on(const struct dispatcher *d, uint64_t node, struct sw_strs *out);
+/** image_copies_needs_node() - failover_service_needs(); true until the inventory is loaded. */
+bool image_copies_needs_node(const struct dispatcher *d, uint64_t service, uint64_t node);
 /** image_copies_unpublished() - unpublished_images(). It finishes loading the inventory first. */
 struct json_t *image_copies_unpublished(struct dispatcher *d);
 

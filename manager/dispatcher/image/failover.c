@@ -123,3 +123,22 @@ bool failover_depends_on(const struct view *v, const struct inventory_image *ima
     }
     return false;
 }
+
+bool failover_service_needs(const struct inventory *inv, const struct view *v, uint64_t service,
+                            uint64_t node)
+{
+    const struct inventory_node *n = sw_map_get(&inv->nodes, node);
+
+    for (const struct inventory_use *use = sw_map_get(&inv->uses, service); use != NULL;
+         use = use->next) {
+        struct inventory_use content = *use;
+
+        /* Nodes fetch a tag of the cluster by its digest. */
+        if (use->image->digest != NULL)
+            content.image = sw_strmap_get(&inv->images, use->image->digest);
+        if (n == NULL || content.image == NULL ||
+            (content.image->origin != IMAGE_ORIGIN(REGISTRY) && !has_other_source(v, &content, n)))
+            return true;
+    }
+    return false;
+}

@@ -42,4 +42,9 @@ bool failover_needs_registry(const struct inventory_image *image,
 bool failover_depends_on(const struct view *v, const struct inventory_image *image,
                          const struct inventory_node *node);
 
+/** failover_service_needs() - whether the service with the key @service has an image that neither a registry nor
+ * another node than the one with the key @node is known to supply. */
+bool failover_service_needs(const struct inventory *inv, const struct view *v, uint64_t service,
+                            uint64_t node);
+
 #endif

@@ -128,6 +128,30 @@ static void stack_that_is_deploying_withdrawn_or_modified_is_no_problem(void **s
                            "modified by hand: shop_web\n");
 }
 
+static void stack_that_does_not_survive_comes_first_with_its_cause_backup_and_command(void **state)
+{
+    (void)state;
+    js_set(r.summary.body, "Stacks.Survival",
+           parse("[{'Name':'blog','Survives':true,'Unwritten':['blog.files']},"
+                 "{'Name':'shop','SavedAt':'2026-03-02T09:00:00Z','Unsaved':1,'Causes':["
+                 "{'Kind':'data','Text':'A\\u001b','Command':'swarm a'},"
+                 "{'Kind':'data','Text':'B','Command':'swarm b'}]},"
+                 "{'Name':'wiki','Unsaved':2,'Causes':[{'Kind':'unknown','Text':'C'}]}]"));
+    expect(STATUS_HEALTHY,
+           "Failover  shop does not survive the loss of one machine: A\\x1b, and 1 more cause; "
+           "backed up 3 hours\n"
+           "          ago, except for 1 volume\n"
+           "          $ swarm a\n"
+           "          wiki may not survive the loss of one machine: C; no backup recorded\n"
+           "          blog survives the loss of one machine, until a task writes to blog.files\n"
+           "Routes");
+    assert_non_null(
+        strstr(run(STATUS_HEALTHY, true), "$ swarm a\n          B\n          $ swarm b\n"));
+    for (int i = 0; i < 7; i++)
+        add(r.summary.body, "Stacks.Survival", parse("{'Name':'s%d','Survives':true}", i));
+    expect(STATUS_HEALTHY, "s0 survives the loss of one machine\n            and 6 more; see");
+}
+
 static void problem_is_shown_with_its_remedy_and_its_stack(void **state)
 {
     (void)state;
@@ -334,6 +358,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(healthy_cluster_is_shown_on_a_few_lines),
         TEST(stack_that_is_deploying_withdrawn_or_modified_is_no_problem),
+        TEST(stack_that_does_not_survive_comes_first_with_its_cause_backup_and_command),
         TEST(problem_is_shown_with_its_remedy_and_its_stack),
         TEST(pending_conditions_and_unprotected_data_are_no_problem),
         TEST(restored_cluster_is_not_said_to_have_no_backup),

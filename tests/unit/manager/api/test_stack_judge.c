@@ -520,6 +520,27 @@ static void await_promotion(Swarm__V1__Service *s)
     s->update_status->awaits_promotion = true;
 }
 
+static void survival_of_a_large_stack_is_examined_over_several_turns(void **state)
+{
+    struct answer a;
+    char name[16];
+
+    (void)state;
+    for (unsigned i = 0; i < 600; i++) {
+        Swarm__V1__Service *s;
+
+        (void)snprintf(name, sizeof(name), "shop_%u", i);
+        build_label(s = build_service(name, 0), SW_LABEL_STACK, "shop");
+        (void)model_create(&f.m, VIEW_SERVICE, s);
+    }
+    set_phase(STACK_PHASE(DONE));
+    answer_ask(&a, t.router, "GET", "/stacks/shop/watch?survival=1", NULL);
+    assert_non_null(a.req);
+    test_clock_pass(10);
+    assert_null(a.req);
+    answer_is(&a, 200, "\"Survival\":{\"Name\":\"shop\",\"Survives\":false");
+}
+
 static void watch_ends_with_a_canary_or_with_the_leadership(void **state)
 {
     const uint64_t web = deploy_web();
@@ -777,6 +798,7 @@ int main(void)
         TEST(large_stack_takes_many_steps_and_a_change_takes_one),
         TEST(watch_has_each_change_and_a_late_one_has_the_findings_and_the_result),
         TEST(later_request_supersedes_a_watch_but_does_not_hide_its_result),
+        TEST(survival_of_a_large_stack_is_examined_over_several_turns),
         TEST(watch_ends_with_a_canary_or_with_the_leadership),
         TEST(watch_of_a_service_ends_once_that_version_has_worked_for_a_second),
         TEST(watch_of_another_version_or_service_fails),

@@ -27,7 +27,7 @@ static struct {
     struct http_router *router;
     struct api *api;
     struct problem_monitor *problems;
-    bool has_no_leader;
+    bool has_no_leader, has_no_scheduler, image_is_on_one_node;
     const char *reachability[6]; /* by Raft ID */
     Swarm__V1__NodeUsage usage;  /* of every node */
     json_t *status;
@@ -58,6 +58,20 @@ static const Swarm__V1__NodeUsage *node_usage(void *arg, uint64_t node)
     return &t.usage;
 }
 
+static struct scheduler *scheduler(void *arg)
+{
+    (void)arg;
+    return t.has_no_scheduler ? NULL : f.m.sched;
+}
+
+static bool image_needs_node(void *arg, uint64_t service, uint64_t node)
+{
+    (void)arg;
+    (void)service;
+    (void)node;
+    return t.image_is_on_one_node;
+}
+
 static int setup(void **state)
 {
     const struct http_router_options ro = { .engine = true };
@@ -67,6 +81,8 @@ static int setup(void **state)
                              .has_leader = leads,
                              .leader = leader,
                              .node_usage = node_usage,
+                             .scheduler = scheduler,
+                             .image_needs_node = image_needs_node,
                              .reachability = reachability };
     struct sw_err err;
 
@@ -216,6 +232,7 @@ static void only_services_that_are_not_as_specified_are_listed(void **state)
     expect("Services", "{'Converged':1,'Jobs':1,'Stopped':0,'Total':4,'Unconverged':["
                        "{'DesiredTasks':2,'Name':'stuck','RunningTasks':0,'Stack':'shop'},"
                        "{'DesiredTasks':1,'Name':'agent','RunningTasks':0}]}");
+    t.has_no_leader = true; /* which leaves out Survival */
     expect("Stacks", "{'States':[],'Total':1}");
 }
 
@@ -492,6 +509,211 @@ static void reported_mounts_are_listed_with_their_content(void **state)
                    "'Protection':[],'Services':['db'],'Type':'anonymous','Volume':'abc'}]}");
 }
 
+/* ---- the loss of one node ---- */
+
+static uint64_t nodes[3];
+
+static void add_three_managers(void)
+{
+    for (unsigned i = 0; i < 3; i++)
+        nodes[i] = add_node((char[]){ 'n', (char)('1' + i), '\0' }, i + 1);
+}
+
+static uint64_t deploy(Swarm__V1__Service *s)
+{
+    uint64_t key;
+
+    build_label(s, SW_LABEL_STACK, "shop");
+    key = model_create(&f.m, VIEW_SERVICE, s);
+    model_run(&f.m);
+    return key;
+}
+
+static json_t *survival(const char *member)
+{
+    ask();
+    return json_object_get(
+        json_array_get(json_object_get(json_object_get(t.status, "Stacks"), "Survival"), 0),
+        member);
+}
+
+/* @expected: a line "TEXT" or "TEXT: COMMAND" for each cause */
+static void expect_causes(const char *expected)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    json_t *causes, *cause;
+    size_t i;
+
+    assert_int_equal(json_is_true(survival("Survives")), *expected == '\0');
+    causes = survival("Causes");
+    json_array_foreach(causes, i, cause)
+    {
+        const char *command = json_string_value(json_object_get(cause, "Command"));
+
+        sw_buf_printf(&text, "%s%s%s\n", json_string_value(json_object_get(cause, "Text")),
+                      command != NULL ? ": " : "", command != NULL ? command : "");
+    }
+    assert_string_equal(sw_buf_str(&text), expected);
+}
+
+static void stack_survives_only_with_a_quorum_that_does(void **state)
+{
+    (void)state;
+    (void)add_node("n1", 1);
+    (void)deploy(build_service("web", 1));
+    expect_causes("the cluster has only one node: swarm node add --manager USER@HOST\n");
+    (void)add_node("n2", 2);
+    expect_causes("the managers would lose their quorum: swarm node add --manager USER@HOST\n");
+    (void)add_node("worker", 0);
+    expect_causes("the managers would lose their quorum: swarm node promote NODE...\n");
+    (void)add_node("n3", 3);
+    expect_causes("");
+    t.reachability[3] = "unreachable";
+    expect_causes("the managers would lose their quorum: swarm node ls\n");
+}
+
+static void service_on_one_node_needs_another_that_takes_it(void **state)
+{
+    Swarm__V1__Service *tied = build_service("tied", 2), *edge = build_service("edge", 1);
+    Swarm__V1__Service *other = build_service("other", 2), *once = build_service("once", 1);
+    Swarm__V1__Service *agent = build_global("agent"), *nowhere = build_service("nowhere", 1);
+
+    (void)state;
+    add_three_managers();
+    build_publish(edge, 80, 80, true);
+    (void)deploy(edge);
+    expect_causes("");
+    build_publish(other, 80, 80, true);
+    (void)deploy(other); /* it keeps a replica, although the other one fits nowhere */
+    build_constraint(tied, "node.hostname==n2");
+    (void)deploy(tied);
+    build_constraint(once, "node.hostname==n1");
+    build_restart(once, SWARM__V1__RESTART_POLICY__CONDITION__NONE, 0, 0, 0);
+    (void)deploy(once);
+    build_constraint(agent, "node.hostname==n3");
+    (void)deploy(agent);
+    (void)deploy(build_global("everywhere"));
+    build_constraint(nowhere, "node.hostname==n4");
+    (void)deploy(nowhere);
+    expect_causes(
+        "without n1, service edge has no suitable node (host-mode port already in use on 2 nodes): "
+        "swarm service why edge\n"
+        "without n2, service tied has no suitable node (scheduling constraints not satisfied on 2 "
+        "nodes): swarm service why tied\n"
+        "service once runs only on n1, and is never restarted: "
+        "swarm service update --restart-condition any once\n"
+        "the global service agent runs only on n3: swarm service why agent\n"
+        "service nowhere has no task on any node: swarm service why nowhere\n");
+    assert_true(model_is_quiet(&f.m));
+}
+
+static void image_on_one_node_and_a_missing_forecast_are_causes(void **state)
+{
+    (void)state;
+    add_three_managers();
+    (void)deploy(build_service("web", 1));
+    t.image_is_on_one_node = true;
+    expect_causes("only n1 is known to have the image of service web\n");
+    t.image_is_on_one_node = false;
+    t.has_no_scheduler = true;
+    expect_causes(
+        "it is not known whether another node has room for service web: swarm doctor n1\n");
+}
+
+static void local_data_holds_a_stack_also_while_its_service_has_no_task(void **state)
+{
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__SnapshotNode *saved = pb_new(&swarm__v1__snapshot_node__descriptor);
+    Swarm__V1__Service *s = build_service("db", 1);
+    struct txn *x;
+    uint64_t db;
+
+    (void)state;
+    add_three_managers();
+    (void)add_mount(s, "rows", "/rows");
+    (void)add_mount(s, "log-{{.Task.Slot}}", "/log");
+    (void)add_mount(s, "new", "/new");
+    (void)add_mount(s, "cache", "/cache");
+    (void)add_mount(s, "/srv/unwritten", "/unwritten");
+    build_label(s, "swarm.mount./cache", "disposable");
+    db = deploy(s);
+    backup_node_add(saved, "rows")->saved_ns = MODEL_S(4000000060);
+    backup_node_add(saved, "log-1")->saved_ns = MODEL_S(4000000000);
+    (void)resource_create(x = model_begin(&f.m), RESOURCE_BACKUP_VOLUME, id_of(nodes[0]), saved);
+    model_commit(&f.m, x);
+    for (int i = 0; i < 2; i++) {
+        expect_causes("volume rows is only on n1: swarm volume convert rows replicated\n"
+                      "volume log-1 is only on n1 (mount a volume with the driver \"replicated\" "
+                      "in its place)\n"
+                      "volume new is only on n1: swarm volume convert new replicated\n");
+        assert_string_equal(json_string_value(survival("SavedAt")), "2096-10-02T07:06:40Z");
+        assert_int_equal(json_integer_value(survival("Unsaved")), 1);
+        assert_string_equal(json_string_value(json_array_get(survival("Unwritten"), 0)),
+                            "a folder of the host");
+        model_scale(&f.m, db, 0);
+        model_run(&f.m);
+    }
+}
+
+static void folder_that_a_global_service_has_changed_is_data(void **state)
+{
+    Swarm__V1__Service *s = build_global("db");
+    struct txn *x;
+
+    (void)state;
+    add_three_managers();
+    (void)add_mount(s, "/srv/db", "/db");
+    (void)deploy(s);
+    expect_causes("");
+    x = model_begin(&f.m);
+    (void)report_mount(edit_node(x, nodes[1]), "/db", "/srv/db", MOUNT_CONTENT(HAS_DATA));
+    model_commit(&f.m, x);
+    expect_causes("folder /srv/db is only on n2\n");
+}
+
+static void set_replication(Swarm__V1__ReplicaConfig__State state, bool pinned)
+{
+    Swarm__V1__ReplicaConfig config = SWARM__V1__REPLICA_CONFIG__INIT;
+    Swarm__V1__ReplicatedVolume record = SWARM__V1__REPLICATED_VOLUME__INIT;
+    struct txn *x = model_begin(&f.m);
+
+    config.state = state;
+    config.primary = nodes[0];
+    config.standby = nodes[1];
+    config.proven = true;
+    record.config = &config;
+    record.pinned = pinned;
+    resource_put(x, f.m.view, RESOURCE_REPLICATED_VOLUME, "rows", &record);
+    model_commit(&f.m, x);
+}
+
+static void replicated_volume_needs_a_current_standby_with_room(void **state)
+{
+    Swarm__V1__Service *s = build_service("db", 1), *big = build_service("big", 1);
+
+    (void)state;
+    add_three_managers();
+    set_replication(REPLICA_STATE(PROTECTED), false);
+    add_mount(s, "rows", "/rows")->replicated = true;
+    build_reserve(s, 3000000000, 0);
+    (void)deploy(s);
+    expect_causes("");
+    model_node_availability(&f.m, nodes[1], SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN);
+    expect_causes("");
+    model_node_availability(&f.m, nodes[1], SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE);
+    build_reserve(big, 3000000000, 0);
+    build_constraint(big, "node.hostname==n2");
+    (void)model_create(&f.m, VIEW_SERVICE, big);
+    model_run(&f.m);
+    expect_causes("without n1, service db has no suitable node (insufficient resources on 1 node): "
+                  "swarm service why db\n");
+    set_replication(REPLICA_STATE(SYNCING), false);
+    expect_causes(
+        "the state of the replicated volume rows is syncing: swarm volume inspect rows\n");
+    set_replication(REPLICA_STATE(PROTECTED), true);
+    expect_causes("the state of the replicated volume rows is pinned: swarm volume inspect rows\n");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -509,6 +731,12 @@ int main(void)
         TEST(each_volume_is_listed_with_what_protects_it),
         TEST(unreported_mounts_are_listed_from_the_tasks_as_unknown),
         TEST(reported_mounts_are_listed_with_their_content),
+        TEST(stack_survives_only_with_a_quorum_that_does),
+        TEST(service_on_one_node_needs_another_that_takes_it),
+        TEST(image_on_one_node_and_a_missing_forecast_are_causes),
+        TEST(local_data_holds_a_stack_also_while_its_service_has_no_task),
+        TEST(folder_that_a_global_service_has_changed_is_data),
+        TEST(replicated_volume_needs_a_current_standby_with_room),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

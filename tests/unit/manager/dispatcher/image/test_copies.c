@@ -378,6 +378,37 @@ static void tag_is_copied_only_by_its_digest_in_the_table_of_names(void **state)
     assert_false(image_copies_is_referenced(f.d, A));
 }
 
+static void service_needs_the_only_holder_until_its_tag_is_copied_by_its_digest(void **state)
+{
+    Swarm__V1__ImageName *row = claims_new(TAG);
+    uint64_t key;
+
+    (void)state;
+    add_image(&f.n[0], TAG);
+    key = create("s", "web:1");
+    pass_s(60);
+    assert_true(image_copies_needs_node(f.d, key, f.n[0].key));
+    claims_leave(row, A);
+    (void)model_create(&f.m, VIEW_IMAGE_NAME, row);
+    assert_string_equal(copies_after(6), "01000");
+    assert_false(image_copies_needs_node(f.d, key, f.n[0].key));
+    model_node_state(&f.m, f.n[1].key, NODE_STATE(DOWN));
+    pass_s(1);
+    assert_true(image_copies_needs_node(f.d, key, f.n[0].key));
+}
+
+static void service_needs_no_holder_of_an_image_from_a_registry(void **state)
+{
+    uint64_t key;
+
+    (void)state;
+    all_images_are_from_a_registry();
+    key = create("s", "web@" A);
+    pass_s(1);
+    assert_int_equal(only_on(0), 1);
+    assert_false(image_copies_needs_node(f.d, key, f.n[0].key));
+}
+
 static void paused_drained_and_full_nodes_get_no_copy(void **state)
 {
     Swarm__V1__NodeProblem *full = pb_new(&swarm__v1__node_problem__descriptor);
@@ -623,6 +654,8 @@ int main(void)
         TEST(tag_that_a_worker_has_pulled_is_pulled_by_a_second_node),
         TEST(version_before_the_previous_one_is_released_if_a_registry_has_it),
         TEST(tag_is_copied_only_by_its_digest_in_the_table_of_names),
+        TEST(service_needs_the_only_holder_until_its_tag_is_copied_by_its_digest),
+        TEST(service_needs_no_holder_of_an_image_from_a_registry),
         TEST(paused_drained_and_full_nodes_get_no_copy),
         TEST(image_is_copied_to_its_architecture),
         TEST(node_with_a_task_of_the_service_is_preferred),
