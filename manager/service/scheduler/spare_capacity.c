@@ -2,7 +2,9 @@
 #include "manager/service/scheduler/spare_capacity.h"
 
 #include <stdlib.h>
+#include <string.h>
 
+#include "manager/service/scheduler/policy/policy.h"
 #include "manager/service/scheduler/scheduler_priv.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/replicated/tasks.h"
@@ -76,6 +78,22 @@ static bool find_standby(const struct view *v, const struct view_task *task, uin
     return names.n > 0;
 }
 
+/* Return: the node that took the first member of the node group of @f, unless @f cannot follow; or NODES_NONE. */
+static uint32_t find_group_node(const struct trial *t, const struct filter_run *f)
+{
+    const struct policy *own = f->svc->policy;
+
+    for (size_t i = 0; own != NULL && own->next_member != NULL && i < t->n; i++) {
+        const struct tentative *at = &t->all[i].at;
+        const struct policy *other = at->spec->svc->policy;
+
+        if (at->node != NODES_NONE && other != NULL &&
+            strcmp(other->labels.group, own->labels.group) == 0)
+            return filter_allows(f, at->node) ? at->node : NODES_NONE;
+    }
+    return NODES_NONE;
+}
+
 /* Return: true if a node took the task. */
 static bool try_nodes(struct trial *t, struct replacement *r)
 {
@@ -86,9 +104,11 @@ static bool try_nodes(struct trial *t, struct replacement *r)
     };
     uint64_t standby;
     const bool is_replicated = find_standby(t->q->view, r->task, &standby);
+    const uint32_t group_node = is_replicated ? NODES_NONE : find_group_node(t, &f);
 
     for (size_t i = 0; i < nodes->n; i++, t->next = (uint32_t)((t->next + 1) % nodes->n)) {
         if (t->next == t->failed || nodes->rare[t->next].msg == NULL ||
+            (group_node != NODES_NONE && t->next != group_node) ||
             (is_replicated && nodes->rare[t->next].key != standby))
             continue;
         if (t->q->looks == t->q->max_looks)

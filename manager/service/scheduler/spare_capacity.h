@@ -4,7 +4,7 @@
  * The tasks are added to the tables one after the other, the largest first, each on the first node
  * that passes all filters, and are then removed again. The scheduler spreads tasks instead, so in an
  * almost full cluster its result may differ. Local volumes are not considered, and a task with a
- * replicated one can go only to its standby. */
+ * replicated one can go only to its standby. The members of a node group follow the first one. */
 #ifndef SWARM_MANAGER_SERVICE_SCHEDULER_SPARE_CAPACITY_H
 #define SWARM_MANAGER_SERVICE_SCHEDULER_SPARE_CAPACITY_H
 

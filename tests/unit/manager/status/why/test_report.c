@@ -427,6 +427,23 @@ static void node_group_leaves_the_failed_node(void **state)
     expect_impact(0, "Unschedulable", "[]");
 }
 
+static void node_group_must_fit_on_one_node(void **state)
+{
+    Swarm__V1__Service *members[] = { build_service("proxy", 2), build_service("web", 1) };
+
+    (void)state;
+    set_others(SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_PAUSE);
+    for (size_t i = 0; i < 2; i++) {
+        build_label(members[i], "swarm.node-group", "shop");
+        build_reserve(members[i], CPU, 2 * GIB); /* two fit on n1, and one on n2 */
+        create(members[i]);
+    }
+    set_others(SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE);
+    expect_impact(0, "Unschedulable",
+                  "[{'Service':'web','Tasks':1,'Reason':"
+                  "'no suitable node (insufficient resources on 1 node)'}]");
+}
+
 static void pending_tasks_are_not_visited_once_for_each_node(void **state)
 {
     Swarm__V1__Service *s = build_service("web", 3000);
@@ -471,6 +488,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(tasks_of_a_failed_node_must_fit_elsewhere_together, setup,
                                         teardown),
         T(node_group_leaves_the_failed_node),
+        T(node_group_must_fit_on_one_node),
         cmocka_unit_test_setup_teardown(task_with_an_affinity_follows_the_replacement, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(outdated_copies_of_volumes_are_not_reported, setup,
