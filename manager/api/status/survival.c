@@ -10,6 +10,7 @@
 #include "manager/api/status/sections.h"
 #include "manager/backup/scheduled/policy/status.h"
 #include "manager/service/scheduler/inspect.h"
+#include "manager/service/scheduler/policy/move_plan.h"
 #include "manager/service/scheduler/spare_capacity.h"
 #include "manager/status/why/text.h"
 #include "manager/view/job/one_off.h"
@@ -20,9 +21,11 @@
 #include "manager/volume/policy.h"
 #include "manager/volume/project.h"
 #include "manager/volume/replicated/tasks.h"
+#include "proto/data_mount.h"
 #include "proto/pb.h"
 
 #define LOOKS_MAX 20000 /* runs of the scheduler's filters, for the tasks of one node */
+#define TASKS_MAX 2000  /* of one service, which is examined in one turn of the loop */
 #define WORK_TASK (8 * API_WORK_OBJECT)
 
 /* In the order in which causes are listed. */
@@ -119,6 +122,32 @@ static void add_local_cause(const struct check *c, const char *name, unsigned fl
               converts ? sw_asprintf("swarm volume convert %s replicated", name) : NULL);
 }
 
+static void add_unknown_volume(const struct check *c, const char *name)
+{
+    add_cause(c, "unknown",
+              sw_asprintf("it is not known whether another node has the data of volume %s", name),
+              NULL);
+}
+
+/* For the volumes that local_data_of_slot() leaves out. */
+static void check_mounts(const struct check *c)
+{
+    const Swarm__V1__ServiceSpec *spec = c->service->s->spec;
+    const Swarm__V1__ContainerSpec *container = spec->task->container;
+
+    for (size_t i = 0; container != NULL && i < container->n_mounts; i++) {
+        const Swarm__V1__Mount *m = container->mounts[i];
+        const enum data_mount_kind kind = data_mount_kind(m);
+        const bool is_unknown =
+            kind == DATA_MOUNT_NAMED
+                ? strstr(m->source, "{{") != NULL && strstr(m->source, ".Node") != NULL
+                : kind == DATA_MOUNT_EXTERNAL && !move_plan_is_network_mount(m);
+
+        if (is_unknown && folder_mount_use(spec->annotations, m) != SW_MOUNT_DISPOSABLE)
+            add_unknown_volume(c, m->source[0] != '\0' ? m->source : m->target);
+    }
+}
+
 /* True if @node reports that the service has changed the folder @name. */
 static bool has_changed(const struct check *c, const struct view_node *node, const char *name)
 {
@@ -146,9 +175,12 @@ static void check_local(const struct check *c, const char *name, unsigned flags,
 
     node = home != NULL ? view_node(v, home->node) : node;
     listed = local_volume_on(node, name);
-    if (folder_is_exempt(node, name) ||
-        (listed != NULL && (listed->mounted || listed->driver[0] != '\0')))
+    if (folder_is_exempt(node, name))
         return;
+    if (listed != NULL && (listed->mounted || listed->driver[0] != '\0')) {
+        add_unknown_volume(c, name); /* a node does not report the driver options */
+        return;
+    }
     if (home != NULL || node == NULL)
         has_data = home != NULL && home->has_data;
     else if (folder_is_name(name))
@@ -292,13 +324,23 @@ static void check_service(const struct check *c)
 {
     const Swarm__V1__ServiceSpec *spec = c->service->s->spec;
     const struct view_task *first = NULL;
-    size_t n_live = 0, n_assigned = 0;
+    const bool is_stateless =
+        (spec->task->container == NULL || spec->task->container->n_mounts == 0) &&
+        !local_data_any(c->a->view, c->service->s, spec->task);
+    size_t n_seen = 0, n_live = 0, n_assigned = 0;
     bool is_spread = false, fails_over = true;
 
+    check_mounts(c);
     sw_list_each(l, &c->service->tasks)
     {
         const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
 
+        if (n_seen++ == TASKS_MAX) {
+            if (!is_stateless || !is_spread)
+                add_cause(c, "unknown",
+                          sw_asprintf("service %s has too many tasks to check", c->name), NULL);
+            return;
+        }
         *c->work += API_WORK_OBJECT;
         if (!task_is_live(t->t) || one_off_of(t->t) != NULL)
             continue;

@@ -45,17 +45,23 @@ static int compare_movable(const void *left, const void *right)
     return (a->task->t->slot < b->task->t->slot) - (a->task->t->slot > b->task->t->slot);
 }
 
-/* Driver options alone prove nothing, since they can also name a directory or a disk of the node. */
-static bool is_portable(const Swarm__V1__Mount *m)
+bool move_plan_is_network_mount(const Swarm__V1__Mount *m)
 {
-    static const char *const types[] = { "nfs", "nfs4", "cifs", "smb3", "ceph", "tmpfs" };
+    static const char *const types[] = { "nfs", "nfs4", "cifs", "smb3", "ceph" };
     const char *type = constraint_label(m->volume_driver_opts, m->n_volume_driver_opts, "type");
 
     for (size_t i = 0; i < SW_ARRAY_LEN(types); i++) {
         if (strcmp(type, types[i]) == 0)
             return true;
     }
-    return m->volume_driver[0] != '\0' && strcmp(m->volume_driver, "local") != 0;
+    return false;
+}
+
+/* Driver options alone prove nothing, since they can also name a directory or a disk of the node. */
+static bool is_portable(const Swarm__V1__Mount *m)
+{
+    return move_plan_is_network_mount(m) ||
+           (m->volume_driver[0] != '\0' && strcmp(m->volume_driver, "local") != 0);
 }
 
 /* True for a volume that may have data on the node, whether or not it has a home. */

@@ -56,4 +56,7 @@ bool move_plan_has_local_data(const struct view *v, const struct view_task *vt);
 void move_plan_explain(const struct view *v, const struct view_service *s, int64_t now_ns,
                        struct sw_buf *out);
 
+/** move_plan_is_network_mount() - true if the driver options of @m name a network file system. */
+bool move_plan_is_network_mount(const Swarm__V1__Mount *m);
+
 #endif

@@ -671,6 +671,48 @@ static void folder_that_a_global_service_has_changed_is_data(void **state)
     expect_causes("folder /srv/db is only on n2\n");
 }
 
+static void add_typed_mount(Swarm__V1__Service *s, const char *source, const char *target,
+                            const char *type)
+{
+    Swarm__V1__Mount *m = add_mount(s, source, target);
+    Swarm__V1__Label *option = pb_new(&swarm__v1__label__descriptor);
+
+    pb_set_string(&option->key, "type");
+    pb_set_string(&option->value, type);
+    pb_add(&m->n_volume_driver_opts, &m->volume_driver_opts, option);
+}
+
+static void volume_without_a_record_is_unknown_unless_it_is_on_the_network(void **state)
+{
+    Swarm__V1__Service *s = build_service("db", 0);
+
+    (void)state;
+    add_three_managers();
+    add_typed_mount(s, "share", "/share", "nfs");
+    add_typed_mount(s, "disk", "/disk", "ext4");
+    pb_set_string(&add_mount(s, "block", "/block")->volume_driver, "plugin");
+    (void)add_mount(s, "{{.Node.ID}}", "/own");
+    (void)deploy(s);
+    expect_causes("it is not known whether another node has the data of volume disk\n"
+                  "it is not known whether another node has the data of volume block\n"
+                  "it is not known whether another node has the data of volume {{.Node.ID}}\n");
+}
+
+static void only_the_first_tasks_of_a_service_are_examined(void **state)
+{
+    Swarm__V1__Service *s = build_service("pool", 2001);
+
+    (void)state;
+    add_three_managers();
+    (void)add_node("n4", 0);
+    (void)add_node("n5", 0);
+    (void)deploy(build_service("web", 2001));
+    expect_causes("");
+    add_typed_mount(s, "share", "/share", "nfs");
+    (void)deploy(s);
+    expect_causes("service pool has too many tasks to check\n");
+}
+
 static void set_replication(Swarm__V1__ReplicaConfig__State state, bool pinned)
 {
     Swarm__V1__ReplicaConfig config = SWARM__V1__REPLICA_CONFIG__INIT;
@@ -736,6 +778,8 @@ int main(void)
         TEST(image_on_one_node_and_a_missing_forecast_are_causes),
         TEST(local_data_holds_a_stack_also_while_its_service_has_no_task),
         TEST(folder_that_a_global_service_has_changed_is_data),
+        TEST(volume_without_a_record_is_unknown_unless_it_is_on_the_network),
+        TEST(only_the_first_tasks_of_a_service_are_examined),
         TEST(replicated_volume_needs_a_current_standby_with_room),
     };
 
