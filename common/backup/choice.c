@@ -193,24 +193,33 @@ const Swarm__V1__ManifestEntry *backup_predecessor(const struct backup_history *
 
 /* ---- volumes ---- */
 
-static bool has_volume(const struct backup_history *h, size_t index, const char *reference)
+/* @as_home: a name without a node means only a home. An entry has no state if no service followed the volume. */
+static bool is_meant(const Swarm__V1__ManifestEntry *entry, const char *reference, bool as_home)
+{
+    return backup_entry_matches(entry, reference) &&
+           (!as_home || strchr(reference, '/') != NULL || manifest_is_home(entry) ||
+            is(entry->copy_state, ""));
+}
+
+static bool has_volume(const struct backup_history *h, size_t index, const char *reference,
+                       bool as_home)
 {
     const Swarm__V1__Manifest *m = h->manifests[index];
 
     for (size_t i = 0; m != NULL && i < m->n_volumes; i++) {
-        if (backup_entry_matches(m->volumes[i], reference) && has_data(h, m->volumes[i]))
+        if (is_meant(m->volumes[i], reference, as_home) && has_data(h, m->volumes[i]))
             return true;
     }
     return false;
 }
 
-static bool was_saved(const struct backup_history *h, const char *reference)
+static bool was_saved(const struct backup_history *h, const char *reference, bool as_home)
 {
     for (size_t i = 0; i < h->n; i++) {
         const Swarm__V1__Manifest *m = h->manifests[i];
 
         for (size_t k = 0; m != NULL && k < m->n_volumes; k++) {
-            if (backup_entry_matches(m->volumes[k], reference) && manifest_has_item(m->volumes[k]))
+            if (is_meant(m->volumes[k], reference, as_home) && manifest_has_item(m->volumes[k]))
                 return true;
         }
     }
@@ -254,7 +263,7 @@ static const char *saved_last(const struct backup_history *h, const struct sw_st
 {
     for (size_t i = 0; i < h->n; i++) {
         for (size_t k = 1; k < references->n; k++) {
-            if (has_volume(h, i, references->v[k]) && backup_is_own(h, i))
+            if (has_volume(h, i, references->v[k], true) && backup_is_own(h, i))
                 return references->v[k];
         }
     }
@@ -264,17 +273,17 @@ static const char *saved_last(const struct backup_history *h, const struct sw_st
 int backup_choose_for_volumes(const struct backup_history *h, const struct sw_strs *references,
                               struct sw_strs *doubts, struct sw_err *err)
 {
-    const char *first =
-        is(references->v[0], BACKUP_ANY_VOLUME) ? saved_last(h, references) : references->v[0];
+    const bool any = is(references->v[0], BACKUP_ANY_VOLUME);
+    const char *first = any ? saved_last(h, references) : references->v[0];
 
     for (size_t i = 0; i < h->n; i++) {
-        if (has_volume(h, i, first) && backup_is_own(h, i)) {
+        if (has_volume(h, i, first, any) && backup_is_own(h, i)) {
             check_volumes(h, i, references, doubts);
             return (int)i;
         }
     }
     for (size_t i = 0; i < h->n; i++) {
-        if (!has_volume(h, i, first))
+        if (!has_volume(h, i, first, any))
             continue;
         sw_strs_take(doubts, sw_asprintf("this cluster has no backup of %s, but another cluster "
                                          "has: use \"--at %s\" for its volume as of %.19sZ",
@@ -283,7 +292,7 @@ int backup_choose_for_volumes(const struct backup_history *h, const struct sw_st
     }
     if (h->n == 0)
         return sw_err_set(err, SW_E_NOT_FOUND, "the repository has no backup yet");
-    if (was_saved(h, first))
+    if (was_saved(h, first, any))
         return sw_err_set(
             err, SW_E_CORRUPT,
             "every backup of the volume %s is damaged: see \"swarm snapshot status\". "

@@ -17,7 +17,8 @@
 #define COPY_ORIGIN_CREATED  "created"
 #define COPY_ORIGIN_IMPORTED "imported"
 
-#define BACKUP_ANY_VOLUME "*" /* as the first reference: whichever of the others was saved last */
+/* As the first reference: whichever of the others was saved last. One without a node then means a home on any node. */
+#define BACKUP_ANY_VOLUME "*"
 
 struct backup_history { /* all borrowed */
     const Swarm__V1__Manifest *const

@@ -159,7 +159,8 @@ def test_interrupted_restore_is_repeated_and_names_the_volume_without_a_backup(l
     assert "Restored" not in again.stdout and "swarm volume use --empty NODE/NAME" in again.stderr
     swarm(lab, "volume", "use", "--empty", "node1/wiki_pages")
     lab.wait_running("wiki_editor", 1)
-    assert restore(lab, "node4").stdout == "No data is at home on node4.\n"
+    left = restore(lab, "node4", status=1).stderr
+    assert re.findall(r"^Not restored: (\S+) has data on node4", left, re.M) == ["wiki_pages"], left
 
 
 @step(test_interrupted_restore_is_repeated_and_names_the_volume_without_a_backup)
@@ -191,13 +192,22 @@ def test_removed_node_is_restored_and_nothing_starts_empty_unasked(lab, tmp_path
     wait_for("the report of the folder", lambda: any(
         item["Name"] == str(tmp_path) and item["Content"] == "data" and not item.get("Unchanged")
         for item in lab.api("GET", "/status")["Data"]["Items"]), 60)
+    # The only usable backup of blog_posts is from before its move to node4.
+    swarm(lab, "volume", "move", "blog_posts", "node1")
     snapshots.create(lab)
+    swarm(lab, "volume", "move", "node1/blog_posts", "node4")
+    wait_content(lab, "blog_web", "/data/file", "blog_web")
+    pathlib.Path(inside(lab.running("blog_web")[0], "/data/file")).write_text("damaged")
+    damaged, = (entry["Snapshot"] for entry in snapshots.manifest(lab, snapshots.create(lab))["Volumes"]
+                if (entry["Hostname"], entry["Name"]) == ("node4", "blog_posts"))
     lab.run("kill", 4, "all")
     swarm(lab, "node", "rm", "--force", "node4")
     swarm(lab, "snapshot", "create", check=False)  # it is partial
+    (lab.server.directory / "snapshots" / damaged).unlink()
 
     r = restore(lab, "node4", status=1)
     assert re.findall(r"^Restored (\S+)", r.stdout, re.M) == ["blog_posts"], r.output
+    assert "has no usable copy of blog_posts" in r.stderr, r.output
     assert "lacks node4/blog_index" in r.stderr and f"{tmp_path} is a folder of the host" in r.stderr
     wait_content(lab, "blog_web", "/data/file", "blog_web")
     assert not lab.running("blog_search")

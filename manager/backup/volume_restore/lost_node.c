@@ -4,11 +4,15 @@
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/rules/service/backup.h"
 #include "common/rules/service/backup_mount.h"
 #include "common/rules/shown_text.h"
 #include "manager/backup/volume_restore/restore.h"
 #include "manager/view/predicates.h"
+#include "manager/view/service_labels.h"
 #include "manager/volume/folder.h"
+#include "manager/volume/node_mounts.h"
+#include "manager/volume/policy.h"
 #include "manager/volume/replicated/record.h"
 #include "proto/pb.h"
 
@@ -21,6 +25,12 @@ struct search {
     bool is_known; /* a record has the hostname */
 };
 
+static bool is_lost(const struct view *v, const Swarm__V1__VolumeCopy *copy, const char *hostname)
+{
+    return copy->has_data && strcmp(copy->hostname, hostname) == 0 &&
+           volume_node_is_down(view_node(v, copy->node != 0 ? copy->node : copy->former_node));
+}
+
 const Swarm__V1__VolumeCopy *volume_restore_lost_home(const struct view *v,
                                                       const Swarm__V1__Volume *record,
                                                       const char *hostname)
@@ -28,8 +38,7 @@ const Swarm__V1__VolumeCopy *volume_restore_lost_home(const struct view *v,
     for (size_t i = 0; record != NULL && i < record->n_copies; i++) {
         const Swarm__V1__VolumeCopy *copy = record->copies[i];
 
-        if (copy->n_users > 0 && copy->has_data && strcmp(copy->hostname, hostname) == 0 &&
-            volume_node_is_down(view_node(v, copy->node != 0 ? copy->node : copy->former_node)))
+        if (copy->n_users > 0 && is_lost(v, copy, hostname))
             return copy;
     }
     return NULL;
@@ -44,11 +53,112 @@ static void leave(const struct search *s, char *text)
     sw_free(text);
 }
 
-/* Adds the restores of an earlier request to the answer, and their volumes to @names. Return: the number of all
- * active restores. */
-static size_t find_active(const struct search *s, struct sw_strs *names)
+/* ---- data that is not a home ---- */
+
+static void leave_copy(const struct search *s, const char *name, bool has_successor)
 {
-    size_t n = 0;
+    SW_CLEANUP(sw_free_ptr)
+    char *saved_as = folder_is_name(name) ? sw_backup_bind_name(name) : sw_strdup(name);
+
+    if (has_successor && !folder_is_name(name))
+        leave(s, sw_asprintf("%s has data on %s, but its tasks have continued without it: if it "
+                             "has a backup, \"swarm volume restore %s/%s\" replaces their copy, "
+                             "and with \"--name NEW\" creates another volume",
+                             name, s->hostname, s->hostname, name));
+    else
+        leave(s, sw_asprintf("%s has data on %s, which is not its home: if it has a backup, run "
+                             "\"swarm volume restore --name NEW %s/%s\"",
+                             name, s->hostname, s->hostname, saved_as));
+}
+
+/* True if find_homes() decides about the copy of @name on @node. */
+static bool is_recorded(const struct search *s, const struct view_node *node, const char *name)
+{
+    const Swarm__V1__VolumeCopy *copy = volume_copy_on(volume_record(s->v, name), node->o->key);
+
+    return replicated_volume_find(s->v, name) != NULL ||
+           (copy != NULL && (copy->has_data || copy->outdated || copy->n_users > 0));
+}
+
+/* @skipped: the names that are not to be listed; it gets those that are. */
+static void find_reported(const struct search *s, const struct view_node *node,
+                          struct sw_strs *skipped)
+{
+    const Swarm__V1__NodeDescription *d = node->n->description;
+    const Swarm__V1__NodeMount *m;
+    char path[FOLDER_NAME_BYTES];
+
+    for (size_t i = 0; d != NULL && i < d->n_volumes; i++) {
+        const Swarm__V1__NodeVolume *volume = d->volumes[i];
+
+        if (!volume->mounted && volume->content != MOUNT_CONTENT(EMPTY) &&
+            !sw_backup_is_replaced(volume->name) && !is_recorded(s, node, volume->name) &&
+            !sw_strs_has(skipped, volume->name))
+            leave_copy(s, volume->name, false);
+    }
+    for (size_t i = 0; (m = node_mount_at(node->n, i)) != NULL; i++) {
+        const struct view_service *service =
+            view_as_service(view_by_name(s->v, VIEW_SERVICE, m->service));
+
+        if (service == NULL || m->host_path[0] == '\0' || m->content != MOUNT_CONTENT(HAS_DATA) ||
+            m->unchanged || m->remote)
+            continue;
+        const struct sw_labels labels = service_labels(service->s->spec);
+
+        if (sw_mount_use(&labels, m->target) != SW_MOUNT_DATA ||
+            is_recorded(s, node, folder_name(m->host_path, path)) || sw_strs_has(skipped, path))
+            continue;
+        sw_strs_add(skipped, path);
+        leave_copy(s, path, false);
+    }
+}
+
+/* The data of a service that does not follow it has no record. Only the node's report has it, until the node is removed. */
+static void find_unrecorded(const struct search *s)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs skipped = { 0 };
+    SW_CLEANUP(sw_strs_fini) struct sw_strs untied = { 0 };
+    bool is_removed = s->is_known;
+
+    sw_list_each(l, view_list(s->v, VIEW_SERVICE))
+    {
+        const struct view_object *o = sw_list_entry(l, struct view_object, link);
+        const Swarm__V1__ServiceSpec *spec = ((const Swarm__V1__Service *)o->msg)->spec;
+        SW_CLEANUP(local_volumes_fini) struct local_volumes data = { 0 };
+        bool writes = false;
+
+        local_data_of_slot(s->v, spec, o->id, 1, &data);
+        for (size_t i = 0; i < data.n_disposable; i++)
+            sw_strs_add(&skipped, data.disposable[i]);
+        for (size_t i = 0; i < data.n; i++)
+            writes |= (data.flags[i] & LOCAL_WRITABLE) != 0;
+        if (writes && !volume_policy_follows(spec) && !mode_is_job(spec))
+            sw_strs_add(&untied, spec->annotations->name);
+    }
+    sw_list_each(l, view_list(s->v, VIEW_NODE))
+    {
+        const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
+
+        if (strcmp(view_node_name(node), s->hostname) != 0)
+            continue;
+        is_removed = false;
+        if (volume_node_is_down(node))
+            find_reported(s, node, &skipped);
+    }
+    for (size_t i = 0; is_removed && i < untied.n; i++)
+        leave(s, sw_asprintf("it is not known whether service %s had data on %s: if a backup has "
+                             "it, run \"swarm volume restore --name NEW %s/VOLUME\"",
+                             untied.v[i], s->hostname, s->hostname));
+}
+
+/* ---- homes ---- */
+
+/* Adds the restores of an earlier request to the answer, and their volumes to @names. Return: the number of all
+ * active restores; SW_E_CONFLICT if @request asks for another backup or node than one of the former. */
+static int find_active(const struct search *s, const Swarm__V1__VolumeRestore *request,
+                       struct sw_strs *names, struct sw_err *err)
+{
+    int n = 0;
 
     resource_each(stored, s->v, RESOURCE_VOLUME_RESTORE)
     {
@@ -57,6 +167,13 @@ static size_t find_active(const struct search *s, struct sw_strs *names)
         n += r->stage < RESTORE_STAGE(COMPLETE);
         if (r->stage >= RESTORE_STAGE(COMPLETE) || strcmp(r->lost_node, s->hostname) != 0)
             continue;
+        /* Planning stores the whole ID of the backup. */
+        if (strncmp(r->backup_id, request->backup_id, strlen(request->backup_id)) != 0 ||
+            (request->node != 0 && request->node != r->node))
+            return sw_err_set(err, SW_E_CONFLICT,
+                              "%s is already being restored with another --at or --node: leave "
+                              "them out, or first run \"swarm volume restore --cancel %s\"",
+                              s->hostname, stored->name);
         (void)json_array_append_new(s->ids, json_string(stored->name));
         for (size_t i = 0; i < r->n_references; i++)
             sw_strs_add(names, volume_restore_name_in(r->references[i]));
@@ -72,8 +189,13 @@ static void find_homes(struct search *s, const struct sw_strs *active)
         const Swarm__V1__ReplicatedVolume *replicated = replicated_volume_find(s->v, record->name);
         SW_CLEANUP(sw_free_ptr) char *saved_as = NULL;
 
-        for (size_t i = 0; i < record->n_copies; i++)
-            s->is_known |= strcmp(record->copies[i]->hostname, s->hostname) == 0;
+        for (size_t i = 0; i < record->n_copies; i++) {
+            const Swarm__V1__VolumeCopy *copy = record->copies[i];
+
+            s->is_known |= strcmp(copy->hostname, s->hostname) == 0;
+            if (copy->n_users == 0 && !copy->outdated && is_lost(s->v, copy, s->hostname))
+                leave_copy(s, record->name, copy->n_departed > 0);
+        }
         if (volume_restore_lost_home(s->v, record, s->hostname) == NULL ||
             sw_strs_has(active, record->name) || (replicated != NULL && !replicated->from_local))
             continue;
@@ -121,12 +243,10 @@ static size_t take_group(struct search *s, size_t first, Swarm__V1__VolumeRestor
         const Swarm__V1__Volume *record = s->todo[i];
         const Swarm__V1__VolumeCopy *home = volume_restore_lost_home(s->v, record, s->hostname);
 
-        /* A volume that was moved since the backup is saved under another node. But once a node is
-         * removed, newer backups may have only other copies. */
+        /* A volume that was moved since the backup is saved under another node. */
         pb_add(&r->n_references, &r->references,
-               home->node != 0 && volume_count_homes(record) == 1
-                   ? sw_strdup(record->name)
-                   : sw_asprintf("%s/%s", s->hostname, record->name));
+               volume_count_homes(record) == 1 ? sw_strdup(record->name)
+                                               : sw_asprintf("%s/%s", s->hostname, record->name));
         for (size_t k = end; k < s->n_todo; k++) {
             Swarm__V1__Volume *other = s->todo[k];
 
@@ -164,14 +284,18 @@ static int create_all(struct search *s, const char *id, const Swarm__V1__VolumeR
                       struct txn *x, struct sw_err *err)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs active = { 0 };
-    size_t n = find_active(s, &active), next = 0;
+    int n = find_active(s, request, &active, err);
+    size_t next = 0;
 
+    if (n < 0)
+        return n;
     find_homes(s, &active);
+    find_unrecorded(s);
     if (s->n_todo + json_array_size(s->ids) + json_array_size(s->left) == 0)
         return check_node(s, err);
     for (; next < s->n_todo && n < VOLUME_RESTORES_ACTIVE_MAX; n++) {
         SW_CLEANUP(pb_free_ptr) Swarm__V1__VolumeRestore *r = pb_clone(request);
-        SW_CLEANUP(sw_free_ptr) char *own = sw_asprintf("%.*s%02zu", SW_ID_CHARS - 2, id, n);
+        SW_CLEANUP(sw_free_ptr) char *own = sw_asprintf("%.*s%02d", SW_ID_CHARS - 2, id, n);
         struct sw_err why;
 
         r->only = true; /* it names all volumes of the tasks that have data there */

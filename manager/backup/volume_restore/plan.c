@@ -276,11 +276,17 @@ static int check_node(const struct plan *p, const struct view_node *node, struct
     return 0;
 }
 
-/* A node that has a volume of that name may have another replica's data, so only a user can choose it. */
+/* A node that has a volume of that name may have another replica's data, so only a user who names the volume can
+ * choose it. */
 static int check_substitute(const struct plan *p, const struct view_node *node, struct sw_err *err)
 {
     for (size_t i = 0; i < p->r->n_volumes; i++) {
-        if (local_volume_on(node, p->r->volumes[i]->name) != NULL)
+        const Swarm__V1__VolumeCopy *copy =
+            volume_copy_on(volume_record(p->v, p->r->volumes[i]->name), node->o->key);
+
+        /* The node's list can be minutes late. */
+        if (local_volume_on(node, p->r->volumes[i]->name) != NULL ||
+            (copy != NULL && copy->n_users > 0 && copy->has_data))
             return sw_err_set(err, SW_E_CONFLICT, "node %s has another volume named %s",
                               view_node_name(node), p->r->volumes[i]->name);
     }
@@ -376,7 +382,9 @@ static int choose_target(struct plan *p, struct sw_err *err)
         if (home != NULL)
             p->target = home;
     }
-    return p->target != NULL ? check_node(p, p->target, err) : choose_substitute(p, err);
+    if (p->target == NULL)
+        return choose_substitute(p, err);
+    return (p->r->lost_node[0] != '\0' ? check_substitute : check_node)(p, p->target, err);
 }
 
 /* ---- the other volumes of the same tasks ----------------------------------------------------- */

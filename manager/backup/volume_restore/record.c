@@ -236,6 +236,32 @@ static int rebuild_replicated(const struct view *v, Swarm__V1__VolumeRestore *r,
     return 0;
 }
 
+static bool awaits_switch(const struct view *v, const Swarm__V1__VolumeRestore *r,
+                          const Swarm__V1__RestoredVolume *volume)
+{
+    const Swarm__V1__VolumeCopy *copy = volume_copy_on(volume_record(v, volume->name), r->node);
+
+    return volume->replaces[0] != '\0' && (copy == NULL || copy->n_users == 0);
+}
+
+/* Rule 10. Tasks may have written to a home that has returned since the plan was made. */
+static int check_still_lost(const struct view *v, const Swarm__V1__VolumeRestore *r,
+                            struct sw_err *err)
+{
+    for (size_t i = 0; r->lost_node[0] != '\0' && i < r->n_volumes; i++) {
+        const char *name = r->volumes[i]->name;
+
+        if (awaits_switch(v, r, r->volumes[i]) &&
+            volume_restore_lost_home(v, volume_record(v, name), r->lost_node) == NULL)
+            return sw_err_set(err, SW_E_CONFLICT,
+                              "%s has returned or is no longer the home, so nothing was replaced; "
+                              "the restored files are in %s/%s: choose a copy with "
+                              "\"swarm volume use NODE/%s\"",
+                              r->lost_node, r->hostname, name, name);
+    }
+    return 0;
+}
+
 int volume_restore_activate(const struct view *v, Swarm__V1__VolumeRestore *r, int64_t now_ns,
                             struct txn *x, struct sw_err *err)
 {
@@ -250,11 +276,10 @@ int volume_restore_activate(const struct view *v, Swarm__V1__VolumeRestore *r, i
                               "node %s does not report the restored volume %s", r->hostname,
                               r->volumes[i]->name);
     }
+    if (check_still_lost(v, r, err) < 0)
+        return err->code;
     for (size_t i = 0; i < r->n_volumes; i++) {
-        const Swarm__V1__VolumeCopy *copy =
-            volume_copy_on(volume_record(v, r->volumes[i]->name), r->node);
-
-        if (r->volumes[i]->replaces[0] != '\0' && (copy == NULL || copy->n_users == 0))
+        if (awaits_switch(v, r, r->volumes[i]))
             return make_current(v, r, r->volumes[i], now_ns, x, err);
     }
     for (size_t i = 0; i < r->n_volumes; i++) {

@@ -32,9 +32,10 @@ int volume_restore_create(const struct view *v, const char *id,
  * @request->lost_node
  * @id:     random; their names are derived from it
  * @answer: an object that gets "IDs", also of the unfinished restores of an earlier request, and "NotRestored",
- *          a sentence for each home that has no restore
+ *          a sentence for each copy with data that has no restore and is not outdated
  *
- * Return: 0, even if it adds nothing; SW_E_INVALID; SW_E_NOT_FOUND; SW_E_PRECONDITION if the node is not down.
+ * Return: 0, even if it adds nothing; SW_E_INVALID; SW_E_NOT_FOUND; SW_E_PRECONDITION if the node is not down;
+ * SW_E_CONFLICT if an unfinished restore of it has another backup or target.
  */
 int volume_restore_lost_node(const struct view *v, const char *id,
                              const Swarm__V1__VolumeRestore *request, struct txn *x, json_t *answer,
@@ -61,7 +62,8 @@ const struct view_node *volume_restore_new_primary(const struct view *v,
 void volume_restore_committed(Swarm__V1__VolumeRestore *r, const json_t *reply);
 
 /** volume_restore_activate() - add to @x the switch to one restored copy, or make @r COMPLETE if none is left.
- * Return: 0; SW_E_UNAVAILABLE until the node has reported the volumes; the errors of volume_use(). */
+ * Return: 0; SW_E_UNAVAILABLE until the node has reported the volumes; SW_E_CONFLICT if what was lost has returned;
+ * the errors of volume_use(). */
 int volume_restore_activate(const struct view *v, Swarm__V1__VolumeRestore *r, int64_t now_ns,
                             struct txn *x, struct sw_err *err);
 

@@ -136,8 +136,12 @@ static int choose_newest(struct chooser *c, struct operation *op, struct sw_err 
     if (c->unreadable < c->catalog.n)
         add_note(m, sw_asprintf("an older backup was not checked for earlier volumes: %s",
                                 c->failure.msg));
-    if (!op->request->for_cluster)
+    if (strcmp(op->request->volume, BACKUP_ANY_VOLUME) == 0) {
+        for (size_t i = 0; i < op->request->n_other_volumes; i++)
+            note_passed_over(&c->history, (size_t)at, op->request->other_volumes[i], m);
+    } else if (!op->request->for_cluster) {
         note_passed_over(&c->history, (size_t)at, op->request->volume, m);
+    }
     return at;
 }
 

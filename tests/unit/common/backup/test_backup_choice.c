@@ -145,6 +145,21 @@ static void any_volume_means_the_newest_own_backup_that_has_one_of_them(void **s
     fixture_fini(&f);
 }
 
+static void any_volume_without_a_node_means_a_home_on_any_node(void **state)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs references = { 0 };
+    struct fixture f;
+    struct sw_err err;
+
+    (void)state;
+    fixture_init(&f, "A 3Ru,A 3Ru 2Pc,A 1Pc", "A", "");
+    sw_strs_add(&references, BACKUP_ANY_VOLUME);
+    sw_strs_add(&references, "db");
+    assert_int_equal(backup_choose_for_volumes(&f.history, &references, &f.doubts, &err), 1);
+    assert_doubt(&f, NULL);
+    fixture_fini(&f);
+}
+
 static void newest_backup_with_the_data_is_chosen(void **state)
 {
     (void)state;
@@ -234,6 +249,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(newest_backup_with_the_data_is_chosen),
+        cmocka_unit_test(any_volume_without_a_node_means_a_home_on_any_node),
         cmocka_unit_test(any_volume_means_the_newest_own_backup_that_has_one_of_them),
         cmocka_unit_test(empty_successor_names_the_last_backup_of_its_predecessor),
         cmocka_unit_test(copy_that_has_the_data_or_was_chosen_is_no_successor),

@@ -457,7 +457,7 @@ static void removed_node_is_named_by_its_hostname(void **state)
     run();
     assert_string_equal(lose("n0"), "{'IDs':['r00'],'NotRestored':[]}");
     assert_string_equal(plan_stored("r00"), "n1");
-    assert_string_equal(r->references[0], "n0/data");
+    assert_string_equal(r->references[0], "data"); /* it may have been saved on another node */
     carry_out();
     assert_int_equal(task(db, 1)->node, n[1]);
 }
@@ -466,10 +466,88 @@ static void volume_that_has_failed_over_is_not_at_home_on_the_lost_node(void **s
 {
     (void)state;
     (void)database("new");
+    saved(n[0], "data", "current");
     set_state(n[0], DOWN);
-    assert_string_equal(lose("n0"), "{'IDs':[],'NotRestored':[]}");
+    assert_non_null(strstr(lose("n0"), "{'IDs':[],'NotRestored':['data has data on n0, but its"));
+    assert_non_null(strstr(lose("n0"), "swarm volume restore n0/data"));
+    assert_string_equal(plan("n0/data"), "n1");
     request.discard = true;
     assert_non_null(strstr(lose("n0"), "a lost node is restored whole"));
+}
+
+static void data_of_a_global_service_is_listed_as_not_restored(void **state)
+{
+    static char name[] = "new";
+
+    (void)state;
+    (void)database("wait");
+    (void)model_create(&m, VIEW_SERVICE, mounting(build_global("agent"), "spool"));
+    run();
+    if (local_volume_on(view_node(m.view, n[0]), "spool") == NULL)
+        report(n[0], "spool", IDENTITY(.id = 7));
+    saved(n[0], "spool", "");
+    set_state(n[0], DOWN);
+    assert_non_null(strstr(lose("n0"), "swarm volume restore --name NEW n0/spool"));
+    model_node_remove(&m, n[0]);
+    run();
+    assert_non_null(strstr(lose("n0"), "not known whether service agent had data on n0"));
+    request.new_name = name;
+    assert_string_equal(plan("n0/spool"), "n1");
+}
+
+static void lost_replica_is_not_restored_over_a_healthy_one(void **state)
+{
+    Swarm__V1__Service *s = build_service("db", 2);
+
+    (void)state;
+    build_placement(s)->max_replicas = 1;
+    (void)create(s, "wait");
+    saved(n[0], "data", "current");
+    saved(n[1], "data", "current");
+    set_state(n[0], DOWN);
+    request.node = n[1];
+    (void)lose("n0");
+    assert_string_equal(plan_stored("r00"), "node n1 has another volume named data");
+}
+
+static void node_that_returns_during_the_download_stays_the_home(void **state)
+{
+    const uint64_t db = database("wait");
+
+    (void)state;
+    saved(n[0], "data", "current");
+    set_state(n[0], DOWN);
+    (void)lose("n0");
+    assert_string_equal(plan_stored("r00"), "n1");
+    set_state(n[0], READY);
+    volume_restore_committed(r, NULL);
+    report(n[1], "data", IDENTITY(.id = 900, .token = 900, .imported_ns = m.now_ns));
+    assert_int_equal(volume_restore_activate(m.view, r, m.now_ns, NULL, &err), SW_E_CONFLICT);
+    assert_non_null(strstr(err.msg, "the restored files are in n1/data"));
+    run();
+    assert_string_equal(state_on(n[0]), "current");
+    assert_true(volume_copy_holds(volume_copy_on(volume_record(m.view, "data"), n[1])));
+    assert_string_equal(use(n[0], NULL), "");
+    run();
+    assert_int_equal(task(db, 1)->node, n[0]);
+}
+
+static void repeated_command_with_another_backup_or_node_is_refused(void **state)
+{
+    static char b1[] = "b1", b2[] = "b2";
+
+    (void)state;
+    (void)database("wait");
+    set_state(n[0], DOWN);
+    request.backup_id = b1;
+    request.node = n[1];
+    for (int i = 0; i < 2; i++)
+        assert_string_equal(lose("n0"), "{'IDs':['r00'],'NotRestored':[]}");
+    request.node = n[2];
+    assert_non_null(strstr(lose("n0"), "with another --at or --node"));
+    request.node = n[1];
+    request.backup_id = b2;
+    assert_non_null(strstr(lose("n0"), "with another --at or --node"));
 }
 
 #define TEST(fn) cmocka_unit_test_setup_teardown(fn, begin, end)
@@ -490,6 +568,10 @@ int main(void)
         TEST(volume_is_restored_where_its_node_group_runs),
         TEST(volumes_that_tasks_use_together_share_a_restore_which_is_not_repeated),
         TEST(lost_node_that_has_returned_is_not_restored),
+        TEST(data_of_a_global_service_is_listed_as_not_restored),
+        TEST(lost_replica_is_not_restored_over_a_healthy_one),
+        TEST(node_that_returns_during_the_download_stays_the_home),
+        TEST(repeated_command_with_another_backup_or_node_is_refused),
         TEST(no_volume_of_a_lost_node_starts_empty),
         TEST(removed_node_is_named_by_its_hostname),
         TEST(volume_that_has_failed_over_is_not_at_home_on_the_lost_node),
