@@ -162,7 +162,8 @@ def test_a_subnet_may_overlap_the_bridge_of_the_node(tmp_path):
         assert lab.api("GET", "/networks/bridge")["IPAM"]["Config"][0]["Subnet"] == "172.18.0.0/16"
         # a starts first, so the next egress address of its node is b's static address.
         services = {"a": at("a", "node1", 3, ports=["8093:80"]), "c": at("c", "node2", 4),
-                    "b": at("b", "node1", 2, depends_on=["a"], ports=[{"target": 80, "published": 8094, "mode": "host"}])}
+                    "b": at("b", "node1", 2, depends_on=["a"],
+                            ports=[{"target": 80, "published": 8094, "mode": "host"}])}
         deploy(lab, tmp_path, "same", services, networks=ipam(subnet="172.18.0.0/16"))
         before = check()
         lab.run("kill", 1, "swarmd")
@@ -170,12 +171,14 @@ def test_a_subnet_may_overlap_the_bridge_of_the_node(tmp_path):
         assert check() == before
 
         swarm(lab, "stack", "rm", "same")
-        output = deploy(lab, tmp_path, "wide", {"a": service(restart="no")}, networks=ipam(subnet="172.16.0.0/12"), status=1)
+        output = deploy(lab, tmp_path, "wide", {"a": service(restart="no")}, networks=ipam(subnet="172.16.0.0/12"),
+                        status=1)
         assert "the subnet 172.16.0.0/12 contains 172.18.0.1" in output
         swarm(lab, "stack", "rm", "wide")
         swarm(lab, "network", "create", "-d", "overlay", "--attachable", "--subnet", "172.18.128.0/24", "part")
         lab.docker("run", "-d", "--name", "plain", "busybox:1", "sleep", "1000")
-        assert "172.18.128.0/24 overlaps 172.18.0.0/16" in lab.docker("network", "connect", "part", "plain", check=False).stderr
+        refused = lab.docker("network", "connect", "part", "plain", check=False)
+        assert "172.18.128.0/24 overlaps 172.18.0.0/16" in refused.stderr
         lab.docker("run", "-d", "--name", "inner", "--network", "part", "busybox:1", "sleep", "1000")
         assert "overlaps 172.18.0.0/16" in lab.docker("network", "connect", "bridge", "inner", check=False).stderr
     finally:
