@@ -128,9 +128,9 @@ def large_files(folder: pathlib.Path, total_mib: int) -> None:
                 f.write(data)
 
 
-def small_files(folder: pathlib.Path) -> None:
+def small_files(folder: pathlib.Path, count: int = SMALL_FILES) -> None:
     sizes = random.Random(1)
-    for number in range(SMALL_FILES):
+    for number in range(count):
         path = folder / str(number // 100) / str(number)
         path.parent.mkdir(exist_ok=True)
         path.write_bytes(os.urandom(sizes.randrange(8192)))
