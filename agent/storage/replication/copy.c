@@ -128,6 +128,9 @@ static void on_device_job_done(void *arg, void *data, const struct sw_err *faile
     c->device_job = NULL;
     if (c->image_bytes != j->image_bytes)
         c->all->next_probe_ms = 0; /* the free space has changed */
+    if (c->image_bytes <
+        j->image_bytes) /* the leader must not give that space away before the probe */
+        c->all->free_bytes -= SW_MIN(c->all->free_bytes, j->image_bytes - c->image_bytes);
     c->image_bytes = j->image_bytes;
     if (j->stored) {
         pb_free(c->record);
@@ -140,10 +143,14 @@ static void on_device_job_done(void *arg, void *data, const struct sw_err *faile
 
 static void on_fs_job_done(void *arg, void *data, const struct sw_err *failed)
 {
+    const struct replica_job *j = data;
     struct volume_copy *c = arg;
 
     c->fs_job = NULL;
-    end_step(c, data, failed);
+    c->resizing = false;
+    if (j->decision.step == REPLICA_FORMAT)
+        c->needed_bytes = j->needed_bytes;
+    end_step(c, j, failed);
     volume_staging_free(sw_steal(c->staging));
 }
 
@@ -260,6 +267,8 @@ static void start_step(struct volume_copy *c, const struct replica_decision *d)
         sw_work_start(fs ? &c->fs_job : &c->device_job, o->loop, &ops, &err) < 0) {
         replica_job_free(j);
         record_failure(c, d->step, &err);
+    } else if (d->step == REPLICA_RESIZE) {
+        c->resizing = true;
     }
 }
 
@@ -307,6 +316,8 @@ static struct replica_decision decide(const struct volume_copy *c, const struct 
 
     if (has_unsaved_results(c))
         return (struct replica_decision){ .step = REPLICA_ACCEPT };
+    if (d.step == REPLICA_FORMAT && c->needed_bytes > c->order->usable_bytes)
+        d.step = REPLICA_WAIT; /* for the order to create a larger volume */
     /* A former primary must stop even if its disk cannot store the order that says so. */
     if (d.step == REPLICA_ACCEPT && c->failure.step != REPLICA_WAIT && f->primary &&
         (c->order->node != c->order->config->primary || f->disk == REPLICA_DISK_NONE))
@@ -351,7 +362,8 @@ void copy_advance(struct volume_copy *c, const struct drbd_status *s)
     if (d.step != REPLICA_WAIT &&
         (d.step != c->failure.step || uv_now(c->all->o.loop) >= c->failure.retry_ms))
         start_step(c, &d);
-    c->usable = d.usable;
+    f.busy &= !c->resizing;
+    c->usable = c->resizing && !s->changing ? decide(c, &f).usable : d.usable;
     copy_read_marker(c);
     copy_remove_converted(c);
     copy_publish(c);

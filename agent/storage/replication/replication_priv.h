@@ -56,6 +56,7 @@ struct volume_copy {
     Swarm__V1__ReplicaRecord *record; /* never NULL */
     Swarm__V1__ReplicaNote note;
     uint64_t image_bytes;
+    uint64_t needed_bytes; /* as in ReplicaReport */
     bool mounted;
     bool fs_error;
     bool usable;
@@ -64,6 +65,7 @@ struct volume_copy {
     struct sw_work *device_job;    /* nothing is observed while it runs */
     enum replica_step device_step; /* of that job */
     struct sw_work *fs_job;        /* it may block until a later device job */
+    bool resizing;       /* that job is REPLICA_RESIZE, during which the files are usable */
     bool fs_job_is_void; /* the device was abandoned meanwhile, so its success means nothing */
     struct copy_results unsaved;
     struct copy_failure failure;
@@ -75,6 +77,8 @@ struct volume_copy {
     char *path;
     struct volume_staging *staging;        /* during REPLICA_COPY_OUT */
     struct volume_replacement replacement; /* its done() is NULL unless one is running */
+    struct replace_job *waiting; /* its job, while that waits for the volume to grow; or NULL */
+    uint64_t waiting_until_ms;   /* loop time */
     struct volume_marker marker;
     uint64_t marker_mount_id; /* of the mount in which @marker was read; 0: it may have changed */
 };
@@ -105,7 +109,8 @@ bool copy_is_damaged(const struct volume_copy *c);
 /** copy_publish() - update the entry in agent/volume. Call it whenever c->order is replaced. */
 void copy_publish(struct volume_copy *c);
 void copy_unpublish(struct volume_copy *c);
-/** copy_read_marker() - begin to read the marker of a usable copy, unless it is known. */
+/** copy_read_marker() - begin to read the marker of a usable copy, unless it is known, or continue a
+ * replacement that has waited for the volume to grow. */
 void copy_read_marker(struct volume_copy *c);
 bool copy_is_in_use(const struct volume_copy *c);
 /** copy_in_begin(), copy_out_begin() - prepare the conversion of a local volume, or to one, for the job @j.

@@ -185,9 +185,11 @@ void copy_update_report(struct volume_copy *c, const struct drbd_status *s,
         r.name = stored->name;
         r.accepted = stored->config;
         r.node = stored->node;
+        r.grows = stored->grows;
     }
     r.status = status;
     r.image_bytes = f->image_bytes;
+    r.needed_bytes = c->needed_bytes;
     r.connected = f->link == REPLICA_CONNECTED;
     r.inconsistent = f->disk == REPLICA_DISK_INCONSISTENT;
     r.frozen = f->suspended;

@@ -14,6 +14,7 @@
 #include "common/base/macro.h"
 #include "common/io/remove.h"
 #include "proto/pb.h"
+#include "proto/replica_size.h"
 
 static int store(struct replica_job *j, struct sw_err *err)
 {
@@ -195,7 +196,21 @@ static int delete_files(struct replica_job *j, struct sw_err *err)
 
 static int format(struct replica_job *j, struct sw_err *err)
 {
-    return drbd_fs_format(&j->device, j->order->usable_bytes, j->files, err);
+    const uint64_t bytes = j->order->usable_bytes;
+    const uint64_t needed = j->order->grows && j->files != NULL ? drbd_fs_size_for(j->files) : 0;
+    struct drbd_fs_usage u;
+
+    if (needed > bytes) {
+        j->needed_bytes = needed;
+        return sw_err_set(err, -ENOSPC, "the files need a larger volume, which is being created");
+    }
+    if (drbd_fs_format(&j->device, bytes, j->order->grows, j->files, err) == 0)
+        return 0;
+    /* The files were measured on another file system, which may compress them. */
+    if (needed != 0 && drbd_fs_is_mounted(&j->device) && drbd_fs_usage(&j->device, &u) &&
+        (u.used_bytes > u.total_bytes / 20 * 19 || u.inodes_percent > 95))
+        j->needed_bytes = 2 * bytes;
+    return err->code;
 }
 
 static int mount_volume(struct replica_job *j, struct sw_err *err)

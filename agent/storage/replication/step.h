@@ -21,6 +21,7 @@ struct replica_job {
     bool stored;           /* @record is on the disk */
     uint64_t position_kib; /* for REPLICA_CLOSE and REPLICA_EXAMINE */
     uint64_t image_bytes;
+    uint64_t needed_bytes; /* REPLICA_FORMAT: the volume is too small, and needs this size */
     struct drbd_fs_mounted file_system;
     uint64_t generation, parent; /* see drbd_read_generation() */
 };

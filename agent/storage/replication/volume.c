@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * volume.c - a copy as a volume of this node: its users, imports, and the local volumes of conversions. */
+#include <uv.h>
+
 #include "agent/container/ctr.h"
 #include "agent/storage/replication/drbd/replace.h"
 #include "agent/storage/replication/replication_priv.h"
@@ -7,8 +9,10 @@
 #include "agent/volume/staging.h"
 #include "common/base/alloc.h"
 #include "common/log/log.h"
+#include "proto/replica_size.h"
 
-#define STATE(x) SWARM__V1__REPLICA_CONFIG__STATE__##x
+#define GROWTH_MS 60000 /* then a replacement continues with the size that the volume has */
+#define STATE(x)  SWARM__V1__REPLICA_CONFIG__STATE__##x
 
 bool copy_is_in_use(const struct volume_copy *c)
 {
@@ -28,6 +32,8 @@ struct replace_job {
     struct volume_replacement r; /* without done(), the job only reads the marker */
     struct sw_strs strings;      /* those of @r */
     char *volumes_dir;
+    bool measures; /* it only sets @needed_bytes */
+    uint64_t needed_bytes;
     struct volume_marker marker; /* the result */
 };
 
@@ -36,6 +42,10 @@ static int replace_run(void *data, struct sw_err *err)
     struct replace_job *j = data;
     struct sw_err ignored; /* copy_read_marker() tries again */
 
+    if (j->measures) {
+        j->needed_bytes = drbd_fs_size_for(j->r.from);
+        return 0;
+    }
     if (j->r.done == NULL)
         return drbd_replace_recover(&j->device, &j->marker, err);
     if (drbd_replace(&j->device, &j->r, j->volumes_dir, &j->marker, err) == 0)
@@ -43,6 +53,22 @@ static int replace_run(void *data, struct sw_err *err)
     /* Deleting a partial copy can take longer than the caller waits before it puts the former files back. */
     (void)drbd_replace_recover(&j->device, &j->marker, &ignored);
     return err->code;
+}
+
+static struct replace_job *new_job(const struct volume_copy *c, const struct volume_replacement *r)
+{
+    struct replace_job *j = sw_malloc(sizeof(*j));
+    const char **strings[] = { &j->r.from, &j->r.id, &j->r.keep, &j->r.keep_as, &j->r.kept };
+
+    *j = (struct replace_job){ .r = *r };
+    j->volumes_dir = sw_asprintf("%s/volumes", c->all->o.state_dir);
+    for (size_t i = 0; i < SW_ARRAY_LEN(strings); i++) {
+        if (*strings[i] == NULL)
+            continue;
+        sw_strs_add(&j->strings, *strings[i]);
+        *strings[i] = j->strings.v[j->strings.n - 1];
+    }
+    return j;
 }
 
 static void replace_free(void *data)
@@ -60,10 +86,25 @@ static void end_replacement(struct volume_copy *c, const struct sw_err *failed)
     struct sw_err err;
 
     c->replacement.done = NULL;
+    if (c->waiting != NULL) {
+        replace_free(sw_steal(c->waiting));
+        c->needed_bytes = 0;
+    }
     (void)sw_err_set(&err, SW_E_UNAVAILABLE,
                      "the replacement of the files was interrupted, and must be repeated");
     if (r.done != NULL)
         r.done(r.arg, c->fs_job_is_void ? &err : failed);
+}
+
+/* The job starts once the volume has grown. No container gets it meanwhile, because its marker is unknown. */
+static void queue_job(struct volume_copy *c, const struct volume_replacement *r, bool measures)
+{
+    c->waiting = new_job(c, r);
+    c->waiting->measures = measures;
+    c->waiting_until_ms = uv_now(c->all->o.loop) + GROWTH_MS;
+    c->marker_mount_id = 0;
+    c->replacement = (struct volume_replacement){ .done = r->done, .arg = r->arg };
+    replication_poll_soon(c->all);
 }
 
 static void on_replaced(void *arg, void *data, const struct sw_err *failed)
@@ -72,6 +113,11 @@ static void on_replaced(void *arg, void *data, const struct sw_err *failed)
     struct volume_copy *c = arg;
 
     c->fs_job = NULL;
+    if (failed == NULL && !c->fs_job_is_void && j->measures) {
+        c->needed_bytes = j->needed_bytes;
+        queue_job(c, &j->r, false);
+        return;
+    }
     if (failed == NULL && !c->fs_job_is_void) {
         c->marker = j->marker;
         c->marker_mount_id = c->note.mount_id;
@@ -80,10 +126,9 @@ static void on_replaced(void *arg, void *data, const struct sw_err *failed)
     end_replacement(c, failed);
 }
 
-static int start_job(struct volume_copy *c, const struct volume_replacement *r, struct sw_err *err)
+/* @j is owned. */
+static int start_job(struct volume_copy *c, struct replace_job *j, struct sw_err *err)
 {
-    struct replace_job *j = sw_malloc(sizeof(*j));
-    const char **strings[] = { &j->r.from, &j->r.id, &j->r.keep, &j->r.keep_as, &j->r.kept };
     const struct sw_work_ops ops = { .work = replace_run,
                                      .done = on_replaced,
                                      .free = replace_free,
@@ -91,38 +136,49 @@ static int start_job(struct volume_copy *c, const struct volume_replacement *r, 
                                      .arg = c,
                                      .what = "import into a replicated volume" };
 
-    *j = (struct replace_job){ .device = c->device, .r = *r };
-    j->volumes_dir = sw_asprintf("%s/volumes", c->all->o.state_dir);
-    for (size_t i = 0; i < SW_ARRAY_LEN(strings); i++) {
-        if (*strings[i] == NULL)
-            continue;
-        sw_strs_add(&j->strings, *strings[i]);
-        *strings[i] = j->strings.v[j->strings.n - 1];
-    }
+    j->device = c->device;
     if (sw_work_start(&c->fs_job, c->all->o.loop, &ops, err) < 0) {
         replace_free(j);
         return err->code;
     }
     c->fs_job_is_void = false;
-    c->marker_mount_id = 0;
-    c->replacement = (struct volume_replacement){ .done = r->done, .arg = r->arg };
     return 0;
 }
 
 static int replace_files(struct volume_replica *v, const struct volume_replacement *r,
                          struct sw_err *err)
 {
+    struct volume_copy *c = sw_container_of(v, struct volume_copy, volume);
+
     if (volume_replica_check_usable(v, err) < 0)
         return err->code;
-    return start_job(sw_container_of(v, struct volume_copy, volume), r, err);
+    queue_job(c, r, c->order->grows && r->from != NULL);
+    return 0;
+}
+
+static void continue_replacement(struct volume_copy *c)
+{
+    const bool has_room =
+        c->usable && c->report != NULL &&
+        c->note.file_system_bytes >= c->needed_bytes + replica_used_bytes(c->report);
+    struct sw_err err = { 0 };
+
+    if (c->fs_job != NULL || (!has_room && uv_now(c->all->o.loop) < c->waiting_until_ms))
+        return;
+    c->needed_bytes = 0;
+    c->fs_job_is_void = !c->usable;
+    if (!c->usable || start_job(c, sw_steal(c->waiting), &err) < 0)
+        end_replacement(c, &err);
 }
 
 void copy_read_marker(struct volume_copy *c)
 {
     struct sw_err ignored; /* the next observation tries again */
 
-    if (c->usable && c->fs_job == NULL && c->marker_mount_id != c->note.mount_id)
-        (void)start_job(c, &(struct volume_replacement){ 0 }, &ignored);
+    if (c->waiting != NULL)
+        continue_replacement(c);
+    else if (c->usable && c->fs_job == NULL && c->marker_mount_id != c->note.mount_id)
+        (void)start_job(c, new_job(c, &(struct volume_replacement){ 0 }), &ignored);
 }
 
 /* ---- conversions ---- */
@@ -183,8 +239,8 @@ static bool is_usable(const struct volume_replica *v)
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     struct sw_err ignored;
 
-    return c->usable && !copy_is_busy(c) && c->marker_mount_id == c->note.mount_id &&
-           drbd_status_read(&text, &ignored) == 0 &&
+    return c->usable && (!copy_is_busy(c) || c->resizing) &&
+           c->marker_mount_id == c->note.mount_id && drbd_status_read(&text, &ignored) == 0 &&
            !drbd_status_find(sw_buf_str(&text), c->note.minor).suspended;
 }
 

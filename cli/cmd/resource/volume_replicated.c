@@ -484,7 +484,7 @@ const struct option volume_convert_options[] = {
     OPTION_DETACH_VOLUME,
     OPTION_QUIET_VOLUME,
     { "size", 0, OPT_STRING, NULL,
-      "Size of the replicated volume (default twice its files, at least 10G)", NULL, NULL, false },
+      "Fixed size of the replicated volume (by default it grows as needed)", NULL, NULL, false },
     OPTION_END,
 };
 

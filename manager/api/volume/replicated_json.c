@@ -88,6 +88,8 @@ json_t *replicated_status_json(const struct view *v, struct replicator *r,
                   record->nearly_full_ns != 0, "Services");
 
     set_number(o, "Size", record->size_bytes);
+    if (record->grows)
+        (void)json_object_set_new(o, "Grows", json_true());
     set_number(o, "Epoch", record->config->epoch);
     add_copies(o, v, r, record);
     set_text(o, "Unavailable", record->unavailable);
@@ -126,6 +128,8 @@ json_t *replicated_docker_json(const struct view *v, const Swarm__V1__Resource *
                           json_sprintf("%lluM", (unsigned long long)(record->size_bytes >> 20)),
                           "Scope", "global");
 
+    if (record->grows) /* a volume that is created with these options must grow too */
+        (void)json_object_clear(json_object_get(o, "Options"));
     for (size_t i = 0; i < record->n_labels; i++)
         (void)json_object_set_new(labels, record->labels[i]->key,
                                   json_string(record->labels[i]->value));

@@ -129,5 +129,7 @@ void replicated_examine(struct resource_search *s, const Swarm__V1__Resource *r)
                              state_ms(record->conversion_failed_ns), record->conversion_error);
     if (record->nearly_full_ns != 0)
         resource_problem_add(s, "full", r->name, state_ms(record->nearly_full_ns),
-                             "enlarge it with \"swarm volume resize\"");
+                             record->growth_error[0] != '\0'
+                                 ? record->growth_error
+                                 : "enlarge it with \"swarm volume resize\"");
 }

@@ -336,8 +336,9 @@ static void put_creation(struct sw_buf *out, const struct replacement *r)
     for (size_t i = 0; i < r->n; i++) {
         sw_buf_printf(out, "%sswarm volume create ", i > 0 ? " && " : "");
         if (r->to != NULL && r->to->replicated)
-            sw_buf_printf(out, "--driver replicated --opt size=%s ",
-                          data_mount_option(r->to, "size"));
+            sw_buf_puts(out, "--driver replicated ");
+        if (r->to != NULL && r->to->replicated && data_mount_option(r->to, "size")[0] != '\0')
+            sw_buf_printf(out, "--opt size=%s ", data_mount_option(r->to, "size"));
         sw_buf_puts(out, r->slots[i].to);
     }
 }
@@ -458,7 +459,7 @@ void check_put_own_volume(struct sw_buf *out, const struct view *v, const struct
         return;
     }
     sw_buf_printf(&create, "swarm volume create %s", m->replicated ? "--driver replicated " : "");
-    if (m->replicated && replicated != NULL)
+    if (m->replicated && replicated != NULL && !replicated->grows)
         sw_buf_printf(&create, "--opt size=%" PRIu64 "M ", replicated->size_bytes >> 20);
     else if (m->replicated && data_mount_option(m, "size")[0] != '\0')
         sw_buf_printf(&create, "--opt size=%s ", data_mount_option(m, "size"));

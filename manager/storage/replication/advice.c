@@ -127,7 +127,9 @@ static void advise_on_working(const struct review *w, struct sw_buf *out)
             w->volume->name);
     else if (record->pinned)
         advise_on_pinned(w, out);
-    else if (record->nearly_full_ns != 0)
+    else if (record->growth_error[0] != '\0')
+        sw_buf_puts(out, record->growth_error);
+    else if (record->nearly_full_ns != 0 && !record->grows)
         sw_buf_printf(out, "enlarge it with \"swarm volume resize %s SIZE\"", w->volume->name);
 }
 

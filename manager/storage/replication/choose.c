@@ -18,11 +18,12 @@ enum preference {
     HAS_OLD_COPY = 1,
     SUITS_JOBS = 2,
     IN_OTHER_ZONE = 4,
-    HAS_ROOM_FOR_TASKS = 8,
-    KEEPS_RESERVE = 16,
-    HAS_LOCAL_VOLUME = 32,
-    HOLDS_GROUP = 64,
-    HAS_NOT_FAILED = 128,
+    HAS_ROOM_TO_GROW = 8,
+    HAS_ROOM_FOR_TASKS = 16,
+    KEEPS_RESERVE = 32,
+    HAS_LOCAL_VOLUME = 64,
+    HOLDS_GROUP = 128,
+    HAS_NOT_FAILED = 256,
 };
 
 bool choose_is_ready(const struct view *v, uint64_t node)
@@ -48,8 +49,9 @@ static uint64_t unallocated_bytes(const struct replicator *r,
                                   const Swarm__V1__ReplicatedVolume *record, uint64_t node)
 {
     const Swarm__V1__ReplicaReport *copy = replicator_copy(r, node, record->id);
+    const uint64_t bytes = growth_least_bytes(record);
 
-    return record->size_bytes - SW_MIN(record->size_bytes, copy != NULL ? copy->image_bytes : 0);
+    return bytes - SW_MIN(bytes, copy != NULL ? copy->image_bytes : 0);
 }
 
 uint64_t choose_needed_bytes(const struct review *w, uint64_t node)
@@ -251,6 +253,7 @@ static uint64_t rank(const struct review *w, const struct view_node *n,
     bits |= has_local_volume(w, node) ? HAS_LOCAL_VOLUME : 0;
     bits |= reserve_is_kept(w, node) ? KEEPS_RESERVE : 0;
     bits |= choose_check_room(w, node, &err) == 0 ? HAS_ROOM_FOR_TASKS : 0;
+    bits |= w->record->grows && growth_has_room(w, node) ? HAS_ROOM_TO_GROW : 0;
     bits |= other != NULL && zone_differs(w, n, other) ? IN_OTHER_ZONE : 0;
     bits |= all_allow(w, &w->group.jobs, node) ? SUITS_JOBS : 0;
     bits |= replicator_copy(w->r, node, w->record->id) != NULL ? HAS_OLD_COPY : 0;

@@ -207,6 +207,7 @@ void describe_volume(struct review *w)
     enum sw_task_reason reason;
 
     describe_file_system(w, &primary);
+    growth_describe(w);
     reason = explain_unavailable(w, &primary, &standby, &text);
     /* A new leader keeps what its predecessor knew until the primary has reported. */
     if (text.len > 0 || primary.has_reported) {

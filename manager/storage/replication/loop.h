@@ -59,7 +59,7 @@ struct replicator {
     int64_t tick_ns;
     int64_t now_ns;
     bool
-        placed; /* this step has created a record or chosen a node, which the view does not show yet */
+        placed; /* this step has created a record, or chosen a node or a size, which the view does not show yet */
     struct volume_unreported unreported;
 };
 
@@ -150,7 +150,7 @@ struct replica_input review_reports(const struct review *w);
 /** review_volume() - add what is due for @volume to @x. Return: true if it needs another look soon. */
 bool review_volume(struct replicator *r, struct tracked_volume *volume, struct txn *x);
 void review_fini(struct review *w);
-/** review_new_record() - a PENDING record, for pb_free(). @size_bytes: 0 for the default. */
+/** review_new_record() - a PENDING record, for pb_free(). @size_bytes: 0 for a volume that grows. */
 Swarm__V1__ReplicatedVolume *review_new_record(const struct view *v, uint64_t size_bytes,
                                                Swarm__V1__Label *const *labels, size_t n_labels);
 /** review_retire() - add a REMOVING record to @x, which makes the nodes delete the copies of @record,
@@ -166,6 +166,21 @@ const Swarm__V1__ReplicaReport *review_find_orphan(const struct replicator *r, c
 
 /** reserve_is_kept() - false if @node is known to have too little disk space left once it has the copy. */
 bool reserve_is_kept(const struct review *w, uint64_t node);
+/** reserve_spare_bytes() - what @node has left then, beyond its reserve; 0 if it has not reported. */
+uint64_t reserve_spare_bytes(const struct review *w, uint64_t node);
+
+/* ---- growth.c ---- */
+
+/** growth_least_bytes() - the disk space that a node must have for a copy of @record. */
+uint64_t growth_least_bytes(const Swarm__V1__ReplicatedVolume *record);
+/** growth_has_room() - true if @node can give a new volume the default size, and as much to others. */
+bool growth_has_room(const struct review *w, uint64_t node);
+/** growth_set_first_size() - size a PENDING volume for the nodes that were chosen. @standby may be 0. */
+void growth_set_first_size(struct review *w, uint64_t primary, uint64_t standby);
+/** growth_plan() - raise the size if that is due. Call it after plan_fill(), whose inputs it overrides. */
+void growth_plan(struct review *w, struct replica_input *in);
+/** growth_describe() - set the record's growth_error. Call it after nearly_full_ns is set. */
+void growth_describe(struct review *w);
 
 /* ---- conversion.c ---- */
 

@@ -38,6 +38,7 @@ static void fill_member(const struct view *v, Swarm__V1__ReplicaOrder *o,
         pb_add(&o->n_labels, &o->labels, pb_clone(record->labels[i]));
     o->size_bytes = record->size_bytes;
     o->usable_bytes = record->usable_bytes;
+    o->grows = record->grows;
     o->port = record->port;
     pb_set_string(&o->secret, record->secret);
     pb_set_string(&o->peer_hostname, primary ? record->standby_hostname : record->primary_hostname);
@@ -185,6 +186,7 @@ void replicator_report(struct replicator *r, uint64_t node,
         set_text(&copy->error, reports->copies[i]->error);
         set_text(&copy->move_obstacle, reports->copies[i]->move_obstacle);
         copy->synced_percent = SW_MIN(copy->synced_percent, 100u);
+        copy->needed_bytes = SW_MIN(copy->needed_bytes, REPLICATED_MAX_BYTES);
         pb_add(&kept->n_copies, &kept->copies, copy);
         previous = replicator_copy(r, node, copy->id);
         replica_note_report(copy, previous);

@@ -176,6 +176,8 @@ static void plan_creation(struct review *w, struct replica_input *in)
     in->wanted_primary = first_primary(w);
     if (in->wanted_primary != 0 && w->volume->pair_attempts < CREATE_ATTEMPTS)
         in->wanted_standby = choose_node(w, in->wanted_primary);
+    if (in->wanted_primary != 0)
+        growth_set_first_size(w, in->wanted_primary, in->wanted_standby);
 }
 
 /* ---- moves ----------------------------------------------------------------------------------- */

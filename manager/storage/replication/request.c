@@ -11,8 +11,7 @@
 #include "manager/volume/replicated/conversion.h"
 #include "manager/volume/replicated/tasks.h"
 #include "proto/pb.h"
-
-#define GIB ((uint64_t)1 << 30)
+#include "proto/replica_size.h"
 
 struct operation {
     struct review w; /* its record is NULL if there is none, and is stored otherwise */
@@ -160,6 +159,7 @@ static int resize(struct operation *op, struct sw_err *err)
             return err->code;
     }
     record->size_bytes = size;
+    record->grows &= c->state != REPLICA_STATE(PENDING); /* then this is its stated size */
     return 0;
 }
 
@@ -265,8 +265,8 @@ static int promote(struct operation *op, struct sw_err *err)
     return 0;
 }
 
-/* The request's size, or that in the mount of a waiting task, or one with room for the files. */
-static uint64_t size_for_conversion(const struct operation *op)
+/* The request's size, or that in the mount of a waiting task, or 0. */
+static uint64_t stated_size(const struct operation *op)
 {
     uint64_t size = op->q->size_bytes;
     struct sw_err ignored;
@@ -279,23 +279,37 @@ static uint64_t size_for_conversion(const struct operation *op)
             (void)replicated_volume_parse_options(m->volume_driver_opts, m->n_volume_driver_opts,
                                                   &size, &ignored);
     }
-    if (size != 0)
-        return size;
-    size = (SW_MIN(op->q->data_bytes, REPLICATED_MAX_BYTES / 2) * 2 + GIB - 1) / GIB * GIB;
-    return SW_MAX(size, REPLICATED_DEFAULT_BYTES);
+    return size;
+}
+
+static uint64_t size_for_files(const struct operation *op)
+{
+    return SW_MIN(replica_size_for(op->q->data_bytes, 0), REPLICATED_MAX_BYTES);
+}
+
+/* The node of a volume that grows measures the files, so the size in the request only saves an attempt. */
+static void begin_conversion(struct operation *op, bool has_size)
+{
+    Swarm__V1__ReplicatedVolume *record = op->w.record;
+
+    record->from_local = record->conversion_requested = true;
+    if (record->grows)
+        record->size_bytes = size_for_files(op);
+    else if (!has_size)
+        record->size_bytes = SW_MAX(record->size_bytes, size_for_files(op));
 }
 
 static int from_local(struct operation *op, struct sw_err *err)
 {
     const struct view_node *holder = replicated_volume_namesake(op->view, op->name, 0);
     const Swarm__V1__NodeVolume *local = local_volume_on(holder, op->name);
-    uint64_t size = size_for_conversion(op);
+    const uint64_t size = stated_size(op);
 
     if (op->w.record != NULL) {
         op->w.record->to_local = 0;
         if (!op->w.record->from_local && local != NULL &&
             op->w.record->config->state == REPLICA_STATE(PENDING))
-            op->w.record->from_local = op->w.record->conversion_requested = true;
+            begin_conversion(op, true);
         return 0;
     }
     if (local == NULL)
@@ -307,13 +321,13 @@ static int from_local(struct operation *op, struct sw_err *err)
             op->name);
     if (moving_volume_find(op->view, op->name, 0) != NULL)
         return sw_err_set(err, SW_E_CONFLICT, "volume %s is being moved", op->name);
-    if (op->q->data_bytes > size - size / 10)
+    if (size != 0 && op->q->data_bytes > size - size / 10)
         return sw_err_set(err, SW_E_INVALID, "the %llu MiB of volume %s do not fit into %llu MiB",
                           mib(op->q->data_bytes), op->name, mib(size));
     if (check_unique(op, holder->o->key, err) < 0 || add_record(op, size, err) < 0)
         return err->code;
     assert(op->w.record != NULL);
-    op->w.record->from_local = op->w.record->conversion_requested = true;
+    begin_conversion(op, size != 0);
     /* Nodes report only once there is a volume. The tasks are not stopped before this one has. */
     if (replicator_reports(op->w.r, holder->o->key) == NULL && node_is_ready(holder->n))
         return 0;
@@ -436,7 +450,8 @@ void replicator_request_warn(struct replicator *r, const struct replicator_reque
     if (q->action == REPLICATOR_FROM_LOCAL && !exists) {
         op.w.volume = replicator_track(r, op.name);
         users_refresh(r, op.w.volume);
-        replicator_warn_of_reserve(r, op.name, size_for_conversion(&op), NULL, out);
+        replicator_warn_of_reserve(
+            r, op.name, stated_size(&op) != 0 ? stated_size(&op) : size_for_files(&op), NULL, out);
     } else if (q->action == (exists ? REPLICATOR_RESIZE : REPLICATOR_CREATE)) {
         replicator_warn_of_reserve(r, op.name, q->size_bytes, NULL, out);
     }

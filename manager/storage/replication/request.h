@@ -22,7 +22,7 @@ enum replicator_action {
 struct replicator_request {
     enum replicator_action action;
     Swarm__V1__Annotations *volume; /* its name, and the labels of a new one */
-    uint64_t size_bytes;            /* 0: the default */
+    uint64_t size_bytes;            /* 0: it is chosen, and the volume grows */
     uint64_t data_bytes;            /* FROM_LOCAL: the size of the files; 0: unknown */
     uint64_t node;                  /* PROMOTE, MOVE; 0 cancels a move */
 };

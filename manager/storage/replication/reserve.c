@@ -21,12 +21,24 @@ static uint64_t bytes_left(const struct review *w, uint64_t node)
     return free_bytes - SW_MIN(free_bytes, choose_needed_bytes(w, node));
 }
 
+static uint64_t reserve_bytes(const Swarm__V1__ReplicaReports *reports)
+{
+    return SW_MAX(RESERVE_BYTES, reports->free_bytes / RESERVE_SHARE);
+}
+
 bool reserve_is_kept(const struct review *w, uint64_t node)
 {
     const Swarm__V1__ReplicaReports *reports = replicator_reports(w->r, node);
 
-    return reports == NULL ||
-           bytes_left(w, node) >= SW_MAX(RESERVE_BYTES, reports->free_bytes / RESERVE_SHARE);
+    return reports == NULL || bytes_left(w, node) >= reserve_bytes(reports);
+}
+
+uint64_t reserve_spare_bytes(const struct review *w, uint64_t node)
+{
+    const Swarm__V1__ReplicaReports *reports = replicator_reports(w->r, node);
+    const uint64_t left = reports != NULL ? bytes_left(w, node) : 0;
+
+    return reports != NULL ? left - SW_MIN(left, reserve_bytes(reports)) : 0;
 }
 
 bool replicator_lacks_reserve(const struct replicator *r, uint64_t node)
@@ -87,8 +99,10 @@ void replicator_warn_of_reserve(struct replicator *r, const char *name, uint64_t
 
     strcpy(volume->name, name);
     w.record = stored != NULL ? pb_clone(stored) : review_new_record(r->view, 0, NULL, 0);
-    if (size_bytes != 0)
+    if (size_bytes != 0) {
         w.record->size_bytes = size_bytes;
+        w.record->grows = false;
+    }
     primary = w.record->config->primary;
     if (primary == 0 && holder != NULL)
         primary = holder->o->key;

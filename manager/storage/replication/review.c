@@ -8,12 +8,15 @@
 #include "common/rules/task_status.h"
 #include "manager/storage/replication/loop.h"
 #include "manager/storage/replication/request.h"
+#include "manager/view/node/release.h"
 #include "manager/view/predicates.h"
 #include "manager/view/resource/holds.h"
 #include "manager/view/status.h"
 #include "manager/volume/record.h"
+#include "manager/volume/replicated/mount.h"
 #include "manager/volume/replicated/tasks.h"
 #include "proto/pb.h"
+#include "proto/replica_size.h"
 
 #define FIRST_PORT   7800
 #define ID_BYTES     8
@@ -38,9 +41,11 @@ Swarm__V1__ReplicatedVolume *review_new_record(const struct view *v, uint64_t si
                                                Swarm__V1__Label *const *labels, size_t n_labels)
 {
     Swarm__V1__ReplicatedVolume *record = pb_new(&swarm__v1__replicated_volume__descriptor);
+    struct sw_err ignored; /* a leader of the previous release would let the volume become full */
 
     record->config = pb_new(&swarm__v1__replica_config__descriptor);
     record->size_bytes = size_bytes != 0 ? size_bytes : REPLICATED_DEFAULT_BYTES;
+    record->grows = size_bytes == 0 && release_check(v, "growth", &ignored) == 0;
     record->restored_ns = view_cluster(v)->restored_ns;
     pb_set_string(&record->unavailable, SW_TASK_REPLICA_CREATING);
     record->unavailable_reason = SW_REASON_REPLICA_PLANNED;
@@ -73,6 +78,9 @@ static bool create_for_task(struct replicator *r, struct tracked_volume *volume,
     (void)replicated_volume_parse_options(m->volume_driver_opts, m->n_volume_driver_opts,
                                           &size_bytes, &err);
     record = review_new_record(r->view, size_bytes, m->volume_labels, m->n_volume_labels);
+    /* Whoever names the driver may rely on the default size. Other volumes are many, and mostly small. */
+    if (record->grows && !replicated_mount_names_driver(m))
+        record->size_bytes = REPLICA_EMPTY_BYTES;
     (void)resource_create(x, RESOURCE_REPLICATED_VOLUME, volume->name, record);
     r->placed = true;
     return true;
@@ -178,6 +186,7 @@ static void adopt_orphan(struct review *w)
     /* Any valid report is newer than this, so confirm() takes the copy's configuration. */
     w->record->config->epoch = w->record->config->confirmed_ns = w->record->config->promoted_ns = 0;
     w->record->size_bytes = orphan->image_bytes;
+    w->record->grows = orphan->grows;
     w->record->restored_ns = UNCONFIRMED;
 }
 
@@ -341,6 +350,7 @@ static void advance(struct review *w)
     update_former(w->r, record);
     update_usable_bytes(record, &in);
     plan_fill(w, &in);
+    growth_plan(w, &in);
     failback_update(w);
     /* Its READY may be from before the primary grew, and DRBD refuses a peer that is too small. */
     if (c->state == REPLICA_STATE(SINGLE) && in.standby != NULL)

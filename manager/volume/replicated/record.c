@@ -258,6 +258,7 @@ static void forget_copies(const struct view *v, const Swarm__V1__Resource *r, bo
     record.labels = old->labels;
     record.n_labels = old->n_labels;
     record.size_bytes = old->size_bytes;
+    record.grows = old->grows;
     record.restored_ns = view_cluster(v)->restored_ns;
     record.from_local = from_local;
     resource_update(x, r, &record);

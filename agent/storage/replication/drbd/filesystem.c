@@ -14,9 +14,14 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/base/parse.h"
+#include "common/base/time.h"
 #include "common/io/file.h"
+#include "common/io/size.h"
+#include "proto/replica_size.h"
 
 #define BLOCK_BYTES 4096
+#define GROUP_BYTES                                                                                \
+    ((uint64_t)8 * BLOCK_BYTES * BLOCK_BYTES) /* one block is the bitmap of a block group */
 
 /* The defaults differ between systems, and the other node must be able to check and mount the result. */
 static const char features[] =
@@ -204,8 +209,25 @@ int drbd_fs_copy(const char *from, const char *to, struct sw_err *err)
                                                                      : drbd_fs_sync(to, err);
 }
 
-static int make_file_system(const struct drbd_device *d, uint64_t bytes, struct sw_err *err)
+uint64_t drbd_fs_size_for(const char *from)
 {
+    const struct sw_tree_usage u =
+        sw_tree_count(from, UINT64_MAX, sw_mono_ns() + DRBD_FS_MEASURE_S * SW_NS_PER_S);
+
+    return replica_size_for(u.allocated_bytes, u.inodes);
+}
+
+/* A resize changes neither the journal nor the inodes per block group, which mke2fs derives from the first size.
+ * It reserves group descriptors for 1024 times that size, and beyond that the kernel converts to meta_bg. */
+static int make_file_system(const struct drbd_device *d, uint64_t bytes, bool grows,
+                            struct sw_err *err)
+{
+    const unsigned long long groups = (bytes + GROUP_BYTES - 1) / GROUP_BYTES;
+    SW_CLEANUP(sw_free_ptr)
+    char *inodes = sw_asprintf("-N%llu", groups * (GROUP_BYTES / REPLICA_INODE_BYTES));
+    SW_CLEANUP(sw_free_ptr)
+    char *journal =
+        sw_asprintf("-Jsize=%u", (unsigned)(SW_MIN(bytes / 8, REPLICA_EMPTY_BYTES) / REPLICA_MIB));
     SW_CLEANUP(sw_free_ptr) char *device = device_path(d);
     SW_CLEANUP(sw_free_ptr) char *size = sw_asprintf("%lluK", (unsigned long long)bytes / 1024);
     SW_CLEANUP(sw_free_ptr) char *root = path_of(d, "empty");
@@ -217,18 +239,18 @@ static int make_file_system(const struct drbd_device *d, uint64_t bytes, struct 
      * later device of that name. An open device cannot be removed. The child opens it, because closing can block. */
     return run(PROGRAM_ARGS("sh", "-c", "exec mke2fs \"$@\" 3<\"$0\"", device, "-q", "-F", "-t",
                             "ext4", "-b", "4096", "-I", "256", "-m", "0", "-O", features, "-E",
-                            "nodiscard,lazy_itable_init=1,lazy_journal_init=1", "-d", root, device,
-                            size),
+                            "nodiscard,lazy_itable_init=1,lazy_journal_init=1", "-d", root,
+                            grows ? inodes : "-q", grows ? journal : "-q", device, size),
                err);
 }
 
-int drbd_fs_format(const struct drbd_device *d, uint64_t bytes, const char *from,
+int drbd_fs_format(const struct drbd_device *d, uint64_t bytes, bool grows, const char *from,
                    struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *files = path_of(d, DRBD_FILES);
 
     if (drbd_fs_unmount(d, err) < 0 || disable_flushes(d, err) < 0 ||
-        make_file_system(d, bytes, err) < 0)
+        make_file_system(d, bytes, grows, err) < 0)
         return err->code;
     if (from == NULL)
         return 0;

@@ -15,6 +15,7 @@
 #define DRBD_FILES       DRBD_MOUNT_POINT "/_data"
 
 #define DRBD_FS_PROGRAM_S (24 * 3600) /* the work of the programs grows with the volume */
+#define DRBD_FS_MEASURE_S 600
 
 struct drbd_fs_usage {
     uint64_t used_bytes, total_bytes;
@@ -33,8 +34,8 @@ bool drbd_fs_has_error(const struct drbd_device *d, uint64_t errors);
 bool drbd_fs_usage(const struct drbd_device *d, struct drbd_fs_usage *out);
 
 /** drbd_fs_format() - create a file system of @bytes, with the files of the directory @from unless that
- * is NULL. It is synced and not mounted afterwards. */
-int drbd_fs_format(const struct drbd_device *d, uint64_t bytes, const char *from,
+ * is NULL. It is synced and not mounted afterwards. @grows: lay it out for a much larger size. */
+int drbd_fs_format(const struct drbd_device *d, uint64_t bytes, bool grows, const char *from,
                    struct sw_err *err);
 /** drbd_fs_mount() - replay the journal, check the file system if it has had an error, and mount it.
  * @repair: check all of it, and make also those corrections that can lose files. Without it, the need for
@@ -53,6 +54,8 @@ int drbd_fs_grow(const struct drbd_device *d, uint64_t bytes, struct sw_err *err
 int drbd_fs_copy_out(const struct drbd_device *d, const char *to, struct sw_err *err);
 /** drbd_fs_copy() - the same for any directory @from. @to need not exist. */
 int drbd_fs_copy(const char *from, const char *to, struct sw_err *err);
+/** drbd_fs_size_for() - replica_size_for() the files of the directory @from, which is on no replicated volume. */
+uint64_t drbd_fs_size_for(const char *from);
 /** drbd_fs_sync() - sync the file system of @path. */
 int drbd_fs_sync(const char *path, struct sw_err *err);
 

@@ -31,7 +31,7 @@
 #include "common/base/time.h"
 #include "common/io/size.h"
 
-#define MEASURE_NS (600 * SW_NS_PER_S)
+#define MEASURE_NS (DRBD_FS_MEASURE_S * SW_NS_PER_S)
 #define NONE       "-" /* in a marker, for no restore and for no kept volume */
 #define READY      "import.ready"
 

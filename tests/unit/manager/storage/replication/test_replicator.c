@@ -150,6 +150,7 @@ static void machine_that_joins_again_keeps_its_copy(void **state)
 static void problems_last_as_long_as_their_causes(void **state)
 {
     (void)state;
+    assert_int_equal(request(REPLICATOR_CREATE, "data", -1, 10 * GIB), 0);
     (void)deploy_db();
     world_power(&w, 2, false);
     power(1, false, 10);

@@ -680,6 +680,8 @@ static void service_that_is_pinned_to_the_primary_is_not_protected(void **state)
 static void volume_without_free_inodes_is_nearly_full(void **state)
 {
     (void)state;
+    w.nodes[1].free_bytes = GIB;
+    world_run(&w, 1);
     faults.inodes_percent = 90;
     world_run(&w, 5);
     assert_int_not_equal(record("data")->nearly_full_ns, 0);

@@ -71,11 +71,11 @@ static void nodes_without_drbd_or_space_are_named(void **state)
 
     (void)state;
     w.nodes[0].unsupported = w.nodes[1].unsupported = "install drbd-utils";
-    w.nodes[2].free_bytes = GIB;
+    w.nodes[2].free_bytes = 48 << 20;
     db = deploy(service_with("db", "data"));
     assert_string_equal(task(db)->status->err,
                         "waiting for replicated volume data: n0: install drbd-utils; n1: install "
-                        "drbd-utils; n2 has less than 10240 MiB of free disk space");
+                        "drbd-utils; n2 has less than 64 MiB of free disk space");
     w.nodes[2].unsupported = "install drbd-utils";
     world_run(&w, 5);
     assert_contains(task(db)->status->err, "data: no node can hold a copy: n0: install drbd-utils");

@@ -243,7 +243,8 @@ static void resize_and_conversion_warn_of_the_nodes_that_they_must_use(void **st
     assert_contains(request_err.msg, "0 MiB of free disk space on n1");
     assert_int_equal(warn(REPLICATOR_CREATE, "data", 0), 0);
     world_list_local(&w, 1, "data");
-    assert_int_equal(warn(REPLICATOR_FROM_LOCAL, "data", 0), 1);
+    assert_int_equal(warn(REPLICATOR_FROM_LOCAL, "data", 0), 0);
+    assert_int_equal(warn(REPLICATOR_FROM_LOCAL, "data", 10 * GIB), 1);
     assert_contains(request_err.msg, "on n1");
 }
 

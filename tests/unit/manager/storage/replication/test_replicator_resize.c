@@ -11,6 +11,7 @@
 static void file_system_grows_after_both_images(void **state)
 {
     (void)state;
+    assert_int_equal(request(REPLICATOR_CREATE, "data", -1, 10 * GIB), 0);
     (void)deploy_db();
     w.used_percent = 90;
     world_run(&w, 3);

@@ -7,6 +7,7 @@
 
 #include "manager/volume/replicated/tasks.h"
 #include "proto/pb.h"
+#include "proto/replica_size.h"
 
 #define TICKS_PER_S    4
 #define STEPS_PER_TICK 3
@@ -210,6 +211,7 @@ static void receive_orders(struct world *w, int n)
         w->n_volumes++;
         strcpy(v->id, orders->orders[i]->id);
         strcpy(v->name, orders->orders[i]->name);
+        v->grows = orders->orders[i]->grows;
     }
     if (node->n->status->restored_ns != view_cluster(w->m.view)->restored_ns) {
         struct txn *x = model_begin(&w->m);
@@ -261,6 +263,8 @@ static void run_step(struct world *w, int n, struct world_volume *v)
         (void)drbd_progress(&v->drbd, n);
     if ((v->cannot_attach[n] && d.step == REPLICA_UP) || fails_to_copy(w, n, d.step))
         return;
+    if (d.step == REPLICA_FORMAT && o->usable_bytes < w->needed_bytes)
+        return;
     if (d.step != REPLICA_WAIT && d.step == w->nodes[n].stuck)
         return;
     w->nodes[n].fs_error &= d.step != REPLICA_UNMOUNT;
@@ -294,6 +298,7 @@ static void send_reports(struct world *w, int n)
 {
     SW_CLEANUP(pb_free_ptr)
     Swarm__V1__ReplicaReports *all = pb_new(&swarm__v1__replica_reports__descriptor);
+    uint64_t images_bytes = 0;
 
     for (struct world_volume *v = w->volumes; v < w->volumes + w->n_volumes; v++) {
         Swarm__V1__ReplicaConfig accepted = config_unpack(&v->drbd.files[n].accepted);
@@ -315,8 +320,15 @@ static void send_reports(struct world *w, int n)
         r.frozen = f.suspended;
         r.in_use = f.in_use;
         r.copied_out = v->copied_out;
-        r.total_bytes = f.mounted ? 100 : 0;
-        r.used_bytes = w->used_percent;
+        r.grows = v->grows;
+        r.needed_bytes = f.primary ? w->needed_bytes : 0;
+        if (f.mounted) {
+            r.total_bytes = r.file_system_bytes = v->file_system_bytes;
+            r.used_bytes = v->used_bytes + (r.total_bytes * w->used_percent + 99) / 100;
+            r.inodes_percent = v->inodes * REPLICA_INODE_BYTES * 100 / r.total_bytes;
+        }
+        if (w->nodes[n].counts_images)
+            images_bytes += f.image_bytes;
         if (fails_to_copy(w, n, decide(w, n, v).step))
             r.error = (char *)(uintptr_t)w->nodes[n].copy_error;
         r.fs_error = f.mounted && w->nodes[n].fs_error;
@@ -327,7 +339,8 @@ static void send_reports(struct world *w, int n)
     }
     if (w->nodes[n].unsupported != NULL)
         pb_set_string(&all->unsupported, w->nodes[n].unsupported);
-    all->free_bytes = w->nodes[n].free_bytes;
+    assert(images_bytes <= w->nodes[n].free_bytes);
+    all->free_bytes = w->nodes[n].free_bytes - images_bytes;
     if (w->nodes[n].orders != NULL || all->n_copies > 0)
         replicator_report(w->replicator, w->nodes[n].key, all);
 }

@@ -16,6 +16,8 @@ struct world_volume {
     struct drbd drbd;
     uint64_t file_system_bytes;
     uint64_t copied_out;
+    bool grows;
+    uint64_t used_bytes, inodes; /* of its files */
     bool cannot_attach[DRBD_NODES];
     uint64_t promoted_ns[DRBD_NODES]; /* of the stored order; the model of DRBD omits both */
     uint64_t confirmed_ns[DRBD_NODES];
@@ -34,6 +36,7 @@ struct world_node {
     bool fs_error;           /* until it unmounts a volume */
     enum replica_step stuck; /* a step that never ends there; REPLICA_WAIT: none */
     uint64_t free_bytes;
+    bool counts_images; /* they are subtracted from @free_bytes */
 };
 
 struct world {
@@ -45,6 +48,7 @@ struct world {
     bool marked[DRBD_NODES]; /* the node's orders are to be sent */
     unsigned delay_percent;  /* the chance that a step or a message waits for the next tick */
     unsigned used_percent;
+    uint64_t needed_bytes; /* by the files of a conversion or an import */
     /* Adds what the model of DRBD does not know to each report; or NULL. @order may be NULL. */
     void (*edit_report)(int node, const Swarm__V1__ReplicaOrder *order,
                         Swarm__V1__ReplicaReport *r);
