@@ -116,6 +116,10 @@ static int authorize(const struct agent_api *a, const json_t *request, struct sw
         return sw_err_set(err, SW_E_PERMISSION, "only a manager can open the repository");
     if (codec_decode(&backup_request_codec, request, &r, err) < 0)
         return err->code;
+    if (strcmp(r->operation, BACKUP_COPY) == 0) /* the nodes of the volumes apply their policy */
+        return 0;
+    if (backup_key_check(key, err) < 0)
+        return err->code;
     if (strcmp(r->operation, BACKUP_SAVE_FILES) == 0 ||
         strcmp(r->operation, BACKUP_STAGE_FILES) == 0 ||
         strcmp(r->operation, BACKUP_PROBE_FILES) == 0)
@@ -138,8 +142,7 @@ static void on_leader_call(struct sw_rpc_stream *s, const uint8_t *bytes, size_t
     o.on_line = on_leader_line;
     o.on_end = on_leader_end;
     o.arg = s;
-    if (backup_key_check(json_object_get(request, "Key"), &err) < 0 ||
-        authorize(arg, request, &err) < 0 || backup_process_start(&process, &o, &err) < 0)
+    if (authorize(arg, request, &err) < 0 || backup_process_start(&process, &o, &err) < 0)
         sw_rpc_stream_fail(s, &err);
     else
         sw_rpc_stream_set_cb(s, &cb, process);

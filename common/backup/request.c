@@ -34,6 +34,9 @@ static const struct codec_field volume_fields[] = {
     F(V, required, "Required", CODEC_BOOL),
     F(V, no_links, "NoLinks", CODEC_BOOL),
     F(V, copies, "Copies", CODEC_STRING),
+    F(V, target, "Target", CODEC_STRING),
+    F(V, is_new, "IsNew", CODEC_BOOL),
+    F(V, is_replicated, "IsReplicated", CODEC_BOOL),
 };
 static const struct codec volume_codec =
     CODEC("BackupRequestVolume", swarm__v1__backup_request_volume__descriptor, volume_fields);
@@ -75,6 +78,8 @@ static const struct codec_field request_fields[] = {
     F(R, hostname, "Hostname", CODEC_STRING),
     F(R, directory, "Directory", CODEC_STRING),
     F_LIST(R, paths, "Paths", CODEC_STRINGS),
+    F(R, stack, "Stack", CODEC_STRING),
+    F(R, source, "Source", CODEC_STRING),
 };
 const struct codec backup_request_codec =
     CODEC("BackupRequest", swarm__v1__backup_request__descriptor, request_fields);

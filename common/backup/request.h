@@ -12,6 +12,8 @@
 #define BACKUP_STAGE_FILES "stage-files"
 #define BACKUP_PROBE_FILES "probe-files"
 
+#define BACKUP_COPY "copy" /* the only operation without a repository and a key */
+
 /* swarmd exports WORK_DIR/scratch/NAME/files for the helper. */
 #define BACKUP_SCRATCH_DIR   "scratch"
 #define BACKUP_SCRATCH_FILES "files"

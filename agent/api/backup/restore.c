@@ -21,6 +21,7 @@
 #include "agent/api/backup/stop_users.h"
 #include "agent/api/volume/archive.h"
 #include "agent/volume/local.h"
+#include "agent/volume/project/project.h"
 #include "agent/volume/staging.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"
@@ -246,7 +247,10 @@ static void on_staged(const struct http_request *req, void *arg, struct volume_s
     struct restore *r = open_restore(arg, http_query(req, "restore"));
     struct staged *s;
 
-    if (sw_strs_has(&r->names, http_arg(req, "name"))) { /* it is being committed already */
+    /* It is being committed already; or the commit will fail, because it lacks these files. */
+    if (sw_strs_has(&r->names, http_arg(req, "name")) ||
+        (http_query_bool(req, "copy", false) &&
+         project_leave_out_kept(volume_staging_path(staging)) < 0)) {
         volume_staging_free(staging);
         return;
     }

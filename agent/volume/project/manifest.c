@@ -13,7 +13,6 @@
 #include "common/rules/service/container_path.h"
 #include "proto/pb.h"
 
-#define MANIFEST           "manifest"
 #define MANIFEST_NEW       "manifest.new"
 #define MANIFEST_BYTES_MAX ((size_t)64 << 20)
 
@@ -104,7 +103,7 @@ static int load(struct project_volume *v)
     SW_CLEANUP(sw_buf_fini) struct sw_buf bytes = SW_BUF_INIT;
     Swarm__V1__ProjectManifest *m;
     PROJECT_FILE(f);
-    int r = project_file_open(&f, v->root, SW_PROJECT_RECORDS "/" MANIFEST);
+    int r = project_file_open(&f, v->root, SW_PROJECT_RECORDS "/" PROJECT_MANIFEST);
 
     if (r == 0 && S_ISREG(f.st.st_mode))
         r = project_file_read(&f, MANIFEST_BYTES_MAX, &bytes);
@@ -171,8 +170,9 @@ int project_manifest_save(const struct project_volume *v, int records)
     (void)unlinkat(records, MANIFEST_NEW, 0);
     fd = openat(records, MANIFEST_NEW, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     r = fd < 0 ? -errno : sw_write_all(fd, bytes.data, bytes.len);
-    if (r == 0 && (fsync(fd) < 0 || renameat2(records, MANIFEST_NEW, records, MANIFEST, 0) < 0 ||
-                   fsync(records) < 0))
+    if (r == 0 &&
+        (fsync(fd) < 0 || renameat2(records, MANIFEST_NEW, records, PROJECT_MANIFEST, 0) < 0 ||
+         fsync(records) < 0))
         return -errno;
     return r;
 }

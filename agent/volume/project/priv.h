@@ -11,6 +11,7 @@
 #include "swarm/v1/project.pb-c.h"
 
 #define PROJECT_DEPTH_MAX (2 * SW_PROJECT_DEPTH_MAX) /* a subpath, and an archive below it */
+#define PROJECT_MANIFEST  "manifest"                 /* in the records */
 #define PROJECT_PREVIOUS  "previous-" /* begins the names of directories in the records */
 
 /* ---- archive.c ---- */

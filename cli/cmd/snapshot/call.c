@@ -67,13 +67,10 @@ static int on_data(void *arg, const char *data, size_t n, struct sw_err *err)
     return 0;
 }
 
-int snapshot_call(struct client *c, const char *operation, const json_t *body,
-                  struct progress *progress, json_t **result, struct sw_err *err)
+int snapshot_call_path(struct client *c, const char *path, const json_t *body,
+                       struct progress *progress, json_t **result, struct sw_err *err)
 {
     SW_CLEANUP(response_fini) struct response r = { .progress = progress };
-    SW_CLEANUP(sw_free_ptr)
-    char *path =
-        cli_printf("/snapshots/%s%s", js_get(body, "Key") != NULL ? "local/" : "", operation);
     const struct client_stream s = {
         .method = "POST", .path = path, .upload_fd = -1, .json = body, .on_data = on_data, .arg = &r
     };
@@ -87,6 +84,16 @@ int snapshot_call(struct client *c, const char *operation, const json_t *body,
     if (result != NULL)
         *result = sw_steal(r.result);
     return 0;
+}
+
+int snapshot_call(struct client *c, const char *operation, const json_t *body,
+                  struct progress *progress, json_t **result, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *path =
+        cli_printf("/snapshots/%s%s", js_get(body, "Key") != NULL ? "local/" : "", operation);
+
+    return snapshot_call_path(c, path, body, progress, result, err);
 }
 
 static int parse_env(struct sw_buf *text, const char *path, json_t *key, struct sw_err *err)

@@ -19,6 +19,9 @@
  */
 int snapshot_call(struct client *c, const char *operation, const json_t *body,
                   struct progress *progress, json_t **result, struct sw_err *err);
+/** snapshot_call_path() - likewise for any route with such a response. */
+int snapshot_call_path(struct client *c, const char *path, const json_t *body,
+                       struct progress *progress, json_t **result, struct sw_err *err);
 
 #define SNAPSHOT_PASSWORD_UNEXPANDED 1
 

@@ -7,6 +7,7 @@
 
 #include "cli/base/text.h"
 #include "cli/cmd/compose/compose.h"
+#include "cli/cmd/stack/deploy_copy.h"
 #include "cli/cmd/stack/deploy_import.h"
 #include "cli/cmd/stack/project_inputs.h"
 #include "cli/cmd/stack/project_notices.h"
@@ -25,6 +26,8 @@ const struct option deploy_project_options[] = {
     { "build", 0, OPT_BOOL, NULL, "Build the images of services that have a \"build\" section",
       "true", NULL, false },
     { "compose-file", 'c', OPT_ALIAS, NULL, "", "file", NULL, true },
+    { "data-from", 0, OPT_STRING, "stack", "Fill the volumes with a copy of the data of this stack",
+      NULL, NULL, false },
     { "detach", 'd', OPT_BOOL, NULL, "Do not wait for the result", NULL, NULL, false },
     { "dry-run", 0, OPT_BOOL, NULL, "Only show what would change", NULL, NULL, false },
     OPTION_ENV_FILE,
@@ -53,6 +56,8 @@ const struct option deploy_project_options[] = {
       "Send this path although Git does not track it, or it has secrets or replaces data", NULL,
       NULL, false },
     VERDICT_OPTIONS("Fail unless the result runs and is healthy (the default without --detach)"),
+    { "yes", 'y', OPT_BOOL, NULL, "Do not ask before --data-from replaces data", NULL, NULL,
+      false },
     OPTION_END,
 };
 
@@ -337,11 +342,14 @@ static int run(struct deploy *d, struct sw_err *err)
     int r;
 
     deploy_print_ports(d);
+    if (deploy_copy_confirm(d) != 0)
+        return 1;
     if (args_bool(d->args, "dry-run"))
         return stack_diff(d, err);
     if (stack_build(d, err) < 0 || (!args_bool(d->args, "quiet") && stack_diff(d, err) < 0))
         return err->code;
     r = deploy_import_run(d, err);
+    r = r != 0 ? r : deploy_copy_run(d, err);
     if (r != 0)
         return r;
     notices = project_notices_read(d);

@@ -113,6 +113,8 @@ int stack_print_refusals(const struct deploy *d);
 
 /* ---- stack_request.c, and stack_plain.c without d->uses_leader ------------------------------- */
 
+/** stack_dry_request() - @out: returned; the body of a dry run. */
+int stack_dry_request(struct deploy *d, json_t **out, struct sw_err *err);
 /** stack_dry_run() - have the leader check the stack. It fills d->plan, and adds to the refusals. */
 int stack_dry_run(struct deploy *d, struct sw_err *err);
 /** stack_apply() - after stack_build(), change the cluster and wait. Return: also an exit status. */

@@ -104,10 +104,12 @@ static int make_request(struct deploy *d, bool is_dry, struct request *r, struct
                         js_get(d->wanted, "networks"), "Services", "Prune",
                         d->as_project || args_bool(d->args, "prune"), "Project", d->as_project,
                         "Patience", (json_int_t)stack_patience_ns(d->args), "Inputs", d->inputs);
+    if (d->as_project && args_set(d->args, "data-from"))
+        js_set_str(r->body, "DataFrom", args_str(d->args, "data-from"));
     json_array_foreach(js_get(d->wanted, "services"), i, each)
     {
         /* The check needs no registry for a new service, unless its platforms decide where data goes. */
-        if (!is_dry || js_len(d->wanted, "imports") > 0 ||
+        if (!is_dry || js_len(d->wanted, "imports") > 0 || js_get(r->body, "DataFrom") != NULL ||
             json_object_get(d->services, js_str(each, "Name")) != NULL)
             stack_pin_image(d, each);
         json_array_append_new(js_get(r->body, "Services"), service_entry(d, each, auths));
@@ -162,16 +164,26 @@ static void take_refusals(struct deploy *d, const json_t *plan)
     }
 }
 
-int stack_dry_run(struct deploy *d, struct sw_err *err)
+int stack_dry_request(struct deploy *d, json_t **out, struct sw_err *err)
 {
     SW_CLEANUP(request_fini) struct request r = { 0 };
+
+    if (make_request(d, true, &r, err) < 0)
+        return err->code;
+    *out = sw_steal(r.body);
+    return 0;
+}
+
+int stack_dry_run(struct deploy *d, struct sw_err *err)
+{
     SW_CLEANUP(sw_free_ptr) char *url = url_of(d, "/deploy?dry-run=1");
+    json_auto_t *body = NULL;
     json_auto_t *plan = NULL;
     json_t *each;
     size_t i;
 
-    if (make_request(d, true, &r, err) < 0 ||
-        client_call(d->client, "POST", url, r.body, &plan, err) < 0)
+    if (stack_dry_request(d, &body, err) < 0 ||
+        client_call(d->client, "POST", url, body, &plan, err) < 0)
         return err->code;
     take_refusals(d, plan);
     json_decref(d->plan);

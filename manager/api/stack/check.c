@@ -334,9 +334,11 @@ static void check_data(struct stack_request *r)
                                        .dropped = sw_buf_str(&r->dropped),
                                        .prunes = r->prunes,
                                        .scope = DATA_DEPLOY_WHOLE,
+                                       .copy = stack_copy_begin(r),
                                        .imports = imports,
                                        .n_imports = n_imports },
                 reasons);
+    stack_copy_plan(r);
     for (size_t i = 0; i < n_imports; i++) {
         plan_import(r, &imports[i]);
         sw_free(imports[i].refusal);

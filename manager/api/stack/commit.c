@@ -182,6 +182,7 @@ int stack_commit(struct stack_request *r, struct txn *x, struct sw_err *err)
                                    stack_manifest(v, stored, r->restores), s->attempt);
     if (r->kind == STACK_KIND(DEPLOY))
         record_inputs(r, s);
+    stack_copy_commit(r, s, x);
     drop_old_revisions(s);
     s->pass++;
     s->first_new_key = txn_next_key(x);

@@ -120,6 +120,8 @@ static json_t *stack_json(struct stack_list *l, const Swarm__V1__Resource *r)
     for (size_t i = 0; i < s->n_revisions; i++)
         (void)json_array_append_new(revisions, revision_json(s->revisions[i]));
     text_put(o, "Name", r->name, STACK_TEXT_MAX);
+    if (s->data_from[0] != '\0')
+        text_put(o, "DataFrom", s->data_from, STACK_TEXT_MAX);
     (void)json_object_update_new(
         o, json_pack("{s:I,s:I,s:I,s:o,s:o*,s:o}", "Serial", (json_int_t)s->serial, "GoodRevision",
                      (json_int_t)s->good, "PreviousRevision",

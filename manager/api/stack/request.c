@@ -31,6 +31,8 @@ void stack_request_fini(struct stack_request *r)
     stack_draft_fini(&r->draft);
     sw_buf_fini(&r->dropped);
     keys_fini(&r->removed);
+    data_copy_fini(&r->copy);
+    sw_strs_fini(&r->generated);
     json_decref(r->body);
     json_decref(r->refusals);
     json_decref(r->missing);

@@ -9,6 +9,7 @@
 
 #include "manager/api/api_priv.h"
 #include "manager/api/stack/draft.h"
+#include "manager/storage/check/copy.h"
 
 #define STACK_OBJECTS_MAX 2000 /* of each kind in a request */
 #define STACK_IMPORTS_MAX 32   /* each reads all services, nodes and tasks */
@@ -30,6 +31,8 @@ struct stack_request {
     struct sw_map names[VIEW_KINDS]; /* of the objects in @draft, and of "Files" */
     struct control_file *files; /* one for each file of @draft; from stack_check_objects() on */
     struct sw_map files_by_name[VIEW_KINDS];
+    struct data_copy copy;    /* of a deploy; from stack_check_together() on */
+    struct sw_strs generated; /* the secrets that @copy borrows */
 
     json_t *refusals, *missing, *objects; /* the members of the plan */
     uint64_t serial, revision;            /* set by stack_commit() */
@@ -65,6 +68,18 @@ enum { STACK_COMMIT_ITEMS = 1 };
 /** stack_commit() - add the request to @x. That stays empty if the request is stored already.
  * Return: 0; STACK_COMMIT_ITEMS if @x has only items, and the call must be repeated after their commit; SW_E_CONFLICT. */
 int stack_commit(struct stack_request *r, struct txn *x, struct sw_err *err);
+
+/* ---- copy.c ---------------------------------------------------------------------------------- */
+
+/** stack_copy_begin() - set up r->copy. Return: that, for data_refuse(); NULL without "DataFrom". */
+struct data_copy *stack_copy_begin(struct stack_request *r);
+/** stack_copy_plan() - after data_refuse(), add r->copy to the plan. */
+void stack_copy_plan(struct stack_request *r);
+/** stack_copy_commit() - note in the record @s whether the stack is a copy. Other records go to @x. */
+void stack_copy_commit(const struct stack_request *r, Swarm__V1__Stack *s, struct txn *x);
+/** stack_copy_start() - copy what the dry run @r has planned. On success it answers @req, and no longer needs @r.
+ * Return: 0; SW_E_CONFLICT for a refusal; SW_E_INVALID; the errors of backup_job_start(). */
+int stack_copy_start(struct stack_request *r, struct http_request *req, struct sw_err *err);
 
 /* ---- upload.c -------------------------------------------------------------------------------- */
 

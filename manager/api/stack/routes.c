@@ -2,7 +2,7 @@
  *
  *   OBJECTS --> SERVICES --> TOGETHER --> COMMITTING --> the plan
  *                 ^--'          |            ^--'
- *                               '--> the plan, after a refusal or in a dry run
+ *                               '--> the plan, after a refusal or in a dry run; or copy.c
  *
  * Each arrow is a turn of the loop. Until COMMITTING has proposed the record, nothing has been changed.
  * An upload stays in INDEXES or CHUNKS, until it has nothing more to propose. */
@@ -39,6 +39,7 @@ struct submission {
     size_t proposed; /* where the chunks of the last proposal end */
     unsigned n_commits;
     bool is_proposing, has_record;
+    bool copies; /* the data of "DataFrom", after the checks of a dry run */
 };
 
 static void finish(struct submission *s)
@@ -227,6 +228,13 @@ static void step(void *arg)
             fail(s, &err);
             return;
         }
+        if (s->copies) {
+            if (stack_copy_start(r, s->req, &err) < 0)
+                fail(s, &err);
+            else
+                finish(s);
+            return;
+        }
         if (r->is_dry_run || json_array_size(r->refusals) + json_array_size(r->missing) > 0) {
             reply_plan(s);
             return;
@@ -275,14 +283,17 @@ static void submit(struct api *a, struct http_request *req, Swarm__V1__StackAtte
     s = sw_calloc(1, sizeof(*s));
     s->req = req;
     s->stage = stage;
+    s->copies = kind == STACK_KIND(DEPLOY) && strcmp(strrchr(http_path(req), '/'), "/copy") == 0 &&
+                !http_query_bool(req, "dry-run", false);
     s->name = sw_strdup(http_arg(req, "name"));
     s->author = sw_strdup(http_author(req) != NULL ? http_author(req) : "");
-    s->r = (struct stack_request){ .a = a,
-                                   .name = s->name,
-                                   .author = s->author,
-                                   .kind = kind,
-                                   .is_dry_run = http_query_bool(req, "dry-run", false),
-                                   .body = body };
+    s->r =
+        (struct stack_request){ .a = a,
+                                .name = s->name,
+                                .author = s->author,
+                                .kind = kind,
+                                .is_dry_run = http_query_bool(req, "dry-run", false) || s->copies,
+                                .body = body };
     stack_request_init(&s->r);
     sw_list_push_back(&a->stack_requests, &s->link);
     sw_timer_init(&s->deadline, a->o.loop, on_deadline, s);
@@ -389,6 +400,7 @@ const struct http_route api_stack_write_routes[] = {
     { "POST", "/stacks/{name}/indexes", upload_indexes, HTTP_BODY_WHOLE, 0 },
     { "POST", "/stacks/{name}/chunks", upload_chunks, HTTP_BODY_WHOLE, SW_CHUNKS_UPLOAD_BYTES_MAX },
     { "POST", "/stacks/{name}/deploy", deploy, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/stacks/{name}/copy", deploy, HTTP_BODY_WHOLE, 0 },
     { "POST", "/stacks/{name}/rollback", rollback, HTTP_BODY_WHOLE, 0 },
     { "DELETE", "/stacks/{name}", remove_stack, HTTP_BODY_WHOLE, 0 },
 };

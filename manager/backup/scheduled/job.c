@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/backup/scheduled/job.h"
 
+#include <string.h>
+
 #include "common/backup/line.h"
 #include "common/backup/manifest.h"
 #include "common/base/alloc.h"
@@ -123,7 +125,8 @@ static json_t *build_request(const struct view *v, const struct backup_job_optio
                                       : pb_new(&swarm__v1__backup_request__descriptor);
     const Swarm__V1__Restore *restore =
         resource_get(v, RESOURCE_RESTORE, "", &swarm__v1__restore__descriptor);
-    json_auto_t *key = backup_schedule_key(schedule);
+    json_auto_t *key =
+        strcmp(o->operation, BACKUP_COPY) != 0 ? backup_schedule_key(schedule) : NULL;
 
     pb_set_string(&r->operation, o->operation);
     pb_set_string(&r->cluster_id, view_object(v, view_cluster(v)->meta->key)->id);
@@ -167,9 +170,13 @@ int backup_job_start(struct backup_job **out, const struct backup_sessions *s,
 {
     const Swarm__V1__SnapshotSchedule *schedule =
         o->schedule != NULL ? o->schedule : backup_schedule(s->view);
+    static const Swarm__V1__SnapshotSchedule none = SWARM__V1__SNAPSHOT_SCHEDULE__INIT;
     const struct view_node *preferred, *node;
     struct backup_job *job;
 
+    /* With a schedule, a copy runs on the manager of the backups, where they exclude each other. */
+    if (schedule == NULL && strcmp(o->operation, BACKUP_COPY) == 0)
+        schedule = &none;
     if (schedule == NULL)
         return sw_err_set(err, SW_E_NOT_FOUND, BACKUP_NO_SCHEDULE);
     preferred = view_as_node(view_by_id(s->view, VIEW_NODE, schedule->node_id));

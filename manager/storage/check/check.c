@@ -182,7 +182,7 @@ void data_refuse(const struct data_deploy *d, struct sw_strs *out)
     SW_CLEANUP(sw_free_ptr) struct completed *specs = sw_calloc(d->n_specs + 1, sizeof(*specs));
     struct check_cluster k = { d, d->view, sw_calloc(d->n_specs + 1, sizeof(*k.services)),
                                d->n_specs };
-    bool is_needed = d->n_imports > 0;
+    bool is_needed = d->n_imports > 0 || d->copy != NULL;
 
     for (size_t i = 0; i < d->n_specs; i++) {
         const Swarm__V1__Annotations *a = d->specs[i]->annotations;
@@ -201,6 +201,8 @@ void data_refuse(const struct data_deploy *d, struct sw_strs *out)
         refuse_other_stacks_volumes(&k);
         refuse_apart(&k);
         place_imports(&k);
+        if (d->copy != NULL)
+            plan_copy(&k);
     }
     sw_free(k.services);
 }

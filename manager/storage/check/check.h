@@ -4,6 +4,7 @@
 #define SWARM_MANAGER_STORAGE_CHECK_CHECK_H
 
 #include "common/base/strs.h"
+#include "manager/storage/check/copy.h"
 #include "manager/view/view.h"
 
 /* A volume that the client will fill before it sends the deploy. Set the first member, and zero the rest. */
@@ -29,6 +30,7 @@ struct data_deploy {
     } scope;
     struct data_import *imports; /* data_refuse() completes them */
     size_t n_imports;
+    struct data_copy *copy; /* likewise; may be NULL */
 };
 
 /** data_refuse() - append to @out[i] each reason against @d->specs[i]. A reason has the cause in its first line,

@@ -33,7 +33,7 @@
 
 /* ---- names and their data -------------------------------------------------------------------- */
 
-static const Swarm__V1__Mount *mount_at(const Swarm__V1__ServiceSpec *spec, const char *target)
+const Swarm__V1__Mount *check_mount_at(const Swarm__V1__ServiceSpec *spec, const char *target)
 {
     const Swarm__V1__ContainerSpec *c = spec->task->container;
 
@@ -44,10 +44,8 @@ static const Swarm__V1__Mount *mount_at(const Swarm__V1__ServiceSpec *spec, cons
     return NULL;
 }
 
-/* The volume or folder that @slot of @s has at @m, or at the image's VOLUME @target if @m is NULL.
- * Return: its name, for sw_free(); NULL if the cluster does not keep what is written there. */
-static char *name_at(const struct check_service *s, const Swarm__V1__Mount *m, const char *target,
-                     uint64_t slot)
+char *check_name_at(const struct check_service *s, const Swarm__V1__Mount *m, const char *target,
+                    uint64_t slot)
 {
     const struct sw_labels labels = service_labels(s->spec);
     const enum data_mount_kind kind = m != NULL ? data_mount_kind(m) : DATA_MOUNT_ANONYMOUS;
@@ -82,7 +80,8 @@ static bool mounts(const struct check_service *s, const char *name, uint64_t slo
     const Swarm__V1__ContainerSpec *c = s->spec->task->container;
 
     for (size_t i = 0; i < c->n_mounts && i < CHECK_MOUNTS_MAX; i++) {
-        SW_CLEANUP(sw_free_ptr) char *own = name_at(s, c->mounts[i], c->mounts[i]->target, slot);
+        SW_CLEANUP(sw_free_ptr)
+        char *own = check_name_at(s, c->mounts[i], c->mounts[i]->target, slot);
 
         if (own != NULL && strcmp(own, name) == 0)
             return true;
@@ -188,7 +187,7 @@ static void replacement_fini(struct replacement *r)
 /* Adds @slot if @from, which @user has written to, has data, and nothing is in its place. */
 static void add_slot(struct replacement *r, const char *user, uint64_t slot, const char *from)
 {
-    SW_CLEANUP(sw_free_ptr) char *to = name_at(r->service, r->to, r->target, slot);
+    SW_CLEANUP(sw_free_ptr) char *to = check_name_at(r->service, r->to, r->target, slot);
     char folder[FOLDER_NAME_BYTES];
     const char *path;
     uint64_t node;
@@ -487,7 +486,7 @@ static void compare_mount(const struct check_cluster *k, const struct check_serv
                           const char *target)
 {
     SW_CLEANUP(replacement_fini)
-    struct replacement r = { k, s, target, from, mount_at(s->spec, target), owner, .n = 0 };
+    struct replacement r = { k, s, target, from, check_mount_at(s->spec, target), owner, .n = 0 };
     const struct check_service was = { .spec = owner->s->spec, .stored = owner };
     const uint64_t last = SW_MIN(check_last_slot(s->spec), check_last_slot(was.spec));
 
@@ -496,7 +495,7 @@ static void compare_mount(const struct check_cluster *k, const struct check_serv
         (owner != s->stored && r.to != NULL && data_mount_host_path(r.to) != NULL))
         return;
     for (uint64_t slot = check_first_slot(was.spec); slot <= last; slot++) {
-        SW_CLEANUP(sw_free_ptr) char *name = name_at(&was, from, target, slot);
+        SW_CLEANUP(sw_free_ptr) char *name = check_name_at(&was, from, target, slot);
 
         add_slot(&r, owner->o->name, slot, name);
     }
@@ -514,7 +513,7 @@ static void compare(const struct check_cluster *k, const struct check_service *s
     for (size_t i = 0; i < c->n_mounts && i < CHECK_MOUNTS_MAX; i++)
         compare_mount(k, s, owner, c->mounts[i], c->mounts[i]->target);
     for (size_t i = 0; image != NULL && i < image->n_image_volumes; i++) {
-        if (mount_at(owner->s->spec, image->image_volumes[i]) == NULL)
+        if (check_mount_at(owner->s->spec, image->image_volumes[i]) == NULL)
             compare_mount(k, s, owner, NULL, image->image_volumes[i]);
     }
 }
@@ -668,7 +667,7 @@ static void compare_leftover(const struct check_cluster *k, const struct check_s
                             is_second_stack(k, s, former, l->used_ns))
         return;
     for (uint64_t slot = check_first_slot(s->spec); slot <= check_last_slot(s->spec); slot++) {
-        SW_CLEANUP(sw_free_ptr) char *name = name_at(s, to, target, slot);
+        SW_CLEANUP(sw_free_ptr) char *name = check_name_at(s, to, target, slot);
         const char *suffix = name != NULL ? suffix_in(stack, name) : NULL;
         SW_CLEANUP(sw_free_ptr)
         char *from =
@@ -699,7 +698,8 @@ static void compare_leftovers(const struct check_cluster *k, const struct check_
         read_leftovers(all, k->view);
     for (size_t i = 0; i < c->n_mounts && i < CHECK_MOUNTS_MAX; i++) {
         const Swarm__V1__Mount *m = c->mounts[i];
-        SW_CLEANUP(sw_free_ptr) char *name = name_at(s, m, m->target, check_first_slot(s->spec));
+        SW_CLEANUP(sw_free_ptr)
+        char *name = check_name_at(s, m, m->target, check_first_slot(s->spec));
         const char *suffix = name != NULL ? suffix_in(stack, name) : NULL;
 
         if (suffix == NULL || (was.spec != NULL && mounts(&was, name, check_first_slot(s->spec))))
@@ -718,7 +718,7 @@ static void compare_leftovers(const struct check_cluster *k, const struct check_
                            ? former_stack_of(l, key, NULL)
                            : NULL;
 
-        if (former != NULL && mount_at(s->spec, l->target) == NULL)
+        if (former != NULL && check_mount_at(s->spec, l->target) == NULL)
             compare_leftover(k, s, l, former, NULL, l->target);
     }
 }
@@ -769,8 +769,8 @@ void warn_of_former_volumes(const struct data_change *c, struct data_answer *a)
     for (size_t i = 0; old != NULL && i < old->n_mounts && i < CHECK_MOUNTS_MAX; i++) {
         const Swarm__V1__Mount *m = old->mounts[i];
         const uint64_t slot = check_first_slot(was.spec);
-        SW_CLEANUP(sw_free_ptr) char *name = name_at(&was, m, m->target, slot);
-        const Swarm__V1__Mount *now = mount_at(c->next, m->target);
+        SW_CLEANUP(sw_free_ptr) char *name = check_name_at(&was, m, m->target, slot);
+        const Swarm__V1__Mount *now = check_mount_at(c->next, m->target);
         uint64_t node;
 
         if (name == NULL || sw_mount_use(&labels, m->target) == SW_MOUNT_DISPOSABLE ||

@@ -126,17 +126,21 @@ static bool is_empty(const Swarm__V1__NodeVolume *there)
     return there != NULL && there->content == MOUNT_CONTENT(EMPTY);
 }
 
+bool check_has_data_on(const struct view *v, const struct view_node *node, const char *volume)
+{
+    const Swarm__V1__VolumeCopy *copy = volume_copy_on(volume_record(v, volume), node->o->key);
+    const Swarm__V1__NodeVolume *there = local_volume_on(node, volume);
+
+    return (there != NULL || (copy != NULL && copy->has_data)) && !is_empty(there);
+}
+
 static char *refuse_data(const struct view *v, const struct data_import *im)
 {
     each_node(node, v)
     {
-        const Swarm__V1__VolumeCopy *copy =
-            volume_copy_on(volume_record(v, im->volume), node->o->key);
-        const Swarm__V1__NodeVolume *there = local_volume_on(node, im->volume);
         const char *word = check_node_word(v, node->o->key);
 
-        if ((there != NULL || (copy != NULL && copy->has_data)) && !is_empty(there) &&
-            !(node == im->node && im->has_import))
+        if (check_has_data_on(v, node, im->volume) && !(node == im->node && im->has_import))
             return sw_asprintf("volume %s has data on %s\n"
                                "  To continue with that data, deploy without this --import.\n"
                                "  To delete it, remove the services that mount it, and run: swarm "
@@ -190,22 +194,30 @@ static char *refuse_node(const struct view *v, const struct check_group *g,
         im->volume, view_node_name(im->node), tied);
 }
 
-static char *place(const struct check_cluster *k, const struct check_group *g,
-                   struct data_import *im)
+char *check_choose_node(const struct check_cluster *k, const struct check_group *g,
+                        struct data_import *im)
 {
-    const struct view *v = k->view;
-    const Swarm__V1__NodeVolume *there;
-    const Swarm__V1__VolumeCopy *copy;
     uint64_t best = 0;
-    char *why;
 
-    each_node(node, v)
+    each_node(node, k->view)
     {
         const uint64_t rank = g->n > 0 ? rank_of(k, g, im->volume, node) : 0;
 
         im->node = rank > best ? node : im->node;
         best = SW_MAX(best, rank);
     }
+    return im->node != NULL ? refuse_node(k->view, g, im) : NULL;
+}
+
+static char *place(const struct check_cluster *k, const struct check_group *g,
+                   struct data_import *im)
+{
+    const struct view *v = k->view;
+    const Swarm__V1__NodeVolume *there;
+    const Swarm__V1__VolumeCopy *copy;
+    SW_CLEANUP(sw_free_ptr) char *unsuitable = check_choose_node(k, g, im);
+    char *why;
+
     if (im->node == NULL || replicated_volume_find(v, im->volume) != NULL)
         return sw_asprintf("volume %s is not a local volume that the stack's services have on one "
                            "node\n  If it is replicated, or each replica or node has its own, use "
@@ -220,7 +232,7 @@ static char *place(const struct check_cluster *k, const struct check_group *g,
         (there->identity->for_reader || volume_is_of_project(g->specs[0]->task, im->volume));
     why = refuse_data(v, im);
     why = why != NULL ? why : refuse_users(v, im->volume);
-    return why != NULL ? why : refuse_node(v, g, im);
+    return why != NULL ? why : sw_steal(unsuitable);
 }
 
 void place_imports(const struct check_cluster *k)

@@ -42,6 +42,14 @@ const char *check_node_word(const struct view *v, uint64_t node);
 /** check_stack_of_mount() - the stack whose file declares the volume of @m; NULL if it is external. Borrowed. */
 const char *check_stack_of_mount(const Swarm__V1__Mount *m);
 
+/** check_mount_at() - the mount of @spec at @target, borrowed; or NULL. */
+const Swarm__V1__Mount *check_mount_at(const Swarm__V1__ServiceSpec *spec, const char *target);
+/** check_name_at() - the volume or folder that @slot of @s has at @m, or at the image's VOLUME @target if @m is NULL.
+ * Return: its name, for sw_free(); NULL if the cluster does not keep what is written there. */
+char *check_name_at(const struct check_service *s, const Swarm__V1__Mount *m, const char *target,
+                    uint64_t slot);
+/** check_has_data_on() - true unless @node is known to have no files in @volume, or only those of a project or an image. */
+bool check_has_data_on(const struct view *v, const struct view_node *node, const char *volume);
 /** check_is_unused_import() - true if @there, which may be NULL, has files from an import, and its volume has no home. */
 bool check_is_unused_import(const struct view *v, const struct view_node *node,
                             const Swarm__V1__NodeVolume *there);
@@ -58,6 +66,10 @@ struct check_group {                      /* the slots that must run on one node
  * one copy of it. */
 void check_group_find(const struct check_cluster *k, const char *volume, struct check_group *out);
 void check_group_fini(struct check_group *g);
+/** check_choose_node() - set im->node for the group @g of im->volume, unless that is empty.
+ * Return: why it cannot run there, for sw_free(); or NULL. */
+char *check_choose_node(const struct check_cluster *k, const struct check_group *g,
+                        struct data_import *im);
 
 /** check_is_plain() - true if a shell and the option --mount take @text as it is. */
 bool check_is_plain(const char *text);
@@ -82,6 +94,8 @@ void refuse_empty_starts(const struct check_cluster *k);
 void refuse_other_stacks_volumes(const struct check_cluster *k);
 /** place_imports() - complete k->deploy->imports. */
 void place_imports(const struct check_cluster *k);
+/** plan_copy() - complete k->deploy->copy. */
+void plan_copy(const struct check_cluster *k);
 
 /* Each adds the warnings of one file. In these, c->next has a name and a mode. */
 void warn_of_placement(const struct data_change *c, struct data_answer *a);

@@ -310,6 +310,11 @@ static int read_archives(struct saver *s, struct group *g, struct sw_err *err)
         if (item->file[0] != '\0' || is_unchanged(s, volume))
             continue;
         forget_item(item);
+        if (s->o->take_archive != NULL) {
+            if (s->o->take_archive(s->o->arg, &export, volume, &g->failure) == 0)
+                pb_set_string(&item->file, file);
+            continue;
+        }
         r = item_save_or_spool(&s->spool, &export, file, item, err);
         if (r < 0)
             return r;

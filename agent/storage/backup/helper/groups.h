@@ -11,7 +11,7 @@
 #ifndef SWARM_AGENT_STORAGE_BACKUP_HELPER_GROUPS_H
 #define SWARM_AGENT_STORAGE_BACKUP_HELPER_GROUPS_H
 
-#include "agent/storage/backup/helper/operation.h"
+#include "agent/storage/backup/helper/engine.h"
 #include "common/backup/messages.h"
 
 struct saved_group { /* all borrowed */
@@ -29,6 +29,10 @@ struct groups_options { /* all borrowed */
     bool direct; /* see direct_is_possible() */
     /** previous() - the volume's last entry, if its data can be used again; otherwise NULL. */
     const Swarm__V1__ManifestEntry *(*previous)(void *arg, const char *name);
+    /** take_archive() - if not NULL, it sends @export, and nothing goes to the repository. It is called again if the
+     * volume must be read again. Return: 0; < 0 if the group has failed. */
+    int (*take_archive)(void *arg, const struct engine_request *export,
+                        const Swarm__V1__CapturedVolume *volume, struct sw_err *err);
     /* One of these two is called for each group, in their order. */
     void (*saved)(void *arg, const struct saved_group *group);
     void (*failed)(void *arg, const Swarm__V1__CaptureGroup *group, const char *error);

@@ -13,6 +13,7 @@
 #include <curl/curl.h>
 
 #include "agent/storage/backup/helper/backup.h"
+#include "agent/storage/backup/helper/copy.h"
 #include "agent/storage/backup/helper/files/files.h"
 #include "agent/storage/backup/helper/history.h"
 #include "agent/storage/backup/helper/list_files.h"
@@ -61,6 +62,7 @@ static const struct command {
     { "verify", verify_backup, LOCK_PRUNE, LOCK_SH },
     { "restore-volumes", restore_volumes, LOCK_PRUNE, LOCK_SH },
     { "restore", read_restore, LOCK_PRUNE, LOCK_SH },
+    { BACKUP_COPY, copy_volumes, LOCK_WRITER, LOCK_EX }, /* a backup would end its captures */
     { BACKUP_SAVE_FILES, files_save, NULL, 0 },
     { BACKUP_STAGE_FILES, files_stage, NULL, 0 },
     { BACKUP_PROBE_FILES, files_probe, NULL, 0 },
@@ -93,10 +95,10 @@ static int run(const char *api_socket, const char *directory, json_t **result, s
                             .work_dir = work_dir,
                             .output_fd = OUTPUT_FD };
 
-    if (backup_key_check(op.key, err) < 0 ||
-        codec_decode(&backup_request_codec, input, &request, err) < 0 ||
-        restic_find(&restic, err) < 0 || sw_crypto_init(err) < 0 ||
-        sw_dir_make(directory, 0700, err) < 0)
+    if (codec_decode(&backup_request_codec, input, &request, err) < 0 ||
+        (strcmp(request->operation, BACKUP_COPY) != 0 &&
+         (backup_key_check(op.key, err) < 0 || restic_find(&restic, err) < 0)) ||
+        sw_crypto_init(err) < 0 || sw_dir_make(directory, 0700, err) < 0)
         return err->code;
     if (realpath(directory, work_dir) == NULL)
         return sw_err_errno(err, errno, "%s", directory);

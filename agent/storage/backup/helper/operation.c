@@ -62,7 +62,8 @@ void operation_progress(struct operation *op, const char *id, const char *status
 
 int operation_tick(struct operation *op, struct sw_err *err)
 {
-    if (poll(&(struct pollfd){ .fd = op->output_fd, .events = POLLIN }, 1, 0) > 0)
+    if (!op->must_finish &&
+        poll(&(struct pollfd){ .fd = op->output_fd, .events = POLLIN }, 1, 0) > 0)
         return sw_err_set(err, SW_E_CANCELED, "the operation was canceled");
     if (sw_mono_ns() - op->output_ns >= HEARTBEAT_NS)
         operation_emit(op, json_object());

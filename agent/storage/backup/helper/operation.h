@@ -22,6 +22,7 @@ struct operation { /* all borrowed */
     const char *restic;                      /* absolute path */
     int64_t timeout_ns;                      /* how long restic may make no progress */
     bool writes;                             /* to the repository */
+    bool must_finish;                        /* it can no longer be canceled */
     bool bypass_cache;                       /* read everything from the repository */
     Swarm__V1__SnapshotDamage *damage;       /* that of the request, kept up to date */
     char state_key[SW_UNLOCK_KEY_CHARS + 1]; /* see state_open(); otherwise empty */

@@ -9,8 +9,6 @@
 #include "common/backup/line.h"
 #include "common/backup/messages.h"
 
-#define COMMIT_S 3900 /* longer than a node waits for its containers to stop */
-
 /* Has the node compare an unchecked archive with the present files, before any are discarded. */
 static int check_archive(struct operation *op, const Swarm__V1__BackupRequestVolume *v,
                          struct sw_err *err)
@@ -109,9 +107,11 @@ int restore_volumes(struct operation *op, json_t **result, struct sw_err *err)
     SW_CLEANUP(sw_free_ptr) char *commit_path = sw_asprintf("%s/commit", path);
     json_auto_t *body = json_object();
     const struct engine_request commit = {
-        .method = "POST", .path = commit_path, .body = body, .idle_s = COMMIT_S
+        .method = "POST", .path = commit_path, .body = body, .idle_s = RESTORE_COMMIT_S
     };
-    const struct engine_request inspect = { .method = "GET", .path = path, .idle_s = COMMIT_S };
+    const struct engine_request inspect = { .method = "GET",
+                                            .path = path,
+                                            .idle_s = RESTORE_COMMIT_S };
     SW_CLEANUP(pb_free_ptr) Swarm__V1__RestoreReply *state = NULL;
     json_auto_t *reply = NULL;
     SW_CLEANUP(sw_free_ptr) char *discarded = NULL;

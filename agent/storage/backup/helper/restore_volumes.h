@@ -5,6 +5,8 @@
 
 #include "agent/storage/backup/helper/operation.h"
 
+#define RESTORE_COMMIT_S 3900 /* longer than a node waits for its containers to stop */
+
 /** restore_volumes() - stage the Volumes (each with a Name, and an Item unless it is Empty) on the node Target, and
  * commit them under the ID Restore. It may be repeated. The result is the node's reply to the commit. */
 operation_fn restore_volumes;

@@ -18,6 +18,7 @@
 #include "common/backup/key.h"
 #include "common/backup/messages.h"
 #include "common/base/fd.h"
+#include "common/base/macro.h"
 #include "common/json/member.h"
 
 #define PREFETCH_MIN_BYTES (INT64_C(8) << 20) /* less is only a few chunks */
@@ -145,11 +146,10 @@ int deliver_prefetch(struct operation *op, const Swarm__V1__ManifestEntry *entry
 
 struct relay {
     struct operation *op;
-    char *export_path;
+    const struct deliver_relay *o;
     struct child *exporter;
     int pipe[2];
-    char *name; /* for progress messages */
-    int64_t bytes, total;
+    int64_t bytes;
 };
 
 static void relay_fini(struct relay *r)
@@ -157,8 +157,6 @@ static void relay_fini(struct relay *r)
     child_free(r->exporter);
     sw_close_ptr(&r->pipe[0]);
     sw_close_ptr(&r->pipe[1]);
-    sw_free(r->export_path);
-    sw_free(r->name);
 }
 
 static int write_to_pipe(void *arg, const void *data, size_t len, struct sw_err *err)
@@ -171,10 +169,10 @@ static int write_to_pipe(void *arg, const void *data, size_t len, struct sw_err 
 static int export_in_child(struct operation *op, void *data, struct sw_err *err)
 {
     const struct relay *r = data;
-    const struct engine_request req = {
-        .method = "POST", .path = r->export_path, .write = write_to_pipe, .arg = data
-    };
+    struct engine_request req = *r->o->export;
 
+    req.write = write_to_pipe;
+    req.arg = data;
     return engine_send(op, &req, NULL, err);
 }
 
@@ -193,27 +191,21 @@ static ssize_t read_from_pipe(void *arg, void *data, size_t room, struct sw_err 
     if (n <= 0)
         return n < 0 ? sw_err_errno(err, errno, "read from a pipe") : child_wait(r->exporter, err);
     r->bytes += n;
-    operation_progress(r->op, r->name, "restoring", r->bytes < r->total ? r->bytes : r->total,
-                       r->total);
+    operation_progress(r->op, r->o->name, r->o->status, SW_MIN(r->bytes, r->o->total), r->o->total);
     return n;
 }
 
-/* swarmd makes the archive, in the same way as for any volume. */
-static int send_as_archive(const struct scratch *scratch, const Swarm__V1__ManifestEntry *entry,
-                           const char *path, json_t **out, struct sw_err *err)
+int deliver_relay(struct operation *op, const struct deliver_relay *o, json_t **out,
+                  struct sw_err *err)
 {
-    SW_CLEANUP(relay_fini)
-    struct relay r = { .op = scratch->op,
-                       .export_path =
-                           sw_asprintf("/snapshots/local/scratch/%s/export", scratch->name),
-                       .pipe = { -1, -1 },
-                       .name = manifest_entry_name(entry),
-                       .total = entry->size };
+    SW_CLEANUP(relay_fini) struct relay r = { .op = op, .o = o, .pipe = { -1, -1 } };
     const struct child_options exporter = { export_in_child, &r, 0, "make an archive of the files",
                                             false };
-    const struct engine_request req = {
-        .method = "POST", .path = path, .idle_s = DELIVER_SYNC_S, .read = read_from_pipe, .arg = &r
-    };
+    const struct engine_request req = { .method = "POST",
+                                        .path = o->path,
+                                        .idle_s = DELIVER_SYNC_S,
+                                        .read = read_from_pipe,
+                                        .arg = &r };
 
     if (pipe2(r.pipe, O_CLOEXEC) < 0)
         return sw_err_errno(err, errno, "create a pipe");
@@ -222,6 +214,20 @@ static int send_as_archive(const struct scratch *scratch, const Swarm__V1__Manif
         return err->code;
     sw_close_ptr(&r.pipe[1]);
     return engine_send(r.op, &req, out, err);
+}
+
+/* swarmd makes the archive, in the same way as for any volume. */
+static int send_as_archive(const struct scratch *scratch, const Swarm__V1__ManifestEntry *entry,
+                           const char *path, json_t **out, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *name = manifest_entry_name(entry);
+    SW_CLEANUP(sw_free_ptr)
+    char *from = sw_asprintf("/snapshots/local/scratch/%s/export", scratch->name);
+    const struct engine_request export = { .method = "POST", .path = from };
+
+    return deliver_relay(scratch->op,
+                         &(struct deliver_relay){ &export, path, name, "restoring", entry->size },
+                         out, err);
 }
 
 static const char *why_not_direct(const struct operation *op)

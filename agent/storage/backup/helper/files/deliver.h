@@ -7,10 +7,22 @@
 #ifndef SWARM_AGENT_STORAGE_BACKUP_HELPER_FILES_DELIVER_H
 #define SWARM_AGENT_STORAGE_BACKUP_HELPER_FILES_DELIVER_H
 
+#include "agent/storage/backup/helper/engine.h"
 #include "agent/storage/backup/helper/files/scratch.h"
 
 #define DELIVER_SYNC_S  1800 /* a node syncs what it has received before it responds */
 #define DELIVER_SKIPPED 1
+
+struct deliver_relay {                   /* all borrowed */
+    const struct engine_request *export; /* its response is an archive */
+    const char *path;                    /* the route that receives it */
+    const char *name, *status;           /* for progress messages */
+    int64_t total;                       /* likewise; bytes */
+};
+
+/** deliver_relay() - stream an archive from one route to another. @out and the result: as for engine_send(). */
+int deliver_relay(struct operation *op, const struct deliver_relay *o, json_t **out,
+                  struct sw_err *err);
 
 /** deliver_files() - item_restore() for an item of files. The parameters "path" in the query of @path
  * select some of them. Return: as item_restore(); SW_E_CONFLICT if this node has no room for them. */

@@ -1,0 +1,301 @@
+# SPDX-License-Identifier: Apache-2.0
+"""swarm deploy --data-from."""
+import contextlib
+import json
+import os
+import pathlib
+import pty
+import re
+import subprocess
+
+import pytest
+
+from helpers.cli import SWARM, swarm
+from helpers.lab import ApiError, make_lab, wait_for
+from helpers.project_folder import commit, write
+from helpers.small_disk import SMALL_DISK
+from helpers.task_files import inside
+
+HOLD = "touch /held; while [ -e /hold ]; do sleep 0.05; done"
+
+
+@pytest.fixture(scope="module")
+def lab():
+    lab = make_lab("projcopy", 3, managers=1)
+    yield lab
+    lab.down()
+
+
+@pytest.fixture(autouse=True)
+def remove_stacks(lab):
+    yield
+    for stack in lab.api("GET", "/stacks"):
+        swarm(lab, "stack", "rm", "--volumes", "--force", stack["Name"], check=False)
+
+
+def service(*volumes, on="${NODE}", labels=None, **more):
+    return {"image": "busybox:1", "command": "sleep 1000", "stop_grace_period": "0s", "volumes": volumes, **more,
+            "deploy": {"update_config": {"monitor": "1ms"}, "rollback_config": {"monitor": "1ms"}, "labels": labels or {},
+                       "placement": {"constraints": [f"node.hostname=={on}"] if on else []}}}
+
+
+def compose(volumes=(), secrets=(), **services):
+    return {"compose.yaml": json.dumps({
+        "services": services, "volumes": {name: {} for name in volumes} if isinstance(volumes, tuple) else volumes,
+        "secrets": {name: {"driver": "generate"} for name in secrets}})}
+
+
+def deploy(lab, folder, *args, on="node3", **how):
+    return swarm(lab, "deploy", *args, cwd=folder, env={"NODE": on}, **how)
+
+
+def seen(lab, name, path):
+    def find():
+        tasks = lab.running(name)
+        return len(tasks) == 1 and (top := pathlib.Path(inside(tasks[0], "/"))).exists() and top
+    return wait_for(f"a task of {name}", find) / path.lstrip("/")
+
+
+def volumes(lab, stack):
+    return sorted((node, v["Name"]) for node in (1, 2, 3) for v in lab.api("GET", "/volumes", node=node)["Volumes"]
+                  if re.match(stack + "[._]", v["Name"]))
+
+
+def await_data(lab, *names):
+    wait_for("the reports", lambda: set(names) <= {
+        copy["Name"] for copy in lab.api("GET", "/nodes/volumes/copies") if not copy.get("NoData")})
+
+
+def on_node(lab, node, script, *args):
+    return lab.run("exec", node, "--", "sh", "-ec", script, "sh", *args)
+
+
+def hidden(lab, node):
+    """Captures and staged files."""
+    return on_node(lab, node, 'ls -A "$1/volumes" | grep "^.new-" || true',
+                   lab.api("GET", "/info", node=node)["DockerRootDir"]).split()
+
+
+def test_copy_and_refresh_of_each_kind_of_volume_with_secrets_project_files_and_a_step(lab, tmp_path):
+    write(tmp_path / "image", {"Dockerfile": "FROM busybox:1\nVOLUME /queue\n"})
+    swarm(lab, "build", "-q", "-t", "queue:1", tmp_path / "image")
+    project = tmp_path / "project"
+    commit(project, {"site/page": "one", **compose(
+        ("db",), ("password", "session"),
+        db=service("db:/db", "./site:/site", secrets=["password"]),
+        migrate=service("db:/db", command="sh -c 'echo migrated >> /db/log'"),
+        queue=service(image="queue:1", on=None),
+        web=service(secrets=["password", "session"], depends_on={"migrate": {"condition": "service_completed_successfully"}}))})
+    deploy(lab, project, "shop", on="node2")
+    places = ("db", "/db/rows"), ("db", "/site/upload"), ("queue", "/queue/jobs")
+    for name, path in places:
+        seen(lab, f"shop_{name}", path).write_text("first")
+    os.chown(seen(lab, "shop_db", "/db/rows"), 70, 71)
+    seen(lab, "shop_db", "/site/page").write_text("edited")  # production then has a file that was kept aside
+    commit(project, {"site/page": "two"})
+    deploy(lab, project, "shop", on="node2")
+    await_data(lab, "shop_db", "shop.site", "shop_queue.queue.1")
+    tasks = [lab.running(f"shop_{name}") for name in ("db", "queue", "web")]
+
+    commit(project, {"site/page": "three"})
+    said = deploy(lab, project, "--data-from", "shop", "staging").output
+    assert "volume shop_db on node2, to staging_db on node3\n" in said
+    assert "generated secret shop_password, to staging_password" in said and "Variables are not copied" in said
+    assert "Not copied" not in said and "WARNING" not in said
+
+    def check(text, log):
+        for name, path in places:
+            assert seen(lab, f"staging_{name}", path).read_text() == text
+        assert seen(lab, "staging_db", "/site/page").read_text() == "three"
+        assert seen(lab, "staging_db", "/db/log").read_text() == "migrated\n" * log
+        password = seen(lab, "shop_db", "/run/secrets/password").read_text()
+        assert password not in said and not any(password in lab.log(node) for node in (1, 2, 3))
+        assert [seen(lab, f"staging_{name}", "/run/secrets/password").read_text() for name in ("db", "web")] == [password] * 2
+        assert len({seen(lab, f"{stack}_web", "/run/secrets/session").read_text() for stack in ("shop", "staging")}) == 2
+        assert sorted(name for _, name in volumes(lab, "staging")) == ["staging.site", "staging_db", "staging_queue.queue.1"]
+        assert b"./kept" not in swarm(lab, "volume", "export", "node3/staging.site", stdin=b"").stdout
+
+    check("first", 3)
+    assert seen(lab, "staging_db", "/db/rows").stat()[4:6] == (70, 71)
+    assert [[t["ID"] for t in lab.running(f"shop_{name}")] for name in ("db", "queue", "web")] == [
+        [t["ID"] for t in each] for each in tasks]
+
+    for name, path in places:
+        seen(lab, f"shop_{name}", path).write_text("second")
+    seen(lab, "staging_db", "/db/own").touch()
+    swarm(lab, "secret", "update", "staging_password", "-", stdin="other")
+    assert "staging_db on node3, replacing its data" in deploy(lab, project, "--data-from=shop", "--dry-run", "staging").stdout
+    assert "add --yes" in deploy(lab, project, "--data-from=shop", "staging", fails=True).stderr
+    deploy(lab, project, "staging")
+    assert seen(lab, "staging_db", "/db/own").exists()
+    said = deploy(lab, project, "--data-from=shop", "--yes", "staging").output
+    check("second", 3)
+    assert not seen(lab, "staging_db", "/db/own").exists()
+    assert {copy["State"] for copy in lab.api("GET", "/nodes/volumes/copies")} == {"current"}
+
+
+def test_stack_that_is_no_copy_is_never_overwritten(lab, tmp_path):
+    write(tmp_path, compose(("db",), db=service("db:/db")))
+    for stack in "prod", "other":
+        deploy(lab, tmp_path, stack)
+        seen(lab, f"{stack}_db", "/db/rows").write_text(stack)
+    deploy(lab, tmp_path, "--data-from=prod", "test")
+    for source, target, text in (("test", "prod", "stack prod was not created as a copy of test"),
+                                 ("prod", "other", "was not created as a copy"), ("other", "test", "copy of other"),
+                                 ("prod", "prod", "names the stack that is being deployed"),
+                                 ("absent", "new", "there is no stack absent")):
+        assert text in deploy(lab, tmp_path, "--data-from", source, "--yes", target, fails=True).stderr
+    with pytest.raises(ApiError, match="was not created as a copy"):
+        lab.api("POST", "/stacks/prod/copy", {"Base": lab.api("GET", "/stacks/prod")["Serial"], "DataFrom": "test",
+                                              "Services": [{"Spec": lab.service("prod_db")["Spec"]}]})
+    await_data(lab, "other_db")
+    swarm(lab, "stack", "rm", "--detach=false", "other")
+    assert "swarm volume rm node3/other_db" in deploy(lab, tmp_path, "--data-from=prod", "--yes", "other", fails=True).stderr
+    deploy(lab, tmp_path, "other")
+    assert [seen(lab, f"{stack}_db", "/db/rows").read_text() for stack in ("prod", "other")] == ["prod", "other"]
+
+
+@pytest.mark.slow
+def test_question_and_rollback_and_what_is_not_copied(lab, tmp_path):
+    def answer(text):
+        terminal, other = pty.openpty()
+        os.write(terminal, text)
+        with open(terminal), open(other) as stdin:
+            return subprocess.run([SWARM, "-H", "unix://" + lab.sock(1), "deploy", "--data-from=live", "try"], stdin=stdin,
+                                  cwd=tmp_path, capture_output=True, text=True, timeout=60)
+
+    (tmp_path / "host").mkdir()
+    swarm(lab, "volume", "create", "media", node=2)
+    common = {"db": {}, "media": {"external": True}}
+    project = tmp_path / "project"
+    write(project, compose({**common, "old": {}}, db=service("db:/db", "media:/media", "old:/old", f"{tmp_path}/host:/host", on="node2",
+                                                              labels={"swarm.backup": "off"})))
+    deploy(lab, project, "live")
+    for path in "/db/rows", "/host/rows":
+        seen(lab, "live_db", path).write_text("live")
+    write(tmp_path, compose({**common, "new": {}}, db=service("db:/db", "media:/media", "new:/new", on="node2")))
+    wait_for("the report", lambda: f"{tmp_path}/host is a directory of the host" in deploy(
+        lab, tmp_path, "--data-from=live", "--dry-run", "try").stdout)
+    said = answer(b"").stdout
+    for text in "live_old has no counterpart", "try_new has no counterpart", "media is not written":
+        assert f"Not copied: volume {text}" in said
+    seen(lab, "try_db", "/db/rows").write_text("own")
+    write(tmp_path, compose({**common, "new": {}}, db=service("db:/db", "media:/media", "new:/new", on="node2", environment=["A=1"])))
+    deploy(lab, tmp_path, "try")
+    swarm(lab, "rollback", "try")
+    assert answer(b"n\n").returncode == 1 and seen(lab, "try_db", "/db/rows").read_text() == "own"
+    assert answer(b"y\n").returncode == 0 and seen(lab, "try_db", "/db/rows").read_text() == "live"
+
+
+def two_groups(lab, folder, stack):
+    """The source is on node2. Its volume "a" is sent first, and "b" waits while the service has the file /hold."""
+    write(folder, compose(("a", "b"), a=service("a:/a"), b=service("b:/b", labels={"swarm.backup.before": HOLD})))
+    deploy(lab, folder, stack, on="node2")
+    fill(lab, stack, "source")
+
+
+def fill(lab, stack, text):
+    for name in "ab":
+        seen(lab, f"{stack}_{name}", f"/{name}/rows").write_text(text)
+
+
+def content(lab, stack):
+    return [seen(lab, f"{stack}_{name}", f"/{name}/rows").read_text() for name in "ab"]
+
+
+@contextlib.contextmanager
+def held_copy(lab, folder, source, target):
+    seen(lab, f"{source}_b", "/held").unlink(missing_ok=True)
+    seen(lab, f"{source}_b", "/hold").touch()
+    with subprocess.Popen([SWARM, "-H", "unix://" + lab.sock(1), "deploy", "--data-from", source, "--yes", target], cwd=folder,
+                          env={**os.environ, "NODE": "node3"}, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as client:
+        try:
+            wait_for("the hook", seen(lab, f"{source}_b", "/held").exists)
+            assert hidden(lab, 3)
+            yield client
+        finally:
+            client.kill()
+
+
+def assert_nothing_is_left(lab):
+    wait_for("the removal of captures and staged files", lambda: not hidden(lab, 2) + hidden(lab, 3))
+    assert not [c for c in lab.api("GET", "/containers/json", node=2) if c["State"] == "paused"]
+
+
+def test_killed_client_replaces_nothing(lab, tmp_path):
+    two_groups(lab, tmp_path, "one")
+    for is_first in True, False:
+        with held_copy(lab, tmp_path, "one", "two"):
+            pass
+        assert_nothing_is_left(lab)
+        assert not volumes(lab, "two") if is_first else content(lab, "two") == ["own"] * 2
+        seen(lab, "one_b", "/hold").unlink()
+        deploy(lab, tmp_path, "--data-from=one", "--yes", "two")
+        assert content(lab, "one") == content(lab, "two") == ["source"] * 2
+        fill(lab, "two", "own")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("node", [1, 2, 3], ids=["leader", "source", "target"])
+def test_killed_daemon_replaces_nothing(lab, tmp_path, node):
+    source, target = f"from{node}", f"to{node}"
+    two_groups(lab, tmp_path, source)
+    deploy(lab, tmp_path, "--data-from", source, target)
+    fill(lab, target, "own")
+    hold = seen(lab, f"{source}_b", "/hold")
+    with held_copy(lab, tmp_path, source, target) as client:
+        lab.run("kill", node, "swarmd")
+        lab.run("start", node)
+        hold.unlink()
+        assert client.wait(60) == 1
+    assert (content(lab, source), content(lab, target)) == (["source"] * 2, ["own"] * 2)
+    wait_for("the repeated command", lambda: deploy(lab, tmp_path, "--data-from", source, "--yes", target, check=False).returncode == 0, 60, every=0.5)
+    assert content(lab, target) == ["source"] * 2
+    assert_nothing_is_left(lab)
+
+
+@pytest.mark.slow
+def test_stack_that_is_deployed_during_the_first_copy_keeps_its_data(lab, tmp_path):
+    two_groups(lab, tmp_path, "race")
+    with held_copy(lab, tmp_path, "race", "plain") as client:
+        deploy(lab, tmp_path, "plain")
+        fill(lab, "plain", "own")
+        seen(lab, "race_b", "/hold").unlink()
+        assert "nothing was replaced" in client.communicate(timeout=60)[1]
+    assert content(lab, "plain") == ["own"] * 2
+    assert_nothing_is_left(lab)
+
+
+@pytest.mark.slow
+def test_first_copy_whose_deploy_is_refused_can_be_repeated(lab, tmp_path):
+    two_groups(lab, tmp_path, "first")
+    for _ in range(2):
+        with held_copy(lab, tmp_path, "first", "again") as client:
+            lab.create("again_a")  # takes the name of a service
+            seen(lab, "first_b", "/hold").unlink()
+            assert "already exists" in client.communicate(timeout=60)[1]
+        assert volumes(lab, "again") == [(3, "again_a"), (3, "again_b")]
+        lab.api("DELETE", "/services/again_a")
+    fill(lab, "first", "later")
+    deploy(lab, tmp_path, "--data-from=first", "again")
+    assert content(lab, "again") == ["later"] * 2
+
+
+@pytest.mark.slow
+def test_full_disk_replaces_nothing(lab, tmp_path):
+    two_groups(lab, tmp_path, "large")
+    deploy(lab, tmp_path, "--data-from=large", "small")
+    fill(lab, "small", "own")
+    seen(lab, "large_b", "/b/blob").write_bytes(os.urandom(16 << 20))
+    disk = os.path.dirname(lab.api("GET", "/volumes/small_b", node=3)["Mountpoint"])
+    on_node(lab, 3, SMALL_DISK, disk, lab.name, "4m")
+    try:
+        said = deploy(lab, tmp_path, "--data-from=large", "--yes", "small", fails=True).stderr
+        assert re.search("nothing was replaced.*(full|no space left)", said, re.I)
+        assert content(lab, "small") == ["own"] * 2 and on_node(lab, 3, 'cat "$1/_data/rows"', disk) == "own"
+        assert_nothing_is_left(lab)
+        on_node(lab, 3, 'mount -o remount,size=64m "$1"', disk)
+        deploy(lab, tmp_path, "--data-from=large", "--yes", "small")
+        assert content(lab, "small") == ["source"] * 2
+    finally:
+        on_node(lab, 3, 'umount -l "$1"', disk)
