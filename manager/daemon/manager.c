@@ -12,6 +12,7 @@
 #include "common/log/log.h"
 #include "manager/api/metrics/metrics.h"
 #include "manager/backup/scheduled/volume_restores.h"
+#include "manager/backup/volume_restore/restore.h"
 #include "manager/daemon/manager_priv.h"
 #include "manager/dispatcher/image/copies.h"
 #include "manager/status/problems/monitor.h"
@@ -232,15 +233,6 @@ void *manager_backups_new(void *manager, struct leader_loop *loop)
     return m->backups;
 }
 
-void *manager_volume_restores_new(void *manager, struct leader_loop *loop)
-{
-    struct manager *m = manager;
-
-    m->volume_restores =
-        volume_restores_new(loop, &(struct backup_sessions){ m->view, &m->conns, self, m });
-    return m->volume_restores;
-}
-
 static int build_core(struct manager *m, struct sw_err *err)
 {
     struct dispatcher_options d = { .loop = m->loop,
@@ -315,6 +307,16 @@ static bool image_needs_node(void *arg, uint64_t service, uint64_t node)
 static struct scheduler *scheduler(void *arg)
 {
     return driver_scheduler(((struct manager *)arg)->driver);
+}
+
+void *manager_volume_restores_new(void *manager, struct leader_loop *loop)
+{
+    struct manager *m = manager;
+
+    m->volume_restores =
+        volume_restores_new(loop, &(struct backup_sessions){ m->view, &m->conns, self, m },
+                            &(struct restore_capacity){ scheduler, node_usage, m });
+    return m->volume_restores;
 }
 
 static int build_api(struct manager *m, struct sw_err *err)

@@ -479,7 +479,7 @@ int snapshot_run_restore(struct cli *cli, const struct args *args, struct sw_err
             restore_say(stderr, "The restore has not finished. Repeat the command to continue it.");
         return err->code;
     } else {
-        restore_say(stdout, "Backup %s is restored, and the services are starting.",
+        restore_say(stdout, "Backup %s is restored. Its services start, unless they were stopped.",
                     js_str(r.status, "BackupID"));
     }
     if (r.first_host != NULL && !js_bool(r.status, "Finished") &&

@@ -26,6 +26,7 @@ struct volume_restores {
     struct leader_loop *loop;
     const struct view *view;
     struct backup_sessions sessions;
+    struct restore_capacity capacity;
 
     /* The work on one stage of one restore. */
     uint64_t key; /* 0: none */
@@ -114,7 +115,7 @@ static int plan(const struct volume_restores *all, Swarm__V1__VolumeRestore *r, 
 
     if (codec_decode(&manifest_codec, all->result, &manifest, err) < 0)
         return err->code;
-    return volume_restore_plan(all->view, manifest, r, err);
+    return volume_restore_plan(all->view, manifest, &all->capacity, r, err);
 }
 
 static void advance(struct volume_restores *all, const Swarm__V1__Resource *stored, struct txn *x)
@@ -287,11 +288,14 @@ const struct leader_loop_ops volume_restores_loop_ops = {
 };
 
 struct volume_restores *volume_restores_new(struct leader_loop *loop,
-                                            const struct backup_sessions *sessions)
+                                            const struct backup_sessions *sessions,
+                                            const struct restore_capacity *capacity)
 {
     struct volume_restores *all = sw_malloc(sizeof(*all));
 
-    *all = (struct volume_restores){ .loop = loop, .view = sessions->view, .sessions = *sessions };
+    *all = (struct volume_restores){
+        .loop = loop, .view = sessions->view, .sessions = *sessions, .capacity = *capacity
+    };
     return all;
 }
 

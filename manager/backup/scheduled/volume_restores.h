@@ -7,13 +7,15 @@
 #include "manager/backup/scheduled/job.h"
 #include "manager/leader/runner.h"
 
+struct restore_capacity;
 struct volume_restores; /* opaque */
 
 extern const struct leader_loop_ops volume_restores_loop_ops;
 
-/** volume_restores_new() - the state for volume_restores_loop_ops. @sessions is copied. */
+/** volume_restores_new() - the state for volume_restores_loop_ops. @sessions and @capacity are copied. */
 struct volume_restores *volume_restores_new(struct leader_loop *loop,
-                                            const struct backup_sessions *sessions);
+                                            const struct backup_sessions *sessions,
+                                            const struct restore_capacity *capacity);
 
 /** volume_restores_progress() - the last progress line of the restore whose resource has @key. Borrowed; NULL
  * if there is none. */

@@ -233,6 +233,15 @@ static bool share_a_slot(const Swarm__V1__VolumeCopy *a, const Swarm__V1__Volume
     return false;
 }
 
+/* A volume that was moved or restored since the backup is saved under another node. But so is the copy of another
+ * replica, also if that has been removed meanwhile. */
+static bool may_be_saved_elsewhere(const Swarm__V1__Volume *record,
+                                   const Swarm__V1__VolumeCopy *home)
+{
+    return volume_count_homes(record) == 1 && home->slot == 0 &&
+           (home->last_move != 0 || home->identity == NULL || home->identity->imported_ns != 0);
+}
+
 /* Names the volume todo[@first] in @r, and all that tasks use with it, which it moves behind it. Return: the index
  * after them. */
 static size_t take_group(struct search *s, size_t first, Swarm__V1__VolumeRestore *r)
@@ -243,10 +252,10 @@ static size_t take_group(struct search *s, size_t first, Swarm__V1__VolumeRestor
         const Swarm__V1__Volume *record = s->todo[i];
         const Swarm__V1__VolumeCopy *home = volume_restore_lost_home(s->v, record, s->hostname);
 
-        /* A volume that was moved since the backup is saved under another node. */
         pb_add(&r->n_references, &r->references,
-               volume_count_homes(record) == 1 ? sw_strdup(record->name)
-                                               : sw_asprintf("%s/%s", s->hostname, record->name));
+               may_be_saved_elsewhere(record, home)
+                   ? sw_strdup(record->name)
+                   : sw_asprintf("%s/%s", s->hostname, record->name));
         for (size_t k = end; k < s->n_todo; k++) {
             Swarm__V1__Volume *other = s->todo[k];
 

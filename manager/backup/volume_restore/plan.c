@@ -10,6 +10,7 @@
 #include "common/rules/service/backup_mount.h"
 #include "common/rules/service/placement.h"
 #include "manager/backup/volume_restore/restore.h"
+#include "manager/service/scheduler/inspect.h"
 #include "manager/service/scheduler/volume_drain.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/moving_volume.h"
@@ -28,6 +29,7 @@ struct item {
 struct plan {
     const struct view *v;
     const Swarm__V1__Manifest *manifest;
+    const struct restore_capacity *capacity; /* or NULL */
     Swarm__V1__VolumeRestore *r;
     struct item items[VOLUME_RESTORE_VOLUMES_MAX]; /* as r->volumes */
     const struct view_node *target;
@@ -338,6 +340,48 @@ static uint64_t cost_of(const struct view_node *node, const struct sw_strs *serv
     return (uint64_t)has_replica << 33 | (uint64_t)!has_group << 32 | n;
 }
 
+/* The report does not say which file system has the volumes, so each must have room. */
+static bool has_room(const struct plan *p, const struct view_node *node)
+{
+    const Swarm__V1__NodeUsage *usage = p->capacity->node_usage(p->capacity->arg, node->o->key);
+    uint64_t left = UINT64_MAX;
+
+    for (size_t i = 0; usage != NULL && i < usage->n_file_systems; i++)
+        left = SW_MIN(left, usage->file_systems[i]->available_bytes);
+    for (size_t i = 0; i < p->r->n_volumes; i++) {
+        const uint64_t bytes = (uint64_t)SW_MAX(p->items[i].entry->bytes, 0);
+
+        if (bytes > left)
+            return false;
+        left -= bytes;
+    }
+    return true;
+}
+
+static bool can_run(const struct plan *p, const struct view_node *node,
+                    const struct sw_strs *services)
+{
+    struct scheduler *s = p->capacity->scheduler(p->capacity->arg);
+    SW_CLEANUP(sw_free_ptr)
+    struct inspect_member *members = sw_calloc(services->n + 1, sizeof(*members));
+    struct sw_err ignored;
+
+    for (size_t i = 0; i < services->n; i++)
+        members[i] =
+            (struct inspect_member){ view_by_name(p->v, VIEW_SERVICE, services->v[i])->key, true };
+    return s == NULL || !inspect_load(s, p->v) ||
+           inspect_group(s, p->v, members, services->n, node->o->key, &ignored) == 0;
+}
+
+/* More than any cost_of(). Neither shortage is a refusal, because the data is better restored than not. */
+static uint64_t cost_of_shortage(const struct plan *p, const struct view_node *node,
+                                 const struct sw_strs *services)
+{
+    return p->capacity == NULL
+               ? 0
+               : (uint64_t)!has_room(p, node) << 35 | (uint64_t)!can_run(p, node, services) << 34;
+}
+
 /* Prefers a reinstalled machine with the former hostname. Among equals, the fewest tasks decide. */
 static int choose_substitute(struct plan *p, struct sw_err *err)
 {
@@ -351,10 +395,12 @@ static int choose_substitute(struct plan *p, struct sw_err *err)
     sw_list_each(l, view_list(p->v, VIEW_NODE))
     {
         const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
-        const uint64_t cost = same(p->items[0].entry->hostname, view_node_name(node))
-                                  ? 0
-                                  : cost_of(node, &services, &groups);
+        uint64_t cost = same(p->items[0].entry->hostname, view_node_name(node))
+                            ? 0
+                            : cost_of(node, &services, &groups);
 
+        if (cost < lowest)
+            cost |= cost_of_shortage(p, node, &services);
         if (cost < lowest && !volume_node_is_down(node) && node_is_active(node->n) &&
             check_substitute(p, node, &why) == 0) {
             p->target = node;
@@ -665,9 +711,10 @@ static void assert_only_named_data_is_replaced(const struct plan *p, size_t n_na
 }
 
 int volume_restore_plan(const struct view *v, const Swarm__V1__Manifest *manifest,
-                        Swarm__V1__VolumeRestore *r, struct sw_err *err)
+                        const struct restore_capacity *capacity, Swarm__V1__VolumeRestore *r,
+                        struct sw_err *err)
 {
-    struct plan p = { .v = v, .manifest = manifest, .r = r };
+    struct plan p = { .v = v, .manifest = manifest, .capacity = capacity, .r = r };
 
     while (r->n_volumes > 0) /* items[] has the same positions */
         pb_free(r->volumes[--r->n_volumes]);

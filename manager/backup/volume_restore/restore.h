@@ -7,6 +7,7 @@
 
 #include "common/backup/manifest.h"
 #include "manager/view/resource/resource.h"
+#include "swarm/v1/dispatcher.pb-c.h"
 #include "swarm/v1/volume_restore.pb-c.h"
 
 #define RESTORE_STAGE(x) SWARM__V1__VOLUME_RESTORE__STAGE__##x
@@ -48,10 +49,22 @@ const Swarm__V1__VolumeCopy *volume_restore_lost_home(const struct view *v,
 /** volume_restore_name_in() - the NAME in @reference, which is [NODE/]NAME. Borrowed from it. */
 const char *volume_restore_name_in(const char *reference);
 
-/** volume_restore_plan() - take @r from PLANNING to RESTORING, with the volumes of @manifest.
+struct scheduler;
+
+/* What the leader knows besides the view. It only decides among the nodes that can replace a lost one. */
+struct restore_capacity {
+    /** scheduler() - Return: borrowed for this turn of the loop; or NULL. */
+    struct scheduler *(*scheduler)(void *arg);
+    /** node_usage() - Return: the last report of the node with the key @node, borrowed; or NULL. */
+    const Swarm__V1__NodeUsage *(*node_usage)(void *arg, uint64_t node);
+    void *arg;
+};
+
+/** volume_restore_plan() - take @r from PLANNING to RESTORING, with the volumes of @manifest. @capacity may be NULL.
  * Return: 0; SW_E_NOT_FOUND, SW_E_CONFLICT or SW_E_PRECONDITION with advice; @r is then partly changed. */
 int volume_restore_plan(const struct view *v, const Swarm__V1__Manifest *manifest,
-                        Swarm__V1__VolumeRestore *r, struct sw_err *err);
+                        const struct restore_capacity *capacity, Swarm__V1__VolumeRestore *r,
+                        struct sw_err *err);
 
 /** volume_restore_new_primary() - the node on which @r continues, because all its volumes have failed over or
  * were moved there. Return: borrowed from @v; NULL if it stays on its node. */

@@ -317,7 +317,7 @@ static void restore_any_volume(void)
                   arbitrary_one_in(&a, 5) ? view_node_name(view_node(m.view, PICK(n))) : "");
     r->node = flag() ? any_node() : 0;
     assert_int_equal(codec_decode(&manifest_codec, manifest, &decoded, &err), 0);
-    if (volume_restore_plan(m.view, decoded, r, &err) < 0)
+    if (volume_restore_plan(m.view, decoded, NULL, r, &err) < 0)
         return;
     reached.volume_restores++;
     volume_restore_committed(r, NULL);

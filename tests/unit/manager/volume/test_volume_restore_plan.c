@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "manager/backup/volume_restore/restore.h"
+#include "manager/service/scheduler/scheduler.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/replicated/record.h"
 #include "swarm/v1/snapshot.pb-c.h"
@@ -14,6 +15,7 @@
 
 static json_t *manifest;
 static Swarm__V1__VolumeRestore request, *r;
+static const struct restore_capacity *capacity;
 static struct sw_err err;
 
 static int begin(void **state)
@@ -51,7 +53,7 @@ static const char *plan(const char *reference)
     pb_free(r);
     r = pb_clone(&request);
     pb_add(&r->n_references, &r->references, sw_strdup(reference));
-    return volume_restore_plan(m.view, decoded, r, &err) < 0 ? err.msg : r->hostname;
+    return volume_restore_plan(m.view, decoded, capacity, r, &err) < 0 ? err.msg : r->hostname;
 }
 
 #define assert_refused(reference, text) assert_non_null(strstr(plan(reference), text))
@@ -379,7 +381,12 @@ static const char *plan_stored(const char *id)
     assert_int_equal(codec_decode(&manifest_codec, manifest, &decoded, &err), 0);
     pb_free(r);
     r = pb_clone(volume_restore_of(m.view, resource_find(m.view, RESOURCE_VOLUME_RESTORE, id)));
-    return volume_restore_plan(m.view, decoded, r, &err) < 0 ? err.msg : r->hostname;
+    return volume_restore_plan(m.view, decoded, capacity, r, &err) < 0 ? err.msg : r->hostname;
+}
+
+static Swarm__V1__VolumeCopy *lost_home(const char *name)
+{
+    return (void *)(uintptr_t)volume_restore_lost_home(m.view, volume_record(m.view, name), "n0");
 }
 
 /* Return: a service with these volumes on n0, which has no constraint. @second may be NULL. */
@@ -440,7 +447,9 @@ static void no_volume_of_a_lost_node_starts_empty(void **state)
     saved(n[0], "data", "current");
     saved(n[1], "wal", "outdated");
     set_state(n[0], DOWN);
+    lost_home("wal")->last_move = 1;
     (void)lose("n0");
+    lost_home("wal")->last_move = 0; /* the model's node reports no move */
     assert_string_equal(plan_stored("r00"), "backup b1 lacks n0/wal");
     saved(n[2], "wal", "current"); /* from before a move */
     assert_string_equal(plan_stored("r00"), "n1");
@@ -457,7 +466,6 @@ static void removed_node_is_named_by_its_hostname(void **state)
     run();
     assert_string_equal(lose("n0"), "{'IDs':['r00'],'NotRestored':[]}");
     assert_string_equal(plan_stored("r00"), "n1");
-    assert_string_equal(r->references[0], "data"); /* it may have been saved on another node */
     carry_out();
     assert_int_equal(task(db, 1)->node, n[1]);
 }
@@ -508,6 +516,62 @@ static void lost_replica_is_not_restored_over_a_healthy_one(void **state)
     request.node = n[1];
     (void)lose("n0");
     assert_string_equal(plan_stored("r00"), "node n1 has another volume named data");
+}
+
+static void copy_of_a_replica_that_was_removed_is_not_taken_for_the_lost_one(void **state)
+{
+    (void)state;
+    (void)database("wait");
+    saved(n[1], "data", "current");
+    set_state(n[0], DOWN);
+    (void)lose("n0");
+    assert_string_equal(plan_stored("r00"), "backup b1 lacks n0/data");
+}
+
+static uint64_t full_node;
+
+static const Swarm__V1__NodeUsage *usage_of(void *arg, uint64_t node)
+{
+    static Swarm__V1__FileSystemUsage disk = { .available_bytes = 999 }, *disks[] = { &disk };
+    static const Swarm__V1__NodeUsage usage = { .n_file_systems = 1, .file_systems = disks };
+
+    (void)arg;
+    return node == full_node ? &usage : NULL;
+}
+
+static struct scheduler *scheduler_of(void *arg)
+{
+    return arg;
+}
+
+static void substitute_has_the_host_port_and_the_disk_space(void **state)
+{
+    struct scheduler *s = scheduler_new();
+    Swarm__V1__Service *db = build_service("db", 1), *web = build_service("web", 1);
+    Swarm__V1__Service *busy = build_service("busy", 3);
+
+    (void)state;
+    build_publish(db, 80, 80, true);
+    (void)create(db, "wait");
+    build_publish(web, 80, 80, true);
+    build_constraint(web, "node.hostname==n1");
+    (void)model_create(&m, VIEW_SERVICE, web);
+    build_constraint(busy, "node.hostname==n2");
+    (void)model_create(&m, VIEW_SERVICE, busy);
+    run();
+    saved(n[0], "data", "current");
+    json_object_set_new(json_array_get(json_object_get(manifest, "Volumes"), 0), "Bytes",
+                        json_integer(1000));
+    set_state(n[0], DOWN);
+    (void)lose("n0");
+    assert_string_equal(plan_stored("r00"), "n1");
+    scheduler_reset(s, m.view);
+    capacity = &(struct restore_capacity){ scheduler_of, usage_of, s };
+    assert_string_equal(plan_stored("r00"), "n2");
+    full_node = n[2];
+    assert_string_equal(plan_stored("r00"), "n1");
+    capacity = NULL;
+    scheduler_free(s);
 }
 
 static void node_that_returns_during_the_download_stays_the_home(void **state)
@@ -569,6 +633,8 @@ int main(void)
         TEST(volumes_that_tasks_use_together_share_a_restore_which_is_not_repeated),
         TEST(lost_node_that_has_returned_is_not_restored),
         TEST(data_of_a_global_service_is_listed_as_not_restored),
+        TEST(copy_of_a_replica_that_was_removed_is_not_taken_for_the_lost_one),
+        TEST(substitute_has_the_host_port_and_the_disk_space),
         TEST(lost_replica_is_not_restored_over_a_healthy_one),
         TEST(node_that_returns_during_the_download_stays_the_home),
         TEST(repeated_command_with_another_backup_or_node_is_refused),

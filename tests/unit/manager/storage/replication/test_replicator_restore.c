@@ -236,7 +236,7 @@ static Swarm__V1__VolumeRestore *restore_after_losing_both_nodes(void)
     world_power(&w, 0, false);
     power(1, false, 5);
     pb_add(&r->n_references, &r->references, sw_strdup("data"));
-    assert_int_equal(volume_restore_plan(w.m.view, decoded, r, &err), 0);
+    assert_int_equal(volume_restore_plan(w.m.view, decoded, NULL, r, &err), 0);
     assert_string_equal(r->hostname, "n2");
     world_list_local(&w, 2, "data");
     return r;
