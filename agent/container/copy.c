@@ -14,6 +14,9 @@
 #include "common/base/macro.h"
 #include "common/io/work.h"
 
+#define VOLUME_PIPE_BYTES                                                                          \
+    (1 << 20) /* so that neither process waits for the other after each block */
+
 struct copy {
     uv_pipe_t tar; /* our end of the pipe */
     unsigned refs; /* the pipe and the job */
@@ -158,9 +161,18 @@ static void on_written(uv_write_t *req, int status)
 
 size_t copy_write(struct copy *c, const void *p, size_t len)
 {
-    struct writing *w = c->tar_closed ? NULL : sw_try_malloc(sizeof(*w) + len);
-    uv_buf_t buf;
+    uv_buf_t buf = uv_buf_init((char *)(uintptr_t)p, (unsigned)len);
+    /* Only what the pipe does not take at once is copied. An error is left for uv_write() to find. */
+    const int written = c->tar_closed ? 0 : uv_try_write((uv_stream_t *)&c->tar, &buf, 1);
+    struct writing *w;
 
+    if (written > 0) {
+        p = (const char *)p + written;
+        len -= (size_t)written;
+    }
+    if (len == 0)
+        return uv_stream_get_write_queue_size((uv_stream_t *)&c->tar);
+    w = c->tar_closed ? NULL : sw_try_malloc(sizeof(*w) + len);
     if (w == NULL) {
         close_tar(c); /* the reader reports a premature end */
         return 0;
@@ -246,6 +258,8 @@ static int prepare(struct copy *c, const struct copy_options *o, int *ours, stru
     c->cancel_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     if (c->cancel_fd < 0 || pipe2(ends, O_CLOEXEC) < 0)
         return sw_err_errno(err, errno, "copy files");
+    if (o->volume != NULL)
+        (void)fcntl(ends[0], F_SETPIPE_SZ, VOLUME_PIPE_BYTES);
     *ours = ends[o->in];
     if (o->in)
         c->job.in = ends[0];

@@ -38,7 +38,7 @@ struct copy_options {
 
 struct copy_events {
     void (*data)(void *arg, const void *p, size_t len); /* the next part of the archive */
-    void (*drained)(void *arg); /* everything from copy_write() has been consumed */
+    void (*drained)(void *arg); /* all that copy_write() had to queue has been consumed */
     /** done() - called once and last; the copy is freed. @err: NULL on success. */
     void (*done)(void *arg, const struct sw_err *err);
     void *arg;

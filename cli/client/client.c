@@ -18,8 +18,9 @@
 #include "common/base/time.h"
 #include "common/rules/node/release.h"
 
-#define ERROR_BODY_MAX (1u << 20)
-#define REPEATS_MAX    2 /* of a request, on other managers */
+#define STREAM_BUFFER_BYTES (128L << 10) /* libcurl polls once for each buffer */
+#define ERROR_BODY_MAX      (1u << 20)
+#define REPEATS_MAX         2 /* of a request, on other managers */
 
 int client_create(struct client **out, const struct client_options *opt,
                   const struct ssh_policy *policy, struct ssh_proxy *ssh, struct sw_err *err)
@@ -386,6 +387,7 @@ static void set_body(struct transfer *t)
         curl_easy_setopt(curl, CURLOPT_POST, 1L);
         curl_easy_setopt(curl, CURLOPT_READFUNCTION, on_read);
         curl_easy_setopt(curl, CURLOPT_READDATA, s);
+        curl_easy_setopt(curl, CURLOPT_UPLOAD_BUFFERSIZE, STREAM_BUFFER_BYTES);
     } else if (s->json != NULL) {
         gojson_compact(&t->sent, s->json, false);
         set_header(t, "Content-Type", "application/json");
@@ -396,6 +398,8 @@ static void set_body(struct transfer *t)
         curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE, 0L);
         t->headers = curl_slist_append(t->headers, "Content-Type:");
     }
+    if (s->on_data != NULL)
+        curl_easy_setopt(curl, CURLOPT_BUFFERSIZE, STREAM_BUFFER_BYTES);
     if (strcmp(s->method, "HEAD") == 0)
         curl_easy_setopt(curl, CURLOPT_NOBODY, 1L);
     else

@@ -31,7 +31,8 @@ enum frame_type { FRAME_OPEN = 1, FRAME_DATA, FRAME_WINDOW, FRAME_EOF, FRAME_CLO
 struct stream {
     uint32_t id;
     int fd;                /* -1: closed, to be removed */
-    struct sw_buf pending; /* received, and not yet written to @fd */
+    struct sw_buf pending; /* received; empty if all of it has been written to @fd */
+    size_t written;        /* of @pending */
     size_t window;         /* bytes that may still be sent */
     size_t consumed;       /* bytes written to @fd since the last FRAME_WINDOW */
     bool sent_eof, received_eof, received_close;
@@ -85,11 +86,22 @@ static void append(struct sw_buf *b, const void *data, size_t len)
         sw_out_of_memory();
 }
 
-static void append_header(struct sw_buf *b, uint32_t id, enum frame_type type, size_t len)
+static uint8_t *reserve(struct sw_buf *b, size_t len)
+{
+    return sw_allocated(sw_buf_reserve(b, len));
+}
+
+static void put_header(uint8_t *out, uint32_t id, enum frame_type type, size_t len)
 {
     const uint32_t header[] = { htonl(id), htonl((uint32_t)type << 24 | (uint32_t)len) };
 
-    append(b, header, HEADER_BYTES);
+    memcpy(out, header, HEADER_BYTES);
+}
+
+static void append_header(struct sw_buf *b, uint32_t id, enum frame_type type, size_t len)
+{
+    put_header(reserve(b, HEADER_BYTES), id, type, len);
+    sw_buf_commit(b, HEADER_BYTES);
 }
 
 static void send_header(struct mux *m, uint32_t id, enum frame_type type, size_t len)
@@ -158,12 +170,18 @@ static void finish_if_flushed(struct stream *s)
 
 static void write_stream(struct mux *m, struct stream *s)
 {
-    ssize_t n = send(s->fd, s->pending.data, s->pending.len, MSG_NOSIGNAL);
+    const size_t left = s->pending.len - s->written;
+    ssize_t n = send(s->fd, s->pending.data + s->written, left, MSG_NOSIGNAL);
     /* After an error, the data is dropped but the socket is still read: a daemon that refuses an
      * upload has sent the reason. */
-    size_t done = n >= 0 ? (size_t)n : would_block(n) ? 0 : s->pending.len;
+    size_t done = n >= 0 ? (size_t)n : would_block(n) ? 0 : left;
 
-    sw_buf_consume(&s->pending, done);
+    s->written += done;
+    /* Moving the rest after each write would copy a full window many times. */
+    if (s->written == s->pending.len || s->written >= WINDOW_BYTES) {
+        sw_buf_consume(&s->pending, s->written);
+        s->written = 0;
+    }
     s->consumed += done;
     if (s->consumed >= WINDOW_BYTES / 8) {
         send_header(m, s->id, FRAME_WINDOW, s->consumed);
@@ -174,13 +192,14 @@ static void write_stream(struct mux *m, struct stream *s)
 
 static void read_stream(struct mux *m, struct stream *s)
 {
-    char data[DATA_MAX];
-    ssize_t n = recv(s->fd, data, s->window < DATA_MAX ? s->window : DATA_MAX, 0);
+    /* The data is received where it belongs, behind the room for its header. */
+    uint8_t *frame = reserve(&m->output, HEADER_BYTES + DATA_MAX);
+    ssize_t n = recv(s->fd, frame + HEADER_BYTES, s->window < DATA_MAX ? s->window : DATA_MAX, 0);
 
     if (n > 0 && !s->received_close) {
         s->window -= (size_t)n;
-        send_header(m, s->id, FRAME_DATA, (size_t)n);
-        append(&m->output, data, (size_t)n);
+        put_header(frame, s->id, FRAME_DATA, (size_t)n);
+        sw_buf_commit(&m->output, HEADER_BYTES + (size_t)n);
     } else if (n <= 0 && !would_block(n)) {
         s->sent_eof = true;
         send_header(m, s->id, FRAME_EOF, 0);
@@ -250,7 +269,7 @@ static bool handle_frame(struct mux *m, uint32_t id, unsigned type, const uint8_
     switch (type) {
     case FRAME_DATA:
         append(&s->pending, data, len);
-        return s->pending.len + s->consumed <= WINDOW_BYTES;
+        return s->pending.len - s->written + s->consumed <= WINDOW_BYTES;
     case FRAME_WINDOW:
         s->window += len;
         return s->window <= WINDOW_BYTES;
@@ -268,12 +287,11 @@ static bool handle_frame(struct mux *m, uint32_t id, unsigned type, const uint8_
     return true;
 }
 
-static int handle_input(struct mux *m, const void *data, size_t n, struct sw_err *err)
+static int handle_input(struct mux *m, struct sw_err *err)
 {
     size_t at = 0;
 
     m->silence_ns = 0;
-    append(&m->input, data, n);
     while (m->input.len - at >= HEADER_BYTES) {
         uint32_t header[2], type, len, payload;
 
@@ -294,12 +312,12 @@ static int handle_input(struct mux *m, const void *data, size_t n, struct sw_err
 
 static int read_transport(struct mux *m, struct sw_err *err)
 {
-    char block[2 * DATA_MAX];
-    ssize_t n = read(m->in, block, sizeof(block));
+    ssize_t n = read(m->in, reserve(&m->input, 2 * DATA_MAX), 2 * DATA_MAX);
 
     if (n <= 0)
         return would_block(n) ? 0 : MUX_ENDED;
-    return handle_input(m, block, (size_t)n, err);
+    sw_buf_commit(&m->input, (size_t)n);
+    return handle_input(m, err);
 }
 
 static int write_transport(struct mux *m)
@@ -388,5 +406,6 @@ int mux_open_first(struct mux *m, int fd, size_t len, const struct sw_buf *recei
         add_stream(m, ++m->last_id, fd);
         m->streams[0].window -= len;
     }
-    return handle_input(m, sw_buf_str(received), received->len, err);
+    append(&m->input, sw_buf_str(received), received->len);
+    return handle_input(m, err);
 }

@@ -221,31 +221,49 @@ static void on_written(uv_write_t *req, int status)
         c->ops->on_drain(c, c->arg);
 }
 
-static void send_bytes(struct http_call *c, const void *data, size_t len)
+/* The @n @parts are sent with one write, because each one wakes the peer. */
+static void send_parts(struct http_call *c, const uv_buf_t *parts, size_t n)
 {
     struct call_write *w;
     uv_buf_t buf;
+    size_t len = 0;
 
+    for (size_t i = 0; i < n; i++)
+        len += parts[i].len;
     if (c->state == CALL_CONNECTING) {
-        sw_buf_add(&c->corked, data, len);
+        for (size_t i = 0; i < n; i++)
+            sw_buf_add(&c->corked, parts[i].base, parts[i].len);
         return;
     }
     if (c->sent.len + len > SENT_MAX)
         make_final(c);
-    if (!c->final)
-        sw_buf_add(&c->sent, data, len);
     w = sw_try_malloc(sizeof(*w) + len);
     if (w == NULL) {
         call_fail(c, UV_ENOMEM, "write to");
         return;
     }
-    memcpy(w->data, data, len);
+    for (size_t i = 0, at = 0; i < n; at += parts[i++].len)
+        memcpy(w->data + at, parts[i].base, parts[i].len);
+    if (!c->final)
+        sw_buf_add(&c->sent, w->data, len);
     w->req.data = c;
     buf = uv_buf_init((char *)w->data, (unsigned)len);
     if (uv_write(&w->req, &c->socket.stream, &buf, 1, on_written) < 0) {
         sw_free(w);
         c->write_ended = c->final;
     }
+}
+
+static uv_buf_t part_of(const void *data, size_t len)
+{
+    return (uv_buf_t){ .base = (char *)(uintptr_t)data, .len = len };
+}
+
+static void send_bytes(struct http_call *c, const void *data, size_t len)
+{
+    const uv_buf_t part = part_of(data, len);
+
+    send_parts(c, &part, 1);
 }
 
 size_t http_call_write(struct http_call *c, const void *data, size_t len)
@@ -255,10 +273,10 @@ size_t http_call_write(struct http_call *c, const void *data, size_t len)
     if (c->chunked && !c->hijacked) {
         char line[24];
         int n = snprintf(line, sizeof(line), "%zx\r\n", len);
+        const uv_buf_t chunk[] = { part_of(line, (size_t)n), part_of(data, len),
+                                   part_of("\r\n", 2) };
 
-        send_bytes(c, line, (size_t)n);
-        send_bytes(c, data, len);
-        send_bytes(c, "\r\n", 2);
+        send_parts(c, chunk, SW_ARRAY_LEN(chunk));
     } else {
         send_bytes(c, data, len);
     }

@@ -15,6 +15,10 @@
 
 #define HEADERS_MAX 256
 
+/* A busy stream keeps its buffer for a while, because a new one of this size costs a page fault for each page. */
+#define BUSY_BYTES   (32u << 10)
+#define BUSY_KEPT_MS 1000
+
 static void watch_stop(struct conn *c);
 
 void conn_unref(struct conn *c)
@@ -26,6 +30,7 @@ void conn_unref(struct conn *c)
         return;
     if (c->response != NULL)
         MHD_destroy_response(c->response);
+    sw_timer_fini(&c->idle);
     sw_buf_fini(&c->out);
     sw_free(c->raw_head);
     sw_free(c->target);
@@ -150,6 +155,17 @@ void conn_gone(struct conn *c)
 
 /* ---- answer: called by the request ----------------------------------------------------------- */
 
+/* An idle stream holds no memory. */
+static void release_output(void *arg)
+{
+    struct conn *c = arg;
+
+    if (c->out.len > 0 || sw_buf_failed(&c->out))
+        return;
+    sw_buf_fini(&c->out);
+    sw_buf_init(&c->out);
+}
+
 static ssize_t on_stream_read(void *cls, uint64_t pos, char *buf, size_t max)
 {
     struct conn *c = cls;
@@ -162,9 +178,12 @@ static ssize_t on_stream_read(void *cls, uint64_t pos, char *buf, size_t max)
         memcpy(buf, c->out.data + c->out_pos, n);
         c->out_pos += n;
         if (c->out_pos == c->out.len) {
-            sw_buf_fini(&c->out); /* an idle stream holds no memory */
-            sw_buf_init(&c->out);
+            sw_buf_consume(&c->out, c->out_pos);
             c->out_pos = 0;
+            if (c->out.cap > BUSY_BYTES)
+                sw_timer_start(&c->idle, BUSY_KEPT_MS);
+            else
+                release_output(c);
             if (c->req != NULL)
                 http_exchange_drained(c->req);
         }
@@ -310,6 +329,8 @@ static void on_start(void *transport, const struct http_answer_head *head)
     c->status = head->status;
     c->kind = head->kind;
     c->stall_s = head->stall_s;
+    if (head->kind == HTTP_ANSWER_STREAM)
+        sw_timer_init(&c->idle, c->server->loop, release_output, c);
     if (head->kind == HTTP_ANSWER_HIJACK && head->status != 101) {
         c->raw_head = head_text(head);
         c->drop = c->raw_head == NULL;

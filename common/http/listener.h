@@ -89,6 +89,7 @@ struct conn {
 
     uv_poll_t watch;             /* for the client's departure while suspended */
     struct sw_timer half_closed; /* see half_close_begin() */
+    struct sw_timer idle;        /* frees @out when it has been empty for a while */
     bool watch_open;
 };
 

@@ -12,8 +12,9 @@
 #include "common/base/alloc.h"
 #include "common/rpc/conn.h"
 
-#define WRITE_BYTES  (64u * 1024u) /* one write, about */
-#define ROOM_MIN     512u          /* smaller rests of a record are not worth a fragment */
+/* A write ends with the record that reaches this size. Its buffer must stay below malloc's threshold for mmap(2). */
+#define WRITE_BYTES  (40u * 1024u)
+#define ROOM_MIN     512u /* smaller rests of a record are not worth a fragment */
 #define CONTROL_MAX  (1024u * 1024u)
 #define WRITABLE_LOW (16u * 1024u)
 
