@@ -1,7 +1,7 @@
 set(quick base rules crypto rpc)
 set(node_only metrics conf confine http rpc tunnel)
 # In dependency order.
-foreach(dir base rules project template metrics tar yaml dockerfile log conf confine io crypto http json backup rpc tunnel grpc)
+foreach(dir base rules project template metrics tar pax yaml dockerfile log conf confine io crypto http json backup rpc tunnel grpc)
     set(SWARM_MODULE_OPTIONS ${SWARM_SMALL})
     if(dir IN_LIST quick)
         set(SWARM_MODULE_OPTIONS)

@@ -12,6 +12,7 @@
 #include "cli/client/os.h"
 #include "common/base/macro.h"
 #include "common/base/map.h"
+#include "common/pax/file.h"
 #include "common/tar/tar.h"
 
 struct pack {
@@ -31,6 +32,9 @@ struct pack {
     json_t *links;      /* "DEVICE:INODE" -> its first name; NULL: pack_exact() was not called */
     uint64_t digest;    /* the sum of digest_of() for the entries so far */
     const char *path;   /* of @fd; belongs to @walk */
+    struct sw_buf xattrs, extents;        /* for the current entry of pack_exact() */
+    const struct pax_extent *next_extent; /* in @extents */
+    struct pax_extent extent;             /* what is still to be read of the current one */
 };
 
 void pack_close(struct pack *p)
@@ -42,6 +46,8 @@ void pack_close(struct pack *p)
     if (p->fd >= 0)
         (void)close(p->fd);
     sw_buf_fini(&p->ready);
+    sw_buf_fini(&p->xattrs);
+    sw_buf_fini(&p->extents);
     json_decref(p->links);
     sw_free(p->root);
     sw_free(p->last);
@@ -243,24 +249,42 @@ static void check_unchanged(struct pack *p)
         (void)fail_exact(s.newest, EAGAIN, p->why);
 }
 
-static void set_exact(struct pack *p, const FTSENT *f, struct tar_entry *e)
+/* Return: the name under which the file of @st has been sent, borrowed; NULL if @name is its first. */
+static const char *find_link(struct pack *p, const struct stat *st, const char *name)
 {
-    const struct stat *st = f->fts_statp;
     char inode[48];
 
-    e->mtime_ns = (uint32_t)OS_MTIME(st).tv_nsec;
     if (S_ISDIR(st->st_mode) || st->st_nlink < 2)
-        return;
+        return NULL;
     (void)snprintf(inode, sizeof(inode), "%jx:%jx", (uintmax_t)st->st_dev, (uintmax_t)st->st_ino);
-    if (json_object_get(p->links, inode) == NULL) {
-        json_object_set_new(p->links, inode, json_string_nocheck(e->path));
-        return;
-    }
-    sw_free(e->link);
-    e->link = cli_strdup(js_text(json_object_get(p->links, inode)));
-    e->type = TAR_LINK;
-    p->content_size += e->size;
-    e->size = 0;
+    if (json_object_get(p->links, inode) != NULL)
+        return js_text(json_object_get(p->links, inode));
+    json_object_set_new(p->links, inode, json_string_nocheck(name));
+    return NULL;
+}
+
+/* Like tar_put(), with all that pack_exact() keeps. Return: 0; -errno. */
+static int put_exact(struct pack *p, const FTSENT *f, const struct tar_entry *plain)
+{
+    const char *first = find_link(p, f->fts_statp, plain->path);
+    struct pax_entry e = { .path = plain->path,
+                           .st = f->fts_statp,
+                           .link = first != NULL ? first : plain->link,
+                           .hard_link = first != NULL,
+                           .xattrs = &p->xattrs };
+    int r = 0;
+
+    sw_buf_clear(&p->xattrs);
+    if (!e.hard_link)
+        r = pax_read_xattrs(f->fts_accpath, &p->xattrs);
+    if (r == 0 && !e.hard_link && plain->type == TAR_FILE)
+        r = pax_find_extents(&e, p->fd, &p->extents);
+    p->next_extent = e.extents;
+    p->extent.len = p->left = 0;
+    for (size_t i = 0; i < e.n_extents; i++)
+        p->left += e.extents[i].len;
+    p->content_size += plain->size - p->left; /* holes, or a file that has been sent */
+    return r < 0 ? r : pax_add_header(&p->ready, &e);
 }
 
 static void fail(struct pack *p, const char *path, int error)
@@ -281,6 +305,7 @@ static void add(struct pack *p, const FTSENT *f)
     struct tar_entry e = {
         .mode = st->st_mode & 07777, .uid = st->st_uid, .gid = st->st_gid, .mtime_s = st->st_mtime
     };
+    int r = 0;
 
     if (f->fts_info == FTS_DP)
         return;
@@ -295,8 +320,6 @@ static void add(struct pack *p, const FTSENT *f)
         return;
     }
     e.path = name_of(p, f->fts_path);
-    if (p->links != NULL)
-        set_exact(p, f, &e);
     if (e.type == TAR_FILE) {
         p->path = f->fts_path;
         p->fd = open(f->fts_accpath, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
@@ -306,8 +329,14 @@ static void add(struct pack *p, const FTSENT *f)
         }
     }
     p->left = e.size;
-    p->padding = tar_padding(e.size);
-    tar_put(&p->ready, &e);
+    p->extent = (struct pax_extent){ 0, e.size };
+    if (p->links != NULL)
+        r = put_exact(p, f, &e);
+    else
+        tar_put(&p->ready, &e);
+    if (r < 0)
+        fail(p, f->fts_path, -r);
+    p->padding = tar_padding(p->left);
 }
 
 static void next(struct pack *p)
@@ -338,11 +367,14 @@ static void next(struct pack *p)
 /* A file that has shrunk is padded with zeros, because its header has already been sent. */
 static size_t read_file(struct pack *p, char *out, size_t room)
 {
-    size_t want = (size_t)SW_MIN((uint64_t)room, p->left);
+    size_t want;
     ssize_t n;
 
+    if (p->extent.len == 0)
+        p->extent = *p->next_extent++;
+    want = (size_t)SW_MIN((uint64_t)room, p->extent.len);
     do
-        n = read(p->fd, out, want);
+        n = pread(p->fd, out, want, (off_t)p->extent.offset);
     while (n < 0 && errno == EINTR);
     if ((n < 0 && p->why != NULL) || (n == 0 && p->links != NULL))
         fail(p, p->path, n < 0 ? errno : EAGAIN);
@@ -350,6 +382,8 @@ static size_t read_file(struct pack *p, char *out, size_t room)
         memset(out, 0, want);
         n = (ssize_t)want;
     }
+    p->extent.offset += (uint64_t)n;
+    p->extent.len -= (uint64_t)n;
     p->left -= (uint64_t)n;
     p->content_size += (uint64_t)n;
     return (size_t)n;

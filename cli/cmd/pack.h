@@ -21,8 +21,8 @@ void pack_filter(struct pack *p, enum pack_skip (*skips)(void *arg, const char *
 /** pack_strict() - make an unreadable file abort the archive and fill @why. By default such a file
  * is reported on standard error and skipped. */
 void pack_strict(struct pack *p, struct sw_err *why);
-/** pack_exact() - like pack_strict(), for data. Hard links and fractions of seconds are kept. If anything changes
- * while it is read, the archive gets no end, and @why has -EAGAIN. */
+/** pack_exact() - like pack_strict(), for data. Hard links, holes, extended attributes and fractions of seconds
+ * are kept. If anything changes while it is read, the archive gets no end, and @why has -EAGAIN. */
 void pack_exact(struct pack *p, struct sw_err *why);
 /** pack_measure() - check that every file can be read, without reading it. @bytes: the sum of their sizes.
  * Return: 0; as @why of pack_exact(). */

@@ -94,15 +94,6 @@ static void put_record_number(struct sw_buf *records, const char *key, uint64_t 
     put_record(records, key, text);
 }
 
-static void put_record_time(struct sw_buf *records, const struct tar_entry *e)
-{
-    SW_CLEANUP(sw_free_ptr)
-    char *text = e->mtime_ns > 0 ? sw_asprintf("%lld.%09u", (long long)e->mtime_s, e->mtime_ns)
-                                 : sw_asprintf("%lld", (long long)e->mtime_s);
-
-    put_record(records, "mtime", text);
-}
-
 static void put_header(struct sw_buf *out, char *header, char type)
 {
     char sum[8];
@@ -156,8 +147,8 @@ void tar_put(struct sw_buf *out, const struct tar_entry *e)
         put_record_number(&records, "uid", e->uid);
     if (!put_number(header, f_gid, e->gid))
         put_record_number(&records, "gid", e->gid);
-    if (!put_number(header, f_mtime, mtime) || e->mtime_ns > 0 || e->mtime_s < 0)
-        put_record_time(&records, e);
+    if (!put_number(header, f_mtime, mtime))
+        put_record_number(&records, "mtime", mtime);
     put_number(header, f_mode, e->mode & 07777);
     put_number(header, f_major, e->major);
     put_number(header, f_minor, e->minor);

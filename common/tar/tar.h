@@ -34,7 +34,6 @@ struct tar_entry {
     uint32_t major, minor; /* devices only */
     uint64_t size;         /* regular files only */
     int64_t mtime_s;
-    uint32_t mtime_ns; /* the fraction of that second; only written */
 };
 
 void tar_entry_fini(struct tar_entry *e);

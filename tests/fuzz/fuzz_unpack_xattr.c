@@ -1,13 +1,13 @@
-// uses: agent_unpack
+// uses: swarm_pax
 /* SPDX-License-Identifier: Apache-2.0
  * Fuzzes the extended attributes of a volume's archive. An input is a name, a zero byte and a value.
  * The name must survive encoding and decoding, and an ACL built from the value must be sorted. */
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/image/unpack/pax.h"
-#include "agent/image/unpack/xattr.h"
 #include "common/base/alloc.h"
+#include "common/pax/pax.h"
+#include "common/pax/xattr.h"
 
 #define PREFIX "SCHILY.xattr."
 

@@ -7,6 +7,7 @@ import os
 import pathlib
 import re
 import shlex
+import shutil
 import socket
 import socketserver
 import stat
@@ -16,11 +17,14 @@ import threading
 
 import pytest
 
-from helpers.cli import SWARM, swarm
+from helpers import volume_archives
+from helpers.cli import BIN, SWARM, swarm
 from helpers.lab import ApiError, make_lab, wait_for
 from helpers.project_folder import commit, write
 from helpers.small_disk import SMALL_DISK
+from helpers.sshd import Servers
 from helpers.task_files import inside
+from helpers.terminal import Terminal
 
 LARGE = 16 << 20  # more than the buffers of a socket
 
@@ -164,6 +168,55 @@ def test_folder_keeps_owners_modes_links_and_times_through_later_deploys_and_a_r
                                                          fails=True).stderr
     swarm(lab, "deploy", "shop", cwd=tmp_path)
     assert describe(seen(lab, "shop_db", "/data")) == written
+
+
+def test_folder_keeps_holes_acls_and_extended_attributes(lab, tmp_path):
+    write(tmp_path, compose(db=service("./data:/data")))
+    (tmp_path / "data").mkdir()
+    volume_archives.fill(tmp_path / "data")
+    with open(tmp_path / "data/disk.img", "wb") as image:
+        os.pwrite(image.fileno(), b"end", 1 << 40)
+    swarm(lab, "deploy", "--import", "./data", "exact", cwd=tmp_path)
+    for top in tmp_path / "data", seen(lab, "exact_db", "/data"):
+        with open(top / "disk.img", "rb") as image:
+            assert os.pread(image.fileno(), 9, (1 << 40) - 1) == b"\0end"
+            assert os.fstat(image.fileno()).st_blocks < 100
+        before = top.stat()
+        (top / "disk.img").unlink()
+        os.utime(top, ns=(before.st_atime_ns, before.st_mtime_ns))
+    assert volume_archives.snapshot(seen(lab, "exact_db", "/data")) == volume_archives.snapshot(tmp_path / "data")
+
+
+@pytest.mark.slow
+def test_import_over_ssh_reaches_the_node_of_the_login_and_another_one(lab, tmp_path):
+    write(tmp_path, {**compose(near=service("./a:/a", on="==node1"), far=service("./b:/b", on="==node2")),
+                     "a/large": os.urandom(LARGE), "b/large": os.urandom(LARGE)})
+    holder = int(pathlib.Path(f"/run/swarm-lab/{lab.name}/1/holder").read_text())
+    with contextlib.ExitStack() as stack:
+        servers = Servers(stack, f"SetEnv PATH={BIN}:/usr/bin:/bin\n")
+        servers.start(holder, lab.sock(1))
+        wait_for("sshd", lambda: " 00000000:0016 " in pathlib.Path(f"/proc/{holder}/net/tcp").read_text())
+        ssh = shlex.join([shutil.which("ssh"), "-F", "none", "-o", "ControlMaster=auto", *servers.client_options])
+        write(tmp_path, {"bin/ssh": f'#!/bin/sh\nexec {ssh} "$@"\n'})
+        (tmp_path / "bin/ssh").chmod(0o755)
+        subprocess.run(["nsenter", f"--net=/run/netns/swl-{lab.name}-client", SWARM, "-H",
+                        f"ssh://root@{lab.ip(1)}/run/swarm/swarm.sock", "deploy", "--import=./a", "--import=./b", "ssh"],
+                       cwd=tmp_path, env={"PATH": f"{tmp_path}/bin:/usr/bin:/bin", "HOME": str(tmp_path / "bin")},
+                       stdin=subprocess.DEVNULL, check=True, timeout=120)
+    assert describe(seen(lab, "ssh_near", "/a")) == describe(tmp_path / "a")
+    assert describe(seen(lab, "ssh_far", "/b")) == describe(tmp_path / "b")
+    with pytest.raises(ApiError, match="409.*for node other has reached node1"):
+        lab.api("POST", "/volumes/ssh_c/import?node=other", {"any": "body"})
+
+
+@pytest.mark.slow
+def test_progress_is_one_line_on_a_terminal(lab, tmp_path, monkeypatch):
+    write(tmp_path, {**compose(db=service("./data:/data")), "data/rows": bytes(2000)})
+    monkeypatch.chdir(tmp_path)
+    terminal = Terminal(lab, "deploy", "--import", "./data", "tty", program=SWARM)
+    terminal.read_until(b"\n\x1b[1A\x1b[2K\r./data: sent 0B of 2kB")
+    assert b"\n" not in terminal.read_until(b"\x1b[1A\x1b[2K\r./data: imported 2kB")
+    assert terminal.end(60) == 0
 
 
 @pytest.mark.slow
@@ -342,7 +395,16 @@ def test_command_of_a_killed_client_can_be_repeated(lab, tmp_path):
     assert interrupted(lab, tmp_path, "kill.b", lambda client: client.kill(), *command)[0] == -9
     assert [name for _, name in copies(lab, "kill")] == ["kill.a"]
     assert not lab.api("GET", "/services")
-    write(tmp_path, {"a/rows": "new"})
+    write(tmp_path, {"a/rows": "new", "a/large": os.urandom(LARGE)})
+
+    def rows():
+        ((node, name),) = copies(lab, "kill")
+        return (volume_archives.directory(lab, name, node) / "files/rows").read_text()
+
+    assert interrupted(lab, tmp_path, "kill.a", lambda client: client.kill(), *command)[0] == -9
+    assert rows() == "old"
+    errors = interrupted(lab, tmp_path, "kill.b", lambda _: (tmp_path / "b/new").touch(), *command)[1]
+    assert "kill.a keeps the new import" in errors and rows() == "new"
     assert "in place of an unused import" in swarm(lab, *command, cwd=tmp_path).stdout
     for name in "ab":
         assert describe(seen(lab, "kill_db", "/" + name)) == describe(tmp_path / name)
@@ -376,6 +438,18 @@ def test_import_that_somebody_has_changed_is_neither_removed_nor_deployed(lab, t
     assert not lab.api("GET", "/services")
     assert "other" in swarm(lab, "run", "--rm", "--network=none", "-v", f"{stack}_a:/v:ro", "busybox:1", "cat",
                             "/v/rows").stdout
+
+
+@pytest.mark.slow
+def test_earlier_import_that_is_mounted_during_the_transfer_is_not_replaced(lab, tmp_path):
+    write(tmp_path, {**compose({"a": {}}, db=service("a:/a", "./b:/b", on="==node1")), "old/large": bytes(LARGE),
+                     "b/large": bytes(LARGE)})
+    command = ("deploy", "--import", "a=old", "--import", "./b", "used")
+    interrupted(lab, tmp_path, "used.b", lambda client: client.kill(), *command)
+    status, errors = interrupted(lab, tmp_path, "used_a", lambda _: change_volume(lab, "used_a", "container"), *command)
+    assert status == 1 and "another command has replaced or mounted volume used_a" in errors
+    assert "volume rm" not in errors
+    assert (volume_archives.directory(lab, "used_a", 1) / "rows").read_text() == "other\n"
 
 
 @pytest.mark.slow

@@ -27,6 +27,7 @@ LAYERS = {
     "common/template": ["common/base", "proto"],
     "common/metrics": ["common/base"],
     "common/tar": ["common/base"],
+    "common/pax": ["common/base"],
     "common/yaml": ["common/base"],
     "common/dockerfile": ["common/base"],
     "common/backup": ["common/base", "common/json", "common/rules/calendar", "proto"],

@@ -13,7 +13,9 @@ http_handler volume_on_export;
 
 /** volume_on_import() - make the files in the request's body, which is streamed, those of the volume,
  * and create it if necessary. replace=1 accepts a volume that has files, and force=1 one that is in
- * use. A new volume gets the JSON object in the parameter "labels". For content=1, see project_mark_as_content(). */
+ * use. A new volume gets the JSON object in the parameter "labels". For content=1, see project_mark_as_content().
+ * With supersede=STACK, the volume may exist only as an unused import of that stack, which the new one replaces.
+ * With node=ID, any other node refuses. */
 http_handler volume_on_import;
 
 /** volume_on_check_project() - respond with the files with data that the archive in the body would change, if it

@@ -9,16 +9,20 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "agent/api/volume/archive.h"
 #include "agent/api/volume/users.h"
+#include "agent/cluster/member/member.h"
 #include "agent/container/copy.h"
+#include "agent/volume/local.h"
 #include "agent/volume/project/project.h"
 #include "agent/volume/staging.h"
 #include "common/base/alloc.h"
 #include "common/io/syncer.h"
 #include "common/io/work.h"
+#include "common/rules/service/project_files.h"
 #include "proto/pb.h"
 
 #define INPUT_HIGH_BYTES ((size_t)512 << 10) /* reading from the client pauses above this */
@@ -27,8 +31,10 @@
 struct import_job {
     struct http_request *req;
     const struct agent_api *a;
-    const char *name; /* borrowed from @req */
     bool force, replace;
+    const char *name; /* borrowed from @req */
+    const char *
+        supersede; /* the stack whose unused import is to be replaced, or NULL; likewise borrowed */
     struct volume_stage_events events; /* all NULL for an import */
     struct volume_staging *staging;
     int dir; /* opened before the first write, so that syncfs(2) reports all write errors */
@@ -102,21 +108,38 @@ static void kill_user(void *arg, const struct ctr *ctr, const struct ctr_info *i
         ctr_emit_kill(ctr, SIGKILL);
 }
 
+/* The label is dropped as soon as anybody mounts the volume or replaces its files. */
+static bool is_unused_import(const struct volume *v, const char *stack)
+{
+    const struct volume_info info = v->driver->describe(v);
+
+    for (size_t i = 0; i < info.n_labels; i++) {
+        if (strcmp(info.labels[i]->key, SW_LABEL_PROJECT_IMPORTED) == 0)
+            return strcmp(info.labels[i]->value, stack) == 0;
+    }
+    return false;
+}
+
 static int check_volume(const struct import_job *x, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *path = NULL;
     struct user_check c = { x, err, 0 };
     const int r = volume_find_files(x->a, x->name, &path, err);
+    const struct volume *v;
 
     if (r < 0)
         return r == SW_E_NOT_FOUND ||
                        volume_is_incomplete(volume_replaced_by_copy(x->a->volumes, x->name))
                    ? 0
                    : r;
-    if (volume_find(x->a->volumes, x->name, VOLUME_FOR_FILES) == NULL)
+    v = volume_find(x->a->volumes, x->name, VOLUME_FOR_FILES);
+    if (v == NULL)
         return sw_err_set(err, SW_E_PRECONDITION,
                           "volume %s is an anonymous volume of a container; import into a named "
                           "volume",
+                          x->name);
+    if (x->supersede != NULL && !is_unused_import(v, x->supersede))
+        return sw_err_set(err, SW_E_CONFLICT, "another command has replaced or mounted volume %s",
                           x->name);
     return volume_each_user(x->a, x->name, check_user, &c, err) < 0 ? err->code : c.result;
 }
@@ -199,6 +222,12 @@ static void commit_by_copy(struct import_job *x, const struct volume *v)
         (void)volume_each_user(x->a, x->name, kill_user, NULL, &err);
 }
 
+/* The new volume is created in the same turn of the loop, and gets the labels of the request. */
+static int remove_superseded(const struct import_job *x, struct sw_err *err)
+{
+    return x->supersede != NULL ? local_volume_remove(x->a->volumes, x->name, true, err) : 0;
+}
+
 static void on_files_synced(void *arg, void *data, const struct sw_err *failed)
 {
     struct import_job *x = arg;
@@ -217,7 +246,7 @@ static void on_files_synced(void *arg, void *data, const struct sw_err *failed)
         import_free(x);
         return;
     }
-    if (failed != NULL || check_volume(x, &err) < 0 ||
+    if (failed != NULL || check_volume(x, &err) < 0 || remove_superseded(x, &err) < 0 ||
         volume_staging_commit(x->staging, &err) < 0) {
         import_fail(x, failed != NULL ? failed : &err);
         return;
@@ -314,7 +343,19 @@ static int new_staging(struct import_job *x, struct sw_err *err)
     return volume_staging_new_for(
         &x->staging, x->a->volumes,
         &(struct volume_wish){ .name = x->name, .labels = a->labels, .n_labels = a->n_labels },
-        x->replace, err);
+        x->replace || x->supersede != NULL, err);
+}
+
+static int check_node(const struct import_job *x, struct sw_err *err)
+{
+    const char *wanted = http_query(x->req, "node");
+    struct member_facts f;
+
+    member_facts(x->a->member, &f);
+    if (wanted == NULL || strcmp(wanted, f.id) == 0)
+        return 0;
+    return sw_err_set(err, SW_E_CONFLICT, "the request for node %.64s has reached %s: repeat it",
+                      wanted, x->a->hostname);
 }
 
 static int start(struct import_job *x, struct sw_err *err)
@@ -328,7 +369,7 @@ static int start(struct import_job *x, struct sw_err *err)
 
     if (http_body_length(x->req) == 0)
         return sw_err_set(err, SW_E_INVALID, "the request has no archive");
-    if (check_volume(x, err) < 0 || new_staging(x, err) < 0)
+    if (check_node(x, err) < 0 || check_volume(x, err) < 0 || new_staging(x, err) < 0)
         return err->code;
     o.volume = volume_staging_path(x->staging);
     o.name = x->events.staged != NULL ? http_query(x->req, "path") : NULL;
@@ -348,6 +389,7 @@ void volume_stage(struct http_request *req, const struct agent_api *a,
     *x = (struct import_job){ .req = req,
                               .a = a,
                               .name = http_arg(req, "name"),
+                              .supersede = http_query(req, "supersede"),
                               .force =
                                   events->staged != NULL || http_query_bool(req, "force", false),
                               .replace =

@@ -18,17 +18,20 @@
 
 #include "agent/image/unpack/frame.h"
 #include "agent/image/unpack/input.h"
-#include "agent/image/unpack/pax.h"
 #include "agent/image/unpack/room.h"
 #include "agent/image/unpack/tarpath.h"
-#include "agent/image/unpack/xattr.h"
 #include "common/base/alloc.h"
 #include "common/base/fd.h"
 #include "common/base/list.h"
 #include "common/base/macro.h"
 #include "common/base/user_ns.h"
+#include "common/pax/pax.h"
+#include "common/pax/xattr.h"
 
 #define NO_ROOM "the disk is too full for the volume"
+
+#define ROOM_CHECK_BYTES (64u << 10) /* written between two checks */
+#define WRITEBACK_BYTES  (8u << 20)  /* of one file, after which they are sent to the disk */
 
 /* What is set last: creating a file changes its directory's time, and would inherit its ACL. */
 struct directory {
@@ -49,6 +52,7 @@ struct reader {
     char path[PATH_MAX];         /* of the entry; "." for the root */
     struct sw_list directories;
     struct frame_totals totals;
+    uint64_t room_check_bytes; /* the value of totals.bytes from which the next check is due */
 };
 
 static int fail_file(const char *path, const char *what)
@@ -150,34 +154,39 @@ static int set_xattrs(const struct reader *x, struct directory *d)
     return set_acl(x->path, XATTR_ACL_ACCESS, &acl);
 }
 
-static int set_mtime(const char *path, struct timespec mtime)
+/* @fd: of the file, which saves looking up @path again; or -1. */
+static int set_mtime(const char *path, int fd, struct timespec mtime)
 {
     const struct timespec times[2] = { { .tv_nsec = UTIME_OMIT }, mtime };
 
-    return utimensat(AT_FDCWD, path, times, AT_SYMLINK_NOFOLLOW) < 0
+    return (fd >= 0 ? futimens(fd, times) : utimensat(AT_FDCWD, path, times, AT_SYMLINK_NOFOLLOW)) <
+                   0
                ? fail_file(path, "set the time")
                : 0;
 }
 
-/* The owner comes first, because chown(2) clears the set-user-ID bit and the file capabilities. */
-static int set_attributes(struct reader *x)
+/* The owner comes first, because chown(2) clears the set-user-ID bit and the file capabilities.
+ * @fd: as for set_mtime(). */
+static int set_attributes(struct reader *x, int fd)
 {
     const struct timespec mtime = { archive_entry_mtime(x->entry),
                                     archive_entry_mtime_nsec(x->entry) };
     const uint64_t uid = (uint64_t)archive_entry_uid(x->entry);
     const uint64_t gid = (uint64_t)archive_entry_gid(x->entry);
     const mode_t type = archive_entry_filetype(x->entry);
+    const mode_t mode = archive_entry_perm(x->entry) & 07777;
     struct directory *d;
 
     if (uid >= UINT32_MAX || gid >= UINT32_MAX)
         return job_fail("%.300s: the owner is out of range", x->path);
-    if (fchownat(AT_FDCWD, x->path, (uid_t)uid, (gid_t)gid, AT_SYMLINK_NOFOLLOW) < 0)
+    if ((fd >= 0 ? fchown(fd, (uid_t)uid, (gid_t)gid)
+                 : fchownat(AT_FDCWD, x->path, (uid_t)uid, (gid_t)gid, AT_SYMLINK_NOFOLLOW)) < 0)
         return job_fail("%.300s: set the owner: %s%s", x->path, strerror(errno),
                         sw_user_ns_hint(SW_USER_NS_SET_ID, errno));
-    if (type != S_IFLNK && fchmodat(AT_FDCWD, x->path, archive_entry_perm(x->entry) & 07777, 0) < 0)
+    if (type != S_IFLNK && (fd >= 0 ? fchmod(fd, mode) : fchmodat(AT_FDCWD, x->path, mode, 0)) < 0)
         return fail_file(x->path, "set the mode");
     if (type != S_IFDIR)
-        return set_xattrs(x, NULL) != 0 ? 1 : set_mtime(x->path, mtime);
+        return set_xattrs(x, NULL) != 0 ? 1 : set_mtime(x->path, fd, mtime);
     d = sw_calloc(1, sizeof(*d) + strlen(x->path) + 1);
     d->mtime = mtime;
     memcpy(d->path, x->path, strlen(x->path));
@@ -192,7 +201,7 @@ static int finish_directories(struct reader *x)
         const struct directory *d = sw_list_entry(l, struct directory, link);
 
         if (set_acl(d->path, XATTR_ACL_DEFAULT, &d->default_acl) != 0 ||
-            set_mtime(d->path, d->mtime) != 0)
+            set_mtime(d->path, -1, d->mtime) != 0)
             return 1;
         job_alive(x->limits);
     }
@@ -204,24 +213,38 @@ static int finish_directories(struct reader *x)
 static int write_data(struct reader *x, int fd)
 {
     const void *block;
-    la_int64_t offset;
-    size_t n;
+    la_int64_t offset, end = 0;
+    size_t n, dirty_bytes = 0;
     int r;
 
     while ((r = archive_read_data_block(x->tar, &block, &n, &offset)) == ARCHIVE_OK) {
-        if (!room_is_left(fd))
-            return job_fail(NO_ROOM);
-        if (lseek(fd, offset, SEEK_SET) < 0)
+        if (n == 0)
+            continue;
+        if (x->totals.bytes >= x->room_check_bytes) {
+            if (!room_is_left(fd))
+                return job_fail(NO_ROOM);
+            x->room_check_bytes = x->totals.bytes + ROOM_CHECK_BYTES;
+        }
+        if (offset != end && lseek(fd, offset, SEEK_SET) < 0)
             return fail_file(x->path, "seek");
         errno = -sw_write_all(fd, block, n);
         if (errno != 0)
             return fail_file(x->path, "write");
+        end = offset + (la_int64_t)n;
         x->totals.bytes += n;
+        dirty_bytes += n;
+        /* The disk then works during the transfer. The final syncfs(2) of swarmd reports any error. */
+        if (dirty_bytes >= WRITEBACK_BYTES) {
+            (void)sync_file_range(fd, 0, end, SYNC_FILE_RANGE_WRITE);
+            dirty_bytes = 0;
+        }
     }
     if (r != ARCHIVE_EOF)
         return fail_archive(x);
-    /* A hole at the end has no block. */
-    return ftruncate(fd, archive_entry_size(x->entry)) < 0 ? fail_file(x->path, "set the size") : 0;
+    /* A hole at the end has no data. */
+    if (end != archive_entry_size(x->entry) && ftruncate(fd, archive_entry_size(x->entry)) < 0)
+        return fail_file(x->path, "set the size");
+    return 0;
 }
 
 /* @original: the target of a hard link, or NULL. Return: -1 with errno; a descriptor for a regular
@@ -316,10 +339,9 @@ static int extract(struct reader *x)
     if (archive_entry_filetype(x->entry) == S_IFREG) {
         SW_CLEANUP(sw_close_ptr) int fd = r;
 
-        if (write_data(x, fd) != 0)
-            return 1;
+        return write_data(x, fd) != 0 ? 1 : set_attributes(x, fd);
     }
-    return set_attributes(x);
+    return set_attributes(x, -1);
 }
 
 /* ---- the archive ----------------------------------------------------------------------------- */

@@ -17,17 +17,15 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "agent/image/unpack/frame.h"
 #include "agent/image/unpack/jobs.h"
-#include "agent/image/unpack/pax.h"
-#include "agent/image/unpack/xattr.h"
 #include "common/base/alloc.h"
 #include "common/base/fd.h"
 #include "common/base/macro.h"
 #include "common/base/map.h"
+#include "common/pax/file.h"
 
 #define OUTPUT_BYTES  65536u /* written at once */
 #define LEASE_WAIT_MS 10000  /* for each file */
@@ -72,28 +70,6 @@ static int flush(struct writer *w, size_t at_least)
 
 /* ---- headers --------------------------------------------------------------------------------- */
 
-static int read_xattrs(struct writer *w)
-{
-    static char names[XATTR_LIST_MAX];
-    static uint8_t value[XATTR_SIZE_MAX];
-    const ssize_t len = llistxattr(w->path, names, sizeof(names));
-
-    if (len < 0)
-        return errno == ENOTSUP || has_vanished() ? 0 : fail_file(w, "list extended attributes");
-    for (const char *name = names; name < names + len; name += strlen(name) + 1) {
-        ssize_t n;
-
-        if (!xattr_is_portable(name))
-            continue;
-        n = lgetxattr(w->path, name, value, sizeof(value));
-        if (n >= 0)
-            pax_add_xattr(&w->xattrs, name, value, (size_t)n);
-        else if (errno != ENODATA && !has_vanished())
-            return fail_file(w, "read an extended attribute");
-    }
-    return 0;
-}
-
 static void remember_link(struct writer *w, const char *inode)
 {
     const size_t size = strlen(w->path) + 1;
@@ -129,8 +105,9 @@ static int write_header(struct writer *w, struct pax_entry *e)
 
     sw_buf_clear(&w->xattrs);
     find_link(w, e);
-    if (!e->hard_link && read_xattrs(w) != 0)
-        return 1;
+    errno = e->hard_link ? 0 : -pax_read_xattrs(w->path, &w->xattrs);
+    if (errno != 0 && !has_vanished())
+        return fail_file(w, "read the extended attributes");
     e->path = w->path;
     e->xattrs = &w->xattrs;
     r = pax_add_header(&w->out, e);
@@ -142,28 +119,6 @@ static int write_header(struct writer *w, struct pax_entry *e)
 }
 
 /* ---- regular files --------------------------------------------------------------------------- */
-
-/* Extents are widened to whole blocks, because GNU tar reads each from a new block. */
-static int find_extents(struct writer *w, int fd, off_t size)
-{
-    sw_buf_clear(&w->extents);
-    for (off_t at = 0; at < size;) {
-        off_t begin = lseek(fd, at, SEEK_DATA);
-        off_t end = begin < 0 ? begin : lseek(fd, begin, SEEK_HOLE);
-        struct pax_extent x;
-
-        if ((end < 0 && errno == ENXIO) || begin >= size)
-            break;
-        if (end < 0)
-            return fail_file(w, "look for holes");
-        begin -= begin % PAX_BLOCK;
-        end = SW_MAX(end, begin + 1);
-        at = SW_MIN(size, end + (-end & (off_t)(PAX_BLOCK - 1)));
-        x = (struct pax_extent){ (uint64_t)begin, (uint64_t)(at - begin) };
-        sw_buf_add(&w->extents, &x, sizeof(x));
-    }
-    return sw_buf_failed(&w->extents) ? job_fail("out of memory") : 0;
-}
 
 static int write_extent(struct writer *w, int fd, struct pax_extent x)
 {
@@ -219,11 +174,9 @@ static int write_file(struct writer *w)
         return has_vanished() ? 0 : fail_file(w, "open");
     if (!S_ISREG(st.st_mode))
         return 0; /* it has just been replaced */
-    if (find_extents(w, fd, st.st_size) != 0)
-        return 1;
-    e.extents = (const struct pax_extent *)(const void *)w->extents.data;
-    e.n_extents = w->extents.len / sizeof(*e.extents);
-    e.sparse = e.n_extents == 1 ? e.extents[0].len < (uint64_t)st.st_size : st.st_size > 0;
+    errno = -pax_find_extents(&e, fd, &w->extents);
+    if (errno != 0)
+        return fail_file(w, "look for holes");
     r = write_header(w, &e);
     for (size_t i = 0; r == 0 && i < e.n_extents; i++)
         r = write_extent(w, fd, e.extents[i]);

@@ -3,7 +3,8 @@
  *
  *   {"Name": of the volume, "Shown": for messages, "Path": of the project, absent for a declared volume,
  *    "Source": a path or "-", "IsTree": the source is not an archive, "Skip": [below the source], "Bytes",
- *    "Filled": NODE/NAME once it has the files, "State": of read_state() after that} */
+ *    "Filled": NODE/NAME once it has the files, "Superseded": they have replaced an unused import,
+ *    "State": of read_state() after that} */
 #include "cli/cmd/stack/deploy_import.h"
 
 #include <errno.h>
@@ -28,6 +29,12 @@
 
 #define REDRAW_MS 200
 #define LINE_MS   10000 /* without a terminal */
+
+#ifdef __linux__
+#define TAR_OPTIONS " --sparse --xattrs"
+#else
+#define TAR_OPTIONS "" /* bsdtar finds holes by itself */
+#endif
 
 /* ---- the options ----------------------------------------------------------------------------- */
 
@@ -273,7 +280,7 @@ static void put_sudo(struct sw_buf *out, const json_t *im)
 
     sw_buf_printf(out,
                   "\n  To read it as root, pass --import %s=- instead, and begin the command with: "
-                  "sudo tar -cf -",
+                  "sudo tar -cf -" TAR_OPTIONS,
                   target);
     for (size_t i = 0; i < js_len(im, "Skip"); i++) {
         SW_CLEANUP(sw_free_ptr)
@@ -457,19 +464,25 @@ static int fill(struct deploy *d, json_t *im, const json_t *place, struct sw_err
     char *ref = cli_printf("%s/%s", js_str(place, "NodeID"), js_str(im, "Name"));
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     json_auto_t *found = NULL;
+    json_auto_t *info = NULL;
     struct client_stream request = { .method = "POST",
                                      .upload_fd = -1,
                                      .on_upload = on_upload,
                                      .content_type = "application/x-tar",
                                      .arg = &s };
 
-    if (source_open(&s, err) < 0 ||
-        ((js_bool(place, "HasImport") || js_bool(place, "Unwritten")) &&
-         volume_copy_delete(d->cli, ref, false, err) < 0 && err->code != SW_E_NOT_FOUND) ||
+    if (source_open(&s, err) < 0 || cli_get(d->cli, "/info", &info, err) < 0 ||
+        (js_bool(place, "Unwritten") && volume_copy_delete(d->cli, ref, false, err) < 0 &&
+         err->code != SW_E_NOT_FOUND) ||
         volume_import_locate(d->cli, ref, d->args, &found, err) < 0)
         return err->code;
-    url_path(&url, "/nodes/", js_str(place, "NodeID"), "");
+    /* The way through the leader would encrypt and copy every byte up to twice more. */
+    if (!js_is(info, "Swarm.NodeID", js_str(place, "NodeID")))
+        url_path(&url, "/nodes/", js_str(place, "NodeID"), "");
     url_path(&url, "/volumes/", js_str(im, "Name"), "/import");
+    url_query(&url, "node", js_str(place, "NodeID")); /* the context may fail over meanwhile */
+    if (js_bool(place, "HasImport"))
+        url_query(&url, "supersede", d->stack);
     add_labels(d, js_str(im, "Name"), &url);
     if (s.pack == NULL && js_get(im, "Path") != NULL &&
         (is_directory(js_str(im, "Path")) || access(js_str(im, "Path"), F_OK) < 0))
@@ -480,12 +493,19 @@ static int fill(struct deploy *d, json_t *im, const json_t *place, struct sw_err
     progress_init(&s.progress, stdout, args_bool(d->args, "quiet"));
     show(&s, "sent", (long)js_int(im, "Bytes"));
     if (client_stream(d->client, &request, err) < 0) {
+        if (js_bool(place, "HasImport") && s.why.code == 0 && err->code != SW_E_CONFLICT)
+            escape_printf(
+                stderr,
+                "The earlier import is removed only after the new one is complete. If the "
+                "disk is too small for both, run: swarm volume rm %s/%s\n",
+                js_str(place, "Node"), js_str(im, "Name"));
         if (s.why.code == 0)
             return err->code;
         refuse_source(d, im, &s.why);
         return stack_print_refusals(d);
     }
     js_set_str(im, "Filled", ref);
+    js_set_bool(im, "Superseded", js_bool(place, "HasImport"));
     show(&s, "imported", 0);
     /* Without the node's report, the first task could start elsewhere with an empty volume. */
     if ((js_bool(found, "Use") ? volume_use_imported(d->cli, d->args, found, err)
@@ -524,8 +544,11 @@ int deploy_import_run(struct deploy *d, struct sw_err *err)
         const char *name = js_str(im, "Name");
         struct sw_err why;
 
-        if (check_untouched(d, im, &why) < 0 ||
-            volume_copy_delete(d->cli, js_str(im, "Filled"), false, &why) < 0)
+        if (js_bool(im, "Superseded"))
+            escape_printf(stderr, "Volume %s keeps the new import in place of the earlier one.\n",
+                          name);
+        else if (check_untouched(d, im, &why) < 0 ||
+                 volume_copy_delete(d->cli, js_str(im, "Filled"), false, &why) < 0)
             escape_printf(stderr, "WARNING: the import into volume %s was not undone: %s\n", name,
                           why.msg);
         else

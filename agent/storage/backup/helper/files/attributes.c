@@ -15,12 +15,12 @@
 #include <unistd.h>
 
 #include "agent/image/unpack/copies.h"
-#include "agent/image/unpack/xattr.h"
 #include "agent/storage/backup/helper/child.h"
 #include "common/base/id.h"
 #include "common/base/macro.h"
 #include "common/base/map.h"
 #include "common/base/text.h"
+#include "common/pax/xattr.h"
 
 #define FIRST_LINE  "swarm-attributes 1\n"
 #define WORDS_MAX   4

@@ -10,9 +10,9 @@
 
 #include <cmocka.h>
 
-#include "agent/image/unpack/pax.h"
-#include "agent/image/unpack/xattr.h"
 #include "common/base/alloc.h"
+#include "common/pax/pax.h"
+#include "common/pax/xattr.h"
 
 #define SIZE_FIELD 124 /* its offset in a header */
 

@@ -1,16 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "agent/image/unpack/pax.h"
+#include "common/pax/pax.h"
 
 #include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/sysmacros.h>
 
-#include "agent/image/unpack/xattr.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/pax/xattr.h"
+
+#ifdef __APPLE__
+#define st_mtim st_mtimespec
+#else
+#include <sys/sysmacros.h>
+#endif
 
 struct ustar {
     char name[100], mode[8], uid[8], gid[8], size[12], mtime[12], checksum[8];
@@ -69,6 +74,7 @@ static void add_mtime(struct sw_buf *records, const struct timespec *t)
     add_text(records, "mtime", text);
 }
 
+#ifdef __linux__
 void pax_add_xattr(struct sw_buf *records, const char *name, const void *value, size_t len)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf key = SW_BUF_INIT;
@@ -88,6 +94,7 @@ void pax_add_xattr(struct sw_buf *records, const char *name, const void *value, 
                  sw_buf_str(&acl));
     records->failed |= sw_buf_failed(&key) || sw_buf_failed(&acl);
 }
+#endif
 
 void pax_decode_xattr_name(char *name)
 {
@@ -175,8 +182,8 @@ static char type_of(const struct pax_entry *e)
 static void put_attributes(struct ustar *h, struct sw_buf *records, const struct stat *st)
 {
     (void)put_octal(h->mode, sizeof(h->mode), st->st_mode & 07777);
-    (void)put_octal(h->major, sizeof(h->major), major(st->st_rdev));
-    (void)put_octal(h->minor, sizeof(h->minor), minor(st->st_rdev));
+    (void)put_octal(h->major, sizeof(h->major), (uint64_t)major(st->st_rdev));
+    (void)put_octal(h->minor, sizeof(h->minor), (uint64_t)minor(st->st_rdev));
     if (!put_octal(h->uid, sizeof(h->uid), st->st_uid))
         add_number(records, "uid", st->st_uid);
     if (!put_octal(h->gid, sizeof(h->gid), st->st_gid))

@@ -5,8 +5,8 @@
  * in a way that GNU tar does not decode, and adds keywords about which GNU tar warns.
  *
  * Source: POSIX.1-2008, pax, "pax Interchange Format"; GNU tar manual, "Storing Sparse Files". */
-#ifndef SWARM_AGENT_IMAGE_UNPACK_PAX_H
-#define SWARM_AGENT_IMAGE_UNPACK_PAX_H
+#ifndef SWARM_COMMON_PAX_PAX_H
+#define SWARM_COMMON_PAX_PAX_H
 
 #include <sys/stat.h>
 

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "agent/image/unpack/xattr.h"
+#include "common/pax/xattr.h"
+
+#ifdef __linux__
 
 #include <endian.h>
 #include <linux/posix_acl.h>
@@ -89,3 +91,5 @@ void xattr_acl_add(struct sw_buf *acl, unsigned tag, unsigned permissions, uint3
         memcpy(acl->data + at, acl->data + at - ENTRY_BYTES, ENTRY_BYTES);
     memcpy(acl->data + at, &e, sizeof(e));
 }
+
+#endif

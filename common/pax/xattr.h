@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  * xattr.h - the extended attributes of a volume's files, and the two that hold POSIX ACLs. Pure.
  * Source: xattr(7), acl(5), linux/posix_acl_xattr.h. */
-#ifndef SWARM_AGENT_IMAGE_UNPACK_XATTR_H
-#define SWARM_AGENT_IMAGE_UNPACK_XATTR_H
+#ifndef SWARM_COMMON_PAX_XATTR_H
+#define SWARM_COMMON_PAX_XATTR_H
 
 #include "common/base/buf.h"
 

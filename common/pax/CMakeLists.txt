@@ -1,0 +1,1 @@
+swarm_library(swarm_pax USES swarm_base)
