@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Bringing data into a volume with `swarm deploy --import` over ssh://, beside `tar -c | ssh NODE tar -x`.
+"""Bringing data into a volume with `swarm deploy --import` over ssh://, beside `tar -c | ssh NODE tar -x`;
+and reading it back with `swarm volume export`, beside `ssh NODE tar -c`. Both archives are discarded.
 
 A client and three managers share the processors and the disk, and the source's files are in the page cache. Our time
 is that of the whole command with --detach, which ends when the files are synced and the services are stored. The peer
@@ -40,8 +41,8 @@ from helpers.cli import BIN, swarm
 from helpers.inside import Netns
 from helpers.lab import Lab, make_lab, wait_for
 from helpers.project_folder import write
+from helpers.sshd import Servers
 from move import MIB, large_files, small_files
-from sshd import Servers
 from usage import cpu_seconds, memory_bytes
 
 LARGE_MIB = int(os.environ.get("DATA_LARGE_MIB", "5120"))
@@ -156,22 +157,27 @@ def report(metric: str, ours: list[Cost], theirs: list[tuple[Cost, float]]) -> N
 
     seconds = statistics.median(cost.seconds for cost in ours)
     emit("data", metric, seconds, "s", PEER, statistics.median(cost.seconds for cost, _ in theirs))
-    emit("data", f"{metric}_synced", seconds, "s", SYNCED_PEER,
-         statistics.median(cost.seconds + sync_seconds for cost, sync_seconds in theirs))
+    if any(sync_seconds for _, sync_seconds in theirs):
+        emit("data", f"{metric}_synced", seconds, "s", SYNCED_PEER,
+             statistics.median(cost.seconds + sync_seconds for cost, sync_seconds in theirs))
     emit("data", f"{metric}_cpu", cpu(ours, "swarm"), "s", PEER, cpu([cost for cost, _ in theirs], "tar"))
     emit("data", f"{metric}_client_memory", max(cost.client_bytes for cost in ours) / MIB, "MiB")
     emit("data", f"{metric}_daemon_memory", max(cost.daemon_bytes for cost in ours) / MIB, "MiB")
 
 
 def compare_imports(client: Client, metric: str, login: int, node: int) -> None:
-    ours, theirs = [], []
+    ours, theirs, our_exports, their_exports = [], [], [], []
     client.write_project(node)
     for _ in range(ROUNDS):
         theirs.append(client.tar(node))
         ours.append(client.measure(f"{client.swarm(login)} deploy --detach --import ./data {STACK}"))
         client.lab.wait_running(f"{STACK}_db", 1)
+        tar = f"ssh {client.lab.ip(node)} tar -C {client.home}/data -cf - . >/dev/null"
+        their_exports.append((client.measure(tar), 0.0))
+        our_exports.append(client.measure(f"{client.swarm(login)} volume export --pause=false {STACK}.data >/dev/null"))
         client.remove_stack(STACK)
-    report(metric, ours, theirs)
+    report(f"import_{metric}", ours, theirs)
+    report(f"export_{metric}", our_exports, their_exports)
 
 
 def compare(client: Client, data_set: str) -> None:
@@ -180,7 +186,7 @@ def compare(client: Client, data_set: str) -> None:
     follower, other = (node for node in NODES if node != leader)
     routes = {"leader": (leader, leader), "follower": (follower, follower), "other": (follower, other)}
     for route in ROUTES:
-        compare_imports(client, f"import_{data_set}_{route}", *routes[route])
+        compare_imports(client, f"{data_set}_{route}", *routes[route])
 
 
 def bench_data() -> None:

@@ -20,8 +20,8 @@ from helpers.inside import Netns
 from helpers.lab import Lab, wait_for
 from helpers.project_folder import write
 from helpers.slow_link import Link
+from helpers.sshd import Servers
 from helpers.third_party import tool
-from sshd import Servers
 
 PEER_HOST = "docker-host"
 PEERS = {"rsync": "rsync and Compose", "compose": "docker compose over ssh://"}

@@ -29,7 +29,7 @@ from typing import Callable, Iterator
 
 from engines import Swarm, emit
 from helpers.lab import LAB, wait_for
-from sshd import Servers
+from helpers.sshd import Servers
 
 MIB = 1 << 20
 LARGE_MIB = int(os.environ.get("MOVE_LARGE_MIB", "1024"))
