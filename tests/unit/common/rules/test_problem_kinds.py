@@ -28,8 +28,7 @@ def check(path, generated):
 
 def manual_row(k):
     name = f"[`{k.name}`]({k.page})" if k.page else f"`{k.name}`"
-    remedy = k.remedy.replace("|", r"\|")
-    return f"| {name} | {k.severity} | {k.meaning} | {remedy} See `{k.command}`. |\n".replace('"', "`")
+    return f"| {name} | {k.severity} | {k.meaning} |\n".replace('"', "`")
 
 
 def page_row(k):
@@ -43,5 +42,5 @@ assert len({k.name for k in kinds}) == len({k.code for k in kinds}) == len(kinds
 assert all(len(k.code) < 32 for k in kinds), "a code does not fit into a NodeProblem or a span of the visualizer"
 assert [k.severity for k in kinds] == sorted(k.severity for k in kinds), "errors must come before warnings"
 check("deploy/docs/reference/problems.md",
-      "\n| Kind | Severity | Meaning | What to do |\n|---|---|---|---|\n" + "".join(map(manual_row, kinds)) + "\n")
+      "\n| Kind | Severity | Meaning |\n|---|---|---|\n" + "".join(map(manual_row, kinds)) + "\n")
 check("manager/status/visualizer/page/kinds.js", "export const KINDS = {\n" + "".join(map(page_row, kinds)) + "};\n")
