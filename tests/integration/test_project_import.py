@@ -200,7 +200,8 @@ def test_import_over_ssh_reaches_the_node_of_the_login_and_another_one(lab, tmp_
         write(tmp_path, {"bin/ssh": f'#!/bin/sh\nexec {ssh} "$@"\n'})
         (tmp_path / "bin/ssh").chmod(0o755)
         subprocess.run(["nsenter", f"--net=/run/netns/swl-{lab.name}-client", SWARM, "-H",
-                        f"ssh://root@{lab.ip(1)}/run/swarm/swarm.sock", "deploy", "--import=./a", "--import=./b", "ssh"],
+                        f"ssh://root@{lab.ip(1)}/run/swarm/swarm.sock", "deploy", "--import=./a", "--import=./b",
+                        "ssh"],
                        cwd=tmp_path, env={"PATH": f"{tmp_path}/bin:/usr/bin:/bin", "HOME": str(tmp_path / "bin")},
                        stdin=subprocess.DEVNULL, check=True, timeout=120)
     assert describe(seen(lab, "ssh_near", "/a")) == describe(tmp_path / "a")
