@@ -16,6 +16,7 @@
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/node_mounts.h"
 #include "manager/volume/policy.h"
+#include "manager/volume/replicated/record.h"
 #include "manager/volume/restored.h"
 #include "proto/pb.h"
 
@@ -478,7 +479,8 @@ static bool has_slot_volume(const struct volume_batch *b, const struct volume_ho
             SW_CLEANUP(sw_free_ptr)
             char *name = sw_slot_volume_name(paths->name + 1, paths->image_volumes[i], slot);
 
-            if (volume_batch_get(b, name) != NULL || volume_holders_of(h, name, &nodes) > 0)
+            if (volume_batch_get(b, name) != NULL || volume_holders_of(h, name, &nodes) > 0 ||
+                replicated_volume_find(b->view, name) != NULL)
                 return true;
         }
     }

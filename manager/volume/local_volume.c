@@ -235,6 +235,24 @@ static bool is_sourceless(const Swarm__V1__Mount *m)
            !volume_mount_is_of_project(m);
 }
 
+void local_volume_slot_paths(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                             struct sw_strs *out)
+{
+    const Swarm__V1__ContainerSpec *c = spec->task->container;
+    const Swarm__V1__Volume *paths = paths_of(v, spec->annotations);
+    const struct sw_labels labels = service_labels_only(spec->annotations);
+
+    for (size_t i = 0; i < c->n_mounts; i++) {
+        if (is_sourceless(c->mounts[i]) && sw_slot_volume_applies(&labels, c->mounts[i]->target))
+            sw_strs_add(out, c->mounts[i]->target);
+    }
+    for (size_t i = 0; paths != NULL && i < paths->n_image_volumes; i++) {
+        if (!has_mount_at(c, paths->image_volumes[i]) &&
+            sw_slot_volume_applies(&labels, paths->image_volumes[i]))
+            sw_strs_add(out, paths->image_volumes[i]);
+    }
+}
+
 static void collect(const struct view *v, const Swarm__V1__TaskSpec *spec, const char *service_id,
                     bool with_folders, struct collector c)
 {

@@ -54,6 +54,9 @@ bool local_volumes_has(const struct local_volumes *l, const char *name);
 /** local_volume_paths_name() - the name of the record that lists the VOLUMEs of the images of @service.
  * Return: release with sw_free(). */
 char *local_volume_paths_name(const char *service);
+/** local_volume_slot_paths() - add the paths at which @spec has local slot volumes to @out. */
+void local_volume_slot_paths(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                             struct sw_strs *out);
 /** local_volume_is_paths_name() - true if @name is that of such a record. */
 static inline bool local_volume_is_paths_name(const char *name)
 {

@@ -105,14 +105,14 @@ def test_status_and_deploy_say_which_stacks_survive(lab):
     assert "survive" not in deploy(lab, "docs", docs, "--quiet")
 
     wiki = "wiki does not survive the loss of one machine: volume wiki_pages is only on node4; no backup recorded"
-    convert = "swarm volume convert wiki_pages replicated"
+    convert = "swarm deploy --replicate wiki"
     assert deploy(lab, "wiki", WIKI).splitlines()[-1] == f"Stack {wiki}. Next: {convert}"
     said = status_text(lab)
     assert f"{wiki} $ {convert}" in said
     assert re.search(r"shop does not survive [^;]* and \d more causes; backed up [^,$]* ago ", said), said
     for *_, volume in DATA:
         assert f"volume {volume} is only on node4" in said
-    assert re.findall(r"convert (shop\S+)", said) == ["shop_rows", "shop_sessions"]
+    assert "$ swarm deploy --replicate shop" in said
 
 
 @step(test_status_and_deploy_say_which_stacks_survive)

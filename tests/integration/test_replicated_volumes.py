@@ -207,3 +207,24 @@ def test_leader_cancels_a_conversion_for_which_no_client_waits():
         assert "the volume stays local: node1: " in swarm(lab, "doctor", check=False).stdout
     finally:
         lab.down()
+
+
+def test_deploy_with_replicate_names_all_obstacles_and_changes_nothing(lab, tmp_path):
+    def service(volume, **more):
+        return {"image": "busybox:1", "command": "sleep 900", "volumes": [f"{volume}:/data"], **more}
+
+    lab.api("POST", "/volumes/create", {"Name": "outside"})
+    (tmp_path / "compose.yaml").write_text(json.dumps({
+        "services": {"db": service("rows"), "agent": service("state", deploy={"mode": "global"}),
+                     "reader": service("outside"),
+                     "cache": service("cache", deploy={"labels": {"swarm.mount./data": "disposable"}})},
+        "volumes": {"rows": {}, "state": {}, "cache": {}, "outside": {"external": True}}}))
+    for options in (["--dry-run"], []):
+        said = swarm(lab, "deploy", "--replicate", *options, "safe", cwd=tmp_path, status=1).stderr
+        assert "--replicate needs three managers" in said
+        assert "safe_rows cannot be replicated: fewer than two nodes can hold a copy" in said
+        assert "DRBD" in said.upper() and "has not reported" not in said
+        assert "safe_state cannot be replicated: service safe_agent has another one on each node" in said
+        assert "outside cannot be replicated: it is external" in said
+        assert "safe_cache" not in said
+    assert "safe" not in swarm(lab, "stack", "ls").stdout

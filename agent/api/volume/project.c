@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "agent/api/volume/archive.h"
-#include "agent/volume/local.h"
 #include "agent/volume/project/project.h"
+#include "agent/volume/volume.h"
 #include "common/base/id.h"
 #include "common/base/text.h"
 #include "common/io/work.h"
@@ -57,8 +57,8 @@ static void on_close(struct http_request *req, void *job)
 
 static void start(struct http_request *req, const struct agent_api *a, bool check_only)
 {
-    const struct local_volume *v = local_volume_find(a->volumes, http_arg(req, "name"));
-    const char *path = http_query(req, "path");
+    const struct volume *v = volume_find(a->volumes, http_arg(req, "name"), VOLUME_FOR_FILES);
+    const char *path = http_query(req, "path"), *files;
     const char *hex = http_query(req, "archive");
     uint8_t digest[SW_SHA256_BYTES] = { 0 };
     struct sw_work_ops ops = { run, on_done, free_job, NULL, req, DEADLINE_MS, "read a volume" };
@@ -81,8 +81,12 @@ static void start(struct http_request *req, const struct agent_api *a, bool chec
         http_reply_error(req, 409, "node %s does not have this volume", a->hostname);
         return;
     }
+    if (volume_files(v, &files, &err) < 0) {
+        http_reply_err(req, &err);
+        return;
+    }
     ops.data = job = sw_calloc(1, sizeof(*job));
-    job->update.volume = sw_strdup(v->path);
+    job->update.volume = sw_strdup(files);
     job->update.subpath = sw_strdup(path);
     job->update.check_only = check_only;
     memcpy(job->archive, digest, sizeof(digest));

@@ -289,6 +289,24 @@ static void diff_other_services(struct diff *x)
     }
 }
 
+static void diff_conversions(struct diff *x)
+{
+    const json_t *each, *service;
+    const char *name;
+    size_t i;
+
+    json_object_foreach(js_get(x->d->plan, "conversion"), name, each)
+    {
+        print_action(x, CHANGE, "volume", name);
+        printf("        it becomes %s\n", js_str(each, "Action"));
+        json_array_foreach(js_get(each, "Stops"), i, service)
+            printf("        service %s stops while the files are copied\n", js_text(service));
+    }
+    if (x->d->as_project && args_bool(x->d->args, "replicate"))
+        printf("keep    other mounts\n        each is replicated once it is written, which stops "
+               "its services briefly\n");
+}
+
 static int diff_objects(struct diff *x, struct sw_err *err)
 {
     struct deploy *d = x->d;
@@ -326,6 +344,7 @@ static int diff_objects(struct diff *x, struct sw_err *err)
             return err->code;
     }
     diff_other_services(x);
+    diff_conversions(x);
     return 0;
 }
 

@@ -8,6 +8,7 @@
 #include "cli/base/base64.h"
 #include "cli/client/digest.h"
 #include "cli/cmd/service/service.h"
+#include "cli/cmd/stack/deploy_replicate.h"
 #include "cli/cmd/stack/project_parts.h"
 #include "cli/cmd/stack/stack_watch.h"
 #include "cli/render/escape.h"
@@ -124,6 +125,8 @@ static int make_request(struct deploy *d, bool is_dry, struct request *r, struct
     for (i = 0; is_dry && i < js_len(d->wanted, "imports"); i++)
         js_append_str(js_arr(r->body, "Imports"),
                       js_str(json_array_get(js_get(d->wanted, "imports"), i), "Name"));
+    if (deploy_replicate_request(d, r->body, err) < 0)
+        return err->code;
     size = size_of(r->body);
     room = size < INLINE_BYTES_MAX ? INLINE_BYTES_MAX - size : 0;
     add_files(r, js_get(d->wanted, "secrets"), "Secrets", &room);
@@ -328,8 +331,8 @@ int stack_apply(struct deploy *d, struct sw_err *err)
             json_object_set(generated, js_str(each, "Name"), each);
     }
     json_array_foreach(js_get(plan, "Objects"), i, each) print_object(d, each, generated);
-    return stack_watch(
-        d->cli,
+    return deploy_replicate_watch(
+        d,
         &(struct stack_watch){ .stack = d->stack,
                                .plan = plan,
                                .request = STACK_DEPLOY,

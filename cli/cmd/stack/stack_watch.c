@@ -334,7 +334,7 @@ static void print_failed(struct watching *w)
         escape_print_line(stderr, "  To go back: %s rollback %s", program, w->o->stack);
 }
 
-static void print_survival(const json_t *result)
+void stack_print_survival(const json_t *result)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     const char *command =
@@ -381,7 +381,7 @@ static int conclude(struct watching *w)
     name_removals(w);
     print_completed_steps(stdout, js_get(w->last, "CompletedSteps"));
     if (js_get(w->last, "Survival") != NULL)
-        print_survival(w->last);
+        stack_print_survival(w->last);
     return 0;
 }
 

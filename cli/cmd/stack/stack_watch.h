@@ -31,5 +31,7 @@ int64_t stack_patience_ns(const struct args *args);
 /** stack_watch() - show the progress, and explain any result but success. Return: the exit status, 0 or 1;
  * -1 if the daemon refuses to watch @o->services, as dockerd does, and nothing was explained. */
 int stack_watch(struct cli *cli, const struct stack_watch *o);
+/** stack_print_survival() - print the last line of a deploy, for the "Survival" and "Time" of @result. */
+void stack_print_survival(const json_t *result);
 
 #endif

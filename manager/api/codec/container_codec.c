@@ -8,6 +8,7 @@
 #include "common/json/table.h"
 #include "manager/api/codec/part_codec.h"
 #include "manager/api/codec/spec_codec.h"
+#include "manager/view/slot_mount.h"
 #include "proto/pb.h"
 #include "swarm/v1/objects.pb-c.h"
 
@@ -95,6 +96,25 @@ static int read_isolation(void *msg, const json_t *v, struct sw_err *err)
                : 0;
 }
 
+/* A specification looks the same after the conversion of a slot volume. */
+static int write_mounts(const void *msg, json_t *o, const char *name)
+{
+    Swarm__V1__ContainerSpec mounts = SWARM__V1__CONTAINER_SPEC__INIT;
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ContainerSpec *shown = NULL;
+    json_auto_t *list = NULL;
+
+    mounts.mounts = ((const Swarm__V1__ContainerSpec *)msg)->mounts;
+    mounts.n_mounts = ((const Swarm__V1__ContainerSpec *)msg)->n_mounts;
+    if (mounts.n_mounts == 0)
+        return 0;
+    shown = pb_clone(&mounts);
+    slot_mounts_remove(shown);
+    list = json_array();
+    for (size_t i = 0; i < shown->n_mounts; i++)
+        (void)json_array_append_new(list, codec_write(&codec_mount, shown->mounts[i]));
+    return shown->n_mounts > 0 ? json_object_set(o, name, list) : 0;
+}
+
 typedef Swarm__V1__ContainerSpec C;
 static const struct codec_field container_fields[] = {
     F(C, image, "Image", CODEC_STRING),
@@ -112,7 +132,13 @@ static const struct codec_field container_fields[] = {
     F(C, tty, "TTY", CODEC_BOOL),
     F(C, open_stdin, "OpenStdin", CODEC_BOOL),
     F(C, read_only, "ReadOnly", CODEC_BOOL),
-    F_MSGS(C, mounts, "Mounts", codec_mount),
+    { .json = "Mounts",
+      .kind = CODEC_MSGS,
+      .offset = offsetof(C, mounts),
+      .n_offset = offsetof(C, n_mounts),
+      .sub = &codec_mount,
+      .flags = CODEC_READ_ONLY },
+    { .json = "Mounts", .kind = CODEC_CUSTOM, .write = write_mounts, .flags = CODEC_WRITE_ONLY },
     F(C, stop_grace_ns, "StopGracePeriod", CODEC_OPT_I64),
     F_MSG(C, health, "Healthcheck", codec_health),
     F_LIST(C, hosts, "Hosts", CODEC_STRINGS),

@@ -8,6 +8,7 @@
 #include "manager/api/control/refusals.h"
 #include "manager/api/service/label_mistakes.h"
 #include "manager/api/service/warnings.h"
+#include "manager/api/stack/replicate.h"
 #include "manager/api/stack/request.h"
 #include "manager/api/stack/steps.h"
 #include "manager/view/cron_job.h"
@@ -321,7 +322,9 @@ static void check_data(struct stack_request *r)
     const size_t n = r->draft.services.n;
     SW_CLEANUP(sw_free_ptr) Swarm__V1__ServiceSpec **specs = sw_calloc(n + 1, sizeof(void *));
     SW_CLEANUP(sw_free_ptr) struct sw_strs *reasons = sw_calloc(n + 1, sizeof(*reasons));
+    SW_CLEANUP(sw_map_fini) struct sw_map without_drbd = { 0 };
 
+    stack_replicate_find_unsupported(r, &without_drbd);
     for (size_t i = 0; i < n; i++)
         specs[i] = r->draft.services.v[i]->service->spec;
     for (size_t i = 0; i < json_array_size(names); i++) {
@@ -335,6 +338,7 @@ static void check_data(struct stack_request *r)
                                        .prunes = r->prunes,
                                        .scope = DATA_DEPLOY_WHOLE,
                                        .copy = stack_copy_begin(r),
+                                       .without_drbd = &without_drbd,
                                        .imports = imports,
                                        .n_imports = n_imports },
                 reasons);
@@ -356,6 +360,7 @@ void stack_check_together(struct stack_request *r)
     if (r->kind == STACK_KIND(DEPLOY)) {
         check_cycles(r);
         check_data(r);
+        stack_replicate_check(r);
     }
     for (size_t i = 0; r->kind == STACK_KIND(DEPLOY) && i < r->draft.kept.n; i++)
         (void)json_array_append_new(

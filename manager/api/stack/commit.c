@@ -5,6 +5,7 @@
 #include "common/base/macro.h"
 #include "common/base/time.h"
 #include "common/json/member.h"
+#include "manager/api/stack/replicate.h"
 #include "manager/api/stack/request.h"
 #include "manager/api/stack/steps.h"
 #include "proto/pb.h"
@@ -183,6 +184,7 @@ int stack_commit(struct stack_request *r, struct txn *x, struct sw_err *err)
     if (r->kind == STACK_KIND(DEPLOY))
         record_inputs(r, s);
     stack_copy_commit(r, s, x);
+    stack_replicate_commit(r, s, x);
     drop_old_revisions(s);
     s->pass++;
     s->first_new_key = txn_next_key(x);

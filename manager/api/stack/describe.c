@@ -7,6 +7,7 @@
 #include "manager/api/stack/folder.h"
 #include "manager/api/stack/judge.h"
 #include "manager/api/stack/modified.h"
+#include "manager/api/stack/replicate.h"
 #include "manager/api/stack/watch.h"
 #include "manager/status/problems/text.h"
 
@@ -120,6 +121,10 @@ static json_t *stack_json(struct stack_list *l, const Swarm__V1__Resource *r)
     for (size_t i = 0; i < s->n_revisions; i++)
         (void)json_array_append_new(revisions, revision_json(s->revisions[i]));
     text_put(o, "Name", r->name, STACK_TEXT_MAX);
+    if (s->replication == STACK_REPLICATION(ON))
+        (void)json_object_set_new(o, "Replicate", json_true());
+    if (s->replication_error[0] != '\0')
+        text_put(o, "ReplicationError", s->replication_error, STACK_TEXT_MAX);
     if (s->data_from[0] != '\0')
         text_put(o, "DataFrom", s->data_from, STACK_TEXT_MAX);
     (void)json_object_update_new(
@@ -196,6 +201,7 @@ const struct http_route api_stack_read_routes[] = {
     { "GET", "/stacks", on_get, HTTP_BODY_WHOLE, 0 },
     { "GET", "/stacks/{name}", on_get, HTTP_BODY_WHOLE, 0 },
     { "GET", "/stacks/{name}/watch", stack_on_watch, HTTP_BODY_WHOLE, 0 },
+    { "GET", "/stacks/{name}/replication", stack_on_replication, HTTP_BODY_WHOLE, 0 },
     /* After each GET /stacks/{name}/..., because a stack may be named "folders". */
     { "GET", "/stacks/folders/{digest}", stack_on_folder, HTTP_BODY_WHOLE, 0 },
     { "POST", "/services/watch", stack_on_watch_services, HTTP_BODY_WHOLE, 0 },

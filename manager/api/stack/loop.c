@@ -13,6 +13,7 @@
 #include "common/base/macro.h"
 #include "common/base/time.h"
 #include "manager/api/api_priv.h"
+#include "manager/api/stack/replicate.h"
 #include "manager/api/stack/routes.h"
 #include "manager/api/stack/steps.h"
 #include "manager/view/predicates.h"
@@ -21,6 +22,7 @@
 #define BATCH       64   /* objects; a service is two changes */
 #define STOPPING_MS 5000 /* a task that does not end causes no change */
 #define CHUNKS_MS   100  /* until their collection is tried again */
+#define CONVERT_MS  100  /* collects the changes that concern conversions */
 
 struct stack_loop {
     struct api *const *api;
@@ -31,6 +33,8 @@ struct stack_loop {
     bool is_removing, is_discarded; /* in the last step */
     struct sw_strs untidy;          /* the stacks that may have something to collect */
     int64_t sweep_ns;               /* when all may; 0: never */
+    struct sw_strs converting;      /* the stacks that may have volumes to convert */
+    int64_t convert_ns;             /* when those are next examined */
     bool has_unused_chunks;         /* possibly */
     struct {                        /* why the store cannot take the next objects of a pass */
         uint64_t key, pass;
@@ -67,6 +71,8 @@ static int64_t deadline_ns(const struct stack_loop *l, const struct stack_step *
 
         if (s != NULL && s->s->update_status != NULL)
             since_ns = SW_MAX(since_ns, (int64_t)s->s->meta->updated_ns);
+        if (s != NULL)
+            since_ns = SW_MAX(since_ns, stack_replicate_progress_ns(x->view, s, x->now_ns));
         if (u != NULL)
             pause_ns = SW_MAX(
                 pause_ns,
@@ -273,6 +279,60 @@ static void collect_next(struct stack_loop *l, struct txn *txn)
         sw_strs_remove(&l->untidy, l->untidy.n - 1);
 }
 
+/* It stops at the first stack that has changes. That one goes to the end, so that the stacks take turns. */
+static void convert_next(struct stack_loop *l, struct txn *txn)
+{
+    int64_t delay_ms = LEADER_LOOP_NEVER;
+
+    for (size_t n = l->converting.n; n > 0 && txn_len(txn) == 0; n--) {
+        SW_CLEANUP(sw_free_ptr) char *name = sw_strdup(l->converting.v[0]);
+        const Swarm__V1__Resource *r = resource_find(view_of(l), RESOURCE_STACK, name);
+        struct stack_step x = begin_step(l, name, stack_of(view_of(l), r), txn);
+        const int64_t own_ms =
+            x.stack != NULL ? stack_replicate_step(*l->api, &x) : LEADER_LOOP_NEVER;
+
+        end_step(&x, r);
+        sw_strs_remove(&l->converting, 0);
+        if (own_ms != LEADER_LOOP_NEVER || txn_len(txn) > 0)
+            sw_strs_add(&l->converting, name);
+        delay_ms = SW_MIN(delay_ms, own_ms);
+    }
+    if (txn_len(txn) > 0) {
+        l->writer = 0;
+        delay_ms = CONVERT_MS;
+    }
+    l->convert_ns = l->converting.n > 0 ? sw_mono_ns() + delay_ms * SW_NS_PER_MS : 0;
+}
+
+static void note_converting(struct stack_loop *l, const char *name)
+{
+    if (!sw_strs_has(&l->converting, name))
+        sw_strs_add(&l->converting, name);
+    l->convert_ns = SW_MIN(l->convert_ns, sw_mono_ns() + CONVERT_MS * SW_NS_PER_MS);
+}
+
+/* Return: true if a stack with the setting has data in the local volume @record. */
+static bool note_volume(struct stack_loop *l, const Swarm__V1__Volume *record)
+{
+    bool found = false;
+
+    for (size_t i = 0; record != NULL && i < record->n_copies; i++) {
+        for (size_t k = 0; record->copies[i]->has_data && k < record->copies[i]->n_users; k++) {
+            const struct view_object *s =
+                view_by_name(view_of(l), VIEW_SERVICE, record->copies[i]->users[k]->service);
+            const char *name =
+                s != NULL ? stack_name_of(view_annotations(VIEW_SERVICE, s->msg)) : NULL;
+            const Swarm__V1__Stack *stack = name != NULL ? stack_find(view_of(l), name) : NULL;
+
+            if (stack == NULL || stack->replication != STACK_REPLICATION(ON))
+                continue;
+            note_converting(l, name);
+            found = true;
+        }
+    }
+    return found;
+}
+
 static int64_t step(void *arg, struct txn *txn)
 {
     struct stack_loop *l = arg;
@@ -282,6 +342,8 @@ static int64_t step(void *arg, struct txn *txn)
     l->is_removing = l->is_discarded = false;
     delay_ms = advance_after(l, writer, UINT64_MAX, txn);
     other_ms = advance_after(l, 0, writer, txn);
+    if (txn_len(txn) == 0 && sw_mono_ns() >= l->convert_ns)
+        convert_next(l, txn);
     if (l->sweep_ns != 0 && sw_now_ns() >= l->sweep_ns)
         note_all_untidy(l);
     if (txn_len(txn) == 0 && l->untidy.n > 0)
@@ -296,6 +358,8 @@ static int64_t step(void *arg, struct txn *txn)
     if (l->is_discarded || l->untidy.n > 0)
         return 0;
     delay_ms = SW_MIN(delay_ms, other_ms);
+    if (l->converting.n > 0)
+        delay_ms = SW_MIN(delay_ms, SW_MAX(l->convert_ns - sw_mono_ns(), 0) / SW_NS_PER_MS + 1);
     if (l->has_unused_chunks)
         delay_ms = SW_MIN(delay_ms, CHUNKS_MS);
     return l->sweep_ns != 0 ? SW_MIN(delay_ms, (l->sweep_ns - sw_now_ns()) / SW_NS_PER_MS + 1)
@@ -336,6 +400,8 @@ static bool on_stack_change(struct stack_loop *l, const Swarm__V1__Resource *r,
     if (s != NULL &&
         (s->attempt->phase == STACK_PHASE(DONE) || s->attempt->phase == STACK_PHASE(FAILED)))
         sw_strs_insert(&l->untidy, r->name);
+    if (s != NULL && s->attempt->phase != STACK_PHASE(APPLYING))
+        note_converting(l, r->name);
     return true;
 }
 
@@ -349,6 +415,8 @@ static bool on_change(void *arg, const struct view_change *c)
 
     if (r != NULL)
         return on_stack_change(l, r, c);
+    if (c->kind == VIEW_VOLUME && note_volume(l, c->after))
+        return true;
     if (c->kind == VIEW_SECRET && c->after == NULL && stack_chunk_count(c->before) > 0) {
         l->has_unused_chunks = true;
         return true;
@@ -382,6 +450,14 @@ static void start(void *arg)
 
     l->started_ns = l->sweep_ns = sw_now_ns();
     l->batch = BATCH;
+    resource_each(r, view_of(l), RESOURCE_STACK)
+    {
+        const Swarm__V1__Stack *s = stack_of(view_of(l), r);
+
+        if (s != NULL &&
+            (s->replication != STACK_REPLICATION(OFF) || s->attempt->phase != STACK_PHASE(DONE)))
+            note_converting(l, r->name);
+    }
 }
 
 static void stop(void *arg)
@@ -390,6 +466,7 @@ static void stop(void *arg)
 
     stack_judge_forget((*l->api)->judge, NULL);
     sw_strs_fini(&l->untidy);
+    sw_strs_fini(&l->converting);
     l->refused.key = 0;
 }
 

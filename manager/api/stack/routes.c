@@ -18,12 +18,15 @@
 #include "common/rules/limit.h"
 #include "common/rules/name.h"
 #include "manager/api/service/zones.h"
+#include "manager/api/stack/replicate.h"
 #include "manager/api/stack/request.h"
 #include "manager/view/node/release.h"
 #include "proto/pb.h"
 
 #define SERVICES_PER_TURN 16
 #define COMMITS_MAX       16 /* of one request or the same chunks; all but two follow a conflict */
+#define PAUSE_MS          50
+#define PAUSES_MAX        100
 
 enum stage { OBJECTS, SERVICES, TOGETHER, COMMITTING, INDEXES, CHUNKS };
 
@@ -33,11 +36,11 @@ struct submission {
     struct http_request *req; /* NULL once it is answered */
     char *name, *author;
     struct sw_turn turn;
-    struct sw_timer deadline;
+    struct sw_timer deadline, pause;
     enum stage stage;
     size_t next;     /* service, or byte of the chunks */
     size_t proposed; /* where the chunks of the last proposal end */
-    unsigned n_commits;
+    unsigned n_commits, n_pauses;
     bool is_proposing, has_record;
     bool copies; /* the data of "DataFrom", after the checks of a dry run */
 };
@@ -47,6 +50,7 @@ static void finish(struct submission *s)
     s->req = NULL;
     sw_turn_fini(&s->turn);
     sw_timer_fini(&s->deadline);
+    sw_timer_fini(&s->pause);
     if (s->is_proposing) /* on_decided() comes back here */
         return;
     sw_list_del(&s->link);
@@ -222,6 +226,10 @@ static void step(void *arg)
         }
         break;
     case TOGETHER:
+        if (stack_replicate_awaits_nodes(r) && s->n_pauses++ < PAUSES_MAX) {
+            sw_timer_start(&s->pause, PAUSE_MS);
+            return;
+        }
         stack_check_together(r);
         /* A later deploy may have caused the refusals, as by collecting this one's files. */
         if (json_array_size(r->refusals) > 0 && stack_check_base(r, false, &err) < 0) {
@@ -297,6 +305,7 @@ static void submit(struct api *a, struct http_request *req, Swarm__V1__StackAtte
     stack_request_init(&s->r);
     sw_list_push_back(&a->stack_requests, &s->link);
     sw_timer_init(&s->deadline, a->o.loop, on_deadline, s);
+    sw_timer_init(&s->pause, a->o.loop, step, s);
     sw_turn_init(&s->turn, a->o.loop, step, s);
     sw_turn_share(&s->turn, a->o.turns);
     sw_turn_ask(&s->turn);

@@ -19,7 +19,6 @@
 #include "manager/view/stack/stack.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/policy.h"
-#include "manager/volume/project.h"
 #include "manager/volume/replicated/tasks.h"
 #include "proto/data_mount.h"
 #include "proto/pb.h"
@@ -104,14 +103,16 @@ static void note_backup(const struct check *c, const char *name, int64_t ns)
         (void)json_object_set_new_nocheck(c->saved, name, json_integer(ns));
 }
 
-/* The only place that says how local data comes to survive. */
+/* The only place that says how local data comes to survive. "swarm deploy" would not read the files of "stack deploy"
+ * in the same way. */
 static void add_local_cause(const struct check *c, const char *name, unsigned flags,
                             const char *hostname)
 {
     const Swarm__V1__ServiceSpec *spec = c->service->s->spec;
     const Swarm__V1__Volume *record = volume_record(c->a->view, name);
-    const bool converts = !folder_is_name(name) && !(flags & LOCAL_OF_SLOT) &&
-                          !volume_is_of_project(spec->task, name) && !mode_is_global(spec) &&
+    const bool is_project = compose_applies(spec);
+    const bool converts = !folder_is_name(name) && (is_project || !(flags & LOCAL_OF_SLOT)) &&
+                          !mode_is_global(spec) &&
                           (record == NULL || volume_count_homes(record) <= 1);
 
     add_cause(c, "data",
@@ -119,7 +120,10 @@ static void add_local_cause(const struct check *c, const char *name, unsigned fl
                           converts || mode_is_global(spec)
                               ? ""
                               : " (mount a volume with the driver \"replicated\" in its place)"),
-              converts ? sw_asprintf("swarm volume convert %s replicated", name) : NULL);
+              !converts ? NULL
+              : is_project
+                  ? sw_asprintf("swarm deploy --replicate %s", stack_name_of(spec->annotations))
+                  : sw_asprintf("swarm volume convert %s replicated", name));
 }
 
 static void add_unknown_volume(const struct check *c, const char *name)
@@ -148,15 +152,18 @@ static void check_mounts(const struct check *c)
     }
 }
 
-/* True if @node reports that the service has changed the folder @name. */
+/* True if @node reports that the service has changed the folder @name. A name with a template of the node stands for
+ * any path with its beginning, because a node reports the expanded one. */
 static bool has_changed(const struct check *c, const struct view_node *node, const char *name)
 {
     const Swarm__V1__NodeMount *m;
+    const size_t n_compared = strstr(name, "{{") != NULL ? strcspn(name, "{") : strlen(name) + 1;
     char path[FOLDER_NAME_BYTES];
 
     for (size_t i = 0; (m = node_mount_at(node->n, i)) != NULL; i++) {
         if (m->content == MOUNT_CONTENT(HAS_DATA) && !m->unchanged && m->host_path[0] != '\0' &&
-            strcmp(m->service, c->name) == 0 && strcmp(folder_name(m->host_path, path), name) == 0)
+            strcmp(m->service, c->name) == 0 &&
+            strncmp(folder_name(m->host_path, path), name, n_compared) == 0)
             return true;
     }
     return false;

@@ -9,6 +9,7 @@
 #include "manager/status/why/text.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/record.h"
+#include "manager/volume/replicated/record.h"
 #include "manager/volume/restored.h"
 
 struct copy_list {
@@ -91,6 +92,22 @@ static void add_unrecorded(struct api_list *l, const struct view_node *node)
     }
 }
 
+/* A deploy must know that these have data, and which node can compare their files. */
+static void add_replicated(struct api_list *l)
+{
+    const char *prefix = http_query(l->req, "unrecorded");
+    const struct view *v = l->a->view;
+
+    replicated_volume_each(r, v)
+    {
+        const Swarm__V1__ReplicatedVolume *record = replicated_volume_of(v, r);
+
+        if (prefix != NULL && r->name[0] != '/' && strncmp(r->name, prefix, strlen(prefix)) == 0)
+            api_list_add(l, location_json(r->name, view_node(v, record->config->primary),
+                                          record->primary_hostname));
+    }
+}
+
 static int step(struct api_list *l, struct sw_err *err)
 {
     struct view_cursor *nodes = &sw_container_of(l, struct copy_list, list)->nodes;
@@ -113,6 +130,8 @@ static int step(struct api_list *l, struct sw_err *err)
     o = api_list_advance(l, nodes);
     if (o != NULL)
         add_unrecorded(l, view_as_node(o));
+    else
+        add_replicated(l);
     return o != NULL ? API_LIST_MORE : API_LIST_END;
 }
 

@@ -3,6 +3,7 @@
 #ifndef SWARM_MANAGER_STORAGE_CHECK_CHECK_H
 #define SWARM_MANAGER_STORAGE_CHECK_CHECK_H
 
+#include "common/base/map.h"
 #include "common/base/strs.h"
 #include "manager/storage/check/copy.h"
 #include "manager/view/view.h"
@@ -30,6 +31,8 @@ struct data_deploy {
     } scope;
     struct data_import *imports; /* data_refuse() completes them */
     size_t n_imports;
+    const struct sw_map
+        *without_drbd;      /* the keys of nodes that imported data should avoid; may be NULL */
     struct data_copy *copy; /* likewise; may be NULL */
 };
 

@@ -91,7 +91,8 @@ static uint64_t rank_of(const struct check_cluster *k, const struct check_group 
 {
     const Swarm__V1__NodeDescription *d = node->n->description;
     Swarm__V1__Resources left = SWARM__V1__RESOURCES__INIT;
-    bool suits = true, has_peer = false;
+    const struct sw_map *avoided = k->deploy->without_drbd;
+    bool suits = avoided == NULL || sw_map_get(avoided, node->o->key) == NULL, has_peer = false;
     uint32_t n_tasks = 0;
 
     if (d != NULL && d->resources != NULL)
@@ -219,10 +220,11 @@ static char *place(const struct check_cluster *k, const struct check_group *g,
     char *why;
 
     if (im->node == NULL || replicated_volume_find(v, im->volume) != NULL)
-        return sw_asprintf("volume %s is not a local volume that the stack's services have on one "
-                           "node\n  If it is replicated, or each replica or node has its own, use "
-                           "\"swarm volume import\".",
-                           im->volume);
+        return sw_asprintf(
+            "volume %s is not a local volume that the stack's services have on one "
+            "node\n  If it exists as a replicated one, or each replica or node has its own, use "
+            "\"swarm volume import\".",
+            im->volume);
     there = local_volume_on(im->node, im->volume);
     copy = volume_copy_on(volume_record(v, im->volume), im->node->o->key);
     im->has_import = check_is_unused_import(v, im->node, there);

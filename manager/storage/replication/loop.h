@@ -61,6 +61,7 @@ struct replicator {
     bool
         placed; /* this step has created a record, or chosen a node or a size, which the view does not show yet */
     struct volume_unreported unreported;
+    bool is_probing; /* see replicator_probe() */
 };
 
 /* Volumes that must have the same primary, because tasks mount them together. A job adapts to the services
@@ -138,6 +139,8 @@ void plan_note_transition(struct review *w, const Swarm__V1__ReplicaConfig *befo
 /** plan_duration() - for how long @condition has held without interruption; -1 if it does not hold. The
  * volume is examined again while it does. */
 int64_t plan_duration(struct review *w, int64_t *since_ns, bool condition);
+/** plan_silent_node() - a node that is ready and has not reported, or NULL. */
+const struct view_node *plan_silent_node(const struct replicator *r);
 /** plan_all_reported() - true if no machine may have a copy that the leader has not heard of since a
  * restore. Otherwise the reason is added to @w->why. */
 bool plan_all_reported(struct review *w);

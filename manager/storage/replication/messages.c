@@ -106,7 +106,7 @@ Swarm__V1__ReplicaOrders *replicator_orders(const struct replicator *r, uint64_t
 {
     Swarm__V1__ReplicaOrders *orders;
 
-    if (!replicated_volumes_exist(r->view))
+    if (!replicated_volumes_exist(r->view) && !r->is_probing)
         return NULL;
     orders = pb_new(&swarm__v1__replica_orders__descriptor);
     replicated_volume_each(stored, r->view)

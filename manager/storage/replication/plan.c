@@ -91,7 +91,7 @@ static uint64_t group_primary(const struct review *w)
 
 /* ---- creation -------------------------------------------------------------------------------- */
 
-static const struct view_node *silent_node(const struct replicator *r)
+const struct view_node *plan_silent_node(const struct replicator *r)
 {
     sw_list_each(l, view_list(r->view, VIEW_NODE))
     {
@@ -113,7 +113,7 @@ bool plan_all_reported(struct review *w)
     if (restored_ns == 0)
         return true;
     volume_unreported_update(&r->unreported, r->view);
-    n = r->unreported.node != 0 ? view_node(r->view, r->unreported.node) : silent_node(r);
+    n = r->unreported.node != 0 ? view_node(r->view, r->unreported.node) : plan_silent_node(r);
     if (n != NULL)
         hostname = view_node_name(n);
     else if (r->now_ns < restored_ns + LOST_MANAGER_NS)
@@ -169,7 +169,7 @@ static void plan_creation(struct review *w, struct replica_input *in)
         return;
     }
     if ((plan_duration(w, &w->volume->pending_ns, true) < REPORTS_NS &&
-         silent_node(w->r) != NULL) ||
+         plan_silent_node(w->r) != NULL) ||
         !in->may_pair || holds_is_held(w->r->view, HOLD_TASKS) ||
         (!w->record->from_local && !plan_all_reported(w)))
         return;

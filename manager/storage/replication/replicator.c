@@ -44,6 +44,15 @@ static void send_orders(const struct replicator *r, uint64_t node)
         r->orders_changed(r->arg, node);
 }
 
+bool replicator_probe(struct replicator *r)
+{
+    if (!r->is_probing) {
+        r->is_probing = true;
+        send_orders(r, 0);
+    }
+    return plan_silent_node(r) == NULL;
+}
+
 struct tracked_volume *replicator_track(struct replicator *r, const char *name)
 {
     struct tracked_volume *volume = sw_strmap_get(&r->volumes, name);
@@ -104,6 +113,7 @@ void replicator_stop(struct replicator *r)
     sw_map_fini(&r->reports);
     sw_map_fini(&r->comparing);
     r->scheduler = NULL;
+    r->is_probing = false;
 }
 
 /* ---- changes of the view --------------------------------------------------------------------- */

@@ -41,6 +41,9 @@ Swarm__V1__ReplicaOrders *replicator_orders(const struct replicator *r, uint64_t
 void replicator_report(struct replicator *r, uint64_t node,
                        const Swarm__V1__ReplicaReports *reports);
 
+/** replicator_probe() - have the nodes report whether they can hold a copy, even if the cluster has no replicated volume,
+ * until replicator_stop(). Return: true if all that are ready have. */
+bool replicator_probe(struct replicator *r);
 /** replicator_reports() - the last reports of @node, borrowed until its next ones; or NULL. */
 const Swarm__V1__ReplicaReports *replicator_reports(const struct replicator *r, uint64_t node);
 /** replicator_copy() - likewise for its copy of the volume with @id. It has `accepted`. */

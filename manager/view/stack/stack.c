@@ -6,8 +6,10 @@
 #include "common/base/strs.h"
 #include "common/project/chunks.h"
 #include "common/rules/label.h"
+#include "common/rules/plugin_name.h"
 #include "manager/view/predicates.h"
 #include "manager/view/revision.h"
+#include "manager/view/slot_mount.h"
 #include "manager/view/view_private.h"
 #include "proto/pb.h"
 
@@ -139,11 +141,16 @@ uint64_t stack_fingerprint(const Swarm__V1__ServiceSpec *spec, bool keeps_replic
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *copy = pb_clone(spec);
     SW_CLEANUP(sw_buf_fini) struct sw_buf bytes = SW_BUF_INIT;
+    Swarm__V1__ContainerSpec *c = copy->task->container;
 
     if (keeps_replicas && mode_is_replicated(copy))
         copy->replicated->replicas = 0;
     copy->task->force_update = 0;
-    copy->task->container->exclusive_lease_ns = 0; /* the leader may change it */
+    c->exclusive_lease_ns = 0; /* the leader may change it */
+    /* Unless a mount names the driver, the volume decides whether it is replicated. */
+    slot_mounts_remove(c);
+    for (size_t i = 0; i < c->n_mounts; i++)
+        c->mounts[i]->replicated &= sw_driver_is_plugin(c->mounts[i]->volume_driver);
     pb_set_string(&copy->registry_auth, "");
     pb_free(sw_steal(copy->time_zone));
     for (size_t i = 0; i < revision_refs(copy->task); i++) {

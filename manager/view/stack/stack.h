@@ -18,6 +18,8 @@
 #define STACK_ORIGIN(name) SWARM__V1__STACK_REVISION__ORIGIN__##name
 #define STACK_RESULT(name) SWARM__V1__STACK_REVISION__RESULT__##name
 
+#define STACK_REPLICATION(name) SWARM__V1__STACK__REPLICATION__##name
+
 /** stack_of() - the payload of @r, a RESOURCE_STACK or NULL. It always has an attempt. */
 const Swarm__V1__Stack *stack_of(const struct view *v, const Swarm__V1__Resource *r);
 /** stack_find() - the stack @name. */

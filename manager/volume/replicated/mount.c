@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/parse.h"
 #include "common/rules/plugin_name.h"
 #include "common/rules/task_status.h"
 #include "manager/view/description.h"
@@ -55,6 +56,46 @@ int replicated_mount_check(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__
             "ID or node");
     return replicated_volume_parse_options(m->volume_driver_opts, m->n_volume_driver_opts, &size,
                                            err);
+}
+
+bool replicated_source_yields(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                              const char *source, const char *name)
+{
+    const struct view_object *s = view_by_name(v, VIEW_SERVICE, spec->annotations->name);
+    const Swarm__V1__Mount m = { .source = (char *)(uintptr_t)source };
+    const size_t n_literal = strcspn(source, "{");
+
+    if (source[n_literal] == '\0' || strncmp(source, name, n_literal) != 0)
+        return strcmp(source, name) == 0;
+    /* The slot is one of the numbers in the name, if the template has it at all. */
+    for (const char *at = name + n_literal; *at != '\0'; at++) {
+        SW_CLEANUP(sw_free_ptr) char *own = NULL;
+        const char *digits = at;
+        uint64_t slot = 0;
+
+        if (sw_uint_scan(&digits, 10, &slot) < 0 && at[1] != '\0')
+            continue;
+        own = replicated_mount_name(&m, spec->annotations, s != NULL ? s->id : NULL, slot);
+        if (own != NULL && strcmp(own, name) == 0)
+            return true;
+    }
+    return false;
+}
+
+bool replicated_source_exists(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                              const char *source)
+{
+    const Swarm__V1__ReplicatedVolume *record = replicated_volume_find(v, source);
+
+    if (strstr(source, "{{") == NULL)
+        return record != NULL && record->to_local == 0;
+    replicated_volume_each(r, v)
+    {
+        if (replicated_volume_of(v, r)->to_local == 0 &&
+            replicated_source_yields(v, spec, source, r->name))
+            return true;
+    }
+    return false;
 }
 
 bool replicated_mount_explain_invalid(const struct view *v, const struct view_task *t,

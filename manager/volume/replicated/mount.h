@@ -13,6 +13,13 @@ bool replicated_mount_plugin_exists(const struct view *v);
 /** replicated_mount_check() - Return: 0 if @m can be a replicated volume in @spec; SW_E_INVALID. */
 int replicated_mount_check(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__Mount *m,
                            struct sw_err *err);
+/** replicated_source_yields() - true if the @source of a mount of @spec names the volume @name in any slot. */
+bool replicated_source_yields(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                              const char *source, const char *name);
+/** replicated_source_exists() - true if it names a replicated volume that is not being converted to a local one. For
+ * a template, it reads all records. */
+bool replicated_source_exists(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                              const char *source);
 /** replicated_mount_explain_invalid() - true if @t has a mount with that driver which is invalid, and which no
  * plugin can serve. The text for the task's status is then appended to @why. */
 bool replicated_mount_explain_invalid(const struct view *v, const struct view_task *t,

@@ -10,6 +10,8 @@
 #include "manager/storage/replication/request.h"
 #include "manager/view/node_index.h"
 #include "manager/view/predicates.h"
+#include "manager/view/slot_mount.h"
+#include "manager/view/stack/stack.h"
 #include "manager/volume/project.h"
 #include "manager/volume/record.h"
 #include "manager/volume/replicated/mount.h"
@@ -32,6 +34,17 @@ static const Swarm__V1__Mount *earlier_mount(const Swarm__V1__ServiceSpec *was,
     return NULL;
 }
 
+/* True if the stack has decided that the volume of @m is replicated from its first task. */
+static bool is_planned(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                       const Swarm__V1__Mount *m)
+{
+    const char *name = stack_name_of(spec->annotations);
+    const Swarm__V1__Stack *stack = name != NULL ? stack_find(v, name) : NULL;
+
+    return stack != NULL &&
+           volume_names_include(stack->replicated_sources, stack->n_replicated_sources, m->source);
+}
+
 /* Return: 1 if @m is a replicated volume; 0 if it is something else; < 0 if it can't be one. */
 static int classify(const struct view *v, const Swarm__V1__ServiceSpec *spec,
                     const Swarm__V1__ServiceSpec *was, const Swarm__V1__Mount *m,
@@ -44,8 +57,8 @@ static int classify(const struct view *v, const Swarm__V1__ServiceSpec *spec,
         return 0;
     if (!replicated_mount_names_driver(
             m)) { /* as in Docker, a name alone means the volume that exists */
-        if (record == NULL || record->to_local != 0 || m->n_volume_driver_opts > 0 ||
-            sw_driver_is_plugin(m->volume_driver))
+        if (m->n_volume_driver_opts > 0 || sw_driver_is_plugin(m->volume_driver) ||
+            !(replicated_source_exists(v, spec, m->source) || is_planned(v, spec, m)))
             return 0;
         return replicated_mount_check(spec, m, err) < 0 ? err->code : 1;
     }
@@ -180,12 +193,27 @@ void replicated_mounts_warn_managers(const struct view *v, struct sw_strs *out)
                                  n));
 }
 
+static void resolve_slot_volumes(const struct view *v, Swarm__V1__ServiceSpec *spec)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs paths = { 0 };
+
+    if (replicated_volumes_exist(v) && !mode_is_global(spec))
+        local_volume_slot_paths(v, spec, &paths);
+    for (size_t i = 0; i < paths.n; i++) {
+        SW_CLEANUP(sw_free_ptr) char *source = slot_mount_source(spec, paths.v[i]);
+
+        if (replicated_source_exists(v, spec, source))
+            slot_mount_add(spec, paths.v[i]);
+    }
+}
+
 void replicated_mounts_resolve(const struct view *v, Swarm__V1__ServiceSpec *spec,
                                const Swarm__V1__ServiceSpec *was, struct sw_strs *warnings)
 {
     const Swarm__V1__ContainerSpec *c = spec->task->container;
     struct sw_err err;
 
+    slot_mounts_remove(spec->task->container);
     for (size_t i = 0; spec->annotations != NULL && i < c->n_mounts && i < SW_MOUNTS_MAX; i++) {
         Swarm__V1__Mount *m = c->mounts[i];
         int r = classify(v, spec, was, m, &err);
@@ -200,6 +228,8 @@ void replicated_mounts_resolve(const struct view *v, Swarm__V1__ServiceSpec *spe
         if (r > 0 && earlier_mount(was, m) != NULL && earlier_mount(spec, m) == NULL)
             sw_strs_take(warnings, describe_removed_driver(v, m->source));
     }
+    if (spec->annotations != NULL)
+        resolve_slot_volumes(v, spec);
     if (warnings == NULL || !replicated_mounts_any(spec->task))
         return;
     if (mode_is_job(spec))

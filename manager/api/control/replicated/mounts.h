@@ -12,7 +12,7 @@
 
 struct replicator;
 
-/** replicated_mounts_resolve() - set Mount.replicated in @spec, which has a container.
+/** replicated_mounts_resolve() - set Mount.replicated and the slot mounts (slot_mount.h) in @spec, which has a container.
  * @was: the specification that it replaces, or NULL. @warnings may be NULL. */
 void replicated_mounts_resolve(const struct view *v, Swarm__V1__ServiceSpec *spec,
                                const Swarm__V1__ServiceSpec *was, struct sw_strs *warnings);

@@ -17,6 +17,10 @@ int control_replicated_volume(struct control *c, struct replicator *r,
  * also in the targets of rollbacks. Return: 0; SW_E_PRECONDITION, with @x unchanged. */
 int control_convert_services(const struct view *v, const char *name, bool replicated, struct txn *x,
                              struct sw_err *err);
+/** control_convert_together() - likewise for several volumes, with one stop of each task. They may be those of a
+ * template, if @names has all of its slots. */
+int control_convert_together(const struct view *v, const struct sw_strs *names, bool replicated,
+                             struct txn *x, struct sw_err *err);
 /** control_replicated_keep_drivers() - repeat in @earlier the conversions of volumes that @current has had since. */
 void control_replicated_keep_drivers(Swarm__V1__ServiceSpec *earlier,
                                      const Swarm__V1__ServiceSpec *current);

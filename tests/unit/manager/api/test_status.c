@@ -671,6 +671,22 @@ static void folder_that_a_global_service_has_changed_is_data(void **state)
     expect_causes("folder /srv/db is only on n2\n");
 }
 
+static void folder_with_a_template_of_the_node_is_data_too(void **state)
+{
+    Swarm__V1__Service *s = build_global("db");
+    struct txn *x;
+
+    (void)state;
+    add_three_managers();
+    (void)add_mount(s, "/srv/{{.Node.Hostname}}", "/db");
+    (void)deploy(s);
+    expect_causes("");
+    x = model_begin(&f.m);
+    (void)report_mount(edit_node(x, nodes[1]), "/db", "/srv/n2", MOUNT_CONTENT(HAS_DATA));
+    model_commit(&f.m, x);
+    expect_causes("folder /srv/{{.Node.Hostname}} is only on n2\n");
+}
+
 static void add_typed_mount(Swarm__V1__Service *s, const char *source, const char *target,
                             const char *type)
 {
@@ -778,6 +794,7 @@ int main(void)
         TEST(image_on_one_node_and_a_missing_forecast_are_causes),
         TEST(local_data_holds_a_stack_also_while_its_service_has_no_task),
         TEST(folder_that_a_global_service_has_changed_is_data),
+        TEST(folder_with_a_template_of_the_node_is_data_too),
         TEST(volume_without_a_record_is_unknown_unless_it_is_on_the_network),
         TEST(only_the_first_tasks_of_a_service_are_examined),
         TEST(replicated_volume_needs_a_current_standby_with_room),

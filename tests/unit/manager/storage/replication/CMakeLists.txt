@@ -12,3 +12,4 @@ foreach(subject divergence growth health local_volumes move random reports resiz
     swarm_test(test_replicator_${subject} SOURCES test_replicator_${subject}.c USES test_replicator_lib)
 endforeach()
 swarm_test(test_replicator_arbitrary SOURCES test_replicator_arbitrary.c USES test_replicator_lib test_arbitrary)
+swarm_test(test_replicator_stack SOURCES test_replicator_stack.c USES test_replicator_lib manager_api)
