@@ -18,7 +18,7 @@ from typing import Any, Callable, Iterable, Iterator, Optional, TypeVar
 
 import files
 from drbd_host import CLIENT_NETNS, LAB, SWITCH, THIRD, attempt, host, wait_for
-from drbd_node import Node, RestoredNode, SavedVm
+from drbd_node import Hardware, Node, RestoredNode, SavedVm
 from machine import Failed, Template, same
 from machines import Machines
 
@@ -35,6 +35,8 @@ class Options:
     role: str = "manager"  # of the VMs
     restored: bool = False  # the VMs are RestoredNodes
     earlier: str = ""  # a package to start with instead of the current one; needs "restored"
+    managers: int = 1  # in the lab
+    hardware: Hardware = Hardware()
 
 
 _saved_vms: dict[str, SavedVm] = {}  # the clusters of one run share them
@@ -95,9 +97,10 @@ class Cluster:
         machines, options = self.machines, self.options
         os.chmod(machines.folder, 0o711)  # the lab's manager may run as another user
         self._unpack(options.earlier or machines.packages.current("amd64"))
-        self.lab("up", "1")
+        self.lab("up", str(options.managers), "--managers", str(options.managers))
         self.socket = self.lab("sock", "1")
-        self.swarm("node", "update", "--availability", "pause", "node1")
+        for number in range(1, options.managers + 1):
+            self.swarm("node", "update", "--availability", "pause", f"node{number}")
         if options.restored:
             self._saved = self._saved_vm()
         else:
@@ -110,15 +113,15 @@ class Cluster:
         host("dpkg-deb", "-x", package, f"{self.machines.folder}/native")
 
     def _saved_vm(self) -> SavedVm:
-        machines, earlier = self.machines, self.options.earlier
-        more = {**self.options.files, **({"earlier.deb": earlier} if earlier else {})}
-        key = repr((machines.folder, more))
+        machines, options = self.machines, self.options
+        key = repr((machines.folder, options.files, options.earlier, options.hardware))
         if key not in _saved_vms:
-            template = machines.template(machines.default.system, more)
-            node = machines.create(RestoredNode, None if earlier else machines.installed, None, template)
-            node.attach(10, "ext4")
+            template = machines.template(machines.default.system, options.files)
+            disk = machines.prepared_disk(template, options.earlier or machines.packages.current("amd64"))
+            node = machines.create(RestoredNode, disk, None, template)
+            node.attach(10, "ext4", options.hardware)
             try:
-                _saved_vms[key] = node.save("earlier.deb" if earlier else "swarmd.deb")
+                _saved_vms[key] = node.save()
             finally:
                 machines.end(node)
                 node.data.remove()
@@ -135,7 +138,7 @@ class Cluster:
         """Boots further VMs, which are in no swarm."""
         new = [self._create_node() for _ in file_systems]
         for node, file_system in zip(new, file_systems):
-            node.attach(next(self._numbers), file_system)
+            node.attach(next(self._numbers), file_system, self.options.hardware)
             self.nodes.append(node)
         self.boot(*new)
         self.each(lambda node: node.configure(), new)

@@ -19,8 +19,13 @@ IMAGES = f"{STATE}/replicated"
 REPORT = """journalctl -b --no-pager -o short-precise -g replication | tail -n 40
 cat /proc/drbd; dmesg --ctime | tail -n 40"""
 OF_INTEREST = r"replication|rolled|(conn|disk|role)\(|uuid_compare|: (self|peer) |[Rr]esync |[Vv]erify|in time|EXT4|BUG"
-DISK_SIZE = "2G"  # a node with less than 1 GiB of free space is avoided and reported
 RNDRESEEDCRNG = 0x5207  # random(4)
+
+
+@dataclass(frozen=True)
+class Hardware:
+    memory_mib: int = 512
+    disk_mib: int = 2048  # of the volatile disk; a node with less than 1 GiB of free space is avoided and reported
 
 
 class Node(Machine):
@@ -28,15 +33,16 @@ class Node(Machine):
     MOUNT_POINT = IMAGES
     address: str
     file_system: str
+    hardware: Hardware
     data: VolatileDisk
 
-    def attach(self, number: int, file_system: str) -> None:
+    def attach(self, number: int, file_system: str, hardware: Hardware) -> None:
         """Creates the volatile disk and the port at the switch. number: the last byte of the address."""
-        self.address, self.file_system = f"192.168.150.{number}", file_system
+        self.address, self.file_system, self.hardware = f"192.168.150.{number}", file_system, hardware
         self.mac = f"52:54:00:00:02:{number}"
         path = f"{self.disk}.data"
         options = ("-b", "4096", "-E", "lazy_itable_init=0") if file_system == "ext4" else ()
-        host("truncate", "--size", DISK_SIZE, path)
+        host("truncate", "--size", f"{hardware.disk_mib}M", path)
         host(f"mkfs.{file_system}", "-q", *options, path)
         self.data = VolatileDisk(path)
         host(*SWITCH, "ip", "tuntap", "add", self.name, "mode", "tap")
@@ -44,7 +50,7 @@ class Node(Machine):
 
     def command(self, args: list[str]) -> list[str]:
         # The kernel's autogroups share the CPUs among sessions. On a busy host, a VM in ours would miss DRBD's pings.
-        return ["setsid", *SWITCH, *args, "-m", "512",
+        return ["setsid", *SWITCH, *args, "-m", str(self.hardware.memory_mib),
                 "-drive", f"file=nbd+unix:///?socket={self.data.socket},format=raw,if=none,id=data,cache=writeback",
                 "-device", "virtio-blk-pci,drive=data",
                 "-netdev", f"tap,id=lab,ifname={self.name},script=no,downscript=no",
@@ -145,13 +151,12 @@ class RestoredNode(Node):
                 reply = next(r for r in map(json.loads, lines) if "return" in r or "error" in r)
             return str(reply["return"])
 
-    def save(self, package: str) -> SavedVm:
-        """Boots, installs a package of /files unless swarmd is installed, saves the VM and switches it off."""
+    def save(self) -> SavedVm:
+        """Boots a system disk that has swarmd, saves the VM and switches it off."""
         saved = SavedVm(self.template, f"{self.disk}.saved", f"{self.disk}.memory")
         self.boot()
         # The journal is also written to the host, because the next start resets the system disk.
         self.sh(f"""set -e
-command -v swarmd || dpkg -i /files/{package}
 systemctl start swarmd; swarm load -i /files/web.tar; systemctl stop swarm-node swarmd
 mv {STATE} {STATE}.new; mkdir {STATE}; rm -rf /run/swarm
 modprobe -a drbd loop tun bridge veth overlay nf_tables nft_chain_nat hmac

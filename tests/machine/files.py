@@ -118,14 +118,19 @@ def image(path: str, name: str, busybox: str, arch: str) -> None:
 
 
 def disk(deb: str, busybox: str, more: dict[str, str], folder: str) -> str:
-    """Creates a disk for /files in folder and returns its path. busybox must be for the package's architecture."""
+    """Creates a disk for /files in folder and returns its path. busybox must be for the package's architecture.
+
+    A directory in "more" must be on the file system of folder."""
     tree = tempfile.mkdtemp(prefix="files-", dir=folder)
     os.chmod(tree, 0o755)
     for name, path in {"swarmd.deb": deb, **more}.items():
         os.makedirs(os.path.dirname(f"{tree}/{name}"), exist_ok=True)
-        shutil.copy(path, f"{tree}/{name}")
+        if os.path.isdir(path):
+            run("cp", "--archive", "--link", path, f"{tree}/{name}")
+        else:
+            shutil.copy(path, f"{tree}/{name}")
     next_version(deb, f"{tree}/next.deb", folder)
     image(f"{tree}/web.tar", "web:1", busybox, architecture(deb))
-    run("mke2fs", "-q", "-F", "-t", "ext4", "-O", "^has_journal", "-d", tree, f"{tree}.img", "256M")
+    run("mke2fs", "-q", "-F", "-t", "ext4", "-O", "^has_journal", "-d", tree, f"{tree}.img", "1G")
     shutil.rmtree(tree)
     return f"{tree}.img"

@@ -4,6 +4,7 @@ import contextlib
 import os
 import shutil
 import subprocess
+import tempfile
 from typing import Iterator, Optional, TypeVar
 
 import files
@@ -13,6 +14,11 @@ from systems import System
 
 ADDRESS = "10.0.2.15"
 M = TypeVar("M", bound=Machine)
+CHROOT = """mount -o loop "$0/disk.raw" "$0/root"; cd "$0/root"
+mount -t proc proc proc; mount -t tmpfs run run
+[ -z "$2" ] || { cp "$2" run/swarmd.deb; chroot . dpkg --force-unsafe-io -i /run/swarmd.deb; }
+chroot . sh -ec "$1"; cd /; umount --recursive "$0/root"
+"""
 
 
 class Machines:
@@ -32,7 +38,7 @@ class Machines:
 
     def new(self, below: Optional[str] = None, lan: Optional[int] = None,
             template: Optional[Template] = None) -> Machine:
-        """Boots a VM from the base disk, or from the disk "below" if given."""
+        """Boots a VM from the base disk, or from the disk "below" if given. That is qcow2 unless it is *.raw."""
         machine = self.create(Machine, below, lan, template)
         machine.boot()
         return machine
@@ -42,11 +48,23 @@ class Machines:
         template = template or self.default
         name = f"machine{len(self.all) + 1}"
         disk = f"{self.folder}/{name}.disk"
-        under, kind = (below, "qcow2") if below else (f"{template.base}/disk", "raw")
+        under = below or f"{template.base}/disk"
+        kind = "qcow2" if below and not below.endswith(".raw") else "raw"
         subprocess.run(["qemu-img", "create", "-q", "-f", "qcow2", "-b", under, "-F", kind, disk], check=True)
         machine = cls(name, template, disk, self.folder, lan)
         self.all.append(machine)
         return machine
+
+    def prepared_disk(self, template: Template, deb: str = "", script: str = "") -> str:
+        """Returns a copy of the base disk, on which a package was installed and then a script has run.
+
+        Both happen in a chroot on this machine, for cases that do not test the installation. A VM needs minutes."""
+        folder = tempfile.mkdtemp(prefix="disk-", dir=self.folder)
+        os.mkdir(f"{folder}/root")
+        files.run("cp", "--sparse=always", f"{template.base}/disk", f"{folder}/disk.raw")
+        files.run("env", "-i", "PATH=/usr/sbin:/usr/bin", "unshare", "--mount", "--net", "sh", "-ec", CHROOT, folder,
+                  script, deb)
+        return f"{folder}/disk.raw"
 
     def with_package(self, lan: Optional[int] = None) -> Machine:
         """Returns a fresh VM with the package installed."""
