@@ -21,6 +21,15 @@ PACKAGES = """bash dash coreutils findutils diffutils grep sed mawk tar gzip uti
     wordpress-theme-twentytwentythree python3-django python3-celery python3-redis python3-psycopg2 gunicorn""".split()
 PATH = "PATH=/usr/local/bin:/usr/sbin:/usr/bin"
 ENTRYPOINT = ["docker-entrypoint.sh"]
+# Only /usr/local differs among the images, so it stays in each of them, as /opt/local.
+SPLIT = """mkdir usr layers; tar -C layers -xf "$0" --exclude '*.json'; cd layers
+for layer in *.tar; do
+    mkdir tree; tar -C tree --numeric-owner -xf $layer; mkdir -p tree/opt tree/usr/local
+    mv tree/usr/local tree/opt; cp -alf tree/usr ..; rm -rf tree/usr/*
+    tar -C tree --numeric-owner -cf $layer .; rm -r tree
+done
+ln -s /opt/local ../usr/local
+"""
 IMAGES = {
     "postgres:15": dict(
         Entrypoint=ENTRYPOINT, Cmd=["postgres"], StopSignal="SIGINT", Volumes={"/var/lib/postgresql/data": {}},
@@ -73,3 +82,10 @@ def archive():
                 subprocess.run([RECIPE / "make-layers", *packages], cwd=work, check=True, timeout=1200)
                 pack(pathlib.Path(work)).rename(path)
     return path
+
+
+def without_usr(folder):
+    """Returns an archive of the images that has a few megabytes, and the directory that they need at /usr."""
+    folder.mkdir()
+    subprocess.run(["sh", "-ec", SPLIT, archive()], cwd=folder, check=True, timeout=300, umask=0o022)
+    return pack(folder / "layers"), folder / "usr"

@@ -52,6 +52,7 @@ class Application:
     facts: dict  # what about() returns besides the release
     command = "swarm deploy"
     database_ports = ()
+    timeout_s = 60  # of a request, and of eventually()
 
     def __init__(self, machines):
         self.machines, self.lab, self.https = machines, machines.lab, Https(machines.lab)
@@ -112,17 +113,18 @@ class Application:
     def local_network(self):
         return Netns(name=f"swl-{self.lab.name}-{self.machines.laptop}")
 
-    def request(self, path, form=None, node=1, local=False):
-        """Through the route on a node, from a host outside the cluster; or to the local run."""
+    def request(self, path, form=None, node=1, local=False, headers=None):
+        """Through the route on a node, from a host outside the cluster; or to the local run. form may be a text."""
         if local:
-            connection = http.client.HTTPConnection("localhost", self.local_port, timeout=60)
+            connection = http.client.HTTPConnection("localhost", self.local_port, timeout=self.timeout_s)
             with self.local_network():
                 connection.connect()
         else:
-            connection = self.https.connect(f"{self.name}.test", node, timeout=60)
+            connection = self.https.connect(f"{self.name}.test", node, timeout=self.timeout_s)
         with contextlib.closing(connection):
-            connection.request("POST" if form else "GET", path, form and urllib.parse.urlencode(form),
-                               {"Content-Type": "application/x-www-form-urlencoded"})
+            connection.request("POST" if form else "GET", path,
+                               urllib.parse.urlencode(form) if isinstance(form, dict) else form,
+                               headers or {"Content-Type": "application/x-www-form-urlencoded"})
             r = connection.getresponse()
             return Response(r.status, r.headers, r.read().decode(errors="replace"))
 
@@ -140,7 +142,7 @@ class Application:
             if (got := get()) != expected:
                 raise http.client.HTTPException(got)
             return True
-        wait_for(f"{expected!r} from {self.name}", check, 60, every=0.2)
+        wait_for(f"{expected!r} from {self.name}", check, self.timeout_s, every=0.2)
 
     def write(self, *texts):
         for text in texts:
