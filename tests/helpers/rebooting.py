@@ -79,9 +79,10 @@ class Requests(threading.Thread):
     """Sends requests to some ports, like a load balancer that uses the addresses which targets() returns."""
 
     def __init__(self, namespace: str, ports: Iterable[int], targets: Callable[[], list[str]],
-                 timeout: float = 3) -> None:
+                 timeout: float = 3, pause: float = 0.05) -> None:
         super().__init__(daemon=True)
         self.namespace, self.ports, self.targets, self.timeout = namespace, list(ports), targets, timeout
+        self.pause = pause
         self.succeeded = 0
         self.failed: list[str] = []
         self._done = threading.Event()
@@ -111,7 +112,7 @@ class Requests(threading.Thread):
     def run(self) -> None:
         with Netns(name=self.namespace):
             turn = 0
-            while not self._done.wait(0.05):
+            while not self._done.wait(self.pause):
                 turn += 1
                 for port in self.ports:
                     targets = self.targets()

@@ -54,11 +54,12 @@ class Reader:
         is_query = QUERY.match(command) and " -d " not in command
         deadline = time.monotonic() + (self.query_seconds if is_query else 0)
         while True:
+            began = time.monotonic()
             output = self.client(command + " || true" * command.startswith(BY_OUTPUT))
             found = match(step.lines, output, self.values) if step.lines else {}
             if found is not None or time.monotonic() >= deadline:
                 break
-            time.sleep(1)
+            time.sleep(min(max(1, 2 * (time.monotonic() - began)), 5))  # the query competes with what it waits for
         print(f"{time.strftime('%X')} $ {command}\n{output}", flush=True)
         assert found is not None, "\n".join([f"line {step.line} shows:", *step.lines])
         self.values.update(found)

@@ -202,16 +202,18 @@ class Machine:
             raise Failed(f"{self.name}: {command}\n{why}\n{out[-3000:]}")
         return out
 
-    def until(self, command: str, seconds: float = 60) -> str:
+    def until(self, command: str, seconds: float = 60, longest_pause: float = 0.5) -> str:
         """Repeats a command until it succeeds."""
         end = time.monotonic() + seconds
         while True:
+            began = time.monotonic()
             status, out = self.run(command, 30)
             if status == 0:
                 return out
             if time.monotonic() > end:
                 raise Failed(f"{self.name}: not within {seconds:.0f} s: {command}\n{out[-3000:]}")
-            time.sleep(0.5)
+            # The command competes for the VM's only CPU with what it waits for.
+            time.sleep(min(max(0.5, 2 * (time.monotonic() - began)), longest_pause))
 
     def connect_lan(self) -> str:
         """Configures this VM's end of the link to the other VM, and a host name. Returns its address."""

@@ -20,6 +20,7 @@ from drbd_host import host, wait_for
 from helpers.inside import Netns
 from helpers.rebooting import Requests
 from machine import same
+from ssh_site import POLL_S
 
 WEB_PORT, DB_PORT, WEBHOOK_PORT = 8081, 5432, 8099
 
@@ -66,18 +67,18 @@ def deploy(site, servers):
     first.sh(f"""set -e
 swarm service create --detach --no-resolve-image --name web --publish {WEB_PORT}:80 -l 'swarm.route=*,http=only' \\
     --health-cmd 'wget -q -O /dev/null http://127.0.0.1/' --health-interval 10s --health-timeout 60s web:1
-swarm service create --detach --no-resolve-image --name db --publish {DB_PORT}:5432 {options} \\
+swarm service create --detach --no-resolve-image --name db --publish {DB_PORT}:5432 -l 'swarm.host-ip=*' {options} \\
     --mount source=pgdata,target=/data,volume-driver=replicated,volume-opt=size={drbd_postgres.VOLUME_MIB}M \\
     web:1 sh -c 'until test -e /data/pg/PG_VERSION; do sleep 1; done; {drbd_postgres.SERVER}'""", 300)
-    row = first.until("swarm volume ls --all-nodes | grep 'pgdata .*primary, protected'", 900)
+    row = first.until("swarm volume ls --all-nodes | grep 'pgdata .*primary, protected'", 900, POLL_S)
     primary, = (s for s in servers if row.startswith(f"node{s.host_number} "))
-    primary.until("swarm ps -q -f name=^db | grep .", 300)
+    primary.until("swarm ps -q -f name=^db | grep .", 300, POLL_S)
     primary.sh(f"swarm volume import --force --replace pgdata <{site.extra_mount}/database.tar", 300)
     first.sh("swarm service update --force db", 600)
-    first.until("swarm volume ls --all-nodes | grep 'pgdata .*standby, protected'", 600)
+    first.until("swarm volume ls --all-nodes | grep 'pgdata .*standby, protected'", 600, POLL_S)
     for server in servers:
-        server.until(f"curl -fsS -m 20 --fail-early {address_of(server)}:{WEB_PORT} {address_of(server)}", 300)
-    first.until("swarm status", 600)
+        server.until(f"curl -fsS -m 20 --fail-early {address_of(server)}:{WEB_PORT} {address_of(server)}", 300, POLL_S)
+    first.until("swarm status", 600, POLL_S)
 
 
 def address_of(server):
@@ -85,7 +86,7 @@ def address_of(server):
 
 
 def wait_software(server, field, value):
-    server.until(f"swarm node inspect node1 node2 node3 | grep -c '\"{field}\": {value}' | grep -x 3", 300)
+    server.until(f"swarm node inspect node1 node2 node3 | grep -c '\"{field}\": {value}' | grep -x 3", 300, POLL_S)
 
 
 def install_kernels(site, servers):
@@ -98,7 +99,7 @@ def install_kernels(site, servers):
     for server in servers:
         server.sh("rm -r /lib/modules/99 /boot/vmlinuz-99")
     wait_software(servers[0], "NextKernelDRBD", "true")
-    servers[0].until("swarm status", 600)
+    servers[0].until("swarm status", 600, POLL_S)
 
 
 def reboot_all(site):
@@ -141,7 +142,7 @@ def check(site, alerts):
     writer.start()
     try:
         writer.wait_commits()
-        with Requests(ssh_site.NAMESPACE, [WEB_PORT, 80], targets, timeout=30) as client:
+        with Requests(ssh_site.NAMESPACE, [WEB_PORT, 80], targets, timeout=30, pause=0.25) as client:
             reboot_all(site)
         print(output.read_text(), flush=True)
         writer.wait_commits()

@@ -5,7 +5,6 @@ The laptop is this machine, in a network namespace that has the switch, and with
 import contextlib
 import dataclasses
 import os
-import shutil
 import signal
 import subprocess
 import tempfile
@@ -19,8 +18,15 @@ NAME = f"ssh{os.getpid()}"
 NAMESPACE = f"swl-{NAME}-client"  # where snapshots.RestServer listens
 ENTER = ("nsenter", f"--net=/run/netns/{NAMESPACE}")
 LAPTOP = "192.168.150.250"
+POLL_S = 5  # a command of the client keeps a VM busy for a second or two
 OPTIONAL = ("drbd-utils", "haproxy", "restic")
 SSH_CONFIG = "StrictHostKeyChecking accept-new\nLogLevel ERROR\nKexAlgorithms curve25519-sha256\n"
+SET_UP = """printf 'auto eth1\\niface eth1 inet static\\naddress 192.168.150.{n}/24\\n' >/etc/network/interfaces.d/eth1
+echo node{n} >/etc/hostname; echo 127.0.1.1 node{n} >>/etc/hosts; echo /dev/vdc {at} ext4 ro >>/etc/fstab
+useradd --create-home --password '*' ann; echo 'ann ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/ann
+mkdir /home/ann/.ssh; echo '{key}' >/home/ann/.ssh/authorized_keys
+ln -s /lib/systemd/system/ssh.service /etc/systemd/system/multi-user.target.wants/
+"""
 
 
 class Server(Machine):
@@ -30,7 +36,7 @@ class Server(Machine):
     def command(self, args: list[str]) -> list[str]:
         extra = ["-drive", f"file={self.extra_disk},format=raw,if=none,id=extra,readonly=on",
                  "-device", "virtio-blk-pci,drive=extra"]
-        return [*ENTER, *args, *extra,
+        return ["setsid", *ENTER, *args, *extra,  # drbd_node.Node says why it has a session of its own
                 "-netdev", f"tap,id=lan,ifname={self.name},script=no,downscript=no",
                 "-device", f"virtio-net-pci,netdev=lan,mac=52:54:00:00:03:{self.host_number:02}"]
 
@@ -44,7 +50,6 @@ class Site:
         self.servers: list[Server] = []
         self.extra_disk = f"{self.folder}/extra.img"  # the caller creates it
         self.extra_mount = "/mnt" if empty else "/srv"  # empty VMs need the apt archive in /srv
-        self.installed = f"{self.folder}/installed.disk"
         system = machines.default.system
         if empty:
             system = dataclasses.replace(
@@ -63,14 +68,6 @@ class Site:
             config.write(SSH_CONFIG)
         host(*ENTER, "ip", "-batch", "-", text=f"link set lo up\nlink add br0 type bridge\n"
              f"address add {LAPTOP}/24 dev br0\nlink set br0 address 52:54:00:00:03:fa up\n")
-        if self.empty:
-            return
-        # apt-get takes more than a minute in a VM, so the package is installed once for all of them.
-        first = self.machines.new(template=self.template)
-        first.sh("apt-get install -y /files/swarmd.deb", 900)
-        first.shut_down()
-        shutil.copyfile(first.disk, self.installed)
-        self.machines.end(first)
 
     def laptop(self, script: str, seconds: float = 900) -> str:
         """Returns the script's standard output and error. It has no terminal."""
@@ -88,27 +85,23 @@ class Site:
 
     def add_servers(self, *numbers: int) -> list[Server]:
         """Boots a new machine nodeN at 192.168.150.N for each number."""
+        with open(f"{self.home}/.ssh/id_ed25519.pub") as f:
+            key = f.read().strip()
+        deb = "" if self.empty else self.machines.packages.current("amd64")
         servers = []
         for number in numbers:
-            server = self.machines.create(Server, None if self.empty else self.installed, None, self.template)
+            script = SET_UP.format(n=number, key=key, at=self.extra_mount)
+            disk = self.machines.prepared_disk(self.template, deb, script)
+            server = self.machines.create(Server, disk, None, self.template)
             server.host_number, server.extra_disk = number, self.extra_disk
             self.servers.append(server)
             servers.append(server)
             host(*ENTER, "ip", "tuntap", "add", server.name, "mode", "tap")
             host(*ENTER, "ip", "link", "set", server.name, "master", "br0", "up")
             server.start()
-        with open(f"{self.home}/.ssh/id_ed25519.pub") as f:
-            key = f.read().strip()
         for server in servers:
             server.wait_up()
-            server.sh(f"""set -e; n={server.host_number}
-printf 'auto eth1\\niface eth1 inet static\\naddress 192.168.150.%s/24\\n' $n >/etc/network/interfaces.d/eth1
-echo node$n >/etc/hostname; echo 127.0.1.1 node$n >>/etc/hosts; hostname node$n; ifup eth1
-echo /dev/vdc {self.extra_mount} ext4 ro >>/etc/fstab; mount {self.extra_mount}
-{"" if self.empty else "systemctl restart swarmd"}
-useradd --create-home --password '*' ann; echo 'ann ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/ann
-mkdir /home/ann/.ssh; echo '{key}' >/home/ann/.ssh/authorized_keys
-ln -s /lib/systemd/system/ssh.service /etc/systemd/system/multi-user.target.wants/; systemctl start ssh; sync""", 300)
+            server.sh("systemctl start networking ssh" + ("" if self.empty else " swarmd"), 300)  # waits for them
         return servers
 
 

@@ -16,8 +16,9 @@ from helpers import five_commands, webhooks
 from helpers.releases import assemble, make_key
 from helpers.tutorial_steps import web_server
 from machine import same
+from ssh_site import POLL_S
 
-VOLUME = "{driver: replicated, driver_opts: {size: 128M}}"  # emulated nodes copy about 1 MiB/s
+VOLUME = "{driver: replicated, driver_opts: {size: 32M}}"  # after a power cut, both nodes read all of it
 IN_DB = "swarm exec $(swarm ps -qf name=book_db) /bin/busybox sh -c "
 
 
@@ -42,14 +43,14 @@ def in_db(servers, script):
         results = (server.run(f"{IN_DB}'{script} && echo done'", 120) for server in servers)
         return next((output for status, output in results if status == 0), None)
 
-    return wait_for("the task with the volume", attempt, 600).split()[:-1]
+    return wait_for("the task with the volume", attempt, 600, POLL_S).split()[:-1]
 
 
 def wait_healed(site):
     for command in ("[ $(swarm node ls | grep -cE 'Ready.*(Leader|Reachable)') = 3 ]",
                     "swarm volume ls --all-nodes | grep 'book_data .*standby, protected'",
                     "swarm route ls | grep -w 3/3"):
-        wait_for(command, lambda command=command: site.laptop(f"{command}; echo done"), 900)
+        wait_for(command, lambda command=command: site.laptop(f"{command}; echo done"), 900, POLL_S)
 
 
 def cut_power(site, scenario, servers, server):
@@ -59,7 +60,8 @@ def cut_power(site, scenario, servers, server):
     server.cut_power()
     began = time.monotonic()
     # It is repeated, because the election may take longer in emulation than a request waits.
-    wait_for("the context", lambda: site.laptop(f"swarm service update --detach --label-add off={name} book_web"), 300)
+    wait_for("the context", lambda: site.laptop(f"swarm service update --detach --label-add off={name} book_web"),
+             300, 2)
     print(f"{name}: the context worked again after {time.monotonic() - began:.0f} s", flush=True)
     scenario.check_site([f"192.168.150.{other.host_number}" for other in others])
     same(in_db(others, "/bin/busybox cat /data/log"), written, "the volume")
