@@ -14,7 +14,8 @@ from helpers.tutorial_steps import Reader, sections, substitute, web_server
 pytestmark = pytest.mark.slow
 LAPTOP = 6
 TIMEOUT_S = 900  # a backup, a restore and the cleanup each handle five images with a Debian root
-WITHOUT_DRBD = {"swarm init": "swarm init --without drbd", " {driver: replicated}": ""}
+WITHOUT_DRBD = {"swarm init": "swarm init --without drbd", " --replicate": "",
+                "book survives the loss of one machine": "book does not survive the loss of one machine"}
 # The machines have no package source, but they see the host's HAProxy and restic.
 PACKAGE = ("Package: $p\nStatus: install ok installed\nVersion: 1\nArchitecture: all\n"
            "Maintainer: none\nDescription: of the host\n")
@@ -55,8 +56,7 @@ def test_the_tutorial_works_as_shown(machines, server, repository):
     reader, steps = Reader(machines.client, values), sections()
     for section in range(1, 6):
         for step in steps[section]:
-            if "book_data primary, protected" not in step.lines:
-                reader.follow(substitute(step, WITHOUT_DRBD))
+            reader.follow(substitute(step, WITHOUT_DRBD))
             if step.text.startswith("swarm init"):
                 tutorial_images.load(machines)
     assert server.alerts

@@ -19,13 +19,12 @@ from helpers.releases import assemble, make_key
 from helpers.snapshots import RestServer
 from helpers.tutorial_steps import Reader, sections, substitute, web_server
 from machine import Failed
+from ssh_site import POLL_S
 
 CURL = "curl -fsS -m 30 --cacert ca.pem --resolve book.example.com:443:192.168.150.50 https://book.example.com/"
-# Emulated nodes copy about 1 MiB/s, so the volume is smaller, and the images get /usr from a bind mount. Health checks
-# would use much of the processor, and Python starts too slowly for gunicorn's timeout.
-# The greeting changes in section 2, which is left out.
-SUBSTITUTES = {"driver: replicated": "driver: replicated, driver_opts: {size: 160M}",
-               "keep_size=1GB": "keep_size=32MB", "Welcome,": "Guests:", "swarm init": "swarm init --timeout 10m",
+# Emulated nodes copy about 1 MiB/s, so the images get /usr from a bind mount. Health checks would use much of the
+# processor, and Python starts too slowly for gunicorn's timeout. The greeting changes in section 2, which is left out.
+SUBSTITUTES = {"Welcome,": "Guests:", "swarm init": "swarm init --timeout 10m",
                "snapshot restore": "snapshot restore --timeout 10m",
                "volume restore": "volume restore --wait-timeout 10m",
                "swarm deploy": "swarm deploy --wait-timeout 20m -f compose.yaml -f emulated.yaml"}
@@ -34,14 +33,28 @@ OVERRIDE = """services:
     volumes: ["/srv/usr:/usr:ro"]
     healthcheck: {interval: 60s, timeout: 60s, start_period: 10m, start_interval: 15s}
     environment: {GUNICORN_CMD_ARGS: --timeout 0}
-    deploy: {update_config: {parallelism: 0}}
-  db: {volumes: ["/srv/usr:/usr:ro"], healthcheck: {interval: 20s}}
+  db: {volumes: ["/srv/usr:/usr:ro"], healthcheck: {interval: 60s}}
   schema: {volumes: ["/srv/usr:/usr:ro"]}
   dump: {volumes: ["/srv/usr:/usr:ro"]}
 """
 # What the RUN instructions need. The packages are installed already, and busybox has no "install".
 BUILD_PROGRAMS = {"apt-get": "",
                   "install": "for last; do :; done; busybox mkdir -p -m 700 $last; busybox chown postgres $last"}
+POSTGRES = "/usr/lib/postgresql/15/bin"
+# initdb would take minutes in a VM, so it runs here, and the VMs copy its result. Without the template databases and
+# with small WAL segments, a backup has a quarter of the size.
+MAKE_DATABASE = f"""export PGDATA=/usr/share/database PATH={POSTGRES}:/usr/bin
+as='setpriv --reuid postgres --regid postgres --init-groups'
+install -d -o postgres -m 700 $PGDATA; $as initdb -N -A trust --wal-segsize=1
+printf '%s\\n' 'update pg_database set datistemplate = false' 'drop database template0' 'drop database template1' |
+    $as postgres --single -c exit_on_error=on postgres
+"""
+INITDB = """#!/bin/sh -e
+for password_file; do :; done
+cp -r /usr/share/database/. $PGDATA
+echo "alter role postgres password '$(cat $password_file)'" | postgres --single -c exit_on_error=on postgres >/dev/null
+sync --file-system $PGDATA
+"""
 
 
 class Visitor(threading.Thread):
@@ -50,16 +63,21 @@ class Visitor(threading.Thread):
     def __init__(self, site):
         super().__init__(daemon=True)
         self.site, self.confirmed, self.stop = site, [], threading.Event()
+        self.pause_s = 1
 
     def run(self):
-        for number in itertools.takewhile(lambda _: not self.stop.wait(1), range(10000)):
+        for number in itertools.takewhile(lambda _: not self.stop.wait(self.pause_s), range(10000)):
             with contextlib.suppress(Failed):
                 self.site.laptop(f"{CURL} -d name=guest{number}")
                 self.confirmed.append(f"guest{number}")
 
     def wait_confirmed(self, count):
-        before = len(self.confirmed)
+        before, self.pause_s = len(self.confirmed), 1
         wait_for("the site to confirm guests", lambda: len(self.confirmed) >= before + count, 400)
+
+    def slow_down(self):
+        """Until the next wait_confirmed(). A request keeps the VMs busy for a second."""
+        self.pause_s = POLL_S
 
     def check(self):
         expected = set(self.confirmed)
@@ -80,6 +98,8 @@ def split_debian_root(site):
     disk.mkdir()
     host("tar", "-C", str(root), "--numeric-owner", "--exclude=./var/lib/dpkg", "--exclude=./var/cache", "-xf",
          str(tutorial_images.debian_root()))
+    host("unshare", "--net", "--ipc", "env", "-i", "/usr/sbin/chroot", str(root), "sh", "-ec", MAKE_DATABASE)
+    pathlib.Path(f"{root}{POSTGRES}/initdb").write_text(INITDB)
     (root / "usr").rename(disk / "usr")
     host("mke2fs", "-q", "-t", "ext4", "-O", "^has_journal", "-d", str(disk), site.extra_disk, "400M")
     (root / "usr/bin").mkdir(parents=True)
@@ -98,9 +118,10 @@ def load_images(site):
 
 
 def wait_healed(server):
-    server.until("[ $(swarm node ls | grep -cE 'Ready.*(Leader|Reachable)') = 3 ]", 300)
-    server.until("swarm volume ls --all-nodes | grep 'book_data .*standby, protected'", 600)
-    server.until("swarm route ls | grep -w 3/3", 300)
+    server.until("[ $(swarm node ls | grep -cE 'Ready.*(Leader|Reachable)') = 3 ]", 300, POLL_S)
+    server.until("swarm volume ls --all-nodes | grep 'book_data .*standby, protected'", 600, POLL_S)
+    server.until("swarm status >status; cat status; grep -q 'book survives' status", 600, POLL_S)
+    server.until("swarm route ls | grep -w 3/3", 300, POLL_S)
 
 
 def cut_power_of_each(servers, visitor):
@@ -112,6 +133,7 @@ def cut_power_of_each(servers, visitor):
         visitor.wait_confirmed(2)  # the first reply may have been on its way
         print(f"node{server.host_number} {roles}: the site returned after {time.monotonic() - began:.0f} s", flush=True)
         visitor.check()
+        visitor.slow_down()
         server.boot()
         wait_healed(server)
         visitor.check()
@@ -144,8 +166,9 @@ def check(site, reader):
     follow(reader, [back_up])
     for server in servers:
         site.machines.end(server)
-    site.add_servers(7, 8, 9)
+    new = site.add_servers(7, 8, 9)
     follow(reader, restore)
+    wait_healed(new[0])
     visitor.check()
     print(f"all {len(visitor.confirmed)} confirmed guests are there")
 
