@@ -7,7 +7,9 @@ is that of the whole command with --detach, which ends when the files are synced
 sends the same files straight to the volume's node, with the same cipher. Its time is taken before and after a final
 `sync -f`; only the second gives the same guarantee.
 
-There are three routes:
+The route "copy" is `swarm deploy --data-from` from the third node to the follower, with the same peer.
+
+An import has three routes:
 - leader: the client logs in to the leader, which gets the volume
 - follower: it logs in to another manager, which gets the volume
 - other: it logs in to that manager, and the third node gets the volume
@@ -19,7 +21,7 @@ The processor time of each program is printed on standard error.
 Environment variables, with their defaults:
 - DATA_LARGE_MIB (5120): the size of the data set with large files; twice as much disk space is needed; 0 skips it
 - DATA_SMALL_FILES (200000): the number of files, of up to 8 KiB each, in the other data set; 0 skips it
-- DATA_ROUTES (leader follower other)
+- DATA_ROUTES (leader follower other copy)
 - DATA_ROUNDS (3): the median is reported"""
 import collections
 import concurrent.futures
@@ -47,7 +49,7 @@ from usage import cpu_seconds, memory_bytes
 
 LARGE_MIB = int(os.environ.get("DATA_LARGE_MIB", "5120"))
 SMALL_FILES = int(os.environ.get("DATA_SMALL_FILES", "200000"))
-ROUTES = os.environ.get("DATA_ROUTES", "leader follower other").split()
+ROUTES = os.environ.get("DATA_ROUTES", "leader follower other copy").split()
 ROUNDS = int(os.environ.get("DATA_ROUNDS", "3"))
 NODES = (1, 2, 3)
 STACK = "shop"
@@ -180,13 +182,30 @@ def compare_imports(client: Client, metric: str, login: int, node: int) -> None:
     report(f"export_{metric}", our_exports, their_exports)
 
 
+def compare_copies(client: Client, metric: str, source: int, node: int) -> None:
+    ours, theirs = [], []
+    client.write_project(source)
+    client.run(f"{client.swarm(source)} deploy --import ./data {STACK}")
+    client.write_project(node)
+    for _ in range(ROUNDS):
+        theirs.append(client.tar(node))
+        ours.append(client.measure(f"{client.swarm(node)} deploy --detach --no-upload ./data --data-from {STACK} test"))
+        client.lab.wait_running("test_db", 1)
+        client.remove_stack("test")
+    client.remove_stack(STACK)
+    report(metric, ours, theirs)
+
+
 def compare(client: Client, data_set: str) -> None:
     """Runs all measurements with the files in ./data."""
     leader = client.lab.leader()
     follower, other = (node for node in NODES if node != leader)
     routes = {"leader": (leader, leader), "follower": (follower, follower), "other": (follower, other)}
     for route in ROUTES:
-        compare_imports(client, f"{data_set}_{route}", *routes[route])
+        if route == "copy":
+            compare_copies(client, f"copy_{data_set}", other, follower)
+        else:
+            compare_imports(client, f"{data_set}_{route}", *routes[route])
 
 
 def bench_data() -> None:

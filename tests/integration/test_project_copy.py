@@ -236,15 +236,15 @@ def test_killed_client_replaces_nothing(lab, tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("node", [1, 2, 3], ids=["leader", "source", "target"])
-def test_killed_daemon_replaces_nothing(lab, tmp_path, node):
-    source, target = f"from{node}", f"to{node}"
+@pytest.mark.parametrize("node, program", [(1, "swarmd"), (2, "swarmd"), (3, "swarmd"), (3, "all")])
+def test_killed_daemon_or_node_replaces_nothing(lab, tmp_path, node, program):
+    source, target = f"from{node}{program}", f"to{node}{program}"
     two_groups(lab, tmp_path, source)
     deploy(lab, tmp_path, "--data-from", source, target)
     fill(lab, target, "own")
     hold = seen(lab, f"{source}_b", "/hold")
     with held_copy(lab, tmp_path, source, target) as client:
-        lab.run("kill", node, "swarmd")
+        lab.run("kill", node, program)
         lab.run("start", node)
         hold.unlink()
         assert client.wait(60) == 1
