@@ -145,7 +145,8 @@ def test_interrupted_restore_is_repeated_and_names_the_volume_without_a_backup(l
         lab.server.intercept = None
         resume.set()
 
-    assert second.returncode == 1 and "Not restored: wiki_pages: no backup has the volume wiki_pages" in errors, errors
+    assert second.returncode == 1
+    assert "Not restored: node4/wiki_pages: no backup has the volume node4/wiki_pages" in errors, errors
     assert errors.count("Not restored") == 1 and "is not running" not in errors
     assert sorted(re.findall(r"^Restored (\S+) on", output, re.M)) == sorted(volume for *_, volume in DATA)
     assert re.search(r"^Oldest restored backup: .*(second|minute).* ago\.", output, re.M), output

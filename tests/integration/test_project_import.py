@@ -540,3 +540,18 @@ def test_node_has_room_for_the_reservations(lab, tmp_path):
     write(tmp_path, {"data/rows": "1", **compose(db=service("./data:/data", on="!=node1", resources=most))})
     swarm(lab, "deploy", "--import", "./data", "room", cwd=tmp_path)
     assert node_of(lab, "room_db") == 3
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("stack", ["port", "affinity", "anti"])
+def test_node_passes_the_filters_of_the_scheduler(lab, tmp_path, stack):
+    """node2 has fewer tasks."""
+    port = {"ports": [{"target": 80, "published": 8099, "mode": "host"}]}
+    write(tmp_path, compose(web=service(on="==node2", **port), a=service(on="==node3"), b=service(on="==node3")))
+    swarm(lab, "deploy", "busy", cwd=tmp_path)
+    db = service("./data:/data", on="!=node1", **(port if stack == "port" else {}))
+    db["deploy"]["labels"] = {"port": {}, "affinity": {"swarm.affinity": "busy_a"},
+                              "anti": {"swarm.anti-affinity": "busy_web"}}[stack]
+    write(tmp_path, {"data/rows": "1", **compose(db=db)})
+    swarm(lab, "deploy", "--import", "./data", stack, cwd=tmp_path)
+    assert node_of(lab, f"{stack}_db") == 3

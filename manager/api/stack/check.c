@@ -339,6 +339,9 @@ static void check_data(struct stack_request *r)
                                        .scope = DATA_DEPLOY_WHOLE,
                                        .copy = stack_copy_begin(r),
                                        .without_drbd = &without_drbd,
+                                       .scheduler = r->a->o.scheduler != NULL
+                                                        ? r->a->o.scheduler(r->a->o.arg)
+                                                        : NULL,
                                        .imports = imports,
                                        .n_imports = n_imports },
                 reasons);

@@ -17,6 +17,8 @@ struct data_import {
     bool is_unwritten;            /* it has files there, but only those of a project or an image */
 };
 
+struct scheduler;
+
 /* Specifications that are to be stored. Everything is borrowed. */
 struct data_deploy {
     const struct view *view;
@@ -34,6 +36,7 @@ struct data_deploy {
     const struct sw_map
         *without_drbd;      /* the keys of nodes that imported data should avoid; may be NULL */
     struct data_copy *copy; /* likewise; may be NULL */
+    struct scheduler *scheduler; /* for choosing the nodes of both; may be NULL */
 };
 
 /** data_refuse() - append to @out[i] each reason against @d->specs[i]. A reason has the cause in its first line,

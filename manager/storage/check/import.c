@@ -1,18 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0
  * import.c - choose the node for a volume that a deploy fills first, and refuse a volume that has data.
  *
- * The tasks follow the imported data, so the node must suit all services that run together with it. The scheduler cannot
- * be asked, because these do not exist yet. */
+ * The tasks follow the imported data, so the node must suit all services that run together with it. */
 #include <string.h>
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/rules/service/placement.h"
 #include "manager/service/scheduler/constraint.h"
+#include "manager/service/scheduler/inspect.h"
+#include "manager/service/scheduler/proposal.h"
 #include "manager/service/scheduler/volume_drain.h"
 #include "manager/storage/check/parts.h"
 #include "manager/view/predicates.h"
-#include "manager/view/problems.h"
 #include "manager/view/status.h"
 #include "manager/volume/node_mounts.h"
 #include "manager/volume/project.h"
@@ -56,27 +56,6 @@ static const char *data_on(const struct view *v, const struct check_group *g,
     return NULL;
 }
 
-/* Return: false if the node lacks a kind of generic resource, such as a GPU. */
-static bool reserve(Swarm__V1__Resources *left, const Swarm__V1__TaskSpec *task)
-{
-    const Swarm__V1__Resources *r = task->resources != NULL ? task->resources->reservations : NULL;
-
-    /* Only a shortage matters, so the values stop at -1 and cannot overflow. */
-    if (r != NULL) {
-        left->nano_cpus = SW_MAX(left->nano_cpus - SW_MAX(r->nano_cpus, 0), -1);
-        left->memory_bytes = SW_MAX(left->memory_bytes - SW_MAX(r->memory_bytes, 0), -1);
-    }
-    for (size_t i = 0; r != NULL && i < r->n_generic; i++) {
-        size_t at = 0;
-
-        while (at < left->n_generic && strcmp(left->generic[at]->kind, r->generic[i]->kind) != 0)
-            at++;
-        if (at == left->n_generic)
-            return false;
-    }
-    return true;
-}
-
 static bool in_same_node_group(const Swarm__V1__ServiceSpec *a, const Swarm__V1__ServiceSpec *b)
 {
     const char *x = view_label(a->annotations, SW_LABEL_NODE_GROUP);
@@ -85,22 +64,17 @@ static bool in_same_node_group(const Swarm__V1__ServiceSpec *a, const Swarm__V1_
     return x != NULL && y != NULL && *x != '\0' && strcmp(x, y) == 0;
 }
 
-/* The highest rank wins. The criteria are in the order of their importance. */
+/* The highest rank wins. The criteria are in the order of their importance.
+ * @tasks: those of @g; NULL while the scheduler of a new leader is being loaded. */
 static uint64_t rank_of(const struct check_cluster *k, const struct check_group *g,
-                        const char *volume, const struct view_node *node)
+                        const struct proposal *tasks, const char *volume,
+                        const struct view_node *node)
 {
-    const Swarm__V1__NodeDescription *d = node->n->description;
-    Swarm__V1__Resources left = SWARM__V1__RESOURCES__INIT;
     const struct sw_map *avoided = k->deploy->without_drbd;
     bool suits = avoided == NULL || sw_map_get(avoided, node->o->key) == NULL, has_peer = false;
     uint32_t n_tasks = 0;
 
-    if (d != NULL && d->resources != NULL)
-        left = *d->resources;
-    for (size_t i = 0; i < g->n; i++) {
-        suits &= reserve(&left, g->specs[i]->task);
-        suits &= node_problem_for(k->view, node->n, g->specs[i]->task, false) == NULL;
-    }
+    suits &= tasks == NULL || proposal_fits(tasks, node->o->key);
     for (size_t i = 0; i < k->deploy->n_specs; i++)
         suits &= !in_same_node_group(g->specs[0], k->services[i].spec) ||
                  allows(k->services[i].spec, node);
@@ -111,13 +85,11 @@ static uint64_t rank_of(const struct check_cluster *k, const struct check_group 
         if (status_ended(t->t) || t->service == NULL)
             continue;
         n_tasks++;
-        (void)reserve(&left, view_task_spec(t, NULL));
         has_peer |= in_same_node_group(g->specs[0], t->service->s->spec);
     }
     return (uint64_t)(data_on(k->view, g, node) != NULL) << 36 | (uint64_t)can_run(g, node) << 35 |
-           (uint64_t)(suits && left.nano_cpus >= 0 && left.memory_bytes >= 0) << 34 |
-           (uint64_t)has_peer << 33 | (uint64_t)(local_volume_on(node, volume) != NULL) << 32 |
-           (UINT32_MAX - n_tasks);
+           (uint64_t)suits << 34 | (uint64_t)has_peer << 33 |
+           (uint64_t)(local_volume_on(node, volume) != NULL) << 32 | (UINT32_MAX - n_tasks);
 }
 
 /* ---- refusals, for sw_free(); NULL if there is none ------------------------------------------- */
@@ -198,15 +170,19 @@ static char *refuse_node(const struct view *v, const struct check_group *g,
 char *check_choose_node(const struct check_cluster *k, const struct check_group *g,
                         struct data_import *im)
 {
+    struct scheduler *s = k->deploy->scheduler;
+    struct proposal *tasks =
+        s != NULL && inspect_load(s, k->view) ? proposal_new(s, k->view, g->specs, g->n) : NULL;
     uint64_t best = 0;
 
     each_node(node, k->view)
     {
-        const uint64_t rank = g->n > 0 ? rank_of(k, g, im->volume, node) : 0;
+        const uint64_t rank = g->n > 0 ? rank_of(k, g, tasks, im->volume, node) : 0;
 
         im->node = rank > best ? node : im->node;
         best = SW_MAX(best, rank);
     }
+    proposal_free(tasks);
     return im->node != NULL ? refuse_node(k->view, g, im) : NULL;
 }
 
