@@ -236,7 +236,7 @@ def test_killed_client_replaces_nothing(lab, tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("node, program", [(1, "swarmd"), (2, "swarmd"), (3, "swarmd"), (3, "all")])
+@pytest.mark.parametrize("node, program", [(1, "swarmd"), (2, "swarmd"), (3, "swarmd"), (1, "all"), (3, "all")])
 def test_killed_daemon_or_node_replaces_nothing(lab, tmp_path, node, program):
     source, target = f"from{node}{program}", f"to{node}{program}"
     two_groups(lab, tmp_path, source)

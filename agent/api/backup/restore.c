@@ -65,6 +65,7 @@ struct restore {
     struct sw_list staged;
     struct room *room; /* or NULL */
     struct sw_timer idle;
+    bool is_copy; /* of another stack's volumes */
 
     /* The commit in progress. */
     struct http_request *req; /* NULL: none */
@@ -254,11 +255,24 @@ static void on_staged(const struct http_request *req, void *arg, struct volume_s
         volume_staging_free(staging);
         return;
     }
+    r->is_copy = http_query_bool(req, "copy", false);
     s = sw_calloc(1, sizeof(*s));
     s->name = sw_strdup(http_arg(req, "name"));
     s->staging = staging;
     staged_free(find_staged(r, s->name));
     sw_list_push_back(&r->staged, &s->link);
+}
+
+/* Copies run one after the other, so the others have lost their manager, and their space is needed. */
+static void drop_other_copies(struct node_backup *b, const struct restore *own)
+{
+    sw_list_each_safe(l, &b->restores)
+    {
+        struct restore *other = sw_list_entry(l, struct restore, link);
+
+        if (other != own && other->is_copy && other->req == NULL)
+            restore_free(other);
+    }
 }
 
 void backup_on_stage(struct http_request *req, void *arg)
@@ -277,6 +291,8 @@ void backup_on_stage(struct http_request *req, void *arg)
     r = find_restore(b, id);
     if (r != NULL && r->req == NULL) /* the space of an earlier attempt is needed */
         staged_free(find_staged(r, http_arg(req, "name")));
+    if (http_query_bool(req, "copy", false))
+        drop_other_copies(b, r);
     if (strcmp(strrchr(http_path(req), '/'), "/download") == 0)
         backup_download(req, b, &events);
     else
