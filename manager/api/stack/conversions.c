@@ -250,6 +250,22 @@ static char *check_user(const struct conversion *c, const Swarm__V1__ServiceSpec
     return NULL;
 }
 
+/* Another replica would get a new volume in the same stop, which hides what its task writes when it ends. */
+static const struct conversion *unwritten_slot(const struct conversions *p,
+                                               const struct conversion *c)
+{
+    const size_t n_prefix = (size_t)(strrchr(c->name, '.') + 1 - c->name);
+
+    each_conversion(other, p)
+    {
+        if (other->mount == NULL && other->action == CONVERSION_NONE && other->record == NULL &&
+            strncmp(other->name, c->name, n_prefix) == 0 &&
+            strchr(other->name + n_prefix, '.') == NULL)
+            return other;
+    }
+    return NULL;
+}
+
 static char *check_volume(const struct conversions *p, const struct conversion *c)
 {
     const struct view *v = p->a->view;
@@ -270,6 +286,11 @@ static char *check_volume(const struct conversions *p, const struct conversion *
         why = check_user(c, p->specs[c->users.v[i]]);
     if (why != NULL || c->action == CONVERSION_CREATE || c->record != NULL)
         return why;
+    if (c->mount == NULL && strchr(c->name, '.') != NULL && unwritten_slot(p, c) != NULL)
+        return sw_asprintf("the other replica has not written to %s yet\n"
+                           "  If the data may be lost, give the service the label "
+                           "swarm.mount.PATH=disposable. Otherwise wait, or declare a volume.",
+                           unwritten_slot(p, c)->name);
     if (c->holder == NULL)
         return home != NULL ? sw_asprintf("%s does not list it", home->hostname)
                             : sw_strdup("no node lists it");
@@ -445,6 +466,9 @@ void conversions_plan(struct conversions *p)
         c->record = replicated_volume_find(v, c->name);
         c->holder = replicated_volume_namesake(v, c->name, 0);
         c->action = choose_action(p, c);
+    }
+    each_conversion(c, p)
+    {
         if (c->action == CONVERSION_NONE)
             sw_free(sw_steal(c->obstacle));
         else if (c->action != CONVERSION_REVERT)

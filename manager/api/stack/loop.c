@@ -311,7 +311,19 @@ static void note_converting(struct stack_loop *l, const char *name)
     l->convert_ns = SW_MIN(l->convert_ns, sw_mono_ns() + CONVERT_MS * SW_NS_PER_MS);
 }
 
-/* Return: true if a stack with the setting has data in the local volume @record. */
+/* Return: true if @service, which may be NULL, belongs to a stack with the setting. */
+static bool note_user(struct stack_loop *l, const Swarm__V1__Service *service)
+{
+    const char *name = service != NULL ? stack_name_of(service->spec->annotations) : NULL;
+    const Swarm__V1__Stack *stack = name != NULL ? stack_find(view_of(l), name) : NULL;
+
+    if (stack == NULL || stack->replication != STACK_REPLICATION(ON))
+        return false;
+    note_converting(l, name);
+    return true;
+}
+
+/* Likewise if a service has data in the local volume @record. */
 static bool note_volume(struct stack_loop *l, const Swarm__V1__Volume *record)
 {
     bool found = false;
@@ -320,14 +332,8 @@ static bool note_volume(struct stack_loop *l, const Swarm__V1__Volume *record)
         for (size_t k = 0; record->copies[i]->has_data && k < record->copies[i]->n_users; k++) {
             const struct view_object *s =
                 view_by_name(view_of(l), VIEW_SERVICE, record->copies[i]->users[k]->service);
-            const char *name =
-                s != NULL ? stack_name_of(view_annotations(VIEW_SERVICE, s->msg)) : NULL;
-            const Swarm__V1__Stack *stack = name != NULL ? stack_find(view_of(l), name) : NULL;
 
-            if (stack == NULL || stack->replication != STACK_REPLICATION(ON))
-                continue;
-            note_converting(l, name);
-            found = true;
+            found |= note_user(l, s != NULL ? s->msg : NULL);
         }
     }
     return found;
@@ -415,7 +421,9 @@ static bool on_change(void *arg, const struct view_change *c)
 
     if (r != NULL)
         return on_stack_change(l, r, c);
-    if (c->kind == VIEW_VOLUME && note_volume(l, c->after))
+    /* A further replica may have a local volume from before the setting. */
+    if ((c->kind == VIEW_VOLUME && note_volume(l, c->after)) ||
+        (c->kind == VIEW_SERVICE && note_user(l, c->after)))
         return true;
     if (c->kind == VIEW_SECRET && c->after == NULL && stack_chunk_count(c->before) > 0) {
         l->has_unused_chunks = true;

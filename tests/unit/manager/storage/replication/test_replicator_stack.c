@@ -168,6 +168,21 @@ static void database_is_not_stopped_before_it_listens(void **state)
     assert_volume("data", "protected n0 n1");
 }
 
+static void slot_volumes_wait_until_each_replica_has_written(void **state)
+{
+    Swarm__V1__Service *s = of_shop(build_service("db", 2), "");
+    uint64_t db;
+
+    (void)state;
+    build_constraint(s, "node.hostname!=n2");
+    list((const char *[]){ "db.queue.1" }, 1);
+    db = deploy(s);
+    set_started(db, true);
+    set(STACK_REPLICATION(ON), STACK_PHASE(DONE));
+    assert_delay("has not written to db.queue.2");
+    assert_null(record("db.queue.1"));
+}
+
 static void run_of_a_job_is_awaited_and_not_repeated(void **state)
 {
     uint64_t job;
@@ -243,6 +258,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(named_and_slot_volumes_are_converted_in_one_stop_and_the_stack_is_unmodified),
         TEST(database_is_not_stopped_before_it_listens),
+        TEST(slot_volumes_wait_until_each_replica_has_written),
         TEST(run_of_a_job_is_awaited_and_not_repeated),
         TEST(nothing_stops_without_a_second_node_or_for_a_shared_volume),
         TEST(failed_conversion_is_not_repeated_after_its_problem_has_ended),
