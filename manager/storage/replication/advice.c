@@ -92,8 +92,14 @@ static void advise_on_unavailable(const struct review *w, const struct replica_i
 static void advise_on_pinned(const struct review *w, struct sw_buf *out)
 {
     const char *name = choose_pinning_data(w);
+    const char *separate = plan_separate_member(w);
 
-    if (name == NULL || !choose_allows(w, w->record->config->standby))
+    if (separate != NULL)
+        sw_buf_printf(out,
+                      "it is used together with volume %s, which is on other nodes: one of their "
+                      "standbys must be active, and have a working disk with room for them all",
+                      separate);
+    else if (name == NULL || !choose_allows(w, w->record->config->standby))
         sw_buf_printf(out,
                       "change the constraints of its services to allow %s, or another node that "
                       "can hold a copy",

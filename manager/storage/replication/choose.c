@@ -86,20 +86,11 @@ static const char *refusal(const struct review *w, const struct view_node *n)
     return NULL;
 }
 
-int choose_check(const struct review *w, uint64_t node, struct sw_err *err)
+int choose_check_disk(const struct review *w, uint64_t node, struct sw_err *err)
 {
     const Swarm__V1__ReplicaReports *reports = replicator_reports(w->r, node);
     const struct view_node *n = view_node(w->r->view, node);
-    const char *why = n != NULL ? refusal(w, n) : NULL;
 
-    if (n == NULL)
-        return sw_err_set(err, SW_E_PRECONDITION, "the node was removed");
-    if (why != NULL)
-        return sw_err_set(err, SW_E_PRECONDITION, "%s %s", view_node_name(n), why);
-    if (replica_is_diverged(w->record->config, replicator_copy(w->r, node, w->record->id)))
-        return sw_err_set(err, SW_E_PRECONDITION, "%s has a diverged copy", view_node_name(n));
-    if (replicated_volume_is_member(w->record, node))
-        return 0;
     if (reports == NULL)
         return sw_err_set(err, SW_E_PRECONDITION, "%s has not reported yet", view_node_name(n));
     if (reports->unsupported[0] != '\0')
@@ -110,6 +101,20 @@ int choose_check(const struct review *w, uint64_t node, struct sw_err *err)
                           view_node_name(n),
                           (unsigned long long)(choose_needed_bytes(w, node) >> 20));
     return 0;
+}
+
+int choose_check(const struct review *w, uint64_t node, struct sw_err *err)
+{
+    const struct view_node *n = view_node(w->r->view, node);
+    const char *why = n != NULL ? refusal(w, n) : NULL;
+
+    if (n == NULL)
+        return sw_err_set(err, SW_E_PRECONDITION, "the node was removed");
+    if (why != NULL)
+        return sw_err_set(err, SW_E_PRECONDITION, "%s %s", view_node_name(n), why);
+    if (replica_is_diverged(w->record->config, replicator_copy(w->r, node, w->record->id)))
+        return sw_err_set(err, SW_E_PRECONDITION, "%s has a diverged copy", view_node_name(n));
+    return replicated_volume_is_member(w->record, node) ? 0 : choose_check_disk(w, node, err);
 }
 
 static bool label_differs(const struct view_node *a, const struct view_node *b, const char *key)

@@ -226,8 +226,10 @@ void describe_volume(struct review *w)
     set_since(w, &record->diverged_ns, record->diverged_node != 0);
     set_since(w, &record->degraded_ns, text.len > 0);
     set_since(w, &record->unavailable_ns, record->unavailable[0] != '\0' || record->frozen);
-    record->pinned = replicated_volume_is_paired(record) && record->move_to == 0 &&
-                     (!choose_allows(w, record->config->standby) || choose_pinning_data(w) != NULL);
+    record->pinned = replicated_volume_is_paired(record) &&
+                     (plan_separate_member(w) != NULL ||
+                      (record->move_to == 0 && (!choose_allows(w, record->config->standby) ||
+                                                choose_pinning_data(w) != NULL)));
     set_since(w, &record->no_failover_ns, replicated_volume_may_not_fail_over(w->r->view, record));
     advice_update(w);
 }

@@ -92,13 +92,28 @@ static void forget_what_is_over(struct review *w)
 }
 
 /* The other volumes of a group only follow the one that has evicted a node. */
-static bool was_evicted(const struct review *w, uint64_t node)
+bool eviction_has_left(const struct review *w, uint64_t node)
 {
     for (size_t i = 0; i < w->group.names.n; i++) {
         const Swarm__V1__ReplicatedVolume *m =
             replicated_volume_find(w->r->view, w->group.names.v[i]);
 
         if (m != NULL && m->evicted == node)
+            return true;
+    }
+    return false;
+}
+
+/* An idle volume does not notice that the disk hangs, and could not be moved after the others. */
+static bool disk_hangs(const struct review *w)
+{
+    for (size_t i = 0; i < w->group.names.n; i++) {
+        const Swarm__V1__ReplicatedVolume *m =
+            replicated_volume_find(w->r->view, w->group.names.v[i]);
+        const Swarm__V1__ReplicaReport *copy =
+            m != NULL ? replicator_copy(w->r, w->record->config->primary, m->id) : NULL;
+
+        if (copy != NULL && copy->disk_hangs)
             return true;
     }
     return false;
@@ -114,14 +129,13 @@ static const char *obstacle(const struct review *w, const struct replica_input *
     if (!replicated_volume_is_paired(w->record) || in->standby_down || !c.proven || c.doubted ||
         replica_status(&c, in->standby) != REPLICA_STATUS(READY) || in->standby->disk_hangs)
         return "is not known to have a current copy";
-    if (was_evicted(w, c.standby))
+    if (eviction_has_left(w, c.standby))
         return "has failed before";
     if (choose_check(w, c.standby, &ignored) < 0) /* the volume would be moved back */
         return "is drained, paused or ruled out by the placement of a service";
     /* A hanging disk counts as a failed one, so swarm.lost-volume decides about the local volume. After the
      * other faults the node can be a standby, and failback.c would return the volume to it at once. */
-    if ((in->primary == NULL || !in->primary->disk_hangs) &&
-        choose_local_data(w, &local) == c.primary)
+    if (!disk_hangs(w) && choose_local_data(w, &local) == c.primary)
         return "lacks a local volume of the tasks";
     return NULL;
 }
@@ -135,7 +149,7 @@ static const char *fault_of(struct review *w, const Swarm__V1__ReplicaReport *co
 
     if (plan_duration(w, &w->volume->unmounted_ns, fails) >= MOUNT_NS && copy != NULL)
         return copy->error;
-    return copy != NULL && copy->disk_hangs ? "its disk does not answer" : NULL;
+    return disk_hangs(w) ? "its disk does not answer" : NULL;
 }
 
 void eviction_plan(struct review *w, struct replica_input *in)

@@ -114,6 +114,8 @@ uint64_t choose_needed_bytes(const struct review *w, uint64_t node);
 /** choose_check() - Return: 0 if @node can take a copy and run its tasks; SW_E_PRECONDITION, with a text
  * that starts with the hostname. */
 int choose_check(const struct review *w, uint64_t node, struct sw_err *err);
+/** choose_check_disk() - the part of that which is the same for the whole group. @node must exist. */
+int choose_check_disk(const struct review *w, uint64_t node, struct sw_err *err);
 /** choose_check_room() - Return: 0 if the scheduler would place the group's tasks on @node; SW_E_PRECONDITION. */
 int choose_check_room(const struct review *w, uint64_t node, struct sw_err *err);
 /** choose_local_data() - a local volume or folder with data that a task of the group must not leave without
@@ -141,6 +143,9 @@ void plan_note_transition(struct review *w, const Swarm__V1__ReplicaConfig *befo
 int64_t plan_duration(struct review *w, int64_t *since_ns, bool condition);
 /** plan_silent_node() - a node that is ready and has not reported, or NULL. */
 const struct view_node *plan_silent_node(const struct replicator *r);
+/** plan_separate_member() - a volume of the group that has two current copies, but not on this one's nodes.
+ * Return: its name, borrowed from @w; NULL if there is none. */
+const char *plan_separate_member(const struct review *w);
 /** plan_all_reported() - true if no machine may have a copy that the leader has not heard of since a
  * restore. Otherwise the reason is added to @w->why. */
 bool plan_all_reported(struct review *w);
@@ -204,6 +209,8 @@ void failback_update(struct review *w);
 
 /** eviction_note_task() - count the start of the task that @c has changed, or its failure. */
 void eviction_note_task(struct replicator *r, const struct view_change *c);
+/** eviction_has_left() - true if @node could not serve a volume of the group, and must not get it back. */
+bool eviction_has_left(const struct review *w, uint64_t node);
 /** eviction_plan() - set @in->primary_down if the primary cannot serve the volume, and the standby can. */
 void eviction_plan(struct review *w, struct replica_input *in);
 /** eviction_plan_move() - start a move to the standby if the primary cannot start the tasks. */

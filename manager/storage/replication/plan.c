@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * plan.c - the policy: timeouts, where a volume is created, when its standby is replaced, and when the
  * roles are swapped. Nothing here affects which copy counts. */
+#include <string.h>
 
 #include "manager/storage/replication/loop.h"
 #include "manager/view/node/reboot.h"
@@ -12,6 +13,7 @@
 #include "proto/replica_config.h"
 
 #define REPORTS_NS      (10 * SW_NS_PER_S) /* for all nodes to say whether they can hold a copy */
+#define GROUP_NS        (2 * SW_NS_PER_S)  /* for the other records of a new group */
 #define FROZEN_NS       (15 * SW_NS_PER_S) /* for a primary to notice a broken connection */
 #define POSITION_NS     (3 * SW_NS_PER_S)  /* for the standby to report to a new leader */
 #define STALLED_NS      (60 * SW_NS_PER_S)
@@ -64,7 +66,8 @@ static uint64_t group_move_to(const struct review *w)
 }
 
 /* The node where the group is to come together: the target of a move, or else the primary of a volume
- * that a service uses, that can't swap its roles, or that comes first. Return: 0 if none is placed. */
+ * that a service uses, that can't swap its roles, whose node can serve the group, or that comes first.
+ * Return: 0 if none is placed. */
 static uint64_t group_primary(const struct review *w)
 {
     uint64_t best = group_move_to(w);
@@ -78,9 +81,10 @@ static uint64_t group_primary(const struct review *w)
 
         if (m == NULL)
             continue;
-        rank = 8 * users_has_service(w->r, w->group.names.v[i]) +
-               4 * choose_is_ready(w->r->view, m->config->primary) +
-               2 * !replicated_volume_is_paired(m) + (m->move_error[0] != '\0');
+        rank = 16 * users_has_service(w->r, w->group.names.v[i]) +
+               8 * choose_is_ready(w->r->view, m->config->primary) +
+               4 * !replicated_volume_is_paired(m) + 2 * (m->move_error[0] != '\0') +
+               !eviction_has_left(w, m->config->primary);
         if (rank > best_rank) {
             best = m->config->primary;
             best_rank = rank;
@@ -125,6 +129,31 @@ bool plan_all_reported(struct review *w)
     return hostname == NULL;
 }
 
+/* Return: the node with the files of a volume of the group that is being converted, or 0. */
+static uint64_t converting_node(const struct review *w)
+{
+    for (size_t i = 0; i < w->group.names.n; i++) {
+        const char *name = w->group.names.v[i];
+        const Swarm__V1__ReplicatedVolume *m = replicated_volume_find(w->r->view, name);
+        const struct view_node *holder =
+            m != NULL && m->from_local ? replicated_volume_namesake(w->r->view, name, 0) : NULL;
+
+        if (holder != NULL)
+            return holder->o->key;
+    }
+    return 0;
+}
+
+/* The disk space of a volume counts only once it has a record. */
+static bool group_lacks_record(const struct review *w)
+{
+    for (size_t i = 0; i < w->group.names.n; i++) {
+        if (replicated_volume_find(w->r->view, w->group.names.v[i]) == NULL)
+            return true;
+    }
+    return false;
+}
+
 static uint64_t first_primary(struct review *w)
 {
     const char *name = w->volume->name;
@@ -148,6 +177,8 @@ static uint64_t first_primary(struct review *w)
         node = holder->o->key;
     }
     if (node == 0)
+        node = converting_node(w);
+    if (node == 0)
         node = choose_local_data(w, &local);
     if (node == 0)
         return choose_node(w, 0);
@@ -170,6 +201,7 @@ static void plan_creation(struct review *w, struct replica_input *in)
     }
     if ((plan_duration(w, &w->volume->pending_ns, true) < REPORTS_NS &&
          plan_silent_node(w->r) != NULL) ||
+        (w->r->now_ns < w->volume->pending_ns + GROUP_NS && group_lacks_record(w)) ||
         !in->may_pair || holds_is_held(w->r->view, HOLD_TASKS) ||
         (!w->record->from_local && !plan_all_reported(w)))
         return;
@@ -419,25 +451,49 @@ static bool has_failed_in_group(const struct review *w, uint64_t node)
     return false;
 }
 
-/* The volumes of a group follow the first one whose standby has not failed to hold any of them, so that
- * they all fail over to the same node. */
-static uint64_t group_standby(struct review *w)
+const char *plan_separate_member(const struct review *w)
 {
-    struct sw_err err;
-
     for (size_t i = 0; i < w->group.names.n; i++) {
         const Swarm__V1__ReplicatedVolume *m = placed_member(w, i);
 
-        if (m != NULL && m->config->standby != 0 && has_failed_in_group(w, m->config->standby))
-            continue;
-        if (m == NULL || !replicated_volume_is_paired(m) ||
-            m->config->primary != w->record->config->primary)
-            return 0;
-        /* A change of that node does not queue this volume. */
-        w->unsettled |= m->config->standby != w->record->config->standby;
-        return choose_check(w, m->config->standby, &err) == 0 ? m->config->standby : 0;
+        if (m != NULL && strcmp(w->group.names.v[i], w->volume->name) != 0 &&
+            replicated_volume_is_paired(m) &&
+            (!replicated_volume_is_member(m, w->record->config->primary) ||
+             !replicated_volume_is_member(m, w->record->config->standby)))
+            return w->group.names.v[i];
     }
-    return 0;
+    return NULL;
+}
+
+/* All volumes of a group must fail over to the same node. Of their present standbys that can hold them all,
+ * each chooses the one that lacks the least. A job's own volumes follow those of services.
+ * Return: 0 if this volume has no other to follow. */
+static uint64_t group_standby(struct review *w)
+{
+    uint64_t best = 0;
+    uint64_t best_rank = 0;
+    struct sw_err err;
+
+    if (plan_separate_member(w) == NULL)
+        return 0;
+    w->unsettled = true; /* a change of the other nodes does not queue this volume */
+    for (size_t i = 0; i < w->group.names.n; i++) {
+        const Swarm__V1__ReplicatedVolume *m = placed_member(w, i);
+        const uint64_t node = m != NULL ? m->config->standby : 0;
+        uint64_t rank;
+
+        if (m == NULL || !replicated_volume_is_paired(m) || m->config->disconnect ||
+            m->config->primary != w->record->config->primary || has_failed_in_group(w, node) ||
+            choose_check(w, node, &err) < 0 || choose_check_disk(w, node, &err) < 0)
+            continue;
+        rank = (uint64_t)users_has_service(w->r, w->group.names.v[i]) << 63 |
+               (INT64_MAX - choose_needed_bytes(w, node));
+        if (rank > best_rank) {
+            best = node;
+            best_rank = rank;
+        }
+    }
+    return best;
 }
 
 static uint64_t wanted_standby(struct review *w, const struct replica_input *in)
@@ -497,6 +553,18 @@ static bool primary_is_down(const struct review *w, const struct replica_input *
                                        replica_status(c, in->standby) == REPLICA_STATUS(CURRENT)));
 }
 
+/* If another volume of the group has failed over, one that continued alone on the former primary would have to
+ * be resynchronized before the tasks could start. The standby gets a moment to report that it is current. */
+static bool must_fail_over_too(const struct review *w, const struct replica_input *in)
+{
+    const Swarm__V1__ReplicaConfig c = replica_in_effect(w->record->config);
+
+    return replicated_volume_is_paired(w->record) && !c.doubted && !in->standby_down &&
+           (replica_status(&c, in->standby) == REPLICA_STATUS(CURRENT) ||
+            (replica_status(&c, in->primary) == REPLICA_STATUS(CURRENT) && in->awaits_standby)) &&
+           follows_failover(w, c.standby);
+}
+
 void plan_fill(struct review *w, struct replica_input *in)
 {
     const Swarm__V1__ReplicaConfig *c = w->record->config;
@@ -520,6 +588,7 @@ void plan_fill(struct review *w, struct replica_input *in)
     in->awaits_standby =
         plan_duration(w, &w->volume->asking_ns,
                       replica_status(c, in->primary) == REPLICA_STATUS(CURRENT)) < POSITION_NS;
+    in->primary_down |= must_fail_over_too(w, in);
     eviction_plan(w, in);
     upkeep_plan(w, in);
     in->recreate_standby = w->volume->pair_attempts >= PAIR_ATTEMPTS;

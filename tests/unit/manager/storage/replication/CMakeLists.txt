@@ -8,7 +8,7 @@ swarm_test(test_replicator_restore SOURCES test_replicator_restore.c
 foreach(subject conversion placement policy)
     swarm_test(test_replicator_${subject} SOURCES test_replicator_${subject}.c USES test_replicator_lib manager_control)
 endforeach()
-foreach(subject divergence growth health local_volumes move random reports resize)
+foreach(subject divergence groups growth health local_volumes move random reports resize)
     swarm_test(test_replicator_${subject} SOURCES test_replicator_${subject}.c USES test_replicator_lib)
 endforeach()
 swarm_test(test_replicator_arbitrary SOURCES test_replicator_arbitrary.c USES test_replicator_lib test_arbitrary)

@@ -82,7 +82,7 @@ static void group_moves_as_soon_as_the_obstacle_of_one_volume_is_gone(void **sta
     w.nodes[2].free_bytes = GIB;
     w.volumes[1].cannot_attach[2] = false;
     world_run(&w, 10);
-    assert_volume("logs", "protected n0 n2");
+    assert_volume("logs", "pinned n0 n2");
     assert_int_equal(request(REPLICATOR_MOVE, "logs", 2, 0), 0);
     world_run(&w, 5);
     assert_string_equal(record("logs")->move_error, "volume data can't be moved");

@@ -17,7 +17,7 @@ static void random_event(Swarm__V1__ReplicatedVolume **backup)
 {
     int n = (int)model_below(&w.m, DRBD_NODES);
 
-    switch (model_below(&w.m, 13)) {
+    switch (model_below(&w.m, 14)) {
     case 0:
         world_power(&w, n, false);
         break;
@@ -49,20 +49,47 @@ static void random_event(Swarm__V1__ReplicatedVolume **backup)
         if (record("data") != NULL)
             (void)request(REPLICATOR_RESIZE, "data", -1, record("data")->size_bytes + GIB);
         break;
+    case 9:
+        w.volumes[n].used_bytes = SW_MIN(w.volumes[n].file_system_bytes / 4 * 3, 12 * GIB);
+        break;
     default:
         world_repair(&w, n);
     }
 }
 
-static bool is_protected(uint64_t db)
+/* The service "db" mounts the first two, and "web" the last two. */
+static const char *const group[] = { "data", "wal", "files" };
+
+static size_t count_in_state(const char *state)
 {
-    return runs_on(db) >= 0 && strncmp(summary("data"), "protected", 9) == 0 &&
-           strncmp(summary("wal"), "protected", 9) == 0 && record("data")->move_to == 0;
+    size_t n = 0;
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(group); i++)
+        n += record(group[i]) != NULL &&
+             strcmp(replicated_volume_state(w.m.view, record(group[i])), state) == 0;
+    return n;
 }
 
 static bool is_healthy(uint64_t db)
 {
-    return is_protected(db) && record("data")->config->standby == record("wal")->config->standby;
+    return runs_on(db) >= 0 && count_in_state("protected") == SW_ARRAY_LEN(group) &&
+           record("data")->move_to == 0;
+}
+
+static void run_and_check_group(uint64_t seed, unsigned seconds)
+{
+    for (unsigned tick = 0; tick < 4 * seconds; tick++) {
+        world_tick(&w);
+        for (size_t i = 1;
+             count_in_state("protected") == SW_ARRAY_LEN(group) && i < SW_ARRAY_LEN(group); i++) {
+            const Swarm__V1__ReplicaConfig *c = record(group[i])->config;
+
+            if (!replicated_volume_is_member(record("data"), c->primary) ||
+                !replicated_volume_is_member(record("data"), c->standby))
+                fail_msg("seed %d: all are protected, but %s is on other nodes", (int)seed,
+                         group[i]);
+        }
+    }
 }
 
 /* Such a node would ignore its orders, and the next restore would take its configuration for the newest. */
@@ -84,16 +111,20 @@ static void run_seed(uint64_t seed)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ReplicatedVolume *backup = NULL;
     Swarm__V1__Service *s = service_with("db", "data");
+    Swarm__V1__Service *second = service_with("web", "wal");
     unsigned with_data = 0;
-    uint64_t db;
+    uint64_t db, web;
+    int primary;
 
     world_fini(&w);
     world_init(&w, seed);
     w.delay_percent = (unsigned)model_below(&w.m, 60);
     (void)add_mount(s, "wal", true);
     db = model_create(&w.m, VIEW_SERVICE, s);
+    (void)add_mount(second, "files", true);
+    web = model_create(&w.m, VIEW_SERVICE, second);
     for (int i = 0; i < 30; i++) {
-        world_run(&w, (unsigned)model_below(&w.m, 6));
+        run_and_check_group(seed, (unsigned)model_below(&w.m, 6));
         check_no_node_is_ahead(seed);
         random_event(&backup);
         if (model_below(&w.m, 15) == 0)
@@ -102,14 +133,15 @@ static void run_seed(uint64_t seed)
     for (int n = 0; n < DRBD_NODES; n++)
         world_repair(&w, n);
     for (int i = 0; i < 30 && (i == 0 || !is_healthy(db)); i++)
-        world_run(&w, 10);
+        run_and_check_group(seed, 10);
     /* If each volume has failed on the other's standby, they differ until the leader forgets that. */
-    if (is_protected(db) && !is_healthy(db)) {
+    if (count_in_state("pinned") == SW_ARRAY_LEN(group)) {
         world_new_leader(&w);
         world_run(&w, 60);
     }
     if (!is_healthy(db)) {
-        print_error("wal: %s (%s)\n", summary("wal"), record("wal")->move_error);
+        for (size_t i = 1; i < SW_ARRAY_LEN(group); i++)
+            print_error("%s: %s (%s)\n", group[i], summary(group[i]), record(group[i])->move_error);
         fail_msg("seed %d: data: %s (%s): %s", (int)seed, summary("data"),
                  record("data")->move_error, task(db)->status->err);
     }
@@ -118,8 +150,20 @@ static void run_seed(uint64_t seed)
         with_data += v->drbd.has_data;
         if (v->drbd.has_data && v->file_system_bytes != record(v->name)->size_bytes)
             fail_msg("seed %d: %s has not grown", (int)seed, v->name);
+        if (v->drbd.has_data && v->used_bytes > v->file_system_bytes / 3 * 2)
+            fail_msg("seed %d: %s has too little room", (int)seed, v->name);
     }
-    assert_int_equal(with_data, 2); /* neither was replaced by a new volume */
+    assert_int_equal(with_data, 3); /* none was replaced by a new volume */
+
+    /* No resynchronization can end, and the tasks must not need one. */
+    for (int i = 0; i < 30 && !is_healthy(db); i++)
+        world_run(&w, 10);
+    primary = runs_on(db);
+    for (int n = 0; n < DRBD_NODES; n++)
+        w.nodes[n].stuck = REPLICA_CONNECT;
+    power(primary, false, 30);
+    if (runs_on(db) < 0 || runs_on(db) == primary || runs_on(web) != runs_on(db))
+        fail_msg("seed %d: the group has not failed over: %s", (int)seed, task(db)->status->err);
 }
 
 static void random_faults_lose_no_write_and_heal(void **state)
