@@ -702,6 +702,37 @@ def switchover_ends_a_backup_that_reads_in_place(c, db):
 # Space
 
 @scenario
+def volumes_grow_and_fail_over_together(c, db):
+    primary = c.nodes[0]
+    primary.sh(f"swarm volume create many && cd {STATE}/volumes/many/_data && seq 6000 | xargs touch", 300)
+    wait_for("the volume", lambda: "many" in c.swarm("volume", "ls", "--all-nodes"))
+    c.swarm("volume", "convert", "many", "replicated", seconds=300)
+    converted = c.volume("many")["Size"]
+    assert converted > 6000 * 8192 + (64 << 20), converted  # the files are empty, so only their node can know
+    primary.sh("set -o pipefail; cd /tmp; swarm volume export -o many.tar many && "
+               "swarm volume import --replace many <many.tar", 300)
+    assert c.volume("many")["Size"] > converted
+
+    _, standby = db.deploy("16M", "--mount", "source=many,target=/many",
+                           "--mount", "source=large,target=/large,volume-driver=replicated")
+    first_mib = c.volume("large")["Size"] >> 20
+    began = time.monotonic()
+    primary.sh(f"dd if=/dev/zero of={primary.mount_point('large')}/_data/file bs=1M count={3 * first_mib} conv=fsync",
+               900)
+    print(f"{3 * first_mib} MiB in {time.monotonic() - began:.0f} s; the volume has grown from {first_mib} to "
+          f"{c.volume('large')['Size'] >> 20} MiB", flush=True)
+    for name in VOLUME, "many", "large":
+        same(c.wait_state(name), (primary, standby))
+
+    primary.cut_power()
+    db.wait_commits(standby)
+    same(standby.sh(f"swarm exec {container(standby)} sh -c 'ls /many | wc -l; stat -c %s /large/file'").split(),
+         ["6000", str(3 * first_mib << 20)])
+    c.swarm("service", "update", "--mount-rm", "/many", "--mount-rm", "/large", SERVICE)
+    wait_for("the removal", lambda: c.swarm("volume", "rm", "--force", "many", "large"))  # it saves their resync
+
+
+@scenario
 def inodes_run_out(c, db):
     primary, _ = db.deploy("16M")
     folder = f"{primary.mount_point(VOLUME)}/_data/many"
