@@ -1,165 +1,36 @@
 /* SPDX-License-Identifier: Apache-2.0
- * route_list.c - GET /routes, an extension: one element for each route label.
- *
- * The stored status (manager/https/policy/status.h) is completed with what follows from the tasks. */
-#include "manager/api/service/route_list.h"
-
-#include <string.h>
-
-#include "common/base/time.h"
+ * route_list.c - GET /routes, an extension: one element for each route label. */
+#include "common/json/member.h"
 #include "manager/api/api_priv.h"
 #include "manager/api/list.h"
 #include "manager/https/policy/health.h"
-#include "manager/https/policy/labels.h"
-#include "manager/https/policy/proxy_service.h"
-#include "manager/status/problems/text.h"
-#include "manager/view/https/settings.h"
-#include "manager/view/predicates.h"
-
-#define TEXT_MAX 2048 /* bytes */
+#include "manager/status/problems/verdict/route_state.h"
 
 struct route_list {
     struct api_list list;
     char *proxy_problem; /* https_health_problem() */
 };
 
-struct service {
-    const struct view *view;
-    const char *proxy_problem;
-    const struct view_service *s;
-    size_t wanted;
-    size_t serving;   /* of the wanted tasks */
-    size_t reachable; /* of the serving ones */
-};
-
-static struct service count_tasks(const struct view *v, const struct view_service *s,
-                                  const char *proxy_problem)
-{
-    struct service c = { .view = v, .proxy_problem = proxy_problem, .s = s };
-
-    sw_list_each(l, &s->tasks)
-    {
-        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
-        const Swarm__V1__EndpointSpec *e = NULL;
-
-        c.wanted += task_is_live(t->t);
-        if (!proxy_task_serves(t))
-            continue;
-        c.serving++;
-        c.reachable += view_task_spec(t, &e) != NULL && e != NULL && e->routed;
-    }
-    if (mode_is_replicated(s->s->spec))
-        c.wanted = s->s->stopped_ns == 0 ? s->s->spec->replicated->replicas : 0;
-    return c;
-}
-
-static void describe_tasks(const struct service *c, struct sw_buf *out)
-{
-    const char *name = c->s->s->spec->annotations->name;
-
-    if (c->s->s->stopped_ns != 0)
-        sw_buf_printf(out, "the service is stopped: run \"swarm service start %s\"", name);
-    else if (c->serving > 0)
-        sw_buf_printf(
-            out,
-            "the tasks are older than the route and must be replaced: see \"swarm service ps %s\"",
-            name);
-    else
-        sw_buf_printf(out, "no task is running and healthy: see \"swarm service why %s\"", name);
-}
-
-/* Return: the cause, or "". */
-static const char *diagnose(const struct service *c, const struct route_label *l,
-                            const Swarm__V1__RouteStatus *status, struct sw_buf *out)
-{
-    const char *stored = status != NULL ? status->cause : "";
-
-    if (l->invalid.code != 0) {
-        sw_buf_printf(out, "label %s: %s", l->key, l->invalid.msg);
-        return "label";
-    }
-    if (https_settings(c->view) == NULL) {
-        sw_buf_puts(out, "HTTPS is not enabled: run \"swarm https enable\"");
-        return "disabled";
-    }
-    /* Without a proxy, the check of an HTTP-01 challenge would blame the firewall. */
-    if (c->proxy_problem != NULL && (stored[0] == '\0' || strcmp(stored, "certificate") == 0)) {
-        sw_buf_puts(out, c->proxy_problem);
-        return "proxy";
-    }
-    if (stored[0] != '\0') {
-        sw_buf_puts(out, status->problem);
-        return stored;
-    }
-    if (c->reachable > 0 || l->route.redirect[0] != '\0')
-        return "";
-    describe_tasks(c, out);
-    return "tasks";
-}
-
-static json_t *route_json(const struct service *c, const struct route_label *l,
-                          const Swarm__V1__RouteStatus *status)
-{
-    SW_CLEANUP(sw_buf_fini) struct sw_buf problem = SW_BUF_INIT;
-    bool valid = l->invalid.code == 0;
-    json_t *j = json_pack("{s:s,s:s,s:s,s:b,s:I,s:I}", "Name", l->route.name, "ServiceID",
-                          c->s->o->id, "ServiceName", c->s->s->spec->annotations->name, "TLS",
-                          valid && l->route.http != SW_ROUTE_HTTP_ONLY, "ServingTasks",
-                          (json_int_t)c->reachable, "DesiredTasks", (json_int_t)c->wanted);
-
-    text_put(j, "Label", l->key, TEXT_MAX);
-    if (valid && l->route.redirect[0] != '\0')
-        text_put(j, "Redirect", l->route.redirect, TEXT_MAX);
-    else if (valid)
-        (void)json_object_set_new(j, "Port", json_integer(l->route.port));
-    if (status != NULL && status->expires_s != 0) {
-        text_put(j, "Issuer", status->issuer, TEXT_MAX);
-        api_set_time(j, "ExpiresAt",
-                     (uint64_t)(SW_MIN(status->expires_s, INT64_MAX / SW_NS_PER_S) * SW_NS_PER_S));
-    }
-    text_put(j, "Cause", diagnose(c, l, status, &problem), TEXT_MAX);
-    text_put(j, "Problem", sw_buf_str(&problem), TEXT_MAX);
-    return j;
-}
-
-json_t *api_service_routes_json(const struct view *v, const struct view_service *s,
-                                const char *proxy_problem)
-{
-    json_t *routes = json_array();
-    struct service c = { 0 };
-    struct route_label l;
-
-    l.next = 0;
-    for (size_t i = 0; route_label_next(v, s->s->spec, &l); i++) {
-        if (c.s == NULL)
-            c = count_tasks(v, s, proxy_problem);
-        (void)json_array_append_new(routes, route_json(&c, &l, route_label_status(s->s, i, &l)));
-    }
-    return routes;
-}
-
 static int step(struct api_list *list, struct sw_err *err)
 {
     const struct view_service *s = view_as_service(api_list_next(list, VIEW_SERVICE));
-    struct service c = { 0 };
-    struct route_label l;
+    const char *proxy_problem = sw_container_of(list, struct route_list, list)->proxy_problem;
+    json_auto_t *routes = NULL;
+    json_t *route;
+    size_t i;
 
     (void)err;
     if (s == NULL)
         return API_LIST_END;
     if (!docker_filters_match(list->filters, "service", s->s->spec->annotations->name))
         return API_LIST_MORE;
-    l.next = 0;
-    for (size_t i = 0; route_label_next(list->a->view, s->s->spec, &l); i++) {
-        list->work += API_WORK_OBJECT;
-        if (!docker_filters_match(list->filters, "name", l.route.name))
-            continue;
-        if (c.s == NULL) {
-            c = count_tasks(list->a->view, s,
-                            sw_container_of(list, struct route_list, list)->proxy_problem);
-            list->work += (size_t)s->n_tasks * API_WORK_OBJECT;
-        }
-        api_list_add(list, route_json(&c, &l, route_label_status(s->s, i, &l)));
+    routes = route_state_json(list->a->view, s, proxy_problem);
+    if (json_array_size(routes) > 0)
+        list->work += (16 * json_array_size(routes) + s->n_tasks) * API_WORK_OBJECT;
+    json_array_foreach(routes, i, route)
+    {
+        if (docker_filters_match(list->filters, "name", sw_json_text(route, "Name")))
+            api_list_add(list, json_incref(route));
     }
     return API_LIST_MORE;
 }

@@ -8,9 +8,9 @@
 #include "common/json/member.h"
 #include "common/rules/service/wait.h"
 #include "manager/api/codec/cron_json.h"
-#include "manager/api/service/route_list.h"
 #include "manager/api/status/examine.h"
 #include "manager/https/policy/labels.h"
+#include "manager/status/problems/verdict/route_state.h"
 #include "manager/status/why/awaited_move.h"
 #include "manager/view/predicates.h"
 #include "manager/view/spec_history.h"
@@ -124,15 +124,6 @@ static enum stack_finding judge_version(struct examination *e)
                : fail_by_user(e, last->change);
 }
 
-static bool lacks_certificate(const struct examination *e, const json_t *route)
-{
-    int64_t expires_ns;
-
-    return json_is_true(json_object_get(route, "TLS")) &&
-           (!sw_rfc3339_parse(sw_json_text(route, "ExpiresAt"), &expires_ns) ||
-            expires_ns / SW_NS_PER_MS <= e->c->now_ms);
-}
-
 static bool has_suspect_port(const struct examination *e, const json_t *routes)
 {
     const struct api_options *o = &e->c->a->o;
@@ -168,7 +159,7 @@ static enum sw_wait_result examine_routes(struct examination *e, int64_t unchang
     const int64_t probed_ns = SW_MIN(unchanged_ns, routed_ns);
     const bool is_routed = !e->f->is_changed || e->f->proxies_ms != 0;
     const Swarm__V1__ServiceSpec *spec = e->s->s->spec;
-    json_auto_t *routes = api_service_routes_json(e->c->a->view, e->s, e->c->proxy_problem);
+    json_auto_t *routes = route_state_json(e->c->a->view, e->s, e->c->proxy_problem);
     struct sw_wait_routes w = {
         .is_scaled_to_zero = mode_is_replicated(spec) && mode_replicas(spec) == 0,
         .awaits_promotion = e->v->service.awaits_promotion,
@@ -183,12 +174,7 @@ static enum sw_wait_result examine_routes(struct examination *e, int64_t unchang
 
     json_array_foreach(routes, i, route)
     {
-        const struct sw_wait_route in = { sw_json_text(route, "Name"),
-                                          sw_json_text(route, "Label"),
-                                          sw_json_text(route, "Cause"),
-                                          sw_json_text(route, "Problem"),
-                                          json_object_get(route, "Redirect") != NULL,
-                                          lacks_certificate(e, route) };
+        const struct sw_wait_route in = route_state_input(route, e->c->now_ms);
 
         sw_wait_routes_add(&w, &in);
     }

@@ -3,9 +3,9 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "manager/api/service/route_list.h"
 #include "manager/api/status/sections.h"
 #include "manager/https/policy/health.h"
+#include "manager/status/problems/verdict/route_state.h"
 
 #define WORK_OF_ROUTE (16 * API_WORK_OBJECT)
 
@@ -41,7 +41,7 @@ bool status_routes_step(struct status_routes *s, struct api_list *l)
                                        "Stopped", s->stopped));
         return false;
     }
-    routes = api_service_routes_json(l->a->view, v, s->proxy_problem);
+    routes = route_state_json(l->a->view, v, s->proxy_problem);
     for (size_t i = 0; i < json_array_size(routes); i++)
         add_route(s, l, json_array_get(routes, i));
     if (json_array_size(routes) > 0)
