@@ -173,10 +173,6 @@ static const struct remedy of_problems[] = {
                    .inspect = "swarm volume ls" } },
     { "kept-files",
       .finding = { SEVERITY_WARNING, "volumes", "A deploy has kept the files of a task aside",
-                   .advice =
-                       "Read them with \"swarm volume export VOLUME | tar -xvf - ./kept\". The "
-                       "warning ends when that directory is removed from the volume, for example "
-                       "with \"swarm run --rm -v VOLUME:/v busybox rm -r /v/kept\" on its node.",
                    .inspect = "swarm volume ls" } },
     { "volume-plugin", .finding = { SEVERITY_WARNING, "disk", "A volume plugin does not answer",
                                     .advice = "Restart the plugin, and read its log.",
@@ -246,14 +242,37 @@ void judge_machine(struct judge *j, const json_t *node)
     }
 }
 
+/* The node's message ends with a list of volumes. The advice is for the first. Return: sw_free(); or NULL. */
+static char *advice_for_kept_files(const char *message)
+{
+    const char *list = strstr(message, "of volume ");
+    SW_CLEANUP(sw_free_ptr) char *name = NULL;
+
+    if (list == NULL)
+        return NULL;
+    list += strlen("of volume ");
+    name = sw_strndup(list, strcspn(list, ","));
+    if (!is_word(name))
+        return NULL;
+    return sw_asprintf("Read them with \"swarm volume export %s | tar -xvf - ./kept\". To delete "
+                       "them, which ends the warning, run \"swarm service create --name tidy "
+                       "--mode replicated-job --mount src=%s,dst=/v busybox rm -r /v/kept\" and "
+                       "\"swarm service rm tidy\".",
+                       name, name);
+}
+
 static void judge_problem(struct judge *j, const json_t *node, const json_t *problem)
 {
+    struct finding f = find_remedy(of_problems, SW_ARRAY_LEN(of_problems), problem)->finding;
+    SW_CLEANUP(sw_free_ptr) char *advice = NULL;
+
     if (strncmp(js_str(problem, "Kind"), "data-path", strlen("data-path")) == 0)
         return; /* see overlay.c */
     if (judge_reported_problem(j, node, problem))
         return;
-    report_add(j, &find_remedy(of_problems, SW_ARRAY_LEN(of_problems), problem)->finding, node,
-               "%s", js_str(problem, "Message"));
+    if (js_is(problem, "Kind", "kept-files"))
+        f.advice = advice = advice_for_kept_files(js_str(problem, "Message"));
+    report_add(j, &f, node, "%s", js_str(problem, "Message"));
 }
 
 /* The node's own list is more recent than the leader's, but lacks the kinds that the leader sets. */

@@ -113,7 +113,7 @@ const struct sw_problem_kind sw_problem_kinds[] = {
       .meaning = "No task of the service is healthy, and a replica has had none for 10 minutes or "
                  "waits for its data on a node that is down.",
       .remedy = "Find out why its tasks wait or fail, and remove the cause. If it is not needed, "
-                "run \"swarm service stop\".",
+                "run \"swarm service stop NAME\".",
       .command = "swarm service why NAME",
       .page = "problems.md#missing-tasks" },
     { .name = "crash-loop",
@@ -128,7 +128,7 @@ const struct sw_problem_kind sw_problem_kinds[] = {
                  "update of the tasks. Four failures up to 30 minutes apart count too, until there "
                  "is none for twice the longest interval.",
       .remedy = "Read the output of the failed tasks. If an update caused it, run \"swarm service "
-                "rollback\".",
+                "rollback NAME\".",
       .command = "swarm service why NAME" },
     { .name = "replicas-failed",
       .code = "failed",
@@ -153,7 +153,7 @@ const struct sw_problem_kind sw_problem_kinds[] = {
                  "It ends when the services work, or with the next deploy or rollback.",
       .remedy =
           "Remove the cause and deploy again, or return to an earlier revision with \"swarm stack "
-          "rollback\". That does not undo migrations or other changes of data.",
+          "rollback NAME\". That does not undo migrations or other changes of data.",
       .command = "swarm stack history NAME" },
     { .name = "route-failing",
       .code = "route",
@@ -264,8 +264,8 @@ const struct sw_problem_kind sw_problem_kinds[] = {
       .predicate = "was rolled back",
       .meaning = "An update has failed, and the cluster has returned the service to its earlier "
                  "specification. It ends with the next update.",
-      .remedy = "Deploy a corrected version. To keep the earlier one, run \"swarm service update\" "
-                "without options.",
+      .remedy = "Deploy a corrected version. To keep the earlier one, run \"swarm service update "
+                "NAME\".",
       .command = "swarm service why NAME" },
     { .name = "port-closed",
       .severity = SW_PROBLEM_WARNING,
@@ -448,7 +448,9 @@ const struct sw_problem_kind sw_problem_kinds[] = {
       .predicate = "has a paused update",
       .meaning = "An update or a rollback is paused after a failure. A canary that awaits "
                  "promotion does not count.",
-      .remedy = "Deploy a corrected version, or run \"swarm service rollback\".",
+      .remedy =
+          "If the cause is gone, continue with \"swarm service update NAME\". Otherwise deploy "
+          "a corrected version, or run \"swarm service rollback NAME\".",
       .command = "swarm service why NAME" },
     { .name = "service-degraded",
       .severity = SW_PROBLEM_WARNING,
@@ -646,4 +648,14 @@ void sw_problem_command(const struct sw_problem_kind *k, const char *name, const
 
     sw_buf_add(out, k->command, (size_t)(last - k->command));
     sw_buf_puts(out, is_plain_word(value) ? value : last);
+}
+
+void sw_problem_remedy(const struct sw_problem_kind *k, const char *name, struct sw_buf *out)
+{
+    const char *rest = k->remedy;
+
+    for (const char *at; is_plain_word(name) && (at = strstr(rest, "NAME")) != NULL;
+         rest = at + strlen("NAME"))
+        sw_buf_printf(out, "%.*s%s", (int)(at - rest), rest, name);
+    sw_buf_puts(out, rest);
 }

@@ -44,7 +44,7 @@ struct sw_problem_kind {
     const char *subject;   /* "Service"; the object's name follows, unless that is the cluster */
     const char *predicate; /* "is in a crash loop" */
     const char *meaning;   /* whole sentences, like @remedy */
-    const char *remedy;
+    const char *remedy;    /* NAME stands for that of the object */
     /* Shows more, and changes nothing. Its last word may be NAME or ID, for that of the object. */
     const char *command;
     const char *page; /* of the manual, relative to its folder "reference" */
@@ -68,5 +68,7 @@ const char *sw_problem_object_name(enum sw_problem_object object);
  * a special meaning for a shell, a terminal or an option parser is not inserted. */
 void sw_problem_command(const struct sw_problem_kind *k, const char *name, const char *id,
                         struct sw_buf *out);
+/** sw_problem_remedy() - likewise append @k->remedy. */
+void sw_problem_remedy(const struct sw_problem_kind *k, const char *name, struct sw_buf *out);
 
 #endif

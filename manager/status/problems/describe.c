@@ -48,6 +48,7 @@ static json_t *describe(const struct view *v, const json_t *problem, const struc
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf summary = SW_BUF_INIT;
     SW_CLEANUP(sw_buf_fini) struct sw_buf command = SW_BUF_INIT;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf remedy = SW_BUF_INIT;
     const struct sw_problem_kind *k = problem_kind(problem);
     const struct view_object *o = view_object(v, (uint64_t)sw_json_int(problem, "key"));
     const char *name = sw_json_text(problem, "name");
@@ -61,6 +62,7 @@ static json_t *describe(const struct view *v, const json_t *problem, const struc
                                                  sw_json_int(problem, "run") != 0 },
                       &summary);
     sw_problem_command(k, name, o != NULL ? o->id : "", &command);
+    sw_problem_remedy(k, name, &remedy);
     j = json_pack("{s:s,s:s,s:s,s:s,s:o}", "Kind", k->name, "Severity",
                   sw_problem_severity_name(k->severity), "Object",
                   sw_problem_object_name(k->object), "ID", o != NULL ? o->id : "", "Name",
@@ -76,7 +78,7 @@ static json_t *describe(const struct view *v, const json_t *problem, const struc
     text_put(j, "Summary", sw_buf_str(&summary), SIZE_MAX);
     text_put(j, "Detail", sw_json_text(problem, "error"), SIZE_MAX);
     text_put(j, "Reason", sw_reason_info((uint32_t)sw_json_int(problem, "reason"))->name, SIZE_MAX);
-    text_put(j, "Remedy", k->remedy, SIZE_MAX);
+    text_put(j, "Remedy", sw_buf_str(&remedy), SIZE_MAX);
     text_put(j, "Command", sw_buf_str(&command), SIZE_MAX);
     return j;
 }

@@ -59,7 +59,8 @@ static void explain_restart_policy(const struct view *v, const struct view_servi
     };
     const Swarm__V1__RestartPolicy *p =
         compose_ends_on_success(spec, spec->task) ? &on_failure : spec->task->restart;
-    bool completed = false;
+    SW_CLEANUP(sw_verdict_fini)
+    struct sw_verdict verdict = { .service = verdict_input_service(s->s) };
     uint64_t n_live = 0;
 
     (void)v;
@@ -69,20 +70,20 @@ static void explain_restart_policy(const struct view *v, const struct view_servi
         return;
     sw_list_each(l, &s->tasks)
     {
-        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
+        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
+        const struct sw_verdict_task in = verdict_input_task(t);
 
-        n_live += task_is_live(t);
-        completed |= status_state(t) == SWARM__V1__TASK_STATE__TASK_COMPLETE;
+        n_live += task_is_live(t->t);
+        sw_verdict_add(&verdict, &in);
     }
     if (n_live >= spec->replicated->replicas || n_live == s->n_tasks)
         return;
-    /* If every failure is restarted, only a replica that has succeeded is left without a task. */
-    completed &=
-        p->condition == SWARM__V1__RESTART_POLICY__CONDITION__ON_FAILURE && p->max_attempts == 0;
+    sw_verdict_finish(&verdict, 0);
     sw_buf_printf(out, "%llu of %llu replicas have %s; the restart policy allows ",
                   (unsigned long long)(spec->replicated->replicas - n_live),
                   (unsigned long long)spec->replicated->replicas,
-                  completed ? "completed" : "no task");
+                  n_live + verdict.available - verdict.running >= verdict.desired ? "completed"
+                                                                                  : "no task");
     if (p->condition == SWARM__V1__RESTART_POLICY__CONDITION__NONE) {
         sw_buf_puts(out, "no restart");
         return;

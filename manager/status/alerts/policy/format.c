@@ -217,7 +217,10 @@ static json_t *time_json(int64_t ms)
 static json_t *problem_json(const Swarm__V1__AlertProblem *p)
 {
     const struct sw_problem_kind *k = sw_problem_kind_by_code(p->kind);
+    SW_CLEANUP(sw_buf_fini) struct sw_buf remedy = SW_BUF_INIT;
 
+    if (k != NULL && p->ended_ms == 0)
+        sw_problem_remedy(k, p->name, &remedy);
     return json_pack(
         "{s:s,s:s*,s:s,s:o,s:o*,s:o*,s:o*,s:o*,s:o*,s:s*}", "kind", k != NULL ? k->name : "other",
         "severity", k != NULL ? sw_problem_severity_name(k->severity) : NULL, "id", p->id, "name",
@@ -225,7 +228,7 @@ static json_t *problem_json(const Swarm__V1__AlertProblem *p)
         "error", p->error[0] != '\0' ? string_json(p->error) : NULL, "exitCode",
         p->exit_code != 0 ? json_integer(p->exit_code) : NULL, "replicas",
         p->replicas != 0 ? json_integer(p->replicas) : NULL, "remedy",
-        k != NULL && p->ended_ms == 0 ? k->remedy : NULL);
+        remedy.len > 0 ? sw_buf_str(&remedy) : NULL);
 }
 
 static void format_json(Swarm__V1__WebhookRequest *r, const struct content *c)
