@@ -240,6 +240,8 @@ static void describe_service(const struct page *p, const json_t *s, struct sw_bu
     sw_buf_puts(name, js_str(s, "Name"));
     sw_buf_printf(state, "%lld/%lld running", (long long)js_int(s, "RunningTasks"),
                   (long long)js_int(s, "DesiredTasks"));
+    if (js_get(s, "Health") != NULL && !js_is(s, "Health", "updating"))
+        sw_buf_printf(state, ", %s", js_str(s, "Health"));
     for (size_t i = 0; i < SW_ARRAY_LEN(updates); i++) {
         if (js_is(s, "UpdateState", updates[i][0]))
             sw_buf_printf(state, ", %s",
@@ -247,16 +249,40 @@ static void describe_service(const struct page *p, const json_t *s, struct sw_bu
     }
 }
 
+/* The worst come first. A leader of the previous release reports no health. */
+static const char *const healths[][2] = {
+    { "failing", "failing" },   { "degraded", "degraded" }, { "unknown", "in an unknown state" },
+    { "starting", "starting" }, { "updating", "updating" }, { "", "not as specified" },
+};
+
+/* Appends the services that are not as specified and have @health to @out. Return: their number. */
+static int64_t select_services(const struct page *p, const char *health, json_t *out)
+{
+    const size_t before = json_array_size(out);
+    json_t *s;
+    size_t i;
+
+    json_array_foreach(js_get(p->report, "Services.Unconverged"), i, s)
+    {
+        if (js_is(s, "Health", health))
+            json_array_append(out, s);
+    }
+    return (int64_t)(json_array_size(out) - before);
+}
+
 static void print_services(const struct page *p, const json_t *services)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    json_auto_t *sorted = json_array();
 
     add_count(&text, js_int(services, "Converged"), "as specified");
     add_count(&text, js_int(services, "Jobs"), js_int(services, "Jobs") == 1 ? "job" : "jobs");
     add_count(&text, js_int(services, "Stopped"), "stopped");
     add_count(&text, (int64_t)js_len(services, "Unconverged"), "not as specified:");
     print_text(p, "Services", text.len > 0 ? sw_buf_str(&text) : "none", 1);
-    print_rows(p, js_get(services, "Unconverged"), ROWS_SHOWN, describe_service);
+    for (size_t i = 0; i < SW_ARRAY_LEN(healths); i++)
+        (void)select_services(p, healths[i][0], sorted);
+    print_rows(p, sorted, ROWS_SHOWN, describe_service);
 }
 
 static void describe_stack(const struct page *p, const json_t *stack, struct sw_buf *name,
@@ -618,6 +644,20 @@ static bool is_warning(const json_t *problem)
     return js_is(problem, "Severity", "warning");
 }
 
+/* The problem of a crash loop ends only some minutes after its last failure. */
+static bool has_recovered(const struct page *p, const json_t *problem)
+{
+    const json_t *s;
+    size_t i;
+
+    json_array_foreach(js_get(p->report, "Services.Unconverged"), i, s)
+    {
+        if (js_is(s, "ID", js_str(problem, "ID")))
+            return false;
+    }
+    return js_is(problem, "Kind", "crash-loop") && js_get(p->report, "Services") != NULL;
+}
+
 /* Only a warning is cut after @lines, and not if it is a wait for a volume: the end of a detail often says what to do. */
 static void print_cause(const struct page *p, const json_t *problem, size_t lines)
 {
@@ -630,6 +670,8 @@ static void print_cause(const struct page *p, const json_t *problem, size_t line
         add_span(&text, ", for ", p->now_ns - since_ns, "");
     if (!js_is(problem, "Detail", ""))
         sw_buf_printf(&text, ": %s", js_str(problem, "Detail"));
+    if (has_recovered(p, problem))
+        sw_buf_puts(&text, "; it works again");
     print_text(p, is_warning(problem) ? "WARNING" : "ERROR", sw_buf_str(&text),
                is_warning(problem) && !sw_reason_info(reason)->is_for_volume ? lines : SIZE_MAX);
 }
@@ -706,8 +748,8 @@ static void print_result(const struct page *p, struct unprotected unprotected, b
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     int64_t problems = (int64_t)js_len(p->report, "Problems");
-    int64_t services = (int64_t)js_len(p->report, "Services.Unconverged");
     int64_t routes = (int64_t)js_len(p->report, "Routes.Failing");
+    json_auto_t *services = json_array();
 
     if (problems > 0) {
         sw_buf_printf(p->out, "%lld problem%s.%s%s\n", (long long)problems, plural(problems),
@@ -719,9 +761,23 @@ static void print_result(const struct page *p, struct unprotected unprotected, b
         sw_buf_puts(p->out, "It is not known whether there is a problem.\n");
         return;
     }
-    add_count(&text, services,
-              services == 1 ? "service is not as specified" : "services are not as specified");
+    for (size_t i = 0; i < SW_ARRAY_LEN(healths); i++) {
+        const int64_t n = select_services(p, healths[i][0], services);
+
+        add_count(&text, n, n == 1 ? "service is " : "services are ");
+        sw_buf_puts(&text, n > 0 ? healths[i][1] : "");
+    }
     add_count(&text, routes, routes == 1 ? "route is not working" : "routes are not working");
+    if (text.len > 0) {
+        sw_buf_printf(p->out, "%s.", sw_buf_str(&text));
+        if (js_str(json_array_get(services, 0), "Name")[0] != '\0') {
+            sw_buf_puts(p->out, " See \"swarm service why ");
+            escape_value(p->out, js_str(json_array_get(services, 0), "Name"));
+            sw_buf_puts(p->out, "\".");
+        }
+        sw_buf_putc(p->out, '\n');
+        return;
+    }
     add_count(&text, unprotected.volumes,
               unprotected.volumes == 1 ? "volume is not protected" : "volumes are not protected");
     add_count(&text, unprotected.bind_mounts,

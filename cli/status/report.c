@@ -151,9 +151,27 @@ static void add_problems(json_t *report, const json_t *list)
         add_unchecked(report, cli_strdup("Further problems: there are too many to list them all."));
 }
 
+/* A failure counts before it has lasted long enough to be a problem, unless it is expected for a while. */
+static bool has_failing_service(const json_t *report)
+{
+    json_auto_t *expected = json_object();
+    const json_t *item;
+    size_t i;
+
+    json_array_foreach(js_get(report, "Pending"), i, item)
+        json_object_set_new(expected, js_str(item, "ID"), json_true());
+    json_array_foreach(js_get(report, "Services.Unconverged"), i, item)
+    {
+        if (js_is(item, "Health", "failing") &&
+            json_object_get(expected, js_str(item, "ID")) == NULL)
+            return js_bool(report, "Current");
+    }
+    return false;
+}
+
 enum status_result status_result(const json_t *report)
 {
-    if (js_len(report, "Problems") > 0)
+    if (js_len(report, "Problems") > 0 || has_failing_service(report))
         return STATUS_PROBLEMS;
     return js_len(report, "Unchecked") > 0 ? STATUS_INCOMPLETE : STATUS_HEALTHY;
 }

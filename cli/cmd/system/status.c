@@ -30,8 +30,8 @@ const char status_more[] =
     "Without a leader, it shows what this manager last knew. To test the machines and\n"
     "the network between them, use \"swarm doctor\".\n"
     "\n"
-    "Exit status: 0 if there is no problem, 1 if there is one, and 2 if none is known\n"
-    "but something could not be found out.";
+    "Exit status: 0 if there is no problem, 1 if there is one or a service is failing,\n"
+    "and 2 if none is known but something could not be found out.";
 
 static int get(struct client *c, const char *path, struct status_response *r)
 {

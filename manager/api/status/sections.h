@@ -7,10 +7,10 @@
 #ifndef SWARM_MANAGER_API_STATUS_SECTIONS_H
 #define SWARM_MANAGER_API_STATUS_SECTIONS_H
 
-#include "common/rules/service/verdict.h"
 #include "manager/api/api_priv.h"
 #include "manager/api/status/survival.h"
 #include "manager/backup/data_places/data_places.h"
+#include "manager/status/problems/verdict/health.h"
 
 /* ---- nodes.c: "Nodes", "Managers" and "FullestDisk" ---- */
 
@@ -31,7 +31,8 @@ int status_managers_may_fail(const struct api *a, int *total);
 
 struct status_services {
     struct view_cursor tasks; /* open while the tasks of a service are being counted */
-    struct sw_verdict verdict;
+    struct health_scan health;
+    char *proxy_problem;
     int total, converged, stopped, jobs;
     json_t *stacks;    /* a set of names; NULL before the first step */
     json_t *modified;  /* see stack/modified.h */

@@ -4,7 +4,8 @@
 #include "manager/api/stack/describe.h"
 #include "manager/api/stack/modified.h"
 #include "manager/api/status/sections.h"
-#include "manager/status/problems/verdict/input.h"
+#include "manager/https/policy/health.h"
+#include "manager/status/problems/monitor.h"
 #include "manager/status/why/text.h"
 #include "manager/view/predicates.h"
 
@@ -35,17 +36,20 @@ static void count_service(struct status_services *s, const struct view_service *
 static void end_service(struct status_services *s, struct api_list *l, const struct view_service *v)
 {
     const char *update = unfinished_update(v->s->update_status);
+    const enum health health = health_finish(&s->health, v, s->proxy_problem, sw_now_ms());
+    const struct sw_verdict *verdict = &s->health.verdict;
     json_t *o;
 
     count_service(s, v);
-    sw_verdict_finish(&s->verdict, 0);
-    if (s->verdict.service.is_skipped ||
-        (s->verdict.available == s->verdict.desired && update == NULL)) {
-        s->converged++;
+    if (health <= HEALTH_WORKING) {
+        s->stopped += v->s->stopped_ns != 0;
+        s->jobs += v->s->stopped_ns == 0 && verdict->service.is_job;
+        s->converged += v->s->stopped_ns == 0 && !verdict->service.is_job;
         return;
     }
-    o = json_pack("{s:s,s:I,s:I}", "ID", v->o->id, "RunningTasks", (json_int_t)s->verdict.running,
-                  "DesiredTasks", (json_int_t)s->verdict.desired);
+    o = json_pack("{s:s,s:s,s:I,s:I}", "ID", v->o->id, "Health", health_name(health),
+                  "RunningTasks", (json_int_t)verdict->running, "DesiredTasks",
+                  (json_int_t)verdict->desired);
     status_set_text(o, "Name", v->s->spec->annotations->name);
     status_set_text(o, "Stack", stack_name_of(v->s->spec->annotations));
     status_set_text(o, "UpdateState", update);
@@ -60,29 +64,14 @@ static void step_tasks(struct status_services *s, struct api_list *l)
     const struct view_service *v;
 
     if (t != NULL) {
-        const struct sw_verdict_task in = verdict_input_task(t);
-
-        sw_verdict_add(&s->verdict, &in);
+        health_add(&s->health, t, sw_now_ms());
+        l->work += API_WORK_OBJECT;
         return;
     }
     v = view_service(l->a->view, s->tasks.owner);
     view_cursor_close(&s->tasks);
     if (v != NULL)
         end_service(s, l, v);
-}
-
-static void begin_service(struct status_services *s, const struct view *view,
-                          const struct view_service *v)
-{
-    if (v->s->stopped_ns != 0 || mode_is_job(v->s->spec)) {
-        count_service(s, v);
-        s->stopped += v->s->stopped_ns != 0;
-        s->jobs += v->s->stopped_ns == 0;
-        return;
-    }
-    sw_verdict_fini(&s->verdict);
-    s->verdict.service = verdict_input_service(v->s);
-    view_cursor_open_tasks(&s->tasks, view, v->o->key);
 }
 
 static bool step_stacks(struct status_services *s, struct api_list *l)
@@ -116,7 +105,12 @@ bool status_services_step(struct status_services *s, struct api_list *l)
 {
     const struct view_service *v;
 
+    if (problem_monitor_recount(l->a->o.problems)) {
+        l->work += API_WORK_SLICE;
+        return true;
+    }
     if (s->stacks == NULL) {
+        s->proxy_problem = https_health_problem(l->a->view);
         s->stacks = json_object();
         s->modified = json_object();
         status_open_list(l, "Services", "Unconverged");
@@ -131,7 +125,8 @@ bool status_services_step(struct status_services *s, struct api_list *l)
     if (v != NULL) {
         stack_note_service(l->a->view, v->s, s->modified, &l->work);
         survival_add(&s->survival, l->a, v, &l->work);
-        begin_service(s, l->a->view, v);
+        health_begin(&s->health, problem_monitor_failures(l->a->o.problems), v);
+        view_cursor_open_tasks(&s->tasks, l->a->view, v->o->key);
         return true;
     }
     status_close_list(l, json_pack("{s:i,s:i,s:i,s:i}", "Total", s->total, "Converged",
@@ -144,7 +139,8 @@ bool status_services_step(struct status_services *s, struct api_list *l)
 void status_services_fini(struct status_services *s)
 {
     view_cursor_close(&s->tasks);
-    sw_verdict_fini(&s->verdict);
+    health_fini(&s->health);
+    sw_free(s->proxy_problem);
     json_decref(s->stacks);
     json_decref(s->modified);
     survival_fini(&s->survival);

@@ -92,7 +92,8 @@ static void expect(enum status_result expected, const char *part)
 {
     if (strstr(run(expected, false), part) == NULL)
         fail_msg("%s", sw_buf_str(&text));
-    assert_int_equal(strstr(sw_buf_str(&text), "No problems") != NULL, expected == STATUS_HEALTHY);
+    assert_int_equal(strstr(sw_buf_str(&text), "No problems") != NULL,
+                     expected == STATUS_HEALTHY && js_len(report, "Services.Unconverged") == 0);
 }
 
 static void healthy_cluster_is_shown_on_a_few_lines(void **state)
@@ -168,6 +169,20 @@ static void problem_is_shown_with_its_remedy_and_its_stack(void **state)
                             "1 problem.\n");
     expect(STATUS_PROBLEMS, "  blog_web  1/2 running, awaiting promotion\n"
                             "Stacks    2; with problems: shop; not as specified: blog\n");
+}
+
+static void service_without_a_working_task_is_never_called_well(void **state)
+{
+    (void)state;
+    add(r.summary.body, "Services.Unconverged", parse("{'ID':'a','Name':'a','Health':'starting'}"));
+    expect(STATUS_HEALTHY, "\n1 service is starting. See \"swarm service why a\".\n");
+    add(r.summary.body, "Services.Unconverged", parse("{'ID':'b','Name':'b','Health':'failing'}"));
+    expect(STATUS_PROBLEMS,
+           "\n1 service is failing, 1 service is starting. See \"swarm service why b\".\n");
+    add(r.problems.body, "Pending", parse("{'ID':'b','Summary':'S'}"));
+    expect(STATUS_HEALTHY, "\n1 service is failing");
+    add(r.problems.body, "Problems", parse("{'ID':'c','Kind':'crash-loop','Summary':'S'}"));
+    expect(STATUS_PROBLEMS, "ERROR     S; it works again\n");
 }
 
 static void pending_conditions_and_unprotected_data_are_no_problem(void **state)
@@ -361,6 +376,7 @@ int main(void)
         TEST(stack_that_does_not_survive_comes_first_with_its_cause_backup_and_command),
         TEST(problem_is_shown_with_its_remedy_and_its_stack),
         TEST(pending_conditions_and_unprotected_data_are_no_problem),
+        TEST(service_without_a_working_task_is_never_called_well),
         TEST(restored_cluster_is_not_said_to_have_no_backup),
         TEST(mounts_are_listed_and_only_those_with_data_count_as_unprotected),
         TEST(text_is_bounded_unless_all_is_asked_for),

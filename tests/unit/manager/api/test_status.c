@@ -229,9 +229,10 @@ static void only_services_that_are_not_as_specified_are_listed(void **state)
     model_run(&f.m);
     model_report(&f.m, model_on_node(&f.m, agent, node), TASK_STATE(FAILED));
     model_run(&f.m);
-    expect("Services", "{'Converged':1,'Jobs':1,'Stopped':0,'Total':4,'Unconverged':["
-                       "{'DesiredTasks':2,'Name':'stuck','RunningTasks':0,'Stack':'shop'},"
-                       "{'DesiredTasks':1,'Name':'agent','RunningTasks':0}]}");
+    expect("Services",
+           "{'Converged':1,'Jobs':1,'Stopped':0,'Total':4,'Unconverged':["
+           "{'DesiredTasks':2,'Health':'failing','Name':'stuck','RunningTasks':0,'Stack':'shop'},"
+           "{'DesiredTasks':1,'Health':'failing','Name':'agent','RunningTasks':0}]}");
     t.has_no_leader = true; /* which leaves out Survival */
     expect("Stacks", "{'States':[],'Total':1}");
 }
@@ -256,9 +257,10 @@ static void replica_that_has_completed_for_good_is_as_specified(void **state)
                      i == 1 ? TASK_STATE(FAILED) : TASK_STATE(COMPLETE));
         model_run(&f.m);
     }
-    expect("Services", "{'Converged':1,'Jobs':0,'Stopped':0,'Total':3,'Unconverged':["
-                       "{'DesiredTasks':1,'Name':'failed','RunningTasks':0},"
-                       "{'DesiredTasks':1,'Name':'restarts','RunningTasks':0}]}");
+    expect("Services",
+           "{'Converged':1,'Jobs':0,'Stopped':0,'Total':3,'Unconverged':["
+           "{'DesiredTasks':1,'Health':'failing','Name':'failed','RunningTasks':0},"
+           "{'DesiredTasks':1,'Health':'failing','Name':'restarts','RunningTasks':0}]}");
 }
 
 static void completed_replica_without_further_attempts_is_as_specified(void **state)
@@ -360,8 +362,9 @@ static void many_tasks_are_counted_over_several_turns(void **state)
     (void)state;
     (void)model_create(&f.m, VIEW_SERVICE, build_service("many", 10000));
     model_run(&f.m);
-    expect("Services", "{'Converged':0,'Jobs':0,'Stopped':0,'Total':1,'Unconverged':["
-                       "{'DesiredTasks':10000,'Name':'many','RunningTasks':0}]}");
+    expect("Services",
+           "{'Converged':0,'Jobs':0,'Stopped':0,'Total':1,'Unconverged':["
+           "{'DesiredTasks':10000,'Health':'failing','Name':'many','RunningTasks':0}]}");
     assert_in_range(t.turns, 2, 10);
 }
 
