@@ -119,6 +119,9 @@ void api_stop(struct api *a);
 /** api_on_read_only_stream() - on the leader, serve a stream of METHOD_READ_ONLY_API, which any node
  * may open. Its connection must be closed before api_stop(). */
 void api_on_read_only_stream(struct sw_rpc_stream *stream, struct api *a);
+/** api_serve_overview() - finish @req, which another router has found to be GET /status or GET /stacks from a user
+ * with full access. Its handler may run again. */
+void api_serve_overview(struct api *a, struct http_request *req);
 /** api_add_routes() - @router keeps pointers into @a. */
 int api_add_routes(struct api *a, struct http_router *router, struct sw_err *err);
 

@@ -441,14 +441,22 @@ void manager_judge_again(struct manager *m)
         sw_rpc_server_each(m->server, judge, m);
 }
 
+static void serve_api(struct http_request *req, void *arg)
+{
+    api_serve_overview(((struct manager *)arg)->api, req);
+}
+
 static void on_visualizer(struct manager *m)
 {
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/visualizer.sock", m->run_dir);
+    SW_CLEANUP(sw_free_ptr) char *full_path = sw_asprintf("%s/page-full.sock", m->run_dir);
     struct visualizer_options o = { .loop = m->loop,
                                     .turns = m->turns,
                                     .view = m->view,
                                     .address = m->file->visualizer_addr,
                                     .socket = path,
+                                    .full_socket = full_path,
+                                    .serve_api = serve_api,
                                     .setup = m->setup->visualizer,
                                     .poll = manager_poll_usage,
                                     .is_loaded = manager_is_loaded,

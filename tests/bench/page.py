@@ -68,14 +68,33 @@ def measure(pid: int, port: int, chrome: browser.Browser) -> None:
         emit("page", "manager_memory", resident_mib(pid), "MiB")
 
 
+def measure_large(chrome: browser.Browser, seconds: int = 15) -> None:
+    """The page alone, on a generated stream with 1,000 tasks in 40 services, of which two change every second."""
+    for view in "", "overview", "cards":
+        state = page_server.many(1000, NODES, 40)
+        for i, service in enumerate(state["services"]):
+            service["stack"] = f"stack{i // 8}"
+        with contextlib.closing(page_server.PageServer(state)) as server:
+            chrome.size(1366, 768)
+            chrome.open(server.url, view)
+            chrome.driver.execute_cdp_cmd("Performance.enable", {})
+            page, began = main_thread_seconds(chrome), time.monotonic()
+            for task in state["tasks"][:2 * seconds]:
+                server.send(tasks=[dict(task, state="starting", since=page_server.now())])
+                time.sleep(0.5)
+            share = (main_thread_seconds(chrome) - page) / (time.monotonic() - began)
+            emit("page", f"main_thread_1000_tasks_{view or 'applications'}", share * 100, "%")
+
+
 def bench_page() -> None:
     from selenium import webdriver  # the other benchmarks do not need Selenium
 
     emit("page", "size", page_server.page_bytes() / 1000, "KB")
     with contextlib.ExitStack() as stack:
+        chrome = browser.start(webdriver)
+        stack.callback(chrome.stop)
+        measure_large(chrome)
         lab = make_lab("benchpage", NODES, managers=1)
         stack.callback(lab.down)
         populate(lab)
-        chrome = browser.start(webdriver)
-        stack.callback(chrome.stop)
         measure(lab.manager_pid(1), lab.forward(1, 8080), chrome)

@@ -32,9 +32,12 @@ class Browser:
         self.driver.quit()
         shutil.rmtree(self.profile, ignore_errors=True)
 
-    def open(self, url):
+    def open(self, url, view="placement"):
+        """Opens the visualizer. The view "" is its default one, and one in the URL takes precedence."""
+        if view and "view=" not in url:
+            url += ("&" if "?" in url else "?") + "view=" + view
         self.driver.get(url)
-        wait_for("the first event", lambda: self.texts(".node, #empty"), 30)
+        wait_for("the first event", lambda: self.texts(".node, .stack, #empty"), 30)
 
     def close_other_tabs(self):
         for tab in set(self.driver.window_handles) - {self.driver.current_window_handle}:

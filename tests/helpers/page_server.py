@@ -39,6 +39,8 @@ class PageServer:
         self.why = {"Notes": [], "Tasks": [], "OmittedTasks": 0, "PendingTask": "", "Nodes": [], "TotalNodes": 0,
                     "AcceptingNodes": 0}  # the report on every service
         self.refuse = False
+        self.silent = False  # no heartbeats
+        self.api = {}  # for full access, the responses for "stacks" and "status"
         self.lock = threading.Lock()
         outer = self
 
@@ -58,6 +60,13 @@ class PageServer:
                 if name == "past.json":
                     at = int(url.query.removeprefix("at="))
                     self.answer("application/json", json.dumps(dict(outer.past(at), now=at)).encode())
+                    return
+                if name in outer.api:
+                    self.answer("application/json", json.dumps(outer.api[name]).encode())
+                    return
+                if name == "stacks":
+                    self.send_response(204)
+                    self.end_headers()
                     return
                 if name == "why.json":
                     self.answer("application/json", json.dumps(outer.why).encode())
@@ -98,7 +107,12 @@ class PageServer:
         handler.end_headers()
         handler.close_connection = True
         while True:
-            item = q.get()
+            try:
+                item = q.get(timeout=1)
+            except queue.Empty:
+                if self.silent:
+                    continue
+                item = "beat", {}
             if item is None:
                 return
             name, data = item
@@ -112,11 +126,11 @@ class PageServer:
     def send(self, **change):
         """A change event; the state is brought up to date too."""
         c = {"leader": self.state["leader"], "self": self.state["self"], "nodes": [], "services": [], "tasks": [], "gone": [],
-             "changes": [], **change}
+             "stacks": [], "changes": [], **change}
         with self.lock:
             s = self.state
             s.update({k: c[k] for k in ("leader", "cut", "problems", "spans") if k in c})
-            for kind in ("nodes", "services", "tasks"):
+            for kind in ("nodes", "stacks", "services", "tasks"):
                 new = {o["key"]: o for o in c[kind]}
                 s[kind] = [new.pop(o["key"], o) for o in s[kind] if o["key"] not in c["gone"]]
                 s[kind] += new.values()
@@ -159,8 +173,10 @@ def node(i, **more):
 
 
 def service(key, name, **more):
+    """It works, unless it is stated otherwise."""
+    n = more.get("replicas", 1)
     return {"key": key, "id": f"s{key:024d}", "name": name, "mode": "replicated", "replicas": 1,
-            "image": f"{name}:1", "ports": [], **more}
+            "image": f"{name}:1", "ports": [], "health": "working", "running": n, "wanted": n, **more}
 
 
 def task(key, svc, slot, on, state="running", age=90, **more):
@@ -175,7 +191,7 @@ def entry(seq, key, name, frm, to, kind="task", **more):
 
 
 def cluster(nodes=(), services=(), tasks=(), changes=(), leader="1", own="1", hidden=0, **more):
-    return {"leader": leader, "self": own, "hidden": hidden, "nodes": list(nodes),
+    return {"leader": leader, "self": own, "hidden": hidden, "nodes": list(nodes), "stacks": [],
             "services": list(services), "tasks": list(tasks), "changes": list(changes), **more}
 
 
@@ -227,7 +243,7 @@ EXIT_3 = {"error": "task: non-zero exit (3)", "exit": 3}
 
 def crashed(times, on=1, **more):
     """Returns a change in which crasher.1 has failed the given number of times and runs again on node "on"."""
-    return {"services": [service(200, "crasher")],
+    return {"services": [service(200, "crasher", health="failing")],
             "tasks": [*(task(5000 + i, 200, 1, 1, "failed", times - i, desired="shutdown", **EXIT_3, **more)
                         for i in range(times)), task(5000 + times, 200, 1, on, age=0, restarts=times)],
             "problems": [problem("loop", 200, "crasher", 25, last=now() + 500, count=1, replicas=[1], failures=times,
@@ -240,7 +256,8 @@ def trouble(state):
     lost = [dict(t, desired="shutdown") for t in state["tasks"] if t["node"] == 9]
     c["tasks"] += lost + [dict(t, key=6000 + i, node=1 + i % 8, desired="running") for i, t in enumerate(lost)]
     c["nodes"] = [node(9, state="down", message="heartbeat failure")]
-    c["services"].append(service(201, "shop_api", replicas=2, image="shop/api:2", update="paused", specs=[2]))
+    c["services"].append(service(201, "shop_api", replicas=2, image="shop/api:2", update="paused", specs=[2],
+                                 health="degraded"))
     c["tasks"] += [task(7000 + i, 201, i, i, spec=i, image=f"shop/api:{i}") for i in (1, 2)]
     c["problems"] += [problem("paused", 201, "shop_api", error="No such image"),
                       problem("down", 9, "node9", 60, moved=45, running=43)]

@@ -24,11 +24,12 @@ def page(chrome):
     """page(cluster): the server behind the page that is now open."""
     servers = []
 
-    def make(state, width=1280, height=800, query="", **media):
+    def make(state, width=1280, height=800, query="", view="placement", api=None, **media):
         chrome.size(width, height)
         chrome.media(**media)
         servers.append(ps.PageServer(state))
-        chrome.open(servers[-1].url + query)
+        servers[-1].api = api or {}
+        chrome.open(servers[-1].url + query, view)
         return servers[-1]
     yield make
     for s in servers:
@@ -55,13 +56,16 @@ def test_right_with_any_number_of_tasks(chrome, page, tasks):
 
 def test_no_problems_is_shown_only_while_that_is_known(chrome, page):
     server = page(ps.many(1))
-    chrome.sees("#no-problems", "No problems")
-    server.send(problems=[ps.problem("waiting", 100, "web", 60)])
-    wait_for("the problem", lambda: not any(chrome.texts("#no-problems")), 10)
+    chrome.sees("#verdict", "No problems")
+    for health in "starting", "failing":
+        server.send(services=[ps.service(100, "web", health=health)])
+        chrome.sees("#verdict", f"^1 service {health}$")
+    server.send(services=[ps.service(100, "web")], problems=[ps.problem("waiting", 100, "web", 60)])
+    chrome.sees("#verdict", "^1 problem$")
     server.send(problems=[])
-    chrome.sees("#no-problems", "No problems")
+    chrome.sees("#verdict", "No problems")
     server.cut(refuse=True)
-    wait_for("the lost connection", lambda: not any(chrome.texts("#no-problems")), 10)
+    chrome.sees("#verdict", "State unknown")
 
 
 def test_an_empty_cluster_says_what_to_do(chrome, page):
@@ -185,14 +189,14 @@ def test_latest_changes_are_there_at_once_and_continue_in_place(chrome, page):
     chrome.sees("#log li:first-child .failures", "7 exits with 0")
     assert chrome.texts("#log li:first-child .failures") == ["1 failure", "7 exits with 0"]
     server.send(problems=[ps.problem("loop", 100, "hello_web", last=ps.now(), count=1, failures=8, completed=1)])
-    chrome.sees(".problem", "hello_web restarting · 8 exits in")
+    chrome.sees(".problem", "hello_web running again · 8 exits in")
 
 
 def test_everything_can_be_done_by_keyboard(chrome, page):
     page(ps.everything())
     chrome.js("document.activeElement.blur()")
     stops = []
-    for _ in range(12):
+    for _ in range(14):
         chrome.key("Tab")
         stops.append(chrome.focused())
         # Visible focus, wherever it is.
@@ -200,8 +204,8 @@ def test_everything_can_be_done_by_keyboard(chrome, page):
                          "return s.outlineStyle !== 'none' && parseFloat(s.outlineWidth) >= 2"), stops
         if stops[-1] == "log-scroll":
             break
-    assert stops == ["search", "Cards", "Overview", "slider", "all", "agent", "batch", "hello_redis", "hello_web",
-                     "node3", "log-scroll"]
+    assert stops == ["Applications", "Placement", "search", "Cards", "Overview", "slider", "all", "agent", "batch",
+                     "hello_redis", "hello_web", "node3", "log-scroll"]
     # One stop for all cards, arrows inside.
     assert chrome.js("return document.querySelectorAll('#board [tabindex=\"0\"]').length") == 1
     chrome.key("Tab", modifiers=8)
@@ -252,10 +256,10 @@ def test_hovering_shows_details_that_can_be_reached(chrome, page):
 def test_a_screen_reader_is_told_everything_once(chrome, page):
     page(ps.everything())
     tree = chrome.accessibility()
-    assert ("main", "Nodes and their tasks") in tree
+    assert ("region", "Nodes and their tasks") in tree
     assert ("complementary", "Latest changes") in tree
     assert ("group", "Filter by service") in tree
-    assert ("searchbox", "Search service, node, image, state or error") in tree
+    assert ("searchbox", "Search service, address, volume, node, image, state or error") in tree
     assert ("region", "node3") in tree and ("heading", "node3") in tree
     assert any(r == "button" and n.startswith("batch.1") and "failed" in n and "non-zero exit" in n for r, n in tree)
     assert not any(r in ("button", "link", "searchbox") and not n for r, n in tree)
@@ -283,7 +287,6 @@ def test_seven_tabs_share_one_stream_which_outlives_the_first(chrome, page):
     server = page(ps.many(5))
     server.send(gone=[1000])
     for _ in range(6):
-        server.send()  # this server has no heartbeat, and the page reconnects after 25 s of silence
         chrome.driver.switch_to.new_window("tab")
         chrome.open(server.url)
         chrome.sees("#summary", "4 tasks running")
@@ -301,6 +304,7 @@ def test_background_tab_counts_problems_and_summarizes_them_on_return(chrome, pa
     server.send(**ps.trouble(server.state))
     wait_for("the count", lambda: chrome.driver.title == "(3) swarm")
     server.send(problems=[], spans=[ps.span("down", 4, "node4", 900, 800), ps.span("down", 9, "node9", 20, 0)],
+                services=[ps.service(200, "crasher"), ps.service(201, "shop_api")],
                 changes=[ps.entry(50, 100, "web", "1", "5 replicas", "service")])
     wait_for("no count", lambda: chrome.driver.title == "swarm")
     chrome.driver.execute_cdp_cmd("Target.closeTarget", other)
@@ -313,7 +317,7 @@ def test_background_tab_counts_problems_and_summarizes_them_on_return(chrome, pa
 
 
 def test_the_page_is_small():
-    assert ps.page_bytes() <= 131000
+    assert ps.page_bytes() <= 165000
 
 
 SCHEMES = [("light", 1280), ("dark", 1280), ("light", 400), ("dark", 400)]
@@ -448,8 +452,9 @@ def test_services_show_where_their_volumes_are_and_whether_they_are_stopped(chro
 def test_unavailable_service_comes_first_and_jobs_show_their_current_run(chrome, page):
     server = page(ps.cluster(
         [ps.node(1), ps.node(2), ps.node(3), ps.node(4, state="down")],
-        [ps.service(100, "db"), ps.service(101, "web", replicas=2), ps.service(102, "migrate", mode="replicated-job"),
-         ps.service(103, "backup", mode="replicated-job", iteration=3, schedule="@daily",
+        [ps.service(100, "db", health="failing", running=0), ps.service(101, "web", replicas=2, health="degraded", running=1),
+         ps.service(102, "migrate", mode="replicated-job", health="complete"),
+         ps.service(103, "backup", mode="replicated-job", iteration=3, schedule="@daily", health="degraded", running=0,
                     succeeded=ps.now() - 9 * 10**7)],
         [ps.task(1000, 100, 1, 4), ps.task(1001, 100, 1, 0, "pending", error="waiting for volume data"),
          ps.task(1002, 101, 1, 1), ps.task(1003, 101, 2, 0, "pending", error="no suitable node"),
@@ -464,9 +469,85 @@ def test_unavailable_service_comes_first_and_jobs_show_their_current_run(chrome,
     assert chrome.texts(".problem.mild b") == ["web"]
     assert chrome.texts(".problem")[::2] == ["node4 down 1 h · 1 task without a node",
                                              "backup run failed 1 h ago · exit 3 · last success 25 h ago"]
-    assert chrome.texts(".chip .n") == ["last success 25 h ago · 1 failed", "0/1", "1/1 completed", "1/2"]
+    assert chrome.texts(".chip .n") == ["0/1", "last success 25 h ago · 1 failed", "1/2", "completed"]
     assert chrome.texts(".span-label") == ["backup, web"] and not any(chrome.texts(".span"))
     server.why["Tasks"] = [{"ID": "t", "Name": "db.1", "Hostname": "node4", "State": "running", "Similar": 0,
                             "Timestamp": "2026-01-01T00:00:00Z", "Reason": "its node is down"}]
     chrome.click("[data-service='service 100']")
     chrome.sees(".reasons .tasks li", "db.1 was running on node4")
+
+
+def forty():
+    """The last of the stacks has a service that fails, and has a long name like one in another stack."""
+    stacks = ["blog", "bookshop", "bookshop-staging", "wiki"]
+    names = [*(f"part{i}" for i in range(9)), "notification-scheduler"]
+    services = [ps.service(100 + 10 * i + k, f"{stack}_{name}", stack=stack)
+                for i, stack in enumerate(stacks) for k, name in enumerate(names)]
+    services[0].update(routes=[{"name": "a-rather-long-name.blog.example.com/feed"}], routeCount=1,
+                       ports=["8443→80/tcp"], volumes=[{"name": "blog_uploads", "node": 1}, {"node": 1}])
+    services[-1].update(health="failing", running=0)
+    state = ps.cluster([ps.node(1)], services, [ps.task(1000 + s["key"], s["key"], 1, 1) for s in services[:-1]])
+    state["stacks"] = [{"key": 50 + i, "name": name, "state": "done", "revision": 7, "time": ps.now(), "since": ps.now()}
+                       for i, name in enumerate(stacks)]
+    return state
+
+
+@pytest.mark.parametrize("scheme,width", [("light", 1440), ("dark", 390)])
+def test_what_fails_comes_first_among_forty_services(chrome, page, scheme, width):
+    page(forty(), width=width, view="", prefers_color_scheme=scheme)
+    assert chrome.texts("#attention b") == ["wiki_notification-scheduler"] and chrome.box("#attention")["top"] < 200
+    assert chrome.texts(".stack h2") == ["wiki", "blog", "bookshop", "bookshop-staging"]
+    assert chrome.texts(".services .name")[0] == "wiki_notification-scheduler"
+    assert chrome.driver.title == "(1) swarm"
+    assert chrome.js("return document.documentElement.scrollWidth") <= width
+    assert [row for row in chrome.js(chromium.CONTRAST) if not row[0]] == []
+    chrome.click("[data-view=placement]")
+    assert chrome.texts(".chip .name")[0] == "wiki_notification-scheduler"
+
+
+def test_names_and_addresses_can_be_copied_and_found(chrome, page):
+    page(forty(), width=390, view="")
+    url = "https://a-rather-long-name.blog.example.com/feed"
+    assert chrome.texts(".addresses a") == [url, "http://192.168.150.1:8443"]
+    assert "a folder of the host on node1" in chrome.texts(".data li")
+    for text in url, "bookshop-staging_notification-scheduler":
+        assert chrome.js("return find(arguments[0], true, false, true) && String(getSelection())", text) == text
+    for text in url, "8443", "blog_uploads":
+        chrome.js("search.value = arguments[0]; search.dispatchEvent(new Event('input'))", text)
+        assert chrome.texts(".services .name") == ["blog_part0"]
+    chrome.focus("#search")
+    chrome.key("Enter")
+    assert chrome.texts("#panel-title") == ["blog_part0"]
+
+
+def test_past_state_has_no_verdict_or_commit_of_today(chrome, page):
+    state = dict(forty(), kept=ps.now() - 300000)
+    record = {"Name": "blog", "Revision": 7, "Modified": [], "Revisions": [{"Number": 7, "Commit": "abcdef012345"}]}
+    status = {"Stacks": {"Survival": [{"Name": "blog", "Causes": [], "Unwritten": []}]}, "Data": {"Items": []}}
+    server = page(state, view="", api={"stacks": [record], "status": status})
+    chrome.sees(".revision", "revision 7 · abcdef0 · ")
+    assert chrome.texts(".survival") == ["Survives the loss of one machine"]
+    server.past = lambda at: ps.cluster([ps.node(1)], [ps.service(100, "blog_part0", stack="blog", health="")])
+    chrome.focus("#slider")
+    chrome.key("ArrowLeft")
+    chrome.sees("#then", "As it was")
+    assert chrome.texts(".stack h2") == ["blog"] and not chrome.texts(".revision, .survival, .health, #attention li")
+
+
+def test_recovered_service_is_running_and_a_wait_for_data_is_listed_once(chrome, page):
+    change = ps.crashed(11)
+    page(ps.cluster([ps.node(1)], [ps.service(200, "crasher"), ps.service(201, "db", health="failing", running=0)],
+                    change["tasks"], problems=[*change["problems"], ps.problem("service-down", 201, "db"),
+                                               ps.problem("waiting", 201, "db", count=1)]))
+    assert chrome.texts(".chip .n") == ["0/1", "1/1"] and chrome.texts(".task.running b") == ["crasher.1"]
+    assert chrome.texts(".problem b") == ["db", "crasher"] and "running again" in chrome.texts(".problem.mild")[0]
+
+
+def test_silence_greys_the_page_until_the_next_event(chrome, page):
+    server = page(ps.many(5))
+    server.silent = True
+    chrome.sees("body.stale #verdict", "State unknown", 5)
+    assert not chrome.texts("#board .running, .badge.leader")
+    server.silent = False
+    chrome.sees("#verdict", "No problems", 5)
+    assert server.opened == 1

@@ -227,7 +227,7 @@ def test_timeline_shows_all_problems_of_the_last_hour(lab, chrome):
         chrome.sees(part, name)
     chrome.key("/")
     chrome.type("web")
-    assert chrome.driver.current_url.endswith("?q=web")
+    assert chrome.driver.current_url.endswith("?q=web&view=placement")
 
 
 def test_partitioned_manager_reports_no_leader(lab, chrome):

@@ -89,7 +89,7 @@ def test_one_search_finds_service_node_image_state_and_error(chrome):
     assert search(chrome, "restarting") == ["crasher.1"]
     assert search(chrome, "(nothing") == [] and "No task matches" in chrome.texts("#empty")[0]
     assert search(chrome, '"exit 3"') == ["crasher.1"]
-    assert chrome.driver.current_url.endswith("?q=%22exit+3%22")
+    assert chrome.driver.current_url.endswith("?q=%22exit+3%22&view=placement")
     chrome.open(chrome.driver.current_url)
     assert chrome.names(".task:not(.unlit)") == ["crasher.1"]
 
@@ -132,23 +132,17 @@ def test_logs_command_is_offered_when_output_is_disabled(chrome):
 def test_update_shows_progress_image_and_pause_reason(chrome):
     assert chrome.texts(".chip .update") == ["paused · 1 of 2 new · api:2"]
     press(chrome, "[data-service='service 201']")
-    remedy = 'Deploy a corrected version, or run "swarm service rollback".'
+    remedy = ('If the cause is gone, continue with "swarm service update shop_api". Otherwise deploy a corrected '
+              'version, or run "swarm service rollback shop_api".')
     assert chrome.texts("#panel .note .remedy") == [remedy]
     assert chrome.texts("#panel .note") == ["update paused · No such image" + remedy]
-    assert "1 × shop/api:1\n1 × shop/api:2" in chrome.texts("#panel dd")
+    assert "1 × shop/api:1 (outdated)\n1 × shop/api:2 (new)" in chrome.texts("#panel dd")
 
 
-def test_truncated_names_keep_their_suffix(chrome):
+def test_long_names_are_shown_whole(chrome):
     search(chrome, "renderer")
-    seen = chrome.js("""return [...document.querySelectorAll('.chip .name .end, .task b .end')].map(end => {
-        const text = end.firstChild.firstChild, range = new Range();
-        const box = end.closest('b, .name').getBoundingClientRect();
-        return [...text.data].filter((_, i) => {
-            range.setStart(text, i); range.setEnd(text, i + 1);
-            const r = range.getBoundingClientRect();
-            return r.left >= end.getBoundingClientRect().left && r.right <= box.right + 1; }).join(''); })""")
-    assert len(set(seen)) == len(seen) >= 2 and "europe" not in seen[0]
-    assert all(re.search(r"er-(web|worker)(\.1)?$", s) for s in seen), seen
+    assert chrome.texts(".chip .name") == [LONG + "web", LONG + "worker"]
+    assert chrome.js("return [...document.querySelectorAll('.chip .name, .task b')].every(e => e.scrollWidth <= e.clientWidth)")
 
 
 def test_power_failure_is_not_shown_as_a_task_failure(chrome):
@@ -230,7 +224,7 @@ def test_a_problem_is_announced_when_it_begins_and_when_it_ends(chrome, page):
     chrome.js("""window.said = [];
         new MutationObserver(() => said.push(live.textContent)).observe(live, { childList: true })""")
     for n in range(3, 9):
-        loop = ps.problem("loop", 203, "mailer", last=ps.now(), count=1, failures=n)
+        loop = ps.problem("loop", 204, "mailer", last=ps.now(), count=1, failures=n)
         page.server.send(problems=[*page.problems, loop],
                          changes=[ps.entry(50 + n, n, "mailer.1", "running", "failed")])
     page.server.send(problems=page.problems)

@@ -354,7 +354,8 @@ static void on_container(struct http_request *req, void *arg)
     }
 }
 
-/* It uses the visualizer's Unix socket, because a published port can hide its TCP port. */
+/* It uses the visualizer's Unix socket, because a published port can hide its TCP port. Clients of 1.9 let every
+ * user of their computer connect, and do not ask for the full view. */
 static void on_visualizer(struct http_request *req, void *arg)
 {
     SW_CLEANUP(sw_free_ptr) char *path = NULL;
@@ -367,9 +368,9 @@ static void on_visualizer(struct http_request *req, void *arg)
         http_reply_err(req, &err);
         return;
     }
-    path = sw_asprintf("%.*s/visualizer.sock",
-                       (int)(strrchr(manager.socket_path, '/') - manager.socket_path),
-                       manager.socket_path);
+    path = sw_asprintf(
+        "%.*s/%s.sock", (int)(strrchr(manager.socket_path, '/') - manager.socket_path),
+        manager.socket_path, http_query_bool(req, "full", false) ? "page-full" : "visualizer");
     f = forward_new(req, a);
     forward_go(f, CONNECTING);
     (void)uv_pipe_init(a->loop, &f->socket.pipe, 0);

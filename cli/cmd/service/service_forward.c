@@ -158,7 +158,7 @@ static int visualizer_path(void *arg, size_t index, bool failed, struct sw_buf *
     (void)index;
     (void)failed;
     (void)err;
-    sw_buf_puts(out, "/visualizer/forward");
+    sw_buf_puts(out, "/visualizer/forward?full=1");
     return 0;
 }
 

@@ -9,8 +9,8 @@
 size_t examine_task(const struct api *a, const struct view_task *t, int64_t since_ms,
                     struct sw_verdict *v)
 {
-    const struct sw_verdict_task in = verdict_input_examine(
-        problem_monitor_failures(a->o.problems), t, &v->service, since_ms, sw_now_ns());
+    const struct sw_verdict_task in = verdict_input_examine(problem_monitor_failures(a->o.problems),
+                                                            t, &v->service, since_ms, sw_now_ns());
 
     sw_verdict_add(v, &in);
     return t->t->spec_version != t->service->s->spec_version ? (size_t)8 * API_WORK_OBJECT : 0;

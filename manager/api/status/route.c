@@ -4,7 +4,10 @@
  * rest, so its size depends on the numbers of volumes and stacks, but not on that of nodes, services or tasks. */
 #include "manager/api/status/route.h"
 
+#include <string.h>
+
 #include "common/base/time.h"
+#include "manager/api/stack/describe.h"
 #include "manager/api/status/sections.h"
 #include "manager/status/why/text.h"
 
@@ -108,4 +111,12 @@ void api_on_status(struct http_request *req, void *arg)
     s->list.suffix = "}\n";
     api_list_dump_open(&s->list, head);
     api_list_start(&s->list, view_count(a->view, VIEW_SERVICE) + view_count(a->view, VIEW_NODE));
+}
+
+void api_serve_overview(struct api *a, struct http_request *req)
+{
+    if (strcmp(http_path(req), "/status") == 0)
+        api_on_status(req, a);
+    else
+        api_stack_read_routes[0].handler(req, a); /* GET /stacks */
 }

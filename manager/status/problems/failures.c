@@ -28,9 +28,9 @@ uint32_t failures_before(const struct failures *f, const Swarm__V1__Task *t)
 {
     const struct failed_replica *r = failures_of(f, t);
 
-    if (r == NULL || t->meta->key < r->task)
+    if (r == NULL || t->meta->key < r->task || t->spec_version != r->spec_version)
         return 0;
-    return t->meta->key == r->task ? r->count - 1 : r->count;
+    return t->meta->key == r->task ? r->of_version - 1 : r->of_version;
 }
 
 /* The configured delay is used, because backoff lengthens the actual one in a crash loop. The default
@@ -108,7 +108,6 @@ static void count(struct failures *f, const Swarm__V1__Task *t, bool may_loop)
 
     if (r == NULL)
         return;
-    r->count++;
     r->counted = f->sweep;
     r->task = t->meta->key;
     r->of_version = r->spec_version == t->spec_version ? r->of_version + 1 : 1;

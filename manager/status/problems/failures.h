@@ -32,7 +32,6 @@
 struct failed_replica {
     uint64_t id; /* failures_replica() */
     uint64_t service;
-    uint32_t count;
     int64_t at_ms[FAILURES_LOOP]; /* times of the last failures, newest first; 0 if none */
     /* failures in its latest crash loop; 0 if the last failure was not part of one */
     uint32_t in_loop;
@@ -82,8 +81,8 @@ uint64_t failures_replica(const struct view *v, const Swarm__V1__Task *t);
 /** failures_of() - the record of the task's replica, borrowed until the next change; NULL if it has
  * never failed. */
 const struct failed_replica *failures_of(const struct failures *f, const Swarm__V1__Task *t);
-/** failures_before() - how often the replica had failed before task @t. It is 0 for tasks older
- * than the last failed one. */
+/** failures_before() - how often the replica had failed with the specification of task @t before it. It is 0
+ * for tasks older than the last failed one. */
 uint32_t failures_before(const struct failures *f, const Swarm__V1__Task *t);
 
 #endif

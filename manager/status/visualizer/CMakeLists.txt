@@ -19,5 +19,5 @@ block()
     file(CONFIGURE OUTPUT ${page} CONTENT "${text}const struct page_file page_files[] = {\n${rows}{} };\n")
 endblock()
 swarm_library(manager_visualizer USES swarm_base swarm_rules swarm_log swarm_io swarm_http swarm_proto
-    swarm_crypto swarm_json manager_view manager_problems manager_snapshot_policy manager_volume manager_why PkgConfig::JANSSON)
+    swarm_crypto swarm_json manager_view manager_problems manager_https_policy manager_snapshot_policy manager_volume manager_why PkgConfig::JANSSON)
 target_sources(manager_visualizer PRIVATE ${page})

@@ -56,6 +56,15 @@ static bool is_node(const char *name, const struct view *v)
     return false;
 }
 
+bool admit_without_dns(const char *host)
+{
+    char name[256];
+    struct sw_ip ip;
+
+    return host != NULL && host_name(host, name, sizeof(name)) &&
+           (sw_ip_parse(name, &ip) || strcasecmp(name, "localhost") == 0);
+}
+
 bool admit_host(const char *host, const struct view *v, char *const *names, size_t n_names)
 {
     char name[256];

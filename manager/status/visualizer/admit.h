@@ -17,6 +17,8 @@
 /** admit_host() - check the Host header (NULL if absent). It may be an IP address, localhost, a
  * node's hostname, or one of @names, where "*" allows anything. */
 bool admit_host(const char *host, const struct view *v, char *const *names, size_t n_names);
+/** admit_without_dns() - true if the Host header is localhost or an IP address, which no DNS server can redirect. */
+bool admit_without_dns(const char *host);
 /** admit_site() - check Sec-Fetch-Site and Sec-Fetch-Mode (NULL if absent). The only cross-site
  * requests allowed are navigations, such as following a link. */
 bool admit_site(const char *site, const char *mode);

@@ -8,11 +8,14 @@
 #include "common/base/alloc.h"
 #include "common/base/map.h"
 #include "common/http/docker.h"
+#include "manager/status/problems/entry.h"
 #include "manager/status/problems/problems.h"
 #include "manager/status/visualizer/backups.h"
 #include "manager/status/visualizer/history.h"
 #include "manager/status/visualizer/state.h"
+#include "manager/status/visualizer/verdicts.h"
 #include "manager/status/visualizer/volumes.h"
+#include "manager/view/stack/stack.h"
 #include "manager/view/status.h"
 #include "proto/pb.h"
 
@@ -25,6 +28,8 @@ struct feed {
     struct changes *changes;
     struct failures failures;
     struct problems *problems;
+    struct verdicts verdicts;
+    bool judges_problems; /* feed_judge() has finished with @verdicts */
     struct past past;
     struct {
         int64_t second;
@@ -60,7 +65,7 @@ static const char *const fields[VIEW_KINDS] = {
     [VIEW_TASK] = "tasks",
 };
 
-/* Resource usage and volumes are not recorded in the history, so they are only included if @present is set. */
+/* Resource usage, health and volumes are not recorded in the history, so they are only included if @present is set. */
 static json_t *object_json(const struct feed *f, enum view_kind kind, const void *msg, bool present)
 {
     json_t *j;
@@ -72,9 +77,11 @@ static json_t *object_json(const struct feed *f, enum view_kind kind, const void
         return j;
     }
     if (kind == VIEW_SERVICE) {
-        j = state_service(msg);
-        if (present)
+        j = state_service(f->o.view, msg);
+        if (present) {
             volumes_put(j, f->o.view, msg);
+            verdicts_put(j, &f->verdicts, view_meta(msg)->key);
+        }
         return j;
     }
     j = state_task(f->o.view, msg, f->output);
@@ -187,7 +194,10 @@ int64_t feed_judge(struct feed *f)
 
     if (failures_recount(&f->failures, PROBLEMS_SLICE_STEPS))
         return FEED_MORE;
+    if (!f->judges_problems && verdicts_step(&f->verdicts, now_ms))
+        return FEED_MORE;
     r = problems_find(f->problems, now_ms, f->leader == 0 ? f->leader_ms : 0, &problems);
+    f->judges_problems = r == PROBLEMS_MORE;
     if (r != 0)
         return r == PROBLEMS_MORE ? FEED_MORE : RETRY_MS;
     if (problems != NULL)
@@ -196,6 +206,7 @@ int64_t feed_judge(struct feed *f)
         spans_expire(&f->spans, now_ms);
     json_decref(problems);
     due_ms = problems_due_ms(f->problems);
+    problem_note_due(&due_ms, f->verdicts.due_ms);
     return due_ms != 0 ? SW_MAX(due_ms - now_ms, 1) : 0;
 }
 
@@ -286,11 +297,13 @@ static void dirty_service(void *arg, const char *name)
     struct feed *f = arg;
     const struct view_object *service = view_by_name(f->o.view, VIEW_SERVICE, name);
 
-    if (service != NULL)
-        dirty(f, service->key);
+    if (service == NULL)
+        return;
+    dirty(f, service->key);
+    verdicts_mark(&f->verdicts, service->key); /* it may run without its data */
 }
 
-static void dirty_node(void *arg, uint64_t key)
+static void dirty_object(void *arg, uint64_t key)
 {
     dirty(arg, key);
 }
@@ -320,7 +333,10 @@ static void on_change(void *arg, const struct view *v, const struct view_change 
         volumes_visit_services(c->after, dirty_service, f);
     }
     volumes_visit_replicated(v, c, dirty_service, f);
-    backups_visit_nodes(v, c, dirty_node, f);
+    backups_visit_nodes(v, c, dirty_object, f);
+    verdicts_note(&f->verdicts, c);
+    if (resource_changed(c, RESOURCE_STACK) != NULL)
+        dirty(f, c->key);
     if (fields[c->kind] == NULL) {
         problems_note(f->problems, c);
         return;
@@ -354,6 +370,8 @@ static void on_reset(void *arg, const struct view *v)
     failures_reset(&f->failures, v);
     (void)failures_recount(&f->failures, PROBLEMS_SLICE_STEPS);
     problems_reset(f->problems);
+    verdicts_reset(&f->verdicts);
+    f->judges_problems = false;
     if (!is_replayed(f)) { /* the changes that the snapshot skipped are unknown */
         changes_reset(f->changes, v);
         forget_past(f);
@@ -451,12 +469,16 @@ static json_t *change_json(const struct feed *f)
     json_t *gone = json_array();
     json_t *ids = changes_ids(f->changes, f->told_change);
 
-    (void)json_object_update_new(j, json_pack("{s:[],s:[],s:[]}", "nodes", "services", "tasks"));
+    (void)json_object_update_new(
+        j, json_pack("{s:[],s:[],s:[],s:[]}", "nodes", "stacks", "services", "tasks"));
     for (size_t i = 0; i < f->n_dirty; i++) {
         const struct view_object *o = view_object(f->o.view, f->dirty[i]);
 
         if (o == NULL)
             (void)json_array_append_new(gone, json_integer((json_int_t)f->dirty[i]));
+        else if (o->kind == VIEW_RESOURCE)
+            (void)json_array_append_new(json_object_get(j, "stacks"),
+                                        state_stack(f->o.view, o->msg));
         else
             (void)json_array_append_new(json_object_get(j, fields[o->kind]),
                                         object_json(f, o->kind, o->msg, true));
@@ -511,6 +533,9 @@ static json_t *dump_head(const struct feed *f, int64_t at_ms)
     (void)json_object_set_new(j, "output", json_boolean(f->output));
     if (present) {
         (void)json_object_set_new(j, "spans", spans_json(&f->spans));
+        (void)json_object_set_new(j, "stacks", json_array());
+        resource_each(r, f->o.view, RESOURCE_STACK)(void)
+            json_array_append_new(json_object_get(j, "stacks"), state_stack(f->o.view, r));
         return j;
     }
     (void)json_object_del(j, "cut");
@@ -607,6 +632,8 @@ int feed_new(struct feed **out, const struct feed_options *o, struct sw_err *err
     sw_map_init(&f->is_dirty);
     failures_reset(&f->failures, o->view);
     (void)failures_recount(&f->failures, PROBLEMS_SLICE_STEPS);
+    f->verdicts = (struct verdicts){ .failures = &f->failures, .changed = dirty_object, .arg = f };
+    verdicts_reset(&f->verdicts);
     changes_reset(f->changes, o->view);
     f->leader_ms = o->now_ms();
     past_init(&f->past, f->leader_ms);
@@ -635,6 +662,7 @@ void feed_free(struct feed *f)
     sw_map_fini(&f->is_dirty);
     changes_free(f->changes);
     problems_free(f->problems);
+    verdicts_fini(&f->verdicts);
     failures_fini(&f->failures);
     spans_fini(&f->spans);
     past_fini(&f->past);

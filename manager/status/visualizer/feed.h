@@ -8,10 +8,10 @@
  * written in slices (struct feed_dump). No I/O, no timers.
  *
  * Events (HTML standard, 9.2.6):
- *   event: state   {now, self, leader, cut, kept, nodes, services, tasks, changes, problems, spans,
- *                   output, hidden}
- *   event: change  {now, self, leader, cut, kept, nodes, services, tasks, changes, gone}: the new
- *                  changes only; all problems, or all spans, when one of them is different;
+ *   event: state   {now, self, leader, cut, kept, nodes, stacks, services, tasks, changes, problems,
+ *                   spans, output, hidden}
+ *   event: change  {now, self, leader, cut, kept, nodes, stacks, services, tasks, changes, gone}: the
+ *                  new changes only; all problems, or all spans, when one of them is different;
  *                  changeIds when entries were merged: the ids of those that remain
  *   event: beat    {now}
  *
@@ -71,7 +71,7 @@ void feed_set_usage(struct feed *f, const Swarm__V1__NodeUsage *usage);
  * no. */
 void feed_set_output(struct feed *f, bool output);
 
-/** feed_judge() - do one slice of updating the problems. Call it after changed(), even if there are
+/** feed_judge() - do one slice of updating the health of services and the problems. Call it after changed(), even if there are
  * no viewers.
  * Return: FEED_MORE if it must be called again in the next turn of the loop. Otherwise the time in
  * ms after which it must be called again even without a change; 0 for never. */
@@ -109,7 +109,7 @@ struct feed_dump {
 };
 
 /** feed_dump_init() - prepare for the state at FEED_PRESENT, or at the recorded moment for @at_ms
- * (see past.h). A past state has that moment as "now", and no changes, spans, cut or usage. */
+ * (see past.h). A past state has that moment as "now", and no changes, spans, cut, usage, stacks or health. */
 void feed_dump_init(struct feed_dump *d, int64_t at_ms);
 /** feed_dump_fini() - legal on a zeroed struct and twice. Call it before the view is freed. */
 void feed_dump_fini(struct feed_dump *d);

@@ -10,7 +10,7 @@
 #define ROUTES_SHOWN_MAX 20
 
 /** routes_put() - if @s has routes, set "routeCount" and "routes" in @j. Each has "name", and where
- * available "issuer", "expires" (ms) and "problem". Those with a problem come first. */
-void routes_put(json_t *j, const Swarm__V1__Service *s);
+ * available "issuer", "expires" (ms), "problem" and "plain" (1 without TLS). Those with a problem come first. */
+void routes_put(json_t *j, const struct view *v, const Swarm__V1__Service *s);
 
 #endif

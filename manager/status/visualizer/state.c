@@ -7,9 +7,12 @@
 
 #include "manager/status/problems/redact.h"
 #include "manager/status/problems/text.h"
+#include "manager/status/problems/verdict/input.h"
 #include "manager/status/visualizer/routes.h"
 #include "manager/view/cron_job.h"
 #include "manager/view/predicates.h"
+#include "manager/view/spec_compare.h"
+#include "manager/view/stack/state.h"
 #include "manager/view/status.h"
 #include "proto/pb.h"
 
@@ -158,19 +161,53 @@ static json_t *ports_json(const Swarm__V1__Endpoint *e)
     return ports;
 }
 
+/* After a change of the placement, the tasks that its update has left alone are up to date. */
 static json_t *specs_json(const Swarm__V1__Service *s)
 {
+    const struct sw_verdict_service in = verdict_input_service(s);
+    const bool is_updating = in.is_updating || in.is_paused || in.awaits_promotion;
     json_t *specs = json_pack("[I]", (json_int_t)s->spec_version);
 
     for (size_t i = 0; i < s->n_history; i++) {
-        if (state_matches_current_spec(s, s->history[i]))
+        if (state_matches_current_spec(s, s->history[i]) ||
+            (!is_updating && spec_is_current_but_placement(s->history[i]->task, s->spec) &&
+             spec_same_endpoint(s->history[i]->endpoint, s->spec->endpoint)))
             (void)json_array_append_new(specs,
                                         json_integer((json_int_t)s->history[i]->spec_version));
     }
     return specs;
 }
 
-json_t *state_service(const Swarm__V1__Service *s)
+/* Authors, commits and failures are only for viewers with full access, who get them from GET /stacks. */
+json_t *state_stack(const struct view *v, const Swarm__V1__Resource *r)
+{
+    const Swarm__V1__Stack *s = stack_of(v, r);
+    const Swarm__V1__StackRevision *target = s != NULL ? stack_revision(s, s->target) : NULL;
+    json_t *j;
+
+    if (s == NULL)
+        return NULL;
+    j = object(r->meta);
+    text_put(j, "name", r->name, STATE_NAME_MAX);
+    text_put(j, "state", stack_state_name(stack_state(s)), STATE_NAME_MAX);
+    state_put_int(j, "since", state_ms(SW_MAX(s->attempt->began_ns, s->attempt->ended_ns)));
+    state_put_int(j, "requested", (int64_t)s->attempt->revision);
+    state_put_int(j, "revision", (int64_t)s->target);
+    state_put_int(j, "time", target != NULL ? state_ms(target->time_ns) : 0);
+    state_put_int(j, "restores", target != NULL ? (int64_t)target->restores : 0);
+    return j;
+}
+
+static void put_image(json_t *j, const Swarm__V1__TaskSpec *spec)
+{
+    if (spec == NULL || spec->container == NULL)
+        return;
+    text_put(j, "image", spec->container->image, STATE_IMAGE_MAX);
+    if (strchr(spec->container->image, '@') == NULL)
+        text_put(j, "digest", spec->container->image_digest, STATE_IMAGE_MAX);
+}
+
+json_t *state_service(const struct view *v, const Swarm__V1__Service *s)
 {
     const Swarm__V1__ServiceSpec *spec = s->spec;
     const Swarm__V1__UpdateStatus *u = s->update_status;
@@ -193,10 +230,11 @@ json_t *state_service(const Swarm__V1__Service *s)
     text_put(j, "mode", mode, STATE_NAME_MAX);
     state_put_int(j, "replicas", (int64_t)replicas);
     state_put_int(j, "stopped", state_ms(s->stopped_ns));
-    if (spec->task != NULL && spec->task->container != NULL)
-        text_put(j, "image", spec->task->container->image, STATE_IMAGE_MAX);
+    text_put(j, "stack", stack_name_of(spec->annotations), STATE_NAME_MAX);
+    put_image(j, spec->task);
+    (void)json_object_set_new(j, "specs", specs_json(s));
     (void)json_object_set_new(j, "ports", ports_json(s->endpoint));
-    routes_put(j, s);
+    routes_put(j, v, s);
     if (s->job_status != NULL)
         state_put_int(j, "iteration", (int64_t)s->job_status->iteration);
     if (s->cron != NULL) {
@@ -205,7 +243,6 @@ json_t *state_service(const Swarm__V1__Service *s)
     }
     if (u != NULL) {
         state_put_int(j, "canary", u->awaits_promotion);
-        (void)json_object_set_new(j, "specs", specs_json(s));
         text_put(j, "update", state_update_word((int)u->state), STATE_NAME_MAX);
         redact_put(j, "updateMessage", u->message, STATE_ERROR_MAX);
     }
@@ -228,8 +265,7 @@ json_t *state_task(const struct view *v, const Swarm__V1__Task *t, bool output)
     state_put_int(j, "node", (int64_t)t->node);
     text_put(j, "state", state_task_word((int)status_current_state(t)), STATE_NAME_MAX);
     text_put(j, "desired", state_task_word((int)t->desired), STATE_NAME_MAX);
-    if (spec != NULL && spec->container != NULL)
-        text_put(j, "image", spec->container->image, STATE_IMAGE_MAX);
+    put_image(j, spec);
     state_put_int(j, "since", state_task_ms(t));
     state_put_int(j, "created", state_ms(t->meta->created_ns));
     if (s != NULL) {

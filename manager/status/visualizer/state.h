@@ -10,11 +10,15 @@
  *   disk     path size (0: it cannot be measured) free inodes freeInodes
  *   service  key id name mode("replicated"|"global"|"replicated-job"|"global-job") replicas image
  *            ports["80→8080/tcp"] update("updating"|"paused"|...) updateMessage
- *            specs (during an update: the spec versions that are up to date)
+ *            stack digest specs (the spec versions that are up to date)
+ *            health running wanted (added by feed.c; see verdicts.h)
  *            stopped (when "service stop" stopped it) volumes (added by feed.c; see volumes.h)
  *            canary (1: the update awaits promotion) iteration (of a job's current run)
  *            schedule succeeded (when a run of a job with a schedule last completed)
- *   task     key id service slot node state desired image since created error message exit
+ *   stack    key name state (as in GET /stacks, but never "paused") since (of that state)
+ *            revision (that the services have or are getting) time (of that) restores (a revision)
+ *            requested (the revision of the last request)
+ *   task     key id service slot node state desired image digest since created error message exit
  *            cpus memory (reserved) spec (version) output halted (1: its node lost power or restarted)
  *            iteration (of a job's run) restarts (added by feed.c) */
 #ifndef SWARM_MANAGER_STATUS_VISUALIZER_STATE_H
@@ -31,8 +35,9 @@
 
 /* All return: json_decref(); NULL when memory is gone. */
 json_t *state_node(const Swarm__V1__Node *n,
-                   const Swarm__V1__NodeUsage *used); /* @used may be NULL */
-json_t *state_service(const Swarm__V1__Service *s);
+                   const Swarm__V1__NodeUsage *used);                    /* @used may be NULL */
+json_t *state_stack(const struct view *v, const Swarm__V1__Resource *r); /* NULL if malformed */
+json_t *state_service(const struct view *v, const Swarm__V1__Service *s);
 /* @t may already have been deleted from @v. With @output, its last lines of output are included. */
 json_t *state_task(const struct view *v, const Swarm__V1__Task *t, bool output);
 

@@ -28,7 +28,8 @@
 #include "proto/pb.h"
 
 #define COALESCE_MS     100
-#define BEAT_MS         10000 /* the page takes 25 s of silence for a lost connection */
+#define BEAT_MS         1000 /* the page takes 3.5 s of silence for a lost connection */
+#define EXPIRE_MS       10000
 #define CONNECTIONS_MAX 128
 #define REQUEST_MS      10000
 #define ANSWER_MS       60000
@@ -44,10 +45,11 @@ struct visualizer {
     struct feed *feed;
     struct history_file *history_file; /* NULL if the history is not saved */
     struct hub *hub;
-    struct http_router *router;
-    struct http_server *http;
+    struct http_router *router, *full_router;
+    struct http_server *http, *full_http;
     struct sw_timer push;
-    struct sw_timer beat;
+    struct sw_timer beat; /* runs while somebody watches */
+    struct sw_timer expire;
     struct sw_timer judge;
     struct sw_turn push_more;
     struct sw_turn judge_more;
@@ -60,9 +62,11 @@ struct visualizer {
     struct sw_timer poll; /* runs while somebody watches */
     void (*on_poll)(void *arg);
     bool (*is_loaded)(void *arg);
-    void *poll_arg; /* of both callbacks */
+    void (*serve_api)(struct http_request *req, void *arg);
+    void *poll_arg; /* of these callbacks */
     int64_t pushed_ms;
-    bool unjudged; /* a change is waiting for the judge timer */
+    bool unjudged;      /* a change is waiting for the judge timer */
+    unsigned n_closing; /* servers */
     bool on_loopback;
     uint16_t port;
 };
@@ -145,10 +149,11 @@ static void past(struct http_request *req, void *arg)
         downloads_add(&v->downloads, req, SW_MIN(at_ms, FEED_PRESENT - 1));
 }
 
-static void why(struct http_request *req, void *arg)
+static void serve_why(struct visualizer *v, struct http_request *req, bool is_full)
 {
-    struct visualizer *v = arg;
-    struct why_options o = { .max_nodes = WHY_NODES_MAX, .output = v->setup->output };
+    struct why_options o = { .max_nodes = WHY_NODES_MAX,
+                             .output = is_full || v->setup->output,
+                             .labels = is_full };
     struct sw_err err;
     int64_t key;
 
@@ -162,9 +167,39 @@ static void why(struct http_request *req, void *arg)
     why_serve(v->why, req, &o);
 }
 
+static void why(struct http_request *req, void *arg)
+{
+    serve_why(arg, req, false);
+}
+
+/* The option visualizer-host may allow names that a web site controls. */
+static void full_why(struct http_request *req, void *arg)
+{
+    serve_why(arg, req, admit_without_dns(http_header(req, "Host")));
+}
+
+/* It tells the page that this viewer has no full access. */
+static void no_api(struct http_request *req, void *arg)
+{
+    if (admit(arg, req))
+        http_reply_empty(req, 204);
+}
+
+static void full_api(struct http_request *req, void *arg)
+{
+    struct visualizer *v = arg;
+
+    if (!admit_without_dns(http_header(req, "Host")))
+        no_api(req, v);
+    else if (admit_reading(v, req))
+        v->serve_api(req, v->poll_arg);
+}
+
 static void watch(struct visualizer *v, struct http_request *req)
 {
     hub_join(v->hub, req);
+    if (!sw_timer_is_running(&v->beat))
+        sw_timer_start(&v->beat, BEAT_MS);
     if (v->on_poll != NULL && !sw_timer_is_running(&v->poll))
         sw_timer_start(&v->poll, 0);
 }
@@ -200,7 +235,15 @@ static void file(struct http_request *req, void *arg)
     refuse(req, 404, "there is no such page\n");
 }
 
+/* Only visualizer_options.full_socket has these, before the others. */
+static const struct http_route full_routes[] = {
+    { "GET", "/why.json", full_why, HTTP_BODY_STREAM, 0 },
+    { "GET", "/stacks", full_api, HTTP_BODY_WHOLE, 1 },
+    { "GET", "/status", full_api, HTTP_BODY_WHOLE, 1 },
+};
+
 static const struct http_route routes[] = {
+    { "GET", "/stacks", no_api, HTTP_BODY_STREAM, 0 },
     { "GET", "/state.json", state, HTTP_BODY_STREAM, 0 },
     { "GET", "/past.json", past, HTTP_BODY_STREAM, 0 },
     { "GET", "/why.json", why, HTTP_BODY_STREAM, 0 },
@@ -232,10 +275,18 @@ static void on_beat(void *arg)
 {
     struct visualizer *v = arg;
 
+    hub_beat(v->hub, sw_mono_ms());
+    if (hub_count(v->hub) > 0)
+        sw_timer_start(&v->beat, BEAT_MS);
+}
+
+static void on_expire(void *arg)
+{
+    struct visualizer *v = arg;
+
     feed_expire(v->feed);
     history_file_beat(v->history_file);
-    hub_beat(v->hub, sw_mono_ms());
-    sw_timer_start(&v->beat, BEAT_MS);
+    sw_timer_start(&v->expire, EXPIRE_MS);
 }
 
 static void on_poll(void *arg)
@@ -317,6 +368,9 @@ static int open_listeners(struct visualizer *v, const struct visualizer_options 
 {
     if (o->socket != NULL && http_server_listen_unix(v->http, o->socket, 0600, (gid_t)-1, err) < 0)
         return err->code;
+    if (o->full_socket != NULL &&
+        http_server_listen_unix(v->full_http, o->full_socket, 0600, (gid_t)-1, err) < 0)
+        return err->code;
     if (http_server_listen_tcp(v->http, o->address, &v->port, err) == 0)
         log_info("visualizer listening addr=%s", o->address);
     else if (o->socket != NULL)
@@ -337,6 +391,7 @@ int visualizer_new(struct visualizer **out, const struct visualizer_options *o, 
 
     v->on_poll = o->poll;
     v->is_loaded = o->is_loaded;
+    v->serve_api = o->serve_api;
     v->poll_arg = o->arg;
     v->loop = o->loop;
     v->view = o->view;
@@ -345,6 +400,7 @@ int visualizer_new(struct visualizer **out, const struct visualizer_options *o, 
     sw_list_init(&v->local_users.waiting);
     sw_timer_init(&v->push, o->loop, on_push, v);
     sw_timer_init(&v->beat, o->loop, on_beat, v);
+    sw_timer_init(&v->expire, o->loop, on_expire, v);
     sw_timer_init(&v->judge, o->loop, on_judge, v);
     sw_timer_init(&v->poll, o->loop, on_poll, v);
     sw_turn_init(&v->push_more, o->loop, on_push, v);
@@ -354,7 +410,10 @@ int visualizer_new(struct visualizer **out, const struct visualizer_options *o, 
     downloads_init(&v->downloads, o->loop, v->feed);
     v->why = why_new(o->loop, o->view, o->turns);
     if (http_router_new(&v->router, &router, err) < 0 ||
-        http_router_add(v->router, routes, SW_ARRAY_LEN(routes), v, err) < 0)
+        http_router_add(v->router, routes, SW_ARRAY_LEN(routes), v, err) < 0 ||
+        http_router_new(&v->full_router, &router, err) < 0 ||
+        http_router_add(v->full_router, full_routes, SW_ARRAY_LEN(full_routes), v, err) < 0 ||
+        http_router_add(v->full_router, routes, SW_ARRAY_LEN(routes), v, err) < 0)
         goto fail;
     sw_turn_share(&v->push_more, o->turns);
     sw_turn_share(&v->judge_more, o->turns);
@@ -365,9 +424,10 @@ int visualizer_new(struct visualizer **out, const struct visualizer_options *o, 
     }
     visualizer_configure(v, o->setup);
     if (http_server_new(&v->http, o->loop, v->router, &server, err) < 0 ||
+        http_server_new(&v->full_http, o->loop, v->full_router, &server, err) < 0 ||
         open_listeners(v, o, err) < 0)
         goto fail;
-    sw_timer_start(&v->beat, BEAT_MS);
+    sw_timer_start(&v->expire, EXPIRE_MS);
     *out = v;
     return 0;
 fail:
@@ -425,9 +485,20 @@ static void on_http_closed(void *arg)
 {
     struct visualizer *v = arg;
 
+    if (--v->n_closing > 0)
+        return;
     http_router_free(v->router);
+    http_router_free(v->full_router);
     pb_free(v->setup);
     sw_free(v);
+}
+
+static void close_server(struct visualizer *v, struct http_server *server)
+{
+    if (server != NULL)
+        http_server_close(server, on_http_closed, v);
+    else
+        on_http_closed(v);
 }
 
 void visualizer_free(struct visualizer *v)
@@ -436,6 +507,7 @@ void visualizer_free(struct visualizer *v)
         return;
     sw_timer_fini(&v->push);
     sw_timer_fini(&v->beat);
+    sw_timer_fini(&v->expire);
     sw_timer_fini(&v->judge);
     sw_timer_fini(&v->poll);
     sw_turn_fini(&v->push_more);
@@ -446,8 +518,7 @@ void visualizer_free(struct visualizer *v)
     hub_free(sw_steal(v->hub));
     history_file_close(sw_steal(v->history_file));
     feed_free(sw_steal(v->feed));
-    if (v->http != NULL)
-        http_server_close(v->http, on_http_closed, v);
-    else
-        on_http_closed(v);
+    v->n_closing = 2;
+    close_server(v, v->full_http);
+    close_server(v, v->http);
 }

@@ -17,6 +17,7 @@
 
 #define VISUALIZER_POLL_MS 5000
 
+struct http_request;
 struct sw_turn_queue;
 struct uv_loop_s;
 struct visualizer; /* opaque */
@@ -27,6 +28,10 @@ struct visualizer_options {
     struct sw_turn_queue *turns; /* borrowed for the call, may be NULL; see turn_queue.h */
     const char *address;         /* "127.0.0.1:8080"; port 0: any */
     const char *socket; /* path of a Unix socket to listen on as well, for swarmd; or NULL */
+    /* Likewise for viewers with full access, who also get output, labels and the next callback; or NULL. */
+    const char *full_socket;
+    /** serve_api() - finish @req, which is GET /status or GET /stacks, as the API does. */
+    void (*serve_api)(struct http_request *req, void *arg);
     const Swarm__V1__VisualizerSetup *setup; /* as for visualizer_configure() */
     /** poll() - every VISUALIZER_POLL_MS while somebody watches, and when one begins to: time for
      * visualizer_set_usage(). May be NULL. */

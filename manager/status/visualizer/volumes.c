@@ -8,6 +8,7 @@
 #include "common/rules/plugin_name.h"
 #include "manager/status/problems/object_state.h"
 #include "manager/status/problems/text.h"
+#include "manager/volume/folder.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/record.h"
 #include "manager/volume/replicated/tasks.h"
@@ -23,7 +24,7 @@ static void add_once(json_t *list, const char *name, uint64_t node, const char *
 {
     json_auto_t *volume = json_object();
 
-    text_put(volume, "name", name, STATE_NAME_MAX);
+    text_put(volume, "name", folder_is_name(name) ? NULL : name, STATE_NAME_MAX);
     state_put_int(volume, "node", (int64_t)node);
     text_put(volume, "hostname", hostname, STATE_NAME_MAX);
     state_put_int(volume, "lost", lost);
@@ -58,7 +59,7 @@ static void add_current(json_t *list, const struct view *v, const Swarm__V1__Ser
     for (unsigned slot = 0; more && slot <= VOLUMES_SLOTS_MAX && has_room(list); slot++) {
         SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
 
-        local_volumes_of_slot(v, s->spec, o->id, slot, &volumes);
+        local_data_of_slot(v, s->spec, o->id, slot, &volumes);
         for (size_t i = 0; i < volumes.n; i++)
             add_copies(list, volume_record(v, volumes.names[i]), o->name);
         more = volumes.of_slot;

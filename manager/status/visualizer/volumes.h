@@ -17,7 +17,7 @@
  * element has "name", "node" (a key) and "hostname", which outlives the node. A global service has
  * its volumes on every node, so its elements have only "name". "lost" is 1 if the node was
  * removed or no longer has the volume. A replicated volume also has "state" and "standby" (a key), and
- * its "node" is the primary. */
+ * its "node" is the primary. A folder of the host has no "name", because not every viewer may see its path. */
 void volumes_put(json_t *service, const struct view *v, const Swarm__V1__Service *s);
 
 /** volumes_visit_services() - call @visit with the name of each service whose "volumes" depend on

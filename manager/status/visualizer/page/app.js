@@ -1,8 +1,11 @@
 // Entry point. Messages from link.js update the model. A scene is derived from the live model or from a past state,
 // and each part of the page draws that scene. A hidden tab updates its model and title but draws nothing.
+import * as applications from './applications.js';
+import * as attention from './attention.js';
 import * as board from './board.js';
 import * as choice from './choice.js';
-import { $ } from './dom.js';
+import { $, patch } from './dom.js';
+import * as full from './full.js';
 import { keepFocus } from './keys.js';
 import * as link from './link.js';
 import * as log from './log.js';
@@ -21,6 +24,7 @@ const PAUSE_MS = 500; // shortest time between two redraws, except after user in
 /** @type {Model | undefined} */ let live;
 /** @type {Model | undefined} */ let past;
 /** @type {Scene | undefined} undefined when outdated */ let scene;
+let wasLost = false;
 let timer = 0;
 let drawnAt = -Infinity;
 
@@ -36,11 +40,16 @@ function draw() {
   drawAfter(AGES_MS);
   link.draw(live, !!past);
   if (!live) return;
-  const shown = scene ||= new Scene(past || live);
+  const shown = scene ||= new Scene(past || live, !past && link.isLost());
+  document.body.classList.toggle('stale', shown.blind);
+  document.body.classList.toggle('placement', choice.isPlacement());
+  full.refresh(shown);
   timeline.draw(live, shown.model);
   problems.draw(shown);
   services.draw(shown);
-  keepFocus(() => board.draw(shown, panel.shown));
+  attention.draw(shown);
+  applications.draw(shown);
+  if (choice.isPlacement()) keepFocus(() => board.draw(shown, panel.shown)); else patch($('board'), []);
   panel.draw(shown);
   log.draw(shown.model);
   tip.draw(shown);
@@ -54,11 +63,13 @@ function take({ name, data, at }) {
     if (name === 'state') live = new Model(news);
     else if (name === 'change') live?.change(news);
     else live?.setClock(news.now);
-    if (name !== 'beat' && !past) scene = undefined;
   }
+  const turned = link.isLost() !== wasLost;
+  wasLost = link.isLost();
+  if ((name !== 'beat' || turned) && !past) scene = undefined;
   if (live) notice.update(live, link.isLost());
   if (!document.hidden && !link.isLost()) notice.caughtUp();
-  drawAfter(PAUSE_MS);
+  if (name !== 'beat' || turned) drawAfter(turned ? 0 : PAUSE_MS);
 }
 
 document.addEventListener('visibilitychange', () => {
@@ -74,6 +85,7 @@ document.addEventListener('keydown', e => {
 new ResizeObserver(() => document.documentElement.style.setProperty('--top', `${$('top').offsetHeight}px`)).observe($('top'));
 
 choice.start(draw);
+full.start(draw);
 board.start(draw);
 panel.start(draw, () => scene);
 timeline.start({ live: () => live, draw, show(moment) { past = moment; scene = undefined; draw(); } });

@@ -1,6 +1,6 @@
 // The age of each volume's backup, in the summary line and in the panels of a service and of a node. The fields are
 // explained in backups.h.
-import { cuttable, h } from './dom.js';
+import { h } from './dom.js';
 import { dotted, duration, plural } from './words.js';
 
 /** @typedef {{name: string, saved?: number, failed?: number, excluded?: number}} Backup */
@@ -9,7 +9,7 @@ import { dotted, duration, plural } from './words.js';
 /** @param {Model} model @param {Backup} b @param {string} name */
 function row(model, b, name) {
   const age = b.excluded ? 'excluded' : b.saved ? `${duration(model.clock() - b.saved)} ago` : 'never';
-  return h('li', '', h('span', '', cuttable(name)), h('span', b.failed ? 'bad' : '', dotted(age, b.failed && 'failing')));
+  return h('li', '', h('span', '', name), h('span', b.failed ? 'bad' : '', dotted(age, b.failed && 'failing')));
 }
 
 /** @param {import('./dom.js').Child[]} rows */

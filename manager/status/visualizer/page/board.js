@@ -2,11 +2,11 @@
 // phone.
 import * as choice from './choice.js';
 import * as disks from './disks.js';
-import { $, cuttable, glyph, h, onClick, patch } from './dom.js';
+import { $, glyph, h, onClick, patch } from './dom.js';
 import { colour } from './model.js';
-import { isBad, isLive, tally } from './scene.js';
+import { groups, isBad, isLive, tally } from './scene.js';
 import { withTimeLeft } from './volumes.js';
-import { cause, cpus, dotted, duration, memory, order, shortImage } from './words.js';
+import { cause, cpus, dotted, duration, imageOf, memory, order } from './words.js';
 
 /** @typedef {import('./scene.js').Scene} Scene */
 /** @typedef {import('./scene.js').Card} Card */
@@ -20,13 +20,14 @@ export const unfolded = new Map();
 function task({ scene, overview, shown }, c) {
   const lit = !overview || !choice.isNarrowed() ? '' : choice.wants(scene, c) ? ' lit' : ' unlit';
   const attributes = {
-    class: `task ${c.look} ${colour(c.task.service)}${lit}`, tabindex: -1, 'data-stop': c.id,
+    class: `task ${c.look} ${colour(c.task.service)} ${c.version}${lit}`, tabindex: -1, 'data-stop': c.id,
     'data-show': `replica ${c.replica}`, 'aria-expanded': shown === `replica ${c.replica}`,
-    'aria-label': dotted(c.name, c.phase === 'restarting' ? 'crash loop' : c.state, c.error),
+    'aria-label': dotted(c.name, c.phase === 'restarting' ? 'crash loop' : c.state, c.version, c.error),
   };
   return h('li', { key: c.id }, overview ? h('button', attributes) : h('button', attributes,
-    h('span', 'top', h('b', '', cuttable(c.name)), h('span', 'age', duration(scene.model.clock() - c.task.since))),
-    h('span', 'line', glyph(c.look), h('span', 'state', c.state), h('span', 'image', cuttable(shortImage(c.task.image)))),
+    h('span', 'top', h('b', '', c.name), c.version && h('span', 'version', c.version),
+      h('span', 'age', duration(scene.model.clock() - c.task.since))),
+    h('span', 'line', glyph(c.look), h('span', 'state', c.state), h('span', 'image', imageOf(c.task))),
     c.error && h('span', 'error', withTimeLeft(scene.model, cause(c)))));
 }
 
@@ -64,9 +65,9 @@ export function nodeState({ blind, model }, n) {
 }
 
 /** @param {Scene} scene @param {Node} n */
-function badges({ model }, n) {
+function badges({ model, blind }, n) {
   return h('span', 'badges',
-    n.raft && n.raft === model.leader ? h('span', 'badge leader', '★ leader') : h('span', `badge ${n.role}`, n.role),
+    n.raft && n.raft === model.leader && !blind ? h('span', 'badge leader', '★ leader') : h('span', `badge ${n.role}`, n.role),
     n.availability !== 'active' && h('span', 'badge held', n.availability === 'drain' ? 'drained' : 'paused'),
     n.raft && n.raft === model.self && h('span', 'badge own', 'this page'));
 }
@@ -77,6 +78,14 @@ function isUnfolded({ shown }, node, cards) {
   const focused = document.activeElement?.getAttribute('data-stop');
   if (cards.some(c => c.id === focused)) unfolded.set(node, true);
   return unfolded.get(node) ?? cards.some(c => choice.isNarrowed() || shown === `replica ${c.id}`);
+}
+
+/** The cards are sorted by stack already. Squares have no headings.
+ * @param {View} view @param {Card[]} cards */
+function byStack(view, cards) {
+  const { model, byStack: stacks } = view.scene, named = !view.overview && (stacks.size > 1 || !stacks.has(''));
+  return [...groups(cards, c => model.services.get(c.task.service)?.stack || '')].flatMap(([stack, list]) =>
+    [named && h('li', { key: `stack ${stack}`, class: 'group' }, stack || 'Without a stack'), ...list.map(c => task(view, c))]);
 }
 
 /** @param {View} view @param {Node | undefined} n undefined for the column of unscheduled tasks */
@@ -93,7 +102,7 @@ function column(view, n) {
       h('h2', { id: `n${key}` }, n ? h('button', {
         tabindex: -1, 'data-stop': `node ${key}`, 'data-show': `node ${key}`, 'aria-label': name,
         'aria-expanded': view.shown === `node ${key}`,
-      }, cuttable(name)) : name),
+      }, name) : name),
       n && badges(scene, n),
       choice.phone.matches && h('button', {
         class: 'fold', tabindex: -1, 'data-stop': `fold ${key}`, 'data-fold': key, 'aria-expanded': open,
@@ -103,7 +112,7 @@ function column(view, n) {
       h('span', all.some(isBad) ? 'count bad' : 'count', tally(all))),
     n && n.state !== 'ready' && n.message && h('p', 'why', n.message),
     open && n && n.state !== 'down' && meters(scene, n, disks.worst),
-    open && (cards.length ? h('ul', { role: 'list' }, ...cards.map(c => task(view, c)))
+    open && (cards.length ? h('ul', { role: 'list' }, ...byStack(view, cards))
       : h('p', 'none', all.length ? 'None of the chosen tasks' : 'No tasks')));
 }
 

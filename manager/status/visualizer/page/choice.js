@@ -1,8 +1,8 @@
 // The user's search, service filter and view mode. They are kept in the URL:
-// ?q=words&service=name&view=cards
+// ?q=words&service=name&view=cards. Every view but the default one shows the placement.
 import { $, onClick, within } from './dom.js';
 import { serviceName } from './model.js';
-import { cause } from './words.js';
+import { cause, fullImage } from './words.js';
 
 /** @typedef {import('./scene.js').Scene} Scene */
 
@@ -16,12 +16,14 @@ let view = address.get('view') || '';
 let words = [];
 let redraw = () => {};
 
+export const isPlacement = () => view !== '';
 export const isSearching = () => words.length > 0;
 export const isNarrowed = () => isSearching() || services.size > 0;
 /** @param {number} service */
 export const isChosen = service => !services.size || services.has(serviceName(service));
 /** @param {Scene} scene */
-export const isOverview = scene => !phone.matches && (view ? view === 'overview' : scene.cards.length > OVERVIEW_ABOVE);
+export const isOverview = scene => !phone.matches &&
+  (view === 'placement' ? scene.cards.length > OVERVIEW_ABOVE : view === 'overview');
 
 /** Returns true if every search term occurs in one of the texts.
  * @param {(string | undefined)[]} texts */
@@ -31,13 +33,22 @@ export function finds(...texts) {
   return words.every(word => /\d$/.test(word) ? all.split(word).slice(1).some(rest => !/^\d/.test(rest)) : all.includes(word));
 }
 
+/** Returns the names and addresses by which a service is found.
+ * @param {import('./model.js').Service | undefined} s */
+export const termsOf = s => !s ? [] : [s.name, s.stack, ...s.ports || [],
+  ...(s.routes || []).map(r => `http${r.plain ? '' : 's'}://${r.name}/`), ...(s.volumes || []).map(v => v.name)];
+
 /** @param {Scene} scene @param {import('./scene.js').Card} c */
 export function wants(scene, c) {
   if (!isChosen(c.task.service)) return false;
   const node = scene.model.nodes.get(c.node);
   return !isSearching() || finds(c.name, node?.name, node?.state === 'down' ? 'down' : '',
-    c.task.image?.replace(/@.*/, ''), c.phase, c.state, c.error, cause(c));
+    fullImage(c.task), c.phase, c.state, c.version, c.error, cause(c), ...termsOf(scene.model.services.get(c.task.service)));
 }
+
+/** @param {Scene} scene @param {import('./model.js').Service} s */
+export const wantsService = (scene, s) => !isSearching() || finds(...termsOf(s), fullImage(s), scene.health(s)) ||
+  (scene.byService.get(s.key) || []).some(c => wants(scene, c));
 
 function readWords() {
   words = [...search.value.toLowerCase().matchAll(/["“„]([^"“”]+)|[^\s"“”„]+/g)].map(m => (m[1] ?? m[0]).trim());
@@ -73,8 +84,16 @@ export function start(draw) {
   search.value = address.get('q') || '';
   readWords();
   search.addEventListener('input', changed);
+  search.addEventListener('keydown', e => {
+    const first = document.querySelector('#board .task:not(.unlit), #stacks [data-show^=service]');
+    if (e.key === 'Enter' && isSearching() && first instanceof HTMLElement && first.ariaExpanded !== 'true') first.click();
+  });
   phone.addEventListener('change', draw);
-  onClick('view', wanted => { view = wanted; changed(); });
+  onClick('view', wanted => {
+    view = wanted;
+    if (!view) services.clear(); // only the placement has this filter
+    changed();
+  });
   document.addEventListener('keydown', e => {
     if (e.key !== '/' || e.ctrlKey || e.metaKey || within(e, '#search')) return;
     e.preventDefault();

@@ -1,14 +1,16 @@
 // The contents of the details panel for a replica, a node or a service.
 import { meters, nodeState } from './board.js';
-import { cuttable, glyph, h } from './dom.js';
+import { command, glyph, h, link } from './dom.js';
+import { amount } from './health.js';
 import { colour, serviceName, taskName } from './model.js';
-import { idOf, kindOf, predicate, subject, toneIn } from './problems.js';
-import { groups, isBad, isLive, phaseOf, stateOf, tally } from './scene.js';
+import { idOf, predicate, remedy, subject, toneIn } from './problems.js';
+import { isBad, isLive, phaseOf, stateOf, tally } from './scene.js';
 import * as backups from './backups.js';
+import * as full from './full.js';
 import * as routes from './routes.js';
 import * as volumes from './volumes.js';
 import * as why from './why.js';
-import { cause, cpus, dotted, duration, plain, quoted, size, time } from './words.js';
+import { cause, cpus, dotted, duration, fullImage, plain, quoted, size, time } from './words.js';
 
 /** @typedef {import('./dom.js').Child} Child */
 /** @typedef {import('./model.js').Task} Task */
@@ -21,15 +23,10 @@ const LISTED_MAX = 100;
 /** @param {Record<string, Child>} rows */
 const facts = rows => h('dl', '', ...Object.entries(rows).flatMap(([term, value]) =>
   [value && h('dt', '', term), value && h('dd', term === 'Error' ? 'bad' : '', value)]));
-/** @param {string} what @param {Child} text */
-const link = (what, text) => h('button', { class: 'link', 'data-show': what }, text);
-/** @param {string} text */
-const command = text => h('p', 'command', h('code', '', text),
-  h('button', { class: 'small', 'data-copy': '', 'aria-label': 'Copy the command' }, 'Copy'));
 /** @param {Scene} scene @param {import('./model.js').Problem[]} list */
 const problems = (scene, list) =>
   h('div', '', ...list.map(p => h('p', { key: idOf(p), class: `note ${toneIn(scene, p)}` }, predicate(scene.model, p),
-    h('span', 'remedy', kindOf(p).remedy))));
+    h('span', 'remedy', remedy(p)))));
 
 /** @param {Scene} scene @param {Task} t @param {string} state @param {boolean} links */
 export function taskFacts({ model }, t, state, links) {
@@ -41,9 +38,9 @@ export function taskFacts({ model }, t, state, links) {
     Error: !links && volumes.withTimeLeft(model, t.error), // the panel shows these in the list of attempts
     'Exit code': !links && t.exit && String(t.exit),
     Note: t.halted && isLive(t) && 'started again after its node lost power or was restarted',
-    Node: links ? link(`node ${t.node}`, node) : node,
+    Node: links && n ? link(`node ${t.node}`, node) : node,
     Service: links && s && link(`service ${s.key}`, s.name),
-    Image: t.image?.replace(/(@sha256:\w{12})\w+/, '$1…'),
+    Image: fullImage(t),
     Ports: s?.ports?.join(', '),
     Reserved: dotted(t.cpus && `${cpus(t.cpus)} CPU`, t.memory && size(t.memory)),
     'Task ID': t.id,
@@ -68,10 +65,11 @@ const reasons = ({ model }, tasks, service) => model.services.has(service) && wh
  * @param {Scene} scene @param {Task[]} tasks @param {number} service */
 function output({ model }, tasks, service) {
   const failed = lastFailed(tasks);
+  if (!tasks.some(t => t.node)) return null; // no task has run
   return h('div', '', h('h3', '', failed?.output ? `Last lines before the failure at ${time(failed.since)}` : 'Output'),
     failed?.output && h('pre', { tabindex: 0, role: 'group', 'aria-label': 'Last lines' }, plain(failed.output)),
-    failed && !failed.output && h('p', 'hint', model.output ? 'The failed attempt left no output.'
-      : 'Shown here when swarmd runs with --visualizer-output. On a manager, type:'),
+    failed && !failed.output && !full.isGranted() && h('p', 'hint', model.output ? 'The failed attempt left no output.'
+      : 'Shown here with “swarm visualizer”, or if swarmd runs with --visualizer-output. Or run:'),
     command(`swarm service logs --tail 20 ${quoted(serviceName(service))}`));
 }
 
@@ -79,8 +77,9 @@ function output({ model }, tasks, service) {
 function cardList(cards, aside) {
   const sorted = [...cards.filter(isBad), ...cards.filter(c => !isBad(c))];
   return h('ul', 'rows', ...sorted.slice(0, LISTED_MAX).map(c => h('li', { key: c.id }, glyph(c.look),
-    link(`replica ${c.replica}`, cuttable(c.name)), h('span', 'age', aside(c)),
-    c.look !== 'running' && h('span', isBad(c) ? 'more bad' : 'more', dotted(c.state, cause(c))))),
+    link(`replica ${c.replica}`, c.name), h('span', 'age', aside(c)),
+    (c.look !== 'running' || c.version) &&
+      h('span', isBad(c) ? 'more bad' : 'more', dotted(c.state, c.version, c.version && fullImage(c.task), cause(c))))),
   cards.length > LISTED_MAX && h('li', '', h('span', 'more', `and ${cards.length - LISTED_MAX} more`)));
 }
 
@@ -92,8 +91,8 @@ function replica(scene, id) {
   return { name: taskName(t), colour: colour(t.service), body: [
     problems(scene, scene.model.problems.filter(p => p.key === t.service && p.replicas?.includes(place))),
     taskFacts(scene, t, scene.cards.find(c => c.id === id)?.state || stateOf(t), true),
-    output(scene, attempts, t.service),
     (t.state !== 'running' || lastFailed(attempts)) && reasons(scene, attempts, t.service),
+    output(scene, attempts, t.service),
     h('h3', '', 'Attempts'), h('ol', 'rows attempts', ...attempts.map(one => attempt(scene, one))),
   ] };
 }
@@ -107,7 +106,7 @@ function node(scene, key) {
     problems(scene, model.problems.filter(p => p.key === key || p.kind === 'cut')),
     facts({
       State: nodeState(scene, n), Error: n.state !== 'ready' && n.message,
-      Role: dotted(n.role, n.raft && n.raft === model.leader && 'leader', n.raft && n.raft === model.self && 'serves this page'),
+      Role: dotted(n.role, n.raft && n.raft === model.leader && !scene.blind && 'leader', n.raft && n.raft === model.self && 'serves this page'),
       Availability: n.availability, Address: n.addr, 'Node ID': n.id,
     }),
     meters(scene, n), command(`swarm node ps ${quoted(n.id)}`), volumes.ofNode(model, key), backups.ofNode(model, n),
@@ -119,24 +118,24 @@ function node(scene, key) {
 function service(scene, key) {
   const { model } = scene, s = model.services.get(key), cards = scene.byService.get(key) || [];
   const tasks = [...model.tasks.values()].filter(t => t.service === key);
-  const images = groups(cards.filter(c => c.phase === 'running'), c => c.task.image?.replace(/@.*/, ''));
   return s && { name: serviceName(key), colour: colour(key), body: [
     problems(scene, model.problems.filter(p => p.key === key)),
     facts({
       Stopped: s.stopped && `${duration(model.clock() - s.stopped)} ago, ${time(s.stopped)}`,
-      Mode: `${s.mode}, ${scene.wanted(s)} wanted${s.stopped ? ' when started' : ''}`, Image: s.image, Ports: s.ports?.join(', '),
+      State: dotted(scene.health(s), amount(scene, s)), Stack: s.stack,
+      Mode: s.stopped && s.replicas ? `${s.mode}, ${s.replicas} wanted when started` : s.mode, Image: fullImage(s), Ports: s.ports?.join(', '),
       Schedule: s.schedule,
       'Last success': s.schedule && (s.succeeded ? `${duration(model.clock() - s.succeeded)} ago, ${time(s.succeeded)}` : 'none yet'),
       Update: dotted(s.update, scene.progress(s)),
-      Running: scene.progress(s) && [...images].map(([image, list]) => `${list.length} × ${image}`).join('\n'),
+      Running: scene.images(s, fullImage).map(({ n, image }) => `${n} × ${image}`).join('\n'),
       Message: s.update !== 'completed' && s.updateMessage, 'Service ID': s.id,
     }),
     s.canary && command(`swarm service promote ${quoted(serviceName(key))}`),
     s.schedule && command(`swarm service runs ${quoted(serviceName(key))}`),
     s.update === 'paused' && command(`swarm service rollback ${quoted(serviceName(key))}`),
     s.stopped && command(`swarm service start ${quoted(serviceName(key))}`),
+    reasons(scene, tasks, key), output(scene, tasks, key),
     routes.ofService(model, s), volumes.ofService(model, s), backups.ofService(model, s),
-    output(scene, tasks, key), reasons(scene, tasks, key),
     h('h3', '', tally(cards) || 'No tasks'), cardList(cards, c => model.nodeName(c.node)),
   ] };
 }

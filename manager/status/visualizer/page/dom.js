@@ -97,11 +97,9 @@ export function onClick(name, act) {
 /** @param {string} name of a symbol in index.html */
 export const glyph = name => h('svg', { class: `glyph ${name}`, 'aria-hidden': true }, h('use', { href: `#g-${name}` }));
 
-/** Renders a name that is shortened in the middle if it does not fit, since names usually differ at the end.
- * @param {string} text */
-export function cuttable(text) {
-  const letters = [...text];
-  if (letters.length <= 10) return text;
-  return h('span', 'cuttable', h('span', '', letters.slice(0, 4).join('')),
-    h('span', 'end', h('bdi', { dir: 'ltr' }, letters.slice(4).join(''))));
-}
+/** @param {string} what an item of the details panel @param {Child[]} text */
+export const link = (what, ...text) => h('button', { class: 'link', 'data-show': what }, ...text);
+
+/** @param {string} text */
+export const command = text => h('p', 'command', h('code', '', text),
+  h('button', { class: 'small', 'data-copy': '', 'aria-label': 'Copy the command' }, 'Copy'));

@@ -1,6 +1,6 @@
 // The list of latest changes.
 import * as choice from './choice.js';
-import { cuttable, fill, h } from './dom.js';
+import { fill, h } from './dom.js';
 import { LOG_MAX, colour, taskName } from './model.js';
 import { FAILED, stateOf } from './scene.js';
 import { cause, duration, plural } from './words.js';
@@ -26,7 +26,7 @@ function row(model, c) {
   const counts = failures + exits > 1 ? [
     failures > 0 && h('span', 'failures bad', plural(failures, 'failure')),
     exits > 0 && h('span', 'failures mild', `${plural(exits, 'exit')} with 0`)] : [];
-  return h('li', { key: c.id }, h('span', `swatch ${colour(c.service || 0)}`), h('b', '', cuttable(name)),
+  return h('li', { key: c.id }, h('span', `swatch ${colour(c.service || 0)}`), h('b', '', name),
     h('span', 'age', duration(model.clock() - c.at)), h('span', `more way${tone}`, way, ...counts),
     c.error && h('span', `more error${tone}`, cause(c)));
 }

@@ -8,11 +8,14 @@
  *   backups?: import('./backups.js').Backup[]}} Node
  * @typedef {{key: number, id: string, name?: string, mode: string, replicas?: number, image?: string,
  *   ports?: string[], update?: string, updateMessage?: string, specs?: number[], stopped?: number,
+ *   stack?: string, digest?: string, health?: string, running?: number, wanted?: number,
  *   routes?: import('./routes.js').Route[], routeCount?: number,
  *   volumes?: Volume[], canary?: number, iteration?: number, schedule?: string, succeeded?: number}} Service
- * @typedef {{name: string, node?: number, hostname?: string, lost?: number, state?: string, standby?: number}} Volume
+ * @typedef {{key: number, name: string, state: string, since: number, revision?: number, time?: number,
+ *   restores?: number, requested?: number}} Stack
+ * @typedef {{name?: string, node?: number, hostname?: string, lost?: number, state?: string, standby?: number}} Volume
  * @typedef {{key: number, id: string, service: number, slot?: number, node?: number, state: string,
- *   desired: string, image?: string, since: number, error?: string, exit?: number, cpus?: number,
+ *   desired: string, image?: string, digest?: string, since: number, error?: string, exit?: number, cpus?: number,
  *   memory?: number, spec?: number, output?: string, halted?: number, restarts?: number, iteration?: number}} Task
  * @typedef {{id: number, at: number, kind: string, key: number, service?: number, node?: number,
  *   name?: string, from?: string, to: string, error?: string, failures?: number, exits?: number}} Change
@@ -22,7 +25,7 @@
  * @typedef {{kind: string, key: number, name?: string, from: number, to?: number}} Span
  * @typedef {{now: number, self: string, leader: string, cut?: number, kept?: number, nodes: Node[],
  *   services: Service[], tasks: Task[], changes: Change[], changeIds?: number[], gone?: number[], problems?: Problem[],
- *   spans?: Span[], output?: boolean, hidden?: number}} News
+ *   stacks?: Stack[], spans?: Span[], output?: boolean, hidden?: number}} News
  */
 
 const TASKS_MAX = 5000; // a full state has at most 4000 tasks; changes may add more
@@ -45,6 +48,7 @@ export const taskName = t => serviceName(t.service) + (t.slot ? `.${t.slot}` : '
 
 export class Model {
   /** @type {Map<number, Node>} */ nodes = new Map();
+  /** @type {Map<number, Stack>} */ stacks = new Map();
   /** @type {Map<number, Service>} */ services = new Map();
   /** @type {Map<number, Task>} */ tasks = new Map();
   /** @type {Change[]} newest first */ log = [];
@@ -87,8 +91,9 @@ export class Model {
     this.kept = news.kept || 0;
     this.problems = news.problems || this.problems;
     this.spans = news.spans || this.spans;
-    for (const key of news.gone || []) for (const map of [this.nodes, this.services, this.tasks]) map.delete(key);
+    for (const key of news.gone || []) for (const map of [this.nodes, this.stacks, this.services, this.tasks]) map.delete(key);
     for (const n of news.nodes) this.nodes.set(n.key, n);
+    for (const s of news.stacks || []) this.stacks.set(s.key, s);
     for (const s of news.services) this.#meet(s);
     for (const t of news.tasks) {
       if (this.tasks.has(t.key) || this.tasks.size < TASKS_MAX) this.tasks.set(t.key, t); else this.hidden++;

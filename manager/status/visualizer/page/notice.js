@@ -1,7 +1,7 @@
 // Notifications for users who are not looking at the page: the tab's title and icon, screen reader
 // announcements, and a summary of what happened while the tab was hidden.
 import { $, fill, h, onClick } from './dom.js';
-import { idOf, kindOf, predicate, spanText, subject, tone } from './problems.js';
+import { earlyFailures, idOf, kindOf, predicate, spanText, subject, tone } from './problems.js';
 import { FAILED } from './scene.js';
 import { cause, dotted, duration, plural } from './words.js';
 
@@ -72,7 +72,7 @@ export function update(model, lost) {
     ...[...announced].filter(([id]) => !now.has(id)).map(([, p]) => `${subject(p)} ${kindOf(p).over}`));
   announced = now;
   wasLost = lost;
-  setTab(lost ? '?' : String(model.problems.filter(p => !p.until).length || ''));
+  setTab(lost ? '?' : String(model.problems.filter(p => !p.until).length + earlyFailures(model).length || ''));
 
   if (document.hidden) leftAt ||= model.clock();
   if (!leftAt) return;

@@ -1,9 +1,10 @@
 // Descriptions of problems, and the bar that lists them.
-import { cuttable, fill, glyph, h } from './dom.js';
+import { isPlacement } from './choice.js';
+import { fill, glyph, h } from './dom.js';
+import { HEALTHS, hasFailed, isSettled, lastSuccess, mark } from './health.js';
 import { KINDS } from './kinds.js';
-import { isLost } from './link.js';
 import { withTimeLeft } from './volumes.js';
-import { cause, dotted, duration, plural, time } from './words.js';
+import { cause, dotted, duration, plural, quoted, time } from './words.js';
 
 /** @typedef {import('./model.js').Problem} Problem */
 /** @typedef {import('./model.js').Model} Model */
@@ -47,13 +48,9 @@ export const tone = p => p.kind === 'gap' ? 'gap' : p.until || kindOf(p).severit
 
 /** Like tone(), but every problem of a service that is unavailable is severe.
  * @param {Scene} scene @param {Problem} p */
-export const toneIn = (scene, p) => scene.isUnavailable(p.key) ? 'bad' : tone(p);
-
-/** @param {Model} model @param {number} key of a job with a schedule */
-export function lastSuccess(model, key) {
-  const at = model.services.get(key)?.succeeded;
-  return at ? `last success ${duration(model.clock() - at)} ago` : 'no success yet';
-}
+export const toneIn = (scene, p) => scene.hasRecovered(p) ? 'mild' : scene.isUnavailable(p.key) ? 'bad' : tone(p);
+/** @param {Problem} p */
+export const remedy = p => kindOf(p).remedy.replaceAll('NAME', () => quoted(p.name || 'NAME'));
 
 /** Returns the part of a problem's description that follows subject().
  * @param {Model} model @param {Problem} p */
@@ -75,7 +72,7 @@ function describe(model, p) {
     case 'impaired':
       return dotted(`${is} ${lasts}`, p.error);
     case 'loop':
-      return dotted(is, p.count !== 1 && `${p.count} replicas`,
+      return dotted(model.services.get(p.key)?.health === 'working' ? 'running again' : is, p.count !== 1 && `${p.count} replicas`,
         `${p.failures} ${p.completed ? 'exits' : 'failures'} in ${duration(Math.max(1000, (p.last || 0) - since))}`,
         !model.problems.some(o => o.kind === 'paused' && o.key === p.key && o.error === p.error) && cause(p));
     case 'paused':
@@ -98,27 +95,56 @@ export const spanText = s =>
 
 /** Returns the item that the details panel opens for this problem.
  * @param {Model} model @param {Problem} p */
-function target(model, p) {
+export function target(model, p) {
   if (isOfThisManager(p)) return `node ${[...model.nodes.values()].find(n => n.raft === model.self)?.key}`;
   if (isOfNode(p)) return `node ${p.key}`;
   if (kindOf(p).object !== 'service') return `resource ${p.key}`;
   return p.kind !== 'volume' && p.replicas?.length === 1 ? `replica ${p.key}/${p.replicas[0]}` : `service ${p.key}`;
 }
 
-/** Unavailable services come first, after only the nodes that are down, which are the likely cause.
+/** Unavailable services come first, after only the nodes that are down, which are the likely cause. That a service
+ * has no healthy task is left out if another problem says why.
+ * @param {Scene} scene */
+export function sorted(scene) {
+  const { problems } = scene.model, byKind = Object.keys(KINDS).flatMap(kind => problems.filter(p => p.kind === kind))
+    .filter(p => p.kind !== 'service-down' || !problems.some(o => o.key === p.key && ['waiting', 'loop'].includes(o.kind)));
+  const worst = byKind.filter(p => p.kind === 'cut' || p.kind === 'down' || scene.isUnavailable(p.key));
+  return [...new Set([...worst, ...byKind.filter(p => !scene.hasRecovered(p)), ...byKind])];
+}
+
+/** Returns the services that have failed too recently to have a problem.
+ * @param {Model} model */
+export function earlyFailures(model) {
+  const named = new Set(model.problems.map(p => p.key));
+  return [...model.services.values()].filter(s => hasFailed(s.health) && !named.has(s.key));
+}
+
+/** Says in the header what is worst, or that there are no problems.
+ * @param {Scene} scene */
+function drawVerdict(scene) {
+  const { model } = scene, healths = scene.services.map(s => scene.health(s));
+  const worst = HEALTHS.findLast(health => healths.includes(health));
+  const deploys = [...model.stacks.values()].filter(s => !['done', 'withdrawn', 'failed'].includes(s.state)).length;
+  const [health, text] = scene.blind || !model.leader ? ['unknown', 'State unknown']
+    : worst && !isSettled(worst) && (hasFailed(worst) || !model.problems.length)
+      ? [worst, `${plural(healths.filter(one => one === worst).length, 'service')} ${worst}`]
+      : model.problems.length ? ['degraded', plural(sorted(scene).length, 'problem')]
+        : deploys ? ['updating', `${plural(deploys, 'deploy')} in progress`] : ['working', 'No problems'];
+  // A past state may be from a time whose problems were not recorded.
+  fill('verdict', !model.moment && h('b', `health is-${health}`, mark(health), text));
+}
+
+/** The view of the applications lists the problems itself.
  * @param {Scene} scene */
 export function draw(scene) {
-  const { model } = scene, byKind = Object.keys(KINDS).flatMap(kind => model.problems.filter(p => p.kind === kind));
-  const worst = byKind.filter(p => p.kind === 'cut' || p.kind === 'down' || scene.isUnavailable(p.key));
-  const sorted = [...new Set([...worst, ...byKind])];
-  // A past state may be from a time whose problems were not recorded.
-  const isCurrent = !!model.leader && !model.moment && !isLost();
-  fill('no-problems', isCurrent && !model.problems.length && h('b', '', glyph('complete'), ' No problems'));
-  fill('problems', ...sorted.map(p => h('li', { key: idOf(p) },
+  const { model } = scene;
+  drawVerdict(scene);
+  if (!isPlacement()) return fill('problems');
+  fill('problems', ...sorted(scene).map(p => h('li', { key: idOf(p) },
     // The label has no durations, because a screen reader repeats a focused label whenever it
     // changes.
     h('button', {
       class: `problem ${toneIn(scene, p)}`, 'data-show': target(model, p), 'data-reveal': '',
       'aria-label': dotted(`${subject(p)} ${kindOf(p).is}`, cause(p)),
-    }, glyph(kindOf(p).glyph), h('span', 'says', h('b', '', cuttable(subject(p))), ` ${predicate(model, p)}`)))));
+    }, glyph(kindOf(p).glyph), h('span', 'says', h('b', '', subject(p)), ` ${predicate(model, p)}`)))));
 }

@@ -1,8 +1,8 @@
 // The HTTPS routes of a service and their certificates. The fields are explained in routes.h.
-import { cuttable, h } from './dom.js';
+import { h } from './dom.js';
 import { plural } from './words.js';
 
-/** @typedef {{name: string, issuer?: string, expires?: number, problem?: string}} Route */
+/** @typedef {{name: string, issuer?: string, expires?: number, problem?: string, plain?: number}} Route */
 /** @typedef {import('./model.js').Model} Model */
 /** @typedef {import('./model.js').Service} Service */
 
@@ -23,6 +23,26 @@ function certificate(model, { issuer = '', expires }) {
   return `${ISSUERS[issuer] || issuer}, ${expires > model.clock() ? 'valid until' : 'expired on'} ${date}`;
 }
 
+/** Returns a link, unless the name has a wildcard or is that of an invalid label.
+ * @param {Route} r */
+export const address = r => /^[\w.-]+(\/|$)/.test(r.name) && !r.name.startsWith('swarm.route')
+  ? outward(`http${r.plain ? '' : 's'}://${r.name}`) : h('span', '', r.name);
+/** @param {string} href */
+const outward = href => h('a', { href, target: '_blank', rel: 'noreferrer' }, href);
+
+/** Returns the published ports. A TCP port that other machines can reach is a link to a node that has a task.
+ * @param {import('./scene.js').Scene} scene @param {Service} s */
+export function ports(scene, s) {
+  const task = scene.byService.get(s.key)?.find(c => c.phase === 'running');
+  const addr = scene.model.nodes.get(task?.node || 0)?.addr || '';
+  return (s.ports || []).map(text => {
+    const [, ip, port] = /^(?:([\d.]+|\[[\da-f:]+\]):)?([1-9]\d*)→\d+\/tcp$/.exec(text) || [];
+    const host = ip && ip !== '0.0.0.0' && ip !== '[::]' ? ip : addr.includes(':') ? `[${addr}]` : addr;
+    const isLink = port && /^(?!127\.|\[::1\])[\da-f.:[\]]+$/.test(host);
+    return isLink ? outward(port === '443' ? `https://${host}` : `http://${host}:${port}`) : h('span', 'hint', `port ${text}`);
+  });
+}
+
 /** Returns "shop.example.com +2", or '' for a service without routes.
  * @param {Service} s */
 export const summary = ({ routes, routeCount = 0 }) =>
@@ -31,7 +51,7 @@ export const summary = ({ routes, routeCount = 0 }) =>
 /** @param {Model} model @param {Service} s */
 export const ofService = (model, { routes = [], routeCount = 0 }) => routeCount > 0 &&
   h('div', '', h('h3', '', 'Routes'), h('ul', 'routes',
-    ...routes.map(r => h('li', '', h('b', '', cuttable(r.name)),
+    ...routes.map(r => h('li', '', h('b', '', address(r)),
       (r.expires || !r.problem) && h('span', 'certificate', certificate(model, r)),
       r.problem && h('span', 'bad', r.problem))),
     routeCount > routes.length && h('li', '', `${plural(routeCount - routes.length, 'more route')} in “swarm route ls”`)));

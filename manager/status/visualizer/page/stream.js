@@ -5,7 +5,8 @@
 
 const FIRST_MS = 500;
 const LAST_MS = 15000;
-const SILENCE_MS = 25000; // the manager sends a heartbeat every 10 s
+const SILENCE_MS = 3500; // the manager sends a heartbeat every second
+const GIVE_UP_MS = 25000; // on a slow connection, the full state may take this long
 
 /** Resolves a path relative to the page, dropping any credentials in the page's URL.
  * @param {string} path */
@@ -15,12 +16,13 @@ export class Stream {
   /** @type {EventSource | undefined} */
   #source;
   #timer = 0;
+  #silence = 0;
   #pause = FIRST_MS;
 
   /** @param {(m: Message) => void} tell */
-  constructor(tell, silence = SILENCE_MS) {
+  constructor(tell, patience = GIVE_UP_MS) {
     this.tell = tell;
-    this.silence = silence;
+    this.patience = patience;
   }
 
   /** Connects now, replacing any open connection. The first event is the full state. */
@@ -32,6 +34,8 @@ export class Stream {
       this.#source.addEventListener(name, e => {
         this.#pause = FIRST_MS;
         this.#listen();
+        // The connection stays open, because the next event may only be late.
+        this.#silence = setTimeout(() => this.tell({ name: 'lost', data: '', at: Date.now() }), SILENCE_MS);
         this.tell({ name, data: e.data, at: Date.now() });
       });
     }
@@ -39,13 +43,15 @@ export class Stream {
   }
 
   close() {
+    clearTimeout(this.#silence);
     clearTimeout(this.#timer);
     this.#source?.close();
   }
 
   #listen() {
+    clearTimeout(this.#silence);
     clearTimeout(this.#timer);
-    this.#timer = setTimeout(() => this.#lost(), this.silence);
+    this.#timer = setTimeout(() => this.#lost(), this.patience);
   }
 
   #lost() {

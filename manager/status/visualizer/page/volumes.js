@@ -1,10 +1,13 @@
 // The lists of volumes in the panels of a service and of a node. The fields are explained in volumes.h.
-import { cuttable, h } from './dom.js';
+import { h } from './dom.js';
 import { serviceName } from './model.js';
 import { duration } from './words.js';
 
 /** @typedef {import('./model.js').Model} Model */
 /** @typedef {import('./model.js').Volume} Volume */
+
+/** @param {Volume} v */
+export const nameOf = v => v.name || 'a folder of the host';
 
 /** The name of the node that holds a volume, with a note if its data cannot be reached.
  * @param {Model} model @param {Volume} v */
@@ -27,14 +30,14 @@ export const withTimeLeft = (model, error = '') => error.replace(
   });
 
 /** @param {Model} model @param {Volume} v */
-function location(model, v) {
+export function location(model, v) {
   if (!v.node) return v.state || 'one on each node';
   const standby = v.standby && model.nodes.has(v.standby) ? `, standby ${model.nodeName(v.standby)}` : '';
   return holderName(model, v) + (v.state ? `${standby} (${v.state})` : '');
 }
 
 /** @param {Volume} v @param {string} text @param {string | false} what the panel that the text opens */
-const row = (v, text, what) => h('li', '', h('span', '', cuttable(v.name)),
+const row = (v, text, what) => h('li', '', h('span', '', nameOf(v)),
   what ? h('button', { class: 'link', 'data-show': what }, text) : h('span', '', text));
 
 /** @param {import('./dom.js').Child[]} rows */

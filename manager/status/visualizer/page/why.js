@@ -1,5 +1,5 @@
-// The part of the details panel that shows what "swarm service why" prints. The report is not part
-// of the event stream: it is fetched while the panel shows it.
+// The part of the page that shows what "swarm service why" prints. The report is not part
+// of the event stream: it is fetched while it is shown.
 import { glyph, h } from './dom.js';
 import { groups } from './scene.js';
 import { beside } from './stream.js';
@@ -18,10 +18,12 @@ import { cause, dotted, duration, order, plain, plural, time } from './words.js'
 const REFRESH_MS = 2000;
 const PAUSE_FACTOR = 20; // a report costs more in a large cluster, so it is fetched less often there
 const TIMEOUT_MS = 35000;
+const UNUSED_MS = 3000; // then a report is forgotten
 const NAMES_MAX = 8;
 
-/** @type {{service: number, dueAt: number, report?: Report, failed?: boolean}} */
-let held = { service: 0, dueAt: 0 };
+/** @typedef {{service: number, dueAt: number, usedAt: number, report?: Report, failed?: boolean}} Held */
+/** @type {Map<number, Held>} by service */
+const reports = new Map();
 let redraw = () => {};
 
 /** @param {() => void} draw called when a report has arrived */
@@ -29,7 +31,7 @@ export function start(draw) {
   redraw = draw;
 }
 
-/** @param {typeof held} into */
+/** @param {Held} into */
 async function load(into) {
   const began = performance.now(), controller = new AbortController();
   setTimeout(() => controller.abort(), TIMEOUT_MS);
@@ -47,7 +49,7 @@ async function load(into) {
 }
 
 /** @param {string} label @param {string | undefined} text */
-const lines = (label, text = '') => plain(text) && h('pre', { tabindex: 0, role: 'group', 'aria-label': label }, plain(text));
+export const lines = (label, text = '') => plain(text) && h('pre', { tabindex: 0, role: 'group', 'aria-label': label }, plain(text));
 
 /** @param {Model} model @param {TaskReport} t @param {string | undefined} shownOutput is in the panel already */
 function task(model, t, shownOutput) {
@@ -74,13 +76,34 @@ function nodes(alike) {
     ...Refusals.map(r => h('span', 'more', h('b', '', r.Filter), `: ${r.Reason}`)));
 }
 
-/** Returns the section for a service, and fetches its report if that is due. Past states have no report.
+/** Returns the last report on a service, and fetches another if that is due.
+ * @param {number} service */
+function heldFor(service) {
+  const now = performance.now();
+  for (const [key, old] of reports) if (now - old.usedAt > UNUSED_MS) reports.delete(key);
+  const held = reports.get(service) || { service, dueAt: 0, usedAt: 0 };
+  reports.set(service, held);
+  held.usedAt = now;
+  if (now >= held.dueAt) load(held);
+  return held;
+}
+
+/** Returns the most telling part of the report: the task with output or a probe, and the nodes that refuse a pending one.
+ * @param {Model} model @param {number} service @returns {Child} */
+export function brief(model, service) {
+  const r = model.moment ? undefined : heldFor(service).report;
+  if (!r) return undefined;
+  const pending = r.PendingTask && r.Tasks.find(t => t.State === 'pending');
+  const first = pending || r.Tasks.find(t => t.Output || t.Probe) || r.Tasks.find(t => t.State === 'failed') || r.Tasks[0];
+  const refusing = pending ? [...groups(r.Nodes.filter(n => n.Refusals.length), n => JSON.stringify(n.Refusals)).values()] : [];
+  return h('ul', 'rows reasons', first && task(model, first, undefined), ...refusing.slice(0, 3).map(nodes));
+}
+
+/** Returns the section of the details panel. Past states have no report.
  * @param {Model} model @param {number} service @param {string | undefined} shownOutput @returns {Child} */
 export function section(model, service, shownOutput) {
   if (model.moment) return undefined;
-  if (held.service !== service) held = { service, dueAt: 0 };
-  if (performance.now() >= held.dueAt) load(held);
-  const r = held.report;
+  const held = heldFor(service), r = held.report;
   if (!r) return held.failed && h('p', 'hint', 'The manager did not answer the request for reasons.');
   const listed = [...groups(r.Nodes, n => JSON.stringify(n.Refusals)).values()];
   return h('div', 'reasons',

@@ -13,8 +13,13 @@ export const plural = (n, one) => `${n} ${one}${n === 1 ? '' : 's'}`;
 export const dotted = (...parts) => parts.filter(Boolean).join(' · ');
 /** @param {number} n billionths of a CPU */
 export const cpus = n => `${+(n / 1e9).toFixed(n < 1e8 ? 2 : 1)}`;
-/** Returns the last path component of an image name, without the digest. */
-export const shortImage = (name = 'no image') => name.replace(/@sha256:.*/, '').replace(/.*\//, '');
+/** Returns the name of the image of a task or service, with the beginning of its digest: a build keeps its tag.
+ * @param {{image?: string, digest?: string}} owner */
+export const fullImage = ({ image = 'no image', digest }) =>
+  (digest ? `${image}@${digest}` : image).replace(/@sha256:(\w{7})\w*/, '@$1');
+/** Likewise with only the last path component.
+ * @param {{image?: string, digest?: string}} owner */
+export const imageOf = owner => fullImage(owner).replace(/.*\//, '');
 /** Quotes a string as one shell argument.
  * @param {string} s */
 export const quoted = s => /^[\w.-]+$/.test(s) ? s : `'${s.replaceAll("'", "'\\''")}'`;

@@ -108,6 +108,34 @@ static int64_t number(const json_t *j, const char *key)
     return json_integer_value(json_object_get(j, key));
 }
 
+static void expect_health(struct fixture *f, const char *health)
+{
+    json_auto_t *j = NULL;
+
+    model_run(&f->m);
+    while (feed_judge(f->feed) == FEED_MORE)
+        continue;
+    j = dump_at(f->feed, FEED_PRESENT);
+    assert_string_equal(text_of(j, "services", 0, "health"), health);
+}
+
+static void health_follows_the_tasks_without_a_delay(void **state)
+{
+    struct fixture *f = *state;
+    Swarm__V1__Service *s = build_service("web", 2);
+    uint64_t key;
+
+    build_restart(s, SWARM__V1__RESTART_POLICY__CONDITION__ANY, MODEL_S(5), 0, 0);
+    key = model_create(&f->m, VIEW_SERVICE, s);
+    expect_health(f, "working");
+    model_report(&f->m, model_in_slot(&f->m, key, 1), SWARM__V1__TASK_STATE__TASK_FAILED);
+    expect_health(f, "degraded");
+    model_report(&f->m, model_in_slot(&f->m, key, 2), SWARM__V1__TASK_STATE__TASK_FAILED);
+    expect_health(f, "failing");
+    model_advance(&f->m, MODEL_S(20));
+    expect_health(f, "working");
+}
+
 static void the_state_has_everything(void **state)
 {
     struct fixture *f = *state;
@@ -345,6 +373,7 @@ int main(void)
 #define CASE(x) cmocka_unit_test_setup_teardown(x, setup, teardown)
     const struct CMUnitTest tests[] = {
         CASE(the_state_has_everything),
+        CASE(health_follows_the_tasks_without_a_delay),
         CASE(a_change_has_only_what_changed),
         CASE(what_is_deleted_is_told_by_its_key),
         CASE(tasks_of_a_removed_service_keep_its_name),

@@ -117,8 +117,12 @@ static void crash_loop_starts_at_three_failures_and_ends_after_five_minutes(void
     crash(web, 9, 10); /* more than the store keeps */
     assert_int_equal(number("problems", "failures"), 12);
     assert_int_equal(number("tasks", "restarts"), 11); /* failures before the last failed task */
-    assert_int_equal(feed_judge(feed), 290000);
-    pass(290);
+    assert_in_range(feed_judge(feed), 1, 30001);       /* then the running task has recovered */
+    pass(40);
+    assert_string_equal(json_string_value(of_last("services", "health")), "working");
+    only_problem("loop");
+    assert_int_equal(feed_judge(feed), 250000);
+    pass(250);
     assert_int_equal(count("problems"), 0);
     assert_int_equal(count("spans"), 1);
     assert_int_equal(number("spans", "to"), now_ms());
