@@ -452,7 +452,8 @@ def test_services_show_where_their_volumes_are_and_whether_they_are_stopped(chro
 def test_unavailable_service_comes_first_and_jobs_show_their_current_run(chrome, page):
     server = page(ps.cluster(
         [ps.node(1), ps.node(2), ps.node(3), ps.node(4, state="down")],
-        [ps.service(100, "db", health="failing", running=0), ps.service(101, "web", replicas=2, health="degraded", running=1),
+        [ps.service(100, "db", health="failing", running=0),
+         ps.service(101, "web", replicas=2, health="degraded", running=1),
          ps.service(102, "migrate", mode="replicated-job", health="complete"),
          ps.service(103, "backup", mode="replicated-job", iteration=3, schedule="@daily", health="degraded", running=0,
                     succeeded=ps.now() - 9 * 10**7)],
@@ -487,8 +488,8 @@ def forty():
                        ports=["8443→80/tcp"], volumes=[{"name": "blog_uploads", "node": 1}, {"node": 1}])
     services[-1].update(health="failing", running=0)
     state = ps.cluster([ps.node(1)], services, [ps.task(1000 + s["key"], s["key"], 1, 1) for s in services[:-1]])
-    state["stacks"] = [{"key": 50 + i, "name": name, "state": "done", "revision": 7, "time": ps.now(), "since": ps.now()}
-                       for i, name in enumerate(stacks)]
+    state["stacks"] = [{"key": 50 + i, "name": name, "state": "done", "revision": 7, "time": ps.now(),
+                        "since": ps.now()} for i, name in enumerate(stacks)]
     return state
 
 

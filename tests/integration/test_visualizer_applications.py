@@ -90,8 +90,8 @@ def commit(site, script):
     (site.project / "Dockerfile").write_text(f"FROM busybox:1\nCOPY run /run.sh\nCMD {json.dumps(['sh', '/run.sh'])}\n")
     (site.project / "run").write_text(script + "\n")
     return subprocess.run("git init -q; git add .; git -c user.name=ann -c user.email=ann@example.com commit -qm next; "
-                          "git rev-parse HEAD", shell=True, cwd=site.project, check=True, capture_output=True, text=True,
-                          timeout=30).stdout[:7]
+                          "git rev-parse HEAD", shell=True, cwd=site.project, check=True, capture_output=True,
+                          text=True, timeout=30).stdout[:7]
 
 
 @contextlib.contextmanager
@@ -198,7 +198,8 @@ def test_advice_for_a_paused_update_fits_a_repaired_crash(lab, site, tmp_path):
     (tmp_path / "ok").touch()
     lab.wait_running("mended", 1)
     site.page("ssh").sees("#attention .remedy", "swarm service (update|rollback) mended")
-    assert 'continue with "swarm service update mended"' in " ".join(swarm(lab, "status", "--all", status=1).stdout.split())
+    report = " ".join(swarm(lab, "status", "--all", status=1).stdout.split())
+    assert 'continue with "swarm service update mended"' in report
     swarm(lab, "service", "update", "mended")
     assert lab.service("mended").get("UpdateStatus", {}).get("State") != "paused"
     site.page("ssh").sees(".services li", "^mended1/1busybox", 60)

@@ -142,7 +142,8 @@ def test_update_shows_progress_image_and_pause_reason(chrome):
 def test_long_names_are_shown_whole(chrome):
     search(chrome, "renderer")
     assert chrome.texts(".chip .name") == [LONG + "web", LONG + "worker"]
-    assert chrome.js("return [...document.querySelectorAll('.chip .name, .task b')].every(e => e.scrollWidth <= e.clientWidth)")
+    assert chrome.js("return [...document.querySelectorAll('.chip .name, .task b')]"
+                     ".every(e => e.scrollWidth <= e.clientWidth)")
 
 
 def test_power_failure_is_not_shown_as_a_task_failure(chrome):
