@@ -60,7 +60,8 @@ static void consider(struct match *m, const char *name, const char *target,
 
 enum rank { DECLARED, OF_PROJECT, OTHER };
 
-/* The container has a named mount for a written slot volume, but the task's specification has none. */
+/* The container has a named mount for a written slot volume, but the task's specification has none, or one that the
+ * leader has added for a replicated volume. */
 static enum rank rank_of(const struct writer *w, const Swarm__V1__Mount *mount)
 {
     SW_CLEANUP(sw_free_ptr)
@@ -75,7 +76,8 @@ static enum rank rank_of(const struct writer *w, const Swarm__V1__Mount *mount)
     if (c == NULL || strcmp(mount->source, slot_volume) != 0)
         return DECLARED;
     for (size_t i = 0; i < c->n_mounts; i++) {
-        if (c->mounts[i]->source[0] != '\0' && strcmp(c->mounts[i]->target, mount->target) == 0)
+        if (c->mounts[i]->source[0] != '\0' && !c->mounts[i]->generated_source &&
+            strcmp(c->mounts[i]->target, mount->target) == 0)
             return DECLARED;
     }
     return OTHER;

@@ -9,6 +9,7 @@
 #include "manager/volume/local_volume.h"
 #include "manager/volume/record.h"
 #include "manager/volume/shared_mount.h"
+#include "proto/data_mount.h"
 #include "proto/pb.h"
 
 #define TASK(name) SWARM__V1__TASK_STATE__TASK_##name
@@ -88,8 +89,7 @@ static bool is_on_data(const struct view *v, const struct view_task *t)
     for (size_t i = 0; i < c->n_mounts; i++) {
         const Swarm__V1__Mount *m = c->mounts[i];
         const bool is_local =
-            m->n_volume_driver_opts == 0 &&
-            (m->volume_driver[0] == '\0' || strcmp(m->volume_driver, "local") == 0);
+            data_mount_kind(m) == DATA_MOUNT_NAMED || data_mount_kind(m) == DATA_MOUNT_BIND;
 
         /* What a driver stores is not known to be unwritten. */
         if (!is_local && shared_mount_needs_one_writer(t->service->s->spec, m))

@@ -15,6 +15,7 @@
 #include "manager/view/predicates.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/record.h"
+#include "manager/volume/replicated/mount.h"
 #include "manager/volume/replicated/record.h"
 #include "proto/pb.h"
 
@@ -212,10 +213,14 @@ static const struct view_node *home_of(const struct plan *p, const struct item *
     return volume_node_is_down(home) ? NULL : home;
 }
 
-static bool mounts_replicated(const Swarm__V1__ContainerSpec *c, const char *name)
+static bool mounts_replicated(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                              const char *name)
 {
+    const Swarm__V1__ContainerSpec *c = spec->task->container;
+
     for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
-        if (c->mounts[i]->replicated && strcmp(c->mounts[i]->source, name) == 0)
+        if (c->mounts[i]->replicated &&
+            replicated_source_yields(v, spec, c->mounts[i]->source, name))
             return true;
     }
     return false;
@@ -238,7 +243,7 @@ static int check_new_primary(const struct plan *p, const char *name, const struc
     {
         const Swarm__V1__Service *s = sw_list_entry(l, struct view_object, link)->msg;
 
-        if (mounts_replicated(s->spec->task->container, name) &&
+        if (mounts_replicated(p->v, s->spec, name) &&
             !volume_drain_allows(s->spec->task, view_node_msg(node)))
             return sw_err_set(err, SW_E_PRECONDITION,
                               "the constraints of service %s exclude node %s",

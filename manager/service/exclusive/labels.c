@@ -14,11 +14,13 @@
 #include "manager/view/node_index.h"
 #include "manager/view/predicates.h"
 #include "manager/view/rollout.h"
+#include "manager/view/slot_mount.h"
 #include "manager/view/spec_compare.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/local_volume.h"
 #include "manager/volume/node_mounts.h"
 #include "manager/volume/project.h"
+#include "manager/volume/replicated/record.h"
 #include "proto/data_mount.h"
 
 #define UPDATE(x) SWARM__V1__UPDATE_STATUS__STATE__##x
@@ -156,10 +158,13 @@ static bool is_undecided(const Swarm__V1__ServiceSpec *spec)
     return has_start_first(spec) && view_label(spec->annotations, SW_LABEL_EXCLUSIVE) == NULL;
 }
 
-/* Return: true if a node reports that a task has written to the bind mount or project volume @m. */
+/* Return: true if a node reports that a task has written to the bind mount or project volume @m. Nodes do not
+ * report that for a replicated volume, so it counts as written. */
 static bool was_written(const struct view *v, const Swarm__V1__ServiceSpec *spec,
                         const Swarm__V1__Mount *m)
 {
+    if (m->replicated && replicated_volume_find(v, m->source) != NULL)
+        return true;
     sw_list_each(l, view_list(v, VIEW_NODE))
     {
         const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
@@ -190,6 +195,9 @@ static bool gets_second_writer(const struct view *v, const Swarm__V1__ServiceSpe
         return false;
     if (!mode_is_global(spec) && !exclusive_has_one_task(spec) &&
         strstr(m->source, ".Task.Slot") == NULL)
+        return false;
+    /* The orchestrator then uses stop-first. */
+    if (slot_mount_is_added(m) && setting(spec, SW_LABEL_DEFAULT_ORDER))
         return false;
     /* Directories of a host or a project often lack "ro" although they are only read. */
     return (kind != DATA_MOUNT_BIND && !volume_is_of_project(spec->task, m->source)) ||

@@ -15,6 +15,7 @@
 #include "manager/service/orchestrator/project_files.h"
 #include "manager/service/orchestrator/step.h"
 #include "manager/view/service_labels.h"
+#include "manager/view/slot_mount.h"
 #include "manager/volume/local_volume.h"
 #include "manager/volume/replicated/tasks.h"
 
@@ -45,20 +46,33 @@ void succeed_for_address(struct slot_eval *v, struct entry *next)
     next->t = t;
 }
 
+/* A node does not report a VOLUME that is replicated, because the task has a mount there. */
+static bool has_image_volume(const struct entry *e, const struct sw_labels *labels)
+{
+    const Swarm__V1__TaskData *data = e->t->status != NULL ? e->t->status->data : NULL;
+    const Swarm__V1__TaskSpec *spec = view_task_spec(e->vt, NULL);
+    const Swarm__V1__ContainerSpec *c = spec != NULL ? spec->container : NULL;
+
+    for (size_t i = 0; data != NULL && i < data->n_image_volumes; i++) {
+        if (sw_slot_volume_applies(labels, data->image_volumes[i]))
+            return true;
+    }
+    for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
+        if (slot_mount_is_added(c->mounts[i]))
+            return true;
+    }
+    return false;
+}
+
 bool succeed_starts_first(const struct svc *s, const struct entry *old)
 {
-    const Swarm__V1__TaskData *data = old->t->status != NULL ? old->t->status->data : NULL;
     struct sw_labels labels;
 
     if (!update_start_first(s))
         return false;
     labels = service_labels_only(s->msg->spec->annotations);
-    for (size_t i = 0; data != NULL && i < data->n_image_volumes; i++) {
-        if (sw_slot_volume_applies(&labels, data->image_volumes[i]))
-            return !sw_setting_value(SW_LABEL_DEFAULT_ORDER,
-                                     sw_label_get(&labels, SW_LABEL_DEFAULT_ORDER));
-    }
-    return true;
+    return !has_image_volume(old, &labels) ||
+           !sw_setting_value(SW_LABEL_DEFAULT_ORDER, sw_label_get(&labels, SW_LABEL_DEFAULT_ORDER));
 }
 
 bool succeed_may_stop(const struct slot_eval *v, const struct entry *old, const struct entry *next)

@@ -20,6 +20,7 @@
 #include "manager/storage/check/parts.h"
 #include "manager/view/predicates.h"
 #include "manager/view/service_labels.h"
+#include "manager/view/slot_mount.h"
 #include "manager/volume/bound_volume.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/node_mounts.h"
@@ -28,6 +29,7 @@
 #include "manager/volume/rename.h"
 #include "manager/volume/replicated/record.h"
 #include "proto/data_mount.h"
+#include "proto/pb.h"
 
 #define COMMAND_SLOTS_MAX 4 /* in one message; the next request is told of the others */
 
@@ -506,14 +508,16 @@ static void compare_mount(const struct check_cluster *k, const struct check_serv
 static void compare(const struct check_cluster *k, const struct check_service *s,
                     const struct view_service *owner)
 {
-    const Swarm__V1__ContainerSpec *c = owner->s->spec->task->container;
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *given = pb_clone(owner->s->spec);
+    Swarm__V1__ContainerSpec *c = given->task->container;
     SW_CLEANUP(sw_free_ptr) char *key = local_volume_paths_name(owner->s->spec->annotations->name);
     const Swarm__V1__Volume *image = volume_record(k->view, key);
 
+    slot_mounts_remove(c); /* a service with another name does not get them */
     for (size_t i = 0; i < c->n_mounts && i < CHECK_MOUNTS_MAX; i++)
         compare_mount(k, s, owner, c->mounts[i], c->mounts[i]->target);
     for (size_t i = 0; image != NULL && i < image->n_image_volumes; i++) {
-        if (check_mount_at(owner->s->spec, image->image_volumes[i]) == NULL)
+        if (check_mount_at(given, image->image_volumes[i]) == NULL)
             compare_mount(k, s, owner, NULL, image->image_volumes[i]);
     }
 }
@@ -589,6 +593,21 @@ static void add_removed_users(struct leftovers *all, const struct view *v, const
     }
 }
 
+/* Adds the replicated volumes that a removed service had at the VOLUMEs in its record @paths. */
+static void add_image_volumes(struct leftovers *all, const struct view *v,
+                              const Swarm__V1__Volume *paths)
+{
+    const char *user = paths->name + 1;
+
+    for (size_t i = 0; i < paths->n_image_volumes; i++) {
+        SW_CLEANUP(sw_free_ptr) char *name = sw_slot_volume_name(user, paths->image_volumes[i], 1);
+        const Swarm__V1__Resource *r = resource_find(v, RESOURCE_REPLICATED_VOLUME, name);
+
+        if (r != NULL && view_by_name(v, VIEW_SERVICE, user) == NULL)
+            add_leftover(all, (struct leftover){ r->name, user, NULL, paths->image_volumes[i], 0 });
+    }
+}
+
 static void read_leftovers(struct leftovers *all, const struct view *v)
 {
     sw_list_each(l, view_list(v, VIEW_VOLUME))
@@ -597,6 +616,7 @@ static void read_leftovers(struct leftovers *all, const struct view *v)
 
         for (size_t i = 0; i < record->n_copies; i++)
             add_removed_users(all, v, record->name, record->copies[i]);
+        add_image_volumes(all, v, record);
     }
     /* The record of a replicated volume names its stack, but not its users. */
     replicated_volume_each(r, v)

@@ -280,6 +280,20 @@ static void new_image_on_a_written_volume_is_not_withdrawn(void **state)
     assert_string_equal(image_of("db"), "db:17");
 }
 
+static void new_image_on_a_volume_that_the_stack_replicates_is_not_withdrawn(void **state)
+{
+    struct txn *x;
+
+    (void)state;
+    deploy(entry("db", "db:16", WITH_DATA), entry("web", "web:1", NULL));
+    works();
+    deploy(entry("db", "db:17", WITH_DATA), entry("web", "web:2", NULL));
+    x = model_begin(&m);
+    txn_edit_service(x, service("db"))->spec->task->container->mounts[0]->replicated = true;
+    model_commit(&m, x);
+    assert_int_equal(fails("web"), STACK_HOLD(DATA));
+}
+
 static void deploy_that_a_restore_has_brought_back_is_not_withdrawn(void **state)
 {
     struct txn *x;
@@ -479,6 +493,7 @@ int main(void)
         TEST(existing_stack_gets_its_first_revision_without_a_restart),
         TEST(last_good_revision_survives_bad_deploys_and_the_state_stops_growing),
         TEST(new_image_on_a_written_volume_is_not_withdrawn),
+        TEST(new_image_on_a_volume_that_the_stack_replicates_is_not_withdrawn),
         TEST(deploy_that_a_restore_has_brought_back_is_not_withdrawn),
         TEST(change_by_hand_that_has_not_worked_yet_is_neither_good_nor_undone),
         TEST(withdrawal_returns_to_a_change_by_hand_that_worked),
