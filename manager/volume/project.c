@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/rules/service/placement.h"
 #include "common/rules/service/project_files.h"
 #include "common/rules/service/project_labels.h"
 #include "manager/view/predicates.h"
@@ -54,4 +55,18 @@ void volume_group_names(const Swarm__V1__ServiceSpec *spec, struct sw_strs *out)
             sw_strs_take(out, sw_strndup(at, len));
         at += len + (at[len] != '\0');
     }
+}
+
+static bool have_same_label(const Swarm__V1__ServiceSpec *a, const Swarm__V1__ServiceSpec *b,
+                            const char *key)
+{
+    const char *first = view_label(a->annotations, key), *second = view_label(b->annotations, key);
+
+    return first != NULL && second != NULL && *first != '\0' && strcmp(first, second) == 0;
+}
+
+bool volume_services_share_node(const Swarm__V1__ServiceSpec *a, const Swarm__V1__ServiceSpec *b)
+{
+    return have_same_label(a, b, SW_LABEL_VOLUME_GROUP) ||
+           have_same_label(a, b, SW_LABEL_NODE_GROUP);
 }

@@ -17,5 +17,7 @@ bool volume_project_is_unwritten(const struct view *v, const Swarm__V1__TaskSpec
 /** volume_group_names() - append the volumes that the label swarm.volume-group of @spec names to @out. The client
  * computes the groups, because the service that connects two others may be created last. */
 void volume_group_names(const Swarm__V1__ServiceSpec *spec, struct sw_strs *out);
+/** volume_services_share_node() - true if @a and @b have the same swarm.volume-group or swarm.node-group. */
+bool volume_services_share_node(const Swarm__V1__ServiceSpec *a, const Swarm__V1__ServiceSpec *b);
 
 #endif

@@ -221,7 +221,7 @@ bool attempt_is_held(struct attempt *a, const struct view_task *vt, uint64_t *pr
         return true;
     if (replicated_mount_explain_invalid(v, vt, why))
         *reason = SW_REASON_REPLICA_UNAVAILABLE;
-    else if (replicated_mounts_any(a->spec->task) || local_volume_any(a->spec->task))
+    else if (replicated_mounts_any(a->spec->task) || local_data_any(v, a->svc->msg, a->spec->task))
         *reason = replicated_task_wait(v, vt, primary, why);
     if (*reason != SW_REASON_NONE)
         return true;

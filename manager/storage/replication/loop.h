@@ -64,8 +64,8 @@ struct replicator {
     bool is_probing; /* see replicator_probe() */
 };
 
-/* Volumes that must have the same primary, because tasks mount them together. A job adapts to the services
- * that use its volumes: a volume of the job alone has theirs in its group, but not the reverse. */
+/* Volumes that must have the same primary, because tasks mount them together or must run on one node. A job
+ * adapts to the services that use its volumes: a volume of the job alone has theirs in its group, but not the reverse. */
 struct volume_group {
     struct sw_strs names;    /* sorted */
     struct key_set services; /* whose placement counts: jobs only if there are no others */
@@ -92,6 +92,8 @@ struct tracked_volume *replicator_track(struct replicator *r, const char *name);
 
 /* ---- users.c ---- */
 
+/** users_first_volume() - the replicated volume of @m in the first slot of @s, for sw_free(); or NULL. */
+char *users_first_volume(const struct view_service *s, const Swarm__V1__Mount *m);
 /** users_add_task(), users_add_service() - enter a user under each replicated volume that it mounts. */
 void users_add_task(struct replicator *r, const struct view_task *t);
 void users_add_service(struct replicator *r, const struct view_service *s);

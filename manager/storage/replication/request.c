@@ -9,6 +9,7 @@
 #include "manager/view/predicates.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/replicated/conversion.h"
+#include "manager/volume/replicated/mount.h"
 #include "manager/volume/replicated/tasks.h"
 #include "proto/pb.h"
 #include "proto/replica_size.h"
@@ -324,7 +325,9 @@ static int from_local(struct operation *op, struct sw_err *err)
     if (size != 0 && op->q->data_bytes > size - size / 10)
         return sw_err_set(err, SW_E_INVALID, "the %llu MiB of volume %s do not fit into %llu MiB",
                           mib(op->q->data_bytes), op->name, mib(size));
-    if (check_unique(op, holder->o->key, err) < 0 || add_record(op, size, err) < 0)
+    if (check_unique(op, holder->o->key, err) < 0 ||
+        replicated_source_check_copy(op->view, op->name, holder, err) < 0 ||
+        add_record(op, size, err) < 0)
         return err->code;
     assert(op->w.record != NULL);
     begin_conversion(op, size != 0);

@@ -5,12 +5,14 @@
 #include <string.h>
 
 #include "common/base/id.h"
+#include "common/rules/label.h"
 #include "common/rules/task_status.h"
 #include "manager/storage/replication/loop.h"
 #include "manager/storage/replication/request.h"
 #include "manager/view/node/release.h"
 #include "manager/view/predicates.h"
 #include "manager/view/resource/holds.h"
+#include "manager/view/slot_mount.h"
 #include "manager/view/status.h"
 #include "manager/volume/record.h"
 #include "manager/volume/replicated/mount.h"
@@ -54,10 +56,37 @@ Swarm__V1__ReplicatedVolume *review_new_record(const struct view *v, uint64_t si
     return record;
 }
 
-/* Return: true if a task is waiting for the record. */
-static bool create_for_task(struct replicator *r, struct tracked_volume *volume, struct txn *x)
+/* A job or a service may have no task for a long time, and its stack does not survive until the volume exists.
+ * Return: the mount of @s for the volume @name, unless it names the driver; or NULL. */
+static const Swarm__V1__Mount *mount_without_driver(const struct view_service *s, const char *name)
+{
+    const Swarm__V1__ContainerSpec *c = s->s->spec->task->container;
+
+    for (size_t i = 0; i < c->n_mounts; i++) {
+        SW_CLEANUP(sw_free_ptr) char *own = users_first_volume(s, c->mounts[i]);
+
+        if (own != NULL && strcmp(own, name) == 0 && !replicated_mount_names_driver(c->mounts[i]))
+            return c->mounts[i];
+    }
+    return NULL;
+}
+
+/* "stack rm --volumes" finds a volume by this label, which the mount of a slot volume lacks. */
+static void add_stack_label(Swarm__V1__ReplicatedVolume *record, const struct view_service *s)
+{
+    const Swarm__V1__Annotations *a = s->s->spec->annotations;
+
+    for (size_t i = 0; i < a->n_labels; i++) {
+        if (strcmp(a->labels[i]->key, SW_LABEL_STACK) == 0)
+            pb_add(&record->n_labels, &record->labels, pb_clone(a->labels[i]));
+    }
+}
+
+/* Return: true if a task or a service is waiting for the record. */
+static bool create_for_user(struct replicator *r, struct tracked_volume *volume, struct txn *x)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ReplicatedVolume *record = NULL;
+    const struct view_service *s = NULL;
     const Swarm__V1__Mount *m = NULL;
     uint64_t size_bytes = 0;
     struct sw_err err;
@@ -66,8 +95,14 @@ static bool create_for_task(struct replicator *r, struct tracked_volume *volume,
     for (size_t i = 0; i < volume->tasks.n && (m == NULL || m->n_volume_driver_opts == 0); i++) {
         const struct view_task *t = view_task(r->view, volume->tasks.v[i]);
 
-        if (status_wanted(t->t) && t->service != NULL)
+        if (status_wanted(t->t) && t->service != NULL) {
+            s = t->service;
             m = replicated_task_mount(t, volume->name);
+        }
+    }
+    for (size_t i = 0; i < volume->services.n && m == NULL; i++) {
+        s = view_service(r->view, volume->services.v[i]);
+        m = mount_without_driver(s, volume->name);
     }
     if (m == NULL)
         return false;
@@ -77,7 +112,10 @@ static bool create_for_task(struct replicator *r, struct tracked_volume *volume,
         return true;
     (void)replicated_volume_parse_options(m->volume_driver_opts, m->n_volume_driver_opts,
                                           &size_bytes, &err);
-    record = review_new_record(r->view, size_bytes, m->volume_labels, m->n_volume_labels);
+    record = review_new_record(r->view, size_bytes, m->volume_labels,
+                               slot_mount_is_added(m) ? 0 : m->n_volume_labels);
+    if (slot_mount_is_added(m))
+        add_stack_label(record, s);
     /* Whoever names the driver may rely on the default size. Other volumes are many, and mostly small. */
     if (record->grows && !replicated_mount_names_driver(m))
         record->size_bytes = REPLICA_EMPTY_BYTES;
@@ -471,7 +509,7 @@ bool review_volume(struct replicator *r, struct tracked_volume *volume, struct t
     SW_CLEANUP(review_fini) struct review w = { .r = r, .volume = volume };
 
     if (before == NULL)
-        return create_for_orphan(r, volume, x) || create_for_task(r, volume, x);
+        return create_for_orphan(r, volume, x) || create_for_user(r, volume, x);
     w.record = pb_clone(before);
     if (conversion_failure_is_recent(&w) || conversion_cancel_if_failing(&w, stored, x))
         return true;

@@ -7,7 +7,17 @@
 #include "manager/view/job/one_off.h"
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"
+#include "manager/volume/project.h"
 #include "manager/volume/replicated/tasks.h"
+
+char *users_first_volume(const struct view_service *s, const Swarm__V1__Mount *m)
+{
+    const Swarm__V1__ServiceSpec *spec = s->s->spec;
+
+    return m->replicated
+               ? replicated_mount_name(m, spec->annotations, s->o->id, mode_is_job(spec) ? 0 : 1)
+               : NULL;
+}
 
 /* A service without tasks counts as a user of its first slot's volumes. */
 static void volumes_of_service(const struct view_service *s, struct sw_strs *out)
@@ -17,9 +27,7 @@ static void volumes_of_service(const struct view_service *s, struct sw_strs *out
         spec != NULL && replicated_mounts_any(spec->task) ? spec->task->container->n_mounts : 0;
 
     for (size_t i = 0; i < n; i++) {
-        const Swarm__V1__Mount *m = spec->task->container->mounts[i];
-        char *name =
-            m->replicated ? replicated_mount_name(m, spec->annotations, s->o->id, 1) : NULL;
+        char *name = users_first_volume(s, spec->task->container->mounts[i]);
 
         if (name != NULL)
             sw_strs_take(out, name);
@@ -100,13 +108,48 @@ struct group_search {
     bool has_pending_job;
 };
 
+static bool is_on_node_of(const struct view_service *other, const struct view_service *s)
+{
+    return other != NULL && !mode_is_job(other->s->spec) &&
+           volume_services_share_node(other->s->spec, s->s->spec);
+}
+
+/* Adds the volumes of the services that must run on the node of @s. */
+static void add_neighbors(const struct replicator *r, struct group_search *q,
+                          const struct view_service *s)
+{
+    const struct tracked_volume *volume;
+
+    if (!volume_services_share_node(s->s->spec, s->s->spec)) /* it is in no group */
+        return;
+    for (size_t it = 0; (volume = sw_map_next(&r->volumes, &it)) != NULL;) {
+        for (size_t i = 0; i < volume->services.n; i++) {
+            const struct view_service *other = view_service(r->view, volume->services.v[i]);
+
+            if (is_on_node_of(other, s))
+                volumes_of_service(other, &q->found);
+        }
+        for (size_t i = 0; i < volume->tasks.n; i++) {
+            const struct view_task *t = view_task(r->view, volume->tasks.v[i]);
+
+            if (is_user(t) && status_wanted(t->t) && is_on_node_of(t->service, s))
+                replicated_task_volumes(t, &q->found);
+        }
+    }
+}
+
 /* Return: true if the other volumes of @s belong to the group. */
-static bool add_service(struct group_search *q, const struct view_service *s)
+static bool add_service(const struct replicator *r, struct group_search *q,
+                        const struct view_service *s)
 {
     struct key_set *set = mode_is_job(s->s->spec) ? &q->g->jobs : &q->g->services;
+    const bool follows = !mode_is_job(s->s->spec) || q->follows_jobs;
+    const size_t n_before = set->n;
 
     key_set_add(&set->v, &set->n, s->o->key);
-    return !mode_is_job(s->s->spec) || q->follows_jobs;
+    if (follows && set->n > n_before)
+        add_neighbors(r, q, s);
+    return follows;
 }
 
 static void add_users(struct replicator *r, struct tracked_volume *volume, struct group_search *q)
@@ -115,7 +158,7 @@ static void add_users(struct replicator *r, struct tracked_volume *volume, struc
     for (size_t i = 0; i < volume->services.n; i++) {
         const struct view_service *s = view_service(r->view, volume->services.v[i]);
 
-        if (add_service(q, s))
+        if (add_service(r, q, s))
             volumes_of_service(s, &q->found);
     }
     for (size_t i = 0; i < volume->tasks.n; i++) {
@@ -129,7 +172,7 @@ static void add_users(struct replicator *r, struct tracked_volume *volume, struc
         q->g->has_pending_task |= t->t->node == 0 && !mode_is_job(t->service->s->spec);
         q->has_pending_job |= t->t->node == 0 && mode_is_job(t->service->s->spec);
         q->g->has_running_job |= t->node != NULL && mode_is_job(t->service->s->spec);
-        if (add_service(q, t->service))
+        if (add_service(r, q, t->service))
             replicated_task_volumes(t, &q->found);
     }
 }

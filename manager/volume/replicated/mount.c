@@ -9,6 +9,7 @@
 #include "common/rules/task_status.h"
 #include "manager/view/description.h"
 #include "manager/view/predicates.h"
+#include "manager/volume/record.h"
 #include "manager/volume/replicated/tasks.h"
 
 bool replicated_mount_names_driver(const Swarm__V1__Mount *m)
@@ -96,6 +97,20 @@ bool replicated_source_exists(const struct view *v, const Swarm__V1__ServiceSpec
             return true;
     }
     return false;
+}
+
+int replicated_source_check_copy(const struct view *v, const char *name,
+                                 const struct view_node *holder, struct sw_err *err)
+{
+    const Swarm__V1__VolumeCopy *home = replicated_volume_local_data(v, name);
+    const Swarm__V1__VolumeCopy *own = volume_copy_on(volume_record(v, name), holder->o->key);
+
+    if (home != NULL ? home == own : own == NULL || !own->outdated)
+        return 0;
+    return sw_err_set(err, SW_E_PRECONDITION,
+                      "the copy on %s may not have the latest data\n"
+                      "  To continue with it anyway, run: swarm volume use %s/%s",
+                      view_node_name(holder), view_node_name(holder), name);
 }
 
 bool replicated_mount_explain_invalid(const struct view *v, const struct view_task *t,

@@ -6,6 +6,11 @@
 #include "common/base/buf.h"
 #include "manager/view/view.h"
 
+/** replicated_source_check_copy() - may the local volume @name on @holder be converted?
+ * Return: 0; SW_E_PRECONDITION if its record says that the current data is elsewhere. */
+int replicated_source_check_copy(const struct view *v, const char *name,
+                                 const struct view_node *holder, struct sw_err *err);
+
 /** replicated_mount_names_driver() - true if @m has the driver "replicated", which may also be a plugin. */
 bool replicated_mount_names_driver(const Swarm__V1__Mount *m);
 /** replicated_mount_plugin_exists() - true if a node has a volume plugin of that name. It reads all nodes. */

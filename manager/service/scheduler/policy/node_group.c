@@ -10,6 +10,7 @@
 #include "manager/view/predicates.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/record.h"
+#include "manager/volume/replicated/tasks.h"
 
 struct score {
     uint32_t homes, constrained, tasks; /* compared in this order */
@@ -21,6 +22,29 @@ static bool is_usable(const struct nodes *t, uint32_t node)
     const Swarm__V1__Node *n = node != NODES_NONE ? t->rare[node].msg : NULL;
 
     return n != NULL && !node_is_down(n) && !node_is_drained(n) && !node_reboot_is_planned(n);
+}
+
+/* Return: the primary of the replicated volumes of @spec, or the standby that is about to take over; or NODES_NONE. */
+static uint32_t primary_of(const struct filter_run *f, const Swarm__V1__ServiceSpec *spec)
+{
+    const size_t n = replicated_mounts_any(spec->task) ? spec->task->container->n_mounts : 0;
+
+    for (size_t i = 0; i < n; i++) {
+        const Swarm__V1__Mount *m = spec->task->container->mounts[i];
+        SW_CLEANUP(sw_free_ptr)
+        char *name = m->replicated ? replicated_mount_name(m, spec->annotations, NULL, 1) : NULL;
+        const Swarm__V1__ReplicatedVolume *record =
+            name != NULL ? replicated_volume_find(f->view, name) : NULL;
+        uint32_t primary, standby;
+
+        if (record == NULL || record->config->primary == 0)
+            continue;
+        primary = nodes_find(f->nodes, record->config->primary);
+        standby = record->config->standby != 0 ? nodes_find(f->nodes, record->config->standby)
+                                               : NODES_NONE;
+        return !is_usable(f->nodes, primary) && is_usable(f->nodes, standby) ? standby : primary;
+    }
+    return NODES_NONE;
 }
 
 /* Return: the node that has data of @p or is getting it; or NODES_NONE. */
@@ -40,7 +64,7 @@ static uint32_t home_of(const struct filter_run *f, const struct policy *p)
         if (home != NULL && home->has_data)
             return nodes_find(f->nodes, home->node);
     }
-    return NODES_NONE;
+    return primary_of(f, spec);
 }
 
 static struct filter_run run_of(const struct filter_run *f, const struct policy *p)
