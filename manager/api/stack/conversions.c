@@ -10,6 +10,7 @@
 #include "manager/service/scheduler/volume_drain.h"
 #include "manager/storage/replication/replicator.h"
 #include "manager/view/job/one_off.h"
+#include "manager/view/node/reboot.h"
 #include "manager/view/predicates.h"
 #include "manager/view/rollout.h"
 #include "manager/view/slot_mount.h"
@@ -62,6 +63,39 @@ static struct conversion *add_user(struct conversions *p, const char *name, size
     return c;
 }
 
+static void add_mount(struct conversions *p, size_t user, const Swarm__V1__Mount *m,
+                      const char *name)
+{
+    const Swarm__V1__ServiceSpec *spec = p->specs[user];
+    struct conversion *c = add_user(p, name, user);
+
+    c->mount = m;
+    c->is_data |= m->replicated;
+    c->is_ordinary |= m->replicated && !m->read_only && !volume_mount_is_of_project(m);
+    c->has_replicated_mount |= m->replicated;
+    c->names_driver |= replicated_mount_names_driver(m);
+    c->may_stay_empty |= !volume_mount_is_of_project(m) || mode_replicas(spec) > 1 ||
+                         sw_project_part(spec->task->container, m, 1) != NULL;
+}
+
+/* The volume of a slot that has no task would make the mount of all slots replicated again. */
+static void add_unused_slots(struct conversions *p, size_t user)
+{
+    const Swarm__V1__ContainerSpec *container = p->specs[user]->task->container;
+
+    for (size_t i = 0; i < container->n_mounts; i++) {
+        const Swarm__V1__Mount *m = container->mounts[i];
+
+        if (!m->replicated || strstr(m->source, "{{") == NULL)
+            continue;
+        replicated_volume_each(r, p->a->view)
+        {
+            if (replicated_source_yields(p->a->view, p->specs[user], m->source, r->name))
+                add_mount(p, user, m, r->name);
+        }
+    }
+}
+
 static void add_slot(struct conversions *p, size_t user, uint64_t slot)
 {
     SW_CLEANUP(local_volumes_fini) struct local_volumes data = { 0 };
@@ -82,17 +116,9 @@ static void add_slot(struct conversions *p, size_t user, uint64_t slot)
         char *name = m->replicated || data_mount_kind(m) == DATA_MOUNT_NAMED
                          ? replicated_mount_name(m, spec->annotations, id, slot)
                          : NULL;
-        struct conversion *c = name != NULL ? add_user(p, name, user) : NULL;
 
-        if (c == NULL)
-            continue;
-        c->mount = m;
-        c->is_data |= m->replicated;
-        c->is_ordinary |= m->replicated && !m->read_only && !volume_mount_is_of_project(m);
-        c->has_replicated_mount |= m->replicated;
-        c->names_driver |= replicated_mount_names_driver(m);
-        c->may_stay_empty |= !volume_mount_is_of_project(m) || mode_replicas(spec) > 1 ||
-                             sw_project_part(container, m, 1) != NULL;
+        if (name != NULL)
+            add_mount(p, user, m, name);
     }
 }
 
@@ -103,6 +129,8 @@ static void add_slots(struct conversions *p, size_t user)
     const uint64_t first = mode_is_replicated(spec) ? 1 : 0;
 
     add_slot(p, user, first);
+    if (p->setting == STACK_REPLICATION(UNDOING))
+        add_unused_slots(p, user);
     if (s == NULL ||
         !(replicated_mounts_any(spec->task) || local_data_any(p->a->view, s->s, spec->task)))
         return;
@@ -156,8 +184,13 @@ static void find_groups(const struct conversions *p)
 {
     SW_CLEANUP(sw_free_ptr) size_t *parents = sw_calloc(p->n_specs + 1, sizeof(*parents));
 
-    for (size_t i = 0; i < p->n_specs; i++)
+    for (size_t i = 0; i < p->n_specs; i++) {
         parents[i] = i;
+        for (size_t k = 0; k < i; k++) {
+            if (volume_services_share_node(p->specs[i], p->specs[k]))
+                parents[root_of(parents, i)] = root_of(parents, k);
+        }
+    }
     each_conversion(c, p)
     {
         const size_t root = root_of(parents, c->users.v[0]);
@@ -273,6 +306,7 @@ static char *check_volume(const struct conversions *p, const struct conversion *
     const struct view_node *other =
         c->holder != NULL ? replicated_volume_namesake(v, c->name, c->holder->o->key) : NULL;
     char *why = NULL;
+    struct sw_err err;
 
     if (folder_is_name(c->name))
         return sw_strdup("it is on the host\n"
@@ -299,7 +333,10 @@ static char *check_volume(const struct conversions *p, const struct conversion *
                            "  Find the one that is not current with \"swarm volume ls "
                            "--all-nodes\", and remove it: swarm volume rm NODE/%s",
                            view_node_name(c->holder), view_node_name(other), c->name);
-    return moving_volume_find(v, c->name, 0) != NULL ? sw_strdup("it is being moved") : NULL;
+    if (moving_volume_find(v, c->name, 0) != NULL)
+        return sw_strdup("it is being moved");
+    return replicated_source_check_copy(v, c->name, c->holder, &err) < 0 ? sw_strdup(err.msg)
+                                                                         : NULL;
 }
 
 static bool needs_nodes(const struct conversion *c)
@@ -315,6 +352,8 @@ static char *check_node(const struct conversions *p, size_t group, const struct 
 
     if (!node_is_ready(n->n) || !node_is_active(n->n))
         return sw_strdup(node_is_ready(n->n) ? " is drained or paused" : " is down");
+    if (node_reboot_is_planned(n->n))
+        return sw_strdup(" is being rebooted");
     each_conversion(c, p)
     {
         for (size_t i = 0; c->group == group && i < c->users.n; i++) {
@@ -378,65 +417,88 @@ static char *check_nodes(const struct conversions *p, const struct conversion *f
 
 /* ---- waits, for sw_free() -------------------------------------------------------------------- */
 
-static bool has_one_off(const struct view *v, const struct conversion *c,
-                        const struct view_service *s)
+static bool runs_to_completion(const struct view *v, const struct view_service *s)
 {
-    const struct view_node *n =
-        c->record != NULL ? view_node(v, c->record->config->primary) : c->holder;
+    const Swarm__V1__StackMember *m = stack_member(v, s->s);
+    const Swarm__V1__StackService *item = m != NULL ? stack_service(v, m->item) : NULL;
 
-    if (n == NULL)
-        return false;
-    sw_list_each(l, &n->tasks)
-    {
-        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_node)->t;
+    return mode_is_job(s->s->spec) || (item != NULL && item->is_step);
+}
 
-        if (one_off_of(t) != NULL && one_off_of(t)->service == s->o->key && !status_ended(t))
-            return true;
+/* A migration or a dump reaches its database over the network, so the runs of all services of the stack count. */
+static char *check_runs(const struct conversions *p)
+{
+    SW_CLEANUP(sw_map_fini) struct sw_map names = { 0 };
+
+    for (size_t i = 0; i < p->n_specs; i++) {
+        const struct view_service *s = stored_of(p, i);
+
+        if (s != NULL)
+            sw_map_set(&names, s->o->key, p->specs[i]->annotations->name);
     }
-    return false;
+    /* No index has the one-off tasks. */
+    sw_list_each(l, view_list(p->a->view, VIEW_TASK))
+    {
+        const Swarm__V1__Task *t = sw_list_entry(l, struct view_object, link)->msg;
+        const char *name =
+            sw_map_get(&names, one_off_of(t) != NULL ? one_off_of(t)->service : t->service);
+
+        if (name == NULL || status_ended(t) || volume_node_is_down(view_node(p->a->view, t->node)))
+            continue;
+        if (one_off_of(t) != NULL)
+            return sw_asprintf("waiting for the end of \"swarm service run %s\"", name);
+        if (runs_to_completion(p->a->view, view_service(p->a->view, t->service)))
+            return sw_asprintf("waiting for the end of the run of %s", name);
+    }
+    return NULL;
 }
 
 /* A health check does not show the end of an initialization, because "pg_isready" passes during it. */
 static char *check_tasks(const struct conversions *p, const struct conversion *c)
 {
-    const struct view *v = p->a->view;
-    const char *starting = NULL;
-    bool listens = false;
-
     for (size_t i = 0; i < c->users.n; i++) {
         const struct view_service *s = stored_of(p, c->users.v[i]);
-        const Swarm__V1__StackMember *m = s != NULL ? stack_member(v, s->s) : NULL;
-        const Swarm__V1__StackService *item = m != NULL ? stack_service(v, m->item) : NULL;
         const char *name = p->specs[c->users.v[i]]->annotations->name;
 
         if (s == NULL)
             continue;
         if (rollout_is_active(s->s) || rollout_awaits_promotion(s->s))
             return sw_asprintf("waiting for the update of service %s", name);
-        if (has_one_off(v, c, s))
-            return sw_asprintf("waiting for the end of \"swarm service run %s\"", name);
         sw_list_each(l, &s->tasks)
         {
             const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
 
             if (status_ended(t))
                 continue;
-            if (mode_is_job(s->s->spec) || (item != NULL && item->is_step))
+            if (runs_to_completion(p->a->view, s))
                 return sw_asprintf("waiting for the end of the run of %s", name);
             if (t->node == 0 || !status_wanted(t))
                 continue;
             if (status_state(t) != SWARM__V1__TASK_STATE__TASK_RUNNING)
                 return sw_asprintf("waiting for service %s to start", name);
-            listens |=
-                t->status->n_listening > 0 && !local_volume_is_read_only(s->s->spec, c->name);
-            if (sw_now_ns() - (int64_t)t->status->running_ns < INITIALIZING_NS)
-                starting = name;
+            if (t->status->n_listening == 0 && !local_volume_is_read_only(s->s->spec, c->name) &&
+                sw_now_ns() - (int64_t)t->status->running_ns < INITIALIZING_NS)
+                return sw_asprintf(
+                    "waiting until service %s listens on a port, or has run for %d s", name,
+                    (int)(INITIALIZING_NS / SW_NS_PER_S));
         }
     }
-    return listens || starting == NULL
-               ? NULL
-               : sw_asprintf("waiting until service %s listens on a port, or has run for %d s",
-                             starting, (int)(INITIALIZING_NS / SW_NS_PER_S));
+    return NULL;
+}
+
+/* Reading all tasks is costly, so it is done once, and only for a group that nothing else delays. */
+static void await_runs(const struct conversions *p)
+{
+    SW_CLEANUP(sw_free_ptr) char *wait = NULL;
+
+    each_conversion(c, p)
+    {
+        if (!conversion_stops_tasks(c) || conversions_delay(p, c) != NULL)
+            continue;
+        if (wait == NULL && (wait = check_runs(p)) == NULL)
+            return;
+        c->wait = sw_strdup(wait);
+    }
 }
 
 /* ---- the plan -------------------------------------------------------------------------------- */
@@ -484,6 +546,7 @@ void conversions_plan(struct conversions *p)
         sw_map_set(&checked, c->group + 1, c);
         c->obstacle = check_nodes(p, c, &taken);
     }
+    await_runs(p);
 }
 
 void conversions_plan_stored(struct conversions *p, struct api *a, const char *name)

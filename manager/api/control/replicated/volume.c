@@ -240,7 +240,7 @@ int control_convert_together(const struct view *v, const struct sw_strs *names, 
 
 /* ---- the request ----------------------------------------------------------------------------- */
 
-/* The stack would convert it again at once. */
+/* The stack would convert it again at once. A restored volume is exempt, because its nodes may lack DRBD. */
 static int check_stack(const struct view *v, const char *name, struct sw_err *err)
 {
     const Swarm__V1__ReplicatedVolume *record = replicated_volume_find(v, name);
@@ -249,7 +249,8 @@ static int check_stack(const struct view *v, const char *name, struct sw_err *er
     const char *owner = stack_name_of(&labelled);
     const Swarm__V1__Stack *stack = owner != NULL ? stack_find(v, owner) : NULL;
 
-    if (stack == NULL || stack->replication != STACK_REPLICATION(ON))
+    if (stack == NULL || stack->replication != STACK_REPLICATION(ON) ||
+        (record != NULL && record->from_local && !record->conversion_requested))
         return 0;
     return sw_err_set(err, SW_E_PRECONDITION,
                       "stack %s keeps its data replicated; \"swarm deploy --replicate=false\" "

@@ -7,11 +7,20 @@
 #include <cmocka.h>
 
 #include "common/rules/label.h"
+#include "common/rules/service/placement.h"
+#include "common/rules/service/project_labels.h"
 #include "manager/api/control/replicated/mounts.h"
 #include "manager/api/control/replicated/volume.h"
 #include "manager/api/stack/conversions.h"
 #include "manager/api/stack/replicate.h"
+#include "manager/service/exclusive/labels.h"
+#include "manager/storage/check/check.h"
+#include "manager/view/job/one_off.h"
+#include "manager/view/slot_mount.h"
+#include "manager/volume/record.h"
+#include "manager/volume/usage.h"
 #include "proto/pb.h"
+#include "tests/sim/model_reboot.h"
 #include "tests/unit/manager/storage/replication/fixture.h"
 
 static struct api api;
@@ -253,6 +262,228 @@ static void undoing_leaves_a_volume_whose_mount_names_the_driver(void **state)
     assert_int_equal(stack()->replication, STACK_REPLICATION(OFF));
 }
 
+/* The service "shop_db", whose image has the VOLUME /data. */
+static uint64_t deploy_with_replicated_image_volume(Swarm__V1__Service *s)
+{
+    struct volume_batch b = { .view = w.m.view, .txn = model_begin(&w.m) };
+    uint64_t db;
+
+    assert_true(volume_usage_add_path(&b, "shop_db", "/data"));
+    volume_batch_write(&b, false);
+    model_commit(&w.m, b.txn);
+    build_label(s, SW_LABEL_STACK, "shop");
+    slot_mount_add(s->spec, "/data");
+    db = deploy(s);
+    set(STACK_REPLICATION(ON), STACK_PHASE(DONE));
+    assert_volume("shop_db.data.1", "protected n0 n1");
+    return db;
+}
+
+static size_t count_running(uint64_t service)
+{
+    size_t n = 0;
+
+    sw_list_each(l, &view_service(w.m.view, service)->tasks) n +=
+        status_state(sw_list_entry(l, struct view_task, of_service)->t) == TASK_STATE(RUNNING);
+    return n;
+}
+
+static void default_order_is_stop_first_for_a_replicated_image_volume(void **state)
+{
+    Swarm__V1__Service *s = build_service("shop_db", 1);
+    struct sw_err err;
+    uint64_t db, old;
+
+    (void)state;
+    build_update(s, 1, 0, 0)->order = SWARM__V1__UPDATE_CONFIG__ORDER__START_FIRST;
+    build_label(s, SW_LABEL_DEFAULT_ORDER, "true");
+    db = deploy_with_replicated_image_volume(s);
+    old = task(db)->meta->key;
+    assert_int_equal(exclusive_check_order(w.m.view, spec(db), NULL, &err), 0);
+    s = model_edit(&w.m, db);
+    build_image(s, "db:2");
+    model_update(&w.m, s);
+    for (int i = 0; i < 40; i++) {
+        world_tick(&w);
+        assert_in_range(count_running(db), 0, 1);
+        if (task(db)->meta->key != old && task(db)->desired == TASK_STATE(RUNNING))
+            assert_true(model_task(&w.m, old) == NULL || status_ended(model_task(&w.m, old)));
+    }
+    assert_int_not_equal(task(db)->meta->key, old);
+    assert_int_equal(runs_on(db), 0);
+}
+
+static void assert_refused(const char *stack_name, const char *name, const char *dropped,
+                           const char *text)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Service *s = build_service(name, 1);
+    SW_CLEANUP(sw_strs_fini) struct sw_strs out = { 0 };
+
+    build_label(s, SW_LABEL_STACK, stack_name);
+    data_refuse(
+        &(struct data_deploy){
+            .view = w.m.view, .specs = &s->spec, .n_specs = 1, .dropped = dropped },
+        &out);
+    assert_int_equal(out.n, 1);
+    assert_contains(out.v[0], text);
+}
+
+static void new_name_is_refused_for_a_replicated_image_volume(void **state)
+{
+    const uint64_t db = deploy_with_replicated_image_volume(build_service("shop_db", 1));
+
+    (void)state;
+    assert_refused("shop", "shop_cache", "shop_db", "keep the name of the service");
+    model_delete(&w.m, db);
+    world_run(&w, 5);
+    assert_refused("store", "store_db", NULL, "deploy the stack as shop");
+}
+
+static void task_waits_while_its_image_volume_becomes_local(void **state)
+{
+    const uint64_t db = deploy_with_replicated_image_volume(build_service("shop_db", 1));
+    uint64_t waiting;
+
+    (void)state;
+    set_started(db, true);
+    set(STACK_REPLICATION(UNDOING), STACK_PHASE(DONE));
+    run(3);
+    waiting = task(db)->meta->key;
+    run(5);
+    assert_int_equal(task(db)->meta->key, waiting);
+    assert_contains(task(db)->status->err, "converted to a local volume");
+}
+
+static void undoing_includes_the_slot_of_a_removed_replica(void **state)
+{
+    const uint64_t db = deploy_with_replicated_image_volume(build_service("shop_db", 2));
+    Swarm__V1__Service *s;
+
+    (void)state;
+    world_run(&w, 5);
+    assert_int_equal(record("shop_db.data.2")->n_labels, 1);
+    assert_string_equal(record("shop_db.data.2")->labels[0]->value, "shop");
+    s = model_edit(&w.m, db);
+    s->spec->replicated->replicas = 1;
+    model_update(&w.m, s);
+    world_run(&w, 5);
+    set_started(db, true);
+    set(STACK_REPLICATION(UNDOING), STACK_PHASE(DONE));
+    run(3);
+    assert_int_not_equal(record("shop_db.data.1")->to_local, 0);
+    assert_int_not_equal(record("shop_db.data.2")->to_local, 0);
+}
+
+static void volume_of_a_service_without_tasks_is_created(void **state)
+{
+    Swarm__V1__Service *idle = build_service("idle", 0), *stated = build_service("stated", 0);
+
+    (void)state;
+    add_mount(idle, "dumps", false)->replicated = true;
+    (void)add_mount(stated, "stated", true);
+    (void)deploy(idle);
+    (void)deploy(stated);
+    assert_volume("dumps", "protected n0 n1");
+    assert_null(record("stated"));
+}
+
+static void assert_grouped_by(const char *label)
+{
+    Swarm__V1__Service *web = service_with("web", "media"),
+                       *beat = service_with("beat", "schedule");
+    uint64_t keys[2];
+
+    build_label(web, label, "app");
+    build_label(beat, label, "app");
+    keys[0] = deploy(web);
+    keys[1] = deploy(beat);
+    assert_volume("media", "protected n0 n1");
+    assert_volume("schedule", "protected n0 n1");
+    power(0, false, 60);
+    assert_int_equal(runs_on(keys[0]), 1);
+    assert_int_equal(runs_on(keys[1]), 1);
+}
+
+static void services_that_share_a_local_volume_fail_over_to_one_node(void **state)
+{
+    (void)state;
+    assert_grouped_by(SW_LABEL_VOLUME_GROUP);
+}
+
+static void node_group_follows_its_replicated_volumes(void **state)
+{
+    Swarm__V1__Service *s = build_service("proxy", 1);
+    uint64_t proxy;
+
+    (void)state;
+    build_label(s, SW_LABEL_NODE_GROUP, "app");
+    proxy = deploy(s);
+    assert_grouped_by(SW_LABEL_NODE_GROUP);
+    assert_int_equal(runs_on(proxy), 1);
+}
+
+static void outdated_copy_is_not_converted(void **state)
+{
+    struct volume_batch b = { .view = w.m.view };
+
+    (void)state;
+    model_delete(&w.m, deploy_local_db());
+    world_run(&w, 5);
+    b.txn = model_begin(&w.m);
+    volume_copy_on(volume_batch_edit(&b, "data"), w.nodes[0].key)->outdated = true;
+    volume_batch_write(&b, false);
+    model_commit(&w.m, b.txn);
+    assert_int_equal(request(REPLICATOR_FROM_LOCAL, "data", -1, 0), SW_E_PRECONDITION);
+    assert_contains(request_err.msg, "swarm volume use n0/data");
+}
+
+static void each_writer_must_listen(void **state)
+{
+    uint64_t php;
+
+    (void)state;
+    (void)deploy_local_db();
+    php = deploy(of_shop(build_service("php", 1), "data"));
+    set_started(php, false);
+    assert_delay("until service php listens");
+}
+
+static void runs_that_do_not_mount_the_volume_are_awaited(void **state)
+{
+    Swarm__V1__Service *web = build_service("web", 1), *dump = build_job("dump", 1, 1);
+    uint64_t job, service;
+    char id[SW_ID_CHARS + 1];
+    struct sw_err err;
+    struct txn *x;
+
+    (void)state;
+    (void)deploy_local_db();
+    build_label(web, SW_LABEL_STACK, "shop");
+    build_label(dump, SW_LABEL_STACK, "shop");
+    service = deploy(web);
+    job = deploy(dump);
+    assert_delay("the run of dump");
+    x = model_begin(&w.m);
+    assert_int_equal(
+        one_off_create(x, w.m.view, view_service(w.m.view, service),
+                       &(struct one_off_request){ .user = (char[]){ "" }, .dir = (char[]){ "" } },
+                       id, &err),
+        0);
+    model_commit(&w.m, x);
+    world_run(&w, 1);
+    model_report(&w.m, model_in_slot(&w.m, job, 0), TASK_STATE(COMPLETE));
+    assert_delay("swarm service run web");
+}
+
+static void planned_reboot_delays_a_conversion_and_is_no_failure(void **state)
+{
+    (void)state;
+    (void)deploy_local_db();
+    model_reboot_plan(&w.m, w.nodes[0].key, MODEL_S(900));
+    assert_delay("n0 is being rebooted");
+    assert_string_equal(stack()->replication_error, "");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -263,6 +494,17 @@ int main(void)
         TEST(nothing_stops_without_a_second_node_or_for_a_shared_volume),
         TEST(failed_conversion_is_not_repeated_after_its_problem_has_ended),
         TEST(undoing_leaves_a_volume_whose_mount_names_the_driver),
+        TEST(default_order_is_stop_first_for_a_replicated_image_volume),
+        TEST(new_name_is_refused_for_a_replicated_image_volume),
+        TEST(task_waits_while_its_image_volume_becomes_local),
+        TEST(undoing_includes_the_slot_of_a_removed_replica),
+        TEST(volume_of_a_service_without_tasks_is_created),
+        TEST(services_that_share_a_local_volume_fail_over_to_one_node),
+        TEST(node_group_follows_its_replicated_volumes),
+        TEST(outdated_copy_is_not_converted),
+        TEST(each_writer_must_listen),
+        TEST(runs_that_do_not_mount_the_volume_are_awaited),
+        TEST(planned_reboot_delays_a_conversion_and_is_no_failure),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
