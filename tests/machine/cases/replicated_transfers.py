@@ -60,11 +60,11 @@ class Project:
     def checksum(self, stack):
         return self.inside(stack, CHECKSUM).split()[0]
 
-    def interrupt(self, stack, options):
-        """Cuts the power of the first node that has received half of the data, and switches it on again. Returns that
-        node, and whether the command has succeeded nevertheless."""
+    def interrupt(self, stack, options, candidates):
+        """Cuts the power of the first of the candidates that has received half of the data, and switches it on again. A
+        manager that relays the data gets it earlier than the target. Returns whether the command has succeeded nevertheless."""
         def receiver():
-            got = {node: count - before[node] for node, count in received_bytes(self.c).items()}
+            got = {node: count - before[node] for node, count in received_bytes(self.c).items() if node in candidates}
             if not done.done() and max(got.values()) < FILES * FILE_BYTES // 2:
                 raise Failed(f"the nodes have received {list(got.values())} bytes")
             return max(got, key=got.get)
@@ -83,11 +83,11 @@ class Project:
         result = done.result()
         print(f"$ swarm deploy {options} {stack}, while {node.name} lost its power\n{result.stdout}"
               f"exit status {result.returncode}", flush=True)
-        return node, result.returncode == 0
+        return result.returncode == 0
 
 
 def interrupted_import(p):
-    _, succeeded = p.interrupt("shop", "--import ./data")
+    succeeded = p.interrupt("shop", "--import ./data", p.c.nodes[:-1])
     same(host("sh", "-c", CHECKSUM.replace("/data", str(p.data))).split()[0], p.imported, "the laptop's data")
     if not succeeded:
         p.deploy("shop", "--import ./data")
@@ -98,8 +98,7 @@ def interrupted_copy(p):
     shutil.rmtree(p.data)
     p.deploy("shop", "--replicate")
     p.c.wait_state("shop.data")
-    node, succeeded = p.interrupt("staging", "--data-from shop")
-    same(node.name, p.c.nodes[-1].name, "the receiver")
+    succeeded = p.interrupt("staging", "--data-from shop", p.c.nodes[-1:])
     same(p.checksum("shop"), p.imported, "the source")
     if not succeeded:
         p.deploy("staging", "--data-from shop")
@@ -110,8 +109,7 @@ def interrupted_refresh(p):
     """Every file differs, so that all of them must be sent."""
     rewrite = f"for f in /data/*; do head -c {FILE_BYTES} /dev/urandom >$f; done; sync; {CHECKSUM}"
     former = p.inside("staging", rewrite).split()[0]
-    node, succeeded = p.interrupt("staging", "--yes --data-from shop")
-    same(node.name, p.c.nodes[-1].name, "the receiver")
+    succeeded = p.interrupt("staging", "--yes --data-from shop", p.c.nodes[-1:])
     if not succeeded:
         same(p.checksum("staging"), former, "staging's data after the failure")
         p.deploy("staging", "--yes --data-from shop")
