@@ -245,5 +245,6 @@ static const struct http_route routes[] = {
     { "POST", "/services/create", on_post, HTTP_BODY_WHOLE, 0 },
     { "POST", "/services/{id}/update", on_post, HTTP_BODY_WHOLE, 0 },
     { "POST", "/stacks/{name}/deploy", on_deploy, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/stacks/{name}/copy", on_deploy, HTTP_BODY_WHOLE, 0 },
 };
 const struct api_table api_services = { routes, SW_ARRAY_LEN(routes) };

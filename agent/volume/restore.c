@@ -13,6 +13,7 @@
 #include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <limits.h>
 #include <stdio.h> /* renameat2(2) */
 #include <string.h>
@@ -81,14 +82,18 @@ static bool has_inode(const char *text)
 static char *read_note(const char *path, const char *id, bool pending)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf note = SW_BUF_INIT;
-    const size_t len = strlen(id);
+    SW_CLEANUP(sw_free_ptr) char *noted = NULL;
     struct sw_err ignored;
     const char *text;
+    size_t len;
 
-    if (path == NULL || sw_file_read(path, NOTE_MAX_BYTES, &note, &ignored) != 0 ||
-        note.len <= len || memcmp(note.data, id, len) != 0 || note.data[len] != ' ')
+    if (path == NULL || sw_file_read(path, NOTE_MAX_BYTES, &note, &ignored) != 0)
         return NULL;
     text = sw_buf_str(&note);
+    len = strcspn(text, " ");
+    noted = sw_strndup(text, len);
+    if (text[len] != ' ' || fnmatch(id, noted, 0) != 0)
+        return NULL;
     if (pending && (strlen(text) == note.len || !has_inode(text + strlen(text) + 1)))
         return NULL;
     return sw_strdup(text + len + 1);
@@ -107,7 +112,7 @@ char *volume_restored_by(const struct volumes *all, const char *name, const char
     SW_CLEANUP(sw_free_ptr) char *pending = path != NULL ? pending_path(all, name) : NULL;
     char *kept;
 
-    if (marker != NULL && strcmp(marker->id, id) == 0)
+    if (marker != NULL && fnmatch(id, marker->id, 0) == 0)
         return marker->incomplete ? NULL : volume_kept_by_copy(all, by_copy);
     kept = read_note(path, id, false);
     return kept != NULL ? kept : read_note(pending, id, true);

@@ -105,8 +105,8 @@ int volume_restore_by_copy(struct volumes *all, const struct volume *v, const ch
  * Return: its name; "HOSTNAME/NAME" unless this node has it; "" if there is none. Release with sw_free(). */
 char *volume_kept_by_copy(const struct volumes *all, const struct volume *v);
 
-/** volume_restored_by() - Return: NULL unless the last volumes_restore() of the volume @name had this @id.
- * Otherwise the volume with the former files, as above; release with sw_free(). */
+/** volume_restored_by() - Return: NULL unless the last volumes_restore() of the volume @name had this @id, which
+ * is a pattern for fnmatch(3). Otherwise the volume with the former files, as above; release with sw_free(). */
 char *volume_restored_by(const struct volumes *all, const char *name, const char *id);
 
 #endif

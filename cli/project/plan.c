@@ -24,6 +24,7 @@ void project_plan_fini(struct project_plan *p)
     strv_fini(&p->files_only);
     strv_fini(&p->omitted);
     strv_fini(&p->imported);
+    strv_fini(&p->copied);
     strv_fini(&p->notes);
 }
 
@@ -179,6 +180,10 @@ static void find_existing(struct project_plan *p, json_t *deployed, const json_t
     for (i = 0; i < p->imported.n; i++) {
         sw_strs_insert(&p->written, p->imported.v[i]);
         sw_strs_insert(existing, p->imported.v[i]);
+    }
+    for (i = 0; i < p->copied.n; i++) {
+        sw_strs_insert(&p->written, p->copied.v[i]);
+        sw_strs_insert(existing, p->copied.v[i]);
     }
     json_array_foreach(copies, i, each)
     {

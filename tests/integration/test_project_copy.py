@@ -56,9 +56,9 @@ def seen(lab, name, path):
     return wait_for(f"a task of {name}", find) / path.lstrip("/")
 
 
-def volumes(lab, stack):
+def volumes(lab, stack, replaced=False):
     return sorted((node, v["Name"]) for node in (1, 2, 3) for v in lab.api("GET", "/volumes", node=node)["Volumes"]
-                  if re.match(stack + "[._]", v["Name"]))
+                  if re.match(stack + "[._]", v["Name"]) and (".replaced-" in v["Name"]) == replaced)
 
 
 def await_data(lab, *names):
@@ -114,6 +114,7 @@ def test_copy_and_refresh_of_each_kind_of_volume_with_secrets_project_files_and_
         assert len({seen(lab, f"{stack}_web", "/run/secrets/session").read_text() for stack in ("shop", "staging")}) == 2
         assert sorted(name for _, name in volumes(lab, "staging")) == ["staging.site", "staging_db", "staging_queue.queue.1"]
         assert b"./kept" not in swarm(lab, "volume", "export", "node3/staging.site", stdin=b"").stdout
+        assert not on_node(lab, 3, 'find "$1/.." -name kept', lab.api("GET", "/volumes/staging.site", node=3)["Mountpoint"]).strip()
 
     check("first", 3)
     assert seen(lab, "staging_db", "/db/rows").stat()[4:6] == (70, 71)
@@ -124,7 +125,8 @@ def test_copy_and_refresh_of_each_kind_of_volume_with_secrets_project_files_and_
         seen(lab, f"shop_{name}", path).write_text("second")
     seen(lab, "staging_db", "/db/own").touch()
     swarm(lab, "secret", "update", "staging_password", "-", stdin="other")
-    assert "staging_db on node3, replacing its data" in deploy(lab, project, "--data-from=shop", "--dry-run", "staging").stdout
+    plan = deploy(lab, project, "--data-from=shop", "--dry-run", "staging").stdout
+    assert "staging_db on node3, replacing its data" in plan and "to staging_password, replacing its content" in plan
     assert "add --yes" in deploy(lab, project, "--data-from=shop", "staging", fails=True).stderr
     deploy(lab, project, "staging")
     assert seen(lab, "staging_db", "/db/own").exists()
@@ -132,6 +134,40 @@ def test_copy_and_refresh_of_each_kind_of_volume_with_secrets_project_files_and_
     check("second", 3)
     assert not seen(lab, "staging_db", "/db/own").exists()
     assert {copy["State"] for copy in lab.api("GET", "/nodes/volumes/copies")} == {"current"}
+
+
+def test_imported_data_is_copied_and_neither_replaced_by_local_files_nor_joined_by_uploaded_keys(lab, tmp_path):
+    commit(tmp_path, {".gitignore": "media\nseed\ndb.json\nmaster.key\n", "app/page": "one",
+                      **compose(web=service("./app:/app", "./db.json:/db.json"))})
+    write(tmp_path, {"app/media/picture": "local", "app/seed/rows": "seed", "app/master.key": "key", "db.json": "local"})
+    deploy(lab, tmp_path, "--import=./app/media", "--import=./db.json", "--upload=app/master.key", "--upload=app/seed", "site")
+    written = "/app/media/picture", "/db.json", "/app/cache"
+    for path in written:
+        seen(lab, "site_web", path).write_text("production")
+    await_data(lab, "site.app")
+    for options in ["--data-from=site"], []:
+        assert "Not copied" not in deploy(lab, tmp_path, *options, "preview").output
+        assert [seen(lab, "preview_web", path).read_text() for path in written] == ["production"] * 3
+        assert seen(lab, "preview_web", "/app/seed/rows").read_text() == "seed"
+        assert seen(lab, "site_web", "/app/master.key").exists() and not seen(lab, "preview_web", "/app/master.key").exists()
+
+
+def test_refresh_stops_the_stack_and_keeps_the_files_that_it_replaces_until_the_next(lab, tmp_path):
+    write(tmp_path, compose(("db",), db=service("db:/db"), worker=service()))
+    deploy(lab, tmp_path, "old")
+    seen(lab, "old_db", "/db/rows").write_text("old")
+    deploy(lab, tmp_path, "--data-from=old", "now")
+    for text in "first", "second":
+        seen(lab, "now_db", "/db/rows").write_text(text)
+        worker = lab.running("now_worker")[0]["ID"]
+        said = deploy(lab, tmp_path, "--data-from=old", "--yes", "now").output
+        (_, kept), = volumes(lab, "now", replaced=True)
+        assert f"are in volume {kept} on node3" in said and lab.running("now_worker")[0]["ID"] != worker
+        assert on_node(lab, 3, 'cat "$1/rows"', lab.api("GET", f"/volumes/{kept}", node=3)["Mountpoint"]) == text
+    assert "would replace the data of now" in deploy(lab, tmp_path, "--data-from=now", "--yes", "old", fails=True).stderr
+    swarm(lab, "stack", "rm", "--volumes", "--force", "old")
+    wait_for("the reports", lambda: deploy(lab, tmp_path, "--data-from=now", "old", check=False).returncode == 0, every=0.5)
+    assert "stack now was not created as a copy" in deploy(lab, tmp_path, "--data-from=old", "--yes", "now", fails=True).stderr
 
 
 def test_stack_that_is_no_copy_is_never_overwritten(lab, tmp_path):
@@ -247,7 +283,7 @@ def test_killed_daemon_or_node_replaces_nothing(lab, tmp_path, node, program):
         lab.run("kill", node, program)
         lab.run("start", node)
         hold.unlink()
-        assert client.wait(60) == 1
+        assert client.wait(60) == 1 and (node == 1 or "nothing was replaced" in client.stderr.read())
     assert (content(lab, source), content(lab, target)) == (["source"] * 2, ["own"] * 2)
     wait_for("the repeated command", lambda: deploy(lab, tmp_path, "--data-from", source, "--yes", target, check=False).returncode == 0, 60, every=0.5)
     assert content(lab, target) == ["source"] * 2
@@ -267,6 +303,19 @@ def test_stack_that_is_deployed_during_the_first_copy_keeps_its_data(lab, tmp_pa
 
 
 @pytest.mark.slow
+def test_stack_that_is_removed_during_a_refresh_keeps_its_data(lab, tmp_path):
+    two_groups(lab, tmp_path, "stays")
+    deploy(lab, tmp_path, "--data-from=stays", "gone")
+    fill(lab, "gone", "own")
+    with held_copy(lab, tmp_path, "stays", "gone") as client:
+        swarm(lab, "stack", "rm", "--detach=false", "gone")
+        seen(lab, "stays_b", "/hold").unlink()
+        assert "nothing was replaced: stack gone has been deployed or removed" in client.communicate(timeout=60)[1]
+    deploy(lab, tmp_path, "gone")
+    assert content(lab, "gone") == ["own"] * 2
+
+
+@pytest.mark.slow
 def test_first_copy_whose_deploy_is_refused_can_be_repeated(lab, tmp_path):
     two_groups(lab, tmp_path, "first")
     for _ in range(2):
@@ -276,6 +325,10 @@ def test_first_copy_whose_deploy_is_refused_can_be_repeated(lab, tmp_path):
             assert "already exists" in client.communicate(timeout=60)[1]
         assert volumes(lab, "again") == [(3, "again_a"), (3, "again_b")]
         lab.api("DELETE", "/services/again_a")
+    with held_copy(lab, tmp_path, "first", "again"):
+        assert volumes(lab, "again") == [(3, "again_a"), (3, "again_b")]
+    assert_nothing_is_left(lab)
+    seen(lab, "first_b", "/hold").unlink()
     fill(lab, "first", "later")
     deploy(lab, tmp_path, "--data-from=first", "again")
     assert content(lab, "again") == ["later"] * 2
@@ -291,7 +344,7 @@ def test_full_disk_replaces_nothing(lab, tmp_path):
     on_node(lab, 3, SMALL_DISK, disk, lab.name, "4m")
     try:
         said = deploy(lab, tmp_path, "--data-from=large", "--yes", "small", fails=True).stderr
-        assert re.search("nothing was replaced.*(full|no space left)", said, re.I)
+        assert re.search("nothing was replaced.*no room for volume small_b: .* needs 1[67] MiB", said)
         assert content(lab, "small") == ["own"] * 2 and on_node(lab, 3, 'cat "$1/_data/rows"', disk) == "own"
         assert_nothing_is_left(lab)
         on_node(lab, 3, 'mount -o remount,size=64m "$1"', disk)

@@ -65,7 +65,8 @@ static void classify(struct plan *p, const char *name, const struct volume_info 
                 ? "it is bound to a folder, which is saved under its path once a task has written "
                   "to it"
                 : "it has driver options, so its files are not stored on the node");
-    else if (writers_mode(&p->writers, name, info->labels, info->n_labels) == SW_BACKUP_OFF)
+    else if (!http_query_bool(p->req, "copy", false) &&
+             writers_mode(&p->writers, name, info->labels, info->n_labels) == SW_BACKUP_OFF)
         capture_plan_exclude(p->reply, name, "label",
                              sw_backup_is_replaced(name) ? SW_BACKUP_REPLACED_REASON
                                                          : "the label " SW_LABEL_BACKUP

@@ -205,7 +205,8 @@ void backup_on_restore_delete(struct http_request *req, void *arg)
     http_reply_empty(req, 204);
 }
 
-/* Restores run one after the other, so the others were given up, and their space and their users are released. */
+/* Restores run one after the other, and so do copies. The others of the same kind were therefore given up, and their
+ * space and their users are released. A copy learns the size of each volume only when the earlier ones are staged. */
 void backup_on_restore_room(struct http_request *req, void *arg)
 {
     struct node_backup *b = arg;
@@ -218,14 +219,16 @@ void backup_on_restore_room(struct http_request *req, void *arg)
         http_reply_error(req, 503, "the restore is being committed");
         return;
     }
+    r->is_copy = http_query_bool(req, "copy", false);
     sw_list_each_safe(l, &b->restores)
     {
         struct restore *other = sw_list_entry(l, struct restore, link);
 
-        if (other != r && other->req == NULL && other->room != NULL)
+        if (other != r && other->req == NULL && other->room != NULL && other->is_copy == r->is_copy)
             restore_free(other);
     }
-    sw_list_each_safe(l, &r->staged) staged_free(sw_list_entry(l, struct staged, link));
+    if (!r->is_copy)
+        sw_list_each_safe(l, &r->staged) staged_free(sw_list_entry(l, struct staged, link));
     if (r->room == NULL)
         r->room = room_new(b);
     room_answer(r->room, req);
@@ -248,14 +251,10 @@ static void on_staged(const struct http_request *req, void *arg, struct volume_s
     struct restore *r = open_restore(arg, http_query(req, "restore"));
     struct staged *s;
 
-    /* It is being committed already; or the commit will fail, because it lacks these files. */
-    if (sw_strs_has(&r->names, http_arg(req, "name")) ||
-        (http_query_bool(req, "copy", false) &&
-         project_leave_out_kept(volume_staging_path(staging)) < 0)) {
+    if (sw_strs_has(&r->names, http_arg(req, "name"))) { /* it is being committed already */
         volume_staging_free(staging);
         return;
     }
-    r->is_copy = http_query_bool(req, "copy", false);
     s = sw_calloc(1, sizeof(*s));
     s->name = sw_strdup(http_arg(req, "name"));
     s->staging = staging;
@@ -263,22 +262,13 @@ static void on_staged(const struct http_request *req, void *arg, struct volume_s
     sw_list_push_back(&r->staged, &s->link);
 }
 
-/* Copies run one after the other, so the others have lost their manager, and their space is needed. */
-static void drop_other_copies(struct node_backup *b, const struct restore *own)
-{
-    sw_list_each_safe(l, &b->restores)
-    {
-        struct restore *other = sw_list_entry(l, struct restore, link);
-
-        if (other != own && other->is_copy && other->req == NULL)
-            restore_free(other);
-    }
-}
-
 void backup_on_stage(struct http_request *req, void *arg)
 {
     struct node_backup *b = arg;
-    const struct volume_stage_events events = { on_stage_progress, on_staged, b };
+    const struct volume_stage_events events = { on_stage_progress, on_staged, b,
+                                                http_query_bool(req, "copy", false)
+                                                    ? project_prepare_copy
+                                                    : NULL };
     const char *id = http_query(req, "restore");
     struct restore *r;
 
@@ -291,8 +281,6 @@ void backup_on_stage(struct http_request *req, void *arg)
     r = find_restore(b, id);
     if (r != NULL && r->req == NULL) /* the space of an earlier attempt is needed */
         staged_free(find_staged(r, http_arg(req, "name")));
-    if (http_query_bool(req, "copy", false))
-        drop_other_copies(b, r);
     if (strcmp(strrchr(http_path(req), '/'), "/download") == 0)
         backup_download(req, b, &events);
     else
@@ -328,10 +316,12 @@ static void reply_committed(struct http_request *req, const struct node_backup *
     Swarm__V1__RestoreReply *reply = pb_new(&swarm__v1__restore_reply__descriptor);
     struct committed c = { b->a->volumes, http_arg(req, "restore"), reply };
     const struct restore *r = find_restore(b, c.id);
+    const char *name = http_query(req, "volume");
 
     volumes_each(c.volumes, NULL, add_if_committed, &c);
     reply->has_staged = true;
-    reply->staged = r != NULL && !sw_list_empty(&r->staged);
+    reply->staged =
+        r != NULL && (name != NULL ? find_staged(r, name) != NULL : !sw_list_empty(&r->staged));
     volume_reply_when_synced(req, b->a, codec_write(&restore_reply_codec, reply));
 }
 

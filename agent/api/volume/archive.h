@@ -46,6 +46,8 @@ struct volume_stage_events {
     /** staged() - the files are on the disk, and @req is about to be answered. @staging: owned. */
     void (*staged)(const struct http_request *req, void *arg, struct volume_staging *staging);
     void *arg;
+    /** prepare() - change the extracted files in @dir, on a thread. May be NULL. Return: 0; -errno. */
+    int (*prepare)(int dir);
 };
 /** volume_stage() - like volume_on_import(), but leave the commit to the caller. With the parameter
  * "path", only that is extracted. @events: copied. */

@@ -257,34 +257,43 @@ static void on_files_synced(void *arg, void *data, const struct sw_err *failed)
     import_free(x);
 }
 
+struct extracted {
+    int dir;
+    int (*prepare)(int dir); /* or NULL */
+};
+
 /* One syncfs(2) is far cheaper than an fsync(2) of every file. */
 static int sync_files(void *data, struct sw_err *err)
 {
-    return syncfs(*(const int *)data) < 0 ? sw_err_errno(err, errno, "write the files to the disk")
-                                          : 0;
+    const struct extracted *e = data;
+    const int r = e->prepare != NULL ? e->prepare(e->dir) : 0;
+
+    if (r < 0)
+        return sw_err_errno(err, -r, "prepare the files");
+    return syncfs(e->dir) < 0 ? sw_err_errno(err, errno, "write the files to the disk") : 0;
 }
 
-static void free_descriptor(void *data)
+static void extracted_free(void *data)
 {
-    sw_close_ptr(data);
+    sw_close_ptr(&((struct extracted *)data)->dir);
     sw_free(data);
 }
 
 static int start_sync(struct import_job *x, struct sw_err *err)
 {
-    int *fd = sw_malloc(sizeof(*fd));
+    struct extracted *e = sw_malloc(sizeof(*e));
     const struct sw_work_ops job = { .work = sync_files,
                                      .done = on_files_synced,
-                                     .free = free_descriptor,
-                                     .data = fd,
+                                     .free = extracted_free,
+                                     .data = e,
                                      .arg = x,
                                      .deadline_ms = SYNC_DEADLINE_MS,
                                      .what = "write the files to the disk" };
 
-    *fd = sw_steal_fd(&x->dir);
+    *e = (struct extracted){ sw_steal_fd(&x->dir), x->events.prepare };
     if (sw_work_start(&x->sync, x->a->loop, &job, err) == 0)
         return 0;
-    free_descriptor(fd);
+    extracted_free(e);
     return err->code;
 }
 

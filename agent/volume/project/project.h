@@ -62,8 +62,9 @@ Swarm__V1__MountContent project_compare(const char *volume, size_t *entries);
 /** project_mark_as_content() - the new, empty volume @root is to get the content of a mounted directory, which may consist of
  * an entry named SW_PROJECT_ROOT. An export with records is still recognized. Return: 0; -errno. */
 int project_mark_as_content(int root);
-/** project_leave_out_kept() - if the staged files @volume are those of a project, move what was kept aside, and all records
- * but the manifest, to its parent directory. They concern only the stack that they come from. Return: 0; -errno. */
-int project_leave_out_kept(const char *volume);
+/** project_prepare_copy() - if the staged directory @root has a project's files, delete what concerns only the stack that
+ * they come from: kept files, all records but the manifest, and single untracked files that its deploy has sent and that are
+ * unchanged. It blocks. Return: 0; -errno. */
+int project_prepare_copy(int root);
 
 #endif

@@ -357,6 +357,8 @@ static int run(struct deploy *d, struct sw_err *err)
         return r;
     notices = project_notices_read(d);
     r = stack_apply(d, err);
+    if (r < 0 || d->refusals.n > 0)
+        deploy_copy_explain(d);
     if (r != 0 || !d->starts_no_task)
         project_notices_print(d, notices);
     return r;

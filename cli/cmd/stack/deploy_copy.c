@@ -8,6 +8,50 @@
 #include "cli/render/escape.h"
 #include "cli/render/progress.h"
 
+int deploy_copy_read(struct deploy *d, struct project_plan *plan, struct strv *no_upload,
+                     struct sw_err *err)
+{
+    const char *source = d->as_project ? args_str(d->args, "data-from") : NULL;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+    SW_CLEANUP(sw_free_ptr) char *prefix = NULL;
+    json_auto_t *record = NULL;
+    json_auto_t *copies = NULL;
+    const json_t *each;
+    const char *given;
+    size_t i;
+
+    if (source == NULL || *source == '\0')
+        return 0;
+    prefix = cli_printf("%s.", source);
+    sw_buf_puts(&url, "/nodes/volumes/copies");
+    url_query(&url, "unrecorded", prefix);
+    /* The leader refuses a source that does not exist. */
+    if ((cli_get(d->cli, sw_buf_str(&url), &copies, err) < 0 ||
+         cmd_get(d->cli, "/stacks/", source, &record, err) < 0) &&
+        err->code != SW_E_NOT_FOUND)
+        return sw_err_wrap(err, "--data-from %s", source);
+    json_array_foreach(copies, i, each)
+    {
+        SW_CLEANUP(sw_free_ptr) char *relative = project_volume_path(source, js_str(each, "Name"));
+
+        if (relative != NULL && !js_bool(each, "NoData"))
+            strv_take(&plan->copied, project_join(plan->dir, relative));
+    }
+    json_object_foreach(js_get(record, "Inputs.Uploads"), given, each)
+    {
+        SW_CLEANUP(sw_free_ptr) char *path = project_join(plan->dir, given);
+        json_t *uploads = js_obj(d->inputs, "Uploads");
+
+        if (json_is_true(each) || json_object_get(uploads, given) != NULL ||
+            (project_nearest(&plan->copied, path) == NULL &&
+             !project_contains_any(path, &plan->copied)))
+            continue;
+        json_object_set_new(uploads, given, json_false());
+        strv_add(no_upload, path);
+    }
+    return 0;
+}
+
 /* Return: whether the stack loses data. */
 static bool print_plan(const struct deploy *d, const char *source)
 {
@@ -24,7 +68,11 @@ static bool print_plan(const struct deploy *d, const char *source)
                           js_bool(each, "Replaces") ? ", replacing its data" : "");
     }
     json_object_foreach(js_get(d->plan, "copied-secret"), name, each)
-        escape_print_line(stdout, "  generated secret %s, to %s", js_str(each, "From"), name);
+    {
+        replaces |= js_bool(each, "Replaces");
+        escape_print_line(stdout, "  generated secret %s, to %s%s", js_str(each, "From"), name,
+                          js_bool(each, "Replaces") ? ", replacing its content" : "");
+    }
     json_object_foreach(js_get(d->plan, "not-copied"), name, each)
         escape_print_line(stdout, "Not copied: %s", name);
     escape_print_line(stdout,
@@ -90,6 +138,7 @@ static int copy(struct deploy *d, struct sw_err *err)
     json_auto_t *request = NULL;
     json_auto_t *result = NULL;
     const json_t *each;
+    const char *name;
     size_t i;
 
     url_path(&url, "/stacks/", d->stack, "/copy");
@@ -99,6 +148,10 @@ static int copy(struct deploy *d, struct sw_err *err)
         return err->code;
     json_array_foreach(js_get(result, "Warnings"), i, each)
         escape_print_line(stderr, "WARNING: %s", js_text(each));
+    json_object_foreach(js_get(result, "Kept"), name, each) escape_print_line(
+        stdout, "Until the next refresh, the former files of volume %s are in volume %s on %s.",
+        name, js_text(each),
+        js_str(json_object_get(js_get(d->plan, "copied-volume"), name), "Node"));
     /* Without the node's report, the first task could start elsewhere with an empty volume. */
     json_array_foreach(targets, i, each)
     {
@@ -111,13 +164,32 @@ static int copy(struct deploy *d, struct sw_err *err)
 
 int deploy_copy_run(struct deploy *d, struct sw_err *err)
 {
+    json_auto_t *printed = json_incref(js_get(d->plan, "not-copied"));
+    const json_t *each;
+    const char *text;
+
     if (!args_set(d->args, "data-from"))
         return 0;
-    /* The nodes may have changed during the build. */
+    /* The nodes and the images may have changed during the build. */
     if (stack_dry_run(d, err) < 0)
         return err->code;
     if (d->refusals.n > 0)
         return stack_print_refusals(d);
+    json_object_foreach(js_get(d->plan, "not-copied"), text, each)
+    {
+        if (json_object_get(printed, text) == NULL)
+            escape_print_line(stdout, "Not copied: %s", text);
+    }
     return copy(d, err) < 0 ? sw_err_wrap(err, "--data-from %s", args_str(d->args, "data-from"))
                             : 0;
+}
+
+void deploy_copy_explain(const struct deploy *d)
+{
+    if (args_set(d->args, "data-from"))
+        escape_print_line(
+            stderr, "The data of stack %s has been copied.%s", args_str(d->args, "data-from"),
+            json_object_size(d->services) > 0
+                ? " The services were stopped for that, and the next deploy starts them."
+                : "");
 }

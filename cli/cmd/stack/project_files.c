@@ -7,6 +7,7 @@
 
 #include "cli/base/text.h"
 #include "cli/client/concurrent/prefetch.h"
+#include "cli/cmd/stack/deploy_copy.h"
 #include "cli/cmd/stack/deploy_import.h"
 #include "cli/cmd/stack/project_data.h"
 #include "cli/cmd/stack/project_inputs.h"
@@ -491,6 +492,8 @@ int project_files_prepare(struct deploy *d, struct sw_err *err)
     if (plan.n_mounts == 0)
         return 0;
     if (cli_get(d->cli, url, &copies, err) < 0 && err->code != SW_E_NOT_FOUND)
+        return err->code;
+    if (deploy_copy_read(d, &plan, &tree.no_upload, err) < 0)
         return err->code;
     project_plan_apply(&plan, d->services, copies);
     deploy_import_relate(d, &plan);

@@ -5,12 +5,14 @@
  *
  * A client that disconnects cancels the copy only until the nodes begin to replace files, because the secrets
  * must then follow. */
+#include <inttypes.h>
 #include <string.h>
 
 #include "common/backup/line.h"
 #include "common/backup/messages.h"
 #include "common/json/member.h"
 #include "common/rules/label.h"
+#include "common/rules/service/container_path.h"
 #include "common/rules/service/project_files.h"
 #include "manager/api/backup/lines.h"
 #include "manager/api/stack/request.h"
@@ -18,6 +20,27 @@
 #include "manager/volume/batch.h"
 #include "manager/volume/usage.h"
 #include "proto/pb.h"
+
+static enum data_copy_declared image_has(void *request, const char *service, const char *path)
+{
+    const struct stack_request *r = request;
+    json_auto_t *paths = NULL;
+    const json_t *each;
+    size_t i;
+
+    json_array_foreach(json_object_get(r->body, "Services"), i, each)
+    {
+        if (paths == NULL &&
+            strcmp(sw_json_text(json_object_get(each, "Spec"), "Name"), service) == 0)
+            paths = json_loads(sw_json_text(each, "ImageVolumes"), 0, NULL);
+    }
+    json_array_foreach(paths, i, each)
+    {
+        if (json_is_string(each) && sw_container_path_equal(json_string_value(each), path))
+            return DATA_COPY_DECLARED;
+    }
+    return paths != NULL ? DATA_COPY_UNDECLARED : DATA_COPY_UNKNOWN;
+}
 
 struct data_copy *stack_copy_begin(struct stack_request *r)
 {
@@ -29,10 +52,24 @@ struct data_copy *stack_copy_begin(struct stack_request *r)
         if (f->kind == VIEW_SECRET && ((const Swarm__V1__SecretSpec *)f->spec)->generator != NULL)
             sw_strs_add(&r->generated, stack_file_name(f));
     }
-    r->copy = (struct data_copy){
-        .source = source, .target = r->name, .generated = &r->generated, .is_filled = !r->is_dry_run
-    };
+    r->copy = (struct data_copy){ .source = source,
+                                  .target = r->name,
+                                  .generated = &r->generated,
+                                  .is_filled = !r->is_dry_run,
+                                  .image_has = image_has,
+                                  .arg = r };
     return *source != '\0' ? &r->copy : NULL;
+}
+
+static bool replaces_secret(const struct view *v, const char *from, const char *to)
+{
+    const struct view_object *old = view_by_name(v, VIEW_SECRET, to);
+    const Swarm__V1__Secret *a = view_by_name(v, VIEW_SECRET, from)->msg;
+    const Swarm__V1__Secret *b = old != NULL ? old->msg : a;
+
+    return a->spec->data.len != b->spec->data.len ||
+           (a->spec->data.len > 0 &&
+            memcmp(a->spec->data.data, b->spec->data.data, a->spec->data.len) != 0);
 }
 
 void stack_copy_plan(struct stack_request *r)
@@ -51,20 +88,40 @@ void stack_copy_plan(struct stack_request *r)
                       v->from, "FromNode", api_node_name(v->from_node), "Replaces", v->replaces,
                       "Replicated", v->is_replicated));
     for (size_t i = 0; i < c->to_secrets.n; i++)
-        (void)json_array_append_new(r->objects,
-                                    json_pack("{s:s,s:s,s:s}", "Kind", "copied-secret", "Name",
-                                              c->to_secrets.v[i], "From", c->from_secrets.v[i]));
+        (void)json_array_append_new(
+            r->objects,
+            json_pack("{s:s,s:s,s:s,s:b}", "Kind", "copied-secret", "Name", c->to_secrets.v[i],
+                      "From", c->from_secrets.v[i], "Replaces",
+                      replaces_secret(r->a->view, c->from_secrets.v[i], c->to_secrets.v[i])));
     for (size_t i = 0; i < c->omitted.n; i++)
         (void)json_array_append_new(
             r->objects, json_pack("{s:s,s:s}", "Kind", "not-copied", "Name", c->omitted.v[i]));
+}
+
+/* A later stack with the same name is not their source, and must not be able to replace their data. */
+static void release_copies(const struct view *v, const char *source, struct txn *x)
+{
+    resource_each(stored, v, RESOURCE_STACK)
+    {
+        const Swarm__V1__Stack *s = stack_of(v, stored);
+        SW_CLEANUP(pb_free_ptr) Swarm__V1__Stack *edit = NULL;
+
+        if (s == NULL || strcmp(s->data_from, source) != 0)
+            continue;
+        edit = pb_clone(s);
+        pb_set_string(&edit->data_from, "");
+        resource_update(x, stored, edit);
+    }
 }
 
 void stack_copy_commit(const struct stack_request *r, Swarm__V1__Stack *s, struct txn *x)
 {
     SW_CLEANUP(volume_batch_fini) struct volume_batch b = { .view = r->a->view, .txn = x };
 
-    if (r->kind == STACK_KIND(REMOVAL))
+    if (r->kind == STACK_KIND(REMOVAL)) {
         pb_set_string(&s->data_from, "");
+        release_copies(r->a->view, r->name, x);
+    }
     if (r->kind != STACK_KIND(DEPLOY) || *r->copy.source == '\0')
         return;
     pb_set_string(&s->data_from, r->copy.source);
@@ -160,10 +217,10 @@ static void on_copied(void *arg, json_t *result, const struct sw_err *failed)
     c->result = json_incref(result);
     if (failed != NULL) {
         c->failure = *failed;
-        (void)sw_err_wrap(&c->failure,
-                          c->is_committing
-                              ? "some volumes may have been replaced, so repeat the command"
-                              : "nothing was replaced");
+        (void)sw_err_wrap(&c->failure, c->is_committing
+                                           ? "the stack may be stopped, with some of its volumes "
+                                             "replaced, so repeat the command"
+                                           : "nothing was replaced");
     }
     for (size_t i = 0; failed == NULL && i < c->to_secrets.n; i++) {
         c->n_pending++;
@@ -232,6 +289,8 @@ int stack_copy_start(struct stack_request *r, struct http_request *req, struct s
     SW_CLEANUP(pb_free_ptr)
     Swarm__V1__BackupRequest *request = pb_new(&swarm__v1__backup_request__descriptor);
     SW_CLEANUP(sw_free_ptr) struct copying *c = sw_calloc(1, sizeof(*c));
+    SW_CLEANUP(sw_free_ptr)
+    char *base = sw_asprintf("%" PRId64, (int64_t)sw_json_int(r->body, "Base"));
     const struct backup_job_options o = { .operation = BACKUP_COPY,
                                           .parameters = request,
                                           .on_progress = on_progress,
@@ -243,6 +302,7 @@ int stack_copy_start(struct stack_request *r, struct http_request *req, struct s
                           sw_json_text(json_array_get(r->refusals, 0), "Message"));
     if (r->copy.n_volumes == 0)
         return sw_err_set(err, SW_E_INVALID, "DataFrom must name a stack");
+    pb_set_string(&request->id, base);
     pb_set_string(&request->stack, r->name);
     pb_set_string(&request->source, r->copy.source);
     for (size_t i = 0; i < r->copy.n_volumes; i++)

@@ -70,9 +70,11 @@ static void plan_request(struct stack_request *r, struct conversions *p)
 
 static bool replicates(const struct stack_request *r)
 {
+    const bool fills =
+        json_object_get(r->body, "Imports") != NULL || json_object_get(r->body, "DataFrom") != NULL;
     bool found = setting_of(r) == STACK_REPLICATION(ON);
 
-    for (size_t i = 0; json_object_get(r->body, "Imports") != NULL && i < r->draft.services.n; i++)
+    for (size_t i = 0; fills && i < r->draft.services.n; i++)
         found |= replicated_mounts_any(r->draft.services.v[i]->service->spec->task);
     return found && r->kind == STACK_KIND(DEPLOY);
 }

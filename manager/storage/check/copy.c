@@ -46,6 +46,7 @@ struct planner {
     struct uses deployed, foreign;  /* of the stored services of the target, and of all others */
     struct sw_map paired;           /* the names of wanted volumes that have a counterpart */
     struct sw_map copied;           /* the names of the source's */
+    struct sw_map unknown; /* those of the source's VOLUMEs that the target's image may lack */
     bool has_source, has_target;
 };
 
@@ -72,6 +73,7 @@ static void planner_fini(struct planner *p)
     uses_fini(&p->foreign);
     sw_map_fini(&p->paired);
     sw_map_fini(&p->copied);
+    sw_map_fini(&p->unknown);
 }
 
 void data_copy_fini(struct data_copy *c)
@@ -191,6 +193,15 @@ static bool is_slot_volume(const struct use *u)
     return strcmp(name, u->name) == 0;
 }
 
+/* An image without a digest is yet to be built, and the plan is made again after that. */
+static bool is_other_image(const char *image, const char *source)
+{
+    const char *digest = strchr(image, '@');
+    const size_t len = strcspn(source, "@");
+
+    return digest != NULL && ((size_t)(digest - image) != len || strncmp(image, source, len) != 0);
+}
+
 /* The cluster learns of an image's VOLUME from a first task, which the target may not have had. */
 static void add_image_volume(struct planner *p, const struct use *from)
 {
@@ -199,11 +210,20 @@ static void add_image_volume(struct planner *p, const struct use *from)
 
     for (size_t i = 0; applies && i < p->deploy.n_specs; i++) {
         Swarm__V1__ContainerSpec *c = p->specs[i]->task->container;
+        enum data_copy_declared declared;
         Swarm__V1__Mount *m;
 
         if (strcmp(p->specs[i]->annotations->name, service) != 0 ||
             check_mount_at(p->specs[i], from->target) != NULL)
             continue;
+        declared = p->c->image_has(p->c->arg, service, from->target);
+        if (declared == DATA_COPY_UNDECLARED)
+            continue;
+        if (declared == DATA_COPY_UNKNOWN &&
+            is_other_image(c->image, from->spec->task->container->image)) {
+            sw_strmap_set(&p->unknown, from->name, p);
+            continue;
+        }
         m = pb_new(&swarm__v1__mount__descriptor);
         m->type = SWARM__V1__MOUNT__TYPE__VOLUME;
         pb_set_string(&m->target, from->target);
@@ -246,6 +266,10 @@ static const struct use *counterpart_of(const struct planner *p, const struct us
             strcmp(subpath_of(u), subpath_of(from)) == 0)
             to = u;
     }
+    /* The cluster also remembers the VOLUMEs of a service's earlier images. */
+    if (to != NULL && to->mount == NULL &&
+        p->c->image_has(p->c->arg, to->spec->annotations->name, to->target) == DATA_COPY_UNDECLARED)
+        return NULL;
     return to;
 }
 
@@ -255,6 +279,7 @@ static void check_stacks(struct planner *p)
 {
     const struct data_copy *c = p->c;
     const Swarm__V1__Stack *s = stack_find(p->view, c->target);
+    const Swarm__V1__Stack *source = stack_find(p->view, c->source);
     const char *origin = s != NULL ? s->data_from : "";
 
     p->has_target |= s != NULL && s->target != 0;
@@ -266,10 +291,18 @@ static void check_stacks(struct planner *p)
             c->source, c->source);
     else if (!p->has_source && !c->is_filled)
         refuse(p, "--data-from: there is no stack %s", c->source);
+    /* The copy may have become production, so the other order is not recommended. */
+    else if (p->has_target && source != NULL && strcmp(source->data_from, c->target) == 0 &&
+             strcmp(origin, c->source) != 0)
+        refuse(p,
+               "stack %s was not created as a copy of %s, so its data is not replaced\n"
+               "  Give the copy a new name. The other order of the names would replace the data of "
+               "%s.",
+               c->target, c->source, c->source);
     else if (p->has_target && strcmp(origin, c->source) != 0)
         refuse(p,
                "stack %s was not created as a copy of %s, so its data is not replaced\n"
-               "  Check the order of the names, or give the copy a new name.",
+               "  Give the copy a new name.",
                c->target, c->source);
 }
 
@@ -372,12 +405,6 @@ static void add_volume(struct planner *p, const struct use *from, const struct u
             omit(p, "volume %s has no data yet", from->name);
         return;
     }
-    /* Its tasks would wait for a conversion of the local volume. */
-    if (to->mount != NULL && to->mount->replicated && !v.is_replicated)
-        refuse(p,
-               "volume %s is new and has the driver replicated\n  Leave the driver out, and "
-               "convert the volume afterwards.",
-               to->name);
     v.from = sw_strdup(from->name);
     v.to = sw_strdup(to->name);
     v.mount = to->mount != NULL ? pb_clone(to->mount) : pb_new(&swarm__v1__mount__descriptor);
@@ -431,6 +458,12 @@ static void pair_volume(struct planner *p, const struct use *from)
     if (folder_is_name(from->name)) {
         if (volume_has_current_copy(volume_record(p->view, from->name)))
             omit(p, "%s is a directory of the host", from->name);
+    } else if (to == NULL && sw_strmap_get(&p->unknown, from->name) != NULL) {
+        omit(
+            p,
+            "volume %s, because this node does not know whether the other image has the VOLUME %s; "
+            "pull that image first",
+            from->name, from->target);
     } else if (to == NULL || (why == NULL && sw_strmap_get(&p->paired, to->name) != NULL)) {
         omit(p, "volume %s has no counterpart in stack %s", from->name, p->c->target);
     } else if (why != NULL) {
@@ -491,6 +524,16 @@ static void pair_secrets(struct planner *p)
     }
 }
 
+static void refuse_empty_copy(struct planner *p)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf omitted = SW_BUF_INIT;
+
+    for (size_t i = 0; i < p->c->omitted.n; i++)
+        sw_buf_printf(&omitted, "  Not copied: %s\n", p->c->omitted.v[i]);
+    refuse(p, "stack %s has no data for the volumes of stack %s\n%s  Deploy without --data-from.",
+           p->c->source, p->c->target, sw_buf_str(&omitted));
+}
+
 void plan_copy(const struct check_cluster *k)
 {
     struct data_copy *c = k->deploy->copy;
@@ -519,9 +562,7 @@ void plan_copy(const struct check_cluster *k)
     if (c->refusals.n > 0 || c->is_filled)
         return;
     if (c->n_volumes == 0)
-        refuse(&p,
-               "stack %s has no data for the volumes of stack %s\n  Deploy without --data-from.",
-               c->source, c->target);
+        refuse_empty_copy(&p);
     place_volumes(&p);
     pair_secrets(&p);
 }

@@ -15,10 +15,15 @@ struct data_copy_volume {
     bool replaces;           /* data of the target */
 };
 
-struct data_copy {                   /* set the first four members, and zero the rest */
+enum data_copy_declared { DATA_COPY_UNKNOWN, DATA_COPY_DECLARED, DATA_COPY_UNDECLARED };
+
+struct data_copy {                   /* set the members down to @arg, and zero the rest */
     const char *source, *target;     /* the stacks; borrowed */
     const struct sw_strs *generated; /* the target's generated secrets; borrowed */
     bool is_filled;                  /* the data has been copied, so only the target is checked */
+    /** image_has() - whether the image that the target's @service gets has the VOLUME @path. */
+    enum data_copy_declared (*image_has)(void *arg, const char *service, const char *path);
+    void *arg;
 
     struct sw_strs refusals;
     struct sw_strs omitted; /* a sentence for each volume, folder or secret that is not copied */

@@ -1,34 +1,46 @@
 /* SPDX-License-Identifier: Apache-2.0
  * copy.c - the captures of a backup, whose archives go straight to the staging directories of a restore.
  *
- *   check the targets --> capture and stage each group --> check again --> commit on all nodes at once
- *   --> remove the former files
+ *   check the targets --> capture and stage each group --> check again --> stop the stack
+ *   --> commit on all nodes at once --> remove the files that the previous copy has kept
  *
- * From the commit on, the operation cannot be canceled. */
+ * From the stop on, the operation cannot be canceled. */
 #include "agent/storage/backup/helper/copy.h"
 
+#include <poll.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "agent/storage/backup/helper/child.h"
 #include "agent/storage/backup/helper/files/deliver.h"
 #include "agent/storage/backup/helper/groups.h"
+#include "agent/storage/backup/helper/restore_room.h"
 #include "agent/storage/backup/helper/restore_volumes.h"
 #include "common/backup/line.h"
 #include "common/base/id.h"
 #include "common/base/map.h"
+#include "common/base/parse.h"
+#include "common/base/time.h"
 #include "common/json/member.h"
+#include "common/rules/label.h"
+#include "common/rules/service/backup.h"
 #include "common/rules/service/project_files.h"
 
-#define KEEP_ALIVE_S 60 /* a node drops staged files after ten minutes without a request */
+#define KEEP_ALIVE_S 60     /* a node drops staged files after ten minutes without a request */
+#define ID_PREFIX    "Copy" /* the ID of a restore from a backup has no capital letter */
+#define STOP_POLL_MS 100
+#define STOP_WAIT_MS 120000
 
 struct copier {
     struct operation *op;
-    char id[SW_ID_CHARS + 1];        /* of the restore */
-    struct sw_strs sources, targets; /* the IDs of nodes */
-    struct sw_map volumes;           /* of the request, by the name of their source */
-    struct sw_err failure;           /* of a group; its code is 0 if there is none */
+    char id[sizeof(ID_PREFIX) + SW_ID_CHARS]; /* of the restore */
+    struct sw_strs sources, targets;          /* the IDs of nodes */
+    struct sw_map volumes;                    /* of the request, by the name of their source */
+    struct sw_err failure;                    /* of a group; its code is 0 if there is none */
+    struct sw_map measured;                   /* those for which their node had room, likewise */
     json_t *warnings;
+    json_t *earlier,
+        *kept; /* name of a target -> the volume with its files from before the previous copy, or this one */
 };
 
 static void copier_fini(struct copier *c)
@@ -36,7 +48,10 @@ static void copier_fini(struct copier *c)
     sw_strs_fini(&c->sources);
     sw_strs_fini(&c->targets);
     sw_map_fini(&c->volumes);
+    sw_map_fini(&c->measured);
     json_decref(c->warnings);
+    json_decref(c->earlier);
+    json_decref(c->kept);
 }
 
 static int call_volume(const struct copier *c, const char *method, const char *node,
@@ -48,12 +63,32 @@ static int call_volume(const struct copier *c, const char *method, const char *n
     return engine_call(c->op, method, path, NULL, out, err);
 }
 
-static int call_restore(const struct copier *c, const char *method, const char *node, json_t **out,
+static int call_restore(const struct copier *c, const char *method, const char *node,
                         struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("/nodes/%s/restores/%s", node, c->id);
 
-    return engine_call(c->op, method, path, NULL, out, err);
+    return engine_call(c->op, method, path, NULL, NULL, err);
+}
+
+/* @id: a pattern for the ID of the last restore of @v. @out gets the volume that this has kept, if any. */
+static int find_kept(const struct copier *c, const Swarm__V1__BackupRequestVolume *v,
+                     const char *id, json_t *out, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("/nodes/%s/restores/%s", v->target, id);
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__RestoreReply *state = NULL;
+    const Swarm__V1__CommittedVolume *found;
+    json_auto_t *reply = NULL;
+
+    if (v->is_new)
+        return 0;
+    if (engine_call(c->op, "GET", path, NULL, &reply, err) < 0 ||
+        codec_decode(&restore_reply_codec, reply, &state, err) < 0)
+        return err->code;
+    found = restore_reply_find(state, v->name);
+    if (found != NULL && *found->kept != '\0')
+        (void)json_object_set_new(out, v->name, json_string(found->kept));
+    return 0;
 }
 
 /* ---- what the leader has planned must still hold --------------------------------------------- */
@@ -71,8 +106,9 @@ static bool is_left_by_copy(const Swarm__V1__BackupRequestVolume *v, const json_
     return false;
 }
 
+/* With @removes, what an earlier command has left is deleted. */
 static int check_volume(const struct copier *c, const Swarm__V1__BackupRequestVolume *v,
-                        struct sw_err *err)
+                        bool removes, struct sw_err *err)
 {
     json_auto_t *found = NULL;
     const int r = call_volume(c, "GET", v->target, v->name, &found, err);
@@ -81,14 +117,14 @@ static int check_volume(const struct copier *c, const Swarm__V1__BackupRequestVo
         return r == SW_E_NOT_FOUND && v->is_new ? 0 : sw_err_wrap(err, "volume %s", v->name);
     /* A new volume gets the label again, unlike one whose files are replaced. */
     if (is_left_by_copy(v, found) && v->is_new)
-        return call_volume(c, "DELETE", v->target, v->name, NULL, err);
+        return removes ? call_volume(c, "DELETE", v->target, v->name, NULL, err) : 0;
     return !v->is_new ? 0
                       : sw_err_set(err, SW_E_CONFLICT,
                                    "volume %s has data that is not from a copy of stack %s",
                                    v->name, c->op->request->source);
 }
 
-static int check_targets(const struct copier *c, struct sw_err *err)
+static int check_targets(const struct copier *c, bool removes, struct sw_err *err)
 {
     const Swarm__V1__BackupRequest *request = c->op->request;
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("/stacks/%s", request->stack);
@@ -96,29 +132,55 @@ static int check_targets(const struct copier *c, struct sw_err *err)
 
     if (engine_call(c->op, "GET", path, NULL, &stack, err) < 0 && err->code != SW_E_NOT_FOUND)
         return err->code;
-    if (sw_json_int(stack, "Revision") != 0 &&
-        strcmp(sw_json_text(stack, "DataFrom"), request->source) != 0)
-        return sw_err_set(err, SW_E_CONFLICT, "stack %s has been deployed meanwhile",
+    if ((uint64_t)sw_json_int(stack, "Serial") != sw_uint_or(request->id, 0))
+        return sw_err_set(err, SW_E_CONFLICT, "stack %s has been deployed or removed meanwhile",
                           request->stack);
     /* Only its primary accepts the files of a replicated volume. */
     for (size_t i = 0; i < request->n_volumes; i++) {
-        if (!request->volumes[i]->is_replicated && check_volume(c, request->volumes[i], err) < 0)
+        if (!request->volumes[i]->is_replicated &&
+            check_volume(c, request->volumes[i], removes, err) < 0)
             return err->code;
     }
     return 0;
 }
 
-static int check_staged(const struct copier *c, struct sw_err *err)
+/* The node also checks that it can replace the files, and keep the present ones of a replicated volume. */
+static int check_room(const struct copier *c, const char *node, Swarm__V1__RoomRequest *sizes,
+                      struct sw_err *err)
 {
-    for (size_t i = 0; i < c->targets.n; i++) {
+    SW_CLEANUP(sw_free_ptr)
+    char *path = sw_asprintf("/nodes/%s/restores/%s/room?copy=1", node, c->id);
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__RoomReply *answer = NULL;
+
+    if (restore_room_ask(c->op, path, sizes, &answer, err) < 0)
+        return err->code;
+    return answer->enough ? 0
+                          : sw_err_set(err, SW_E_CONFLICT, "%s; free some space", answer->reason);
+}
+
+/* Whatever would fail the commit of @node must be found before another node replaces files. */
+static int check_staged(const struct copier *c, const char *node, struct sw_err *err)
+{
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__RoomRequest *all = pb_new(&swarm__v1__room_request__descriptor);
+
+    for (size_t i = 0; i < c->op->request->n_volumes; i++) {
+        const Swarm__V1__BackupRequestVolume *v = c->op->request->volumes[i];
+        SW_CLEANUP(sw_free_ptr)
+        char *path = sw_asprintf("/nodes/%s/restores/%s?volume=%s", node, c->id, v->name);
         json_auto_t *state = NULL;
 
-        if (call_restore(c, "GET", c->targets.v[i], &state, err) < 0)
+        if (strcmp(v->target, node) != 0)
+            continue;
+        if (find_kept(c, v, ID_PREFIX "*", c->earlier, err) < 0 ||
+            engine_call(c->op, "GET", path, NULL, &state, err) < 0)
             return err->code;
         if (!json_is_true(json_object_get(state, "Staged")))
-            return sw_err_set(err, SW_E_UNAVAILABLE, "a node no longer has the files that it got");
+            return sw_err_set(err, SW_E_UNAVAILABLE,
+                              "the node of volume %s no longer has the files that it got", v->name);
+        (void)backup_add_entry(&all->n_volumes, &all->volumes, v->name);
     }
-    return 0;
+    return check_room(c, node, all, err);
 }
 
 /* ---- the transfer ---------------------------------------------------------------------------- */
@@ -133,13 +195,27 @@ static const Swarm__V1__ManifestEntry *on_previous(void *arg, const char *name)
 static int on_archive(void *arg, const struct engine_request *export,
                       const Swarm__V1__CapturedVolume *captured, struct sw_err *err)
 {
-    const struct copier *c = arg;
+    struct copier *c = arg;
     const Swarm__V1__BackupRequestVolume *v = sw_strmap_get(&c->volumes, captured->name);
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__RoomRequest *size = pb_new(&swarm__v1__room_request__descriptor);
     SW_CLEANUP(sw_free_ptr) char *shown = NULL;
     SW_CLEANUP(sw_free_ptr) char *path = NULL;
 
     if (v == NULL)
         return sw_err_set(err, SW_E_PROTOCOL, "the node has not captured it");
+    /* In its pause, a backup sends only the changes. A copy would send the whole volume again. */
+    if (strcmp(captured->way, "two-passes") == 0)
+        return sw_err_set(
+            err, SW_E_CONFLICT,
+            "%.120s; free some space on %s, or set the label " SW_LABEL_BACKUP_ARCHIVE,
+            captured->reason, v->item->hostname);
+    /* A volume that is read again takes the place of its staged files. */
+    backup_add_entry(&size->n_volumes, &size->volumes, v->name)->bytes = captured->bytes;
+    if (sw_strmap_get(&c->measured, v->item->name) == NULL &&
+        check_room(c, v->target, size, err) < 0)
+        return err->code;
+    sw_strmap_set(&c->measured, v->item->name, c);
     shown = manifest_entry_name(v->item);
     path = sw_asprintf("/nodes/%s/volumes/%s/stage?restore=%s&copy=1", v->target, v->name, c->id);
     if (deliver_relay(c->op,
@@ -191,7 +267,7 @@ static int copy_group(struct copier *c, Swarm__V1__CaptureGroup *group, struct s
 
 static int copy_from(struct copier *c, const char *node, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("/nodes/%s/captures/plan", node);
+    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("/nodes/%s/captures/plan?copy=1", node);
     SW_CLEANUP(pb_free_ptr) Swarm__V1__CapturePlan *plan = NULL;
     SW_CLEANUP(sw_map_fini) struct sw_map due = { 0 };
     Swarm__V1__CaptureGroup *rest;
@@ -200,7 +276,7 @@ static int copy_from(struct copier *c, const char *node, struct sw_err *err)
     if (engine_call(c->op, "GET", path, NULL, &reply, err) < 0 ||
         codec_decode(&capture_plan_codec, reply, &plan, err) < 0)
         return err->code;
-    /* A last group has the volumes that backups leave out. */
+    /* A last group has the volumes that the node has excluded, so that their capture gives the reason. */
     rest = pb_new(&swarm__v1__capture_group__descriptor);
     pb_add(&plan->n_groups, &plan->groups, rest);
     for (size_t i = 0; i < c->op->request->n_volumes; i++) {
@@ -226,7 +302,7 @@ static int keep_alive(struct operation *op, void *data, struct sw_err *err)
     (void)op;
     while (sleep(KEEP_ALIVE_S) == 0) {
         for (size_t i = 0; i < c->targets.n; i++)
-            (void)call_restore(c, "GET", c->targets.v[i], NULL, err);
+            (void)call_restore(c, "GET", c->targets.v[i], err);
     }
     return 0;
 }
@@ -236,16 +312,58 @@ static int stage_all(struct copier *c, struct sw_err *err)
     const struct child_options o = { keep_alive, c, 0, "keep the staged files", true };
     SW_CLEANUP(child_free_ptr) struct child *keeper = NULL;
 
-    if (check_targets(c, err) < 0 || child_start(&keeper, c->op, &o, err) < 0)
+    if (check_targets(c, false, err) < 0 || child_start(&keeper, c->op, &o, err) < 0)
         return err->code;
     for (size_t i = 0; i < c->sources.n; i++) {
         if (copy_from(c, c->sources.v[i], err) < 0)
             return err->code;
     }
-    return check_targets(c, err) < 0 ? err->code : check_staged(c, err);
+    for (size_t i = 0; i < c->targets.n; i++) {
+        if (check_staged(c, c->targets.v[i], err) < 0)
+            return err->code;
+    }
+    return check_targets(c, true, err);
 }
 
 /* ---- the commit ------------------------------------------------------------------------------ */
+
+static bool has_running_task(const json_t *tasks)
+{
+    for (size_t i = 0; i < json_array_size(tasks); i++) {
+        const char *state =
+            sw_json_text(json_object_get(json_array_get(tasks, i), "Status"), "State");
+
+        if (strcmp(state, "running") == 0 || strcmp(state, "starting") == 0)
+            return true;
+    }
+    return false;
+}
+
+/* Otherwise services would run with the new data of one node and the old data of another, and before a migration.
+ * The deploy starts them in their order. A task on a node that is down never ends, so the wait is limited. Each node
+ * stops the users of its volumes in any case. */
+static int stop_stack(struct operation *op, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *stop = sw_asprintf("/stacks/%s/stop", op->request->stack);
+    SW_CLEANUP(sw_free_ptr)
+    char *filters = sw_asprintf("{\"label\":[\"" SW_LABEL_STACK "=%s\"]}", op->request->stack);
+    SW_CLEANUP(sw_free_ptr) char *escaped = engine_escape(filters);
+    SW_CLEANUP(sw_free_ptr) char *list = sw_asprintf("/tasks?filters=%s", escaped);
+
+    if (engine_call(op, "POST", stop, NULL, NULL, err) < 0)
+        return err->code == SW_E_NOT_FOUND ? 0 : sw_err_wrap(err, "stop the stack");
+    for (const int64_t began_ns = sw_mono_ns();
+         sw_mono_ns() - began_ns < STOP_WAIT_MS * SW_NS_PER_MS;) {
+        json_auto_t *tasks = NULL;
+
+        if (engine_call(op, "GET", list, NULL, &tasks, err) == 0 && !has_running_task(tasks))
+            break;
+        if (operation_tick(op, err) < 0)
+            return err->code;
+        (void)poll(NULL, 0, STOP_POLL_MS);
+    }
+    return 0;
+}
 
 struct commit {
     const struct copier *c;
@@ -297,34 +415,34 @@ static int commit_all(const struct copier *c, struct sw_err *err)
     return r;
 }
 
-static int remove_former_files(const struct copier *c, const char *node, struct sw_err *err)
+/* The files that this copy has replaced are kept, because the stack may have become production. */
+static int rotate_kept(const struct copier *c, const Swarm__V1__BackupRequestVolume *v,
+                       struct sw_err *err)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__RestoreReply *state = NULL;
-    json_auto_t *reply = NULL;
+    const char *earlier = sw_json_text(c->earlier, v->name);
 
-    if (call_restore(c, "GET", node, &reply, err) < 0 ||
-        codec_decode(&restore_reply_codec, reply, &state, err) < 0)
-        return err->code;
-    for (size_t i = 0; i < state->n_committed; i++) {
-        const char *kept = state->committed[i]->kept;
-
-        /* A replicated volume without files has kept none. */
-        if (*kept != '\0' && call_volume(c, "DELETE", node, kept, NULL, err) < 0 &&
-            err->code != SW_E_NOT_FOUND)
-            return sw_err_wrap(err, "volume %s", kept);
-    }
+    if (find_kept(c, v, c->id, c->kept, err) < 0)
+        return sw_err_wrap(err, "find the former files of volume %s", v->name);
+    if (*earlier != '\0' && strcmp(earlier, sw_json_text(c->kept, v->name)) != 0 &&
+        call_volume(c, "DELETE", v->target, earlier, NULL, err) < 0 && err->code != SW_E_NOT_FOUND)
+        return sw_err_wrap(err, "remove volume %s", earlier);
     return 0;
 }
 
 int copy_volumes(struct operation *op, json_t **result, struct sw_err *err)
 {
-    SW_CLEANUP(copier_fini) struct copier c = { .op = op, .warnings = json_array() };
+    SW_CLEANUP(copier_fini)
+    struct copier c = { .op = op,
+                        .id = ID_PREFIX,
+                        .warnings = json_array(),
+                        .earlier = json_object(),
+                        .kept = json_object() };
     struct sw_err why;
     struct sw_id id;
     int r;
 
     sw_id_random(&id);
-    sw_id_format(&id, c.id);
+    sw_id_format(&id, c.id + strlen(ID_PREFIX));
     for (size_t i = 0; i < op->request->n_volumes; i++) {
         Swarm__V1__BackupRequestVolume *v = op->request->volumes[i];
 
@@ -338,17 +456,15 @@ int copy_volumes(struct operation *op, json_t **result, struct sw_err *err)
     if (r == 0) {
         op->must_finish = true;
         operation_emit(op, BACKUP_LINE(.status = "replacing the files", .commit = true));
-        r = commit_all(&c, err);
+        r = stop_stack(op, err) < 0 ? err->code : commit_all(&c, err);
     }
-    for (size_t i = 0; i < c.targets.n; i++) {
-        if (r < 0) {
-            (void)call_restore(&c, "DELETE", c.targets.v[i], NULL, &why);
-        } else if (remove_former_files(&c, c.targets.v[i], &why) < 0) {
-            (void)sw_err_wrap(&why, "the former files were not removed");
+    for (size_t i = 0; r < 0 && i < c.targets.n; i++)
+        (void)call_restore(&c, "DELETE", c.targets.v[i], &why);
+    for (size_t i = 0; r == 0 && i < op->request->n_volumes; i++) {
+        if (rotate_kept(&c, op->request->volumes[i], &why) < 0)
             (void)json_array_append_new(c.warnings, operation_text(why.msg));
-        }
     }
     if (r == 0)
-        *result = json_pack("{s:O}", "Warnings", c.warnings);
+        *result = json_pack("{s:O,s:O}", "Warnings", c.warnings, "Kept", c.kept);
     return r;
 }

@@ -7,9 +7,8 @@
 
 #define ROOM_S 7500 /* longer than a node takes to stop its containers and to remove the files */
 
-/* @answer: returned. */
-static int ask(struct operation *op, const char *path, Swarm__V1__RoomRequest *request,
-               Swarm__V1__RoomReply **answer, struct sw_err *err)
+int restore_room_ask(struct operation *op, const char *path, Swarm__V1__RoomRequest *request,
+                     Swarm__V1__RoomReply **answer, struct sw_err *err)
 {
     json_auto_t *body = codec_write(&room_request_codec, request);
     json_auto_t *reply = NULL;
@@ -39,7 +38,7 @@ static int discard_files(struct operation *op, const char *path, Swarm__V1__Room
 
     operation_status(op, "", "stopping the containers and discarding the present files");
     request->discard = true;
-    r = ask(op, path, request, &answer, err);
+    r = restore_room_ask(op, path, request, &answer, err);
     note_discarded(answer, discarded);
     if (r < 0 && r != SW_E_CONFLICT && r != SW_E_PRECONDITION && r != SW_E_INVALID)
         return sw_err_wrap(err, "the present files may have been discarded");
@@ -60,7 +59,7 @@ int restore_room_prepare(struct operation *op, const char *restore_path,
         backup_add_entry(&sizes->n_volumes, &sizes->volumes, volumes[i]->name)->bytes =
             manifest_restore_bytes(volumes[i]->item);
     sizes->has_discard = true;
-    r = n > 0 ? ask(op, path, sizes, &answer, err) : 0;
+    r = n > 0 ? restore_room_ask(op, path, sizes, &answer, err) : 0;
     if (r < 0)
         return r;
     note_discarded(answer, discarded);

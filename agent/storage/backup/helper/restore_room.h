@@ -4,6 +4,7 @@
 #define SWARM_AGENT_STORAGE_BACKUP_HELPER_RESTORE_ROOM_H
 
 #include "agent/storage/backup/helper/operation.h"
+#include "common/backup/messages.h"
 
 /**
  * restore_room_prepare() - ask the node, and let it discard the present files if the request allows that
@@ -17,5 +18,8 @@
 int restore_room_prepare(struct operation *op, const char *restore_path,
                          Swarm__V1__BackupRequestVolume *const *volumes, size_t n, char **discarded,
                          struct sw_err *err);
+/** restore_room_ask() - send @request to the route @path. @answer: returned. Return: as engine_send(). */
+int restore_room_ask(struct operation *op, const char *path, Swarm__V1__RoomRequest *request,
+                     Swarm__V1__RoomReply **answer, struct sw_err *err);
 
 #endif

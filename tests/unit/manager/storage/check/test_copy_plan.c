@@ -5,6 +5,15 @@
 #include "tests/unit/manager/volume/fixture.h"
 
 static struct data_copy plan;
+static enum data_copy_declared declared; /* by the images of the target */
+
+static enum data_copy_declared image_has(void *arg, const char *service, const char *path)
+{
+    (void)arg;
+    assert_string_equal(service, "test_db");
+    assert_string_equal(path, "/data");
+    return declared;
+}
 
 /* The service "STACK_db", which declares @volume unless that is @external. */
 static Swarm__V1__Service *db(const char *stack, const char *volume, bool external)
@@ -38,7 +47,9 @@ static const char *copy_to(Swarm__V1__Service *s)
     SW_CLEANUP(sw_strs_fini) struct sw_strs reasons = { 0 };
 
     data_copy_fini(&plan);
-    plan = (struct data_copy){ .source = "shop", .target = "test", .generated = &none };
+    plan = (struct data_copy){
+        .source = "shop", .target = "test", .generated = &none, .image_has = image_has
+    };
     data_refuse(&(struct data_deploy){ .view = m.view,
                                        .specs = &s->spec,
                                        .n_specs = 1,
@@ -116,6 +127,55 @@ static void source_on_a_node_that_is_down_refuses_the_copy(void **state)
     assert_non_null(strstr(copy_to(db("test", "test_data", false)), "its node is not ready"));
 }
 
+static void refusal_of_an_empty_copy_names_what_is_left_out(void **state)
+{
+    (void)state;
+    start(db("shop", "rows", false));
+    assert_non_null(strstr(copy_to(db("test", "archive", true)),
+                           "\n  Not copied: volume archive is not written"));
+}
+
+static void new_replicated_volume_is_filled_as_a_local_one(void **state)
+{
+    Swarm__V1__Service *s = db("test", "test_data", false);
+
+    (void)state;
+    start(db("shop", "shop_data", false));
+    s->spec->task->container->mounts[0]->replicated = true;
+    assert_string_equal(copy_to(s), "");
+    assert_true(plan.volumes[0].is_new);
+    assert_false(plan.volumes[0].is_replicated);
+}
+
+/* Return: how many volumes go to a service that has @image and no mount. */
+static size_t copied_to_image(const char *image, enum data_copy_declared answer)
+{
+    Swarm__V1__Service *s = build_service("test_db", 1);
+
+    build_label(s, SW_LABEL_STACK, "test");
+    pb_set_string(&s->spec->task->container->image, image);
+    declared = answer;
+    (void)copy_to(s);
+    return plan.n_volumes;
+}
+
+static void volume_of_an_image_is_copied_only_to_an_image_that_has_it(void **state)
+{
+    Swarm__V1__Service *s = db("shop", "shop_db.data.1", false);
+
+    (void)state;
+    pb_set_string(&s->spec->task->container->image, "postgres:17@sha256:aa");
+    start(s);
+    assert_int_equal(copied_to_image("postgres:16@sha256:bb", DATA_COPY_DECLARED), 1);
+    assert_int_equal(copied_to_image("postgres:17@sha256:bb", DATA_COPY_UNKNOWN), 1);
+    assert_int_equal(copied_to_image("test-db", DATA_COPY_UNKNOWN), 1);
+    assert_int_equal(copied_to_image("postgres:18@sha256:bb", DATA_COPY_UNDECLARED), 0);
+    assert_string_equal(plan.omitted.v[0],
+                        "volume shop_db.data.1 has no counterpart in stack test");
+    assert_int_equal(copied_to_image("postgres:18@sha256:bb", DATA_COPY_UNKNOWN), 0);
+    assert_non_null(strstr(plan.omitted.v[0], "pull that image first"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -126,6 +186,9 @@ int main(void)
         T(data_that_a_removed_stack_has_left_is_not_replaced),
         T(copy_that_no_task_has_used_is_replaced_on_its_node),
         T(source_on_a_node_that_is_down_refuses_the_copy),
+        T(refusal_of_an_empty_copy_names_what_is_left_out),
+        T(new_replicated_volume_is_filled_as_a_local_one),
+        T(volume_of_an_image_is_copied_only_to_an_image_that_has_it),
     };
     const int failed = cmocka_run_group_tests(tests, NULL, NULL);
 
