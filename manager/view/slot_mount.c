@@ -4,10 +4,8 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "common/rules/label.h"
 #include "common/rules/service/container_path.h"
 #include "common/rules/service/volume_name.h"
-#include "manager/view/predicates.h"
 #include "proto/pb.h"
 
 /* The specification had no mount there. */
@@ -32,7 +30,6 @@ static void add_label(Swarm__V1__Mount *m, const char *key, const char *value)
 void slot_mount_add(Swarm__V1__ServiceSpec *spec, const char *target)
 {
     SW_CLEANUP(sw_free_ptr) char *source = slot_mount_source(spec, target);
-    const char *stack = view_label(spec->annotations, SW_LABEL_STACK);
     Swarm__V1__ContainerSpec *c = spec->task->container;
     Swarm__V1__Mount *m = NULL;
 
@@ -45,8 +42,6 @@ void slot_mount_add(Swarm__V1__ServiceSpec *spec, const char *target)
         m->type = SWARM__V1__MOUNT__TYPE__VOLUME;
         pb_set_string(&m->target, target);
         add_label(m, LABEL_OF_IMAGE, target);
-        if (stack != NULL)
-            add_label(m, SW_LABEL_STACK, stack);
         pb_add(&c->n_mounts, &c->mounts, m);
     }
     pb_set_string(&m->source, source);

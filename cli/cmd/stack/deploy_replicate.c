@@ -14,6 +14,7 @@
 #include "common/base/time.h"
 
 #define POLL_MS    500
+#define STATUS_MS  2000 /* that request examines the whole cluster */
 #define ROUNDS_MAX 3
 #define BLOCKED_NS                                                                                 \
     (30 * SW_NS_PER_S) /* nodes report again after an election, and list new volumes */
@@ -30,10 +31,10 @@ static bool turns_on(const struct deploy *d)
 }
 
 /* Only its node knows the size of a local volume. */
-static int measure(struct deploy *d, json_t *sizes, struct sw_err *err)
+static int measure(struct deploy *d, const char *stack, json_t *sizes, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
-    SW_CLEANUP(sw_free_ptr) char *label = cli_printf(STACK_LABEL "=%s", d->stack);
+    SW_CLEANUP(sw_free_ptr) char *label = cli_printf(STACK_LABEL "=%s", stack);
     json_auto_t *filters = json_pack("{s:[s],s:[s]}", "label", label, "driver", "local");
     json_auto_t *question = json_pack("{s:b}", "Sizes", true);
     json_auto_t *nodes = NULL;
@@ -61,9 +62,14 @@ int deploy_replicate_request(struct deploy *d, json_t *body, struct sw_err *err)
         js_set_bool(body, "Replicate", turns_on(d));
     if (!turns_on(d) && !js_bool(d->record, "Replicate"))
         return 0;
-    if (turns_on(d) && js_get(d->wanted, "volume_sizes") == NULL &&
-        measure(d, js_obj(d->wanted, "volume_sizes"), err) < 0)
-        return err->code;
+    if (turns_on(d) && js_get(d->wanted, "volume_sizes") == NULL) {
+        json_t *sizes = js_obj(d->wanted, "volume_sizes");
+
+        if (measure(d, d->stack, sizes, err) < 0 ||
+            (js_get(body, "DataFrom") != NULL &&
+             measure(d, js_str(body, "DataFrom"), sizes, err) < 0))
+            return err->code;
+    }
     json_array_foreach(js_get(d->wanted, "imports"), i, im) json_object_set_new(
         js_obj(d->wanted, "volume_sizes"), js_str(im, "Name"), json_integer(js_int(im, "Bytes")));
     json_object_set(body, "VolumeSizes", js_get(d->wanted, "volume_sizes"));
@@ -240,7 +246,7 @@ static int await_survival(struct deploy *d, json_t *result)
     const int r = poll_until(&(struct poll_options){ .client = d->client,
                                                      .check = check_survival,
                                                      .arg = &(struct verdict_of_stack){ d, result },
-                                                     .interval_ms = POLL_MS,
+                                                     .interval_ms = STATUS_MS,
                                                      .deadline_ns = poll_deadline(IMAGES_NS) },
                              &err);
 

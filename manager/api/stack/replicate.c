@@ -10,7 +10,9 @@
 #include "manager/api/status/sections.h"
 #include "manager/leader/runner.h"
 #include "manager/view/predicates.h"
+#include "manager/view/slot_mount.h"
 #include "manager/volume/folder.h"
+#include "manager/volume/record.h"
 #include "manager/volume/replicated/conversion.h"
 #include "manager/volume/replicated/tasks.h"
 #include "proto/pb.h"
@@ -131,7 +133,12 @@ void stack_replicate_check(struct stack_request *r)
 {
     SW_CLEANUP(conversions_fini) struct conversions p = { 0 };
     const bool turns_on = json_is_true(option_of(r));
+    json_t *sizes = json_object_get(r->body, "VolumeSizes");
 
+    /* The client has measured the volumes of the stack that is copied. */
+    for (size_t i = 0; r->is_dry_run && i < r->copy.n_volumes; i++)
+        (void)json_object_set(sizes, r->copy.volumes[i].to,
+                              json_object_get(sizes, r->copy.volumes[i].from));
     plan_request(r, &p);
     if (turns_on)
         check_cluster(r);
@@ -194,6 +201,7 @@ static int convert_group(const struct conversions *p, const struct conversion *f
 
     for (size_t i = 0; i < p->n; i++) {
         const struct conversion *c = p->v[i];
+        const bool is_declared = c->mount != NULL && !slot_mount_is_added(c->mount);
         Swarm__V1__Annotations volume = SWARM__V1__ANNOTATIONS__INIT;
         Swarm__V1__Label label = SWARM__V1__LABEL__INIT, *labels[] = { &label };
 
@@ -202,8 +210,8 @@ static int convert_group(const struct conversions *p, const struct conversion *f
         label.key = (char *)(uintptr_t)SW_LABEL_STACK;
         label.value = (char *)(uintptr_t)p->stack;
         volume.name = (char *)(uintptr_t)c->name;
-        volume.labels = c->mount != NULL ? c->mount->volume_labels : labels;
-        volume.n_labels = c->mount != NULL ? c->mount->n_volume_labels : SW_ARRAY_LEN(labels);
+        volume.labels = is_declared ? c->mount->volume_labels : labels;
+        volume.n_labels = is_declared ? c->mount->n_volume_labels : SW_ARRAY_LEN(labels);
         if (replicator_request(p->a->o.replicator,
                                &(struct replicator_request){
                                    .action = to_local ? REPLICATOR_TO_LOCAL : REPLICATOR_FROM_LOCAL,
@@ -233,6 +241,15 @@ static void begin(const struct conversions *p, const struct conversion *c, struc
     }
 }
 
+static bool group_has_obstacle(const struct conversions *p, size_t group)
+{
+    for (size_t i = 0; i < p->n; i++) {
+        if (p->v[i]->group == group && p->v[i]->obstacle != NULL)
+            return true;
+    }
+    return false;
+}
+
 int64_t stack_replicate_step(struct api *a, struct stack_step *x)
 {
     SW_CLEANUP(conversions_fini) struct conversions p = { 0 };
@@ -259,7 +276,7 @@ int64_t stack_replicate_step(struct api *a, struct stack_step *x)
             continue;
         if (!replicator_probe(a->o.replicator) ||
             (conversion_stops_tasks(c) && conversions_delay(&p, c) != NULL)) {
-            delay_ms = SW_MIN(delay_ms, c->obstacle != NULL ? BLOCKED_MS : WORKING_MS);
+            delay_ms = SW_MIN(delay_ms, group_has_obstacle(&p, c->group) ? BLOCKED_MS : WORKING_MS);
             continue;
         }
         begin(&p, c, x);
@@ -278,8 +295,10 @@ int64_t stack_replicate_progress_ns(const struct view *v, const struct view_serv
     int64_t at_ns = 0;
 
     for (size_t i = 0; i < c->n_mounts; i++) {
+        SW_CLEANUP(sw_free_ptr)
+        char *name = replicated_mount_name(c->mounts[i], s->s->spec->annotations, s->o->id, 1);
         const Swarm__V1__Resource *r =
-            resource_find(v, RESOURCE_REPLICATED_VOLUME, c->mounts[i]->source);
+            name != NULL ? resource_find(v, RESOURCE_REPLICATED_VOLUME, name) : NULL;
         const Swarm__V1__ReplicatedVolume *record = replicated_volume_of(v, r);
 
         if (is_being_copied(record))
@@ -309,6 +328,11 @@ static json_t *record_line(const struct conversions *p, const struct conversion 
         replicator_copy(p->a->o.replicator, record->config->primary, record->id);
     const char *why = record->unavailable[0] != '\0' ? record->unavailable : record->degraded;
 
+    /* The client has no timeout for "copying". */
+    if (is_being_copied(record) && record->config->primary != 0 &&
+        volume_node_is_down(view_node(p->a->view, record->config->primary)))
+        return line_json(c->name, "waiting",
+                         sw_asprintf("waiting for %s, which is down", record->primary_hostname));
     if (is_being_copied(record))
         return line_json(c->name, "copying",
                          sw_asprintf("copying its files%s%s",

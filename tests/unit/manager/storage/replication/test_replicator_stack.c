@@ -484,6 +484,23 @@ static void planned_reboot_delays_a_conversion_and_is_no_failure(void **state)
     assert_string_equal(stack()->replication_error, "");
 }
 
+static void blocked_group_is_examined_every_five_seconds(void **state)
+{
+    struct stack_step x = { .view = w.m.view, .name = "shop" };
+    uint64_t db;
+
+    (void)state;
+    list((const char *[]){ "data", "logs" }, 2);
+    db = deploy(of_shop(of_shop(build_service("db", 1), "data"), "logs"));
+    set_started(db, true);
+    set(STACK_REPLICATION(ON), STACK_PHASE(DONE));
+    w.nodes[1].unsupported = w.nodes[2].unsupported = "install drbd-utils";
+    assert_delay("fewer than two nodes");
+    x.stack = pb_clone(stack());
+    assert_int_equal(stack_replicate_step(&api, &x), 5000);
+    pb_free(x.stack);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -505,6 +522,7 @@ int main(void)
         TEST(each_writer_must_listen),
         TEST(runs_that_do_not_mount_the_volume_are_awaited),
         TEST(planned_reboot_delays_a_conversion_and_is_no_failure),
+        TEST(blocked_group_is_examined_every_five_seconds),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
