@@ -303,7 +303,7 @@ int64_t stack_replicate_progress_ns(const struct view *v, const struct view_serv
 
         if (is_being_copied(record))
             return now_ns;
-        if (record != NULL && record->imported)
+        if (r != NULL && record != NULL && record->imported)
             at_ns = SW_MAX(at_ns, (int64_t)r->meta->updated_ns);
     }
     return at_ns;
