@@ -138,6 +138,7 @@ void init_summary_print(struct cli *cli, const json_t *nodes)
     print_https(cli);
     print_backups(cli);
     print_alerts(cli);
-    printf("- A volume is stored on one node only, unless it has \"driver: replicated\".\n");
+    printf("- A volume is stored on one node only, unless it is replicated.\n"
+           "    swarm deploy --replicate\n");
     print_dns_records(nodes);
 }
