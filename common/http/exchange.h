@@ -77,6 +77,8 @@ int http_exchange_new(struct http_request **out, struct http_router *router,
 /** http_exchange_transport() - Return: the transport of @req if it was created with @ops; otherwise
  * NULL. */
 void *http_exchange_transport(const struct http_request *req, const struct http_exchange_ops *ops);
+/** http_exchange_router() - the router that has routed @req; borrowed. */
+struct http_router *http_exchange_router(const struct http_request *req);
 /** http_exchange_body() - more of the body or of a hijacked stream. May finish the request. */
 void http_exchange_body(struct http_request *req, const void *data, size_t len);
 /** http_exchange_body_end() - no more will come. May finish the request. */

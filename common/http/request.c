@@ -513,6 +513,11 @@ void *http_exchange_transport(const struct http_request *req, const struct http_
     return req->ops == ops ? req->transport : NULL;
 }
 
+struct http_router *http_exchange_router(const struct http_request *req)
+{
+    return req->router;
+}
+
 void http_exchange_body(struct http_request *req, const void *data, size_t len)
 {
     if (req->gone || len == 0)

@@ -35,7 +35,8 @@ def remove_stacks(lab):
 
 def service(*volumes, on="${NODE}", labels=None, **more):
     return {"image": "busybox:1", "command": "sleep 1000", "stop_grace_period": "0s", "volumes": volumes, **more,
-            "deploy": {"update_config": {"monitor": "1ms"}, "rollback_config": {"monitor": "1ms"}, "labels": labels or {},
+            "deploy": {"update_config": {"monitor": "1ms"}, "rollback_config": {"monitor": "1ms"},
+                       "labels": labels or {},
                        "placement": {"constraints": [f"node.hostname=={on}"] if on else []}}}
 
 
@@ -85,7 +86,8 @@ def test_copy_and_refresh_of_each_kind_of_volume_with_secrets_project_files_and_
         db=service("db:/db", "./site:/site", secrets=["password"]),
         migrate=service("db:/db", command="sh -c 'echo migrated >> /db/log'"),
         queue=service(image="queue:1", on=None),
-        web=service(secrets=["password", "session"], depends_on={"migrate": {"condition": "service_completed_successfully"}}))})
+        web=service(secrets=["password", "session"],
+                    depends_on={"migrate": {"condition": "service_completed_successfully"}}))})
     deploy(lab, project, "shop", on="node2")
     places = ("db", "/db/rows"), ("db", "/site/upload"), ("queue", "/queue/jobs")
     for name, path in places:
@@ -110,11 +112,15 @@ def test_copy_and_refresh_of_each_kind_of_volume_with_secrets_project_files_and_
         assert seen(lab, "staging_db", "/db/log").read_text() == "migrated\n" * log
         password = seen(lab, "shop_db", "/run/secrets/password").read_text()
         assert password not in said and not any(password in lab.log(node) for node in (1, 2, 3))
-        assert [seen(lab, f"staging_{name}", "/run/secrets/password").read_text() for name in ("db", "web")] == [password] * 2
-        assert len({seen(lab, f"{stack}_web", "/run/secrets/session").read_text() for stack in ("shop", "staging")}) == 2
-        assert sorted(name for _, name in volumes(lab, "staging")) == ["staging.site", "staging_db", "staging_queue.queue.1"]
+        assert [seen(lab, f"staging_{name}", "/run/secrets/password").read_text()
+                for name in ("db", "web")] == [password] * 2
+        assert len({seen(lab, f"{stack}_web", "/run/secrets/session").read_text()
+                    for stack in ("shop", "staging")}) == 2
+        assert sorted(name for _, name in volumes(lab, "staging")) == [
+            "staging.site", "staging_db", "staging_queue.queue.1"]
         assert b"./kept" not in swarm(lab, "volume", "export", "node3/staging.site", stdin=b"").stdout
-        assert not on_node(lab, 3, 'find "$1/.." -name kept', lab.api("GET", "/volumes/staging.site", node=3)["Mountpoint"]).strip()
+        assert not on_node(lab, 3, 'find "$1/.." -name kept',
+                           lab.api("GET", "/volumes/staging.site", node=3)["Mountpoint"]).strip()
 
     check("first", 3)
     assert seen(lab, "staging_db", "/db/rows").stat()[4:6] == (70, 71)
@@ -139,8 +145,10 @@ def test_copy_and_refresh_of_each_kind_of_volume_with_secrets_project_files_and_
 def test_imported_data_is_copied_and_neither_replaced_by_local_files_nor_joined_by_uploaded_keys(lab, tmp_path):
     commit(tmp_path, {".gitignore": "media\nseed\ndb.json\nmaster.key\n", "app/page": "one",
                       **compose(web=service("./app:/app", "./db.json:/db.json"))})
-    write(tmp_path, {"app/media/picture": "local", "app/seed/rows": "seed", "app/master.key": "key", "db.json": "local"})
-    deploy(lab, tmp_path, "--import=./app/media", "--import=./db.json", "--upload=app/master.key", "--upload=app/seed", "site")
+    write(tmp_path, {"app/media/picture": "local", "app/seed/rows": "seed",
+                     "app/master.key": "key", "db.json": "local"})
+    deploy(lab, tmp_path, "--import=./app/media", "--import=./db.json",
+           "--upload=app/master.key", "--upload=app/seed", "site")
     written = "/app/media/picture", "/db.json", "/app/cache"
     for path in written:
         seen(lab, "site_web", path).write_text("production")
@@ -149,14 +157,16 @@ def test_imported_data_is_copied_and_neither_replaced_by_local_files_nor_joined_
         assert "Not copied" not in deploy(lab, tmp_path, *options, "preview").output
         assert [seen(lab, "preview_web", path).read_text() for path in written] == ["production"] * 3
         assert seen(lab, "preview_web", "/app/seed/rows").read_text() == "seed"
-        assert seen(lab, "site_web", "/app/master.key").exists() and not seen(lab, "preview_web", "/app/master.key").exists()
+        assert seen(lab, "site_web", "/app/master.key").exists()
+        assert not seen(lab, "preview_web", "/app/master.key").exists()
 
 
 def test_refresh_stops_the_stack_and_keeps_the_files_that_it_replaces_until_the_next(lab, tmp_path):
     write(tmp_path, compose(("db",), db=service("db:/db"), worker=service()))
     deploy(lab, tmp_path, "old")
-    seen(lab, "old_db", "/db/rows").write_text("old")
+    seen(lab, "old_db", "/db/rows").write_bytes(rows := os.urandom(8 << 20))  # more than all buffers
     deploy(lab, tmp_path, "--data-from=old", "now")
+    assert seen(lab, "now_db", "/db/rows").read_bytes() == rows
     for text in "first", "second":
         seen(lab, "now_db", "/db/rows").write_text(text)
         worker = lab.running("now_worker")[0]["ID"]
@@ -164,10 +174,13 @@ def test_refresh_stops_the_stack_and_keeps_the_files_that_it_replaces_until_the_
         (_, kept), = volumes(lab, "now", replaced=True)
         assert f"are in volume {kept} on node3" in said and lab.running("now_worker")[0]["ID"] != worker
         assert on_node(lab, 3, 'cat "$1/rows"', lab.api("GET", f"/volumes/{kept}", node=3)["Mountpoint"]) == text
-    assert "would replace the data of now" in deploy(lab, tmp_path, "--data-from=now", "--yes", "old", fails=True).stderr
+    assert "would replace the data of now" in deploy(
+        lab, tmp_path, "--data-from=now", "--yes", "old", fails=True).stderr
     swarm(lab, "stack", "rm", "--volumes", "--force", "old")
-    wait_for("the reports", lambda: deploy(lab, tmp_path, "--data-from=now", "old", check=False).returncode == 0, every=0.5)
-    assert "stack now was not created as a copy" in deploy(lab, tmp_path, "--data-from=old", "--yes", "now", fails=True).stderr
+    wait_for("the reports",
+             lambda: deploy(lab, tmp_path, "--data-from=now", "old", check=False).returncode == 0, every=0.5)
+    assert "stack now was not created as a copy" in deploy(
+        lab, tmp_path, "--data-from=old", "--yes", "now", fails=True).stderr
 
 
 def test_stack_that_is_no_copy_is_never_overwritten(lab, tmp_path):
@@ -186,7 +199,8 @@ def test_stack_that_is_no_copy_is_never_overwritten(lab, tmp_path):
                                               "Services": [{"Spec": lab.service("prod_db")["Spec"]}]})
     await_data(lab, "other_db")
     swarm(lab, "stack", "rm", "--detach=false", "other")
-    assert "swarm volume rm node3/other_db" in deploy(lab, tmp_path, "--data-from=prod", "--yes", "other", fails=True).stderr
+    assert "swarm volume rm node3/other_db" in deploy(
+        lab, tmp_path, "--data-from=prod", "--yes", "other", fails=True).stderr
     deploy(lab, tmp_path, "other")
     assert [seen(lab, f"{stack}_db", "/db/rows").read_text() for stack in ("prod", "other")] == ["prod", "other"]
 
@@ -197,15 +211,15 @@ def test_question_and_rollback_and_what_is_not_copied(lab, tmp_path):
         terminal, other = pty.openpty()
         os.write(terminal, text)
         with open(terminal), open(other) as stdin:
-            return subprocess.run([SWARM, "-H", "unix://" + lab.sock(1), "deploy", "--data-from=live", "try"], stdin=stdin,
-                                  cwd=tmp_path, capture_output=True, text=True, timeout=60)
+            return subprocess.run([SWARM, "-H", "unix://" + lab.sock(1), "deploy", "--data-from=live", "try"],
+                                  stdin=stdin, cwd=tmp_path, capture_output=True, text=True, timeout=60)
 
     (tmp_path / "host").mkdir()
     swarm(lab, "volume", "create", "media", node=2)
     common = {"db": {}, "media": {"external": True}}
     project = tmp_path / "project"
-    write(project, compose({**common, "old": {}}, db=service("db:/db", "media:/media", "old:/old", f"{tmp_path}/host:/host", on="node2",
-                                                              labels={"swarm.backup": "off"})))
+    write(project, compose({**common, "old": {}}, db=service(
+        "db:/db", "media:/media", "old:/old", f"{tmp_path}/host:/host", on="node2", labels={"swarm.backup": "off"})))
     deploy(lab, project, "live")
     for path in "/db/rows", "/host/rows":
         seen(lab, "live_db", path).write_text("live")
@@ -216,11 +230,22 @@ def test_question_and_rollback_and_what_is_not_copied(lab, tmp_path):
     for text in "live_old has no counterpart", "try_new has no counterpart", "media is not written":
         assert f"Not copied: volume {text}" in said
     seen(lab, "try_db", "/db/rows").write_text("own")
-    write(tmp_path, compose({**common, "new": {}}, db=service("db:/db", "media:/media", "new:/new", on="node2", environment=["A=1"])))
+    write(tmp_path, compose({**common, "new": {}}, db=service(
+        "db:/db", "media:/media", "new:/new", on="node2", environment=["A=1"])))
     deploy(lab, tmp_path, "try")
     swarm(lab, "rollback", "try")
     assert answer(b"n\n").returncode == 1 and seen(lab, "try_db", "/db/rows").read_text() == "own"
     assert answer(b"y\n").returncode == 0 and seen(lab, "try_db", "/db/rows").read_text() == "live"
+
+
+def test_archive_is_sent_only_between_valid_names_and_errors_of_either_node_are_reported(lab):
+    path, good = "/nodes/node2/captures/absent/volumes/db/send", {"To": "node3", "Volume": "db", "Restore": "r1"}
+    for member in good:
+        with pytest.raises(ApiError, match="valid names"):
+            lab.api("POST", path, {**good, member: "a/b"})
+    assert "node2 no longer has the local copy" in lab.api("POST", path, good)["error"]
+    assert "node9" in lab.api("POST", path, {**good, "To": "node9"})["error"]
+    assert_nothing_is_left(lab)
 
 
 def two_groups(lab, folder, stack):
@@ -243,8 +268,9 @@ def content(lab, stack):
 def held_copy(lab, folder, source, target):
     seen(lab, f"{source}_b", "/held").unlink(missing_ok=True)
     seen(lab, f"{source}_b", "/hold").touch()
-    with subprocess.Popen([SWARM, "-H", "unix://" + lab.sock(1), "deploy", "--data-from", source, "--yes", target], cwd=folder,
-                          env={**os.environ, "NODE": "node3"}, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as client:
+    with subprocess.Popen([SWARM, "-H", "unix://" + lab.sock(1), "deploy", "--data-from", source, "--yes", target],
+                          cwd=folder, env={**os.environ, "NODE": "node3"}, stdout=subprocess.DEVNULL,
+                          stderr=subprocess.PIPE, text=True) as client:
         try:
             wait_for("the hook", seen(lab, f"{source}_b", "/held").exists)
             assert hidden(lab, 3)
@@ -285,7 +311,8 @@ def test_killed_daemon_or_node_replaces_nothing(lab, tmp_path, node, program):
         hold.unlink()
         assert client.wait(60) == 1 and (node == 1 or "nothing was replaced" in client.stderr.read())
     assert (content(lab, source), content(lab, target)) == (["source"] * 2, ["own"] * 2)
-    wait_for("the repeated command", lambda: deploy(lab, tmp_path, "--data-from", source, "--yes", target, check=False).returncode == 0, 60, every=0.5)
+    wait_for("the repeated command", lambda: deploy(
+        lab, tmp_path, "--data-from", source, "--yes", target, check=False).returncode == 0, 60, every=0.5)
     assert content(lab, target) == ["source"] * 2
     assert_nothing_is_left(lab)
 

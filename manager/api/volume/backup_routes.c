@@ -4,6 +4,7 @@
 #include "common/base/macro.h"
 #include "common/rules/service/backup.h"
 #include "manager/api/api_priv.h"
+#include "manager/api/volume/send_capture.h"
 
 static void on_node_request(struct http_request *req, void *arg)
 {
@@ -50,6 +51,8 @@ const struct http_route api_volume_backup_routes[] = {
     { "GET", "/nodes/{id}/captures/plan", on_node_request, HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/{id}/captures", on_node_request, HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/{id}/captures/{capture}/volumes/{name}/export", on_node_request,
+      HTTP_BODY_WHOLE, 0 },
+    { "POST", "/nodes/{id}/captures/{capture}/volumes/{name}/send", api_on_send_capture,
       HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/{id}/captures/{capture}/confirm", on_node_request, HTTP_BODY_WHOLE, 0 },
     { "DELETE", "/nodes/{id}/captures/{capture}", on_node_request, HTTP_BODY_WHOLE, 0 },

@@ -62,7 +62,8 @@ class Project:
 
     def interrupt(self, stack, options, candidates):
         """Cuts the power of the first of the candidates that has received half of the data, and switches it on again. A
-        manager that relays the data gets it earlier than the target. Returns whether the command has succeeded nevertheless."""
+        manager that relays the data gets it earlier than the target. Returns whether the command has succeeded
+        nevertheless."""
         def receiver():
             got = {node: count - before[node] for node, count in received_bytes(self.c).items() if node in candidates}
             if not done.done() and max(got.values()) < FILES * FILE_BYTES // 2:

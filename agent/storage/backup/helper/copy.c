@@ -13,11 +13,13 @@
 
 #include "agent/storage/backup/helper/child.h"
 #include "agent/storage/backup/helper/files/deliver.h"
+#include "agent/storage/backup/helper/files/direct.h"
 #include "agent/storage/backup/helper/groups.h"
 #include "agent/storage/backup/helper/restore_room.h"
 #include "agent/storage/backup/helper/restore_volumes.h"
 #include "common/backup/line.h"
 #include "common/base/id.h"
+#include "common/base/macro.h"
 #include "common/base/map.h"
 #include "common/base/parse.h"
 #include "common/base/time.h"
@@ -200,7 +202,13 @@ static int on_archive(void *arg, const struct engine_request *export,
     SW_CLEANUP(pb_free_ptr)
     Swarm__V1__RoomRequest *size = pb_new(&swarm__v1__room_request__descriptor);
     SW_CLEANUP(sw_free_ptr) char *shown = NULL;
-    SW_CLEANUP(sw_free_ptr) char *path = NULL;
+    SW_CLEANUP(sw_free_ptr)
+    char *path =
+        sw_asprintf("%.*s/send", (int)(strrchr(export->path, '/') - export->path), export->path);
+    struct engine_request send = { .method = "POST",
+                                   .path = path,
+                                   .idle_s = SW_MAX(export->idle_s, DELIVER_SYNC_S) };
+    json_auto_t *body = NULL;
 
     if (v == NULL)
         return sw_err_set(err, SW_E_PROTOCOL, "the node has not captured it");
@@ -217,10 +225,10 @@ static int on_archive(void *arg, const struct engine_request *export,
         return err->code;
     sw_strmap_set(&c->measured, v->item->name, c);
     shown = manifest_entry_name(v->item);
-    path = sw_asprintf("/nodes/%s/volumes/%s/stage?restore=%s&copy=1", v->target, v->name, c->id);
-    if (deliver_relay(c->op,
-                      &(struct deliver_relay){ export, path, shown, "sending", captured->bytes },
-                      NULL, err) < 0)
+    body = json_pack("{s:s,s:s,s:s,s:s,s:I}", "To", v->target, "Volume", v->name, "Restore", c->id,
+                     "Shown", shown, "Bytes", (json_int_t)captured->bytes);
+    send.body = body;
+    if (direct_send(c->op, send, NULL, err) < 0)
         return err->code;
     operation_status(c->op, shown, "sent");
     return 0;

@@ -144,6 +144,13 @@ int deliver_prefetch(struct operation *op, const Swarm__V1__ManifestEntry *entry
 
 /* ---- files, through this node ---- */
 
+struct deliver_relay {                   /* all borrowed */
+    const struct engine_request *export; /* its response is an archive */
+    const char *path;                    /* the route that receives it */
+    const char *name, *status;           /* for progress messages */
+    int64_t total;                       /* likewise; bytes */
+};
+
 struct relay {
     struct operation *op;
     const struct deliver_relay *o;
@@ -195,8 +202,8 @@ static ssize_t read_from_pipe(void *arg, void *data, size_t room, struct sw_err 
     return n;
 }
 
-int deliver_relay(struct operation *op, const struct deliver_relay *o, json_t **out,
-                  struct sw_err *err)
+static int deliver_relay(struct operation *op, const struct deliver_relay *o, json_t **out,
+                         struct sw_err *err)
 {
     SW_CLEANUP(relay_fini) struct relay r = { .op = op, .o = o, .pipe = { -1, -1 } };
     const struct child_options exporter = { export_in_child, &r, 0, "make an archive of the files",

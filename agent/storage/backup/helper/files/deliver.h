@@ -13,17 +13,6 @@
 #define DELIVER_SYNC_S  1800 /* a node syncs what it has received before it responds */
 #define DELIVER_SKIPPED 1
 
-struct deliver_relay {                   /* all borrowed */
-    const struct engine_request *export; /* its response is an archive */
-    const char *path;                    /* the route that receives it */
-    const char *name, *status;           /* for progress messages */
-    int64_t total;                       /* likewise; bytes */
-};
-
-/** deliver_relay() - stream an archive from one route to another. @out and the result: as for engine_send(). */
-int deliver_relay(struct operation *op, const struct deliver_relay *o, json_t **out,
-                  struct sw_err *err);
-
 /** deliver_files() - item_restore() for an item of files. The parameters "path" in the query of @path
  * select some of them. Return: as item_restore(); SW_E_CONFLICT if this node has no room for them. */
 int deliver_files(struct operation *op, const Swarm__V1__ManifestEntry *entry, const char *path,

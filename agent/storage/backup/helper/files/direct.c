@@ -66,22 +66,18 @@ static int on_data(void *arg, const void *data, size_t len, struct sw_err *err)
     return 0;
 }
 
-int direct_call(struct operation *op, const char *path, Swarm__V1__BackupRequest *request,
-                json_t **result, struct sw_err *err)
+int direct_send(struct operation *op, struct engine_request req, json_t **result,
+                struct sw_err *err)
 {
     SW_CLEANUP(call_fini) struct call c = { .op = op };
-    struct engine_request req = { .method = "POST", .path = path, .write = on_data, .arg = &c };
-    json_auto_t *body = NULL;
     struct backup_line last;
 
-    request->timeout_ns = op->timeout_ns;
-    body = backup_request_json(request, (json_t *)(uintptr_t)op->key);
-    req.body = body;
+    req.write = on_data;
+    req.arg = &c;
     if (engine_send(op, &req, NULL, err) < 0)
         return err->code;
     if (c.last == NULL)
-        return sw_err_set(err, SW_E_UNAVAILABLE,
-                          "swarm-snapshot on the node ended without a result");
+        return sw_err_set(err, SW_E_UNAVAILABLE, "the response of the node ended without a result");
     last = backup_line_read(c.last);
     if (last.error == NULL) {
         if (result != NULL)
@@ -92,4 +88,15 @@ int direct_call(struct operation *op, const char *path, Swarm__V1__BackupRequest
     return sw_err_set(err,
                       last.code != 0 && last.code != SW_E_CANCELED ? last.code : SW_E_UNAVAILABLE,
                       "%s", last.error);
+}
+
+int direct_call(struct operation *op, const char *path, Swarm__V1__BackupRequest *request,
+                json_t **result, struct sw_err *err)
+{
+    json_auto_t *body = NULL;
+
+    request->timeout_ns = op->timeout_ns;
+    body = backup_request_json(request, (json_t *)(uintptr_t)op->key);
+    return direct_send(op, (struct engine_request){ .method = "POST", .path = path, .body = body },
+                       result, err);
 }

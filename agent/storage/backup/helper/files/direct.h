@@ -3,7 +3,7 @@
 #ifndef SWARM_AGENT_STORAGE_BACKUP_HELPER_FILES_DIRECT_H
 #define SWARM_AGENT_STORAGE_BACKUP_HELPER_FILES_DIRECT_H
 
-#include "agent/storage/backup/helper/operation.h"
+#include "agent/storage/backup/helper/engine.h"
 
 /** direct_is_possible() - true if @node, as in the response of GET /nodes, may have the key and can have the
  * repository. @self: the ID of this node. The leader checks the former again before it passes a request on. */
@@ -17,5 +17,8 @@ bool direct_is_possible(const struct operation *op, const json_t *node, const ch
  */
 int direct_call(struct operation *op, const char *path, Swarm__V1__BackupRequest *request,
                 json_t **result, struct sw_err *err);
+/** direct_send() - likewise for any request whose response has the lines of common/backup/line.h. */
+int direct_send(struct operation *op, struct engine_request req, json_t **result,
+                struct sw_err *err);
 
 #endif
