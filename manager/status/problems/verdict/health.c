@@ -66,11 +66,12 @@ static enum health health_of_tasks(const struct health_scan *h)
     return v->running > 0 ? HEALTH_WORKING : HEALTH_COMPLETE;
 }
 
-static enum health health_of_route(const struct health_scan *h, const json_t *route, int64_t now_ms)
+static enum health health_of_route(const struct health_scan *h, const json_t *route, bool is_idle,
+                                   int64_t now_ms)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf ignored = SW_BUF_INIT;
     const struct sw_wait_route in = route_state_input(route, now_ms);
-    struct sw_wait_routes w = { .has_settled = true };
+    struct sw_wait_routes w = { .has_settled = true, .is_scaled_to_zero = is_idle };
 
     sw_wait_routes_add(&w, &in);
     if (sw_wait_routes_finish(&w, &ignored) == SW_ROUTES_READY)
@@ -87,20 +88,22 @@ enum health health_finish(struct health_scan *h, const struct view_service *serv
 {
     const struct sw_verdict *v = &h->verdict;
     json_auto_t *routes = NULL;
-    enum health health;
+    enum health health = HEALTH_IDLE;
+    bool is_idle;
 
     sw_verdict_finish(&h->verdict, now_ms);
-    if (v->service.is_idle || (v->desired == 0 && !v->service.is_global))
-        return service->s->stopped_ns == 0 && service->s->cron != NULL &&
-                       runs_failed(service->s) != NULL
-                   ? HEALTH_DEGRADED
-                   : HEALTH_IDLE;
-    if (v->deadline_ms > now_ms)
+    is_idle = v->service.is_idle || (v->desired == 0 && !v->service.is_global);
+    if (!is_idle)
+        health = health_of_tasks(h);
+    else if (service->s->stopped_ns == 0 && service->s->cron != NULL &&
+             runs_failed(service->s) != NULL)
+        health = HEALTH_DEGRADED;
+    if (!is_idle && v->deadline_ms > now_ms)
         problem_note_due(&h->due_ms, v->deadline_ms);
-    health = health_of_tasks(h);
+    /* A redirect needs no task, so it must work for an idle service too. */
     routes = route_state_json(h->failures->view, service, proxy_problem);
     for (size_t i = 0; i < json_array_size(routes); i++) {
-        const enum health of_route = health_of_route(h, json_array_get(routes, i), now_ms);
+        const enum health of_route = health_of_route(h, json_array_get(routes, i), is_idle, now_ms);
 
         health = SW_MAX(health, of_route);
     }

@@ -280,6 +280,20 @@ static void completed_replica_without_further_attempts_is_as_specified(void **st
     expect("Services", "{'Converged':1,'Jobs':0,'Stopped':0,'Total':1,'Unconverged':[]}");
 }
 
+static void only_a_redirect_must_work_without_replicas(void **state)
+{
+    Swarm__V1__Service *idle = build_service("idle", 0), *www = build_service("www", 0);
+
+    (void)state;
+    build_label(idle, "swarm.route", "a.test");
+    build_label(www, "swarm.route", "www.a.test,redirect=a.test");
+    (void)model_create(&f.m, VIEW_SERVICE, idle);
+    (void)model_create(&f.m, VIEW_SERVICE, www);
+    expect("Services", /* HTTPS is not enabled */
+           "{'Converged':1,'Jobs':0,'Stopped':0,'Total':2,'Unconverged':["
+           "{'DesiredTasks':0,'Health':'failing','Name':'www','RunningTasks':0}]}");
+}
+
 static void get_verdict(int64_t since_ns)
 {
     char since[SW_RFC3339_MAX], target[128];
@@ -785,6 +799,7 @@ int main(void)
         TEST(only_services_that_are_not_as_specified_are_listed),
         TEST(replica_that_has_completed_for_good_is_as_specified),
         TEST(completed_replica_without_further_attempts_is_as_specified),
+        TEST(only_a_redirect_must_work_without_replicas),
         TEST(verdict_has_the_version_and_a_task_that_failed_just_before_the_wait),
         TEST(drain_is_complete_when_the_replacements_run),
         TEST(replica_of_a_global_service_is_selected_by_its_node),
