@@ -655,7 +655,8 @@ static bool has_recovered(const struct page *p, const json_t *problem)
         if (js_is(s, "ID", js_str(problem, "ID")))
             return false;
     }
-    return js_is(problem, "Kind", "crash-loop") && js_get(p->report, "Services") != NULL;
+    return js_is(problem, "Kind", "crash-loop") && js_get(p->report, "Services") != NULL &&
+           js_bool(p->report, "Current");
 }
 
 /* Only a warning is cut after @lines, and not if it is a wait for a volume: the end of a detail often says what to do. */
@@ -668,10 +669,10 @@ static void print_cause(const struct page *p, const json_t *problem, size_t line
     sw_buf_puts(&text, js_str(problem, js_get(problem, "Summary") != NULL ? "Summary" : "Kind"));
     if (since_ns != 0)
         add_span(&text, ", for ", p->now_ns - since_ns, "");
+    if (has_recovered(p, problem)) /* before the detail, which may be cut */
+        sw_buf_puts(&text, ", but is running again");
     if (!js_is(problem, "Detail", ""))
         sw_buf_printf(&text, ": %s", js_str(problem, "Detail"));
-    if (has_recovered(p, problem))
-        sw_buf_puts(&text, "; it works again");
     print_text(p, is_warning(problem) ? "WARNING" : "ERROR", sw_buf_str(&text),
                is_warning(problem) && !sw_reason_info(reason)->is_for_volume ? lines : SIZE_MAX);
 }
@@ -752,7 +753,14 @@ static void print_result(const struct page *p, struct unprotected unprotected, b
     json_auto_t *services = json_array();
 
     if (problems > 0) {
-        sw_buf_printf(p->out, "%lld problem%s.%s%s\n", (long long)problems, plural(problems),
+        int64_t recovered = 0;
+
+        for (int64_t i = 0; i < problems; i++)
+            recovered += has_recovered(p, json_array_get(js_get(p->report, "Problems"), (size_t)i));
+        add_count(&text, problems, problems == 1 ? "problem" : "problems");
+        add_count(&text, recovered,
+                  recovered == 1 ? "service is running again" : "services are running again");
+        sw_buf_printf(p->out, "%s.%s%s\n", sw_buf_str(&text),
                       js_len(p->report, "Unchecked") > 0 ? " There may be others." : "",
                       lacks_remedies ? " For all remedies, run \"swarm status --all\"." : "");
         return;

@@ -127,8 +127,9 @@ const struct sw_problem_kind sw_problem_kinds[] = {
                  "code 0 count as failures. It ends after 5 minutes without a failure, or with an "
                  "update of the tasks. Four failures up to 30 minutes apart count too, until there "
                  "is none for twice the longest interval.",
-      .remedy = "Read the output of the failed tasks. If an update caused it, run \"swarm service "
-                "rollback NAME\".",
+      .remedy =
+          "Remove the cause of the failures. Undo a deploy with \"swarm stack rollback STACK\", "
+          "and another update with \"swarm service rollback NAME\".",
       .command = "swarm service why NAME" },
     { .name = "replicas-failed",
       .code = "failed",
@@ -140,7 +141,7 @@ const struct sw_problem_kind sw_problem_kinds[] = {
       .meaning = "Replicas have failed and will not be restarted. For a scheduled job: the latest "
                  "run that has ended failed, timed out, skipped a busy node or was replaced by the "
                  "next one; it ends with a successful run.",
-      .remedy = "Read the output of the failed tasks, remove the cause, and start them again.",
+      .remedy = "Remove the cause of the failures, and start the tasks again.",
       .command = "swarm service why NAME" },
     { .name = "stack-failed",
       .severity = SW_PROBLEM_ERROR,

@@ -182,7 +182,8 @@ static void service_without_a_working_task_is_never_called_well(void **state)
     add(r.problems.body, "Pending", parse("{'ID':'b','Summary':'S'}"));
     expect(STATUS_HEALTHY, "\n1 service is failing");
     add(r.problems.body, "Problems", parse("{'ID':'c','Kind':'crash-loop','Summary':'S'}"));
-    expect(STATUS_PROBLEMS, "ERROR     S; it works again\n");
+    expect(STATUS_PROBLEMS, "ERROR     S, but is running again\n");
+    expect(STATUS_PROBLEMS, "\n1 problem, 1 service is running again.\n");
 }
 
 static void pending_conditions_and_unprotected_data_are_no_problem(void **state)
