@@ -3,11 +3,14 @@
 #ifndef SWARM_AGENT_CLUSTER_ADAPTERS_KEPT_FILES_H
 #define SWARM_AGENT_CLUSTER_ADAPTERS_KEPT_FILES_H
 
+struct sw_work;
+struct uv_loop_s;
 struct volumes;
 struct worker;
 
-/** kept_files_review() - set or clear the problem "kept-files". It costs one lstat(2) for each local project
- * volume of the node's tasks. */
-void kept_files_review(struct worker *w, const struct volumes *volumes);
+/** kept_files_review() - set or clear the problem "kept-files". It costs one lstat(2) for each project
+ * volume of the node's tasks. @job: NULL, or the search in progress, which the caller abandons at its end. */
+void kept_files_review(struct sw_work **job, struct uv_loop_s *loop, struct worker *w,
+                       const struct volumes *volumes);
 
 #endif
