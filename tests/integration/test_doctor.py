@@ -161,7 +161,7 @@ def test_status_and_doctor_show_five_problems_and_then_none(lab):
         wait_report(lab, [("services",)] * 5)
     finally:
         lab.docker("service", "rm", *services)
-    assert "No problems" in wait_for("no problem", lambda: (r := status(lab)).returncode == 0 and r.stdout)
+    wait_for("no problem", lambda: (r := status(lab)).returncode == 0 and "No problems" in r.stdout)
     r = status(lab, node=4)
     assert r.returncode == 2 and "only a running manager knows it" in r.stdout
 
