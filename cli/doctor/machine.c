@@ -271,7 +271,9 @@ static void judge_problem(struct judge *j, const json_t *node, const json_t *pro
     if (judge_reported_problem(j, node, problem))
         return;
     if (js_is(problem, "Kind", "kept-files"))
-        f.advice = advice = advice_for_kept_files(js_str(problem, "Message"));
+        advice = advice_for_kept_files(js_str(problem, "Message"));
+    if (advice != NULL)
+        f.advice = advice;
     report_add(j, &f, node, "%s", js_str(problem, "Message"));
 }
 

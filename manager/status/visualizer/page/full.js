@@ -1,7 +1,7 @@
 // What only a viewer with full access gets: the responses of the API to GET /stacks and GET /status. They are
 // fetched again when the stream shows a change that can affect them. Other viewers get status 204.
 import { isPlacement } from './choice.js';
-import { beside } from './stream.js';
+import { request } from './stream.js';
 
 /** @typedef {{Service?: string, Text?: string, Output?: string}} Failure */
 /** @typedef {{Number: number, Time: string, Author?: string, Commit?: string}} Revision */
@@ -15,7 +15,6 @@ import { beside } from './stream.js';
 const PAUSE_MS = 2000;
 const PAUSE_FACTOR = 20; // the responses cost more in a large cluster, so they are fetched less often there
 const OLDEST_MS = 60000; // for changes that the stream does not show
-const TIMEOUT_MS = 35000;
 
 /** @type {{stacks: Stack[], survival: Survival[], places: Place[]} | undefined} */
 let known;
@@ -32,7 +31,7 @@ export const at = scene => scene.model.moment || scene.blind ? undefined : known
 
 /** @param {string} path */
 async function get(path) {
-  const answer = await fetch(beside(path), { signal: AbortSignal.timeout(TIMEOUT_MS) });
+  const answer = await request(path);
   isRefused = answer.status === 204;
   if (answer.status !== 200) throw new Error(`status ${answer.status}`);
   return answer.json();

@@ -41,7 +41,7 @@ export function worstFirst(scene) {
   /** @param {Service | undefined} s */
   const weight = s => s?.health && hasFailed(s.health) ? rank(s.health) : 0;
   /** @type {[string, Service[]][]} */
-  const stacks = [...scene.byStack].map(([name, list]) => [name, list.toSorted((a, b) => weight(b) - weight(a))]);
+  const stacks = [...scene.byStack].map(([name, list]) => [name, [...list].sort((a, b) => weight(b) - weight(a))]);
   /** @param {string} name */
   const deployFailed = name => Number(/^(failed|withdraw)/.test(scene.stacks.get(name)?.state || ''));
   return stacks.sort(([x, [a]], [y, [b]]) => weight(b) - weight(a) || deployFailed(y) - deployFailed(x));

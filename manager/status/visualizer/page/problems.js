@@ -123,7 +123,7 @@ export function earlyFailures(model) {
  * @param {Scene} scene */
 function drawVerdict(scene) {
   const { model } = scene, healths = scene.services.map(s => scene.health(s));
-  const worst = HEALTHS.findLast(health => healths.includes(health));
+  const worst = HEALTHS.filter(health => healths.includes(health)).pop();
   const deploys = [...model.stacks.values()].filter(s => !['done', 'withdrawn', 'failed'].includes(s.state)).length;
   // As in "swarm status", a pending condition is no problem.
   const all = sorted(scene), problems = all.filter(p => !p.until), recovered = problems.filter(p => scene.hasRecovered(p)).length;

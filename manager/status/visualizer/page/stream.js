@@ -7,10 +7,19 @@ const FIRST_MS = 500;
 const LAST_MS = 15000;
 const SILENCE_MS = 3500; // the manager sends a heartbeat every second
 const GIVE_UP_MS = 25000; // on a slow connection, the full state may take this long
+const REQUEST_MS = 35000;
 
 /** Resolves a path relative to the page, dropping any credentials in the page's URL.
  * @param {string} path */
 export const beside = path => new URL(path, location.origin + location.pathname).href;
+
+/** Fetches such a path, with a deadline.
+ * @param {string} path */
+export function request(path) {
+  const controller = new AbortController();
+  setTimeout(() => controller.abort(), REQUEST_MS);
+  return fetch(beside(path), { signal: controller.signal });
+}
 
 export class Stream {
   /** @type {EventSource | undefined} */

@@ -2,7 +2,7 @@
 // of the event stream: it is fetched while it is shown.
 import { glyph, h } from './dom.js';
 import { groups } from './scene.js';
-import { beside } from './stream.js';
+import { request } from './stream.js';
 import { withTimeLeft } from './volumes.js';
 import { cause, dotted, duration, order, plain, plural, time } from './words.js';
 
@@ -17,7 +17,6 @@ import { cause, dotted, duration, order, plain, plural, time } from './words.js'
 
 const REFRESH_MS = 2000;
 const PAUSE_FACTOR = 20; // a report costs more in a large cluster, so it is fetched less often there
-const TIMEOUT_MS = 35000;
 const UNUSED_MS = 3000; // then a report is forgotten
 const NAMES_MAX = 8;
 
@@ -33,11 +32,10 @@ export function start(draw) {
 
 /** @param {Held} into */
 async function load(into) {
-  const began = performance.now(), controller = new AbortController();
-  setTimeout(() => controller.abort(), TIMEOUT_MS);
+  const began = performance.now();
   into.dueAt = Infinity;
   try {
-    const answer = await fetch(beside(`why.json?service=${into.service}`), { signal: controller.signal });
+    const answer = await request(`why.json?service=${into.service}`);
     into.report = answer.ok ? await answer.json() : undefined;
   } catch {
     into.report = undefined;

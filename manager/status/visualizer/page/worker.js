@@ -11,7 +11,7 @@ let replay = null;
 
 const stream = new Stream(message => {
   if (message.name === 'state') replay = [];
-  if (replay?.at(-1)?.name === 'beat') replay.pop();
+  if (replay?.[replay.length - 1]?.name === 'beat') replay.pop();
   if (message.name === 'lost' || replay?.length === REPLAY_MAX) replay = null;
   replay?.push(message);
   for (const tab of tabs) tab.postMessage(message);
