@@ -128,8 +128,14 @@ static void on_warning(void *arg, const char *text)
 static void expect(const char *groups, const char *const *script, const char *log)
 {
     struct operation op = { .output_fd = -1 };
-    const struct groups_options o = { &op,      "id",      "host",     true, on_previous,
-                                      on_saved, on_failed, on_warning, NULL };
+    const struct groups_options o = { .op = &op,
+                                      .node_id = "id",
+                                      .hostname = "host",
+                                      .direct = true,
+                                      .previous = on_previous,
+                                      .saved = on_saved,
+                                      .failed = on_failed,
+                                      .warn = on_warning };
     json_auto_t *object = json_pack("{s:o}", "Groups", parse(groups));
     SW_CLEANUP(pb_free_ptr) Swarm__V1__CapturePlan *plan = NULL;
     struct sw_err err;
