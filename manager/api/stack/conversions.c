@@ -453,6 +453,20 @@ static char *check_runs(const struct conversions *p)
     return NULL;
 }
 
+/* A program that exits and is restarted may never run for INITIALIZING_NS. Its first run has initialized its files. */
+static bool has_completed_once(const struct view_service *s, const Swarm__V1__Task *now)
+{
+    sw_list_each(l, &s->tasks)
+    {
+        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
+
+        if (t->spec_version == now->spec_version && t->slot == now->slot && t->node == now->node &&
+            status_state(t) == SWARM__V1__TASK_STATE__TASK_COMPLETE)
+            return true;
+    }
+    return false;
+}
+
 /* A health check does not show the end of an initialization, because "pg_isready" passes during it. */
 static char *check_tasks(const struct conversions *p, const struct conversion *c)
 {
@@ -477,7 +491,8 @@ static char *check_tasks(const struct conversions *p, const struct conversion *c
             if (status_state(t) != SWARM__V1__TASK_STATE__TASK_RUNNING)
                 return sw_asprintf("waiting for service %s to start", name);
             if (t->status->n_listening == 0 && !local_volume_is_read_only(s->s->spec, c->name) &&
-                sw_now_ns() - (int64_t)t->status->running_ns < INITIALIZING_NS)
+                sw_now_ns() - (int64_t)t->status->running_ns < INITIALIZING_NS &&
+                !has_completed_once(s, t))
                 return sw_asprintf(
                     "waiting until service %s listens on a port, or has run for %d s", name,
                     (int)(INITIALIZING_NS / SW_NS_PER_S));

@@ -135,10 +135,18 @@ void stack_replicate_check(struct stack_request *r)
     const bool turns_on = json_is_true(option_of(r));
     json_t *sizes = json_object_get(r->body, "VolumeSizes");
 
-    /* The client has measured the volumes of the stack that is copied. */
-    for (size_t i = 0; r->is_dry_run && i < r->copy.n_volumes; i++)
-        (void)json_object_set(sizes, r->copy.volumes[i].to,
-                              json_object_get(sizes, r->copy.volumes[i].from));
+    /* The client has measured the local volumes of the stack that is copied. */
+    for (size_t i = 0; r->is_dry_run && i < r->copy.n_volumes; i++) {
+        const struct data_copy_volume *v = &r->copy.volumes[i];
+        const Swarm__V1__ReplicatedVolume *from = replicated_volume_find(r->a->view, v->from);
+        const Swarm__V1__ReplicaReport *copy =
+            from != NULL ? replicator_copy(r->a->o.replicator, from->config->primary, from->id)
+                         : NULL;
+
+        (void)json_object_set_new(sizes, v->to,
+                                  copy != NULL ? json_integer((json_int_t)copy->used_bytes)
+                                               : json_incref(json_object_get(sizes, v->from)));
+    }
     plan_request(r, &p);
     if (turns_on)
         check_cluster(r);

@@ -437,8 +437,10 @@ static void outdated_copy_is_not_converted(void **state)
     assert_contains(request_err.msg, "swarm volume use n0/data");
 }
 
-static void each_writer_must_listen(void **state)
+static void each_writer_must_listen_or_have_completed(void **state)
 {
+    Swarm__V1__TaskStatus *status;
+    struct txn *x;
     uint64_t php;
 
     (void)state;
@@ -446,6 +448,15 @@ static void each_writer_must_listen(void **state)
     php = deploy(of_shop(build_service("php", 1), "data"));
     set_started(php, false);
     assert_delay("until service php listens");
+    status = pb_clone(task(php)->status);
+    status->state = SWARM__V1__TASK_STATE__TASK_COMPLETE;
+    x = model_begin(&w.m);
+    txn_task_status(x, task(php)->meta->key, status);
+    model_commit(&w.m, x);
+    world_run(&w, 10);
+    set_started(php, false);
+    run(15);
+    assert_volume("data", "protected n0 n1");
 }
 
 static void runs_that_do_not_mount_the_volume_are_awaited(void **state)
@@ -519,7 +530,7 @@ int main(void)
         TEST(services_that_share_a_local_volume_fail_over_to_one_node),
         TEST(node_group_follows_its_replicated_volumes),
         TEST(outdated_copy_is_not_converted),
-        TEST(each_writer_must_listen),
+        TEST(each_writer_must_listen_or_have_completed),
         TEST(runs_that_do_not_mount_the_volume_are_awaited),
         TEST(planned_reboot_delays_a_conversion_and_is_no_failure),
         TEST(blocked_group_is_examined_every_five_seconds),
