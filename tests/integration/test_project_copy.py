@@ -143,19 +143,22 @@ def test_copy_and_refresh_of_each_kind_of_volume_with_secrets_project_files_and_
 
 
 def test_imported_data_is_copied_and_neither_replaced_by_local_files_nor_joined_by_uploaded_keys(lab, tmp_path):
-    commit(tmp_path, {".gitignore": "media\nseed\ndb.json\nmaster.key\n", "app/page": "one",
-                      **compose(web=service("./app:/app", "./db.json:/db.json"))})
+    commit(tmp_path, {".gitignore": "media\nseed\ndb.json\nmaster.key\n", "app/page": "one", "html/index": "one",
+                      "html/config": "one",
+                      **compose(web=service("./app:/app", "./db.json:/db.json", "./html:/html"))})
     write(tmp_path, {"app/media/picture": "local", "app/seed/rows": "seed",
                      "app/master.key": "key", "db.json": "local"})
     deploy(lab, tmp_path, "--import=./app/media", "--import=./db.json",
            "--upload=app/master.key", "--upload=app/seed", "site")
-    written = "/app/media/picture", "/db.json", "/app/cache"
+    written = "/app/media/picture", "/db.json", "/app/cache", "/html/config"
     for path in written:
         seen(lab, "site_web", path).write_text("production")
-    await_data(lab, "site.app")
+    await_data(lab, "site.app", "site.html")
+    deploy(lab, tmp_path, "--no-upload=./html", "site")
     for options in ["--data-from=site"], []:
         assert "Not copied" not in deploy(lab, tmp_path, *options, "preview").output
-        assert [seen(lab, "preview_web", path).read_text() for path in written] == ["production"] * 3
+        assert [seen(lab, "preview_web", path).read_text() for path in written] == ["production"] * 4
+        assert seen(lab, "preview_web", "/html/index").read_text() == "one"
         assert seen(lab, "preview_web", "/app/seed/rows").read_text() == "seed"
         assert seen(lab, "site_web", "/app/master.key").exists()
         assert not seen(lab, "preview_web", "/app/master.key").exists()
@@ -181,6 +184,7 @@ def test_refresh_stops_the_stack_and_keeps_the_files_that_it_replaces_until_the_
              lambda: deploy(lab, tmp_path, "--data-from=now", "old", check=False).returncode == 0, every=0.5)
     assert "stack now was not created as a copy" in deploy(
         lab, tmp_path, "--data-from=old", "--yes", "now", fails=True).stderr
+    assert f"Volume {kept} on node3 is not deleted" in swarm(lab, "stack", "rm", "--volumes", "--force", "now").stdout
 
 
 def test_stack_that_is_no_copy_is_never_overwritten(lab, tmp_path):
@@ -284,7 +288,7 @@ def assert_nothing_is_left(lab):
     assert not [c for c in lab.api("GET", "/containers/json", node=2) if c["State"] == "paused"]
 
 
-def test_killed_client_replaces_nothing(lab, tmp_path):
+def test_interrupted_refresh_loses_nothing(lab, tmp_path):
     two_groups(lab, tmp_path, "one")
     for is_first in True, False:
         with held_copy(lab, tmp_path, "one", "two"):
@@ -295,6 +299,27 @@ def test_killed_client_replaces_nothing(lab, tmp_path):
         deploy(lab, tmp_path, "--data-from=one", "--yes", "two")
         assert content(lab, "one") == content(lab, "two") == ["source"] * 2
         fill(lab, "two", "own")
+
+    # The files are replaced, but the deploy is refused. The repetition must not delete what the first run has kept.
+    fill(lab, "two", "latest")
+    project = json.loads((tmp_path / "compose.yaml").read_text())
+    project["services"]["c"] = service(healthcheck={"test": ["CMD", "false"], "start_period": "1h"})
+    write(tmp_path, {"compose.yaml": json.dumps(project)})
+    with held_copy(lab, tmp_path, "one", "two") as client:
+        lab.create("two_c")
+        seen(lab, "one_b", "/hold").unlink()
+        assert "already exists" in client.communicate(timeout=60)[1]
+    lab.api("DELETE", "/services/two_c")
+    kept = volumes(lab, "two", replaced=True)
+    said = deploy(lab, tmp_path, "--data-from=one", "--yes", "--detach", "two").output
+    assert len(kept) == 2
+    for _, name in kept:
+        assert f"stay in volume {name}" in said
+        assert on_node(lab, 3, 'cat "$1/rows"', lab.api("GET", f"/volumes/{name}", node=3)["Mountpoint"]) == "latest"
+
+    # The new service never becomes healthy.
+    assert re.search("nothing was replaced: stack two is (applying|verifying)", deploy(
+        lab, tmp_path, "--data-from=one", "--yes", "two", fails=True).stderr)
 
 
 @pytest.mark.slow
@@ -336,9 +361,9 @@ def test_stack_that_is_removed_during_a_refresh_keeps_its_data(lab, tmp_path):
     fill(lab, "gone", "own")
     with held_copy(lab, tmp_path, "stays", "gone") as client:
         swarm(lab, "stack", "rm", "--detach=false", "gone")
+        deploy(lab, tmp_path, "gone")  # it has the same serial again
         seen(lab, "stays_b", "/hold").unlink()
         assert "nothing was replaced: stack gone has been deployed or removed" in client.communicate(timeout=60)[1]
-    deploy(lab, tmp_path, "gone")
     assert content(lab, "gone") == ["own"] * 2
 
 

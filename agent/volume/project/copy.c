@@ -57,10 +57,10 @@ int project_prepare_copy(int root)
         r = remove_if_sent_alone(&v, v.manifest->entries[i]);
         has_changed |= r > 0;
     }
-    if (r < 0 || !has_changed)
+    if (r < 0 || (!has_changed && v.manifest->n_versions == 0))
         return r;
     /* The other stack's archive may be equal, and must be applied nevertheless. */
-    while (v.manifest->n_versions > 0)
-        pb_free(v.manifest->versions[--v.manifest->n_versions]);
+    for (size_t i = 0; i < v.manifest->n_versions; i++)
+        v.manifest->versions[i]->version = PROJECT_COPIED;
     return project_manifest_save(&v, records);
 }

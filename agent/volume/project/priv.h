@@ -14,6 +14,9 @@
 #define PROJECT_MANIFEST  "manifest"                 /* in the records */
 #define PROJECT_PREVIOUS  "previous-" /* begins the names of directories in the records */
 
+/* The version of files that were copied from another stack. That of an archive is 0 or odd. */
+#define PROJECT_COPIED 2
+
 /* ---- archive.c ---- */
 
 struct project_item {

@@ -250,10 +250,28 @@ static int plan_item(struct update *x, struct project_item *it)
     return 0;
 }
 
+/* With --no-upload, a stack keeps its deployed archive. A copy has none to keep, and sends one without files. */
+static void keep_copied_files(struct update *x)
+{
+    const Swarm__V1__ProjectManifest *m = x->v.manifest;
+    bool keeps = false;
+
+    for (size_t i = 0; i < m->n_versions; i++)
+        keeps |= m->versions[i]->version == PROJECT_COPIED &&
+                 strcmp(m->versions[i]->subpath, x->u->subpath) == 0;
+    for (size_t i = 0; i < x->items.n; i++)
+        keeps &= x->items.v[i]->entry->size == 0;
+    for (size_t i = 0; keeps && i < m->n_entries; i++) {
+        if (is_in_archive(m->entries[i], x->u->subpath))
+            m->entries[i]->archives &= ~archive_bit(x->u->subpath);
+    }
+}
+
 static int plan(struct update *x)
 {
     int r = x->u->check_only ? 0 : project_import(x->v.root, S_ISREG(x->items.v[0]->entry->mode));
 
+    keep_copied_files(x);
     drop_versions(x, NULL);
     if (!x->u->is_outdated)
         plan_deletions(x);

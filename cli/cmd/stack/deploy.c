@@ -359,7 +359,7 @@ static int run(struct deploy *d, struct sw_err *err)
     r = stack_apply(d, err);
     if (r < 0 || d->refusals.n > 0)
         deploy_copy_explain(d);
-    if (r != 0 || !d->starts_no_task)
+    if (r != 0 || !d->starts_no_task || args_set(d->args, "data-from"))
         project_notices_print(d, notices);
     return r;
 }

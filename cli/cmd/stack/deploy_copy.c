@@ -156,8 +156,10 @@ static int copy(struct deploy *d, struct sw_err *err)
     json_array_foreach(targets, i, each)
     {
         if ((js_bool(each, "Use") ? volume_use_imported(d->cli, d->args, each, err)
-                                  : volume_await_report(d->cli, each, err)) < 0)
+                                  : volume_await_report(d->cli, each, err)) < 0) {
+            deploy_copy_explain(d);
             return sw_err_wrap(err, "volume %s was copied", js_str(each, "Name"));
+        }
     }
     return 0;
 }

@@ -16,6 +16,7 @@
 #include "cli/stackfile/compose.h"
 #include "common/base/id.h"
 #include "common/base/macro.h"
+#include "common/rules/service/backup.h"
 
 static const char *stack_of(const json_t *labels)
 {
@@ -164,6 +165,15 @@ static bool is_of_removed_service(const struct search *s, const char *container)
            sw_id_parse(strrchr(container, '.') + 1, &task);
 }
 
+/* Such a volume has no label of a stack. */
+static bool has_replaced_files(const char *stack, const char *volume)
+{
+    const size_t len = strlen(stack);
+
+    return sw_backup_is_replaced(volume) && strncmp(volume, stack, len) == 0 &&
+           (volume[len] == '.' || volume[len] == '_');
+}
+
 /* @owner: the stack whose label it has; "" if none, and any other text for another stack.
  * @node: NULL for a replicated volume. @path: for DELETE. */
 static void consider(const struct search *s, const json_t *volume, const char *owner,
@@ -183,8 +193,14 @@ static void consider(const struct search *s, const json_t *volume, const char *o
         is_external |= mount != NULL && !has_label;
         is_mounted |= mount != NULL;
     }
-    if (strcmp(owner, s->stack) != 0 && !(is_defined && *owner == '\0'))
+    if (strcmp(owner, s->stack) != 0 && !(is_defined && *owner == '\0')) {
+        if (node != NULL && has_replaced_files(s->stack, name))
+            json_array_append_new(
+                s->copies, json_pack("{s:s,s:s,s:s,s:s}", "Name", name, "Node",
+                                     js_str(node, "Hostname"), "Path", path, "Kept",
+                                     "it has files that a refresh or a restore has replaced"));
         return;
+    }
     for (size_t i = 0; user == NULL && i < js_len(volume, "Users"); i++) {
         const char *container = js_str(json_array_get(js_get(volume, "Users"), i), "Name");
 

@@ -8,6 +8,7 @@
 #include "agent/storage/backup/helper/copy.h"
 
 #include <poll.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -35,11 +36,12 @@
 
 struct copier {
     struct operation *op;
-    char id[sizeof(ID_PREFIX) + SW_ID_CHARS]; /* of the restore */
-    struct sw_strs sources, targets;          /* the IDs of nodes */
-    struct sw_map volumes;                    /* of the request, by the name of their source */
-    struct sw_err failure;                    /* of a group; its code is 0 if there is none */
-    struct sw_map measured;                   /* those for which their node had room, likewise */
+    char id[sizeof(ID_PREFIX) + 21 +
+            SW_ID_CHARS];            /* of the restore: prefix, serial, "S", random part */
+    struct sw_strs sources, targets; /* the IDs of nodes */
+    struct sw_map volumes;           /* of the request, by the name of their source */
+    struct sw_err failure;           /* of a group; its code is 0 if there is none */
+    struct sw_map measured;          /* those for which their node had room, likewise */
     json_t *warnings;
     json_t *earlier,
         *kept; /* name of a target -> the volume with its files from before the previous copy, or this one */
@@ -93,6 +95,27 @@ static int find_kept(const struct copier *c, const Swarm__V1__BackupRequestVolum
     return 0;
 }
 
+/* Finds the volume that this copy makes obsolete. If no deploy has followed the previous copy, the command is being
+ * repeated, and what that copy has kept may be the only instance of the stack's own files. */
+static int find_earlier(const struct copier *c, const Swarm__V1__BackupRequestVolume *v,
+                        struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *same_serial = sw_asprintf("%.*s*", (int)(strlen(c->id) - SW_ID_CHARS), c->id);
+    json_auto_t *found = json_object();
+
+    if (find_kept(c, v, same_serial, found, err) < 0)
+        return err->code;
+    if (json_object_size(found) == 0)
+        return find_kept(c, v, ID_PREFIX "*", c->earlier, err);
+    (void)json_array_append_new(
+        c->warnings,
+        json_sprintf("an interrupted refresh had already replaced the files of volume %s; those "
+                     "from before it stay in volume %s until you remove that",
+                     v->name, sw_json_text(found, v->name)));
+    return 0;
+}
+
 /* ---- what the leader has planned must still hold --------------------------------------------- */
 
 /* The node drops the label before a container mounts the volume. */
@@ -126,6 +149,14 @@ static int check_volume(const struct copier *c, const Swarm__V1__BackupRequestVo
                                    v->name, c->op->request->source);
 }
 
+static bool has_result(const json_t *stack)
+{
+    const char *state = sw_json_text(stack, "State");
+
+    return strcmp(state, "done") == 0 || strcmp(state, "withdrawn") == 0 ||
+           strcmp(state, "failed") == 0;
+}
+
 static int check_targets(const struct copier *c, bool removes, struct sw_err *err)
 {
     const Swarm__V1__BackupRequest *request = c->op->request;
@@ -134,9 +165,17 @@ static int check_targets(const struct copier *c, bool removes, struct sw_err *er
 
     if (engine_call(c->op, "GET", path, NULL, &stack, err) < 0 && err->code != SW_E_NOT_FOUND)
         return err->code;
-    if ((uint64_t)sw_json_int(stack, "Serial") != sw_uint_or(request->id, 0))
+    const bool is_deployed = sw_json_int(stack, "Revision") != 0;
+
+    /* A stack that is created again counts from 1, and the removal of the source changes only DataFrom. */
+    if ((uint64_t)sw_json_int(stack, "Serial") != sw_uint_or(request->id, 0) ||
+        (is_deployed && strcmp(sw_json_text(stack, "DataFrom"), request->source) != 0))
         return sw_err_set(err, SW_E_CONFLICT, "stack %s has been deployed or removed meanwhile",
                           request->stack);
+    /* The leader would refuse to stop it after the transfer. */
+    if (is_deployed && !has_result(stack))
+        return sw_err_set(err, SW_E_CONFLICT, "stack %s is %s: wait for the result of its deploy",
+                          request->stack, sw_json_text(stack, "State"));
     /* Only its primary accepts the files of a replicated volume. */
     for (size_t i = 0; i < request->n_volumes; i++) {
         if (!request->volumes[i]->is_replicated &&
@@ -174,8 +213,7 @@ static int check_staged(const struct copier *c, const char *node, struct sw_err 
 
         if (strcmp(v->target, node) != 0)
             continue;
-        if (find_kept(c, v, ID_PREFIX "*", c->earlier, err) < 0 ||
-            engine_call(c->op, "GET", path, NULL, &state, err) < 0)
+        if (find_earlier(c, v, err) < 0 || engine_call(c->op, "GET", path, NULL, &state, err) < 0)
             return err->code;
         if (!json_is_true(json_object_get(state, "Staged")))
             return sw_err_set(err, SW_E_UNAVAILABLE,
@@ -440,17 +478,16 @@ static int rotate_kept(const struct copier *c, const Swarm__V1__BackupRequestVol
 int copy_volumes(struct operation *op, json_t **result, struct sw_err *err)
 {
     SW_CLEANUP(copier_fini)
-    struct copier c = { .op = op,
-                        .id = ID_PREFIX,
-                        .warnings = json_array(),
-                        .earlier = json_object(),
-                        .kept = json_object() };
+    struct copier c = {
+        .op = op, .warnings = json_array(), .earlier = json_object(), .kept = json_object()
+    };
     struct sw_err why;
     struct sw_id id;
     int r;
 
     sw_id_random(&id);
-    sw_id_format(&id, c.id + strlen(ID_PREFIX));
+    (void)snprintf(c.id, sizeof(c.id), ID_PREFIX "%.20sS", op->request->id);
+    sw_id_format(&id, c.id + strlen(c.id));
     for (size_t i = 0; i < op->request->n_volumes; i++) {
         Swarm__V1__BackupRequestVolume *v = op->request->volumes[i];
 
