@@ -201,6 +201,8 @@
           INTERNAL(SW_ON_VOLUME))                                                                  \
     LABEL("swarm.image-files", TEXT, NULL, "Checksum of the image's files that filled a volume",   \
           INTERNAL(SW_ON_VOLUME))                                                                  \
+    LABEL("swarm.image-volume", TEXT, NULL, "The path of an image's VOLUME that is replicated",    \
+          INTERNAL(SW_ON_VOLUME))                                                                  \
     LABEL("swarm.cache_key", TEXT, NULL, "Build cache key in an entry of the history",             \
           INTERNAL(SW_ON_IMAGE))                                                                   \
     LABEL("swarm.project.type", TEXT, NULL, "On a secret of a project: file or directory",         \
