@@ -467,6 +467,17 @@ static bool has_completed_once(const struct view_service *s, const Swarm__V1__Ta
     return false;
 }
 
+/* A node lists a new project volume before it has examined it, and the record counts that as data meanwhile. */
+static bool may_be_unwritten(const struct conversions *p, const struct conversion *c)
+{
+    const Swarm__V1__NodeVolume *listed = local_volume_on(c->holder, c->name);
+
+    return c->action == CONVERSION_CONVERT && c->mount != NULL && !c->is_ordinary &&
+           volume_mount_is_of_project(c->mount) && listed != NULL &&
+           listed->content != MOUNT_CONTENT(HAS_DATA) &&
+           replicated_volume_local_data(p->a->view, c->name) != NULL;
+}
+
 /* A health check does not show the end of an initialization, because "pg_isready" passes during it. */
 static char *check_tasks(const struct conversions *p, const struct conversion *c)
 {
@@ -490,6 +501,10 @@ static char *check_tasks(const struct conversions *p, const struct conversion *c
                 continue;
             if (status_state(t) != SWARM__V1__TASK_STATE__TASK_RUNNING)
                 return sw_asprintf("waiting for service %s to start", name);
+            if (sw_now_ns() - (int64_t)t->status->running_ns < INITIALIZING_NS &&
+                may_be_unwritten(p, c))
+                return sw_asprintf("waiting until %s has examined volume %s",
+                                   view_node_name(c->holder), c->name);
             if (t->status->n_listening == 0 && !local_volume_is_read_only(s->s->spec, c->name) &&
                 sw_now_ns() - (int64_t)t->status->running_ns < INITIALIZING_NS &&
                 !has_completed_once(s, t))

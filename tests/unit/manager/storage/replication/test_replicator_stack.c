@@ -8,6 +8,7 @@
 
 #include "common/rules/label.h"
 #include "common/rules/service/placement.h"
+#include "common/rules/service/project_files.h"
 #include "common/rules/service/project_labels.h"
 #include "manager/api/control/replicated/mounts.h"
 #include "manager/api/control/replicated/volume.h"
@@ -17,6 +18,7 @@
 #include "manager/storage/check/check.h"
 #include "manager/view/job/one_off.h"
 #include "manager/view/slot_mount.h"
+#include "manager/volume/node_mounts.h"
 #include "manager/volume/record.h"
 #include "manager/volume/usage.h"
 #include "proto/pb.h"
@@ -512,6 +514,56 @@ static void blocked_group_is_examined_every_five_seconds(void **state)
     pb_free(x.stack);
 }
 
+static void report_plugins(int node, Swarm__V1__MountContent content)
+{
+    struct txn *x = model_begin(&w.m);
+    Swarm__V1__NodeDescription *d =
+        txn_edit_node(x, view_node(w.m.view, w.nodes[node].key))->description;
+
+    if (d->n_volumes == 0)
+        pb_add(&d->n_volumes, &d->volumes, pb_new(&swarm__v1__node_volume__descriptor));
+    pb_set_string(&d->volumes[0]->name, "plugins");
+    d->volumes[0]->content = content;
+    model_commit(&w.m, x);
+}
+
+static void project_volume_is_not_converted_before_its_new_node_has_examined_it(void **state)
+{
+    Swarm__V1__Service *s = of_shop(service_with("web", "data"), "plugins");
+    Swarm__V1__Mount *m = s->spec->task->container->mounts[1];
+    Swarm__V1__Label *path = pb_new(&swarm__v1__label__descriptor);
+    uint64_t web, moved;
+
+    (void)state;
+    pb_set_string(&path->key, SW_LABEL_PROJECT_PATH);
+    pb_set_string(&path->value, "./plugins");
+    pb_add(&m->n_volume_labels, &m->volume_labels, path);
+    web = deploy(s);
+    report_plugins(0, MOUNT_CONTENT(EMPTY));
+    set(STACK_REPLICATION(ON), STACK_PHASE(DONE));
+    model_node_availability(&w.m, w.nodes[0].key, DRAIN);
+    run(20);
+    world_list_local(&w, 0, NULL);
+    assert_int_equal(runs_on(web), 1);
+    moved = task(web)->meta->key;
+    set_started(web, true);
+
+    report_plugins(1, MOUNT_CONTENT(UNKNOWN));
+    run(30);
+    assert_null(record("plugins"));
+    report_plugins(1, MOUNT_CONTENT(EMPTY));
+    run(30);
+    assert_null(record("plugins"));
+    assert_volume("data", "protected n1 n0");
+    assert_int_equal(task(web)->meta->key, moved);
+
+    report_plugins(1, MOUNT_CONTENT(HAS_DATA));
+    run(30);
+    assert_volume("plugins", "protected n1 n2");
+    assert_volume("data", "protected n1 n2");
+    assert_int_equal(runs_on(web), 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -534,6 +586,7 @@ int main(void)
         TEST(runs_that_do_not_mount_the_volume_are_awaited),
         TEST(planned_reboot_delays_a_conversion_and_is_no_failure),
         TEST(blocked_group_is_examined_every_five_seconds),
+        TEST(project_volume_is_not_converted_before_its_new_node_has_examined_it),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
