@@ -500,7 +500,8 @@ int copy_volumes(struct operation *op, json_t **result, struct sw_err *err)
     r = stage_all(&c, err);
     if (r == 0) {
         op->must_finish = true;
-        operation_emit(op, BACKUP_LINE(.status = "replacing the files", .commit = true));
+        operation_emit(op, BACKUP_LINE(.id = op->request->stack, .status = "replacing the files",
+                                       .commit = true));
         r = stop_stack(op, err) < 0 ? err->code : commit_all(&c, err);
     }
     for (size_t i = 0; r < 0 && i < c.targets.n; i++)
