@@ -56,7 +56,7 @@ static int enter_root(const struct confine_options *opt)
 
     if (userns_open(&users, &opt->ids, 0, 0, &err) < 0)
         return job_fail("%s", err.msg);
-    if (fchdir(opt->root) < 0 || chroot(".") < 0 || fchdir(opt->cwd) < 0)
+    if (fchdir(opt->root) < 0 || chroot(".") < 0 || chdir("/") < 0 || fchdir(opt->cwd) < 0)
         return fail_errno("change root");
     if (userns_enter(users.fd, &err) < 0)
         return job_fail("%s", err.msg);
