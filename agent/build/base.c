@@ -68,17 +68,14 @@ int build_document(const struct builds *all, const char *id, json_t **out, struc
 {
     static const char *const not_inherited[] = { "container", "container_config", "id", "parent",
                                                  "docker_version" };
-    SW_CLEANUP(sw_free_ptr) char *text = NULL;
     const struct image *img = NULL;
-    json_t *o;
-    size_t n = 0;
+    json_t *o = NULL;
     int r = image_find(all->o.images, id, &img, err);
 
     if (r == 0)
-        r = image_config_json(all->o.images, img, &text, &n, err);
+        r = image_config_load(all->o.images, img, &o, err);
     if (r < 0)
         return r;
-    o = json_loadb(text, n, 0, NULL);
     if (!json_is_array(build_layers(o))) {
         json_decref(o);
         return sw_err_set(err, SW_E_CORRUPT, "the configuration of %s is damaged", id);

@@ -94,10 +94,7 @@ static void on_settled(const struct sw_err *err, void *arg)
  * image after a crash of swarmd in any case. */
 static void settle_images(struct image_store *images)
 {
-    struct sw_err err;
-
-    if (image_settle(images, on_settled, NULL, &err) < 0)
-        on_settled(&err, NULL);
+    (void)image_settle(images, on_settled, NULL);
 }
 
 static void end_run(struct stage_work *w, bool failed)

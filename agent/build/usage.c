@@ -135,13 +135,11 @@ static void remove_all(struct builds *all, const struct build_record *v, size_t 
                        struct sw_map *steps)
 {
     struct image_removed removed;
-    struct sw_err err;
 
-    if (steps->len > 0 &&
-        image_prune(all->o.images, true, stays, steps, &removed, on_written, NULL, &err) == 0)
+    if (steps->len > 0) {
+        image_prune(all->o.images, true, stays, steps, &removed, on_written, NULL);
         image_removed_fini(&removed);
-    else if (steps->len > 0)
-        log_warn("cannot prune the build cache: %s", err.msg);
+    }
     for (size_t i = 0; i < n; i++) {
         if (strcmp(v[i].type, RECORD_FOLDER) == 0)
             remove_folder(all, v[i].id);

@@ -88,7 +88,10 @@ static int add_tag(struct image_store *s, const char *what, const struct image_r
 int image_tag(struct image_store *s, const char *what, const struct image_ref *ref,
               image_done *done, void *arg, struct sw_err *err)
 {
-    return add_tag(s, what, ref, true, err) < 0 ? err->code : store_commit(s, done, arg, err);
+    if (add_tag(s, what, ref, true, err) < 0)
+        return err->code;
+    store_commit(s, done, arg);
+    return 0;
 }
 
 int image_tag_all(struct image_store *s, const char *what, const struct image_ref *refs, size_t n,
@@ -106,13 +109,19 @@ int image_tag_all(struct image_store *s, const char *what, const struct image_re
         }
         changed = true;
     }
-    return changed ? store_commit(s, done, arg, err) : image_settle(s, done, arg, err);
+    if (!changed)
+        return image_settle(s, done, arg);
+    store_commit(s, done, arg);
+    return 0;
 }
 
 int image_tag_fetched(struct image_store *s, const char *what, const struct image_ref *ref,
                       image_done *done, void *arg, struct sw_err *err)
 {
-    return add_tag(s, what, ref, false, err) < 0 ? err->code : store_commit(s, done, arg, err);
+    if (add_tag(s, what, ref, false, err) < 0)
+        return err->code;
+    store_commit(s, done, arg);
+    return 0;
 }
 
 /* ---- removing -------------------------------------------------------------------------------- */
@@ -265,29 +274,22 @@ int image_remove(struct image_store *s, const char *what, bool force, struct ima
 
     if (r < 0)
         return r;
-    if (by_name != NULL) {
-        name = sw_strdup(by_name);
-        if (name == NULL)
-            return sw_err_set(err, -ENOMEM, "remove image");
-    }
+    name = sw_strdup(by_name);
     r = remove_found(s, img, name, force, &removed, err);
-    if (r == 0)
-        r = store_commit(s, done, arg, err);
     if (r < 0) {
         image_removed_fini(&removed);
         return r;
     }
+    store_commit(s, done, arg);
     *out = removed;
     return 0;
 }
 
-int image_prune(struct image_store *s, bool all, bool (*keep)(const struct image *img, void *arg),
-                void *keep_arg, struct image_removed *out, image_done *done, void *arg,
-                struct sw_err *err)
+void image_prune(struct image_store *s, bool all, bool (*keep)(const struct image *img, void *arg),
+                 void *keep_arg, struct image_removed *out, image_done *done, void *arg)
 {
     struct image_removed removed = { 0 };
     bool running;
-    int r;
 
     for (size_t i = s->n_images; i-- > 0;) {
         struct image *img = s->images[i];
@@ -299,12 +301,7 @@ int image_prune(struct image_store *s, bool all, bool (*keep)(const struct image
         drop(s, img, &removed);
     }
     store_emit_prune(s, removed.bytes);
-    r = store_commit(s, done, arg, err);
-    if (r < 0) {
-        image_removed_fini(&removed);
-        return r;
-    }
+    store_commit(s, done, arg);
     s->sweep_wanted = s->sweep_partial = true;
     *out = removed;
-    return 0;
 }

@@ -43,47 +43,39 @@ void image_config_free(struct image_config *c)
     sw_free(c);
 }
 
-SW_DEFINE_CLEANUP(image_config_free, struct image_config *);
-
 /* A list of strings; NULL when absent. */
-static int take_array(char ***out, size_t *n, const json_t *a)
+static void take_array(char ***out, size_t *n, const json_t *a)
 {
     char **v;
 
     if (!json_is_array(a))
-        return 0;
+        return;
     v = sw_calloc(json_array_size(a) + 1, sizeof(*v));
     *out = v;
     for (size_t i = 0; i < json_array_size(a); i++) {
         const char *s = json_string_value(json_array_get(a, i));
 
-        v[*n] = sw_strdup(s == NULL ? "" : s);
-        if (v[(*n)++] == NULL)
-            return -ENOMEM;
+        v[(*n)++] = sw_strdup(s == NULL ? "" : s);
     }
-    return 0;
 }
 
 /* The keys of an object, with "=value" for labels. */
-static int take_keys(char ***out, size_t *n, json_t *o, bool values)
+static void take_keys(char ***out, size_t *n, json_t *o, bool values)
 {
     char **v;
 
     if (!json_is_object(o))
-        return 0;
+        return;
     v = sw_calloc(json_object_size(o) + 1, sizeof(*v));
     *out = v;
     for (void *it = json_object_iter(o); it != NULL; it = json_object_iter_next(o, it)) {
         const char *value = json_string_value(json_object_iter_value(it));
 
         if (values)
-            v[*n] = sw_asprintf("%s=%s", json_object_iter_key(it), value == NULL ? "" : value);
+            v[(*n)++] = sw_asprintf("%s=%s", json_object_iter_key(it), value == NULL ? "" : value);
         else
-            v[*n] = sw_strdup(json_object_iter_key(it));
-        if (v[(*n)++] == NULL)
-            return -ENOMEM;
+            v[(*n)++] = sw_strdup(json_object_iter_key(it));
     }
-    return 0;
 }
 
 /* "7000-7002/tcp" is one entry for each port, and the protocol defaults to TCP. What is not a port
@@ -118,47 +110,36 @@ static void take_ports(struct image_config *c, json_t *o)
     c->n_ports = ports.n;
 }
 
-static int take_string(char **out, const json_t *v)
+static char *string_of(const json_t *o, const char *key)
 {
-    const char *s = json_string_value(v);
+    const char *s = json_string_value(json_object_get(o, key));
 
-    *out = sw_strdup(s == NULL ? "" : s);
-    return *out == NULL ? -ENOMEM : 0;
+    return sw_strdup(s == NULL ? "" : s);
 }
 
-static int take_health(struct image_health *h, const json_t *o)
+static void take_health(struct image_health *h, const json_t *o)
 {
     h->interval_ns = json_integer_value(json_object_get(o, "Interval"));
     h->timeout_ns = json_integer_value(json_object_get(o, "Timeout"));
     h->start_period_ns = json_integer_value(json_object_get(o, "StartPeriod"));
     h->start_interval_ns = json_integer_value(json_object_get(o, "StartInterval"));
     h->retries = json_integer_value(json_object_get(o, "Retries"));
-    return take_array(&h->test, &h->n_test, json_object_get(o, "Test"));
+    take_array(&h->test, &h->n_test, json_object_get(o, "Test"));
 }
 
-static int take_config(struct image_config *c, const json_t *o)
+static void take_config(struct image_config *c, const json_t *o)
 {
-    int r = take_array(&c->entrypoint, &c->n_entrypoint, json_object_get(o, "Entrypoint"));
-
-    if (r == 0)
-        r = take_array(&c->cmd, &c->n_cmd, json_object_get(o, "Cmd"));
-    if (r == 0)
-        r = take_array(&c->env, &c->n_env, json_object_get(o, "Env"));
-    if (r == 0)
-        r = take_keys(&c->labels, &c->n_labels, json_object_get(o, "Labels"), true);
-    if (r == 0)
-        take_ports(c, json_object_get(o, "ExposedPorts"));
-    if (r == 0)
-        r = take_keys(&c->volumes, &c->n_volumes, json_object_get(o, "Volumes"), false);
-    if (r == 0)
-        r = take_array(&c->shell, &c->n_shell, json_object_get(o, "Shell"));
-    if (r == 0)
-        r = take_string(&c->user, json_object_get(o, "User"));
-    if (r == 0)
-        r = take_string(&c->workdir, json_object_get(o, "WorkingDir"));
-    if (r == 0)
-        r = take_string(&c->stop_signal, json_object_get(o, "StopSignal"));
-    return r == 0 ? take_health(&c->health, json_object_get(o, "Healthcheck")) : r;
+    take_array(&c->entrypoint, &c->n_entrypoint, json_object_get(o, "Entrypoint"));
+    take_array(&c->cmd, &c->n_cmd, json_object_get(o, "Cmd"));
+    take_array(&c->env, &c->n_env, json_object_get(o, "Env"));
+    take_keys(&c->labels, &c->n_labels, json_object_get(o, "Labels"), true);
+    take_ports(c, json_object_get(o, "ExposedPorts"));
+    take_keys(&c->volumes, &c->n_volumes, json_object_get(o, "Volumes"), false);
+    take_array(&c->shell, &c->n_shell, json_object_get(o, "Shell"));
+    c->user = string_of(o, "User");
+    c->workdir = string_of(o, "WorkingDir");
+    c->stop_signal = string_of(o, "StopSignal");
+    take_health(&c->health, json_object_get(o, "Healthcheck"));
 }
 
 /* overlayfs rejects a directory that occurs twice, but an image may repeat a layer, typically the
@@ -210,7 +191,7 @@ static void take_layers(struct image_config *c, const struct image_store *s,
 int image_resolve(const struct image_store *s, const char *what, struct image_config **out,
                   struct sw_err *err)
 {
-    SW_CLEANUP(image_config_free_ptr) struct image_config *c = NULL;
+    struct image_config *c;
     static const struct image empty = { .id = IMAGE_EMPTY_ID };
     const struct image *img = &empty;
     json_t *root = NULL;
@@ -221,13 +202,10 @@ int image_resolve(const struct image_store *s, const char *what, struct image_co
     if (r < 0)
         return r;
     c = sw_calloc(1, sizeof(*c));
-    r = c == NULL ? -ENOMEM : take_config(c, json_object_get(root, "config"));
+    take_config(c, json_object_get(root, "config"));
     json_decref(root);
-    if (r == 0)
-        take_layers(c, s, img);
-    if (r < 0)
-        return sw_err_set(err, r, "read the config of image %s", img->id);
+    take_layers(c, s, img);
     memcpy(c->id, img->id, sizeof(c->id));
-    *out = sw_steal(c);
+    *out = c;
     return 0;
 }

@@ -126,22 +126,6 @@ int image_config_load(const struct image_store *s, const struct image *img, json
     return r;
 }
 
-int image_config_json(const struct image_store *s, const struct image *img, char **out, size_t *len,
-                      struct sw_err *err)
-{
-    json_auto_t *config = NULL;
-    char *text;
-    int r = image_config_load(s, img, &config, err);
-
-    if (r < 0)
-        return r;
-    text = sw_allocated(json_dumps(config, JSON_COMPACT));
-    *out = sw_strdup(text);
-    *len = strlen(text);
-    free(text); /* allocated by jansson */
-    return 0;
-}
-
 bool image_has_blob(const struct image_store *s, const char *digest)
 {
     char path[DISK_PATH_MAX];

@@ -189,9 +189,6 @@ void image_config_free(struct image_config *c);
  * Return: 0; SW_E_CORRUPT; -errno. */
 int image_config_load(const struct image_store *s, const struct image *img, struct json_t **out,
                       struct sw_err *err);
-/** image_config_json() - the same as NUL-terminated text, for sw_free(). */
-int image_config_json(const struct image_store *s, const struct image *img, char **out, size_t *len,
-                      struct sw_err *err);
 
 /* ---- changes ------------------------------------------------------------------------------- */
 
@@ -238,9 +235,8 @@ int image_remove(struct image_store *s, const char *what, bool force, struct ima
  * @keep: may be NULL
  * @all:  also those that have a name
  */
-int image_prune(struct image_store *s, bool all, bool (*keep)(const struct image *img, void *arg),
-                void *keep_arg, struct image_removed *out, image_done *done, void *arg,
-                struct sw_err *err);
+void image_prune(struct image_store *s, bool all, bool (*keep)(const struct image *img, void *arg),
+                 void *keep_arg, struct image_removed *out, image_done *done, void *arg);
 
 /* ---- load, import --------------------------------------------------------------------------- */
 
@@ -302,8 +298,8 @@ void image_mark_result(struct image_store *s, const char *id);
 /** image_emit_create() - emit the event "create" for the image @id, which a build has produced. */
 void image_emit_create(const struct image_store *s, const char *id);
 /** image_settle() - make the images that were imported with @later durable.
- * Return: 1 if there are none; 0, and @done runs later; < 0. */
-int image_settle(struct image_store *s, image_done *done, void *arg, struct sw_err *err);
+ * Return: 1 if there are none; 0, and @done runs later. */
+int image_settle(struct image_store *s, image_done *done, void *arg);
 
 #define IMAGE_INPUT_HIGH ((size_t)512 << 10)
 /** image_input() - bytes of the archive, copied. Return: bytes waiting; pause above

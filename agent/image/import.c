@@ -33,9 +33,7 @@ static void import_free(void *params)
 {
     struct import *p = params;
 
-    if (p == NULL)
-        return;
-    for (size_t i = 0; p->items != NULL && i < p->n_lower; i++)
+    for (size_t i = 0; i < p->n_lower; i++)
         sw_free(p->items[i].media_type);
     sw_free(p->items);
     sw_free(p->name);
@@ -43,23 +41,6 @@ static void import_free(void *params)
     sw_free(p->upper);
     json_decref(p->root);
     sw_free(p);
-}
-
-/* The stream without its compression becomes the layer's blob: its digest is then the diff id. */
-static int read_layer(struct image_op *op, struct stage *s, struct staged_blob *b,
-                      struct sw_err *err)
-{
-    int r = stage_child(s, UNPACK_INFLATE, op->in_fd, NULL, err);
-
-    close(sw_steal_fd(&op->in_fd)); /* the child's alone: writers see it go */
-    for (bool more = true; r == 0 && more;) {
-        r = stage_read(s, err);
-        if (r == 0 && s->frame.type == FRAME_DATA)
-            r = stage_blob_add(b, s->frame.payload, s->frame.len, err);
-        else if (r == 0)
-            more = s->frame.type != FRAME_DONE;
-    }
-    return r == 0 ? child_wait(&s->child, s->cancel_fd, err) : r;
 }
 
 /* @layer is NULL if no layer is added. */
@@ -142,14 +123,11 @@ static int import_run(struct image_op *op, struct stage *stage, struct sw_err *e
         return make_image(op, stage, NULL, err);
     if (p->upper != NULL) {
         r = stage_folder(stage, p->upper, p->opaque, &layer, err);
-        return r == 0 ? make_image(op, stage, &layer, err) : r;
+    } else {
+        /* The layer is stored without compression, so its digest is the diff ID. */
+        r = stage_blob_inflate(stage, op->in_fd, &layer, err);
+        sw_close_ptr(&op->in_fd);
     }
-    r = stage_blob_begin(stage, &layer, err);
-    if (r == 0)
-        r = read_layer(op, stage, &layer, err);
-    if (r == 0)
-        r = stage_blob_end(&layer, err);
-    sw_close_ptr(&layer.fd);
     return r == 0 ? make_image(op, stage, &layer, err) : r;
 }
 
@@ -177,21 +155,18 @@ static int take_parent(const struct image_store *s, const struct image_import *w
 {
     static const char *const not_inherited[] = { "author",           "comment", "container",
                                                  "container_config", "id",      "parent" };
-    SW_CLEANUP(sw_free_ptr) char *text = NULL;
     const struct image *img = NULL;
-    size_t len = 0;
     size_t n;
     int r = image_find(s, what->parent, &img, err);
 
     if (r == 0)
-        r = image_config_json(s, img, &text, &len, err);
+        r = image_config_load(s, img, &p->root, err);
     if (r < 0)
         return r;
     if (img->n_layers >= MANIFEST_LAYERS_MAX)
         return sw_err_set(err, SW_E_INVALID, "max depth exceeded: the image has %zu layers",
                           img->n_layers);
     strcpy(p->parent, img->id);
-    p->root = json_loadb(text, len, 0, NULL);
     if (!json_is_array(json_object_get(json_object_get(p->root, "rootfs"), "diff_ids")))
         return sw_err_set(err, SW_E_CORRUPT, "the config of image %s is damaged", img->id);
     for (size_t i = 0; i < sizeof(not_inherited) / sizeof(not_inherited[0]); i++)
@@ -262,8 +237,6 @@ int image_import(struct image_store *s, struct image_op **out, const struct imag
     char full[IMAGE_REF_MAX + 32] = "";
     int r;
 
-    if (p == NULL)
-        return sw_err_set(err, -ENOMEM, "import image");
     if (what->ref != NULL) {
         struct image_ref ref = *what->ref;
 

@@ -9,17 +9,9 @@
 #include "agent/image/manifest.h"
 #include "agent/image/store.h"
 #include "common/base/alloc.h"
+#include "common/json/codec.h"
 
 #define INDEX_VERSION 1
-
-static json_t *encode_strings(char *const *v, size_t n)
-{
-    json_t *a = json_array();
-
-    for (size_t i = 0; i < n; i++)
-        json_array_append_new(a, json_string(v[i]));
-    return a;
-}
 
 static json_t *encode_image(const struct image *img)
 {
@@ -45,8 +37,8 @@ static json_t *encode_image(const struct image *img)
         "manifestSize", (json_int_t)img->manifest_size, "configSize", (json_int_t)img->config_size,
         "created", (json_int_t)img->created_ns, "tagged", (json_int_t)img->tagged_ns, "arch",
         img->architecture, "os", img->os, "layers", layers, "names",
-        encode_strings(img->names.v, img->names.n), "digests",
-        encode_strings(img->digests.v, img->digests.n), "needed", img->needed ? json_true() : NULL,
+        codec_strings(img->names.n, img->names.v), "digests",
+        codec_strings(img->digests.n, img->digests.v), "needed", img->needed ? json_true() : NULL,
         "deployedIn", img->deployed_in != 0 ? json_integer((json_int_t)img->deployed_in) : NULL,
         "awaitsDeploy", img->awaits_deploy ? json_true() : NULL);
 }
@@ -57,7 +49,7 @@ char *index_encode(struct image *const *images, size_t n)
     json_t *root;
     char *text;
     char *out;
-    bool ok = list != NULL;
+    bool ok = true;
 
     for (size_t i = 0; i < n; i++)
         ok = json_array_append_new(list, encode_image(images[i])) == 0 && ok;
@@ -96,7 +88,7 @@ static int decode_layers(struct image *img, const json_t *a)
     if (n > MANIFEST_LAYERS_MAX)
         return -1;
     img->layers = sw_calloc(n + 1, sizeof(*img->layers));
-    for (size_t i = 0; img->layers != NULL && i < n; i++) {
+    for (size_t i = 0; i < n; i++) {
         const json_t *o = json_array_get(a, i);
         struct image_layer *l = &img->layers[i];
 
@@ -109,7 +101,7 @@ static int decode_layers(struct image *img, const json_t *a)
             !copy_digest(l->diff_id, json_string_value(json_object_get(o, "diffId"))))
             return -1;
     }
-    return img->layers == NULL ? -1 : 0;
+    return 0;
 }
 
 static struct image *decode_image(json_t *o)
@@ -143,8 +135,7 @@ static struct image *decode_image(json_t *o)
         img->deployed_in = (uint64_t)json_integer_value(json_object_get(o, "deployedIn"));
         img->awaits_deploy = json_is_true(json_object_get(o, "awaitsDeploy"));
         img->used_ns = json_integer_value(json_object_get(o, "used"));
-        if (img->manifest_type != NULL && img->architecture != NULL && img->os != NULL &&
-            decode_layers(img, layers) == 0 && decode_strings(&img->names, names) == 0 &&
+        if (decode_layers(img, layers) == 0 && decode_strings(&img->names, names) == 0 &&
             decode_strings(&img->digests, digests) == 0)
             return img;
     }
@@ -162,14 +153,14 @@ int index_decode(const char *text, size_t len, struct image ***out, size_t *n_ou
     struct image **v = sw_calloc(n + 1, sizeof(*v));
     size_t i = 0;
 
-    if (root != NULL && v != NULL && json_is_array(list) &&
+    if (root != NULL && json_is_array(list) &&
         json_integer_value(json_object_get(root, "version")) == INDEX_VERSION)
         for (; i < n; i++) {
             v[i] = decode_image(json_array_get(list, i));
             if (v[i] == NULL)
                 break;
         }
-    if (v == NULL || root == NULL || !json_is_array(list) || i < n ||
+    if (root == NULL || !json_is_array(list) || i < n ||
         json_integer_value(json_object_get(root, "version")) != INDEX_VERSION) {
         while (i-- > 0)
             image_free(v[i]);

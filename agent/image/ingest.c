@@ -67,10 +67,8 @@ static int add(struct image_op *op, struct stage *s, const struct manifest *m,
     const struct staged_blob *layers[MANIFEST_LAYERS_MAX] = { NULL };
     struct stage_image what = { m, in->opt.manifest, in->opt.manifest_size, facts, layers };
     struct image *img = NULL;
-    int r = blobs == NULL ? sw_err_set(err, -ENOMEM, "ingest image") : 0;
+    int r = fetch_layers(op, s, m, blobs, layers, err);
 
-    if (r == 0)
-        r = fetch_layers(op, s, m, blobs, layers, err);
     if (r == 0)
         r = stage_image(s, &what, &img, err);
     sw_free(blobs);
@@ -188,10 +186,6 @@ int image_ingest(struct image_store *s, struct image_ingest **out,
             image_ref_default_tag(&ref);
         image_ref_full(&ref, full);
         in->name = sw_strdup(full);
-        if (in->name == NULL) {
-            ingest_free(in);
-            return sw_err_set(err, -ENOMEM, "ingest image");
-        }
     }
     if (!image_digest_is_valid(opt->manifest)) {
         ingest_free(in);

@@ -63,8 +63,7 @@ static int add_file(struct load *l, const char *path, const char *link, struct s
     l->files[l->n_files++] = f;
     f->path = sw_strdup(path);
     f->link = sw_strdup(link);
-    if (f->path == NULL || (link != NULL && f->link == NULL) ||
-        sw_strmap_put(&l->by_path, f->path, f) < 0)
+    if (sw_strmap_put(&l->by_path, f->path, f) < 0)
         return sw_err_set(err, -ENOMEM, "read archive");
     return 0;
 }
@@ -286,8 +285,6 @@ static int add_row_parts(struct load *l, struct parts *p, const struct archive_r
     strcpy(m->config.digest, config->blob.digest);
     m->config.size = config->blob.size;
     m->items = sw_calloc(row->layers.n + 1, sizeof(*m->items));
-    if (m->media_type == NULL || m->config.media_type == NULL || m->items == NULL)
-        return sw_err_set(err, -ENOMEM, "add image");
     for (size_t i = 0; i < row->layers.n; i++) {
         struct file *layer = need(l, row->layers.v[i], err);
         struct manifest_desc *d = &m->items[i];
@@ -299,8 +296,6 @@ static int add_row_parts(struct load *l, struct parts *p, const struct archive_r
         d->size = layer->blob.size;
         d->media_type = sw_strdup(stage_blob_media_type(l->stage, &layer->blob));
         m->n_items++;
-        if (d->media_type == NULL)
-            return sw_err_set(err, -ENOMEM, "add image");
     }
     json = manifest_make(&m->config, m->items, m->n_items, &len);
     if (json == NULL)

@@ -64,8 +64,6 @@ static int parse_desc(struct manifest_desc *d, const json_t *o, struct sw_err *e
     if (*name == '\0')
         name = str(notes, "org.opencontainers.image.ref.name");
     d->media_type = sw_strdup(str(o, "mediaType"));
-    if (d->media_type == NULL)
-        return sw_err_set(err, -ENOMEM, "read manifest");
     if (*name != '\0')
         d->name = sw_strdup(name);
     if (platform != NULL) {
@@ -107,9 +105,7 @@ int manifest_parse(struct manifest *out, const char *json, size_t len, struct sw
         return err->code;
     m.is_index = json_is_array(manifests);
     m.media_type = sw_strdup(str(root, "mediaType"));
-    if (m.media_type == NULL)
-        r = sw_err_set(err, -ENOMEM, "read manifest");
-    else if (json_integer_value(json_object_get(root, "schemaVersion")) != 2)
+    if (json_integer_value(json_object_get(root, "schemaVersion")) != 2)
         r = sw_err_set(err, SW_E_INVALID, "manifest: schemaVersion is not 2");
     else if (m.is_index)
         r = parse_items(&m, manifests, err);
@@ -185,8 +181,6 @@ static int parse_row(struct archive_row *row, const json_t *o, struct sw_err *er
     if (*config == '\0')
         return sw_err_set(err, SW_E_INVALID, "manifest.json: an image without Config");
     row->config = sw_strdup(config);
-    if (row->config == NULL)
-        return sw_err_set(err, -ENOMEM, "read manifest.json");
     r = parse_strings(&row->tags, json_object_get(o, "RepoTags"), MANIFEST_IMAGES_MAX, "names",
                       err);
     if (r == 0)
@@ -214,7 +208,7 @@ int archive_rows_parse(struct archive_row **out, size_t *n_out, const char *json
         r = parse_row(&rows[i], json_array_get(root, i), err);
     json_decref(root);
     if (r < 0) {
-        archive_rows_free(rows, rows == NULL ? 0 : n);
+        archive_rows_free(rows, n);
         return r;
     }
     *out = rows;

@@ -87,7 +87,7 @@ int op_new(struct image_store *s, struct image_op **out, const struct op_options
     struct image_op *op = sw_calloc(1, sizeof(*op));
     int fds[2] = { -1, -1 };
 
-    if (op == NULL || s->closing || pipe2(fds, O_CLOEXEC) < 0)
+    if (s->closing || pipe2(fds, O_CLOEXEC) < 0)
         goto fail;
     op->cancel_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     if (op->cancel_fd < 0)
@@ -113,9 +113,7 @@ int op_new(struct image_store *s, struct image_op **out, const struct op_options
     store_settle(s);
     return 0;
 fail:
-    if (op == NULL)
-        sw_err_set(err, -ENOMEM, "start image operation");
-    else if (s->closing)
+    if (s->closing)
         sw_err_set(err, SW_E_UNAVAILABLE, "the node is shutting down");
     else
         sw_err_errno(err, errno, "start image operation");
@@ -329,8 +327,6 @@ static int merge(struct image_op *op)
         struct image *img = store_add(op->store, sw_steal(f->image));
         int r;
 
-        if (img == NULL)
-            return sw_err_set(&op->err, -ENOMEM, "add image");
         img->pulled = img->pulled || op->kind == OP_REGISTRY;
         img->peer_pulled = img->peer_pulled || op->peer_pulled;
         img->peer_built = img->peer_built || op->peer_built;
@@ -371,8 +367,8 @@ static void on_thread_end(void *arg)
     s->unwritten |= op->later && op->err.code == 0;
     if (op->err.code == 0 && op->cb != NULL && !op->later) {
         op->state = OP_COMMITTING;
-        if (store_commit(s, on_committed, op, &op->err) == 0)
-            return;
+        store_commit(s, on_committed, op);
+        return;
     }
     op_end(op, op->err.code == 0 ? NULL : &op->err);
 }
@@ -451,12 +447,10 @@ void image_input_end(struct image_op *op)
     if (op->in_closed)
         return;
     req = sw_malloc(sizeof(*req));
-    if (req != NULL) {
-        req->data = op;
-        if (uv_shutdown(req, (uv_stream_t *)&op->in, on_shutdown) == 0) /* behind what is queued */
-            return;
-        sw_free(req);
-    }
+    req->data = op;
+    if (uv_shutdown(req, (uv_stream_t *)&op->in, on_shutdown) == 0) /* behind what is queued */
+        return;
+    sw_free(req);
     close_input(op);
 }
 

@@ -543,8 +543,6 @@ static int stage_image_layers(struct stage *s, const struct stage_image *what, s
         strcpy(l->diff_id, what->facts->diff_ids[i]);
         l->size = m->items[i].size;
         l->media_type = sw_strdup(m->items[i].media_type);
-        if (l->media_type == NULL)
-            return sw_err_set(err, -ENOMEM, "add image");
         img->n_layers++;
         r = stage_layer(s, l->digest, b, l->diff_id, &l->disk_size, err);
         if (r == 0 && l->diff_id[0] == '\0') {
@@ -585,11 +583,7 @@ int stage_image(struct stage *s, const struct stage_image *what, struct image **
     img->architecture = sw_strdup(what->facts->architecture);
     img->os = sw_strdup(what->facts->os);
     img->layers = sw_calloc(m->n_items + 1, sizeof(*img->layers));
-    if (img->manifest_type == NULL || img->architecture == NULL || img->os == NULL ||
-        img->layers == NULL)
-        r = sw_err_set(err, -ENOMEM, "add image");
-    else
-        r = stage_image_layers(s, what, img, err);
+    r = stage_image_layers(s, what, img, err);
     if (r == 0)
         r = stage_attribute_layers(s, img, err);
     if (r < 0) {

@@ -149,8 +149,7 @@ static int read_index(struct image_store *s, struct sw_err *err)
         return sw_err_wrap(err, "read '%s'", path);
     for (size_t i = 0; i < n; i++) {
         if (image_is_whole(s, images[i])) {
-            if (store_add(s, images[i]) == NULL)
-                r = sw_err_set(err, -ENOMEM, "read '%s'", path);
+            (void)store_add(s, images[i]);
         } else {
             log_warn("image dropped, a part of it is missing on disk image=%s", images[i]->id);
             image_free(images[i]);
@@ -202,8 +201,7 @@ int image_store_open(struct image_store **out, struct uv_loop_s *loop,
     sw_list_init(&s->waiters);
     sw_list_init(&s->writers);
     sw_list_init(&s->events);
-    r = s->dir == NULL || s->program == NULL ? sw_err_set(err, -ENOMEM, "open image store")
-                                             : make_folders(s, err);
+    r = make_folders(s, err);
     if (r == 0)
         s->unpackers = unpackers_new(loop, s->program);
     if (r == 0)
@@ -302,18 +300,16 @@ static void write_start(struct image_store *s)
     sw_work_queue(s->loop, SW_WORK_MAY_HANG, on_write, on_written, s);
 }
 
-int store_commit(struct image_store *s, image_done *done, void *arg, struct sw_err *err)
+void store_commit(struct image_store *s, image_done *done, void *arg)
 {
     struct waiter *w = sw_malloc(sizeof(*w));
 
-    (void)err;
     w->done = done;
     w->arg = arg;
     sw_list_push_back(&s->waiters, &w->link);
     s->dirty = true;
     s->stuck = false;
     store_settle(s);
-    return 0;
 }
 
 void store_abandon(struct image_store *s)
@@ -352,12 +348,14 @@ void image_touch(struct image_store *s, const char *id)
     s->touched = true;
 }
 
-int image_settle(struct image_store *s, image_done *done, void *arg, struct sw_err *err)
+int image_settle(struct image_store *s, image_done *done, void *arg)
 {
     /* Another build may have begun to write the same images or tags. */
     const bool pending = s->unwritten || s->write_text != NULL || !sw_list_empty(&s->waiters);
 
-    return pending ? store_commit(s, done, arg, err) : 1;
+    if (pending)
+        store_commit(s, done, arg);
+    return pending ? 0 : 1;
 }
 
 /* ---- what comes next ------------------------------------------------------------------------- */
@@ -389,9 +387,10 @@ void store_settle(struct image_store *s)
         write_start(s);
         return;
     }
-    if (s->sweep_wanted && s->ops_running == 0 && sw_list_empty(&s->saves) && !s->closing &&
-        sweep_start(s))
+    if (s->sweep_wanted && s->ops_running == 0 && sw_list_empty(&s->saves) && !s->closing) {
+        sweep_start(s);
         return;
+    }
     sw_list_each_safe(l, &s->ops) op_start((struct image_op *)l); /* link is its first member */
     if (s->closing && sw_list_empty(&s->ops) && sw_list_empty(&s->saves) &&
         !uv_is_closing((uv_handle_t *)&s->close_timer))

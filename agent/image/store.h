@@ -58,8 +58,8 @@ struct image_store {
 /* store.c */
 void image_free(struct image *img);
 /** store_commit() - write the index; @done (may be NULL) as image_done. The change is undone if
- * the write fails. Return: 0. */
-int store_commit(struct image_store *s, image_done *done, void *arg, struct sw_err *err);
+ * the write fails. */
+void store_commit(struct image_store *s, image_done *done, void *arg);
 /** store_abandon() - undo a change that has failed halfway, instead of committing it. Changes that
  * wait for the next write fail with it. */
 void store_abandon(struct image_store *s);
@@ -69,8 +69,7 @@ struct image *store_by_id(const struct image_store *s, const char *id);
 /** store_find() - as image_find(), for changing. @by_name: the name it was found by, else NULL. */
 int store_find(const struct image_store *s, const char *what, struct image **out,
                const char **by_name, struct sw_err *err);
-/** store_add() - take @img over (owned); an equal id keeps its record. Return: the record; NULL
- * when memory is gone, @img is then freed. */
+/** store_add() - take @img over (owned); an equal id keeps its record. Return: the record. */
 struct image *store_add(struct image_store *s, struct image *img);
 void store_drop(struct image_store *s, struct image *img);
 /** store_name() - give @img the name @full, taking it from whoever has it. @loser: that one. */
@@ -112,7 +111,7 @@ char *index_encode(struct image *const *images, size_t n); /* sw_free(); NULL: m
 int index_decode(const char *text, size_t len, struct image ***out, size_t *n, struct sw_err *err);
 
 /* sweep.c */
-bool sweep_start(struct image_store *s); /* false: could not */
+void sweep_start(struct image_store *s);
 /** sweep_tmp() - empty tmp/; blocks, at start. */
 int sweep_tmp(const char *dir, struct sw_err *err);
 

@@ -138,21 +138,18 @@ static void on_swept(void *arg)
     store_settle(s);
 }
 
-static int keep(struct sweep *w, const char *digest)
+static void keep(struct sweep *w, const char *digest)
 {
     strcpy(w->names[w->n], digest + 7);
-    return sw_strmap_put(&w->keep, w->names[w->n++], w);
+    sw_strmap_set(&w->keep, w->names[w->n++], w);
 }
 
-bool sweep_start(struct image_store *s)
+void sweep_start(struct image_store *s)
 {
     struct sweep *w = sw_calloc(1, sizeof(*w));
     size_t n = 0;
-    int r;
 
-    s->sweep_wanted = false; /* also when memory is short: the next removal tries again */
-    if (w == NULL)
-        return false;
+    s->sweep_wanted = false;
     w->partial_ttl_s = s->sweep_partial ? 0 : PARTIAL_S;
     s->sweep_partial = false;
     for (size_t i = 0; i < s->n_images; i++)
@@ -160,34 +157,26 @@ bool sweep_start(struct image_store *s)
     sw_map_init(&w->keep);
     w->dir = sw_strdup(s->dir);
     w->names = sw_calloc(n + 1, sizeof(*w->names));
-    r = w->dir == NULL || w->names == NULL ? -ENOMEM : 0;
-    for (size_t i = 0; r == 0 && i < s->n_images; i++) {
+    for (size_t i = 0; i < s->n_images; i++) {
         const struct image *img = s->images[i];
         char chain[IMAGE_DIGEST_LEN + 1] = "";
 
-        r = keep(w, img->id);
-        if (r == 0)
-            r = keep(w, img->manifest);
-        for (size_t k = 0; r == 0 && k < img->n_layers; k++) {
+        keep(w, img->id);
+        keep(w, img->manifest);
+        for (size_t k = 0; k < img->n_layers; k++) {
             disk_chain_add(chain, img->layers[k].digest);
-            r = keep(w, img->layers[k].digest);
-            if (r == 0)
-                r = keep(w, chain);
+            keep(w, img->layers[k].digest);
+            keep(w, chain);
         }
-        for (size_t k = 0; r == 0 && k < img->digests.n; k++) { /* indexes */
+        for (size_t k = 0; k < img->digests.n; k++) { /* indexes */
             const char *at = strchr(img->digests.v[k], '@');
 
             if (at != NULL && image_digest_is_valid(at + 1))
-                r = keep(w, at + 1);
+                keep(w, at + 1);
         }
-    }
-    if (r < 0) {
-        sweep_free(w);
-        return false;
     }
     s->sweeping = true;
     s->sweep = w;
     /* Pulls wait for the sweep, so it must not queue behind bulk work. */
     sw_work_queue(s->loop, SW_WORK_MAY_HANG, on_sweep, on_swept, s);
-    return true;
 }

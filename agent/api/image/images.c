@@ -524,8 +524,6 @@ static void on_tag(struct http_request *req, void *arg)
     struct sw_err err = { 0 };
     int r;
 
-    if (p == NULL)
-        return;
     r = image_ref_parse(&ref, repo == NULL ? "" : repo, &err);
     if (r == 0 && tag != NULL && *tag != '\0')
         r = image_ref_set_tag(&ref, tag, &err);
@@ -559,8 +557,6 @@ static void on_delete(struct http_request *req, void *arg)
     struct platform want;
     struct sw_err err = { 0 };
 
-    if (p == NULL)
-        return;
     if (platform_query_read(req, "platforms", 150, &want, &err) < 0 ||
         platform_query_find(a, http_arg(req, "name"), &want, &img, &err) < 0 ||
         image_remove(a->images, http_arg(req, "name"), http_query_bool(req, "force", false),
@@ -611,19 +607,12 @@ static void prune_run(void *arg)
 {
     struct prune *how = arg;
     struct image_removed removed = { 0 };
-    struct sw_err err = { 0 };
     struct pending *p;
-    int r;
 
     http_on_close(how->req, NULL, NULL);
     p = pending_new(how->req, 200);
-    r = image_prune(how->a->images, !how->dangling, prune_keeps, how, &removed, on_written, p,
-                    &err);
+    image_prune(how->a->images, !how->dangling, prune_keeps, how, &removed, on_written, p);
     prune_free(how);
-    if (r < 0) {
-        refuse(p, &err);
-        return;
-    }
     p->body =
         json_pack("{s:o, s:I}", "ImagesDeleted",
                   removed.untagged.n + removed.deleted.n > 0 ? removed_json(&removed) : json_null(),

@@ -93,13 +93,7 @@ static struct transfer *transfer_new(struct http_request *req)
 {
     struct transfer *t = sw_calloc(1, sizeof(*t));
 
-    if (t != NULL)
-        t->lines = json_array();
-    if (t == NULL || t->lines == NULL) {
-        sw_free(t);
-        http_reply_error(req, 500, "out of memory");
-        return NULL;
-    }
+    t->lines = json_array();
     t->req = req;
     return t;
 }
@@ -125,8 +119,6 @@ static void on_load(struct http_request *req, void *arg)
     struct sw_err err = { 0 };
     int r;
 
-    if (t == NULL)
-        return;
     t->loads = a;
     r = platform_query_read(req, "platform", 148, &want, &err);
     if (r == 0)
@@ -202,8 +194,6 @@ static void import_start(struct http_request *req, const struct agent_api *a, co
     bool named = false;
     int r;
 
-    if (t == NULL)
-        return;
     t->import = true;
     /* The comment is pushed with the image, so it must not contain the URL's credentials. */
     (void)snprintf(origin, sizeof(origin), "Imported from %s", sw_shown_url(source).s);

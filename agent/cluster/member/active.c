@@ -324,13 +324,12 @@ int member_active_begin(struct member *m, struct sw_err *err)
     if (r == 0)
         r = member_active_configure_net(m, err);
     if (r == 0)
-        r = image_fetcher_new(&m->fetcher, m->o.loop, m->with.images, m->identity, err);
-    if (r == 0)
         r = moved_watch(m, err);
     if (r < 0) {
         member_active_end(m);
         return r;
     }
+    m->fetcher = image_fetcher_new(m->o.loop, m->with.images, m->identity);
     session_start(m->session, (const char *const *)m->node->managers, m->node->n_managers);
     image_fetcher_set_leader(m->fetcher, leader_address, m);
     m->state = MEMBER_IN;

@@ -25,7 +25,6 @@ static bool mark_deployed(struct image *img, uint64_t state_id)
 
 static void set_needed(struct image_store *s, const struct sw_map *by_id, uint64_t state_id)
 {
-    struct sw_err ignored;
     bool changed = false;
 
     for (size_t i = 0; i < s->n_images; i++) {
@@ -40,7 +39,7 @@ static void set_needed(struct image_store *s, const struct sw_map *by_id, uint64
     }
     /* If the write fails, the marks stay in memory and the next write includes them. */
     if (changed)
-        (void)store_commit(s, NULL, NULL, &ignored);
+        store_commit(s, NULL, NULL);
 }
 
 void image_on_keep_call(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)

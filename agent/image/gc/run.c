@@ -90,9 +90,10 @@ static void on_written(const struct sw_err *err, void *arg)
 
 static void finish(struct image_gc_run *run)
 {
-    run->writing = run->result.images > 0 &&
-                   store_commit(run->o->swarm->images, on_written, run, &run->err) == 0;
-    if (!run->writing)
+    run->writing = run->result.images > 0;
+    if (run->writing)
+        store_commit(run->o->swarm->images, on_written, run);
+    else
         on_written(NULL, run);
 }
 

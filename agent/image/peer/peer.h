@@ -24,8 +24,8 @@ struct image_fetcher; /* opaque, peer_fetch.c */
  * image_fetcher_new() - @s and @loop are borrowed
  * @identity: a reference is taken. Tests pass NULL, which allows only "unix:" addresses.
  */
-int image_fetcher_new(struct image_fetcher **out, struct uv_loop_s *loop, struct image_store *s,
-                      struct sw_identity *identity, struct sw_err *err);
+struct image_fetcher *image_fetcher_new(struct uv_loop_s *loop, struct image_store *s,
+                                        struct sw_identity *identity);
 void image_fetcher_set_identity(struct image_fetcher *f, struct sw_identity *identity);
 /** image_fetcher_set_leader() - allow requests through the leader. @leader returns its address,
  * borrowed for one turn of the loop, or NULL if there is none. */

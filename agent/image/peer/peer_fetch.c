@@ -449,20 +449,17 @@ static void on_start(uv_timer_t *timer)
 
 /* ---- fetches --------------------------------------------------------------------------------- */
 
-int image_fetcher_new(struct image_fetcher **out, struct uv_loop_s *loop, struct image_store *s,
-                      struct sw_identity *identity, struct sw_err *err)
+struct image_fetcher *image_fetcher_new(struct uv_loop_s *loop, struct image_store *s,
+                                        struct sw_identity *identity)
 {
     struct image_fetcher *f = sw_calloc(1, sizeof(*f));
 
-    if (f == NULL)
-        return sw_err_set(err, -ENOMEM, "create image fetcher");
     f->loop = loop;
     f->store = s;
     sw_list_init(&f->transfers);
     sw_list_init(&f->questions);
     image_fetcher_set_identity(f, identity);
-    *out = f;
-    return 0;
+    return f;
 }
 
 void image_fetcher_set_identity(struct image_fetcher *f, struct sw_identity *identity)
@@ -539,13 +536,9 @@ int image_fetch(struct image_fetcher *f, const struct image_fetch_options *opt, 
         return sw_err_set(err, SW_E_NOT_FOUND, "No such image: %s", opt->reference);
     image_ref_default_tag(&ref);
     w = sw_calloc(1, sizeof(*w));
-    t = w == NULL ? NULL : transfer_find(f, &ref);
-    if (w != NULL && t == NULL)
+    t = transfer_find(f, &ref);
+    if (t == NULL)
         t = transfer_new(f, &ref, opt);
-    if (t == NULL) {
-        sw_free(w);
-        return sw_err_set(err, -ENOMEM, "fetch image");
-    }
     w->done = opt->done;
     w->arg = opt->arg;
     sw_list_push_back(&t->waiters, &w->link);

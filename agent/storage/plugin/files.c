@@ -220,9 +220,10 @@ void managed_collect_garbage(struct managed_plugins *all)
     all->has_garbage = false;
     collect_bundles(all);
     collect_mount_dirs(all);
-    if (managed_open_images(all, &err) < 0 ||
-        image_prune(all->images, true, is_installed, all, &removed, NULL, NULL, &err) < 0)
+    if (managed_open_images(all, &err) < 0)
         log_warn("cannot remove the unused images of plugins: %s", err.msg);
+    else
+        image_prune(all->images, true, is_installed, all, &removed, NULL, NULL);
 }
 
 /* ---- shutdown of the node ---- */

@@ -98,15 +98,20 @@ static int new_record(struct managed_op *op, const char *name, struct sw_err *er
  * saw them. */
 static int save_record(struct managed_op *op, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *text = NULL;
+    json_auto_t *stored = NULL;
     const struct image *img = NULL;
     json_t *config = NULL;
-    size_t len = 0;
+    char *text;
+    int r;
 
     if (image_find(op->all->images, op->image, &img, err) < 0 ||
-        image_config_json(op->all->images, img, &text, &len, err) < 0 ||
-        plugin_config_parse(&config, text, len, err) < 0)
+        image_config_load(op->all->images, img, &stored, err) < 0)
         return err->code;
+    text = sw_allocated(json_dumps(stored, JSON_COMPACT));
+    r = plugin_config_parse(&config, text, strlen(text), err);
+    free(text);
+    if (r < 0)
+        return r;
     (void)json_object_set_new(op->record, "Config", config);
     (void)json_object_set_new(op->record, "Image", json_string(op->image));
     (void)json_object_set_new(op->record, "Sandbox", random_id());

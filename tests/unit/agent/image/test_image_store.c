@@ -140,8 +140,7 @@ static void changes_that_cannot_be_written_are_all_undone(void **state)
     image_ref_parse(&ref, "new:1", &f->err);
     assert_int_equal(image_tag(f->store, "web:1", &ref, count_refusal, &refusals, &f->err), 0);
     /* This one waits for the next write. */
-    assert_int_equal(
-        image_prune(f->store, true, NULL, NULL, &removed, count_refusal, &refusals, &f->err), 0);
+    image_prune(f->store, true, NULL, NULL, &removed, count_refusal, &refusals);
     image_removed_fini(&removed);
     assert_int_equal(image_count(f->store), 0);
     uv_run(&f->loop, UV_RUN_DEFAULT);
@@ -229,7 +228,7 @@ static void names_move_and_go(void **state)
     assert_non_null(strstr(f->lines, "The image evil:1 already exists, renaming the old one with "
                                      "ID sha256:"));
     assert_int_equal(image_count(f->store), 2);
-    assert_int_equal(image_prune(f->store, false, NULL, NULL, &removed, on_done, f, &f->err), 0);
+    image_prune(f->store, false, NULL, NULL, &removed, on_done, f);
     wait_done(f);
     assert_int_equal(removed.deleted.n, 2);
     image_removed_fini(&removed);
@@ -249,7 +248,7 @@ static void an_image_in_use_stays(void **state)
     assert_non_null(strstr(f->err.msg, "conflict: unable to remove repository reference "
                                        "\"evil:1\" (must force) - container 0123456789ab is "
                                        "using its referenced image "));
-    assert_int_equal(image_prune(f->store, true, NULL, NULL, &removed, on_done, f, &f->err), 0);
+    image_prune(f->store, true, NULL, NULL, &removed, on_done, f);
     wait_done(f);
     assert_int_equal(removed.deleted.n, 0);
     image_removed_fini(&removed);
@@ -380,7 +379,7 @@ static void what_is_saved_can_be_loaded_again(void **state)
     assert_int_equal(load(f, web_archive(PLAIN)), 0);
     strcpy(manifest, image_at(f->store, 0)->manifest);
     first = save(f, both, 2);
-    assert_int_equal(image_prune(f->store, true, NULL, NULL, &removed, on_done, f, &f->err), 0);
+    image_prune(f->store, true, NULL, NULL, &removed, on_done, f);
     wait_done(f);
     image_removed_fini(&removed);
     second = save(f, NULL, 0); /* no image is an archive, too */

@@ -63,9 +63,9 @@ static int setup(void **state)
     b.dir = f->b_dir;
     a.unpack_path = b.unpack_path = SWARM_UNPACK;
     if (image_store_open(&f->a, &f->loop, &a, &f->err) < 0 ||
-        image_store_open(&f->b, &f->loop, &b, &f->err) < 0 ||
-        image_fetcher_new(&f->fetcher, &f->loop, f->b, NULL, &f->err) < 0)
+        image_store_open(&f->b, &f->loop, &b, &f->err) < 0)
         return -1;
+    f->fetcher = image_fetcher_new(&f->loop, f->b, NULL);
     image_peer_methods(f->a, f->methods);
     image_peer_methods(f->b, f->empty_methods);
     serve(f, &f->server, f->address, f->methods);
@@ -339,7 +339,7 @@ static void a_fetcher_can_be_freed_at_any_time(void **state)
         image_fetcher_free(f->fetcher);
         assert_int_equal(f->done, 1);
         f->done = 0;
-        assert_int_equal(image_fetcher_new(&f->fetcher, &f->loop, f->b, NULL, &f->err), 0);
+        f->fetcher = image_fetcher_new(&f->loop, f->b, NULL);
     }
     f->done = 0;
     assert_int_equal(image_fetch(f->fetcher, &opt, &f->err), 0); /* teardown ends this one */
