@@ -93,22 +93,19 @@ int registry_fetch_url(struct registry_query **out, const struct registry_settin
                        struct uv_loop_s *loop, const struct registry_fetch_url *what,
                        registry_answer *done, void *arg, struct sw_err *err)
 {
-    struct registry_query *a = sw_calloc(1, sizeof(*a));
-    int r;
+    json_t *setup = json_pack("{s:s,s:I,s:b,s:s,s:s*}", "config", s->config_dir, "timeout_ms",
+                              (json_int_t)s->timeout_ms, "no_metadata", s->no_metadata, "web",
+                              what->address, "clone", what->ref != NULL ? what->dir : NULL);
+    const struct registry_query q = { .run =
+                                          what->ref != NULL ? fetch_url_repository : fetch_url_file,
+                                      .setup = setup,
+                                      .repo = sw_strdup(what->ref != NULL ? what->ref : what->dir),
+                                      .what = sw_strdup(what->address),
+                                      .deadline_ms = FETCH_URL_MS,
+                                      .done = done,
+                                      .arg = arg };
 
-    a->run = what->ref != NULL ? fetch_url_repository : fetch_url_file;
-    a->done = done;
-    a->arg = arg;
-    a->program = sw_strdup(s->program);
-    a->setup = json_pack("{s:s, s:I, s:b, s:s, s:s*}", "config", s->config_dir, "timeout_ms",
-                         (json_int_t)s->timeout_ms, "no_metadata", s->no_metadata, "web",
-                         what->address, "clone", what->ref != NULL ? what->dir : NULL);
-    a->repo = sw_strdup(what->ref != NULL ? what->ref : what->dir);
-    a->what = sw_strdup(what->address);
-    r = registry_query_start(a, loop, FETCH_URL_MS, err);
-    if (r == 0)
-        *out = a;
-    return r;
+    return registry_query_start(out, s, loop, &q, err);
 }
 
 /* ---- streaming ------------------------------------------------------------------------------- */
@@ -150,20 +147,15 @@ int registry_stream_url(struct registry_query **out, const struct registry_setti
                         struct uv_loop_s *loop, const char *address, int pipe_fd,
                         registry_answer *done, void *arg, struct sw_err *err)
 {
-    struct registry_query *a = sw_calloc(1, sizeof(*a));
-    int r;
+    json_t *setup = json_pack("{s:s,s:I,s:s}", "config", s->config_dir, "timeout_ms",
+                              (json_int_t)s->timeout_ms, "web", address);
+    const struct registry_query q = { .run = stream_url,
+                                      .setup = setup,
+                                      .what = sw_strdup(address),
+                                      .out_fd = pipe_fd,
+                                      .deadline_ms = FETCH_URL_MS,
+                                      .done = done,
+                                      .arg = arg };
 
-    a->run = stream_url;
-    a->done = done;
-    a->arg = arg;
-    a->out_fd = pipe_fd;
-    a->program = sw_strdup(s->program);
-    a->setup = json_pack("{s:s, s:I, s:s}", "config", s->config_dir, "timeout_ms",
-                         (json_int_t)s->timeout_ms, "web", address);
-    a->repo = sw_strdup("");
-    a->what = sw_strdup(address);
-    r = registry_query_start(a, loop, FETCH_URL_MS, err);
-    if (r == 0)
-        *out = a;
-    return r;
+    return registry_query_start(out, s, loop, &q, err);
 }

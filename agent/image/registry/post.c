@@ -50,18 +50,11 @@ int registry_post(struct registry_query **out, const struct registry_settings *s
                   struct uv_loop_s *loop, const struct registry_post *what, registry_answer *done,
                   void *arg, struct sw_err *err)
 {
-    struct registry_query *a = sw_calloc(1, sizeof(*a));
-    int r;
+    const struct registry_query q = { .run = post_run,
+                                      .setup = setup_of(s, what),
+                                      .deadline_ms = DEADLINE_MS,
+                                      .done = done,
+                                      .arg = arg };
 
-    a->run = post_run;
-    a->done = done;
-    a->arg = arg;
-    a->program = sw_strdup(s->program);
-    a->setup = setup_of(s, what);
-    a->repo = sw_strdup("");
-    a->what = sw_strdup("");
-    r = registry_query_start(a, loop, DEADLINE_MS, err);
-    if (r == 0)
-        *out = a;
-    return r;
+    return registry_query_start(out, s, loop, &q, err);
 }

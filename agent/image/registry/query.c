@@ -85,9 +85,13 @@ bool registry_query_is_connected(const struct registry_query *a)
     return atomic_load(&a->connected);
 }
 
-int registry_query_start(struct registry_query *a, struct uv_loop_s *loop, uint64_t deadline_ms,
+int registry_query_start(struct registry_query **out, const struct registry_settings *s,
+                         struct uv_loop_s *loop, const struct registry_query *query,
                          struct sw_err *err)
 {
+    struct registry_query *a = sw_memdup(query, sizeof(*a));
+
+    a->program = sw_strdup(s->program);
     a->cancel_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     if (a->cancel_fd < 0 || a->setup == NULL) {
         (void)(a->cancel_fd < 0 ? sw_err_errno(err, errno, "ask a registry")
@@ -97,8 +101,10 @@ int registry_query_start(struct registry_query *a, struct uv_loop_s *loop, uint6
     }
     a->deadline.data = a;
     (void)uv_timer_init(loop, &a->deadline);
-    (void)uv_timer_start(&a->deadline, on_deadline, deadline_ms, 0);
+    (void)uv_timer_start(&a->deadline, on_deadline, a->deadline_ms, 0);
     sw_work_queue(loop, SW_WORK_MAY_HANG, ask, on_ended, a);
+    if (out != NULL)
+        *out = a;
     return 0;
 }
 
@@ -117,11 +123,12 @@ int registry_login(struct registry_query **out, const struct registry_settings *
                    struct uv_loop_s *loop, const char *auth, registry_answer *done, void *arg,
                    struct sw_err *err)
 {
-    struct registry_query *a;
+    struct registry_query q = {
+        .run = login_run, .deadline_ms = REGISTRY_LOGIN_MS, .done = done, .arg = arg
+    };
     json_t *who;
     const char *server;
     char host[IMAGE_NAME_MAX + 1];
-    int r;
 
     if (sw_json_check_size(auth, strlen(auth), "the request", err) < 0)
         return err->code;
@@ -130,20 +137,10 @@ int registry_login(struct registry_query **out, const struct registry_settings *
         json_decref(who);
         return sw_err_set(err, SW_E_INVALID, "credentials are expected");
     }
-    a = sw_calloc(1, sizeof(*a));
     server = docker_json_str(who, "serveraddress");
     setup_host(server != NULL ? server : "", host);
-    a->run = login_run;
-    a->done = done;
-    a->arg = arg;
-    a->program = sw_strdup(s->program);
-    a->setup = setup_json(s, host, who);
-    a->repo = sw_strdup("");
-    a->what = sw_strdup("");
-    r = registry_query_start(a, loop, REGISTRY_LOGIN_MS, err);
-    if (r == 0)
-        *out = a;
-    return r;
+    q.setup = setup_json(s, host, who);
+    return registry_query_start(out, s, loop, &q, err);
 }
 
 /* ---- describe -------------------------------------------------------------------------------- */
@@ -152,26 +149,18 @@ int registry_describe(struct registry_query **out, const struct registry_setting
                       struct uv_loop_s *loop, const struct image_ref *ref, const char *auth,
                       registry_answer *done, void *arg, struct sw_err *err)
 {
-    struct registry_query *a;
     size_t host_len = strcspn(ref->name, "/");
     SW_CLEANUP(sw_free_ptr) char *host = sw_strndup(ref->name, host_len);
-    json_t *who = setup_auth(auth);
-    int r;
+    const char *tag = ref->tag[0] != '\0' ? ref->tag : "latest";
+    const struct registry_query q = { .run = describe_run,
+                                      .setup = setup_json(s, host, setup_auth(auth)),
+                                      .repo = sw_strdup(ref->name + host_len + 1),
+                                      .what = sw_strdup(ref->digest[0] != '\0' ? ref->digest : tag),
+                                      .deadline_ms = REGISTRY_DESCRIBE_MS,
+                                      .done = done,
+                                      .arg = arg };
 
-    a = sw_calloc(1, sizeof(*a));
-    a->run = describe_run;
-    a->done = done;
-    a->arg = arg;
-    a->program = sw_strdup(s->program);
-    a->setup = setup_json(s, host, who);
-    a->repo = sw_strdup(ref->name + host_len + 1);
-    a->what = sw_strdup(ref->digest[0] != '\0' ? ref->digest
-                        : ref->tag[0] != '\0'  ? ref->tag
-                                               : "latest");
-    r = registry_query_start(a, loop, REGISTRY_DESCRIBE_MS, err);
-    if (r == 0 && out != NULL)
-        *out = a;
-    return r;
+    return registry_query_start(out, s, loop, &q, err);
 }
 
 /* ---- search ---------------------------------------------------------------------------------- */
@@ -205,21 +194,13 @@ int registry_search(struct registry_query **out, const struct registry_settings 
                     struct uv_loop_s *loop, const char *host, const char *term, unsigned limit,
                     const char *auth, registry_answer *done, void *arg, struct sw_err *err)
 {
-    struct registry_query *a;
-    json_t *who = setup_auth(auth);
-    int r;
+    const struct registry_query q = { .run = search_run,
+                                      .setup = setup_json(s, host, setup_auth(auth)),
+                                      .what = sw_strdup(term),
+                                      .limit = limit,
+                                      .deadline_ms = REGISTRY_LOGIN_MS,
+                                      .done = done,
+                                      .arg = arg };
 
-    a = sw_calloc(1, sizeof(*a));
-    a->run = search_run;
-    a->done = done;
-    a->arg = arg;
-    a->limit = limit;
-    a->program = sw_strdup(s->program);
-    a->setup = setup_json(s, host, who);
-    a->repo = sw_strdup("");
-    a->what = sw_strdup(term);
-    r = registry_query_start(a, loop, REGISTRY_LOGIN_MS, err);
-    if (r == 0)
-        *out = a;
-    return r;
+    return registry_query_start(out, s, loop, &q, err);
 }

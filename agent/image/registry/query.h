@@ -10,6 +10,7 @@
 #include "agent/image/registry/registry.h"
 
 struct registry_query {
+    uint64_t deadline_ms;
     uv_timer_t deadline;
     /* the deadline has expired */
     bool late;
@@ -30,9 +31,11 @@ struct registry_query {
     struct sw_err err;
 };
 
-/** registry_query_start() - start the query @a, which is freed on failure.
- * Return: 0; SW_E_INVALID if @a->setup is NULL, as after invalid UTF-8; a negative errno. */
-int registry_query_start(struct registry_query *a, struct uv_loop_s *loop, uint64_t deadline_ms,
+/** registry_query_start() - start a copy of @query, which takes over its members, also on failure.
+ * @out: may be NULL.
+ * Return: 0; SW_E_INVALID if @query->setup is NULL, as after invalid UTF-8; a negative errno. */
+int registry_query_start(struct registry_query **out, const struct registry_settings *s,
+                         struct uv_loop_s *loop, const struct registry_query *query,
                          struct sw_err *err);
 
 /** describe_run() - resolve a reference; the answer has the format of GET /distribution. */
