@@ -117,12 +117,10 @@ static void on_volumes(void *arg, const struct volume_size *v, size_t n)
 
 static void then_volumes(struct usage *u)
 {
-    struct sw_err err;
-
     if ((u->types & VOLUMES) == 0)
         then_containers(u);
-    else if (volumes_measure(u->a->volumes, NULL, on_volumes, u, &err) < 0)
-        refuse(u, &err);
+    else
+        volumes_measure(u->a->volumes, NULL, on_volumes, u);
 }
 
 static void on_build_cache(void *arg, json_t *list)

@@ -266,16 +266,12 @@ void net_free(struct net *net, void (*done)(void *arg), void *arg)
 int net_set_identity(struct net *net, const struct net_identity *id, struct sw_err *err)
 {
     struct sw_ip ip;
-    char *addr;
 
     if (id->node_key == 0 || !sw_ip_parse(id->data_addr, &ip))
         return sw_err_set(err, SW_E_INVALID, "data path address '%s'",
                           id->data_addr != NULL ? id->data_addr : "");
-    addr = sw_strdup(id->data_addr);
-    if (addr == NULL)
-        return sw_err_set(err, -ENOMEM, "identity");
     sw_free(net->data_addr);
-    net->data_addr = addr;
+    net->data_addr = sw_strdup(id->data_addr);
     net->data_ip = ip;
     net->data_port = id->data_port != 0 ? id->data_port : NET_DATA_PORT;
     net->node_key = id->node_key;

@@ -39,7 +39,7 @@ static bool netd_listens(const struct net *net)
     SW_CLEANUP(sw_close_ptr) int fd = -1;
     struct sockaddr_un sa = { .sun_family = AF_UNIX };
 
-    if (path == NULL || strlen(path) >= sizeof(sa.sun_path))
+    if (strlen(path) >= sizeof(sa.sun_path))
         return false;
     strcpy(sa.sun_path, path);
     fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
@@ -213,8 +213,6 @@ int net_netd_start(struct net *net, struct sw_err *err)
 
     if (net->netd_path == NULL)
         return 0;
-    if (path == NULL)
-        return sw_err_set(err, -ENOMEM, "swarm-netd");
     r = sw_dir_make(net->run_dir, 0755, err);
     if (r < 0)
         return r;

@@ -72,12 +72,6 @@ static void readopt_less(struct net_readopt *run)
     if (--run->left > 0)
         return;
     j = sw_calloc(1, sizeof(*j));
-    if (j == NULL) { /* the node's rules stay as they were: as good as it gets */
-        log_error("start of the node's network incomplete error=out of memory");
-        run->net->readopt = NULL;
-        readopt_free(run);
-        return;
-    }
     j->run = run;
     net_job_submit(run->net, &j->job, release_run, release_done);
 }
@@ -114,18 +108,10 @@ static struct net_readopt *readopt_new(const struct net_attach *list, size_t n)
     struct net_readopt *run = sw_calloc(1, sizeof(*run));
 
     run->all = sw_calloc(n + 1, sizeof(*run->all));
-    for (size_t i = 0; run->all != NULL && i < n; i++) {
+    for (size_t i = 0; i < n; i++) {
         run->all[i].run = run;
         run->all[i].id = sw_strdup(list[i].container_id);
         run->n++;
-        if (run->all[i].id == NULL) {
-            readopt_free(run);
-            return NULL;
-        }
-    }
-    if (run->all == NULL) {
-        sw_free(run);
-        return NULL;
     }
     return run;
 }
@@ -144,11 +130,7 @@ int net_readopt(struct net *net, const struct net_attach *list, size_t n,
         if (list[i].container_id == NULL)
             return sw_err_set(err, SW_E_INVALID, "container without id");
     j = sw_calloc(1, sizeof(*j));
-    run = j != NULL ? readopt_new(list, n) : NULL;
-    if (run == NULL) {
-        sw_free(j);
-        return sw_err_set(err, -ENOMEM, "adopt containers");
-    }
+    run = readopt_new(list, n);
     j->run = run;
     run->net = net;
     run->each = each;
@@ -232,7 +214,6 @@ void net_purge(struct net *net, bool egress_too, void (*done)(void *arg, const s
 {
     struct purge_job *p = sw_calloc(1, sizeof(*p));
     struct net_table *t;
-    struct sw_err err;
     size_t it = 0;
 
     while ((t = sw_map_next(&net->tables, &it)) != NULL) {
@@ -254,11 +235,6 @@ void net_purge(struct net *net, bool egress_too, void (*done)(void *arg, const s
     net->data_addr = NULL;
     net->node_key = 0;
     net_netd_end(net, egress_too);
-    if (p == NULL) {
-        sw_err_set(&err, -ENOMEM, "purge");
-        log_error("network not removed error=%s", err.msg);
-        return;
-    }
     p->egress_too = egress_too;
     p->done = done;
     p->arg = arg;

@@ -216,13 +216,10 @@ static void hello_dns(struct net_netd *d, const Swarm__V1__NetdHelloReply *hello
     for (size_t i = 0; i < d->n_dns; i++)
         sw_free(d->dns[i]);
     sw_free(d->dns);
-    d->n_dns = 0;
-    d->dns = sw_calloc(hello->n_dns + 1, sizeof(*d->dns));
-    for (size_t i = 0; d->dns != NULL && i < hello->n_dns; i++) {
-        d->dns[d->n_dns] = sw_strdup(hello->dns[i]);
-        if (d->dns[d->n_dns] != NULL)
-            d->n_dns++;
-    }
+    d->n_dns = hello->n_dns;
+    d->dns = sw_calloc(d->n_dns + 1, sizeof(*d->dns));
+    for (size_t i = 0; i < d->n_dns; i++)
+        d->dns[i] = sw_strdup(hello->dns[i]);
 }
 
 static void hello_networks(struct net *net, const Swarm__V1__NetdHelloReply *hello)

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "agent/net/model/table.h"
+#include "common/base/fd.h"
 #include "common/base/macro.h"
 #include "common/io/file.h"
 #include "proto/pb.h"
@@ -220,6 +221,7 @@ static int journal_extend(const struct paths *p, const struct sw_buf *diff, stru
 {
     SW_CLEANUP(sw_close_ptr) int fd = open(p->journal, O_WRONLY | O_APPEND | O_CLOEXEC);
     SW_CLEANUP(sw_buf_fini) struct sw_buf record = SW_BUF_INIT;
+    int r;
 
     if (fd < 0)
         return errno == ENOENT ? journal_create(p, diff, err)
@@ -227,13 +229,9 @@ static int journal_extend(const struct paths *p, const struct sw_buf *diff, stru
     record_put(&record, diff->data, diff->len);
     if (sw_buf_failed(&record))
         return sw_err_set(err, -ENOMEM, "append to %s", p->journal);
-    for (size_t at = 0; at < record.len;) {
-        ssize_t n = write(fd, record.data + at, record.len - at);
-
-        if (n < 0 && errno != EINTR)
-            return sw_err_errno(err, errno, "append to %s", p->journal);
-        at += n > 0 ? (size_t)n : 0;
-    }
+    r = sw_write_all(fd, record.data, record.len);
+    if (r < 0)
+        return sw_err_errno(err, -r, "append to %s", p->journal);
     return fdatasync(fd) < 0 ? sw_err_errno(err, errno, "sync %s", p->journal) : 0;
 }
 

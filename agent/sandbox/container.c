@@ -287,18 +287,14 @@ static int container_make(struct container **out, struct container_host *host, c
         c->events = *events;
     (void)snprintf(c->id, sizeof(c->id), "%s", id);
     c->bundle = sw_strdup(bundle);
-    if (c->bundle == NULL)
-        return sw_err_set(err, -ENOMEM, "container");
     c->dir = open(bundle, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (c->dir < 0)
         return sw_err_errno(err, errno, "open bundle '%s'", bundle);
     r = host_cgroup_of(host, id, c->dir, &c->cg, err);
-    if (r == 0) {
-        sw_timer_init(&c->later, host->loop, on_later, c);
-        sw_timer_init(&c->freeze, host->loop, on_freeze, c);
-    }
     if (r < 0)
         return r;
+    sw_timer_init(&c->later, host->loop, on_later, c);
+    sw_timer_init(&c->freeze, host->loop, on_freeze, c);
     *out = sw_steal(c);
     return 0;
 }

@@ -61,17 +61,14 @@ struct container_log {
 
 /* ---- on the worker ---- */
 
-static int add_entry(struct container_log *l, const struct logfile_head *h, const uint8_t *p,
-                     size_t len, bool partial)
+static void add_entry(struct container_log *l, const struct logfile_head *h, const uint8_t *p,
+                      size_t len, bool partial)
 {
     struct container_log_entry *e;
 
     if (l->entries_len == l->entries_cap) {
-        size_t cap = l->entries_cap != 0 ? 2 * l->entries_cap : 64;
-        void *more = sw_realloc(l->entries, cap * sizeof(*l->entries));
-
-        l->entries = more;
-        l->entries_cap = cap;
+        l->entries_cap = l->entries_cap != 0 ? 2 * l->entries_cap : 64;
+        l->entries = sw_realloc(l->entries, l->entries_cap * sizeof(*l->entries));
     }
     e = &l->entries[l->entries_len++];
     *e = (struct container_log_entry){ .stream =
@@ -82,7 +79,6 @@ static int add_entry(struct container_log *l, const struct logfile_head *h, cons
                                        .partial = partial,
                                        .continued = l->cut[h->stream] };
     l->cut[h->stream] = partial;
-    return 0;
 }
 
 /* Checks everything but until_ns. */
@@ -107,14 +103,11 @@ static int split(void *arg, const struct logfile_head *h, const uint8_t *p)
         const uint8_t *nl = memchr(p, '\n', left);
         size_t n = nl != NULL ? (size_t)(nl - p) + 1 : left;
         bool partial = nl == NULL && (h->flags & LOGFILE_PARTIAL) != 0;
-        int r = 0;
 
         if (l->skip == 0)
-            r = add_entry(l, h, p, n, partial);
+            add_entry(l, h, p, n, partial);
         else
             l->skip -= !partial;
-        if (r < 0)
-            return r;
         p += n;
         left -= n;
     }

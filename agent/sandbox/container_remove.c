@@ -97,10 +97,9 @@ int container_remove(struct container_host *host, const char *id, const char *bu
     job->done = done;
     job->data = data;
     job->bundle = sw_strdup(bundle);
-    r = job->bundle == NULL ? sw_err_set(err, -ENOMEM, "remove container") : 0;
-    if (r == 0 && strlen(id) != CONTAINER_ID_CHARS)
+    if (strlen(id) != CONTAINER_ID_CHARS)
         r = sw_err_set(err, SW_E_INVALID, "invalid container id"); /* "" would be all of them */
-    if (r == 0)
+    else
         r = host_cgroup_of(host, id, dir, &job->cg, err);
     if (r == 0) {
         job->trash = sw_trash_ref(host->trash);
@@ -137,13 +136,8 @@ static void sweep_found(const char *id, void *data)
     if (job->known(id, job->data))
         return;
     if (job->len == job->cap) {
-        size_t cap = job->cap != 0 ? 2 * job->cap : 16;
-        void *more = sw_realloc(job->ids, cap * sizeof(*job->ids));
-
-        if (more == NULL)
-            return; /* left for the next sweep */
-        job->ids = more;
-        job->cap = cap;
+        job->cap = job->cap != 0 ? 2 * job->cap : 16;
+        job->ids = sw_realloc(job->ids, job->cap * sizeof(*job->ids));
     }
     (void)snprintf(job->ids[job->len++], sizeof(*job->ids), "%.64s", id);
 }

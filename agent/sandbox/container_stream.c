@@ -122,7 +122,7 @@ int container_attach(struct container_stream **out, struct container *c,
     attach.aborts = opts->aborts;
     req.kind_case = SWARM__V1__SHIM_REQUEST__KIND_ATTACH;
     req.attach = &attach;
-    if (s == NULL || wire_add(&b, &req.base) < 0)
+    if (wire_add(&b, &req.base) < 0)
         return sw_err_set(err, -ENOMEM, "attach");
     if (c->state == CONTAINER_DEAD || c->state == CONTAINER_CREATING)
         return container_not_running(c, err);

@@ -128,13 +128,8 @@ void host_reap(struct container_host *h, pid_t pid)
     if (pid <= 0 || waitpid(pid, NULL, WNOHANG) != 0)
         return;
     if (h->ended_len == h->ended_cap) {
-        size_t cap = h->ended_cap != 0 ? 2 * h->ended_cap : 16;
-        pid_t *more = sw_realloc(h->ended, cap * sizeof(*more));
-
-        if (more == NULL)
-            return; /* a zombie stays; it is ours until we end */
-        h->ended = more;
-        h->ended_cap = cap;
+        h->ended_cap = h->ended_cap != 0 ? 2 * h->ended_cap : 16;
+        h->ended = sw_realloc(h->ended, h->ended_cap * sizeof(*h->ended));
     }
     h->ended[h->ended_len++] = pid;
     if (!sw_timer_is_running(&h->reap))
@@ -277,8 +272,6 @@ static int init_dir(struct container_host *h, const char *dir, struct sw_err *er
     int r;
 
     h->skeleton = sw_asprintf("%s/skeleton", dir);
-    if (trash == NULL || h->skeleton == NULL)
-        return sw_err_set(err, -ENOMEM, "make '%s'", dir);
     r = sw_dir_make(dir, 0700, err);
     if (r == 0)
         r = skeleton_make(h->skeleton, err);

@@ -61,8 +61,6 @@ int spec_tmpfs_parse(const struct container_mount *m, struct spec_tmpfs *out, st
     size_t len;
     char *word;
 
-    if (copy == NULL)
-        return sw_err_set(err, -ENOMEM, "prepare tmpfs");
     /* a later value of a key replaces an earlier one */
     len = (size_t)snprintf(t.options, sizeof(t.options), "mode=%o",
                            m->tmpfs_mode != 0 ? m->tmpfs_mode & 07777u : 01777u);

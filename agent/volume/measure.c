@@ -109,13 +109,12 @@ static void choose(struct volume_job *j, bool (*wanted)(void *arg, const struct 
     }
 }
 
-static int start(struct volumes *all, bool prune, bool (*wanted)(void *arg, const struct volume *v),
-                 volumes_done *done, void *arg, struct sw_err *err)
+static void start(struct volumes *all, bool prune,
+                  bool (*wanted)(void *arg, const struct volume *v), volumes_done *done, void *arg)
 {
     SW_CLEANUP(sw_free_ptr) const char **paths = sw_calloc(all->n + 1, sizeof(*paths));
     struct volume_job *j = sw_calloc(1, sizeof(*j));
 
-    (void)err;
     j->all = all;
     j->prune = prune;
     j->done = done;
@@ -124,23 +123,20 @@ static int start(struct volumes *all, bool prune, bool (*wanted)(void *arg, cons
     choose(j, wanted, paths);
     j->counting = sw_sizes_start(all->o.loop, paths, j->n, on_counted, j);
     sw_list_push_back(&all->jobs, &j->link);
-    return 0;
 }
 
-int volumes_measure(struct volumes *all, bool (*wanted)(void *arg, const struct volume *v),
-                    volumes_done *done, void *arg, struct sw_err *err)
+void volumes_measure(struct volumes *all, bool (*wanted)(void *arg, const struct volume *v),
+                     volumes_done *done, void *arg)
 {
-    return start(all, false, wanted, done, arg, err);
+    start(all, false, wanted, done, arg);
 }
 
 int volumes_prune(struct volumes *all, bool (*wanted)(void *arg, const struct volume *v),
                   volumes_done *done, void *arg, struct sw_err *err)
 {
-    int r;
-
     if (all->pruning)
         return sw_err_set(err, SW_E_CONFLICT, "a prune operation is already running");
-    r = start(all, true, wanted, done, arg, err);
-    all->pruning = r == 0;
-    return r;
+    start(all, true, wanted, done, arg);
+    all->pruning = true;
+    return 0;
 }

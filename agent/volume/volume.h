@@ -165,11 +165,9 @@ typedef void volumes_done(void *arg, const struct volume_size *v, size_t n);
  * @wanted: selects the volumes; NULL selects all
  *
  * Volumes with driver options are skipped, because their files are elsewhere.
- *
- * Return: 0, and @done will be called; -ENOMEM.
  */
-int volumes_measure(struct volumes *all, bool (*wanted)(void *arg, const struct volume *v),
-                    volumes_done *done, void *arg, struct sw_err *err);
+void volumes_measure(struct volumes *all, bool (*wanted)(void *arg, const struct volume *v),
+                     volumes_done *done, void *arg);
 /**
  * volumes_prune() - remove the volumes that no container uses and that have no driver options
  * @wanted: selects among them; NULL selects all

@@ -238,7 +238,7 @@ static void apply_epochs(struct agent *a, const Swarm__V1__DataPlaneKeys *plane)
                 "can't sign a data plane key");
         list[i] = &keys[i];
     }
-    require(session_data_keys(a->session, n, list) == 0, "out of memory");
+    session_data_keys(a->session, n, list);
     session_epoch_installed(a->session, a->epoch);
 }
 
@@ -341,11 +341,10 @@ static void start_session(struct agent *a, const Swarm__V1__JoinReply *reply)
                                        .arg = a };
     const char *managers[16];
     size_t n = SW_MIN(reply->n_managers, SW_ARRAY_LEN(managers));
-    struct sw_err err = { 0 };
 
     for (size_t i = 0; i < n; i++)
         managers[i] = reply->managers[i]->addr;
-    require(session_new(&a->session, &o, &err) == 0, err.msg);
+    a->session = session_new(&o);
     session_start(a->session, managers, n);
 }
 

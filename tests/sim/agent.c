@@ -189,8 +189,7 @@ static void tell(struct agent *a, const struct view_task *vt)
     } else {
         if (msg->spec == NULL && task_assigned(s->task)->spec != NULL)
             msg->spec = pb_clone(task_assigned(s->task)->spec);
-        if (task_update(s->task, msg) < 0)
-            abort();
+        task_update(s->task, msg);
     }
     pb_free(msg);
     step(s);

@@ -309,15 +309,15 @@ static const struct http_relay_ops network_ops = { begin_long_network, on_manage
 
 static void managers_network(struct http_request *req, struct agent_api *a)
 {
-    struct one_wait *w = sw_malloc(sizeof(*w));
+    struct one_wait *w;
     struct http_daemon manager;
     struct sw_err err = { 0 };
 
-    if (w == NULL || !api_manager(a, &manager, &err)) {
-        sw_free(w);
+    if (!api_manager(a, &manager, &err)) {
         api_proxy(req, a);
         return;
     }
+    w = sw_malloc(sizeof(*w));
     w->a = a;
     w->req = req;
     if (http_relay(req, a->loop, &manager, &network_ops, w, &err) == 0)

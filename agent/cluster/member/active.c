@@ -203,7 +203,7 @@ static const char *leader_address(void *arg)
     return session_leader_address(((struct member *)arg)->session);
 }
 
-int member_active_new_session(struct member *m, struct sw_err *err)
+void member_active_new_session(struct member *m)
 {
     struct session_options o = {
         .loop = m->o.loop,
@@ -255,7 +255,7 @@ int member_active_new_session(struct member *m, struct sw_err *err)
     m->session_methods[SW_ARRAY_LEN(m->session_methods) - 3] = m->o.acme_method;
     m->session_methods[SW_ARRAY_LEN(m->session_methods) - 2] = duplicate_method(m);
     m->session_methods[SW_ARRAY_LEN(m->session_methods) - 1] = m->o.webhook_method;
-    return session_new(&m->session, &o, err);
+    m->session = session_new(&o);
 }
 
 /* The leader announces the managers' addresses. This reaches a node that knows no valid address,

@@ -222,7 +222,7 @@ uint32_t address_parse_pool(const char *text, uint32_t *len, struct sw_err *err)
 
 /* ---- what the body of init or join says of addresses ---- */
 
-int address_fill_listen(Swarm__V1__NodeFile *n, const json_t *body, struct sw_err *err)
+void address_fill_listen(Swarm__V1__NodeFile *n, const json_t *body)
 {
     const char *listen = docker_json_str(body, "ListenAddr");
     char text[300];
@@ -230,9 +230,7 @@ int address_fill_listen(Swarm__V1__NodeFile *n, const json_t *body, struct sw_er
     if (listen == NULL || listen[0] == '\0')
         listen = "0.0.0.0:2377";
     address_with_port(listen, MEMBER_MANAGER_PORT, text, sizeof(text));
-    if (pb_set_string(&n->listen_addr, text) < 0)
-        return sw_err_set(err, -ENOMEM, "out of memory");
-    return 0;
+    pb_set_string(&n->listen_addr, text);
 }
 
 /* Clients send "0.0.0.0:2377" unless told otherwise, and dockerd then listens on both families. */
@@ -248,14 +246,14 @@ static void widen_listen(Swarm__V1__NodeFile *n)
     pb_set_string(&n->listen_addr, text);
 }
 
-static int remember_interface(Swarm__V1__NodeFile *n, struct sw_err *err)
+static void remember_interface(Swarm__V1__NodeFile *n)
 {
     char name[IF_NAMESIZE] = "";
     char host[256];
 
     address_host(n->advertise_addr, host, sizeof(host));
     n->own_addr = is_own(host, name);
-    return pb_set_string(&n->interface, name) < 0 ? sw_err_set(err, -ENOMEM, "out of memory") : 0;
+    pb_set_string(&n->interface, name);
 }
 
 uint16_t address_peer_port(const Swarm__V1__NodeFile *n)
@@ -301,12 +299,11 @@ int address_fill_data(Swarm__V1__NodeFile *n, const json_t *body, struct sw_err 
     if (refuse_own_bridge(n->advertise_addr, "--advertise-addr", err) < 0 ||
         refuse_own_bridge(host, "--data-path-addr", err) < 0)
         return err->code;
-    if (pb_set_string(&n->data_addr, host) < 0)
-        return sw_err_set(err, -ENOMEM, "out of memory");
+    pb_set_string(&n->data_addr, host);
     avoid_dockerd_ports(n, port != 0);
     widen_listen(n);
-    if (remember_interface(n, err) < 0 ||
-        address_port_is_free(host, (uint16_t)n->data_port, true, err) < 0 ||
+    remember_interface(n);
+    if (address_port_is_free(host, (uint16_t)n->data_port, true, err) < 0 ||
         address_port_is_free(address_any(n), address_peer_port(n), false, err) < 0)
         return err->code;
     return 0;
@@ -315,18 +312,20 @@ int address_fill_data(Swarm__V1__NodeFile *n, const json_t *body, struct sw_err 
 /* ---- a machine that got another address ---- */
 
 /* "old:port" or "old" becomes "new:port" or "new"; anything else stays. */
-static int replace_host(char **address, const char *old, const char *new)
+static void replace_host(char **address, const char *old, const char *new)
 {
     char host[256];
     char text[300];
 
     address_host(*address, host, sizeof(host));
     if (strcmp(host, old) != 0)
-        return 0;
-    if (port_colon(*address) == NULL)
-        return pb_set_string(address, new);
+        return;
+    if (port_colon(*address) == NULL) {
+        pb_set_string(address, new);
+        return;
+    }
     address_join(new, (uint16_t)sw_uint_or(port_colon(*address) + 1, 0), text, sizeof(text));
-    return pb_set_string(address, text);
+    pb_set_string(address, text);
 }
 
 static bool was_secondary(const Swarm__V1__NodeFile *n, const char *address)
@@ -370,8 +369,10 @@ int address_update(Swarm__V1__NodeFile *n, const char *wish, struct sw_err *err)
     if (wish == NULL) {
         if (!n->own_addr)
             return 0;
-        if (is_own(old, name))
-            return remember_interface(n, err);
+        if (is_own(old, name)) {
+            remember_interface(n);
+            return 0;
+        }
         if (!find_new(n, old, &found))
             return 0;
         wish = found.s;
@@ -386,15 +387,15 @@ int address_update(Swarm__V1__NodeFile *n, const char *wish, struct sw_err *err)
     log_info("this node has moved from=%s to=%s", n->advertise_addr, addr);
     address_host(addr, new, sizeof(new));
     for (size_t i = 0; i < n->n_managers; i++) { /* itself, maybe the only one */
-        if (strcmp(n->managers[i], n->advertise_addr) == 0 &&
-            pb_set_string(&n->managers[i], addr) < 0)
-            return sw_err_set(err, -ENOMEM, "out of memory");
+        if (strcmp(n->managers[i], n->advertise_addr) == 0)
+            pb_set_string(&n->managers[i], addr);
     }
-    if (pb_set_string(&n->advertise_addr, addr) < 0 || replace_host(&n->data_addr, old, new) < 0 ||
-        replace_host(&n->listen_addr, old, new) < 0)
-        return sw_err_set(err, -ENOMEM, "out of memory");
+    pb_set_string(&n->advertise_addr, addr);
+    replace_host(&n->data_addr, old, new);
+    replace_host(&n->listen_addr, old, new);
     widen_listen(n);
-    return remember_interface(n, err);
+    remember_interface(n);
+    return 0;
 }
 
 const char *address_to_dial(const Swarm__V1__NodeFile *n, const char *address)

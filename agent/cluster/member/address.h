@@ -51,9 +51,9 @@ uint16_t address_peer_port(const Swarm__V1__NodeFile *n);
 /** address_fill_listen(), address_fill_data() - copy ListenAddr, or DataPathAddr and DataPathPort,
  * from an init or join request to @n. address_fill_data() needs the advertise address in @n.
  *
- * Return: 0; < 0 if a value is invalid, an address belongs to a container network of this node, or
- * a port is in use. */
-int address_fill_listen(Swarm__V1__NodeFile *n, const json_t *body, struct sw_err *err);
+ * The latter returns < 0 if a value is invalid, an address belongs to a container network of this
+ * node, or a port is in use. */
+void address_fill_listen(Swarm__V1__NodeFile *n, const json_t *body);
 int address_fill_data(Swarm__V1__NodeFile *n, const json_t *body, struct sw_err *err);
 /** address_update() - update the advertise address in @n after the node has moved. The new address
  * is @wish if one is given, or else the address that replaced the old one on its interface. The

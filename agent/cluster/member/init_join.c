@@ -145,10 +145,9 @@ int enter_as_first(struct member *m, const json_t *body, struct sw_err *err)
 
     m->node = pb_new(&swarm__v1__node_file__descriptor);
     m->node->manager = true;
-    r = address_fill_listen(m->node, body, err);
-    if (r == 0)
-        r = address_pick(docker_json_str(body, "AdvertiseAddr"), address_listen_port(m->node), addr,
-                         sizeof(addr), err);
+    address_fill_listen(m->node, body);
+    r = address_pick(docker_json_str(body, "AdvertiseAddr"), address_listen_port(m->node), addr,
+                     sizeof(addr), err);
     if (r < 0)
         return r;
     pb_set_string(&m->node->advertise_addr, addr);
@@ -343,8 +342,7 @@ static int begin_join(struct member *m, const json_t *body, struct sw_err *err)
     r = read_remotes(m, body, err);
     if (r == 0)
         r = bootstrap_availability(body, &m->member_request.request->availability, err);
-    if (r == 0)
-        r = address_fill_listen(m->member_request.entering, body, err);
+    address_fill_listen(m->member_request.entering, body);
     if (r == 0 && wish != NULL && wish[0] != '\0') {
         r = address_pick(wish, address_listen_port(m->member_request.entering), addr, sizeof(addr),
                          err);

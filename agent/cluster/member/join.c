@@ -118,14 +118,11 @@ static int make_request(struct join *j, const struct sw_token *token, struct sw_
         return r;
     sw_base36(token->secret, sizeof(token->secret), secret, SW_ID_CHARS);
     j->request = pb_new(&swarm__v1__join_request__descriptor);
-    if (j->request == NULL)
-        return sw_err_set(err, -ENOMEM, "join");
     j->request->availability = j->o.availability;
     if (j->o.description != NULL)
         j->request->description = pb_clone(j->o.description);
-    if (pb_set_string(&j->request->token_secret, secret) < 0 ||
-        pb_set_bytes(&j->request->request, wish, len) < 0)
-        return sw_err_set(err, -ENOMEM, "join");
+    pb_set_string(&j->request->token_secret, secret);
+    pb_set_bytes(&j->request->request, wish, len);
     sw_wipe(secret, sizeof(secret));
     return 0;
 }
@@ -146,8 +143,6 @@ int join_start(struct join **out, const struct join_options *o, struct sw_err *e
     };
     int r;
 
-    if (j == NULL)
-        return sw_err_set(err, -ENOMEM, "join");
     j->o = *o;
     (void)snprintf(j->manager, sizeof(j->manager), "%s", o->manager);
     d.address = j->manager;

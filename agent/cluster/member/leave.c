@@ -99,8 +99,7 @@ static void on_purged(void *arg, const struct sw_err *err)
     renew_set_identity(m, NULL);
     /* Otherwise the first session after another join would offer keys signed by this identity. */
     session_epoch_installed(m->session, 0);
-    if (session_data_keys(m->session, 0, NULL) < 0)
-        log_error("no memory for the data plane's keys");
+    session_data_keys(m->session, 0, NULL);
     pb_free(m->node);
     m->node = NULL;
     m->state = MEMBER_INACTIVE;

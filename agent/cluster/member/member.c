@@ -126,9 +126,8 @@ int member_open(struct member *m, const struct member_modules *modules, const ch
     sw_timer_init(&m->resume, m->o.loop, member_active_resume, m);
     sw_timer_init(&m->describe, m->o.loop, on_describe, m);
     duplicate_init(m);
-    r = member_active_new_session(m, err);
-    if (r == 0)
-        r = new_manager(m, err);
+    member_active_new_session(m);
+    r = new_manager(m, err);
     if (r < 0)
         return r;
     sw_timer_start(&m->describe, DESCRIBE_MS);
@@ -287,8 +286,7 @@ void member_data_keys(struct member *m, const struct net_data_key *keys, size_t 
             return;
         list[i] = &made[i];
     }
-    if (session_data_keys(m->session, n, list) < 0)
-        log_error("no memory for the data plane's keys");
+    session_data_keys(m->session, n, list);
     session_describe(m->session); /* the number of data plane workers is known now */
 }
 

@@ -224,7 +224,7 @@ int peers_verify_manager(void *arg, const struct sw_rpc_peer *peer, struct sw_er
 
 /* ---- active.c: the node while it is in a swarm ---- */
 
-int member_active_new_session(struct member *m, struct sw_err *err);
+void member_active_new_session(struct member *m);
 /** member_active_begin() - open the peer port, start the session and enter MEMBER_IN. After an
  * error nothing is left running. */
 int member_active_begin(struct member *m, struct sw_err *err);

@@ -254,27 +254,17 @@ static void send_keys(struct session *s)
     send_up(s, &up);
 }
 
-int session_data_keys(struct session *s, size_t n, Swarm__V1__NodeDataKey *const *keys)
+void session_data_keys(struct session *s, size_t n, Swarm__V1__NodeDataKey *const *keys)
 {
-    SW_CLEANUP(pb_free_ptr)
     Swarm__V1__DataKeyUpdate *u = pb_new(&swarm__v1__data_key_update__descriptor);
 
-    for (size_t i = 0; u != NULL && i < n; i++) {
-        void *copy = pb_clone(keys[i]);
-
-        if (copy == NULL || pb_add(&u->n_keys, &u->keys, copy) < 0) {
-            pb_free(copy);
-            return -ENOMEM;
-        }
-    }
-    if (u == NULL)
-        return -ENOMEM;
+    for (size_t i = 0; i < n; i++)
+        pb_add(&u->n_keys, &u->keys, pb_clone(keys[i]));
     if (s->keys != NULL)
         u->installed_epoch = s->keys->installed_epoch;
     pb_free(s->keys);
-    s->keys = sw_steal(u);
+    s->keys = u;
     send_keys(s);
-    return 0;
 }
 
 int session_sign_keys(struct session *s, int (*sign)(void *arg, Swarm__V1__NodeDataKey *key),
@@ -449,14 +439,8 @@ static int open_stream(struct session *s, struct sw_err *err)
     if (s->o.list_restarting != NULL)
         s->o.list_restarting(s->o.arg, req);
     req->acknowledges = true;
-    for (size_t i = 0; s->keys != NULL && i < s->keys->n_keys; i++) {
-        void *copy = pb_clone(s->keys->keys[i]);
-
-        if (copy == NULL || pb_add(&req->n_data_keys, &req->data_keys, copy) < 0) {
-            pb_free(copy);
-            return sw_err_set(err, -ENOMEM, "open a session");
-        }
-    }
+    for (size_t i = 0; s->keys != NULL && i < s->keys->n_keys; i++)
+        pb_add(&req->n_data_keys, &req->data_keys, pb_clone(s->keys->keys[i]));
     req->installed_epoch = s->keys != NULL ? s->keys->installed_epoch : 0;
     r = sw_rpc_stream_open(&s->stream, s->conn, &open, err);
     if (r == 0)
@@ -617,12 +601,10 @@ void session_move(struct session *s, const Swarm__V1__SessionInfo *info)
     lost(s, &err);
 }
 
-int session_new(struct session **out, const struct session_options *o, struct sw_err *err)
+struct session *session_new(const struct session_options *o)
 {
     struct session *s = sw_calloc(1, sizeof(*s));
 
-    if (s == NULL)
-        return sw_err_set(err, -ENOMEM, "create the session");
     s->o = *o;
     if (s->o.faith_ms == 0)
         s->o.faith_ms = ANNOUNCE_GRACE_MS;
@@ -637,8 +619,7 @@ int session_new(struct session **out, const struct session_options *o, struct sw
     sw_timer_init(&s->beat, o->loop, on_beat, s);
     sw_turn_init(&s->slice, o->loop, on_slice, s);
     sw_timer_init(&s->flush, o->loop, on_flush, s);
-    *out = s;
-    return 0;
+    return s;
 }
 
 void session_start(struct session *s, const char *const *managers, size_t n)

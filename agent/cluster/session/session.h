@@ -61,7 +61,7 @@ struct session_options {
     void *arg;
 };
 
-int session_new(struct session **out, const struct session_options *o, struct sw_err *err);
+struct session *session_new(const struct session_options *o);
 void session_free(struct session *s);
 
 /** session_start() - @managers: "host:2377", copied. The owner is assumed to have no tables. */
@@ -115,7 +115,7 @@ void session_set_file_systems(struct session *s, const Swarm__V1__NodeUsage *usa
 /** session_describe() - the description changed: send it. */
 void session_describe(struct session *s);
 /** session_data_keys() - public halves of the overlay's keys, signed. Kept for later sessions. */
-int session_data_keys(struct session *s, size_t n, Swarm__V1__NodeDataKey *const *keys);
+void session_data_keys(struct session *s, size_t n, Swarm__V1__NodeDataKey *const *keys);
 /** session_sign_keys() - sign the stored data keys again, for the next session. Return: 0, or the
  * first error of @sign. */
 int session_sign_keys(struct session *s, int (*sign)(void *arg, Swarm__V1__NodeDataKey *key),

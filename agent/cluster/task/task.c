@@ -286,12 +286,10 @@ const Swarm__V1__TaskStatus *task_status(const struct task *t)
     return t->status;
 }
 
-int task_update(struct task *t, const Swarm__V1__AssignedTask *assigned)
+void task_update(struct task *t, const Swarm__V1__AssignedTask *assigned)
 {
     Swarm__V1__AssignedTask *next = pb_clone(assigned);
 
-    if (next == NULL)
-        return -ENOMEM;
     if (next->desired < t->assigned->desired)
         next->desired = t->assigned->desired;
     pb_free(t->assigned);
@@ -301,7 +299,6 @@ int task_update(struct task *t, const Swarm__V1__AssignedTask *assigned)
         explain(t, SW_REASON_DEPENDENCY, next->restart_wait);
     }
     t->held = false;
-    return 0;
 }
 
 bool task_on_session_lost(struct task *t)
@@ -614,22 +611,14 @@ void task_on_removed(struct task *t, int result, const struct sw_err *err)
         go(t, GONE);
 }
 
-int task_set_container(struct task *t, const char *container_id,
-                       Swarm__V1__PortConfig *const *ports, size_t n_ports)
+void task_set_container(struct task *t, const char *container_id,
+                        Swarm__V1__PortConfig *const *ports, size_t n_ports)
 {
-    if (pb_set_string(&t->status->container_id, container_id) < 0)
-        return -ENOMEM;
+    pb_set_string(&t->status->container_id, container_id);
     while (t->status->n_host_ports > 0) /* the ports from before an interruption */
         pb_free(t->status->host_ports[--t->status->n_host_ports]);
-    for (size_t i = 0; i < n_ports; i++) {
-        void *copy = pb_clone(ports[i]);
-
-        if (copy == NULL || pb_add(&t->status->n_host_ports, &t->status->host_ports, copy) < 0) {
-            pb_free(copy);
-            return -ENOMEM;
-        }
-    }
-    return 0;
+    for (size_t i = 0; i < n_ports; i++)
+        pb_add(&t->status->n_host_ports, &t->status->host_ports, pb_clone(ports[i]));
 }
 
 /* ---- decisions ------------------------------------------------------------------------------ */

@@ -90,8 +90,8 @@ const Swarm__V1__AssignedTask *task_assigned(const struct task *t);
 const Swarm__V1__TaskStatus *task_status(const struct task *t);
 
 /** task_update() - the manager sent the task again. Only a higher desired state and new addresses
- * count. @assigned: copied. Return: 0 or -ENOMEM. Call task_step() next. */
-int task_update(struct task *t, const Swarm__V1__AssignedTask *assigned);
+ * count. @assigned: copied. Call task_step() next. */
+void task_update(struct task *t, const Swarm__V1__AssignedTask *assigned);
 /** task_on_session_lost() - a task that waits because of its restart_wait starts after
  * TASK_INTERRUPTED_NS, unless it is assigned again before. Return: true if task_step() is due. */
 bool task_on_session_lost(struct task *t);
@@ -188,7 +188,7 @@ void task_set_output(struct task *t, const char *text);
 void task_on_stopped(struct task *t, int result, const struct sw_err *err);
 void task_on_removed(struct task *t, int result, const struct sw_err *err);
 /** task_set_container() - known earlier than the start: container id and host ports. Copied. */
-int task_set_container(struct task *t, const char *container_id,
-                       Swarm__V1__PortConfig *const *ports, size_t n_ports);
+void task_set_container(struct task *t, const char *container_id,
+                        Swarm__V1__PortConfig *const *ports, size_t n_ports);
 
 #endif

@@ -220,7 +220,7 @@ static void on_ports(void *arg, Swarm__V1__PortConfig *const *ports, size_t n)
     struct ctr_info i;
 
     ctr_get_info(u->ctr, &i);
-    (void)task_set_container(u->task, i.id, ports, n);
+    task_set_container(u->task, i.id, ports, n);
 }
 
 /* ---- requests of the container --------------------------------------------------------------- */

@@ -85,8 +85,7 @@ static void assign_one(struct worker *w, const Swarm__V1__AssignedTask *t)
         sw_list_del(&u->unlisted);
         unit_note_revisions(u, t);
         unit_project_note_decision(u, t);
-        if (task_update(u->task, t) < 0)
-            log_error("no memory to update task=%s", t->id);
+        task_update(u->task, t);
         unit_save(u);
         if (new_claims && (task_status(u->task)->state == SWARM__V1__TASK_STATE__TASK_STARTING ||
                            task_status(u->task)->state == SWARM__V1__TASK_STATE__TASK_RUNNING))

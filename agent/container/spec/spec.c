@@ -83,7 +83,7 @@ static bool is_for_new_interface(const Swarm__V1__ContainerConfig *ctr, const ch
            sw_link_sysctl_is_key(sysctl);
 }
 
-static int build_limits(struct spec *s, const struct spec_input *in, struct sw_err *err)
+static void build_limits(struct spec *s, const struct spec_input *in)
 {
     const Swarm__V1__ContainerSpec *c = in->ctr->container;
     const Swarm__V1__ResourceRequirements *rr = in->ctr->resources;
@@ -100,8 +100,6 @@ static int build_limits(struct spec *s, const struct spec_input *in, struct sw_e
         s->c.resources.memory_low_bytes = rr->reservations->memory_bytes;
     s->ulimits = sw_calloc(c->n_ulimits + RLIM_NLIMITS, sizeof(*s->ulimits));
     s->sysctls = sw_calloc(c->n_sysctls + 1, sizeof(*s->sysctls));
-    if (s->ulimits == NULL || s->sysctls == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     for (size_t i = 0; i < c->n_ulimits; i++)
         s->ulimits[i] = (struct container_ulimit){ c->ulimits[i]->name, c->ulimits[i]->soft,
                                                    c->ulimits[i]->hard };
@@ -116,7 +114,6 @@ static int build_limits(struct spec *s, const struct spec_input *in, struct sw_e
         s->c.oom_score_adj_set = true;
         s->c.oom_score_adj = (int)c->oom_score_adj->value;
     }
-    return 0;
 }
 
 /* The image's labels are ignored, because an image must not be able to turn off remapping. */
@@ -241,7 +238,7 @@ static int build_all(struct spec *s, const struct spec_input *in, struct sw_err 
     if (r == 0)
         r = spec_mounts(s, in, err);
     if (r == 0)
-        r = build_limits(s, in, err);
+        build_limits(s, in);
     if (r == 0)
         r = log_options_read(in->ctr, &s->c, err);
     if (r == 0)

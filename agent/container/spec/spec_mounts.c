@@ -169,19 +169,7 @@ static int mount_image(struct spec *s, const struct spec_input *in, const Swarm_
 /* Whether one of the paths is the other or lies below it. */
 static bool paths_overlap(const char *a, const char *b)
 {
-    for (;;) {
-        size_t n;
-
-        a += strspn(a, "/");
-        b += strspn(b, "/");
-        if (*a == '\0' || *b == '\0')
-            return true;
-        n = strcspn(a, "/");
-        if (n != strcspn(b, "/") || memcmp(a, b, n) != 0)
-            return false;
-        a += n;
-        b += n;
-    }
+    return sw_container_path_contains(a, b) || sw_container_path_contains(b, a);
 }
 
 /* A private bind of the state directory would keep file systems busy that the node has unmounted.

@@ -97,9 +97,7 @@ int kern_new(struct kern **out, const struct kern_options *o, struct sw_err *err
     k->state_dir = sw_strdup(o->state_dir);
     k->bridge_name = sw_strdup(o->bridge_name != NULL ? o->bridge_name : NET_BRIDGE_NAME);
     k->nft = nft_open();
-    r = k->state_dir == NULL || k->bridge_name == NULL || k->nft == NULL
-            ? sw_err_set(err, -ENOMEM, "node network")
-            : 0;
+    r = k->nft == NULL ? sw_err_set(err, -ENOMEM, "node network") : 0;
     if (r == 0)
         r = k->home = ns_open_self(err);
     if (r >= 0)

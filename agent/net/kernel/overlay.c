@@ -66,8 +66,6 @@ int overlay_ns(struct kern *k, struct sw_err *err)
 
     if (k->overlay >= 0)
         return 0;
-    if (dir == NULL || path == NULL)
-        return sw_err_set(err, -ENOMEM, "overlay namespace");
     if (mkdir(dir, 0700) < 0 && errno != EEXIST)
         return sw_err_errno(err, errno, "create %s", dir);
     k->overlay = ns_open_pinned(path, k->home, &made, err);

@@ -106,7 +106,7 @@ static void follow_epochs(struct node *n, const Swarm__V1__DataPlaneKeys *plane)
         keys[i].signature = (ProtobufCBinaryData){ 64, (uint8_t *)material[i] };
     }
     if (memcmp(epochs, n->key_epochs, sizeof(epochs)) != 0)
-        (void)session_data_keys(n->session, count, list);
+        session_data_keys(n->session, count, list);
     memcpy(n->key_epochs, epochs, sizeof(epochs));
     n->has_data_plane = count > 0;
     if (count > 0)
@@ -313,7 +313,8 @@ static void open_session(void *arg)
     methods[4] = loops_webhook_method;
     https_agent_started(n);
     memset(n->key_epochs, 0, sizeof(n->key_epochs));
-    if (session_new(&n->session, &options, &err) < 0 || listen_for_leader(n, &err) < 0)
+    n->session = session_new(&options);
+    if (listen_for_leader(n, &err) < 0)
         sim_fail("start a session: %s", err.msg);
     session_start(n->session, (const char *const *)n->managers.v, n->managers.n);
 }

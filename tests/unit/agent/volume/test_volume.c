@@ -497,7 +497,7 @@ static void size_counts_hard_links_once_and_follows_no_symlink(void **state)
     (void)snprintf(from, sizeof(from), "%s", at(f, "data/_data/one"));
     assert_int_equal(link(from, at(f, "data/_data/two")), 0);
     assert_int_equal(symlink("/usr", at(f, "data/_data/usr")), 0);
-    assert_int_equal(volumes_measure(f->all, NULL, on_done, f, &f->err), 0);
+    volumes_measure(f->all, NULL, on_done, f);
     heard(f, "data:12, "); /* the size of a symlink is the length of its target */
 }
 
@@ -506,7 +506,7 @@ static void pending_callback_is_called_on_shutdown(void **state)
     struct fixture *f = *state;
 
     assert_int_equal(create(f, "data"), 0);
-    assert_int_equal(volumes_measure(f->all, NULL, on_done, f, &f->err), 0);
+    volumes_measure(f->all, NULL, on_done, f);
     end(f);
     heard(f, "");
 }

@@ -43,12 +43,10 @@ static void expect_calls(const char *want)
 
 /* ---- stubs for the other modules ------------------------------------------------------------- */
 
-int session_new(struct session **out, const struct session_options *o, struct sw_err *err)
+struct session *session_new(const struct session_options *o)
 {
-    (void)err;
     f.session = *o;
-    *out = NULL;
-    return 0;
+    return NULL;
 }
 
 size_t session_managers(const struct session *s, const char *const **out)
@@ -357,8 +355,6 @@ const char *address_to_dial(const Swarm__V1__NodeFile *n, const char *address)
 
 static int setup(void **state)
 {
-    struct sw_err err;
-
     (void)state;
     memset(&f, 0, sizeof(f));
     f.m = calloc(1, sizeof(*f.m));
@@ -367,7 +363,8 @@ static int setup(void **state)
     f.m->node = pb_new(&swarm__v1__node_file__descriptor);
     f.m->identity = calloc(1, sizeof(*f.m->identity));
     assert_true(f.m->node != NULL && f.m->identity != NULL);
-    return member_active_new_session(f.m, &err);
+    member_active_new_session(f.m);
+    return 0;
 }
 
 static int teardown(void **state)

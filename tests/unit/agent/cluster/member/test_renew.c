@@ -101,7 +101,7 @@ static void renewal_needs_a_trusted_root_and_saves_new_keys_first(void **state)
     m->node = &node;
     m->files = (struct member_files){ .sealed = true, .lock = 5 };
     m->identity = sw_identity_ref(f->w.worker);
-    assert_int_equal(session_new(&m->session, &o, &f->w.err), 0);
+    m->session = session_new(&o);
     sw_timer_init(&m->renew, m->o.loop, renew_check, m);
 
     assert_int_equal(

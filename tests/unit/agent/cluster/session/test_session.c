@@ -278,7 +278,7 @@ static int meet(void **state)
                        sw_rpc_server_port(m->server));
     }
     o.loop = &t->w.loop;
-    assert_int_equal(session_new(&t->s, &o, &t->w.err), 0);
+    t->s = session_new(&o);
     *state = t;
     return 0;
 }
