@@ -18,6 +18,7 @@
 #include "common/base/alloc.h"
 #include "common/dockerfile/mount.h"
 #include "common/io/file.h"
+#include "proto/label_list.h"
 #include "proto/pb.h"
 
 #define AGENT_SOCKET "/run/buildkit/ssh_agent." /* BuildKit's path; an index is appended */
@@ -70,15 +71,6 @@ static enum cache_sharing sharing_of(const struct run_mount *o)
     return o->sharing == RUN_MOUNT_LOCKED || o->from != NULL ? CACHE_LOCKED : CACHE_SHARED;
 }
 
-static void add_driver_option(Swarm__V1__Mount *m, const char *key, const char *value)
-{
-    Swarm__V1__Label *l = pb_new(&swarm__v1__label__descriptor);
-
-    pb_set_string(&l->key, key);
-    pb_set_string(&l->value, value);
-    pb_add(&m->n_volume_driver_opts, &m->volume_driver_opts, l);
-}
-
 static bool is_folder(const char *path)
 {
     struct stat st;
@@ -106,7 +98,7 @@ static void mount_image(const struct run_mount *o, const char *image, const char
     pb_set_string(&m->source, image);
     pb_set_string(&m->volume_subpath, o->source != NULL ? o->source : ".");
     if (upper != NULL)
-        add_driver_option(m, "upper", upper);
+        label_list_add(&m->n_volume_driver_opts, &m->volume_driver_opts, "upper", upper);
 }
 
 /* ---- mount types ----------------------------------------------------------------------------- */

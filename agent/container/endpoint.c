@@ -9,13 +9,11 @@
 #include "common/base/buf.h"
 #include "common/log/log.h"
 #include "common/rules/endpoint_options.h"
+#include "proto/label_list.h"
 
 const char *ctr_endpoint_option(const Swarm__V1__NetworkAttachment *at, const char *key)
 {
-    for (size_t i = 0; i < at->n_driver_opts; i++)
-        if (strcmp(at->driver_opts[i]->key, key) == 0)
-            return at->driver_opts[i]->value;
-    return NULL;
+    return label_list_get(at->n_driver_opts, at->driver_opts, key);
 }
 
 const char *ctr_endpoint_sysctl_list(const Swarm__V1__NetworkAttachment *at)

@@ -18,26 +18,14 @@
 #include "common/base/time.h"
 #include "common/io/syncer.h"
 #include "common/log/log.h"
+#include "proto/label_list.h"
 #include "proto/pb.h"
 
 /* ---- the record ------------------------------------------------------------------------------ */
 
 bool volume_labels_are_anonymous(Swarm__V1__Label *const *labels, size_t n)
 {
-    for (size_t i = 0; i < n; i++) {
-        if (strcmp(labels[i]->key, VOLUME_ANONYMOUS) == 0)
-            return true;
-    }
-    return false;
-}
-
-void volume_add_label(size_t *n, Swarm__V1__Label ***list, const char *key, const char *value)
-{
-    Swarm__V1__Label *l = pb_new(&swarm__v1__label__descriptor);
-
-    pb_set_string(&l->key, key);
-    pb_set_string(&l->value, value);
-    pb_add(n, list, l);
+    return label_list_get(n, labels, VOLUME_ANONYMOUS) != NULL;
 }
 
 void volume_set_labels(size_t *n, Swarm__V1__Label ***list, Swarm__V1__Label *const *from,
@@ -47,7 +35,7 @@ void volume_set_labels(size_t *n, Swarm__V1__Label ***list, Swarm__V1__Label *co
         pb_free((*list)[--*n]);
     sw_free(sw_steal(*list));
     for (size_t i = 0; i < n_from; i++)
-        volume_add_label(n, list, from[i]->key, from[i]->value);
+        label_list_add(n, list, from[i]->key, from[i]->value);
 }
 
 static void pack_record(const struct volume_wish *w, bool imported, struct sw_buf *out)
@@ -59,7 +47,7 @@ static void pack_record(const struct volume_wish *w, bool imported, struct sw_bu
     volume_set_labels(&record->n_labels, &record->labels, w->labels, w->n_labels);
     volume_set_labels(&record->n_options, &record->options, w->options, w->n_options);
     if (w->anonymous) {
-        volume_add_label(&record->n_labels, &record->labels, VOLUME_ANONYMOUS, "");
+        label_list_add(&record->n_labels, &record->labels, VOLUME_ANONYMOUS, "");
     } else if (w->n_options == 0) {
         record->identity = volume_identity_new(w, imported ? record->created_ns : 0);
     }

@@ -14,16 +14,9 @@
 #include "agent/volume/volume_priv.h"
 #include "common/base/macro.h"
 #include "proto/data_mount.h"
+#include "proto/label_list.h"
 
 /* ---- validation ---- */
-
-static bool has(Swarm__V1__Label *const *options, size_t n, const char *key)
-{
-    for (size_t i = 0; i < n; i++)
-        if (strcmp(options[i]->key, key) == 0)
-            return true;
-    return false;
-}
 
 /* A bind mount needs no "type". dockerd requires one anyway, but services created by earlier
  * versions have none, and the managers accept them (manager/api/control/validate.c). */
@@ -52,7 +45,8 @@ int volume_options_check(Swarm__V1__Label *const *options, size_t n, struct sw_e
     for (size_t i = 0; i < SW_ARRAY_LEN(pairs); i++) {
         if (strcmp(pairs[i].needs, "type") == 0 && binds(options, n))
             continue;
-        if (has(options, n, pairs[i].given) && !has(options, n, pairs[i].needs))
+        if (label_list_get(n, options, pairs[i].given) != NULL &&
+            label_list_get(n, options, pairs[i].needs) == NULL)
             return sw_err_set(err, SW_E_INVALID, "missing required option: \"%s\"", pairs[i].needs);
     }
     return 0;

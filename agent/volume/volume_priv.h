@@ -100,7 +100,6 @@ void volume_emit(const struct volumes *all, const char *action, const char *name
 /* create.c */
 /** volume_labels_are_anonymous() - whether @labels include VOLUME_ANONYMOUS. */
 bool volume_labels_are_anonymous(Swarm__V1__Label *const *labels, size_t n);
-void volume_add_label(size_t *n, Swarm__V1__Label ***list, const char *key, const char *value);
 /** volume_set_labels() - replace @list with a copy of @from. */
 void volume_set_labels(size_t *n, Swarm__V1__Label ***list, Swarm__V1__Label *const *from,
                        size_t n_from);

@@ -10,6 +10,7 @@
 #include "common/json/codec.h"
 #include "common/rules/predefined.h"
 #include "common/rules/service/placement.h"
+#include "proto/label_list.h"
 
 #define SHORT_ID 12
 
@@ -158,11 +159,9 @@ static const A *attachment_of(const struct container_view *t, const Swarm__V1__N
  * network. */
 static bool hides_ingress(const struct container_view *t)
 {
-    for (size_t i = 0; i < t->spec->container->n_labels; i++) {
-        if (strcmp(t->spec->container->labels[i]->key, SW_LABEL_NODE_GROUP) == 0)
-            return true;
-    }
-    return false;
+    const Swarm__V1__ContainerSpec *c = t->spec->container;
+
+    return label_list_get(c->n_labels, c->labels, SW_LABEL_NODE_GROUP) != NULL;
 }
 
 /* Adds the endpoints by network name. The node's bridge is shown, as Docker's default bridge, only

@@ -53,14 +53,11 @@ static bool may_still_use_lease(const struct ctr_info *i)
 static bool resumes(const Swarm__V1__AssignedTask *t)
 {
     const Swarm__V1__RestartPolicy *p = t->spec->restart;
-    bool scheduled = false;
 
-    for (size_t i = 0; i < t->n_service_labels; i++) {
-        if (strcmp(t->service_labels[i]->key, SW_LABEL_AFTER_REBOOT) == 0)
-            return translate_setting(t, SW_LABEL_AFTER_REBOOT);
-        scheduled |= strcmp(t->service_labels[i]->key, SW_CRON) == 0;
-    }
-    return !scheduled || (p != NULL && p->condition != SWARM__V1__RESTART_POLICY__CONDITION__NONE);
+    if (translate_label(t, SW_LABEL_AFTER_REBOOT) != NULL)
+        return translate_setting(t, SW_LABEL_AFTER_REBOOT);
+    return translate_label(t, SW_CRON) == NULL ||
+           (p != NULL && p->condition != SWARM__V1__RESTART_POLICY__CONDITION__NONE);
 }
 
 static void describe_ctr(struct unit *u, const struct ctr_info *i, struct task_adopt *out)

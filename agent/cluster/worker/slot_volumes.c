@@ -31,6 +31,7 @@
 #include "common/rules/service/volume.h"
 #include "common/rules/service/volume_name.h"
 #include "proto/data_mount.h"
+#include "proto/label_list.h"
 #include "proto/pb.h"
 #include "proto/pb_limits.h"
 
@@ -367,16 +368,8 @@ void slot_volumes_update(struct unit *u)
 
 static void add_label(Swarm__V1__VolumeRecord *r, const char *key, const char *value)
 {
-    Swarm__V1__Label *l;
-
-    for (size_t i = 0; i < r->n_labels; i++) {
-        if (strcmp(r->labels[i]->key, key) == 0)
-            return;
-    }
-    l = pb_new(&swarm__v1__label__descriptor);
-    pb_set_string(&l->key, key);
-    pb_set_string(&l->value, value);
-    pb_add(&r->n_labels, &r->labels, l);
+    if (label_list_get(r->n_labels, r->labels, key) == NULL)
+        label_list_add(&r->n_labels, &r->labels, key, value);
 }
 
 /* Return: a record without an identity. Release it with pb_free(). */

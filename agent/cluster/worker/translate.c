@@ -11,6 +11,7 @@
 #include "common/rules/plugin_name.h"
 #include "common/rules/service/placement.h"
 #include "common/rules/settings/settings.h"
+#include "proto/label_list.h"
 #include "proto/pb.h"
 
 struct translation {
@@ -67,22 +68,9 @@ static int fill_all(const struct translation *t, Swarm__V1__ContainerSpec *c)
 
 /* ---- labels and variables from the task ------------------------------------------------------ */
 
-static void add_label(Swarm__V1__ContainerSpec *c, const char *key, const char *value)
-{
-    Swarm__V1__Label *l = pb_new(&swarm__v1__label__descriptor);
-
-    pb_set_string(&l->key, key);
-    pb_set_string(&l->value, value);
-    pb_add(&c->n_labels, &c->labels, l);
-}
-
 const char *translate_label(const Swarm__V1__AssignedTask *t, const char *key)
 {
-    for (size_t i = 0; i < t->n_service_labels; i++) {
-        if (strcmp(t->service_labels[i]->key, key) == 0)
-            return t->service_labels[i]->value;
-    }
-    return NULL;
+    return label_list_get(t->n_service_labels, t->service_labels, key);
 }
 
 int64_t translate_setting(const Swarm__V1__AssignedTask *t, const char *key)
@@ -93,15 +81,10 @@ int64_t translate_setting(const Swarm__V1__AssignedTask *t, const char *key)
 /* The label is accepted on the service as well as on its containers. */
 static void inherit_userns(const Swarm__V1__AssignedTask *t, Swarm__V1__ContainerSpec *c)
 {
-    for (size_t i = 0; i < c->n_labels; i++)
-        if (strcmp(c->labels[i]->key, SPEC_USERNS_LABEL) == 0)
-            return;
-    for (size_t i = 0; i < t->n_service_labels; i++) {
-        if (strcmp(t->service_labels[i]->key, SPEC_USERNS_LABEL) == 0) {
-            add_label(c, SPEC_USERNS_LABEL, t->service_labels[i]->value);
-            return;
-        }
-    }
+    const char *mode = translate_label(t, SPEC_USERNS_LABEL);
+
+    if (mode != NULL && label_list_get(c->n_labels, c->labels, SPEC_USERNS_LABEL) == NULL)
+        label_list_add(&c->n_labels, &c->labels, SPEC_USERNS_LABEL, mode);
 }
 
 static void add_task_metadata(const Swarm__V1__AssignedTask *t, Swarm__V1__ContainerSpec *c)
@@ -117,10 +100,11 @@ static void add_task_metadata(const Swarm__V1__AssignedTask *t, Swarm__V1__Conta
 
     inherit_userns(t, c);
     if (translate_label(t, SW_LABEL_NODE_GROUP) != NULL) /* for inspect */
-        add_label(c, SW_LABEL_NODE_GROUP, translate_label(t, SW_LABEL_NODE_GROUP));
+        label_list_add(&c->n_labels, &c->labels, SW_LABEL_NODE_GROUP,
+                       translate_label(t, SW_LABEL_NODE_GROUP));
     resources_add_env(c, t);
     for (size_t i = 0; i < SW_ARRAY_LEN(labels); i++)
-        add_label(c, labels[i][0], labels[i][1]);
+        label_list_add(&c->n_labels, &c->labels, labels[i][0], labels[i][1]);
 }
 
 /* Secrets and configs are fetched separately (contents.h) and are not part of the container's

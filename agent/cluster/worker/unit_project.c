@@ -23,6 +23,7 @@
 #include "common/project/chunks.h"
 #include "common/rules/label.h"
 #include "common/rules/service/project_labels.h"
+#include "proto/label_list.h"
 #include "proto/pb.h"
 
 #define JOB_DEADLINE_S 300
@@ -85,11 +86,7 @@ static const char *sharing_stack(const struct unit *u)
 
     if (c->n_cap_add > 0 || (c->host_options != NULL && c->host_options->privileged))
         return NULL;
-    for (size_t i = 0; i < c->n_labels; i++) {
-        if (strcmp(c->labels[i]->key, SW_LABEL_STACK) == 0)
-            return c->labels[i]->value;
-    }
-    return NULL;
+    return label_list_get(c->n_labels, c->labels, SW_LABEL_STACK);
 }
 
 static bool are_equal(const char *a, const char *b)

@@ -14,17 +14,14 @@
 #include "agent/volume/need.h"
 #include "common/base/alloc.h"
 #include "proto/data_mount.h"
+#include "proto/label_list.h"
 
 /* Return: NULL unless @ctr is a standalone container with that label. */
 static const char *compose_label(const struct ctr *ctr, const char *key)
 {
     const Swarm__V1__ContainerSpec *c = ctr_spec(ctr)->container;
 
-    for (size_t i = 0; ctr_spec(ctr)->owner[0] == '\0' && i < c->n_labels; i++) {
-        if (strcmp(c->labels[i]->key, key) == 0)
-            return c->labels[i]->value;
-    }
-    return NULL;
+    return ctr_spec(ctr)->owner[0] == '\0' ? label_list_get(c->n_labels, c->labels, key) : NULL;
 }
 
 /* A stack's service is named STACK_SERVICE. @name: that of the service or of a task's container. */

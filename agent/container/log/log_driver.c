@@ -6,16 +6,8 @@
 
 #include "common/base/alloc.h"
 #include "common/rules/log_driver.h"
+#include "proto/label_list.h"
 #include "proto/pb.h"
-
-static bool has_option(const Swarm__V1__LogDriver *d, const char *key)
-{
-    for (size_t i = 0; i < d->n_options; i++) {
-        if (strcmp(d->options[i]->key, key) == 0)
-            return true;
-    }
-    return false;
-}
 
 /* Source: moby daemon/container.go, mergeAndVerifyLogConfig(). */
 void log_driver_apply_default(Swarm__V1__LogDriver **d, const Swarm__V1__LogDriver *def)
@@ -31,7 +23,7 @@ void log_driver_apply_default(Swarm__V1__LogDriver **d, const Swarm__V1__LogDriv
     if (def == NULL || strcmp((*d)->name, def->name) != 0)
         return;
     for (size_t i = 0; i < def->n_options; i++)
-        if (!has_option(*d, def->options[i]->key))
+        if (label_list_get((*d)->n_options, (*d)->options, def->options[i]->key) == NULL)
             pb_add(&(*d)->n_options, &(*d)->options, pb_clone(def->options[i]));
 }
 

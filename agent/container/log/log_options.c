@@ -18,6 +18,7 @@
 #include "common/rules/log_driver.h"
 #include "common/rules/name.h"
 #include "common/template/template.h"
+#include "proto/label_list.h"
 #include "proto/pb.h"
 
 #define LOG_FILES_MAX 1000 /* each file is renamed when the log is rotated */
@@ -70,12 +71,9 @@ static void pairs_set(void *arg, const char *key, size_t n, const char *value)
 static const char *option(const Swarm__V1__ContainerConfig *b, const char *key)
 {
     const Swarm__V1__LogDriver *d = b->log_driver;
+    const char *value = d != NULL ? label_list_get(d->n_options, d->options, key) : NULL;
 
-    for (size_t i = 0; d != NULL && i < d->n_options; i++) {
-        if (strcmp(d->options[i]->key, key) == 0)
-            return d->options[i]->value;
-    }
-    return "";
+    return value != NULL ? value : "";
 }
 
 /* ---- tag ------------------------------------------------------------------------------------- */

@@ -11,6 +11,7 @@
 #include "common/base/alloc.h"
 #include "common/base/id.h"
 #include "common/base/parse.h"
+#include "proto/label_list.h"
 #include "proto/pb.h"
 
 #define LEN_MIN 8 /* IPv4 prefix length; the same limits as in table.c */
@@ -20,10 +21,7 @@
 
 const char *net_local_option(const Swarm__V1__LocalNetwork *l, const char *name)
 {
-    for (size_t i = 0; i < l->n_options; i++)
-        if (strcmp(l->options[i]->key, name) == 0)
-            return l->options[i]->value;
-    return NULL;
+    return label_list_get(l->n_options, l->options, name);
 }
 
 bool net_local_is_ipvlan(const Swarm__V1__LocalNetwork *l)

@@ -5,6 +5,7 @@
 #include "agent/volume/plugin/client/decode.h"
 #include "agent/volume/plugin/priv.h"
 #include "common/rules/plugin_name.h"
+#include "proto/label_list.h"
 #include "proto/pb.h"
 
 static int check_wish(struct volumes *all, const struct volume_wish *w, struct sw_err *err)
@@ -43,7 +44,7 @@ static void queue_create(struct volumes *all, const struct volume_wish *w,
     volume_set_labels(&o.wanted->n_labels, &o.wanted->labels, w->labels, w->n_labels);
     volume_set_labels(&o.wanted->n_options, &o.wanted->options, w->options, w->n_options);
     if (w->anonymous)
-        volume_add_label(&o.wanted->n_labels, &o.wanted->labels, VOLUME_ANONYMOUS, "");
+        label_list_add(&o.wanted->n_labels, &o.wanted->labels, VOLUME_ANONYMOUS, "");
     volume_op_queue(e != NULL ? e : volume_entry_new(all, w->name, w->driver), &o);
 }
 
