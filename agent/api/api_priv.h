@@ -6,6 +6,7 @@
 
 #include "agent/api/api.h"
 #include "agent/cluster/worker/worker.h"
+#include "agent/image/image.h"
 #include "agent/sandbox/container.h"
 #include "agent/volume/volume.h"
 #include "common/base/macro.h"
@@ -120,6 +121,15 @@ bool api_task_of_name(const char *name, struct sw_id *out);
 
 /** api_names() - Return: a new array of the image names in Docker's short form ("web:1"). */
 json_t *api_names(char *const *full, size_t n);
+
+struct api_import_query {
+    struct image_ref ref;
+    const char *changes[128];
+};
+/** api_import_query_read() - set the name and the changes in @what from the parameters of an import
+ * or a commit. @what then borrows from @q and @req. */
+int api_import_query_read(struct api_import_query *q, const struct http_request *req,
+                          struct image_import *what, struct sw_err *err);
 
 /**
  * api_image_tagged() - record that a user has assigned the image name @name on this node, even if

@@ -53,14 +53,6 @@ static void attach_end(struct attach *t)
     attach_free(t);
 }
 
-static void emit_event(const struct attach *t, const char *action)
-{
-    const struct ctr *b = ctr_table_find(t->n->ctr_table, t->id);
-
-    if (b != NULL)
-        ctr_emit_event(b, action, NULL, 0);
-}
-
 /* ---- the process ---- */
 
 static void on_output(struct container_stream *s, enum container_stdio which, const uint8_t *p,
@@ -201,9 +193,11 @@ static void client_pause(void *arg, bool pause)
 
 static void client_left(void *arg)
 {
-    ((struct attach *)arg)->has_left = true;
-    emit_event(arg, "detach");
-    attach_free(arg);
+    struct attach *t = arg;
+
+    t->has_left = true;
+    api_container_event(t->n, t->id, "detach", NULL, 0);
+    attach_free(t);
 }
 
 /* ---- the request ---- */
@@ -272,7 +266,7 @@ static struct attach *attach_new(struct http_request *req, const struct agent_ap
         attach_free(t);
         return NULL;
     }
-    emit_event(t, "attach");
+    api_container_event(n, t->id, "attach", NULL, 0);
     return t;
 }
 

@@ -17,8 +17,6 @@
 #include "common/dockerfile/env_index.h"
 #include "common/http/docker.h"
 
-#define CHANGES_MAX 128
-
 struct commit {
     struct http_request *req; /* NULL after the reply, or if the client has disconnected */
     const struct agent_api *n;
@@ -83,15 +81,13 @@ static void on_committed(void *arg, const char *image, const struct sw_err *err)
     const char *comment = http_query(t->req, "comment");
     const struct event_attribute more[] = { { "comment", comment != NULL ? comment : "" },
                                             { "imageID", image } };
-    const struct ctr *b = ctr_table_find(t->n->ctr_table, t->id);
 
     t->commit = NULL;
     if (err != NULL) {
         refuse(t, err);
         return;
     }
-    if (b != NULL)
-        ctr_emit_event(b, "commit", more, SW_ARRAY_LEN(more));
+    api_container_event(t->n, t->id, "commit", more, SW_ARRAY_LEN(more));
     http_reply_json(t->req, 201, json_pack("{s:s}", "Id", image));
     commit_free(t);
 }
@@ -180,46 +176,23 @@ static char *join_args(const json_t *list)
     return sw_allocated(sw_buf_steal(&b));
 }
 
-static int read_name(const struct http_request *req, struct image_ref *ref,
-                     struct image_import *what, struct sw_err *err)
-{
-    const char *repo = http_query(req, "repo");
-    const char *tag = http_query(req, "tag");
-    int r;
-
-    if (repo == NULL || *repo == '\0')
-        return 0;
-    r = image_ref_parse(ref, repo, err);
-    if (r == 0 && tag != NULL && *tag != '\0')
-        r = image_ref_set_tag(ref, tag, err);
-    what->ref = ref;
-    return r;
-}
-
 /* Starts the import. The image store then waits for the tar stream. */
 static int begin_image(struct commit *t, const json_t *overrides, struct sw_err *err)
 {
     const struct commit_events events = { thaw, on_committed, t };
-    const char *changes[CHANGES_MAX];
     SW_CLEANUP(sw_free_ptr) char *created_by = NULL;
-    struct image_import what = { .changes = changes,
-                                 .message = http_query(t->req, "comment"),
+    struct image_import what = { .message = http_query(t->req, "comment"),
                                  .author = http_query(t->req, "author") };
-    struct image_ref ref;
+    struct api_import_query query;
     json_t *container = NULL;
     json_t *config;
     char *text, *container_config;
-    int r = read_name(t->req, &ref, &what, err);
+    int r = api_import_query_read(&query, t->req, &what, err);
 
-    if (r == 0 && http_query_nth(t->req, "changes", CHANGES_MAX) != NULL)
-        r = sw_err_set(err, SW_E_INVALID, "more than %d changes", CHANGES_MAX);
     if (r == 0)
         r = api_container_inspect(t->n, t->id, &container, err);
     if (r < 0)
         return r;
-    while (what.n_changes < CHANGES_MAX &&
-           (changes[what.n_changes] = http_query_nth(t->req, "changes", what.n_changes)) != NULL)
-        what.n_changes++;
     config = config_of(json_object_get(container, "Config"), overrides);
     text = json_dumps(config, JSON_COMPACT);
     created_by = join_args(json_object_get(json_object_get(container, "Config"), "Cmd"));

@@ -37,6 +37,8 @@ json_t *inspect_summary(struct inspect_ctx *m, const struct container_view *t);
 const Swarm__V1__ContainerSpec *inspect_args(const struct container_view *t);
 json_t *inspect_labels(const struct image_config *image, const struct container_view *t);
 json_t *inspect_strings(const char *const *v); /* NULL-terminated */
+/** inspect_or_null() - the array or object @v (owned), or JSON null if it is empty. */
+json_t *inspect_or_null(json_t *v);
 
 /** inspect_network_mode() - Return: "host", "none", the first network of a standalone container, or
  * "default". Borrowed. */

@@ -127,17 +127,17 @@ static json_t *environment(const char *const *env, const Swarm__V1__ContainerSpe
     return a;
 }
 
-static json_t *or_null(json_t *a)
+json_t *inspect_or_null(json_t *v)
 {
-    if (json_array_size(a) > 0)
-        return a;
-    json_decref(a);
+    if (json_array_size(v) + json_object_size(v) > 0)
+        return v;
+    json_decref(v);
     return json_null();
 }
 
 static json_t *list_or_null(char *const *v, size_t n)
 {
-    return or_null(codec_strings(n, v));
+    return inspect_or_null(codec_strings(n, v));
 }
 
 /* Source of the rules: build_argv() in agent/container/spec/spec.c. */
@@ -181,10 +181,7 @@ static json_t *volumes_json(const struct image_config *image)
 
     for (size_t i = 0; image != NULL && i < image->n_volumes; i++)
         (void)json_object_set_new(o, image->volumes[i], json_object());
-    if (json_object_size(o) > 0)
-        return o;
-    json_decref(o);
-    return json_null();
+    return inspect_or_null(o);
 }
 
 json_t *inspect_config(const struct inspect_ctx *m, const struct container_view *t,
@@ -257,8 +254,8 @@ static json_t *common_host_config(const struct container_view *t, const struct c
         "Binds", "LogConfig", "Type", log != NULL && log->name[0] != '\0' ? log->name : "json-file",
         "Config", options, "NetworkMode", inspect_network_mode(t), "PortBindings", "RestartPolicy",
         "Name", "", "MaximumRetryCount", 0, "AutoRemove", 0, "CapAdd",
-        or_null(inspect_strings(c != NULL ? c->cap_add : NULL)), "CapDrop",
-        or_null(inspect_strings(c != NULL ? c->cap_drop : NULL)), "IpcMode", "private",
+        inspect_or_null(inspect_strings(c != NULL ? c->cap_add : NULL)), "CapDrop",
+        inspect_or_null(inspect_strings(c != NULL ? c->cap_drop : NULL)), "IpcMode", "private",
         "CgroupnsMode", "private", "Privileged", 0, "ReadonlyRootfs",
         (int)(c != NULL && c->read_only), "ShmSize", (json_int_t)CONTAINER_SHM_BYTES, "Runtime",
         "swarm-shim", "Isolation", t->spec->options != NULL ? "" : "default", "Memory",

@@ -16,14 +16,6 @@
 
 typedef Swarm__V1__NetworkAttachment A;
 
-static json_t *or_null(json_t *list)
-{
-    if (json_array_size(list) > 0)
-        return list;
-    json_decref(list);
-    return json_null();
-}
-
 static bool has(const json_t *list, const char *text)
 {
     const json_t *v;
@@ -68,10 +60,7 @@ static json_t *ipam_json(const A *at)
     if (at->n_link_local_ips > 0)
         (void)json_object_set_new(o, "LinkLocalIPs",
                                   codec_strings(at->n_link_local_ips, at->link_local_ips));
-    if (json_object_size(o) > 0)
-        return o;
-    json_decref(o);
-    return json_null();
+    return inspect_or_null(o);
 }
 
 static json_t *driver_opts_json(const A *at)
@@ -94,9 +83,10 @@ static json_t *endpoint_json(const struct container_view *t, const char *network
         "{s:o,s:o,s:o,s:s,s:o,s:I,s:s,s:s,s:s,s:s,s:i,s:s,s:s,s:i,s:o}", "IPAMConfig",
         at != NULL ? ipam_json(at) : json_null(), "Links",
         at != NULL && at->kind == SWARM__V1__NETWORK_ATTACHMENT__KIND__OVERLAY
-            ? or_null(codec_strings(at->n_links, at->links))
+            ? inspect_or_null(codec_strings(at->n_links, at->links))
             : json_null(),
-        "Aliases", at != NULL ? or_null(codec_strings(at->n_aliases, at->aliases)) : json_null(),
+        "Aliases",
+        at != NULL ? inspect_or_null(codec_strings(at->n_aliases, at->aliases)) : json_null(),
         "MacAddress", i != NULL ? sw_mac_text(i->mac).s : mac, "DriverOpts", driver_opts_json(at),
         "GwPriority", (json_int_t)(at != NULL ? at->gw_priority : 0), "NetworkID",
         i != NULL || t->started_ns != 0 ? network_id : "", "EndpointID",
@@ -218,7 +208,7 @@ static void add_implied_aliases(json_t *endpoint, const char *hostname)
         add_name(aliases, json_string_value(json_array_get(names, i)));
     if (hostname != NULL && has(names, hostname))
         add_name(aliases, hostname);
-    (void)json_object_set_new(endpoint, "Aliases", or_null(aliases));
+    (void)json_object_set_new(endpoint, "Aliases", inspect_or_null(aliases));
 }
 
 void inspect_networks_for_version(const struct http_request *req, json_t *container)

@@ -7,14 +7,7 @@
 #include "agent/api/container/ps.h"
 #include "agent/base/event/event.h"
 #include "common/base/alloc.h"
-
-static int by_pid(const void *a, const void *b)
-{
-    const pid_t x = *(const pid_t *)a;
-    const pid_t y = *(const pid_t *)b;
-
-    return (x > y) - (x < y);
-}
+#include "common/base/compare.h"
 
 static void on_top(struct http_request *req, void *arg)
 {
@@ -38,7 +31,7 @@ static void on_top(struct http_request *req, void *arg)
         return;
     }
     if (pids != NULL)
-        qsort(pids, n, sizeof(*pids), by_pid);
+        qsort(pids, n, sizeof(*pids), sw_compare_u32);
     ps_world_now(&world);
     rows = json_array();
     for (size_t i = 0; pids != NULL && i < n; i++) {

@@ -11,8 +11,6 @@
 #include "common/log/log.h"
 #include "common/rules/shown_url.h"
 
-#define CHANGES_MAX 128
-
 #define LOADED "Loaded image: " /* followed by a name; Docker's clients parse this line too */
 
 struct transfer {
@@ -128,20 +126,24 @@ static void on_load(struct http_request *req, void *arg)
 
 /* ---- import ---------------------------------------------------------------------------------- */
 
-static int import_ref(const struct http_request *req, struct image_ref *ref, bool *named,
-                      struct sw_err *err)
+int api_import_query_read(struct api_import_query *q, const struct http_request *req,
+                          struct image_import *what, struct sw_err *err)
 {
     const char *repo = http_query(req, "repo");
     const char *tag = http_query(req, "tag");
-    int r;
 
-    *named = repo != NULL && *repo != '\0';
-    if (!*named)
+    what->changes = q->changes;
+    for (const char *change; (change = http_query_nth(req, "changes", what->n_changes)) != NULL;) {
+        if (what->n_changes == SW_ARRAY_LEN(q->changes))
+            return sw_err_set(err, SW_E_INVALID, "more than %zu changes", what->n_changes);
+        q->changes[what->n_changes++] = change;
+    }
+    if (repo == NULL || *repo == '\0')
         return 0;
-    r = image_ref_parse(ref, repo, err);
-    if (r == 0 && tag != NULL && *tag != '\0')
-        r = image_ref_set_tag(ref, tag, err);
-    return r;
+    what->ref = &q->ref;
+    if (image_ref_parse(&q->ref, repo, err) < 0)
+        return err->code;
+    return tag != NULL && *tag != '\0' ? image_ref_set_tag(&q->ref, tag, err) : 0;
 }
 
 /* The input stays open until the download has succeeded, so a truncated file is never imported. */
@@ -180,30 +182,21 @@ static void download_start(struct transfer *t, const struct agent_api *a, const 
 /* @source is "-" for the request's body, or a URL. */
 static void import_start(struct http_request *req, const struct agent_api *a, const char *source)
 {
-    const char *changes[CHANGES_MAX];
-    struct image_ref ref;
+    struct api_import_query query;
     char origin[sizeof(struct sw_shown_url) + 16];
     const char *message = http_query(req, "message");
     struct image_import what = {
-        .changes = changes,
         .message = message != NULL && *message != '\0' ? message : origin,
         .platform = http_query(req, "platform"),
     };
     struct transfer *t = transfer_new(req);
     struct sw_err err = { 0 };
-    bool named = false;
     int r;
 
     t->import = true;
     /* The comment is pushed with the image, so it must not contain the URL's credentials. */
     (void)snprintf(origin, sizeof(origin), "Imported from %s", sw_shown_url(source).s);
-    while (what.n_changes < CHANGES_MAX &&
-           (changes[what.n_changes] = http_query_nth(req, "changes", what.n_changes)) != NULL)
-        what.n_changes++;
-    r = http_query_nth(req, "changes", CHANGES_MAX) != NULL
-            ? sw_err_set(&err, SW_E_INVALID, "more than %d changes", CHANGES_MAX)
-            : import_ref(req, &ref, &named, &err);
-    what.ref = named ? &ref : NULL;
+    r = api_import_query_read(&query, req, &what, &err);
     if (r == 0)
         r = image_import(a->images, &t->op, &what, &op_cb, t, &err);
     if (r == 0 && strcmp(source, "-") != 0)
