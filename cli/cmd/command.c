@@ -464,13 +464,17 @@ int cli_client(struct cli *cli, struct client **out, struct sw_err *err)
     return 0;
 }
 
-int cli_get(struct cli *cli, const char *path, json_t **out, struct sw_err *err)
+int cli_call(struct cli *cli, const char *method, const char *path, const json_t *body,
+             json_t **out, struct sw_err *err)
 {
     struct client *c = NULL;
 
-    if (cli_client(cli, &c, err) < 0)
-        return err->code;
-    return client_call(c, "GET", path, NULL, out, err);
+    return cli_client(cli, &c, err) < 0 ? err->code : client_call(c, method, path, body, out, err);
+}
+
+int cli_get(struct cli *cli, const char *path, json_t **out, struct sw_err *err)
+{
+    return cli_call(cli, "GET", path, NULL, out, err);
 }
 
 static const char *program_name(const char *argv0)

@@ -70,7 +70,10 @@ int cli_client(struct cli *cli, struct client **out, struct sw_err *err);
 const char *cli_error(const struct cli *cli, const struct sw_err *err);
 /** cli_report() - print an error the way docker does, in full. */
 void cli_report(const struct cli *cli, const struct sw_err *err);
-/** cli_get() - client_call("GET", path). */
+/** cli_call() - client_call() on the connection of cli_client(). */
+int cli_call(struct cli *cli, const char *method, const char *path, const json_t *body,
+             json_t **out, struct sw_err *err);
+/** cli_get() - cli_call("GET", path). */
 int cli_get(struct cli *cli, const char *path, json_t **out, struct sw_err *err);
 
 /* The groups, one per file. */

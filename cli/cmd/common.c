@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -97,11 +98,35 @@ int cmd_get(struct cli *cli, const char *before, const char *name, json_t **out,
 
 int cmd_post(struct cli *cli, const char *path, const json_t *body, struct sw_err *err)
 {
-    struct client *c = NULL;
+    return cli_call(cli, "POST", path, body, NULL, err);
+}
 
-    if (cli_client(cli, &c, err) < 0)
+int cmd_delete(struct cli *cli, const char *before, const char *name, const char *after,
+               struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+    json_auto_t *answer = NULL;
+
+    url_path(&url, before, name, after);
+    if (cli_call(cli, "DELETE", sw_buf_str(&url), NULL, &answer, err) < 0)
         return err->code;
-    return client_call(c, "POST", path, body, NULL, err);
+    cmd_warnings(answer);
+    printf("%s\n", name);
+    return 0;
+}
+
+static const char *interrupt_text;
+
+static void on_interrupt(int signal)
+{
+    (void)!write(STDERR_FILENO, interrupt_text, strlen(interrupt_text));
+    _exit(128 + signal);
+}
+
+void cmd_exit_on_interrupt(const char *text)
+{
+    interrupt_text = text;
+    (void)signal(SIGINT, on_interrupt);
 }
 
 bool cmd_lost_race(int r, const struct sw_err *err, unsigned *tries)

@@ -69,6 +69,11 @@ int cmd_get(struct cli *cli, const char *before, const char *name, json_t **out,
             struct sw_err *err);
 /** cmd_post() - POST @path with @body; the answer is dropped. */
 int cmd_post(struct cli *cli, const char *path, const json_t *body, struct sw_err *err);
+/** cmd_delete() - DELETE <before><name><after>, and print the answer's warnings and then @name. */
+int cmd_delete(struct cli *cli, const char *before, const char *name, const char *after,
+               struct sw_err *err);
+/** cmd_exit_on_interrupt() - from now on, SIGINT prints @text (borrowed) and ends the process. */
+void cmd_exit_on_interrupt(const char *text);
 
 /** cmd_lost_race() - somebody else changed the object between reading and writing it: read again.
  * @tries: counted, CMD_TRIES at most. */

@@ -58,15 +58,13 @@ static int cert_add(struct cli *cli, const struct args *args, struct sw_err *err
     SW_CLEANUP(sw_buf_fini) struct sw_buf pem = SW_BUF_INIT;
     json_auto_t *body = json_object();
     json_auto_t *added = NULL;
-    struct client *c = NULL;
 
     for (size_t i = 0; i < args->pos.n; i++) {
         if (cert_file_read_pem(args->pos.v[i], &pem, err) < 0)
             return err->code;
     }
     js_put(body, "PEM", sw_buf_str(&pem));
-    if (cli_client(cli, &c, err) < 0 ||
-        client_call(c, "POST", "/certificates/create", body, &added, err) < 0)
+    if (cli_call(cli, "POST", "/certificates/create", body, &added, err) < 0)
         return err->code;
     for (size_t i = 0; i < js_len(added, "Names"); i++)
         printf("%s\n", js_text(json_array_get(js_get(added, "Names"), i)));
@@ -79,11 +77,9 @@ static int call_one(struct cli *cli, const char *method, const char *name, const
                     struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
-    struct client *c = NULL;
 
     url_path(&url, "/certificates/", name, after);
-    if (cli_client(cli, &c, err) < 0 ||
-        client_call(c, method, sw_buf_str(&url), NULL, NULL, err) < 0)
+    if (cli_call(cli, method, sw_buf_str(&url), NULL, NULL, err) < 0)
         return err->code;
     printf("%s\n", name);
     return 0;

@@ -46,7 +46,6 @@ int container_run_commit(struct cli *cli, const struct args *args, struct sw_err
     SW_CLEANUP(imageref_fini) struct imageref ref = { 0 };
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     json_auto_t *answer = NULL;
-    struct client *c = NULL;
 
     sw_buf_puts(&url, "/commit");
     url_query(&url, "container", args->pos.v[0]);
@@ -68,8 +67,7 @@ int container_run_commit(struct cli *cli, const struct args *args, struct sw_err
         url_query(&url, "changes", changes->v[i]);
     if (args_bool(args, "no-pause") || (args_set(args, "pause") && !args_bool(args, "pause")))
         url_query(&url, "pause", "0");
-    if (cli_client(cli, &c, err) < 0 ||
-        client_call(c, "POST", sw_buf_str(&url), NULL, &answer, err) < 0)
+    if (cli_call(cli, "POST", sw_buf_str(&url), NULL, &answer, err) < 0)
         return err->code;
     printf("%s\n", js_str(answer, "Id"));
     return 0;

@@ -36,11 +36,10 @@ static int fail(const struct cli *cli, const struct sw_err *err)
 static int start_detached(struct cli *cli, const char *id, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *path = cli_printf("/containers/%s/start", id);
-    struct client *c = NULL;
 
     printf("%s\n", id);
     (void)fflush(stdout);
-    if (cli_client(cli, &c, err) < 0 || client_call(c, "POST", path, NULL, NULL, err) < 0)
+    if (cli_call(cli, "POST", path, NULL, NULL, err) < 0)
         return fail(cli, err);
     return 0;
 }

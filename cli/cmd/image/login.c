@@ -105,10 +105,9 @@ static int log_in(struct cli *cli, json_t *login, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *path = config_path("config.json");
     json_auto_t *answer = NULL;
-    struct client *c = NULL;
     int r;
 
-    if (cli_client(cli, &c, err) < 0 || client_call(c, "POST", "/auth", login, &answer, err) < 0)
+    if (cli_call(cli, "POST", "/auth", login, &answer, err) < 0)
         return err->code;
     if (*js_str(answer, "IdentityToken") != '\0') {
         js_set_str(login, "password", "");

@@ -15,12 +15,9 @@ int plugin_call(struct cli *cli, const char *method, const char *name, const cha
                 const json_t *body, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
-    struct client *c = NULL;
 
     url_path(&url, "/plugins/", name, after);
-    if (cli_client(cli, &c, err) < 0)
-        return err->code;
-    return client_call(c, method, sw_buf_str(&url), body, NULL, err);
+    return cli_call(cli, method, sw_buf_str(&url), body, NULL, err);
 }
 
 static const struct table_column columns[] = {

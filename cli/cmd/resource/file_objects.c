@@ -72,7 +72,6 @@ static int create(struct cli *cli, const struct args *args, bool secret, struct 
     const char *file = args->pos.n > 1 ? args->pos.v[1] : NULL;
     json_auto_t *b = json_object();
     json_auto_t *answer = NULL;
-    struct client *c = NULL;
 
     if (file == NULL && !args_set(args, "driver"))
         return sw_err_set(err, SW_E_INVALID, "%s file is required", secret ? "secret" : "config");
@@ -86,23 +85,9 @@ static int create(struct cli *cli, const struct args *args, bool secret, struct 
         js_set_str(b, "Driver.Name", args_str(args, "driver"));
     if (args_set(args, "template-driver"))
         js_set_str(b, "Templating.Name", args_str(args, "template-driver"));
-    if (cli_client(cli, &c, err) < 0 ||
-        client_call(c, "POST", secret ? "/secrets/create" : "/configs/create", b, &answer, err) < 0)
+    if (cli_call(cli, "POST", secret ? "/secrets/create" : "/configs/create", b, &answer, err) < 0)
         return err->code;
     printf("%s\n", js_str(answer, "ID"));
-    return 0;
-}
-
-static int remove_path(struct cli *cli, const char *before, const char *name, struct sw_err *err)
-{
-    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
-    struct client *c = NULL;
-
-    url_path(&url, before, name, "");
-    if (cli_client(cli, &c, err) < 0 ||
-        client_call(c, "DELETE", sw_buf_str(&url), NULL, NULL, err) < 0)
-        return err->code;
-    printf("%s\n", name);
     return 0;
 }
 
@@ -110,14 +95,14 @@ static int remove_secret(struct cli *cli, const struct args *args, const char *n
                          struct sw_err *err)
 {
     (void)args;
-    return remove_path(cli, "/secrets/", name, err);
+    return cmd_delete(cli, "/secrets/", name, "", err);
 }
 
 static int remove_config(struct cli *cli, const struct args *args, const char *name,
                          struct sw_err *err)
 {
     (void)args;
-    return remove_path(cli, "/configs/", name, err);
+    return cmd_delete(cli, "/configs/", name, "", err);
 }
 
 static int get_secret(struct cli *cli, const char *name, struct sw_buf *raw, struct sw_err *err)

@@ -56,15 +56,13 @@ int file_post(struct cli *cli, const struct file_post *p, struct sw_err *err)
     char *version = cli_printf("%lld", (long long)js_int(p->old, "Version.Index"));
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     json_auto_t *now = NULL;
-    struct client *c = NULL;
 
     url_path(&url, base_of(p->kind), js_str(p->old, "ID"), "/update");
     url_query(&url, "version", version);
     url_query(&url, "users", p->all_users ? "all" : "others");
     if (p->signal != NULL)
         url_query(&url, "signal", p->signal);
-    if (cli_client(cli, &c, err) < 0 ||
-        client_call(c, "POST", sw_buf_str(&url), p->spec, NULL, err) < 0 ||
+    if (cli_call(cli, "POST", sw_buf_str(&url), p->spec, NULL, err) < 0 ||
         cmd_get(cli, base_of(p->kind), js_str(p->old, "ID"), &now, err) < 0)
         return err->code;
     return js_int(now, "Revision") != js_int(p->old, "Revision") ? FILE_NEW_CONTENT : 0;

@@ -83,7 +83,6 @@ static int run_create(struct cli *cli, const struct args *args, struct sw_err *e
 {
     json_auto_t *b = json_object();
     json_auto_t *answer = NULL;
-    struct client *c = NULL;
 
     js_set_str(b, "Driver", args_set(args, "driver") ? args_str(args, "driver") : "bridge");
     js_set_str(b, "Scope", args_str(args, "scope"));
@@ -111,8 +110,7 @@ static int run_create(struct cli *cli, const struct args *args, struct sw_err *e
     /* Any other network exists only on the node that creates it. */
     cli->without_failover =
         strcmp(js_str(b, "Driver"), "overlay") != 0 && strcmp(js_str(b, "Scope"), "swarm") != 0;
-    if (cli_client(cli, &c, err) < 0 ||
-        client_call(c, "POST", "/networks/create", b, &answer, err) < 0)
+    if (cli_call(cli, "POST", "/networks/create", b, &answer, err) < 0)
         return err->code;
     if (*js_str(answer, "Warning") != '\0')
         escape_printf(stderr, "WARNING: %s\n", js_str(answer, "Warning"));

@@ -13,14 +13,6 @@
 #define IMPORT_REPORT_MS  60000
 #define CONTENT_REPORT_MS 5000
 
-static int call(struct cli *cli, const char *method, const char *path, const json_t *body,
-                json_t **out, struct sw_err *err)
-{
-    struct client *c = NULL;
-
-    return cli_client(cli, &c, err) < 0 ? err->code : client_call(c, method, path, body, out, err);
-}
-
 /* Return: the NAME of @ref; NULL with @err. */
 static const char *name_of(const char *ref, struct sw_err *err)
 {
@@ -41,7 +33,7 @@ int volume_copies_get(struct cli *cli, const char *name, json_t **out, struct sw
     sw_buf_puts(&url, "/nodes/volumes/copies");
     if (name != NULL)
         url_query(&url, "name", name);
-    return call(cli, "GET", sw_buf_str(&url), NULL, out, err);
+    return cli_call(cli, "GET", sw_buf_str(&url), NULL, out, err);
 }
 
 /* ---- rm, inspect ----------------------------------------------------------------------------- */
@@ -55,7 +47,7 @@ static int locate(struct cli *cli, const char *ref, json_t **out, struct sw_err 
         return err->code;
     sw_buf_puts(&url, "/nodes/volumes/locate");
     url_query(&url, "name", ref);
-    return call(cli, "GET", sw_buf_str(&url), NULL, out, err);
+    return cli_call(cli, "GET", sw_buf_str(&url), NULL, out, err);
 }
 
 struct report {
@@ -107,7 +99,7 @@ int volume_copy_delete(struct cli *cli, const char *ref, bool force, struct sw_e
     json_auto_t *found = NULL;
 
     if (locate(cli, ref, &found, err) < 0 ||
-        call(cli, "DELETE", path_of(found, force ? "?force=1" : "", &url), NULL, NULL, err) < 0)
+        cli_call(cli, "DELETE", path_of(found, force ? "?force=1" : "", &url), NULL, NULL, err) < 0)
         return err->code;
     /* A move to that node is refused until then. */
     (void)wait_for_report((struct report){ cli, ref, is_removed, NULL }, REMOVAL_REPORT_MS);
@@ -127,7 +119,7 @@ static int inspect_on_node(struct cli *cli, const json_t *found, json_t **out, s
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
 
-    if (call(cli, "GET", path_of(found, "", &url), NULL, out, err) == 0)
+    if (cli_call(cli, "GET", path_of(found, "", &url), NULL, out, err) == 0)
         return 0;
     if (err->code != SW_E_UNAVAILABLE || !js_bool(found, "Reported"))
         return err->code;
@@ -177,7 +169,7 @@ static int use(struct cli *cli, const char *ref, const char *shown, const char *
     js_set_str(body, "From", from);
     if (empty)
         json_object_set_new(body, "Empty", json_true());
-    if (name == NULL || call(cli, "POST", "/nodes/volumes/use", body, &answer, err) < 0)
+    if (name == NULL || cli_call(cli, "POST", "/nodes/volumes/use", body, &answer, err) < 0)
         return err->code;
     if (shown == NULL)
         return 0;
@@ -216,7 +208,7 @@ int volume_import_locate(struct cli *cli, const char *ref, const struct args *ar
         url_query(&url, "use", "1");
     if (args_set(args, "from"))
         url_query(&url, "from", args_str(args, "from"));
-    return call(cli, "GET", sw_buf_str(&url), NULL, out, err);
+    return cli_call(cli, "GET", sw_buf_str(&url), NULL, out, err);
 }
 
 /* A manager of 1.9 sends neither "Use" nor "ImportedAt". */

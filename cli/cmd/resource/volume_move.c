@@ -1,9 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/cmd/resource/volume_move.h"
 
-#include <signal.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "cli/client/poll.h"
 #include "cli/cmd/common.h"
@@ -179,16 +177,6 @@ static int report(struct progress *p, const json_t *move, struct sw_err *err)
     return 0;
 }
 
-static void on_interrupt(int signal)
-{
-    static const char text[] = "\nThe move continues in the background. \"volume moves\" shows it, "
-                               "and \"volume move --cancel\" aborts it.\n";
-    ssize_t ignored = write(STDERR_FILENO, text, sizeof(text) - 1);
-
-    (void)ignored;
-    _exit(128 + signal);
-}
-
 struct following {
     struct cli *cli;
     const char *id;
@@ -222,7 +210,8 @@ static int follow(struct cli *cli, const char *id, const struct args *args, stru
 
     progress_init(&p, stdout, args_bool(args, "quiet"));
     p.once = true;
-    (void)signal(SIGINT, on_interrupt);
+    cmd_exit_on_interrupt("\nThe move continues in the background. \"volume moves\" shows it, "
+                          "and \"volume move --cancel\" aborts it.\n");
     r = poll_until(&poll, err);
     move = f.move;
     if (r == SW_E_DEADLINE)
@@ -294,7 +283,6 @@ int volume_move_run(struct cli *cli, const struct args *args, struct sw_err *err
     SW_CLEANUP(volume_tasks_fini) struct volume_tasks tasks = { 0 };
     json_auto_t *body = json_object();
     json_auto_t *answer = NULL;
-    struct client *c = NULL;
 
     if (args_bool(args, "cancel")) {
         if (args->pos.n != 1 || args_set(args, "max-pause"))
@@ -318,7 +306,7 @@ int volume_move_run(struct cli *cli, const struct args *args, struct sw_err *err
     js_set_str(body, "Volume", args->pos.v[0]);
     js_set_str(body, "Node", node);
     js_set_int(body, "MaxPause", args_ns(args, "max-pause"));
-    if (cli_client(cli, &c, err) < 0 || client_call(c, "POST", MOVES_PATH, body, &answer, err) < 0)
+    if (cli_call(cli, "POST", MOVES_PATH, body, &answer, err) < 0)
         return err->code;
     if (!args_bool(args, "detach"))
         return follow(cli, js_str(answer, "ID"), args, err) < 0 ? err->code

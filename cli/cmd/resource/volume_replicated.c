@@ -1,9 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/cmd/resource/volume_replicated.h"
 
-#include <signal.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "cli/client/poll.h"
 #include "cli/cmd/resource/volume_copy.h"
@@ -101,16 +99,6 @@ static char *activity_of(const json_t *volume)
     return cli_strdup(js_str(volume, js_get(volume, "Degraded") != NULL ? "Degraded" : "State"));
 }
 
-static void on_interrupt(int signal)
-{
-    static const char text[] =
-        "\nThe operation continues in the background. \"volume inspect\" shows it.\n";
-    ssize_t ignored = write(STDERR_FILENO, text, sizeof(text) - 1);
-
-    (void)ignored;
-    _exit(128 + signal);
-}
-
 struct following {
     struct cli *cli;
     struct operation *op;
@@ -153,7 +141,8 @@ static int follow(struct cli *cli, const struct args *args, struct operation *op
 
     progress_init(&p, stdout, args_bool(args, "quiet"));
     p.once = true;
-    (void)signal(SIGINT, on_interrupt);
+    cmd_exit_on_interrupt(
+        "\nThe operation continues in the background. \"volume inspect\" shows it.\n");
     r = args_bool(args, "detach") ? 0 : poll_until(&poll, err);
     if (r == SW_E_DEADLINE)
         return sw_err_wrap(err, "the operation on volume %s continues in the background", op->name);

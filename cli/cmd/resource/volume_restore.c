@@ -1,9 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/cmd/resource/volume_restore.h"
 
-#include <signal.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "cli/client/poll.h"
 #include "cli/cmd/common.h"
@@ -72,17 +70,6 @@ static int report(const json_t *restore, struct sw_err *err)
     return 0;
 }
 
-static void on_interrupt(int signal)
-{
-    static const char text[] =
-        "\nThe restore continues in the background. \"volume restores\" shows it, "
-        "and \"volume restore --cancel\" aborts it.\n";
-    ssize_t ignored = write(STDERR_FILENO, text, sizeof(text) - 1);
-
-    (void)ignored;
-    _exit(128 + signal);
-}
-
 struct following {
     struct cli *cli;
     const char *id;
@@ -120,7 +107,9 @@ static int follow(struct cli *cli, const char *id, const struct args *args, json
 
     progress_init(&p, stdout, args_bool(args, "quiet"));
     p.once = true;
-    (void)signal(SIGINT, on_interrupt);
+    cmd_exit_on_interrupt(
+        "\nThe restore continues in the background. \"volume restores\" shows it, "
+        "and \"volume restore --cancel\" aborts it.\n");
     if (poll_until(&poll, err) < 0)
         return sw_err_wrap(err, "cannot follow the restore %s, which may still be in progress", id);
     return 0;
@@ -256,7 +245,6 @@ int volume_restore_run(struct cli *cli, const struct args *args, struct sw_err *
     SW_CLEANUP(volume_tasks_fini) struct volume_tasks tasks = { 0 };
     json_auto_t *restore = NULL;
     json_auto_t *answer = NULL;
-    struct client *c = NULL;
 
     if (check_options(args, err) < 0)
         return err->code;
@@ -280,8 +268,7 @@ int volume_restore_run(struct cli *cli, const struct args *args, struct sw_err *
         js_set_bool(body, "Discard", true);
     if (!args_set(args, "name") && args->pos.n > 0)
         volume_tasks_record(&tasks, cli, args, args->pos.n);
-    if (cli_client(cli, &c, err) < 0 ||
-        client_call(c, "POST", RESTORES_PATH, body, &answer, err) < 0)
+    if (cli_call(cli, "POST", RESTORES_PATH, body, &answer, err) < 0)
         return err->code;
     if (args_set(args, "lost-node"))
         return follow_lost_node(cli, args, answer, err);

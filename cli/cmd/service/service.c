@@ -14,18 +14,8 @@
 static int remove_one(struct cli *cli, const struct args *args, const char *name,
                       struct sw_err *err)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
-    json_auto_t *answer = NULL;
-    struct client *c = NULL;
-
     (void)args;
-    url_path(&url, "/services/", name, "");
-    if (cli_client(cli, &c, err) < 0 ||
-        client_call(c, "DELETE", sw_buf_str(&url), NULL, &answer, err) < 0)
-        return err->code;
-    cmd_warnings(answer);
-    printf("%s\n", name);
-    return 0;
+    return cmd_delete(cli, "/services/", name, "", err);
 }
 
 static int run_rm(struct cli *cli, const struct args *args, struct sw_err *err)

@@ -162,13 +162,11 @@ static int act(struct cli *cli, const struct args *args, const char *verb, wait_
         SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
         json_auto_t *before = NULL;
         json_auto_t *answer = NULL;
-        struct client *c = NULL;
 
         url_path(&url, "/services/", args->pos.v[i], verb);
         if ((!args_bool(args, "detach") &&
              cmd_get(cli, "/services/", args->pos.v[i], &before, &err) < 0) ||
-            cli_client(cli, &c, &err) < 0 ||
-            client_call(c, "POST", sw_buf_str(&url), NULL, &answer, &err) < 0) {
+            cli_call(cli, "POST", sw_buf_str(&url), NULL, &answer, &err) < 0) {
             cli_report(cli, &err);
             status = 1;
             continue;

@@ -264,12 +264,10 @@ static int rollback_to(struct cli *cli, const char *name, uint64_t version, stru
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     SW_CLEANUP(sw_free_ptr) char *number = cli_printf("%llu", (unsigned long long)version);
     json_auto_t *answer = NULL;
-    struct client *c = NULL;
 
     url_path(&url, "/services/", name, "/rollback");
     url_query(&url, "to", number);
-    if (cli_client(cli, &c, err) < 0 ||
-        client_call(c, "POST", sw_buf_str(&url), NULL, &answer, err) < 0)
+    if (cli_call(cli, "POST", sw_buf_str(&url), NULL, &answer, err) < 0)
         return err->code;
     cmd_warnings(answer);
     return 0;

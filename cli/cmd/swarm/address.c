@@ -191,11 +191,10 @@ static int remove_one(struct cli *cli, const struct args *args, const char *addr
                       struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
-    struct client *c = NULL;
 
     (void)args;
-    if (path_of(address, "", &url, err) < 0 || cli_client(cli, &c, err) < 0 ||
-        client_call(c, "DELETE", sw_buf_str(&url), NULL, NULL, err) < 0)
+    if (path_of(address, "", &url, err) < 0 ||
+        cli_call(cli, "DELETE", sw_buf_str(&url), NULL, NULL, err) < 0)
         return err->code;
     printf("%s\n", address);
     return 0;

@@ -101,15 +101,12 @@ static int call_one(struct cli *cli, const char *method, const char *name, const
                     struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
-    struct client *c = NULL;
 
     /* An address that is given by mistake must not get into the path, which is logged. */
     if (!sw_name_is_data(name))
         return sw_err_set(err, SW_E_INVALID, "that is not the name of a webhook");
     url_path(&url, "/alerts/", name, after);
-    if (cli_client(cli, &c, err) < 0)
-        return err->code;
-    return client_call(c, method, sw_buf_str(&url), NULL, NULL, err);
+    return cli_call(cli, method, sw_buf_str(&url), NULL, NULL, err);
 }
 
 static int alert_test(struct cli *cli, const struct args *args, struct sw_err *err)

@@ -215,7 +215,6 @@ static int edit_once(struct cli *cli, const char *name, const struct args *args,
     SW_CLEANUP(sw_free_ptr) char *version = NULL;
     json_auto_t *node = NULL;
     json_auto_t *answer = NULL;
-    struct client *c = NULL;
     const json_t *warning;
     size_t i;
     int r;
@@ -230,8 +229,7 @@ static int edit_once(struct cli *cli, const char *name, const struct args *args,
     version = cli_printf("%lld", (long long)js_int(node, "Version.Index"));
     url_path(&url, "/nodes/", js_str(node, "ID"), "/update");
     url_query(&url, "version", version);
-    if (cli_client(cli, &c, err) < 0 ||
-        client_call(c, "POST", sw_buf_str(&url), js_get(node, "Spec"), &answer, err) < 0)
+    if (cli_call(cli, "POST", sw_buf_str(&url), js_get(node, "Spec"), &answer, err) < 0)
         return err->code;
     json_array_foreach(js_get(answer, "Warnings"), i, warning)
         escape_printf(stderr, "WARNING: %s\n", js_text(warning));
@@ -373,17 +371,7 @@ static int run_demote(struct cli *cli, const struct args *args, struct sw_err *e
 static int remove_one(struct cli *cli, const struct args *args, const char *name,
                       struct sw_err *err)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
-    json_auto_t *answer = NULL;
-    struct client *c = NULL;
-
-    url_path(&url, "/nodes/", name, args_bool(args, "force") ? "?force=1" : "");
-    if (cli_client(cli, &c, err) < 0 ||
-        client_call(c, "DELETE", sw_buf_str(&url), NULL, &answer, err) < 0)
-        return err->code;
-    cmd_warnings(answer);
-    printf("%s\n", name);
-    return 0;
+    return cmd_delete(cli, "/nodes/", name, args_bool(args, "force") ? "?force=1" : "", err);
 }
 
 static int run_rm(struct cli *cli, const struct args *args, struct sw_err *err)

@@ -45,7 +45,6 @@ static json_t *row_of(const json_t *path)
 static int request(struct cli *cli, const struct args *args, json_t **out, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
-    struct client *c = NULL;
 
     for (size_t i = 0; i < args->pos.n; i++) {
         SW_CLEANUP(sw_free_ptr) char *id = NULL;
@@ -57,9 +56,7 @@ static int request(struct cli *cli, const struct args *args, json_t **out, struc
         else
             url_query(&url, "peer", id);
     }
-    if (cli_client(cli, &c, err) < 0)
-        return err->code;
-    return client_call(c, "POST", sw_buf_str(&url), NULL, out, err);
+    return cli_call(cli, "POST", sw_buf_str(&url), NULL, out, err);
 }
 
 int node_ping_run(struct cli *cli, const struct args *args, struct sw_err *err)

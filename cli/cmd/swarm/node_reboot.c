@@ -230,12 +230,10 @@ static int try_change(void *arg, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf path = SW_BUF_INIT;
     const struct change *change = arg;
-    struct client *c = NULL;
 
     url_path(&path, "/nodes/", change->reboot->id, "/reboot");
-    if (cli_client(change->reboot->run->cli, &c, err) == 0 &&
-        client_call(c, change->body != NULL ? "POST" : "DELETE", sw_buf_str(&path), change->body,
-                    NULL, err) == 0)
+    if (cli_call(change->reboot->run->cli, change->body != NULL ? "POST" : "DELETE",
+                 sw_buf_str(&path), change->body, NULL, err) == 0)
         return 0;
     return change->body == NULL && err->code == SW_E_NOT_FOUND ? 0 : poll_request_failed(err);
 }

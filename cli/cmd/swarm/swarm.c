@@ -270,11 +270,9 @@ static int run_join_token(struct cli *cli, const struct args *args, struct sw_er
 static int run_leave(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     json_auto_t *answer = NULL;
-    struct client *c = NULL;
 
-    if (cli_client(cli, &c, err) < 0 ||
-        client_call(c, "POST", args_bool(args, "force") ? "/swarm/leave?force=1" : "/swarm/leave",
-                    NULL, &answer, err) < 0)
+    if (cli_call(cli, "POST", args_bool(args, "force") ? "/swarm/leave?force=1" : "/swarm/leave",
+                 NULL, &answer, err) < 0)
         return err->code;
     cmd_warnings(answer);
     printf("Node left the swarm.\n");

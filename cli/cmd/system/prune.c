@@ -33,7 +33,6 @@ static int prune(struct cli *cli, const struct kind *k, const json_t *filters, b
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     json_auto_t *answer = NULL;
-    struct client *c = NULL;
     const json_t *one;
     size_t i;
 
@@ -41,8 +40,7 @@ static int prune(struct cli *cli, const struct kind *k, const json_t *filters, b
     if (all)
         url_query(&url, "all", "1");
     url_filters(&url, filters);
-    if (cli_client(cli, &c, err) < 0 ||
-        client_call(c, "POST", sw_buf_str(&url), NULL, &answer, err) < 0)
+    if (cli_call(cli, "POST", sw_buf_str(&url), NULL, &answer, err) < 0)
         return err->code;
     *bytes += js_int(answer, "SpaceReclaimed");
     json_array_foreach(js_get(answer, "Warnings"), i, one)
