@@ -5,8 +5,9 @@
 
 #include "cli/base/js.h"
 
-/** sort_stable() - like qsort(3), but equal @values keep their order, also on macOS. Otherwise a
- * service's specification would depend on the computer that deploys it. */
-void sort_stable(json_t **values, size_t n, int (*compare)(const void *, const void *));
+/** sort_stable() - sort @array (may be NULL) like qsort(3) sorts json_t pointers, but equal values
+ * keep their order, also on macOS. Otherwise a service's specification would depend on the computer
+ * that deploys it. */
+void sort_stable(json_t *array, int (*compare)(const void *, const void *));
 
 #endif

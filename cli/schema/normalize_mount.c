@@ -41,13 +41,12 @@ static struct yn *part(struct yn *m, const char *key, const struct yn *at)
     return yn_get(m, key);
 }
 
-static int apply_options(struct yn *m, const char *options, const struct yn *at, struct sw_err *err)
+static void apply_options(struct yn *m, const char *options, const struct yn *at)
 {
     static const char *const propagation[] = { "rprivate", "private", "rshared",
                                                "shared",   "rslave",  "slave" };
     SW_CLEANUP(strv_fini) struct strv list = { 0 };
 
-    (void)err;
     text_split(options, ',', &list);
     for (size_t i = 0; i < list.n; i++) {
         const char *o = list.v[i];
@@ -62,7 +61,6 @@ static int apply_options(struct yn *m, const char *options, const struct yn *at,
         }
         /* other options are ignored, as Docker ignores them */
     }
-    return 0;
 }
 
 static int from_text(const struct yn *v, const char *dir, const struct compose_world *w,
@@ -86,8 +84,8 @@ static int from_text(const struct yn *v, const char *dir, const struct compose_w
     if (parts.n > 1)
         yn_set(m, "source", bind ? bind_source(parts.v[0], dir, w, v) : yn_string(parts.v[0], v));
     yn_set(m, "target", yn_string(parts.n > 1 ? parts.v[1] : parts.v[0], v));
-    if (parts.n > 2 && apply_options(m, parts.v[2], v, err) < 0)
-        return err->code;
+    if (parts.n > 2)
+        apply_options(m, parts.v[2], v);
     *out = sw_steal(m);
     return 0;
 }

@@ -150,38 +150,30 @@ static int set_refs(struct convert *x, json_t *c, const struct yn *list, const c
 {
     bool secret = strcmp(kind, "Secret") == 0;
     const struct yn *declared = yn_get(x->c->root, secret ? "secrets" : "configs");
-    size_t n = list != NULL ? list->n : 0;
-    json_t **refs = cli_alloc((n + 1) * sizeof(json_t *));
-    size_t made = 0;
-    int r = 0;
+    const char *member = secret ? "Secrets" : "Configs";
 
-    for (; made < n; made++) {
-        const struct yn *v = list->items[made].value;
+    for (size_t i = 0; list != NULL && i < list->n; i++) {
+        const struct yn *v = list->items[i].value;
         const char *source = yn_text(yn_get(v, "source"));
         const char *target = yn_text(yn_get(v, "target"));
         const struct yn *object = yn_get(declared, source);
         SW_CLEANUP(sw_free_ptr) char *name = NULL;
+        json_t *ref;
 
-        if (object == NULL) {
-            r = yn_fail(v, x->err, "undefined %s \"%s\"", secret ? "secret" : "config", source);
-            break;
-        }
+        if (object == NULL)
+            return yn_fail(v, x->err, "undefined %s \"%s\"", secret ? "secret" : "config", source);
         name = convert_object_name(x, source, object);
-        refs[made] = json_object();
-        js_set_str(refs[made], "File.Name", *target != '\0' ? target : source);
-        js_set_str(refs[made], "File.UID",
-                   yn_get(v, "uid") != NULL ? yn_text(yn_get(v, "uid")) : "0");
-        js_set_str(refs[made], "File.GID",
-                   yn_get(v, "gid") != NULL ? yn_text(yn_get(v, "gid")) : "0");
-        js_set_int(refs[made], "File.Mode",
+        ref = json_object();
+        json_array_append_new(js_arr(c, member), ref);
+        js_set_str(ref, "File.Name", *target != '\0' ? target : source);
+        js_set_str(ref, "File.UID", yn_get(v, "uid") != NULL ? yn_text(yn_get(v, "uid")) : "0");
+        js_set_str(ref, "File.GID", yn_get(v, "gid") != NULL ? yn_text(yn_get(v, "gid")) : "0");
+        js_set_int(ref, "File.Mode",
                    yn_get(v, "mode") != NULL ? yn_number(yn_get(v, "mode")) : 0444);
-        js_set_str(refs[made], secret ? "SecretName" : "ConfigName", name);
+        js_set_str(ref, secret ? "SecretName" : "ConfigName", name);
     }
-    sort_stable(refs, made, by_name);
-    for (size_t i = 0; i < made; i++)
-        json_array_append_new(js_arr(c, secret ? "Secrets" : "Configs"), refs[i]);
-    sw_free(refs);
-    return r;
+    sort_stable(js_get(c, member), by_name);
+    return 0;
 }
 
 static int set_credentials(struct convert *x, json_t *c, const struct yn *spec)
@@ -286,27 +278,21 @@ static int set_networks(struct convert *x, const char *name, const struct yn *s,
     const struct yn *used = yn_get(s, "networks");
     const struct yn *declared = yn_get(x->c->root, "networks");
     size_t n = used != NULL ? used->n : 0;
-    json_t **list = cli_alloc((n + 1) * sizeof(json_t *));
-    size_t made = 0;
-    int r = 0;
+    json_t *list = js_arr(spec, "TaskTemplate.Networks");
 
     if (n == 0)
-        list[made++] = attachment(x, name, "default", yn_get(declared, "default"), NULL);
+        json_array_append_new(list,
+                              attachment(x, name, "default", yn_get(declared, "default"), NULL));
     for (size_t i = 0; i < n; i++) {
         const char *key = used->items[i].key;
         const struct yn *network = yn_get(declared, key);
 
-        if (network == NULL && strcmp(key, "default") != 0) {
-            r = yn_fail(used->items[i].value, x->err, "undefined network \"%s\"", key);
-            break;
-        }
-        list[made++] = attachment(x, name, key, network, used->items[i].value);
+        if (network == NULL && strcmp(key, "default") != 0)
+            return yn_fail(used->items[i].value, x->err, "undefined network \"%s\"", key);
+        json_array_append_new(list, attachment(x, name, key, network, used->items[i].value));
     }
-    sort_stable(list, made, by_target);
-    for (size_t i = 0; i < made; i++)
-        json_array_append_new(js_arr(spec, "TaskTemplate.Networks"), list[i]);
-    sw_free(list);
-    return r;
+    sort_stable(list, by_target);
+    return 0;
 }
 
 static int by_published(const void *a, const void *b)
@@ -340,22 +326,20 @@ static void set_endpoint(struct convert *x, const struct yn *s, json_t *spec)
 {
     const struct yn *ports = yn_get(s, "ports");
     size_t n = ports != NULL ? ports->n : 0;
-    json_t **list = cli_alloc((n + 1) * sizeof(json_t *));
 
     js_obj(spec, "EndpointSpec");
     set_text(js_get(spec, "EndpointSpec"), "Mode", yn_at(s, "deploy.endpoint_mode"));
     for (size_t i = 0; i < n; i++) {
         const struct yn *p = ports->items[i].value;
+        json_t *port =
+            ports_config(word(p, "protocol", "tcp"), (int)yn_number(yn_get(p, "target")),
+                         (int)yn_number(yn_get(p, "published")), word(p, "mode", "ingress"));
 
-        list[i] = ports_config(word(p, "protocol", "tcp"), (int)yn_number(yn_get(p, "target")),
-                               (int)yn_number(yn_get(p, "published")), word(p, "mode", "ingress"));
         if (*yn_text(yn_get(p, "host_ip")) != '\0')
-            js_set_str(list[i], "HostIP", usable_host_ip(x, p));
+            js_set_str(port, "HostIP", usable_host_ip(x, p));
+        json_array_append_new(js_arr(spec, "EndpointSpec.Ports"), port);
     }
-    sort_stable(list, n, by_published);
-    for (size_t i = 0; i < n; i++)
-        json_array_append_new(js_arr(spec, "EndpointSpec.Ports"), list[i]);
-    sw_free(list);
+    sort_stable(js_get(spec, "EndpointSpec.Ports"), by_published);
 }
 
 static int check_image(struct convert *x, const struct yn *s)

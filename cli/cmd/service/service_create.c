@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "cli/cmd/https/route.h"
+#include "cli/cmd/option_map.h"
 #include "cli/cmd/service/service.h"
 #include "cli/cmd/service/wait.h"
 #include "cli/spec/imageref.h"
@@ -70,21 +71,16 @@ static json_t *skeleton(const struct args *args)
     return spec;
 }
 
-static void set_list(json_t *spec, const struct args *args, const char *option, const char *path)
-{
-    const struct strv *l = args_list(args, option);
-
-    if (l->n > 0)
-        js_set(spec, path, js_strings(l));
-}
-
-static void set_map(json_t *spec, const struct args *args, const char *option, const char *path)
-{
-    const struct strv *l = args_list(args, option);
-
-    for (size_t i = 0; i < l->n; i++)
-        js_map_set(js_obj(spec, path), l->v[i]);
-}
+static const struct option_map lists[] = {
+    { "label", "Labels", AS_MAP },
+    { "container-label", CONTAINER "Labels", AS_MAP },
+    { "group", CONTAINER "Groups", AS_LIST },
+    { "dns", CONTAINER "DNSConfig.Nameservers", AS_LIST },
+    { "dns-search", CONTAINER "DNSConfig.Search", AS_LIST },
+    { "dns-option", CONTAINER "DNSConfig.Options", AS_LIST },
+    { "sysctl", CONTAINER "Sysctls", AS_MAP },
+    { "constraint", TASK "Placement.Constraints", AS_LIST },
+};
 
 /* Each value of @option through @parse into the array at @path. */
 static int set_parsed(json_t *spec, const struct args *args, const char *option, const char *path,
@@ -266,15 +262,8 @@ static void set_image(json_t *spec)
 
 static int build(struct cli *cli, const struct args *args, json_t *spec, struct sw_err *err)
 {
-    set_map(spec, args, "label", "Labels");
-    set_map(spec, args, "container-label", CONTAINER "Labels");
+    option_map_apply(spec, args, lists, SW_ARRAY_LEN(lists));
     set_args(spec, args);
-    set_list(spec, args, "group", CONTAINER "Groups");
-    set_list(spec, args, "dns", CONTAINER "DNSConfig.Nameservers");
-    set_list(spec, args, "dns-search", CONTAINER "DNSConfig.Search");
-    set_list(spec, args, "dns-option", CONTAINER "DNSConfig.Options");
-    set_map(spec, args, "sysctl", CONTAINER "Sysctls");
-    set_list(spec, args, "constraint", TASK "Placement.Constraints");
     caps_effective(args_list(args, "cap-add"), args_list(args, "cap-drop"),
                    js_obj(spec, "TaskTemplate.ContainerSpec"));
     if (set_env(cli, spec, args, err) < 0 || set_mounts(spec, args, err) < 0 ||

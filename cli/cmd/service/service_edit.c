@@ -120,19 +120,6 @@ static void put(json_t *list, const char *key, json_t *object)
         json_array_append_new(list, object);
 }
 
-static void sort_objects(json_t *list, int (*order)(const void *, const void *))
-{
-    size_t n = json_array_size(list);
-    json_t **v = cli_alloc((n + 1) * sizeof(json_t *));
-
-    for (size_t i = 0; i < n; i++)
-        v[i] = json_incref(json_array_get(list, i));
-    sort_stable(v, n, order);
-    for (size_t i = 0; i < n; i++)
-        json_array_set_new(list, i, v[i]);
-    sw_free(v);
-}
-
 static int by_source(const void *x, const void *y)
 {
     const json_t *a = *(json_t *const *)x, *b = *(json_t *const *)y;
@@ -168,7 +155,7 @@ static int edit_mounts(json_t *spec, const struct args *args, struct sw_err *err
     }
     for (size_t i = 0; i < rm->n; i++)
         json_array_remove(list, find(list, "Target", rm->v[i]));
-    sort_objects(list, by_source);
+    sort_stable(list, by_source);
     drop_if_empty(spec, CONTAINER "Mounts");
     return 0;
 }
@@ -255,7 +242,7 @@ static int edit_ports(json_t *spec, const struct args *args, struct sw_err *err)
         if (!has_port(list, json_array_get(add, i), true))
             json_array_append(list, json_array_get(add, i));
     }
-    sort_objects(list, by_port);
+    sort_stable(list, by_port);
     drop_if_empty(spec, "EndpointSpec.Ports");
     return 0;
 }
@@ -297,7 +284,7 @@ static int edit_networks(struct cli *cli, json_t *spec, const struct args *args,
         js_set_str(n, "Target", id);
         json_array_append(list, n);
     }
-    sort_objects(list, by_target);
+    sort_stable(list, by_target);
     drop_if_empty(spec, TASK "Networks");
     return 0;
 }

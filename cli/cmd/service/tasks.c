@@ -141,16 +141,9 @@ static int newest_first(const void *x, const void *y)
 
 static json_t *by_age(const json_t *tasks)
 {
-    size_t n = json_array_size(tasks);
-    json_t **v = cli_alloc((n + 1) * sizeof(json_t *));
-    json_t *out = json_array();
+    json_t *out = json_copy((json_t *)(uintptr_t)tasks);
 
-    for (size_t i = 0; i < n; i++)
-        v[i] = json_array_get(tasks, i);
-    sort_stable(v, n, newest_first);
-    for (size_t i = 0; i < n; i++)
-        json_array_append(out, v[i]);
-    sw_free(v);
+    sort_stable(out, newest_first);
     return out;
 }
 

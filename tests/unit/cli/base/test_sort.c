@@ -32,15 +32,13 @@ static int by_first_byte(const void *a, const void *b)
 
 static void equal_values_keep_their_order(void **state)
 {
-    json_t *values[] = { json_string("2/udp"), json_string("2/tcp"), json_string("1/tcp") };
+    json_auto_t *values = json_pack("[s,s,s]", "2/udp", "2/tcp", "1/tcp");
     const char *const expected[] = { "1/tcp", "2/udp", "2/tcp" };
 
     (void)state;
-    sort_stable(values, 3, by_first_byte);
-    for (size_t i = 0; i < 3; i++) {
-        assert_string_equal(json_string_value(values[i]), expected[i]);
-        json_decref(values[i]);
-    }
+    sort_stable(values, by_first_byte);
+    for (size_t i = 0; i < 3; i++)
+        assert_string_equal(json_string_value(json_array_get(values, i)), expected[i]);
 }
 
 int main(void)
