@@ -9,11 +9,13 @@
 #include "common/base/macro.h"
 #include "common/base/time.h"
 #include "manager/view/predicates.h"
+#include "manager/view/resource/resource.h"
 #include "manager/view/status.h"
 #include "manager/volume/bound_volume.h"
 #include "manager/volume/decide.h"
 #include "manager/volume/edit.h"
 #include "manager/volume/folder.h"
+#include "manager/volume/last_backup.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/placement.h"
 #include "manager/volume/policy.h"
@@ -61,7 +63,47 @@ static void advise_use(const struct volume_need *n, const char *words, const cha
     sw_buf_printf(out, "NODE/%s\"", n->name);
 }
 
-static void explain_home(const struct volume_wait *w, const char *detail, struct sw_buf *out)
+static void advise_restore(const struct view *v, const struct volume_wait *w, struct sw_buf *out)
+{
+    const struct volume_need *n = w->need;
+    const int64_t saved_ns = volume_last_backup_ns(v, n->name, n->home);
+    char time[SW_RFC3339_MAX];
+
+    if (saved_ns != 0) {
+        /* The text is stored, so an age would become wrong. */
+        sw_rfc3339(saved_ns - saved_ns % SW_NS_PER_S, time);
+        sw_buf_printf(out, "; to restore its backup of %s", time);
+    } else if (resource_find(v, RESOURCE_BACKUP_SCHEDULE, "") != NULL) {
+        sw_buf_puts(out, "; no backup of it is recorded, but to look for one");
+    } else {
+        sw_buf_puts(out, "; no backups are scheduled");
+        return;
+    }
+    sw_buf_puts(out, ", run \"swarm volume restore ");
+    if (w->reason == SW_REASON_VOLUME_DOWN)
+        sw_buf_printf(out, "--lost-node %s\"", n->home->hostname);
+    else if (volume_count_homes(n->record) > 1)
+        sw_buf_printf(out, "%s/%s\"", n->home->hostname, n->name);
+    else
+        sw_buf_printf(out, "%s\"", n->name);
+}
+
+/* Users obey the first advice, so that which loses the least comes first. */
+static void advise_on_loss(const struct view *v, const struct volume_wait *w, struct sw_buf *out)
+{
+    const Swarm__V1__VolumeCopy *home = w->need->home;
+
+    if (w->reason == SW_REASON_VOLUME_DOWN)
+        sw_buf_puts(out, home != NULL && home->node == 0
+                             ? "; let that machine join again if you can"
+                             : "; bring that node back if you can");
+    if (home != NULL)
+        advise_restore(v, w, out);
+    advise_use(w->need, "as a last resort, to start without the data, run", "--empty ", out);
+}
+
+static void explain_home(const struct view *v, const struct volume_wait *w, const char *detail,
+                         struct sw_buf *out)
 {
     const char *name = w->need->name;
     char limit[SW_DURATION_MAX];
@@ -78,7 +120,7 @@ static void explain_home(const struct volume_wait *w, const char *detail, struct
             limit);
     }
     if (w->reason == SW_REASON_VOLUME_DOWN || w->reason == SW_REASON_VOLUME_MISSING)
-        advise_use(w->need, "to start without the data, run", "--empty ", out);
+        advise_on_loss(v, w, out);
     else if (folder_is_name(name))
         advise_use(w->need, "to run elsewhere, copy the folder and run", "", out);
     else
@@ -137,7 +179,7 @@ void volume_answer_explain(const struct volume_answer *a, const char *detail, st
         sw_buf_printf(out, "a task that is still stopping may write to it on %s%s%s", w->hostname,
                       w->why != NULL ? ", which " : "", w->why != NULL ? w->why : "");
     else
-        explain_home(w, detail, out);
+        explain_home(a->question.view, w, detail, out);
 }
 
 /* ---- records --------------------------------------------------------------------------------- */

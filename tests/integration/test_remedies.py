@@ -780,7 +780,7 @@ def test_task_of_a_lost_node_continues_with_a_backup_or_other_files(lab: Lab, ba
     snapshots.create(lab)
     lab.run("kill", 2, "all")
     try:
-        swarm(lab, *command(why(lab, "backed", "from a scheduled backup"), "volume restore"))
+        swarm(lab, *command(why(lab, "backed", "from a scheduled backup"), "volume restore backed"))
         wait_log(lab, "backed", 2, 1)
 
         said = why(lab, "files", "to continue with other files")
@@ -821,7 +821,7 @@ def test_restore_for_a_lost_replica_leaves_the_other_one_alone(tmp_path: pathlib
         swarm(lab, "snapshot", "create", check=False)  # it is partial
         log = pathlib.Path(lab.api("GET", "/volumes/shard")["Mountpoint"], "log")
         log.write_text("later\n")
-        swarm(lab, *command(said, "volume restore"), timeout=60)
+        swarm(lab, *command(said, "volume restore node"), timeout=60)
         assert log.read_text() == "later\n"
         wait_for("each replica with its data", lambda: logs(lab, "shard") == ["node2\nnode3\n", "later\n"])
     finally:
@@ -971,7 +971,7 @@ def test_held_tasks_of_a_cluster_on_new_machines_get_their_data(tmp_path: pathli
         swarm(lab, *command(why(lab, "nas", "snapshot release"), "snapshot release"))
         wait_log(lab, "nas", 3, 1)
         swarm(lab, *command(problem(lab, "restore-held"), "snapshot release"))
-        swarm(lab, *command(why(lab, "gone", "may find it in an earlier one"), "volume restore"), "gone")
+        swarm(lab, *command(why(lab, "gone", "may find it in an earlier one"), 'volume restore(?=")'), "gone")
         displaced = find(r"was restored as ([\w-]+)", why(lab, "shard", "was restored as"))
         swarm(lab, *command(problem(lab, "restore-held"), "snapshot release missing-data"))
         wait_log(lab, "gone", 3, 1)

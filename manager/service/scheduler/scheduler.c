@@ -267,6 +267,9 @@ static void note(void *arg, const struct view_change *c)
     struct scheduler *s = arg;
 
     s->event |= resource_changed(c, RESOURCE_REPLICATED_VOLUME) != NULL;
+    /* The error of a task that waits for a volume names its backup. */
+    s->event |= resource_changed(c, RESOURCE_BACKUP_VOLUME) != NULL ||
+                resource_changed(c, RESOURCE_BACKUP_SCHEDULE) != NULL;
     volume_tracker_note(&s->volumes, c);
     reboots_note(&s->reboots, c);
     s->event |= holds_changed(c);

@@ -82,9 +82,12 @@ void disposable_advise(const struct view *v, const struct view_service *s, uint6
 void disposable_advise_waiting(const struct view *v, const struct view_task *t, struct sw_buf *out)
 {
     const enum sw_task_reason reason = t != NULL ? status_reason(t->t) : SW_REASON_NONE;
+    const size_t before = out->len;
 
     if ((reason == SW_REASON_VOLUME_DOWN || reason == SW_REASON_VOLUME_MISSING ||
          reason == SW_REASON_VOLUME_NODE_REFUSES || reason == SW_REASON_VOLUME_SPLIT) &&
         t->service != NULL)
         disposable_advise(v, t->service, t->t->slot, NULL, out);
+    if (out->len > before)
+        sw_buf_puts(out, "; it then starts without those files");
 }

@@ -4,7 +4,7 @@
 export const KINDS = {
   "cut": {"severity": "error", "object": "node", "subject": "Manager", "predicate": "has lost quorum", "remedy": "More than half of the managers must be running, unlocked and connected. Only if the others are lost for good, run \"swarm init --force-new-cluster\" on one."},
   "manager-unwritable": {"severity": "error", "object": "node", "subject": "Manager", "predicate": "cannot write", "remedy": "Free some space on the file system of its state directory, or repair the disk."},
-  "down": {"severity": "error", "object": "node", "subject": "Node", "predicate": "is down", "remedy": "Start the machine and check its network. If it is gone for good, remove it with \"swarm node rm\", after \"swarm node demote\" if it is a manager."},
+  "down": {"severity": "error", "object": "node", "subject": "Node", "predicate": "is down", "remedy": "Start the machine and check its network. If it is gone for good, restore its volumes with \"swarm volume restore --lost-node NAME\", and remove it with \"swarm node rm\", after \"swarm node demote\" if it is a manager."},
   "impaired": {"severity": "error", "object": "node", "subject": "Node", "predicate": "cannot run some tasks", "remedy": "Remove the cause. The node then takes tasks again by itself."},
   "forwarding-blocked": {"severity": "error", "object": "node", "subject": "Node", "predicate": "blocks container traffic", "remedy": "Accept the interfaces of swarmd in that chain, or turn IP forwarding on again."},
   "manager-unreachable": {"severity": "error", "object": "node", "subject": "Manager", "predicate": "does not take part in Raft", "remedy": "Unlock it if it is locked. Otherwise read its log, and check that the managers reach its port."},

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
  * What the problems and "service why" say about diverged copies, and about tasks that wait for their data. */
+#include "manager/backup/scheduled/policy/status.h"
 #include "manager/status/problems/diverged.h"
 #include "manager/status/problems/problems.h"
 #include "manager/status/why/report.h"
+#include "manager/view/resource/resource.h"
 #include "manager/volume/edit.h"
 #include "tests/unit/manager/volume/machines.h"
 
@@ -226,7 +228,9 @@ static void waiting_task_names_the_node_the_command_and_the_other_copies(void **
     (void)state;
     switch_off(0);
     expect_part(problem("waiting"), "waiting for volume data: it is on n0, which is down");
-    expect_part(problem("waiting"), "swarm volume use --empty ");
+    expect_part(problem("waiting"),
+                "; bring that node back if you can; no backups are scheduled; as a last resort, to "
+                "start without the data, run \"swarm volume use --empty ");
     assert_null(strstr(problem("waiting"), "disposable"));
     expect_part(problem("service-down"), "0 of 1 tasks running: waiting for volume data");
     assert_string_equal(problem("volume"), "");
@@ -240,6 +244,29 @@ static void waiting_task_names_the_node_the_command_and_the_other_copies(void **
     expect_part(why(db), "\"swarm volume use n1/data\", which leaves the current data behind");
 }
 
+static void restore_is_advised_before_an_empty_start_also_for_a_removed_node(void **state)
+{
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__SnapshotNode *saved = pb_new(&swarm__v1__snapshot_node__descriptor);
+    Swarm__V1__SnapshotVolume *volume = backup_node_add(saved, "data");
+    const char *restore = "if you can; to restore its backup of 2096-10-02T07:06:40Z, run \"swarm "
+                          "volume restore --lost-node n0\"; as a last resort";
+    struct txn *x;
+
+    (void)state;
+    (void)deploy_db(NAMED, NULL);
+    volume->saved_ns = MODEL_S(4000000000) + 1;
+    volume->copy_id = volume_copy_on(volume_record(m.view, "data"), n[0])->id;
+    (void)resource_create(x = model_begin(&m), RESOURCE_BACKUP_VOLUME,
+                          view_object(m.view, n[0])->id, saved);
+    model_commit(&m, x);
+    switch_off(0);
+    expect_part(problem("waiting"), restore);
+    remove_node(0);
+    expect_part(problem("waiting"), "let that machine join again");
+    expect_part(problem("waiting"), restore);
+}
+
 static void written_cache_waits_and_names_the_label_that_frees_it(void **state)
 {
     const uint64_t db = deploy_db(kind_of(state), NULL);
@@ -248,6 +275,7 @@ static void written_cache_waits_and_names_the_label_that_frees_it(void **state)
     expect_part(problem("waiting"), "it is on n0, which is down");
     expect_part(problem("waiting"), DISPOSABLE);
     expect_part(why(db), DISPOSABLE);
+    expect_part(problem("waiting"), "; it then starts without those files");
     set_label(db, "swarm.mount./data", "disposable");
     assert_int_equal(runs_on(db, 1), 1);
     assert_string_equal(problem("waiting"), "");
@@ -347,6 +375,7 @@ int main(void)
         LATE_KINDS(late_write_is_a_problem_that_the_label_ends),
         W(advice_for_separate_copies_keeps_the_other_service_on_its_data),
         W(waiting_task_names_the_node_the_command_and_the_other_copies),
+        W(restore_is_advised_before_an_empty_start_also_for_a_removed_node),
         LATE_KINDS(written_cache_waits_and_names_the_label_that_frees_it),
         W(label_is_not_advised_if_a_named_volume_ties_the_task_too),
         W(advice_has_each_path_in_a_form_that_a_shell_accepts),
