@@ -104,15 +104,18 @@ def test_status_and_deploy_say_which_stacks_survive(lab):
     assert deploy(lab, "docs", docs).splitlines()[-1] == "Stack docs survives the loss of one machine."
     assert "survive" not in deploy(lab, "docs", docs, "--quiet")
 
-    wiki = "wiki does not survive the loss of one machine: volume wiki_pages is only on node4; no backup recorded"
-    convert = "swarm deploy --replicate wiki"
+    software = lab.api("GET", "/nodes/node4?software=1")["Description"]["Software"]
+    has_drbd = software["DRBD"]["Installed"] and software["DRBDUtils"]["Installed"]
+    wiki = ("wiki does not survive the loss of one machine: volume wiki_pages is only on node4"
+            f"{'' if has_drbd else ' (replication needs DRBD on two nodes)'}; no backup recorded")
+    convert = "swarm deploy --replicate wiki" if has_drbd else "swarm node install --all"
     assert deploy(lab, "wiki", WIKI).splitlines()[-1] == f"Stack {wiki}. Next: {convert}"
     said = status_text(lab)
     assert f"{wiki} $ {convert}" in said
     assert re.search(r"shop does not survive [^;]* and \d more causes; backed up [^,$]* ago ", said), said
     for *_, volume in DATA:
         assert f"volume {volume} is only on node4" in said
-    assert "$ swarm deploy --replicate shop" in said
+    assert ("$ swarm deploy --replicate shop" in said) == has_drbd
 
 
 @step(test_status_and_deploy_say_which_stacks_survive)
@@ -120,6 +123,9 @@ def test_interrupted_restore_is_repeated_and_names_the_volume_without_a_backup(l
     lab.run("kill", 4, "all")
     wait_for("the node to be down", lambda: lab.api("GET", "/nodes/node4")["Status"]["State"] == "down", 60)
     wait_for("its new task", lambda: [t for t in lab.running("docs_page") if lab.number_of(t["NodeID"]) != 4])
+    wait_for("the advice", lambda: re.search(
+        r'shop_rows: it is on node4, which is down[^;]*; bring that node back if you can; to restore its backup of '
+        r'20\S+Z, run "swarm volume restore --lost-node node4"; as a last resort', status_text(lab)))
     reached, resume = threading.Event(), threading.Event()
 
     def stall(*_):
@@ -154,6 +160,8 @@ def test_interrupted_restore_is_repeated_and_names_the_volume_without_a_backup(l
         assert pathlib.Path(inside(lab.running(name)[0], path)).read_text() == "saved"
     wait_content(lab, "shop_web", "/uploads/logo", "logo")
     assert not lab.running("wiki_editor")
+    assert {item["Name"] for item in lab.api("GET", "/status")["Data"]["Items"]
+            if not item.get("NodeDown") and item["Protection"] == ["backup"]} == {volume for *_, volume in DATA}
 
     write(lab, "after")
     again = restore(lab, "node4", status=1)
@@ -203,6 +211,9 @@ def test_removed_node_is_restored_and_nothing_starts_empty_unasked(lab, tmp_path
                 if (entry["Hostname"], entry["Name"]) == ("node4", "blog_posts"))
     lab.run("kill", 4, "all")
     swarm(lab, "node", "rm", "--force", "node4")
+    wait_for("the advice", lambda: re.search(
+        r"blog_posts: it is on node4, which was removed[^;]*; let that machine join again if you can; to restore its "
+        r"backup of", swarm(lab, "stack", "ps", "--no-trunc", "blog").stdout))
     swarm(lab, "snapshot", "create", check=False)  # it is partial
     (lab.server.directory / "snapshots" / damaged).unlink()
 

@@ -18,6 +18,7 @@
 #include "manager/view/stack/compose.h"
 #include "manager/view/stack/stack.h"
 #include "manager/volume/folder.h"
+#include "manager/volume/last_backup.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/replicated/tasks.h"
 #include "proto/data_mount.h"
@@ -103,6 +104,26 @@ static void note_backup(const struct check *c, const char *name, int64_t ns)
         (void)json_object_set_new_nocheck(c->saved, name, json_integer(ns));
 }
 
+/* A node that has not reported its software may have it. */
+static bool lacks_drbd(const struct check *c)
+{
+    size_t n = 0;
+
+    if (c->s->may_have_drbd != 0)
+        return c->s->may_have_drbd < 0;
+    sw_list_each(l, view_list(c->a->view, VIEW_NODE))
+    {
+        const Swarm__V1__Node *node = sw_list_entry(l, struct view_object, link)->msg;
+        const Swarm__V1__NodeSoftware *s =
+            node->description != NULL ? node->description->software : NULL;
+
+        n += s == NULL || ((s->drbd == NULL || s->drbd->installed) &&
+                           (s->drbd_utils == NULL || s->drbd_utils->installed));
+    }
+    c->s->may_have_drbd = n >= SW_MIN(view_count(c->a->view, VIEW_NODE), 2u) ? 1 : -1;
+    return c->s->may_have_drbd < 0;
+}
+
 /* The only place that says how local data comes to survive. "swarm deploy" would not read the files of "stack deploy"
  * in the same way. */
 static void add_local_cause(const struct check *c, const char *name, unsigned flags,
@@ -114,13 +135,16 @@ static void add_local_cause(const struct check *c, const char *name, unsigned fl
     const bool converts = !folder_is_name(name) && (is_project || !(flags & LOCAL_OF_SLOT)) &&
                           !mode_is_global(spec) &&
                           (record == NULL || volume_count_homes(record) <= 1);
+    const bool needs_drbd = converts && lacks_drbd(c);
 
     add_cause(c, "data",
               sw_asprintf("%s %s is only on %s%s", folder_noun(name), name, hostname,
-                          converts || mode_is_global(spec)
+                          needs_drbd ? " (replication needs DRBD on two nodes)"
+                          : converts || mode_is_global(spec)
                               ? ""
                               : " (mount a volume with the driver \"replicated\" in its place)"),
-              !converts ? NULL
+              !converts    ? NULL
+              : needs_drbd ? sw_strdup("swarm node install --all")
               : is_project
                   ? sw_asprintf("swarm deploy --replicate %s", stack_name_of(spec->annotations))
                   : sw_asprintf("swarm volume convert %s replicated", name));
@@ -197,7 +221,9 @@ static void check_local(const struct check *c, const char *name, unsigned flags,
                                   : (flags & LOCAL_ORDINARY) != 0;
     if (has_data) {
         add_local_cause(c, name, flags, home != NULL ? home->hostname : view_node_name(node));
-        note_backup(c, name, saved_ns(c, node != NULL ? node->o->key : 0, name));
+        note_backup(c, name,
+                    node != NULL ? saved_ns(c, node->o->key, name)
+                                 : volume_last_backup_ns(v, name, home));
     } else if (flags & LOCAL_WRITABLE) {
         /* The path may be a driver option, which the read-only API must not show. */
         (void)json_object_set_new_nocheck(

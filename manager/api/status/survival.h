@@ -11,6 +11,7 @@
 struct survival {        /* {0} is a new one. The members are private. */
     json_t *stacks;      /* name -> what its services have shown */
     struct sw_map nodes; /* key -> what was found out about that node */
+    int may_have_drbd;   /* 1 if two nodes may have it, -1 if not; 0 until it is needed */
 };
 
 /** survival_add() - examine @service, unless it is NULL or in no stack. Adds the cost to @work, as in list.h. */

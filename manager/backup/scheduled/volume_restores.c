@@ -11,6 +11,7 @@
 #include "common/base/text.h"
 #include "common/base/time.h"
 #include "common/log/log.h"
+#include "manager/backup/scheduled/policy/record.h"
 #include "manager/backup/volume_restore/restore.h"
 #include "manager/view/predicates.h"
 #include "proto/pb.h"
@@ -137,6 +138,8 @@ static void advance(struct volume_restores *all, const Swarm__V1__Resource *stor
         on_failure(all, stored, &err);
         return;
     }
+    if (next->stage == RESTORE_STAGE(COMPLETE))
+        backup_record_restore(all->view, next, x);
     resource_update(x, stored, next);
 }
 

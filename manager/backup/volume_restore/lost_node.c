@@ -281,8 +281,9 @@ static int check_node(const struct search *s, struct sw_err *err)
             continue;
         if (!volume_node_is_down(node))
             return sw_err_set(err, SW_E_PRECONDITION,
-                              "node %s is not down, and has newer data than any backup: see "
-                              "\"swarm volume move\"",
+                              "node %s is not down: if it has just failed, wait until \"swarm node "
+                              "ls\" shows Down, and repeat this; if it works, use \"swarm volume "
+                              "move\", which loses no writes",
                               s->hostname);
         is_known = true;
     }

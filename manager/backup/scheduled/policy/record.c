@@ -11,8 +11,8 @@
 #include "common/rules/settings/settings.h"
 #include "common/rules/shown_text.h"
 #include "manager/backup/scheduled/policy/status.h"
-#include "manager/backup/volume_restore/restore.h"
 #include "manager/view/resource/resource.h"
+#include "manager/volume/local_volume.h"
 #include "proto/pb.h"
 
 #define DAMAGE_LIST_MAX 2000 /* entries of about 100 bytes */
@@ -171,6 +171,45 @@ void backup_record_run(const struct view *v, const struct backup_outcome *o, str
         s->failing_ns = o->ended_ns;
     }
     resource_put(x, v, RESOURCE_BACKUP_STATUS, "", s);
+}
+
+static void note_restored(Swarm__V1__SnapshotNode *all, const Swarm__V1__RestoredVolume *restored,
+                          uint64_t copy_id)
+{
+    Swarm__V1__SnapshotVolume *volume = NULL;
+
+    for (size_t i = 0; i < all->n_volumes; i++) {
+        if (strcmp(all->volumes[i]->name, restored->name) == 0)
+            volume = all->volumes[i];
+    }
+    if (volume == NULL)
+        volume = backup_node_add(all, restored->name);
+    /* A volume that was restored in place may have a newer backup. */
+    if (volume->saved_ns == 0 || (volume->copy_id != 0 && volume->copy_id != copy_id)) {
+        volume->saved_ns = restored->saved_ns;
+        volume->copy_id = copy_id;
+    }
+}
+
+void backup_record_restore(const struct view *v, const Swarm__V1__VolumeRestore *r, struct txn *x)
+{
+    const struct view_node *node = view_node(v, r->node);
+    const Swarm__V1__SnapshotNode *stored =
+        resource_get(v, RESOURCE_BACKUP_VOLUME, node->o->id, &swarm__v1__snapshot_node__descriptor);
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__SnapshotNode *all =
+        stored != NULL ? pb_clone(stored) : pb_new(&swarm__v1__snapshot_node__descriptor);
+
+    /* No backup has a volume of the new name, and one file says nothing about the others. */
+    if (r->new_name[0] != '\0' || r->path[0] != '\0' || backup_schedule(v) == NULL)
+        return;
+    for (size_t i = 0; i < r->n_volumes; i++) {
+        const Swarm__V1__NodeVolume *reported = local_volume_on(node, r->volumes[i]->name);
+
+        if (reported != NULL && reported->identity != NULL && r->volumes[i]->saved_ns != 0)
+            note_restored(all, r->volumes[i], reported->identity->id);
+    }
+    resource_put(x, v, RESOURCE_BACKUP_VOLUME, node->o->id, all);
 }
 
 /* Missed parts are made up for, but all of the data is read only once. */

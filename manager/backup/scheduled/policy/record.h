@@ -5,6 +5,7 @@
 
 #include "common/backup/request.h"
 #include "manager/backup/scheduled/policy/schedule.h"
+#include "manager/backup/volume_restore/restore.h"
 #include "manager/view/txn.h"
 
 struct backup_outcome {
@@ -16,6 +17,8 @@ struct backup_outcome {
 
 /** backup_record_run() - add the outcome of a run to @x. */
 void backup_record_run(const struct view *v, const struct backup_outcome *o, struct txn *x);
+/** backup_record_restore() - add to @x that the volumes which the complete restore @r has created have its backup. */
+void backup_record_restore(const struct view *v, const Swarm__V1__VolumeRestore *r, struct txn *x);
 /** backup_record_check() - add the outcome of the daily check to @x. @failed: NULL if it has read its part. */
 void backup_record_check(const struct view *v, const struct sw_err *failed, int64_t now_ns,
                          struct txn *x);

@@ -6,6 +6,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "manager/status/problems/entry.h"
+#include "manager/status/problems/object_state.h"
 #include "manager/status/problems/runs.h"
 #include "manager/status/problems/verdict/input.h"
 #include "manager/status/problems/verdict/route_state.h"
@@ -93,6 +94,10 @@ enum health health_finish(struct health_scan *h, const struct view_service *serv
 
     sw_verdict_finish(&h->verdict, now_ms);
     is_idle = v->service.is_idle || (v->desired == 0 && !v->service.is_global);
+    /* No node qualifies for a global service. A deploy fails then, as for a task that fits on no node. */
+    if (!is_idle && v->desired == 0)
+        h->has_failure |= problem_has_come(
+            state_ms(service->s->meta->updated_ns) + WAITS_DEFAULT_MS, now_ms, &h->due_ms);
     if (!is_idle)
         health = health_of_tasks(h);
     else if (service->s->stopped_ns == 0 && service->s->cron != NULL &&

@@ -237,6 +237,19 @@ static void only_services_that_are_not_as_specified_are_listed(void **state)
     expect("Stacks", "{'States':[],'Total':1}");
 }
 
+static void global_service_for_which_no_node_qualifies_is_failing(void **state)
+{
+    Swarm__V1__Service *s = build_global("agent");
+
+    (void)state;
+    (void)add_node("node1", 1);
+    build_constraint(s, "node.labels.absent==1");
+    (void)model_create(&f.m, VIEW_SERVICE, s);
+    model_run(&f.m);
+    expect("Services", "{'Converged':0,'Jobs':0,'Stopped':0,'Total':1,'Unconverged':["
+                       "{'DesiredTasks':0,'Health':'failing','Name':'agent','RunningTasks':0}]}");
+}
+
 static void replica_that_has_completed_for_good_is_as_specified(void **state)
 {
     const char *names[] = { "schema", "failed", "restarts" };
@@ -672,6 +685,27 @@ static void local_data_holds_a_stack_also_while_its_service_has_no_task(void **s
     }
 }
 
+static void replication_is_advised_only_if_two_nodes_may_have_drbd(void **state)
+{
+    Swarm__V1__Service *s = build_service("db", 1);
+
+    (void)state;
+    add_three_managers();
+    (void)add_mount(s, "rows", "/rows");
+    (void)deploy(s);
+    for (size_t i = 0; i < 2; i++) {
+        struct txn *x;
+        Swarm__V1__NodeSoftware *software = pb_new(&swarm__v1__node_software__descriptor);
+
+        expect_causes("volume rows is only on n1: swarm volume convert rows replicated\n");
+        software->drbd = pb_new(&swarm__v1__node_program__descriptor);
+        edit_node(x = model_begin(&f.m), nodes[i])->description->software = software;
+        model_commit(&f.m, x);
+    }
+    expect_causes("volume rows is only on n1 (replication needs DRBD on two nodes): swarm node "
+                  "install --all\n");
+}
+
 static void folder_that_a_global_service_has_changed_is_data(void **state)
 {
     Swarm__V1__Service *s = build_global("db");
@@ -797,6 +831,8 @@ int main(void)
         TEST(quorum_counts_only_voters_and_is_unknown_without_a_leader),
         TEST(fullest_disk_is_chosen_by_blocks_or_inodes),
         TEST(only_services_that_are_not_as_specified_are_listed),
+        TEST(global_service_for_which_no_node_qualifies_is_failing),
+        TEST(replication_is_advised_only_if_two_nodes_may_have_drbd),
         TEST(replica_that_has_completed_for_good_is_as_specified),
         TEST(completed_replica_without_further_attempts_is_as_specified),
         TEST(only_a_redirect_must_work_without_replicas),
