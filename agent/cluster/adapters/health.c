@@ -33,8 +33,8 @@ struct health {
     struct health_options o;
     struct sw_timer timer;
     struct disk_monitor *disks;
-    struct sw_work *probing;   /* see check_writable() */
-    struct sw_work *searching; /* see kept_files_review() */
+    struct sw_work *probing; /* see check_writable() */
+    struct kept_files_state kept;
     uint64_t ticks;
     uint64_t runtime_due; /* the first tick at which the runtime may be checked again */
     bool task_failed;     /* since the runtime was last checked */
@@ -149,7 +149,7 @@ static void check(struct health *h)
     if (h->o.worker == NULL)
         return;
     volume_options_review(h->o.worker, h->o.volumes);
-    kept_files_review(&h->searching, h->o.loop, h->o.worker, h->o.volumes);
+    kept_files_review(&h->kept, h->o.loop, h->o.worker, h->o.volumes);
 }
 
 static void on_tick(void *arg)
@@ -218,7 +218,7 @@ void health_free(struct health *h)
         return;
     sw_timer_fini(&h->timer);
     sw_work_abandon(h->probing);
-    sw_work_abandon(h->searching);
+    kept_files_fini(&h->kept);
     disk_monitor_free(h->disks);
     sw_free(h);
 }
