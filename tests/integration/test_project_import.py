@@ -293,6 +293,27 @@ def test_archive_for_a_path_has_the_content_of_the_directory_or_is_an_export(lab
         content = swarm(lab, "volume", "export", f"{stack}.data", stdin=b"").stdout
 
 
+def test_volume_import_warns_of_an_archive_that_may_be_a_backup_or_the_content(lab, tmp_path):
+    def warns(name, content):
+        return b"files/files" in swarm(lab, "volume", "import", "--replace", f"node2/{name}", stdin=content).stderr
+
+    write(tmp_path, compose(db=service("./data:/data")))
+    assert not warns("ordinary", archive({"files/a": "1"}))
+    assert not warns("third.data", archive({"files/a": "1", "b": "2"}))
+    assert warns("third.data", archive({"files/files/a": "1"}))
+    swarm(lab, "deploy", "third", cwd=tmp_path)
+    assert list(describe(seen(lab, "third_db", "/data"))) == [".", "files", "files/a"]
+    assert not warns("fourth.data", swarm(lab, "volume", "export", "third.data", stdin=b"").stdout)
+    swarm(lab, "volume", "rm", "node2/ordinary", "node2/fourth.data")
+
+
+def test_later_deploy_names_an_import_without_an_option_that_was_never_typed(lab, tmp_path):
+    write(tmp_path, {**compose(db=service("./data:/data")), "data/rows": "1"})
+    swarm(lab, "deploy", "--import=./data", "later", cwd=tmp_path)
+    said = swarm(lab, "deploy", "--dry-run", "later", cwd=tmp_path).stdout
+    assert "an earlier deploy imported or excluded it: data\n" in said and "--no-upload" not in said, said
+
+
 @pytest.mark.slow
 def test_invalid_options_are_refused_together(lab, tmp_path):
     declared = {"a": {}, "b": {}, "nfs": {"driver_opts": {"type": "tmpfs", "device": "tmpfs"}}}

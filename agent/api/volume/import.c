@@ -32,7 +32,8 @@ struct import_job {
     struct http_request *req;
     const struct agent_api *a;
     bool force, replace;
-    const char *name; /* borrowed from @req */
+    bool is_ambiguous; /* see project_is_ambiguous() */
+    const char *name;  /* borrowed from @req */
     const char *
         supersede; /* the stack whose unused import is to be replaced, or NULL; likewise borrowed */
     struct volume_stage_events events; /* all NULL for an import */
@@ -192,12 +193,26 @@ void volume_reply_when_synced(struct http_request *req, const struct agent_api *
     volumes_wait_saved(a->volumes, on_identity_saved, c);
 }
 
+/* Return: the body of the response; NULL for none. */
+static json_t *warnings_of(const struct import_job *x)
+{
+    if (!x->is_ambiguous)
+        return NULL;
+    return json_pack("{s:[s]}", "Warnings",
+                     "WARNING: the archive has only the directory \"files\", like a backup of a "
+                     "relative mount. Such a "
+                     "mount shows the content of that directory. If it must show \"files\" itself, "
+                     "import an archive with \"files/files\".");
+}
+
 static void on_files_replaced(void *arg, const struct sw_err *failed)
 {
     struct import_job *x = arg;
 
     if (failed != NULL)
         http_reply_err(x->req, failed);
+    else if (x->is_ambiguous)
+        http_reply_json(x->req, 200, warnings_of(x));
     else
         http_reply_empty(x->req, 204);
     import_free(x);
@@ -228,14 +243,20 @@ static int remove_superseded(const struct import_job *x, struct sw_err *err)
     return x->supersede != NULL ? local_volume_remove(x->a->volumes, x->name, true, err) : 0;
 }
 
+struct extracted {
+    int dir;
+    int (*prepare)(int dir); /* or NULL */
+    bool warns, is_ambiguous;
+};
+
 static void on_files_synced(void *arg, void *data, const struct sw_err *failed)
 {
     struct import_job *x = arg;
     const struct volume *by_copy = volume_replaced_by_copy(x->a->volumes, x->name);
     struct sw_err err;
 
-    (void)data;
     x->sync = NULL;
+    x->is_ambiguous = failed == NULL && ((const struct extracted *)data)->is_ambiguous;
     if (failed == NULL && x->events.staged == NULL && by_copy != NULL) {
         commit_by_copy(x, by_copy);
         return;
@@ -253,23 +274,19 @@ static void on_files_synced(void *arg, void *data, const struct sw_err *failed)
     }
     if (x->force)
         (void)volume_each_user(x->a, x->name, kill_user, NULL, &err);
-    volume_reply_when_synced(x->req, x->a, NULL);
+    volume_reply_when_synced(x->req, x->a, warnings_of(x));
     import_free(x);
 }
-
-struct extracted {
-    int dir;
-    int (*prepare)(int dir); /* or NULL */
-};
 
 /* One syncfs(2) is far cheaper than an fsync(2) of every file. */
 static int sync_files(void *data, struct sw_err *err)
 {
-    const struct extracted *e = data;
+    struct extracted *e = data;
     const int r = e->prepare != NULL ? e->prepare(e->dir) : 0;
 
     if (r < 0)
         return sw_err_errno(err, -r, "prepare the files");
+    e->is_ambiguous = e->warns && project_is_ambiguous(e->dir);
     return syncfs(e->dir) < 0 ? sw_err_errno(err, errno, "write the files to the disk") : 0;
 }
 
@@ -290,7 +307,8 @@ static int start_sync(struct import_job *x, struct sw_err *err)
                                      .deadline_ms = SYNC_DEADLINE_MS,
                                      .what = "write the files to the disk" };
 
-    *e = (struct extracted){ sw_steal_fd(&x->dir), x->events.prepare };
+    *e = (struct extracted){ sw_steal_fd(&x->dir), x->events.prepare,
+                             http_query_bool(x->req, "warnings", false), false };
     if (sw_work_start(&x->sync, x->a->loop, &job, err) == 0)
         return 0;
     extracted_free(e);

@@ -30,6 +30,14 @@ static bool has_project_layout(const struct sw_strs *names)
             names->n == (sw_strs_has(names, PROJECT_KEPT) ? 2u : 1u));
 }
 
+bool project_is_ambiguous(int root)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
+
+    return copy_tree_each(root, add_name, &names) == 0 && names.n > 0 &&
+           !sw_strs_has(&names, SW_PROJECT_RECORDS) && has_project_layout(&names);
+}
+
 static int collect(int root, const struct sw_strs *names)
 {
     SW_CLEANUP(sw_close_ptr) int to = project_make_dir(root, COLLECTED);

@@ -62,6 +62,9 @@ Swarm__V1__MountContent project_compare(const char *volume, size_t *entries);
 /** project_mark_as_content() - the new, empty volume @root is to get the content of a mounted directory, which may consist of
  * an entry named SW_PROJECT_ROOT. An export with records is still recognized. Return: 0; -errno. */
 int project_mark_as_content(int root);
+/** project_is_ambiguous() - whether @root has no records, and yet counts as a project's volume because of its directory
+ * SW_PROJECT_ROOT. That is right for a backup by an archive command, but may also be the content of a mount. It blocks. */
+bool project_is_ambiguous(int root);
 /** project_prepare_copy() - if the staged directory @root has a project's files, delete what concerns only the stack that
  * they come from: kept files, all records but the manifest, and single untracked files that its deploy has sent and that are
  * unchanged. It blocks. Return: 0; -errno. */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <string.h>
+#include <unistd.h>
 
 #include "cli/cmd/common.h"
 #include "cli/cmd/natural.h"
@@ -49,6 +50,9 @@ static int run_ls(struct cli *cli, const struct args *args, struct sw_err *err)
         json_array_append_new(rows, row);
     }
     cmd_warnings(answer);
+    if (json_array_size(rows) == 0 && strcmp(cli->program, "swarm") == 0 && isatty(STDERR_FILENO) &&
+        isatty(STDOUT_FILENO))
+        fputs("This lists only one node. For the whole cluster, add --all-nodes.\n", stderr);
     natural_sort(rows, "Name");
     return cmd_table_configured(&volume_table, rows, args, "volumesFormat", err);
 }

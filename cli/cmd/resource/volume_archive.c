@@ -150,7 +150,15 @@ int volume_export_run(struct cli *cli, const struct args *args, struct sw_err *e
 struct source {
     int fd;
     int error; /* the errno of a read */
+    struct sw_buf *response;
 };
+
+static int on_response(void *arg, const char *data, size_t n, struct sw_err *err)
+{
+    (void)err;
+    sw_buf_add(((struct source *)arg)->response, data, n);
+    return 0;
+}
 
 static ssize_t on_upload(void *arg, char *out, size_t room)
 {
@@ -177,10 +185,13 @@ int volume_import_run(struct cli *cli, const struct args *args, struct sw_err *e
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     SW_CLEANUP(sw_close_ptr) int fd = -1;
     json_auto_t *found = NULL;
-    struct source source = { 0 };
+    SW_CLEANUP(sw_buf_fini) struct sw_buf response = SW_BUF_INIT;
+    json_auto_t *result = NULL;
+    struct source source = { .response = &response };
     struct client_stream s = { .method = "POST",
                                .upload_fd = -1,
                                .on_upload = on_upload,
+                               .on_data = on_response,
                                .content_type = "application/x-tar",
                                .arg = &source };
 
@@ -198,10 +209,15 @@ int volume_import_run(struct cli *cli, const struct args *args, struct sw_err *e
         url_query(&url, "force", "1");
     if (js_bool(found, "Use"))
         url_query(&url, "use", "1");
+    /* The volume of a relative mount is named STACK.PATH. */
+    if (strchr(basename(args->pos.v[0]), '.') != NULL)
+        url_query(&url, "warnings", "1");
     source.fd = fd;
     s.path = sw_buf_str(&url);
     if (transfer(cli, &s, err) < 0)
         return source.error != 0 ? sw_err_errno(err, source.error, "read the archive") : err->code;
+    result = json_loads(sw_buf_str(&response), 0, NULL);
+    cmd_warnings(result);
     if (args_bool(args, "use"))
         return volume_use_imported(cli, args, found, err);
     if (js_bool(found, "Use") && volume_use_imported(cli, args, found, err) < 0)

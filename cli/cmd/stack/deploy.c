@@ -255,17 +255,24 @@ static int load_tree(struct loading *l, struct yn **out, struct sw_err *err)
 static void print_remembered(const struct strv *options)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf line = SW_BUF_INIT;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf unsent = SW_BUF_INIT;
 
     for (size_t i = 0; i < options->n; i++) {
         SW_CLEANUP(sw_free_ptr) char *name = NULL;
         const char *value = text_cut(options->v[i], '=', &name);
         SW_CLEANUP(sw_free_ptr) char *word = project_shell_word(stack_shown_path(value));
 
-        if (strcmp(name, "--project-directory") != 0)
+        /* --import and --data-from store this option too, so the user may never have typed it. */
+        if (strcmp(name, "--no-upload") == 0)
+            sw_buf_printf(&unsent, " %s", word);
+        else if (strcmp(name, "--project-directory") != 0)
             sw_buf_printf(&line, " %s %s", name, word);
     }
     if (line.len > 0)
         escape_print_line(stdout, "Remembered from an earlier deploy:%s", sw_buf_str(&line));
+    if (unsent.len > 0)
+        escape_print_line(stdout, "Not sent, because an earlier deploy imported or excluded it:%s",
+                          sw_buf_str(&unsent));
     fflush(stdout);
 }
 
