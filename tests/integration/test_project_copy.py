@@ -141,6 +141,14 @@ def test_copy_and_refresh_of_each_kind_of_volume_with_secrets_project_files_and_
     assert not seen(lab, "staging_db", "/db/own").exists()
     assert {copy["State"] for copy in lab.api("GET", "/nodes/volumes/copies")} == {"current"}
 
+    swarm(lab, "service", "create", "--detach", "--name=staging_report", "--mode=replicated-job",
+          "--label=com.docker.stack.namespace=staging", "--stop-grace-period=0s", "busybox:1", "sleep", "1000")
+    wait_for("the job", lambda: "Running" in swarm(lab, "service", "ps", "staging_report").stdout)
+    assert "must stop stack staging: staging_report is running" in deploy(
+        lab, project, "--data-from=shop", "--dry-run", "staging", fails=True).stderr
+    said = swarm(lab, "stack", "rm", "--volumes", "--force", "staging").stdout
+    assert "Keeping generated secret staging_session\n" in said and "are the secrets of stack shop" in said, said
+
 
 def test_imported_data_is_copied_and_neither_replaced_by_local_files_nor_joined_by_uploaded_keys(lab, tmp_path):
     commit(tmp_path, {".gitignore": "media\nseed\ndb.json\nmaster.key\n", "app/page": "one", "html/index": "one",
@@ -156,7 +164,9 @@ def test_imported_data_is_copied_and_neither_replaced_by_local_files_nor_joined_
     await_data(lab, "site.app", "site.html")
     deploy(lab, tmp_path, "--no-upload=./html", "site")
     for options in ["--data-from=site"], []:
-        assert "Not copied" not in deploy(lab, tmp_path, *options, "preview").output
+        said = deploy(lab, tmp_path, *options, "preview").output
+        assert "Not copied" not in said
+        assert re.findall(r"--upload (\S+), including any keys", said) == ["./app/seed"] * len(options), said
         assert [seen(lab, "preview_web", path).read_text() for path in written] == ["production"] * 4
         assert seen(lab, "preview_web", "/html/index").read_text() == "one"
         assert seen(lab, "preview_web", "/app/seed/rows").read_text() == "seed"

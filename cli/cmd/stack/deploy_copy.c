@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/cmd/stack/deploy_copy.h"
 
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "cli/cmd/resource/volume_copy.h"
@@ -41,10 +42,15 @@ int deploy_copy_read(struct deploy *d, struct project_plan *plan, struct strv *n
     {
         SW_CLEANUP(sw_free_ptr) char *path = project_join(plan->dir, given);
         json_t *uploads = js_obj(d->inputs, "Uploads");
+        struct stat st;
 
-        if (json_is_true(each) || json_object_get(uploads, given) != NULL ||
-            (project_nearest(&plan->copied, path) == NULL &&
-             !project_contains_any(path, &plan->copied)))
+        if (project_nearest(&plan->copied, path) == NULL &&
+            !project_contains_any(path, &plan->copied))
+            continue;
+        /* Nothing tells a key in such a directory from the initial data, so it cannot be left out. */
+        if (json_is_true(each) && (stat(path, &st) < 0 || S_ISDIR(st.st_mode)))
+            js_append_str(js_arr(d->wanted, "copied_uploads"), given);
+        if (json_is_true(each) || json_object_get(uploads, given) != NULL)
             continue;
         json_object_set_new(uploads, given, json_false());
         strv_add(no_upload, path);
@@ -73,6 +79,11 @@ static bool print_plan(const struct deploy *d, const char *source)
         escape_print_line(stdout, "  generated secret %s, to %s%s", js_str(each, "From"), name,
                           js_bool(each, "Replaces") ? ", replacing its content" : "");
     }
+    for (size_t i = 0; i < js_len(d->wanted, "copied_uploads"); i++)
+        escape_print_line(stdout,
+                          "  with the volumes, the files of its --upload %s, including any keys "
+                          "and passwords if that is a directory",
+                          js_text(json_array_get(js_get(d->wanted, "copied_uploads"), i)));
     json_object_foreach(js_get(d->plan, "not-copied"), name, each)
         escape_print_line(stdout, "Not copied: %s", name);
     escape_print_line(stdout,

@@ -165,7 +165,9 @@ static void print_kept_secrets(struct removal *x, const json_t *services)
 {
     SW_CLEANUP(strv_fini) struct strv used = { 0 };
     json_auto_t *secrets = NULL;
+    json_auto_t *record = NULL;
     const json_t *each, *ref;
+    size_t n_kept = 0;
     struct sw_err ignored;
     size_t i, k;
 
@@ -179,9 +181,17 @@ static void print_kept_secrets(struct removal *x, const json_t *services)
     natural_sort(secrets, "Spec.Name");
     json_array_foreach(secrets, i, each)
     {
-        if (stack_is_generated(js_get(each, "Spec")) && strv_has(&used, js_str(each, "ID")))
-            printf("Keeping generated secret %s\n", js_str(each, "Spec.Name"));
+        if (!stack_is_generated(js_get(each, "Spec")) || !strv_has(&used, js_str(each, "ID")))
+            continue;
+        printf("Keeping generated secret %s\n", js_str(each, "Spec.Name"));
+        n_kept++;
     }
+    if (n_kept > 0 && cmd_get(x->cli, "/stacks/", x->stack, &record, &ignored) == 0 &&
+        *js_str(record, "DataFrom") != '\0')
+        escape_print_line(stdout,
+                          "Those that --data-from has copied are the secrets of stack %s, and a "
+                          "new stack %s would use them. To delete one, run: swarm secret rm NAME",
+                          js_str(record, "DataFrom"), x->stack);
 }
 
 /* The Compose file does not name the volumes of its relative mounts, so they are easily forgotten. */

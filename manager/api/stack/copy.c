@@ -17,6 +17,7 @@
 #include "manager/api/backup/lines.h"
 #include "manager/api/stack/request.h"
 #include "manager/view/predicates.h"
+#include "manager/view/stack/stop.h"
 #include "manager/volume/batch.h"
 #include "manager/volume/usage.h"
 #include "proto/pb.h"
@@ -75,11 +76,16 @@ static bool replaces_secret(const struct view *v, const char *from, const char *
 void stack_copy_plan(struct stack_request *r)
 {
     const struct data_copy *c = &r->copy;
+    struct sw_err why;
 
     for (size_t i = 0; i < c->refusals.n; i++)
         stack_refuse(r, VIEW_VOLUME, "", c->refusals.v[i]);
     if (c->refusals.n > 0 || c->is_filled)
         return;
+    if (c->n_volumes > 0 && stack_check_jobs(r->a->view, r->name, &why) < 0) {
+        (void)sw_err_wrap(&why, "--data-from must stop stack %s", r->name);
+        stack_refuse(r, VIEW_VOLUME, "", why.msg);
+    }
     for (const struct data_copy_volume *v = c->volumes; v < c->volumes + c->n_volumes; v++)
         (void)json_array_append_new(
             r->objects,

@@ -18,6 +18,29 @@ static bool is_running(const struct view_service *s)
     return false;
 }
 
+static bool can_stop(const Swarm__V1__Service *s)
+{
+    const bool is_plain_job = s->job_status != NULL && s->cron == NULL;
+    const bool is_skipped = s->skipped_version != 0 && s->skipped_version == s->spec_version;
+
+    return !is_plain_job && !is_skipped;
+}
+
+int stack_check_jobs(const struct view *v, const char *name, struct sw_err *err)
+{
+    SW_CLEANUP(keys_fini) struct keys all = { 0 };
+
+    stack_list_services(v, name, &all);
+    for (size_t i = all.n; i-- > 0;) {
+        const struct view_service *s = view_service(v, all.v[i]);
+
+        if (!can_stop(s->s) && is_running(s))
+            return sw_err_set(err, SW_E_CONFLICT, "%s is running: wait for it to end, or remove it",
+                              s->s->spec->annotations->name);
+    }
+    return 0;
+}
+
 int stack_stop(struct txn *x, const struct view *v, const char *name, int64_t now_ns,
                struct sw_err *err)
 {
@@ -28,19 +51,15 @@ int stack_stop(struct txn *x, const struct view *v, const char *name, int64_t no
         return sw_err_set(err, SW_E_CONFLICT,
                           "stack %s is being deployed, rolled back or removed: wait for the result",
                           name);
+    if (stack_check_jobs(v, name, err) < 0)
+        return err->code;
     stack_list_services(v, name, &all);
     /* A large stack needs several transactions, and a service is usually newer than its dependencies. */
     for (size_t i = all.n; i-- > 0;) {
         const struct view_service *s = view_service(v, all.v[i]);
-        const bool is_plain_job = s->s->job_status != NULL && s->s->cron == NULL;
-        const bool is_skipped =
-            s->s->skipped_version != 0 && s->s->skipped_version == s->s->spec_version;
         Swarm__V1__Service *edit;
 
-        if ((is_plain_job || is_skipped) && is_running(s))
-            return sw_err_set(err, SW_E_CONFLICT, "%s is running: wait for it to end, or remove it",
-                              s->s->spec->annotations->name);
-        if (is_plain_job || s->s->stopped_ns != 0 || is_skipped)
+        if (!can_stop(s->s) || s->s->stopped_ns != 0)
             continue;
         edit = txn_edit_service(x, s);
         rollout_stop(edit, now_ns);
