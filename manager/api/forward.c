@@ -184,10 +184,6 @@ void forward_request(struct sw_rpc_conn *conn, struct http_request *req,
                                 .arg = f };
     struct sw_err err;
 
-    if (f == NULL) {
-        http_reply_error(req, 500, "out of memory");
-        return;
-    }
     sw_list_init(&f->link);
     f->req = req;
     f->put_off = *put_off;

@@ -28,19 +28,15 @@ static void release(struct serve *s)
 
 /* ---- answering ------------------------------------------------------------------------------- */
 
-static int add_headers(Swarm__V1__ApiResponse *r, const struct http_answer_head *head)
+static void add_headers(Swarm__V1__ApiResponse *r, const struct http_answer_head *head)
 {
     for (size_t i = 0; i < head->n_headers; i++) {
         Swarm__V1__Label *l = pb_new(&swarm__v1__label__descriptor);
 
-        if (l == NULL || pb_set_string(&l->key, head->headers[i].name) < 0 ||
-            pb_set_string(&l->value, head->headers[i].value) < 0 ||
-            pb_add(&r->n_headers, &r->headers, l) < 0) {
-            pb_free(l);
-            return -1;
-        }
+        pb_set_string(&l->key, head->headers[i].name);
+        pb_set_string(&l->value, head->headers[i].value);
+        pb_add(&r->n_headers, &r->headers, l);
     }
-    return 0;
 }
 
 static void send_piece(struct serve *s, const void *data, size_t len)
@@ -65,14 +61,15 @@ static void op_start(void *transport, const struct http_answer_head *head)
     struct sw_err err;
 
     s->lost = true; /* until the head has been sent */
-    if (s->stream != NULL && r != NULL) {
+    if (s->stream != NULL) {
         bool fits = head->len <= PIECE_MAX;
 
         r->status = (uint32_t)head->status;
         r->more = head->kind != HTTP_ANSWER_WHOLE || !fits;
-        if (add_headers(r, head) == 0 &&
-            (!fits || pb_set_bytes(&r->body, head->body, head->len) == 0) &&
-            sw_rpc_stream_send_msg(s->stream, &r->base, &err) >= 0) {
+        add_headers(r, head);
+        if (fits)
+            pb_set_bytes(&r->body, head->body, head->len);
+        if (sw_rpc_stream_send_msg(s->stream, &r->base, &err) >= 0) {
             s->lost = false;
             for (size_t at = 0; !fits && at < head->len; at += PIECE_MAX)
                 send_piece(s, (const char *)head->body + at, SW_MIN(head->len - at, PIECE_MAX));
@@ -201,13 +198,7 @@ static const struct sw_rpc_stream_cb serve_cb = { on_message, NULL, on_writable,
 void forward_on_open(struct sw_rpc_stream *stream, void *arg)
 {
     struct serve *s = sw_calloc(1, sizeof(*s));
-    struct sw_err err;
 
-    if (s == NULL) {
-        (void)sw_err_set(&err, -ENOMEM, "out of memory");
-        sw_rpc_stream_fail(stream, &err);
-        return;
-    }
     s->router = arg;
     s->stream = stream;
     sw_rpc_stream_set_cb(stream, &serve_cb, s);

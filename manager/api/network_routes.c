@@ -343,7 +343,7 @@ static void remove_network(struct http_request *req, void *arg)
         return;
     api_report_name_of_id(a, req, VIEW_NETWORK);
     w = api_write_new(a, req, api_ok_no_content);
-    if (w != NULL && control_network_remove(a->control, http_arg(req, "id"), api_done, w, &err) < 0)
+    if (control_network_remove(a->control, http_arg(req, "id"), api_done, w, &err) < 0)
         api_refuse(w, &err);
 }
 

@@ -128,10 +128,6 @@ static void create(struct http_request *req, void *arg)
     api_report_name(req, kind == VIEW_SECRET ? ((Swarm__V1__SecretSpec *)spec)->annotations
                                              : ((Swarm__V1__ConfigSpec *)spec)->annotations);
     w = api_write_new(a, req, api_ok_created);
-    if (w == NULL) {
-        pb_free(spec);
-        return;
-    }
     r = kind == VIEW_SECRET ? control_secret_create(a->control, spec, api_done, w, &err)
                             : control_config_create(a->control, spec, api_done, w, &err);
     if (r < 0)
@@ -263,8 +259,7 @@ static void remove_data(struct http_request *req, void *arg)
         return;
     api_report_name_of_id(a, req, kind_of(req));
     w = api_write_new(a, req, api_ok_no_content);
-    if (w != NULL &&
-        control_data_remove(a->control, kind_of(req), http_arg(req, "id"), api_done, w, &err) < 0)
+    if (control_data_remove(a->control, kind_of(req), http_arg(req, "id"), api_done, w, &err) < 0)
         api_refuse(w, &err);
 }
 

@@ -114,24 +114,9 @@ static bool has_session(void *arg, uint64_t node)
     return dispatcher_conn(((struct manager *)arg)->dispatcher, node) != NULL;
 }
 
-static int session_managers(void *arg, Swarm__V1__SessionInfo *info)
-{
-    return manager_list_managers(arg, &info->n_managers, &info->managers);
-}
-
-static int managers(void *arg, size_t *n, Swarm__V1__ManagerPeer ***out)
-{
-    return manager_list_managers(arg, n, out);
-}
-
 static Swarm__V1__NodeList *node_list(void *arg)
 {
     return cert_status_node_list(((struct manager *)arg)->view, true);
-}
-
-static int data_key(void *arg, Swarm__V1__RaftJoinReply *reply)
-{
-    return manager_keys_hand_out(arg, reply);
 }
 
 static int ca_forward(void *arg, uint32_t method, const ProtobufCMessage *msg,
@@ -216,9 +201,9 @@ void *manager_roles_new(void *manager, struct leader_loop *loop)
                                      .proposer = m->proposer,
                                      .consensus = &m->consensus,
                                      .identity = identity,
-                                     .managers = managers,
+                                     .managers = manager_list_managers,
                                      .node_list = node_list,
-                                     .data_key = data_key,
+                                     .data_key = manager_keys_hand_out,
                                      .arg = m };
 
     m->roles = roles_new(loop, &o);
@@ -237,7 +222,7 @@ static int build_core(struct manager *m, struct sw_err *err)
 {
     struct dispatcher_options d = { .loop = m->loop,
                                     .turns = m->turns,
-                                    .managers = session_managers,
+                                    .managers = manager_list_managers,
                                     .is_reachable = is_reachable,
                                     .is_behind = is_behind,
                                     .on_described = on_described,
@@ -249,28 +234,27 @@ static int build_core(struct manager *m, struct sw_err *err)
     struct leader_announce_options y = { .loop = m->loop,
                                          .identity = identity,
                                          .has_session = has_session,
-                                         .managers = managers,
+                                         .managers = manager_list_managers,
                                          .arg = m };
     struct ca_options c = {
-        .is_leader = is_leader, .managers = managers, .forward = ca_forward, .arg = m
+        .is_leader = is_leader, .managers = manager_list_managers, .forward = ca_forward, .arg = m
     };
 
     m->view = view_new();
     if (m->view == NULL)
         return sw_err_set(err, -ENOMEM, "start the manager");
-    if (store_new(&m->store, m->view, err) < 0 ||
-        proposer_new(&m->proposer, m->store, m->view, on_store_fatal, m, err) < 0)
+    if (store_new(&m->store, m->view, err) < 0)
         return err->code;
+    m->proposer = proposer_new(m->store, m->view, on_store_fatal, m);
     d.view = y.view = c.view = m->control.view = m->view;
     d.proposer = c.proposer = m->control.proposer = m->proposer;
     m->control.prepare_lock = manager_autolock_prepare;
     m->control.arg = m;
-    if (dispatcher_new(&m->dispatcher, &d, err) < 0)
-        return err->code;
+    m->dispatcher = dispatcher_new(&d);
     manager_conns_init(m);
     m->pull_queue = pull_queue_new(m->loop, m->view, m->dispatcher);
-    if (ca_new(&m->ca, &c, err) < 0 || leader_link_new(&m->link, &l, err) < 0)
-        return err->code;
+    m->ca = ca_new(&c);
+    m->link = leader_link_new(&l);
     m->leader_announce = leader_announce_new(&y);
     m->problems = problem_monitor_new(m->view);
     problem_monitor_set_leader(m->problems, false, sw_now_ns() / SW_NS_PER_MS);

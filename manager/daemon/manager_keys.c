@@ -227,8 +227,9 @@ int manager_keys_on_preface(void *arg, const uint8_t *bytes, size_t len, struct 
     return commit_ring(m, &next, err);
 }
 
-int manager_keys_hand_out(struct manager *m, Swarm__V1__RaftJoinReply *reply)
+int manager_keys_hand_out(void *arg, Swarm__V1__RaftJoinReply *reply)
 {
+    struct manager *m = arg;
     struct sw_err err;
 
     if (manager_keys_follow(m, &err) < 0)

@@ -254,7 +254,7 @@ int manager_keys_make(struct manager *m, const Swarm__V1__UnlockKey *lock, struc
 /* manager_keys_take() - store in m->file the keys that the leader sent with
  * manager_keys_hand_out(). */
 int manager_keys_take(struct manager *m, const Swarm__V1__RaftJoinReply *reply, struct sw_err *err);
-int manager_keys_hand_out(struct manager *m, Swarm__V1__RaftJoinReply *reply);
+int manager_keys_hand_out(void *arg, Swarm__V1__RaftJoinReply *reply);
 /* manager_keys_start() - call this before Raft is opened and before any of the functions below. A
  * second call does nothing. */
 int manager_keys_start(struct manager *m, struct sw_err *err);
@@ -321,7 +321,7 @@ void manager_on_discover(struct sw_rpc_stream *s, const uint8_t *bytes, size_t l
 size_t manager_raft_members(const struct manager *m, uint64_t ids[CONSENSUS_MEMBERS_MAX]);
 /* manager_raft_configure() - what the cluster's specification says about Raft may have changed. */
 void manager_raft_configure(struct manager *m);
-int manager_list_managers(const struct manager *m, size_t *n, Swarm__V1__ManagerPeer ***out);
+void manager_list_managers(void *arg, size_t *n, Swarm__V1__ManagerPeer ***out);
 
 /* manager_keep_members() - the managers changed: remember them for the next start, once the store
  * is as new as what is remembered. */

@@ -158,35 +158,24 @@ static void on_fatal(void *arg, const struct sw_err *err)
 
 /* ---- who the managers are -------------------------------------------------------------------- */
 
-static int add_peer(size_t *n, Swarm__V1__ManagerPeer ***out, const uint8_t *node_id,
-                    const char *addr, uint64_t raft_id, bool leader)
+void manager_list_managers(void *arg, size_t *n, Swarm__V1__ManagerPeer ***out)
 {
-    Swarm__V1__ManagerPeer *p = pb_new(&swarm__v1__manager_peer__descriptor);
+    const struct manager *m = arg;
 
-    if (p == NULL)
-        return -ENOMEM;
-    p->raft_id = raft_id;
-    p->leader = leader;
-    if (pb_set_bytes(&p->node_id, node_id, SW_ID_BYTES) < 0 || pb_set_string(&p->addr, addr) < 0 ||
-        pb_add(n, out, p) < 0) {
-        pb_free(p);
-        return -ENOMEM;
-    }
-    return 0;
-}
-
-int manager_list_managers(const struct manager *m, size_t *n, Swarm__V1__ManagerPeer ***out)
-{
     sw_list_each(l, view_managers(m->view))
     {
-        const struct view_node *node = sw_list_entry(l, struct view_node, of_managers);
-        const Swarm__V1__ManagerStatus *s = node->n->manager;
+        const Swarm__V1__Node *node = sw_list_entry(l, struct view_node, of_managers)->n;
+        Swarm__V1__ManagerPeer *p;
 
-        if (s != NULL && add_peer(n, out, node->n->meta->id.data, s->addr, s->raft_id,
-                                  s->raft_id == m->leader_id) < 0)
-            return -ENOMEM;
+        if (node->manager == NULL)
+            continue;
+        p = pb_new(&swarm__v1__manager_peer__descriptor);
+        p->raft_id = node->manager->raft_id;
+        p->leader = p->raft_id == m->leader_id;
+        pb_set_bytes(&p->node_id, node->meta->id.data, SW_ID_BYTES);
+        pb_set_string(&p->addr, node->manager->addr);
+        pb_add(n, out, p);
     }
-    return 0;
 }
 
 /* Who is who must be known before the log tells it again: after a restart nothing is applied until
@@ -199,8 +188,9 @@ static void keep_members(struct manager *m)
     size_t n = 0;
     bool same;
 
-    if (m->file == NULL || manager_list_managers(m, &n, &list) < 0)
+    if (m->file == NULL)
         return;
+    manager_list_managers(m, &n, &list);
     same = n == m->file->n_members && pb_equal(node_list, m->file->managers);
     for (size_t i = 0; i < n; i++) {
         list[i]->leader = false; /* changes too often to be kept */

@@ -36,7 +36,7 @@ static int apply_offline(struct manager *m, struct txn *x, struct sw_err *err)
 
         if (txn_take(x, &t) > 0)
             break;
-        if (t == NULL || pb_pack(t, &bytes) < 0)
+        if (pb_pack(t, &bytes) < 0)
             r = sw_err_set(err, -ENOMEM, "restore the backup");
         else
             r = store_apply(m->store, view_index(m->view) + 1, bytes.data, bytes.len, &refusal,
@@ -88,10 +88,8 @@ static int become_new_cluster(struct manager *m, struct sw_err *err)
     while (m->file->raft_id == 0)
         sw_random(&m->file->raft_id, sizeof(m->file->raft_id));
     x = offline_txn(m);
-    if (bootstrap_successor(x, former, m->setup->bootstrap, m->identity, m->file, err) == 0)
-        return apply_offline(m, x, err);
-    txn_free(x);
-    return err->code;
+    bootstrap_successor(x, former, m->setup->bootstrap, m->identity, m->file);
+    return apply_offline(m, x, err);
 }
 
 static int adopt_identity(struct manager *m, struct sw_err *err)

@@ -98,9 +98,7 @@ static void on_locate_image(struct sw_rpc_stream *s, const uint8_t *bytes, size_
     struct manager *m = arg;
     struct sw_err err;
 
-    (void)sw_err_set(&err, -ENOMEM, "locate an image");
-    if (reply == NULL ||
-        pb_unpack(&swarm__v1__locate_image_request__descriptor, bytes, len, &req, &err) < 0 ||
+    if (pb_unpack(&swarm__v1__locate_image_request__descriptor, bytes, len, &req, &err) < 0 ||
         holders_of(m->dispatcher, req, m->located++, reply, &err) < 0) {
         sw_rpc_stream_fail(s, &err);
         return;
@@ -217,15 +215,10 @@ static void on_find_leader(struct sw_rpc_stream *s, const uint8_t *bytes, size_t
 {
     SW_CLEANUP(pb_free_ptr)
     Swarm__V1__SessionInfo *info = pb_new(&swarm__v1__session_info__descriptor);
-    struct sw_err err;
 
     (void)bytes;
     (void)len;
-    if (manager_list_managers(arg, &info->n_managers, &info->managers) < 0) {
-        (void)sw_err_set(&err, -ENOMEM, "list the managers");
-        sw_rpc_stream_fail(s, &err);
-        return;
-    }
+    manager_list_managers(arg, &info->n_managers, &info->managers);
     sw_rpc_reply_msg(s, &info->base);
 }
 

@@ -125,9 +125,8 @@ static void propose_first(struct manager *m)
     struct txn *x = txn_new(proposer_keys(m->proposer), now, proposer_random());
     struct sw_err err;
 
-    (void)sw_err_set(&err, -ENOMEM, "make the cluster");
-    if (x != NULL && bootstrap_fill(x, m->setup->bootstrap, m->identity, m->file->raft_id,
-                                    m->file->advertise_addr, now, &err) == 0) {
+    if (bootstrap_fill(x, m->setup->bootstrap, m->identity, m->file->raft_id,
+                       m->file->advertise_addr, now, &err) == 0) {
         if (proposer_propose_all(m->proposer, x, on_bootstrapped, m, &err) == 0)
             return;
     } else {
@@ -179,15 +178,13 @@ static void on_view_reset(void *arg, const struct view *v)
     on_view_commit(arg, v);
 }
 
-static int make_file(struct manager *m, const Swarm__V1__ManagerSetup *s, struct sw_err *err)
+static void make_file(struct manager *m)
 {
     m->file = pb_new(&swarm__v1__manager_file__descriptor);
-    if (m->file == NULL || pb_set_string(&m->file->listen_addr, s->listen_addr) < 0 ||
-        pb_set_string(&m->file->advertise_addr, s->advertise_addr) < 0 ||
-        pb_set_string(&m->file->visualizer_addr, s->visualizer_addr) < 0 ||
-        pb_set_bytes(&m->file->cluster_id, m->identity->cert.cluster_id.b, SW_ID_BYTES) < 0)
-        return sw_err_set(err, -ENOMEM, "set up the manager");
-    return 0;
+    pb_set_string(&m->file->listen_addr, m->setup->listen_addr);
+    pb_set_string(&m->file->advertise_addr, m->setup->advertise_addr);
+    pb_set_string(&m->file->visualizer_addr, m->setup->visualizer_addr);
+    pb_set_bytes(&m->file->cluster_id, m->identity->cert.cluster_id.b, SW_ID_BYTES);
 }
 
 static int read_spec(Swarm__V1__Bootstrap *b, struct sw_err *err)
@@ -210,10 +207,9 @@ static int bootstrap(struct manager *m, struct sw_err *err)
     if (m->setup->bootstrap == NULL)
         return sw_err_set(err, SW_E_INVALID, "bootstrap without a root");
     r = read_spec(m->setup->bootstrap, err);
-    if (r == 0)
-        r = make_file(m, m->setup, err);
     if (r < 0)
         return r;
+    make_file(m);
     do
         sw_random(&m->file->raft_id, sizeof(m->file->raft_id));
     while (m->file->raft_id == 0);
@@ -253,14 +249,8 @@ static int keep_reply(struct manager *m, const Swarm__V1__RaftJoinReply *r, stru
         m->file->members_ns = r->managers->time_ns;
         m->file->managers = pb_clone(r->managers);
     }
-    for (size_t i = 0; i < r->n_members; i++) {
-        void *copy = pb_clone(r->members[i]);
-
-        if (copy == NULL || pb_add(&m->file->n_members, &m->file->members, copy) < 0) {
-            pb_free(copy);
-            return sw_err_set(err, -ENOMEM, "join raft");
-        }
-    }
+    for (size_t i = 0; i < r->n_members; i++)
+        pb_add(&m->file->n_members, &m->file->members, pb_clone(r->members[i]));
     return manager_file_save(m->state_dir, m->file, err);
 }
 
@@ -376,16 +366,12 @@ static void on_join_timer(void *arg)
 
 static int join(struct manager *m, struct sw_err *err)
 {
-    int r = make_file(m, m->setup, err);
-
-    if (r == 0 && m->setup->n_managers == 0)
-        r = sw_err_set(err, SW_E_INVALID, "join without managers to ask");
-    if (r == 0)
-        sw_timer_init(&m->join_timer, m->loop, on_join_timer, m);
-    if (r == 0)
-        r = manager_serve(m, err); /* the leader reaches us before it admits us */
-    if (r < 0)
-        return r;
+    make_file(m);
+    if (m->setup->n_managers == 0)
+        return sw_err_set(err, SW_E_INVALID, "join without managers to ask");
+    sw_timer_init(&m->join_timer, m->loop, on_join_timer, m);
+    if (manager_serve(m, err) < 0) /* the leader reaches us before it admits us */
+        return err->code;
     m->joining = true;
     (void)sw_err_set(&m->join_err, SW_E_UNAVAILABLE, "nobody answered");
     sw_timer_start(&m->join_timer, 1);
@@ -398,17 +384,14 @@ static int open_state(struct manager *m, struct sw_err *err)
 {
     int r = 0;
 
-    if (m->setup->listen_addr[0] != '\0' &&
-        pb_set_string(&m->file->listen_addr, m->setup->listen_addr) < 0)
-        r = sw_err_set(err, -ENOMEM, "open the manager");
-    if (r == 0 && m->setup->advertise_addr[0] != '\0' &&
+    if (m->setup->listen_addr[0] != '\0')
+        pb_set_string(&m->file->listen_addr, m->setup->listen_addr);
+    if (m->setup->advertise_addr[0] != '\0' &&
         strcmp(m->setup->advertise_addr, m->file->advertise_addr) != 0) {
         log_info("this manager has moved from=%s to=%s", m->file->advertise_addr,
                  m->setup->advertise_addr);
-        if (pb_set_string(&m->file->advertise_addr, m->setup->advertise_addr) < 0)
-            r = sw_err_set(err, -ENOMEM, "open the manager");
-        else
-            r = manager_file_save(m->state_dir, m->file, err);
+        pb_set_string(&m->file->advertise_addr, m->setup->advertise_addr);
+        r = manager_file_save(m->state_dir, m->file, err);
     }
     if (r == 0)
         pb_set_string(&m->file->visualizer_addr, m->setup->visualizer_addr);
@@ -483,7 +466,8 @@ static int begin(struct manager *m, struct sw_err *err)
     case SWARM__V1__MANAGER_SETUP__MODE__JOIN:
         return join(m, err);
     case SWARM__V1__MANAGER_SETUP__MODE__RESTORE:
-        return make_file(m, m->setup, err) < 0 ? err->code : manager_restore(m, err);
+        make_file(m);
+        return manager_restore(m, err);
     case SWARM__V1__MANAGER_SETUP__MODE__OPEN:
     case SWARM__V1__MANAGER_SETUP__MODE__FORCE_NEW:
     case _SWARM__V1__MANAGER_SETUP__MODE_IS_INT_SIZE:

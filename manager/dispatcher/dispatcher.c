@@ -127,8 +127,6 @@ static void keep_keys(struct session *s, Swarm__V1__NodeUp *up)
 {
     if (s->request == NULL)
         s->request = pb_new(&swarm__v1__session_request__descriptor);
-    if (s->request == NULL)
-        return;
     for (size_t i = 0; i < s->request->n_data_keys; i++)
         pb_free(s->request->data_keys[i]);
     sw_free(s->request->data_keys);
@@ -219,11 +217,9 @@ static void refuse_not_leader(struct dispatcher *d, struct sw_rpc_stream *stream
     Swarm__V1__SessionDown *down = pb_new(&swarm__v1__session_down__descriptor);
     struct sw_err err;
 
-    if (down != NULL) {
-        down->info = pb_new(&swarm__v1__session_info__descriptor);
-        if (down->info != NULL && d->o.managers(d->o.arg, down->info) == 0)
-            (void)sw_rpc_stream_send_msg(stream, &down->base, &err);
-    }
+    down->info = pb_new(&swarm__v1__session_info__descriptor);
+    d->o.managers(d->o.arg, &down->info->n_managers, &down->info->managers);
+    (void)sw_rpc_stream_send_msg(stream, &down->base, &err);
     (void)sw_err_set(&err, SW_E_NO_LEADER, "this manager does not lead");
     sw_rpc_stream_fail(stream, &err);
 }
@@ -258,7 +254,6 @@ void dispatcher_on_session(struct sw_rpc_stream *stream, void *arg)
     struct dispatcher *d = arg;
     struct sw_rpc_peer peer = *sw_rpc_stream_peer(stream);
     struct view_node *n = view_node_by_id(d->view, peer.node_id.b);
-    struct session *s;
     struct sw_err err;
 
     if (!d->leading) {
@@ -269,14 +264,13 @@ void dispatcher_on_session(struct sw_rpc_stream *stream, void *arg)
         sw_rpc_stream_fail(stream, &err);
         return;
     }
-    s = n != NULL ? session_get(d, n->o->key) : NULL;
-    if (s == NULL) {
-        (void)sw_err_set(&err, n == NULL ? SW_E_PERMISSION : -ENOMEM,
+    if (n == NULL) {
+        (void)sw_err_set(&err, SW_E_PERMISSION,
                          "this node is not a member of the swarm (it was removed)");
         sw_rpc_stream_fail(stream, &err);
         return;
     }
-    admission_start(s, stream, &peer, on_admitted);
+    admission_start(session_get(d, n->o->key), stream, &peer, on_admitted);
 }
 
 bool dispatcher_is_connected(const struct dispatcher *d, uint64_t node)
@@ -300,12 +294,10 @@ static struct sw_rpc_conn *of_session(void *d, uint64_t node)
 
 /* ---- life ------------------------------------------------------------------------------------ */
 
-int dispatcher_new(struct dispatcher **out, const struct dispatcher_options *o, struct sw_err *err)
+struct dispatcher *dispatcher_new(const struct dispatcher_options *o)
 {
     struct dispatcher *d = sw_calloc(1, sizeof(*d));
 
-    if (d == NULL)
-        return sw_err_set(err, -ENOMEM, "create the dispatcher");
     d->o = *o;
     d->loop = o->loop;
     d->conns = (struct node_conns){ .loop = o->loop, .of_session = of_session, .arg = d };
@@ -327,8 +319,7 @@ int dispatcher_new(struct dispatcher **out, const struct dispatcher_options *o, 
     d->observer.on_reset = on_reset;
     d->observer.arg = d;
     view_observe(o->view, &d->observer);
-    *out = d;
-    return 0;
+    return d;
 }
 
 void dispatcher_start(struct dispatcher *d)

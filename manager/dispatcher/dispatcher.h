@@ -24,9 +24,8 @@ struct dispatcher_options {
     struct view *view;           /* borrowed */
     struct proposer *proposer;   /* borrowed */
     struct sw_turn_queue *turns; /* borrowed for the call, may be NULL; see turn_queue.h */
-    /** managers() - append the managers as known now to @info->managers, the leader marked.
-     * Return: 0, -ENOMEM. */
-    int (*managers)(void *arg, Swarm__V1__SessionInfo *info);
+    /** managers() - append the managers as known now to a list, the leader marked. */
+    void (*managers)(void *arg, size_t *n, Swarm__V1__ManagerPeer ***out);
     /** is_reachable() - true if the Raft member @raft_id is this manager or has been heard
      * recently. May be NULL. */
     bool (*is_reachable)(void *arg, uint64_t raft_id);
@@ -44,7 +43,7 @@ struct dispatcher_options {
     size_t small_cluster;
 };
 
-int dispatcher_new(struct dispatcher **out, const struct dispatcher_options *o, struct sw_err *err);
+struct dispatcher *dispatcher_new(const struct dispatcher_options *o);
 /** dispatcher_free() - closes sessions; memory goes when the loop has run the close callbacks. */
 void dispatcher_free(struct dispatcher *d);
 

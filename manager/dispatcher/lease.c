@@ -533,9 +533,9 @@ void leases_start(struct dispatcher *d)
         if (node_is_down(n->n))
             continue;
         s = session_get(d, n->o->key);
-        if (s != NULL && node_is_disconnected(n->n))
+        if (node_is_disconnected(n->n))
             schedule(s, LEASE_GRACE, now_ns + answer_valid_ns(d));
-        else if (s != NULL) /* twice the full lease, because it has to find the new leader first */
+        else /* twice the full lease, because it has to find the new leader first */
             schedule(s, LEASE_GRACE, now_ns + 2 * full_ns(d));
     }
     sw_timer_start(&all->timer, CHECK_MS);

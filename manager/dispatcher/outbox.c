@@ -130,7 +130,7 @@ struct message {
     bool more; /* the session has more to send */
 };
 
-static int fill_info(struct message *m)
+static void fill_info(struct message *m)
 {
     struct dispatcher *d = m->s->d;
     const Swarm__V1__Cluster *c = view_cluster(d->view);
@@ -153,7 +153,7 @@ static int fill_info(struct message *m)
         pb_set_bytes(&i->cluster_id, c->meta->id.data, c->meta->id.len);
     i->renew = cert_status_must_renew(d->view, n);
     cert_status_roots(d->view, &i->n_roots, &i->roots, &i->succession);
-    return d->o.managers(d->o.arg, i);
+    d->o.managers(d->o.arg, &i->n_managers, &i->managers);
 }
 
 static void review_tables(struct message *m)
@@ -209,8 +209,8 @@ static int fill(struct message *m)
     struct outbox *out = &m->s->out;
 
     /* This does not wait for the catalog: the node sends no heartbeats before its first message. */
-    if (out->info && fill_info(m) < 0)
-        return -ENOMEM;
+    if (out->info)
+        fill_info(m);
     out->info = false;
     session_fill_topics(m->s, m->head);
     drain_fill_tasks(m->s, m->head);

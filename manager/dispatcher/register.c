@@ -40,35 +40,25 @@ static void host_of(const char *address, char *out, size_t cap)
     out[n] = '\0';
 }
 
-static int set_status(Swarm__V1__Node *n, Swarm__V1__NodeState state,
-                      Swarm__V1__NodeStatus__Reason reason, const char *message)
+static void set_status(Swarm__V1__Node *n, Swarm__V1__NodeState state,
+                       Swarm__V1__NodeStatus__Reason reason, const char *message)
 {
-    if (n->status == NULL) {
+    if (n->status == NULL)
         n->status = pb_new(&swarm__v1__node_status__descriptor);
-        if (n->status == NULL)
-            return -1;
-    }
     if (n->status->state != state)
         n->status->since_ns = (uint64_t)sw_now_ns();
     n->status->state = state;
     n->status->reason = reason;
-    return pb_set_string(&n->status->message, message);
+    pb_set_string(&n->status->message, message);
 }
 
-static int set_keys(Swarm__V1__Node *n, size_t count, Swarm__V1__NodeDataKey **keys)
+static void set_keys(Swarm__V1__Node *n, size_t count, Swarm__V1__NodeDataKey **keys)
 {
     for (size_t i = 0; i < n->n_data_keys; i++)
         pb_free(n->data_keys[i]);
     n->n_data_keys = 0;
-    for (size_t i = 0; i < count; i++) {
-        void *copy = pb_clone(keys[i]);
-
-        if (copy == NULL || pb_add(&n->n_data_keys, &n->data_keys, copy) < 0) {
-            pb_free(copy);
-            return -1;
-        }
-    }
-    return 0;
+    for (size_t i = 0; i < count; i++)
+        pb_add(&n->n_data_keys, &n->data_keys, pb_clone(keys[i]));
 }
 
 /* The overlay keys and the key that signs them are changed in one write, so that no node ever sees
@@ -89,23 +79,18 @@ static bool is_boot_id(const char *text)
     return len > 0 && len <= BOOT_ID_CHARS && text[len] == '\0';
 }
 
-static int fill(struct session *s, Swarm__V1__Node *n)
+static void fill(struct session *s, Swarm__V1__Node *n)
 {
     const Swarm__V1__Cluster *cluster = view_cluster(s->d->view);
     char host[SW_RPC_ADDRESS_MAX];
 
     set_certificate(s, n);
-    if (set_status(n, SWARM__V1__NODE_STATE__NODE_READY, NODE_REASON(OTHER), "") < 0)
-        return -1;
+    set_status(n, SWARM__V1__NODE_STATE__NODE_READY, NODE_REASON(OTHER), "");
     if (is_boot_id(s->request->machine_boot_id))
         pb_set_string(&n->status->boot_id, s->request->machine_boot_id);
     if (s->describing) {
-        void *copy = pb_clone(s->said);
-
-        if (copy == NULL)
-            return -1;
         pb_free(n->description);
-        n->description = copy;
+        n->description = pb_clone(s->said);
     }
     if (cluster != NULL &&
         (s->describing || s->said == NULL || !description_is_awaited(n->description, s->said)))
@@ -116,13 +101,12 @@ static int fill(struct session *s, Swarm__V1__Node *n)
         if (strncmp(host, "127.", 4) == 0 && n->description != NULL &&
             n->description->peer_addr[0] != '\0')
             host_of(n->description->peer_addr, host, sizeof(host));
-        if (pb_set_string(&n->status->addr, host) < 0)
-            return -1;
+        pb_set_string(&n->status->addr, host);
     }
     if (s->request->n_data_keys == 0)
-        return 0;
+        return;
     n->data_epoch = s->request->installed_epoch;
-    return set_keys(n, s->request->n_data_keys, s->request->data_keys);
+    set_keys(n, s->request->n_data_keys, s->request->data_keys);
 }
 
 static void registered(struct session *s);
@@ -273,8 +257,7 @@ static int write_node(struct session *s, const Swarm__V1__Node *was, struct sw_e
         s->request = pb_new(&swarm__v1__session_request__descriptor);
     drop_excess_keys(s);
     now = pb_clone(was);
-    if (fill(s, now) < 0)
-        return sw_err_set(err, -ENOMEM, "register the node");
+    fill(s, now);
     if (pb_equal(now, was)) { /* nothing has changed */
         pb_free(sw_steal(s->request));
         registered(s);
@@ -385,7 +368,7 @@ void register_refused(struct session *s, const char *why)
     write_limit_charge(&s->writes, RENEWAL_BYTES);
     log_warn("node refused node=%s: %s", n->o->id, why);
     x = txn_new(proposer_keys(s->d->proposer), sw_now_ns(), proposer_random());
-    (void)set_status(txn_edit_node(x, n), state, NODE_REASON(RELEASE_REFUSED), why);
+    set_status(txn_edit_node(x, n), state, NODE_REASON(RELEASE_REFUSED), why);
     (void)proposer_propose_all(s->d->proposer, x, ignore_outcome, NULL, &ignored);
 }
 
@@ -399,7 +382,6 @@ void register_down(struct session *s)
     struct view_node *n = view_node(s->d->view, s->node);
     struct sw_err err;
     struct txn *x;
-    Swarm__V1__Node *copy;
 
     if (n == NULL)
         return;
@@ -415,12 +397,7 @@ void register_down(struct session *s)
     log_info("node %s node=%s hostname=%s: %s", down ? "down" : "disconnected", n->o->id,
              node_hostname(n->n), message);
     x = txn_new(proposer_keys(s->d->proposer), sw_now_ns(), proposer_random());
-    copy = x != NULL ? txn_edit_node(x, n) : NULL;
-    if (copy == NULL || set_status(copy, state, reason, message) < 0) {
-        txn_free(x);
-        lease_retry(s);
-        return;
-    }
+    set_status(txn_edit_node(x, n), state, reason, message);
     s->writing = true;
     if (proposer_propose_all(s->d->proposer, x, on_down, s, &err) < 0) {
         s->writing = false;

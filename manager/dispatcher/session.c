@@ -11,10 +11,7 @@ struct session *session_get(struct dispatcher *d, uint64_t node)
     if (s != NULL)
         return s;
     s = sw_calloc(1, sizeof(*s));
-    if (s == NULL || sw_map_put(&d->by_node, node, s) < 0) {
-        sw_free(s);
-        return NULL;
-    }
+    sw_map_set(&d->by_node, node, s);
     s->d = d;
     s->node = node;
     admission_init(s);

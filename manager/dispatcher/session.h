@@ -76,7 +76,7 @@ struct dispatcher {
     bool leading;
 };
 
-struct session *session_get(struct dispatcher *d, uint64_t node); /* made when absent; or NULL */
+struct session *session_get(struct dispatcher *d, uint64_t node); /* made when absent */
 void session_free(struct session *s);
 /* session_detach() - the stream is gone: forget what was to be sent. */
 void session_detach(struct session *s);

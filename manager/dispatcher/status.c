@@ -299,10 +299,6 @@ static void flush(void *arg)
     if (q->busy || sw_list_empty(&q->entries))
         return;
     x = txn_new(proposer_keys(q->proposer), sw_now_ns(), proposer_random());
-    if (x == NULL) {
-        arm(q, RETRY_MS);
-        return;
-    }
     sw_list_each_safe(l, &q->entries)
     {
         if (n++ == BATCH_MAX || bytes >= BATCH_BYTES_MAX)

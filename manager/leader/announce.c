@@ -61,16 +61,13 @@ static void on_up(struct sw_rpc_conn *conn, void *arg)
                                 .arg = c };
     struct sw_err err;
 
-    (void)sw_err_set(&err, -ENOMEM, "call a node");
-    if (o->managers(o->arg, &info->n_managers, &info->managers) == 0) {
-        call.msg = &info->base;
-        if (sw_rpc_call(conn, &call, &err) == 0) {
-            log_debug("managers announced to a node without a session addr=%s",
-                      sw_rpc_conn_peer(conn)->address);
-            return;
-        }
-    }
-    end(c, &err);
+    o->managers(o->arg, &info->n_managers, &info->managers);
+    call.msg = &info->base;
+    if (sw_rpc_call(conn, &call, &err) < 0)
+        end(c, &err);
+    else
+        log_debug("managers announced to a node without a session addr=%s",
+                  sw_rpc_conn_peer(conn)->address);
 }
 
 static void on_down(struct sw_rpc_conn *conn, const struct sw_err *err, void *arg)

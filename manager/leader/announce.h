@@ -23,8 +23,8 @@ struct leader_announce_options {
     struct sw_identity *(*identity)(void *arg);
     /** has_session() - true if the node with this key has a session. */
     bool (*has_session)(void *arg, uint64_t node);
-    /** managers() - append the known managers to a list. Return: 0; -ENOMEM. */
-    int (*managers)(void *arg, size_t *n, Swarm__V1__ManagerPeer ***out);
+    /** managers() - append the known managers to a list. */
+    void (*managers)(void *arg, size_t *n, Swarm__V1__ManagerPeer ***out);
     void *arg;
 };
 

@@ -70,25 +70,19 @@ static void drop_oldest(Swarm__V1__Cluster *c, size_t keep)
     }
 }
 
-static int announce(Swarm__V1__Cluster *c, int64_t now_ns, const struct txn_random *rnd)
+static void announce(Swarm__V1__Cluster *c, int64_t now_ns, const struct txn_random *rnd)
 {
     Swarm__V1__EpochSecret *e = pb_new(&swarm__v1__epoch_secret__descriptor);
     uint8_t secret[SW_KEY_BYTES];
-    int r = -ENOMEM;
 
-    if (e == NULL)
-        return -ENOMEM;
     rnd->fill(rnd->arg, secret, sizeof(secret));
     e->epoch = c->n_epochs > 0 ? c->epochs[c->n_epochs - 1]->epoch + 1 : 1;
     e->since_ns = (uint64_t)now_ns;
     if (c->n_epochs == 0) /* nothing to break */
         e->known_ns = e->send_ns = e->since_ns;
-    if (pb_set_bytes(&e->secret, secret, sizeof(secret)) == 0)
-        r = pb_add(&c->n_epochs, &c->epochs, e);
+    pb_set_bytes(&e->secret, secret, sizeof(secret));
+    pb_add(&c->n_epochs, &c->epochs, e);
     sw_wipe(secret, sizeof(secret));
-    if (r < 0)
-        pb_free(e);
-    return r;
 }
 
 static void rotate(const struct view *v, int64_t now_ns, const struct txn_random *rnd,
@@ -97,8 +91,8 @@ static void rotate(const struct view *v, int64_t now_ns, const struct txn_random
     Swarm__V1__Cluster *c = edit(v, x);
 
     drop_oldest(c, LIVE_MAX - 1);
-    if (announce(c, now_ns, rnd) == 0) /* without memory: at the next look */
-        c->rotate_epoch = false;
+    announce(c, now_ns, rnd);
+    c->rotate_epoch = false;
 }
 
 /* The newest epoch is in use: how long still? */
@@ -120,10 +114,7 @@ static int64_t step_used(const struct view *v, const Swarm__V1__Cluster *c,
     if (!is_over(now_ns, e->send_ns, EPOCH_KEEP_NS, &drop_at))
         return SW_MIN(at, drop_at);
     if (every_node(v, has_installed, e->epoch)) {
-        Swarm__V1__Cluster *copy = edit(v, x);
-
-        if (copy != NULL)
-            drop_oldest(copy, 1);
+        drop_oldest(edit(v, x), 1);
         return 0;
     }
     return at;
@@ -150,15 +141,13 @@ int64_t epoch_step(const struct view *v, int64_t now_ns, const struct txn_random
         if (!every_node(v, has_key, e->epoch) && !is_over(now_ns, e->since_ns, EPOCH_WAIT_NS, &at))
             return at;
         copy = edit(v, x);
-        if (copy != NULL)
-            copy->epochs[copy->n_epochs - 1]->known_ns = (uint64_t)now_ns;
+        copy->epochs[copy->n_epochs - 1]->known_ns = (uint64_t)now_ns;
         return 0;
     }
     if (!every_node(v, has_installed, e->epoch) &&
         !is_over(now_ns, e->known_ns, EPOCH_WAIT_NS, &at))
         return at;
     copy = edit(v, x);
-    if (copy != NULL)
-        copy->epochs[copy->n_epochs - 1]->send_ns = (uint64_t)now_ns;
+    copy->epochs[copy->n_epochs - 1]->send_ns = (uint64_t)now_ns;
     return 0;
 }

@@ -78,18 +78,14 @@ static void close_last(void *arg)
     l->last = NULL;
 }
 
-int leader_link_new(struct leader_link **out, const struct leader_link_options *o,
-                    struct sw_err *err)
+struct leader_link *leader_link_new(const struct leader_link_options *o)
 {
     struct leader_link *l = sw_calloc(1, sizeof(*l));
 
-    if (l == NULL)
-        return sw_err_set(err, -ENOMEM, "create the link to the leader");
     l->o = *o;
     sw_timer_init(&l->redial, o->loop, dial, l);
     sw_timer_init(&l->linger, o->loop, close_last, l);
-    *out = l;
-    return 0;
+    return l;
 }
 
 void leader_link_free(struct leader_link *l)

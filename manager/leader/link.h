@@ -21,8 +21,7 @@ struct leader_link_options {
     void *arg;
 };
 
-int leader_link_new(struct leader_link **out, const struct leader_link_options *o,
-                    struct sw_err *err);
+struct leader_link *leader_link_new(const struct leader_link_options *o);
 void leader_link_free(struct leader_link *l);
 /** leader_link_set() - who leads: "host:port"; "" when it is us or nobody. */
 void leader_link_set(struct leader_link *l, const char *address);

@@ -58,21 +58,17 @@ const struct txn_random *proposer_random(void)
     return &kernel;
 }
 
-int proposer_new(struct proposer **out, struct store *store, struct view *view,
-                 void (*on_fatal)(void *arg, const struct sw_err *err), void *arg,
-                 struct sw_err *err)
+struct proposer *proposer_new(struct store *store, struct view *view,
+                              void (*on_fatal)(void *arg, const struct sw_err *err), void *arg)
 {
     struct proposer *p = sw_calloc(1, sizeof(*p));
 
-    if (p == NULL)
-        return sw_err_set(err, -ENOMEM, "create the proposer");
     p->store = store;
     p->view = view;
     p->on_fatal = on_fatal;
     p->fatal_arg = arg;
     p->next_key = 1;
-    *out = p;
-    return 0;
+    return p;
 }
 
 void proposer_free(struct proposer *p)
@@ -340,8 +336,6 @@ int proposer_propose_all(struct proposer *p, struct txn *x, proposer_done *done,
     proposer_claim(p, txn_next_key(x));
     while (r == 0) {
         r = txn_take(x, &t);
-        if (r < 0)
-            (void)sw_err_set(err, r, "propose");
         if (r == 0) {
             patch_shrink(p->view, t);
             r = submit(b, t, REQUEST_BYTES_MAX, err);

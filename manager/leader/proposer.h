@@ -22,9 +22,8 @@ struct proposer; /* opaque */
  * proposer_new() - @store and @view are borrowed and outlive it
  * @on_fatal: the store can no longer follow the log: the process must end
  */
-int proposer_new(struct proposer **out, struct store *store, struct view *view,
-                 void (*on_fatal)(void *arg, const struct sw_err *err), void *arg,
-                 struct sw_err *err);
+struct proposer *proposer_new(struct store *store, struct view *view,
+                              void (*on_fatal)(void *arg, const struct sw_err *err), void *arg);
 /** proposer_free() - only after consensus was closed: nothing is pending then. */
 void proposer_free(struct proposer *p);
 

@@ -57,8 +57,8 @@ static void reply(struct join *j)
     struct sw_err err;
 
     m->managers = o->node_list(o->arg);
-    if (m->managers == NULL || o->managers(o->arg, &m->n_members, &m->members) < 0 ||
-        o->data_key(o->arg, m) < 0) {
+    o->managers(o->arg, &m->n_members, &m->members);
+    if (o->data_key(o->arg, m) < 0) {
         (void)sw_err_set(&err, -ENOMEM, "answer a new manager");
         join_end(j, &err);
         return;
@@ -114,26 +114,27 @@ static void on_written(void *arg, uint64_t index, const struct sw_err *err)
 static void write_node(struct join *j)
 {
     struct roles *r = j->r;
-    struct view_node *n = view_node_by_id(r->o.view, j->node_id.b);
-    struct txn *x = txn_new(proposer_keys(r->o.proposer), sw_now_ns(), proposer_random());
-    Swarm__V1__Node *copy = NULL;
+    const struct view_node *n = view_node_by_id(r->o.view, j->node_id.b);
+    Swarm__V1__Node *copy;
     struct sw_err err;
+    struct txn *x;
 
-    (void)sw_err_set(&err, SW_E_PERMISSION, "this node was removed from the swarm");
-    if (n != NULL && (n->n->role != SWARM__V1__NODE_ROLE__MANAGER ||
-                      n->n->spec->desired_role != SWARM__V1__NODE_ROLE__MANAGER)) {
-        (void)sw_err_set(&err, SW_E_PRECONDITION, "this node is to be a worker");
-    } else if (n != NULL) {
-        (void)sw_err_set(&err, -ENOMEM, "add a manager");
-        copy = x != NULL ? txn_edit_node(x, n) : NULL;
-    }
-    if (copy != NULL && copy->manager == NULL)
-        copy->manager = pb_new(&swarm__v1__manager_status__descriptor);
-    if (copy == NULL || copy->manager == NULL || pb_set_string(&copy->manager->addr, j->addr) < 0) {
-        txn_free(x);
+    if (n == NULL) {
+        (void)sw_err_set(&err, SW_E_PERMISSION, "this node was removed from the swarm");
         join_end(j, &err);
         return;
     }
+    if (n->n->role != SWARM__V1__NODE_ROLE__MANAGER ||
+        n->n->spec->desired_role != SWARM__V1__NODE_ROLE__MANAGER) {
+        (void)sw_err_set(&err, SW_E_PRECONDITION, "this node is to be a worker");
+        join_end(j, &err);
+        return;
+    }
+    x = txn_new(proposer_keys(r->o.proposer), sw_now_ns(), proposer_random());
+    copy = txn_edit_node(x, n);
+    if (copy->manager == NULL)
+        copy->manager = pb_new(&swarm__v1__manager_status__descriptor);
+    pb_set_string(&copy->manager->addr, j->addr);
     copy->manager->raft_id = j->raft_id;
     if (proposer_propose_all(r->o.proposer, x, on_written, j, &err) < 0)
         join_end(j, &err);

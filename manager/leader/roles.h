@@ -31,8 +31,8 @@ struct roles_options {
     struct consensus *const *consensus; /* set while the loop runs */
     /** identity() - this node's, for dialing a joiner. Borrowed. */
     struct sw_identity *(*identity)(void *arg);
-    /** managers() - append the managers as known to a list. Return: 0, -ENOMEM. */
-    int (*managers)(void *arg, size_t *n, Swarm__V1__ManagerPeer ***out);
+    /** managers() - append the managers as known to a list. */
+    void (*managers)(void *arg, size_t *n, Swarm__V1__ManagerPeer ***out);
     /** node_list() - the list of managers, to release with pb_free(). */
     Swarm__V1__NodeList *(*node_list)(void *arg);
     /** data_key() - fill in what opens the log. Return: 0, -ENOMEM. */

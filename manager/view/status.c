@@ -11,21 +11,17 @@
 
 #define DEFAULT_STOP_GRACE_NS (10 * SW_NS_PER_S)
 
-int status_write(Swarm__V1__Task *t, Swarm__V1__TaskState state, int64_t now_ns,
-                 const char *message, const char *err)
+void status_write(Swarm__V1__Task *t, Swarm__V1__TaskState state, int64_t now_ns,
+                  const char *message, const char *err)
 {
-    if (t->status == NULL) {
+    if (t->status == NULL)
         t->status = pb_new(&swarm__v1__task_status__descriptor);
-        if (t->status == NULL)
-            return -ENOMEM;
-    }
-    if (pb_set_string(&t->status->message, message) < 0 || pb_set_string(&t->status->err, err) < 0)
-        return -ENOMEM;
+    pb_set_string(&t->status->message, message);
+    pb_set_string(&t->status->err, err);
     t->status->state = state;
     t->status->reason = 0;
     t->status->timestamp_ns = (uint64_t)now_ns;
     t->status->applied_ns = (uint64_t)now_ns;
-    return 0;
 }
 
 enum sw_task_reason status_reason(const Swarm__V1__Task *t)

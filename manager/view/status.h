@@ -12,11 +12,9 @@
 /**
  * status_write() - set state, time, message and error, and clear the reason; the rest stays
  * @t: being edited; its status may be NULL
- *
- * Return: 0 or -ENOMEM.
  */
-int status_write(Swarm__V1__Task *t, Swarm__V1__TaskState state, int64_t now_ns,
-                 const char *message, const char *err);
+void status_write(Swarm__V1__Task *t, Swarm__V1__TaskState state, int64_t now_ns,
+                  const char *message, const char *err);
 
 /** status_reason() - the code of the task's error; SW_REASON_NONE if it has no error. */
 enum sw_task_reason status_reason(const Swarm__V1__Task *t);

@@ -340,8 +340,6 @@ int txn_take(struct txn *x, Swarm__V1__Transaction **out)
         return 1;
     cut = find_cut(x);
     t = pb_new(&swarm__v1__transaction__descriptor);
-    if (t == NULL)
-        return -ENOMEM;
     t->changes = sw_calloc(cut - x->taken, sizeof(*t->changes));
     for (size_t i = x->taken; i < cut; i++) {
         if (x->items[i].change != NULL)

@@ -91,7 +91,7 @@ const struct view_task *txn_draft(const struct txn *x, uint64_t key);
  * txn_take() - the next transaction, cut at a mark
  * @out: returned, pb_free()
  *
- * Return: 0; 1 when nothing is left; -ENOMEM.
+ * Return: 0; 1 when nothing is left.
  */
 int txn_take(struct txn *x, Swarm__V1__Transaction **out);
 

@@ -147,7 +147,7 @@ static void create(struct txn *x, size_t i)
     t->service = service;
     t->slot = i + 1;
     t->desired = STATE(RUNNING);
-    need(status_write(t, STATE(NEW), NOW_NS, "created", "") == 0);
+    status_write(t, STATE(NEW), NOW_NS, "created", "");
     (void)txn_create(x, VIEW_TASK, t);
 }
 
@@ -162,7 +162,7 @@ static void allocate(struct txn *x, size_t i)
         a->addr = 0x0a000002 + (uint32_t)i;
         need(pb_add(&t->n_networks, &t->networks, a) == 0);
     }
-    need(status_write(t, STATE(PENDING), NOW_NS, "pending task scheduling", "") == 0);
+    status_write(t, STATE(PENDING), NOW_NS, "pending task scheduling", "");
 }
 
 static void assign(struct txn *x, size_t i)
@@ -170,7 +170,7 @@ static void assign(struct txn *x, size_t i)
     Swarm__V1__Task *t = txn_edit_task(x, task_at(i));
 
     t->node = service + 1 + i % n_nodes;
-    need(status_write(t, STATE(ASSIGNED), NOW_NS, "scheduler assigned task to node", "") == 0);
+    status_write(t, STATE(ASSIGNED), NOW_NS, "scheduler assigned task to node", "");
 }
 
 static void report(struct txn *x, size_t i)

@@ -33,7 +33,7 @@ static struct session *worker_session(void)
         (void)model_create(&m, VIEW_SERVICE, service);
     }
     o.view = m.view;
-    (void)dispatcher_new(&d, &o, &err);
+    d = dispatcher_new(&o);
     s = session_get(d, node);
     s->up = true;
     return s;

@@ -567,8 +567,7 @@ void model_node_remove(struct model *m, uint64_t node)
         struct view_task *vt = sw_list_entry(l, struct view_task, of_node);
 
         if (!status_ended(vt->t))
-            (void)status_write(txn_edit_task(x, vt), TASK_STATE(ORPHANED), m->now_ns,
-                               "node removed", "");
+            status_write(txn_edit_task(x, vt), TASK_STATE(ORPHANED), m->now_ns, "node removed", "");
     }
     txn_delete(x, VIEW_NODE, vn->n);
     model_commit(m, x);

@@ -91,9 +91,8 @@ static int read_isolation(void *msg, const json_t *v, struct sw_err *err)
         return 0; /* what we show for none: a specification sent back must not differ */
     if (json_string_length(v) > 0 && !codec_was_taken(NULL, v))
         return codec_ignore(NULL) ? 0 : codec_refuse(NULL, json_string_value(v), err);
-    return pb_set_string(&((Swarm__V1__ContainerSpec *)msg)->isolation, json_string_value(v)) < 0
-               ? sw_err_set(err, -ENOMEM, "out of memory")
-               : 0;
+    pb_set_string(&((Swarm__V1__ContainerSpec *)msg)->isolation, json_string_value(v));
+    return 0;
 }
 
 /* A specification looks the same after the conversion of a slot volume. */

@@ -20,8 +20,7 @@ static int read_name(Swarm__V1__Annotations **a, const json_t *v, struct sw_err 
         return codec_type_error(v, "Name", "string", err);
     if (*a == NULL)
         *a = pb_new(&swarm__v1__annotations__descriptor);
-    if (*a == NULL || pb_set_string(&(*a)->name, json_string_value(v)) < 0)
-        return sw_err_set(err, -ENOMEM, "out of memory");
+    pb_set_string(&(*a)->name, json_string_value(v));
     return 0;
 }
 
@@ -36,8 +35,6 @@ static int read_labels(Swarm__V1__Annotations **a, const json_t *v, struct sw_er
 
     if (*a == NULL)
         *a = pb_new(&swarm__v1__annotations__descriptor);
-    if (*a == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     wrapped = json_pack("{s:O}", "Labels", v);
     r = codec_read(&codec, *a, wrapped, err);
     json_decref(wrapped);

@@ -92,17 +92,12 @@ static int read_preferences(void *msg, const json_t *v, struct sw_err *err)
     for (size_t i = 0; i < json_array_size(v); i++) {
         const json_t *spread = docker_json_get(json_array_get(v, i), "Spread");
         const json_t *s = docker_json_get(spread, "SpreadDescriptor");
-        char *copy;
 
         if (s == NULL)
             continue;
         if (!json_is_string(s))
             return codec_type_error(s, "SpreadDescriptor", "string", err);
-        copy = sw_strdup(json_string_value(s));
-        if (copy == NULL || pb_add(&p->n_spread, &p->spread, copy) < 0) {
-            sw_free(copy);
-            return sw_err_set(err, -ENOMEM, "out of memory");
-        }
+        pb_add(&p->n_spread, &p->spread, sw_strdup(json_string_value(s)));
     }
     return 0;
 }
@@ -184,8 +179,8 @@ static int read_action(void *msg, const json_t *v, struct sw_err *err)
             break;
         }
     }
-    return pb_set_string(&u->failure_action_sent, s) < 0 ? sw_err_set(err, -ENOMEM, "out of memory")
-                                                         : 0;
+    pb_set_string(&u->failure_action_sent, s);
+    return 0;
 }
 
 static int read_order(void *msg, const json_t *v, struct sw_err *err)
@@ -203,7 +198,8 @@ static int read_order(void *msg, const json_t *v, struct sw_err *err)
             break;
         }
     }
-    return pb_set_string(&u->order_sent, s) < 0 ? sw_err_set(err, -ENOMEM, "out of memory") : 0;
+    pb_set_string(&u->order_sent, s);
+    return 0;
 }
 
 static int write_action(const void *msg, json_t *o, const char *name)
@@ -428,10 +424,7 @@ static int read_old_networks(void *msg, const json_t *v, struct sw_err *err)
 
         if (r < 0)
             return r;
-        if (pb_add(&s->task->n_networks, &s->task->networks, a) < 0) {
-            pb_free(a);
-            return sw_err_set(err, -ENOMEM, "out of memory");
-        }
+        pb_add(&s->task->n_networks, &s->task->networks, a);
     }
     return 0;
 }

@@ -23,7 +23,7 @@
 static json_t *text_of(const void *p, size_t n)
 {
     char *text = sw_base64_encode(p, n);
-    json_t *v = json_string(text != NULL ? text : "");
+    json_t *v = json_string(text);
 
     sw_free(text);
     return v;
@@ -33,7 +33,7 @@ static json_t *armour(const ProtobufCBinaryData *record)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
     char *text = sw_base64_encode(record->data, record->len);
-    size_t len = text != NULL ? strlen(text) : 0;
+    size_t len = strlen(text);
 
     sw_buf_puts(&b, "-----BEGIN " LABEL "-----\n");
     for (size_t i = 0; i < len; i += LINE_CHARS) {

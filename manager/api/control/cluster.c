@@ -12,15 +12,13 @@
 #define DATA_KEY_PERIOD_MIN_NS (10 * SW_NS_PER_S)
 #define PERIOD_MAX_NS          (100ll * 365 * 24 * 3600 * SW_NS_PER_S)
 
-static int rotate(ProtobufCBinaryData *field)
+static void rotate(ProtobufCBinaryData *field)
 {
     uint8_t secret[SW_TOKEN_SECRET_BYTES];
-    int r;
 
     sw_token_secret_make(secret);
-    r = pb_set_bytes(field, secret, sizeof(secret));
+    pb_set_bytes(field, secret, sizeof(secret));
     sw_wipe(secret, sizeof(secret));
-    return r;
 }
 
 static const char *name_of(const Swarm__V1__ClusterSpec *s)
@@ -63,17 +61,6 @@ static void update_free(void *op)
     sw_free(op);
 }
 
-static int take_spec(Swarm__V1__Cluster *c, const Swarm__V1__ClusterSpec *next)
-{
-    Swarm__V1__ClusterSpec *spec = pb_clone(next);
-
-    if (spec == NULL)
-        return -ENOMEM;
-    pb_free(c->spec);
-    c->spec = spec;
-    return 0;
-}
-
 static int update_make(struct control *c, void *op, const struct view_object *o, struct txn *x,
                        struct sw_err *err)
 {
@@ -89,11 +76,14 @@ static int update_make(struct control *c, void *op, const struct view_object *o,
     if (r < 0)
         return r;
     copy = txn_edit(x, o);
-    if (copy == NULL ||
-        (u->rotate_worker_token && rotate(&copy->root_ca->worker_token_secret) < 0) ||
-        (u->rotate_manager_token && rotate(&copy->root_ca->manager_token_secret) < 0) ||
-        (u->spec != NULL && take_spec(copy, u->spec) < 0))
-        return sw_err_set(err, -ENOMEM, "out of memory");
+    if (u->rotate_worker_token)
+        rotate(&copy->root_ca->worker_token_secret);
+    if (u->rotate_manager_token)
+        rotate(&copy->root_ca->manager_token_secret);
+    if (u->spec != NULL) {
+        pb_free(copy->spec);
+        copy->spec = pb_clone(u->spec);
+    }
     copy->rotate_epoch |= u->rotate_data_keys;
     copy->spec_base = cur->meta->version;
     return 0;

@@ -59,15 +59,15 @@ static int update_check(const struct control *c, const Swarm__V1__Node *n,
 
 /* Two demotions at once may not both count the other's manager: each changes the cluster object as
  * well, so that the second is out of sequence, tried again, and then counts right. */
-static int guard_managers(const struct control *c, const Swarm__V1__Node *n,
-                          const Swarm__V1__NodeSpec *next, struct txn *x)
+static void guard_managers(const struct control *c, const Swarm__V1__Node *n,
+                           const Swarm__V1__NodeSpec *next, struct txn *x)
 {
     const Swarm__V1__Cluster *cluster = view_cluster(c->view);
 
     if (n->spec->desired_role != SWARM__V1__NODE_ROLE__MANAGER ||
         next->desired_role != SWARM__V1__NODE_ROLE__WORKER || cluster == NULL)
-        return 0;
-    return txn_edit(x, view_object(c->view, cluster->meta->key)) == NULL ? -ENOMEM : 0;
+        return;
+    (void)txn_edit(x, view_object(c->view, cluster->meta->key));
 }
 
 static int update_make(struct control *c, void *op, const struct view_object *o, struct txn *x,
@@ -83,12 +83,9 @@ static int update_make(struct control *c, void *op, const struct view_object *o,
     if (r < 0)
         return r;
     copy = txn_edit_node(x, view_as_node(o));
-    if (copy != NULL) {
-        pb_free(copy->spec);
-        copy->spec = pb_clone(u->spec);
-    }
-    if (copy == NULL || copy->spec == NULL || guard_managers(c, n, u->spec, x) < 0)
-        return sw_err_set(err, -ENOMEM, "out of memory");
+    pb_free(copy->spec);
+    copy->spec = pb_clone(u->spec);
+    guard_managers(c, n, u->spec, x);
     copy->spec->membership = n->spec->membership;
     copy->spec_base = n->meta->version;
     return 0;
@@ -160,15 +157,10 @@ static int end_reboot(struct control *c, void *op, const struct view_object *o, 
     return 0;
 }
 
-static void plan_free(void *op)
-{
-    pb_free(op);
-}
-
 int control_node_reboot(struct control *c, const char *what, Swarm__V1__NodeReboot *plan,
                         control_done *done, void *arg, struct sw_err *err)
 {
-    static const struct control_change planning = { VIEW_NODE, plan_reboot, plan_free };
+    static const struct control_change planning = { VIEW_NODE, plan_reboot, pb_free };
     static const struct control_change ending = { VIEW_NODE, end_reboot, NULL };
 
     return control_change(c, plan != NULL ? &planning : &ending, what, plan, done, arg, err);
@@ -176,7 +168,7 @@ int control_node_reboot(struct control *c, const char *what, Swarm__V1__NodeRebo
 
 /* Its tasks that did not end are orphaned in the same transaction, or, when they are
  * too many for one, in those before. */
-static int orphan_tasks(struct txn *x, const struct view_node *n)
+static void orphan_tasks(struct txn *x, const struct view_node *n)
 {
     sw_list_each(l, &n->tasks)
     {
@@ -186,19 +178,13 @@ static int orphan_tasks(struct txn *x, const struct view_node *n)
         if (t->t->status == NULL || t->t->status->state > SWARM__V1__TASK_STATE__TASK_RUNNING)
             continue;
         s = pb_clone(t->t->status);
-        if (s == NULL)
-            return -ENOMEM;
         s->state = SWARM__V1__TASK_STATE__TASK_ORPHANED;
         s->timestamp_ns = (uint64_t)sw_now_ns();
         s->applied_ns = s->timestamp_ns;
-        if (pb_set_string(&s->message, "node was removed") < 0) {
-            pb_free(s);
-            return -ENOMEM;
-        }
+        pb_set_string(&s->message, "node was removed");
         txn_task_status(x, t->o->key, s);
         txn_mark(x); /* thousands of tasks do not fit into one entry of the log */
     }
-    return 0;
 }
 
 static int check_worker(const struct view_object *o, struct sw_err *err)
@@ -218,8 +204,8 @@ static int drop(struct control *c, void *op, const struct view_object *o, struct
                 struct sw_err *err)
 {
     (void)op;
-    if (orphan_tasks(x, view_as_node(o)) < 0)
-        return sw_err_set(err, -ENOMEM, "out of memory");
+    (void)err;
+    orphan_tasks(x, view_as_node(o));
     cert_status_revoke(c->view, o->msg, sw_now_ns(), x);
     txn_delete(x, VIEW_NODE, o->msg);
     return 0;

@@ -62,8 +62,7 @@ static int resolve_networks(struct control *c, Swarm__V1__TaskSpec *t, struct sw
                               "\"%s\"",
                               net->spec->annotations->name);
         t->networks[i]->network = o->key;
-        if (pb_set_string(&t->networks[i]->target, o->id) < 0)
-            return sw_err_set(err, -ENOMEM, "out of memory");
+        pb_set_string(&t->networks[i]->target, o->id);
     }
     return 0;
 }
@@ -301,17 +300,15 @@ int control_check_service(struct control *c, Swarm__V1__ServiceSpec *spec,
 #define NAME_TRIES 16
 
 /* A service whose user gave no name gets one, as with Docker's daemon. */
-static int give_name(struct control *c, Swarm__V1__ServiceSpec *spec, struct sw_err *err)
+static void give_name(struct control *c, Swarm__V1__ServiceSpec *spec)
 {
     const struct txn_random *rnd = proposer_random();
     char name[NAME_MADE_MAX];
 
     if (spec->annotations == NULL)
         spec->annotations = pb_new(&swarm__v1__annotations__descriptor);
-    if (spec->annotations == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     if (spec->annotations->name[0] != '\0')
-        return 0;
+        return;
     for (unsigned i = 0; i < NAME_TRIES; i++) {
         uint32_t random;
 
@@ -320,9 +317,7 @@ static int give_name(struct control *c, Swarm__V1__ServiceSpec *spec, struct sw_
         if (view_by_name(c->view, VIEW_SERVICE, name) == NULL)
             break; /* else the last one is refused as any other that is taken */
     }
-    if (pb_set_string(&spec->annotations->name, name) < 0)
-        return sw_err_set(err, -ENOMEM, "out of memory");
-    return 0;
+    pb_set_string(&spec->annotations->name, name);
 }
 
 Swarm__V1__Service *control_new_service(const struct view *v, Swarm__V1__ServiceSpec *spec,
@@ -352,10 +347,10 @@ int control_service_create(struct control *c, Swarm__V1__ServiceSpec *spec,
                            struct sw_err *err)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *owned = spec;
-    int r = give_name(c, spec, err);
+    int r;
 
-    if (r == 0)
-        r = host_ip_resolve(spec, NULL, err);
+    give_name(c, spec);
+    r = host_ip_resolve(spec, NULL, err);
     if (r == 0)
         r = control_check_service(c, spec, NULL, 0, NULL, err);
     if (r == 0)
@@ -508,15 +503,12 @@ void control_skip_run(Swarm__V1__Service *edit, const Swarm__V1__Service *was)
 
 /* A bare name that is posted again, to scale or to set a label, goes on to mean the image it meant:
  * else whatever was loaded meanwhile would replace all tasks. A forced update asks for that. */
-static int keep_digest(const Swarm__V1__TaskSpec *old, Swarm__V1__TaskSpec *next,
-                       struct sw_err *err)
+static void keep_digest(const Swarm__V1__TaskSpec *old, Swarm__V1__TaskSpec *next)
 {
     if (old->container->image_digest[0] == '\0' || old->force_update != next->force_update ||
         strcmp(old->container->image, next->container->image) != 0)
-        return 0;
-    return pb_set_string(&next->container->image_digest, old->container->image_digest) < 0
-               ? sw_err_set(err, -ENOMEM, "out of memory")
-               : 0;
+        return;
+    pb_set_string(&next->container->image_digest, old->container->image_digest);
 }
 
 /* An update without registry credentials keeps the stored ones. */
@@ -609,7 +601,7 @@ static int complete_update(struct control *c, const Swarm__V1__Service *was, uin
     if (r == 0)
         r = check_update(was, next, err);
     if (r == 0)
-        r = keep_digest(was->spec->task, next->task, err);
+        keep_digest(was->spec->task, next->task);
     if (r == 0)
         rotate_settle(c->view, was, next->task);
     if (r == 0)
@@ -620,12 +612,10 @@ static int complete_update(struct control *c, const Swarm__V1__Service *was, uin
 /* What an update takes from the specification @was. */
 static void inherit(const Swarm__V1__ServiceSpec *was, Swarm__V1__ServiceSpec *spec)
 {
-    struct sw_err ignored;
-
     keep_mode(was, spec);
     mount_options_inherit(spec, was);
     spec->task->force_update = was->task->force_update;
-    (void)keep_digest(was->task, spec->task, &ignored);
+    keep_digest(was->task, spec->task);
     keep_auth(was, spec);
 }
 

@@ -87,8 +87,6 @@ static int attempt(struct request *r, const char *what, struct sw_err *err)
     if (rc < 0)
         return rc;
     x = control_txn(r->c);
-    if (x == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     rc = r->how->make(r->c, r->op, o, x, err);
     if (rc < 0) {
         txn_free(x);
@@ -117,11 +115,6 @@ int control_submit(struct control *c, struct txn *x, const char *id, control_don
     struct request *r = sw_calloc(1, sizeof(*r));
     int rc;
 
-    if (r == NULL || x == NULL) {
-        sw_free(r);
-        txn_free(x);
-        return sw_err_set(err, -ENOMEM, "out of memory");
-    }
     *r = (struct request){ .c = c, .done = done, .arg = arg };
     (void)strncpy(r->id, id, sizeof(r->id) - 1);
     rc = propose(r, x, err);
@@ -137,14 +130,7 @@ int control_create(struct control *c, enum view_kind kind, void *msg, control_do
     char text[SW_ID_CHARS + 1];
     struct sw_id id;
 
-    if (x == NULL) {
-        pb_free(msg);
-        return sw_err_set(err, -ENOMEM, "out of memory");
-    }
-    if (txn_create(x, kind, msg) == 0) {
-        txn_free(x);
-        return sw_err_set(err, -ENOMEM, "out of memory");
-    }
+    (void)txn_create(x, kind, msg);
     memcpy(id.b, view_meta(msg)->id.data, sizeof(id.b)); /* the collection owns it, we may look */
     sw_id_format(&id, text);
     return control_submit(c, x, text, done, arg, err);

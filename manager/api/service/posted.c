@@ -14,27 +14,23 @@
 /* What the API itself fills in when a specification is posted. */
 static int complete(Swarm__V1__ServiceSpec *s, struct sw_err *err)
 {
-    if (s->task != NULL && s->task->container == NULL)
+    if (s->task == NULL || s->task->container == NULL)
         return sw_err_set(err, SW_E_INVALID, "mismatched Runtime and *Spec fields");
-    if (s->task != NULL && s->task->runtime[0] == '\0')
-        return pb_set_string(&s->task->runtime, "container") < 0
-                   ? sw_err_set(err, -ENOMEM, "out of memory")
-                   : 0;
-    if (s->task != NULL && strcmp(s->task->runtime, "container") != 0)
+    if (s->task->runtime[0] == '\0')
+        pb_set_string(&s->task->runtime, "container");
+    if (strcmp(s->task->runtime, "container") != 0)
         return sw_err_set(err, SW_E_UNSUPPORTED, "runtime %s is not supported by swarmd",
                           s->task->runtime);
-    return s->task == NULL ? sw_err_set(err, SW_E_INVALID, "mismatched Runtime and *Spec fields")
-                           : 0;
+    return 0;
 }
 
 /* "sha256:" and 64 hex digits, of an image whose name says no digest. */
-static int take_digest(const char *digest, Swarm__V1__ContainerSpec *c, struct sw_err *err)
+static void take_digest(const char *digest, Swarm__V1__ContainerSpec *c)
 {
     if (digest == NULL || strchr(c->image, '@') != NULL || strncmp(digest, "sha256:", 7) != 0 ||
         strlen(digest) != 71 || strspn(digest + 7, "0123456789abcdef") != 64)
-        return 0;
-    return pb_set_string(&c->image_digest, digest) < 0 ? sw_err_set(err, -ENOMEM, "out of memory")
-                                                       : 0;
+        return;
+    pb_set_string(&c->image_digest, digest);
 }
 
 static int take_auth(const char *auth, Swarm__V1__ServiceSpec *s, struct sw_err *err)
@@ -73,9 +69,9 @@ int api_read_service(const struct api_posted_service *p, Swarm__V1__ServiceSpec 
 
     choose_networks(p->body, p->has_old_networks ? p->was : NULL, warnings);
     if (codec_read_request(&codec_service_spec, spec, p->body, p->was, warnings, err) < 0 ||
-        complete(spec, err) < 0 || take_digest(p->digest, spec->task->container, err) < 0 ||
-        take_auth(p->auth, spec, err) < 0)
+        complete(spec, err) < 0 || take_auth(p->auth, spec, err) < 0)
         return err->code;
+    take_digest(p->digest, spec->task->container);
     image_volumes_warn(p->volumes, spec, p->was, warnings);
     *out = sw_steal(spec);
     return 0;

@@ -183,8 +183,8 @@ void alloc_settle_claims(struct allocator *a, const struct view *v);
 void alloc_cache_note(struct allocator *a, const struct view_change *c);
 void alloc_cache_clear(struct allocator *a);
 void alloc_hold(struct allocator *a, uint64_t network, uint32_t addr, bool taken);
-/** alloc_node_net() - a node's entry for a network, made when it is missing. NULL: no memory. */
-struct node_net *alloc_node_net(struct allocator *a, struct alloc_node *n, uint64_t network);
+/** alloc_node_net() - a node's entry for a network, made when it is missing. */
+struct node_net *alloc_node_net(struct alloc_node *n, uint64_t network);
 void alloc_dirty_node(struct allocator *a, uint64_t key);
 
 /* host_ips.c */

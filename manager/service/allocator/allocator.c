@@ -11,8 +11,7 @@ struct allocator *allocator_new(void)
 {
     struct allocator *a = sw_calloc(1, sizeof(*a));
 
-    if (a != NULL)
-        a->stale = true;
+    a->stale = true;
     return a;
 }
 
@@ -135,8 +134,6 @@ uint32_t alloc_addr(struct alloc_step *s, uint64_t network, uint64_t owner, stru
     if (!alloc_has_room(s, network, owner, why))
         return 0;
     edit = txn_edit(s->txn, view_object(s->view, network));
-    if (edit == NULL)
-        return 0;
     addr = alloc_next_free(s->a, n);
     pool_take(alloc_pool_of(n, addr), addr);
     alloc_claim(s->a, (struct claim){ CLAIM_ADDR, addr, owner, network });

@@ -37,7 +37,7 @@ struct allocator; /* opaque */
  * replaced must not change it. Given up at once when others wait for an address. */
 #define ALLOC_LINGER_NS (60 * 1000000000ll)
 
-struct allocator *allocator_new(void); /* NULL: memory is gone */
+struct allocator *allocator_new(void);
 void allocator_free(struct allocator *a);
 /** allocator_note(), allocator_reset(), allocator_retry(): as in orchestrator.h. */
 void allocator_note(struct allocator *a, const struct view_change *c);

@@ -17,8 +17,7 @@ bool alloc_wait(struct allocator *a, struct waiters *w, uint64_t owner)
     if (sw_map_get(&a->waits, id) != NULL)
         return false;
     keys_push(&w->keys, owner);
-    if (sw_map_put(&a->waits, id, a) < 0)
-        a->stale = true;
+    sw_map_set(&a->waits, id, a);
     return true;
 }
 
@@ -67,11 +66,7 @@ static struct net *net_of(struct allocator *a, uint64_t key)
     if (n != NULL)
         return n;
     n = sw_calloc(1, sizeof(*n));
-    if (n == NULL || sw_map_put(&a->nets, key, n) < 0) {
-        sw_free(n);
-        a->stale = true;
-        return NULL;
-    }
+    sw_map_set(&a->nets, key, n);
     n->key = key;
     n->waiting.id = key;
     return n;
@@ -84,11 +79,7 @@ static struct alloc_node *node_of(struct allocator *a, uint64_t key)
     if (n != NULL)
         return n;
     n = sw_calloc(1, sizeof(*n));
-    if (n == NULL || sw_map_put(&a->nodes, key, n) < 0) {
-        sw_free(n);
-        a->stale = true;
-        return NULL;
-    }
+    sw_map_set(&a->nodes, key, n);
     n->key = key;
     return n;
 }
@@ -155,7 +146,7 @@ void alloc_port_set(struct allocator *a, unsigned protocol, unsigned port, bool 
 
 /* ---- tasks ---------------------------------------------------------------------------------- */
 
-struct node_net *alloc_node_net(struct allocator *a, struct alloc_node *n, uint64_t network)
+struct node_net *alloc_node_net(struct alloc_node *n, uint64_t network)
 {
     struct node_net *nn;
 
@@ -163,12 +154,7 @@ struct node_net *alloc_node_net(struct allocator *a, struct alloc_node *n, uint6
         if (n->nets[k].network == network)
             return &n->nets[k];
     }
-    nn = sw_realloc(n->nets, (n->n_nets + 1) * sizeof(*nn));
-    if (nn == NULL) {
-        a->stale = true;
-        return NULL;
-    }
-    n->nets = nn;
+    n->nets = sw_realloc(n->nets, (n->n_nets + 1) * sizeof(*nn));
     nn = &n->nets[n->n_nets++];
     *nn = (struct node_net){ .network = network };
     return nn;
@@ -181,10 +167,8 @@ static void count_on_node(struct allocator *a, const Swarm__V1__Task *t, int del
     if (n == NULL || status_state(t) < SWARM__V1__TASK_STATE__TASK_ASSIGNED)
         return;
     for (size_t i = 0; i < t->n_networks; i++) {
-        struct node_net *nn = alloc_node_net(a, n, t->networks[i]->network);
+        struct node_net *nn = alloc_node_net(n, t->networks[i]->network);
 
-        if (nn == NULL)
-            return;
         if (delta < 0 && nn->tasks > 0)
             nn->tasks--;
         else if (delta > 0)
@@ -337,8 +321,8 @@ static void note_node(struct allocator *a, uint64_t key, const Swarm__V1__Node *
         if (n != NULL)
             sw_free(n->nets);
         sw_free(n);
-    } else if (before == NULL ? node_of(a, key) != NULL
-                              : !same_standalone_endpoints(before, after)) {
+    } else if (before == NULL || !same_standalone_endpoints(before, after)) {
+        (void)node_of(a, key);
         alloc_dirty_node(a, key);
     }
 }
@@ -390,8 +374,8 @@ static void note_network(struct allocator *a, const Swarm__V1__Network *before,
         return;
     }
     a->top_vni = SW_MAX(a->top_vni, after->vni);
-    if (after->vni != 0 && sw_map_put(&a->vnis, after->vni, a) < 0)
-        a->stale = true;
+    if (after->vni != 0)
+        sw_map_set(&a->vnis, after->vni, a);
     if (after->spec != NULL && after->spec->ingress && a->ingress != after->meta->key) {
         struct alloc_node *node;
         size_t it = 0;
@@ -402,8 +386,6 @@ static void note_network(struct allocator *a, const Swarm__V1__Network *before,
             alloc_dirty_node(a, node->key);
     }
     n = net_of(a, after->meta->key);
-    if (n == NULL)
-        return;
     n->next_addr = after->next_addr;
     n->pending_delete = after->pending_delete;
     grown = n->n_more < after->n_more_subnets;

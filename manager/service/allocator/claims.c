@@ -13,11 +13,8 @@
 void alloc_claim(struct allocator *a, struct claim c)
 {
     if (a->n_claims == a->cap_claims) {
-        size_t cap = a->cap_claims != 0 ? a->cap_claims * 2 : 64;
-        struct claim *grown = sw_realloc(a->claims, cap * sizeof(*grown));
-
-        a->claims = grown;
-        a->cap_claims = cap;
+        a->cap_claims = a->cap_claims != 0 ? a->cap_claims * 2 : 64;
+        a->claims = sw_realloc(a->claims, a->cap_claims * sizeof(*a->claims));
     }
     a->claims[a->n_claims++] = c;
 }
@@ -97,8 +94,8 @@ static void mark(struct allocator *a, const struct claim *c, bool taken)
         alloc_port_set(a, (unsigned)c->network, c->value, taken);
     else if (!taken)
         (void)sw_map_del(&a->vnis, c->value);
-    else if (sw_map_put(&a->vnis, c->value, a) < 0)
-        a->stale = true;
+    else
+        sw_map_set(&a->vnis, c->value, a);
 }
 
 void alloc_settle_claims(struct allocator *a, const struct view *v)

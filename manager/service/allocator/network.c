@@ -159,8 +159,6 @@ void alloc_network(struct alloc_step *s, const struct view_object *o)
         return;
     }
     edit = txn_edit(s->txn, o);
-    if (edit == NULL)
-        return;
     add_more_subnets(edit);
     edit->subnet = subnet.base;
     edit->subnet_len = subnet.len;
@@ -168,8 +166,7 @@ void alloc_network(struct alloc_step *s, const struct view_object *o)
     if (edit->vni == 0) {
         edit->vni = choose_vni(s, n);
         alloc_claim(s->a, (struct claim){ CLAIM_VNI, edit->vni, o->key, 0 });
-        if (sw_map_put(&s->a->vnis, edit->vni, s->a) < 0)
-            s->a->stale = true;
+        sw_map_set(&s->a->vnis, edit->vni, s->a);
     }
     net->why[0] = '\0';
     store_error(s, o, "");

@@ -18,8 +18,8 @@ static bool node_needs(const struct alloc_step *s, struct alloc_node *n, uint64_
 
     if (network == s->a->ingress)
         return true;
-    nn = alloc_node_net(s->a, n, network);
-    if (nn == NULL || nn->tasks > 0)
+    nn = alloc_node_net(n, network);
+    if (nn->tasks > 0)
         return true;
     if (nn->idle_ns == 0)
         nn->idle_ns = s->now_ns;
@@ -51,8 +51,6 @@ static void drop_unneeded(struct alloc_step *s, const struct view_node *vn, stru
     if (unneeded == 0)
         return;
     edit = txn_edit_node(s->txn, vn);
-    if (edit == NULL)
-        return;
     for (size_t i = 0; i < edit->n_network_addrs; i++) {
         if (node_needs(s, an, edit->network_addrs[i]->network)) {
             edit->network_addrs[n++] = edit->network_addrs[i];
@@ -115,12 +113,8 @@ static void give_addr(struct alloc_step *s, const struct view_node *vn, uint64_t
         return;
     }
     edit = txn_edit_node(s->txn, vn);
-    na = edit != NULL ? pb_new(&swarm__v1__node_network_addr__descriptor) : NULL;
-    if (na == NULL || pb_add(&edit->n_network_addrs, &edit->network_addrs, na) < 0) {
-        pb_free(na);
-        s->a->stale = true;
-        return;
-    }
+    na = pb_new(&swarm__v1__node_network_addr__descriptor);
+    pb_add(&edit->n_network_addrs, &edit->network_addrs, na);
     na->network = network;
     na->addr = addr;
     if (network == s->a->ingress)

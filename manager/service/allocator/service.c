@@ -170,9 +170,9 @@ static bool vip_possible(struct alloc_step *s, const struct view_service *vs, ui
     return false;
 }
 
-/* Return: 1: nothing to do or done, 0: cannot be had, -ENOMEM. */
-static int add_vip(struct alloc_step *s, const struct view_service *vs, uint64_t network,
-                   const Swarm__V1__Endpoint *old, Swarm__V1__Endpoint *next, struct sw_buf *why)
+/* Return: false if the address cannot be had, with the reason in @why. */
+static bool add_vip(struct alloc_step *s, const struct view_service *vs, uint64_t network,
+                    const Swarm__V1__Endpoint *old, Swarm__V1__Endpoint *next, struct sw_buf *why)
 {
     const Swarm__V1__Network *n = view_network(s->view, network);
     const uint32_t wanted = static_vip_on(vs->s->spec, n).addr;
@@ -180,7 +180,7 @@ static int add_vip(struct alloc_step *s, const struct view_service *vs, uint64_t
     Swarm__V1__VirtualIp *vip;
 
     if (vip_on(next, network) != 0 || (n != NULL && !alloc_is_addressed(n)))
-        return 1;
+        return true;
     if (wanted != 0 && wanted != addr) {
         addr = wanted;
         alloc_hold(s->a, network, addr, true);
@@ -188,37 +188,33 @@ static int add_vip(struct alloc_step *s, const struct view_service *vs, uint64_t
     } else if (addr == 0) {
         addr = alloc_addr(s, network, vs->o->key, why);
         if (addr == 0)
-            return 0;
+            return false;
     }
     vip = pb_new(&swarm__v1__virtual_ip__descriptor);
-    if (vip == NULL || pb_add(&next->n_vips, &next->vips, vip) < 0) {
-        pb_free(vip);
-        return -ENOMEM;
-    }
+    pb_add(&next->n_vips, &next->vips, vip);
     vip->network = network;
     vip->addr = addr;
-    return 1;
+    return true;
 }
 
-static int add_vips(struct alloc_step *s, const struct view_service *vs,
-                    const Swarm__V1__Endpoint *old, Swarm__V1__Endpoint *next, struct sw_buf *why)
+static bool add_vips(struct alloc_step *s, const struct view_service *vs,
+                     const Swarm__V1__Endpoint *old, Swarm__V1__Endpoint *next, struct sw_buf *why)
 {
     const Swarm__V1__TaskSpec *t = vs->s->spec->task;
-    int r = 1;
 
     if (next->spec != NULL && next->spec->mode == SWARM__V1__ENDPOINT_SPEC__MODE__DNSRR)
-        return 1;
+        return true;
     for (size_t i = 0; t != NULL && i < t->n_networks; i++) {
         if (!vip_possible(s, vs, t->networks[i]->network, old, why))
-            return 0;
+            return false;
     }
     if (alloc_publishes(next->spec) && !vip_possible(s, vs, s->a->ingress, old, why))
-        return 0;
-    for (size_t i = 0; r == 1 && t != NULL && i < t->n_networks; i++)
-        r = add_vip(s, vs, t->networks[i]->network, old, next, why);
-    if (r == 1 && alloc_publishes(next->spec))
-        r = add_vip(s, vs, s->a->ingress, old, next, why);
-    return r;
+        return false;
+    for (size_t i = 0; t != NULL && i < t->n_networks; i++) {
+        if (!add_vip(s, vs, t->networks[i]->network, old, next, why))
+            return false;
+    }
+    return !alloc_publishes(next->spec) || add_vip(s, vs, s->a->ingress, old, next, why);
 }
 
 /* Addresses taken for an endpoint that did not come about. */
@@ -238,23 +234,12 @@ static Swarm__V1__Endpoint *blank(const Swarm__V1__ServiceSpec *spec)
 {
     Swarm__V1__Endpoint *e = pb_new(&swarm__v1__endpoint__descriptor);
 
-    if (e == NULL || spec->endpoint == NULL)
+    if (spec->endpoint == NULL)
         return e;
     e->spec = pb_clone(spec->endpoint);
-    if (e->spec == NULL)
-        goto fail;
-    for (size_t i = 0; i < spec->endpoint->n_ports; i++) {
-        void *p = pb_clone(spec->endpoint->ports[i]);
-
-        if (p == NULL || pb_add(&e->n_ports, &e->ports, p) < 0) {
-            pb_free(p);
-            goto fail;
-        }
-    }
+    for (size_t i = 0; i < spec->endpoint->n_ports; i++)
+        pb_add(&e->n_ports, &e->ports, pb_clone(spec->endpoint->ports[i]));
     return e;
-fail:
-    pb_free(e);
-    return NULL;
 }
 
 static void store_endpoint(struct alloc_step *s, const struct view_service *vs,
@@ -262,10 +247,6 @@ static void store_endpoint(struct alloc_step *s, const struct view_service *vs,
 {
     Swarm__V1__Service *edit = txn_edit_service(s->txn, vs);
 
-    if (edit == NULL) {
-        pb_free(next);
-        return;
-    }
     for (size_t i = 0; i < next->n_ports; i++) {
         const Swarm__V1__PortConfig *p = next->ports[i];
 
@@ -320,24 +301,17 @@ bool alloc_service(struct alloc_step *s, const struct view_service *vs, struct s
     const Swarm__V1__Service *cur = alloc_current(s, vs->o);
     const Swarm__V1__Endpoint *old = cur->endpoint;
     Swarm__V1__Endpoint *next;
-    int r;
 
     if (cur->spec == NULL)
         return true;
     next = blank(cur->spec);
-    if (next == NULL) {
-        s->a->stale = true;
-        return false;
-    }
     if (!fill_ports(s, cur, next, why)) {
         (void)alloc_wait(s->a, &s->a->waiting_ports, vs->o->key);
         release_former_ports(s, vs, old, next);
         pb_free(next);
         return false;
     }
-    r = add_vips(s, vs, old, next, why);
-    if (r < 1) {
-        s->a->stale |= r < 0;
+    if (!add_vips(s, vs, old, next, why)) {
         give_back(s, old, next);
         pb_free(next);
         return false;

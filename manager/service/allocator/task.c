@@ -44,10 +44,10 @@ static Swarm__V1__NetworkAttachment__Kind kind_of(const Swarm__V1__Network *n)
     return SWARM__V1__NETWORK_ATTACHMENT__KIND__OVERLAY;
 }
 
-/* Return: 1; 0: not now, with the reason in @why; -ENOMEM. */
-static int attach(struct alloc_step *s, const struct view_task *vt, uint64_t network,
-                  const Swarm__V1__NetworkAttachmentSpec *spec, struct attachments *out,
-                  struct sw_buf *why)
+/* Return: false if it is not possible now, with the reason in @why. */
+static bool attach(struct alloc_step *s, const struct view_task *vt, uint64_t network,
+                   const Swarm__V1__NetworkAttachmentSpec *spec, struct attachments *out,
+                   struct sw_buf *why)
 {
     const Swarm__V1__Network *n = view_network(s->view, network);
     Swarm__V1__NetworkAttachment *at;
@@ -55,56 +55,46 @@ static int attach(struct alloc_step *s, const struct view_task *vt, uint64_t net
 
     for (size_t i = 0; i < out->n; i++) {
         if (out->v[i]->network == network)
-            return 1;
+            return true;
     }
     if (n == NULL || alloc_is_addressed(n)) {
         addr = alloc_addr(s, network, vt->o->key, why);
         if (addr == 0)
-            return 0;
+            return false;
     }
     at = pb_new(&swarm__v1__network_attachment__descriptor);
-    if (at == NULL || pb_add(&out->n, &out->v, at) < 0) {
-        pb_free(at);
-        return -ENOMEM;
-    }
+    pb_add(&out->n, &out->v, at);
     at->network = network;
     at->addr = addr;
     at->kind = kind_of(n);
     if (at->kind == SWARM__V1__NETWORK_ATTACHMENT__KIND__LOCAL)
         at->local = pb_clone(n);
-    for (size_t i = 0; spec != NULL && i < spec->n_aliases; i++) {
-        char *alias = sw_strdup(spec->aliases[i]);
-
-        if (alias == NULL || pb_add(&at->n_aliases, &at->aliases, alias) < 0) {
-            sw_free(alias);
-            return -ENOMEM;
-        }
-    }
-    return 1;
+    for (size_t i = 0; spec != NULL && i < spec->n_aliases; i++)
+        pb_add(&at->n_aliases, &at->aliases, sw_strdup(spec->aliases[i]));
+    return true;
 }
 
-static int attach_all(struct alloc_step *s, const struct view_task *vt, struct attachments *out,
-                      struct sw_buf *why)
+static bool attach_all(struct alloc_step *s, const struct view_task *vt, struct attachments *out,
+                       struct sw_buf *why)
 {
     const Swarm__V1__EndpointSpec *endpoint = NULL;
     const Swarm__V1__TaskSpec *spec = view_task_spec(vt, &endpoint);
-    int r = 1;
 
     for (size_t i = 0; spec != NULL && i < spec->n_networks; i++) {
         if (!alloc_has_room(s, spec->networks[i]->network, vt->o->key, why))
-            return 0;
+            return false;
     }
     if (alloc_publishes(endpoint) && !alloc_has_room(s, s->a->ingress, vt->o->key, why))
-        return 0;
-    for (size_t i = 0; r == 1 && spec != NULL && i < spec->n_networks; i++)
-        r = attach(s, vt, spec->networks[i]->network, spec->networks[i], out, why);
-    if (r == 1 && alloc_publishes(endpoint))
-        r = attach(s, vt, s->a->ingress, NULL, out, why);
-    return r;
+        return false;
+    for (size_t i = 0; spec != NULL && i < spec->n_networks; i++) {
+        if (!attach(s, vt, spec->networks[i]->network, spec->networks[i], out, why))
+            return false;
+    }
+    return !alloc_publishes(endpoint) || attach(s, vt, s->a->ingress, NULL, out, why);
 }
 
 /* Ports of the endpoint as they are now; of an older specification those it names itself. */
-static int copy_ports(struct alloc_step *s, const struct view_task *vt, Swarm__V1__Task *t)
+static void copy_ports(struct alloc_step *s, const struct view_task *vt, Swarm__V1__Task *t)
 {
     const Swarm__V1__Service *svc = alloc_current(s, vt->service->o);
     const Swarm__V1__EndpointSpec *spec = NULL;
@@ -120,15 +110,8 @@ static int copy_ports(struct alloc_step *s, const struct view_task *vt, Swarm__V
         from = spec->ports;
         n = spec->n_ports;
     }
-    for (size_t i = 0; i < n; i++) {
-        void *copy = pb_clone(from[i]);
-
-        if (copy == NULL || pb_add(&t->n_ports, &t->ports, copy) < 0) {
-            pb_free(copy);
-            return -ENOMEM;
-        }
-    }
-    return 0;
+    for (size_t i = 0; i < n; i++)
+        pb_add(&t->n_ports, &t->ports, pb_clone(from[i]));
 }
 
 static void tell_why(struct alloc_step *s, const struct view_task *vt, const char *why)
@@ -139,9 +122,8 @@ static void tell_why(struct alloc_step *s, const struct view_task *vt, const cha
     if (cur->status != NULL && strcmp(cur->status->err, why) == 0)
         return;
     t = txn_edit_task(s->txn, vt);
-    if (t == NULL || status_write(t, SWARM__V1__TASK_STATE__TASK_NEW, s->now_ns,
-                                  "waiting for network resources", why) < 0)
-        s->a->stale = true;
+    status_write(t, SWARM__V1__TASK_STATE__TASK_NEW, s->now_ns, "waiting for network resources",
+                 why);
     txn_mark(s->txn);
 }
 
@@ -169,7 +151,6 @@ void alloc_task(struct alloc_step *s, const struct view_task *vt)
     SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
     struct attachments got = { NULL, 0 };
     Swarm__V1__Task *t;
-    int r;
 
     if (status_state(cur) != SWARM__V1__TASK_STATE__TASK_NEW || !status_wanted(cur) ||
         (vt->service == NULL && one_off_of(cur) == NULL))
@@ -179,23 +160,16 @@ void alloc_task(struct alloc_step *s, const struct view_task *vt)
         tell_why(s, vt, sw_buf_str(&s->service_why));
         return;
     }
-    r = attach_all(s, vt, &got, &why);
-    if (r < 1) {
+    if (!attach_all(s, vt, &got, &why)) {
         attachments_free(s, &got);
         wait_for_predecessor(s, vt);
-        s->a->stale |= r < 0;
-        if (r == 0)
-            tell_why(s, vt, sw_buf_str(&why));
+        tell_why(s, vt, sw_buf_str(&why));
         return;
     }
     t = txn_edit_task(s->txn, vt);
-    if (t == NULL || (vt->service != NULL && copy_ports(s, vt, t) < 0) ||
-        status_write(t, SWARM__V1__TASK_STATE__TASK_PENDING, s->now_ns, "pending task scheduling",
-                     "") < 0) {
-        attachments_free(s, &got);
-        s->a->stale = true;
-        return;
-    }
+    if (vt->service != NULL)
+        copy_ports(s, vt, t);
+    status_write(t, SWARM__V1__TASK_STATE__TASK_PENDING, s->now_ns, "pending task scheduling", "");
     for (size_t i = 0; i < t->n_networks; i++)
         pb_free(t->networks[i]);
     sw_free(t->networks);

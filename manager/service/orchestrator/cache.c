@@ -54,11 +54,7 @@ static struct svc *make_svc(struct orchestrator *o, uint64_t key)
     if (s != NULL)
         return s;
     s = sw_calloc(1, sizeof(*s));
-    if (s == NULL || sw_map_put(&o->svcs, key, s) < 0) {
-        sw_free(s);
-        o->stale = true;
-        return NULL;
-    }
+    sw_map_set(&o->svcs, key, s);
     s->key = key;
     s->free_hint = 1;
     sw_map_init(&s->by_id);
@@ -155,11 +151,7 @@ struct slot *cache_make_slot(struct orchestrator *o, struct svc *s, uint64_t id)
     if (slot != NULL)
         return slot;
     slot = sw_calloc(1, sizeof(*slot));
-    if (slot == NULL || sw_map_put(&s->by_id, id, slot) < 0) {
-        sw_free(slot);
-        o->stale = true;
-        return NULL;
-    }
+    sw_map_set(&s->by_id, id, slot);
     slot->svc = s;
     slot->id = id;
     slot->busy_until_ns = ORCH_NOT_BUSY;
@@ -195,14 +187,12 @@ void cache_drop_slot(struct orchestrator *o, struct slot *slot)
     cache_dirty_svc(o, s);
 }
 
-static int slot_add(struct slot *slot, uint64_t key)
+static void slot_add(struct slot *slot, uint64_t key)
 {
     uint32_t i = slot->n_tasks;
     uint64_t *grown =
         i == 0 ? &slot->only : sw_realloc(i > 1 ? slot->tasks : NULL, (i + 1) * sizeof(*grown));
 
-    if (grown == NULL)
-        return -ENOMEM;
     if (i == 1)
         grown[0] = slot->only;
     slot->tasks = grown;
@@ -210,7 +200,6 @@ static int slot_add(struct slot *slot, uint64_t key)
         grown[i] = grown[i - 1];
     grown[i] = key;
     slot->n_tasks++;
-    return 0;
 }
 
 static void slot_del(struct slot *slot, uint64_t key)
@@ -286,13 +275,9 @@ static void note_task(struct orchestrator *o, const Swarm__V1__Task *before,
         count_live(o, live_on(before), -1);
         count_live(o, live_on(after), 1);
     }
-    if (s == NULL)
-        return;
     slot = cache_make_slot(o, s, slot_id(s, t));
-    if (slot == NULL)
-        return;
-    if (before == NULL && slot_add(slot, t->meta->key) < 0)
-        o->stale = true;
+    if (before == NULL)
+        slot_add(slot, t->meta->key);
     if (after == NULL)
         slot_del(slot, t->meta->key);
     if (before == NULL)
@@ -322,21 +307,15 @@ static enum svc_mode mode_of(const Swarm__V1__Service *msg)
     return SVC_REPLICATED;
 }
 
-static void read_constraints(struct orchestrator *o, struct svc *s)
+static void read_constraints(struct svc *s)
 {
     const Swarm__V1__Placement *p =
         s->msg->spec != NULL && s->msg->spec->task != NULL ? s->msg->spec->task->placement : NULL;
     struct sw_err err;
-    int r;
 
     constraint_fini(&s->constraints);
-    s->constraints_bad = false;
-    if (p == NULL)
-        return;
-    r = constraint_parse(p->constraints, p->n_constraints, &s->constraints, &err);
-    s->constraints_bad = r == SW_E_INVALID;
-    if (r == -ENOMEM)
-        o->stale = true;
+    s->constraints_bad =
+        p != NULL && constraint_parse(p->constraints, p->n_constraints, &s->constraints, &err) < 0;
 }
 
 void cache_sweep(struct orchestrator *o, struct svc *s)
@@ -385,8 +364,6 @@ static void note_service(struct orchestrator *o, uint64_t key, const Swarm__V1__
     uint64_t iteration = 0;
     uint64_t old_iteration = 0;
 
-    if (s == NULL)
-        return;
     s->msg = after;
     cache_dirty_svc(o, s);
     dependency_note_service(o, s, before);
@@ -410,7 +387,7 @@ static void note_service(struct orchestrator *o, uint64_t key, const Swarm__V1__
     if (before != NULL && !status_changed(before, after) && iteration == old_iteration &&
         (before->spec_version == after->spec_version || slots_are_unaffected(s, before, after)))
         return;
-    read_constraints(o, s);
+    read_constraints(s);
     s->last_done_ns = 0;
     s->failed_task = 0;
     s->in_place = false;
@@ -422,19 +399,11 @@ static void note_service(struct orchestrator *o, uint64_t key, const Swarm__V1__
     cache_sweep(o, s);
 }
 
-static bool same_message(const void *a, const void *b)
-{
-    return a == b || pb_equal(a, b);
-}
-
 void cache_mark_node(struct orchestrator *o, struct node_mark mark)
 {
     if (o->n_nodes == o->cap_nodes) {
-        size_t cap = o->cap_nodes != 0 ? o->cap_nodes * 2 : 16;
-        struct node_mark *grown = sw_realloc(o->nodes, cap * sizeof(*grown));
-
-        o->nodes = grown;
-        o->cap_nodes = cap;
+        o->cap_nodes = o->cap_nodes != 0 ? o->cap_nodes * 2 : 16;
+        o->nodes = sw_realloc(o->nodes, o->cap_nodes * sizeof(*o->nodes));
     }
     o->nodes[o->n_nodes++] = mark;
 }
@@ -446,7 +415,7 @@ static bool same_problems(const Swarm__V1__NodeStatus *a, const Swarm__V1__NodeS
     if (n != (b != NULL ? b->n_problems : 0))
         return false;
     for (size_t i = 0; i < n; i++) {
-        if (!same_message(a->problems[i], b->problems[i]))
+        if (!pb_equal(a->problems[i], b->problems[i]))
             return false;
     }
     return true;
@@ -465,8 +434,8 @@ static void note_node(struct orchestrator *o, uint64_t key, const Swarm__V1__Nod
         const Swarm__V1__NodeStatus *a = before->status;
         const Swarm__V1__NodeStatus *b = after->status;
 
-        mark.fit = before->role != after->role || !same_message(before->spec, after->spec) ||
-                   !same_message(before->description, after->description) ||
+        mark.fit = before->role != after->role || !pb_equal(before->spec, after->spec) ||
+                   !pb_equal(before->description, after->description) ||
                    strcmp(a != NULL ? a->addr : "", b != NULL ? b->addr : "") != 0 ||
                    !same_problems(a, b) || node_reboot_differs(before, after);
         mark.health = (a != NULL ? a->state : 0) != (b != NULL ? b->state : 0) ||
@@ -606,11 +575,8 @@ static void timer_push(struct orchestrator *o, struct timer t)
     size_t i;
 
     if (o->n_timers == o->cap_timers) {
-        size_t cap = o->cap_timers != 0 ? o->cap_timers * 2 : 16;
-        struct timer *grown = sw_realloc(o->timers, cap * sizeof(*grown));
-
-        o->timers = grown;
-        o->cap_timers = cap;
+        o->cap_timers = o->cap_timers != 0 ? o->cap_timers * 2 : 16;
+        o->timers = sw_realloc(o->timers, o->cap_timers * sizeof(*o->timers));
     }
     for (i = o->n_timers++; i > 0 && o->timers[(i - 1) / 2].at_ns > t.at_ns; i = (i - 1) / 2)
         o->timers[i] = o->timers[(i - 1) / 2];

@@ -183,7 +183,7 @@ struct svc *cache_svc(const struct orchestrator *o, uint64_t key);
 struct slot *cache_slot(const struct svc *s, uint64_t id);
 /** cache_slot_of() - the slot of a task, NULL when unknown. */
 struct slot *cache_slot_of(const struct orchestrator *o, const Swarm__V1__Task *t);
-/** cache_make_slot() - the slot, made empty and dirty when it is new. NULL: memory is gone. */
+/** cache_make_slot() - the slot, made empty and dirty when it is new. */
 struct slot *cache_make_slot(struct orchestrator *o, struct svc *s, uint64_t id);
 void cache_drop_slot(struct orchestrator *o, struct slot *slot);
 void cache_dirty_slot(struct orchestrator *o, struct slot *slot);

@@ -62,12 +62,7 @@ void task_create(struct orch_step *x, struct svc *s, const struct task_plan *pla
 {
     Swarm__V1__Task *t = pb_new(&swarm__v1__task__descriptor);
 
-    if (t == NULL ||
-        status_write(t, SWARM__V1__TASK_STATE__TASK_NEW, x->now_ns, "created", "") < 0) {
-        pb_free(t);
-        x->o->stale = true;
-        return;
-    }
+    status_write(t, SWARM__V1__TASK_STATE__TASK_NEW, x->now_ns, "created", "");
     t->service = s->key;
     t->slot = plan->slot;
     t->node = plan->node;

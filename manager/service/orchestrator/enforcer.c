@@ -38,24 +38,14 @@ static bool take_generic(struct room *r, const Swarm__V1__GenericResource *g)
     return false;
 }
 
-static bool own_constraints_hold(struct orch_step *x, const struct view_node *vn,
-                                 const Swarm__V1__TaskSpec *spec)
+static bool own_constraints_hold(const struct view_node *vn, const Swarm__V1__TaskSpec *spec)
 {
-    struct constraint_set set = { NULL, 0 };
+    SW_CLEANUP(constraint_fini) struct constraint_set set = { NULL, 0 };
+    const Swarm__V1__Placement *p = spec != NULL ? spec->placement : NULL;
     struct sw_err err;
-    bool ok;
-    int r;
 
-    if (spec == NULL || spec->placement == NULL)
-        return true;
-    r = constraint_parse(spec->placement->constraints, spec->placement->n_constraints, &set, &err);
-    if (r < 0) {
-        x->o->stale |= r == -ENOMEM;
-        return r == -ENOMEM;
-    }
-    ok = constraint_match(&set, vn->n);
-    constraint_fini(&set);
-    return ok;
+    return p == NULL || (constraint_parse(p->constraints, p->n_constraints, &set, &err) == 0 &&
+                         constraint_match(&set, vn->n));
 }
 
 static bool is_judged(const Swarm__V1__Task *t)
@@ -72,7 +62,7 @@ bool enforce_constraints(struct orch_step *x, struct svc *s, const struct entry 
     if (s->mode == SVC_GLOBAL || s->mode == SVC_GLOBAL_JOB)
         return true; /* follow their constraints by themselves: global.c */
     if (e->clean ? !s->constraints_bad && constraint_match(&s->constraints, vn->n)
-                 : own_constraints_hold(x, vn, view_task_spec(e->vt, NULL)))
+                 : own_constraints_hold(vn, view_task_spec(e->vt, NULL)))
         return true;
     return volume_drain_keeps_task(x->view, e->vt);
 }
@@ -145,34 +135,30 @@ void enforce_reject(struct orch_step *x, struct entry *e)
     const Swarm__V1__TaskSpec *spec = view_task_spec(e->vt, NULL);
     Swarm__V1__Task *t = txn_edit_task(x->txn, e->vt);
 
-    if (t == NULL)
-        return;
-    if (status_write(t, SWARM__V1__TASK_STATE__TASK_REJECTED, x->now_ns,
-                     "task rejected by constraint enforcer",
-                     "assigned node no longer meets constraints") < 0)
-        x->o->stale = true;
-    else if (t->desired >= SWARM__V1__TASK_STATE__TASK_RUNNING && spec != NULL &&
-             spec->container != NULL && e->vt->node != NULL && !node_is_down(e->vt->node->n))
+    status_write(t, SWARM__V1__TASK_STATE__TASK_REJECTED, x->now_ns,
+                 "task rejected by constraint enforcer",
+                 "assigned node no longer meets constraints");
+    if (t->desired >= SWARM__V1__TASK_STATE__TASK_RUNNING && spec != NULL &&
+        spec->container != NULL && e->vt->node != NULL && !node_is_down(e->vt->node->n))
         assume_written(t, spec->container);
     e->t = t;
 }
 
-static bool room_init(struct room *r, const struct view_node *vn)
+static void room_init(struct room *r, const struct view_node *vn)
 {
     const Swarm__V1__Resources *have =
         vn->n->description != NULL ? vn->n->description->resources : NULL;
 
     memset(r, 0, sizeof(*r));
     if (have == NULL)
-        return true;
+        return;
     r->cpu = have->nano_cpus;
     r->mem = have->memory_bytes;
     r->offered = have->generic;
     r->n_offered = have->n_generic;
     r->generic = sw_calloc(have->n_generic + 1, sizeof(*r->generic));
-    for (size_t i = 0; r->generic != NULL && i < have->n_generic; i++)
+    for (size_t i = 0; i < have->n_generic; i++)
         r->generic[i] = have->generic[i]->value[0] != '\0' ? 1 : have->generic[i]->count;
-    return r->generic != NULL;
 }
 
 void enforce(struct orch_step *x, const struct view_node *vn)
@@ -181,10 +167,7 @@ void enforce(struct orch_step *x, const struct view_node *vn)
 
     if (!node_is_active(vn->n))
         return;
-    if (!room_init(&room, vn)) {
-        x->o->stale = true;
-        return;
-    }
+    room_init(&room, vn);
     sw_list_each(l, &vn->tasks)
     {
         const struct view_task *vt = sw_list_entry(l, struct view_task, of_node);

@@ -49,7 +49,7 @@ struct orchestrator; /* opaque */
 /* What a node that is DOWN so long ran is given up, addresses and all. */
 #define ORCH_ORPHAN_NS (24 * 3600 * 1000000000ll)
 
-/** orchestrator_new() - knows nothing until orchestrator_reset(). Return: NULL: memory is gone. */
+/** orchestrator_new() - knows nothing until orchestrator_reset(). */
 struct orchestrator *orchestrator_new(void);
 void orchestrator_free(struct orchestrator *o);
 

@@ -76,8 +76,6 @@ void relation_prune_history(struct orch_step *x, struct svc *s)
          protobuf_c_message_get_packed_size(&cur->base) < LARGE_SERVICE_BYTES))
         return;
     edit = txn_edit_service(x->txn, vs);
-    if (edit == NULL)
-        return;
     for (size_t i = 0; i < edit->n_history; i++) {
         if (may_have_tasks(s, edit->history[i]->spec_version))
             edit->history[n++] = edit->history[i];

@@ -107,8 +107,6 @@ void slot_desire(struct orch_step *x, struct entry *e, Swarm__V1__TaskState desi
     if (e->t->desired >= desired)
         return;
     t = txn_edit_task(x->txn, e->vt);
-    if (t == NULL)
-        return;
     t->desired = desired;
     e->t = t;
 }
@@ -122,7 +120,7 @@ void slot_set_reason(struct slot_eval *v, struct entry *e, enum sw_task_reason r
         strcmp(e->t->status->err, text) == 0)
         return;
     t = txn_edit_task(v->x->txn, e->vt);
-    (void)status_write(t, SWARM__V1__TASK_STATE__TASK_READY, v->x->now_ns, "prepared", text);
+    status_write(t, SWARM__V1__TASK_STATE__TASK_READY, v->x->now_ns, "prepared", text);
     t->status->reason = reason;
     e->t = t;
 }
@@ -133,10 +131,6 @@ uint32_t slot_entries(struct orch_step *x, const struct slot *slot, struct entry
     uint32_t n = 0;
 
     *out = e;
-    if (e == NULL) {
-        x->o->stale = true;
-        return 0;
-    }
     for (uint32_t i = 0; i < slot->n_tasks; i++) {
         const struct view_task *vt = view_task(x->view, slot->tasks[i]);
         const Swarm__V1__Task *edited;
@@ -180,10 +174,7 @@ static void orphan(struct slot_eval *v, struct entry *e)
     if (why == NULL)
         return;
     t = txn_edit_task(v->x->txn, e->vt);
-    if (t == NULL)
-        return;
-    if (status_write(t, SWARM__V1__TASK_STATE__TASK_ORPHANED, v->x->now_ns, why, "") < 0)
-        v->x->o->stale = true;
+    status_write(t, SWARM__V1__TASK_STATE__TASK_ORPHANED, v->x->now_ns, why, "");
     e->t = t;
 }
 

@@ -314,10 +314,7 @@ static Swarm__V1__Service *set_status(struct orch_step *x, struct svc *s, update
     if (edit->update_status == NULL)
         edit->update_status = pb_new(&swarm__v1__update_status__descriptor);
     u = edit->update_status;
-    if (u == NULL || pb_set_string(&u->message, message) < 0) {
-        x->o->stale = true;
-        return NULL;
-    }
+    pb_set_string(&u->message, message);
     u->state = state;
     u->reason &= SW_UPDATE_DEPENDENCY_ROLLED_BACK; /* the other bits belong to the message */
     if (state == STATE(UPDATING) || state == STATE(ROLLBACK_STARTED)) {
@@ -347,29 +344,21 @@ static void report_in_place(struct orch_step *x, struct svc *s)
     txn_mark(x->txn);
 }
 
-static int keep_in_history(Swarm__V1__Service *s)
+static void keep_in_history(Swarm__V1__Service *s)
 {
     Swarm__V1__ServiceSpecVersion *h;
 
     for (size_t i = 0; i < s->n_history; i++) {
         if (s->history[i]->spec_version == s->spec_version)
-            return 0;
+            return;
     }
     h = pb_new(&swarm__v1__service_spec_version__descriptor);
-    if (h == NULL)
-        return -ENOMEM;
     h->spec_version = s->spec_version;
     h->task = s->spec->task;
     h->endpoint = s->spec->endpoint;
-    if (pb_add(&s->n_history, &s->history, h) < 0) {
-        h->task = NULL;
-        h->endpoint = NULL;
-        pb_free(h);
-        return -ENOMEM;
-    }
+    pb_add(&s->n_history, &s->history, h);
     s->spec->task = NULL; /* moved */
     s->spec->endpoint = NULL;
-    return 0;
 }
 
 static Swarm__V1__Service *set_failed(struct orch_step *x, struct svc *s, update_state state,
@@ -393,10 +382,7 @@ static void roll_back(struct orch_step *x, struct svc *s, const char *message, c
     if (edit == NULL)
         return;
     closed_ports_roll_back(edit->previous_spec, edit->spec);
-    if (keep_in_history(edit) < 0) { /* takes the ports out of edit->spec */
-        x->o->stale = true;
-        return;
-    }
+    keep_in_history(edit); /* takes the ports out of edit->spec */
     autoscale_keep_count(edit->spec, edit->previous_spec);
     pb_free(edit->spec);
     edit->spec = edit->previous_spec;

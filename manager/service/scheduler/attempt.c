@@ -58,10 +58,10 @@ static void assign_with(struct attempt *a, const struct view_task *vt, uint32_t 
         volume_affinity_find(&a->s->volumes, &a->f, vt, a->now_ns, &asked);
     volume_answer_apply(answer != NULL ? answer : &asked, &a->s->volumes, t);
     nodes_generic_pick(&a->s->nodes, node, a->spec, &t->n_assigned_generic, &t->assigned_generic);
-    (void)status_write(t, SWARM__V1__TASK_STATE__TASK_ASSIGNED, a->now_ns,
-                       preassigned ? "scheduler confirmed task can run on preassigned node"
-                                   : "scheduler assigned task to node",
-                       "");
+    status_write(t, SWARM__V1__TASK_STATE__TASK_ASSIGNED, a->now_ns,
+                 preassigned ? "scheduler confirmed task can run on preassigned node"
+                             : "scheduler assigned task to node",
+                 "");
     remember(a, vt->o->key, node, t);
     txn_mark(a->txn);
 }
@@ -83,8 +83,8 @@ static void explain(struct attempt *a, const struct view_task *vt, enum sw_task_
         return;
     edit = txn_edit_task(a->txn, vt);
     if (!same_text) /* otherwise an earlier release wrote it, and the wait keeps its start time */
-        (void)status_write(edit, SWARM__V1__TASK_STATE__TASK_PENDING, a->now_ns,
-                           "pending task scheduling", why);
+        status_write(edit, SWARM__V1__TASK_STATE__TASK_PENDING, a->now_ns,
+                     "pending task scheduling", why);
     edit->status->reason = (uint32_t)reason;
     txn_mark(a->txn);
 }

@@ -95,11 +95,11 @@ bool one_off_place(struct attempt *a, const struct view_task *vt)
     t->node = node;
     if (node != 0) {
         volume_answer_apply(&answer, &a->s->volumes, t);
-        (void)status_write(t, SWARM__V1__TASK_STATE__TASK_ASSIGNED, a->now_ns,
-                           "scheduler assigned task to node", "");
+        status_write(t, SWARM__V1__TASK_STATE__TASK_ASSIGNED, a->now_ns,
+                     "scheduler assigned task to node", "");
     } else {
-        (void)status_write(t, SWARM__V1__TASK_STATE__TASK_REJECTED, a->now_ns, "no node",
-                           sw_buf_str(&why));
+        status_write(t, SWARM__V1__TASK_STATE__TASK_REJECTED, a->now_ns, "no node",
+                     sw_buf_str(&why));
     }
     txn_mark(a->txn);
     return true;

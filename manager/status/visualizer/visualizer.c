@@ -418,10 +418,6 @@ int visualizer_new(struct visualizer **out, const struct visualizer_options *o, 
     sw_turn_share(&v->push_more, o->turns);
     sw_turn_share(&v->judge_more, o->turns);
     v->hub = hub_new(v->feed, wake, v);
-    if (v->hub == NULL) {
-        sw_err_set(err, -ENOMEM, "create the visualizer");
-        goto fail;
-    }
     visualizer_configure(v, o->setup);
     if (http_server_new(&v->http, o->loop, v->router, &server, err) < 0 ||
         http_server_new(&v->full_http, o->loop, v->full_router, &server, err) < 0 ||

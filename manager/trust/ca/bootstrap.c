@@ -6,53 +6,41 @@
 #include "common/base/time.h"
 #include "common/crypto/token.h"
 #include "common/rules/node/release.h"
+#include "manager/trust/ca/cert_status.h"
 #include "proto/pb.h"
 
 static Swarm__V1__Meta *meta_with_id(const struct sw_id *id)
 {
     Swarm__V1__Meta *m = pb_new(&swarm__v1__meta__descriptor);
 
-    if (m != NULL && pb_set_bytes(&m->id, id->b, sizeof(id->b)) < 0) {
-        pb_free(m);
-        return NULL;
-    }
+    pb_set_bytes(&m->id, id->b, sizeof(id->b));
     return m;
 }
 
-static int fill_root(Swarm__V1__RootCa *ca, const Swarm__V1__Bootstrap *b)
+static void fill_root(Swarm__V1__RootCa *ca, const Swarm__V1__Bootstrap *b)
 {
     uint8_t secret[SW_TOKEN_SECRET_BYTES];
-    int r = pb_set_bytes(&ca->root_record, b->root_record.data, b->root_record.len);
 
-    if (r == 0)
-        r = pb_set_bytes(&ca->root_key, b->root_key.data, b->root_key.len);
+    pb_set_bytes(&ca->root_record, b->root_record.data, b->root_record.len);
+    pb_set_bytes(&ca->root_key, b->root_key.data, b->root_key.len);
     sw_token_secret_make(secret);
-    if (r == 0)
-        r = pb_set_bytes(&ca->worker_token_secret, secret, sizeof(secret));
+    pb_set_bytes(&ca->worker_token_secret, secret, sizeof(secret));
     sw_token_secret_make(secret);
-    if (r == 0)
-        r = pb_set_bytes(&ca->manager_token_secret, secret, sizeof(secret));
+    pb_set_bytes(&ca->manager_token_secret, secret, sizeof(secret));
     sw_wipe(secret, sizeof(secret));
-    return r;
 }
 
-static int add_epoch(Swarm__V1__Cluster *c, int64_t now_ns)
+static void add_epoch(Swarm__V1__Cluster *c, int64_t now_ns)
 {
     Swarm__V1__EpochSecret *e = pb_new(&swarm__v1__epoch_secret__descriptor);
     uint8_t secret[32];
 
-    if (e == NULL)
-        return -ENOMEM;
     sw_random(secret, sizeof(secret));
     e->epoch = 1;
     e->since_ns = e->known_ns = e->send_ns = (uint64_t)now_ns;
-    if (pb_set_bytes(&e->secret, secret, sizeof(secret)) < 0 ||
-        pb_add(&c->n_epochs, &c->epochs, e) < 0) {
-        pb_free(e);
-        return -ENOMEM;
-    }
+    pb_set_bytes(&e->secret, secret, sizeof(secret));
+    pb_add(&c->n_epochs, &c->epochs, e);
     sw_wipe(secret, sizeof(secret));
-    return 0;
 }
 
 /* What `docker swarm init` fills in: SwarmKit api/defaults. */
@@ -72,13 +60,11 @@ Swarm__V1__ClusterSpec *bootstrap_spec(void)
     return s;
 }
 
-static int add_cluster(struct txn *x, const Swarm__V1__Bootstrap *b, const struct sw_id *id,
-                       int64_t now_ns)
+static void add_cluster(struct txn *x, const Swarm__V1__Bootstrap *b, const struct sw_id *id,
+                        int64_t now_ns)
 {
     Swarm__V1__Cluster *c = pb_new(&swarm__v1__cluster__descriptor);
 
-    if (c == NULL)
-        return -ENOMEM;
     c->meta = meta_with_id(id);
     c->root_ca = pb_new(&swarm__v1__root_ca__descriptor);
     c->spec = b->spec != NULL ? pb_clone(b->spec) : bootstrap_spec();
@@ -91,57 +77,30 @@ static int add_cluster(struct txn *x, const Swarm__V1__Bootstrap *b, const struc
     c->release = SW_RELEASE;
     for (size_t i = 0; i < b->n_more_pools; i++)
         pb_add(&c->n_more_pools, &c->more_pools, pb_clone(b->more_pools[i]));
-    if (fill_root(c->root_ca, b) < 0 || add_epoch(c, now_ns) < 0) {
-        pb_free(c);
-        return -ENOMEM;
-    }
+    fill_root(c->root_ca, b);
+    add_epoch(c, now_ns);
     c->root_ca->force_rotate = c->spec->force_rotate;
-    return txn_create(x, VIEW_CLUSTER, c) != 0 ? 0 : -ENOMEM;
+    (void)txn_create(x, VIEW_CLUSTER, c);
 }
 
-static int add_ingress(struct txn *x)
+static void add_ingress(struct txn *x)
 {
     Swarm__V1__Network *n = pb_new(&swarm__v1__network__descriptor);
 
-    if (n == NULL)
-        return -ENOMEM;
     n->spec = pb_new(&swarm__v1__network_spec__descriptor);
-    if (n->spec != NULL)
-        n->spec->annotations = pb_new(&swarm__v1__annotations__descriptor);
-    if (n->spec == NULL || n->spec->annotations == NULL ||
-        pb_set_string(&n->spec->annotations->name, "ingress") < 0 ||
-        pb_set_string(&n->spec->driver, "overlay") < 0) {
-        pb_free(n);
-        return -ENOMEM;
-    }
+    n->spec->annotations = pb_new(&swarm__v1__annotations__descriptor);
+    pb_set_string(&n->spec->annotations->name, "ingress");
+    pb_set_string(&n->spec->driver, "overlay");
     n->spec->ingress = true;
     n->spec->encrypted = true;
-    return txn_create(x, VIEW_NETWORK, n) != 0 ? 0 : -ENOMEM;
+    (void)txn_create(x, VIEW_NETWORK, n);
 }
 
-static int fill_certificate(Swarm__V1__Node *n, const struct sw_cert *cert)
-{
-    Swarm__V1__NodeCertificate *c = pb_new(&swarm__v1__node_certificate__descriptor);
-
-    if (c == NULL)
-        return -ENOMEM;
-    n->certificate = c;
-    c->serial = cert->serial;
-    c->not_before_ns = (uint64_t)cert->not_before_ns;
-    c->not_after_ns = (uint64_t)cert->not_after_ns;
-    if (pb_set_bytes(&c->public_key, cert->public_key, sizeof(cert->public_key)) < 0 ||
-        pb_set_bytes(&c->static_key, cert->static_key, sizeof(cert->static_key)) < 0)
-        return -ENOMEM;
-    return pb_set_bytes(&c->issuer_key, cert->issuer, sizeof(cert->issuer));
-}
-
-static int add_node(struct txn *x, const Swarm__V1__Bootstrap *b, const struct sw_identity *self,
-                    uint64_t raft_id, const char *advertise_addr)
+static void add_node(struct txn *x, const Swarm__V1__Bootstrap *b, const struct sw_identity *self,
+                     uint64_t raft_id, const char *advertise_addr)
 {
     Swarm__V1__Node *n = pb_new(&swarm__v1__node__descriptor);
 
-    if (n == NULL)
-        return -ENOMEM;
     n->meta = meta_with_id(&self->cert.node_id);
     n->spec = pb_new(&swarm__v1__node_spec__descriptor);
     n->status = pb_new(&swarm__v1__node_status__descriptor);
@@ -149,17 +108,13 @@ static int add_node(struct txn *x, const Swarm__V1__Bootstrap *b, const struct s
     n->role = SWARM__V1__NODE_ROLE__MANAGER;
     if (b->description != NULL)
         n->description = pb_clone(b->description);
-    if (n->meta == NULL || n->spec == NULL || n->status == NULL || n->manager == NULL ||
-        fill_certificate(n, &self->cert) < 0 ||
-        pb_set_string(&n->manager->addr, advertise_addr) < 0) {
-        pb_free(n);
-        return -ENOMEM;
-    }
+    n->certificate = cert_status_record(&self->cert);
+    pb_set_string(&n->manager->addr, advertise_addr);
     n->spec->desired_role = SWARM__V1__NODE_ROLE__MANAGER;
     n->spec->availability = b->availability;
     n->manager->raft_id = raft_id;
     n->spec_base = 1;
-    return txn_create(x, VIEW_NODE, n) != 0 ? 0 : -ENOMEM;
+    (void)txn_create(x, VIEW_NODE, n);
 }
 
 /* What was announced or queued concerns the former cluster. */
@@ -191,11 +146,11 @@ static void clear_history(Swarm__V1__Cluster *c)
         clear_alerts(c->alerts);
 }
 
-int bootstrap_successor(struct txn *x, const Swarm__V1__Cluster *former,
-                        const Swarm__V1__Bootstrap *b, const struct sw_identity *self,
-                        const Swarm__V1__ManagerFile *manager, struct sw_err *err)
+void bootstrap_successor(struct txn *x, const Swarm__V1__Cluster *former,
+                         const Swarm__V1__Bootstrap *b, const struct sw_identity *self,
+                         const Swarm__V1__ManagerFile *manager)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__Cluster *c = pb_clone(former);
+    Swarm__V1__Cluster *c = pb_clone(former);
 
     clear_history(c);
     pb_free(c->meta);
@@ -203,11 +158,10 @@ int bootstrap_successor(struct txn *x, const Swarm__V1__Cluster *former,
     pb_free(c->root_ca);
     c->root_ca = pb_new(&swarm__v1__root_ca__descriptor);
     c->root_ca->force_rotate = c->spec->force_rotate;
-    if (fill_root(c->root_ca, b) < 0 || add_epoch(c, sw_now_ns()) < 0 ||
-        txn_create(x, VIEW_CLUSTER, sw_steal(c)) == 0 ||
-        add_node(x, b, self, manager->raft_id, manager->advertise_addr) < 0)
-        return sw_err_set(err, -ENOMEM, "make the first objects of the cluster");
-    return 0;
+    fill_root(c->root_ca, b);
+    add_epoch(c, sw_now_ns());
+    (void)txn_create(x, VIEW_CLUSTER, c);
+    add_node(x, b, self, manager->raft_id, manager->advertise_addr);
 }
 
 int bootstrap_fill(struct txn *x, const Swarm__V1__Bootstrap *b, const struct sw_identity *self,
@@ -215,8 +169,8 @@ int bootstrap_fill(struct txn *x, const Swarm__V1__Bootstrap *b, const struct sw
 {
     if (!self->has_cert || b->root_record.len == 0 || b->root_key.len == 0)
         return sw_err_set(err, SW_E_INVALID, "a new cluster needs a root and a certified node");
-    if (add_cluster(x, b, &self->cert.cluster_id, now_ns) < 0 || add_ingress(x) < 0 ||
-        add_node(x, b, self, raft_id, advertise_addr) < 0)
-        return sw_err_set(err, -ENOMEM, "make the first objects of the cluster");
+    add_cluster(x, b, &self->cert.cluster_id, now_ns);
+    add_ingress(x);
+    add_node(x, b, self, raft_id, advertise_addr);
     return 0;
 }

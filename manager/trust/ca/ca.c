@@ -21,15 +21,12 @@ struct ca {
     struct ca_options o;
 };
 
-int ca_new(struct ca **out, const struct ca_options *o, struct sw_err *err)
+struct ca *ca_new(const struct ca_options *o)
 {
     struct ca *ca = sw_calloc(1, sizeof(*ca));
 
-    if (ca == NULL)
-        return sw_err_set(err, -ENOMEM, "create the certificate authority");
     ca->o = *o;
-    *out = ca;
-    return 0;
+    return ca;
 }
 
 void ca_free(struct ca *ca)
@@ -111,7 +108,8 @@ static int fill_reply(struct grant *g, Swarm__V1__JoinReply *r)
     cert_status_roots(g->ca->o.view, &r->n_roots, &r->roots, &r->succession);
     r->data_path_port = c->data_path_port;
     r->release = c->release; /* only 1.9 reads it */
-    return g->ca->o.managers(g->ca->o.arg, &r->n_managers, &r->managers);
+    g->ca->o.managers(g->ca->o.arg, &r->n_managers, &r->managers);
+    return 0;
 }
 
 static void on_granted(void *arg, uint64_t index, const struct sw_err *err)
@@ -136,7 +134,7 @@ static void on_granted(void *arg, uint64_t index, const struct sw_err *err)
         refuse(s, err);
     } else {
         reply = pb_new(&swarm__v1__join_reply__descriptor);
-        if (reply == NULL || fill_reply(g, reply) < 0) {
+        if (fill_reply(g, reply) < 0) {
             (void)sw_err_set(&local, -ENOMEM, "answer a certificate request");
             refuse(s, &local);
         } else {
@@ -176,21 +174,6 @@ static int issue(struct ca *ca, struct grant *g, const ProtobufCBinaryData *requ
     return r;
 }
 
-static int record(Swarm__V1__Node *n, const struct sw_cert *cert)
-{
-    if (n->certificate == NULL)
-        n->certificate = pb_new(&swarm__v1__node_certificate__descriptor);
-    if (n->certificate == NULL)
-        return -ENOMEM;
-    n->certificate->serial = cert->serial;
-    n->certificate->not_before_ns = (uint64_t)cert->not_before_ns;
-    n->certificate->not_after_ns = (uint64_t)cert->not_after_ns;
-    if (pb_set_bytes(&n->certificate->public_key, cert->public_key, SW_KEY_BYTES) < 0 ||
-        pb_set_bytes(&n->certificate->static_key, cert->static_key, SW_KEY_BYTES) < 0)
-        return -ENOMEM;
-    return pb_set_bytes(&n->certificate->issuer_key, cert->issuer, SW_SHA256_BYTES);
-}
-
 /* ---- join ------------------------------------------------------------------------------------ */
 
 static enum sw_role role_of_token(const struct ca *ca, const char *text)
@@ -216,19 +199,14 @@ static Swarm__V1__Node *new_node(const struct grant *g, const Swarm__V1__JoinReq
 {
     Swarm__V1__Node *n = pb_new(&swarm__v1__node__descriptor);
 
-    if (n == NULL)
-        return NULL;
     n->meta = pb_new(&swarm__v1__meta__descriptor);
     n->spec = pb_new(&swarm__v1__node_spec__descriptor);
     n->status = pb_new(&swarm__v1__node_status__descriptor);
     if (req->description != NULL)
         n->description = pb_clone(req->description);
-    if (n->meta == NULL || n->spec == NULL || n->status == NULL || record(n, &g->cert) < 0 ||
-        pb_set_bytes(&n->meta->id, g->node_id.b, sizeof(g->node_id.b)) < 0 ||
-        pb_set_string(&n->status->addr, addr) < 0) {
-        pb_free(n);
-        return NULL;
-    }
+    n->certificate = cert_status_record(&g->cert);
+    pb_set_bytes(&n->meta->id, g->node_id.b, sizeof(g->node_id.b));
+    pb_set_string(&n->status->addr, addr);
     n->role = g->cert.role == SW_ROLE_MANAGER ? SWARM__V1__NODE_ROLE__MANAGER
                                               : SWARM__V1__NODE_ROLE__WORKER;
     n->spec->desired_role = n->role;
@@ -259,11 +237,6 @@ static int admit(struct ca *ca, struct grant *g, const Swarm__V1__JoinRequest *r
         return r;
     n = new_node(g, req, addr);
     x = txn_new(proposer_keys(ca->o.proposer), sw_now_ns(), proposer_random());
-    if (n == NULL || x == NULL) {
-        pb_free(n);
-        txn_free(x);
-        return sw_err_set(err, -ENOMEM, "admit a node");
-    }
     g->node_key = txn_create(x, VIEW_NODE, n);
     return proposer_propose_all(ca->o.proposer, x, on_granted, g, err);
 }
@@ -286,24 +259,10 @@ static void join(struct ca *ca, struct sw_rpc_stream *s, const Swarm__V1__JoinRe
     sw_free(g);
 }
 
-/* A follower waits for the leader's answer. */
-struct relay {
-    struct ca *ca;
-    struct sw_rpc_stream *stream;
-};
-
-static void relay_on_close(struct sw_rpc_stream *s, const struct sw_err *err, void *arg)
-{
-    (void)s;
-    (void)err;
-    ((struct relay *)arg)->stream = NULL;
-}
-
-static const struct sw_rpc_stream_cb relay_cb = { NULL, NULL, NULL, relay_on_close };
-
+/* A follower has the leader's answer. */
 static void relay_done(const uint8_t *bytes, size_t len, const struct sw_err *err, void *arg)
 {
-    struct relay *r = arg;
+    struct grant *r = arg;
 
     if (r->stream != NULL) {
         if (err == NULL) {
@@ -319,22 +278,18 @@ static void relay_done(const uint8_t *bytes, size_t len, const struct sw_err *er
 static void relay(struct ca *ca, struct sw_rpc_stream *s, Swarm__V1__JoinRequest *req)
 {
     Swarm__V1__JoinForward fwd = SWARM__V1__JOIN_FORWARD__INIT;
-    struct relay *r = sw_calloc(1, sizeof(*r));
+    struct grant *r = sw_calloc(1, sizeof(*r));
     struct sw_err err;
 
-    (void)sw_err_set(&err, -ENOMEM, "pass a join on");
-    if (r != NULL) {
-        r->ca = ca;
-        r->stream = s;
-        fwd.request = req;
-        fwd.peer_addr = (char *)(uintptr_t)sw_rpc_stream_peer(s)->address;
-        if (ca->o.forward(ca->o.arg, SWARM__V1__METHOD__METHOD_JOIN_FORWARD, &fwd.base, relay_done,
-                          r, &err) == 0) {
-            sw_rpc_stream_set_cb(s, &relay_cb, r);
-            return;
-        }
-        sw_free(r);
+    r->stream = s;
+    fwd.request = req;
+    fwd.peer_addr = (char *)(uintptr_t)sw_rpc_stream_peer(s)->address;
+    if (ca->o.forward(ca->o.arg, SWARM__V1__METHOD__METHOD_JOIN_FORWARD, &fwd.base, relay_done, r,
+                      &err) == 0) {
+        sw_rpc_stream_set_cb(s, &grant_cb, r);
+        return;
     }
+    sw_free(r);
     refuse(s, &err);
 }
 
@@ -423,9 +378,7 @@ void ca_on_renew(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void
     struct sw_err err;
     int r;
 
-    if (g == NULL) {
-        r = sw_err_set(&err, -ENOMEM, "renew a certificate");
-    } else if (!ca->o.is_leader(ca->o.arg)) {
+    if (!ca->o.is_leader(ca->o.arg)) {
         r = sw_err_set(&err, SW_E_NO_LEADER, "this manager does not lead");
     } else {
         g->ca = ca;
@@ -504,17 +457,14 @@ void ca_on_leave(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void
 
     (void)bytes;
     (void)len;
-    (void)sw_err_set(&err, -ENOMEM, "withdraw a node");
-    if (g != NULL) {
-        g->ca = arg;
-        g->stream = s;
-        g->node_id = sw_rpc_stream_peer(s)->node_id;
-        if (withdraw(arg, g, &err) == 0) {
-            sw_rpc_stream_set_cb(s, &grant_cb, g);
-            return;
-        }
-        sw_free(g);
+    g->ca = arg;
+    g->stream = s;
+    g->node_id = sw_rpc_stream_peer(s)->node_id;
+    if (withdraw(arg, g, &err) == 0) {
+        sw_rpc_stream_set_cb(s, &grant_cb, g);
+        return;
     }
+    sw_free(g);
     refuse(s, &err);
 }
 

@@ -19,8 +19,8 @@ struct ca_options {
     struct view *view;         /* borrowed */
     struct proposer *proposer; /* borrowed */
     bool (*is_leader)(void *arg);
-    /** managers() - append the managers as known to a list. Return: 0, -ENOMEM. */
-    int (*managers)(void *arg, size_t *n, Swarm__V1__ManagerPeer ***out);
+    /** managers() - append the managers as known to a list. */
+    void (*managers)(void *arg, size_t *n, Swarm__V1__ManagerPeer ***out);
     /** forward() - call a method of the leader. @done as of sw_rpc_call(). Return: 0;
      * SW_E_NO_LEADER. */
     int (*forward)(void *arg, uint32_t method, const ProtobufCMessage *msg,
@@ -30,7 +30,7 @@ struct ca_options {
     void *arg;
 };
 
-int ca_new(struct ca **out, const struct ca_options *o, struct sw_err *err);
+struct ca *ca_new(const struct ca_options *o);
 void ca_free(struct ca *ca);
 
 /* Handlers for the table of methods; @arg is the ca. */

@@ -19,6 +19,19 @@ static const Swarm__V1__RootCa *root_ca(const struct view *v)
     return c != NULL ? c->root_ca : NULL;
 }
 
+Swarm__V1__NodeCertificate *cert_status_record(const struct sw_cert *cert)
+{
+    Swarm__V1__NodeCertificate *c = pb_new(&swarm__v1__node_certificate__descriptor);
+
+    c->serial = cert->serial;
+    c->not_before_ns = (uint64_t)cert->not_before_ns;
+    c->not_after_ns = (uint64_t)cert->not_after_ns;
+    pb_set_bytes(&c->public_key, cert->public_key, SW_KEY_BYTES);
+    pb_set_bytes(&c->static_key, cert->static_key, SW_KEY_BYTES);
+    pb_set_bytes(&c->issuer_key, cert->issuer, SW_SHA256_BYTES);
+    return c;
+}
+
 /* The result borrows from @n. */
 Swarm__V1__NodeListEntry cert_status_entry(const Swarm__V1__Node *n)
 {

@@ -13,6 +13,7 @@
 #ifndef SWARM_MANAGER_TRUST_CA_CERT_STATUS_H
 #define SWARM_MANAGER_TRUST_CA_CERT_STATUS_H
 
+#include "common/crypto/cert.h"
 #include "common/rpc/rpc.h"
 #include "manager/view/txn.h"
 #include "swarm/v1/identity.pb-c.h"
@@ -44,5 +45,8 @@ Swarm__V1__NodeList *cert_status_node_list(const struct view *v, bool managers);
  * should trust. */
 void cert_status_roots(const struct view *v, size_t *n, ProtobufCBinaryData **roots,
                        ProtobufCBinaryData *succession);
+
+/** cert_status_record() - what the store keeps of a new node's certificate. Return: for pb_free(). */
+Swarm__V1__NodeCertificate *cert_status_record(const struct sw_cert *cert);
 
 #endif

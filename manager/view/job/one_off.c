@@ -277,7 +277,7 @@ int one_off_create(struct txn *x, const struct view *v, const struct view_servic
     t->desired = SWARM__V1__TASK_STATE__TASK_RUNNING;
     t->service = txn_next_key(x);
     keep_project_files(t);
-    (void)status_write(t, SWARM__V1__TASK_STATE__TASK_NEW, view_time(v), "created", "");
+    status_write(t, SWARM__V1__TASK_STATE__TASK_NEW, view_time(v), "created", "");
     if (exclusive_service(s->s) && check_exclusive(v, s, t, err) < 0)
         return err->code;
     (void)txn_create(x, VIEW_TASK, t);

@@ -84,13 +84,12 @@ int __wrap_consensus_recover(const char *dir, uint64_t member, const char *addre
 }
 
 /* The next three lower some thresholds, so that small clusters use the code for large ones. */
-int __wrap_dispatcher_new(struct dispatcher **out, const struct dispatcher_options *o,
-                          struct sw_err *err)
+struct dispatcher *__wrap_dispatcher_new(const struct dispatcher_options *o)
 {
     struct dispatcher_options lowered = *o;
 
     lowered.small_cluster = cluster.plan.small_cluster;
-    return __real_dispatcher_new(out, &lowered, err);
+    return __real_dispatcher_new(&lowered);
 }
 
 int __wrap_subscriptions_write(struct subscriptions *all, struct sw_buf *out, size_t limit_bytes,

@@ -239,18 +239,17 @@ struct node *cluster_add_node(struct cluster *c)
     return n;
 }
 
-static int no_managers(void *arg, Swarm__V1__SessionInfo *info)
+static void no_managers(void *arg, size_t *n, Swarm__V1__ManagerPeer ***out)
 {
     (void)arg;
-    (void)info;
-    return 0;
+    (void)n;
+    (void)out;
 }
 
 struct cluster *cluster_new(uint64_t seed, size_t nodes, size_t small_cluster)
 {
     struct cluster *c = sw_calloc(1, sizeof(*c));
     struct dispatcher_options o = { .managers = no_managers, .small_cluster = small_cluster };
-    struct sw_err err;
 
     assert_non_null(c);
     test_clock_reset();
@@ -260,7 +259,7 @@ struct cluster *cluster_new(uint64_t seed, size_t nodes, size_t small_cluster)
     c->small_cluster = small_cluster;
     o.loop = &c->loop;
     o.view = c->m.view;
-    assert_int_equal(dispatcher_new(&c->d, &o, &err), 0);
+    c->d = dispatcher_new(&o);
     c->method = (struct sw_rpc_method){ .method = SWARM__V1__METHOD__METHOD_SESSION,
                                         .name = "session",
                                         .allow = SW_RPC_MEMBER,

@@ -143,17 +143,16 @@ static bool has_session(const struct agent *a)
     return dispatcher_conn(f.d, f.node) == a->ends[0];
 }
 
-static int no_managers(void *arg, Swarm__V1__SessionInfo *info)
+static void no_managers(void *arg, size_t *n, Swarm__V1__ManagerPeer ***out)
 {
     (void)arg;
-    (void)info;
-    return 0;
+    (void)n;
+    (void)out;
 }
 
 static int setup(void **state)
 {
     struct dispatcher_options o = { .loop = &f.loop, .managers = no_managers };
-    struct sw_err err;
 
     (void)state;
     memset(&f, 0, sizeof(f));
@@ -163,7 +162,7 @@ static int setup(void **state)
     proposals = (struct proposals){ .m = &f.m };
     f.node = model_node(&f.m, "n", 1000000000, 1 << 30);
     o.view = f.m.view;
-    assert_int_equal(dispatcher_new(&f.d, &o, &err), 0);
+    f.d = dispatcher_new(&o);
     f.method = (struct sw_rpc_method){ .method = SWARM__V1__METHOD__METHOD_SESSION,
                                        .name = "session",
                                        .allow = SW_RPC_MEMBER,

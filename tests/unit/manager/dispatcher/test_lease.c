@@ -29,7 +29,6 @@ static int setup(void **state)
 {
     static struct fixture f;
     struct dispatcher_options o = { .loop = &f.loop };
-    struct sw_err err;
 
     memset(&f, 0, sizeof(f));
     memset(&proposals, 0, sizeof(proposals));
@@ -39,7 +38,7 @@ static int setup(void **state)
     proposals.m = &f.m;
     f.node = model_node(&f.m, "n0", 4 * CPU, 8 * GIB);
     o.view = f.m.view;
-    assert_int_equal(dispatcher_new(&f.d, &o, &err), 0);
+    f.d = dispatcher_new(&o);
     *state = &f;
     return 0;
 }

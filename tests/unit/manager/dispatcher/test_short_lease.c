@@ -98,7 +98,6 @@ static int setup(void **state)
     struct dispatcher_options o = { .loop = &f.loop,
                                     .is_reachable = is_reachable,
                                     .is_behind = is_behind };
-    struct sw_err err;
 
     (void)state;
     memset(&f, 0, sizeof(f));
@@ -109,7 +108,7 @@ static int setup(void **state)
     proposals.m = &f.m;
     f.node = model_node(&f.m, "n0", 1, 1);
     o.view = f.m.view;
-    assert_int_equal(dispatcher_new(&f.d, &o, &err), 0);
+    f.d = dispatcher_new(&o);
     return 0;
 }
 

@@ -97,12 +97,11 @@ static struct sw_identity *identity(void *arg)
     return t.w.manager;
 }
 
-static int managers(void *arg, size_t *n, Swarm__V1__ManagerPeer ***out)
+static void managers(void *arg, size_t *n, Swarm__V1__ManagerPeer ***out)
 {
     (void)arg;
     (void)n;
     (void)out;
-    return 0;
 }
 
 static Swarm__V1__NodeList *node_list(void *arg)

@@ -78,7 +78,6 @@ static int setup(void **state)
 {
     static struct fixture f;
     struct dispatcher_options o = { .loop = &f.loop };
-    struct sw_err err;
 
     memset(&f, 0, sizeof(f));
     memset(&proposals, 0, sizeof(proposals));
@@ -90,7 +89,7 @@ static int setup(void **state)
         set_node(&f, i, i == WORKER ? SWARM__V1__NODE_ROLE__WORKER : SWARM__V1__NODE_ROLE__MANAGER);
     }
     o.view = f.m.view;
-    assert_int_equal(dispatcher_new(&f.d, &o, &err), 0);
+    f.d = dispatcher_new(&o);
     names_lead(f.d->names, true);
     *state = &f;
     return 0;

@@ -165,7 +165,6 @@ static size_t only_on(size_t node)
 /* The first node has the image A. */
 static int setup(void **state)
 {
-    struct sw_err err;
 
     (void)state;
     test_clock_reset();
@@ -177,10 +176,7 @@ static int setup(void **state)
         f.n[i].origin = IMAGE_ORIGIN(LOCAL);
     }
     add_image(&f.n[0], A);
-    assert_int_equal(
-        dispatcher_new(&f.d, &(struct dispatcher_options){ .loop = &f.loop, .view = f.m.view },
-                       &err),
-        0);
+    f.d = dispatcher_new(&(struct dispatcher_options){ .loop = &f.loop, .view = f.m.view });
     f.d->conns.of_session = of_session;
     image_copies_start(f.d);
     pass_s(1);

@@ -94,16 +94,12 @@ static int setup(void **state)
 {
     static struct fixture f;
     static const char *const names[NODES] = { "n0", "n1", "n2", "n3", "n4", "n5" };
-    struct sw_err err;
 
     test_clock_reset();
     memset(&f, 0, sizeof(f));
     assert_int_equal(uv_loop_init(&f.loop), 0);
     model_init(&f.m, 3);
-    assert_int_equal(
-        dispatcher_new(&f.d, &(struct dispatcher_options){ .loop = &f.loop, .view = f.m.view },
-                       &err),
-        0);
+    f.d = dispatcher_new(&(struct dispatcher_options){ .loop = &f.loop, .view = f.m.view });
     f.pull_queue = pull_queue_new(&f.loop, f.m.view, f.d);
     f.method = (struct sw_rpc_method){
         .method = METHOD, .name = "turn", .allow = SW_RPC_WORKER, .on_open = on_open, .arg = &f

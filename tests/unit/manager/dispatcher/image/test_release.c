@@ -34,7 +34,6 @@ static struct {
 
 static int setup(void **state)
 {
-    struct sw_err err;
 
     (void)state;
     test_clock_reset();
@@ -50,10 +49,7 @@ static int setup(void **state)
             i < WORKER ? SWARM__V1__NODE_ROLE__MANAGER : SWARM__V1__NODE_ROLE__WORKER;
         model_commit(&f.m, x);
     }
-    assert_int_equal(
-        dispatcher_new(&f.d, &(struct dispatcher_options){ .loop = &f.loop, .view = f.m.view },
-                       &err),
-        0);
+    f.d = dispatcher_new(&(struct dispatcher_options){ .loop = &f.loop, .view = f.m.view });
     return 0;
 }
 

@@ -141,7 +141,7 @@ static void waiting_task_that_is_lost_with_its_node_does_not_count_as_started(vo
     run_only(f, web);
     x = model_begin(&f->m);
     t = txn_edit_task(x, view_task(f->m.view, lost));
-    assert_int_equal(status_write(t, TASK_STATE(FAILED), f->m.now_ns, "started", "lost power"), 0);
+    status_write(t, TASK_STATE(FAILED), f->m.now_ns, "started", "lost power");
     t->status->has_exit_code = t->status->interrupted = true;
     model_commit(&f->m, x);
     assert_string_equal(reason(f, web), "waiting for service migrate to be created");

@@ -296,7 +296,7 @@ static void power_failure_of_the_waiting_task_does_not_fail_the_update(void **st
     fail_deploy(f, web_of(build_service("web", 1)), retried_migration());
     x = model_begin(&f->m);
     t = txn_edit_task(x, view_task(f->m.view, task_in(f, web, TASK_STATE(READY))->meta->key));
-    assert_int_equal(status_write(t, TASK_STATE(FAILED), f->m.now_ns, "started", "lost power"), 0);
+    status_write(t, TASK_STATE(FAILED), f->m.now_ns, "started", "lost power");
     t->status->has_exit_code = t->status->interrupted = true;
     model_commit(&f->m, x);
     pass(f, 5);

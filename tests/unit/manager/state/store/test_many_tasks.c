@@ -107,7 +107,7 @@ static Swarm__V1__Task *new_task(uint32_t addr)
     a->network = NETWORK;
     a->addr = addr;
     assert_int_equal(pb_add(&t->n_networks, &t->networks, a), 0);
-    assert_int_equal(status_write(t, STATE(ASSIGNED), 1, "assigned", ""), 0);
+    status_write(t, STATE(ASSIGNED), 1, "assigned", "");
     return t;
 }
 

@@ -91,7 +91,7 @@ static void begin_cluster(void)
 
     f = (struct fixture){ .view = view_new() };
     assert_int_equal(store_new(&f.store, f.view, &err), 0);
-    assert_int_equal(proposer_new(&f.proposer, f.store, f.view, NULL, NULL, &err), 0);
+    f.proposer = proposer_new(f.store, f.view, NULL, NULL);
     proposer_attach(f.proposer, (struct consensus *)&f);
     n->description = pb_new(&swarm__v1__node_description__descriptor);
     n->description->hostname = sw_strdup("a rather long name");

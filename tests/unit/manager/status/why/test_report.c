@@ -117,7 +117,7 @@ static void fail_task(uint64_t key, const char *error, const char *output, const
     struct txn *x = model_begin(&m);
     Swarm__V1__Task *t = txn_edit_task(x, view_task(m.view, key));
 
-    assert_int_equal(status_write(t, TASK_STATE(FAILED), m.now_ns, "started", error), 0);
+    status_write(t, TASK_STATE(FAILED), m.now_ns, "started", error);
     t->status->has_exit_code = true;
     t->status->exit_code = 3;
     assert_int_equal(pb_set_string(&t->status->output, output), 0);
@@ -294,7 +294,7 @@ static const char *reason_in(uint64_t service, Swarm__V1__TaskState state, int p
     Swarm__V1__Task *t = txn_edit_task(x, view_task(m.view, model_in_slot(&m, service, 1)));
 
     t->node = n[0];
-    assert_int_equal(status_write(t, state, m.now_ns, "", ""), 0);
+    status_write(t, state, m.now_ns, "", "");
     t->status->pid = pid;
     model_commit(&m, x);
     ask(service, true);

@@ -50,13 +50,13 @@ static bool is_leader(void *arg)
     return ((struct fixture *)arg)->leads;
 }
 
-static int managers(void *arg, size_t *n, Swarm__V1__ManagerPeer ***out)
+static void managers(void *arg, size_t *n, Swarm__V1__ManagerPeer ***out)
 {
     Swarm__V1__ManagerPeer *p = pb_new(&swarm__v1__manager_peer__descriptor);
 
     (void)arg;
     assert_int_equal(pb_set_string(&p->addr, "10.0.0.1:2377"), 0);
-    return pb_add(n, out, p);
+    pb_add(n, out, p);
 }
 
 static int forward(void *arg, uint32_t method, const ProtobufCMessage *msg,
@@ -110,7 +110,7 @@ int setup(void **state)
     c->root_ca = r;
     o.view = f.m.view;
     o.arg = &f;
-    assert_int_equal(ca_new(&f.ca, &o, &f.err), 0);
+    f.ca = ca_new(&o);
     sw_sign_key_make(&f.sign);
     sw_dh_key_make(&f.dh);
     assert_int_equal(sw_cert_request_make(&f.sign, &f.dh, f.request, &f.request_len, &f.err), 0);
