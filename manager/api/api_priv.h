@@ -107,9 +107,7 @@ int api_version_of(struct http_request *req, const char *kind, uint64_t *out, st
 json_t *api_head(const struct view_object *o);
 void api_set_time(json_t *o, const char *name, uint64_t ns);
 json_t *api_service_json(const struct api *a, const struct view_service *s, bool defaults);
-#define API_TASK_NAME_MAX 192
-/** api_task_name() - "service.slot.id", or "service.node.id" for a task of a global service. */
-void api_task_name(const struct view_task *t, char out[API_TASK_NAME_MAX]);
+#define API_TASK_NAME_MAX 192 /* room for task_name() */
 /** api_address_text() - an address on network @n with its prefix length. */
 struct sw_ip_text api_address_text(const Swarm__V1__Network *n, uint32_t addr);
 /** api_attached_network_json() - a network as it appears inside a task. */
@@ -130,7 +128,6 @@ const char *api_node_name(const struct view_node *n);
 /** api_tls_json() - the "TLSInfo" of node @n, or of the swarm if @n is NULL. */
 json_t *api_tls_json(const struct view *v, const Swarm__V1__Node *n);
 json_t *api_network_json(const struct view *v, const struct view_object *o);
-const char *api_task_state(int state);
 /** api_read_network() - decode the @body of /networks/create, and append to @warnings what is ignored.
  * @out: returned, pb_free(). Return: as codec_read_request(). */
 int api_read_network(const json_t *body, Swarm__V1__NetworkSpec **out, struct sw_strs *warnings,

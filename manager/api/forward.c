@@ -8,6 +8,7 @@
 #include "common/base/alloc.h"
 #include "common/http/docker.h"
 #include "common/rules/node/release.h"
+#include "manager/view/label/list.h"
 #include "proto/pb.h"
 #include "swarm/v1/dispatcher.pb-c.h"
 
@@ -138,14 +139,9 @@ static const struct sw_rpc_stream_cb forward_cb = { on_message, on_end, NULL, on
 static void add_header(struct forward *f, Swarm__V1__ApiRequest *m, const char *name)
 {
     const char *value = http_header(f->req, name);
-    Swarm__V1__Label *l;
 
-    if (value == NULL)
-        return;
-    l = pb_new(&swarm__v1__label__descriptor);
-    pb_set_string(&l->key, name);
-    pb_set_string(&l->value, value);
-    pb_add(&m->n_headers, &m->headers, l);
+    if (value != NULL)
+        label_list_add(&m->n_headers, &m->headers, name, value);
 }
 
 /* A leader of the previous release would refuse an API version that is newer than its own. The

@@ -6,6 +6,7 @@
 #include "common/base/macro.h"
 #include "common/http/exchange.h"
 #include "manager/api/forward.h"
+#include "manager/view/label/list.h"
 #include "proto/pb.h"
 #include "swarm/v1/dispatcher.pb-c.h"
 
@@ -27,17 +28,6 @@ static void release(struct serve *s)
 }
 
 /* ---- answering ------------------------------------------------------------------------------- */
-
-static void add_headers(Swarm__V1__ApiResponse *r, const struct http_answer_head *head)
-{
-    for (size_t i = 0; i < head->n_headers; i++) {
-        Swarm__V1__Label *l = pb_new(&swarm__v1__label__descriptor);
-
-        pb_set_string(&l->key, head->headers[i].name);
-        pb_set_string(&l->value, head->headers[i].value);
-        pb_add(&r->n_headers, &r->headers, l);
-    }
-}
 
 static void send_piece(struct serve *s, const void *data, size_t len)
 {
@@ -66,7 +56,9 @@ static void op_start(void *transport, const struct http_answer_head *head)
 
         r->status = (uint32_t)head->status;
         r->more = head->kind != HTTP_ANSWER_WHOLE || !fits;
-        add_headers(r, head);
+        for (size_t i = 0; i < head->n_headers; i++)
+            label_list_add(&r->n_headers, &r->headers, head->headers[i].name,
+                           head->headers[i].value);
         if (fits)
             pb_set_bytes(&r->body, head->body, head->len);
         if (sw_rpc_stream_send_msg(s->stream, &r->base, &err) >= 0) {

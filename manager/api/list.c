@@ -241,17 +241,22 @@ void api_list_set_text(struct api_list *l, const char *content_type)
     sw_buf_clear(&l->out);
 }
 
+bool api_list_has_filter(const struct api_list *l, const char *name)
+{
+    size_t n;
+
+    (void)docker_filters_get(l->filters, name, &n);
+    return n > 0;
+}
+
 void api_list_start(struct api_list *l, size_t n_objects)
 {
     struct api_lists *all = l->a->lists;
-    size_t n_ids;
+    bool is_selective = api_list_has_filter(l, "id") || api_list_has_filter(l, "name");
     struct queue *q;
 
     /* A filter for IDs or names usually selects few objects, however many it examines. */
-    (void)docker_filters_get(l->filters, "id", &n_ids);
-    if (n_ids == 0)
-        (void)docker_filters_get(l->filters, "name", &n_ids);
-    q = n_objects <= SHORT_OBJECTS || n_ids > 0 ? &all->short_lists : &all->long_lists;
+    q = n_objects <= SHORT_OBJECTS || is_selective ? &all->short_lists : &all->long_lists;
     http_set_stall_timeout(l->req, HTTP_STALL_S);
     http_on_close(l->req, on_client_gone, l);
     http_on_drain(l->req, on_drain, l);

@@ -86,6 +86,9 @@ void api_list_start(struct api_list *l, size_t n_objects);
 /** api_list_fail() - finish the request with @err, or cut it off if it has begun, and free @l. */
 void api_list_fail(struct api_list *l, const struct sw_err *err);
 
+/** api_list_has_filter() - true if the request has a value for the filter @name. */
+bool api_list_has_filter(const struct api_list *l, const char *name);
+
 /** api_list_next() - in a step: the next object of @kind, or NULL at the end. If the index can
  * answer the "id" filter, only those objects are returned. The caller still applies all filters. */
 struct view_object *api_list_next(struct api_list *l, enum view_kind kind);

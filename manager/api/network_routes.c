@@ -9,6 +9,7 @@
 #include "common/rules/shown_text.h"
 #include "manager/api/api_priv.h"
 #include "manager/api/object_name.h"
+#include "manager/view/names.h"
 #include "manager/view/status.h"
 #include "proto/pb.h"
 
@@ -133,7 +134,7 @@ static json_t *endpoint_json(const struct view_task *t, uint32_t addr)
     json_t *o = json_object();
     char text[API_TASK_NAME_MAX];
 
-    api_task_name(t, text);
+    task_name(t, text, sizeof(text));
     (void)json_object_set_new(o, "Name", json_string(text));
     (void)json_object_set_new(o, "EndpointID", json_string(t->o->id));
     (void)json_object_set_new(o, "EndpointIP", json_string(sw_ip4_text(addr).s));

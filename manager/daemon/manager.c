@@ -52,33 +52,16 @@ static struct sw_id self(void *arg)
 
 static const char *reachability(void *arg, uint64_t raft_id)
 {
-    const struct manager *m = arg;
-    struct consensus_member members[CONSENSUS_MEMBERS_MAX];
-    size_t n =
-        m->consensus != NULL ? consensus_members(m->consensus, members, CONSENSUS_MEMBERS_MAX) : 0;
+    struct consensus_member member = manager_raft_member(arg, raft_id);
 
-    for (size_t i = 0; i < n; i++) {
-        if (members[i].member != raft_id)
-            continue;
-        if (!members[i].self && !members[i].reachable)
-            break;
-        return members[i].voter ? "reachable" : "unknown";
-    }
-    return "unreachable";
+    if (!member.self && !member.reachable)
+        return "unreachable";
+    return member.voter ? "reachable" : "unknown";
 }
 
 static const char *trouble(void *arg, uint64_t raft_id)
 {
-    const struct manager *m = arg;
-    struct consensus_member members[CONSENSUS_MEMBERS_MAX];
-    size_t n =
-        m->consensus != NULL ? consensus_members(m->consensus, members, CONSENSUS_MEMBERS_MAX) : 0;
-
-    for (size_t i = 0; i < n; i++) {
-        if (members[i].member == raft_id)
-            return members[i].disk_low ? "disk nearly full" : NULL;
-    }
-    return NULL;
+    return manager_raft_member(arg, raft_id).disk_low ? "disk nearly full" : NULL;
 }
 
 static struct sw_rpc_conn *leader_conn(void *arg, struct sw_err *err)
@@ -162,15 +145,7 @@ static void on_usage(void *arg, uint64_t node, const Swarm__V1__TaskUsageReport 
 
 static bool is_reachable(void *arg, uint64_t raft_id)
 {
-    const struct manager *m = arg;
-    struct consensus_member members[CONSENSUS_MEMBERS_MAX];
-    size_t n = consensus_members(m->consensus, members, CONSENSUS_MEMBERS_MAX);
-
-    for (size_t i = 0; i < n && i < CONSENSUS_MEMBERS_MAX; i++) {
-        if (members[i].member == raft_id)
-            return members[i].reachable;
-    }
-    return false;
+    return manager_raft_member(arg, raft_id).reachable;
 }
 
 static bool is_behind(void *arg)

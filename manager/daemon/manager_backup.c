@@ -227,59 +227,25 @@ void manager_on_backup(struct http_request *req, void *arg)
 
 /* ---- the leader's answer to a follower that makes a backup ----------------------------------- */
 
-struct index_request {
-    const struct manager *m;
-    struct sw_rpc_stream *stream; /* NULL if the follower has gone */
-};
-
-static void reply_index(const struct manager *m, struct sw_rpc_stream *s, bool confirmed)
+static void reply_index(struct manager *m, struct sw_rpc_stream *s, bool is_leader,
+                        const void *request)
 {
     Swarm__V1__ManagerInfo info = SWARM__V1__MANAGER_INFO__INIT;
 
-    info.leader = confirmed;
+    (void)request;
+    info.leader = is_leader;
     info.index = view_index(m->view);
     sw_rpc_reply_msg(s, &info.base);
 }
 
-static void on_confirmed(void *arg, int status, uint64_t index, int result)
-{
-    SW_CLEANUP(sw_free_ptr) struct index_request *q = arg;
-
-    (void)index;
-    (void)result;
-    if (q->stream == NULL)
-        return;
-    sw_rpc_stream_set_cb(q->stream, NULL, NULL);
-    reply_index(q->m, q->stream, status == 0);
-}
-
-static void on_request_closed(struct sw_rpc_stream *s, const struct sw_err *err, void *arg)
-{
-    struct index_request *q = arg;
-
-    (void)s;
-    (void)err;
-    q->stream = NULL;
-}
-
 void manager_on_index(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
 {
-    static const struct sw_rpc_stream_cb cb = { .on_close = on_request_closed };
-    const struct manager *m = arg;
-    struct index_request *q = m->leading ? sw_malloc(sizeof(*q)) : NULL;
-    struct sw_err err;
-    int r = SW_E_NO_LEADER;
+    struct manager *m = arg;
 
     (void)bytes;
     (void)len;
-    if (q != NULL) {
-        *q = (struct index_request){ m, s };
-        r = consensus_read_barrier(m->consensus, on_confirmed, q, &err);
-    }
-    if (r == 0) {
-        sw_rpc_stream_set_cb(s, &cb, q);
-        return;
-    }
-    sw_free(q);
-    reply_index(m, s, r == CONSENSUS_READ_NOW);
+    if (m->leading)
+        manager_hold_stream(m, s, reply_index, NULL);
+    else
+        reply_index(m, s, false, NULL);
 }

@@ -74,17 +74,6 @@ static void add_members(const struct manager *m, Swarm__V1__Keyring *ring)
     keyring_add_holders(ring, ids, manager_raft_members(m, ids));
 }
 
-static bool is_member(const struct manager *m, uint64_t member)
-{
-    uint64_t ids[CONSENSUS_MEMBERS_MAX];
-
-    for (size_t i = manager_raft_members(m, ids); i-- > 0;) {
-        if (ids[i] == member)
-            return true;
-    }
-    return false;
-}
-
 int manager_keys_follow(struct manager *m, struct sw_err *err)
 {
     SW_CLEANUP(keyring_free_ptr) Swarm__V1__Keyring *next = copy_ring(m);
@@ -123,7 +112,7 @@ static bool has_lost_holder(const struct manager *m)
     const Swarm__V1__Keyring *ring = m->keys.secrets->keyring;
 
     for (size_t i = 0; i < ring->n_holders; i++) {
-        if (!is_member(m, ring->holders[i]))
+        if (manager_raft_member(m, ring->holders[i]).member == 0)
             return true;
     }
     return false;
@@ -207,7 +196,8 @@ const ProtobufCMessage *manager_keys_preface(void *arg, uint64_t member, uint64_
         return NULL;
     /* Only the leader sends encrypted data, and only it knows for sure who is still a member. */
     consensus_status(m->consensus, &st);
-    if (!keyring_has_holder(ring, member) && !(st.role == CONSENSUS_LEADER && is_member(m, member)))
+    if (!keyring_has_holder(ring, member) &&
+        !(st.role == CONSENSUS_LEADER && manager_raft_member(m, member).member != 0))
         return NULL;
     *edition = m->keys.edition;
     return &ring->base;

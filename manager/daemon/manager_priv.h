@@ -319,6 +319,14 @@ void manager_take_over(struct manager *m);
 void manager_on_discover(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg);
 /* manager_raft_members() - the member ids of the latest configuration. Return: their number. */
 size_t manager_raft_members(const struct manager *m, uint64_t ids[CONSENSUS_MEMBERS_MAX]);
+/* manager_raft_member() - the member @raft_id of that configuration; all zeros if there is none. */
+struct consensus_member manager_raft_member(const struct manager *m, uint64_t raft_id);
+/* manager_hold_stream() - call @done after a read barrier, which may be at once, unless @s is closed before.
+ * @s then has no callbacks. @request: a message for @done, owned; or NULL. */
+typedef void manager_held_cb(struct manager *m, struct sw_rpc_stream *s, bool is_leader,
+                             const void *request);
+void manager_hold_stream(struct manager *m, struct sw_rpc_stream *s, manager_held_cb *done,
+                         void *request);
 /* manager_raft_configure() - what the cluster's specification says about Raft may have changed. */
 void manager_raft_configure(struct manager *m);
 void manager_list_managers(void *arg, size_t *n, Swarm__V1__ManagerPeer ***out);

@@ -269,6 +269,19 @@ size_t manager_raft_members(const struct manager *m, uint64_t ids[CONSENSUS_MEMB
     return n;
 }
 
+struct consensus_member manager_raft_member(const struct manager *m, uint64_t raft_id)
+{
+    struct consensus_member members[CONSENSUS_MEMBERS_MAX];
+    size_t n =
+        m->consensus != NULL ? consensus_members(m->consensus, members, CONSENSUS_MEMBERS_MAX) : 0;
+
+    for (size_t i = 0; i < n && i < CONSENSUS_MEMBERS_MAX; i++) {
+        if (members[i].member == raft_id)
+            return members[i];
+    }
+    return (struct consensus_member){ 0 };
+}
+
 static bool may_claim(const struct manager *m, uint64_t claimed)
 {
     uint64_t ids[CONSENSUS_MEMBERS_MAX];
@@ -384,4 +397,49 @@ int manager_raft_open(struct manager *m, struct sw_err *err)
                                           on_members, on_removed, on_fatal };
     keep_visualizer_history(m, &o.seal);
     return consensus_start(&m->loading, &o, on_started, m, err);
+}
+
+/* ---- requests that wait for a read barrier --------------------------------------------------- */
+
+struct held_stream {
+    struct manager *m;
+    struct sw_rpc_stream *stream; /* NULL once it has been closed */
+    manager_held_cb *done;
+    void *request;
+};
+
+static void on_held_closed(struct sw_rpc_stream *stream, const struct sw_err *err, void *arg)
+{
+    (void)stream;
+    (void)err;
+    ((struct held_stream *)arg)->stream = NULL;
+}
+
+static void on_barrier(void *arg, int status, uint64_t index, int result)
+{
+    struct held_stream *h = arg;
+
+    (void)index;
+    (void)result;
+    if (h->stream != NULL) {
+        sw_rpc_stream_set_cb(h->stream, NULL, NULL);
+        h->done(h->m, h->stream, status == 0, h->request);
+    }
+    pb_free(h->request);
+    sw_free(h);
+}
+
+void manager_hold_stream(struct manager *m, struct sw_rpc_stream *s, manager_held_cb *done,
+                         void *request)
+{
+    static const struct sw_rpc_stream_cb waiting = { .on_close = on_held_closed };
+    struct held_stream *h = sw_malloc(sizeof(*h));
+    struct sw_err err;
+    int r;
+
+    *h = (struct held_stream){ m, s, done, request };
+    sw_rpc_stream_set_cb(s, &waiting, h);
+    r = consensus_read_barrier(m->consensus, on_barrier, h, &err);
+    if (r != 0)
+        on_barrier(h, r == CONSENSUS_READ_NOW ? 0 : r, 0, 0);
 }

@@ -5,6 +5,7 @@
 #include "manager/daemon/manager_priv.h"
 #include "manager/dispatcher/topic.h"
 #include "manager/storage/move/orders.h"
+#include "manager/view/predicates.h"
 
 /* An empty list is sent too: after a restore, a node may be in a move that the store lacks. */
 static void *desired(void *arg, uint64_t node)
@@ -27,11 +28,6 @@ static void mark_nodes(struct dispatcher *d, const Swarm__V1__Cluster *c)
     }
 }
 
-static const char *peer_addr_of(const Swarm__V1__Node *n)
-{
-    return n != NULL && n->description != NULL ? n->description->peer_addr : "";
-}
-
 /* An order depends on the stage of its move and on the address of the other node. */
 static void on_change(void *arg, const struct view_change *change)
 {
@@ -41,7 +37,7 @@ static void on_change(void *arg, const struct view_change *change)
         mark_nodes(m->dispatcher, change->before);
         mark_nodes(m->dispatcher, change->after);
     } else if (change->kind == VIEW_NODE && change->before != NULL &&
-               strcmp(peer_addr_of(change->before), peer_addr_of(change->after)) != 0) {
+               strcmp(node_peer_addr(change->before), node_peer_addr(change->after)) != 0) {
         mark_nodes(m->dispatcher, view_cluster(m->view));
     }
 }

@@ -19,18 +19,15 @@ struct observed_loop {
 static struct observed_sample sample(void *arg, const Swarm__V1__Node *n)
 {
     const struct manager *m = arg;
-    struct consensus_member members[CONSENSUS_MEMBERS_MAX];
-    const size_t n_members =
-        n->manager != NULL ? consensus_members(m->consensus, members, CONSENSUS_MEMBERS_MAX) : 0;
     struct observed_sample s = { 0 };
 
     s.heard = dispatcher_take_clock(m->dispatcher, n->meta->key, &s.offset_ns);
     s.refuses_image = image_copies_lacks_space(m->dispatcher, n->meta->key);
-    for (size_t i = 0; i < n_members && i < CONSENSUS_MEMBERS_MAX; i++) {
-        if (members[i].member == n->manager->raft_id) {
-            s.reachable = members[i].reachable;
-            s.disk_low = members[i].disk_low;
-        }
+    if (n->manager != NULL) {
+        struct consensus_member member = manager_raft_member(m, n->manager->raft_id);
+
+        s.reachable = member.reachable;
+        s.disk_low = member.disk_low;
     }
     return s;
 }

@@ -167,13 +167,12 @@ static bool has_same_boot(const struct candidate *c)
 
 static bool has_moved(const struct candidate *c, const Swarm__V1__Node *n)
 {
-    const char *known = n->description != NULL ? n->description->peer_addr : "";
     struct sw_hostport before;
     struct sw_hostport now;
     struct sw_err err;
 
-    return sw_hostport_parse(n->manager != NULL ? n->manager->addr : known, 0, &before, &err) ==
-               0 &&
+    return sw_hostport_parse(n->manager != NULL ? n->manager->addr : node_peer_addr(n), 0, &before,
+                             &err) == 0 &&
            sw_hostport_parse(c->machine->peer_addr, 0, &now, &err) == 0 &&
            strcmp(before.host, now.host) != 0;
 }

@@ -7,6 +7,7 @@
 #include "common/rules/service/project_labels.h"
 #include "common/rules/settings/settings.h"
 #include "manager/view/job/one_off.h"
+#include "manager/view/names.h"
 #include "manager/view/revision.h"
 #include "manager/view/service_labels.h"
 #include "manager/view/status.h"
@@ -17,23 +18,6 @@ bool assign_is_for_node(const Swarm__V1__Task *t)
 {
     return t->node != 0 && t->status != NULL &&
            t->status->state >= SWARM__V1__TASK_STATE__TASK_ASSIGNED;
-}
-
-static const char *service_name(const struct view_task *t)
-{
-    const Swarm__V1__Annotations *a = view_task_service(t);
-
-    return a != NULL ? a->name : "";
-}
-
-void assign_task_name(const struct view_task *t, char *out, size_t cap)
-{
-    if (t->t->slot != 0)
-        (void)snprintf(out, cap, "%s.%llu.%s", service_name(t), (unsigned long long)t->t->slot,
-                       t->o->id);
-    else
-        (void)snprintf(out, cap, "%s.%s.%s", service_name(t), t->node != NULL ? t->node->o->id : "",
-                       t->o->id);
 }
 
 void assign_view_init(struct assign_view *a)
@@ -60,7 +44,7 @@ void assign_view_own(struct assign_view *a, const struct view_task *t)
 {
     const Swarm__V1__Task *task = t->t;
 
-    assign_task_name(t, a->name, sizeof(a->name));
+    task_name(t, a->name, sizeof(a->name));
     a->task.key = t->o->key;
     a->task.id = t->o->id;
     a->task.name = a->name;

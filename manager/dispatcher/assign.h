@@ -29,8 +29,6 @@ void assign_view_own(struct assign_view *a, const struct view_task *t);
 /** assign_differs() - does the change matter to the node? Reported statuses do not. */
 bool assign_differs(const Swarm__V1__Task *before, const Swarm__V1__Task *after);
 
-/** assign_task_name() - "web.1.<task id>", or "web.<node id>.<task id>" of a global service. */
-void assign_task_name(const struct view_task *t, char *out, size_t cap);
 /** assign_reloads() - true if this change of a service replaces files in its running tasks, or
  * begins or ends the reports of their ports. Either argument may be NULL. */
 bool assign_reloads(const Swarm__V1__Service *before, const Swarm__V1__Service *after);

@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "common/template/service.h"
-#include "manager/dispatcher/assign.h"
+#include "manager/view/names.h"
 
 int hostname_of_task(const struct view_task *t, char **out, struct sw_err *err)
 {
@@ -29,7 +29,7 @@ int hostname_of_task(const struct view_task *t, char **out, struct sw_err *err)
     *out = NULL;
     if (spec == NULL || spec->container == NULL || spec->container->hostname[0] == '\0')
         return 0;
-    assign_task_name(t, name, sizeof(name));
+    task_name(t, name, sizeof(name));
     (void)snprintf(slot, sizeof(slot), "%llu", (unsigned long long)t->t->slot);
     values.task_slot = t->t->slot != 0 ? slot : values.node_id;
     values.service_id = view_task_service_id(t, service_id);

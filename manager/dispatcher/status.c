@@ -10,6 +10,7 @@
 #include "common/rules/task_status.h"
 #include "manager/dispatcher/write_limit.h"
 #include "manager/view/status.h"
+#include "manager/volume/local_volume.h"
 #include "proto/pb.h"
 
 #define FLUSH_MS 2   /* statuses of one burst travel together */
@@ -361,15 +362,6 @@ static void cut_text(char *text, size_t max_bytes)
     text[max_bytes] = '\0';
 }
 
-static bool has_path(char *const *paths, size_t n, const char *path)
-{
-    for (size_t i = 0; i < n; i++) {
-        if (strcmp(paths[i], path) == 0)
-            return true;
-    }
-    return false;
-}
-
 static bool is_image_volume(const char *path)
 {
     size_t len = 0;
@@ -382,8 +374,8 @@ static bool is_image_volume(const char *path)
 static void add_if_written(Swarm__V1__TaskData *to, const Swarm__V1__TaskData *from,
                            const char *path)
 {
-    if (has_path(from->written, from->n_written, path) &&
-        !has_path(to->written, to->n_written, path))
+    if (volume_names_include(from->written, from->n_written, path) &&
+        !volume_names_include(to->written, to->n_written, path))
         pb_add(&to->n_written, &to->written, sw_strdup(path));
 }
 
@@ -397,7 +389,8 @@ static Swarm__V1__TaskData *valid_data(const Swarm__V1__TaskData *from, const st
     for (size_t i = 0; i < from->n_image_volumes && i < SW_TASK_IMAGE_VOLUMES_MAX; i++) {
         const char *path = from->image_volumes[i];
 
-        if (!is_image_volume(path) || has_path(to->image_volumes, to->n_image_volumes, path))
+        if (!is_image_volume(path) ||
+            volume_names_include(to->image_volumes, to->n_image_volumes, path))
             continue;
         pb_add(&to->n_image_volumes, &to->image_volumes, sw_strdup(path));
         add_if_written(to, from, path);

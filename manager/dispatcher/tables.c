@@ -13,6 +13,7 @@
 #include "manager/dispatcher/assign.h"
 #include "manager/dispatcher/hostname.h"
 #include "manager/view/job/one_off.h"
+#include "manager/view/names.h"
 #include "manager/view/network/static_vip.h"
 #include "manager/view/node/reboot.h"
 #include "manager/view/predicates.h"
@@ -136,7 +137,7 @@ Swarm__V1__NetworkEndpoint *tables_endpoint(const struct view *v, const struct v
     char name[256];
     struct sw_err err;
 
-    assign_task_name(t, name, sizeof(name));
+    task_name(t, name, sizeof(name));
     e->task = t->o->key;
     e->service = t->t->service;
     e->node = t->t->node;

@@ -8,6 +8,7 @@
 #include "common/base/strs.h"
 #include "common/io/timer.h"
 #include "common/log/log.h"
+#include "manager/view/predicates.h"
 #include "proto/pb.h"
 
 #define EVERY_MS 5000
@@ -139,18 +140,14 @@ static const char *next_address(struct leader_announce *r)
     return NULL;
 }
 
-static const char *peer_address(const Swarm__V1__Node *n)
-{
-    return n != NULL && n->description != NULL ? n->description->peer_addr : "";
-}
-
 static void on_change(void *arg, const struct view *v, const struct view_change *c)
 {
     struct leader_announce *r = arg;
-    const char *old = c->kind == VIEW_NODE && c->after != NULL ? peer_address(c->before) : "";
+    const char *old = c->kind == VIEW_NODE && c->after != NULL ? node_peer_addr(c->before) : "";
 
     (void)v;
-    if (old[0] == '\0' || strcmp(old, peer_address(c->after)) == 0 || sw_strs_has(&r->former, old))
+    if (old[0] == '\0' || strcmp(old, node_peer_addr(c->after)) == 0 ||
+        sw_strs_has(&r->former, old))
         return;
     if (r->former.n == FORMER_MAX)
         sw_strs_remove(&r->former, 0);

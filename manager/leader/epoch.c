@@ -70,7 +70,7 @@ static void drop_oldest(Swarm__V1__Cluster *c, size_t keep)
     }
 }
 
-static void announce(Swarm__V1__Cluster *c, int64_t now_ns, const struct txn_random *rnd)
+void epoch_announce(Swarm__V1__Cluster *c, int64_t now_ns, const struct txn_random *rnd)
 {
     Swarm__V1__EpochSecret *e = pb_new(&swarm__v1__epoch_secret__descriptor);
     uint8_t secret[SW_KEY_BYTES];
@@ -91,7 +91,7 @@ static void rotate(const struct view *v, int64_t now_ns, const struct txn_random
     Swarm__V1__Cluster *c = edit(v, x);
 
     drop_oldest(c, LIVE_MAX - 1);
-    announce(c, now_ns, rnd);
+    epoch_announce(c, now_ns, rnd);
     c->rotate_epoch = false;
 }
 

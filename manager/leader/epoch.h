@@ -26,6 +26,9 @@
 #define EPOCH_WAIT_NS   60000000000ll
 #define EPOCH_KEEP_NS   300000000000ll
 
+/** epoch_announce() - append a new epoch to @c. A cluster's first epoch is in use at once. */
+void epoch_announce(Swarm__V1__Cluster *c, int64_t now_ns, const struct txn_random *rnd);
+
 /** epoch_step() - one look. @x: gets the changed cluster, if any; @rnd: makes the secrets.
  * Return: when to look again, in the same clock; 0: never, without a change. */
 int64_t epoch_step(const struct view *v, int64_t now_ns, const struct txn_random *rnd,

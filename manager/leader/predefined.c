@@ -2,18 +2,16 @@
 #include "manager/leader/predefined.h"
 
 #include "common/rules/predefined.h"
+#include "manager/view/label/list.h"
 #include "proto/pb.h"
 
 static Swarm__V1__Network *network(const struct sw_predefined *p)
 {
     Swarm__V1__Network *n = pb_new(&swarm__v1__network__descriptor);
-    Swarm__V1__Label *l = pb_new(&swarm__v1__label__descriptor);
     Swarm__V1__Annotations *a = pb_new(&swarm__v1__annotations__descriptor);
 
-    pb_set_string(&l->key, "com.docker.swarm.predefined");
-    pb_set_string(&l->value, "true");
     pb_set_string(&a->name, p->name);
-    pb_add(&a->n_labels, &a->labels, l);
+    label_list_add(&a->n_labels, &a->labels, "com.docker.swarm.predefined", "true");
     n->spec = pb_new(&swarm__v1__network_spec__descriptor);
     n->spec->annotations = a;
     pb_set_string(&n->spec->driver, p->driver);

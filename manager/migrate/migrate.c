@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "manager/migrate/conversions.h"
+#include "manager/view/label/list.h"
 #include "manager/view/node/release.h"
 #include "proto/pb.h"
 
@@ -27,17 +28,6 @@ bool migrate_is_affected(const struct view_change *c)
 {
     return c->kind == VIEW_NODE &&
            (c->after == NULL || release_of(c->before) != release_of(c->after));
-}
-
-static void remove_label(Swarm__V1__Annotations *a, const char *key)
-{
-    for (size_t i = 0; a != NULL && i < a->n_labels; i++) {
-        if (strcmp(a->labels[i]->key, key) != 0)
-            continue;
-        pb_free(a->labels[i]);
-        memmove(&a->labels[i], &a->labels[i + 1], (--a->n_labels - i) * sizeof(void *));
-        return;
-    }
 }
 
 bool migrate_step(const struct view *v, int64_t now_ns, struct txn *x)
@@ -67,7 +57,7 @@ bool migrate_step(const struct view *v, int64_t now_ns, struct txn *x)
 
     if (c->release < SW_RELEASE && release_check(v, "", &mixed) == 0) {
         edit = txn_edit(x, view_object(v, c->meta->key));
-        remove_label(edit->spec != NULL ? edit->spec->annotations : NULL, INITIAL_DRAIN_LABEL);
+        label_list_remove(edit->spec != NULL ? edit->spec->annotations : NULL, INITIAL_DRAIN_LABEL);
         edit->release = SW_RELEASE;
     }
     return false;

@@ -45,12 +45,28 @@ static inline uint64_t mode_replicas(const Swarm__V1__ServiceSpec *spec)
     return mode_is_replicated(spec) ? spec->replicated->replicas : 0;
 }
 
+/** endpoint_needs_ingress() - @e has a route or a port in ingress mode. */
+static inline bool endpoint_needs_ingress(const Swarm__V1__EndpointSpec *e)
+{
+    for (size_t i = 0; e != NULL && i < e->n_ports; i++) {
+        if (e->ports[i]->mode == SWARM__V1__PORT_CONFIG__MODE__INGRESS)
+            return true;
+    }
+    return e != NULL && e->routed;
+}
+
 /* ---- tasks ----------------------------------------------------------------------------------- */
 
 /** task_is_live() - @t has not been told to stop and has not ended. It need not have started. */
 static inline bool task_is_live(const Swarm__V1__Task *t)
 {
     return t != NULL && status_wanted(t) && !status_ended(t);
+}
+
+static inline bool task_has_failed(const Swarm__V1__Task *t)
+{
+    return status_state(t) == SWARM__V1__TASK_STATE__TASK_FAILED ||
+           status_state(t) == SWARM__V1__TASK_STATE__TASK_REJECTED;
 }
 
 /** task_ended_by_itself() - false if @t has not ended, was told to stop, or ended because its node
@@ -75,6 +91,12 @@ static inline const Swarm__V1__Node *view_node_msg(const struct view_node *node)
 static inline const char *node_hostname(const Swarm__V1__Node *n)
 {
     return n != NULL && n->description != NULL ? n->description->hostname : "";
+}
+
+/** node_peer_addr() - borrowed from @n; "" until the node has described itself. */
+static inline const char *node_peer_addr(const Swarm__V1__Node *n)
+{
+    return n != NULL && n->description != NULL ? n->description->peer_addr : "";
 }
 
 /** view_node_name() - how messages name @node, which must exist: its hostname, or else its id. */

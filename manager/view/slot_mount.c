@@ -6,6 +6,7 @@
 #include "common/base/alloc.h"
 #include "common/rules/service/container_path.h"
 #include "common/rules/service/volume_name.h"
+#include "manager/view/label/list.h"
 #include "proto/pb.h"
 
 /* The specification had no mount there. */
@@ -16,15 +17,6 @@ char *slot_mount_source(const Swarm__V1__ServiceSpec *spec, const char *target)
     SW_CLEANUP(sw_free_ptr) char *name = sw_slot_volume_name(spec->annotations->name, target, 0);
 
     return sw_asprintf("%.*s{{.Task.Slot}}", (int)strlen(name) - 1, name);
-}
-
-static void add_label(Swarm__V1__Mount *m, const char *key, const char *value)
-{
-    Swarm__V1__Label *l = pb_new(&swarm__v1__label__descriptor);
-
-    pb_set_string(&l->key, key);
-    pb_set_string(&l->value, value);
-    pb_add(&m->n_volume_labels, &m->volume_labels, l);
 }
 
 void slot_mount_add(Swarm__V1__ServiceSpec *spec, const char *target)
@@ -41,7 +33,7 @@ void slot_mount_add(Swarm__V1__ServiceSpec *spec, const char *target)
         m = pb_new(&swarm__v1__mount__descriptor);
         m->type = SWARM__V1__MOUNT__TYPE__VOLUME;
         pb_set_string(&m->target, target);
-        add_label(m, LABEL_OF_IMAGE, target);
+        label_list_add(&m->n_volume_labels, &m->volume_labels, LABEL_OF_IMAGE, target);
         pb_add(&c->n_mounts, &c->mounts, m);
     }
     pb_set_string(&m->source, source);

@@ -188,6 +188,13 @@ const void *txn_peek(const struct txn *x, uint64_t key)
     return c != NULL ? c->node : NULL;
 }
 
+const void *txn_current(const struct txn *x, const struct view_object *o)
+{
+    const void *edited = txn_peek(x, o->key);
+
+    return edited != NULL ? edited : o->msg;
+}
+
 void *txn_edit(struct txn *x, const struct view_object *o)
 {
     return edit(x, o->kind, o->key, o->msg);

@@ -63,6 +63,8 @@ void *txn_edit(struct txn *x, const struct view_object *o);
  * next change; NULL when it is untouched or deleted. Lets a loop see what an earlier one of the
  * same round decided. */
 const void *txn_peek(const struct txn *x, uint64_t key);
+/** txn_current() - txn_peek() of @o, or its stored message if that is NULL. */
+const void *txn_current(const struct txn *x, const struct view_object *o);
 /** txn_is_deleted() - this collection deletes it: do not edit it any more. */
 bool txn_is_deleted(const struct txn *x, uint64_t key);
 /** txn_task_status() - only the status of a task. @status: owned. Unconditional. */

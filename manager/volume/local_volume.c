@@ -194,10 +194,10 @@ static const Swarm__V1__Volume *paths_of(const struct view *v,
     return volume_record(v, strncat(name, service->name, sizeof(name) - 2));
 }
 
-static bool has_mount_at(const Swarm__V1__ContainerSpec *c, const char *target)
+bool local_volume_has_mount_at(const Swarm__V1__ContainerSpec *c, const char *path)
 {
     for (size_t i = 0; i < c->n_mounts; i++) {
-        if (sw_container_path_equal(c->mounts[i]->target, target))
+        if (sw_container_path_equal(c->mounts[i]->target, path))
             return true;
     }
     return false;
@@ -247,7 +247,7 @@ void local_volume_slot_paths(const struct view *v, const Swarm__V1__ServiceSpec 
             sw_strs_add(out, c->mounts[i]->target);
     }
     for (size_t i = 0; paths != NULL && i < paths->n_image_volumes; i++) {
-        if (!has_mount_at(c, paths->image_volumes[i]) &&
+        if (!local_volume_has_mount_at(c, paths->image_volumes[i]) &&
             sw_slot_volume_applies(&labels, paths->image_volumes[i]))
             sw_strs_add(out, paths->image_volumes[i]);
     }
@@ -282,7 +282,7 @@ static void collect(const struct view *v, const Swarm__V1__TaskSpec *spec, const
             add_slot_volume(&c, m->target);
     }
     for (size_t i = 0; paths != NULL && i < paths->n_image_volumes; i++) {
-        if (!has_mount_at(container, paths->image_volumes[i]) &&
+        if (!local_volume_has_mount_at(container, paths->image_volumes[i]) &&
             !image_lacks(&c, paths, container->image, paths->image_volumes[i]))
             add_slot_volume(&c, paths->image_volumes[i]);
     }

@@ -84,6 +84,8 @@ bool local_volume_list_is_complete(const struct view_node *node);
 /** local_volume_on() - the volume @name as reported by @node (which may be NULL), borrowed; NULL if
  * the node does not list it. */
 const Swarm__V1__NodeVolume *local_volume_on(const struct view_node *node, const char *name);
+/** local_volume_has_mount_at() - true if a mount of any type has the target @path. */
+bool local_volume_has_mount_at(const Swarm__V1__ContainerSpec *c, const char *path);
 /** volume_names_include() - true if @name is one of the @n in @names. */
 bool volume_names_include(char *const *names, size_t n, const char *name);
 

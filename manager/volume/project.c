@@ -7,6 +7,7 @@
 #include "common/rules/service/placement.h"
 #include "common/rules/service/project_files.h"
 #include "common/rules/service/project_labels.h"
+#include "manager/view/label/list.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/folder.h"
 
@@ -14,11 +15,8 @@
 
 bool volume_mount_is_of_project(const Swarm__V1__Mount *m)
 {
-    for (size_t i = 0; i < m->n_volume_labels; i++) {
-        if (strcmp(m->volume_labels[i]->key, SW_LABEL_PROJECT_PATH) == 0)
-            return m->type == SWARM__V1__MOUNT__TYPE__VOLUME;
-    }
-    return false;
+    return m->type == SWARM__V1__MOUNT__TYPE__VOLUME &&
+           label_list_find(m->volume_labels, m->n_volume_labels, SW_LABEL_PROJECT_PATH) != NULL;
 }
 
 bool volume_is_of_project(const Swarm__V1__TaskSpec *spec, const char *name)

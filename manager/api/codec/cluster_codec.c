@@ -17,8 +17,8 @@ static const char *const roles[] = { "worker", "manager", NULL };
 static const char *const availabilities[] = { "active", "pause", "drain", NULL };
 
 static const struct codec_field node_fields[] = {
-    F_CUSTOM("Name", part_read_name_node, part_write_name_node),
-    F_CUSTOM("Labels", part_read_labels_node, part_write_labels_node),
+    F_CUSTOM("Name", part_read_name, part_write_name),
+    F_CUSTOM("Labels", part_read_labels, part_write_labels),
     { .json = "Role",
       .kind = CODEC_ENUM,
       .offset = offsetof(Swarm__V1__NodeSpec, desired_role),
@@ -127,8 +127,8 @@ static int write_secret_driver(const void *msg, json_t *o, const char *name)
 }
 
 static const struct codec_field secret_fields[] = {
-    F_CUSTOM("Name", part_read_name_secret, part_write_name_secret),
-    F_CUSTOM("Labels", part_read_labels_secret, part_write_labels_secret),
+    F_CUSTOM("Name", part_read_name, part_write_name),
+    F_CUSTOM("Labels", part_read_labels, part_write_labels),
     { .json = "Data",
       .kind = CODEC_BASE64,
       .offset = offsetof(Swarm__V1__SecretSpec, data),
@@ -140,8 +140,8 @@ const struct codec codec_secret_spec =
     CODEC("SecretSpec", swarm__v1__secret_spec__descriptor, secret_fields);
 
 static const struct codec_field config_fields[] = {
-    F_CUSTOM("Name", part_read_name_config, part_write_name_config),
-    F_CUSTOM("Labels", part_read_labels_config, part_write_labels_config),
+    F_CUSTOM("Name", part_read_name, part_write_name),
+    F_CUSTOM("Labels", part_read_labels, part_write_labels),
     F_ALWAYS(Swarm__V1__ConfigSpec, data, "Data", CODEC_BASE64),
     F_CUSTOM("Templating", read_config_templating, write_config_templating),
 };
@@ -176,8 +176,8 @@ static const struct codec codec_ipam =
 
 typedef Swarm__V1__NetworkSpec N;
 static const struct codec_field network_fields[] = {
-    F_CUSTOM("Name", part_read_name_network, part_write_name_network),
-    F_CUSTOM("Labels", part_read_labels_network, part_write_labels_network),
+    F_CUSTOM("Name", part_read_name, part_write_name),
+    F_CUSTOM("Labels", part_read_labels, part_write_labels),
     F(N, driver, "Driver", CODEC_STRING),
     F(N, internal, "Internal", CODEC_BOOL),
     F(N, attachable, "Attachable", CODEC_BOOL),
@@ -199,8 +199,8 @@ static const struct codec codec_config_from =
     CODEC("ConfigReference", swarm__v1__network_spec__descriptor, config_from_fields);
 
 static const struct codec_field local_network_fields[] = {
-    F_CUSTOM("Name", part_read_name_network, part_write_name_network),
-    F_CUSTOM("Labels", part_read_labels_network, part_write_labels_network),
+    F_CUSTOM("Name", part_read_name, part_write_name),
+    F_CUSTOM("Labels", part_read_labels, part_write_labels),
     F(N, driver, "Driver", CODEC_STRING),
     F(N, internal, "Internal", CODEC_BOOL),
     F(N, attachable, "Attachable", CODEC_BOOL),
@@ -308,12 +308,12 @@ static int read_name(void *msg, const json_t *v, struct sw_err *err)
 {
     const char *s = json_string_value(v);
 
-    return s != NULL && s[0] == '\0' ? 0 : part_read_name_cluster(msg, v, err);
+    return s != NULL && s[0] == '\0' ? 0 : part_read_name(msg, v, err);
 }
 
 static const struct codec_field cluster_fields[] = {
-    F_CUSTOM("Name", read_name, part_write_name_cluster),
-    F_CUSTOM("Labels", part_read_labels_cluster, part_write_labels_cluster),
+    F_CUSTOM("Name", read_name, part_write_name),
+    F_CUSTOM("Labels", part_read_labels, part_write_labels),
     F_PART("Orchestration", codec_orchestration),
     F_PART("Raft", codec_raft),
     F_PART("Dispatcher", codec_dispatcher),

@@ -8,6 +8,7 @@
 #include "common/rules/shown_text.h"
 #include "manager/api/api_priv.h"
 #include "manager/api/codec/cron_json.h"
+#include "manager/view/names.h"
 #include "manager/view/predicates.h"
 #include "manager/view/subnets.h"
 #include "manager/volume/rename.h"
@@ -138,16 +139,9 @@ static json_t *endpoint_json(const struct view *v, const Swarm__V1__Service *s)
 
 static json_t *update_status_json(const Swarm__V1__UpdateStatus *u)
 {
-    static const char *const states[] = { "",
-                                          "updating",
-                                          "paused",
-                                          "completed",
-                                          "rollback_started",
-                                          "rollback_paused",
-                                          "rollback_completed" };
     json_t *o = json_object();
 
-    (void)json_object_set_new(o, "State", json_string(states[u->state]));
+    (void)json_object_set_new(o, "State", json_string(update_state_name(u)));
     if (u->started_ns != 0)
         api_set_time(o, "StartedAt", u->started_ns);
     if (u->completed_ns != 0)
@@ -229,25 +223,6 @@ json_t *api_service_json(const struct api *a, const struct view_service *s, bool
 }
 
 /* ---- tasks ----------------------------------------------------------------------------------- */
-
-const char *api_task_state(int state)
-{
-    static const struct {
-        int state;
-        const char *name;
-    } names[] = {
-        { 0, "new" },         { 64, "pending" },   { 192, "assigned" }, { 256, "accepted" },
-        { 320, "preparing" }, { 384, "ready" },    { 448, "starting" }, { 512, "running" },
-        { 576, "complete" },  { 640, "shutdown" }, { 704, "failed" },   { 768, "rejected" },
-        { 800, "remove" },    { 832, "orphaned" },
-    };
-
-    for (size_t i = 0; i < SW_ARRAY_LEN(names); i++) {
-        if (names[i].state == state)
-            return names[i].name;
-    }
-    return "unknown";
-}
 
 /* ---- networks -------------------------------------------------------------------------------- */
 

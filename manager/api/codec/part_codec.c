@@ -14,8 +14,27 @@
 
 /* ---- name and labels ------------------------------------------------------------------------- */
 
-static int read_name(Swarm__V1__Annotations **a, const json_t *v, struct sw_err *err)
+/* How every specification begins. */
+struct any_spec {
+    ProtobufCMessage base;
+    Swarm__V1__Annotations *annotations;
+};
+static_assert(offsetof(Swarm__V1__ServiceSpec, annotations) ==
+              offsetof(struct any_spec, annotations));
+static_assert(offsetof(Swarm__V1__NodeSpec, annotations) == offsetof(struct any_spec, annotations));
+static_assert(offsetof(Swarm__V1__ClusterSpec, annotations) ==
+              offsetof(struct any_spec, annotations));
+static_assert(offsetof(Swarm__V1__SecretSpec, annotations) ==
+              offsetof(struct any_spec, annotations));
+static_assert(offsetof(Swarm__V1__ConfigSpec, annotations) ==
+              offsetof(struct any_spec, annotations));
+static_assert(offsetof(Swarm__V1__NetworkSpec, annotations) ==
+              offsetof(struct any_spec, annotations));
+
+int part_read_name(void *msg, const json_t *v, struct sw_err *err)
 {
+    Swarm__V1__Annotations **a = &((struct any_spec *)msg)->annotations;
+
     if (!json_is_string(v))
         return codec_type_error(v, "Name", "string", err);
     if (*a == NULL)
@@ -24,8 +43,9 @@ static int read_name(Swarm__V1__Annotations **a, const json_t *v, struct sw_err 
     return 0;
 }
 
-static int read_labels(Swarm__V1__Annotations **a, const json_t *v, struct sw_err *err)
+int part_read_labels(void *msg, const json_t *v, struct sw_err *err)
 {
+    Swarm__V1__Annotations **a = &((struct any_spec *)msg)->annotations;
     static const struct codec_field field[] = { F_LIST(Swarm__V1__Annotations, labels, "Labels",
                                                        CODEC_LABELS) };
     static const struct codec codec =
@@ -41,43 +61,23 @@ static int read_labels(Swarm__V1__Annotations **a, const json_t *v, struct sw_er
     return r;
 }
 
-static int write_labels(const Swarm__V1__Annotations *a, json_t *o, const char *name)
+int part_write_labels(const void *msg, json_t *o, const char *name)
 {
+    const Swarm__V1__Annotations *a = ((const struct any_spec *)msg)->annotations;
+
     return json_object_set_new(
         o, name,
         codec_labels(a != NULL ? a->n_labels : 0, a != NULL ? (void *const *)a->labels : NULL));
 }
 
-static int write_name(const Swarm__V1__Annotations *a, json_t *o, const char *name)
+int part_write_name(const void *msg, json_t *o, const char *name)
 {
+    const Swarm__V1__Annotations *a = ((const struct any_spec *)msg)->annotations;
+
     if (a == NULL || a->name[0] == '\0')
         return 0;
     return json_object_set_new(o, name, json_string(a->name));
 }
-
-#define PART_DEFINE(kind, Type)                                                                    \
-    int part_read_name_##kind(void *msg, const json_t *v, struct sw_err *err)                      \
-    {                                                                                              \
-        return read_name(&((Type *)msg)->annotations, v, err);                                     \
-    }                                                                                              \
-    int part_write_name_##kind(const void *msg, json_t *o, const char *name)                       \
-    {                                                                                              \
-        return write_name(((const Type *)msg)->annotations, o, name);                              \
-    }                                                                                              \
-    int part_read_labels_##kind(void *msg, const json_t *v, struct sw_err *err)                    \
-    {                                                                                              \
-        return read_labels(&((Type *)msg)->annotations, v, err);                                   \
-    }                                                                                              \
-    int part_write_labels_##kind(const void *msg, json_t *o, const char *name)                     \
-    {                                                                                              \
-        return write_labels(((const Type *)msg)->annotations, o, name);                            \
-    }
-PART_DEFINE(service, Swarm__V1__ServiceSpec)
-PART_DEFINE(node, Swarm__V1__NodeSpec)
-PART_DEFINE(cluster, Swarm__V1__ClusterSpec)
-PART_DEFINE(secret, Swarm__V1__SecretSpec)
-PART_DEFINE(config, Swarm__V1__ConfigSpec)
-PART_DEFINE(network, Swarm__V1__NetworkSpec)
 
 /* ---- resources ------------------------------------------------------------------------------- */
 

@@ -10,17 +10,11 @@ extern const struct codec codec_generic;
 extern const struct codec codec_secret_ref;
 extern const struct codec codec_config_ref;
 
-/* Name and labels stand beside the other members in JSON, in Annotations in the message. */
-#define PART_ANNOTATED(kind)                                                                       \
-    int part_read_name_##kind(void *msg, const json_t *v, struct sw_err *err);                     \
-    int part_write_name_##kind(const void *msg, json_t *o, const char *name);                      \
-    int part_read_labels_##kind(void *msg, const json_t *v, struct sw_err *err);                   \
-    int part_write_labels_##kind(const void *msg, json_t *o, const char *name)
-PART_ANNOTATED(service);
-PART_ANNOTATED(node);
-PART_ANNOTATED(cluster);
-PART_ANNOTATED(secret);
-PART_ANNOTATED(config);
-PART_ANNOTATED(network);
+/* Name and labels stand beside the other members in JSON, in Annotations in the message. @msg is the
+ * specification of a service, node, cluster, secret, config or network. */
+int part_read_name(void *msg, const json_t *v, struct sw_err *err);
+int part_write_name(const void *msg, json_t *o, const char *name);
+int part_read_labels(void *msg, const json_t *v, struct sw_err *err);
+int part_write_labels(const void *msg, json_t *o, const char *name);
 
 #endif

@@ -31,26 +31,6 @@ static const struct codec codec_requirements =
 
 static const char *const conditions[] = { "any", "none", "on-failure", NULL };
 
-static int read_attempts(void *msg, const json_t *v, struct sw_err *err)
-{
-    Swarm__V1__RestartPolicy *p = msg;
-
-    if (!json_is_integer(v) || json_integer_value(v) < 0)
-        return codec_type_error(v, "MaxAttempts", "uint64", err);
-    p->max_attempts = (uint64_t)json_integer_value(v);
-    p->max_attempts_set = true;
-    return 0;
-}
-
-static int write_attempts(const void *msg, json_t *o, const char *name)
-{
-    const Swarm__V1__RestartPolicy *p = msg;
-
-    if (!p->max_attempts_set && p->max_attempts == 0)
-        return 0;
-    return json_object_set_new(o, name, json_integer((json_int_t)p->max_attempts));
-}
-
 /* A window of nothing comes back when it was sent. */
 static int read_window(void *msg, const json_t *v, struct sw_err *err)
 {
@@ -76,7 +56,7 @@ typedef Swarm__V1__RestartPolicy Restart;
 static const struct codec_field restart_fields[] = {
     F_ENUM(Restart, condition, "Condition", conditions, "invalid RestartCondition"),
     F(Restart, delay_ns, "Delay", CODEC_OPT_I64),
-    F_CUSTOM("MaxAttempts", read_attempts, write_attempts),
+    F_IF(Restart, max_attempts, "MaxAttempts", CODEC_U64, max_attempts_set),
     F_CUSTOM("Window", read_window, write_window),
 };
 static const struct codec codec_restart =
@@ -431,8 +411,8 @@ static int read_old_networks(void *msg, const json_t *v, struct sw_err *err)
 
 typedef Swarm__V1__ServiceSpec Spec;
 static const struct codec_field service_fields[] = {
-    F_CUSTOM("Name", part_read_name_service, part_write_name_service),
-    F_CUSTOM("Labels", part_read_labels_service, part_write_labels_service),
+    F_CUSTOM("Name", part_read_name, part_write_name),
+    F_CUSTOM("Labels", part_read_labels, part_write_labels),
     F_MSG(Spec, task, "TaskTemplate", codec_task_spec),
     F_CUSTOM("Mode", read_mode, write_mode),
     F_MSG(Spec, update, "UpdateConfig", codec_update),

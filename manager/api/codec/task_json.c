@@ -8,8 +8,10 @@
 #include "common/base/time.h"
 #include "common/rules/task_status.h"
 #include "manager/api/api_priv.h"
+#include "manager/api/codec/part_codec.h"
 #include "manager/status/problems/diverged.h"
 #include "manager/view/job/one_off.h"
+#include "manager/view/names.h"
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "manager/view/subnets.h"
@@ -270,7 +272,7 @@ static void put_status(struct task_json *j, struct sw_buf *out, const Swarm__V1_
     PUT(out, "{\"Timestamp\":");
     put_time(out, &j->status, s->timestamp_ns);
     PUT(out, ",\"State\":");
-    put_plain(out, api_task_state((int)status_current_state(t)));
+    put_plain(out, task_state_name(status_current_state(t)));
     if (s->message[0] != '\0') {
         PUT(out, ",\"Message\":");
         put_string(j, out, s->message);
@@ -345,15 +347,8 @@ static json_t *generic_json(const Swarm__V1__Task *t)
 {
     json_t *list = json_array();
 
-    for (size_t i = 0; i < t->n_assigned_generic; i++) {
-        const Swarm__V1__GenericResource *g = t->assigned_generic[i];
-
-        (void)json_array_append_new(
-            list, g->value[0] != '\0' ? json_pack("{s:{s:s,s:s}}", "NamedResourceSpec", "Kind",
-                                                  g->kind, "Value", g->value)
-                                      : json_pack("{s:{s:s,s:I}}", "DiscreteResourceSpec", "Kind",
-                                                  g->kind, "Value", (json_int_t)g->count));
-    }
+    for (size_t i = 0; i < t->n_assigned_generic; i++)
+        (void)json_array_append_new(list, codec_write(&codec_generic, t->assigned_generic[i]));
     return list;
 }
 
@@ -410,7 +405,7 @@ size_t task_json_write(struct task_json *j, const struct view_task *t, struct sw
     PUT(out, ",\"Status\":");
     put_status(j, out, task, left);
     PUT(out, ",\"DesiredState\":");
-    put_plain(out, api_task_state((int)api_task_desired(t)));
+    put_plain(out, task_state_name(api_task_desired(t)));
     if (task->volume != NULL && task->volume->note[0] != '\0' &&
         (!task->volume->left || left != NULL)) { /* an extension */
         PUT(out, ",\"VolumeNote\":");

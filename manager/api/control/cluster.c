@@ -93,14 +93,8 @@ int control_cluster_update(struct control *c, const struct control_cluster_updat
                            control_done *done, void *arg, struct sw_err *err)
 {
     static const struct control_change how = { VIEW_CLUSTER, update_make, update_free };
-    const Swarm__V1__Cluster *cluster = view_cluster(c->view);
     struct control_cluster_update *op = sw_calloc(1, sizeof(*op));
 
     *op = *u;
-    if (cluster == NULL) {
-        update_free(op);
-        return sw_err_set(err, SW_E_UNAVAILABLE, "the cluster is not ready yet");
-    }
-    return control_change(c, &how, view_object(c->view, cluster->meta->key)->id, op, done, arg,
-                          err);
+    return control_change_cluster(c, &how, op, done, arg, err);
 }

@@ -8,6 +8,7 @@
 #include "common/rules/settings/mistakes.h"
 #include "manager/api/control/dependency_cycle.h"
 #include "manager/service/scheduler/policy/affinity_names.h"
+#include "manager/view/label/list.h"
 #include "proto/pb.h"
 
 /* An unchanged label is not checked, so that an update never removes one that is stored. */
@@ -29,28 +30,15 @@ static int check_affinity(const struct view *v, const Swarm__V1__ServiceSpec *sp
                       follower, spec->annotations->name);
 }
 
-static void drop(Swarm__V1__Annotations *a, const char *key)
-{
-    size_t kept = 0;
-
-    for (size_t i = 0; i < a->n_labels; i++) {
-        if (strcmp(a->labels[i]->key, key) == 0)
-            pb_free(a->labels[i]);
-        else
-            a->labels[kept++] = a->labels[i];
-    }
-    a->n_labels = kept;
-}
-
 void label_settings_drop_cycles(const struct view *v, Swarm__V1__ServiceSpec *spec,
                                 const Swarm__V1__ServiceSpec *was)
 {
     struct sw_err why;
 
     if (dependency_cycle_check(v, spec, &why) == SW_E_INVALID)
-        drop(spec->annotations, SW_LABEL_DEPENDS_ON);
+        label_list_remove(spec->annotations, SW_LABEL_DEPENDS_ON);
     if (check_affinity(v, spec, was, &why) == SW_E_INVALID)
-        drop(spec->annotations, SW_LABEL_AFFINITY);
+        label_list_remove(spec->annotations, SW_LABEL_AFFINITY);
 }
 
 void label_settings_find_cycles(const struct view *v, const Swarm__V1__ServiceSpec *spec,

@@ -14,6 +14,8 @@
 #include "manager/api/control/rollback.h"
 #include "manager/api/control/submit.h"
 #include "manager/service/allocator/ingress.h"
+#include "manager/view/label/list.h"
+#include "manager/view/predicates.h"
 #include "manager/view/stack/stack.h"
 #include "manager/view/subnets.h"
 #include "manager/volume/replicated/record.h"
@@ -23,11 +25,7 @@
 
 static const char *option(const Swarm__V1__NetworkSpec *spec, const char *key)
 {
-    for (size_t i = 0; i < spec->n_driver_opts; i++) {
-        if (strcmp(spec->driver_opts[i]->key, key) == 0)
-            return spec->driver_opts[i]->value;
-    }
-    return NULL;
+    return label_list_find(spec->driver_opts, spec->n_driver_opts, key);
 }
 
 static int check_options(Swarm__V1__NetworkSpec *spec, struct sw_err *err)
@@ -146,14 +144,6 @@ const struct view_object *control_ingress(const struct view *v)
     return NULL;
 }
 
-bool control_needs_ingress(const Swarm__V1__ServiceSpec *s)
-{
-    for (size_t i = 0; s->endpoint != NULL && i < s->endpoint->n_ports; i++)
-        if (s->endpoint->ports[i]->mode == SWARM__V1__PORT_CONFIG__MODE__INGRESS)
-            return true;
-    return s->endpoint != NULL && s->endpoint->routed;
-}
-
 static int check_unpublished(struct control *c, struct sw_err *err)
 {
     /* An unencrypted one must be replaced before a volume can use it. */
@@ -166,7 +156,7 @@ static int check_unpublished(struct control *c, struct sw_err *err)
     {
         const struct view_object *o = sw_list_entry(l, struct view_object, link);
 
-        if (control_needs_ingress(((const Swarm__V1__Service *)o->msg)->spec))
+        if (endpoint_needs_ingress(((const Swarm__V1__Service *)o->msg)->spec->endpoint))
             return sw_err_set(err, SW_E_PRECONDITION,
                               "rpc error: code = FailedPrecondition desc = ingress network cannot "
                               "be removed because service %s depends on it",

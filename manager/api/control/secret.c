@@ -17,6 +17,7 @@
 #include "manager/api/control/submit.h"
 #include "manager/https/certs/settings.h"
 #include "manager/https/policy/labels.h"
+#include "manager/view/label/list.h"
 #include "manager/view/revision.h"
 #include "proto/pb.h"
 
@@ -53,12 +54,7 @@ static int check_new(struct control *c, enum view_kind kind, const Swarm__V1__An
  * stack: it may be the only copy of the password for the data in a volume. */
 static void remove_stack_label(Swarm__V1__Annotations *a)
 {
-    for (size_t i = a->n_labels; i-- > 0;) {
-        if (strcmp(a->labels[i]->key, STACK_LABEL) != 0)
-            continue;
-        pb_free(a->labels[i]);
-        memmove(&a->labels[i], &a->labels[i + 1], (--a->n_labels - i) * sizeof(void *));
-    }
+    label_list_remove(a, STACK_LABEL);
 }
 
 static int generate(Swarm__V1__SecretSpec *spec, struct sw_err *err)

@@ -73,7 +73,8 @@ int control_check_exclusive_network(const struct view *v, const Swarm__V1__Servi
                                     struct sw_err *err)
 {
     const Swarm__V1__TaskSpec *t = s->task;
-    const char *with = control_needs_ingress(s) ? "a port published in ingress mode" : NULL;
+    const char *with =
+        endpoint_needs_ingress(s->endpoint) ? "a port published in ingress mode" : NULL;
 
     for (size_t i = 1; i < t->n_networks; i++) {
         if (t->networks[i]->network != t->networks[0]->network)
@@ -258,7 +259,7 @@ void control_fini(struct control *c)
 static int check_ingress(const struct control *c, const Swarm__V1__ServiceSpec *spec,
                          struct sw_err *err)
 {
-    if (!control_needs_ingress(spec) || control_ingress(c->view) != NULL)
+    if (!endpoint_needs_ingress(spec->endpoint) || control_ingress(c->view) != NULL)
         return 0;
     return sw_err_set(err, SW_E_PRECONDITION,
                       "rpc error: code = FailedPrecondition desc = service needs ingress network, "

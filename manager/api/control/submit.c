@@ -109,6 +109,17 @@ int control_change(struct control *c, const struct control_change *how, const ch
     return rc;
 }
 
+int control_change_cluster(struct control *c, const struct control_change *how, void *op,
+                           control_done *done, void *arg, struct sw_err *err)
+{
+    const struct view_object *cluster = view_after(c->view, VIEW_CLUSTER, 0);
+
+    if (cluster != NULL)
+        return control_change(c, how, cluster->id, op, done, arg, err);
+    how->release(op);
+    return sw_err_set(err, SW_E_UNAVAILABLE, "the cluster is not ready yet");
+}
+
 int control_submit(struct control *c, struct txn *x, const char *id, control_done *done, void *arg,
                    struct sw_err *err)
 {

@@ -23,6 +23,9 @@ struct control_change {
  * know of the request, or NULL. */
 int control_change(struct control *c, const struct control_change *how, const char *what, void *op,
                    control_done *done, void *arg, struct sw_err *err);
+/** control_change_cluster() - control_change() of the cluster object. */
+int control_change_cluster(struct control *c, const struct control_change *how, void *op,
+                           control_done *done, void *arg, struct sw_err *err);
 /** control_submit() - propose @x (owned), once. @id: text handed to done(), copied. */
 int control_submit(struct control *c, struct txn *x, const char *id, control_done *done, void *arg,
                    struct sw_err *err);
@@ -70,7 +73,5 @@ int control_check_exclusive_network(const struct view *v, const Swarm__V1__Servi
                                     struct sw_err *err);
 /** control_ingress() - the ingress network, or NULL if there is none. */
 const struct view_object *control_ingress(const struct view *v);
-/** control_needs_ingress() - true if the service has a route or a port in ingress mode. */
-bool control_needs_ingress(const Swarm__V1__ServiceSpec *s);
 
 #endif

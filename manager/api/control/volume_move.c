@@ -26,20 +26,6 @@ static void on_done(void *arg, const char *cluster, const struct sw_err *err)
     op->done(op->arg, id, err);
 }
 
-/* @op is owned. */
-static int submit(struct control *c, const struct control_change *how, struct operation *op,
-                  struct sw_err *err)
-{
-    const Swarm__V1__Cluster *cluster = view_cluster(c->view);
-
-    if (cluster == NULL) {
-        sw_free(op);
-        return sw_err_set(err, SW_E_UNAVAILABLE, "the cluster is not ready yet");
-    }
-    return control_change(c, how, view_object(c->view, cluster->meta->key)->id, op, on_done, op,
-                          err);
-}
-
 static int make_start(struct control *c, void *arg, const struct view_object *o, struct txn *x,
                       struct sw_err *err)
 {
@@ -60,7 +46,7 @@ int control_volume_move(struct control *c, struct volume_moves *moves,
 
     *op = (struct operation){ .moves = moves, .request = *request, .done = done, .arg = arg };
     op->request.volume = memcpy(op->volume, request->volume, size);
-    return submit(c, &how, op, err);
+    return control_change_cluster(c, &how, op, on_done, op, err);
 }
 
 static int make_cancel(struct control *c, void *arg, const struct view_object *o, struct txn *x,
@@ -77,5 +63,5 @@ int control_volume_move_cancel(struct control *c, uint64_t id, control_done *don
     struct operation *op = sw_calloc(1, sizeof(*op));
 
     *op = (struct operation){ .id = id, .done = done, .arg = arg };
-    return submit(c, &how, op, err);
+    return control_change_cluster(c, &how, op, on_done, op, err);
 }

@@ -107,19 +107,6 @@ static int add_make(struct control *c, void *op, const struct view_object *o, st
     return 0;
 }
 
-/* @op is owned. */
-static int change_cluster(struct control *c, const struct control_change *how, void *op,
-                          control_done *done, void *arg, struct sw_err *err)
-{
-    const Swarm__V1__Cluster *cluster = view_cluster(c->view);
-
-    if (cluster != NULL)
-        return control_change(c, how, view_object(c->view, cluster->meta->key)->id, op, done, arg,
-                              err);
-    how->release(op);
-    return sw_err_set(err, SW_E_UNAVAILABLE, "the cluster is not ready yet");
-}
-
 int control_webhook_add(struct control *c, const struct control_webhook *w, control_done *done,
                         void *arg, struct sw_err *err)
 {
@@ -129,7 +116,7 @@ int control_webhook_add(struct control *c, const struct control_webhook *w, cont
 
     if (build(w, op, err) < 0)
         return err->code;
-    return change_cluster(c, &how, sw_steal(op), done, arg, err);
+    return control_change_cluster(c, &how, sw_steal(op), done, arg, err);
 }
 
 const Swarm__V1__AlertWebhook *control_webhook_find(const struct view *v, const char *name,
@@ -164,5 +151,5 @@ int control_webhook_remove(struct control *c, const char *name, control_done *do
     static const struct control_change how = { VIEW_CLUSTER, remove_make, sw_free };
     char *op = sw_strdup(name);
 
-    return change_cluster(c, &how, op, done, arg, err);
+    return control_change_cluster(c, &how, op, done, arg, err);
 }

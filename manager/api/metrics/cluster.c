@@ -17,6 +17,7 @@
 #include "manager/status/problems/failed_drain.h"
 #include "manager/status/problems/verdict/input.h"
 #include "manager/view/job/cron_history.h"
+#include "manager/view/names.h"
 #include "manager/view/predicates.h"
 #include "manager/view/problems.h"
 #include "manager/view/resource/resource.h"
@@ -47,18 +48,9 @@ static struct tally_service counts(const struct sample *s)
 
 static void service_info(struct sample *s)
 {
-    const Swarm__V1__ServiceSpec *spec = ((const Swarm__V1__Service *)s->o->msg)->spec;
-    const char *mode = "replicated";
-
-    if (spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL)
-        mode = "global";
-    else if (spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB)
-        mode = "replicated-job";
-    else if (spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL_JOB)
-        mode = "global-job";
     stack_note_service(s->report->view, s->o->msg, s->report->modified, &s->report->work);
     s->labels[2] = (struct sw_metric_label){ "service_id", s->o->id };
-    s->labels[3] = (struct sw_metric_label){ "mode", mode };
+    s->labels[3] = (struct sw_metric_label){ "mode", mode_name(view_as_service(s->o)->s->spec) };
     put(s, 1);
 }
 
@@ -103,20 +95,12 @@ static void service_rollbacks(struct sample *s)
 
 static void service_update_state(struct sample *s)
 {
-    static const char *const names[] = {
-        [SWARM__V1__UPDATE_STATUS__STATE__UPDATING] = "updating",
-        [SWARM__V1__UPDATE_STATUS__STATE__PAUSED] = "paused",
-        [SWARM__V1__UPDATE_STATUS__STATE__COMPLETED] = "completed",
-        [SWARM__V1__UPDATE_STATUS__STATE__ROLLBACK_STARTED] = "rollback_started",
-        [SWARM__V1__UPDATE_STATUS__STATE__ROLLBACK_PAUSED] = "rollback_paused",
-        [SWARM__V1__UPDATE_STATUS__STATE__ROLLBACK_COMPLETED] = "rollback_completed",
-    };
     const Swarm__V1__UpdateStatus *u = ((const Swarm__V1__Service *)s->o->msg)->update_status;
-    const char *name = u != NULL && (size_t)u->state < SW_ARRAY_LEN(names) ? names[u->state] : NULL;
+    const char *name = update_state_name(u);
 
-    if (name != NULL && u->awaits_promotion)
+    if (name[0] != '\0' && u->awaits_promotion)
         name = "awaiting_promotion";
-    s->labels[2] = (struct sw_metric_label){ "state", name != NULL ? name : "none" };
+    s->labels[2] = (struct sw_metric_label){ "state", name[0] != '\0' ? name : "none" };
     put(s, 1);
 }
 
@@ -268,29 +252,10 @@ static void certificate_problem(struct sample *s)
 
 /* ---- nodes ----------------------------------------------------------------------------------- */
 
-static const char *const node_states[CLUSTER_NODE_STATES] = {
-    [SWARM__V1__NODE_STATE__NODE_UNKNOWN] = "unknown",
-    [SWARM__V1__NODE_STATE__NODE_DOWN] = "down",
-    [SWARM__V1__NODE_STATE__NODE_READY] = "ready",
-    [SWARM__V1__NODE_STATE__NODE_DISCONNECTED] = "disconnected",
-};
-
 static size_t state_index(const Swarm__V1__Node *n)
 {
     return n->status != NULL && (size_t)n->status->state < CLUSTER_NODE_STATES ? n->status->state
                                                                                : 0;
-}
-
-const char *cluster_node_role(const Swarm__V1__Node *n)
-{
-    return n->role == SWARM__V1__NODE_ROLE__MANAGER ? "manager" : "worker";
-}
-
-const char *cluster_node_availability(const Swarm__V1__Node *n)
-{
-    if (node_is_drained(n))
-        return "drain";
-    return node_is_paused(n) ? "pause" : "active";
 }
 
 static void node_info(struct sample *s)
@@ -298,9 +263,9 @@ static void node_info(struct sample *s)
     const Swarm__V1__Node *n = s->o->msg;
 
     s->report->nodes[state_index(n)]++;
-    s->labels[2] = (struct sw_metric_label){ "role", cluster_node_role(n) };
-    s->labels[3] = (struct sw_metric_label){ "availability", cluster_node_availability(n) };
-    s->labels[4] = (struct sw_metric_label){ "state", node_states[state_index(n)] };
+    s->labels[2] = (struct sw_metric_label){ "role", node_role_name(n) };
+    s->labels[3] = (struct sw_metric_label){ "availability", node_availability_name(n) };
+    s->labels[4] = (struct sw_metric_label){ "state", node_state_name(node_state(n)) };
     put(s, 1);
 }
 
@@ -486,7 +451,9 @@ static void write_totals(const struct cluster_report *r, struct sw_buf *out)
 
     sw_metric_header(out, &nodes);
     for (size_t i = 0; i < CLUSTER_NODE_STATES; i++)
-        sw_metric_sample(out, &nodes, SW_METRIC_LABELS({ "state", node_states[i] }), r->nodes[i]);
+        sw_metric_sample(out, &nodes,
+                         SW_METRIC_LABELS({ "state", node_state_name((Swarm__V1__NodeState)i) }),
+                         r->nodes[i]);
     sw_metric_header(out, &tasks);
     for (size_t i = 0; i < TALLY_TASK_STATES; i++) {
         const char *state;

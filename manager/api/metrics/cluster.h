@@ -38,8 +38,4 @@ void cluster_report_fini(struct cluster_report *r); /* legal on a zeroed struct 
  * Return: CLUSTER_REPORT_MORE; CLUSTER_REPORT_END. */
 int cluster_report_step(struct cluster_report *r, struct sw_buf *out);
 
-/* Docker's names for the properties of a node; static. */
-const char *cluster_node_role(const Swarm__V1__Node *n);
-const char *cluster_node_availability(const Swarm__V1__Node *n);
-
 #endif

@@ -6,9 +6,12 @@
  * keys than all others, so none is missed. */
 #include "manager/api/metrics/tally.h"
 
+#include <assert.h>
+
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "manager/view/cursor.h"
+#include "manager/view/names.h"
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"
 
@@ -16,25 +19,7 @@
 #define UPDATE(state) SWARM__V1__UPDATE_STATUS__STATE__##state
 #define ALL_COUNTED   UINT64_MAX
 
-static const struct {
-    Swarm__V1__TaskState state;
-    const char *name;
-} task_states[TALLY_TASK_STATES] = {
-    { TASK(NEW), "new" },
-    { TASK(PENDING), "pending" },
-    { TASK(ASSIGNED), "assigned" },
-    { TASK(ACCEPTED), "accepted" },
-    { TASK(PREPARING), "preparing" },
-    { TASK(READY), "ready" },
-    { TASK(STARTING), "starting" },
-    { TASK(RUNNING), "running" },
-    { TASK(COMPLETE), "complete" },
-    { TASK(SHUTDOWN), "shutdown" },
-    { TASK(FAILED), "failed" },
-    { TASK(REJECTED), "rejected" },
-    { TASK(REMOVE), "remove" },
-    { TASK(ORPHANED), "orphaned" },
-};
+static const ProtobufCEnumDescriptor *const task_states = &swarm__v1__task_state__descriptor;
 
 struct tally {
     struct view *view;
@@ -97,7 +82,7 @@ static void add_task(struct tally *t, const Swarm__V1__Task *task, int sign)
         return;
     state = status_current_state(task);
     for (size_t i = 0; i < TALLY_TASK_STATES; i++) {
-        if (task_states[i].state == state)
+        if (task_states->values[i].value == (int)state)
             t->tasks[i] += (uint64_t)sign;
     }
     node = view_node(t->view, task->node);
@@ -144,16 +129,11 @@ int tally_count(struct tally *t)
 
 /* ---- events ---------------------------------------------------------------------------------- */
 
-static bool has_failed(const Swarm__V1__Task *task)
-{
-    return status_state(task) == TASK(FAILED) || status_state(task) == TASK(REJECTED);
-}
-
 static void count_task_events(struct tally *t, const Swarm__V1__Task *was,
                               const Swarm__V1__Task *is)
 {
     bool restarted = was == NULL && is->replaces != 0 && !is->by_update && !is->moved;
-    bool failed = has_failed(is) && (was == NULL || !has_failed(was));
+    bool failed = task_has_failed(is) && (was == NULL || !task_has_failed(was));
     struct tally_service *s = NULL;
 
     if (was != NULL && status_state(was) < TASK(RUNNING) && status_state(is) == TASK(RUNNING))
@@ -231,6 +211,7 @@ struct tally *tally_new(struct view *v, const bool *leading)
 {
     struct tally *t = sw_calloc(1, sizeof(*t));
 
+    assert(task_states->n_values == TALLY_TASK_STATES);
     t->view = v;
     t->leading = leading;
     t->observer = (struct view_observer){ .on_change = on_change, .on_reset = on_reset, .arg = t };
@@ -268,7 +249,7 @@ struct tally_service tally_service(const struct tally *t, uint64_t key)
 
 uint64_t tally_tasks(const struct tally *t, size_t i, const char **name)
 {
-    *name = task_states[i].name;
+    *name = task_state_name((Swarm__V1__TaskState)task_states->values[i].value);
     return t->tasks[i];
 }
 

@@ -8,6 +8,7 @@
 #include "common/base/text.h"
 #include "common/io/hostport.h"
 #include "manager/api/metrics/cluster.h"
+#include "manager/view/names.h"
 #include "manager/view/predicates.h"
 
 static bool is_wildcard(struct sw_ip ip)
@@ -54,6 +55,6 @@ json_t *metrics_target_json(const struct view_node *n, const char *address)
     sw_text_repair(hostname);
     return json_pack("{s:[s],s:{s:s,s:s,s:s,s:s}}", "targets", address, "labels", "hostname",
                      hostname, "__meta_swarm_node_id", n->o->id, "__meta_swarm_node_role",
-                     cluster_node_role(n->n), "__meta_swarm_node_availability",
-                     cluster_node_availability(n->n));
+                     node_role_name(n->n), "__meta_swarm_node_availability",
+                     node_availability_name(n->n));
 }

@@ -8,6 +8,7 @@
 #include "manager/status/problems/failed_drain.h"
 #include "manager/status/why/text.h"
 #include "manager/storage/move/left_behind.h"
+#include "manager/view/names.h"
 #include "manager/view/predicates.h"
 #include "manager/view/problems.h"
 
@@ -163,7 +164,6 @@ static void add_drain_warning(const struct view *v, const struct view_node *n, j
 
 json_t *api_node_json(const struct api *a, const struct view_node *n)
 {
-    static const char *const states[] = { "unknown", "down", "ready", "disconnected" };
     const Swarm__V1__Node *node = n->n;
     const char *trouble = node->manager != NULL && a->o.trouble != NULL
                               ? a->o.trouble(a->o.arg, node->manager->raft_id)
@@ -173,8 +173,7 @@ json_t *api_node_json(const struct api *a, const struct view_node *n)
 
     (void)json_object_set_new(o, "Spec", codec_write(&codec_node_spec, node->spec));
     (void)json_object_set_new(o, "Description", description_json(a, node));
-    (void)json_object_set_new(
-        status, "State", json_string(states[node->status != NULL ? (int)node->status->state : 0]));
+    (void)json_object_set_new(status, "State", json_string(node_state_name(node_state(node))));
     if (node->status != NULL && node->status->message[0] != '\0')
         (void)json_object_set_new(status, "Message", json_string(node->status->message));
     else if (trouble != NULL)

@@ -12,6 +12,8 @@
 #include "manager/api/status/verdict.h"
 #include "manager/https/policy/proxy_service.h"
 #include "manager/status/why/why.h"
+#include "manager/view/label/list.h"
+#include "manager/view/names.h"
 #include "manager/view/predicates.h"
 #include "manager/view/service_labels.h"
 #include "proto/pb.h"
@@ -25,19 +27,11 @@ const char *api_node_name(const struct view_node *n)
     return node_hostname(n->n);
 }
 
-struct engine_labels {
-    const Swarm__V1__NodeDescription *d;
-};
-
-static const char *engine_label(const void *labels, const char *name)
+static const char *engine_label(const void *description, const char *name)
 {
-    const Swarm__V1__NodeDescription *d = ((const struct engine_labels *)labels)->d;
+    const Swarm__V1__NodeDescription *d = description;
 
-    for (size_t i = 0; d != NULL && i < d->n_engine_labels; i++) {
-        if (strcmp(d->engine_labels[i]->key, name) == 0)
-            return d->engine_labels[i]->value;
-    }
-    return NULL;
+    return d != NULL ? label_list_find(d->engine_labels, d->n_engine_labels, name) : NULL;
 }
 
 /* Docker ignores case and empty values in the filters that select one of two states. */
@@ -71,15 +65,12 @@ static int check_states(const struct docker_filters *f, const char *key, const c
 
 static bool matches(const struct docker_filters *f, const struct view_node *n)
 {
-    struct engine_labels labels = { n->n->description };
-
     return docker_filters_prefix(f, "id", n->o->id) &&
            (docker_filters_prefix(f, "name", api_node_name(n)) ||
             docker_filters_prefix(f, "name", node_hostname(n->n))) &&
-           docker_filters_labels(f, "label", engine_label, &labels) &&
+           docker_filters_labels(f, "label", engine_label, n->n->description) &&
            docker_filters_labels(f, "node.label", api_label, n->n->spec->annotations) &&
-           state_matches(f, "role",
-                         n->n->role == SWARM__V1__NODE_ROLE__MANAGER ? "manager" : "worker") &&
+           state_matches(f, "role", node_role_name(n->n)) &&
            state_matches(f, "membership", "accepted");
 }
 

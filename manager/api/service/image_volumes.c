@@ -9,6 +9,7 @@
 #include "common/rules/service/volume.h"
 #include "common/rules/service/volume_name.h"
 #include "manager/view/service_labels.h"
+#include "manager/volume/local_volume.h"
 #include "manager/volume/project.h"
 #include "proto/data_mount.h"
 #include "proto/pb.h"
@@ -21,15 +22,6 @@ static bool has_control_character(const char *text)
     while ((unsigned char)*text >= ' ' && *text != 0x7f)
         text++;
     return *text != '\0';
-}
-
-static bool has_mount_at(const Swarm__V1__ContainerSpec *c, const char *path)
-{
-    for (size_t i = 0; i < c->n_mounts; i++) {
-        if (sw_container_path_equal(c->mounts[i]->target, path))
-            return true;
-    }
-    return false;
 }
 
 static bool is_for_data(const Swarm__V1__Mount *m, const struct sw_labels *labels)
@@ -64,7 +56,7 @@ static const Swarm__V1__Mount *mount_meant_for(const Swarm__V1__ServiceSpec *spe
     const struct sw_labels labels = service_labels(spec);
     const Swarm__V1__Mount *beside = NULL;
 
-    if (!sw_slot_volume_applies(&labels, path) || has_mount_at(c, path) ||
+    if (!sw_slot_volume_applies(&labels, path) || local_volume_has_mount_at(c, path) ||
         sw_mount_use(&labels, path) != SW_MOUNT_DATA)
         return NULL;
     for (size_t i = 0; i < c->n_mounts; i++) {
@@ -97,8 +89,8 @@ void image_volumes_warn(const char *volumes, const Swarm__V1__ServiceSpec *spec,
 
         if (path == NULL || has_control_character(path))
             return;
-        covers_one |=
-            !sw_container_path_is_temporary(path) && has_mount_at(spec->task->container, path);
+        covers_one |= !sw_container_path_is_temporary(path) &&
+                      local_volume_has_mount_at(spec->task->container, path);
     }
     for (size_t i = 0; i < n && out->n < limit; i++) {
         const char *path = json_string_value(json_array_get(list, i));

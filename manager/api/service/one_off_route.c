@@ -6,23 +6,12 @@
 #include "common/base/parse.h"
 #include "common/json/member.h"
 #include "manager/api/api_priv.h"
+#include "manager/api/commit.h"
 #include "manager/api/object_name.h"
 #include "manager/https/policy/proxy_service.h"
 #include "manager/view/job/one_off.h"
 #include "manager/view/node/release.h"
 #include "manager/view/predicates.h"
-
-static int read_strings(const json_t *body, const char *key, struct sw_strs *out,
-                        struct sw_err *err)
-{
-    const json_t *list = docker_json_get(body, key);
-
-    for (size_t i = 0; json_is_string(json_array_get(list, i)); i++)
-        sw_strs_add(out, json_string_value(json_array_get(list, i)));
-    if (list != NULL && (!json_is_array(list) || out->n != json_array_size(list)))
-        return sw_err_set(err, SW_E_INVALID, "%s must be a list of strings", key);
-    return 0;
-}
 
 /* @text: a slot, or the node of a task; "" for the first. */
 static int read_replica(const struct view *v, const Swarm__V1__ServiceSpec *spec, const char *text,
@@ -54,9 +43,9 @@ static int read_request(const struct api *a, struct http_request *req, const Swa
         docker_json_check(body, "User", JSON_STRING, "User", err) < 0 ||
         docker_json_check(body, "Dir", JSON_STRING, "Dir", err) < 0 ||
         docker_json_check(body, "Replica", JSON_STRING, "Replica", err) < 0 ||
-        read_strings(body, "Command", &r->entrypoint, err) < 0 ||
-        read_strings(body, "Args", &r->args, err) < 0 ||
-        read_strings(body, "Env", &r->env, err) < 0)
+        api_read_strings(body, "Command", &r->entrypoint, err) < 0 ||
+        api_read_strings(body, "Args", &r->args, err) < 0 ||
+        api_read_strings(body, "Env", &r->env, err) < 0)
         return err->code;
     if (r->entrypoint.n + r->args.n == 0)
         return sw_err_set(err, SW_E_INVALID, "no command specified");

@@ -5,17 +5,9 @@
 
 #include "common/rules/route.h"
 
-static bool has_filter(const struct api_list *l, const char *name)
-{
-    size_t n;
-
-    (void)docker_filters_get(l->filters, name, &n);
-    return n > 0;
-}
-
 static bool has_value(const struct api_list *l, const char *name, const char *value)
 {
-    return has_filter(l, name) && docker_filters_match(l->filters, name, value);
+    return api_list_has_filter(l, name) && docker_filters_match(l->filters, name, value);
 }
 
 static bool is_proxy(const Swarm__V1__TaskSpec *spec)
@@ -31,7 +23,7 @@ static bool includes_containers(const struct api_list *l)
 
 static bool includes_proxy(const struct api_list *l, bool is_named)
 {
-    if (has_filter(l, "runtime"))
+    if (api_list_has_filter(l, "runtime"))
         return docker_filters_match(l->filters, "runtime", SW_PROXY_RUNTIME);
     return is_named || http_is_from_own_client(l->req);
 }
@@ -47,5 +39,5 @@ bool runtime_filter_task(const struct api_list *l, const struct view_task *t)
 {
     if (!is_proxy(t->service != NULL ? t->service->s->spec->task : view_task_spec(t, NULL)))
         return includes_containers(l);
-    return includes_proxy(l, has_filter(l, "service") || has_value(l, "id", t->o->id));
+    return includes_proxy(l, api_list_has_filter(l, "service") || has_value(l, "id", t->o->id));
 }

@@ -26,28 +26,12 @@
 #include "manager/status/problems/runs.h"
 #include "manager/status/why/text.h"
 #include "manager/status/why/why.h"
+#include "manager/view/names.h"
 #include "manager/view/node/release.h"
 #include "manager/view/service_labels.h"
 #include "manager/view/status.h"
 #include "manager/volume/local_volume.h"
 #include "proto/pb.h"
-
-static const char *mode_name(const Swarm__V1__ServiceSpec *s)
-{
-    switch (s->mode_case) {
-    case SWARM__V1__SERVICE_SPEC__MODE_GLOBAL:
-        return "global";
-    case SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB:
-        return "replicated-job";
-    case SWARM__V1__SERVICE_SPEC__MODE_GLOBAL_JOB:
-        return "global-job";
-    case SWARM__V1__SERVICE_SPEC__MODE_REPLICATED:
-    case SWARM__V1__SERVICE_SPEC__MODE__NOT_SET:
-    case _SWARM__V1__SERVICE_SPEC__MODE__CASE_IS_INT_SIZE:
-        break;
-    }
-    return "replicated";
-}
 
 /* ---- list ------------------------------------------------------------------------------------ */
 

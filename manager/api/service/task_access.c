@@ -12,6 +12,7 @@
 
 #include "common/tunnel/tunnel.h"
 #include "manager/api/api_priv.h"
+#include "manager/view/names.h"
 #include "manager/view/predicates.h"
 #include "swarm/v1/dispatcher.pb-c.h"
 
@@ -39,7 +40,7 @@ static int step_by_name(struct api_list *l, struct sw_err *err)
     (void)err;
     if (t == NULL)
         return API_LIST_END;
-    api_task_name(t, name);
+    task_name(t, name, sizeof(name));
     if (strcmp(name, wanted) == 0)
         add_if_remote(l, t);
     return API_LIST_END;

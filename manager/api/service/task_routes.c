@@ -22,6 +22,7 @@
 #include "manager/api/api_priv.h"
 #include "manager/api/service/runtime_filter.h"
 #include "manager/service/scheduler/volume_drain.h"
+#include "manager/view/names.h"
 #include "manager/view/spec_compare.h"
 #include "manager/view/status.h"
 #include "manager/volume/local_volume.h"
@@ -72,14 +73,6 @@ struct task_list {
 
 /* ---- filters --------------------------------------------------------------------------------- */
 
-static bool has_filter(const struct task_list *l, const char *name)
-{
-    size_t n;
-
-    (void)docker_filters_get(l->list.filters, name, &n);
-    return n > 0;
-}
-
 /* The numbers of task states are multiples of 32. */
 static uint32_t state_bit(int state)
 {
@@ -95,7 +88,9 @@ static int parse_states(struct task_list *l, struct sw_err *err)
     for (size_t i = 0; i < n; i++) {
         unsigned k = 0;
 
-        while (k < d->n_values && strcasecmp(values[i], api_task_state(d->values[k].value)) != 0)
+        while (k < d->n_values &&
+               strcasecmp(values[i], task_state_name((Swarm__V1__TaskState)d->values[k].value)) !=
+                   0)
             k++;
         if (k < d->n_values)
             l->states |= state_bit(d->values[k].value);
@@ -166,19 +161,6 @@ static bool is_current(struct task_list *l, const struct view_task *t)
                      volume_drain_allows(s->spec->task, t->node->n));
 }
 
-void api_task_name(const struct view_task *t, char out[API_TASK_NAME_MAX])
-{
-    const Swarm__V1__Annotations *service = view_task_service(t);
-    const char *name = service != NULL ? service->name : "";
-
-    if (t->t->slot != 0)
-        (void)snprintf(out, API_TASK_NAME_MAX, "%s.%llu.%s", name, (unsigned long long)t->t->slot,
-                       t->o->id);
-    else
-        (void)snprintf(out, API_TASK_NAME_MAX, "%s.%s.%s", name,
-                       t->node != NULL ? t->node->o->id : "", t->o->id);
-}
-
 /* An extension: Docker has this filter only for containers. */
 static bool volume_matches(struct task_list *l, const struct view_task *t)
 {
@@ -198,9 +180,9 @@ static bool name_matches(const struct task_list *l, const struct view_task *t)
 {
     char name[API_TASK_NAME_MAX];
 
-    if (!has_filter(l, "name"))
+    if (!api_list_has_filter(&l->list, "name"))
         return true;
-    api_task_name(t, name);
+    task_name(t, name, sizeof(name));
     return docker_filters_prefix(l->list.filters, "name", name);
 }
 
@@ -273,7 +255,8 @@ static int step_resolve(struct task_list *l, struct sw_err *err)
         l->source = &l->nodes;
     if (l->source != NULL) {
         l->phase = PHASE_OWNERS;
-    } else if (!has_filter(l, "id") && (has_filter(l, "label") || has_filter(l, "name"))) {
+    } else if (!api_list_has_filter(&l->list, "id") &&
+               (api_list_has_filter(&l->list, "label") || api_list_has_filter(&l->list, "name"))) {
         l->phase = PHASE_SERVICES;
         view_cursor_open(&l->service_cursor, l->list.a->view, VIEW_SERVICE);
     } else {
@@ -405,7 +388,9 @@ static size_t estimate(const struct task_list *l)
     const char *const *values = docker_filters_get(l->list.filters, "service", &n);
 
     if (n == 0)
-        return has_filter(l, "node") || has_filter(l, "label") ? 0 : view_count(v, VIEW_TASK);
+        return api_list_has_filter(&l->list, "node") || api_list_has_filter(&l->list, "label")
+                   ? 0
+                   : view_count(v, VIEW_TASK);
     for (size_t i = 0; i < n; i++) {
         const struct view_object *o = view_by_id(v, VIEW_SERVICE, values[i]);
 
@@ -429,7 +414,7 @@ static void list(struct http_request *req, void *arg)
 
     if (l == NULL)
         return;
-    l->check_current = has_filter(l, "_up-to-date");
+    l->check_current = api_list_has_filter(&l->list, "_up-to-date");
     if (docker_filters_bool(l->list.filters, "_up-to-date", false, &l->want_current, &err) < 0 ||
         parse_states(l, &err) < 0)
         api_list_fail(&l->list, &err);

@@ -17,15 +17,6 @@
 
 /* ---- reading --------------------------------------------------------------------------------- */
 
-static json_t *names_json(char *const *names, size_t n)
-{
-    json_t *list = json_array();
-
-    for (size_t i = 0; i < n; i++)
-        (void)json_array_append_new(list, why_text(names[i]));
-    return list;
-}
-
 static json_t *node_json(const struct view *v, uint64_t key, const char *hostname)
 {
     const struct view_node *node = view_node(v, key);
@@ -44,8 +35,8 @@ static json_t *move_json(const struct api *a, const Swarm__V1__VolumeMove *move)
     json_t *o = json_pack("{s:o,s:s,s:o,s:o,s:o,s:o,s:b,s:I,s:o,s:o}", "ID",
                           json_sprintf("%llu", (unsigned long long)move->id), "Stage",
                           volume_move_stage_name(move->stage), "Volumes",
-                          names_json(move->volumes, move->n_volumes), "Services",
-                          names_json(move->services, move->n_services), "Source",
+                          why_texts(move->volumes, move->n_volumes), "Services",
+                          why_texts(move->services, move->n_services), "Source",
                           node_json(a->view, move->source, move->source_hostname), "Target",
                           node_json(a->view, move->target, move->target_hostname), "Drain",
                           (int)move->for_drain, "MaxPause", (json_int_t)move->pause_limit_ns,

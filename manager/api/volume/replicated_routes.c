@@ -9,6 +9,7 @@
 #include "manager/api/control/replicated/volume.h"
 #include "manager/api/volume/replicated_json.h"
 #include "manager/status/why/text.h"
+#include "manager/view/label/list.h"
 #include "manager/volume/replicated/conversion.h"
 #include "proto/pb.h"
 
@@ -145,14 +146,9 @@ static int read_labels(const json_t *body, const char *key, Swarm__V1__Annotatio
         return err->code;
     json_object_foreach(docker_json_get(body, key), name, value)
     {
-        Swarm__V1__Label *label;
-
         if (!json_is_string(value))
             return sw_err_set(err, SW_E_INVALID, "the values of %s must be strings", key);
-        label = pb_new(&swarm__v1__label__descriptor);
-        pb_set_string(&label->key, name);
-        pb_set_string(&label->value, json_string_value(value));
-        pb_add(&out->n_labels, &out->labels, label);
+        label_list_add(&out->n_labels, &out->labels, name, json_string_value(value));
     }
     return 0;
 }

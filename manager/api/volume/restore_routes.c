@@ -11,15 +11,6 @@
 #include "manager/view/predicates.h"
 #include "proto/pb.h"
 
-static json_t *texts_json(char *const *texts, size_t n)
-{
-    json_t *list = json_array();
-
-    for (size_t i = 0; i < n; i++)
-        (void)json_array_append_new(list, why_text(texts[i]));
-    return list;
-}
-
 static json_t *restore_json(const struct api *a, const Swarm__V1__Resource *stored)
 {
     static const char *const stages[] = { "planning", "restoring", "activating", "complete",
@@ -41,14 +32,14 @@ static json_t *restore_json(const struct api *a, const Swarm__V1__Resource *stor
     }
     j = json_pack("{s:s,s:s,s:o,s:o,s:o,s:o,s:o,s:o,s:O*}", "ID", stored->name, "Stage",
                   waits ? "waiting" : stages[r->stage], "Requested",
-                  texts_json(r->references, r->n_references), "Backup", why_text(r->backup_id),
+                  why_texts(r->references, r->n_references), "Backup", why_text(r->backup_id),
                   "Node", why_text(r->hostname), "Volumes", volumes, "Notes",
-                  texts_json(r->notes, r->n_notes), "Error", why_text(r->error), "Progress",
+                  why_texts(r->notes, r->n_notes), "Error", why_text(r->error), "Progress",
                   volume_restores_progress(a->o.volume_restores, stored->meta->key));
     if (r->path[0] != '\0')
         (void)json_object_set_new(j, "Path", why_text(r->path));
     if (r->n_warnings > 0)
-        (void)json_object_set_new(j, "Warnings", texts_json(r->warnings, r->n_warnings));
+        (void)json_object_set_new(j, "Warnings", why_texts(r->warnings, r->n_warnings));
     if (node != NULL)
         (void)json_object_set_new(j, "NodeID", json_string(node->o->id));
     api_set_time(j, "StartedAt", (uint64_t)r->started_ns);

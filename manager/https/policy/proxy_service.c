@@ -9,6 +9,7 @@
 #include "common/rules/node/software.h"
 #include "common/rules/route.h"
 #include "manager/view/https/settings.h"
+#include "manager/view/label/list.h"
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "proto/pb.h"
@@ -69,15 +70,6 @@ static void publish(Swarm__V1__EndpointSpec *e, const char *host_ip)
     }
 }
 
-static void add_label(Swarm__V1__Annotations *a, const char *key, const char *value)
-{
-    Swarm__V1__Label *l = pb_new(&swarm__v1__label__descriptor);
-
-    pb_set_string(&l->key, key);
-    pb_set_string(&l->value, value);
-    pb_add(&a->n_labels, &a->labels, l);
-}
-
 Swarm__V1__ServiceSpec *proxy_service_spec(const Swarm__V1__HttpsSettings *settings,
                                            const Swarm__V1__ServiceSpec *was, size_t n_backends)
 {
@@ -85,8 +77,10 @@ Swarm__V1__ServiceSpec *proxy_service_spec(const Swarm__V1__HttpsSettings *setti
 
     s->annotations = pb_new(&swarm__v1__annotations__descriptor);
     pb_set_string(&s->annotations->name, SW_PROXY_SERVICE);
-    add_label(s->annotations, SW_LABEL_PREFER_LOCAL, "true");
-    add_label(s->annotations, "swarm.restart.max-delay", "30s");
+    label_list_add(&s->annotations->n_labels, &s->annotations->labels, SW_LABEL_PREFER_LOCAL,
+                   "true");
+    label_list_add(&s->annotations->n_labels, &s->annotations->labels, "swarm.restart.max-delay",
+                   "30s");
     s->task = task_spec(was, n_backends);
     s->mode_case = SWARM__V1__SERVICE_SPEC__MODE_GLOBAL;
     s->global = pb_new(&swarm__v1__global_mode__descriptor);

@@ -177,7 +177,7 @@ void alloc_plan_growth(struct allocator *a)
 void alloc_grow(struct alloc_step *s, const struct view_object *o)
 {
     const Swarm__V1__Network *stored = o->msg;
-    const Swarm__V1__Network *n = alloc_current(s, o);
+    const Swarm__V1__Network *n = txn_current(s->txn, o);
     struct allocator *a = s->a;
     struct net *net = alloc_net(a, o->key);
     struct sw_err err = { 0 };

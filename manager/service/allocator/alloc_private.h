@@ -116,8 +116,6 @@ void alloc_wait_for_service(struct allocator *a, uint64_t service, uint64_t task
 /** alloc_wake_tasks() - make the tasks dirty that wait for @service. */
 void alloc_wake_tasks(struct allocator *a, uint64_t service);
 
-/** alloc_current() - the message of an object with what this round decided. */
-const void *alloc_current(const struct alloc_step *s, const struct view_object *o);
 struct net *alloc_net(const struct allocator *a, uint64_t key);
 /** alloc_addr() - a new address on a network, taken at once. @owner: waits there if none is free.
  * @why: gets the reason. Return: 0: none. */
@@ -127,7 +125,6 @@ uint32_t alloc_addr(struct alloc_step *s, uint64_t network, uint64_t owner, stru
 bool alloc_has_room(struct alloc_step *s, uint64_t network, uint64_t owner, struct sw_buf *why);
 /** alloc_is_addressed() - overlay networks have addresses, the predefined shadows have none. */
 bool alloc_is_addressed(const Swarm__V1__Network *n);
-bool alloc_publishes(const Swarm__V1__EndpointSpec *e); /* any ingress port or route */
 
 /* One object each; they leave it alone when nothing is missing. */
 void alloc_network(struct alloc_step *s, const struct view_object *o);

@@ -91,13 +91,6 @@ void allocator_retry(struct allocator *a, const struct view *v,
     }
 }
 
-const void *alloc_current(const struct alloc_step *s, const struct view_object *o)
-{
-    const void *edited = txn_peek(s->txn, o->key);
-
-    return edited != NULL ? edited : o->msg;
-}
-
 bool alloc_has_room(struct alloc_step *s, uint64_t network, uint64_t owner, struct sw_buf *why)
 {
     const struct view_object *o = view_object(s->view, network);

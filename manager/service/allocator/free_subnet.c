@@ -90,7 +90,7 @@ static void used_read(const struct view *v, const struct txn *x, struct min_len 
     sw_list_each(l, view_list(v, VIEW_NETWORK))
     {
         const struct view_object *o = sw_list_entry(l, struct view_object, link);
-        const Swarm__V1__Network *n = txn_peek(x, o->key) != NULL ? txn_peek(x, o->key) : o->msg;
+        const Swarm__V1__Network *n = txn_current(x, o);
 
         for (size_t i = 0; i < network_subnet_count(n); i++)
             used_add(out, sw_ip4_number(network_subnet(n, i).ip), network_subnet(n, i).bits);

@@ -72,7 +72,7 @@ static int check_requested(const struct view *v, const char *text, struct subnet
 static int plan(const struct view *v, const struct txn *x, const struct view_object *o,
                 const char *subnet, struct subnet *out, struct sw_err *err)
 {
-    const Swarm__V1__Network *n = txn_peek(x, o->key) != NULL ? txn_peek(x, o->key) : o->msg;
+    const Swarm__V1__Network *n = txn_current(x, o);
     int r;
 
     if (network_subnet_count(n) == 0)

@@ -27,7 +27,7 @@ static const struct view_object *overlapping(const struct alloc_step *s, struct 
     sw_list_each(l, view_list(s->view, VIEW_NETWORK))
     {
         const struct view_object *o = sw_list_entry(l, struct view_object, link);
-        const Swarm__V1__Network *n = alloc_current(s, o);
+        const Swarm__V1__Network *n = txn_current(s->txn, o);
 
         if (n->subnet != 0 && network_overlaps(n, net))
             return o;
@@ -126,7 +126,7 @@ static uint32_t choose_vni(const struct alloc_step *s, const Swarm__V1__Network 
 
 static void store_error(struct alloc_step *s, const struct view_object *o, const char *why)
 {
-    const Swarm__V1__Network *n = alloc_current(s, o);
+    const Swarm__V1__Network *n = txn_current(s->txn, o);
     Swarm__V1__Network *edit = strcmp(n->allocation_error, why) != 0 ? txn_edit(s->txn, o) : NULL;
 
     if (edit != NULL)
@@ -136,7 +136,7 @@ static void store_error(struct alloc_step *s, const struct view_object *o, const
 
 void alloc_network(struct alloc_step *s, const struct view_object *o)
 {
-    const Swarm__V1__Network *n = alloc_current(s, o);
+    const Swarm__V1__Network *n = txn_current(s->txn, o);
     struct net *net = alloc_net(s->a, o->key);
     struct subnet subnet = { n->subnet, n->subnet_len };
     Swarm__V1__Network *edit;

@@ -41,7 +41,7 @@ static uint32_t addr_of(const Swarm__V1__Node *n, uint64_t network)
 
 static void drop_unneeded(struct alloc_step *s, const struct view_node *vn, struct alloc_node *an)
 {
-    const Swarm__V1__Node *cur = alloc_current(s, vn->o);
+    const Swarm__V1__Node *cur = txn_current(s->txn, vn->o);
     Swarm__V1__Node *edit;
     size_t unneeded = 0;
     size_t n = 0;
@@ -68,7 +68,7 @@ static void drop_unneeded(struct alloc_step *s, const struct view_node *vn, stru
 static void drop_entries(const struct alloc_step *s, const struct view_node *vn,
                          struct alloc_node *an)
 {
-    const Swarm__V1__Node *cur = alloc_current(s, vn->o);
+    const Swarm__V1__Node *cur = txn_current(s->txn, vn->o);
     size_t n = 0;
 
     for (size_t i = 0; i < an->n_nets; i++) {
@@ -99,7 +99,7 @@ static void give_addr(struct alloc_step *s, const struct view_node *vn, uint64_t
                       Swarm__V1__NodeStatus *found)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
-    const Swarm__V1__Node *cur = alloc_current(s, vn->o);
+    const Swarm__V1__Node *cur = txn_current(s->txn, vn->o);
     const Swarm__V1__Network *n = view_network(s->view, network);
     Swarm__V1__NodeNetworkAddr *na;
     Swarm__V1__Node *edit;

@@ -38,7 +38,7 @@ void alloc_store_problems(struct alloc_step *s, const struct view_node *vn,
                           Swarm__V1__NodeStatus *found)
 {
     const Swarm__V1__NodeStatus *status =
-        ((const Swarm__V1__Node *)alloc_current(s, vn->o))->status;
+        ((const Swarm__V1__Node *)txn_current(s->txn, vn->o))->status;
     bool same = found->n_problems == (status != NULL ? status->n_problems : 0);
     Swarm__V1__NodeProblem **old;
     Swarm__V1__Node *edit;

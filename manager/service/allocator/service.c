@@ -6,16 +6,8 @@
 #include "common/base/alloc.h"
 #include "manager/service/allocator/alloc_private.h"
 #include "manager/view/network/static_vip.h"
+#include "manager/view/predicates.h"
 #include "proto/pb.h"
-
-bool alloc_publishes(const Swarm__V1__EndpointSpec *e)
-{
-    for (size_t i = 0; e != NULL && i < e->n_ports; i++) {
-        if (e->ports[i]->mode == SWARM__V1__PORT_CONFIG__MODE__INGRESS)
-            return true;
-    }
-    return e != NULL && e->routed;
-}
 
 static bool is_ingress(const Swarm__V1__PortConfig *p)
 {
@@ -208,13 +200,13 @@ static bool add_vips(struct alloc_step *s, const struct view_service *vs,
         if (!vip_possible(s, vs, t->networks[i]->network, old, why))
             return false;
     }
-    if (alloc_publishes(next->spec) && !vip_possible(s, vs, s->a->ingress, old, why))
+    if (endpoint_needs_ingress(next->spec) && !vip_possible(s, vs, s->a->ingress, old, why))
         return false;
     for (size_t i = 0; t != NULL && i < t->n_networks; i++) {
         if (!add_vip(s, vs, t->networks[i]->network, old, next, why))
             return false;
     }
-    return !alloc_publishes(next->spec) || add_vip(s, vs, s->a->ingress, old, next, why);
+    return !endpoint_needs_ingress(next->spec) || add_vip(s, vs, s->a->ingress, old, next, why);
 }
 
 /* Addresses taken for an endpoint that did not come about. */
@@ -298,7 +290,7 @@ static void release_former_ports(struct alloc_step *s, const struct view_service
 
 bool alloc_service(struct alloc_step *s, const struct view_service *vs, struct sw_buf *why)
 {
-    const Swarm__V1__Service *cur = alloc_current(s, vs->o);
+    const Swarm__V1__Service *cur = txn_current(s->txn, vs->o);
     const Swarm__V1__Endpoint *old = cur->endpoint;
     Swarm__V1__Endpoint *next;
 
@@ -326,7 +318,7 @@ bool alloc_service(struct alloc_step *s, const struct view_service *vs, struct s
 
 void alloc_service_error(struct alloc_step *s, const struct view_service *vs, const char *why)
 {
-    const Swarm__V1__Service *cur = alloc_current(s, vs->o);
+    const Swarm__V1__Service *cur = txn_current(s->txn, vs->o);
 
     if (strcmp(cur->allocation_error, why) == 0)
         return;

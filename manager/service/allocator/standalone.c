@@ -38,7 +38,7 @@ static bool is_answered(const Swarm__V1__Node *n, const standalone *g)
 
 static void drop_unwanted(struct alloc_step *s, const struct view_node *vn)
 {
-    const Swarm__V1__Node *cur = alloc_current(s, vn->o);
+    const Swarm__V1__Node *cur = txn_current(s->txn, vn->o);
     Swarm__V1__Node *edit;
     size_t unwanted = 0;
     size_t n = 0;
@@ -174,6 +174,6 @@ void alloc_standalone_endpoints(struct alloc_step *s, const struct view_node *vn
 
     drop_unwanted(s, vn);
     for (size_t i = 0; d != NULL && i < d->n_standalone_endpoints; i++)
-        if (!is_answered(alloc_current(s, vn->o), d->standalone_endpoints[i]))
+        if (!is_answered(txn_current(s->txn, vn->o), d->standalone_endpoints[i]))
             admit(s, vn, d->standalone_endpoints[i]);
 }

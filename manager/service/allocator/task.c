@@ -7,6 +7,7 @@
 #include "common/base/macro.h"
 #include "manager/service/allocator/alloc_private.h"
 #include "manager/view/job/one_off.h"
+#include "manager/view/predicates.h"
 #include "manager/view/spec_compare.h"
 #include "manager/view/status.h"
 #include "proto/pb.h"
@@ -84,19 +85,19 @@ static bool attach_all(struct alloc_step *s, const struct view_task *vt, struct 
         if (!alloc_has_room(s, spec->networks[i]->network, vt->o->key, why))
             return false;
     }
-    if (alloc_publishes(endpoint) && !alloc_has_room(s, s->a->ingress, vt->o->key, why))
+    if (endpoint_needs_ingress(endpoint) && !alloc_has_room(s, s->a->ingress, vt->o->key, why))
         return false;
     for (size_t i = 0; spec != NULL && i < spec->n_networks; i++) {
         if (!attach(s, vt, spec->networks[i]->network, spec->networks[i], out, why))
             return false;
     }
-    return !alloc_publishes(endpoint) || attach(s, vt, s->a->ingress, NULL, out, why);
+    return !endpoint_needs_ingress(endpoint) || attach(s, vt, s->a->ingress, NULL, out, why);
 }
 
 /* Ports of the endpoint as they are now; of an older specification those it names itself. */
 static void copy_ports(struct alloc_step *s, const struct view_task *vt, Swarm__V1__Task *t)
 {
-    const Swarm__V1__Service *svc = alloc_current(s, vt->service->o);
+    const Swarm__V1__Service *svc = txn_current(s->txn, vt->service->o);
     const Swarm__V1__EndpointSpec *spec = NULL;
     Swarm__V1__PortConfig **from = NULL;
     size_t n = 0;
@@ -116,7 +117,7 @@ static void copy_ports(struct alloc_step *s, const struct view_task *vt, Swarm__
 
 static void tell_why(struct alloc_step *s, const struct view_task *vt, const char *why)
 {
-    const Swarm__V1__Task *cur = alloc_current(s, vt->o);
+    const Swarm__V1__Task *cur = txn_current(s->txn, vt->o);
     Swarm__V1__Task *t;
 
     if (cur->status != NULL && strcmp(cur->status->err, why) == 0)
@@ -147,7 +148,7 @@ static void wait_for_predecessor(struct alloc_step *s, const struct view_task *v
 
 void alloc_task(struct alloc_step *s, const struct view_task *vt)
 {
-    const Swarm__V1__Task *cur = alloc_current(s, vt->o);
+    const Swarm__V1__Task *cur = txn_current(s->txn, vt->o);
     SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
     struct attachments got = { NULL, 0 };
     Swarm__V1__Task *t;

@@ -110,7 +110,7 @@ static void note_node(struct exclusive *e, const struct view_change *c)
     const struct view_node *node = view_node(e->view, c->key);
 
     if (node == NULL || c->before == NULL || c->after == NULL ||
-        strcmp(occupants_node_address(c->before), occupants_node_address(c->after)) == 0)
+        strcmp(node_peer_addr(c->before), node_peer_addr(c->after)) == 0)
         return;
     sw_list_each(l, &node->tasks)
     {
@@ -329,8 +329,8 @@ static void scan(struct exclusive *e, int64_t now_ns)
 /* Stores for the next leader where the holder of the lease is. Return: false if nothing has changed. */
 static bool store_holder(const struct occupant *o, const struct view_task *t, struct txn *x)
 {
-    const char *address = o->node_moved || t->node == NULL ? t->t->lease->address
-                                                           : occupants_node_address(t->node->n);
+    const char *address =
+        o->node_moved || t->node == NULL ? t->t->lease->address : node_peer_addr(t->node->n);
     Swarm__V1__TaskLease *lease;
 
     if (t->t->lease->node_moved == o->node_moved && strcmp(t->t->lease->address, address) == 0)
@@ -385,7 +385,7 @@ static void begin_lease(const struct exclusive *e, const struct view_task *t, in
     lease = pb_new(&swarm__v1__task_lease__descriptor);
     pb_set_string(&lease->slot, slot);
     if (t->node != NULL)
-        pb_set_string(&lease->address, occupants_node_address(t->node->n));
+        pb_set_string(&lease->address, node_peer_addr(t->node->n));
     lease->duration_ns = exclusive_lease_ns(view_task_spec(t, NULL));
     txn_edit_task(x, t)->lease = lease;
     txn_mark(x);

@@ -49,11 +49,6 @@ static bool may_run_without_lease(const struct view_task *t)
            (status_wanted(t->t) || status_state(t->t) >= SWARM__V1__TASK_STATE__TASK_ASSIGNED);
 }
 
-const char *occupants_node_address(const Swarm__V1__Node *n)
-{
-    return n->description != NULL ? n->description->peer_addr : "";
-}
-
 /* The previous leader may have stored the node's new address, but not yet the mark in the lease. */
 static bool has_moved(const struct view_task *t)
 {
@@ -61,7 +56,7 @@ static bool has_moved(const struct view_task *t)
 
     return lease->node_moved ||
            (lease->address[0] != '\0' &&
-            (t->node == NULL || strcmp(lease->address, occupants_node_address(t->node->n)) != 0));
+            (t->node == NULL || strcmp(lease->address, node_peer_addr(t->node->n)) != 0));
 }
 
 static struct occupant *add(struct occupants *all, const struct view_task *t)

@@ -27,9 +27,6 @@ void occupants_fini(struct occupants *all);
 /** occupants_slot_name() - the TaskLease.slot of @t. Returned; release with sw_free(). */
 char *occupants_slot_name(const struct view_task *t);
 
-/** occupants_node_address() - the TaskLease.address for a task on @n. Borrowed. */
-const char *occupants_node_address(const Swarm__V1__Node *n);
-
 /** occupants_update() - add or remove the task @key. @t is NULL if it was deleted.
  * Return: its entry, borrowed until its next update; NULL if it occupies no slot. */
 struct occupant *occupants_update(struct occupants *all, uint64_t key, const struct view_task *t);

@@ -74,11 +74,6 @@ static bool is_healthy(const struct orch_step *x, struct svc *s, const Swarm__V1
     return false;
 }
 
-static bool has_failed(const Swarm__V1__Task *t)
-{
-    return status_state(t) == TASK(FAILED) || status_state(t) == TASK(REJECTED);
-}
-
 /* After "service stop", a service begins again, and its earlier tasks are only history. */
 static bool predates_stop(const struct svc *s, const Swarm__V1__Task *t)
 {
@@ -236,7 +231,7 @@ static bool has_final_failure(struct orch_step *x, struct svc *s)
         if (slot->class != SLOT_ENDED || slot->n_tasks == 0 || !sw_list_empty(&slot->dirty))
             continue;
         last = view_task(x->view, slot->tasks[slot->n_tasks - 1]);
-        if (last != NULL && has_failed(last->t) && is_clean(x, s, last) &&
+        if (last != NULL && task_has_failed(last->t) && is_clean(x, s, last) &&
             (!global || global_fitness(x, s, slot->id) == FIT_YES))
             return true;
     }
@@ -298,14 +293,14 @@ static struct condition_state read_state(struct orch_step *x, const struct depen
         must_complete(on) && !state.met && (state.rolled_back || has_final_failure(x, s));
     /* A global dependency may have to prepare the node of a new slot. */
     if (must_complete(on) && !state.met && (s->mode == SVC_REPLICATED || s->mode == SVC_JOB) &&
-        (state.rolled_back || find_task(x, s, has_failed, true) != 0))
+        (state.rolled_back || find_task(x, s, task_has_failed, true) != 0))
         state.running = find_task(x, d->dependent, is_running, false);
     if (must_complete(on))
         return state;
     sw_list_each(l, &view_service(x->view, s->key)->tasks)
     {
         const struct view_task *vt = sw_list_entry(l, struct view_task, of_service);
-        bool failed = on->optional && has_failed(vt->t);
+        bool failed = on->optional && task_has_failed(vt->t);
         bool ready = (on->condition == SW_CONDITION_STARTED && has_started(vt->t)) ||
                      (on->condition == SW_CONDITION_HEALTHY && is_healthy(x, s, vt->t));
 
@@ -640,7 +635,7 @@ void dependency_keep_version(struct slot_eval *v)
         return;
     /* The update creates a waiting task again that was lost in a power failure. */
     for (struct entry *e = v->e; e < v->e + v->n; e++) {
-        if (e->t->by_update && e->t->desired == TASK(READY) && has_failed(e->t) &&
+        if (e->t->by_update && e->t->desired == TASK(READY) && task_has_failed(e->t) &&
             e->t->status->interrupted)
             slot_desire(v->x, e, TASK(REMOVE));
     }
@@ -663,7 +658,7 @@ void dependency_keep_version(struct slot_eval *v)
      * waited would later be restarted, although another slot may have become the canary. */
     for (struct entry *e = v->e; e < v->e + v->n; e++) {
         const bool has_waited = e > old && e->t->by_update && !status_wanted(e->t) &&
-                                !has_started(e->t) && !has_failed(e->t);
+                                !has_started(e->t) && !task_has_failed(e->t);
 
         if ((e->t->desired == TASK(READY) || has_waited) &&
             e->t->spec_version != old->t->spec_version)

@@ -171,8 +171,7 @@ void enforce(struct orch_step *x, const struct view_node *vn)
     sw_list_each(l, &vn->tasks)
     {
         const struct view_task *vt = sw_list_entry(l, struct view_task, of_node);
-        const Swarm__V1__Task *edited = txn_peek(x->txn, vt->o->key);
-        struct entry e = { .vt = vt, .t = edited != NULL ? edited : vt->t };
+        struct entry e = { .vt = vt, .t = txn_current(x->txn, vt->o) };
         struct slot *slot = cache_slot_of(x->o, vt->t);
 
         if (e.t->in_place && e.t->desired == SWARM__V1__TASK_STATE__TASK_READY)

@@ -30,14 +30,11 @@ bool global_is_prevented(const struct orch_step *x, const struct svc *s, uint64_
     const struct view_node *vn = view_node(x->view, node);
     const struct view_service *vs = view_service(x->view, s->key);
     const Swarm__V1__ServiceSpec *spec = vs != NULL ? vs->s->spec : NULL;
-    bool ingress = spec != NULL && spec->endpoint != NULL && spec->endpoint->routed;
 
     if (vn == NULL || spec == NULL)
         return false;
-    for (size_t i = 0; spec->endpoint != NULL && i < spec->endpoint->n_ports; i++)
-        ingress =
-            ingress || spec->endpoint->ports[i]->mode == SWARM__V1__PORT_CONFIG__MODE__INGRESS;
-    return node_problem_for(x->view, vn->n, spec->task, ingress) != NULL;
+    return node_problem_for(x->view, vn->n, spec->task, endpoint_needs_ingress(spec->endpoint)) !=
+           NULL;
 }
 
 void global_add_slot(struct orch_step *x, struct svc *s)

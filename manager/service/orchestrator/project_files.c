@@ -412,16 +412,11 @@ static bool decides(const struct view *v, const struct svc *s, const Swarm__V1__
             steps_of_mount(v, s, c, m) >= DEPENDENCY_FAILED);
 }
 
-static const Swarm__V1__Task *latest(const struct orch_step *x, const struct view_task *t)
-{
-    const Swarm__V1__Task *edited = txn_peek(x->txn, t->o->key);
-
-    return edited != NULL ? edited : t->t;
-}
-
 static bool may_run(const struct orch_step *x, const struct view_task *t)
 {
-    return latest(x, t)->desired > TASK(READY) && !slot_is_over(x, t->t);
+    const Swarm__V1__Task *latest = txn_current(x->txn, t->o);
+
+    return latest->desired > TASK(READY) && !slot_is_over(x, t->t);
 }
 
 /* True if @m, a mount of @c, would replace files of @t, a task of @step, that are no longer current. */

@@ -133,13 +133,11 @@ uint32_t slot_entries(struct orch_step *x, const struct slot *slot, struct entry
     *out = e;
     for (uint32_t i = 0; i < slot->n_tasks; i++) {
         const struct view_task *vt = view_task(x->view, slot->tasks[i]);
-        const Swarm__V1__Task *edited;
 
         if (vt == NULL || txn_is_deleted(x->txn, slot->tasks[i]))
             continue;
-        edited = txn_peek(x->txn, slot->tasks[i]);
         e[n].vt = vt;
-        e[n++].t = edited != NULL ? edited : vt->t;
+        e[n++].t = txn_current(x->txn, vt->o);
     }
     return n;
 }
@@ -277,12 +275,9 @@ static struct live survey(struct slot_eval *v)
 static bool has_failed_successor(const struct slot_eval *v, const struct entry *e)
 {
     for (const struct entry *next = e + 1; next < v->e + v->n; next++) {
-        Swarm__V1__TaskState state = status_state(next->t);
-
         if (is_abandoned(v, next, e))
             continue;
-        if (state == SWARM__V1__TASK_STATE__TASK_FAILED ||
-            state == SWARM__V1__TASK_STATE__TASK_REJECTED)
+        if (task_has_failed(next->t))
             return true;
     }
     return false;

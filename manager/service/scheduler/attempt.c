@@ -28,9 +28,7 @@
 
 static const Swarm__V1__Task *current(const struct attempt *a, const struct view_task *vt)
 {
-    const Swarm__V1__Task *t = txn_peek(a->txn, vt->o->key);
-
-    return t != NULL ? t : vt->t;
+    return txn_current(a->txn, vt->o);
 }
 
 static void remember(struct attempt *a, uint64_t key, uint32_t node, const Swarm__V1__Task *t)

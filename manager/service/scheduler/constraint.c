@@ -9,6 +9,7 @@
 #include "common/base/macro.h"
 #include "common/rules/constraint.h"
 #include "manager/view/https/settings.h"
+#include "manager/view/label/list.h"
 
 enum constraint_key {
     KEY_UNKNOWN,
@@ -93,11 +94,9 @@ void constraint_fini(struct constraint_set *s)
 
 const char *constraint_label(Swarm__V1__Label *const *labels, size_t n, const char *key)
 {
-    for (size_t i = 0; i < n; i++) {
-        if (strcmp(labels[i]->key, key) == 0)
-            return labels[i]->value;
-    }
-    return "";
+    const char *value = label_list_find(labels, n, key);
+
+    return value != NULL ? value : "";
 }
 
 static const char *plain_arch(const char *a)

@@ -12,6 +12,7 @@
 #include "manager/status/problems/text.h"
 #include "manager/status/visualizer/past.h"
 #include "manager/status/visualizer/state.h"
+#include "manager/view/names.h"
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"
 
@@ -295,8 +296,9 @@ static const char *shown(const Swarm__V1__Task *t)
 {
     if (t->status != NULL && t->status->interrupted && observed(t) > (int)RUNNING)
         return "interrupted";
-    return t->desired >= SHUTDOWN && observed(t) <= (int)RUNNING ? "stopping"
-                                                                 : state_task_word(observed(t));
+    return t->desired >= SHUTDOWN && observed(t) <= (int)RUNNING
+               ? "stopping"
+               : task_state_name(status_current_state(t));
 }
 
 /* Borrowed. */
@@ -407,12 +409,7 @@ static void service_change(struct changes *c, const Swarm__V1__Service *before,
 
 static const char *state_name(const Swarm__V1__Node *n)
 {
-    return state_node_word(n->status != NULL ? (int)n->status->state : 0);
-}
-
-static const char *availability(const Swarm__V1__Node *n)
-{
-    return state_availability_word((int)node_availability(n));
+    return node_state_name(node_state(n));
 }
 
 static void node_change(struct changes *c, const Swarm__V1__Node *before,
@@ -439,9 +436,9 @@ static void node_change(struct changes *c, const Swarm__V1__Node *before,
         note(c, &w, false);
     }
     w.error = "";
-    if (strcmp(availability(before), availability(after)) != 0) {
-        w.from = availability(before);
-        w.to = availability(after);
+    if (strcmp(node_availability_name(before), node_availability_name(after)) != 0) {
+        w.from = node_availability_name(before);
+        w.to = node_availability_name(after);
         note(c, &w, false);
     }
     if (before->role != after->role) {

@@ -10,6 +10,7 @@
 #include "manager/status/problems/verdict/input.h"
 #include "manager/status/visualizer/routes.h"
 #include "manager/view/cron_job.h"
+#include "manager/view/names.h"
 #include "manager/view/predicates.h"
 #include "manager/view/spec_compare.h"
 #include "manager/view/stack/state.h"
@@ -18,52 +19,9 @@
 
 /* ---- words ----------------------------------------------------------------------------------- */
 
-const char *state_task_word(int state)
-{
-    static const struct {
-        int state;
-        const char *name;
-    } names[] = {
-        { SWARM__V1__TASK_STATE__TASK_NEW, "new" },
-        { SWARM__V1__TASK_STATE__TASK_PENDING, "pending" },
-        { SWARM__V1__TASK_STATE__TASK_ASSIGNED, "assigned" },
-        { SWARM__V1__TASK_STATE__TASK_ACCEPTED, "accepted" },
-        { SWARM__V1__TASK_STATE__TASK_PREPARING, "preparing" },
-        { SWARM__V1__TASK_STATE__TASK_READY, "ready" },
-        { SWARM__V1__TASK_STATE__TASK_STARTING, "starting" },
-        { SWARM__V1__TASK_STATE__TASK_RUNNING, "running" },
-        { SWARM__V1__TASK_STATE__TASK_COMPLETE, "complete" },
-        { SWARM__V1__TASK_STATE__TASK_SHUTDOWN, "shutdown" },
-        { SWARM__V1__TASK_STATE__TASK_FAILED, "failed" },
-        { SWARM__V1__TASK_STATE__TASK_REJECTED, "rejected" },
-        { SWARM__V1__TASK_STATE__TASK_REMOVE, "remove" },
-        { SWARM__V1__TASK_STATE__TASK_ORPHANED, "orphaned" },
-    };
-
-    for (size_t i = 0; i < SW_ARRAY_LEN(names); i++) {
-        if (names[i].state == state)
-            return names[i].name;
-    }
-    return "unknown";
-}
-
 static const char *word(const char *const *words, size_t n, int i)
 {
     return i >= 0 && (size_t)i < n ? words[i] : "unknown";
-}
-
-const char *state_node_word(int state)
-{
-    static const char *const words[] = { "unknown", "down", "ready", "disconnected" };
-
-    return word(words, SW_ARRAY_LEN(words), state);
-}
-
-const char *state_availability_word(int availability)
-{
-    static const char *const words[] = { "active", "pause", "drain" };
-
-    return word(words, SW_ARRAY_LEN(words), availability);
 }
 
 const char *state_update_word(int state)
@@ -120,15 +78,14 @@ json_t *state_node(const Swarm__V1__Node *n, const Swarm__V1__NodeUsage *used)
     const Swarm__V1__Resources *r = d != NULL ? d->resources : NULL;
     const Swarm__V1__NodeStatus *s = n->status;
     char raft[STATE_RAFT_MAX];
-    bool manager = n->role == SWARM__V1__NODE_ROLE__MANAGER;
     json_t *j = object(n->meta);
 
     text_put(j, "name", d != NULL ? d->hostname : NULL, STATE_NAME_MAX);
-    text_put(j, "role", manager ? "manager" : "worker", STATE_NAME_MAX);
+    text_put(j, "role", node_role_name(n), STATE_NAME_MAX);
     state_raft(n->manager != NULL ? n->manager->raft_id : 0, raft);
     text_put(j, "raft", raft, STATE_RAFT_MAX);
-    text_put(j, "availability", state_availability_word((int)node_availability(n)), STATE_NAME_MAX);
-    text_put(j, "state", state_node_word(s != NULL ? (int)s->state : 0), STATE_NAME_MAX);
+    text_put(j, "availability", node_availability_name(n), STATE_NAME_MAX);
+    text_put(j, "state", node_state_name(node_state(n)), STATE_NAME_MAX);
     text_put(j, "message", s != NULL ? s->message : NULL, STATE_ERROR_MAX);
     text_put(j, "addr", s != NULL ? s->addr : NULL, STATE_NAME_MAX);
     state_put_int(j, "since", s != NULL ? state_ms(s->since_ns) : 0);
@@ -212,22 +169,14 @@ json_t *state_service(const struct view *v, const Swarm__V1__Service *s)
     const Swarm__V1__ServiceSpec *spec = s->spec;
     const Swarm__V1__UpdateStatus *u = s->update_status;
     json_t *j = object(s->meta);
-    const char *mode = "global";
-    uint64_t replicas = 0;
+    uint64_t replicas = mode_replicas(spec);
 
     if (spec == NULL)
         return j;
-    if (mode_is_replicated(spec)) {
-        mode = "replicated";
-        replicas = spec->replicated->replicas;
-    } else if (mode_is_replicated_job(spec)) {
-        mode = "replicated-job";
+    if (mode_is_replicated_job(spec))
         replicas = spec->replicated_job->total_completions;
-    } else if (spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL_JOB) {
-        mode = "global-job";
-    }
     text_put(j, "name", state_service_name(s), STATE_NAME_MAX);
-    text_put(j, "mode", mode, STATE_NAME_MAX);
+    text_put(j, "mode", mode_name(spec), STATE_NAME_MAX);
     state_put_int(j, "replicas", (int64_t)replicas);
     state_put_int(j, "stopped", state_ms(s->stopped_ns));
     text_put(j, "stack", stack_name_of(spec->annotations), STATE_NAME_MAX);
@@ -263,8 +212,8 @@ json_t *state_task(const struct view *v, const Swarm__V1__Task *t, bool output)
     state_put_int(j, "iteration", (int64_t)t->job_iteration);
     state_put_int(j, "spec", (int64_t)t->spec_version);
     state_put_int(j, "node", (int64_t)t->node);
-    text_put(j, "state", state_task_word((int)status_current_state(t)), STATE_NAME_MAX);
-    text_put(j, "desired", state_task_word((int)t->desired), STATE_NAME_MAX);
+    text_put(j, "state", task_state_name(status_current_state(t)), STATE_NAME_MAX);
+    text_put(j, "desired", task_state_name(t->desired), STATE_NAME_MAX);
     put_image(j, spec);
     state_put_int(j, "since", state_task_ms(t));
     state_put_int(j, "created", state_ms(t->meta->created_ns));

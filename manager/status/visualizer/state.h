@@ -41,9 +41,6 @@ json_t *state_service(const struct view *v, const Swarm__V1__Service *s);
 /* @t may already have been deleted from @v. With @output, its last lines of output are included. */
 json_t *state_task(const struct view *v, const Swarm__V1__Task *t, bool output);
 
-const char *state_task_word(int state); /* "running", ... */
-const char *state_node_word(int state);
-const char *state_availability_word(int availability);
 const char *state_update_word(int state); /* "" when there was no update */
 
 #define STATE_RAFT_MAX 24

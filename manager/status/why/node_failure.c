@@ -165,15 +165,6 @@ static void on_unplaced(void *arg, const struct view_task *t, const char *reason
 
 /* ---- nodes ---- */
 
-static json_t *texts_json(const struct sw_strs *texts)
-{
-    json_t *list = json_array();
-
-    for (size_t i = 0; i < texts->n; i++)
-        json_array_append_new(list, why_text(texts->v[i]));
-    return list;
-}
-
 static int write_node(struct node_failure *r, struct scheduler *s, const struct view_node *n,
                       struct sw_err *err)
 {
@@ -196,9 +187,9 @@ static int write_node(struct node_failure *r, struct scheduler *s, const struct 
     r->cost += q.looks + (size_t)OBJECT_COST * n->n_tasks;
     sw_buf_puts(&r->out, r->n_written++ > 0 ? "," : "");
     http_json_append(&r->out, json_pack("{s:s,s:o,s:o,s:o,s:O,s:I}", "ID", n->o->id, "Volumes",
-                                        volumes_on(r, n), "Images", texts_json(&images), "Services",
-                                        services_only_on(r, n), "Unschedulable", unplaced,
-                                        "UncheckedTasks", (json_int_t)q.n_unchecked));
+                                        volumes_on(r, n), "Images", why_texts(images.v, images.n),
+                                        "Services", services_only_on(r, n), "Unschedulable",
+                                        unplaced, "UncheckedTasks", (json_int_t)q.n_unchecked));
     return 0;
 }
 

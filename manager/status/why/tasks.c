@@ -33,11 +33,6 @@ static uint64_t since_ns(const Swarm__V1__Task *t)
     return s->timestamp_ns != 0 ? s->timestamp_ns : t->meta->created_ns;
 }
 
-static bool has_failed(const Swarm__V1__Task *t)
-{
-    return status_state(t) == STATE(FAILED) || status_state(t) == STATE(REJECTED);
-}
-
 static bool is_delayed(const Swarm__V1__Task *t, int64_t now_ns)
 {
     return t->desired == STATE(READY) && (int64_t)t->start_after_ns > now_ns;
@@ -75,7 +70,7 @@ static const char *reason_of(const struct view *v, const struct view_task *t, in
     const Swarm__V1__TaskStatus *s = status_of(t->t);
     uint64_t primary;
 
-    if (has_failed(t->t))
+    if (task_has_failed(t->t))
         return s->err;
     if (!task_is_live(t->t))
         return NULL;
@@ -141,7 +136,7 @@ void why_tasks_add(struct why_tasks *all, const struct view *v, const struct vie
     if (reason == NULL)
         return;
     one.hash = sw_hash_bytes(reason, strlen(reason)) ^ (uint64_t)state;
-    all->n_omitted += groups_add(has_failed(t->t) ? &all->failed : &all->live, one);
+    all->n_omitted += groups_add(task_has_failed(t->t) ? &all->failed : &all->live, one);
 }
 
 /* ---- JSON ------------------------------------------------------------------------------------ */

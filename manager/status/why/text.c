@@ -16,6 +16,15 @@ json_t *why_text(const char *s)
     return json_string(copy);
 }
 
+json_t *why_texts(char *const *texts, size_t n)
+{
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < n; i++)
+        (void)json_array_append_new(list, why_text(texts[i]));
+    return list;
+}
+
 json_t *why_hostname(const struct view_node *n)
 {
     const Swarm__V1__NodeDescription *d = n->n->description;

@@ -6,6 +6,8 @@
 #include "common/base/time.h"
 #include "common/crypto/token.h"
 #include "common/rules/node/release.h"
+#include "manager/leader/epoch.h"
+#include "manager/leader/proposer.h"
 #include "manager/trust/ca/cert_status.h"
 #include "proto/pb.h"
 
@@ -27,19 +29,6 @@ static void fill_root(Swarm__V1__RootCa *ca, const Swarm__V1__Bootstrap *b)
     pb_set_bytes(&ca->worker_token_secret, secret, sizeof(secret));
     sw_token_secret_make(secret);
     pb_set_bytes(&ca->manager_token_secret, secret, sizeof(secret));
-    sw_wipe(secret, sizeof(secret));
-}
-
-static void add_epoch(Swarm__V1__Cluster *c, int64_t now_ns)
-{
-    Swarm__V1__EpochSecret *e = pb_new(&swarm__v1__epoch_secret__descriptor);
-    uint8_t secret[32];
-
-    sw_random(secret, sizeof(secret));
-    e->epoch = 1;
-    e->since_ns = e->known_ns = e->send_ns = (uint64_t)now_ns;
-    pb_set_bytes(&e->secret, secret, sizeof(secret));
-    pb_add(&c->n_epochs, &c->epochs, e);
     sw_wipe(secret, sizeof(secret));
 }
 
@@ -78,7 +67,7 @@ static void add_cluster(struct txn *x, const Swarm__V1__Bootstrap *b, const stru
     for (size_t i = 0; i < b->n_more_pools; i++)
         pb_add(&c->n_more_pools, &c->more_pools, pb_clone(b->more_pools[i]));
     fill_root(c->root_ca, b);
-    add_epoch(c, now_ns);
+    epoch_announce(c, now_ns, proposer_random());
     c->root_ca->force_rotate = c->spec->force_rotate;
     (void)txn_create(x, VIEW_CLUSTER, c);
 }
@@ -159,7 +148,7 @@ void bootstrap_successor(struct txn *x, const Swarm__V1__Cluster *former,
     c->root_ca = pb_new(&swarm__v1__root_ca__descriptor);
     c->root_ca->force_rotate = c->spec->force_rotate;
     fill_root(c->root_ca, b);
-    add_epoch(c, sw_now_ns());
+    epoch_announce(c, sw_now_ns(), proposer_random());
     (void)txn_create(x, VIEW_CLUSTER, c);
     add_node(x, b, self, manager->raft_id, manager->advertise_addr);
 }

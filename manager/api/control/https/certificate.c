@@ -44,16 +44,12 @@ int control_certificate(struct control *c, const struct control_certificate *cha
                         control_done *done, void *arg, struct sw_err *err)
 {
     static const struct control_change how = { VIEW_CLUSTER, make, release };
-    const Swarm__V1__Cluster *cluster = view_cluster(c->view);
     struct op *op;
 
-    if (cluster == NULL)
-        return sw_err_set(err, SW_E_UNAVAILABLE, "the cluster is not ready yet");
     op = sw_malloc(sizeof(*op));
     *op = (struct op){ change->action, sw_strdup(change->name),
                        change->pair != NULL ? pb_clone(change->pair) : NULL };
     for (char *s = op->name; s != NULL && *s != '\0'; s++)
         *s = (char)tolower((unsigned char)*s);
-    return control_change(c, &how, view_object(c->view, cluster->meta->key)->id, op, done, arg,
-                          err);
+    return control_change_cluster(c, &how, op, done, arg, err);
 }

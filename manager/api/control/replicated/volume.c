@@ -293,13 +293,10 @@ int control_replicated_volume(struct control *c, struct replicator *r,
                               struct sw_err *err)
 {
     static const struct control_change how = { VIEW_CLUSTER, make, release };
-    const struct view_object *cluster = view_after(c->view, VIEW_CLUSTER, 0);
     struct operation *op;
 
-    if (cluster == NULL)
-        return sw_err_set(err, SW_E_UNAVAILABLE, "the cluster is not ready yet");
     op = sw_malloc(sizeof(*op));
     *op = (struct operation){ r, *q, done, arg };
     op->q.volume = pb_clone(q->volume);
-    return control_change(c, &how, cluster->id, op, on_done, op, err);
+    return control_change_cluster(c, &how, op, on_done, op, err);
 }

@@ -11,6 +11,7 @@
 
 #include "common/base/alloc.h"
 #include "manager/api/api_priv.h"
+#include "manager/view/names.h"
 #include "proto/pb.h"
 #include "tests/lib/test_rpc_pair.h"
 #include "tests/unit/manager/api/answer.h"
@@ -131,7 +132,7 @@ static void container_is_found_by_name_and_by_id(void **state)
     char name[API_TASK_NAME_MAX];
 
     (void)state;
-    api_task_name(t.task[1], name);
+    task_name(t.task[1], name, sizeof(name));
     expect_lookup(name, second);
     expect_lookup("0123456789ab1", second);
     expect_lookup("0123456789ab2", "[]");
