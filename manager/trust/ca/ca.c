@@ -227,6 +227,9 @@ static int admit(struct ca *ca, struct grant *g, const Swarm__V1__JoinRequest *r
         return sw_err_set(err, SW_E_INVALID,
                           "rpc error: code = InvalidArgument desc = A valid join token is "
                           "necessary to join this cluster");
+    /* The API uses the stored value as an index. */
+    if ((unsigned)req->availability > SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN)
+        return sw_err_set(err, SW_E_PROTOCOL, "unknown availability %d", (int)req->availability);
     if (description_fit(req->description, err) < 0 ||
         release_admit(ca->o.view, req->description, err) < 0 ||
         subnet_check(ca->o.view, req->description, err) < 0)

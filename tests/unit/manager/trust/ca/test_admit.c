@@ -2,6 +2,7 @@
  * Who gets a certificate, of which role and for how long: join, renewal, withdrawal, tokens. */
 #include "tests/unit/manager/trust/ca/caller.h"
 
+#include "common/rules/node/release.h"
 #include "tests/lib/test_crypto.h"
 
 #define HOUR_NS (3600ll * SW_NS_PER_S)
@@ -66,6 +67,24 @@ static void a_request_signed_by_another_key_admits_nobody(void **state)
     ask_join(f, secret_of(f, SW_ROLE_WORKER));
     assert_int_equal(f->answers, 1);
     assert_int_not_equal(f->err.code, 0);
+    assert_int_equal(fake.asked, 0);
+}
+
+static void an_unknown_availability_is_refused(void **state)
+{
+    struct fixture *f = *state;
+    Swarm__V1__JoinRequest req = SWARM__V1__JOIN_REQUEST__INIT;
+    Swarm__V1__NodeDescription description = SWARM__V1__NODE_DESCRIPTION__INIT;
+
+    description.release = SW_RELEASE;
+    req.description = &description;
+    req.token_secret = (char *)(uintptr_t)secret_of(f, SW_ROLE_WORKER);
+    req.request = (ProtobufCBinaryData){ f->request_len, f->request };
+    req.availability = (Swarm__V1__NodeAvailability)3;
+    dial(f, NULL, SW_ROLE_NONE);
+    call(f, SWARM__V1__METHOD__METHOD_JOIN, &req.base);
+    assert_int_equal(f->answers, 1);
+    assert_int_equal(f->err.code, SW_E_PROTOCOL);
     assert_int_equal(fake.asked, 0);
 }
 
@@ -312,6 +331,7 @@ int main(void)
         T(what_was_issued_is_what_is_stored),
         T(a_wrong_secret_admits_nobody),
         T(a_request_signed_by_another_key_admits_nobody),
+        T(an_unknown_availability_is_refused),
         T(no_certificate_leaves_before_the_node_is_stored),
         T(a_caller_may_go_away_while_it_is_admitted),
         T(who_does_not_lead_passes_a_join_on),
