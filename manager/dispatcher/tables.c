@@ -15,13 +15,13 @@
 #include "manager/view/job/one_off.h"
 #include "manager/view/names.h"
 #include "manager/view/network/static_vip.h"
+#include "manager/view/network/subnets.h"
 #include "manager/view/node/reboot.h"
 #include "manager/view/predicates.h"
 #include "manager/view/rollout.h"
 #include "manager/view/stack/compose.h"
 #include "manager/view/stack/state.h"
 #include "manager/view/status.h"
-#include "manager/view/subnets.h"
 #include "proto/pb.h"
 
 bool tables_task_is_live(const Swarm__V1__Task *t)

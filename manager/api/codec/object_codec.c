@@ -9,8 +9,8 @@
 #include "manager/api/api_priv.h"
 #include "manager/api/codec/cron_json.h"
 #include "manager/view/names.h"
+#include "manager/view/network/subnets.h"
 #include "manager/view/predicates.h"
-#include "manager/view/subnets.h"
 #include "manager/volume/rename.h"
 #include "proto/pb.h"
 

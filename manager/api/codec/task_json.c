@@ -12,9 +12,9 @@
 #include "manager/status/problems/diverged.h"
 #include "manager/view/job/one_off.h"
 #include "manager/view/names.h"
+#include "manager/view/network/subnets.h"
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"
-#include "manager/view/subnets.h"
 #include "manager/volume/policy.h"
 
 #define SLOTS        4096

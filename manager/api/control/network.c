@@ -15,9 +15,9 @@
 #include "manager/api/control/submit.h"
 #include "manager/service/allocator/ingress.h"
 #include "manager/view/label/list.h"
+#include "manager/view/network/subnets.h"
 #include "manager/view/predicates.h"
 #include "manager/view/stack/stack.h"
-#include "manager/view/subnets.h"
 #include "manager/volume/replicated/record.h"
 #include "proto/pb.h"
 

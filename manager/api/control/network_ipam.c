@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "manager/view/subnets.h"
+#include "manager/view/network/subnets.h"
 
 #define INVALID "rpc error: code = InvalidArgument desc = "
 

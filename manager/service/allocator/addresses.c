@@ -7,7 +7,7 @@
 #include "common/base/alloc.h"
 #include "manager/service/allocator/alloc_private.h"
 #include "manager/service/allocator/ingress.h"
-#include "manager/view/subnets.h"
+#include "manager/view/network/subnets.h"
 
 static struct pool *pool_at(struct net *n, size_t i)
 {

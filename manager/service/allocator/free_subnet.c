@@ -6,7 +6,7 @@
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/base/macro.h"
-#include "manager/view/subnets.h"
+#include "manager/view/network/subnets.h"
 #include "proto/network_subnets.h"
 
 #define DEFAULT_POOL       0x0a000000u /* 10.0.0.0/8 in /24s: Docker's --default-addr-pool */

@@ -2,7 +2,7 @@
 #include "manager/service/allocator/ingress.h"
 
 #include "manager/service/allocator/free_subnet.h"
-#include "manager/view/subnets.h"
+#include "manager/view/network/subnets.h"
 #include "proto/pb.h"
 
 #define FIRST_LEN    20 /* of the first subnet that is chosen automatically */

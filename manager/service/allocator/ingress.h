@@ -5,7 +5,7 @@
 #ifndef SWARM_MANAGER_SERVICE_ALLOCATOR_INGRESS_H
 #define SWARM_MANAGER_SERVICE_ALLOCATOR_INGRESS_H
 
-#include "manager/view/subnets.h"
+#include "manager/view/network/subnets.h"
 #include "manager/view/txn.h"
 
 #define INGRESS_SUBNETS_MAX NETWORK_SUBNETS_MAX

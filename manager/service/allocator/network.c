@@ -8,7 +8,7 @@
 #include "common/base/parse.h"
 #include "manager/service/allocator/alloc_private.h"
 #include "manager/service/allocator/free_subnet.h"
-#include "manager/view/subnets.h"
+#include "manager/view/network/subnets.h"
 #include "proto/pb.h"
 
 static const char vxlan_ids[] = "com.docker.network.driver.overlay.vxlanid_list";

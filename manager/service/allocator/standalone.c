@@ -8,7 +8,7 @@
 
 #include "common/base/alloc.h"
 #include "manager/service/allocator/alloc_private.h"
-#include "manager/view/subnets.h"
+#include "manager/view/network/subnets.h"
 #include "proto/pb.h"
 
 typedef Swarm__V1__StandaloneEndpoint standalone;

@@ -3,8 +3,8 @@
 
 #include <string.h>
 
+#include "manager/view/network/subnets.h"
 #include "manager/view/node_index.h"
-#include "manager/view/subnets.h"
 
 static const Swarm__V1__Network *ingress_of(const struct view *v)
 {

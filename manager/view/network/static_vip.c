@@ -2,8 +2,8 @@
 #include "manager/view/network/static_vip.h"
 
 #include "common/base/macro.h"
+#include "manager/view/network/subnets.h"
 #include "manager/view/status.h"
-#include "manager/view/subnets.h"
 
 #define PREFIX "label " SW_LABEL_VIP ": "
 

@@ -10,7 +10,7 @@
 
 #include "common/base/macro.h"
 #include "common/base/time.h"
-#include "manager/view/subnets.h"
+#include "manager/view/network/subnets.h"
 #include "proto/pb.h"
 #include "tests/unit/manager/api/control/fake.h"
 

@@ -12,7 +12,7 @@
 #include "common/base/alloc.h"
 #include "common/base/map.h"
 #include "manager/service/allocator/ingress.h"
-#include "manager/view/subnets.h"
+#include "manager/view/network/subnets.h"
 #include "proto/pb.h"
 #include "tests/sim/model.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "manager/view/subnets.h"
+#include "manager/view/network/subnets.h"
 
 #include <string.h>
 

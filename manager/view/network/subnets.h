@@ -3,8 +3,8 @@
  *
  * A network has one or more IPv4 subnets and at most one IPv6 subnet. Only IPv4 addresses are
  * allocated and stored; each has the IPv6 address that network_addr6() derives from it. */
-#ifndef SWARM_MANAGER_VIEW_SUBNETS_H
-#define SWARM_MANAGER_VIEW_SUBNETS_H
+#ifndef SWARM_MANAGER_VIEW_NETWORK_SUBNETS_H
+#define SWARM_MANAGER_VIEW_NETWORK_SUBNETS_H
 
 #include <stddef.h>
 
