@@ -361,6 +361,31 @@ def leader_and_primary_rolled_back_with_memory(c, db):
     node.until("swarm config inspect later")
 
 
+@scenario
+def swap_after_an_interrupted_resync_is_no_rollback(c, db):
+    """The source has counted data that the target never got. If DRBD reconnected, the source would stay ahead, and
+    after a swap the new primary would seem to have been rolled back."""
+    first, second = db.deploy("16M")
+    third, = c.add_nodes("ext4")
+    db.write_random(first, 2)
+    c.limit_links("8mbit")
+    c.swarm("volume", "move", "--detach", VOLUME, third.name)
+    first.until("grep cs:SyncSource /proc/drbd", 120)
+    c.partition(overlay=True)
+    first.until("! grep cs:SyncSource /proc/drbd")
+    c.partition()
+    c.wait_state(VOLUME, primary=third)
+    db.wait_commits(third)
+
+    def has_new_standby(volume):
+        assert volume["State"] != "recovering" and c.roles(volume)[0] is third, volume
+        return c.roles(volume)[1] is second
+
+    c.swarm("volume", "move", "--detach", VOLUME, second.name)
+    c.wait_volume(VOLUME, "has its new standby", has_new_standby)
+    c.wait_state(VOLUME, primary=second)
+
+
 # The rate of a resync
 
 def resync(c, db, primary, standby, mib):
@@ -703,33 +728,39 @@ def switchover_ends_a_backup_that_reads_in_place(c, db):
 
 @scenario
 def volumes_grow_and_fail_over_together(c, db):
-    primary = c.nodes[0]
-    primary.sh(f"swarm volume create many && cd {STATE}/volumes/many/_data && seq 6000 | xargs touch", 300)
+    """Emulation writes only a few MiB a second, so the space below the threshold for growth is just allocated."""
+    primary, standby = db.deploy("16M", "--mount", "source=large,target=/large,volume-driver=replicated")
+    same(c.wait_state("large"), (primary, standby))
+    first = c.wait_volume("large", "is mounted", lambda v: v.get("Capacity"))["Capacity"]
+    allocated_mib, written_mib = int(first * 0.45) >> 20, int(first * 0.6) >> 20
+    folder = f"{primary.mount_point('large')}/_data"
+    began = time.monotonic()
+    primary.sh(f"fallocate -l {allocated_mib}M {folder}/allocated && "
+               f"dd if=/dev/zero of={folder}/written bs=1M count={written_mib} conv=fsync", 300)
+    grown = c.wait_volume("large", "has grown", lambda v: v["Capacity"] > 1.5 * first)["Capacity"]
+    print(f"{written_mib} MiB in {time.monotonic() - began:.0f} s; the capacity has grown from {first >> 20} to "
+          f"{grown >> 20} MiB", flush=True)
+
+    primary.cut_power()
+    db.wait_commits(standby)
+    same(standby.sh(f"swarm exec {container(standby)} stat -c %s /large/allocated /large/written").split(),
+         [str(allocated_mib << 20), str(written_mib << 20)])
+    c.swarm("service", "update", "--detach", "--mount-rm", "/large", SERVICE)
+    wait_for("the removal", lambda: c.swarm("volume", "rm", "--force", "large"))  # it saves its resync
+
+
+@scenario
+def conversion_and_import_make_room_for_many_files(c, db):
+    node, _ = db.deploy("16M")
+    node.sh(f"swarm volume create many && cd {STATE}/volumes/many/_data && seq 6000 | xargs touch", 300)
     wait_for("the volume", lambda: "many" in c.swarm("volume", "ls", "--all-nodes"))
     c.swarm("volume", "convert", "many", "replicated", seconds=300)
     converted = c.volume("many")["Size"]
     assert converted > 6000 * 8192 + (64 << 20), converted  # the files are empty, so only their node can know
-    primary.sh("set -o pipefail; cd /tmp; swarm volume export -o many.tar many && "
-               "swarm volume import --replace many <many.tar", 300)
+    node.sh("set -o pipefail; cd /tmp; swarm volume export -o many.tar many && "
+            "swarm volume import --replace many <many.tar", 300)
     assert c.volume("many")["Size"] > converted
-
-    _, standby = db.deploy("16M", "--mount", "source=many,target=/many",
-                           "--mount", "source=large,target=/large,volume-driver=replicated")
-    first_mib = c.volume("large")["Size"] >> 20
-    began = time.monotonic()
-    primary.sh(f"dd if=/dev/zero of={primary.mount_point('large')}/_data/file bs=1M count={3 * first_mib} conv=fsync",
-               900)
-    print(f"{3 * first_mib} MiB in {time.monotonic() - began:.0f} s; the volume has grown from {first_mib} to "
-          f"{c.volume('large')['Size'] >> 20} MiB", flush=True)
-    for name in VOLUME, "many", "large":
-        same(c.wait_state(name), (primary, standby))
-
-    primary.cut_power()
-    db.wait_commits(standby)
-    same(standby.sh(f"swarm exec {container(standby)} sh -c 'ls /many | wc -l; stat -c %s /large/file'").split(),
-         ["6000", str(3 * first_mib << 20)])
-    c.swarm("service", "update", "--mount-rm", "/many", "--mount-rm", "/large", SERVICE)
-    wait_for("the removal", lambda: c.swarm("volume", "rm", "--force", "many", "large"))  # it saves their resync
+    same(node.sh(f"ls {node.mount_point('many')}/_data | wc -l"), "6000")
 
 
 @scenario

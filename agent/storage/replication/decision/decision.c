@@ -110,18 +110,20 @@ static struct replica_decision pair(const Swarm__V1__ReplicaOrder *o, bool disca
                                       .connection = o->config->pairing };
 }
 
-/* Rule 5: the report rests on an observation that was made after the seal. */
+/* Rule 5: the report rests on an observation that was made after the seal. The seal does not wait for the
+ * resynchronization: data that a broken connection loses counts only in the sender's position (rule 18). */
 static struct replica_decision seal(const struct replica_facts *f)
 {
-    if (!is_synchronized(f))
-        return run(REPLICA_WAIT);
-    return f->sealed ? report(STATUS(READY)) : run(REPLICA_SEAL);
+    if (!f->sealed)
+        return run(f->link == REPLICA_CONNECTED ? REPLICA_SEAL : REPLICA_WAIT);
+    return is_synchronized(f) ? report(STATUS(READY)) : run(REPLICA_WAIT);
 }
 
-/* Before the seal, DRBD may still connect, or reconnect and continue a resynchronization. */
+/* Before the seal, DRBD may still connect. */
 static bool pairing_has_failed(const struct replica_facts *f)
 {
-    return f->suspended || f->link == REPLICA_STANDALONE || (f->sealed && !is_synchronized(f)) ||
+    return f->suspended || f->link == REPLICA_STANDALONE ||
+           (f->sealed && f->link != REPLICA_CONNECTED) ||
            (f->link == REPLICA_CONNECTED && f->peer_disk == REPLICA_DISK_NONE);
 }
 

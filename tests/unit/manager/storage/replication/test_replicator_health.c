@@ -123,6 +123,28 @@ static void primary_seals_its_connection_before_it_mounts(void **state)
     assert_true(k->sealed && k->mounted);
 }
 
+/* The data that is lost in the break would make the positions of one pairing differ. */
+static void interrupted_resync_ends_its_pairing(void **state)
+{
+    const Swarm__V1__ReplicaOrder *order;
+    struct replica_facts f;
+
+    (void)state;
+    w.nodes[0].stuck = REPLICA_SEAL;
+    power(1, false, 10);
+    power(1, true, 10);
+    assert_state("syncing n0 n1");
+    order = w.nodes[0].orders->orders[0];
+    f = drbd_facts(&w.volumes[0].drbd, 0);
+    f.peer_disk = REPLICA_DISK_INCONSISTENT; /* the model's resync ends within one tick */
+    assert_int_equal(replica_decide(order, &f).step, REPLICA_SEAL);
+    f.sealed = true;
+    assert_int_equal(replica_decide(order, &f).step, REPLICA_WAIT);
+    assert_int_equal(replica_decide(order, &f).status, SWARM__V1__REPLICA_REPORT__STATUS__WORKING);
+    f.link = REPLICA_CONNECTING;
+    assert_int_equal(replica_decide(order, &f).step, REPLICA_DISCONNECT);
+}
+
 static void standby_that_stayed_up_gets_only_the_changes(void **state)
 {
     const uint32_t before = created(1);
@@ -694,6 +716,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         DEPLOYED(standby_that_lost_power_is_compared_in_full),
         DEPLOYED(primary_seals_its_connection_before_it_mounts),
+        DEPLOYED(interrupted_resync_ends_its_pairing),
         DEPLOYED(standby_that_stayed_up_gets_only_the_changes),
         DEPLOYED(single_primary_that_was_set_back_waits_for_a_promotion),
         DEPLOYED(rolled_back_standby_is_compared_in_full_also_by_a_new_leader),
