@@ -25,9 +25,8 @@
 #include "proto/pb.h"
 #include "proto/replica_size.h"
 
-/* For a program that never listens. A database opens its TCP port when it has initialized its files. */
-#define INITIALIZING_NS (120 * SW_NS_PER_S)
-#define REASONS_MAX     3
+#define STARTING_NS (120 * SW_NS_PER_S) /* then the user is told why a task is not stopped */
+#define REASONS_MAX 3
 
 #define each_conversion(c, p)                                                                      \
     for (struct conversion *const *at_ = (p)->v, *c; at_ != (p)->v + (p)->n && (c = *at_); at_++)
@@ -453,7 +452,7 @@ static char *check_runs(const struct conversions *p)
     return NULL;
 }
 
-/* A program that exits and is restarted may never run for INITIALIZING_NS. Its first run has initialized its files. */
+/* For a program that exits and is restarted. Its first run has initialized its files. */
 static bool has_completed_once(const struct view_service *s, const Swarm__V1__Task *now)
 {
     sw_list_each(l, &s->tasks)
@@ -478,8 +477,18 @@ static bool may_be_unwritten(const struct conversions *p, const struct conversio
            replicated_volume_local_data(p->a->view, c->name) != NULL;
 }
 
-/* A health check does not show the end of an initialization, because "pg_isready" passes during it. */
-static char *check_tasks(const struct conversions *p, const struct conversion *c)
+static char *describe_silent_writer(const struct conversion *c, const char *service)
+{
+    return sw_asprintf(
+        "service %s listens on no TCP port, so it may still be initializing its data\n"
+        "  Wait until it listens. If it never does, and may be stopped now, run: "
+        "swarm volume convert %s %s",
+        service, c->name, c->action == CONVERSION_REVERT ? "local" : REPLICATED_DRIVER);
+}
+
+/* A database that is stopped during its first initialization skips the rest of it afterwards. Only its TCP port
+ * shows the end of that: no time is long enough, and "pg_isready" passes meanwhile. This may set c->obstacle. */
+static char *check_tasks(const struct conversions *p, struct conversion *c)
 {
     for (size_t i = 0; i < c->users.n; i++) {
         const struct view_service *s = stored_of(p, c->users.v[i]);
@@ -492,6 +501,7 @@ static char *check_tasks(const struct conversions *p, const struct conversion *c
         sw_list_each(l, &s->tasks)
         {
             const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
+            bool is_new;
 
             if (status_ended(t))
                 continue;
@@ -501,16 +511,16 @@ static char *check_tasks(const struct conversions *p, const struct conversion *c
                 continue;
             if (status_state(t) != SWARM__V1__TASK_STATE__TASK_RUNNING)
                 return sw_asprintf("waiting for service %s to start", name);
-            if (sw_now_ns() - (int64_t)t->status->running_ns < INITIALIZING_NS &&
-                may_be_unwritten(p, c))
+            is_new = sw_now_ns() - (int64_t)t->status->running_ns < STARTING_NS;
+            if (is_new && may_be_unwritten(p, c))
                 return sw_asprintf("waiting until %s has examined volume %s",
                                    view_node_name(c->holder), c->name);
-            if (t->status->n_listening == 0 && !local_volume_is_read_only(s->s->spec, c->name) &&
-                sw_now_ns() - (int64_t)t->status->running_ns < INITIALIZING_NS &&
-                !has_completed_once(s, t))
-                return sw_asprintf(
-                    "waiting until service %s listens on a port, or has run for %d s", name,
-                    (int)(INITIALIZING_NS / SW_NS_PER_S));
+            if (t->status->n_listening > 0 || local_volume_is_read_only(s->s->spec, c->name) ||
+                has_completed_once(s, t))
+                continue;
+            if (!is_new)
+                set_once(&c->obstacle, describe_silent_writer(c, name));
+            return sw_asprintf("waiting until service %s listens on a port", name);
         }
     }
     return NULL;

@@ -166,6 +166,38 @@ def imports(p):
     assert p.sh("cat /db/rows /uploads/photo /app.db").split() == ["old"] * 3
 
 
+def refresh(p):
+    """--data-from fills replicated volumes, and later replaces their files on both nodes."""
+    source = Project(p.c, "source")
+    try:
+        source.with_local_data()
+        assert SURVIVES in p.run("deploy", "--replicate", "--data-from", source.name)
+        p.check("old")
+        p.write("replaced")
+        source.write("new")
+        assert SURVIVES in p.run("deploy", "--yes", "--data-from", source.name)
+        p.check("old", "new")
+        source.check("old", "new")
+        p.wait_protected()
+        p.c.compare_copies(p.volumes[0])
+    finally:
+        source.run("stack", "rm", "--volumes", "--force", source.name)
+
+
+def worker_without_a_port(p):
+    """It could be a database that is loading a dump, so only the user's command stops it."""
+    p.put("compose.yaml", COMPOSE.replace("httpd -f -p 80 -h /site", "sleep 9999"))
+    p.run("deploy")
+    p.write("old", ("/db/rows", "/queue/jobs"))
+    tasks = p.tasks()
+    output = p.run("deploy", "--replicate", status=1)
+    assert "listens on no TCP port" in output and p.tasks() == tasks
+    for volume in p.volumes[0], p.volumes[-1]:
+        p.run("volume", "convert", volume, "replicated")
+    assert SURVIVES in p.run("deploy", "--replicate")
+    assert p.sh("cat /db/rows /queue/jobs").split() == ["old"] * 2
+
+
 def full_disk(p):
     """The dry run refuses a disk that is full. If it fills up later, the conversion is canceled once."""
     p.with_local_data()
@@ -223,4 +255,5 @@ def case(machines):
     with cluster(machines, Options(restored=True)) as c:
         files.image(f"{machines.folder}/web.tar", "web:1", "/bin/busybox", "amd64")
         c.swarm("load", "-i", f"{machines.folder}/web.tar")
-        run_scenarios({s.__name__: s for s in (first_deploy, existing_data, imports, full_disk, power_cut)}, play)
+        scenarios = first_deploy, existing_data, imports, refresh, worker_without_a_port, full_disk, power_cut
+        run_scenarios({s.__name__: s for s in scenarios}, play)

@@ -19,7 +19,7 @@ FILES, FILE_BYTES = 12, 1 << 20
 COMPOSE = """services:
   db:
     image: web:1
-    command: sleep 9999
+    command: httpd -f -p 80
     stop_signal: SIGKILL
     volumes: ["./data:/data"]
     deploy: {placement: {constraints: ["node.hostname$PLACE"]}}

@@ -94,18 +94,23 @@ static void list(const char *const *names, size_t n)
     model_commit(&w.m, x);
 }
 
-static void set_started(uint64_t service, bool listens)
+static void set_running_for(uint64_t service, int64_t seconds, bool listens)
 {
     Swarm__V1__TaskStatus *status = pb_clone(task(service)->status);
     struct txn *x = model_begin(&w.m);
 
-    status->running_ns = (uint64_t)sw_now_ns();
+    status->running_ns = (uint64_t)(sw_now_ns() - seconds * SW_NS_PER_S);
     if (listens) {
         status->listening = sw_calloc(1, sizeof(uint32_t));
         status->listening[status->n_listening++] = 5432;
     }
     txn_task_status(x, task(service)->meta->key, status);
     model_commit(&w.m, x);
+}
+
+static void set_started(uint64_t service, bool listens)
+{
+    set_running_for(service, 0, listens);
 }
 
 static uint64_t deploy_local_db(void)
@@ -174,7 +179,10 @@ static void database_is_not_stopped_before_it_listens(void **state)
     set_started(db, false);
     set(STACK_REPLICATION(ON), STACK_PHASE(DONE));
     assert_delay("until service db listens");
-    set_started(db, true);
+    set_running_for(db, 86400, false);
+    assert_delay("may be stopped now, run: swarm volume convert data replicated");
+    assert_int_equal(view_service(w.m.view, db)->n_tasks, 1);
+    set_running_for(db, 86400, true);
     run(10);
     assert_volume("data", "protected n0 n1");
 }
