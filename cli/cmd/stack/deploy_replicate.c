@@ -140,10 +140,10 @@ static int judge(struct waiting *w, struct sw_err *err)
     if (w->is_early)
         return awaited != NULL ? POLL_PENDING : 0;
     w->blocked_ns = blocked == NULL ? 0 : w->blocked_ns != 0 ? w->blocked_ns : sw_mono_ns();
-    if (blocked != NULL && find_line(w->last, "copying") == NULL && turns_on(w->d) &&
+    if (blocked != NULL && find_line(w->last, "copying") == NULL && is_typed(w->d) &&
         sw_mono_ns() - w->blocked_ns > BLOCKED_NS)
         return sw_err_set(err, SW_E_PRECONDITION, "blocked");
-    if (blocked != NULL && find_line(w->last, "copying") == NULL && !turns_on(w->d))
+    if (blocked != NULL && find_line(w->last, "copying") == NULL && !is_typed(w->d))
         return 0;
     if (awaited != NULL && !js_is(w->last, "State", "done"))
         return sw_err_set(err, SW_E_PRECONDITION, "the conversions wait while the stack is %s",
@@ -168,9 +168,8 @@ static int check(void *arg, struct sw_err *err)
     url_path(&url, "/stacks/", w->d->stack, "/replication");
     if (cli_get(w->d->cli, sw_buf_str(&url), &answer, err) < 0)
         return poll_request_failed(err);
-    /* The timeout is for a lack of progress. The leader ends a copy or a comparison that fails. */
-    if (!json_equal(answer, w->last) || find_line(answer, "copying") != NULL ||
-        find_line(answer, "comparing") != NULL)
+    /* The timeout is for a lack of progress, which each line shows in its Text or its Progress. */
+    if (!json_equal(js_get(answer, "Volumes"), js_get(w->last, "Volumes")))
         w->poll.deadline_ns = poll_deadline(w->o->timeout_ns);
     json_decref(w->last);
     w->last = answer;

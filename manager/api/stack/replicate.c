@@ -23,8 +23,8 @@
 /* For sw_free(). */
 static char *describe_obstacle(const struct conversion *c)
 {
-    return sw_asprintf("%s %s cannot be replicated: %s", folder_noun(c->name), c->name,
-                       c->obstacle);
+    return sw_asprintf("%s %s cannot be %s: %s", folder_noun(c->name), c->name,
+                       c->action == CONVERSION_REVERT ? "made local" : "replicated", c->obstacle);
 }
 
 /* The replicator copies the files, or cancels that if it keeps failing. */
@@ -156,7 +156,8 @@ void stack_replicate_check(struct stack_request *r)
 
         if (text != NULL && turns_on)
             stack_refuse(r, VIEW_VOLUME, c->name, text);
-        else if (text == NULL && r->is_dry_run && c->action != CONVERSION_NONE &&
+        else if ((text == NULL || c->action == CONVERSION_REVERT) && r->is_dry_run &&
+                 c->action != CONVERSION_NONE &&
                  !(c->action == CONVERSION_CREATE && c->has_replicated_mount))
             (void)json_array_append_new(r->objects, conversion_json(&p, c));
     }
@@ -328,6 +329,25 @@ static json_t *line_json(const char *name, const char *state, char *text)
     return line;
 }
 
+/* Adds a number that changes while the work of @line advances. Nodes do not measure a copy of files, but one to
+ * a replicated volume passes its connection, and one to a local volume takes disk space. */
+static json_t *with_progress(json_t *line, const struct conversions *p,
+                             const Swarm__V1__ReplicatedVolume *record)
+{
+    const uint64_t node = record->config->primary;
+    const Swarm__V1__ReplicaReport *copy = replicator_copy(p->a->o.replicator, node, record->id);
+    uint64_t progress = 0;
+
+    if (copy != NULL && !is_being_copied(record))
+        progress = copy->synced_percent;
+    else if (copy != NULL && record->to_local != 0)
+        progress = replicator_reports(p->a->o.replicator, node)->free_bytes;
+    else if (copy != NULL)
+        progress = copy->carried_kib;
+    (void)json_object_set_new(line, "Progress", json_integer((json_int_t)progress));
+    return line;
+}
+
 static json_t *record_line(const struct conversions *p, const struct conversion *c)
 {
     const Swarm__V1__ReplicatedVolume *record = c->record;
@@ -336,16 +356,16 @@ static json_t *record_line(const struct conversions *p, const struct conversion 
         replicator_copy(p->a->o.replicator, record->config->primary, record->id);
     const char *why = record->unavailable[0] != '\0' ? record->unavailable : record->degraded;
 
-    /* The client has no timeout for "copying". */
     if (is_being_copied(record) && record->config->primary != 0 &&
         volume_node_is_down(view_node(p->a->view, record->config->primary)))
         return line_json(c->name, "waiting",
                          sw_asprintf("waiting for %s, which is down", record->primary_hostname));
     if (is_being_copied(record))
-        return line_json(c->name, "copying",
-                         sw_asprintf("copying its files%s%s",
-                                     copy != NULL && *copy->error ? ": " : "",
-                                     copy != NULL ? copy->error : ""));
+        return with_progress(
+            line_json(c->name, "copying",
+                      sw_asprintf("copying its files%s%s", copy != NULL && *copy->error ? ": " : "",
+                                  copy != NULL ? copy->error : "")),
+            p, record);
     if (strcmp(state, "protected") == 0 || strcmp(state, "pinned") == 0)
         return line_json(c->name, "ready",
                          sw_asprintf("replicated on %s and %s", record->primary_hostname,
@@ -354,9 +374,10 @@ static json_t *record_line(const struct conversions *p, const struct conversion 
         return line_json(
             c->name, "syncing",
             sw_asprintf("synchronizing %s: %u%%", record->standby_hostname, copy->synced_percent));
-    /* A comparison reports no progress, but ends by itself. */
-    return line_json(c->name, strcmp(state, "unverified") == 0 ? "comparing" : "degraded",
-                     sw_asprintf("%s%s%s", state, *why != '\0' ? ": " : "", why));
+    return with_progress(line_json(c->name,
+                                   strcmp(state, "unverified") == 0 ? "comparing" : "degraded",
+                                   sw_asprintf("%s%s%s", state, *why != '\0' ? ": " : "", why)),
+                         p, record);
 }
 
 static json_t *volume_line(const struct conversions *p, const struct conversion *c)
