@@ -203,6 +203,8 @@ def full_disk(p):
     p.with_local_data()
     home = p.home()
     fill = "fallocate -l $(($(df --output=avail /var/lib/swarm | tail -1) - 40000))K /var/lib/swarm/fill"
+    # The first images may be reserved before the disk is full. For this file, one is then created again, and larger.
+    home.sh(f"fallocate -l 128M /var/lib/swarm/volumes/{p.volumes[0]}/_data/large")
     try:
         home.sh(fill)
         wait_for("the refusal", lambda: "MiB of free disk space" in attempt(
