@@ -172,11 +172,18 @@ int drbd_fs_disable_barriers(const struct drbd_device *d, struct sw_err *err)
 int drbd_fs_unmount(const struct drbd_device *d, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *at = path_of(d, DRBD_MOUNT_POINT);
+    SW_CLEANUP(sw_free_ptr) char *below = path_of(d, DRBD_MOUNT_POINT "/*");
 
     if (drbd_fs_is_mounted(d) && run(PROGRAM_ARGS("umount", at), err) < 0)
         return err->code;
     /* This detaches the copies of the mount in private mount namespaces, which keep the device open. */
-    return access(at, F_OK) == 0 ? run(PROGRAM_ARGS("rmdir", at), err) : 0;
+    if (access(at, F_OK) < 0 || run(PROGRAM_ARGS("rmdir", at), err) == 0)
+        return 0;
+    /* A step that was running when the volume was abandoned may have written below the empty mount point.
+     * The search begins in the parent, so -xdev keeps it out of a volume that is mounted there. */
+    if (run(PROGRAM_ARGS("find", d->run_dir, "-xdev", "-path", below, "-delete"), err) < 0)
+        return err->code;
+    return run(PROGRAM_ARGS("rmdir", at), err);
 }
 
 int drbd_fs_grow(const struct drbd_device *d, uint64_t bytes, struct sw_err *err)

@@ -12,6 +12,7 @@
 #include <cmocka.h>
 #include <uv.h>
 
+#include "agent/storage/replication/drbd/filesystem.h"
 #include "agent/storage/replication/drbd/program.h"
 #include "agent/storage/replication/drbd/status.h"
 #include "agent/storage/replication/replication_priv.h"
@@ -359,6 +360,20 @@ static void finished_resync_is_reported_as_100_percent(void **state)
     pb_free(c.report);
 }
 
+static void unmount_removes_what_was_written_below_the_empty_mount_point(void **state)
+{
+    struct fixture *f = *state;
+    const char *const *prepare =
+        PROGRAM_ARGS("sh", "-ec", "mkdir -p $0/mnt/_data; cd $0; touch note.pb mnt/_data/file",
+                     f->device.run_dir);
+    const char *const *check =
+        PROGRAM_ARGS("sh", "-ec", "test \"$(ls $0)\" = note.pb", f->device.run_dir);
+
+    assert_int_equal(program_run(prepare, -1, 10, 0, &f->err), 0);
+    assert_int_equal(drbd_fs_unmount(&f->device, &f->err), 0);
+    assert_int_equal(program_run(check, -1, 10, 0, &f->err), 0);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -374,6 +389,7 @@ int main(void)
         TEST(record_that_was_unreadable_at_the_start_is_not_overwritten),
         TEST(program_fails_with_its_output_or_at_its_deadline),
         TEST(frozen_writes_complete_only_after_their_users_are_killed),
+        TEST(unmount_removes_what_was_written_below_the_empty_mount_point),
         TEST(container_waits_until_the_volume_is_usable),
         TEST(only_a_conversion_creates_a_local_volume_of_the_same_name),
         cmocka_unit_test(finished_resync_is_reported_as_100_percent),
