@@ -10,9 +10,16 @@
 static_assert(sizeof(struct gcm_key_data) <= SW_AEAD_STATE_BYTES, "ipsec-mb's expanded key");
 static_assert(_Alignof(struct gcm_key_data) <= SW_AEAD_STATE_ALIGN, "ipsec-mb's alignment");
 
-/* The manager is 200 KB of queues that one-shot GCM never touches: only its pointers are kept. */
-static struct {
-    aes_gcm_pre_t pre;
+/* The library exports these, but its header declares only their siblings. */
+typeof(aes_gcm_precomp_256_sse) aes_gcm_precomp_256_vaes_avx512;
+typeof(aes_gcm_enc_256_sse) aes_gcm_enc_256_vaes_avx512, aes_gcm_dec_256_vaes_avx512;
+
+/* The functions are named here, because the library's own choice among them (IMB_MGR) would link all of its
+ * algorithms, which are 12 MB of code, into each daemon. */
+static struct variant {
+    const char *name;
+    void (*expand_key)(const void *key, void *round_keys);
+    aes_gcm_precomp_t expand_hash_key;
     aes_gcm_enc_dec_t enc, dec;
 } mb;
 
@@ -23,7 +30,10 @@ static const struct gcm_key_data *key_of(const struct sw_aead_state *st)
 
 static void mb_expand(struct sw_aead_state *st, const uint8_t key[SW_AEAD_KEY_BYTES])
 {
-    mb.pre(key, (struct gcm_key_data *)(void *)st->bytes);
+    struct gcm_key_data *data = (struct gcm_key_data *)(void *)st->bytes;
+
+    mb.expand_key(key, data->expanded_keys);
+    mb.expand_hash_key(data);
 }
 
 static void mb_seal(const struct sw_aead_state *st, const uint8_t *nonce, const uint8_t *aad,
@@ -64,70 +74,37 @@ static struct sw_aead provider = {
     .open = mb_open,
 };
 
-/* As init_mb_mgr_auto() chooses. Without AES-NI the library emulates it by table look-ups, open to
- * timing attacks. */
-static IMB_ARCH arch_for(uint64_t features)
-{
-    static const struct {
-        uint64_t needs;
-        IMB_ARCH arch;
-    } best[] = {
-        { IMB_CPUFLAGS_AVX512, IMB_ARCH_AVX512 },
-        { IMB_CPUFLAGS_AVX2, IMB_ARCH_AVX2 },
-#if IMB_VERSION_NUM < IMB_VERSION(2, 0, 0)
-        { IMB_CPUFLAGS_AVX, IMB_ARCH_AVX },
-#endif
-        { IMB_CPUFLAGS_SSE, IMB_ARCH_SSE },
-    };
+#define HAS(feature) (__builtin_cpu_supports(feature) != 0)
 
-    for (size_t i = 0; i < sizeof(best) / sizeof(best[0]); i++)
-        if ((features & best[i].needs) == best[i].needs)
-            return best[i].arch;
-    return IMB_ARCH_NONE;
-}
-
-/* init_mb_mgr_auto() would first try out every algorithm the library has, 3 MB of code that stays
- * locked in memory. It need not: sw_aead's own test follows. A manager that is told its
- * architecture only gets its functions; should another version of the library leave them out, the
- * long way is taken. */
-static void set_functions(IMB_MGR *m, IMB_ARCH arch)
+/* The conditions are those of the library's IMB_CPUFLAGS_ macros. */
+static struct variant best_variant(void)
 {
-    m->used_arch = (uint32_t)arch;
-    (void)imb_set_pointers_mb_mgr(m, 0, 0);
-    if (m->gcm256_pre == NULL || m->gcm256_enc == NULL || m->gcm256_dec == NULL)
-        init_mb_mgr_auto(m, &arch);
-}
+    const bool sse = HAS("sse4.2") && HAS("aes") && HAS("pclmul");
+    const bool avx2 = sse && HAS("avx2") && HAS("bmi2");
+    const bool avx512 = avx2 && HAS("avx512f") && HAS("avx512dq") && HAS("avx512cd") &&
+                        HAS("avx512bw") && HAS("avx512vl");
 
-static const char *name_of(IMB_ARCH arch, uint64_t features)
-{
-    if (arch == IMB_ARCH_AVX512)
-        return (features & IMB_FEATURE_VAES) != 0 ? "aes-256-gcm ipsec-mb avx512 vaes"
-                                                  : "aes-256-gcm ipsec-mb avx512";
-    if (arch == IMB_ARCH_AVX2)
-        return "aes-256-gcm ipsec-mb avx2";
-    return arch == IMB_ARCH_SSE ? "aes-256-gcm ipsec-mb sse" : "aes-256-gcm ipsec-mb avx";
+    if (avx512 && HAS("vaes") && HAS("vpclmulqdq") && HAS("gfni") && HAS("avx512ifma"))
+        return (struct variant){ "aes-256-gcm ipsec-mb avx512 vaes", aes_keyexp_256_enc_avx2,
+                                 aes_gcm_precomp_256_vaes_avx512, aes_gcm_enc_256_vaes_avx512,
+                                 aes_gcm_dec_256_vaes_avx512 };
+    if (avx2)
+        return (struct variant){ "aes-256-gcm ipsec-mb avx2", aes_keyexp_256_enc_avx2,
+                                 aes_gcm_precomp_256_avx_gen4, aes_gcm_enc_256_avx_gen4,
+                                 aes_gcm_dec_256_avx_gen4 };
+    if (sse)
+        return (struct variant){ "aes-256-gcm ipsec-mb sse", aes_keyexp_256_enc_sse,
+                                 aes_gcm_precomp_256_sse, aes_gcm_enc_256_sse,
+                                 aes_gcm_dec_256_sse };
+    return (struct variant){};
 }
 
 const struct sw_aead *aead_ipsecmb_gcm(void)
 {
-    static int tried;
-    IMB_ARCH arch;
-    IMB_MGR *m;
-
-    if (tried++ > 0)
-        return provider.name != NULL ? &provider : NULL;
-    m = alloc_mb_mgr(0);
-    if (m == NULL)
-        return NULL;
-    arch = arch_for(m->features);
-    if (arch != IMB_ARCH_NONE) {
-        set_functions(m, arch);
-        mb.pre = m->gcm256_pre;
-        mb.enc = m->gcm256_enc;
-        mb.dec = m->gcm256_dec;
-        provider.name = name_of(arch, m->features);
+    if (provider.name == NULL) {
+        mb = best_variant();
+        provider.name = mb.name;
     }
-    free_mb_mgr(m);
     return provider.name != NULL ? &provider : NULL;
 }
 
