@@ -236,3 +236,10 @@ const struct sw_aead *sw_aead_best(uint32_t ours, uint32_t theirs)
         return chosen.gcm;
     return (both & SW_AEAD_CHACHA20_POLY1305) != 0 ? chosen.chacha : NULL;
 }
+
+const struct sw_aead *sw_aead_gcm(void)
+{
+    struct sw_err ignored;
+
+    return sw_aead_init(&ignored) == 0 ? chosen.gcm : NULL;
+}

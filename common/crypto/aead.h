@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * aead.h - packet encryption: two suites, each from the fastest library that passes its self-test.
+ * aead.h - bulk encryption: two suites, each from the fastest library that passes its self-test.
  *
  *   AES-256-GCM        libipsec-mb (x86-64, when built with it), else libsodium with AES-NI;
  *                      Nettle on arm64 with the cryptographic extension
@@ -61,6 +61,8 @@ int sw_aead_init(struct sw_err *err);
 uint32_t sw_aead_suites(void);
 /** sw_aead_best() - of the suites both ends can do. Return: NULL when there is none. */
 const struct sw_aead *sw_aead_best(uint32_t ours, uint32_t theirs);
+/** sw_aead_gcm() - AES-256-GCM, or NULL if the processor has no instructions for it. Calls sw_aead_init(). */
+const struct sw_aead *sw_aead_gcm(void);
 
 /* Every provider this build has for this processor, tested or not, for tests and benchmarks. */
 const struct sw_aead *sw_aead_provider(size_t i); /* NULL behind the last */

@@ -15,6 +15,7 @@
 #include <sodium.h>
 
 #include "common/base/macro.h"
+#include "common/crypto/aead.h"
 #include "common/crypto/noisehash.h"
 #include "common/crypto/secret.h"
 
@@ -35,36 +36,65 @@ static const struct pattern patterns[] = {
     { "IK", false, true, true, true, { "eAsS", "eEB", NULL } },
 };
 
-static void nonce_bytes(uint64_t n, uint8_t out[12])
+/* ChaChaPoly has a little-endian counter, and AESGCM a big-endian one (sections 12.3 and 12.4). */
+static void nonce_bytes(const struct sw_noise_cipher *c, uint64_t n, uint8_t out[12])
 {
     memset(out, 0, 4);
     for (unsigned i = 0; i < 8; i++)
-        out[4 + i] = (uint8_t)(n >> (8 * i));
+        out[c->gcm != NULL ? 11 - i : 4 + i] = (uint8_t)(n >> (8 * i));
+}
+
+/* The AES key is expanded for each message. That takes less than 0.2 microseconds, and saves a manager with thousands
+ * of connections 2.5 KB for each. */
+static void encrypt_with(const struct sw_noise_cipher *c, uint64_t counter,
+                         const struct noise_bytes *ad, const void *plain, size_t n, uint8_t *out)
+{
+    struct sw_aead_state expanded;
+    uint8_t nonce[12];
+
+    nonce_bytes(c, counter, nonce);
+    if (c->gcm == NULL) {
+        (void)crypto_aead_chacha20poly1305_ietf_encrypt(out, NULL, plain, n, ad->p, ad->n, NULL,
+                                                        nonce, c->key);
+        return;
+    }
+    c->gcm->expand(&expanded, c->key);
+    c->gcm->seal(&expanded, nonce, ad->p, ad->n, plain, n, out);
+    sw_wipe(&expanded, sizeof(expanded));
+}
+
+static bool decrypt(const struct sw_noise_cipher *c, const struct noise_bytes *ad,
+                    const void *sealed, size_t n, uint8_t *out)
+{
+    struct sw_aead_state expanded;
+    uint8_t nonce[12];
+    bool is_authentic;
+
+    nonce_bytes(c, c->nonce, nonce);
+    if (c->gcm == NULL)
+        return crypto_aead_chacha20poly1305_ietf_decrypt(out, NULL, NULL, sealed, n, ad->p, ad->n,
+                                                         nonce, c->key) == 0;
+    c->gcm->expand(&expanded, c->key);
+    is_authentic = c->gcm->open(&expanded, nonce, ad->p, ad->n, sealed, n, out);
+    sw_wipe(&expanded, sizeof(expanded));
+    if (!is_authentic) /* it may have been decrypted nevertheless */
+        sw_wipe(out, n - SW_NOISE_TAG);
+    return is_authentic;
 }
 
 static int seal_ad(struct sw_noise_cipher *c, const struct noise_bytes *ad, const void *plain,
                    size_t n, uint8_t *out)
 {
-    uint8_t nonce[12];
-
     if (c->nonce == UINT64_MAX) /* reserved for rekeying */
         return SW_E_CRYPTO;
-    nonce_bytes(c->nonce++, nonce);
-    (void)crypto_aead_chacha20poly1305_ietf_encrypt(out, NULL, plain, n, ad->p, ad->n, NULL, nonce,
-                                                    c->key);
+    encrypt_with(c, c->nonce++, ad, plain, n, out);
     return 0;
 }
 
 static int open_ad(struct sw_noise_cipher *c, const struct noise_bytes *ad, const void *sealed,
                    size_t n, uint8_t *out)
 {
-    uint8_t nonce[12];
-
-    if (n < SW_NOISE_TAG || c->nonce == UINT64_MAX)
-        return SW_E_CRYPTO;
-    nonce_bytes(c->nonce, nonce);
-    if (crypto_aead_chacha20poly1305_ietf_decrypt(out, NULL, NULL, sealed, n, ad->p, ad->n, nonce,
-                                                  c->key) != 0)
+    if (n < SW_NOISE_TAG || c->nonce == UINT64_MAX || !decrypt(c, ad, sealed, n, out))
         return SW_E_CRYPTO;
     c->nonce++;
     return 0;
@@ -88,13 +118,17 @@ void sw_noise_rekey(struct sw_noise_cipher *c)
 {
     static const uint8_t zeros[SW_KEY_BYTES];
     uint8_t out[SW_KEY_BYTES + SW_NOISE_TAG];
-    uint8_t nonce[12];
 
-    nonce_bytes(UINT64_MAX, nonce);
-    (void)crypto_aead_chacha20poly1305_ietf_encrypt(out, NULL, zeros, sizeof(zeros), NULL, 0, NULL,
-                                                    nonce, c->key);
+    encrypt_with(c, UINT64_MAX, &(struct noise_bytes){}, zeros, sizeof(zeros), out);
     memcpy(c->key, out, SW_KEY_BYTES);
     sw_wipe(out, sizeof(out));
+}
+
+void sw_noise_use_gcm(struct sw_noise_cipher *c, const struct sw_aead *gcm)
+{
+    assert(c->gcm == NULL && gcm->suite == SW_AEAD_AES256_GCM);
+    sw_noise_rekey(c);
+    c->gcm = gcm;
 }
 
 /* ---------------------------------------------------------------- symmetric state, section 5.2 */

@@ -24,7 +24,10 @@
 #define SW_NOISE_OVERHEAD                                                                          \
     (2 * SW_KEY_BYTES + 2 * SW_NOISE_TAG) /* of a handshake message, at most */
 
-struct sw_noise_cipher { /* secret */
+struct sw_aead;
+
+struct sw_noise_cipher {       /* secret */
+    const struct sw_aead *gcm; /* NULL for ChaCha20-Poly1305 */
     uint8_t key[SW_KEY_BYTES];
     uint64_t nonce;
     bool has_key;
@@ -38,6 +41,9 @@ int sw_noise_seal(struct sw_noise_cipher *c, const void *plain, size_t n, uint8_
 int sw_noise_open(struct sw_noise_cipher *c, const void *sealed, size_t n, uint8_t *out);
 /** sw_noise_rekey() - the next key, by a one-way function of this one; the counter goes on. */
 void sw_noise_rekey(struct sw_noise_cipher *c);
+/** sw_noise_use_gcm() - continue with AESGCM (section 12.4) from the provider @gcm. It begins with the next key, so no
+ * key is used with both ciphers. The caller must rekey before 2^38 bytes (RFC 8446, section 5.5). */
+void sw_noise_use_gcm(struct sw_noise_cipher *c, const struct sw_aead *gcm);
 
 struct sw_noise_options {
     const char *protocol; /* "Noise_XX_25519_ChaChaPoly_BLAKE2b", ..._SHA256; copied */

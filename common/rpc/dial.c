@@ -97,6 +97,7 @@ static int shake_hands(struct sw_rpc_conn *c, struct sw_err *err)
                                            .expect_node = d->has_node ? &d->node : NULL,
                                            .expect = d->expect,
                                            .allow_outdated = d->allow_outdated,
+                                           .gcm = sw_aead_gcm(),
                                            .now_ns = c->limits.now_ns() };
     size_t len;
     int r = 0;

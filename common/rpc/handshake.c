@@ -31,6 +31,8 @@ struct handshake {
     struct sw_cert peer; /* zero for a joiner */
     bool peer_has_cert;
     bool peer_retired;
+    bool peer_has_gcm;
+    const struct sw_aead *gcm;
     struct sw_root root; /* joiner: what matched the token */
 };
 
@@ -51,6 +53,7 @@ int rpc_handshake_new(struct handshake **out, const struct handshake_options *op
     h->purpose = opt->purpose;
     h->allow_join = opt->allow_join;
     h->allow_outdated = opt->allow_outdated;
+    h->gcm = opt->gcm;
     h->expect = opt->expect;
     h->now_ns = opt->now_ns;
     if (opt->identity != NULL && !joins)
@@ -123,6 +126,7 @@ static int send_hello(struct handshake *h, struct sw_buf *out, struct sw_err *er
     size_t n;
     int r;
 
+    hello.has_gcm = h->gcm != NULL;
     if (id != NULL) {
         hello.certificate = (ProtobufCBinaryData){ id->cert.len, id->cert.bytes };
         hello.succession = sw_succession_chain(&id->succession);
@@ -263,6 +267,7 @@ static int take_hello(struct handshake *h, const uint8_t *payload, size_t n, str
 
     if (r < 0)
         return r;
+    h->peer_has_gcm = hello->has_gcm; /* a refusal is encrypted too */
     r = h->dialer ? take_server(h, hello, err) : take_dialer(h, hello, err);
     pb_free(hello);
     return r;
@@ -338,5 +343,9 @@ void rpc_handshake_channel(const struct handshake *h, struct channel *c)
 {
     assert(h->keyed);
     sw_noise_split(&h->noise, &c->send, &c->recv);
+    if (h->gcm != NULL && h->peer_has_gcm) {
+        sw_noise_use_gcm(&c->send, h->gcm);
+        sw_noise_use_gcm(&c->recv, h->gcm);
+    }
     c->sealed = true;
 }

@@ -10,7 +10,10 @@
  * Noise_XX_25519_ChaChaPoly_BLAKE2b; the 24-byte preamble (magic, version, purpose, cluster id) is
  * its prologue, so nobody on the way can change it. Both certificates are hidden from listeners.
  * A joiner has no certificate and knows only the digest of the root: it takes the server's root
- * record, compares, and checks the server's certificate under it. Its own static key is made up. */
+ * record, compares, and checks the server's certificate under it. Its own static key is made up.
+ *
+ * Each payload also says whether its sender has AES-256-GCM in hardware. If both do, the records use it. The payloads
+ * are authenticated, so nobody else can influence that choice. */
 #ifndef SWARM_COMMON_RPC_HANDSHAKE_H
 #define SWARM_COMMON_RPC_HANDSHAKE_H
 
@@ -20,6 +23,7 @@
 
 #include "common/base/buf.h"
 #include "common/base/err.h"
+#include "common/crypto/aead.h"
 #include "common/crypto/noise.h"
 #include "common/rpc/channel.h"
 #include "common/rpc/rpc.h"
@@ -37,6 +41,7 @@ struct handshake_options {
     bool allow_join;                 /* server */
     /* accept a peer certificate that is expired, not yet valid or from a retired root */
     bool allow_outdated;
+    const struct sw_aead *gcm; /* to offer, or NULL */
     int64_t now_ns;
 };
 

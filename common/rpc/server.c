@@ -279,6 +279,7 @@ static int accept_tcp(struct sw_rpc_server *s, struct transport *t, const char *
     const struct handshake_options opt = { .identity = s->identity,
                                            .allow_join = s->allow_join,
                                            .allow_outdated = s->allow_outdated,
+                                           .gcm = sw_aead_gcm(),
                                            .now_ns = s->limits.now_ns != NULL ? s->limits.now_ns()
                                                                               : sw_now_ns() };
     bool preferred = is_preferred(s, address);

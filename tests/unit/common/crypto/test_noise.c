@@ -10,6 +10,7 @@
 
 #include "common/base/id.h"
 #include "common/base/macro.h"
+#include "common/crypto/aead.h"
 #include "common/crypto/noise.h"
 #include "common/crypto/secret.h"
 #include "tests/unit/common/crypto/noise_vectors.h"
@@ -272,6 +273,38 @@ static void rekeying_changes_the_key_and_keeps_the_counter(void **state)
     assert_int_equal(sw_noise_open(&b, r, sizeof(r), out), 0);
 }
 
+/* The records were computed with Python's "cryptography" from sections 4.2 and 12 of the specification. */
+static void each_gcm_provider_gives_the_known_records(void **state)
+{
+    static const char *const records[] = { "b71e957920001d7e251418380d77ae5e85ec324f35",
+                                           "b78c3dac67e8aa02df78253a2daebc0a715a86253e" };
+    const struct sw_aead *gcm;
+
+    (void)state;
+    if (sw_aead_gcm() == NULL)
+        skip(); /* the processor has no AES instructions */
+    for (size_t i = 0; (gcm = sw_aead_provider(i)) != NULL; i++) {
+        struct sw_noise_cipher a = { .has_key = true, .key = { 7 }, .nonce = 3 };
+
+        if (gcm->suite != SW_AEAD_AES256_GCM)
+            continue;
+        sw_noise_use_gcm(&a, gcm);
+        for (size_t k = 0; k < SW_ARRAY_LEN(records); k++) {
+            struct sw_noise_cipher b = a;
+            uint8_t expected[BYTES_MAX], r[21];
+
+            assert_int_equal(sw_noise_seal(&a, "hello", 5, r), 0);
+            assert_memory_equal(r, expected, unhex(records[k], expected));
+            r[20] ^= 1;
+            assert_int_equal(sw_noise_open(&b, r, sizeof(r), r), SW_E_CRYPTO);
+            assert_memory_equal(r, "\0\0\0\0\0", 5);
+            assert_int_equal(sw_noise_open(&b, expected, sizeof(r), expected), 0);
+            assert_memory_equal(expected, "hello", 5);
+            sw_noise_rekey(&a);
+        }
+    }
+}
+
 static void a_used_up_counter_seals_no_more(void **state)
 {
     struct sw_noise_cipher a = { .has_key = true, .nonce = UINT64_MAX };
@@ -331,6 +364,7 @@ int main(void)
         cmocka_unit_test(a_peer_key_of_small_order_is_refused),
         cmocka_unit_test(records_must_come_in_order_and_once),
         cmocka_unit_test(rekeying_changes_the_key_and_keeps_the_counter),
+        cmocka_unit_test(each_gcm_provider_gives_the_known_records),
         cmocka_unit_test(a_used_up_counter_seals_no_more),
         cmocka_unit_test(unknown_protocols_and_missing_keys_are_refused),
     };

@@ -239,6 +239,60 @@ static int handshake_between(struct world *w, struct sw_err *err)
     return r;
 }
 
+static void assert_carries_a_record(struct channel *from, struct channel *to)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf out = SW_BUF_INIT;
+    struct sw_err err;
+    size_t n;
+
+    assert_int_equal(rpc_channel_seal(from, (const uint8_t *)"one", 3, &out), 0);
+    assert_int_equal(rpc_channel_open(to, out.data + 2, out.len - 2, &n, &err), 0);
+    assert_memory_equal(out.data + 2, "one", 3);
+}
+
+/* A side that offers nothing sends the hello of 1.9, and ignores the peer's offer as 1.9 does. */
+static void records_use_gcm_only_if_both_sides_offer_it(void **state)
+{
+    const struct sw_aead *gcm = sw_aead_gcm();
+    struct world w;
+    struct sw_err err;
+
+    (void)state;
+    if (gcm == NULL)
+        skip(); /* the processor has no AES instructions */
+    world_init(&w);
+    for (unsigned offers = 0; offers < 4; offers++) {
+        const struct handshake_options dialer = { .dialer = true,
+                                                  .purpose = SW_RPC_NODE,
+                                                  .identity = w.worker,
+                                                  .expect = SW_RPC_MANAGER,
+                                                  .gcm = offers & 1 ? gcm : NULL,
+                                                  .now_ns = sw_now_ns() };
+        const struct handshake_options server = { .identity = w.manager,
+                                                  .gcm = offers & 2 ? gcm : NULL,
+                                                  .now_ns = sw_now_ns() };
+        struct handshake *sides[2];
+        struct channel c[2] = {};
+
+        assert_int_equal(rpc_handshake_new(&sides[0], &dialer, &err), 0);
+        assert_int_equal(rpc_handshake_new(&sides[1], &server, &err), 0);
+        assert_int_equal(shake(sides[0], sides[1], &err), HANDSHAKE_DONE);
+        for (int i = 0; i < 2; i++) {
+            rpc_handshake_channel(sides[i], &c[i]);
+            rpc_handshake_free(sides[i]);
+            assert_ptr_equal(c[i].send.gcm, offers == 3 ? gcm : NULL);
+            assert_ptr_equal(c[i].recv.gcm, offers == 3 ? gcm : NULL);
+        }
+        for (int i = 0; i < 2; i++) {
+            assert_carries_a_record(&c[i], &c[1 - i]);
+            rpc_channel_rekey_send(&c[i], 0);
+            rpc_channel_rekey_recv(&c[1 - i]);
+            assert_carries_a_record(&c[i], &c[1 - i]);
+        }
+    }
+    world_fini(&w);
+}
+
 /* Every allocation of a handshake fails in turn: each time an error, never a leak or a success. */
 static void a_handshake_survives_any_failing_allocation(void **state)
 {
@@ -367,6 +421,7 @@ int main(void)
         cmocka_unit_test(an_unreadable_status_is_still_an_error),
         cmocka_unit_test(a_record_is_found_only_when_complete),
         cmocka_unit_test(keys_change_by_count_and_by_time),
+        cmocka_unit_test(records_use_gcm_only_if_both_sides_offer_it),
         cmocka_unit_test(a_handshake_survives_any_failing_allocation),
         cmocka_unit_test(the_frame_codec_survives_any_failing_allocation),
         cmocka_unit_test(wrong_tokens_fill_a_bucket_that_drains),
