@@ -37,12 +37,34 @@ void sw_private_unlocked(void (*release)(void))
 
 /* ---- glibc's allocator; declared in alloc.h, whose other functions are portable ---- */
 
+constexpr int THRESHOLD_BYTES = 128 << 10;
+constexpr int TRANSFER_THRESHOLD_BYTES = 2 << 20; /* more than the queues of a transfer hold */
+
+static unsigned n_transfers;
+
+static void set_thresholds(int bytes)
+{
+    (void)mallopt(M_MMAP_THRESHOLD, bytes);
+    (void)mallopt(M_TRIM_THRESHOLD, bytes);
+}
+
+void sw_heap_begin_transfer(void)
+{
+    if (n_transfers++ == 0)
+        set_thresholds(TRANSFER_THRESHOLD_BYTES);
+}
+
+void sw_heap_end_transfer(void)
+{
+    if (--n_transfers == 0)
+        set_thresholds(THRESHOLD_BYTES);
+}
+
 void sw_heap_frugal(void)
 {
     (void)mallopt(M_ARENA_MAX, 1); /* worker threads allocate little: no heap of their own */
     /* libc's values, but fixed: it would raise them with the first large block that is freed. */
-    (void)mallopt(M_MMAP_THRESHOLD, 128 * 1024);
-    (void)mallopt(M_TRIM_THRESHOLD, 128 * 1024);
+    set_thresholds(THRESHOLD_BYTES);
     /* libc merges all of its fast bins at once, which takes 100 ms after a million frees. */
     (void)mallopt(M_MXFAST, 0);
 }

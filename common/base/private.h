@@ -21,4 +21,10 @@ void sw_private_memory(void);
  * syscalls: munlockall, mlockall */
 void sw_private_unlocked(void (*release)(void));
 
+/** sw_heap_begin_transfer() - until the matching sw_heap_end_transfer(), keep up to 2 MiB of free heap memory.
+ * After sw_heap_frugal(), the buffers of a long transfer would otherwise be returned to the kernel and faulted in
+ * again for each block. Loop thread only. */
+void sw_heap_begin_transfer(void);
+void sw_heap_end_transfer(void);
+
 #endif

@@ -11,11 +11,24 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/base/parse.h"
+#include "common/base/private.h"
 #include "common/base/time.h"
 #include "common/log/log.h"
 
+constexpr uint64_t LONG_TRANSFER_BYTES = 4 << 20;
+
+static void count_streamed(struct http_request *req, size_t len)
+{
+    if (req->streamed_bytes < LONG_TRANSFER_BYTES &&
+        req->streamed_bytes + len >= LONG_TRANSFER_BYTES)
+        sw_heap_begin_transfer();
+    req->streamed_bytes += len;
+}
+
 static void request_free(struct http_request *req)
 {
+    if (req->streamed_bytes >= LONG_TRANSFER_BYTES)
+        sw_heap_end_transfer();
     for (size_t i = 0; i < req->n_args; i++)
         sw_free(req->args[i].value);
     for (size_t i = 0; i < req->n_out; i++) {
@@ -381,6 +394,7 @@ size_t http_stream_write(struct http_request *req, const void *data, size_t len)
     assert(req->state == REQ_STREAM || req->state == REQ_HIJACK);
     if (req->gone || len == 0)
         return 0;
+    count_streamed(req, len);
     waiting = req->ops->write(req->transport, data, len);
     if (waiting > HTTP_STREAM_HIGH)
         req->high = true;
@@ -532,6 +546,7 @@ void http_exchange_body(struct http_request *req, const void *data, size_t len)
                 http_abort(req);
         }
     } else if (req->on_body != NULL) {
+        count_streamed(req, len);
         req->on_body(req, data, len, req->on_body_arg);
     }
     request_leave(req);

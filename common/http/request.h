@@ -67,6 +67,8 @@ struct http_request {
     int64_t body_len; /* as announced, -1: unknown */
     bool body_end;    /* all of it has come in */
 
+    uint64_t streamed_bytes; /* in both directions */
+
     bool gone;
     bool incomplete;   /* a part of the stream was lost for lack of memory */
     bool stream_error; /* the stream has had a JSON object that reports an error */
