@@ -176,14 +176,21 @@ static int set_attributes(struct reader *x, int fd)
     const mode_t type = archive_entry_filetype(x->entry);
     const mode_t mode = archive_entry_perm(x->entry) & 07777;
     struct directory *d;
+    struct stat st;
+    /* fchown(2) and fchmod(2) each cost several times as much as fstat(2). */
+    const bool is_known = fd >= 0 && fstat(fd, &st) == 0;
+    const bool has_owner = is_known && st.st_uid == uid && st.st_gid == gid;
+    const bool has_mode = is_known && (st.st_mode & 07777) == mode;
 
     if (uid >= UINT32_MAX || gid >= UINT32_MAX)
         return job_fail("%.300s: the owner is out of range", x->path);
-    if ((fd >= 0 ? fchown(fd, (uid_t)uid, (gid_t)gid)
+    if (!has_owner &&
+        (fd >= 0 ? fchown(fd, (uid_t)uid, (gid_t)gid)
                  : fchownat(AT_FDCWD, x->path, (uid_t)uid, (gid_t)gid, AT_SYMLINK_NOFOLLOW)) < 0)
         return job_fail("%.300s: set the owner: %s%s", x->path, strerror(errno),
                         sw_user_ns_hint(SW_USER_NS_SET_ID, errno));
-    if (type != S_IFLNK && (fd >= 0 ? fchmod(fd, mode) : fchmodat(AT_FDCWD, x->path, mode, 0)) < 0)
+    if (type != S_IFLNK && !has_mode &&
+        (fd >= 0 ? fchmod(fd, mode) : fchmodat(AT_FDCWD, x->path, mode, 0)) < 0)
         return fail_file(x->path, "set the mode");
     if (type != S_IFDIR)
         return set_xattrs(x, NULL) != 0 ? 1 : set_mtime(x->path, fd, mtime);
@@ -256,8 +263,9 @@ static int create(const struct reader *x, const char *original)
 
     if (original != NULL)
         return linkat(AT_FDCWD, original, AT_FDCWD, x->path, 0);
-    if (type == S_IFREG)
-        return openat(AT_FDCWD, x->path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    if (type == S_IFREG) /* the set-ID bits wait for the owner */
+        return openat(AT_FDCWD, x->path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
+                      archive_entry_perm(x->entry) & 0777);
     if (type == S_IFDIR)
         return mkdirat(AT_FDCWD, x->path, 0700);
     if (type == S_IFLNK)
