@@ -145,6 +145,23 @@ int failover_check(struct client *c, size_t index, struct sw_err *err)
     return sw_err_set(err, SW_E_UNAVAILABLE, "%s", sw_buf_str(&text));
 }
 
+struct client *failover_client_of(struct client *c, const char *id)
+{
+    for (size_t i = 0; c->failover != NULL && i < json_array_size(managers_of(c)); i++) {
+        SW_CLEANUP(candidate_fini)
+        struct candidate k = { .entry = json_array_get(managers_of(c), i), .is_first = i == 0 };
+
+        if (!js_is(k.entry, "ID", id))
+            continue;
+        probe(c, &k, false, false);
+        if (k.state != STATE_READY || !js_is(k.info, "Swarm.NodeID", id))
+            return NULL;
+        k.probe->silence_ms = 0; /* that limit was for the check */
+        return sw_steal(k.probe);
+    }
+    return NULL;
+}
+
 /* ---- selection ------------------------------------------------------------------------------- */
 
 struct selection {

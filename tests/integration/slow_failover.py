@@ -100,6 +100,33 @@ def test_unknown_host_key_is_refused_whatever_ssh_is_told(lab, laptop):
         laptop("mv known .ssh/known_hosts; rm .ssh/config")
 
 
+def test_import_goes_straight_to_its_manager_or_else_through_the_leader(lab, machines, laptop):
+    def received(node):
+        return int(machines.sh(node, "awk '$1 == \"eth0:\" { print $2 }' /proc/net/dev"))
+
+    def import_relays(stack):
+        """Returns whether the files have passed the manager of the login."""
+        before = received(1)
+        laptop(f"cd importing; swarm deploy --detach --import ./data {stack}")
+        relays = received(1) - before > 40 << 20
+        laptop(f"cd importing; swarm volume export {stack}.data | tar -xO --wildcards '*/table' | cmp - data/table")
+        laptop(f"swarm stack rm --volumes --force {stack}")
+        return relays
+
+    lab.images("busybox", node=3)
+    (machines.share / "importing.yaml").write_text(
+        "services: {db: {image: 'busybox:1', command: sleep 1000, stop_grace_period: 0s, volumes: ['./data:/data'],"
+        " deploy: {placement: {constraints: [node.hostname==node3]}}}}")
+    laptop("mkdir -p importing/data; cp /mnt/share/importing.yaml importing/compose.yaml;"
+           "head -c 40M /dev/urandom >importing/data/table")
+    assert not import_relays("direct")
+    laptop(f"cp .ssh/known_hosts known; ssh-keygen -R {lab.ip(3)}; printf 'ControlMaster no\\nControlPath ~/none\\n' >.ssh/config")
+    try:
+        assert import_relays("relayed")
+    finally:
+        laptop("mv known .ssh/known_hosts; rm .ssh/config")
+
+
 def test_ci_job_of_the_manual_deploys_while_the_first_manager_is_down(lab, machines, laptop):
     prepare, job = blocks("ci.md", "sh")
     (machines.share / "compose.yaml").write_text(STACK)

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "cli/base/text.h"
+#include "cli/client/failover.h"
 #include "cli/client/os.h"
 #include "cli/cmd/pack.h"
 #include "cli/cmd/resource/volume_cluster.h"
@@ -29,6 +30,8 @@
 
 #define REDRAW_MS 200
 #define LINE_MS   10000 /* without a terminal */
+
+constexpr int64_t SECOND_LOGIN_BYTES = 32 << 20; /* for less, it would take longer than it saves */
 
 #ifdef __linux__
 #define TAR_OPTIONS " --sparse --xattrs"
@@ -465,6 +468,7 @@ static int fill(struct deploy *d, json_t *im, const json_t *place, struct sw_err
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     json_auto_t *found = NULL;
     json_auto_t *info = NULL;
+    SW_CLEANUP(client_free_ptr) struct client *direct = NULL;
     struct client_stream request = { .method = "POST",
                                      .upload_fd = -1,
                                      .on_upload = on_upload,
@@ -477,7 +481,12 @@ static int fill(struct deploy *d, json_t *im, const json_t *place, struct sw_err
         volume_import_locate(d->cli, ref, d->args, &found, err) < 0)
         return err->code;
     /* The way through the leader would encrypt and copy every byte up to twice more. */
-    if (!js_is(info, "Swarm.NodeID", js_str(place, "NodeID")))
+    const bool is_elsewhere = !js_is(info, "Swarm.NodeID", js_str(place, "NodeID"));
+    const bool is_pipe = s.pack == NULL && !S_ISREG(s.opened.st_mode);
+
+    if (is_elsewhere && (is_pipe || js_int(im, "Bytes") >= SECOND_LOGIN_BYTES))
+        direct = failover_client_of(d->client, js_str(place, "NodeID"));
+    if (is_elsewhere && direct == NULL)
         url_path(&url, "/nodes/", js_str(place, "NodeID"), "");
     url_path(&url, "/volumes/", js_str(im, "Name"), "/import");
     url_query(&url, "node", js_str(place, "NodeID")); /* the context may fail over meanwhile */
@@ -492,7 +501,7 @@ static int fill(struct deploy *d, json_t *im, const json_t *place, struct sw_err
     request.path = sw_buf_str(&url);
     progress_init(&s.progress, stdout, args_bool(d->args, "quiet"));
     show(&s, "sent", (long)js_int(im, "Bytes"));
-    if (client_stream(d->client, &request, err) < 0) {
+    if (client_stream(direct != NULL ? direct : d->client, &request, err) < 0) {
         if (js_bool(place, "HasImport") && s.why.code == 0 && err->code != SW_E_CONFLICT)
             escape_printf(
                 stderr,
