@@ -2,27 +2,25 @@
 """Bringing data into a volume with `swarm deploy --import` over ssh://, beside `tar -c | ssh NODE tar -x`;
 and reading it back with `swarm volume export`, beside `ssh NODE tar -c`. Both archives are discarded.
 
-A client and three managers share the processors and the disk, and the source's files are in the page cache. Our time
-is that of the whole command with --detach, which ends when the files are synced and the services are stored. The peer
-sends the same files straight to the volume's node, with the same cipher. Its time is taken before and after a final
-`sync -f`; only the second gives the same guarantee.
+A client and three managers share the processors and the disk, and the source's files are read into the page cache before
+each command. Our time is that of the whole command with --detach, which ends when the files are synced and the services
+are stored. The peer sends the same files straight to a node, with the same cipher. Its time is taken before and after a
+final `sync -f`; only the second gives the same guarantee.
 
-The route "copy" is `swarm deploy --data-from` from the third node to the follower, with the same peer.
-
-An import has three routes:
-- leader: the client logs in to the leader, which gets the volume
-- follower: it logs in to another manager, which gets the volume
-- other: it logs in to that manager, and the third node gets the volume
+Each round runs these routes, and then the peer. The client always logs in to a manager that is not the leader.
+- direct: the third node gets the import, and the client's context knows all managers, so it logs in there too
+- relayed: the same without a context, so the files pass the client's manager and the leader, as they do for a worker
+- copy: `swarm deploy --data-from` copies the volume of the third node to the client's manager, through the leader
+- export: the client reads the volume of the third node; measured only once
 
 Processor time and memory are sampled from all processes in the lab's network namespaces, including ssh and sshd. The
 memory is the peak of the anonymous memory of our own programs: all of it on the client, and its growth on the nodes.
 The processor time of each program is printed on standard error.
 
 Environment variables, with their defaults:
-- DATA_LARGE_MIB (5120): the size of the data set with large files; twice as much disk space is needed; 0 skips it
+- DATA_LARGE_MIB (5120): the size of the data set with large files; three times as much disk space is needed; 0 skips it
 - DATA_SMALL_FILES (200000): the number of files, of up to 8 KiB each, in the other data set; 0 skips it
-- DATA_ROUTES (leader follower other copy)
-- DATA_ROUNDS (3): the median is reported"""
+- DATA_ROUNDS (3): the median is reported; a round is left out if it would take a data set beyond 6 minutes"""
 import collections
 import concurrent.futures
 import contextlib
@@ -49,12 +47,12 @@ from usage import cpu_seconds, memory_bytes
 
 LARGE_MIB = int(os.environ.get("DATA_LARGE_MIB", "5120"))
 SMALL_FILES = int(os.environ.get("DATA_SMALL_FILES", "200000"))
-ROUTES = os.environ.get("DATA_ROUTES", "leader follower other copy").split()
 ROUNDS = int(os.environ.get("DATA_ROUNDS", "3"))
 NODES = (1, 2, 3)
-STACK = "shop"
+SOURCE, STACK = "shop", "test"
 PEER, SYNCED_PEER = "tar over ssh", "tar over ssh, then sync"
 COMMAND_SECONDS = 1800
+DATA_SET_SECONDS = 360
 SAMPLE_SECONDS = 0.1
 
 
@@ -66,6 +64,12 @@ class Cost:
     daemon_bytes: int = 0
 
 
+def for_each_file(directory: pathlib.Path, program: str) -> None:
+    """Many at a time, because each file may wait for the disk: ext4 without a journal discards its blocks at once."""
+    subprocess.run(["bash", "-o", "pipefail", "-c", f'find "$0" -type f -print0 | xargs -0r -n 200 -P 128 {program}',
+                    directory], stdout=subprocess.DEVNULL, check=True, timeout=COMMAND_SECONDS)
+
+
 class Client:
     """A host on the lab's network that can log in to each node. It exists until stack is closed."""
 
@@ -73,6 +77,7 @@ class Client:
         self.lab = lab
         # On the file system of the lab's state directories.
         self.home = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(dir="/var/lib")))
+        self.data = self.home / "data"
         self.env = {"PATH": f"{self.home}/bin:{BIN}:/usr/bin:/bin", "HOME": str(self.home)}
         servers = Servers(stack, f"SetEnv PATH={BIN}:/usr/bin:/bin\n")
         # Neither side keeps a login for the next round.
@@ -108,10 +113,12 @@ class Client:
             raise RuntimeError(f"{command} failed:\n{(done.stdout + done.stderr)[-2000:]}")
         return time.monotonic() - began
 
-    def measure(self, command: str) -> Cost:
+    def measure(self, command: str, source: pathlib.Path) -> Cost:
+        """source: the directory that the command reads."""
         def memory(processes: dict[int, tuple[str, float, int]], host: str) -> int:
             return sum(size for name, _, size in processes.values() if name.startswith(host))
 
+        for_each_file(source, "cat")
         cost, before = Cost(), self.sample()
         last = dict(before)
         with concurrent.futures.ThreadPoolExecutor(1) as pool:
@@ -126,17 +133,25 @@ class Client:
             cost.cpu[name] += seconds - (before[pid][1] if pid in before else 0)
         return cost
 
-    def swarm(self, node: int) -> str:
-        return f"swarm -H ssh://root@{self.lab.ip(node)}/run/swarm/swarm.sock"
+    def host(self, node: int) -> str:
+        return f"ssh://root@{self.lab.ip(node)}/run/swarm/swarm.sock"
 
     def write_project(self, node: int) -> None:
         write(self.home, {"compose.yaml": json.dumps({"services": {"db": {
             "image": "busybox:1", "command": "sleep 100000", "stop_grace_period": "0s", "volumes": ["./data:/data"],
             "deploy": {"placement": {"constraints": [f"node.hostname==node{node}"]}}}}})})
 
+    def deploy(self, program: str, name: str, node: int, options: str, source: pathlib.Path) -> Cost:
+        self.write_project(node)
+        cost = self.measure(f"{program} deploy --detach {options} {name}", source)
+        self.lab.wait_running(f"{name}_db", 1)
+        return cost
+
     def remove_stack(self, name: str) -> None:
         """Also waits for the files to be deleted, which would disturb the next measurement."""
         state = pathlib.Path(f"/var/lib/swarm-lab/{self.lab.name}")
+        for volume in state.glob(f"*/volumes/{name}.data/_data/files"):
+            for_each_file(volume, "rm")
         swarm(self.lab, "stack", "rm", "--volumes", "--force", name)
         wait_for("the files to be deleted", lambda: not list(state.glob("*/volumes/.gone-*")), 600)
         os.sync()
@@ -144,8 +159,9 @@ class Client:
     def tar(self, node: int) -> tuple[Cost, float]:
         """Sends ./data to the node. Returns the cost without the sync, and the seconds of that."""
         with tempfile.TemporaryDirectory(dir=self.home) as copy:
-            cost = self.measure(f"tar -C data -cf - . | ssh {self.lab.ip(node)} tar -C {copy} -xf -")
+            cost = self.measure(f"tar -C data -cf - . | ssh {self.lab.ip(node)} tar -C {copy} -xf -", self.data)
             sync_seconds = self.run(f"sync -f {copy}")
+            for_each_file(pathlib.Path(copy), "rm")
         os.sync()
         return cost, sync_seconds
 
@@ -167,45 +183,36 @@ def report(metric: str, ours: list[Cost], theirs: list[tuple[Cost, float]]) -> N
     emit("data", f"{metric}_daemon_memory", max(cost.daemon_bytes for cost in ours) / MIB, "MiB")
 
 
-def compare_imports(client: Client, metric: str, login: int, node: int) -> None:
-    ours, theirs, our_exports, their_exports = [], [], [], []
-    client.write_project(node)
-    for _ in range(ROUNDS):
-        theirs.append(client.tar(node))
-        ours.append(client.measure(f"{client.swarm(login)} deploy --detach --import ./data {STACK}"))
-        client.lab.wait_running(f"{STACK}_db", 1)
-        tar = f"ssh {client.lab.ip(node)} tar -C {client.home}/data -cf - . >/dev/null"
-        their_exports.append((client.measure(tar), 0.0))
-        our_exports.append(client.measure(f"{client.swarm(login)} volume export --pause=false {STACK}.data >/dev/null"))
-        client.remove_stack(STACK)
-    report(f"import_{metric}", ours, theirs)
-    report(f"export_{metric}", our_exports, their_exports)
-
-
-def compare_copies(client: Client, metric: str, source: int, node: int) -> None:
-    ours, theirs = [], []
-    client.write_project(source)
-    client.run(f"{client.swarm(source)} deploy --import ./data {STACK}")
-    client.write_project(node)
-    for _ in range(ROUNDS):
-        theirs.append(client.tar(node))
-        ours.append(client.measure(f"{client.swarm(node)} deploy --detach --no-upload ./data --data-from {STACK} test"))
-        client.lab.wait_running("test_db", 1)
-        client.remove_stack("test")
-    client.remove_stack(STACK)
-    report(metric, ours, theirs)
-
-
 def compare(client: Client, data_set: str) -> None:
-    """Runs all measurements with the files in ./data."""
+    """Runs all measurements with the files in ./data. Each follows the removal of as many files, because a virtual
+    machine can be much slower to fill memory that it has not used recently."""
     leader = client.lab.leader()
-    follower, other = (node for node in NODES if node != leader)
-    routes = {"leader": (leader, leader), "follower": (follower, follower), "other": (follower, other)}
-    for route in ROUTES:
-        if route == "copy":
-            compare_copies(client, f"copy_{data_set}", other, follower)
-        else:
-            compare_imports(client, f"{data_set}_{route}", *routes[route])
+    login, other = (node for node in NODES if node != leader)
+    volume = pathlib.Path(f"/var/lib/swarm-lab/{client.lab.name}/{other}/volumes/{SOURCE}.data")
+    began = time.monotonic()
+    relayed = f"swarm -H {client.host(login)}"
+    client.run(f"swarm context create {data_set} --failover --docker host={client.host(login)}")
+    client.deploy(relayed, SOURCE, other, "--import ./data", client.data)
+    export = f"{relayed} volume export --pause=false {SOURCE}.data >/dev/null"
+    tar = f"ssh {client.lab.ip(other)} tar -C {volume} -cf - . >/dev/null"
+    report(f"export_{data_set}", [client.measure(export, volume)], [(client.measure(tar, volume), 0.0)])
+    routes = {
+        f"import_{data_set}_direct": (f"swarm --context {data_set}", STACK, other, "--import ./data", client.data),
+        f"import_{data_set}_relayed": (relayed, STACK, other, "--import ./data", client.data),
+        f"copy_{data_set}": (relayed, STACK, login, f"--no-upload ./data --data-from {SOURCE}", volume)}
+    ours, theirs = collections.defaultdict(list), []
+    for _ in range(ROUNDS):
+        round_began = time.monotonic()
+        for metric, route in routes.items():
+            ours[metric].append(client.deploy(*route))
+            client.remove_stack(STACK)
+        theirs.append(client.tar(other))
+        if time.monotonic() - round_began > began + DATA_SET_SECONDS - time.monotonic():
+            break
+    client.remove_stack(SOURCE)
+    emit("data", f"{data_set}_rounds", len(theirs), "count")
+    for metric, costs in ours.items():
+        report(metric, costs, theirs)
 
 
 def bench_data() -> None:
@@ -213,7 +220,7 @@ def bench_data() -> None:
         lab = make_lab("benchdata", len(NODES), managers=len(NODES))
         stack.callback(lab.down)
         client = Client(stack, lab)
-        data = client.home / "data"
+        data = client.data
         for data_set, size, unit, fill in (("large", LARGE_MIB, "MiB", large_files),
                                            ("small", SMALL_FILES, "count", small_files)):
             if size:
@@ -222,4 +229,5 @@ def bench_data() -> None:
                 os.sync()
                 emit("data", f"{data_set}_size", size, unit)
                 compare(client, data_set)
+                for_each_file(data, "rm")
                 shutil.rmtree(data)
