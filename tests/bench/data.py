@@ -2,7 +2,7 @@
 """Bringing data into a volume with `swarm deploy --import` over ssh://, beside `tar -c | ssh NODE tar -x`;
 and reading it back with `swarm volume export`, beside `ssh NODE tar -c`. Both archives are discarded.
 
-A client and three managers share the processors and the disk, and the source's files are read into the page cache before
+A client and three managers share the processors and the disk, and the source is read into the page cache before
 each command. Our time is that of the whole command with --detach, which ends when the files are synced and the services
 are stored. The peer sends the same files straight to a node, with the same cipher. Its time is taken before and after a
 final `sync -f`; only the second gives the same guarantee.

@@ -120,7 +120,8 @@ def test_import_goes_straight_to_its_manager_or_else_through_the_leader(lab, mac
     laptop("mkdir -p importing/data; cp /mnt/share/importing.yaml importing/compose.yaml;"
            "head -c 40M /dev/urandom >importing/data/table")
     assert not import_relays("direct")
-    laptop(f"cp .ssh/known_hosts known; ssh-keygen -R {lab.ip(3)}; printf 'ControlMaster no\\nControlPath ~/none\\n' >.ssh/config")
+    laptop(f"cp .ssh/known_hosts known; ssh-keygen -R {lab.ip(3)};"
+           "printf 'ControlMaster no\\nControlPath ~/none\\n' >.ssh/config")
     try:
         assert import_relays("relayed")
     finally:
