@@ -17,7 +17,7 @@
 #include "manager/dispatcher/image/copies.h"
 #include "manager/status/problems/monitor.h"
 #include "manager/trust/ca/cert_status.h"
-#include "manager/volume/needs.h"
+#include "manager/volume/prune/needs.h"
 #include "proto/pb.h"
 
 /* ---- what the modules ask of each other ------------------------------------------------------ */

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * manager_volume_needs.c - the topic and the request that connect manager/volume/needs.h with the nodes. */
+ * manager_volume_needs.c - the topic and the request that connect manager/volume/prune/needs.h with the nodes. */
 #include "manager/daemon/manager_priv.h"
 #include "manager/dispatcher/topic.h"
-#include "manager/volume/needs.h"
+#include "manager/volume/prune/needs.h"
 #include "proto/pb.h"
 
 static void *desired(void *arg, uint64_t node)

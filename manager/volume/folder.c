@@ -8,9 +8,9 @@
 #include "manager/view/predicates.h"
 #include "manager/view/service_labels.h"
 #include "manager/volume/bound_volume.h"
-#include "manager/volume/name_patterns.h"
 #include "manager/volume/node_mounts.h"
 #include "manager/volume/policy.h"
+#include "manager/volume/prune/name_patterns.h"
 #include "proto/data_mount.h"
 
 const char *folder_name(const char *path, char out[FOLDER_NAME_BYTES])

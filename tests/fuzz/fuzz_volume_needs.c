@@ -6,7 +6,7 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "manager/volume/needs.h"
+#include "manager/volume/prune/needs.h"
 #include "proto/pb.h"
 #include "tests/sim/model.h"
 

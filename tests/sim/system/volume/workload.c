@@ -9,7 +9,7 @@
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "manager/volume/moving_volume.h"
-#include "manager/volume/needs.h"
+#include "manager/volume/prune/needs.h"
 #include "proto/pb.h"
 #include "tests/sim/system/recovery.h"
 #include "tests/sim/system/volume/check.h"

@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "manager/status/alerts/policy/deleted_copies.h"
-#include "manager/volume/needs.h"
+#include "manager/volume/prune/needs.h"
 #include "proto/volume_need_limits.h"
 #include "tests/unit/manager/volume/fixture.h"
 

@@ -6,7 +6,7 @@
 #include "manager/backup/scheduled/policy/status.h"
 #include "manager/service/scheduler/constraint.h"
 #include "manager/view/predicates.h"
-#include "manager/volume/needs.h"
+#include "manager/volume/prune/needs.h"
 #include "manager/volume/replicated/record.h"
 #include "swarm/v1/volume_restore.pb-c.h"
 #include "tests/unit/manager/volume/fixture.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "manager/volume/name_patterns.h"
+#include "manager/volume/prune/name_patterns.h"
 
 #include <string.h>
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "manager/volume/needs.h"
+#include "manager/volume/prune/needs.h"
 
 #include <string.h>
 
@@ -9,8 +9,8 @@
 #include "manager/view/predicates.h"
 #include "manager/view/service_labels.h"
 #include "manager/volume/holders.h"
-#include "manager/volume/name_patterns.h"
 #include "manager/volume/policy.h"
+#include "manager/volume/prune/name_patterns.h"
 #include "manager/volume/record.h"
 #include "manager/volume/replicated/record.h"
 #include "proto/pb.h"

@@ -16,8 +16,8 @@
  * Nothing is stored: a node reports again in each session. The time for a change is proportional to the
  * volumes of the nodes that have one of its names. Only a new or removed name with a template for the slot or
  * the node is compared with all reported names, and the removal of a service with all records. */
-#ifndef SWARM_MANAGER_VOLUME_NEEDS_H
-#define SWARM_MANAGER_VOLUME_NEEDS_H
+#ifndef SWARM_MANAGER_VOLUME_PRUNE_NEEDS_H
+#define SWARM_MANAGER_VOLUME_PRUNE_NEEDS_H
 
 #include "manager/view/view.h"
 #include "swarm/v1/volume_need.pb-c.h"

@@ -4,8 +4,8 @@
  *
  * A pattern is the source of a mount after the expansion of its template, with VOLUME_PATTERN_ANY for
  * what is not known. Disposable mounts and names that depend on the task's ID have no pattern. */
-#ifndef SWARM_MANAGER_VOLUME_NAME_PATTERNS_H
-#define SWARM_MANAGER_VOLUME_NAME_PATTERNS_H
+#ifndef SWARM_MANAGER_VOLUME_PRUNE_NAME_PATTERNS_H
+#define SWARM_MANAGER_VOLUME_PRUNE_NAME_PATTERNS_H
 
 #include "common/base/strs.h"
 #include "manager/view/view.h"
