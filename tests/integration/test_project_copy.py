@@ -147,7 +147,7 @@ def test_copy_and_refresh_of_each_kind_of_volume_with_secrets_project_files_and_
     assert "must stop stack staging: staging_report is running" in deploy(
         lab, project, "--data-from=shop", "--dry-run", "staging", fails=True).stderr
     said = swarm(lab, "stack", "rm", "--volumes", "--force", "staging").stdout
-    assert "Keeping generated secret staging_session\n" in said and "are the secrets of stack shop" in said, said
+    assert "Keeping generated secret staging_password\n" in said and "are the secrets of stack shop" in said, said
 
 
 def test_imported_data_is_copied_and_neither_replaced_by_local_files_nor_joined_by_uploaded_keys(lab, tmp_path):

@@ -200,7 +200,7 @@ int control_data_put(struct control *c, struct txn *x, const struct control_file
     if (generated)
         remove_stack_label(u.annotations);
     if (!control_data_is_new(o, &u) && pb_equal(view_annotations(kind, o->msg), u.annotations) &&
-        (generated || generator_of(kind, o->msg) == NULL))
+        generated == (generator_of(kind, o->msg) != NULL))
         return CONTROL_KEPT;
     u.version = view_meta(o->msg)->version;
     if (update_make(c, &u, o, x, err) < 0)
