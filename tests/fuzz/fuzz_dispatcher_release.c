@@ -21,7 +21,6 @@ static struct session *worker_session(void)
     struct dispatcher_options o = { .loop = uv_default_loop() };
     struct dispatcher *d = NULL;
     struct session *s;
-    struct sw_err err;
     uint64_t node;
 
     model_init(&m, 1);
