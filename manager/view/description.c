@@ -103,6 +103,8 @@ static Swarm__V1__NodeDescription awaited_part(const Swarm__V1__NodeDescription 
     part.n_volumes = d->n_volumes;
     part.removed_volumes = d->removed_volumes;
     part.n_removed_volumes = d->n_removed_volumes;
+    part.mounts = d->mounts;
+    part.n_mounts = d->n_mounts;
     part.peer_addr = d->peer_addr;
     part.data_addr = d->data_addr;
     part.data_workers = d->data_workers;

@@ -29,7 +29,7 @@ bool description_is_full(const Swarm__V1__NodeDescription *d);
  * NULL. */
 bool description_has_image(const Swarm__V1__NodeDescription *d, const char *reference);
 /** description_is_awaited() - true if something is waiting for the change from @was to @now: a
- * standalone container for its address, a task for its volume, other nodes for this node's
+ * standalone container for its address, a task for its volume or bind mount, other nodes for this node's
  * address, the scheduler for its problems, a floating address for its HTTPS ports, or a root rotation for this node. */
 bool description_is_awaited(const Swarm__V1__NodeDescription *was,
                             const Swarm__V1__NodeDescription *now);

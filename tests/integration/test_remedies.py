@@ -124,7 +124,7 @@ def start_on_node2(lab: Lab, name: str, mount: str, *options: str, script: str =
     wait_log(lab, name, 2)
     if mount.startswith("source="):
         wait_listed(lab, f"node2/{name}")
-    elif WAIT not in options:
+    else:
         wait_reported(lab, name)
     assert update(lab, name, "--constraint-rm", ON_2) == ""
     return said
@@ -301,7 +301,6 @@ def test_awaited_folder_is_copied_to_another_node(lab: Lab, top: pathlib.Path, f
                                                   cause: str) -> None:
     name = f"db-{cause}"
     start_on_node2(lab, name, bind(folder), WAIT, *["--mount", f"source={name},target=/other"] * (cause == "move"))
-    wait_reported(lab, name)
     if cause == "move":
         wait_listed(lab, f"node2/{name}")
         said = swarm(lab, "volume", "move", name, "node1", fails=True).stderr

@@ -200,6 +200,27 @@ static void a_workers_description_is_written_once_in_ten_seconds(void **state)
     assert_int_equal(known(f)->data_port, 125);
 }
 
+/* If the node failed before that is stored, the task would start elsewhere without its data. */
+static void first_write_to_a_bind_mount_is_stored_at_once(void **state)
+{
+    const Swarm__V1__MountContent contents[] = { SWARM__V1__MOUNT_CONTENT__MOUNT_EMPTY,
+                                                 SWARM__V1__MOUNT_CONTENT__MOUNT_HAS_DATA };
+    struct fixture *f = *state;
+
+    dispatcher_start(f->d);
+    for (size_t i = 0; i < SW_ARRAY_LEN(contents); i++) {
+        Swarm__V1__NodeDescription *d = description(0, 1);
+        Swarm__V1__NodeMount *m = pb_new(&swarm__v1__node_mount__descriptor);
+
+        pb_set_string(&m->service, "db");
+        pb_set_string(&m->host_path, "/srv/db");
+        m->content = contents[i];
+        pb_add(&d->n_mounts, &d->mounts, m);
+        report_description(f, d);
+        assert_int_equal(known(f)->mounts[0]->content, contents[i]);
+    }
+}
+
 static Swarm__V1__NodeDescription *with_standalone_endpoints(Swarm__V1__NodeDescription *d,
                                                              unsigned n)
 {
@@ -290,6 +311,7 @@ int main(void)
         T(lease_follows_the_configured_heartbeat_period),
         T(failed_write_is_retried_at_the_next_check),
         T(a_workers_description_is_written_once_in_ten_seconds),
+        T(first_write_to_a_bind_mount_is_stored_at_once),
         T(a_container_does_not_wait_for_its_address),
         T(node_writes_are_rate_limited),
         T(certificate_renewals_are_rate_limited),
