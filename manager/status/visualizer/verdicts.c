@@ -10,6 +10,7 @@
 #include "manager/status/problems/problems.h"
 #include "manager/status/problems/text.h"
 #include "manager/view/https/settings.h"
+#include "manager/view/node/reboot.h"
 #include "manager/view/predicates.h"
 
 #define TASKS_PER_REST_MS 10
@@ -55,7 +56,8 @@ void verdicts_note(struct verdicts *all, const struct view_change *c)
     } else if (c->kind == VIEW_NODE) {
         all->nodes_changed |= c->before != NULL &&
                               (c->after == NULL || node_state(c->before) != node_state(c->after) ||
-                               node_is_active(c->before) != node_is_active(c->after));
+                               node_is_active(c->before) != node_is_active(c->after) ||
+                               node_reboot_differs(c->before, c->after));
         all->proxy_changed = true;
     } else if (c->kind == VIEW_CLUSTER) {
         all->proxy_changed = true;

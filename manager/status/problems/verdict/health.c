@@ -27,6 +27,7 @@ void health_add(struct health_scan *h, const struct view_task *t, int64_t now_ms
         verdict_input_examine(h->failures, t, &h->verdict.service, 0, now_ms * SW_NS_PER_MS);
 
     sw_verdict_add(&h->verdict, &in);
+    h->has_rebooting_node |= t->node != NULL && t->node->n->reboot != NULL;
     if (!in.is_wanted || in.is_obsolete)
         return;
     if (in.phase == SW_PHASE_STARTING) {
@@ -94,8 +95,9 @@ enum health health_finish(struct health_scan *h, const struct view_service *serv
 
     sw_verdict_finish(&h->verdict, now_ms);
     is_idle = v->service.is_idle || (v->desired == 0 && !v->service.is_global);
-    /* No node qualifies for a global service. A deploy fails then, as for a task that fits on no node. */
-    if (!is_idle && v->desired == 0)
+    /* No node qualifies for a global service. A deploy fails then, as for a task that fits on no node.
+     * During a planned reboot of its only node, that is expected. */
+    if (!is_idle && v->desired == 0 && !h->has_rebooting_node)
         h->has_failure |= problem_has_come(
             state_ms(service->s->meta->updated_ns) + WAITS_DEFAULT_MS, now_ms, &h->due_ms);
     if (!is_idle)

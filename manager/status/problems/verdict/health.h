@@ -26,7 +26,7 @@ struct health_scan { /* {0} is empty */
     /* private */
     const struct failures *failures;
     uint64_t unproven; /* running tasks that may still be in their crash loop */
-    bool has_failure, has_unknown;
+    bool has_failure, has_unknown, has_rebooting_node;
 };
 
 /** health_begin() - begin with @service, and forget the previous one. @failures: borrowed, and recounted. */

@@ -19,6 +19,7 @@
 #include "manager/volume/replicated/record.h"
 #include "proto/pb.h"
 #include "swarm/v1/dispatcher.pb-c.h"
+#include "tests/sim/model_reboot.h"
 #include "tests/unit/manager/api/answer.h"
 #include "tests/unit/manager/api/control/fake.h"
 
@@ -246,6 +247,24 @@ static void global_service_for_which_no_node_qualifies_is_failing(void **state)
     build_constraint(s, "node.labels.absent==1");
     (void)model_create(&f.m, VIEW_SERVICE, s);
     model_run(&f.m);
+    expect("Services", "{'Converged':0,'Jobs':0,'Stopped':0,'Total':1,'Unconverged':["
+                       "{'DesiredTasks':0,'Health':'failing','Name':'agent','RunningTasks':0}]}");
+}
+
+static void global_service_is_not_failing_during_a_planned_reboot_of_its_only_node(void **state)
+{
+    const uint64_t node = add_node("node1", 0);
+
+    (void)state;
+    (void)model_create(&f.m, VIEW_SERVICE, build_global("agent"));
+    model_run(&f.m);
+    model_reboot_plan(&f.m, node, MODEL_S(900));
+    model_run(&f.m);
+    model_node_state(&f.m, node, NODE_STATE(DOWN));
+    model_run(&f.m);
+    expect("Services", "{'Converged':0,'Jobs':0,'Stopped':0,'Total':1,'Unconverged':["
+                       "{'DesiredTasks':0,'Health':'starting','Name':'agent','RunningTasks':0}]}");
+    model_reboot_end(&f.m, node);
     expect("Services", "{'Converged':0,'Jobs':0,'Stopped':0,'Total':1,'Unconverged':["
                        "{'DesiredTasks':0,'Health':'failing','Name':'agent','RunningTasks':0}]}");
 }
@@ -832,6 +851,7 @@ int main(void)
         TEST(fullest_disk_is_chosen_by_blocks_or_inodes),
         TEST(only_services_that_are_not_as_specified_are_listed),
         TEST(global_service_for_which_no_node_qualifies_is_failing),
+        TEST(global_service_is_not_failing_during_a_planned_reboot_of_its_only_node),
         TEST(replication_is_advised_only_if_two_nodes_may_have_drbd),
         TEST(replica_that_has_completed_for_good_is_as_specified),
         TEST(completed_replica_without_further_attempts_is_as_specified),
