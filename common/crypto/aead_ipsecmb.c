@@ -13,6 +13,11 @@ static_assert(_Alignof(struct gcm_key_data) <= SW_AEAD_STATE_ALIGN, "ipsec-mb's 
 /* The library exports these, but its header declares only their siblings. */
 typeof(aes_gcm_precomp_256_sse) aes_gcm_precomp_256_vaes_avx512;
 typeof(aes_gcm_enc_256_sse) aes_gcm_enc_256_vaes_avx512, aes_gcm_dec_256_vaes_avx512;
+#if IMB_VERSION_NUM >= IMB_VERSION(1, 5, 0)
+#define HAVE_VAES_AVX2
+typeof(aes_gcm_precomp_256_sse) aes_gcm_precomp_256_vaes_avx2;
+typeof(aes_gcm_enc_256_sse) aes_gcm_enc_256_vaes_avx2, aes_gcm_dec_256_vaes_avx2;
+#endif
 
 /* The functions are named here, because the library's own choice among them (IMB_MGR) would link all of its
  * algorithms, which are 12 MB of code, into each daemon. */
@@ -83,11 +88,18 @@ static struct variant best_variant(void)
     const bool avx2 = sse && HAS("avx2") && HAS("bmi2");
     const bool avx512 = avx2 && HAS("avx512f") && HAS("avx512dq") && HAS("avx512cd") &&
                         HAS("avx512bw") && HAS("avx512vl");
+    const bool vaes = avx2 && HAS("vaes") && HAS("vpclmulqdq") && HAS("gfni");
 
-    if (avx512 && HAS("vaes") && HAS("vpclmulqdq") && HAS("gfni") && HAS("avx512ifma"))
+    if (avx512 && vaes && HAS("avx512ifma"))
         return (struct variant){ "aes-256-gcm ipsec-mb avx512 vaes", aes_keyexp_256_enc_avx2,
                                  aes_gcm_precomp_256_vaes_avx512, aes_gcm_enc_256_vaes_avx512,
                                  aes_gcm_dec_256_vaes_avx512 };
+#ifdef HAVE_VAES_AVX2
+    if (vaes)
+        return (struct variant){ "aes-256-gcm ipsec-mb avx2 vaes", aes_keyexp_256_enc_avx2,
+                                 aes_gcm_precomp_256_vaes_avx2, aes_gcm_enc_256_vaes_avx2,
+                                 aes_gcm_dec_256_vaes_avx2 };
+#endif
     if (avx2)
         return (struct variant){ "aes-256-gcm ipsec-mb avx2", aes_keyexp_256_enc_avx2,
                                  aes_gcm_precomp_256_avx_gen4, aes_gcm_enc_256_avx_gen4,
