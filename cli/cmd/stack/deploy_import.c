@@ -475,10 +475,7 @@ static int fill(struct deploy *d, json_t *im, const json_t *place, struct sw_err
                                      .content_type = "application/x-tar",
                                      .arg = &s };
 
-    if (source_open(&s, err) < 0 || cli_get(d->cli, "/info", &info, err) < 0 ||
-        (js_bool(place, "Unwritten") && volume_copy_delete(d->cli, ref, false, err) < 0 &&
-         err->code != SW_E_NOT_FOUND) ||
-        volume_import_locate(d->cli, ref, d->args, &found, err) < 0)
+    if (source_open(&s, err) < 0 || cli_get(d->cli, "/info", &info, err) < 0)
         return err->code;
     /* The way through the leader would encrypt and copy every byte up to twice more. */
     const bool is_elsewhere = !js_is(info, "Swarm.NodeID", js_str(place, "NodeID"));
@@ -486,6 +483,11 @@ static int fill(struct deploy *d, json_t *im, const json_t *place, struct sw_err
 
     if (is_elsewhere && (is_pipe || js_int(im, "Bytes") >= SECOND_LOGIN_BYTES))
         direct = failover_client_of(d->client, js_str(place, "NodeID"));
+    /* After the login, which takes time: on the direct route, the leader does not check again. */
+    if ((js_bool(place, "Unwritten") && volume_copy_delete(d->cli, ref, false, err) < 0 &&
+         err->code != SW_E_NOT_FOUND) ||
+        volume_import_locate(d->cli, ref, d->args, &found, err) < 0)
+        return err->code;
     if (is_elsewhere && direct == NULL)
         url_path(&url, "/nodes/", js_str(place, "NodeID"), "");
     url_path(&url, "/volumes/", js_str(im, "Name"), "/import");
