@@ -53,6 +53,7 @@ static const char *const state_texts[] = {
 struct candidate {
     const json_t *entry; /* of the list; borrowed */
     bool is_first;
+    bool is_optional; /* the command works without it */
     bool timed_out;
     enum state state;
     struct client *probe;
@@ -109,7 +110,8 @@ static void probe(struct client *c, struct candidate *k, bool reuse, bool slow)
 {
     const struct client_options opt = { js_str(k->entry, "Host"), c->product, c->version, c->tls };
     const struct ssh_policy policy = { .connect_timeout_s = slow ? 0 : CONNECT_S,
-                                       .known_host_only = !k->is_first };
+                                       .known_host_only = !k->is_first,
+                                       .unattended = k->is_optional };
     int64_t start_ns = sw_mono_ns();
     int r;
 
@@ -149,7 +151,9 @@ struct client *failover_client_of(struct client *c, const char *id)
 {
     for (size_t i = 0; c->failover != NULL && i < json_array_size(managers_of(c)); i++) {
         SW_CLEANUP(candidate_fini)
-        struct candidate k = { .entry = json_array_get(managers_of(c), i), .is_first = i == 0 };
+        struct candidate k = { .entry = json_array_get(managers_of(c), i),
+                               .is_first = i == 0,
+                               .is_optional = true };
 
         if (!js_is(k.entry, "ID", id))
             continue;

@@ -27,7 +27,9 @@ int failover_client_new(struct client **out, const struct client_options *opt,
 int failover_check(struct client *c, size_t index, struct sw_err *err);
 
 /** failover_client_of() - connect to the node @id, if the list of @c has it as a manager.
- * Return: a client without failover, release with client_free(); NULL if it is not listed or not ready. */
+ * Never prompts or prints.
+ * Return: a client without failover, release with client_free(); NULL if it is not listed or not ready, or
+ * if the login needs the user. */
 struct client *failover_client_of(struct client *c, const char *id);
 
 /** failover_note_answer() - record that the manager in use has sent data to a clone of @c. */

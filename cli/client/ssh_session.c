@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
@@ -21,6 +22,7 @@
 #include "common/base/time.h"
 
 #define LOGIN_TIMEOUT_S   300
+#define BATCH_TIMEOUT_S   20  /* for an unattended login */
 #define JUMP_TIMEOUT_S    15u /* ConnectTimeout includes the login to a jump host */
 #define SESSION_TIMEOUT_S 5u  /* on a master that is already logged in */
 #define EXIT_WAIT_MS      2000
@@ -49,9 +51,24 @@ static void set_child_signals(void)
     (void)sigprocmask(SIG_SETMASK, &blocked, NULL);
 }
 
+static unsigned login_timeout_s(const struct ssh_target *t)
+{
+    return t->policy.unattended ? BATCH_TIMEOUT_S : LOGIN_TIMEOUT_S;
+}
+
+/* ssh does not pass BatchMode on to the ssh for a jump host, which would prompt on the controlling
+ * terminal or with ssh-askpass. */
+static void prevent_prompts(struct strv *argv)
+{
+    strv_add(argv, "-oBatchMode=yes");
+    (void)setsid();
+    (void)setenv("SSH_ASKPASS_REQUIRE", "never", 1);
+}
+
 /* @option: may be NULL. It precedes, and so overrides, those of @t. */
 static _Noreturn void exec_ssh(const struct ssh_target *t, const char *option, const int stdio[3])
 {
+    const int errors = t->policy.unattended ? open("/dev/null", O_WRONLY | O_CLOEXEC) : stdio[2];
     struct strv argv = { 0 };
     struct sw_err ignored;
 
@@ -60,14 +77,16 @@ static _Noreturn void exec_ssh(const struct ssh_target *t, const char *option, c
         strv_add(&argv, option);
     if (t->policy.connect_timeout_s != 0)
         strv_take(&argv, cli_printf("-oConnectTimeout=%u", t->policy.connect_timeout_s));
-    if (t->policy.known_host_only)
+    if (t->policy.unattended)
+        prevent_prompts(&argv);
+    if (t->policy.known_host_only || t->policy.unattended)
         strv_add(&argv, "-oStrictHostKeyChecking=yes");
     for (size_t i = 0; i < t->options.n; i++)
         strv_add(&argv, t->options.v[i]);
     (void)ssh_add_destination(&argv, t->destination, &ignored);
     strv_add(&argv, t->command);
     set_child_signals();
-    if (dup2(stdio[2], 2) == 2 && dup2(stdio[1], 1) == 1 && dup2(stdio[0], 0) == 0)
+    if (dup2(errors, 2) == 2 && dup2(stdio[1], 1) == 1 && dup2(stdio[0], 0) == 0)
         (void)execvp("ssh", argv.v);
     (void)dprintf(STDERR_FILENO, "ssh: %s\n", strerror(errno));
     _exit(126);
@@ -169,7 +188,8 @@ static const char *find_response(const struct sw_buf *text)
 static int run_ssh(const struct ssh_target *t, const char *option, bool logs_in,
                    struct sw_buf *output)
 {
-    int64_t deadline_ns = sw_mono_ns() + LOGIN_TIMEOUT_S * SW_NS_PER_S; /* Match exec may prompt */
+    /* Match exec may prompt, even without a login. */
+    int64_t deadline_ns = sw_mono_ns() + login_timeout_s(t) * SW_NS_PER_S;
     struct ssh_session s;
 
     start_session(t, option, !logs_in, &s);
@@ -182,12 +202,13 @@ static int run_ssh(const struct ssh_target *t, const char *option, bool logs_in,
 
 /* ---- the user's configuration ---------------------------------------------------------------- */
 
-/* The timeout is left out, so that commands with and without failover share a master. */
+/* The timeout and BatchMode are left out, so that logins with and without them share a master. */
 static bool read_config(const struct ssh_target *t, struct sw_buf *config)
 {
     struct ssh_target same = *t;
 
     same.policy.connect_timeout_s = 0;
+    same.policy.unattended = false;
     return run_ssh(&same, "-G", false, config) == 0;
 }
 
@@ -440,7 +461,7 @@ static unsigned session_timeout_s(const struct ssh_target *t, enum master master
     const unsigned policy_s = t->policy.connect_timeout_s;
 
     if (master == MASTER_NEW)
-        return LOGIN_TIMEOUT_S;
+        return login_timeout_s(t);
     if (policy_s != 0)
         return master == MASTER_KEPT ? SW_MIN(policy_s, SESSION_TIMEOUT_S) : policy_s;
     return master == MASTER_KEPT || master == MASTER_USER ? SESSION_TIMEOUT_S : LOGIN_TIMEOUT_S;
@@ -485,7 +506,7 @@ enum ssh_login ssh_log_in(struct ssh_target *t, int first, struct ssh_session *o
         use_own_master(t);
     }
     print_errors(out);
-    if (result == SSH_LOGIN_FAILED && !is_cancelled(t))
+    if (result == SSH_LOGIN_FAILED && !is_cancelled(t) && !t->policy.unattended)
         print_remote_text(&text);
     return result;
 }

@@ -107,12 +107,16 @@ def test_import_goes_straight_to_its_manager_or_else_through_the_leader(lab, mac
     def import_relays(stack):
         """Returns whether the files have passed the manager of the login."""
         before = received(1)
-        laptop(f"cd importing; swarm deploy --detach --import ./data {stack}")
+        output = laptop(f"cd importing; {askpass} swarm deploy --detach --import ./data {stack}")
+        assert "Host key" not in output and "Permission denied" not in output, output
+        laptop("test ! -e asked")
         relays = received(1) - before > 40 << 20
         laptop(f"cd importing; swarm volume export {stack}.data | tar -xO --wildcards '*/table' | cmp - data/table")
         laptop(f"swarm stack rm --volumes --force {stack}")
         return relays
 
+    askpass = "SSH_ASKPASS=~/askpass SSH_ASKPASS_REQUIRE=force"
+    laptop("printf '#!/bin/sh\\ntouch ~/asked\\nexit 1\\n' >askpass; chmod +x askpass")
     lab.images("busybox", node=3)
     (machines.share / "importing.yaml").write_text(
         "services: {db: {image: 'busybox:1', command: sleep 1000, stop_grace_period: 0s, volumes: ['./data:/data'],"
@@ -124,6 +128,11 @@ def test_import_goes_straight_to_its_manager_or_else_through_the_leader(lab, mac
            "printf 'ControlMaster no\\nControlPath ~/none\\n' >.ssh/config")
     try:
         assert import_relays("relayed")
+        laptop("cp known .ssh/known_hosts; install -m 600 /mnt/share/key locked; ssh-keygen -p -N secret -f locked;"
+               f"printf 'Host {lab.ip(3)}\\nIdentityFile ~/locked\\nIdentityAgent none\\n' >>.ssh/config")
+        laptop(f"{askpass} ssh ann@{lab.ip(3)} true", status=255)
+        laptop("rm asked")  # so a login there does ask for the passphrase
+        assert import_relays("locked")
     finally:
         laptop("mv known .ssh/known_hosts; rm .ssh/config")
 
