@@ -487,9 +487,13 @@ static char *describe_silent_writer(const struct conversion *c, const char *serv
 }
 
 /* A database that is stopped during its first initialization skips the rest of it afterwards. Only its TCP port
- * shows the end of that: no time is long enough, and "pg_isready" passes meanwhile. This may set c->obstacle. */
+ * shows the end of that: no time is long enough, and "pg_isready" passes meanwhile. A database does not share its files
+ * with another server, so a silent task beside one is a worker. This may set c->obstacle. */
 static char *check_tasks(const struct conversions *p, struct conversion *c)
 {
+    const char *silent = NULL;
+    bool has_server = false;
+
     for (size_t i = 0; i < c->users.n; i++) {
         const struct view_service *s = stored_of(p, c->users.v[i]);
         const char *name = p->specs[c->users.v[i]]->annotations->name;
@@ -515,15 +519,20 @@ static char *check_tasks(const struct conversions *p, struct conversion *c)
             if (is_new && may_be_unwritten(p, c))
                 return sw_asprintf("waiting until %s has examined volume %s",
                                    view_node_name(c->holder), c->name);
-            if (t->status->n_listening > 0 || local_volume_is_read_only(s->s->spec, c->name) ||
-                has_completed_once(s, t))
+            if (local_volume_is_read_only(s->s->spec, c->name))
                 continue;
-            if (!is_new)
-                set_once(&c->obstacle, describe_silent_writer(c, name));
-            return sw_asprintf("waiting until service %s listens on a port", name);
+            has_server |= t->status->n_listening > 0;
+            if (t->status->n_listening > 0 || has_completed_once(s, t))
+                continue;
+            if (is_new)
+                return sw_asprintf("waiting until service %s listens on a port", name);
+            silent = name;
         }
     }
-    return NULL;
+    if (silent == NULL || has_server)
+        return NULL;
+    set_once(&c->obstacle, describe_silent_writer(c, silent));
+    return sw_asprintf("waiting until service %s listens on a port", silent);
 }
 
 /* Reading all tasks is costly, so it is done once, and only for a group that nothing else delays. */

@@ -469,6 +469,20 @@ static void each_writer_must_listen_or_have_completed(void **state)
     assert_volume("data", "protected n0 n1");
 }
 
+static void worker_beside_a_server_is_awaited_only_while_it_is_new(void **state)
+{
+    uint64_t worker;
+
+    (void)state;
+    (void)deploy_local_db();
+    worker = deploy(of_shop(build_service("worker", 1), "data"));
+    set_started(worker, false);
+    assert_delay("until service worker listens");
+    set_running_for(worker, 121, false);
+    run(15);
+    assert_volume("data", "protected n0 n1");
+}
+
 static void runs_that_do_not_mount_the_volume_are_awaited(void **state)
 {
     Swarm__V1__Service *web = build_service("web", 1), *dump = build_job("dump", 1, 1);
@@ -591,6 +605,7 @@ int main(void)
         TEST(node_group_follows_its_replicated_volumes),
         TEST(outdated_copy_is_not_converted),
         TEST(each_writer_must_listen_or_have_completed),
+        TEST(worker_beside_a_server_is_awaited_only_while_it_is_new),
         TEST(runs_that_do_not_mount_the_volume_are_awaited),
         TEST(planned_reboot_delays_a_conversion_and_is_no_failure),
         TEST(blocked_group_is_examined_every_five_seconds),
