@@ -124,6 +124,7 @@ static void frozen_volume_keeps_its_last_result_and_stops_no_other_search(void *
     assert_string_equal(review(&k, &loop), "volume none");
     kept_files_fini(&k);
     (void)uv_run(&loop, UV_RUN_DEFAULT);
+    assert_int_equal(uv_loop_close(&loop), 0);
 }
 
 int main(void)
