@@ -27,6 +27,7 @@ struct tracked_volume {
     int64_t pair_after_ns;
     int64_t paired_ns;      /* when CREATING or SYNCING last began */
     unsigned pair_attempts; /* in quick succession */
+    bool resync_connected;  /* the nodes have connected in the last pairing, and not finished */
     int64_t move_after_ns;  /* the end of the delay after a failed move */
     int64_t describe_after_ns;
     int64_t conversion_failing_ns; /* since when its conversion fails; 0: it does not */

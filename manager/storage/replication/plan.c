@@ -585,6 +585,9 @@ void plan_fill(struct review *w, struct replica_input *in)
                 in->primary == NULL || is_failing(in->primary) ? c->primary : c->standby;
         return;
     }
+    if (c->state == REPLICA_STATE(SYNCING) && in->primary != NULL && in->primary->connected &&
+        in->primary->paired == c->pairing)
+        w->volume->resync_connected = true;
     in->awaits_standby =
         plan_duration(w, &w->volume->asking_ns,
                       replica_status(c, in->primary) == REPLICA_STATUS(CURRENT)) < POSITION_NS;
@@ -616,11 +619,19 @@ void plan_note_transition(struct review *w, const Swarm__V1__ReplicaConfig *befo
         replicated_volume_is_member(w->record, volume->failed_node))
         volume->failed_node = 0;
     if (c->pairing != before->pairing) {
+        /* After a broken link, the same attempt continues from the bitmap. A standby whose disk has failed
+         * cannot close its pairing (rule 14), so `recreate` is set for it. */
+        const bool resumes =
+            c->state == REPLICA_STATE(SYNCING) && volume->resync_connected && before->recreate == 0;
+
         volume->paired_ns = w->r->now_ns;
-        volume->pair_attempts++;
+        if (!resumes)
+            volume->pair_attempts++;
         volume->pair_after_ns =
             w->r->now_ns + (SW_NS_PER_S << SW_MIN(volume->pair_attempts, (unsigned)PAIR_DELAY_MAX));
     }
+    if (c->pairing != before->pairing || c->state == REPLICA_STATE(PROTECTED))
+        volume->resync_connected = false;
     if (w->record->move_to == c->primary)
         w->record->move_to = 0;
 }

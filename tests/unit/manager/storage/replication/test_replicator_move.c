@@ -54,6 +54,57 @@ static void move_to_a_third_node_synchronizes_it_first(void **state)
     assert_false(has_files(1));
 }
 
+static void move_continues_after_many_breaks_of_the_link(void **state)
+{
+    uint64_t db = deploy_db();
+    struct drbd *d = &w.volumes[0].drbd;
+    uint32_t created;
+
+    (void)state;
+    w.long_resync = true;
+    assert_int_equal(request(REPLICATOR_MOVE, "data", 2, 0), 0);
+    world_run(&w, 10);
+    created = d->files[2].created;
+    for (int i = 0; i < 10; i++) {
+        const uint64_t pairing = record("data")->config->pairing;
+
+        assert_volume("data", "syncing n0 n2");
+        drbd_break_link(d, 2);
+        world_run(&w, 70);
+        assert_true(record("data")->config->pairing > pairing);
+        assert_string_equal(record("data")->move_error, "");
+        assert_int_equal(d->files[2].created, created);
+    }
+    w.long_resync = false;
+    world_run(&w, 10);
+    assert_int_equal(runs_on(db), 2);
+}
+
+/* The breaks of the link in between do not reset the count. */
+static void target_whose_disk_keeps_failing_is_replaced(void **state)
+{
+    struct drbd *d = &w.volumes[0].drbd;
+
+    (void)state;
+    (void)deploy_db();
+    w.long_resync = true;
+    assert_int_equal(request(REPLICATOR_MOVE, "data", 2, 0), 0);
+    world_run(&w, 10);
+    for (int i = 0; i < 6; i++) {
+        assert_volume("data", "syncing n0 n2");
+        if (i < 5) {
+            drbd_break_link(d, 2);
+            world_run(&w, 70);
+        }
+        drbd_fail_disk(d, 2);
+        world_run(&w, 70);
+    }
+    assert_string_equal(record("data")->move_error, "n2 could not be synchronized");
+    w.long_resync = false;
+    world_run(&w, 10);
+    assert_volume("data", "protected n0 n1");
+}
+
 static void volume_moves_on_if_its_task_does_not_fit_after_a_failover(void **state)
 {
     Swarm__V1__Service *s = service_with("db", "data");
@@ -194,6 +245,8 @@ int main(void)
         TEST(drain_swaps_the_roles_without_a_resynchronization),
         TEST(task_stays_on_a_drained_node_until_the_volume_can_leave),
         TEST(move_to_a_third_node_synchronizes_it_first),
+        TEST(move_continues_after_many_breaks_of_the_link),
+        TEST(target_whose_disk_keeps_failing_is_replaced),
         TEST(volume_moves_on_if_its_task_does_not_fit_after_a_failover),
         TEST(group_moves_as_soon_as_the_obstacle_of_one_volume_is_gone),
         TEST(move_waits_for_a_running_job),

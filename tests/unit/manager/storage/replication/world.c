@@ -259,7 +259,8 @@ static void run_step(struct world *w, int n, struct world_volume *v)
     const char *violation;
     int copies;
 
-    if (k->broken || (!w->nodes[n].isolated && !w->nodes[k->peer].isolated))
+    if (k->broken || (!w->nodes[n].isolated && !w->nodes[k->peer].isolated &&
+                      !(w->long_resync && k->resync == RESYNC_TARGET)))
         (void)drbd_progress(&v->drbd, n);
     if ((v->cannot_attach[n] && d.step == REPLICA_UP) || fails_to_copy(w, n, d.step))
         return;

@@ -47,6 +47,7 @@ struct world {
     size_t n_volumes;
     bool marked[DRBD_NODES]; /* the node's orders are to be sent */
     unsigned delay_percent;  /* the chance that a step or a message waits for the next tick */
+    bool long_resync;        /* no resynchronization ends while this is set */
     unsigned used_percent;
     uint64_t needed_bytes; /* by the files of a conversion or an import */
     /* Adds what the model of DRBD does not know to each report; or NULL. @order may be NULL. */
