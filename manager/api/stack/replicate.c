@@ -329,21 +329,30 @@ static json_t *line_json(const char *name, const char *state, char *text)
     return line;
 }
 
-/* Adds a number that changes while the work of @line advances. Nodes do not measure a copy of files, but one to
- * a replicated volume passes its connection, and one to a local volume takes disk space. */
+/* Nodes do not measure a copy of files, but one to a replicated volume passes its connection, and one to a local
+ * volume takes disk space. Without a standby nothing shows it, so it is taken to advance until it fails. */
+uint64_t stack_replicate_volume_progress(const struct api *a,
+                                         const Swarm__V1__ReplicatedVolume *record, int64_t now_ns)
+{
+    const uint64_t node = record->config->primary;
+    const Swarm__V1__ReplicaReport *copy = replicator_copy(a->o.replicator, node, record->id);
+
+    if (copy == NULL)
+        return 0;
+    if (!is_being_copied(record))
+        return copy->synced_percent;
+    if (record->to_local != 0)
+        return replicator_reports(a->o.replicator, node)->free_bytes;
+    if (record->config->standby != 0)
+        return copy->carried_kib;
+    return copy->error[0] == '\0' ? (uint64_t)(now_ns / SW_NS_PER_S) : 0;
+}
+
 static json_t *with_progress(json_t *line, const struct conversions *p,
                              const Swarm__V1__ReplicatedVolume *record)
 {
-    const uint64_t node = record->config->primary;
-    const Swarm__V1__ReplicaReport *copy = replicator_copy(p->a->o.replicator, node, record->id);
-    uint64_t progress = 0;
+    const uint64_t progress = stack_replicate_volume_progress(p->a, record, sw_now_ns());
 
-    if (copy != NULL && !is_being_copied(record))
-        progress = copy->synced_percent;
-    else if (copy != NULL && record->to_local != 0)
-        progress = replicator_reports(p->a->o.replicator, node)->free_bytes;
-    else if (copy != NULL)
-        progress = copy->carried_kib;
     (void)json_object_set_new(line, "Progress", json_integer((json_int_t)progress));
     return line;
 }

@@ -5,6 +5,7 @@
 
 #include "manager/api/stack/request.h"
 #include "manager/api/stack/steps.h"
+#include "manager/storage/replication/replicator.h"
 
 /** stack_replicate_awaits_nodes() - true if the check of @r needs reports that some nodes have not sent yet. */
 bool stack_replicate_awaits_nodes(struct stack_request *r);
@@ -25,5 +26,10 @@ int64_t stack_replicate_progress_ns(const struct view *v, const struct view_serv
 
 /** stack_on_replication() - GET /stacks/{name}/replication. */
 void stack_on_replication(struct http_request *req, void *arg);
+
+/** stack_replicate_volume_progress() - a number that changes while the copy or the comparison of @record
+ * advances. The client's timeout restarts with each change. */
+uint64_t stack_replicate_volume_progress(const struct api *a,
+                                         const Swarm__V1__ReplicatedVolume *record, int64_t now_ns);
 
 #endif

@@ -233,6 +233,34 @@ static void nothing_stops_without_a_second_node_or_for_a_shared_volume(void **st
     assert_int_equal(view_service(w.m.view, db)->n_tasks, 1);
 }
 
+static bool shows_progress(void)
+{
+    const uint64_t before = stack_replicate_volume_progress(&api, record("data"), w.m.now_ns);
+
+    run(5);
+    return stack_replicate_volume_progress(&api, record("data"), w.m.now_ns) != before;
+}
+
+static void copy_without_a_standby_is_awaited_until_it_fails(void **state)
+{
+    (void)state;
+    (void)deploy_local_db();
+    w.nodes[0].stuck = REPLICA_FORMAT;
+    run(20);
+    assert_int_not_equal(record("data")->config->standby, 0);
+    assert_false(shows_progress());
+    world_power(&w, 1, false);
+    world_power(&w, 2, false);
+    run(30);
+    assert_true(record("data")->conversion_requested);
+    assert_int_equal(record("data")->config->primary, w.nodes[0].key);
+    assert_int_equal(record("data")->config->standby, 0);
+    assert_true(shows_progress());
+    w.nodes[0].copy_error = "Input/output error";
+    run(1);
+    assert_false(shows_progress());
+}
+
 static void failed_conversion_is_not_repeated_after_its_problem_has_ended(void **state)
 {
     const uint64_t db = deploy_local_db();
@@ -594,6 +622,7 @@ int main(void)
         TEST(slot_volumes_wait_until_each_replica_has_written),
         TEST(run_of_a_job_is_awaited_and_not_repeated),
         TEST(nothing_stops_without_a_second_node_or_for_a_shared_volume),
+        TEST(copy_without_a_standby_is_awaited_until_it_fails),
         TEST(failed_conversion_is_not_repeated_after_its_problem_has_ended),
         TEST(undoing_leaves_a_volume_whose_mount_names_the_driver),
         TEST(default_order_is_stop_first_for_a_replicated_image_volume),
