@@ -210,7 +210,9 @@ int volume_import_run(struct cli *cli, const struct args *args, struct sw_err *e
     if (js_bool(found, "Use"))
         url_query(&url, "use", "1");
     /* The volume of a relative mount is named STACK.PATH. */
-    if (strchr(basename(args->pos.v[0]), '.') != NULL)
+    const char *dot = strrchr(args->pos.v[0], '.');
+
+    if (dot != NULL && strchr(dot, '/') == NULL)
         url_query(&url, "warnings", "1");
     source.fd = fd;
     s.path = sw_buf_str(&url);
