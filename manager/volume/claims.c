@@ -6,8 +6,10 @@
 #include <assert.h>
 #include <string.h>
 
+#include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
+#include "common/rules/service/backup_mount.h"
 #include "manager/view/predicates.h"
 #include "manager/view/resource/resource.h"
 #include "manager/view/status.h"
@@ -80,12 +82,18 @@ static void advise_restore(const struct view *v, const struct volume_wait *w, st
         return;
     }
     sw_buf_puts(out, ", run \"swarm volume restore ");
-    if (w->reason == SW_REASON_VOLUME_DOWN)
+    if (folder_is_name(n->name)) { /* a restore does not write to paths of the host */
+        SW_CLEANUP(sw_free_ptr) char *saved_as = sw_backup_bind_name(n->name);
+
+        sw_buf_printf(out, "--name NEW %s/%s\"", n->home->hostname, saved_as);
+        advise_use(n, "then copy the files of NEW to that path on a node, and run", "", out);
+    } else if (w->reason == SW_REASON_VOLUME_DOWN) {
         sw_buf_printf(out, "--lost-node %s\"", n->home->hostname);
-    else if (volume_count_homes(n->record) > 1)
+    } else if (volume_count_homes(n->record) > 1) {
         sw_buf_printf(out, "%s/%s\"", n->home->hostname, n->name);
-    else
+    } else {
         sw_buf_printf(out, "%s\"", n->name);
+    }
 }
 
 /* Users obey the first advice, so that which loses the least comes first. */
