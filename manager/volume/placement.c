@@ -278,6 +278,22 @@ static bool can_join(const void *arg, uint64_t node)
     return is_allowed(p->q, node) && (p->key == 0 || !fit_of(p->q, node).is_displaced);
 }
 
+/* Constraints may keep a service from the folder of another one, but not from its own under a former name. */
+static const Swarm__V1__VolumeCopy *home_before_rename(const struct placement *p,
+                                                       const struct volume_need *n)
+{
+    const Swarm__V1__VolumeCopy *home;
+
+    if (!folder_is_name(n->name) || p->q->task->service->s->n_renamed_from == 0)
+        return NULL;
+    home = volume_home_for(n->record, p->spec, p->slot.number);
+    for (size_t i = 0; home != NULL && i < home->n_users; i++) {
+        if (view_by_name(p->view, VIEW_SERVICE, home->users[i]->service) != NULL)
+            return NULL;
+    }
+    return home != NULL && home->has_data ? home : NULL;
+}
+
 /* Return: a copy that holds the volume, or NULL. */
 static const Swarm__V1__VolumeCopy *find_home(const struct placement *p, struct volume_need *n)
 {
@@ -300,6 +316,8 @@ static const Swarm__V1__VolumeCopy *find_home(const struct placement *p, struct 
         return NULL;
     }
     n->home = volume_home_among(n->record, p->spec, p->slot.number, &allowed);
+    if (n->home == NULL)
+        n->home = home_before_rename(p, n);
     if (n->home == NULL)
         return find_data(p, n);
     n->is_tied = n->home->has_data || may_have_unlisted_data(p, n);
