@@ -4,8 +4,11 @@
 #include <errno.h>
 #include <limits.h>
 #include <string.h>
-#include <sys/xattr.h>
 #include <unistd.h>
+#ifdef __linux__
+#include <linux/fs.h> /* SEEK_DATA, also without _GNU_SOURCE */
+#include <sys/xattr.h>
+#endif
 
 #include "common/base/macro.h"
 #include "common/pax/xattr.h"
