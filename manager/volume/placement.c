@@ -25,6 +25,7 @@
 #include "manager/volume/node_mounts.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/project.h"
+#include "manager/volume/rename.h"
 #include "proto/data_mount.h"
 #include "proto/pb.h"
 
@@ -288,7 +289,11 @@ static const Swarm__V1__VolumeCopy *home_before_rename(const struct placement *p
         return NULL;
     home = volume_home_for(n->record, p->spec, p->slot.number);
     for (size_t i = 0; home != NULL && i < home->n_users; i++) {
-        if (view_by_name(p->view, VIEW_SERVICE, home->users[i]->service) != NULL)
+        const struct view_service *s =
+            view_as_service(view_by_name(p->view, VIEW_SERVICE, home->users[i]->service));
+
+        /* If the rename is undone, the former name exists again, but only waits for this service to be removed. */
+        if (s != NULL && rename_position(s->s, p->q->task->service->o->key) == s->s->n_renamed_from)
             return NULL;
     }
     return home != NULL && home->has_data ? home : NULL;

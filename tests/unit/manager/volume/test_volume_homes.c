@@ -851,22 +851,42 @@ static void services_that_are_pinned_to_different_nodes_have_a_folder_each(void 
     assert_runs(other, 1, 2, "logs");
 }
 
+static uint64_t deploy_renamed(Swarm__V1__Service *s, uint64_t former)
+{
+    s->renamed_from = sw_calloc(1, sizeof(former));
+    s->renamed_from[s->n_renamed_from++] = former;
+    return deploy(s);
+}
+
 static void renamed_service_waits_for_its_folder_on_an_excluded_node(void **state)
 {
     const uint64_t db = deploy_db(BIND, NULL);
-    Swarm__V1__Service *s = only_on(service("postgres", 1, BIND), 2);
-    uint64_t renamed;
+    const uint64_t renamed = deploy_renamed(only_on(service("postgres", 1, BIND), 2), db);
 
     (void)state;
-    s->renamed_from = sw_calloc(1, sizeof(db));
-    s->renamed_from[s->n_renamed_from++] = db;
-    renamed = deploy(s);
     model_delete(&m, db);
     elapse(600);
     assert_int_equal(runs_on(renamed, 1), NOWHERE);
     assert_int_equal(use_copy(2, FOLDER, NULL, true), 0);
     elapse(10);
     assert_int_equal(runs_on(renamed, 1), 2);
+}
+
+static void renamed_service_still_waits_for_its_folder_when_the_rename_is_undone(void **state)
+{
+    uint64_t db = deploy_db(BIND, NULL);
+    const uint64_t renamed = deploy_renamed(only_on(service("postgres", 1, BIND), 2), db);
+
+    (void)state;
+    model_delete(&m, db);
+    elapse(10);
+    db = deploy_renamed(service("db", 1, BIND), renamed);
+    update(forced(renamed));
+    elapse(600);
+    assert_int_equal(runs_on(renamed, 1), NOWHERE);
+    model_delete(&m, renamed);
+    elapse(10);
+    assert_runs(db, 1, 0, "rows");
 }
 
 static void folder_on_a_network_file_system_ties_nothing(void **state)
@@ -997,6 +1017,7 @@ int main(void)
         M(group_runs_on_one_machine_before_the_service_that_connects_it_exists),
         M(services_that_are_pinned_to_different_nodes_have_a_folder_each),
         M(renamed_service_waits_for_its_folder_on_an_excluded_node),
+        M(renamed_service_still_waits_for_its_folder_when_the_rename_is_undone),
         M(folder_on_a_network_file_system_ties_nothing),
         M(first_replicas_with_a_folder_on_a_network_file_system_are_spread),
         WITH(SOURCELESS, first_write_while_a_constraint_stops_the_task_keeps_the_home),
