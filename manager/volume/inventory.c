@@ -18,6 +18,7 @@
 #include "manager/volume/policy.h"
 #include "manager/volume/replicated/record.h"
 #include "manager/volume/restored.h"
+#include "manager/volume/shared_mount.h"
 #include "proto/pb.h"
 
 #define MISSING_KEPT_NS   (86400 * SW_NS_PER_S)
@@ -405,6 +406,9 @@ static bool is_needed(const struct inventory *x, Swarm__V1__VolumeCopy *copy, bo
         while (copy->n_users > 0)
             volume_edit_remove_user(copy->users, &copy->n_users, 0);
     }
+    /* A service that waits for a lost home, as after a rename, is not yet among its users. */
+    if (!has_service && node == NULL && copy->n_users > 0)
+        has_service = shared_mount_has_service(x->view, name);
     /* Users may try "stack rm" and "stack deploy" when a task waits for a missing volume. */
     if (copy->loss == VOLUME_LOSS(MISSING))
         return copy->n_users > 0 &&

@@ -4,10 +4,15 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/macro.h"
 #include "common/rules/limit.h"
 #include "common/rules/service/container_path.h"
+#include "manager/view/predicates.h"
 #include "manager/volume/folder.h"
+#include "manager/volume/local_volume.h"
 #include "proto/data_mount.h"
+
+#define SLOTS_SEARCHED_MAX 64 /* for a name that contains the slot number */
 
 #define SHARED_MOUNTS_MAX 64 /* each is compared with all mounts of the other service */
 
@@ -68,4 +73,23 @@ char *shared_mount_describe(const Swarm__V1__Mount *m)
 {
     return sw_asprintf("%s%s", m->type == SWARM__V1__MOUNT__TYPE__VOLUME ? "volume " : "",
                        m->source);
+}
+
+bool shared_mount_has_service(const struct view *v, const char *name)
+{
+    sw_list_each(l, view_list(v, VIEW_SERVICE))
+    {
+        const struct view_object *o = sw_list_entry(l, struct view_object, link);
+        const Swarm__V1__Service *s = o->msg;
+        const uint64_t last = SW_MAX(SW_MIN(mode_replicas(s->spec), SLOTS_SEARCHED_MAX), 1);
+
+        for (uint64_t slot = 0; slot <= last && local_data_any(v, s, s->spec->task); slot++) {
+            SW_CLEANUP(local_volumes_fini) struct local_volumes data = { 0 };
+
+            local_data_of_slot(v, s->spec, o->id, slot, &data);
+            if (local_volumes_has(&data, name))
+                return true;
+        }
+    }
+    return false;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * shared_mount.h - whether the mounts of two services are the same directory on a node. Pure. */
+ * shared_mount.h - which services mount the same directory on a node. Pure. */
 #ifndef SWARM_MANAGER_VOLUME_SHARED_MOUNT_H
 #define SWARM_MANAGER_VOLUME_SHARED_MOUNT_H
 
@@ -20,5 +20,9 @@ const Swarm__V1__Mount *shared_mount_find(const Swarm__V1__ServiceSpec *spec,
 
 /** shared_mount_describe() - "volume NAME", or the path of a bind mount; for sw_free(). */
 char *shared_mount_describe(const Swarm__V1__Mount *m);
+
+/** shared_mount_has_service() - true if any service has the volume or folder @name. Its record lacks global services, and
+ * those whose tasks have not been placed yet. It reads all services. */
+bool shared_mount_has_service(const struct view *v, const char *name);
 
 #endif

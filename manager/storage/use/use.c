@@ -14,9 +14,8 @@
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/node_mounts.h"
 #include "manager/volume/policy.h"
+#include "manager/volume/shared_mount.h"
 #include "proto/pb.h"
-
-#define SLOTS_SEARCHED_MAX 64 /* for the path of a folder that has no record */
 
 struct use {
     struct volume_batch batch; /* its records are the volumes that were switched */
@@ -308,26 +307,6 @@ static const struct view_task *find_homeless(const struct view *v, const Swarm__
     return found;
 }
 
-/* The record lacks global services, and those that have not had a task yet. */
-static bool has_service(const struct view *v, const char *name)
-{
-    sw_list_each(l, view_list(v, VIEW_SERVICE))
-    {
-        const struct view_object *o = sw_list_entry(l, struct view_object, link);
-        const Swarm__V1__Service *s = o->msg;
-        const uint64_t last = SW_MAX(SW_MIN(mode_replicas(s->spec), SLOTS_SEARCHED_MAX), 1);
-
-        for (uint64_t slot = 0; slot <= last && local_data_any(v, s, s->spec->task); slot++) {
-            SW_CLEANUP(local_volumes_fini) struct local_volumes data = { 0 };
-
-            local_data_of_slot(v, s->spec, o->id, slot, &data);
-            if (local_volumes_has(&data, name))
-                return true;
-        }
-    }
-    return false;
-}
-
 static int switch_volume(struct use *u, const char *name, struct sw_err *err)
 {
     const struct view *v = u->batch.view;
@@ -343,7 +322,7 @@ static int switch_volume(struct use *u, const char *name, struct sw_err *err)
         return sw_err_set(err, SW_E_NOT_FOUND, "node %s has no volume named %s",
                           view_node_name(u->node), name);
     record = open_record(u, name);
-    if (!volume_has_current_copy(record) && !has_service(v, name)) {
+    if (!volume_has_current_copy(record) && !shared_mount_has_service(v, name)) {
         if (is_folder)
             return sw_err_set(err, SW_E_NOT_FOUND, "no service keeps data in folder %s", name);
         if (!has_copy(u, name))

@@ -889,6 +889,51 @@ static void renamed_service_still_waits_for_its_folder_when_the_rename_is_undone
     assert_runs(db, 1, 0, "rows");
 }
 
+static void renamed_service_waits_for_its_data_on_a_removed_node(void **state)
+{
+    const uint64_t db = deploy_db(kind_of(state), NULL);
+    const uint64_t renamed = deploy_renamed(service("postgres", 1, kind_of(state)), db);
+
+    switch_off(0);
+    remove_node(0);
+    model_delete(&m, db);
+    elapse(600);
+    assert_int_equal(runs_on(renamed, 1), NOWHERE);
+    switch_on(0);
+    assert_runs(renamed, 1, 0, "rows");
+}
+
+static void new_service_still_waits_for_its_data_when_the_node_is_removed(void **state)
+{
+    uint64_t postgres;
+
+    model_delete(&m, deploy_db(kind_of(state), NULL));
+    elapse(10);
+    switch_off(0);
+    postgres = deploy(service("postgres", 1, kind_of(state)));
+    remove_node(0);
+    elapse(600);
+    assert_int_equal(runs_on(postgres, 1), NOWHERE);
+    assert_int_equal(use_copy(1, volume_of(kind_of(state)), NULL, true), 0);
+    elapse(10);
+    assert_runs(postgres, 1, 1, "");
+}
+
+static void renamed_service_waits_for_a_missing_volume_without_limit(void **state)
+{
+    const uint64_t db = deploy_db(NAMED, NULL);
+    const uint64_t renamed = deploy_renamed(service("postgres", 1, NAMED), db);
+
+    (void)state;
+    set_replicas(db, 0);
+    delete_volume(0, "data", false);
+    model_delete(&m, db);
+    elapse(2 * 86400);
+    model_new_leader(&m);
+    elapse(600);
+    assert_waits(renamed, 1, REASON(MISSING), 0, "swarm volume use");
+}
+
 static void folder_on_a_network_file_system_ties_nothing(void **state)
 {
     const uint64_t db = deploy_db(BIND, NULL);
@@ -1018,6 +1063,11 @@ int main(void)
         M(services_that_are_pinned_to_different_nodes_have_a_folder_each),
         M(renamed_service_waits_for_its_folder_on_an_excluded_node),
         M(renamed_service_still_waits_for_its_folder_when_the_rename_is_undone),
+        WITH(NAMED, renamed_service_waits_for_its_data_on_a_removed_node),
+        WITH(BIND, renamed_service_waits_for_its_data_on_a_removed_node),
+        WITH(NAMED, new_service_still_waits_for_its_data_when_the_node_is_removed),
+        WITH(BIND, new_service_still_waits_for_its_data_when_the_node_is_removed),
+        M(renamed_service_waits_for_a_missing_volume_without_limit),
         M(folder_on_a_network_file_system_ties_nothing),
         M(first_replicas_with_a_folder_on_a_network_file_system_are_spread),
         WITH(SOURCELESS, first_write_while_a_constraint_stops_the_task_keeps_the_home),
