@@ -471,6 +471,27 @@ static void end_limited_holds(const struct inventory *x)
     }
 }
 
+/* Only a service that exists can have a problem. Those that continue in the home of a removed one, as after a
+ * rename, lack the same data. */
+static void inherit_divergence(const struct inventory *x, Swarm__V1__VolumeCopy *copy)
+{
+    for (size_t i = 0; i < copy->n_departed; i++) {
+        const Swarm__V1__VolumeUser *user = copy->departed[i];
+        const Swarm__V1__VolumeCopy *last = NULL;
+
+        if (view_by_name(x->view, VIEW_SERVICE, user->service) != NULL)
+            continue;
+        for (size_t k = 0; k < user->n_slots; k++) {
+            const Swarm__V1__VolumeCopy *home =
+                volume_copy_of(x->record, (struct volume_slot){ user->service, user->slots[k] });
+
+            if (home != NULL && home != last)
+                volume_edit_diverge(copy, home, x->batch->now_ns);
+            last = home;
+        }
+    }
+}
+
 /* A task of a removed service may still be stopping, or its node may have yet to list what it has written.
  * And the identity of a restored or imported slot volume does not name its service. */
 static bool has_slot_volume(const struct volume_batch *b, const struct volume_holders *h,
@@ -530,6 +551,7 @@ void volume_inventory_update(struct volume_batch *b, const struct volume_holders
         if (copy->node != 0)
             compare_with_node(&x, copy);
         find_again(&x, copy);
+        inherit_divergence(&x, copy);
     }
     add_reported(&x);
     if (move == NULL)

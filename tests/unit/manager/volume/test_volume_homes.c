@@ -934,6 +934,29 @@ static void renamed_service_waits_for_a_missing_volume_without_limit(void **stat
     assert_waits(renamed, 1, REASON(MISSING), 0, "swarm volume use");
 }
 
+static void copy_stays_diverged_for_a_service_that_replaces_a_removed_one(void **state)
+{
+    const uint64_t db = deploy_db(kind_of(state), "new");
+    const char *name = volume_of(kind_of(state));
+    const Swarm__V1__VolumeCopy *left;
+    uint64_t postgres;
+    int home;
+
+    switch_off(0);
+    elapse(60);
+    home = runs_on(db, 1);
+    task_writes(db, 1, "later");
+    switch_on(0);
+    model_delete(&m, db);
+    elapse(10);
+    postgres = deploy(service("postgres", 1, kind_of(state)));
+    assert_runs(postgres, 1, home, "later");
+    left = volume_copy_on(volume_record(m.view, name), n[0]);
+    assert_non_null(volume_users_find(left->departed, left->n_departed, "postgres"));
+    assert_int_equal(use_copy(home, name, NULL, false), 0);
+    assert_string_equal(copy_state(0, name), "outdated");
+}
+
 static void folder_on_a_network_file_system_ties_nothing(void **state)
 {
     const uint64_t db = deploy_db(BIND, NULL);
@@ -1068,6 +1091,8 @@ int main(void)
         WITH(NAMED, new_service_still_waits_for_its_data_when_the_node_is_removed),
         WITH(BIND, new_service_still_waits_for_its_data_when_the_node_is_removed),
         M(renamed_service_waits_for_a_missing_volume_without_limit),
+        WITH(NAMED, copy_stays_diverged_for_a_service_that_replaces_a_removed_one),
+        WITH(BIND, copy_stays_diverged_for_a_service_that_replaces_a_removed_one),
         M(folder_on_a_network_file_system_ties_nothing),
         M(first_replicas_with_a_folder_on_a_network_file_system_are_spread),
         WITH(SOURCELESS, first_write_while_a_constraint_stops_the_task_keeps_the_home),
