@@ -387,11 +387,11 @@ static enum volume_verdict judge_excluded(const struct placement *p, struct volu
         return judge_unavailable(p, w, fit->excluded, (int64_t)p->q->task->t->meta->created_ns);
     if (judge_unavailable(p, w, fit->excluded, -1) == VOLUME_WAIT)
         return VOLUME_WAIT;
-    /* The constraints of one service must not take the others off their data. */
+    /* The constraints of one service must not take the others off their data. And one that asks for moves does not
+     * leave a home just because it has not joined it yet, as after a rename. */
     if ((w->limit_ns == 0 || (!fit->is_apart && n->home == n->bound)) &&
         !has_task(p, n->home->node, n->name, TASKS_OF_OTHER_SERVICES) &&
-        !(n->home != n->bound && has_other_service(p, n) &&
-          volume_policy_drain_moves(p->view, p->spec)))
+        !(n->home != n->bound && volume_policy_drain_moves(p->view, p->spec)))
         return VOLUME_LEAVE;
     w->limit_ns = 0;
     return VOLUME_WAIT;

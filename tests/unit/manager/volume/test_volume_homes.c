@@ -957,6 +957,17 @@ static void copy_stays_diverged_for_a_service_that_replaces_a_removed_one(void *
     assert_string_equal(copy_state(0, name), "outdated");
 }
 
+static void renamed_service_that_asks_for_moves_does_not_leave_its_data(void **state)
+{
+    const uint64_t db = deploy_db(kind_of(state), "new");
+    Swarm__V1__Service *s = only_on(service("postgres", 1, kind_of(state)), 2);
+    const uint64_t renamed = deploy_renamed(labeled(labeled(s, LOST, "new"), DRAIN, "move"), db);
+
+    model_delete(&m, db);
+    elapse(600);
+    assert_waits(renamed, 1, REASON(NODE_REFUSES), 0, "swarm volume ");
+}
+
 static void folder_on_a_network_file_system_ties_nothing(void **state)
 {
     const uint64_t db = deploy_db(BIND, NULL);
@@ -1093,6 +1104,8 @@ int main(void)
         M(renamed_service_waits_for_a_missing_volume_without_limit),
         WITH(NAMED, copy_stays_diverged_for_a_service_that_replaces_a_removed_one),
         WITH(BIND, copy_stays_diverged_for_a_service_that_replaces_a_removed_one),
+        WITH(NAMED, renamed_service_that_asks_for_moves_does_not_leave_its_data),
+        WITH(BIND, renamed_service_that_asks_for_moves_does_not_leave_its_data),
         M(folder_on_a_network_file_system_ties_nothing),
         M(first_replicas_with_a_folder_on_a_network_file_system_are_spread),
         WITH(SOURCELESS, first_write_while_a_constraint_stops_the_task_keeps_the_home),
