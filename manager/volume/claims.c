@@ -55,14 +55,16 @@ static void explain_move(const Swarm__V1__VolumeMove *move, const struct volume_
                       w->hostname);
 }
 
-static void advise_use(const struct volume_need *n, const char *words, const char *option,
+static void advise_use(const struct volume_wait *w, const char *words, const char *option,
                        struct sw_buf *out)
 {
+    const struct volume_need *n = w->need;
+
     sw_buf_printf(out, "; %s \"swarm volume use %s", words, option);
     /* "--from" names a home. A copy that the task has only found is none yet. */
     if (n->home != NULL && n->home->n_users > 0 && volume_count_homes(n->record) > 1)
         sw_buf_printf(out, "--from %s ", n->home->hostname);
-    sw_buf_printf(out, "NODE/%s\"", n->name);
+    sw_buf_printf(out, "%s/%s\"", w->target != NULL ? w->target : "NODE", n->name);
 }
 
 static void advise_restore(const struct view *v, const struct volume_wait *w, struct sw_buf *out)
@@ -86,7 +88,7 @@ static void advise_restore(const struct view *v, const struct volume_wait *w, st
         SW_CLEANUP(sw_free_ptr) char *saved_as = sw_backup_bind_name(n->name);
 
         sw_buf_printf(out, "--name NEW %s/%s\"", n->home->hostname, saved_as);
-        advise_use(n, "then copy the files of NEW to that path on a node, and run", "", out);
+        advise_use(w, "then copy the files of NEW to that path on a node, and run", "", out);
     } else if (w->reason == SW_REASON_VOLUME_DOWN) {
         sw_buf_printf(out, "--lost-node %s\"", n->home->hostname);
     } else if (volume_count_homes(n->record) > 1) {
@@ -107,7 +109,7 @@ static void advise_on_loss(const struct view *v, const struct volume_wait *w, st
                              : "; bring that node back if you can");
     if (home != NULL)
         advise_restore(v, w, out);
-    advise_use(w->need, "as a last resort, to start without the data, run", "--empty ", out);
+    advise_use(w, "as a last resort, to start without the data, run", "--empty ", out);
 }
 
 static void explain_home(const struct view *v, const struct volume_wait *w, const char *detail,
@@ -130,7 +132,7 @@ static void explain_home(const struct view *v, const struct volume_wait *w, cons
     if (w->reason == SW_REASON_VOLUME_DOWN || w->reason == SW_REASON_VOLUME_MISSING)
         advise_on_loss(v, w, out);
     else if (folder_is_name(name))
-        advise_use(w->need, "to run elsewhere, copy the folder and run", "", out);
+        advise_use(w, "to run elsewhere, copy the folder and run", "", out);
     else
         sw_buf_printf(out, "; to run elsewhere, run \"swarm volume move %s %s\"", name,
                       w->target != NULL ? w->target : "NODE");
@@ -154,7 +156,7 @@ void volume_answer_explain(const struct volume_answer *a, const char *detail, st
         else
             sw_buf_printf(out, "it has no current copy, and %s has one that may be out of date",
                           w->hostname);
-        advise_use(w->need, "choose one with", "", out);
+        advise_use(w, "choose one with", "", out);
         return;
     }
     if (w->lacks != NULL)

@@ -205,6 +205,20 @@ static bool move_together(void)
            (node_object(target) != NULL && try_use(history_volume(name), target, false));
 }
 
+/* A folder cannot be moved, so its message has a "volume use" instead. Return: false if that is refused. */
+static bool use_folder_together(void)
+{
+    const char *command = strstr(last.text, "swarm volume use ");
+    char name[64], hostname[16];
+    const struct node *target;
+
+    if (command == NULL ||
+        sscanf(command, "swarm volume use %15[^/]/%63[^\"]", hostname, name) != 2 ||
+        (target = machine_named(hostname)) == NULL)
+        sim_fail("V5: the wait names no node: %s", last.text);
+    return node_object(target) != NULL && try_use(history_volume(name), target, false);
+}
+
 static void remove_absent_nodes(void)
 {
     for (unsigned i = 0; i < cluster.n_nodes; i++) {
@@ -234,7 +248,9 @@ static void end_wait(const struct view_task *t)
     if (reason == SW_REASON_VOLUME_NOT_REPORTED || reason == SW_REASON_VOLUME_MOVE_FAILED ||
         reason == SW_REASON_VOLUME_MOVING)
         remove_absent_nodes();
-    else if (reason != SW_REASON_VOLUME_SPLIT || !move_together())
+    else if (reason != SW_REASON_VOLUME_SPLIT ||
+             !(strstr(last.text, "waiting for folder ") != NULL ? use_folder_together()
+                                                                : move_together()))
         choose(d, last.slot);
     waits_settle();
     sw_free(sw_steal(last.text));

@@ -968,6 +968,20 @@ static void renamed_service_that_asks_for_moves_does_not_leave_its_data(void **s
     assert_waits(renamed, 1, REASON(NODE_REFUSES), 0, "swarm volume ");
 }
 
+static void wait_for_a_folder_names_the_node_with_the_volume(void **state)
+{
+    const uint64_t db = deploy(with(service("db", 1, NAMED), BIND, "files"));
+
+    (void)state;
+    task_writes(db, 1, "rows");
+    assert_int_equal(use_copy(1, FOLDER, NULL, false), 0);
+    elapse(10);
+    assert_waits(db, 1, REASON(SPLIT), 1, "swarm volume use n0/" FOLDER);
+    assert_int_equal(use_copy(0, FOLDER, NULL, false), 0);
+    elapse(10);
+    assert_runs(db, 1, 0, "rows");
+}
+
 static void folder_on_a_network_file_system_ties_nothing(void **state)
 {
     const uint64_t db = deploy_db(BIND, NULL);
@@ -1106,6 +1120,7 @@ int main(void)
         WITH(BIND, copy_stays_diverged_for_a_service_that_replaces_a_removed_one),
         WITH(NAMED, renamed_service_that_asks_for_moves_does_not_leave_its_data),
         WITH(BIND, renamed_service_that_asks_for_moves_does_not_leave_its_data),
+        M(wait_for_a_folder_names_the_node_with_the_volume),
         M(folder_on_a_network_file_system_ties_nothing),
         M(first_replicas_with_a_folder_on_a_network_file_system_are_spread),
         WITH(SOURCELESS, first_write_while_a_constraint_stops_the_task_keeps_the_home),
