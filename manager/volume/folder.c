@@ -125,6 +125,17 @@ static bool has_folder_at(const Swarm__V1__ServiceSpec *spec, const struct view_
     return false;
 }
 
+/* A service that is still a user of a home does not count as removed, because it may continue under another name. */
+static bool has_home(const Swarm__V1__Volume *record, const char *service)
+{
+    for (size_t i = 0; record != NULL && i < record->n_copies; i++) {
+        if (volume_users_find(record->copies[i]->users, record->copies[i]->n_users, service) !=
+            NULL)
+            return true;
+    }
+    return false;
+}
+
 bool folder_is_written(const struct view *v, const struct view_node *node, const char *name,
                        bool of_removed)
 {
@@ -141,7 +152,7 @@ bool folder_is_written(const struct view *v, const struct view_node *node, const
         s = view_as_service(view_by_name(v, VIEW_SERVICE, m->service));
         if (strcmp(folder_name_of_report(s, node, m, reported), name) == 0 &&
             (s != NULL ? volume_policy_follows(s->s->spec) && has_folder_at(s->s->spec, node, m)
-                       : of_removed))
+                       : of_removed || has_home(volume_record(v, name), m->service)))
             return true;
     }
     return false;

@@ -235,13 +235,13 @@ static void list_folders(int machine, Swarm__V1__NodeDescription *d)
             if (mount.kind != BIND)
                 continue;
             for (size_t k = 0; k < d->n_mounts; k++) {
-                if (strcmp(d->mounts[k]->service, t->service->o->name) == 0)
+                if (strcmp(d->mounts[k]->service, view_task_service(t)->name) == 0)
                     entry = d->mounts[k];
             }
             if (entry == NULL)
                 pb_add(&d->n_mounts, &d->mounts,
                        entry = pb_new(&swarm__v1__node_mount__descriptor));
-            pb_set_string(&entry->service, t->service->o->name);
+            pb_set_string(&entry->service, view_task_service(t)->name);
             pb_set_string(&entry->target, mount.target);
             pb_set_string(&entry->host_path, mount.name);
         }

@@ -982,6 +982,33 @@ static void wait_for_a_folder_names_the_node_with_the_volume(void **state)
     assert_runs(db, 1, 0, "rows");
 }
 
+static void folder_that_was_written_under_the_former_name_holds_a_renamed_service(void **state)
+{
+    const uint64_t db = deploy(service("db", 1, BIND));
+    uint64_t renamed;
+    int home;
+
+    (void)state;
+    machines[0].delays_reports = true;
+    task_writes(db, 1, "rows");
+    switch_off(0);
+    elapse(60);
+    home = runs_on(db, 1);
+    assert_true(home > 0);
+    task_writes(db, 1, "later");
+    renamed = deploy_renamed(service("postgres", 1, BIND), db);
+    model_delete(&m, db);
+    elapse(10);
+    assert_runs(renamed, 1, home, "later");
+    machines[0].delays_reports = false;
+    switch_on(0);
+    elapse(10);
+    assert_waits(renamed, 1, REASON(HELD), 0, "swarm volume use");
+    assert_int_equal(use_copy(0, FOLDER, NULL, false), 0);
+    elapse(10);
+    assert_runs(renamed, 1, 0, "rows");
+}
+
 static void folder_on_a_network_file_system_ties_nothing(void **state)
 {
     const uint64_t db = deploy_db(BIND, NULL);
@@ -1121,6 +1148,7 @@ int main(void)
         WITH(NAMED, renamed_service_that_asks_for_moves_does_not_leave_its_data),
         WITH(BIND, renamed_service_that_asks_for_moves_does_not_leave_its_data),
         M(wait_for_a_folder_names_the_node_with_the_volume),
+        M(folder_that_was_written_under_the_former_name_holds_a_renamed_service),
         M(folder_on_a_network_file_system_ties_nothing),
         M(first_replicas_with_a_folder_on_a_network_file_system_are_spread),
         WITH(SOURCELESS, first_write_while_a_constraint_stops_the_task_keeps_the_home),
