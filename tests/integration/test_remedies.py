@@ -782,8 +782,8 @@ def test_task_of_a_lost_node_continues_with_a_backup_or_other_files(lab: Lab, ba
         swarm(lab, *command(why(lab, "backed", "from a scheduled backup"), "volume restore backed"))
         wait_log(lab, "backed", 2, 1)
 
-        swarm(lab, *command(why(lab, "files", "to restore its backup"), "volume restore --name", NEW="saved"))
-        assert archive_log(lab, ["volume", "export", "saved"]) == b"node2\n"
+        swarm(lab, *command(why(lab, "files", "to restore its backup"), "volume restore --name", NEW="folder-copy"))
+        assert archive_log(lab, ["volume", "export", "folder-copy"]) == b"node2\n"
         said = why(lab, "files", "to continue with other files")
         shutil.copytree(top / "2" / folder.name, top / "1" / folder.name, dirs_exist_ok=True)
         swarm(lab, *command(said, "volume use NODE", NODE="node1"))
