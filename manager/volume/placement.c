@@ -285,13 +285,15 @@ static const Swarm__V1__VolumeCopy *home_before_rename(const struct placement *p
 {
     const Swarm__V1__VolumeCopy *home;
 
-    if (!folder_is_name(n->name) || p->q->task->service->s->n_renamed_from == 0)
+    if (!folder_is_name(n->name))
         return NULL;
     home = volume_home_for(n->record, p->spec, p->slot.number);
     for (size_t i = 0; home != NULL && i < home->n_users; i++) {
         const struct view_service *s =
             view_as_service(view_by_name(p->view, VIEW_SERVICE, home->users[i]->service));
 
+        if (!rename_may_continue(p->q->task->service->s, home->users[i]->service))
+            return NULL;
         /* If the rename is undone, the former name exists again, but only waits for this service to be removed. */
         if (s != NULL && rename_position(s->s, p->q->task->service->o->key) == s->s->n_renamed_from)
             return NULL;

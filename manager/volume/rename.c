@@ -7,6 +7,7 @@
 #include "common/rules/label.h"
 #include "common/rules/service/program.h"
 #include "manager/view/predicates.h"
+#include "manager/view/stack/stack.h"
 #include "manager/volume/shared_mount.h"
 #include "proto/pb.h"
 
@@ -29,6 +30,28 @@ const struct view_service *rename_next_dropped(const struct view *v, const char 
 bool rename_runs_same_program(const Swarm__V1__ServiceSpec *a, const Swarm__V1__ServiceSpec *b)
 {
     return sw_program_is_same(SW_PROGRAM_OF(a->task->container), SW_PROGRAM_OF(b->task->container));
+}
+
+bool rename_may_continue(const Swarm__V1__Service *s, const char *former)
+{
+    const char *stack = stack_name_of(s->spec->annotations);
+
+    return s->n_renamed_from > 0 || (stack != NULL && strncmp(former, stack, strlen(stack)) == 0 &&
+                                     former[strlen(stack)] == '_');
+}
+
+bool rename_may_follow(const struct view *v, const char *former)
+{
+    /* The name of a stack may contain underscores too. */
+    for (const char *end = strchr(former, '_'); end != NULL; end = strchr(end + 1, '_')) {
+        SW_CLEANUP(sw_free_ptr) char *name = sw_strndup(former, (size_t)(end - former));
+        const Swarm__V1__Stack *stack = stack_find(v, name);
+
+        if (stack != NULL && stack->attempt->phase == STACK_PHASE(APPLYING) &&
+            stack->attempt->kind != STACK_KIND(REMOVAL))
+            return true;
+    }
+    return false;
 }
 
 static void add_key(Swarm__V1__Service *s, uint64_t key)

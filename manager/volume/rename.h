@@ -45,6 +45,12 @@ size_t rename_position(const Swarm__V1__Service *s, uint64_t key);
 /** rename_holds() - true if the tasks of @s must wait, with the reason and the way out appended to @why. */
 bool rename_holds(const struct view *v, const Swarm__V1__Service *s, struct sw_buf *why);
 
+/** rename_may_continue() - true if @s may be another name for the service @former: it has taken one for renamed, or
+ * @former is a name of its stack. A deploy removes the old service first, so then renamed_from is empty. */
+bool rename_may_continue(const Swarm__V1__Service *s, const char *former);
+/** rename_may_follow() - true if a deploy of the stack of the removed service @former has yet to write all services. */
+bool rename_may_follow(const struct view *v, const char *former);
+
 /** rename_runs_same_program() - true if both have the same command and image name, whatever the tag. */
 bool rename_runs_same_program(const Swarm__V1__ServiceSpec *a, const Swarm__V1__ServiceSpec *b);
 

@@ -1,0 +1,80 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A deploy removes a renamed service before it creates the new one, which must still wait for the data."""
+import json
+import pathlib
+
+import pytest
+
+from helpers.cli import swarm
+from helpers.lab import wait_for
+from helpers.node_folders import lab_with_folders
+from helpers.task_files import wait_content
+
+
+@pytest.fixture(scope="module")
+def top(tmp_path_factory):
+    return tmp_path_factory.mktemp("renamed")
+
+
+@pytest.fixture(scope="module")
+def lab(top):
+    with lab_with_folders("renamed", 2, top) as lab:
+        yield lab
+
+
+def deploy(lab, stack, service, source, *constraints):
+    file = {"services": {service: {
+        "image": "busybox:1", "command": ["sh", "-c", "echo row >>/data/log; exec sleep 100000"],
+        "stop_grace_period": "0s", "volumes": [f"{source}:/data"],
+        "deploy": {"update_config": {"monitor": "1ms"}, "placement": {"constraints": constraints}}}}}
+    if not isinstance(source, pathlib.Path):
+        file["volumes"] = {source: {}}
+    swarm(lab, "stack", "deploy", "--detach", "--prune", "--resolve-image=never", "-c", "-", stack,
+          stdin=json.dumps(file))
+
+
+def write_on_node2(lab, stack, source):
+    def is_reported():
+        items = json.loads(swarm(lab, "status", "--format=json", check=False).stdout)["Data"]["Items"]
+        return any(f"{stack}_db" in item["Services"] and item["Content"] == "data" for item in items)
+
+    deploy(lab, stack, "db", source, "node.hostname==node2")
+    wait_content(lab, f"{stack}_db", "/data/log", "row\n")
+    wait_for("the report of the data", is_reported)
+
+
+def assert_waits(lab, name, part):
+    def decided():
+        return [t for t in lab.tasks(name) if t.get("NodeID") or part in t["Status"].get("Err", "")]
+
+    task, = wait_for("a decision about the task", decided)
+    assert not task.get("NodeID"), "it starts without its data"
+
+
+def new_folder(top, name):
+    for node in "1", "2":
+        (top / node / name).mkdir()
+    return top / "own" / name
+
+
+def test_folder_on_an_excluded_node_is_awaited(lab, top):
+    folder = new_folder(top, "shop")
+    write_on_node2(lab, "shop", folder)
+    deploy(lab, "shop", "postgres", folder, "node.hostname==node1")
+    assert_waits(lab, "shop_postgres", "to run elsewhere, copy the folder")
+
+
+def test_service_of_another_stack_gets_its_own_folder(lab, top):
+    folder = new_folder(top, "wiki")
+    write_on_node2(lab, "wiki", folder)
+    swarm(lab, "stack", "rm", "wiki")
+    deploy(lab, "other", "db", folder, "node.hostname==node1")
+    wait_content(lab, "other_db", "/data/log", "row\n")
+
+
+def test_volume_on_a_removed_node_is_awaited(lab):
+    write_on_node2(lab, "blog", "data")
+    lab.run("kill", 2, "all")
+    swarm(lab, "node", "rm", "--force", "node2")
+    deploy(lab, "blog", "postgres", "data")
+    assert_waits(lab, "blog_postgres", "which was removed")
