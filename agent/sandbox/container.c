@@ -76,15 +76,14 @@ int container_not_running(const struct container *c, struct sw_err *err)
 
 /* ---- the end ---- */
 
-static void drop_link(struct container *c)
+static void pause_end(struct container *c, int status)
 {
-    shimlink_free(c->link);
-    c->link = NULL;
-    host_reap(c->host, c->shim);
-    c->shim = 0;
-}
+    void (*done)(int, void *) = c->pause_done;
 
-static void pause_end(struct container *c, int status);
+    c->pause_done = NULL;
+    if (done != NULL)
+        done(status, c->pause_data);
+}
 
 /* Move to DEAD and fail a pending pause. The caller reports the exit or failure. */
 static void container_die(struct container *c)
@@ -93,7 +92,9 @@ static void container_die(struct container *c)
     sw_timer_stop(&c->freeze);
     container_set_paused(c, false);
     pause_end(c, -ESRCH);
-    drop_link(c);
+    shimlink_free(sw_steal(c->link));
+    host_reap(c->host, c->shim);
+    c->shim = 0;
     container_exec_lost(c);
 }
 
@@ -245,9 +246,7 @@ static void on_event(const Swarm__V1__ShimEvent *ev, void *arg)
 /* For adopt: what happened is known, but is told from the loop. */
 static void on_later(void *arg)
 {
-    struct container *c = arg;
-
-    end_exited(c);
+    end_exited(arg);
 }
 
 void container_free(struct container *c)
@@ -257,12 +256,10 @@ void container_free(struct container *c)
     container_exec_orphan(c);
     container_stream_orphan(c);
     shimlink_free(c->link);
-    if (c->shim > 0)
-        host_reap(c->host, c->shim);
+    host_reap(c->host, c->shim);
     sw_timer_fini(&c->later);
     sw_timer_fini(&c->freeze);
-    if (c->dir >= 0)
-        (void)close(c->dir);
+    sw_close_ptr(&c->dir);
     sw_free(c->bundle);
     sw_free(c);
 }
@@ -275,10 +272,8 @@ static int container_make(struct container **out, struct container_host *host, c
                           struct sw_err *err)
 {
     SW_CLEANUP(container_free_ptr) struct container *c = sw_calloc(1, sizeof(*c));
-    int r;
 
     c->host = host;
-    c->dir = -1;
     /* the shim may still know execs of an agent before us: never use their numbers again */
     c->next_exec = (uint64_t)sw_mono_ns();
     sw_list_init(&c->streams);
@@ -290,9 +285,8 @@ static int container_make(struct container **out, struct container_host *host, c
     c->dir = open(bundle, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (c->dir < 0)
         return sw_err_errno(err, errno, "open bundle '%s'", bundle);
-    r = host_cgroup_of(host, id, c->dir, &c->cg, err);
-    if (r < 0)
-        return r;
+    if (host_cgroup_of(host, id, c->dir, &c->cg, err) < 0)
+        return err->code;
     sw_timer_init(&c->later, host->loop, on_later, c);
     sw_timer_init(&c->freeze, host->loop, on_freeze, c);
     *out = sw_steal(c);
@@ -359,9 +353,8 @@ int container_create(struct container **out, struct container_host *host,
         (void)close(pair[1]);
         return r;
     }
-    r = host_spawn(host, spec->bundle, pair[1], files, &c->shim, err);
-    if (r < 0)
-        return r;
+    if (host_spawn(host, spec->bundle, pair[1], files, &c->shim, err) < 0)
+        return err->code;
     *out = sw_steal(c);
     return 0;
 }
@@ -370,7 +363,6 @@ int container_adopt(struct container **out, struct container_host *host, const c
                     const char *bundle, const struct container_events *events, struct sw_err *err)
 {
     SW_CLEANUP(container_free_ptr) struct container *c = NULL;
-    Swarm__V1__ShimRequest req = SWARM__V1__SHIM_REQUEST__INIT;
     Swarm__V1__ShimHello hello = SWARM__V1__SHIM_HELLO__INIT;
     int fd;
     int r;
@@ -391,21 +383,16 @@ int container_adopt(struct container **out, struct container_host *host, const c
     }
     cgroup_thaw_if_marked(&c->cg, c->dir);
     container_set_paused(c, cgroup_is_frozen(&c->cg));
-    r = make_link(c, fd, err);
-    req.kind_case = SWARM__V1__SHIM_REQUEST__KIND_HELLO;
-    req.hello = &hello;
-    if (r == 0)
-        r = shimlink_send(c->link, &req, NULL, 0, err);
-    if (r < 0)
-        return r;
+    if (make_link(c, fd, err) < 0 || shimlink_send(c->link, &hello.base, NULL, 0, err) < 0)
+        return err->code;
     *out = sw_steal(c);
     return 0;
 }
 
 /* ---- requests ---- */
 
-int container_send(struct container *c, const Swarm__V1__ShimRequest *req, const int *fds,
-                   size_t n_fds, struct sw_err *err)
+int container_send(struct container *c, ProtobufCMessage *req, const int *fds, size_t n_fds,
+                   struct sw_err *err)
 {
     if (c->link == NULL) {
         for (size_t i = 0; i < n_fds; i++)
@@ -418,29 +405,23 @@ int container_send(struct container *c, const Swarm__V1__ShimRequest *req, const
 int container_proxy(struct container *c, int fd, const struct container_port *to,
                     struct sw_err *err)
 {
-    Swarm__V1__ShimRequest req = SWARM__V1__SHIM_REQUEST__INIT;
     Swarm__V1__ShimProxy proxy = SWARM__V1__SHIM_PROXY__INIT;
 
     proxy.udp = to->udp;
     proxy.addr = to->addr;
     proxy.port = to->port;
     proxy.source = to->source;
-    req.kind_case = SWARM__V1__SHIM_REQUEST__KIND_PROXY;
-    req.proxy = &proxy;
-    return container_send(c, &req, &fd, fd >= 0 ? 1 : 0, err);
+    return container_send(c, &proxy.base, &fd, fd >= 0 ? 1 : 0, err);
 }
 
 int container_start(struct container *c, struct sw_err *err)
 {
-    Swarm__V1__ShimRequest req = SWARM__V1__SHIM_REQUEST__INIT;
     Swarm__V1__ShimStart start = SWARM__V1__SHIM_START__INIT;
     int r;
 
     if (c->state != CONTAINER_CREATED)
         return sw_err_set(err, SW_E_CONFLICT, "container %s is %s", c->id, states[c->state].name);
-    req.kind_case = SWARM__V1__SHIM_REQUEST__KIND_START;
-    req.start = &start;
-    r = container_send(c, &req, NULL, 0, err);
+    r = container_send(c, &start.base, NULL, 0, err);
     if (r == 0)
         container_go(c, CONTAINER_STARTING);
     return r;
@@ -448,20 +429,16 @@ int container_start(struct container *c, struct sw_err *err)
 
 int container_signal(struct container *c, int signo, struct sw_err *err)
 {
-    Swarm__V1__ShimRequest req = SWARM__V1__SHIM_REQUEST__INIT;
     Swarm__V1__ShimSignal sig = SWARM__V1__SHIM_SIGNAL__INIT;
 
     if (c->state != CONTAINER_RUNNING)
         return container_not_running(c, err);
     sig.signo = signo;
-    req.kind_case = SWARM__V1__SHIM_REQUEST__KIND_SIGNAL;
-    req.signal = &sig;
-    return container_send(c, &req, NULL, 0, err);
+    return container_send(c, &sig.base, NULL, 0, err);
 }
 
 int container_stop(struct container *c, int signo, int64_t grace_ms, struct sw_err *err)
 {
-    Swarm__V1__ShimRequest req = SWARM__V1__SHIM_REQUEST__INIT;
     Swarm__V1__ShimStop stop = SWARM__V1__SHIM_STOP__INIT;
     int r;
 
@@ -469,9 +446,7 @@ int container_stop(struct container *c, int signo, int64_t grace_ms, struct sw_e
         return sw_err_set(err, SW_E_NOT_MODIFIED, "Container %s is already stopped", c->id);
     stop.signo = signo;
     stop.grace_ms = grace_ms;
-    req.kind_case = SWARM__V1__SHIM_REQUEST__KIND_STOP;
-    req.stop = &stop;
-    r = container_send(c, &req, NULL, 0, err);
+    r = container_send(c, &stop.base, NULL, 0, err);
     if (r == 0 && c->paused) { /* the shim thaws it so that it receives the signal */
         sw_timer_stop(&c->freeze);
         container_set_paused(c, false);
@@ -483,28 +458,22 @@ int container_stop(struct container *c, int signo, int64_t grace_ms, struct sw_e
 int container_set_lease(struct container *c, int64_t stop_at_ns, int64_t kill_at_ns,
                         struct sw_err *err)
 {
-    Swarm__V1__ShimRequest req = SWARM__V1__SHIM_REQUEST__INIT;
     Swarm__V1__ShimLease lease = SWARM__V1__SHIM_LEASE__INIT;
 
     lease.stop_at_ns = stop_at_ns;
     lease.kill_at_ns = kill_at_ns;
-    req.kind_case = SWARM__V1__SHIM_REQUEST__KIND_LEASE;
-    req.lease = &lease;
-    return container_send(c, &req, NULL, 0, err);
+    return container_send(c, &lease.base, NULL, 0, err);
 }
 
 int container_resize(struct container *c, unsigned rows, unsigned cols, struct sw_err *err)
 {
-    Swarm__V1__ShimRequest req = SWARM__V1__SHIM_REQUEST__INIT;
     Swarm__V1__ShimResize size = SWARM__V1__SHIM_RESIZE__INIT;
 
     if (c->state == CONTAINER_DEAD)
         return container_not_running(c, err);
     size.rows = rows;
     size.cols = cols;
-    req.kind_case = SWARM__V1__SHIM_REQUEST__KIND_RESIZE;
-    req.resize = &size;
-    return container_send(c, &req, NULL, 0, err);
+    return container_send(c, &size.base, NULL, 0, err);
 }
 
 int container_set_hosts(struct container *c, const char *text, struct sw_err *err)
@@ -521,15 +490,6 @@ int container_set_resolv_conf(struct container *c, const char *text, struct sw_e
 
 #define FREEZE_POLL_MS   5
 #define FREEZE_TRIES_MAX 2000
-
-static void pause_end(struct container *c, int status)
-{
-    void (*done)(int, void *) = c->pause_done;
-
-    c->pause_done = NULL;
-    if (done != NULL)
-        done(status, c->pause_data);
-}
 
 static void on_freeze(void *arg)
 {

@@ -273,7 +273,7 @@ void container_spec_init(struct container_spec *spec);
 /* ---- the node's shared part ------------------------------------------------------------------ */
 
 struct container_host_options {
-    const char *shim_path;     /* the program swarm-shim; NULL: beside our own program */
+    const char *shim_path;     /* the program swarm-shim */
     const char *cgroup_parent; /* NULL: "swarm"; containers get <parent>/<id> in every hierarchy */
     const char *cgroup_root;   /* NULL: "/sys/fs/cgroup" (tests point elsewhere) */
     const char *userns_remap;  /* see subid_find(); NULL or "": remap only on request */

@@ -57,10 +57,8 @@ static void close_io(struct container_exec *x)
 {
     if (x->in != x->out[0])
         fdio_free(x->in);
-    for (int i = 0; i < 2; i++) {
-        fdio_free(x->out[i]);
-        x->out[i] = NULL;
-    }
+    for (int i = 0; i < 2; i++)
+        fdio_free(sw_steal(x->out[i]));
     x->in = NULL;
     stop_waiting(x);
 }
@@ -159,13 +157,11 @@ static void on_end(struct fdio *io, int status, void *arg)
 
     (void)status;
     enter(x);
-    if (io == x->in && io != x->out[0]) {
+    if (io == x->in)
         x->in = NULL;
-    } else {
-        if (io == x->in)
-            x->in = NULL;
-        x->out[io == x->out[1]] = NULL;
-    }
+    for (int i = 0; i < 2; i++)
+        if (io == x->out[i])
+            x->out[i] = NULL;
     fdio_free(io);
     exec_step(x, false);
     leave(x);
@@ -211,7 +207,6 @@ static void on_terminal(uv_poll_t *h, int status, int events)
         if (x->early.len > 0)
             (void)fdio_write(x->in, x->early.data, x->early.len, NULL, 0, &err);
         sw_buf_fini(&x->early);
-        sw_buf_init(&x->early);
     } else if (n > 0 && x->c == NULL) {
         (void)close(fds[0]);
     }
@@ -222,15 +217,10 @@ static void on_terminal(uv_poll_t *h, int status, int events)
 static int open_terminal(struct container_exec *x, int theirs[3], size_t *n, struct sw_err *err)
 {
     int pair[2];
-    int r;
 
+    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) < 0)
+        return sw_err_errno(err, errno, "exec");
     x->wait = sw_calloc(1, sizeof(*x->wait));
-    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) < 0) {
-        r = sw_err_errno(err, errno, "exec");
-        sw_free(x->wait);
-        x->wait = NULL;
-        return r;
-    }
     (void)uv_poll_init(x->c->host->loop, x->wait, pair[0]);
     x->wait->data = x;
     x->wait_fd = pair[0];
@@ -269,7 +259,6 @@ static int open_pipes(struct container_exec *x, bool in, int theirs[3], size_t *
 static int send_request(struct container_exec *x, const struct container_exec_options *o,
                         const int *fds, size_t n, struct sw_err *err)
 {
-    Swarm__V1__ShimRequest req = SWARM__V1__SHIM_REQUEST__INIT;
     Swarm__V1__ShimExec m = SWARM__V1__SHIM_EXEC__INIT;
 
     m.id = x->id;
@@ -282,9 +271,7 @@ static int send_request(struct container_exec *x, const struct container_exec_op
     m.privileged = o->privileged;
     m.tty_rows = o->tty_rows;
     m.tty_cols = o->tty_cols;
-    req.kind_case = SWARM__V1__SHIM_REQUEST__KIND_EXEC;
-    req.exec = &m;
-    return container_send(x->c, &req, fds, n, err);
+    return container_send(x->c, &m.base, fds, n, err);
 }
 
 int container_exec(struct container_exec **out, struct container *c,
@@ -322,8 +309,7 @@ int container_exec(struct container_exec **out, struct container *c,
         r = send_request(x, o, theirs, n, err); /* owns theirs */
     else
         for (size_t i = 0; i < n; i++)
-            if (theirs[i] >= 0)
-                (void)close(theirs[i]);
+            sw_close_ptr(&theirs[i]);
     if (r < 0) {
         exec_destroy(x);
         return r;
@@ -454,14 +440,11 @@ int container_exec_resize(struct container_exec *x, unsigned rows, unsigned cols
 
 int container_exec_signal(struct container_exec *x, int signo, struct sw_err *err)
 {
-    Swarm__V1__ShimRequest req = SWARM__V1__SHIM_REQUEST__INIT;
     Swarm__V1__ShimSignal sig = SWARM__V1__SHIM_SIGNAL__INIT;
 
     if (x->c == NULL || !x->started || x->has_exited)
         return sw_err_set(err, SW_E_CONFLICT, "the process is not running");
     sig.signo = signo;
     sig.exec_id = x->id;
-    req.kind_case = SWARM__V1__SHIM_REQUEST__KIND_SIGNAL;
-    req.signal = &sig;
-    return container_send(x->c, &req, NULL, 0, err);
+    return container_send(x->c, &sig.base, NULL, 0, err);
 }

@@ -4,6 +4,7 @@
  * How it works. A worker thread reads one block of records at a time (log_read.h) and splits them
  * into lines; the loop hands them out. With follow, a reader at the end of the log waits for the
  * bundle to change (inotify), and ends when the file "exit" is there. */
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -19,29 +20,17 @@
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/base/macro.h"
+#include "common/io/timer.h"
 #include "common/io/work.h"
 
-#define LOG_POLL_MS                                                                                \
-    1000 /* a change that inotify does not tell, e.g. when it has no watches left                  \
-          */
-
-enum log_state { LOG_IDLE, LOG_READING, LOG_WAITING, LOG_CLOSED, LOG_STATES };
-
-static const struct sw_state states[] = {
-    [LOG_IDLE] = { "idle", SW_BIT(LOG_READING) | SW_BIT(LOG_CLOSED) },
-    [LOG_READING] = { "reading", SW_BIT(LOG_IDLE) | SW_BIT(LOG_WAITING) | SW_BIT(LOG_CLOSED) },
-    [LOG_WAITING] = { "waiting", SW_BIT(LOG_READING) | SW_BIT(LOG_CLOSED) },
-    [LOG_CLOSED] = { "closed", 0 },
-};
-_Static_assert(SW_ARRAY_LEN(states) == LOG_STATES, "one row per state");
+#define LOG_POLL_MS 1000 /* for a change that inotify misses, as when it has no watches left */
 
 struct container_log {
     uv_fs_event_t watch;
-    uv_timer_t poll;
+    struct sw_timer poll; /* runs while the reader waits at the end of the log */
     struct uv_loop_s *loop;
-    enum log_state state;
+    bool closed, watch_closed;
     bool working; /* the worker uses what follows */
-    int open_handles;
     bool changed; /* while the worker was reading */
     struct container_log_options opts;
     void (*batch)(struct container_log *, int, const struct container_log_entry *, size_t, void *);
@@ -163,18 +152,13 @@ static void log_work(void *arg)
 
 /* ---- on the loop ---- */
 
-static void log_go(struct container_log *l, enum log_state next)
+/* The worker and the handle's close callback may end in either order. */
+static void destroy_if_unused(struct container_log *l)
 {
-    if ((states[l->state].next & SW_BIT(next)) == 0)
-        __builtin_trap();
-    l->state = next;
-}
-
-static void log_destroy(struct container_log *l)
-{
+    if (l->working || !l->watch_closed)
+        return;
     log_reader_fini(&l->reader);
-    if (l->dir >= 0)
-        (void)close(l->dir);
+    (void)close(l->dir);
     sw_free(l->entries);
     sw_free(l);
 }
@@ -183,41 +167,35 @@ static void on_closed(uv_handle_t *h)
 {
     struct container_log *l = h->data;
 
-    if (--l->open_handles == 0 && !l->working)
-        log_destroy(l);
+    l->watch_closed = true;
+    destroy_if_unused(l);
 }
 
 static void log_after(void *arg);
 
-static void log_read(struct container_log *l)
+static void log_read(void *arg)
 {
-    log_go(l, LOG_READING);
+    struct container_log *l = arg;
+
+    assert(!l->working && !l->closed);
+    sw_timer_stop(&l->poll);
     l->changed = false;
     l->working = true;
     /* The first read may search the whole log for its starting point. */
     sw_work_queue(l->loop, l->begun ? SW_WORK_SHORT : SW_WORK_MAY_HANG, log_work, log_after, l);
 }
 
-static void wake(struct container_log *l)
-{
-    l->changed = true;
-    if (l->state != LOG_WAITING)
-        return;
-    (void)uv_timer_stop(&l->poll);
-    log_read(l);
-}
-
 static void on_change(uv_fs_event_t *h, const char *name, int events, int status)
 {
+    struct container_log *l = h->data;
+
     (void)events;
     (void)status;
-    if (name == NULL || strstr(name, "log") != NULL || strcmp(name, WIRE_EXIT) == 0)
-        wake(h->data);
-}
-
-static void on_timer(uv_timer_t *t)
-{
-    wake(t->data);
+    if (name != NULL && strstr(name, "log") == NULL && strcmp(name, WIRE_EXIT) != 0)
+        return;
+    l->changed = true;
+    if (sw_timer_is_running(&l->poll))
+        log_read(l);
 }
 
 static void log_after(void *arg)
@@ -225,44 +203,30 @@ static void log_after(void *arg)
     struct container_log *l = arg;
 
     l->working = false;
-    if (l->state == LOG_CLOSED) {
-        if (l->open_handles == 0)
-            log_destroy(l);
-        return;
-    }
-    if (l->status == 0 && l->entries_len == 0 && !l->finished) {
-        if (l->changed) {
-            log_go(l, LOG_WAITING);
-            log_read(l);
-            return;
-        }
-        log_go(l, LOG_WAITING);
-        (void)uv_timer_start(&l->poll, on_timer, LOG_POLL_MS, 0);
-        return;
-    }
-    log_go(l, LOG_IDLE);
-    l->batch(l, l->status, l->entries, l->status < 0 ? 0 : l->entries_len, l->data);
+    if (l->closed)
+        destroy_if_unused(l);
+    else if (l->status != 0 || l->entries_len > 0 || l->finished)
+        l->batch(l, l->status, l->entries, l->status < 0 ? 0 : l->entries_len, l->data);
+    else if (l->changed)
+        log_read(l);
+    else
+        sw_timer_start(&l->poll, LOG_POLL_MS);
 }
 
 int container_log_open(struct container_log **out, struct container_host *host, const char *bundle,
                        const struct container_log_options *opts, struct sw_err *err)
 {
-    struct container_log *l = sw_calloc(1, sizeof(*l));
+    const int dir = open(bundle, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    struct container_log *l;
 
-    l->loop = host->loop;
-    l->opts = *opts;
-    l->dir = open(bundle, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (l->dir < 0) {
-        int r = sw_err_errno(err, errno, "open log of '%s'", bundle);
-
-        sw_free(l);
-        return r;
-    }
+    if (dir < 0)
+        return sw_err_errno(err, errno, "open log of '%s'", bundle);
+    l = sw_malloc(sizeof(*l));
+    *l = (struct container_log){ .loop = host->loop, .opts = *opts, .dir = dir };
     log_reader_init(&l->reader, l->dir, bundle);
     (void)uv_fs_event_init(l->loop, &l->watch);
-    (void)uv_timer_init(l->loop, &l->poll);
-    l->watch.data = l->poll.data = l;
-    l->open_handles = 2;
+    l->watch.data = l;
+    sw_timer_init(&l->poll, l->loop, log_read, l);
     if (opts->follow)
         (void)uv_fs_event_start(&l->watch, on_change, bundle, 0);
     *out = l;
@@ -284,7 +248,7 @@ void container_log_close(struct container_log *l)
 {
     if (l == NULL)
         return;
-    log_go(l, LOG_CLOSED);
+    l->closed = true;
     uv_close((uv_handle_t *)&l->watch, on_closed);
-    uv_close((uv_handle_t *)&l->poll, on_closed);
+    sw_timer_fini(&l->poll);
 }

@@ -37,8 +37,9 @@ struct container {
     uint64_t next_exec;
 };
 
-int container_send(struct container *c, const Swarm__V1__ShimRequest *req, const int *fds,
-                   size_t n_fds, struct sw_err *err);
+/** container_send() - @req: as for wire_add_request(). @fds: owned. */
+int container_send(struct container *c, ProtobufCMessage *req, const int *fds, size_t n_fds,
+                   struct sw_err *err);
 /** container_not_running() - fills @err with Docker's text. Return: SW_E_CONFLICT. */
 int container_not_running(const struct container *c, struct sw_err *err);
 /** container_set_paused() - record that a pause begins or ends. All holds on it are lost. */

@@ -14,6 +14,7 @@
 #include "agent/sandbox/core/rootfs.h"
 #include "agent/sandbox/host.h"
 #include "common/base/alloc.h"
+#include "common/base/strs.h"
 #include "common/io/remove.h"
 #include "common/io/trash.h"
 #include "common/io/work.h"
@@ -91,27 +92,18 @@ int container_remove(struct container_host *host, const char *id, const char *bu
                      struct sw_err *err)
 {
     SW_CLEANUP(sw_close_ptr) int dir = open(bundle, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    struct remove_job *job = sw_calloc(1, sizeof(*job));
-    int r;
+    struct remove_job job = { .done = done, .data = data };
 
-    job->done = done;
-    job->data = data;
-    job->bundle = sw_strdup(bundle);
-    if (strlen(id) != CONTAINER_ID_CHARS)
-        r = sw_err_set(err, SW_E_INVALID, "invalid container id"); /* "" would be all of them */
-    else
-        r = host_cgroup_of(host, id, dir, &job->cg, err);
-    if (r == 0) {
-        job->trash = sw_trash_ref(host->trash);
-        /* The job waits for processes to exit, and deletes the files if the trash is full. */
-        sw_work_queue(host->loop, SW_WORK_MAY_HANG, remove_work, remove_after, job);
-    }
-    if (r < 0) {
-        sw_trash_unref(job->trash);
-        sw_free(job->bundle);
-        sw_free(job);
-    }
-    return r;
+    if (strlen(id) != CONTAINER_ID_CHARS) /* "" would be all of them */
+        return sw_err_set(err, SW_E_INVALID, "invalid container id");
+    if (host_cgroup_of(host, id, dir, &job.cg, err) < 0)
+        return err->code;
+    job.bundle = sw_strdup(bundle);
+    job.trash = sw_trash_ref(host->trash);
+    /* The job waits for processes to exit, and deletes the files if the trash is full. */
+    sw_work_queue(host->loop, SW_WORK_MAY_HANG, remove_work, remove_after,
+                  sw_memdup(&job, sizeof(job)));
+    return 0;
 }
 
 /* ---- all that nobody knows ---- */
@@ -119,8 +111,7 @@ int container_remove(struct container_host *host, const char *id, const char *bu
 struct sweep_job {
     struct cgroup parent;
     bool (*known)(const char *id, void *data);
-    char (*ids)[CONTAINER_ID_CHARS + 1];
-    size_t len, cap;
+    struct sw_strs ids;
     unsigned ended;
     void (*done)(unsigned ended, void *data);
     void *data;
@@ -130,16 +121,8 @@ static void sweep_found(const char *id, void *data)
 {
     struct sweep_job *job = data;
 
-    for (size_t i = 0; i < job->len; i++)
-        if (strcmp(job->ids[i], id) == 0)
-            return;
-    if (job->known(id, job->data))
-        return;
-    if (job->len == job->cap) {
-        job->cap = job->cap != 0 ? 2 * job->cap : 16;
-        job->ids = sw_realloc(job->ids, job->cap * sizeof(*job->ids));
-    }
-    (void)snprintf(job->ids[job->len++], sizeof(*job->ids), "%.64s", id);
+    if (!sw_strs_has(&job->ids, id) && !job->known(id, job->data))
+        sw_strs_add(&job->ids, id);
 }
 
 static void sweep_work(void *arg)
@@ -148,8 +131,8 @@ static void sweep_work(void *arg)
     struct cgroup cg = job->parent;
     struct sw_err err;
 
-    for (size_t i = 0; i < job->len; i++) {
-        (void)snprintf(cg.id, sizeof(cg.id), "%s", job->ids[i]);
+    for (size_t i = 0; i < job->ids.n; i++) {
+        (void)snprintf(cg.id, sizeof(cg.id), "%s", job->ids.v[i]);
         if (end_cgroup(&cg, &err) == 0)
             job->ended++;
     }
@@ -161,29 +144,21 @@ static void sweep_after(void *arg)
 
     if (job->done != NULL)
         job->done(job->ended, job->data);
-    sw_free(job->ids);
+    sw_strs_fini(&job->ids);
     sw_free(job);
 }
 
 int container_host_sweep(struct container_host *host, bool (*known)(const char *id, void *data),
                          void (*done)(unsigned ended, void *data), void *data, struct sw_err *err)
 {
-    struct sweep_job *job = sw_calloc(1, sizeof(*job));
-    int r;
+    struct sweep_job job = { .known = known, .done = done, .data = data };
 
-    job->known = known;
-    job->done = done;
-    job->data = data;
-    r = host_cgroup(host, "", &job->parent, err); /* the host may be gone before the job */
-    if (r == 0) {
-        cgroup_children(&job->parent, sweep_found, job);
-        sw_work_queue(host->loop, SW_WORK_MAY_HANG, sweep_work, sweep_after, job);
-    }
-    if (r < 0) {
-        sw_free(job->ids);
-        sw_free(job);
-    }
-    return r;
+    if (host_cgroup(host, "", &job.parent, err) < 0) /* the host may be gone before the job */
+        return err->code;
+    cgroup_children(&job.parent, sweep_found, &job);
+    sw_work_queue(host->loop, SW_WORK_MAY_HANG, sweep_work, sweep_after,
+                  sw_memdup(&job, sizeof(job)));
+    return 0;
 }
 
 /* ---- the root directory ---- */

@@ -106,7 +106,6 @@ int container_attach(struct container_stream **out, struct container *c,
                      const struct container_attach_options *opts,
                      const struct container_stream_events *events, struct sw_err *err)
 {
-    Swarm__V1__ShimRequest req = SWARM__V1__SHIM_REQUEST__INIT;
     Swarm__V1__ShimAttach attach = SWARM__V1__SHIM_ATTACH__INIT;
     SW_CLEANUP(sw_free_ptr) struct container_stream *s = sw_calloc(1, sizeof(*s));
     struct fdio_events ev = { .data = on_data, .drained = on_drained, .end = on_end, .arg = s };
@@ -120,9 +119,7 @@ int container_attach(struct container_stream **out, struct container *c,
     attach.close_stdin = opts->close_stdin;
     attach.lossless = opts->lossless;
     attach.aborts = opts->aborts;
-    req.kind_case = SWARM__V1__SHIM_REQUEST__KIND_ATTACH;
-    req.attach = &attach;
-    if (wire_add(&b, &req.base) < 0)
+    if (wire_add_request(&b, &attach.base) < 0)
         return sw_err_set(err, -ENOMEM, "attach");
     if (c->state == CONTAINER_DEAD || c->state == CONTAINER_CREATING)
         return container_not_running(c, err);

@@ -190,7 +190,6 @@ static int flush(struct fdio *io)
         sw_buf_consume(&io->tx, (size_t)n);
     }
     sw_buf_fini(&io->tx);
-    sw_buf_init(&io->tx);
     if (io->shut)
         do_shut(io);
     return 0;
@@ -264,14 +263,12 @@ static void read_some(struct fdio *io)
     uint8_t chunk[FDIO_CHUNK];
     ssize_t n = read(io->fd, chunk, sizeof(chunk));
 
-    if (n > 0) {
-        if (io->events.data != NULL)
-            io->events.data(io, chunk, (size_t)n, io->events.arg);
-    } else if (n == 0 || errno == EIO) { /* EIO: a terminal whose last user has gone */
+    if (n > 0 && io->events.data != NULL)
+        io->events.data(io, chunk, (size_t)n, io->events.arg);
+    else if (n == 0 || (n < 0 && errno == EIO)) /* EIO: a terminal whose last user has gone */
         finish(io, 0);
-    } else if (errno != EAGAIN && errno != EINTR) {
+    else if (n < 0 && errno != EAGAIN && errno != EINTR)
         finish(io, -errno);
-    }
 }
 
 static void on_poll(uv_poll_t *handle, int status, int events)

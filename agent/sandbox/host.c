@@ -37,32 +37,14 @@ static int open_shim(const char *path, struct sw_err *err)
 {
     struct mount_attr attr = { .attr_set = MOUNT_ATTR_RDONLY | MOUNT_ATTR_NOSUID | MOUNT_ATTR_NODEV,
                                .propagation = MS_PRIVATE };
+    SW_CLEANUP(sw_close_ptr)
     int fd = open_tree(AT_FDCWD, path, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
 
     if (fd < 0)
         return sw_err_errno(err, errno, "open '%s'", path);
-    if (mount_setattr(fd, "", AT_EMPTY_PATH, &attr, sizeof(attr)) < 0) {
-        int e = errno;
-
-        (void)close(fd);
-        return sw_err_errno(err, e, "protect '%s'", path);
-    }
-    return fd;
-}
-
-static int default_shim(char *out, size_t size, struct sw_err *err)
-{
-    ssize_t n = readlink("/proc/self/exe", out, size - 1);
-    char *slash;
-
-    if (n < 0)
-        return sw_err_errno(err, errno, "find our own program");
-    out[n] = '\0';
-    slash = strrchr(out, '/');
-    if (slash == NULL || (size_t)(slash - out) + sizeof("/swarm-shim") > size)
-        return sw_err_set(err, -ENAMETOOLONG, "find swarm-shim");
-    memcpy(slash, "/swarm-shim", sizeof("/swarm-shim"));
-    return 0;
+    if (mount_setattr(fd, "", AT_EMPTY_PATH, &attr, sizeof(attr)) < 0)
+        return sw_err_errno(err, errno, "protect '%s'", path);
+    return sw_steal_fd(&fd);
 }
 
 int host_spawn(struct container_host *host, const char *bundle, int control, int files, pid_t *pid,
@@ -78,13 +60,8 @@ int host_spawn(struct container_host *host, const char *bundle, int control, int
     int r;
 
     (void)snprintf(path, sizeof(path), "/proc/self/fd/%d", host->shim);
-    r = posix_spawn_file_actions_init(&fa);
-    if (r == 0)
-        r = posix_spawnattr_init(&at);
-    if (r != 0) {
-        (void)close(control);
-        return sw_err_errno(err, r, "start swarm-shim");
-    }
+    (void)posix_spawn_file_actions_init(&fa);
+    (void)posix_spawnattr_init(&at);
     (void)posix_spawn_file_actions_adddup2(&fa, control, 3);
     if (files >= 0)
         (void)posix_spawn_file_actions_adddup2(&fa, files, MOUNTS_FILES_FD);
@@ -173,10 +150,7 @@ void container_host_prioritize(const struct container_host *h, const char *name,
     struct cgroup cg;
     struct sw_err err;
 
-    if (host_cgroup(h, "", &cg, &err) < 0)
-        return;
-    (void)snprintf(cg.id, sizeof(cg.id), "%s", name);
-    if (cgroup_prioritize(&cg, pid, &err) < 0)
+    if (host_cgroup(h, name, &cg, &err) == 0 && cgroup_prioritize(&cg, pid, &err) < 0)
         log_warn("cannot raise the CPU weight of swarm-%s: %s", name, err.msg);
 }
 
@@ -207,35 +181,22 @@ int container_host_check(struct container_host *h, struct sw_err *err)
 int host_filter(struct container_host *h, uint64_t capabilities, const struct sw_buf **out,
                 struct sw_err *err)
 {
+    struct sw_buf program = SW_BUF_INIT;
     struct host_filter *f;
-    int r;
 
-    sw_list_each(l, &h->filters)
-    {
-        f = sw_list_entry(l, struct host_filter, link);
+    for (f = h->filters; f < h->filters + SW_MIN(h->filters_compiled, HOST_FILTERS); f++) {
         if (f->capabilities == capabilities) {
             *out = &f->program;
             return 0;
         }
     }
-    f = sw_calloc(1, sizeof(*f));
-    f->capabilities = capabilities;
-    r = seccomp_compile(NULL, capabilities, &f->program, NULL, err);
-    if (r < 0) {
-        sw_buf_fini(&f->program);
-        sw_free(f);
-        return r;
+    if (seccomp_compile(NULL, capabilities, &program, NULL, err) < 0) {
+        sw_buf_fini(&program);
+        return err->code;
     }
-    if (h->filters_len == HOST_FILTERS) {
-        struct host_filter *old = sw_list_entry(h->filters.prev, struct host_filter, link);
-
-        sw_list_del(&old->link);
-        sw_buf_fini(&old->program);
-        sw_free(old);
-        h->filters_len--;
-    }
-    sw_list_push_front(&h->filters, &f->link);
-    h->filters_len++;
+    f = &h->filters[h->filters_compiled++ % HOST_FILTERS];
+    sw_buf_fini(&f->program);
+    *f = (struct host_filter){ capabilities, program };
     *out = &f->program;
     return 0;
 }
@@ -281,28 +242,19 @@ static int init_dir(struct container_host *h, const char *dir, struct sw_err *er
 static int host_init(struct container_host *h, const struct container_host_options *o,
                      struct sw_err *err)
 {
-    char path[PATH_MAX];
     struct cgroup cg;
-    int r = 0;
 
     (void)snprintf(h->cgroup_root, sizeof(h->cgroup_root), "%s",
                    o->cgroup_root != NULL ? o->cgroup_root : CGROUP_ROOT);
     (void)snprintf(h->cgroup_parent, sizeof(h->cgroup_parent), "%s",
                    o->cgroup_parent != NULL ? o->cgroup_parent : HOST_CGROUP);
-    r = host_cgroup(h, "", &cg, err);
-    if (r == 0)
-        r = host_init_isolation(h, o->userns_remap, err);
-    if (r < 0)
-        return r;
+    if (host_cgroup(h, "", &cg, err) < 0 || host_init_isolation(h, o->userns_remap, err) < 0)
+        return err->code;
     h->cgroup_version = cg.version;
     read_boot_id(h);
     if (cg.version == 2)
         enable_controllers(&cg);
-    if (o->shim_path == NULL)
-        r = default_shim(path, sizeof(path), err);
-    if (r < 0)
-        return r;
-    h->shim = open_shim(o->shim_path != NULL ? o->shim_path : path, err);
+    h->shim = open_shim(o->shim_path, err);
     if (h->shim < 0)
         return h->shim;
     sw_timer_init(&h->reap, h->loop, on_reap, h);
@@ -313,17 +265,13 @@ static int host_init(struct container_host *h, const struct container_host_optio
 int container_host_new(struct container_host **out, struct uv_loop_s *loop,
                        const struct container_host_options *opts, struct sw_err *err)
 {
-    static const struct container_host_options none;
     struct container_host *h = sw_calloc(1, sizeof(*h));
-    int r;
 
     h->loop = loop;
     h->shim = -1;
-    sw_list_init(&h->filters);
-    r = host_init(h, opts != NULL ? opts : &none, err);
-    if (r < 0) {
+    if (host_init(h, opts, err) < 0) {
         container_host_free(h);
-        return r;
+        return err->code;
     }
     *out = h;
     return 0;
@@ -331,20 +279,13 @@ int container_host_new(struct container_host **out, struct uv_loop_s *loop,
 
 void container_host_free(struct container_host *h)
 {
-    struct sw_list *l;
-
     if (h == NULL)
         return;
-    while ((l = sw_list_pop_front(&h->filters)) != NULL) {
-        struct host_filter *f = sw_list_entry(l, struct host_filter, link);
-
-        sw_buf_fini(&f->program);
-        sw_free(f);
-    }
+    for (size_t i = 0; i < HOST_FILTERS; i++)
+        sw_buf_fini(&h->filters[i].program);
     sw_trash_unref(h->trash);
     sw_timer_fini(&h->reap);
-    if (h->shim >= 0)
-        (void)close(h->shim);
+    sw_close_ptr(&h->shim);
     sw_free(h->skeleton);
     sw_free(h->ended);
     sw_free(h);

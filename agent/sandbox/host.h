@@ -10,8 +10,9 @@
 #include "common/base/list.h"
 #include "common/io/timer.h"
 
+#define HOST_FILTERS 8
+
 struct host_filter { /* a compiled seccomp filter */
-    struct sw_list link;
     uint64_t capabilities;
     struct sw_buf program;
 };
@@ -27,17 +28,14 @@ struct container_host {
     char cgroup_parent[128];
     char boot_id[64]; /* the kernel's boot ID */
     int cgroup_version;
-    struct userns_map remap; /* the default mapping; all zero: no user namespace */
-    bool apparmor;           /* the default profile is loaded */
-    struct sw_list filters;  /* struct host_filter, at most HOST_FILTERS */
-    size_t filters_len;
+    struct userns_map remap;                  /* the default mapping; all zero: no user namespace */
+    bool apparmor;                            /* the default profile is loaded */
+    struct host_filter filters[HOST_FILTERS]; /* a ring: a new one replaces the oldest */
+    size_t filters_compiled;
     pid_t *ended; /* shims that have told their end and are to be reaped */
     size_t ended_len, ended_cap;
     struct sw_timer reap;
-    size_t users; /* containers, logs, removals under way */
 };
-
-#define HOST_FILTERS 8
 
 /**
  * host_spawn() - start a shim for @bundle

@@ -35,12 +35,6 @@ void shimlink_free(struct shimlink *l)
         shimlink_destroy(l);
 }
 
-static void shimlink_ended(struct shimlink *l)
-{
-    if (!l->dead)
-        l->events.end(l->events.arg);
-}
-
 /* Return: false when the peer does not speak our protocol. */
 static bool take_events(struct shimlink *l)
 {
@@ -64,10 +58,8 @@ static bool take_events(struct shimlink *l)
     }
     if (at > 0)
         sw_buf_consume(&l->rx, at);
-    if (l->rx.len == 0) {
+    if (l->rx.len == 0)
         sw_buf_fini(&l->rx);
-        sw_buf_init(&l->rx);
-    }
     return n >= 0;
 }
 
@@ -80,8 +72,8 @@ static void on_data(struct fdio *io, const uint8_t *p, size_t len, void *arg)
     sw_buf_add(&l->rx, p, len);
     if (sw_buf_failed(&l->rx))
         sw_out_of_memory(); /* see take_events() */
-    if (l->rx.len > WIRE_FRAME_MAX || !take_events(l))
-        shimlink_ended(l);
+    if ((l->rx.len > WIRE_FRAME_MAX || !take_events(l)) && !l->dead)
+        l->events.end(l->events.arg);
     l->busy = false;
     if (l->dead)
         shimlink_destroy(l);
@@ -93,36 +85,28 @@ static void on_end(struct fdio *io, int status, void *arg)
 
     (void)io;
     (void)status;
-    l->busy = true;
-    shimlink_ended(l);
-    l->busy = false;
-    if (l->dead)
-        shimlink_destroy(l);
+    l->events.end(l->events.arg);
 }
 
 int shimlink_new(struct shimlink **out, struct uv_loop_s *loop, int fd,
                  const struct shimlink_events *events, struct sw_err *err)
 {
-    struct shimlink *l = sw_calloc(1, sizeof(*l));
+    SW_CLEANUP(sw_free_ptr) struct shimlink *l = sw_calloc(1, sizeof(*l));
     struct fdio_events ev = { .data = on_data, .end = on_end, .arg = l };
-    int r;
 
     l->events = *events;
-    r = fdio_new(&l->io, loop, fd, true, &ev, err);
-    if (r < 0) {
-        sw_free(l);
-        return r;
-    }
-    *out = l;
+    if (fdio_new(&l->io, loop, fd, true, &ev, err) < 0)
+        return err->code;
+    *out = sw_steal(l);
     return 0;
 }
 
-int shimlink_send(struct shimlink *l, const Swarm__V1__ShimRequest *req, const int *fds,
-                  size_t n_fds, struct sw_err *err)
+int shimlink_send(struct shimlink *l, ProtobufCMessage *req, const int *fds, size_t n_fds,
+                  struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
 
-    if (wire_add(&b, &req->base) < 0) {
+    if (wire_add_request(&b, req) < 0) {
         for (size_t i = 0; i < n_fds; i++)
             (void)close(fds[i]);
         return sw_err_set(err, -ENOMEM, "send to swarm-shim");
@@ -141,15 +125,11 @@ pid_t shimlink_peer(const struct shimlink *l)
 int shimlink_connect(int dir)
 {
     struct sockaddr_un sa = { .sun_family = AF_UNIX };
+    SW_CLEANUP(sw_close_ptr)
     int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    int r;
 
     if (fd < 0)
         return -errno;
     wire_address(dir, sa.sun_path);
-    if (connect(fd, (struct sockaddr *)&sa, sizeof(sa)) == 0)
-        return fd;
-    r = -errno;
-    (void)close(fd);
-    return r;
+    return connect(fd, (struct sockaddr *)&sa, sizeof(sa)) < 0 ? -errno : sw_steal_fd(&fd);
 }

@@ -22,9 +22,9 @@ struct shimlink_events {
 int shimlink_new(struct shimlink **out, struct uv_loop_s *loop, int fd,
                  const struct shimlink_events *events, struct sw_err *err);
 void shimlink_free(struct shimlink *l); /* NULL is fine */
-/** shimlink_send() - @fds: owned, at most FDIO_FDS */
-int shimlink_send(struct shimlink *l, const Swarm__V1__ShimRequest *req, const int *fds,
-                  size_t n_fds, struct sw_err *err);
+/** shimlink_send() - @req: as for wire_add_request(). @fds: owned, at most FDIO_FDS */
+int shimlink_send(struct shimlink *l, ProtobufCMessage *req, const int *fds, size_t n_fds,
+                  struct sw_err *err);
 /** shimlink_peer() - the process at the other end of a link from shimlink_connect(); 0 on error. */
 pid_t shimlink_peer(const struct shimlink *l);
 /** shimlink_connect() - connect to the socket in the bundle @dir.

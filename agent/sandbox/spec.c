@@ -24,6 +24,43 @@
 #include "common/base/fd.h"
 #include "common/base/macro.h"
 #include "common/io/file.h"
+#include "proto/pb.h"
+
+void *spec_scratch_keep(struct spec_scratch *s, void *p)
+{
+    pb_add(&s->len, &s->blocks, p);
+    return p;
+}
+
+void *spec_scratch_array(struct spec_scratch *s, size_t n, size_t size)
+{
+    void **p = n != 0 ? spec_scratch_keep(s, sw_calloc(n, sizeof(*p))) : NULL;
+    char *items = n != 0 ? spec_scratch_keep(s, sw_calloc(n, size)) : NULL;
+
+    for (size_t i = 0; i < n; i++)
+        p[i] = items + i * size;
+    return p;
+}
+
+static void spec_scratch_fini(struct spec_scratch *s)
+{
+    for (size_t i = 0; i < s->len; i++)
+        sw_free(s->blocks[i]);
+    sw_free(s->blocks);
+}
+
+char *spec_text(const char *s)
+{
+    return (char *)(uintptr_t)(s != NULL ? s : "");
+}
+
+char **spec_texts(const char *const *list, size_t *n)
+{
+    *n = 0;
+    while (list != NULL && list[*n] != NULL)
+        (*n)++;
+    return (char **)(uintptr_t)list;
+}
 
 /* ---- parts of the message ---- */
 
@@ -74,10 +111,9 @@ static int put_mount(struct spec_scratch *s, const struct container_mount *in,
     out->read_only = in->read_only;
     if (in->type == CONTAINER_MOUNT_TMPFS) {
         struct spec_tmpfs t;
-        int r = spec_tmpfs_parse(in, &t, err);
 
-        if (r < 0)
-            return r;
+        if (spec_tmpfs_parse(in, &t, err) < 0)
+            return err->code;
         out->tmpfs = true;
         out->flags = t.attrs;
         out->options = spec_scratch_keep(s, sw_strdup(t.options));
@@ -139,13 +175,9 @@ static int put_mounts(struct spec_scratch *s, const struct container_spec *spec,
                       Swarm__V1__ShimSpec *m, struct sw_err *err)
 {
     m->mounts = spec_scratch_array(s, spec->mounts_len + spec->files_len, sizeof(**m->mounts));
-    if (m->mounts == NULL)
-        return 0;
     for (size_t i = 0; i < spec->mounts_len; i++) {
-        int r = put_mount(s, &spec->mounts[i], m->mounts[i], err);
-
-        if (r < 0)
-            return r;
+        if (put_mount(s, &spec->mounts[i], m->mounts[i], err) < 0)
+            return err->code;
         for (size_t j = 0; j < i; j++)
             if (strcmp(m->mounts[j]->target, m->mounts[i]->target) == 0)
                 return sw_err_set(err, SW_E_INVALID, "Duplicate mount point: %s",
@@ -160,8 +192,6 @@ static int put_ulimits(struct spec_scratch *s, const struct container_spec *spec
                        Swarm__V1__ShimSpec *m, struct sw_err *err)
 {
     m->rlimits = spec_scratch_array(s, spec->ulimits_len, sizeof(**m->rlimits));
-    if (m->rlimits == NULL)
-        return 0;
     for (size_t i = 0; i < spec->ulimits_len; i++) {
         const struct container_ulimit *u = &spec->ulimits[i];
         int resource = ulimit_resource(u->name);
@@ -229,13 +259,9 @@ static int put_sysctls(struct spec_scratch *s, const struct container_spec *spec
                        Swarm__V1__ShimSpec *m, struct sw_err *err)
 {
     m->sysctls = spec_scratch_array(s, spec->sysctls_len, sizeof(**m->sysctls));
-    if (m->sysctls == NULL)
-        return 0;
     for (size_t i = 0; i < spec->sysctls_len; i++) {
-        int r = check_sysctl(spec, spec->sysctls[i].key, err);
-
-        if (r < 0)
-            return r;
+        if (check_sysctl(spec, spec->sysctls[i].key, err) < 0)
+            return err->code;
         swarm__v1__shim_pair__init(m->sysctls[i]);
         m->sysctls[i]->key = spec_text(spec->sysctls[i].key);
         m->sysctls[i]->value = spec_text(spec->sysctls[i].value);
@@ -399,27 +425,6 @@ static int put_names(struct spec_scratch *s, const struct container_spec *spec, 
     return r;
 }
 
-static int put_all(struct container_host *host, const struct container_spec *spec, int dir,
-                   struct spec_scratch *s, struct sw_buf *program, Swarm__V1__ShimSpec *m,
-                   struct sw_err *err)
-{
-    int r = put_mounts(s, spec, m, err);
-
-    if (r == 0)
-        r = put_ulimits(s, spec, m, err);
-    if (r == 0)
-        r = put_sysctls(s, spec, m, err);
-    if (r == 0)
-        r = spec_put_devices(s, spec, m, err);
-    if (r == 0)
-        r = put_confinement(host, spec, m, program, err);
-    if (r == 0)
-        r = put_isolation(s, host, spec, m, err);
-    if (r == 0)
-        r = put_names(s, spec, dir, m, err);
-    return r;
-}
-
 /* Lowest comes the skeleton, unless the image is too tall, or its files would be seen: what is not
  * mounted over is to stay as the image has it. */
 static void put_layers(struct spec_scratch *s, const struct container_host *host,
@@ -446,14 +451,11 @@ int spec_write(struct container_host *host, const struct container_spec *spec, i
     SW_CLEANUP(sw_buf_fini) struct sw_buf program = SW_BUF_INIT;
     SW_CLEANUP(sw_buf_fini) struct sw_buf out = SW_BUF_INIT;
     Swarm__V1__ShimResources res;
-    struct spec_scratch s = { 0 };
-    uint8_t *p;
+    SW_CLEANUP(spec_scratch_fini) struct spec_scratch s = { 0 };
     size_t len;
-    int r;
 
-    r = check_id(spec->id, err);
-    if (r < 0)
-        return r;
+    if (check_id(spec->id, err) < 0)
+        return err->code;
     if (spec->argv == NULL || spec->argv[0] == NULL)
         return sw_err_set(err, SW_E_INVALID, "No command specified");
     m.id = spec_text(spec->id);
@@ -472,23 +474,18 @@ int spec_write(struct container_host *host, const struct container_spec *spec, i
     put_process(spec, &m);
     put_namespaces(spec, &m);
     put_hooks(&s, spec, &m);
-    r = spec_put_resources(&s, &spec->resources, &res, err);
-    if (r == 0)
-        r = put_all(host, spec, dir, &s, &program, &m, err);
-    if (r == 0) {
-        put_layers(&s, host, spec, &m);
-        len = swarm__v1__shim_spec__get_packed_size(&m);
-        p = len <= WIRE_SPEC_MAX ? sw_buf_reserve(&out, len) : NULL;
-        if (p != NULL) {
-            (void)swarm__v1__shim_spec__pack(&m, p);
-            r = write_file(dir, WIRE_SPEC, 0600, p, len, err);
-        } else {
-            r = sw_err_set(err, len > WIRE_SPEC_MAX ? SW_E_INVALID : -ENOMEM,
-                           "write container specification of %zu bytes", len);
-        }
-    }
-    spec_scratch_fini(&s);
-    return r;
+    if (spec_put_resources(&s, &spec->resources, &res, err) < 0 ||
+        put_mounts(&s, spec, &m, err) < 0 || put_ulimits(&s, spec, &m, err) < 0 ||
+        put_sysctls(&s, spec, &m, err) < 0 || spec_put_devices(&s, spec, &m, err) < 0 ||
+        put_confinement(host, spec, &m, &program, err) < 0 ||
+        put_isolation(&s, host, spec, &m, err) < 0 || put_names(&s, spec, dir, &m, err) < 0)
+        return err->code;
+    put_layers(&s, host, spec, &m);
+    len = swarm__v1__shim_spec__get_packed_size(&m);
+    if (len > WIRE_SPEC_MAX || pb_pack(&m, &out) < 0)
+        return sw_err_set(err, len > WIRE_SPEC_MAX ? SW_E_INVALID : -ENOMEM,
+                          "write container specification of %zu bytes", len);
+    return write_file(dir, WIRE_SPEC, 0600, out.data, out.len, err);
 }
 
 Swarm__V1__ShimSpec *spec_read(const char *bundle)

@@ -12,7 +12,7 @@
  * specification or owned by this. */
 struct spec_scratch {
     void **blocks;
-    size_t len, cap;
+    size_t len;
 };
 
 /** spec_scratch_keep() - have @s free @p. Return: @p. */
@@ -20,7 +20,6 @@ void *spec_scratch_keep(struct spec_scratch *s, void *p);
 /** spec_scratch_array() - allocate @n pointers to zeroed structs of @size bytes. Return: NULL if @n
  * is 0. */
 void *spec_scratch_array(struct spec_scratch *s, size_t n, size_t size);
-void spec_scratch_fini(struct spec_scratch *s);
 
 /** spec_text() - cast away const for a protobuf-c field that is only read. NULL becomes "". */
 char *spec_text(const char *s);

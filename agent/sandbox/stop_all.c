@@ -27,39 +27,35 @@
 
 struct stop_all { /* one connection per shim; -1 once it is closed */
     struct pollfd *shims;
-    size_t n, cap;
+    size_t n;
     unsigned ran;
 };
 
 /* The shim enforces the grace period. A @grace_ms of -1 selects the container's own. */
 static int ask_to_stop(int fd, int64_t grace_ms)
 {
-    Swarm__V1__ShimRequest req = SWARM__V1__SHIM_REQUEST__INIT;
     Swarm__V1__ShimStop stop = SWARM__V1__SHIM_STOP__INIT;
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
 
     stop.grace_ms = grace_ms;
-    req.kind_case = SWARM__V1__SHIM_REQUEST__KIND_STOP;
-    req.stop = &stop;
-    if (wire_add(&b, &req.base) < 0)
+    if (wire_add_request(&b, &stop.base) < 0)
         return -ENOMEM;
     return send(fd, b.data, b.len, MSG_NOSIGNAL) == (ssize_t)b.len ? 0 : -EIO;
 }
 
-static void stop_one(struct stop_all *h, int dir)
+static void stop_one(void *arg, int dir, const char *id)
 {
+    struct stop_all *h = arg;
     int fd;
 
+    (void)id;
     if (faccessat(dir, WIRE_EXIT, F_OK, 0) == 0 || faccessat(dir, WIRE_SPEC, F_OK, 0) < 0)
         return; /* it has already exited, or was never created */
     (void)wire_interrupted_write(dir);
     fd = shimlink_connect(dir);
     if (fd < 0)
         return;
-    if (h->n == h->cap) {
-        h->cap = h->cap != 0 ? 2 * h->cap : 16;
-        h->shims = sw_realloc(h->shims, h->cap * sizeof(*h->shims));
-    }
+    h->shims = sw_realloc(h->shims, (h->n + 1) * sizeof(*h->shims));
     h->ran++;
     if (ask_to_stop(fd, -1) < 0)
         (void)close(fd); /* kill_rest() kills it later */
@@ -71,11 +67,11 @@ static void stop_one(struct stop_all *h, int dir)
  * discarded. */
 static void wait_for_shims(struct stop_all *h, int64_t limit_ms)
 {
-    int64_t end = sw_mono_ns() / SW_NS_PER_MS + limit_ms;
+    int64_t end = sw_mono_ms() + limit_ms;
     char rest[4096];
 
     for (size_t open = h->n; open > 0;) {
-        int64_t left = end - sw_mono_ns() / SW_NS_PER_MS;
+        int64_t left = end - sw_mono_ms();
 
         if (left <= 0 || (poll(h->shims, h->n, (int)SW_MIN(left, 1000)) < 0 && errno != EINTR))
             return;
@@ -84,10 +80,8 @@ static void wait_for_shims(struct stop_all *h, int64_t limit_ms)
             struct pollfd *p = &h->shims[i];
             ssize_t n = p->fd >= 0 && p->revents != 0 ? recv(p->fd, rest, sizeof(rest), 0) : 1;
 
-            if (n == 0 || (n < 0 && errno != EAGAIN && errno != EINTR)) {
-                (void)close(p->fd);
-                p->fd = -1;
-            }
+            if (n == 0 || (n < 0 && errno != EAGAIN && errno != EINTR))
+                sw_close_ptr(&p->fd);
             open += p->fd >= 0;
         }
     }
@@ -95,7 +89,7 @@ static void wait_for_shims(struct stop_all *h, int64_t limit_ms)
 
 /* Kill the processes that a dead shim left behind. Their cgroup is below the node's parent or
  * the container's own. */
-static void kill_rest(int dir, const char *id, const char *parent)
+static void kill_rest(void *parent, int dir, const char *id)
 {
     char own[128];
     ssize_t n = readlinkat(dir, WIRE_CGROUP, own, sizeof(own) - 1);
@@ -136,22 +130,11 @@ static int each_bundle(const char *bundles, void (*visit)(void *arg, int dir, co
     return 0;
 }
 
-static void visit_stop(void *arg, int dir, const char *id)
-{
-    (void)id;
-    stop_one(arg, dir);
-}
-
-static void visit_kill_rest(void *arg, int dir, const char *id)
-{
-    kill_rest(dir, id, arg);
-}
-
 int container_stop_all(const char *bundles, const char *cgroup_parent, int64_t limit_ms,
                        struct sw_err *err)
 {
     struct stop_all h = { 0 };
-    int r = each_bundle(bundles, visit_stop, &h, err);
+    int r = each_bundle(bundles, stop_one, &h, err);
 
     if (h.ran > 0)
         log_info("stopping containers count=%u", h.ran);
@@ -164,11 +147,10 @@ int container_stop_all(const char *bundles, const char *cgroup_parent, int64_t l
     }
     wait_for_shims(&h, KILL_MS);
     for (size_t i = 0; i < h.n; i++)
-        if (h.shims[i].fd >= 0)
-            (void)close(h.shims[i].fd);
+        sw_close_ptr(&h.shims[i].fd);
     sw_free(h.shims);
     if (r == 0)
-        r = each_bundle(bundles, visit_kill_rest, (void *)(uintptr_t)cgroup_parent, err);
+        r = each_bundle(bundles, kill_rest, (void *)(uintptr_t)cgroup_parent, err);
     return r < 0 ? r : (int)h.ran;
 }
 

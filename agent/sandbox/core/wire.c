@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/sandbox/core/wire.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
+
+#include <swarm/v1/shim.pb-c.h>
 
 #define EXIT_FORM     "swarm-exit 1 %d %d %d %d %lld %lld\n"
 #define LEASE_EXPIRED "lease-expired\n" /* an optional second line */
@@ -22,6 +25,36 @@ int wire_add(struct sw_buf *b, const ProtobufCMessage *msg)
     (void)protobuf_c_message_pack(msg, p + WIRE_HEAD);
     sw_buf_commit(b, WIRE_HEAD + len);
     return 0;
+}
+
+/* Each member of the oneof in @outer has a type of its own. All are stored in the same pointer. */
+static uint32_t kind_of(const ProtobufCMessage *outer, const ProtobufCMessage *body)
+{
+    const ProtobufCMessageDescriptor *d = outer->descriptor;
+    unsigned i = 0;
+
+    while (i < d->n_fields && d->fields[i].descriptor != body->descriptor)
+        i++;
+    assert(i < d->n_fields);
+    return d->fields[i].id;
+}
+
+int wire_add_request(struct sw_buf *b, ProtobufCMessage *body)
+{
+    Swarm__V1__ShimRequest req = SWARM__V1__SHIM_REQUEST__INIT;
+
+    req.kind_case = kind_of(&req.base, body);
+    req.start = (void *)body;
+    return wire_add(b, &req.base);
+}
+
+int wire_add_event(struct sw_buf *b, ProtobufCMessage *body)
+{
+    Swarm__V1__ShimEvent ev = SWARM__V1__SHIM_EVENT__INIT;
+
+    ev.kind_case = kind_of(&ev.base, body);
+    ev.created = (void *)body;
+    return wire_add(b, &ev.base);
 }
 
 long wire_take(const uint8_t *p, size_t len)

@@ -31,6 +31,10 @@
 
 /** wire_add() - append a message as a frame. Return: 0 or -ENOMEM. */
 int wire_add(struct sw_buf *b, const ProtobufCMessage *msg);
+/** wire_add_request(), wire_add_event() - the same for the ShimRequest or ShimEvent that has @body,
+ * such as a ShimStop, as its member. */
+int wire_add_request(struct sw_buf *b, ProtobufCMessage *body);
+int wire_add_event(struct sw_buf *b, ProtobufCMessage *body);
 /**
  * wire_take() - is a whole frame at the start of @p?
  * Return: length of its payload, behind WIRE_HEAD bytes; 0: more is needed; -1: no frame.

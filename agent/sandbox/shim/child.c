@@ -24,30 +24,16 @@
 #include "agent/sandbox/shim/shim.h"
 #include "common/base/alloc.h"
 #include "common/base/user_ns.h"
+#include "common/io/unixsock.h"
 
 /* ---- messages ---- */
 
 int child_send(int sync, const struct child_msg *msg, int fd)
 {
-    union {
-        char buf[CMSG_SPACE(sizeof(int))];
-        struct cmsghdr align;
-    } ctl = { 0 };
-    struct iovec iov = { (void *)(uintptr_t)msg, sizeof(*msg) };
-    struct msghdr h = { .msg_iov = &iov, .msg_iovlen = 1 };
+    const struct iovec iov = { (void *)(uintptr_t)msg, sizeof(*msg) };
+    const ssize_t n = sw_unix_send(sync, &iov, 1, &fd, fd >= 0 ? 1 : 0);
 
-    if (fd >= 0) {
-        struct cmsghdr *c;
-
-        h.msg_control = &ctl;
-        h.msg_controllen = sizeof(ctl);
-        c = CMSG_FIRSTHDR(&h);
-        c->cmsg_level = SOL_SOCKET;
-        c->cmsg_type = SCM_RIGHTS;
-        c->cmsg_len = CMSG_LEN(sizeof(int));
-        memcpy(CMSG_DATA(c), &fd, sizeof(int));
-    }
-    return sendmsg(sync, &h, MSG_NOSIGNAL) == (ssize_t)sizeof(*msg) ? 0 : -errno;
+    return n < 0 ? (int)n : 0; /* SOCK_SEQPACKET sends all or nothing */
 }
 
 int child_recv(int sync, struct child_msg *msg, int *fd)

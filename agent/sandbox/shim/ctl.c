@@ -120,10 +120,9 @@ static void conn_flush(struct shim *s, struct conn *c)
         c->stalled_ms = c->tx.len > 0 ? s->now_ms : 0;
     }
     sw_buf_fini(&c->tx); /* memory counts */
-    sw_buf_init(&c->tx);
 }
 
-void ctl_event(struct shim *s, const Swarm__V1__ShimEvent *event)
+void ctl_event(struct shim *s, ProtobufCMessage *event)
 {
     sw_list_each(l, &s->conns)
     {
@@ -131,7 +130,7 @@ void ctl_event(struct shim *s, const Swarm__V1__ShimEvent *event)
 
         if (c->attached || c->dead)
             continue;
-        if (wire_add(&c->tx, &event->base) < 0 || c->tx.len > CONN_OUT_MAX)
+        if (wire_add_event(&c->tx, event) < 0 || c->tx.len > CONN_OUT_MAX)
             conn_kill(s, c);
         else
             conn_flush(s, c);
@@ -224,29 +223,16 @@ static void answer_hello(struct shim *s, struct conn *c)
 {
     Swarm__V1__ShimCreated created = SWARM__V1__SHIM_CREATED__INIT;
     Swarm__V1__ShimStarted started = SWARM__V1__SHIM_STARTED__INIT;
-    Swarm__V1__ShimEvent ev = SWARM__V1__SHIM_EVENT__INIT;
 
     if (s->state == SHIM_CREATING || s->state == SHIM_DYING)
         return; /* the events themselves are still to come, or are in the file "exit" */
     created.pid = started.pid = s->pid;
     created.supports_lease = true;
-    ev.kind_case = SWARM__V1__SHIM_EVENT__KIND_CREATED;
-    ev.created = &created;
-    (void)wire_add(&c->tx, &ev.base);
+    (void)wire_add_event(&c->tx, &created.base);
     if (s->state == SHIM_RUNNING) {
         started.started_ns = s->exit.started_ns;
-        ev.kind_case = SWARM__V1__SHIM_EVENT__KIND_STARTED;
-        ev.started = &started;
-        (void)wire_add(&c->tx, &ev.base);
+        (void)wire_add_event(&c->tx, &started.base);
     }
-}
-
-static void handle_signal(struct shim *s, const Swarm__V1__ShimSignal *req)
-{
-    if (req->exec_id != 0)
-        (void)exec_signal(s, req->exec_id, req->signo);
-    else if (!s->reaped && s->pid > 0)
-        (void)kill(s->pid, req->signo);
 }
 
 static void handle_exec(struct shim *s, struct conn *c, const Swarm__V1__ShimExec *req)
@@ -272,9 +258,12 @@ static void handle(struct shim *s, struct conn *c, const Swarm__V1__ShimRequest 
         ctl_accept(s); /* who attached before the start shall see all of the output */
         shim_start(s);
         break;
-    case SWARM__V1__SHIM_REQUEST__KIND_SIGNAL:
-        handle_signal(s, req->signal);
-        break;
+    case SWARM__V1__SHIM_REQUEST__KIND_SIGNAL: {
+        if (req->signal->exec_id != 0)
+            (void)exec_signal(s, req->signal->exec_id, req->signal->signo);
+        else if (!s->reaped && s->pid > 0)
+            (void)kill(s->pid, req->signal->signo);
+    } break;
     case SWARM__V1__SHIM_REQUEST__KIND_STOP:
         shim_stop(s, req->stop->signo, req->stop->grace_ms);
         break;
@@ -342,7 +331,6 @@ static void feed_stdin(struct shim *s, struct conn *c)
         sw_buf_consume(&c->rx, (size_t)n);
     }
     sw_buf_fini(&c->rx);
-    sw_buf_init(&c->rx);
     if (c->input_ended && c->in && c->close_stdin)
         stdio_close_stdin(s);
 }
@@ -381,10 +369,8 @@ static void conn_read(struct shim *s, struct conn *c)
     }
     if (c->attached)
         feed_stdin(s, c);
-    else if (c->rx.len == 0) {
+    else if (c->rx.len == 0)
         sw_buf_fini(&c->rx);
-        sw_buf_init(&c->rx);
-    }
     conn_flush(s, c); /* answers */
 }
 

@@ -48,44 +48,20 @@ struct exec {
 static void tell_failed(struct shim *s, uint64_t id, int code, int exit_code, const char *text)
 {
     Swarm__V1__ShimExecFailed f = SWARM__V1__SHIM_EXEC_FAILED__INIT;
-    Swarm__V1__ShimEvent ev = SWARM__V1__SHIM_EVENT__INIT;
 
     f.id = id;
     f.code = code;
     f.exit_code = exit_code;
     f.message = (char *)(uintptr_t)text;
-    ev.kind_case = SWARM__V1__SHIM_EVENT__KIND_EXEC_FAILED;
-    ev.exec_failed = &f;
-    ctl_event(s, &ev);
-}
-
-static void tell_started(struct shim *s, const struct exec *x)
-{
-    Swarm__V1__ShimExecStarted st = SWARM__V1__SHIM_EXEC_STARTED__INIT;
-    Swarm__V1__ShimEvent ev = SWARM__V1__SHIM_EVENT__INIT;
-
-    st.id = x->id;
-    st.pid = x->pid;
-    ev.kind_case = SWARM__V1__SHIM_EVENT__KIND_EXEC_STARTED;
-    ev.exec_started = &st;
-    ctl_event(s, &ev);
-}
-
-static void tell_exited(struct shim *s, const struct exec *x)
-{
-    Swarm__V1__ShimExecExited e = SWARM__V1__SHIM_EXEC_EXITED__INIT;
-    Swarm__V1__ShimEvent ev = SWARM__V1__SHIM_EVENT__INIT;
-
-    e.id = x->id;
-    e.exit_code = x->exit_code;
-    ev.kind_case = SWARM__V1__SHIM_EVENT__KIND_EXEC_EXITED;
-    ev.exec_exited = &e;
-    ctl_event(s, &ev);
+    ctl_event(s, &f.base);
 }
 
 /* Moves on what is ready; may free @x. */
 static void exec_step(struct shim *s, struct exec *x)
 {
+    Swarm__V1__ShimExecStarted started = SWARM__V1__SHIM_EXEC_STARTED__INIT;
+    Swarm__V1__ShimExecExited exited = SWARM__V1__SHIM_EXEC_EXITED__INIT;
+
     if (x->sync >= 0)
         return;
     if (!x->failed && x->pid == 0) {
@@ -94,12 +70,16 @@ static void exec_step(struct shim *s, struct exec *x)
     }
     if (!x->failed && !x->started) {
         x->started = true;
-        tell_started(s, x);
+        started.id = x->id;
+        started.pid = x->pid;
+        ctl_event(s, &started.base);
     }
     if (x->pid != 0 && !x->reaped)
         return;
+    exited.id = x->id;
+    exited.exit_code = x->exit_code;
     if (!x->failed)
-        tell_exited(s, x);
+        ctl_event(s, &exited.base);
     sw_list_del(&x->link);
     sw_free(x);
 }
@@ -362,8 +342,7 @@ static void exec_message(struct shim *s, struct exec *x)
     int fd = -1;
     int r = child_recv(x->sync, &msg, &fd);
 
-    if (fd >= 0)
-        (void)close(fd);
+    sw_close_ptr(&fd);
     if (r == -EAGAIN || r == -EINTR)
         return;
     if (r == 1 && msg.kind == CHILD_PID) {
@@ -376,8 +355,7 @@ static void exec_message(struct shim *s, struct exec *x)
         x->failed = true;
         return;
     }
-    (void)close(x->sync);
-    x->sync = -1;
+    sw_close_ptr(&x->sync);
     exec_step(s, x);
 }
 

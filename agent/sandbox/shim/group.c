@@ -28,14 +28,6 @@ static void resources_of(const Swarm__V1__ShimResources *p, struct container_res
     };
 }
 
-static void block_limits_of(const Swarm__V1__ShimResources *p, struct container_block_limit *out)
-{
-    for (size_t i = 0; i < p->n_block_limits; i++)
-        out[i] =
-            (struct container_block_limit){ (enum container_block)p->block_limits[i]->what,
-                                            p->block_limits[i]->device, p->block_limits[i]->value };
-}
-
 int group_make(struct shim *s, struct sw_err *err)
 {
     const Swarm__V1__ShimSpec *spec = s->spec;
@@ -50,7 +42,11 @@ int group_make(struct shim *s, struct sw_err *err)
         blocks = sw_try_calloc(n, sizeof(*blocks));
         if (blocks == NULL)
             return sw_err_set(err, -ENOMEM, "prepare limits");
-        block_limits_of(spec->resources, blocks);
+        for (size_t i = 0; i < spec->resources->n_block_limits; i++)
+            blocks[i] = (struct container_block_limit){
+                (enum container_block)spec->resources->block_limits[i]->what,
+                spec->resources->block_limits[i]->device, spec->resources->block_limits[i]->value
+            };
         res.block_limits = blocks;
         res.block_limits_len = n;
     }

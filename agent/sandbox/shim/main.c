@@ -80,31 +80,24 @@ static void keep_from_spec(struct shim *s)
 static void event_created(struct shim *s)
 {
     Swarm__V1__ShimCreated m = SWARM__V1__SHIM_CREATED__INIT;
-    Swarm__V1__ShimEvent ev = SWARM__V1__SHIM_EVENT__INIT;
 
     m.pid = s->pid;
     m.supports_lease = true;
-    ev.kind_case = SWARM__V1__SHIM_EVENT__KIND_CREATED;
-    ev.created = &m;
-    ctl_event(s, &ev);
+    ctl_event(s, &m.base);
 }
 
 static void event_started(struct shim *s)
 {
     Swarm__V1__ShimStarted m = SWARM__V1__SHIM_STARTED__INIT;
-    Swarm__V1__ShimEvent ev = SWARM__V1__SHIM_EVENT__INIT;
 
     m.pid = s->pid;
     m.started_ns = s->exit.started_ns;
-    ev.kind_case = SWARM__V1__SHIM_EVENT__KIND_STARTED;
-    ev.started = &m;
-    ctl_event(s, &ev);
+    ctl_event(s, &m.base);
 }
 
 static void event_exited(struct shim *s)
 {
     Swarm__V1__ShimExited m = SWARM__V1__SHIM_EXITED__INIT;
-    Swarm__V1__ShimEvent ev = SWARM__V1__SHIM_EVENT__INIT;
 
     m.code = s->exit.code;
     m.signal = s->exit.signal;
@@ -113,22 +106,17 @@ static void event_exited(struct shim *s)
     m.started = s->exit.started;
     m.started_ns = s->exit.started_ns;
     m.finished_ns = s->exit.finished_ns;
-    ev.kind_case = SWARM__V1__SHIM_EVENT__KIND_EXITED;
-    ev.exited = &m;
-    ctl_event(s, &ev);
+    ctl_event(s, &m.base);
 }
 
 static void event_failed(struct shim *s)
 {
     Swarm__V1__ShimFailed m = SWARM__V1__SHIM_FAILED__INIT;
-    Swarm__V1__ShimEvent ev = SWARM__V1__SHIM_EVENT__INIT;
 
     m.code = s->failure.code;
     m.exit_code = s->exit.code;
     m.message = s->failure.msg;
-    ev.kind_case = SWARM__V1__SHIM_EVENT__KIND_FAILED;
-    ev.failed = &m;
-    ctl_event(s, &ev);
+    ctl_event(s, &m.base);
 }
 
 void shim_fail(struct shim *s, int code, int exit_code, const char *msg)
@@ -187,8 +175,7 @@ void shim_stop(struct shim *s, int signo, int64_t grace_ms)
 
 static void sync_end(struct shim *s)
 {
-    (void)close(s->sync);
-    s->sync = -1;
+    sw_close_ptr(&s->sync);
     if (s->failed || s->state != SHIM_STARTING)
         return; /* the child has ended: waitpid() tells how */
     shim_go(s, SHIM_RUNNING);
@@ -213,8 +200,7 @@ static bool sync_read(struct shim *s)
         event_created(s);
         return true;
     }
-    if (fd >= 0)
-        (void)close(fd);
+    sw_close_ptr(&fd);
     if (r == 1 && msg.kind == CHILD_ERROR)
         shim_fail(s, msg.code, msg.exit_code, msg.text);
     else
@@ -228,7 +214,7 @@ static void first_reaped(struct shim *s, int status)
 {
     s->reaped = true;
     s->kill_at_ms = 0;
-    stdio_release_terminal(s);
+    sw_close_ptr(&s->tty_slave); /* see stdio_terminal() */
     if (!s->failed && s->state == SHIM_CREATING)
         shim_fail(s, SW_E_INTERNAL, PROCESS_EXIT_SETUP, "the container's first process died");
     if (!s->failed) {
@@ -273,11 +259,6 @@ static void reap(struct shim *s)
     }
 }
 
-static bool output_ended(const struct shim *s)
-{
-    return s->out[0].fd < 0 && s->out[1].fd < 0 && !proxy_is_running(s);
-}
-
 /* Who hears of the end may use the bundle again at once: first everything is gone, then it is on
  * disk, then it is told. An agent that comes meanwhile finds the socket or the file, never neither:
  * it would take the container for lost. Afterwards only clients that have output to take are waited
@@ -291,9 +272,7 @@ static void finish(struct shim *s)
         (void)cgroup_remove(&s->cg);
     shim_lease_end(s);
     (void)wire_exit_write(s->bundle, &s->exit);
-    if (s->listen_fd >= 0)
-        (void)close(s->listen_fd);
-    s->listen_fd = -1;
+    sw_close_ptr(&s->listen_fd);
     (void)unlinkat(s->bundle, WIRE_SOCKET, 0);
     if (s->failed)
         event_failed(s);
@@ -401,7 +380,9 @@ static void run(struct shim *s)
     struct pollfd *fds = NULL;
     size_t cap = 0;
 
-    while (s->state != SHIM_DYING || !(output_ended(s) || s->now_ms >= s->finish_at_ms)) {
+    while (s->state != SHIM_DYING ||
+           !((s->out[0].fd < 0 && s->out[1].fd < 0 && !proxy_is_running(s)) ||
+             s->now_ms >= s->finish_at_ms)) {
         size_t need = 9 + ctl_conns(s) + exec_count(s) + proxy_count(s);
 
         if (need > cap || fds == NULL) {
@@ -489,8 +470,7 @@ static int create(struct shim *s, struct sw_err *err)
     pid = child_spawn(s, &args, err);
     (void)close(pair[1]);
     for (int i = 0; i < 3; i++)
-        if (args.stdio[i] >= 0)
-            (void)close(args.stdio[i]);
+        sw_close_ptr(&args.stdio[i]);
     if (pid < 0) {
         (void)close(pair[0]);
         return pid;
@@ -521,8 +501,7 @@ int main(int argc, char **argv)
     struct sw_err err;
 
     if (argc == 2 && strcmp(argv[1], "--version") == 0) {
-        (void)fputs("swarm-shim ", stdout);
-        (void)puts(sw_version);
+        (void)printf("swarm-shim %s\n", sw_version);
         return 0;
     }
     if (argc == 2 && (strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "-h") == 0)) {

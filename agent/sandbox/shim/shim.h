@@ -207,8 +207,6 @@ _Noreturn void init_main(const char *main_pid);
 int stdio_open(struct shim *s, int child[3], struct sw_err *err);
 /** stdio_terminal() - the first process made a terminal; owned. */
 void stdio_terminal(struct shim *s, int fd);
-/** stdio_release_terminal() - let the terminal end when the container's processes have closed it. */
-void stdio_release_terminal(struct shim *s);
 void stdio_resize(struct shim *s, unsigned rows, unsigned cols);
 /** stdio_close_stdin() - end of input for a pipe; a terminal stays open. */
 void stdio_close_stdin(struct shim *s);
@@ -225,7 +223,7 @@ int ctl_listen(struct shim *s, struct sw_err *err);
 void ctl_accept(struct shim *s);
 /** ctl_adopt() - the connection the shim was started with; owned. */
 int ctl_adopt(struct shim *s, int fd);
-void ctl_event(struct shim *s, const Swarm__V1__ShimEvent *event);
+void ctl_event(struct shim *s, ProtobufCMessage *event); /* as for wire_add_event() */
 /** ctl_output() - give output to attached clients. */
 void ctl_output(struct shim *s, unsigned stream, const uint8_t *p, size_t len);
 /** ctl_blocked() - does an attached client have to take output first? */

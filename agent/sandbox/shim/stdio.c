@@ -53,11 +53,6 @@ void stdio_terminal(struct shim *s, int fd)
         stdio_resize(s, s->tty_rows, s->tty_cols);
 }
 
-void stdio_release_terminal(struct shim *s)
-{
-    sw_close_ptr(&s->tty_slave);
-}
-
 void stdio_resize(struct shim *s, unsigned rows, unsigned cols)
 {
     struct winsize size = { .ws_row = (unsigned short)rows, .ws_col = (unsigned short)cols };
@@ -90,8 +85,7 @@ static void close_out(struct shim *s, struct shim_out *out)
 {
     if (out->fd == s->tty_fd)
         s->tty_fd = s->stdin_fd = -1;
-    (void)close(out->fd);
-    out->fd = -1;
+    sw_close_ptr(&out->fd);
     if (out->len > 0)
         logfile_write(&s->log, out->stream, 0, sw_now_ns(), out->line, out->len);
     out->len = 0;
@@ -99,10 +93,8 @@ static void close_out(struct shim *s, struct shim_out *out)
 
 void stdio_close_stdin(struct shim *s)
 {
-    if (s->stdin_fd < 0 || s->stdin_fd == s->tty_fd)
-        return;
-    (void)close(s->stdin_fd);
-    s->stdin_fd = -1;
+    if (s->stdin_fd != s->tty_fd)
+        sw_close_ptr(&s->stdin_fd);
 }
 
 void stdio_read(struct shim *s, struct shim_out *out)
