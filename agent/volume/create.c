@@ -38,21 +38,21 @@ void volume_set_labels(size_t *n, Swarm__V1__Label ***list, Swarm__V1__Label *co
         label_list_add(n, list, from[i]->key, from[i]->value);
 }
 
-static void pack_record(const struct volume_wish *w, bool imported, struct sw_buf *out)
+static int write_record(const char *dir, const struct volume_wish *w, bool imported,
+                        struct sw_err *err)
 {
+    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/" VOLUME_RECORD, dir);
     SW_CLEANUP(pb_free_ptr)
     Swarm__V1__VolumeRecord *record = pb_new(&swarm__v1__volume_record__descriptor);
 
     record->created_ns = sw_now_ns();
     volume_set_labels(&record->n_labels, &record->labels, w->labels, w->n_labels);
     volume_set_labels(&record->n_options, &record->options, w->options, w->n_options);
-    if (w->anonymous) {
+    if (w->anonymous)
         label_list_add(&record->n_labels, &record->labels, VOLUME_ANONYMOUS, "");
-    } else if (w->n_options == 0) {
+    else if (w->n_options == 0)
         record->identity = volume_identity_new(w, imported ? record->created_ns : 0);
-    }
-    if (pb_pack(record, out) < 0)
-        sw_out_of_memory();
+    return volume_write_message(path, record, err);
 }
 
 /* ---- the directory --------------------------------------------------------------------------- */
@@ -69,6 +69,15 @@ int volume_write_file(const char *path, const struct sw_buf *bytes, struct sw_er
     return sw_err_errno(err, -r, "write '%s'", path);
 }
 
+int volume_write_message(const char *path, const void *message, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf bytes = SW_BUF_INIT;
+
+    if (pb_pack(message, &bytes) < 0)
+        sw_out_of_memory();
+    return volume_write_file(path, &bytes, err);
+}
+
 /* Begins to sync the volume that was just renamed to @dir. */
 static void sync_volume(const struct volumes *all, const char *dir)
 {
@@ -79,29 +88,25 @@ static void sync_volume(const struct volumes *all, const char *dir)
     sw_syncer_add(all->o.syncer, all->dir);
 }
 
-static int fill(const char *dir, const struct sw_buf *record, struct sw_err *err)
+static int fill(const char *dir, const struct volume_wish *w, bool imported, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *data = sw_asprintf("%s/" VOLUME_DATA, dir);
-    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/" VOLUME_RECORD, dir);
 
     if (mkdir(dir, 0755) < 0 || mkdir(data, 0755) < 0)
         return sw_err_errno(err, errno, "make '%s'", data);
-    return volume_write_file(path, record, err);
+    return write_record(dir, w, imported, err);
 }
 
 int volume_make_directory_for(const char *dir, const struct volume_wish *w, struct sw_err *err)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf record = SW_BUF_INIT;
-
-    pack_record(w, true, &record);
-    return fill(dir, &record, err);
+    return fill(dir, w, true, err);
 }
 
 /* If a directory of that name already exists, for example one restored from a backup, it becomes
  * the volume and the new one is discarded. */
-static int make(struct volumes *all, const char *name, const struct sw_buf *record,
-                struct sw_err *err)
+static int make(struct volumes *all, const struct volume_wish *w, struct sw_err *err)
 {
+    const char *name = w->name;
     SW_CLEANUP(sw_free_ptr) char *temporary = sw_asprintf("%s/" VOLUME_NEW "%s", all->dir, name);
     SW_CLEANUP(sw_free_ptr) char *target = sw_asprintf("%s/%s", all->dir, name);
     SW_CLEANUP(sw_free_ptr) char *marker = sw_asprintf("%s/" VOLUME_STANDALONE, temporary);
@@ -111,7 +116,7 @@ static int make(struct volumes *all, const char *name, const struct sw_buf *reco
     /* Invariants 3, 6 and 8. */
     assert(volume_find(all, name, VOLUME_FOR_COMMAND) == NULL);
     assert(volume_check_not_reserved(all, name, &ignored) == 0);
-    r = fill(temporary, record, err);
+    r = fill(temporary, w, false, err);
     if (r == 0) /* without the marker, a prune merely needs the leader's release */
         (void)volume_write_file(marker, &(struct sw_buf)SW_BUF_INIT, &ignored);
     if (r == 0 && renameat2(AT_FDCWD, temporary, AT_FDCWD, target, RENAME_NOREPLACE) == 0) {
@@ -155,35 +160,29 @@ static int recreate_data(struct volumes *all, struct local_volume *v, const stru
 static int create(struct volumes *all, const struct volume_wish *w, struct sw_err *err)
 {
     const char *name = w->name;
-    SW_CLEANUP(sw_buf_fini) struct sw_buf record = SW_BUF_INIT;
-    int r = sw_name_volume(name, err);
     struct local_volume *v;
 
-    if (r == 0 && w->driver != NULL && w->driver[0] != '\0' && strcmp(w->driver, "local") != 0)
-        r = sw_err_set(err, SW_E_NOT_FOUND,
-                       "error looking up volume plugin %s: plugin \"%s\" not found", w->driver,
-                       w->driver);
-    if (r == 0 && (v = volume_refresh(all, name)) != NULL)
+    if (sw_name_volume(name, err) < 0)
+        return err->code;
+    if (w->driver != NULL && w->driver[0] != '\0' && strcmp(w->driver, "local") != 0)
+        return sw_err_set(err, SW_E_NOT_FOUND,
+                          "error looking up volume plugin %s: plugin \"%s\" not found", w->driver,
+                          w->driver);
+    v = volume_refresh(all, name);
+    if (v != NULL)
         return v->missing ? recreate_data(all, v, w, err) : 0;
-    if (r == 0)
-        r = volume_check_not_reserved(all, name, err);
-    if (r == 0)
-        r = volume_check_not_of_plugin(all, name, err);
-    if (r == 0)
-        r = volume_check_not_replicated(all, name, err);
-    if (r == 0)
-        r = volume_options_check(w->options, w->n_options, err);
-    if (r < 0)
-        return r;
-    pack_record(w, false, &record);
+    if (volume_check_not_reserved(all, name, err) < 0 ||
+        volume_check_not_of_plugin(all, name, err) < 0 ||
+        volume_check_not_replicated(all, name, err) < 0 ||
+        volume_options_check(w->options, w->n_options, err) < 0)
+        return err->code;
     if (!w->anonymous && w->n_options == 0)
         volumes_mark_unsynced(all);
-    r = make(all, name, &record, err);
-    if (r == 0)
-        volume_emit(all, "create", name, "driver", "local");
-    if (r == 0)
-        volumes_notify(all);
-    return r;
+    if (make(all, w, err) < 0)
+        return err->code;
+    volume_emit(all, "create", name, "driver", "local");
+    volumes_notify(all);
+    return 0;
 }
 
 const char *volume_random_name(char out[VOLUME_RANDOM_BYTES])
@@ -206,14 +205,11 @@ int local_volume_create(struct volumes *all, const struct volume_wish *w,
 
 int volume_take(struct volumes *all, const char *name, const char *dir, struct sw_err *err)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf record = SW_BUF_INIT;
-    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/" VOLUME_RECORD, dir);
     SW_CLEANUP(sw_free_ptr) char *target = sw_asprintf("%s/%s", all->dir, name);
     struct sw_err nonfatal;
 
-    pack_record(&(struct volume_wish){ .anonymous = true }, false, &record);
     /* If the disk is full, the volume only lacks its record. */
-    (void)volume_write_file(path, &record, &nonfatal);
+    (void)write_record(dir, &(struct volume_wish){ .anonymous = true }, false, &nonfatal);
     if (renameat2(AT_FDCWD, dir, AT_FDCWD, target, RENAME_NOREPLACE) < 0)
         return sw_err_errno(err, errno, "move it to '%s'", all->dir);
     sync_volume(all, target);

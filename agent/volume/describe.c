@@ -64,7 +64,6 @@ static size_t select_all(struct selection *s, const struct volumes *all,
     size_t omitted = 0;
 
     *s = (struct selection){ .max_bytes = max_bytes };
-    sw_map_init(&s->volumes);
     for (size_t i = 0; i < first->n; i++)
         (void)select_one(s, local_volume_get(all, first->v[i]));
     for (size_t i = 0; i < local_volumes_count(all); i++)
@@ -118,7 +117,7 @@ static size_t add_removed(const struct volumes *all, size_t max_bytes,
 
     if (bytes == 0 || bytes + ITEM_BYTES > max_bytes)
         return max_bytes;
-    d->removed_volumes = memcpy(sw_malloc(bytes), all->removed, bytes);
+    d->removed_volumes = sw_memdup(all->removed, bytes);
     d->n_removed_volumes = all->n_removed;
     return max_bytes - bytes - ITEM_BYTES;
 }

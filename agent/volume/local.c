@@ -89,18 +89,16 @@ const struct local_volume *local_volume_find(const struct volumes *all, const ch
 static const char *host_directory(const struct local_volume *v)
 {
     const char *device = NULL;
-    bool bind = false;
 
     if (v->record->n_options == 0)
         return v->path;
     for (size_t i = 0; i < v->record->n_options; i++) {
         const Swarm__V1__Label *option = v->record->options[i];
 
-        bind |= strcmp(option->key, "o") == 0 && strstr(option->value, "bind") != NULL;
         if (strcmp(option->key, "device") == 0 && option->value[0] == '/')
             device = option->value;
     }
-    return bind ? device : NULL;
+    return binds(v->record->options, v->record->n_options) ? device : NULL;
 }
 
 bool local_volume_is_anonymous(const struct local_volume *v)

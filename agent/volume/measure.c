@@ -23,7 +23,7 @@ struct volume_job {
 
 static void job_free(struct volume_job *j)
 {
-    for (size_t i = 0; j->v != NULL && i < j->n; i++)
+    for (size_t i = 0; i < j->n; i++)
         sw_free(j->v[i].name);
     sw_free(j->v);
     sw_free(j);
@@ -92,35 +92,23 @@ void volume_jobs_forget(struct volumes *all)
     }
 }
 
-/* Selects the volumes of the job. @paths must have room for all volumes. */
-static void choose(struct volume_job *j, bool (*wanted)(void *arg, const struct volume *v),
-                   const char **paths)
-{
-    const struct volumes *all = j->all;
-
-    for (size_t i = 0; i < local_volumes_count(all); i++) {
-        const struct local_volume *v = local_volumes_at(all, i);
-
-        if (v->record->n_options > 0 || (wanted != NULL && !wanted(j->arg, &v->base)) ||
-            (j->prune && !is_unused(all, v->base.name)))
-            continue;
-        j->v[j->n].name = sw_strdup(v->base.name);
-        paths[j->n++] = v->path;
-    }
-}
-
 static void start(struct volumes *all, bool prune,
                   bool (*wanted)(void *arg, const struct volume *v), volumes_done *done, void *arg)
 {
     SW_CLEANUP(sw_free_ptr) const char **paths = sw_calloc(all->n + 1, sizeof(*paths));
-    struct volume_job *j = sw_calloc(1, sizeof(*j));
+    struct volume_job *j = sw_malloc(sizeof(*j));
 
-    j->all = all;
-    j->prune = prune;
-    j->done = done;
-    j->arg = arg;
+    *j = (struct volume_job){ .all = all, .prune = prune, .done = done, .arg = arg };
     j->v = sw_calloc(all->n + 1, sizeof(*j->v));
-    choose(j, wanted, paths);
+    for (size_t i = 0; i < local_volumes_count(all); i++) {
+        const struct local_volume *v = local_volumes_at(all, i);
+
+        if (v->record->n_options > 0 || (wanted != NULL && !wanted(arg, &v->base)) ||
+            (prune && !is_unused(all, v->base.name)))
+            continue;
+        j->v[j->n].name = sw_strdup(v->base.name);
+        paths[j->n++] = v->path;
+    }
     j->counting = sw_sizes_start(all->o.loop, paths, j->n, on_counted, j);
     sw_list_push_back(&all->jobs, &j->link);
 }

@@ -102,7 +102,6 @@ static void store(struct volumes *all, struct local_volume *v, const char *servi
 {
     SW_CLEANUP(pb_free_ptr)
     Swarm__V1__StoredVolumeNeed *need = pb_new(&swarm__v1__stored_volume_need__descriptor);
-    SW_CLEANUP(sw_buf_fini) struct sw_buf bytes = SW_BUF_INIT;
     SW_CLEANUP(sw_free_ptr) char *path = NULL;
     struct sw_err err;
 
@@ -114,10 +113,8 @@ static void store(struct volumes *all, struct local_volume *v, const char *servi
     if (pb_equal(need, v->need))
         return;
     need->noted_ns = (uint64_t)sw_now_ns();
-    if (pb_pack(need, &bytes) < 0)
-        sw_out_of_memory();
     path = path_of(all, v, VOLUME_NEED);
-    if (volume_write_file(path, &bytes, &err) < 0)
+    if (volume_write_message(path, need, &err) < 0)
         log_warn("cannot record that a service needs a volume volume=%s: %s", v->base.name,
                  err.msg);
     pb_free(v->need);

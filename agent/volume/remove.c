@@ -17,9 +17,8 @@
 int volume_discard(struct volumes *all, const char *name, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/%s", all->dir, name);
-    int r;
+    const int r = sw_trash_put(all->trash, path);
 
-    r = sw_trash_put(all->trash, path);
     if (r < 0)
         return sw_err_errno(err, -r, "remove '%s'", path);
     sw_syncer_add(all->o.syncer, all->dir);

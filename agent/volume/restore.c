@@ -165,13 +165,10 @@ static int write_new_record(const struct volume_restore *r, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/" VOLUME_RECORD, r->staging->dir);
     SW_CLEANUP(pb_free_ptr) Swarm__V1__VolumeRecord *record = pb_clone(r->record);
-    SW_CLEANUP(sw_buf_fini) struct sw_buf packed = SW_BUF_INIT;
 
     record->created_ns = sw_now_ns();
     record->identity = volume_identity_new(&(struct volume_wish){ 0 }, record->created_ns);
-    if (pb_pack(record, &packed) < 0)
-        sw_out_of_memory();
-    return volume_write_file(path, &packed, err);
+    return volume_write_message(path, record, err);
 }
 
 int volume_check_restore_path(const struct volume_staging *s, const char *path, struct sw_err *err)

@@ -26,14 +26,11 @@ bool volumes_can_take_from(const struct volumes *all, const char *dir)
 static void load_with(struct volumes *all, const char *name, Swarm__V1__VolumeRecord *record)
 {
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/%s/" VOLUME_RECORD, all->dir, name);
-    SW_CLEANUP(sw_buf_fini) struct sw_buf bytes = SW_BUF_INIT;
     struct local_volume *v;
     struct sw_err err;
 
-    if (pb_pack(record, &bytes) < 0)
-        sw_out_of_memory();
     volumes_mark_unsynced(all);
-    (void)volume_write_file(path, &bytes, &err);
+    (void)volume_write_message(path, record, &err);
     if (volume_load(all, name, &err) < 0) {
         log_warn("volume was moved but could not be loaded volume=%s: %s", name, err.msg);
         return;
@@ -62,8 +59,8 @@ int volume_take_named(struct volumes *all, const char *name, const char *dir,
     copy->created_ns = sw_now_ns();
     if (copy->identity == NULL)
         copy->identity = pb_new(&swarm__v1__volume_identity__descriptor);
-    while (copy->identity->id == 0)
-        sw_random(&copy->identity->id, sizeof(copy->identity->id));
+    if (copy->identity->id == 0)
+        copy->identity->id = volume_random_id();
     load_with(all, name, copy);
     return 0;
 }
@@ -75,7 +72,6 @@ int volume_set_aside(struct volumes *all, const char *name, const char *aside, s
 
     record.identity = NULL;
     if (volume_check_not_moving(all, name, err) < 0 ||
-        volume_check_not_converting(all, name, err) < 0 ||
         volume_take_named(all, aside, dir, &record, err) < 0)
         return err->code;
     volume_emit(all, "destroy", name, "driver", "local");

@@ -84,16 +84,30 @@ char *volumes_temporary_path(const struct volumes *all)
     return volume_temporary_path_in(all->dir);
 }
 
-static void set_paths(struct volume_staging *s, const char *name)
+/* @s has the options of the new staging directory. */
+static int staging_new(struct volume_staging **out, struct volume_staging s,
+                       const struct volume_wish *w, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *disk = volume_own_disk(s->all, name);
+    SW_CLEANUP(sw_free_ptr) char *disk = NULL;
+    struct volume_staging *made;
 
-    s->name = sw_strdup(name);
-    s->on_own_disk = disk != NULL;
-    s->dir = volume_temporary_path_in(disk != NULL ? disk : s->all->dir);
-    s->data = sw_asprintf("%s/" VOLUME_DATA, s->dir);
-    s->target_dir = sw_asprintf("%s/%s", s->all->dir, name);
-    s->target_data = sw_asprintf("%s/%s/" VOLUME_DATA, s->all->dir, name);
+    if (sw_name_volume(w->name, err) < 0)
+        return err->code;
+    disk = volume_own_disk(s.all, w->name);
+    s.name = sw_strdup(w->name);
+    s.on_own_disk = disk != NULL;
+    s.dir = volume_temporary_path_in(disk != NULL ? disk : s.all->dir);
+    s.data = sw_asprintf("%s/" VOLUME_DATA, s.dir);
+    s.target_dir = sw_asprintf("%s/%s", s.all->dir, w->name);
+    s.target_data = sw_asprintf("%s/" VOLUME_DATA, s.target_dir);
+    made = sw_memdup(&s, sizeof(s));
+    if (volume_staging_check(made, err) < 0 || volume_make_directory_for(s.dir, w, err) < 0 ||
+        (!s.converted && copy_owner_and_mode(made, err) < 0)) {
+        volume_staging_free(made);
+        return err->code;
+    }
+    *out = made;
+    return 0;
 }
 
 int volume_staging_new(struct volume_staging **out, struct volumes *all, const char *name,
@@ -105,21 +119,7 @@ int volume_staging_new(struct volume_staging **out, struct volumes *all, const c
 int volume_staging_new_for(struct volume_staging **out, struct volumes *all,
                            const struct volume_wish *w, bool replace, struct sw_err *err)
 {
-    struct volume_staging *s;
-
-    if (sw_name_volume(w->name, err) < 0)
-        return err->code;
-    s = sw_calloc(1, sizeof(*s));
-    s->all = all;
-    s->replace = replace;
-    set_paths(s, w->name);
-    if (volume_staging_check(s, err) < 0 || volume_make_directory_for(s->dir, w, err) < 0 ||
-        copy_owner_and_mode(s, err) < 0) {
-        volume_staging_free(s);
-        return err->code;
-    }
-    *out = s;
-    return 0;
+    return staging_new(out, (struct volume_staging){ .all = all, .replace = replace }, w, err);
 }
 
 int volume_check_replaceable(struct volumes *all, const char *name, struct sw_err *err)
@@ -136,20 +136,7 @@ int volume_check_replaceable(struct volumes *all, const char *name, struct sw_er
 int volume_staging_new_converted(struct volume_staging **out, struct volumes *all,
                                  const struct volume_wish *w, struct sw_err *err)
 {
-    struct volume_staging *s;
-
-    if (sw_name_volume(w->name, err) < 0)
-        return err->code;
-    s = sw_calloc(1, sizeof(*s));
-    s->all = all;
-    s->converted = true;
-    set_paths(s, w->name);
-    if (volume_staging_check(s, err) < 0 || volume_make_directory_for(s->dir, w, err) < 0) {
-        volume_staging_free(s);
-        return err->code;
-    }
-    *out = s;
-    return 0;
+    return staging_new(out, (struct volume_staging){ .all = all, .converted = true }, w, err);
 }
 
 const char *volume_staging_path(const struct volume_staging *s)

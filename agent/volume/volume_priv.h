@@ -72,7 +72,7 @@ size_t volume_table_count(const struct volumes *all, const struct volume_driver 
 struct volume *volume_table_at(const struct volumes *all, const struct volume_driver *driver,
                                size_t i); /* sorted by name */
 
-/* json.c. The JSON values in the struct are owned, and those that are returned are new. */
+/* table.c. The JSON values in the struct are owned, and those that are returned are new. */
 struct volume_json_fields {
     const char *mountpoint;
     json_t *options;
@@ -107,6 +107,8 @@ void volume_set_labels(size_t *n, Swarm__V1__Label ***list, Swarm__V1__Label *co
 struct volume_wish volume_wish_of(const Swarm__V1__Mount *m);
 /** volume_write_file() - create or overwrite @path, without a sync. Return: 0; -errno. */
 int volume_write_file(const char *path, const struct sw_buf *bytes, struct sw_err *err);
+/** volume_write_message() - the same for a protobuf message. */
+int volume_write_message(const char *path, const void *message, struct sw_err *err);
 /** volume_make_directory_for() - create @dir with an empty "_data" and the record of the imported volume @w.
  * Nothing is synced. Return: 0; -errno. */
 int volume_make_directory_for(const char *dir, const struct volume_wish *w, struct sw_err *err);

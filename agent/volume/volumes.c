@@ -74,16 +74,6 @@ static int read_record(const char *dir, Swarm__V1__VolumeRecord **out)
     return 0;
 }
 
-/* The directory of a volume that never had a record contains only "_data", so its modification time is
- * the volume's creation time. */
-static Swarm__V1__VolumeRecord *make_record(const struct stat *st)
-{
-    Swarm__V1__VolumeRecord *record = pb_new(&swarm__v1__volume_record__descriptor);
-
-    record->created_ns = (int64_t)st->st_mtim.tv_sec * SW_NS_PER_S + st->st_mtim.tv_nsec;
-    return record;
-}
-
 int volume_load(struct volumes *all, const char *name, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *dir = sw_asprintf("%s/%s", all->dir, name);
@@ -97,7 +87,11 @@ int volume_load(struct volumes *all, const char *name, struct sw_err *err)
         return sw_err_set(err, -ENOMEM, "out of memory");
     v = sw_calloc(1, sizeof(*v));
     v->recorded = record != NULL;
-    v->record = record != NULL ? record : make_record(&st);
+    v->record = v->recorded ? record : pb_new(&swarm__v1__volume_record__descriptor);
+    /* The directory of a volume that never had a record contains only "_data", so its modification time is
+ * the volume's creation time. */
+    if (!v->recorded)
+        v->record->created_ns = (int64_t)st.st_mtim.tv_sec * SW_NS_PER_S + st.st_mtim.tv_nsec;
     v->path = sw_asprintf("%s/" VOLUME_DATA, dir);
     v->missing = volume_path_is_missing(v->path);
     sw_list_init(&v->save.link);
@@ -189,7 +183,6 @@ static int load_all(struct volumes *all, struct sw_err *err)
 int volumes_new(struct volumes **out, const struct volumes_options *o, struct sw_err *err)
 {
     struct volumes *all = sw_calloc(1, sizeof(*all));
-    int r;
 
     all->o = *o;
     sw_list_init(&all->jobs);
@@ -200,16 +193,10 @@ int volumes_new(struct volumes **out, const struct volumes_options *o, struct sw
     all->loading = true;
     volume_saves_init(all);
     volume_removed_load(all);
-    r = plugin_volumes_init(all, err);
-    if (r == 0)
-        r = sw_dir_make(all->dir, 0700, err);
-    if (r == 0)
-        r = sw_trash_new(&all->trash, all->dir, VOLUME_GONE, 0, err);
-    if (r == 0)
-        r = load_all(all, err);
-    if (r < 0) {
+    if (plugin_volumes_init(all, err) < 0 || sw_dir_make(all->dir, 0700, err) < 0 ||
+        sw_trash_new(&all->trash, all->dir, VOLUME_GONE, 0, err) < 0 || load_all(all, err) < 0) {
         volumes_free(all);
-        return r;
+        return err->code;
     }
     all->loading = false;
     volume_saves_resume(all);

@@ -22,7 +22,6 @@ struct first_name {
 void copy_context_init(struct copy_context *c, const struct copy_options *o)
 {
     *c = (struct copy_context){ .o = *o, .wire.fd = o->socket, .volume = "" };
-    sw_map_init(&c->inodes);
     c->memory_max = (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE) / 4;
     c->chunk = sw_malloc(COPY_CHUNK);
     c->roots = sw_calloc(o->n_names + 1, sizeof(struct copy_entry *));
@@ -42,7 +41,7 @@ static void forget_names(struct copy_context *c)
 
 void copy_context_fini(struct copy_context *c)
 {
-    for (size_t i = 0; c->roots != NULL && i < c->o.n_names; i++)
+    for (size_t i = 0; i < c->o.n_names; i++)
         copy_entry_free(c->roots[i]);
     sw_free(c->roots);
     sw_free(c->chunk);

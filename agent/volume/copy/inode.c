@@ -22,7 +22,6 @@
 void copy_inode_fini(struct copy_inode *i)
 {
     sw_close_ptr(&i->fd);
-    i->fd = -1;
 }
 
 const char *copy_fd_path(int fd, char out[COPY_FD_PATH_MAX])

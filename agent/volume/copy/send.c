@@ -28,11 +28,6 @@ struct sender {
     uint64_t reported_bytes;
 };
 
-static void sender_fini(struct sender *s)
-{
-    copy_context_fini(&s->c);
-}
-
 /* Progress counts disk space, not file sizes, so that holes do not distort it. */
 static uint64_t used_bytes_of(const struct stat *st)
 {
@@ -398,7 +393,7 @@ static int send_hello(struct copy_context *c, Swarm__V1__CopyVolume **volumes, s
 
 int copy_send(const struct copy_options *o, Swarm__V1__CopyVolume **volumes, struct sw_err *err)
 {
-    SW_CLEANUP(sender_fini) struct sender s = { 0 };
+    struct sender s = { 0 };
     int r;
 
     copy_context_init(&s.c, o);
@@ -407,5 +402,6 @@ int copy_send(const struct copy_options *o, Swarm__V1__CopyVolume **volumes, str
         r = copy_resume_receive(&s.c, err);
     while (r == 0)
         r = serve_pass(&s, err);
+    copy_context_fini(&s.c);
     return r;
 }

@@ -38,11 +38,8 @@ static char *path_of(const struct volumes *all, const char *name)
 {
     uint8_t digest[SW_SHA256_BYTES];
     char hex[FILE_NAME_CHARS + 1];
-    struct sw_sha256 hash;
 
-    sw_sha256_init(&hash);
-    sw_sha256_add(&hash, name, strlen(name));
-    sw_sha256_final(&hash, digest);
+    sw_sha256(name, strlen(name), digest);
     sw_hex(digest, sizeof(digest), hex);
     return sw_asprintf("%s/%s", all->of_plugins->dir, hex);
 }

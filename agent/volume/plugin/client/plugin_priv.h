@@ -50,13 +50,7 @@ void plugin_discover(const struct plugins_options *o, struct sw_strs *out);
 int plugin_locate(const struct plugins_options *o, const char *name, struct plugin_address *out,
                   struct sw_err *err);
 
-/* resolve.c */
-/** plugin_resolve() - set p->address.tcp from its host name, then call plugin_handshake() or
- * plugin_fail(). To cancel, abandon p->lookup. */
-void plugin_resolve(struct plugin *p);
-
 /* probe.c */
-void plugin_handshake(struct plugin *p);
 void plugin_probe(void *arg); /* callback of plugin.next_probe; may free the plugin */
 /** plugin_activate() - forget the plugin's state, and begin with a new handshake. */
 void plugin_activate(struct plugin *p);

@@ -5,6 +5,7 @@
  *   READY --locate, Capabilities--> READY
  *
  * An error in any step leads to FAILED or REFUSED. Either a probe or its timer is always running. */
+#include <netdb.h>
 #include <string.h>
 
 #include "agent/base/problem/problem.h"
@@ -15,16 +16,12 @@
 #include "common/rules/shown_text.h"
 
 #define TIMEOUT_MS         10000
+#define LOOKUP_MS          30000
 #define INTERVAL_MS        10000
 #define RETRY_MS           1000
 #define RETRY_AWAITED_MS   100                      /* while calls wait */
 #define PROBLEM_AFTER_MS   10000                    /* a restart of the plugin is not a problem */
 #define TIMEOUT_PROBLEM_MS (PLUGIN_CALL_MS + 60000) /* repeated timeouts are one problem */
-
-static bool has_failed(const struct plugin *p)
-{
-    return p->state == PLUGIN_FAILED || p->state == PLUGIN_REFUSED;
-}
 
 static void enter(struct plugin *p, enum plugin_state state, uint64_t next_probe_ms)
 {
@@ -103,18 +100,77 @@ static void on_activated(void *arg, const json_t *reply, const struct sw_err *er
         ask_capabilities(p);
 }
 
-void plugin_handshake(struct plugin *p)
+static void handshake(struct plugin *p)
 {
     p->probe = plugin_request(p, "Plugin.Activate", NULL, TIMEOUT_MS, on_activated, p);
+}
+
+/* Look up the host name in a spec file before each handshake. If it has several addresses,
+ * each attempt uses the next one. */
+
+struct lookup {
+    struct sw_hostport name;
+    unsigned attempt;
+    struct sockaddr_storage found;
+};
+
+static int look_up(void *data, struct sw_err *err)
+{
+    const struct addrinfo hints = { .ai_socktype = SOCK_STREAM };
+    struct lookup *l = data;
+    struct addrinfo *list;
+    const struct addrinfo *a;
+    const int r = getaddrinfo(l->name.host, NULL, &hints, &list);
+
+    if (r != 0)
+        return sw_err_set(err, SW_E_UNAVAILABLE, "look up %s: %s", l->name.host, gai_strerror(r));
+    a = list;
+    for (unsigned i = 0; i < l->attempt % 256; i++)
+        a = a->ai_next != NULL ? a->ai_next : list;
+    (void)sw_ip_sockaddr(sw_ip_of_sockaddr(a->ai_addr), l->name.port, &l->found);
+    freeaddrinfo(list);
+    return 0;
+}
+
+static void on_looked_up(void *arg, void *data, const struct sw_err *err)
+{
+    const struct lookup *l = data;
+    struct plugin *p = arg;
+
+    p->lookup = NULL;
+    if (err != NULL) {
+        plugin_fail(p, err);
+        return;
+    }
+    p->address.tcp = l->found;
+    handshake(p);
+}
+
+static void resolve(struct plugin *p)
+{
+    const struct lookup l = { .name = p->address.name, .attempt = p->lookups++ };
+    const struct sw_work_ops ops = { .work = look_up,
+                                     .done = on_looked_up,
+                                     .free = sw_free,
+                                     .data = sw_memdup(&l, sizeof(l)),
+                                     .arg = p,
+                                     .deadline_ms = LOOKUP_MS,
+                                     .what = "look up its host name" };
+    struct sw_err err;
+
+    if (sw_work_start(&p->lookup, p->all->o.loop, &ops, &err) == 0)
+        return;
+    sw_free(ops.data);
+    plugin_fail(p, &err);
 }
 
 static void connect_to(struct plugin *p, const struct plugin_address *address)
 {
     p->address = *address;
     if (address->name.host[0] != '\0')
-        plugin_resolve(p);
+        resolve(p);
     else
-        plugin_handshake(p);
+        handshake(p);
 }
 
 void plugin_probe(void *arg)
@@ -153,7 +209,8 @@ void plugins_report_problem(const struct plugins *all)
         const struct plugin *p = sw_list_entry(l, struct plugin, link);
         const char *separator = text.len > 0 ? "; " : "";
 
-        if (has_failed(p) && plugin_now_ms() - p->failed_ms >= PROBLEM_AFTER_MS && is_needed(p))
+        if ((p->state == PLUGIN_FAILED || p->state == PLUGIN_REFUSED) &&
+            plugin_now_ms() - p->failed_ms >= PROBLEM_AFTER_MS && is_needed(p))
             sw_buf_printf(&text, "%svolume plugin %s is not available: %s", separator, p->name,
                           p->error.msg);
         else if (p->timed_out != NULL && plugin_now_ms() - p->timed_out_ms < TIMEOUT_PROBLEM_MS)

@@ -112,7 +112,6 @@ struct plugin_request *plugin_request(const struct plugin *p, const char *method
 
     r->done = done;
     r->arg = arg;
-    sw_buf_init(&r->body);
     sw_timer_init(&r->deadline, p->all->o.loop, on_deadline, r);
     if (body != NULL)
         (void)json_dump_callback(body, append, &text, JSON_COMPACT);
