@@ -55,10 +55,7 @@ enum process_state {
     UNMOUNTING
 };
 
-static const struct {
-    const char *name;
-    uint64_t next;
-} states[] = {
+static const struct sw_state states[] = {
     [STOPPED] = { "stopped", SW_BIT(MOUNTING) | SW_BIT(STARTING) /* by adoption */ },
     [MOUNTING] = { "mounting", SW_BIT(STARTING) | SW_BIT(BACKOFF) | SW_BIT(UNMOUNTING) },
     [STARTING] = { "starting", SW_BIT(RUNNING) | SW_BIT(STOPPING) | SW_BIT(READING_LOG) },
@@ -456,8 +453,7 @@ struct plugin_process *plugin_process_new(struct managed_plugin *plugin)
 void plugin_process_free(struct plugin_process *p)
 {
     sw_work_abandon(p->job);
-    if (p->log != NULL)
-        container_log_close(p->log);
+    container_log_close(p->log);
     container_free(p->sandbox);
     sw_timer_fini(&p->timer);
     sw_free(p);

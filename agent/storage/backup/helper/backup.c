@@ -6,9 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/storage/backup/helper/images.h"
 #include "agent/storage/backup/helper/item.h"
-#include "agent/storage/backup/helper/node_files.h"
 #include "agent/storage/backup/helper/repository/damage.h"
 #include "agent/storage/backup/helper/repository/prune.h"
 #include "agent/storage/backup/helper/repository/state.h"

@@ -250,6 +250,17 @@ int catalog_find(const struct catalog *c, const char *id, struct sw_err *err)
     return found;
 }
 
+int catalog_find_or_newest(const struct catalog *c, const char *id, struct sw_err *err)
+{
+    if (*id != '\0')
+        return catalog_find(c, id, err);
+    for (size_t i = 0; i < c->n; i++) {
+        if (c->backups[i].own)
+            return (int)i;
+    }
+    return c->n > 0 ? 0 : sw_err_set(err, SW_E_NOT_FOUND, "the repository has no backup yet");
+}
+
 static bool is_listed(const Swarm__V1__SnapshotDamage *damage, const char *snapshot,
                       const char *file)
 {

@@ -49,6 +49,8 @@ int64_t catalog_next_sequence(const struct catalog *c);
 /** catalog_find() - the backup whose ID begins with @id.
  * Return: its index; SW_E_NOT_FOUND; SW_E_INVALID if @id is ambiguous. */
 int catalog_find(const struct catalog *c, const char *id, struct sw_err *err);
+/** catalog_find_or_newest() - the same, but for an empty @id the newest backup, preferably of this cluster. */
+int catalog_find_or_newest(const struct catalog *c, const char *id, struct sw_err *err);
 /** catalog_read() - set @b->manifest, with its ID and the members that are not stored.
  * Return: 0; the errors of restic.h and manifest_decode(). */
 int catalog_read(struct catalog_backup *b, struct operation *op, struct sw_err *err);

@@ -16,7 +16,6 @@
 #include "agent/storage/backup/helper/files/deliver.h"
 #include "agent/storage/backup/helper/files/direct.h"
 #include "agent/storage/backup/helper/groups.h"
-#include "agent/storage/backup/helper/restore_room.h"
 #include "agent/storage/backup/helper/restore_volumes.h"
 #include "common/backup/line.h"
 #include "common/base/id.h"

@@ -112,11 +112,9 @@ static bool classify(struct diagnostics *d, const char *text)
 /* Return: true if @text says that a file of a backup has vanished, which is no cause of a failure. */
 static bool note_file_error(struct diagnostics *d, const char *text)
 {
-    static const char gone[] = ": no such file or directory";
-    const size_t len = strlen(text);
     const bool about_file = sw_text_starts(text, "error: ") || sw_text_starts(text, "scan: ");
 
-    if (about_file && len > strlen(gone) && strcmp(text + len - strlen(gone), gone) == 0 &&
+    if (about_file && sw_text_ends(text, ": no such file or directory") &&
         strstr(text, "(<data/") == NULL) {
         d->vanished = true;
         return true;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "agent/storage/backup/helper/images.h"
+#include "agent/storage/backup/helper/backup.h"
 
 #include <string.h>
 

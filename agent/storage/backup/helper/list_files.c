@@ -13,6 +13,7 @@
 #include "common/base/time.h"
 #include "common/json/member.h"
 #include "common/rules/service/project_files.h"
+#include "proto/label_list.h"
 
 #define PATHS_MAX_BYTES ((size_t)512 << 10) /* the list must fit in one RPC message */
 
@@ -161,11 +162,8 @@ static void add_warnings(Swarm__V1__BackupFiles *list, size_t n, char *const *te
 
 static bool is_of_project(const Swarm__V1__ManifestEntry *entry)
 {
-    for (size_t i = 0; entry != NULL && i < entry->n_labels; i++) {
-        if (strcmp(entry->labels[i]->key, SW_LABEL_PROJECT_PATH) == 0)
-            return true;
-    }
-    return false;
+    return entry != NULL &&
+           label_list_get(entry->n_labels, entry->labels, SW_LABEL_PROJECT_PATH) != NULL;
 }
 
 static int list_path(struct operation *op, const Swarm__V1__ManifestEntry *entry, const char *path,

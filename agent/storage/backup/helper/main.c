@@ -15,7 +15,6 @@
 #include "agent/storage/backup/helper/backup.h"
 #include "agent/storage/backup/helper/copy.h"
 #include "agent/storage/backup/helper/files/files.h"
-#include "agent/storage/backup/helper/history.h"
 #include "agent/storage/backup/helper/list_files.h"
 #include "agent/storage/backup/helper/read.h"
 #include "agent/storage/backup/helper/repository/damage.h"
@@ -56,7 +55,7 @@ static const struct command {
     { "add-password", password_add, LOCK_WRITER, LOCK_EX },
     { "remove-passwords", password_remove, LOCK_WRITER, LOCK_EX },
     { "list", read_list, NULL, 0 },
-    { "history", history_list, NULL, 0 },
+    { "history", read_history, NULL, 0 },
     { "manifest", read_manifest, LOCK_PRUNE, LOCK_SH },
     { "files", list_files, LOCK_PRUNE, LOCK_SH },
     { "verify", verify_backup, LOCK_PRUNE, LOCK_SH },

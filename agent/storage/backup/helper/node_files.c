@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "agent/storage/backup/helper/node_files.h"
+#include "agent/storage/backup/helper/backup.h"
 
 #include <string.h>
 
@@ -58,15 +58,6 @@ static int save_node(struct backup *b, const json_t *node, struct sw_err *err)
     return 0;
 }
 
-static void warn_of(struct backup *b, const Swarm__V1__ManifestFile *file)
-{
-    SW_CLEANUP(sw_free_ptr)
-    char *text = sw_asprintf("node %s%s: %s was not saved: %s", file->nodes[0]->value,
-                             file->n_nodes > 1 ? " and others" : "", file->name, file->error);
-
-    operation_warn(b->manifest, text);
-}
-
 /* Managers come first, so that no worker can use up the room for their files. */
 int node_files_save(struct backup *b, struct sw_err *err)
 {
@@ -85,8 +76,15 @@ int node_files_save(struct backup *b, struct sw_err *err)
         }
     }
     for (i = 0; i < b->manifest->n_node_files; i++) {
-        if (b->manifest->node_files[i]->error[0] != '\0')
-            warn_of(b, b->manifest->node_files[i]);
+        if (b->manifest->node_files[i]->error[0] != '\0') {
+            SW_CLEANUP(sw_free_ptr)
+            char *text = sw_asprintf(
+                "node %s%s: %s was not saved: %s", b->manifest->node_files[i]->nodes[0]->value,
+                b->manifest->node_files[i]->n_nodes > 1 ? " and others" : "",
+                b->manifest->node_files[i]->name, b->manifest->node_files[i]->error);
+
+            operation_warn(b->manifest, text);
+        }
     }
     return 0;
 }

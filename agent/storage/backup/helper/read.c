@@ -81,35 +81,68 @@ int read_list(struct operation *op, json_t **result, struct sw_err *err)
     return 0;
 }
 
-static bool has_volume(const struct catalog *c, const Swarm__V1__Manifest *manifest,
-                       const char *reference)
+static const char *entry_state(const struct chooser *c, const Swarm__V1__ManifestEntry *entry)
 {
-    for (size_t i = 0; i < manifest->n_volumes; i++) {
-        if (backup_entry_matches(manifest->volumes[i], reference) &&
-            catalog_has(c, manifest->volumes[i]))
-            return true;
-    }
-    return false;
+    if (entry->snapshot[0] == '\0')
+        return "missing";
+    if (!catalog_has(&c->catalog, entry))
+        return "damaged";
+    return entry->error[0] != '\0' ? "repeated" : "saved";
 }
 
-/* Return: as catalog_find(). The first pass considers only this cluster's backups. */
-static int find_newest(struct catalog *c, struct operation *op, struct sw_err *err)
+static char *entry_note(const struct chooser *c, size_t index,
+                        const Swarm__V1__ManifestEntry *entry)
 {
-    const char *volume = op->request->volume;
+    const Swarm__V1__ManifestEntry *predecessor;
 
-    for (int pass = 1; pass <= 2; pass++) {
-        for (size_t i = 0; i < c->n; i++) {
-            if (c->backups[i].own != (pass == 1))
-                continue;
-            if (catalog_read(&c->backups[i], op, err) < 0)
-                return err->code;
-            if (*volume == '\0' || has_volume(c, c->backups[i].manifest, volume))
-                return (int)i;
+    if (!backup_is_own(&c->history, index))
+        return sw_strdup("made by another cluster");
+    if (entry->error[0] != '\0')
+        return sw_strdup(entry->error);
+    predecessor = backup_predecessor(&c->history, index, entry);
+    if (predecessor != NULL)
+        return sw_asprintf("started empty after %s/%s was lost or removed", predecessor->hostname,
+                           predecessor->name);
+    if (strcmp(entry->copy_state, "diverged") == 0 || strcmp(entry->copy_state, "outdated") == 0)
+        return sw_asprintf("%s copy", entry->copy_state);
+    return sw_strdup(strcmp(entry->copy_state, "dangling") == 0 ? "of a removed service" : "");
+}
+
+static json_t *row_of(const struct chooser *c, size_t index, const Swarm__V1__ManifestEntry *entry)
+{
+    const Swarm__V1__Manifest *m = c->manifests[index];
+    SW_CLEANUP(sw_free_ptr) char *note = entry_note(c, index, entry);
+
+    return json_pack("{s:s,s:s,s:s,s:s,s:s,s:s,s:s,s:s,s:I,s:s}", "ID", m->id, "ClusterID",
+                     m->cluster_id, "CreatedAt", m->created_at, "SavedAt", entry->captured_at,
+                     "Node", entry->hostname, "NodeID", entry->node_id, "CopyID", entry->copy_id,
+                     "State", entry_state(c, entry), "Size", (json_int_t)entry->size, "Note", note);
+}
+
+int read_history(struct operation *op, json_t **result, struct sw_err *err)
+{
+    SW_CLEANUP(chooser_fini) struct chooser c = { 0 };
+    json_auto_t *rows = json_array();
+
+    if (chooser_load(&c, op, err) < 0)
+        return err->code;
+    if (c.unreadable < c.history.n)
+        operation_status(op, "WARNING: the list may be incomplete", c.failure.msg);
+    for (size_t i = 0; i < c.history.n; i++) {
+        const Swarm__V1__Manifest *m = c.manifests[i];
+
+        for (size_t k = 0; m != NULL && k < m->n_volumes; k++) {
+            const Swarm__V1__ManifestEntry *entry = m->volumes[k];
+
+            if (backup_entry_matches(entry, op->request->volume) && !entry->expired &&
+                (entry->snapshot[0] != '\0' || entry->error[0] != '\0'))
+                (void)json_array_append_new(rows, row_of(&c, i, entry));
         }
     }
-    if (c->n == 0)
-        return sw_err_set(err, SW_E_NOT_FOUND, "the repository has no backup yet");
-    return sw_err_set(err, SW_E_NOT_FOUND, "no backup has the volume %s", volume);
+    if (json_array_size(rows) == 0)
+        return sw_err_set(err, SW_E_NOT_FOUND, "no backup has the volume %s", op->request->volume);
+    *result = json_incref(rows);
+    return 0;
 }
 
 static bool lacks_snapshot(const struct catalog *c, const Swarm__V1__Manifest *manifest)
@@ -132,10 +165,10 @@ static int find_manifest(struct operation *op, Swarm__V1__Manifest **out, struct
 
     if (catalog_load(&c, op, err) < 0)
         return err->code;
-    at = *id != '\0' ? catalog_find(&c, id, err) : find_newest(&c, op, err);
+    at = catalog_find_or_newest(&c, id, err);
     if (at < 0 || catalog_read(&c.backups[at], op, err) < 0)
         return err->code;
-    if (*id == '\0' && *op->request->volume == '\0' && lacks_snapshot(&c, c.backups[at].manifest))
+    if (*id == '\0' && lacks_snapshot(&c, c.backups[at].manifest))
         return sw_err_set(
             err, SW_E_CORRUPT,
             "the newest backup, %.*s, is damaged: specify an ID from \"swarm snapshot ls\"",

@@ -13,4 +13,8 @@ operation_fn read_manifest;
 /** read_restore() - POST the manifest entry Item to Path. An image also gets its tags back. */
 operation_fn read_restore;
 
+/** read_history() - for "swarm snapshot ls --volume":
+ * a row for each entry of Volume ([NODE/]NAME) in each backup, newest first. */
+operation_fn read_history;
+
 #endif

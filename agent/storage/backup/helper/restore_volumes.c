@@ -3,11 +3,51 @@
 
 #include <string.h>
 
+#include "agent/storage/backup/helper/files/deliver.h"
 #include "agent/storage/backup/helper/item.h"
 #include "agent/storage/backup/helper/list_files.h"
-#include "agent/storage/backup/helper/restore_room.h"
 #include "common/backup/line.h"
 #include "common/backup/messages.h"
+
+#define ROOM_S 7500 /* longer than a node takes to stop its containers and to remove the files */
+
+int restore_room_ask(struct operation *op, const char *path, Swarm__V1__RoomRequest *request,
+                     Swarm__V1__RoomReply **answer, struct sw_err *err)
+{
+    json_auto_t *body = codec_write(&room_request_codec, request);
+    json_auto_t *reply = NULL;
+    const struct engine_request req = {
+        .method = "POST", .path = path, .body = body, .idle_s = ROOM_S
+    };
+
+    return engine_send(op, &req, &reply, err) < 0
+               ? err->code
+               : codec_decode(&room_reply_codec, reply, answer, err);
+}
+
+static void note_discarded(const Swarm__V1__RoomReply *answer, char **discarded)
+{
+    const char *names = answer != NULL ? answer->discarded : "";
+
+    sw_free(*discarded);
+    *discarded = *names != '\0' ? sw_strdup(names) : NULL;
+}
+
+/* A refusal of the node names what it has discarded. After other errors, that is unknown. */
+static int discard_files(struct operation *op, const char *path, Swarm__V1__RoomRequest *request,
+                         char **discarded, struct sw_err *err)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__RoomReply *answer = NULL;
+    int r;
+
+    operation_status(op, "", "stopping the containers and discarding the present files");
+    request->discard = true;
+    r = restore_room_ask(op, path, request, &answer, err);
+    note_discarded(answer, discarded);
+    if (r < 0 && r != SW_E_CONFLICT && r != SW_E_PRECONDITION && r != SW_E_INVALID)
+        return sw_err_wrap(err, "the present files may have been discarded");
+    return r;
+}
 
 /* Has the node compare an unchecked archive with the present files, before any are discarded. */
 static int check_archive(struct operation *op, const Swarm__V1__BackupRequestVolume *v,
@@ -37,26 +77,55 @@ static int check_archive(struct operation *op, const Swarm__V1__BackupRequestVol
     return r;
 }
 
-/* Return: as restore_room_prepare(). */
-static int prepare_room(struct operation *op, const char *path,
+/* Ask the node, and let it discard the present files if the request allows that
+ * @restore_path: the route /nodes/{id}/restores/{restore}
+ * @discarded:    returned, also on failure: the names of those whose files are discarded, for a message; or NULL
+ *
+ * Nothing is discarded until each volume has been read from the repository without an error.
+ * Return: 0; SW_E_CONFLICT for lack of room; the errors of engine_send() and item_verify().
+ */
+static int prepare_room(struct operation *op, const char *restore_path,
                         const Swarm__V1__RestoreReply *state, char **discarded, struct sw_err *err)
 {
+    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/room", restore_path);
     SW_CLEANUP(sw_free_ptr)
-    Swarm__V1__BackupRequestVolume **due = sw_calloc(op->request->n_volumes + 1, sizeof(void *));
+    const Swarm__V1__ManifestEntry **due = sw_calloc(op->request->n_volumes + 1, sizeof(void *));
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__RoomRequest *sizes = pb_new(&swarm__v1__room_request__descriptor);
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__RoomReply *answer = NULL;
     size_t n = 0;
 
     if (op->request->file[0] != '\0') /* the size of one path is unknown */
         return 0;
     for (size_t i = 0; i < op->request->n_volumes; i++) {
-        Swarm__V1__BackupRequestVolume *v = op->request->volumes[i];
+        const Swarm__V1__BackupRequestVolume *v = op->request->volumes[i];
 
         if (v->empty || v->item == NULL || restore_reply_find(state, v->name) != NULL)
             continue;
         if (check_archive(op, v, err) < 0)
             return err->code;
-        due[n++] = v;
+        due[n++] = v->item;
+        backup_add_entry(&sizes->n_volumes, &sizes->volumes, v->name)->bytes =
+            manifest_restore_bytes(v->item);
     }
-    return restore_room_prepare(op, path, due, n, discarded, err);
+    sizes->has_discard = true;
+    if (n > 0 && restore_room_ask(op, path, sizes, &answer, err) < 0)
+        return err->code;
+    note_discarded(answer, discarded);
+    if (answer == NULL || answer->enough)
+        return 0;
+    if (!op->request->discard)
+        return sw_err_set(err, SW_E_CONFLICT,
+                          "%.300s; free some space, or use \"swarm volume restore --discard\" to "
+                          "delete the present files first",
+                          answer->reason);
+    for (size_t i = 0; i < n; i++) {
+        if (deliver_check(op, due[i], restore_path, err) < 0)
+            return sw_err_wrap(err, "nothing was discarded");
+        if (item_verify(op, due[i], err) < 0)
+            return sw_err_wrap(err, "nothing was discarded, because the backup cannot be read");
+    }
+    return discard_files(op, path, sizes, discarded, err);
 }
 
 static int stage_all(struct operation *op, const char *node, const char *id,

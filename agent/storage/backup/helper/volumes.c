@@ -80,8 +80,9 @@ static void add_volume(const struct backup *b, Swarm__V1__ManifestEntry *entry)
         b->manifest->version = SW_MAX(b->manifest->version, MANIFEST_VERSION_FILES);
 }
 
-static void warn(struct node *n, const char *text)
+static void warn(void *node, const char *text)
 {
+    struct node *n = node;
     SW_CLEANUP(sw_free_ptr)
     char *line = sw_asprintf("node %s: %.512s", n->hostname, text);
 
@@ -362,11 +363,6 @@ static void on_failed(void *node, const Swarm__V1__CaptureGroup *group, const ch
         add_failed(node, group->names[i], error);
 }
 
-static void on_warning(void *node, const char *text)
-{
-    warn(node, text);
-}
-
 static void on_saved(void *node, const struct saved_group *g)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__Manifest *saved = pb_new(&swarm__v1__manifest__descriptor);
@@ -447,7 +443,7 @@ static int save_node(struct backup *b, const json_t *object, bool second_pass, s
                                       .previous = on_previous,
                                       .saved = on_saved,
                                       .failed = on_failed,
-                                      .warn = on_warning,
+                                      .warn = warn,
                                       .arg = &n };
     SW_CLEANUP(pb_free_ptr) Swarm__V1__CapturePlan *plan = NULL;
     const size_t first = b->manifest->n_volumes;

@@ -144,16 +144,11 @@ int deliver_prefetch(struct operation *op, const Swarm__V1__ManifestEntry *entry
 
 /* ---- files, through this node ---- */
 
-struct deliver_relay {                   /* all borrowed */
-    const struct engine_request *export; /* its response is an archive */
-    const char *path;                    /* the route that receives it */
-    const char *name, *status;           /* for progress messages */
-    int64_t total;                       /* likewise; bytes */
-};
-
 struct relay {
     struct operation *op;
-    const struct deliver_relay *o;
+    const char *from; /* the route that exports the archive */
+    const char *name; /* for progress messages */
+    int64_t total;    /* likewise; bytes */
     struct child *exporter;
     int pipe[2];
     int64_t bytes;
@@ -176,10 +171,10 @@ static int write_to_pipe(void *arg, const void *data, size_t len, struct sw_err 
 static int export_in_child(struct operation *op, void *data, struct sw_err *err)
 {
     const struct relay *r = data;
-    struct engine_request req = *r->o->export;
+    const struct engine_request req = {
+        .method = "POST", .path = r->from, .write = write_to_pipe, .arg = data
+    };
 
-    req.write = write_to_pipe;
-    req.arg = data;
     return engine_send(op, &req, NULL, err);
 }
 
@@ -198,29 +193,8 @@ static ssize_t read_from_pipe(void *arg, void *data, size_t room, struct sw_err 
     if (n <= 0)
         return n < 0 ? sw_err_errno(err, errno, "read from a pipe") : child_wait(r->exporter, err);
     r->bytes += n;
-    operation_progress(r->op, r->o->name, r->o->status, SW_MIN(r->bytes, r->o->total), r->o->total);
+    operation_progress(r->op, r->name, "restoring", SW_MIN(r->bytes, r->total), r->total);
     return n;
-}
-
-static int deliver_relay(struct operation *op, const struct deliver_relay *o, json_t **out,
-                         struct sw_err *err)
-{
-    SW_CLEANUP(relay_fini) struct relay r = { .op = op, .o = o, .pipe = { -1, -1 } };
-    const struct child_options exporter = { export_in_child, &r, 0, "make an archive of the files",
-                                            false };
-    const struct engine_request req = { .method = "POST",
-                                        .path = o->path,
-                                        .idle_s = DELIVER_SYNC_S,
-                                        .read = read_from_pipe,
-                                        .arg = &r };
-
-    if (pipe2(r.pipe, O_CLOEXEC) < 0)
-        return sw_err_errno(err, errno, "create a pipe");
-    (void)fcntl(r.pipe[0], F_SETPIPE_SZ, PIPE_BYTES);
-    if (child_start(&r.exporter, r.op, &exporter, err) < 0)
-        return err->code;
-    sw_close_ptr(&r.pipe[1]);
-    return engine_send(r.op, &req, out, err);
 }
 
 /* swarmd makes the archive, in the same way as for any volume. */
@@ -230,11 +204,21 @@ static int send_as_archive(const struct scratch *scratch, const Swarm__V1__Manif
     SW_CLEANUP(sw_free_ptr) char *name = manifest_entry_name(entry);
     SW_CLEANUP(sw_free_ptr)
     char *from = sw_asprintf("/snapshots/local/scratch/%s/export", scratch->name);
-    const struct engine_request export = { .method = "POST", .path = from };
+    SW_CLEANUP(relay_fini)
+    struct relay r = { scratch->op, from, name, entry->size, .pipe = { -1, -1 } };
+    const struct child_options exporter = { export_in_child, &r, 0, "make an archive of the files",
+                                            false };
+    const struct engine_request req = {
+        .method = "POST", .path = path, .idle_s = DELIVER_SYNC_S, .read = read_from_pipe, .arg = &r
+    };
 
-    return deliver_relay(scratch->op,
-                         &(struct deliver_relay){ &export, path, name, "restoring", entry->size },
-                         out, err);
+    if (pipe2(r.pipe, O_CLOEXEC) < 0)
+        return sw_err_errno(err, errno, "create a pipe");
+    (void)fcntl(r.pipe[0], F_SETPIPE_SZ, PIPE_BYTES);
+    if (child_start(&r.exporter, r.op, &exporter, err) < 0)
+        return err->code;
+    sw_close_ptr(&r.pipe[1]);
+    return engine_send(r.op, &req, out, err);
 }
 
 static const char *why_not_direct(const struct operation *op)

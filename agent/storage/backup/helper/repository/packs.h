@@ -10,7 +10,7 @@
 #include "common/base/strs.h"
 
 /** packs_remove() - remove the packs @ids, if any, and rebuild the index.
- * Return: 0; the errors of restic.h and backend_delete_pack(). */
+ * Return: 0; the errors of restic.h; SW_E_FORBIDDEN if the server refuses to delete one. */
 int packs_remove(struct operation *op, const struct sw_strs *ids, struct sw_err *err);
 
 #endif

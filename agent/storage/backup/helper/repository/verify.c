@@ -84,20 +84,6 @@ static bool verify_entry(struct verification *v, const Swarm__V1__ManifestEntry 
     return r != SW_E_CANCELED && r != SW_E_DEADLINE;
 }
 
-/* Return: as catalog_find(). The backups of the request's cluster are preferred. */
-static int find_backup(struct verification *v, struct sw_err *err)
-{
-    const struct catalog *c = &v->catalog;
-
-    if (v->op->request->id[0] != '\0')
-        return catalog_find(c, v->op->request->id, err);
-    for (size_t i = 0; i < c->n; i++) {
-        if (c->backups[i].own)
-            return (int)i;
-    }
-    return c->n > 0 ? 0 : sw_err_set(err, SW_E_NOT_FOUND, "the repository has no backup yet");
-}
-
 static void verify_all(struct verification *v, struct catalog_backup *b)
 {
     const Swarm__V1__ManifestEntry *entry;
@@ -151,7 +137,9 @@ int verify_backup(struct operation *op, json_t **result, struct sw_err *err)
     int r;
 
     op->bypass_cache = true;
-    r = catalog_load(&v.catalog, op, err) < 0 ? err->code : find_backup(&v, err);
+    r = catalog_load(&v.catalog, op, err) < 0
+            ? err->code
+            : catalog_find_or_newest(&v.catalog, op->request->id, err);
     if (r < 0)
         return r;
     verify_all(&v, &v.catalog.backups[r]);
