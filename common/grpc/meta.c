@@ -103,15 +103,14 @@ char *meta_unescape(const char *text)
     char *to = out;
 
     for (const char *s = out; *s != '\0'; s++) {
-        int high = *s == '%' ? sw_hex_digit(s[1]) : -1;
-        int low = high >= 0 ? sw_hex_digit(s[2]) : -1;
+        uint8_t byte;
 
-        if (low < 0 || (high == 0 && low == 0)) {
+        if (*s == '%' && sw_hex_parse(s + 1, &byte, 1) && byte != 0) {
+            *to++ = (char)byte;
+            s += 2;
+        } else {
             *to++ = *s;
-            continue;
         }
-        *to++ = (char)(high << 4 | low);
-        s += 2;
     }
     *to = '\0';
     return out;

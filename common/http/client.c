@@ -324,9 +324,7 @@ static void write_head(struct http_call *c, const struct http_call_options *opt)
 {
     struct sw_buf *b = &c->corked;
 
-    sw_buf_printf(b, "%s ", opt->method);
-    sw_buf_puts(b, opt->target);
-    sw_buf_puts(b, " HTTP/1.1\r\nHost: localhost\r\n");
+    sw_buf_printf(b, "%s %s HTTP/1.1\r\nHost: localhost\r\n", opt->method, opt->target);
     sw_buf_puts(b,
                 opt->upgrade ? "Connection: Upgrade\r\nUpgrade: tcp\r\n" : "Connection: close\r\n");
     if (opt->body_len < 0)
@@ -335,12 +333,8 @@ static void write_head(struct http_call *c, const struct http_call_options *opt)
              strcmp(opt->method, "PUT") == 0)
         sw_buf_printf(b, "Content-Length: %lld\r\n", (long long)opt->body_len);
     for (size_t i = 0; i < opt->n_headers; i++) {
-        if (is_ours(opt->headers[i].name) || strpbrk(opt->headers[i].value, "\r\n") != NULL)
-            continue;
-        sw_buf_puts(b, opt->headers[i].name);
-        sw_buf_puts(b, ": ");
-        sw_buf_puts(b, opt->headers[i].value);
-        sw_buf_puts(b, "\r\n");
+        if (!is_ours(opt->headers[i].name) && strpbrk(opt->headers[i].value, "\r\n") == NULL)
+            sw_buf_printf(b, "%s: %s\r\n", opt->headers[i].name, opt->headers[i].value);
     }
     sw_buf_puts(b, "\r\n");
 }
@@ -429,19 +423,12 @@ int http_call_start(struct http_call **out, struct uv_loop_s *loop,
                     const struct http_call_options *opt, const struct http_call_ops *ops, void *arg,
                     struct sw_err *err)
 {
-    struct http_call *c = sw_calloc(1, sizeof(*c));
+    struct http_call *c;
 
-    if (c != NULL)
-        c->path = sw_strdup(opt->to.socket_path);
-    if (c == NULL || c->path == NULL) {
-        sw_free(c);
-        return sw_err_set(err, -ENOMEM, "call '%s'", opt->to.socket_path);
-    }
-    if (strpbrk(opt->target, "\r\n ") != NULL || strpbrk(opt->method, "\r\n ") != NULL) {
-        sw_free(c->path);
-        sw_free(c);
+    if (strpbrk(opt->target, "\r\n ") != NULL || strpbrk(opt->method, "\r\n ") != NULL)
         return sw_err_set(err, SW_E_INVALID, "invalid request target");
-    }
+    c = sw_calloc(1, sizeof(*c));
+    c->path = sw_strdup(opt->to.socket_path);
     if (opt->tcp != NULL)
         c->tcp = *opt->tcp;
     c->to = opt->to;
@@ -458,8 +445,6 @@ int http_call_start(struct http_call **out, struct uv_loop_s *loop,
     c->parser.on_end = parser_end;
     c->parser.stop = &c->done;
     c->parser.arg = c;
-    sw_buf_init(&c->corked);
-    sw_buf_init(&c->sent);
     write_head(c, opt);
     c->asks = c->parser.is_head || strcmp(opt->method, "GET") == 0;
     c->final = opt->to.is_coming == NULL;

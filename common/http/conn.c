@@ -97,17 +97,6 @@ static void on_half_close_timeout(void *arg)
         conn_gone(c);
 }
 
-/* Limits the wait over TCP, where nothing will tell us if the client has left. */
-static bool half_close_begin(struct conn *c)
-{
-    if (c->l->is_unix)
-        return true;
-    sw_timer_fini(&c->half_closed);
-    sw_timer_init(&c->half_closed, c->server->loop, on_half_close_timeout, c);
-    sw_timer_start(&c->half_closed, HTTP_HALF_CLOSE_MS);
-    return true;
-}
-
 static void on_watch(uv_poll_t *w, int status, int events)
 {
     struct conn *c = w->data;
@@ -120,9 +109,14 @@ static void on_watch(uv_poll_t *w, int status, int events)
         return;
     p.fd = conn_fd(c);
     poll(&p, 1, 0);
-    if (survives_half_close(c) && (p.revents & (POLLHUP | POLLERR)) == 0 && half_close_begin(c))
-        return;
-    conn_gone(c);
+    if (!survives_half_close(c) || (p.revents & (POLLHUP | POLLERR)) != 0) {
+        conn_gone(c);
+    } else if (!c->l->is_unix) {
+        /* Limits the wait over TCP, where nothing will tell us if the client has left. */
+        sw_timer_fini(&c->half_closed);
+        sw_timer_init(&c->half_closed, c->server->loop, on_half_close_timeout, c);
+        sw_timer_start(&c->half_closed, HTTP_HALF_CLOSE_MS);
+    }
 }
 
 static void suspend(struct conn *c)
@@ -160,10 +154,8 @@ static void release_output(void *arg)
 {
     struct conn *c = arg;
 
-    if (c->out.len > 0 || sw_buf_failed(&c->out))
-        return;
-    sw_buf_fini(&c->out);
-    sw_buf_init(&c->out);
+    if (c->out.len == 0 && !sw_buf_failed(&c->out))
+        sw_buf_fini(&c->out);
 }
 
 static ssize_t on_stream_read(void *cls, uint64_t pos, char *buf, size_t max)
@@ -265,7 +257,6 @@ static void raw_begin(struct conn *c, int fd, const void *early, size_t early_le
     if (c->out.len > 0)
         raw_write(c->raw, c->out.data, c->out.len);
     sw_buf_fini(&c->out);
-    sw_buf_init(&c->out);
     raw_early(c->raw, early, early_len);
     if (c->req == NULL)
         raw_close(c->raw, true);
@@ -433,15 +424,10 @@ void *conn_on_uri(void *cls, const char *uri, struct MHD_Connection *mhd)
         return NULL;
     c = sw_calloc(1, sizeof(*c));
     c->target = sw_strdup(uri);
-    if (c->target == NULL) {
-        sw_free(c);
-        return NULL;
-    }
     c->l = l;
     c->server = l->server;
     c->mhd = mhd;
     c->refs = 1;
-    sw_buf_init(&c->out);
     sw_list_push_back(&l->conns, &c->link);
     l->server->live_conns++;
     return c;

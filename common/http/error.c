@@ -10,6 +10,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/base/text.h"
+#include "common/http/docker.h"
 #include "common/http/http.h"
 
 static const struct {
@@ -31,37 +32,6 @@ int http_status_of(int code)
     return 500;
 }
 
-static void reply_message(struct http_request *req, int status, char *msg)
-{
-    json_t *body;
-    char *text;
-
-    if (status == 304 || status == 204) {
-        http_reply_empty(req, status);
-        return;
-    }
-    sw_text_repair(msg); /* the message may quote invalid UTF-8 from the client */
-    body = json_pack("{s:s}", "message", msg);
-    text = body == NULL ? NULL : json_dumps(body, JSON_COMPACT);
-    json_decref(body);
-    if (text == NULL) {
-        http_abort(req);
-        return;
-    }
-    size_t len = strlen(text);
-    char *copy = sw_malloc(len + 1);
-
-    if (copy != NULL) {
-        memcpy(copy, text, len);
-        copy[len] = '\n';
-    }
-    free(text); /* jansson's */
-    if (copy == NULL)
-        http_abort(req);
-    else
-        http_reply_owned(req, status, "application/json", copy, len + 1);
-}
-
 void http_reply_error(struct http_request *req, int status, const char *fmt, ...)
 {
     char msg[2048];
@@ -70,13 +40,15 @@ void http_reply_error(struct http_request *req, int status, const char *fmt, ...
     va_start(ap, fmt);
     vsnprintf(msg, sizeof(msg), fmt, ap);
     va_end(ap);
-    reply_message(req, status, msg);
+    if (status == 304 || status == 204) {
+        http_reply_empty(req, status);
+        return;
+    }
+    sw_text_repair(msg); /* the message may quote invalid UTF-8 from the client */
+    http_reply_json(req, status, json_pack("{s:s}", "message", msg));
 }
 
 void http_reply_err(struct http_request *req, const struct sw_err *err)
 {
-    char msg[SW_ERR_MSG_MAX];
-
-    snprintf(msg, sizeof(msg), "%s", err->msg);
-    reply_message(req, http_status_of(err->code), msg);
+    http_reply_error(req, http_status_of(err->code), "%s", err->msg);
 }

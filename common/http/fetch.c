@@ -70,7 +70,6 @@ int http_fetch(struct uv_loop_s *loop, const struct http_daemon *to, const char 
     struct http_call *c;
     int r;
 
-    sw_buf_init(&f->body);
     f->max = max;
     f->done = done;
     f->arg = arg;

@@ -8,11 +8,11 @@
 #include "common/base/id.h"
 #include "common/base/macro.h"
 #include "common/base/parse.h"
+#include "common/base/text.h"
 
 void http_parser_init(struct http_parser *p)
 {
     memset(p, 0, sizeof(*p));
-    sw_buf_init(&p->text);
 }
 
 void http_parser_fini(struct http_parser *p)
@@ -57,18 +57,13 @@ static int parse_status(const char *line, int *status, struct sw_err *err)
 static int parse_header(char *line, struct http_header *h, struct sw_err *err)
 {
     char *colon = strchr(line, ':');
-    char *end;
 
     if (colon == NULL)
         return bad(err, "header without a colon");
     *colon++ = '\0';
     if (!is_token(line))
         return bad(err, "header name");
-    while (*colon == ' ' || *colon == '\t')
-        colon++;
-    end = colon + strlen(colon);
-    while (end > colon && (end[-1] == ' ' || end[-1] == '\t'))
-        *--end = '\0';
+    colon = sw_text_trim(colon);
     for (const char *c = colon; *c != '\0'; c++)
         if ((unsigned char)*c < ' ' && *c != '\t')
             return bad(err, "header value");

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "common/http/peer.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 
 #include "common/base/alloc.h"
@@ -11,6 +12,7 @@
 #include "common/http/docker.h"
 #include "common/http/listener.h"
 #include "common/http/request.h"
+#include "common/io/hostport.h"
 #include "common/io/unixsock.h"
 
 struct adopted_peer {
@@ -70,20 +72,13 @@ int peer_remember(struct http_server *s, int fd, const struct http_peer *peer, s
 
 static void identify_tcp(int fd, struct http_peer *out)
 {
-    union {
-        struct sockaddr any;
-        struct sockaddr_in v4;
-        struct sockaddr_in6 v6;
-    } a = { 0 };
-    socklen_t len = sizeof(a);
+    struct sockaddr_storage a = { 0 };
 
     out->kind = HTTP_PEER_TCP;
     out->fd = fd;
-    if (getpeername(fd, &a.any, &len) == 0)
-        (void)inet_ntop(a.any.sa_family,
-                        a.any.sa_family == AF_INET6 ? (const void *)&a.v6.sin6_addr
-                                                    : (const void *)&a.v4.sin_addr,
-                        out->address, sizeof(out->address));
+    if (getpeername(fd, (struct sockaddr *)&a, &(socklen_t){ sizeof(a) }) == 0)
+        (void)snprintf(out->address, sizeof(out->address), "%.45s",
+                       sw_ip_text(sw_ip_of_sockaddr((struct sockaddr *)&a)).s);
 }
 
 void peer_identify(const struct listener *l, int fd, struct http_peer *out)

@@ -14,6 +14,7 @@
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/base/macro.h"
+#include "common/base/strs.h"
 #include "common/base/time.h"
 #include "common/http/client.h"
 
@@ -34,8 +35,7 @@ struct proxy {
     struct http_daemon to;       /* its path is copied */
     struct http_header *headers; /* borrowed strings of the request, and added ones */
     size_t n_headers;
-    char **added;
-    size_t n_added;
+    struct sw_strs added;
     struct sw_buf body; /* COLLECT: of the request; WHOLE: of the answer */
     int status;
     char *content_type;
@@ -48,9 +48,7 @@ struct proxy {
 
 static void proxy_free(struct proxy *p)
 {
-    for (size_t i = 0; i < p->n_added; i++)
-        sw_free(p->added[i]);
-    sw_free(p->added);
+    sw_strs_fini(&p->added);
     sw_free(p->headers);
     sw_free((char *)(uintptr_t)p->to.socket_path);
     sw_free(p->content_type);
@@ -138,14 +136,6 @@ static void on_sent(struct http_call *c, void *arg)
     }
 }
 
-static void proxy_refuse(struct proxy *p, const struct sw_err *err)
-{
-    if (err->code == SW_E_UNAVAILABLE)
-        http_reply_error(p->req, 503, "%s", err->msg);
-    else
-        http_reply_error(p->req, 502, "%s", err->msg);
-}
-
 static void on_end(struct http_call *c, const struct sw_err *err, void *arg)
 {
     struct proxy *p = arg;
@@ -160,7 +150,7 @@ static void on_end(struct http_call *c, const struct sw_err *err, void *arg)
         else
             http_stream_end(p->req);
     } else if (err != NULL) {
-        proxy_refuse(p, err);
+        http_reply_error(p->req, err->code == SW_E_UNAVAILABLE ? 503 : 502, "%s", err->msg);
     } else if (sw_buf_failed(&p->body)) {
         http_abort(p->req);
     } else {
@@ -236,15 +226,12 @@ static void from_client(struct http_request *req, const void *data, size_t len, 
     }
 }
 
-static int proxy_headers(struct proxy *p, const struct http_proxy_options *opt)
+static void proxy_headers(struct proxy *p, const struct http_proxy_options *opt)
 {
     size_t n;
     const struct http_header *h = http_headers(p->req, &n);
 
     p->headers = sw_calloc(n + opt->n_add + 1, sizeof(*p->headers));
-    p->added = sw_calloc(2 * opt->n_add + 1, sizeof(*p->added));
-    if (p->headers == NULL || p->added == NULL)
-        return -ENOMEM;
     for (size_t i = 0; i < n; i++) {
         bool replaced = false;
 
@@ -254,16 +241,11 @@ static int proxy_headers(struct proxy *p, const struct http_proxy_options *opt)
             p->headers[p->n_headers++] = h[i];
     }
     for (size_t i = 0; i < opt->n_add; i++) {
-        char *name = sw_strdup(opt->add[i].name);
-        char *value = sw_strdup(opt->add[i].value);
-
-        p->added[p->n_added++] = name;
-        p->added[p->n_added++] = value;
-        if (name == NULL || value == NULL)
-            return -ENOMEM;
-        p->headers[p->n_headers++] = (struct http_header){ name, value };
+        sw_strs_add(&p->added, opt->add[i].name);
+        sw_strs_add(&p->added, opt->add[i].value);
+        p->headers[p->n_headers++] =
+            (struct http_header){ p->added.v[2 * i], p->added.v[2 * i + 1] };
     }
-    return 0;
 }
 
 void http_proxy(struct http_request *req, struct uv_loop_s *loop,
@@ -274,7 +256,6 @@ void http_proxy(struct http_request *req, struct uv_loop_s *loop,
     const char *body;
     size_t body_len;
 
-    sw_buf_init(&p->body);
     p->req = req;
     p->loop = loop;
     p->to = opt->to;
@@ -282,11 +263,7 @@ void http_proxy(struct http_request *req, struct uv_loop_s *loop,
     p->on_hijack_end = opt->on_hijack_end;
     p->arg = opt->arg;
     p->to.socket_path = sw_strdup(opt->to.socket_path);
-    if (p->to.socket_path == NULL || proxy_headers(p, opt) < 0) {
-        proxy_free(p);
-        http_abort(req);
-        return;
-    }
+    proxy_headers(p, opt);
     http_on_close(req, on_client_gone, p);
     body = http_body(req, &body_len);
     if (opt->body != NULL) {

@@ -92,18 +92,21 @@ struct raw *raw_new(uv_loop_t *loop, int fd, const struct raw_ops *ops, void *ar
 {
     struct sockaddr_storage ss = { 0 };
     socklen_t len = sizeof(ss);
-    struct raw *r = sw_calloc(1, sizeof(*r));
-    int copy = r == NULL ? -1 : fcntl(fd, F_DUPFD_CLOEXEC, 0);
+    SW_CLEANUP(sw_close_ptr) int copy = fcntl(fd, F_DUPFD_CLOEXEC, 0);
+    struct raw *r;
     int e;
 
     if (copy < 0 || getsockname(fd, (struct sockaddr *)&ss, &len) < 0)
-        goto fail;
+        return NULL;
+    r = sw_calloc(1, sizeof(*r));
     if (ss.ss_family == AF_UNIX)
         e = uv_pipe_init(loop, &r->h.pipe, 0);
     else
         e = uv_tcp_init(loop, &r->h.tcp);
-    if (e < 0)
-        goto fail;
+    if (e < 0) {
+        sw_free(r);
+        return NULL;
+    }
     r->h.stream.data = r;
     r->ops = ops;
     r->arg = arg;
@@ -114,17 +117,12 @@ struct raw *raw_new(uv_loop_t *loop, int fd, const struct raw_ops *ops, void *ar
     r->open_handles = 3;
     e = ss.ss_family == AF_UNIX ? uv_pipe_open(&r->h.pipe, copy) : uv_tcp_open(&r->h.tcp, copy);
     if (e < 0) {
-        close(copy);
         r->ops = NULL; /* nobody hears of it */
         close_now(r);
         return NULL;
     }
+    (void)sw_steal_fd(&copy); /* libuv closes it */
     return r;
-fail:
-    if (copy >= 0)
-        close(copy);
-    sw_free(r);
-    return NULL;
 }
 
 static void raw_fail(struct raw *r)

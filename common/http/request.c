@@ -265,21 +265,13 @@ void http_set_header(struct http_request *req, const char *name, const char *val
         log_warn("http answer header left out name=%s: too many", name);
         return;
     }
-    copy = sw_strdup(value);
-    if (copy == NULL)
-        return;
-    if (h != NULL) {
-        sw_free(h->value);
-        h->value = copy;
-        return;
+    if (h == NULL) {
+        h = &req->out[req->n_out++];
+        h->name = sw_strdup(name);
     }
-    h = &req->out[req->n_out];
-    h->name = sw_strdup(name);
+    copy = sw_strdup(value);
+    sw_free(h->value);
     h->value = copy;
-    if (h->name == NULL)
-        sw_free(copy);
-    else
-        req->n_out++;
 }
 
 void http_set_stall_timeout(struct http_request *req, unsigned seconds)

@@ -37,13 +37,7 @@ int http_router_new(struct http_router **out, const struct http_router_options *
     if (r == NULL)
         return sw_err_set(err, -ENOMEM, "create router");
     r->engine = opt->engine;
-    if (opt->server != NULL) {
-        r->server = sw_strdup(opt->server);
-        if (r->server == NULL) {
-            sw_free(r);
-            return sw_err_set(err, -ENOMEM, "create router");
-        }
-    }
+    r->server = sw_strdup(opt->server);
     *out = r;
     return 0;
 }
@@ -84,17 +78,12 @@ static bool pattern_is_valid(const char *p)
 int http_router_add(struct http_router *r, const struct http_route *routes, size_t n, void *arg,
                     struct sw_err *err)
 {
-    struct route_set *sets;
-
     for (size_t i = 0; i < n; i++)
         if (!pattern_is_valid(routes[i].pattern))
             return sw_err_set(err, SW_E_INVALID, "route pattern '%s' is malformed",
                               routes[i].pattern);
-    sets = sw_realloc(r->sets, (r->n_sets + 1) * sizeof(*sets));
-    if (sets == NULL)
-        return sw_err_set(err, -ENOMEM, "add routes");
-    r->sets = sets;
-    sets[r->n_sets++] = (struct route_set){ routes, n, arg };
+    r->sets = sw_realloc(r->sets, (r->n_sets + 1) * sizeof(*r->sets));
+    r->sets[r->n_sets++] = (struct route_set){ routes, n, arg };
     return 0;
 }
 
@@ -189,18 +178,10 @@ static bool find(struct http_request *req)
                 continue;
             req->route = &set->routes[i];
             req->route_arg = set->arg;
-            for (size_t c = 0; c < n; c++) {
-                struct request_arg *a = &req->args[c];
-
-                a->name = caps[c].name;
-                a->name_len = caps[c].name_len;
-                a->value = sw_strndup(caps[c].value, caps[c].len);
-                if (a->value == NULL) {
-                    http_abort(req);
-                    return false;
-                }
-                req->n_args++;
-            }
+            for (const struct capture *c = caps; c < caps + n; c++)
+                req->args[req->n_args++] = (struct request_arg){
+                    .name = c->name, .name_len = c->name_len, .value = sw_strndup(c->value, c->len)
+                };
             return true;
         }
     }
@@ -290,10 +271,7 @@ bool router_route(struct http_request *req, struct sw_err *err)
     req->api_version = DOCKER_API_MAX;
     req->path = "/";
     if (http_url_parse(&req->url, req->target, err) < 0) {
-        if (err->code == -ENOMEM)
-            http_abort(req);
-        else
-            http_reply_err(req, err);
+        http_reply_err(req, err);
         return false;
     }
     req->path = req->url.path;

@@ -176,41 +176,24 @@ static int listener_start(struct listener *l, int fd, struct sw_err *err)
     return 0;
 }
 
-static struct listener *listener_new(struct http_server *s, const char *path, struct sw_err *err)
+/* Takes @fd in any case. */
+static int server_add(struct http_server *s, int fd, const char *path, struct sw_err *err)
 {
     struct listener *l = sw_calloc(1, sizeof(*l));
+    struct sockaddr_storage ss = { 0 };
+    socklen_t len = sizeof(ss);
 
     l->server = s;
     l->quiesced_fd = -1;
     sw_list_init(&l->conns);
-    if (path != NULL) {
-        l->path = sw_strdup(path);
-        if (l->path == NULL) {
-            sw_free(l);
-            sw_err_set(err, -ENOMEM, "create http listener");
-            return NULL;
-        }
-    }
-    return l;
-}
-
-/* Takes @fd in any case. */
-static int server_add(struct http_server *s, int fd, const char *path, struct sw_err *err)
-{
-    struct listener *l = listener_new(s, path, err);
-    struct sockaddr_storage ss = { 0 };
-    socklen_t len = sizeof(ss);
-
-    if (l != NULL && getsockname(fd, (struct sockaddr *)&ss, &len) == 0)
+    if (getsockname(fd, (struct sockaddr *)&ss, &len) == 0)
         l->is_unix = ss.ss_family == AF_UNIX;
-    if (l == NULL || listener_start(l, fd, err) < 0) {
+    if (listener_start(l, fd, err) < 0) {
         close(fd);
-        if (l != NULL) {
-            sw_free(l->path);
-            sw_free(l);
-        }
+        sw_free(l);
         return err->code;
     }
+    l->path = sw_strdup(path);
     sw_list_push_back(&s->listeners, &l->link);
     return 0;
 }

@@ -17,12 +17,11 @@ bool http_url_decode(char *s, bool plus_is_space)
 
     for (const char *r = s; *r != '\0'; r++) {
         if (*r == '%') {
-            int hi = sw_hex_digit(r[1]);
-            int lo = hi < 0 ? -1 : sw_hex_digit(r[2]);
+            uint8_t byte;
 
-            if (lo < 0 || (hi == 0 && lo == 0))
+            if (!sw_hex_parse(r + 1, &byte, 1) || byte == 0)
                 return false;
-            *w++ = (char)(hi << 4 | lo);
+            *w++ = (char)byte;
             r += 2;
         } else if (*r == '+' && plus_is_space) {
             *w++ = ' ';
@@ -62,9 +61,8 @@ static int parse_params(struct http_url *u, char *query, struct sw_err *err)
 
 int http_url_parse(struct http_url *out, const char *target, struct sw_err *err)
 {
-    struct http_url u = { 0 };
+    SW_CLEANUP(http_url_fini) struct http_url u = { 0 };
     const char *query;
-    int r;
 
     if (strncasecmp(target, "http://", 7) == 0) {
         target = strchr(target + 7, '/');
@@ -77,24 +75,13 @@ int http_url_parse(struct http_url *out, const char *target, struct sw_err *err)
     query = strchr(target, '?');
     if (query != NULL)
         u.text = sw_strndup(query + 1, strcspn(query + 1, "#"));
-    if (u.path == NULL || (query != NULL && u.text == NULL)) {
-        r = sw_err_set(err, -ENOMEM, "parse request target");
-        goto fail;
-    }
-    if (!http_url_decode(u.path, false)) {
-        r = sw_err_set(err, SW_E_INVALID, "invalid URL escape in the path");
-        goto fail;
-    }
-    if (u.text != NULL) {
-        r = parse_params(&u, u.text, err);
-        if (r < 0)
-            goto fail;
-    }
+    if (!http_url_decode(u.path, false))
+        return sw_err_set(err, SW_E_INVALID, "invalid URL escape in the path");
+    if (u.text != NULL && parse_params(&u, u.text, err) < 0)
+        return err->code;
     *out = u;
+    u = (struct http_url){ 0 };
     return 0;
-fail:
-    http_url_fini(&u);
-    return r;
 }
 
 void http_url_fini(struct http_url *u)
