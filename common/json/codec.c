@@ -163,11 +163,6 @@ int codec_read_request(const struct codec *c, void *msg, const json_t *object, c
     return r;
 }
 
-static int no_memory(struct sw_err *err)
-{
-    return sw_err_set(err, -ENOMEM, "out of memory");
-}
-
 int codec_index_of(const struct codec_field *f, const char *s)
 {
     for (int i = 0; f->names[i] != NULL; i++) {
@@ -204,15 +199,10 @@ static int read_strings(const struct codec_field *f, void *msg, const json_t *v,
     empty_list(f, msg);
     for (size_t i = 0; i < json_array_size(v); i++) {
         const json_t *e = json_array_get(v, i);
-        char *copy;
 
         if (!json_is_string(e))
             return codec_type_error(e, f->json, "string", err);
-        copy = sw_strdup(json_string_value(e));
-        if (copy == NULL || pb_add(n, array, copy) < 0) {
-            sw_free(copy);
-            return no_memory(err);
-        }
+        pb_add(n, array, sw_strdup(json_string_value(e)));
     }
     return 0;
 }
@@ -239,11 +229,9 @@ static int read_labels(const struct codec_field *f, void *msg, json_t *v, struct
             return codec_refuse(key, NULL, err);
         }
         l = pb_new(&swarm__v1__label__descriptor);
-        if (l == NULL || pb_set_string(&l->key, key) < 0 ||
-            pb_set_string(&l->value, json_string_value(e)) < 0 || pb_add(n, array, l) < 0) {
-            pb_free(l);
-            return no_memory(err);
-        }
+        pb_set_string(&l->key, key);
+        pb_set_string(&l->value, json_string_value(e));
+        pb_add(n, array, l);
     }
     return 0;
 }
@@ -306,29 +294,18 @@ static int read_integer(const struct codec_field *f, void *msg, const json_t *v,
 static int read_optional(const struct codec_field *f, void *msg, const json_t *v,
                          struct sw_err *err)
 {
-    Swarm__V1__OptionalInt64 *i;
+    const bool is_bool = f->kind == CODEC_OPT_BOOL;
+    void **value = AT(msg, f->offset, void *);
 
-    if (f->kind == CODEC_OPT_BOOL) {
-        Swarm__V1__OptionalBool *b;
-
-        if (!json_is_boolean(v))
-            return codec_type_error(v, f->json, "bool", err);
-        b = pb_new(&swarm__v1__optional_bool__descriptor);
-        if (b == NULL)
-            return no_memory(err);
-        b->value = json_is_true(v);
-        pb_free(*AT(msg, f->offset, void *));
-        *AT(msg, f->offset, void *) = b;
-        return 0;
-    }
-    if (!json_is_integer(v))
-        return codec_type_error(v, f->json, "int64", err);
-    i = pb_new(&swarm__v1__optional_int64__descriptor);
-    if (i == NULL)
-        return no_memory(err);
-    i->value = json_integer_value(v);
-    pb_free(*AT(msg, f->offset, void *));
-    *AT(msg, f->offset, void *) = i;
+    if (is_bool ? !json_is_boolean(v) : !json_is_integer(v))
+        return codec_type_error(v, f->json, is_bool ? "bool" : "int64", err);
+    pb_free(*value);
+    *value = pb_new(is_bool ? &swarm__v1__optional_bool__descriptor
+                            : &swarm__v1__optional_int64__descriptor);
+    if (is_bool)
+        ((Swarm__V1__OptionalBool *)*value)->value = json_is_true(v);
+    else
+        ((Swarm__V1__OptionalInt64 *)*value)->value = json_integer_value(v);
     return 0;
 }
 
@@ -346,10 +323,7 @@ static int read_msgs(const struct codec_field *f, void *msg, const json_t *v, st
 
         if (r < 0)
             return r;
-        if (pb_add(n, array, sub) < 0) {
-            pb_free(sub);
-            return no_memory(err);
-        }
+        pb_add(n, array, sub);
     }
     return 0;
 }
@@ -376,7 +350,8 @@ static int read_string(const struct codec_field *f, void *msg, const json_t *v, 
     if (f->names != NULL && json_string_length(v) > 0 &&
         codec_index_of(f, json_string_value(v)) < 0 && !codec_was_taken(NULL, v))
         return try_ignore(f, NULL) ? 0 : bad_choice(f, json_string_value(v), err);
-    return pb_set_string(AT(msg, f->offset, char *), json_string_value(v)) < 0 ? no_memory(err) : 0;
+    pb_set_string(AT(msg, f->offset, char *), json_string_value(v));
+    return 0;
 }
 
 static int read_msg(const struct codec_field *f, void *msg, const json_t *v, struct sw_err *err)
@@ -510,11 +485,8 @@ int codec_read(const struct codec *c, void *msg, const json_t *object, struct sw
 int codec_decode(const struct codec *c, const json_t *object, void *out, struct sw_err *err)
 {
     SW_CLEANUP(pb_free_ptr) void *msg = pb_new(c->desc);
-    int r;
+    const int r = codec_read(c, msg, object, err);
 
-    if (msg == NULL)
-        return no_memory(err);
-    r = codec_read(c, msg, object, err);
     if (r < 0)
         return r;
     *(void **)out = sw_steal(msg);

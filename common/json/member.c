@@ -57,47 +57,15 @@ bool docker_json_bool(const json_t *object, const char *key, bool absent)
     return json_is_boolean(v) ? json_boolean_value(v) : absent;
 }
 
-static const char *type_name(json_type t)
-{
-    switch (t) {
-    case JSON_OBJECT:
-        return "object";
-    case JSON_ARRAY:
-        return "array";
-    case JSON_STRING:
-        return "string";
-    case JSON_INTEGER:
-    case JSON_REAL:
-        return "number";
-    case JSON_TRUE:
-    case JSON_FALSE:
-        return "bool";
-    case JSON_NULL:
-        break;
-    }
-    return "null";
-}
-
-/* The names Go's decoder uses for what it wanted. */
-static const char *go_name(json_type t)
-{
-    switch (t) {
-    case JSON_OBJECT:
-        return "struct";
-    case JSON_ARRAY:
-        return "slice";
-    case JSON_INTEGER:
-        return "int64";
-    case JSON_REAL:
-        return "float64";
-    case JSON_STRING:
-    case JSON_TRUE:
-    case JSON_FALSE:
-    case JSON_NULL:
-        break;
-    }
-    return type_name(t);
-}
+/* The names that Go's decoder uses for what it found, and for what it wanted. */
+static const struct {
+    const char *found, *wanted;
+} type_names[] = {
+    [JSON_OBJECT] = { "object", "struct" }, [JSON_ARRAY] = { "array", "slice" },
+    [JSON_STRING] = { "string", "string" }, [JSON_INTEGER] = { "number", "int64" },
+    [JSON_REAL] = { "number", "float64" },  [JSON_TRUE] = { "bool", "bool" },
+    [JSON_FALSE] = { "bool", "bool" },      [JSON_NULL] = { "null", "null" },
+};
 
 int docker_json_check(const json_t *object, const char *key, json_type type, const char *where,
                       struct sw_err *err)
@@ -109,5 +77,5 @@ int docker_json_check(const json_t *object, const char *key, json_type type, con
         return 0;
     return sw_err_set(err, SW_E_INVALID,
                       "json: cannot unmarshal %s into Go struct field %s of type %s",
-                      type_name(json_typeof(v)), where, go_name(type));
+                      type_names[json_typeof(v)].found, where, type_names[type].wanted);
 }

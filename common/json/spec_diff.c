@@ -52,11 +52,6 @@ static const struct rule {
     { "Networks", KIND_SEQUENCE, "Target", NULL },
 };
 
-struct diff {
-    json_t *changes;
-    bool failed; /* out of memory */
-};
-
 /* Jansson's iterators and reference counts need a pointer that is not const. */
 static json_t *unconst(const json_t *v)
 {
@@ -118,12 +113,11 @@ static json_t *without_empty(const json_t *v)
     return copy;
 }
 
-static void compare_whole(struct diff *d, const char *path, const json_t *a, const json_t *b)
+static void compare_whole(json_t *changes, const char *path, const json_t *a, const json_t *b)
 {
     if (!is_equal(a, b))
-        d->failed |=
-            json_array_append_new(d->changes, json_pack("{s:s,s:O*,s:O*}", "Path", path, "Old",
-                                                        unconst(a), "New", unconst(b))) < 0;
+        (void)json_array_append_new(changes, json_pack("{s:s,s:O*,s:O*}", "Path", path, "Old",
+                                                       unconst(a), "New", unconst(b)));
 }
 
 /* Return: the sorted keys of both objects, ending with NULL, for sw_free(). */
@@ -144,15 +138,15 @@ static const char **keys_of(const json_t *a, const json_t *b)
     return keys;
 }
 
-static void compare(struct diff *d, const char *path, const json_t *a, const json_t *b);
+static void compare(json_t *changes, const char *path, const json_t *a, const json_t *b);
 
 /* @a and @b are objects or NULL. */
-static void compare_members(struct diff *d, const char *path, enum kind kind, const json_t *a,
+static void compare_members(json_t *changes, const char *path, enum kind kind, const json_t *a,
                             const json_t *b)
 {
     SW_CLEANUP(sw_free_ptr) const char **keys = keys_of(a, b);
 
-    for (const char **key = keys; !d->failed && *key != NULL; key++) {
+    for (const char **key = keys; *key != NULL; key++) {
         const json_t *was = json_object_get(a, *key);
         const json_t *is = json_object_get(b, *key);
         SW_CLEANUP(sw_free_ptr)
@@ -161,47 +155,42 @@ static void compare_members(struct diff *d, const char *path, enum kind kind, co
                           : sw_asprintf("%s[%s]", path, *key);
 
         if (kind == KIND_PLAIN || (json_is_object(was) && json_is_object(is)))
-            compare(d, inner, was, is);
+            compare(changes, inner, was, is);
         else
-            compare_whole(d, kind == KIND_SET ? path : inner, was, is);
+            compare_whole(changes, kind == KIND_SET ? path : inner, was, is);
     }
 }
 
 /* Adds one entry of a list to @index under its key. */
-static void index_entry(struct diff *d, json_t *index, const struct rule *r, const json_t *entry)
+static void index_entry(json_t *index, const struct rule *r, const json_t *entry)
 {
     json_auto_t *value = without_empty(entry);
-    SW_CLEANUP(sw_buf_fini) struct sw_buf key = SW_BUF_INIT;
     const json_t *id = r->key != NULL ? json_object_get(value, r->key) : value;
     const char *text = json_string_value(r->subkey != NULL ? json_object_get(id, r->subkey) : id);
-    size_t len = text == NULL ? 0 : r->kind == KIND_ENV ? strcspn(text, "=") : strlen(text);
 
     if (text == NULL) {
-        size_t flags = JSON_COMPACT | JSON_SORT_KEYS | JSON_ENCODE_ANY;
-        size_t n = json_dumpb(value, NULL, 0, flags);
-        char *to = (char *)sw_buf_reserve(&key, n);
+        const size_t flags = JSON_COMPACT | JSON_SORT_KEYS | JSON_ENCODE_ANY;
+        const size_t len = json_dumpb(value, NULL, 0, flags);
+        SW_CLEANUP(sw_free_ptr) char *key = sw_malloc(len);
 
-        if (to != NULL)
-            sw_buf_commit(&key, json_dumpb(value, to, n, flags));
+        (void)json_object_setn(index, key, json_dumpb(value, key, len, flags), value);
+    } else if (r->kind == KIND_ENV) { /* a name without "=" unsets the variable */
+        const size_t len = strcspn(text, "=");
+
+        (void)json_object_setn_new(index, text, len,
+                                   text[len] == '=' ? json_string(text + len + 1) : json_null());
     } else {
-        sw_buf_add(&key, text, len);
+        (void)json_object_set(index, text, value);
     }
-    d->failed |= sw_buf_failed(&key);
-    if (r->kind == KIND_ENV && text != NULL) /* a name without "=" unsets the variable */
-        d->failed |=
-            json_object_set_new(index, sw_buf_str(&key),
-                                text[len] == '=' ? json_string(text + len + 1) : json_null()) < 0;
-    else
-        d->failed |= json_object_set(index, sw_buf_str(&key), value) < 0;
 }
 
 /* Return: a new object with the entries of @list under their keys, in the order of the list. */
-static json_t *index_list(struct diff *d, const struct rule *r, const json_t *list)
+static json_t *index_list(const struct rule *r, const json_t *list)
 {
     json_t *index = json_object();
 
     for (size_t i = 0; i < json_array_size(list); i++)
-        index_entry(d, index, r, json_array_get(list, i));
+        index_entry(index, r, json_array_get(list, i));
     return index;
 }
 
@@ -220,22 +209,22 @@ static json_t *common_keys(const json_t *index, const json_t *other)
     return keys;
 }
 
-static void compare_lists(struct diff *d, const char *path, const struct rule *r, const json_t *a,
+static void compare_lists(json_t *changes, const char *path, const struct rule *r, const json_t *a,
                           const json_t *b)
 {
-    json_auto_t *was = index_list(d, r, a);
-    json_auto_t *is = index_list(d, r, b);
+    json_auto_t *was = index_list(r, a);
+    json_auto_t *is = index_list(r, b);
 
     if (r->kind == KIND_SEQUENCE) {
         json_auto_t *old_order = common_keys(was, is);
         json_auto_t *new_order = common_keys(is, was);
 
-        compare_whole(d, path, old_order, new_order);
+        compare_whole(changes, path, old_order, new_order);
     }
-    compare_members(d, path, r->kind, was, is);
+    compare_members(changes, path, r->kind, was, is);
 }
 
-static void compare(struct diff *d, const char *path, const json_t *a, const json_t *b)
+static void compare(json_t *changes, const char *path, const json_t *a, const json_t *b)
 {
     const struct rule *r = rule_of(path);
 
@@ -244,23 +233,20 @@ static void compare(struct diff *d, const char *path, const json_t *a, const jso
     if (r->kind != KIND_OPTIONAL && is_empty(a) && is_empty(b))
         return;
     if ((a == NULL || json_is_object(a)) && (b == NULL || json_is_object(b)))
-        compare_members(d, path, r->kind == KIND_MAP ? KIND_MAP : KIND_PLAIN, a, b);
+        compare_members(changes, path, r->kind == KIND_MAP ? KIND_MAP : KIND_PLAIN, a, b);
     else if (r->kind >= KIND_SET && (a == NULL || json_is_array(a)) &&
              (b == NULL || json_is_array(b)))
-        compare_lists(d, path, r, a, b);
+        compare_lists(changes, path, r, a, b);
     else
-        compare_whole(d, path, a, b);
+        compare_whole(changes, path, a, b);
 }
 
 json_t *spec_diff(const json_t *before, const json_t *after)
 {
-    struct diff d = { .changes = json_array() };
+    json_t *changes = json_array();
 
-    compare(&d, "", before, after);
-    if (!d.failed)
-        return d.changes;
-    json_decref(d.changes);
-    return NULL;
+    compare(changes, "", before, after);
+    return changes;
 }
 
 bool spec_diff_replaces_tasks(const json_t *changes)

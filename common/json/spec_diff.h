@@ -19,7 +19,7 @@
 
 /** spec_diff() - the changes from @before to @after, either of which may be NULL. Members must be
  * spelled as the daemon writes them. Defaults that the daemon fills in are not taken into account.
- * Return: a new array, sorted by path; NULL if out of memory. */
+ * Return: a new array, sorted by path. */
 json_t *spec_diff(const json_t *before, const json_t *after);
 
 /** spec_diff_replaces_tasks() - true if a service replaces all its tasks because of @changes. A
