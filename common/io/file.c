@@ -13,20 +13,9 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/base/compare.h"
 #include "common/base/fd.h"
 #include "common/base/macro.h"
-
-/* "a/b" -> "a", "/b" -> "/", "b" -> ".". */
-static char *parent_of(const char *path)
-{
-    const char *slash = strrchr(path, '/');
-
-    if (slash == NULL)
-        return sw_strdup(".");
-    if (slash == path)
-        return sw_strdup("/");
-    return sw_strndup(path, (size_t)(slash - path));
-}
 
 /* The name in a folder is durable only after the folder itself was written. */
 static int sync_parent(const char *path, struct sw_err *err)
@@ -144,11 +133,6 @@ int sw_file_read(const char *path, size_t max, struct sw_buf *out, struct sw_err
     return 0;
 }
 
-static int by_name(const void *a, const void *b)
-{
-    return strcmp(*(char *const *)a, *(char *const *)b);
-}
-
 int sw_dir_names(int dir, struct sw_strs *out)
 {
     const int own = openat(dir, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -173,7 +157,7 @@ int sw_dir_names(int dir, struct sw_strs *out)
     if (failed != 0)
         return -failed;
     if (out->n > before + 1)
-        qsort(out->v + before, out->n - before, sizeof(*out->v), by_name);
+        qsort(out->v + before, out->n - before, sizeof(*out->v), sw_compare_strings);
     return 0;
 }
 
@@ -182,8 +166,6 @@ int sw_dir_make(const char *path, mode_t mode, struct sw_err *err)
     SW_CLEANUP(sw_free_ptr) char *copy = sw_strdup(path);
     struct stat st;
 
-    if (copy == NULL)
-        return sw_err_set(err, -ENOMEM, "create folder '%s'", path);
     for (char *p = copy + 1; *copy != '\0'; p++) {
         char was = *p;
 
@@ -205,10 +187,11 @@ int sw_dir_make(const char *path, mode_t mode, struct sw_err *err)
 
 int sw_dir_make_for(const char *path, mode_t mode, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *dir = parent_of(path);
+    const char *slash = strrchr(path, '/');
+    SW_CLEANUP(sw_free_ptr)
+    char *dir = slash == NULL ? sw_strdup(".")
+                              : sw_strndup(path, slash > path ? (size_t)(slash - path) : 1);
 
-    if (dir == NULL)
-        return sw_err_set(err, -ENOMEM, "create folder of '%s'", path);
     return sw_dir_make(dir, mode, err);
 }
 

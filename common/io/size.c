@@ -14,6 +14,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/map.h"
+#include "common/base/strs.h"
 #include "common/base/time.h"
 #include "common/io/work.h"
 
@@ -22,9 +23,8 @@
 struct sw_sizes {
     struct sw_work *work;
     atomic_bool canceled;
-    char **paths;
+    struct sw_strs paths;
     uint64_t *bytes;
-    size_t n;
     void (*done)(void *arg, const uint64_t *bytes);
     void *arg;
 };
@@ -118,10 +118,10 @@ static void count_all(void *arg)
 {
     const struct sw_sizes *s = arg;
 
-    for (size_t i = 0; i < s->n; i++) {
+    for (size_t i = 0; i < s->paths.n; i++) {
         struct counting c = { .canceled = &s->canceled };
 
-        count(&c, s->paths[i]);
+        count(&c, s->paths.v[i]);
         s->bytes[i] = c.bytes;
     }
 }
@@ -136,22 +136,15 @@ struct sw_tree_usage sw_tree_count(const char *path, uint64_t max_inodes, int64_
 
 /* ---- the loop -------------------------------------------------------------------------------- */
 
-static void sizes_free(struct sw_sizes *s)
-{
-    for (size_t i = 0; i < s->n; i++)
-        sw_free(s->paths[i]);
-    sw_free(s->paths);
-    sw_free(s->bytes);
-    sw_free(s);
-}
-
 static void on_counted(void *arg)
 {
     struct sw_sizes *s = arg;
 
     if (!atomic_load(&s->canceled))
         s->done(s->arg, s->bytes);
-    sizes_free(s);
+    sw_strs_fini(&s->paths);
+    sw_free(s->bytes);
+    sw_free(s);
 }
 
 void sw_sizes_cancel(struct sw_sizes *s)
@@ -170,10 +163,9 @@ struct sw_sizes *sw_sizes_start(struct uv_loop_s *loop, const char *const *paths
     atomic_init(&s->canceled, false);
     s->done = done;
     s->arg = arg;
-    s->paths = sw_calloc(n + 1, sizeof(*s->paths));
     s->bytes = sw_calloc(n + 1, sizeof(*s->bytes));
-    for (; s->n < n; s->n++)
-        s->paths[s->n] = sw_strdup(paths[s->n]);
+    for (size_t i = 0; i < n; i++)
+        sw_strs_add(&s->paths, paths[i]);
     s->work = sw_work_queue(loop, SW_WORK_BULK, count_all, on_counted, s);
     return s;
 }

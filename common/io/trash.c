@@ -137,11 +137,7 @@ int sw_trash_new(struct sw_trash **out, const char *path, const char *prefix, si
     (void)pthread_cond_init(&t->stopped, NULL);
     (void)pthread_mutex_init(&t->lock, NULL);
     t->path = sw_strdup(path);
-    r = t->path == NULL ? -ENOMEM : 0;
-    if (r == 0 && mkdir(path, 0700) < 0 && errno != EEXIST)
-        r = -errno;
-    if (r == 0)
-        r = find_left_over(t);
+    r = mkdir(path, 0700) < 0 && errno != EEXIST ? -errno : find_left_over(t);
     if (r < 0) {
         sw_trash_unref(t);
         return sw_err_errno(err, -r, "make '%s'", path);

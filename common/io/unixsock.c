@@ -39,29 +39,21 @@ static int make_socket(const char *path, struct sockaddr_un *sa, struct sw_err *
     return fd;
 }
 
-static int do_connect(int fd, const struct sockaddr_un *sa)
-{
-    return connect(fd, (const struct sockaddr *)sa, sizeof(*sa)) < 0 ? -errno : 0;
-}
-
 /* Is there a socket file whose listener has gone? */
 static int remove_stale(const char *path, struct sw_err *err)
 {
     SW_CLEANUP(sw_close_ptr) int fd = -1;
     struct sockaddr_un sa;
     struct stat st;
-    int r;
 
     if (lstat(path, &st) < 0)
         return errno == ENOENT ? 0 : sw_err_errno(err, errno, "socket '%s'", path);
     if (!S_ISSOCK(st.st_mode))
         return sw_err_set(err, -EADDRINUSE, "'%s' exists and is no socket", path);
-    r = make_socket(path, &sa, err);
-    if (r < 0)
-        return r;
-    fd = r;
-    r = do_connect(fd, &sa);
-    if (r != -ECONNREFUSED)
+    fd = make_socket(path, &sa, err);
+    if (fd < 0)
+        return fd;
+    if (connect(fd, (const struct sockaddr *)&sa, sizeof(sa)) == 0 || errno != ECONNREFUSED)
         return sw_err_set(err, -EADDRINUSE, "socket '%s' is already in use", path);
     if (unlink(path) < 0 && errno != ENOENT)
         return sw_err_errno(err, errno, "remove old socket '%s'", path);
@@ -70,15 +62,10 @@ static int remove_stale(const char *path, struct sw_err *err)
 
 int sw_unix_listen(const char *path, mode_t mode, int *fd, struct sw_err *err)
 {
-    SW_CLEANUP(sw_close_ptr) int s = -1;
     struct sockaddr_un sa;
-    int r;
+    SW_CLEANUP(sw_close_ptr) int s = make_socket(path, &sa, err);
+    int r = s < 0 ? s : remove_stale(path, err);
 
-    r = make_socket(path, &sa, err);
-    if (r < 0)
-        return r;
-    s = r;
-    r = remove_stale(path, err);
     if (r < 0)
         return r;
     /* The file is born with the socket's mode less the umask: never with more rights than asked. */
@@ -95,17 +82,13 @@ int sw_unix_listen(const char *path, mode_t mode, int *fd, struct sw_err *err)
 
 int sw_unix_connect(const char *path, int *fd, struct sw_err *err)
 {
-    SW_CLEANUP(sw_close_ptr) int s = -1;
     struct sockaddr_un sa;
-    int r;
+    SW_CLEANUP(sw_close_ptr) int s = make_socket(path, &sa, err);
 
-    r = make_socket(path, &sa, err);
-    if (r < 0)
-        return r;
-    s = r;
-    r = do_connect(s, &sa);
-    if (r < 0)
-        return sw_err_errno(err, -r, "connect to '%s'", path);
+    if (s < 0)
+        return s;
+    if (connect(s, (const struct sockaddr *)&sa, sizeof(sa)) < 0)
+        return sw_err_errno(err, errno, "connect to '%s'", path);
     *fd = sw_steal_fd(&s);
     return 0;
 }
