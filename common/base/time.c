@@ -71,17 +71,12 @@ void sw_rfc3339_fixed(int64_t ns, char out[SW_RFC3339_MAX])
                    (int)((ns % SW_NS_PER_S + SW_NS_PER_S) % SW_NS_PER_S));
 }
 
-/* Exactly @digits digits, advancing *@s. Return: their value or -1. */
-static int number(const char **s, int digits)
+/* Exactly @digits digits with a value from @min to @max, advancing *@s. */
+static bool number(const char **s, int digits, int min, int max, int *out)
 {
-    int v = 0;
-
-    for (int i = 0; i < digits; i++, (*s)++) {
-        if (!isdigit((unsigned char)**s))
-            return -1;
-        v = v * 10 + (**s - '0');
-    }
-    return v;
+    for (*out = 0; digits > 0 && isdigit((unsigned char)**s); digits--)
+        *out = *out * 10 + (*(*s)++ - '0');
+    return digits == 0 && *out >= min && *out <= max;
 }
 
 static bool expect(const char **s, char c)
@@ -90,22 +85,6 @@ static bool expect(const char **s, char c)
         return false;
     (*s)++;
     return true;
-}
-
-static bool parse_date(const char **s, struct tm *tm)
-{
-    static const int days[] = { 31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31 };
-    bool leap;
-
-    tm->tm_year = number(s, 4);
-    if (tm->tm_year < 0 || !expect(s, '-'))
-        return false;
-    tm->tm_mon = number(s, 2) - 1;
-    if (tm->tm_mon < 0 || tm->tm_mon > 11 || !expect(s, '-'))
-        return false;
-    tm->tm_mday = number(s, 2);
-    leap = (tm->tm_year % 4 == 0 && tm->tm_year % 100 != 0) || tm->tm_year % 400 == 0;
-    return tm->tm_mday >= 1 && tm->tm_mday <= days[tm->tm_mon] + (leap && tm->tm_mon == 1 ? 1 : 0);
 }
 
 /* An optional ".123", as nanoseconds. */
@@ -123,63 +102,54 @@ static bool parse_fraction(const char **s, int64_t *frac)
     return true;
 }
 
-static bool parse_time(const char **s, struct tm *tm, int64_t *frac)
+/* strptime() accepts February 30, and timegm() would turn it into a day of March. */
+static bool day_exists(const struct tm *tm)
 {
-    tm->tm_hour = number(s, 2);
-    if (tm->tm_hour < 0 || tm->tm_hour > 23 || !expect(s, ':'))
-        return false;
-    tm->tm_min = number(s, 2);
-    if (tm->tm_min < 0 || tm->tm_min > 59 || !expect(s, ':'))
-        return false;
-    tm->tm_sec = number(s, 2);
-    if (tm->tm_sec < 0 || tm->tm_sec > 60) /* 60: a leap second */
-        return false;
-    return parse_fraction(s, frac);
+    struct tm day = { .tm_year = tm->tm_year, .tm_mon = tm->tm_mon, .tm_mday = tm->tm_mday };
+
+    (void)timegm(&day);
+    return day.tm_mday == tm->tm_mday;
 }
 
 /* Seconds east of Greenwich. */
 static bool parse_zone(const char **s, int *off)
 {
-    int sign = **s == '-' ? -1 : 1;
-    int h;
-    int m;
+    const int sign = **s == '-' ? -1 : 1;
+    int h = 0, m = 0;
 
-    *off = 0;
-    if (**s == 'Z' || **s == 'z') {
-        (*s)++;
-        return true;
-    }
-    if (**s != '+' && **s != '-')
+    if (!expect(s, 'Z') && !expect(s, 'z') &&
+        !((expect(s, '+') || expect(s, '-')) && number(s, 2, 0, 23, &h) && expect(s, ':') &&
+          number(s, 2, 0, 59, &m)))
         return false;
-    (*s)++;
-    h = number(s, 2);
-    if (h < 0 || h > 23 || !expect(s, ':'))
-        return false;
-    m = number(s, 2);
     *off = sign * (h * 60 + m) * 60;
-    return m >= 0 && m <= 59;
+    return true;
 }
 
 bool sw_rfc3339_parse(const char *s, int64_t *ns)
 {
     struct tm tm = { 0 };
     int64_t frac;
-    int year;
+    int year, month;
     int off;
 
-    if (!parse_date(&s, &tm) || (*s != 'T' && *s != 't'))
+    if (!number(&s, 4, 0, 9999, &year) || !expect(&s, '-') || !number(&s, 2, 1, 12, &month) ||
+        !expect(&s, '-') || !number(&s, 2, 1, 31, &tm.tm_mday) ||
+        !(expect(&s, 'T') || expect(&s, 't')))
         return false;
-    s++;
-    if (!parse_time(&s, &tm, &frac) || !parse_zone(&s, &off) || *s != '\0')
+    if (!number(&s, 2, 0, 23, &tm.tm_hour) || !expect(&s, ':') ||
+        !number(&s, 2, 0, 59, &tm.tm_min) || !expect(&s, ':') ||
+        !number(&s, 2, 0, 60, &tm.tm_sec)) /* 60: a leap second */
         return false;
-    year = tm.tm_year;
+    tm.tm_year = year - 1900;
+    tm.tm_mon = month - 1;
+    if (!day_exists(&tm) || !parse_fraction(&s, &frac) || !parse_zone(&s, &off) || *s != '\0')
+        return false;
     if (year <= 1) { /* Go's zero time: never */
         *ns = 0;
         return true;
     }
     if (year < 1678 || year > 2261)
         return false; /* does not fit int64 nanoseconds */
-    tm.tm_year -= 1900;
     *ns = ((int64_t)timegm(&tm) - off) * SW_NS_PER_S + frac;
     return true;
 }
@@ -206,16 +176,12 @@ static bool parse_unix_time(const char *s, int64_t *ns)
 static bool parse_calendar_time(const char *s, const char *format, int64_t *ns)
 {
     struct tm tm = { .tm_isdst = -1 };
-    struct tm day;
     int64_t frac = 0;
     int off;
 
     s = strptime(s, format, &tm);
-    if (s == NULL || (strstr(format, "%S") != NULL && !parse_fraction(&s, &frac)))
-        return false;
-    day = (struct tm){ .tm_year = tm.tm_year, .tm_mon = tm.tm_mon, .tm_mday = tm.tm_mday };
-    (void)timegm(&day);
-    if (day.tm_mday != tm.tm_mday) /* strptime() accepts February 30 */
+    if (s == NULL || !day_exists(&tm) ||
+        (strstr(format, "%S") != NULL && !parse_fraction(&s, &frac)))
         return false;
     if (*s == '\0')
         return to_ns(mktime(&tm), frac, ns);
