@@ -2,13 +2,12 @@
 #include "common/conf/conf.h"
 
 #include <assert.h>
+#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "common/conf/source.h"
-
-#define HELP_COLUMN 30u /* where explanations begin */
-#define HELP_WIDTH  100u
+#include "common/base/macro.h"
+#include "common/base/text.h"
 
 struct parser {
     const struct sw_conf *conf;
@@ -50,8 +49,9 @@ bool sw_conf_said(const struct sw_conf *conf, const struct sw_opt *row, const vo
     return (*said & bit_of(conf, row)) != 0;
 }
 
-int conf_say(const struct sw_conf *conf, const struct sw_opt *row, const char *value,
-             const char *from, void *out, struct sw_err *err)
+/* Like sw_conf_set(), and records for sw_conf_said() that the option was set. */
+static int say(const struct sw_conf *conf, const struct sw_opt *row, const char *value,
+               const char *from, void *out, struct sw_err *err)
 {
     if (conf->said_at != 0)
         *(uint64_t *)(void *)((char *)out + conf->said_at) |= bit_of(conf, row);
@@ -87,6 +87,123 @@ const struct sw_opt *sw_conf_find(const struct sw_conf *conf, const char *name)
 {
     return find_name(conf, name, strlen(name));
 }
+
+/* ---- the file and the environment ------------------------------------------------------------ */
+
+#define BLANKS    " \t"
+#define NAME_ROOM 80 /* of an option or variable; ours are far shorter */
+
+/* Return: true if @s holds only blanks, optionally followed by a comment. */
+static bool is_end_of_line(const char *s)
+{
+    size_t n = strspn(s, BLANKS);
+
+    return s[n] == '\0' || (n > 0 && s[n] == '#');
+}
+
+/* Extracts, in place, the value after "=": 'text', "text" or text, optionally followed by a
+ * comment.
+ * Return: NULL if a quote is not closed. */
+static char *value_of(char *s)
+{
+    char quote = s[0];
+
+    if (quote == '"' || quote == '\'') {
+        for (char *end = strchr(s + 1, quote); end != NULL; end = strchr(end + 1, quote)) {
+            if (is_end_of_line(end + 1)) {
+                *end = '\0';
+                return s + 1;
+            }
+        }
+        return NULL;
+    }
+    for (char *c = s; *c != '\0'; c++) {
+        if (*c == '#' && (c == s || strchr(BLANKS, c[-1]) != NULL)) {
+            *c = '\0';
+            break;
+        }
+    }
+    return sw_text_trim(s);
+}
+
+/* Finds an option by its name ("log-level") or in the spelling of variables ("LOG_LEVEL"). */
+static const struct sw_opt *find(const struct sw_conf *conf, const char *name)
+{
+    char plain[NAME_ROOM];
+    size_t n = strlen(name);
+
+    if (n >= sizeof(plain))
+        return NULL;
+    for (size_t i = 0; i <= n; i++)
+        plain[i] = name[i] == '_' ? '-' : (char)tolower((unsigned char)name[i]);
+    return sw_conf_find(conf, plain);
+}
+
+static int apply_line(const struct sw_conf *conf, char *line, void *out, struct sw_err *err)
+{
+    const struct sw_opt *row;
+    const char *value;
+    char *equals;
+    char *name;
+
+    line = sw_text_trim(line);
+    if (line[0] == '\0' || line[0] == '#')
+        return 0;
+    if (!sw_text_is_utf8(line))
+        return sw_err_set(err, SW_E_INVALID, SW_TEXT_NOT_UTF8);
+    equals = strchr(line, '=');
+    if (equals == NULL)
+        return sw_err_set(err, SW_E_INVALID, "\"%s\" is not of the form name = value", line);
+    *equals = '\0';
+    name = sw_text_trim(line);
+    row = find(conf, name);
+    if (row == NULL)
+        return sw_err_set(err, SW_E_INVALID, "unknown option \"%s\"", name);
+    value = value_of(sw_text_trim(equals + 1));
+    if (value == NULL)
+        return sw_err_set(err, SW_E_INVALID, "%s: the quote is never closed", name);
+    return say(conf, row, value, name, out, err);
+}
+
+/* @text is cut up in place, and borrowed by the strings in @out. */
+static int apply_file(const struct sw_conf *conf, char *text, const char *name, void *out,
+                      struct sw_err *err)
+{
+    unsigned number = 1;
+
+    for (; text != NULL; number++) {
+        if (apply_line(conf, strsep(&text, "\n"), out, err) < 0)
+            return sw_err_wrap(err, "%s:%u", name, number);
+    }
+    return 0;
+}
+
+/* "log-level" -> "SWARMD_LOG_LEVEL" */
+static void variable_name(const struct sw_conf *conf, const struct sw_opt *row, char *out)
+{
+    (void)snprintf(out, NAME_ROOM, "%s%s", conf->env_prefix, row->name);
+    for (char *c = out + strlen(conf->env_prefix); *c != '\0'; c++)
+        *c = *c == '-' ? '_' : (char)toupper((unsigned char)*c);
+}
+
+static int apply_env(const struct sw_conf *conf, char *const *env, void *out, struct sw_err *err)
+{
+    char name[NAME_ROOM];
+
+    for (size_t i = 0; i < conf->n_rows; i++) {
+        size_t n;
+
+        variable_name(conf, &conf->rows[i], name);
+        n = strlen(name);
+        for (char *const *e = env; *e != NULL; e++)
+            if (strncmp(*e, name, n) == 0 && (*e)[n] == '=' &&
+                say(conf, &conf->rows[i], *e + n + 1, name, out, err) < 0)
+                return err->code;
+    }
+    return 0;
+}
+
+/* ---- the command line ------------------------------------------------------------------------ */
 
 static const struct sw_opt *find_letter(const struct sw_conf *conf, char letter)
 {
@@ -133,7 +250,7 @@ static int long_option(struct parser *p, const char *word, struct sw_err *err)
         value = "true";
     if (value == NULL && next_value(p, from, &value, err) < 0)
         return err->code;
-    return conf_say(p->conf, row, value, from, p->out, err);
+    return say(p->conf, row, value, from, p->out, err);
 }
 
 /* "-n", "-nvalue", "-n value", "-ab" */
@@ -151,59 +268,39 @@ static int short_options(struct parser *p, const char *word, struct sw_err *err)
         if (row == NULL)
             return sw_err_set(err, SW_E_INVALID, "unknown option %s", from);
         if (row->type == SW_OPT_FLAG) {
-            if (conf_say(p->conf, row, "true", from, p->out, err) < 0)
+            if (say(p->conf, row, "true", from, p->out, err) < 0)
                 return err->code;
             continue;
         }
         value = c[1] == '=' ? c + 2 : c + 1;
         if (c[1] == '\0' && next_value(p, from, &value, err) < 0)
             return err->code;
-        return conf_say(p->conf, row, value, from, p->out, err);
+        return say(p->conf, row, value, from, p->out, err);
     }
     return 0;
-}
-
-/* Move the words @from..@to-1, which belong to an option, in front of the @n plain words that stand
- * before them. */
-static void rotate(char **argv, int plain, int from, int to)
-{
-    for (int i = from; i < to; i++) {
-        char *word = argv[i];
-
-        memmove(&argv[plain + 1], &argv[plain], (size_t)(i - plain) * sizeof(*argv));
-        argv[plain++] = word;
-    }
 }
 
 static int parse_words(const struct sw_conf *conf, int argc, char **argv, void *out, int *rest,
                        struct sw_err *err)
 {
     struct parser p = { .conf = conf, .out = out, .argc = argc, .argv = argv, .at = 1 };
-    int plain = 1; /* words before it are options */
-    int r = 0;
+    int plain = argc;
 
     while (p.at < argc) {
-        int from = p.at;
         const char *word = argv[p.at++];
+        int r = 0;
 
-        if (word[0] != '-' || word[1] == '\0') {
-            if (conf->stop_at_first)
-                break;
-            continue;
-        }
-        if (strcmp(word, "--") == 0) {
-            rotate(argv, plain, from, p.at);
-            plain++;
+        if (strcmp(word, "--") == 0)
             break;
-        }
-        r = word[1] == '-' ? long_option(&p, word, err) : short_options(&p, word, err);
+        if (word[0] != '-' || word[1] == '\0')
+            plain = SW_MIN(plain, p.at - 1);
+        else
+            r = word[1] == '-' ? long_option(&p, word, err) : short_options(&p, word, err);
         if (r < 0 || p.outcome != 0)
             return r < 0 ? r : p.outcome;
-        rotate(argv, plain, from, p.at);
-        plain += p.at - from;
     }
     if (rest != NULL)
-        *rest = plain;
+        *rest = SW_MIN(plain, p.at);
     return 0;
 }
 
@@ -214,106 +311,10 @@ int sw_conf_load(const struct sw_conf *conf, const struct sw_conf_sources *from,
 
     set_defaults(conf, out);
     if (from->file_text != NULL)
-        r = conf_apply_file(conf, from->file_text, from->file_name, out, err);
+        r = apply_file(conf, from->file_text, from->file_name, out, err);
     if (r == 0 && from->env != NULL && conf->env_prefix != NULL)
-        r = conf_apply_env(conf, from->env, out, err);
+        r = apply_env(conf, from->env, out, err);
     if (r == 0)
         r = parse_words(conf, argc, argv, out, rest, err);
     return r;
-}
-
-/* ------------------------------------------------------------------ help */
-
-/* Words of @text from column @column on, lines at most HELP_WIDTH long. */
-static void put_wrapped(struct sw_buf *out, const char *text, size_t column)
-{
-    size_t at = column;
-
-    while (*text != '\0') {
-        size_t n = strcspn(text, " ");
-
-        if (at > column && at + 1 + n > HELP_WIDTH) {
-            sw_buf_printf(out, "\n%*s", (int)column, "");
-            at = column;
-        } else if (at > column) {
-            sw_buf_putc(out, ' ');
-            at++;
-        }
-        sw_buf_add(out, text, n);
-        at += n;
-        text += n;
-        while (*text == ' ')
-            text++;
-    }
-    sw_buf_putc(out, '\n');
-}
-
-void conf_put_extra(struct sw_buf *text, const struct sw_opt *row)
-{
-    const char *quote = row->type == SW_OPT_STRING ? "\"" : "";
-
-    if (row->choices != NULL) {
-        sw_buf_puts(text, ": ");
-        for (size_t i = 0; row->choices[i] != NULL; i++)
-            sw_buf_printf(text, "%s%s", i == 0 ? "" : ", ", row->choices[i]);
-    }
-    if (row->unit != NULL)
-        sw_buf_printf(text, ", in %s", row->unit);
-    if (row->def != NULL && row->type != SW_OPT_FLAG)
-        sw_buf_printf(text, " (default %s%s%s)", quote, row->def, quote);
-}
-
-static void put_row(struct sw_buf *out, const struct sw_opt *row)
-{
-    char left[80];
-    char letter[8] = "    ";
-    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
-    int n;
-
-    if (row->letter != 0)
-        (void)snprintf(letter, sizeof(letter), "-%c, ", row->letter);
-    n = snprintf(left, sizeof(left), "  %s--%s%s%s", letter, row->name,
-                 row->type == SW_OPT_FLAG ? "" : " ",
-                 row->type == SW_OPT_FLAG ? "" : (row->arg != NULL ? row->arg : "VALUE"));
-    sw_buf_puts(out, left);
-    if ((size_t)n + 2 > HELP_COLUMN)
-        sw_buf_printf(out, "\n%*s", (int)HELP_COLUMN, "");
-    else
-        sw_buf_printf(out, "%*s", (int)HELP_COLUMN - n, "");
-    sw_buf_puts(&text, row->help);
-    conf_put_extra(&text, row);
-    if (sw_buf_failed(&text))
-        out->failed = true;
-    put_wrapped(out, sw_buf_str(&text), HELP_COLUMN);
-}
-
-void sw_conf_help(const struct sw_conf *conf, struct sw_buf *out)
-{
-    static const struct sw_opt own[] = {
-        { .name = "help", .letter = 'h', .help = "Print this help and exit" },
-        { .name = "version", .help = "Print the version and exit" },
-    };
-
-    sw_buf_printf(out, "Usage: %s %s\n\n", conf->program, conf->usage);
-    if (conf->summary != NULL) {
-        put_wrapped(out, conf->summary, 0);
-        sw_buf_putc(out, '\n');
-    }
-    sw_buf_puts(out, "Options:\n");
-    for (size_t i = 0; i < conf->n_rows; i++)
-        if (!conf->rows[i].hidden)
-            put_row(out, &conf->rows[i]);
-    for (size_t i = 0; i < 2; i++)
-        if (sw_conf_find(conf, own[i].name) == NULL)
-            put_row(out, &own[i]);
-    if (conf->env_prefix != NULL) {
-        char note[200];
-
-        (void)snprintf(note, sizeof(note),
-                       "Each option can also be set by a variable (%sLOG_LEVEL for --log-level). "
-                       "The command line goes before the environment, that before the file.",
-                       conf->env_prefix);
-        sw_buf_putc(out, '\n');
-        put_wrapped(out, note, 0);
-    }
 }

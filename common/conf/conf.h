@@ -67,7 +67,6 @@ struct sw_conf {
     const char *summary; /* a sentence or two */
     const struct sw_opt *rows;
     size_t n_rows;
-    bool stop_at_first;     /* options end at the first word that is none (for subcommands) */
     const char *env_prefix; /* "SWARMD_": SWARMD_LOG_LEVEL sets --log-level; NULL: no environment */
     /* Offset of a uint64_t in the program's struct that records which options were set (see
      * sw_conf_said(); at most 64 rows), or 0 if there is none. */
@@ -90,9 +89,9 @@ struct sw_conf_sources {
 
 /**
  * sw_conf_load() - defaults, file, environment, then the command line
- * @argv: reordered so that words that are no options come last; strings are borrowed
+ * @argv: the strings are borrowed
  * @out:  the program's struct, filled; on failure its content is undefined
- * @rest: returned, index of the first word that is no option; may be NULL
+ * @rest: returned, index of the first word that is no option, or @argc; may be NULL
  *
  * The file has lines of the form "name = value", with the names of the options. A "#" at the start
  * of a line or after a blank starts a comment. A value may be in single or double quotes. Case

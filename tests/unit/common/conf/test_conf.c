@@ -138,28 +138,15 @@ static void all_spellings_are_understood(void **state)
     assert_int_equal(o.size, 65536);
 }
 
-static void plain_words_are_moved_behind_the_options(void **state)
+static void the_first_plain_word_is_reported(void **state)
 {
     (void)state;
     assert_int_equal(run(&conf, "swarmd one --port 80 two -D -- --three"), 0);
     assert_int_equal(o.port, 80);
     assert_true(o.debug);
-    assert_int_equal(rest, 5);
-    assert_string_equal(argv[5], "one");
-    assert_string_equal(argv[6], "two");
-    assert_string_equal(argv[7], "--three");
-}
-
-static void a_subcommand_ends_the_options(void **state)
-{
-    struct sw_conf c = conf;
-
-    (void)state;
-    c.stop_at_first = true;
-    assert_int_equal(run(&c, "swarm -D service --port 80"), 0);
-    assert_true(o.debug);
-    assert_int_equal(o.port, 2377);
-    assert_int_equal(rest, 2);
+    assert_string_equal(argv[rest], "one");
+    assert_int_equal(run(&conf, "swarmd -D -- --three"), 0);
+    assert_string_equal(argv[rest], "--three");
 }
 
 static void mistakes_are_named(void **state)
@@ -289,8 +276,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(defaults_hold_when_nothing_is_said),
         cmocka_unit_test(all_spellings_are_understood),
-        cmocka_unit_test(plain_words_are_moved_behind_the_options),
-        cmocka_unit_test(a_subcommand_ends_the_options),
+        cmocka_unit_test(the_first_plain_word_is_reported),
         cmocka_unit_test(mistakes_are_named),
         cmocka_unit_test(help_and_version_are_always_there),
         cmocka_unit_test(help_comes_from_the_rows),
