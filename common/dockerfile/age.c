@@ -34,36 +34,17 @@ static enum dockerfile_age age_of(const struct instruction *in)
 
     if (in->n_docs > 0 || has_any(in, today, SW_ARRAY_LEN(today)))
         return DOCKERFILE_TODAY;
-    switch (in->kind) {
-    case INSTRUCTION_FROM:
+    if (in->kind == INSTRUCTION_FROM)
         return knows_platform(in) ? DOCKERFILE_2020 : DOCKERFILE_CLASSIC;
-    case INSTRUCTION_RUN:
+    if (in->kind == INSTRUCTION_RUN)
         return in->flags.n > 0 ? DOCKERFILE_2020 : DOCKERFILE_CLASSIC;
-    case INSTRUCTION_ADD:
-    case INSTRUCTION_COPY:
-        for (size_t i = 0; i + 1 < in->args.n; i++) {
-            if (strncmp(in->args.v[i], "../", 3) == 0)
-                return DOCKERFILE_2020; /* only BuildKit accepts "../" in a source */
-        }
-        return instruction_flag(in, "chmod") != NULL ? DOCKERFILE_2020 : DOCKERFILE_CLASSIC;
-    case INSTRUCTION_UNKNOWN:
-    case INSTRUCTION_ARG:
-    case INSTRUCTION_CMD:
-    case INSTRUCTION_ENTRYPOINT:
-    case INSTRUCTION_ENV:
-    case INSTRUCTION_EXPOSE:
-    case INSTRUCTION_HEALTHCHECK:
-    case INSTRUCTION_LABEL:
-    case INSTRUCTION_MAINTAINER:
-    case INSTRUCTION_ONBUILD:
-    case INSTRUCTION_SHELL:
-    case INSTRUCTION_STOPSIGNAL:
-    case INSTRUCTION_USER:
-    case INSTRUCTION_VOLUME:
-    case INSTRUCTION_WORKDIR:
-        break;
+    if (in->kind != INSTRUCTION_ADD && in->kind != INSTRUCTION_COPY)
+        return DOCKERFILE_CLASSIC;
+    for (size_t i = 0; i + 1 < in->args.n; i++) {
+        if (strncmp(in->args.v[i], "../", 3) == 0)
+            return DOCKERFILE_2020; /* only BuildKit accepts "../" in a source */
     }
-    return DOCKERFILE_CLASSIC;
+    return instruction_flag(in, "chmod") != NULL ? DOCKERFILE_2020 : DOCKERFILE_CLASSIC;
 }
 
 enum dockerfile_age dockerfile_age(const struct dockerfile *file)

@@ -7,8 +7,8 @@
 #include "common/base/macro.h"
 #include "common/base/parse.h"
 #include "common/base/time.h"
+#include "common/dockerfile/dockerfile.h"
 #include "common/dockerfile/mount.h"
-#include "common/dockerfile/private.h"
 
 /* The flags that each instruction accepts. A trailing "=" marks those that take a value. */
 static const char *const known_flags[] = {

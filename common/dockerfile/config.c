@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "common/base/alloc.h"
+#include "common/base/macro.h"
 #include "common/base/parse.h"
 #include "common/base/path.h"
 #include "common/base/time.h"
@@ -139,29 +140,22 @@ static int set_workdir(json_t *config, const struct instruction *in)
     return put(config, "WorkingDir", json_string(*dir == '/' ? dir : clean));
 }
 
-static int set_time(json_t *health, const char *key, const struct instruction *in, const char *flag)
-{
-    const char *value = instruction_flag(in, flag);
-    int64_t ns = 0;
-
-    if (value == NULL || *value == '\0' || !sw_duration_parse(value, &ns) || ns == 0)
-        return 0;
-    return put(health, key, json_integer(ns));
-}
-
 static int set_times(json_t *health, const struct instruction *in)
 {
-    const char *retries = instruction_flag(in, "retries");
-    int64_t n = sw_int_or(retries, 0);
-    int r = set_time(health, "Interval", in, "interval");
+    static const char *const times[][2] = { { "interval", "Interval" },
+                                            { "timeout", "Timeout" },
+                                            { "start-period", "StartPeriod" },
+                                            { "start-interval", "StartInterval" } };
+    int64_t n;
 
-    if (r == 0)
-        r = set_time(health, "Timeout", in, "timeout");
-    if (r == 0)
-        r = set_time(health, "StartPeriod", in, "start-period");
-    if (r == 0)
-        r = set_time(health, "StartInterval", in, "start-interval");
-    return r == 0 && n > 0 ? put(health, "Retries", json_integer(n)) : r;
+    for (size_t i = 0; i < SW_ARRAY_LEN(times); i++) {
+        const char *value = instruction_flag(in, times[i][0]);
+
+        if (value != NULL && sw_duration_parse(value, &n) && n != 0)
+            (void)put(health, times[i][1], json_integer(n));
+    }
+    n = sw_int_or(instruction_flag(in, "retries"), 0);
+    return n > 0 ? put(health, "Retries", json_integer(n)) : 0;
 }
 
 static int set_health(json_t *config, const struct instruction *in)
@@ -198,13 +192,6 @@ static int set_command(json_t *image, json_t *config, const struct instruction *
     return put(config, "Entrypoint", words);
 }
 
-static int add_trigger(json_t *config, const struct instruction *in)
-{
-    json_t *triggers = member(config, "OnBuild", json_array);
-
-    return push(triggers, json_string(in->args.v[0]));
-}
-
 static int apply(json_t *image, const struct instruction *in, bool *cmd_set, struct sw_err *err)
 {
     json_t *config = member(image, "config", json_object);
@@ -228,7 +215,7 @@ static int apply(json_t *image, const struct instruction *in, bool *cmd_set, str
     case INSTRUCTION_ENTRYPOINT:
         return set_command(image, config, in, cmd_set);
     case INSTRUCTION_ONBUILD:
-        return add_trigger(config, in);
+        return push(member(config, "OnBuild", json_array), json_string(in->args.v[0]));
     case INSTRUCTION_SHELL:
         return put(config, "Shell", list_of(&in->args, 0));
     case INSTRUCTION_USER:

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * lines.c - split a Dockerfile into logical lines: parser directives, comments, continuation lines
  * and the bodies of here-documents. */
+#include <ctype.h>
 #include <errno.h>
 #include <stdint.h>
 #include <string.h>
@@ -9,7 +10,8 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/base/text.h"
-#include "common/dockerfile/private.h"
+#include "common/dockerfile/dockerfile.h"
+#include "common/dockerfile/expand.h"
 
 struct reader {
     char *at;      /* start of the unread text */
@@ -39,9 +41,7 @@ static char *next_line(struct reader *r)
 
 static char *skip_space(char *s)
 {
-    for (size_t n = space_at(s); n > 0; n = space_at(s))
-        s += n;
-    return s;
+    return s + strspn(s, " \t\v\f\r");
 }
 
 static int set_escape(struct directives *d, const char *value, struct sw_err *err)
@@ -69,21 +69,9 @@ int dockerfile_check_syntax(const char *value, struct sw_err *err)
                       (int)strcspn(value, " \t"), value);
 }
 
-static int take_directive(struct directives *d, size_t which, const char *value, struct sw_err *err)
-{
-    switch (which) {
-    case 0:
-        return set_escape(d, value, err);
-    case 1:
-        return dockerfile_check_syntax(value, err);
-    default:
-        d->check = sw_strdup(value);
-        return 0;
-    }
-}
-
 static int read_directive(struct directives *d, const char *line, struct sw_err *err)
 {
+    enum { ESCAPE, SYNTAX };
     static const char *const known[] = { "escape", "syntax", "check" };
     SW_CLEANUP(sw_free_ptr) char *copy = NULL;
     char *equals = NULL;
@@ -108,7 +96,11 @@ static int read_directive(struct directives *d, const char *line, struct sw_err 
                               known[i]);
         d->seen |= SW_BIT(i);
         d->done = false;
-        return take_directive(d, i, value, err);
+        if (i == ESCAPE)
+            return set_escape(d, value, err);
+        if (i == SYNTAX)
+            return dockerfile_check_syntax(value, err);
+        d->check = sw_strdup(value);
     }
     return 0;
 }
@@ -149,6 +141,65 @@ static void join_lines(struct reader *r, char *first, char escape, struct sw_buf
     }
 }
 
+static const struct sw_strs no_variables = { 0 };
+
+/* If @word is "<<NAME", optionally preceded by a descriptor number, returns NAME with any quotes.
+ * Otherwise returns NULL. */
+static const char *delimiter_of(const char *word, bool *chomp)
+{
+    while (isdigit((unsigned char)*word))
+        word++;
+    if (strncmp(word, "<<", 2) != 0)
+        return NULL;
+    word += 2;
+    *chomp = *word == '-';
+    word += *chomp;
+    return *word != '\0' && strchr(word, '<') == NULL ? word : NULL;
+}
+
+static int add_document(struct instruction *in, const char *written, bool chomp, struct sw_err *err)
+{
+    const struct expand bare = { &no_variables, '\\', EXPAND_KEEP_UNSET, NULL, NULL };
+    char *name = NULL;
+
+    if (expand_word(&bare, written, &name, err) < 0)
+        return err->code == -ENOMEM ? err->code : 0; /* not a delimiter; leave it to the shell */
+    if (*name == '\0' || strpbrk(name, " \t") != NULL) {
+        sw_free(name);
+        return 0;
+    }
+    in->docs = sw_realloc(in->docs, (in->n_docs + 1) * sizeof(*in->docs));
+    in->docs[in->n_docs++] =
+        (struct here_document){ name, NULL, strcmp(name, written) != 0, chomp };
+    return 0;
+}
+
+/* Adds an entry, still without its text, for each marker in @in, which is not in JSON form. */
+static int here_documents(struct instruction *in, struct sw_err *err)
+{
+    const struct expand as_written = { &no_variables, '\\', EXPAND_KEEP_UNSET | EXPAND_KEEP_QUOTES,
+                                       NULL, NULL };
+    SW_CLEANUP(sw_strs_fini) struct sw_strs words = { 0 };
+    int r = 0;
+
+    if (in->kind != INSTRUCTION_RUN && in->kind != INSTRUCTION_COPY && in->kind != INSTRUCTION_ADD)
+        return 0;
+    for (size_t i = 0; i < in->args.n; i++) {
+        if (strstr(in->args.v[i], "<<") != NULL &&
+            expand_words(&as_written, in->args.v[i], &words, err) < 0)
+            /* unbalanced quotes; leave them to the shell */
+            return err->code == -ENOMEM ? err->code : 0;
+    }
+    for (size_t i = 0; r == 0 && i < words.n; i++) {
+        bool chomp = false;
+        const char *written = delimiter_of(words.v[i], &chomp);
+
+        if (written != NULL)
+            r = add_document(in, written, chomp, err);
+    }
+    return r;
+}
+
 static int read_document(struct reader *r, struct here_document *doc, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
@@ -181,12 +232,6 @@ static struct instruction *append(struct dockerfile *file)
     return &file->v[file->n++];
 }
 
-static void warn_of_empty_lines(struct dockerfile *file, const char *line)
-{
-    sw_strs_take(&file->warnings,
-                 sw_asprintf("[WARNING]: Empty continuation line found in:\n    %s", line));
-}
-
 static int read_instruction(struct dockerfile *file, struct reader *r, char *first,
                             struct sw_err *err)
 {
@@ -204,8 +249,10 @@ static int read_instruction(struct dockerfile *file, struct reader *r, char *fir
     if (!sw_text_is_utf8(sw_buf_str(&line)))
         return sw_err_set(err, SW_E_INVALID, SW_TEXT_NOT_UTF8);
     if (empty)
-        warn_of_empty_lines(file, sw_buf_str(&line));
-    ret = instruction_split(sw_buf_str(&line), file->escape, in, err);
+        sw_strs_take(
+            &file->warnings,
+            sw_asprintf("[WARNING]: Empty continuation line found in:\n    %s", sw_buf_str(&line)));
+    ret = instruction_read(sw_buf_str(&line), file->escape, in, err);
     if (ret == 0 && !in->json)
         ret = here_documents(in, err);
     for (size_t i = 0; ret == 0 && i < in->n_docs; i++)

@@ -15,21 +15,8 @@
 #include "common/base/units.h"
 
 struct words { /* values that still need conversion; NULL if absent */
-    char *type, *sharing, *size, *uid, *gid, *mode, *read_only, *writable, *required;
+    const char *type, *sharing, *size, *uid, *gid, *mode, *read_only, *writable, *required;
 };
-
-static void words_fini(struct words *w)
-{
-    sw_free(w->type);
-    sw_free(w->sharing);
-    sw_free(w->size);
-    sw_free(w->uid);
-    sw_free(w->gid);
-    sw_free(w->mode);
-    sw_free(w->read_only);
-    sw_free(w->writable);
-    sw_free(w->required);
-}
 
 void run_mount_fini(struct run_mount *m)
 {
@@ -64,40 +51,28 @@ static const struct {
     { "required", OF_WORDS(required), true },
 };
 
-static int read_word(const char *word, size_t n, struct run_mount *m, struct words *w,
-                     struct sw_err *err)
+static int read_word(const char *word, struct run_mount *m, struct words *w, struct sw_err *err)
 {
-    size_t name = strcspn(word, "=,");
-    const char *value = name < n ? word + name + 1 : NULL;
+    size_t name = strcspn(word, "=");
+    const char *value = word[name] == '=' ? word + name + 1 : NULL;
 
     for (size_t i = 0; i < SW_ARRAY_LEN(options); i++) {
-        char **to = (char **)((char *)(options[i].kept ? (void *)m : (void *)w) + options[i].at);
+        void *to = (char *)(options[i].kept ? (void *)m : (void *)w) + options[i].at;
 
         if (strlen(options[i].name) != name || strncasecmp(word, options[i].name, name) != 0)
             continue;
         if (value == NULL && !options[i].alone)
-            return sw_err_set(err, SW_E_INVALID, "invalid field '%.*s' must be a key=value pair",
-                              (int)n, word);
-        sw_free(*to);
-        *to = value != NULL ? sw_strndup(value, n - name - 1) : sw_strdup("true");
+            return sw_err_set(err, SW_E_INVALID, "invalid field '%s' must be a key=value pair",
+                              word);
+        if (options[i].kept) {
+            sw_free(*(char **)to);
+            *(char **)to = sw_strdup(value);
+        } else {
+            *(const char **)to = value != NULL ? value : "true";
+        }
         return 0;
     }
-    return sw_err_set(err, SW_E_INVALID, "unexpected key '%.*s' in '%.*s'", (int)name, word, (int)n,
-                      word);
-}
-
-static int read_words(const char *s, struct run_mount *m, struct words *w, struct sw_err *err)
-{
-    int r = 0;
-
-    while (r == 0 && *s != '\0') {
-        size_t n = strcspn(s, ",");
-
-        r = n > 0 ? read_word(s, n, m, w, err) : 0;
-        s += n;
-        s += *s == ',';
-    }
-    return r;
+    return sw_err_set(err, SW_E_INVALID, "unexpected key '%.*s' in '%s'", (int)name, word, word);
 }
 
 /* ---- converting values ----------------------------------------------------------------------- */
@@ -135,13 +110,6 @@ static int read_number(const char *text, int base, uint32_t max, const char *key
         n > max)
         return sw_err_set(err, SW_E_INVALID, "invalid value %s for %s", text, key);
     *out = (uint32_t)n;
-    return 0;
-}
-
-static int read_size(const char *text, int64_t *out, struct sw_err *err)
-{
-    if (text != NULL && sw_size_parse(text, out) < 0)
-        return sw_err_set(err, SW_E_INVALID, "invalid value for size: %s", text);
     return 0;
 }
 
@@ -211,7 +179,15 @@ int run_mount_parse(const char *flag, struct run_mount *out, struct sw_err *err)
     struct words w = { 0 };
     unsigned type = 0;
     unsigned sharing = 0;
-    int r = read_words(strncmp(flag, "--mount=", 8) == 0 ? flag + 8 : flag, out, &w, err);
+    SW_CLEANUP(sw_free_ptr)
+    char *copy = sw_strdup(strncmp(flag, "--mount=", 8) == 0 ? flag + 8 : flag);
+    int r = 0;
+
+    for (char *rest = copy; r == 0 && rest != NULL;) {
+        const char *word = strsep(&rest, ",");
+
+        r = *word != '\0' ? read_word(word, out, &w, err) : 0;
+    }
 
     if (r == 0)
         r = pick(w.type, types, SW_ARRAY_LEN(types), &type, "mount type", err);
@@ -223,10 +199,7 @@ int run_mount_parse(const char *flag, struct run_mount *out, struct sw_err *err)
         r = read_access(&w, out, err);
     if (r == 0)
         r = read_owner(&w, out, err);
-    if (r == 0)
-        r = read_size(w.size, &out->size_bytes, err);
-    if (r == 0)
-        r = check(out, &w, err);
-    words_fini(&w);
-    return r;
+    if (r == 0 && w.size != NULL && sw_size_parse(w.size, &out->size_bytes) < 0)
+        r = sw_err_set(err, SW_E_INVALID, "invalid value for size: %s", w.size);
+    return r == 0 ? check(out, &w, err) : r;
 }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * split.c - split one instruction into its keyword, flags and arguments. */
+#include <ctype.h>
 #include <errno.h>
 #include <jansson.h>
 #include <string.h>
@@ -8,7 +9,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/base/text.h"
-#include "common/dockerfile/private.h"
+#include "common/dockerfile/dockerfile.h"
 
 enum form {
     FORM_TEXT,    /* the rest of the line is one argument */
@@ -45,30 +46,17 @@ static const struct {
     { "WORKDIR", INSTRUCTION_WORKDIR, FORM_TEXT },
 };
 
-size_t space_at(const char *s)
-{
-    return *s != '\0' && strchr(" \t\n\v\f\r", *s) != NULL;
-}
-
-bool is_gap(char c)
-{
-    return c != '\0' && strchr("\t\v\f\r ", c) != NULL;
-}
+#define SPACE " \t\n\v\f\r"
+#define GAP   " \t\v\f\r" /* between the words of an instruction */
 
 static const char *skip_gap(const char *s)
 {
-    while (is_gap(*s))
-        s++;
-    return s;
+    return s + strspn(s, GAP);
 }
 
 static size_t word_length(const char *s)
 {
-    size_t n = 0;
-
-    while (s[n] != '\0' && !is_gap(s[n]))
-        n++;
-    return n;
+    return strcspn(s, GAP);
 }
 
 /* Reads one flag and removes its quotes. Returns the rest of the line. */
@@ -77,7 +65,7 @@ static const char *take_flag(const char *s, struct sw_strs *flags)
     SW_CLEANUP(sw_buf_fini) struct sw_buf word = SW_BUF_INIT;
     char quote = '\0';
 
-    for (; *s != '\0' && (quote != '\0' || space_at(s) == 0); s++) {
+    for (; *s != '\0' && (quote != '\0' || !isspace((unsigned char)*s)); s++) {
         if (*s == quote && quote != '\0') {
             quote = '\0';
         } else if (quote == '\0' && (*s == '"' || *s == '\'')) {
@@ -95,39 +83,28 @@ static const char *take_flag(const char *s, struct sw_strs *flags)
     return s;
 }
 
-static const char *skip_space(const char *s)
-{
-    for (size_t n = space_at(s); n > 0; n = space_at(s))
-        s += n;
-    return s;
-}
-
 /* Flags precede the arguments and end at "--". Returns the rest of the line. */
 static const char *take_flags(const char *s, struct sw_strs *flags)
 {
     size_t before;
 
     do {
-        s = skip_space(s);
+        s += strspn(s, SPACE);
         before = flags->n;
         if (s[0] == '-' && s[1] == '-')
             s = take_flag(s, flags);
     } while (flags->n > before);
-    return skip_space(s);
+    return s + strspn(s, SPACE);
 }
 
-void split_words(const char *s, char escape, struct sw_strs *out)
+/* Splits @s at unquoted whitespace. Quotes and escapes are kept for expand.h. */
+static void split_words(const char *s, char escape, struct sw_strs *out)
 {
-    while (*s != '\0') {
+    while (*(s += strspn(s, SPACE)) != '\0') {
         const char *start = s;
         char quote = '\0';
-        size_t n = space_at(s);
 
-        if (n > 0) {
-            s += n;
-            continue;
-        }
-        for (; *s != '\0' && (quote != '\0' || space_at(s) == 0); s++) {
+        for (; *s != '\0' && (quote != '\0' || !isspace((unsigned char)*s)); s++) {
             if (*s == escape && quote != '\'') {
                 if (s[1] == '\0')
                     break; /* a trailing escape character is dropped */
@@ -273,12 +250,12 @@ static int split_trigger(const char *s, char escape, struct sw_err *err)
      * repetition, with several copies of the line at every level. */
     if (n == 0 || (n == strlen("ONBUILD") && strncasecmp(s, "ONBUILD", n) == 0))
         return 0;
-    r = instruction_split(s, escape, &trigger, err);
+    r = instruction_read(s, escape, &trigger, err);
     instruction_fini(&trigger);
     return r;
 }
 
-int instruction_split(const char *line, char escape, struct instruction *out, struct sw_err *err)
+int instruction_read(const char *line, char escape, struct instruction *out, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *copy = sw_strdup(line);
     const char *s = sw_text_trim(copy);
@@ -290,7 +267,7 @@ int instruction_split(const char *line, char escape, struct instruction *out, st
     out->text = sw_strdup(s);
     out->word = sw_strndup(s, n);
     for (char *c = out->word; *c != '\0'; c++)
-        *c = (char)(*c >= 'a' && *c <= 'z' ? *c - 'a' + 'A' : *c);
+        *c = (char)toupper((unsigned char)*c);
     s = take_flags(s + n, &out->flags);
     for (size_t i = 0; i < SW_ARRAY_LEN(kinds); i++) {
         if (strcmp(out->word, kinds[i].word) != 0)
@@ -315,9 +292,4 @@ void instruction_fini(struct instruction *in)
     sw_strs_fini(&in->flags);
     sw_strs_fini(&in->args);
     *in = (struct instruction){ 0 };
-}
-
-int instruction_read(const char *text, char escape, struct instruction *out, struct sw_err *err)
-{
-    return instruction_split(text, escape, out, err);
 }
