@@ -71,33 +71,18 @@ static bool take_body(struct sw_cert *out, const Swarm__V1__CertBody *b)
            sw_certpb_take(out->issuer, SW_SHA256_BYTES, &b->issuer);
 }
 
-static void take_cert(struct sw_cert *out, const Swarm__V1__Cert *c, bool *ok)
-{
-    Swarm__V1__CertBody *body;
-    struct sw_err err;
-
-    *ok = false;
-    if (c->signature.len != SW_SIGNATURE_BYTES)
-        return;
-    if (pb_unpack(&swarm__v1__cert_body__descriptor, c->body.data, c->body.len, &body, &err) < 0)
-        return;
-    *ok = take_body(out, body);
-    pb_free(body);
-}
-
 int sw_cert_decode(struct sw_cert *out, const void *bytes, size_t len, struct sw_err *err)
 {
-    Swarm__V1__Cert *c;
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Cert *c = NULL;
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__CertBody *body = NULL;
     struct sw_cert cert = { .len = len };
-    bool ok;
 
     if (len > SW_CERT_MAX)
         return sw_err_set(err, SW_E_CRYPTO, "malformed certificate: %zu bytes", len);
-    if (pb_unpack(&swarm__v1__cert__descriptor, bytes, len, &c, err) < 0)
-        return sw_err_set(err, SW_E_CRYPTO, "malformed certificate");
-    take_cert(&cert, c, &ok);
-    pb_free(c);
-    if (!ok)
+    if (pb_unpack(&swarm__v1__cert__descriptor, bytes, len, &c, err) < 0 ||
+        c->signature.len != SW_SIGNATURE_BYTES ||
+        pb_unpack(&swarm__v1__cert_body__descriptor, c->body.data, c->body.len, &body, err) < 0 ||
+        !take_body(&cert, body))
         return sw_err_set(err, SW_E_CRYPTO, "malformed certificate");
     memcpy(cert.bytes, bytes, len);
     *out = cert;

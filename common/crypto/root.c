@@ -22,17 +22,13 @@ static bool take_root(struct sw_root *out, const Swarm__V1__RootRecord *r)
 
 int sw_root_decode(struct sw_root *out, const void *bytes, size_t len, struct sw_err *err)
 {
-    Swarm__V1__RootRecord *record;
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__RootRecord *record = NULL;
     struct sw_root root = { .record_len = len };
-    bool ok;
 
     if (len > SW_ROOT_RECORD_MAX)
         return sw_err_set(err, SW_E_CRYPTO, "malformed root record: %zu bytes", len);
-    if (pb_unpack(&swarm__v1__root_record__descriptor, bytes, len, &record, err) < 0)
-        return sw_err_set(err, SW_E_CRYPTO, "malformed root record");
-    ok = take_root(&root, record);
-    pb_free(record);
-    if (!ok)
+    if (pb_unpack(&swarm__v1__root_record__descriptor, bytes, len, &record, err) < 0 ||
+        !take_root(&root, record))
         return sw_err_set(err, SW_E_CRYPTO, "malformed root record");
     if (len > 0)
         memcpy(root.record, bytes, len);
@@ -118,18 +114,14 @@ int sw_cert_request_make(const struct sw_sign_key *sign, const struct sw_dh_key 
 
 static int take_request(struct sw_cert_request *out, const Swarm__V1__CertRequest *req)
 {
-    Swarm__V1__CertRequestBody *body;
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__CertRequestBody *body = NULL;
     struct sw_err err;
-    bool ok;
 
     if (req->signature.len != SW_SIGNATURE_BYTES ||
         pb_unpack(&swarm__v1__cert_request_body__descriptor, req->body.data, req->body.len, &body,
-                  &err) < 0)
-        return SW_E_INVALID;
-    ok = sw_certpb_take(out->public_key, SW_KEY_BYTES, &body->public_key) &&
-         sw_certpb_take(out->static_key, SW_KEY_BYTES, &body->static_key);
-    pb_free(body);
-    if (!ok)
+                  &err) < 0 ||
+        !sw_certpb_take(out->public_key, SW_KEY_BYTES, &body->public_key) ||
+        !sw_certpb_take(out->static_key, SW_KEY_BYTES, &body->static_key))
         return SW_E_INVALID;
     return sw_sign_verify(out->public_key, REQUEST_DOMAIN, req->body.data, req->body.len,
                           req->signature.data);
