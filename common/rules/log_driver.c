@@ -67,11 +67,8 @@ const char *sw_log_option(const struct sw_log_option *o, size_t n, const char *k
 
 bool sw_log_true(const char *text, bool *out)
 {
-    static const char *const yes[] = { "1", "t", "T", "true", "TRUE", "True", NULL };
-    static const char *const no[] = { "", "0", "f", "F", "false", "FALSE", "False", NULL };
-
-    *out = is_in(yes, text);
-    return *out || is_in(no, text);
+    *out = false;
+    return *text == '\0' || sw_bool_parse(text, SW_BOOL_GO, out) == 0;
 }
 
 int sw_log_facility(const char *name)

@@ -65,13 +65,8 @@ static bool is_domain(const char *s, size_t n)
 
 static bool digest(const char *s)
 {
-    size_t n = 0;
-
-    if (strncmp(s, "sha256:", 7) != 0)
-        return false;
-    for (s += 7; isxdigit((unsigned char)s[n]) && !isupper((unsigned char)s[n]); n++)
-        ;
-    return n == 64 && s[n] == '\0';
+    return strncmp(s, "sha256:", 7) == 0 && strspn(s + 7, "0123456789abcdef") == 64 &&
+           s[71] == '\0';
 }
 
 static bool tag(const char *s, size_t n)

@@ -140,17 +140,9 @@ int sw_mount_label_check(const struct sw_labels *l, struct sw_label label, struc
                          "must end with a path in the container, as in " SW_LABEL_MOUNT "/cache");
 }
 
-static struct sw_label only_label(const void *label, size_t i)
-{
-    (void)i;
-    return *(const struct sw_label *)label;
-}
-
 int sw_volume_default_check(struct sw_label label, struct sw_label_err *e)
 {
-    const struct sw_labels l = {
-        .n = 1, .at = only_label, .source = &label, .mode = SW_SERVICE_REPLICATED
-    };
+    const struct sw_labels l = sw_labels_of_array(NULL, SW_SERVICE_REPLICATED, &label, 1);
 
     return sw_setting_check(&l, label, e);
 }
