@@ -39,9 +39,7 @@ json_t *js_get(const json_t *root, const char *path)
 
 const char *js_str(const json_t *root, const char *path)
 {
-    const char *s = json_string_value(js_get(root, path));
-
-    return s != NULL ? s : "";
+    return js_text(js_get(root, path));
 }
 
 int64_t js_truncate(double x)
@@ -217,10 +215,8 @@ void js_map_set(json_t *object, const char *kv)
     const char *eq = strchr(kv, '=');
     SW_CLEANUP(sw_free_ptr)
     char *key = cli_strndup(kv, eq != NULL ? (size_t)(eq - kv) : strlen(kv));
-    json_t *k = js_string(key); /* the key must be UTF-8 too */
 
-    json_object_set_new(object, json_string_value(k), js_string(eq != NULL ? eq + 1 : ""));
-    json_decref(k);
+    js_put(object, key, eq != NULL ? eq + 1 : "");
 }
 
 void js_sorted_keys(const json_t *object, struct strv *out)

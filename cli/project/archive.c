@@ -12,6 +12,7 @@
 
 #include "cli/base/text.h"
 #include "common/base/macro.h"
+#include "common/base/path.h"
 #include "common/rules/service/project_files.h"
 #include "common/tar/tar.h"
 
@@ -132,8 +133,7 @@ static bool is_never_sent(const struct project_tree *t, const char *path)
     static const char *const placeholders[] = { ".gitkeep", ".gitignore",   ".keep",
                                                 ".empty",   ".placeholder", ".DS_Store" };
     SW_CLEANUP(sw_free_ptr) char *relative = project_relative(t->plan->dir, path);
-    const char *slash = strrchr(relative, '/');
-    const char *name = slash != NULL ? slash + 1 : relative;
+    const char *name = sw_path_base(relative);
 
     for (size_t i = 0; i < SW_ARRAY_LEN(placeholders); i++) {
         if (strcmp(name, placeholders[i]) == 0)

@@ -44,9 +44,7 @@ bool project_contains_any(const char *dir, const struct strv *paths)
 
 char *project_join(const char *dir, const char *rest)
 {
-    SW_CLEANUP(sw_free_ptr) char *joined = cli_printf("%s/%s", dir, rest);
-
-    return sw_path_clean(joined);
+    return sw_path_join(dir, rest);
 }
 
 char *project_relative(const char *dir, const char *path)

@@ -4,7 +4,6 @@
 #include <ctype.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 #include "common/base/macro.h"
 #include "common/base/text.h"
@@ -58,31 +57,12 @@ void human_bytes(struct sw_buf *out, double bytes)
 
 void human_utc(struct sw_buf *out, int64_t ns)
 {
-    time_t s = (time_t)(ns / SW_NS_PER_S);
-    long fraction = (long)(ns % SW_NS_PER_S);
-    char text[64];
-    struct tm tm;
+    char text[SW_RFC3339_MAX];
 
-    if (ns == 0) { /* never */
-        sw_buf_puts(out, "0001-01-01 00:00:00 +0000 utc");
-        return;
-    }
-    if (fraction < 0) {
-        fraction += SW_NS_PER_S;
-        s--;
-    }
-    gmtime_r(&s, &tm);
-    strftime(text, sizeof(text), "%Y-%m-%d %H:%M:%S", &tm);
-    sw_buf_puts(out, text);
-    if (fraction != 0) {
-        size_t end;
-
-        snprintf(text, sizeof(text), ".%09ld", fraction);
-        for (end = strlen(text); text[end - 1] == '0'; end--)
-            ;
-        sw_buf_add(out, text, end);
-    }
-    sw_buf_puts(out, " +0000 utc");
+    sw_rfc3339(ns, text);
+    *strchr(text, 'T') = ' ';
+    *strchr(text, 'Z') = '\0';
+    sw_buf_printf(out, "%s +0000 utc", text);
 }
 
 void human_utc_go(struct sw_buf *out, int64_t ns)

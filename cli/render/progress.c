@@ -65,10 +65,8 @@ void progress_bar(struct sw_buf *out, long current, long total)
  * left the screen, because the cursor stops at the top row. */
 static size_t place(struct progress *p, const char *id)
 {
-    size_t line = 0;
+    size_t line = sw_strs_index(&p->ids, id);
 
-    while (line < p->ids.n && strcmp(p->ids.v[line], id) != 0)
-        line++;
     if (line == p->ids.n) {
         strv_add(&p->ids, id);
         if (p->terminal)

@@ -1,28 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * How it works: the text is cut into lines of cells. A cell is closed by a tab; the last cell of
- * a line is not part of a column. block() formats lines [from, to) whose first @depth widths are
- * settled: wherever consecutive lines share a closed cell at @depth it settles that width and
- * recurses with it. */
+ * a line is not part of a column. Consecutive lines that all have a closed cell at a position
+ * form one column there, whose width is settled at the first of them. */
 #include "cli/render/tabs.h"
 
 #include <string.h>
 
+#include "cli/base/text.h"
 #include "common/base/macro.h"
-
-struct line {
-    const char **cell;
-    size_t *len;
-    size_t n;
-};
-
-struct align {
-    struct line *lines;
-    size_t n;
-    size_t *widths; /* settled columns */
-    size_t min, pad;
-    struct sw_buf *out;
-};
 
 size_t tabs_width(const char *s, size_t n)
 {
@@ -33,90 +19,41 @@ size_t tabs_width(const char *s, size_t n)
     return w;
 }
 
-static void emit(struct align *a, const struct line *l, size_t depth)
+/* The width of the column at @c that begins with the first of the @n @rows. */
+static size_t column_width(const struct strv *rows, size_t n, size_t c)
 {
-    for (size_t c = 0; c < l->n; c++) {
-        size_t w = tabs_width(l->cell[c], l->len[c]);
+    size_t width = 0;
 
-        sw_buf_add(a->out, l->cell[c], l->len[c]);
-        if (c + 1 < l->n && c < depth) {
-            for (; w < a->widths[c]; w++)
-                sw_buf_putc(a->out, ' ');
-        }
-    }
-}
-
-static void block(struct align *a, size_t from, size_t to, size_t depth)
-{
-    for (size_t i = from; i < to;) {
-        size_t end = i;
-        size_t width = 0;
-
-        while (end < to && a->lines[end].n > depth + 1) {
-            size_t w = tabs_width(a->lines[end].cell[depth], a->lines[end].len[depth]) + a->pad;
-
-            width = SW_MAX(width, SW_MAX(w, a->min));
-            end++;
-        }
-        if (end == i) { /* no closed cell here: the line is settled */
-            emit(a, &a->lines[i], depth);
-            i++;
-            if (i < a->n)
-                sw_buf_putc(a->out, '\n');
-            continue;
-        }
-        a->widths[depth] = width;
-        block(a, i, end, depth + 1);
-        i = end;
-    }
-}
-
-static size_t cut(const char *text, char sep)
-{
-    size_t n = 1;
-
-    for (; *text != '\0'; text++)
-        n += *text == sep;
-    return n;
-}
-
-static void cut_line(struct line *l, const char *text, size_t len)
-{
-    size_t cells = 1;
-
-    for (size_t i = 0; i < len; i++)
-        cells += text[i] == '\t';
-    l->cell = cli_alloc(cells * sizeof(*l->cell));
-    l->len = cli_alloc(cells * sizeof(*l->len));
-    for (size_t i = 0, start = 0; i <= len; i++) {
-        if (i == len || text[i] == '\t') {
-            l->cell[l->n] = text + start;
-            l->len[l->n++] = i - start;
-            start = i + 1;
-        }
-    }
+    for (size_t i = 0; i < n && rows[i].n > c + 1; i++)
+        width = SW_MAX(width, tabs_width(rows[i].v[c], strlen(rows[i].v[c])));
+    return width;
 }
 
 void tabs_align(struct sw_buf *out, const char *text, size_t min, size_t pad)
 {
-    struct align a = { .min = min, .pad = pad, .out = out };
+    SW_CLEANUP(strv_fini) struct strv lines = { 0 };
+    SW_CLEANUP(sw_free_ptr) struct strv *rows = NULL;
+    SW_CLEANUP(sw_free_ptr) size_t *widths = NULL;
     size_t columns = 1;
 
-    a.n = cut(text, '\n');
-    a.lines = cli_alloc(a.n * sizeof(*a.lines));
-    for (size_t i = 0; i < a.n; i++) {
-        size_t len = strcspn(text, "\n");
+    text_split(text, '\n', &lines);
+    rows = cli_alloc(lines.n * sizeof(*rows));
+    for (size_t i = 0; i < lines.n; i++) {
+        text_split(lines.v[i], '\t', &rows[i]);
+        columns = SW_MAX(columns, rows[i].n);
+    }
+    widths = cli_alloc(columns * sizeof(*widths));
+    for (size_t i = 0; i < lines.n; i++) {
+        for (size_t c = 0; c + 1 < rows[i].n; c++) {
+            const char *cell = rows[i].v[c];
 
-        cut_line(&a.lines[i], text, len);
-        columns = SW_MAX(columns, a.lines[i].n);
-        text += len + 1;
+            if (i == 0 || rows[i - 1].n <= c + 1)
+                widths[c] = column_width(rows + i, lines.n - i, c) + pad;
+            sw_buf_printf(out, "%s%*s", cell,
+                          (int)(SW_MAX(widths[c], min) - tabs_width(cell, strlen(cell))), "");
+        }
+        sw_buf_printf(out, "%s%s", rows[i].v[rows[i].n - 1], i + 1 < lines.n ? "\n" : "");
     }
-    a.widths = cli_alloc(columns * sizeof(*a.widths));
-    block(&a, 0, a.n, 0);
-    for (size_t i = 0; i < a.n; i++) {
-        sw_free(a.lines[i].cell);
-        sw_free(a.lines[i].len);
-    }
-    sw_free(a.lines);
-    sw_free(a.widths);
+    for (size_t i = 0; i < lines.n; i++)
+        strv_fini(&rows[i]);
 }

@@ -53,8 +53,7 @@ int bind_parse(const char *s, const char *cwd, char **bind, struct sw_err *err)
     if (n == 1)
         return 0;
     if (*parts.v[0] == '.') {
-        SW_CLEANUP(sw_free_ptr) char *joined = cli_printf("%s/%s", cwd, parts.v[0]);
-        SW_CLEANUP(sw_free_ptr) char *source = sw_path_clean(joined);
+        SW_CLEANUP(sw_free_ptr) char *source = sw_path_join(cwd, parts.v[0]);
 
         *bind = cli_printf("%s%s", source, strchr(s, ':'));
     } else {

@@ -10,7 +10,7 @@
 struct mount {
     char type[16];
     char *source, *target, *consistency;
-    bool has_source, has_readonly, readonly;
+    bool readonly;
     json_t *volume, *bind, *tmpfs, *image; /* NULL: no option of that kind was given */
     const char *cwd;
 };
@@ -115,16 +115,12 @@ static int tmpfs_field(struct mount *m, const char *key, const char *value, stru
 static void set_source(struct mount *m, const char *value)
 {
     sw_free(m->source);
-    m->has_source = true;
     if (m->cwd != NULL && strcmp(m->type, "bind") == 0 &&
         (strcmp(value, ".") == 0 || text_prefix(value, "./") || text_prefix(value, "../") ||
-         strcmp(value, "..") == 0)) {
-        SW_CLEANUP(sw_free_ptr) char *joined = cli_printf("%s/%s", m->cwd, value);
-
-        m->source = sw_path_clean(joined);
-    } else {
+         strcmp(value, "..") == 0))
+        m->source = sw_path_join(m->cwd, value);
+    else
         m->source = cli_strdup(value);
-    }
 }
 
 static bool is_key(const char *key, const char *a, const char *b, const char *c)
@@ -137,12 +133,10 @@ static bool is_key(const char *key, const char *a, const char *b, const char *c)
 static int field(struct mount *m, const char *key, const char *value, const char *text,
                  struct sw_err *err)
 {
-    static const char *const bare[] = { "readonly", "ro", "volume-nocopy", "bind-nonrecursive" };
-    bool may_be_bare = false;
+    const bool may_be_bare = is_key(key, "readonly", "ro", NULL) ||
+                             is_key(key, "volume-nocopy", "bind-nonrecursive", NULL);
     bool b = false;
 
-    for (size_t i = 0; i < 4; i++)
-        may_be_bare |= strcmp(key, bare[i]) == 0;
     if (value == NULL && !may_be_bare)
         return sw_err_set(err, SW_E_INVALID, "invalid field '%s' must be a key=value pair", text);
     if (is_key(key, "type", NULL, NULL)) {
@@ -157,7 +151,6 @@ static int field(struct mount *m, const char *key, const char *value, const char
         sw_free(m->target);
         m->target = cli_strdup(value);
     } else if (is_key(key, "readonly", "ro", NULL)) {
-        m->has_readonly = true;
         return bool_field(key, value, &m->readonly, err);
     } else if (is_key(key, "consistency", NULL, NULL)) {
         sw_free(m->consistency);
@@ -190,7 +183,7 @@ static json_t *build(const struct mount *m)
     json_t *o = json_object();
 
     js_set_str(o, "Type", m->type);
-    if (m->has_source && *m->source != '\0')
+    if (m->source != NULL && *m->source != '\0')
         js_set_str(o, "Source", m->source);
     js_set_str(o, "Target", m->target);
     if (m->readonly)

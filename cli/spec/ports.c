@@ -126,22 +126,15 @@ static bool known_protocol(const char *s)
 /* Cut "[ip:]published:target" from the right: addresses of IPv6 hold colons. */
 static void cut_short(const char *s, char **ip, char **published, char **target)
 {
-    const char *last = strrchr(s, ':');
-    const char *mid = NULL;
+    char **const parts[] = { target, published };
 
-    *target = cli_strdup(last != NULL ? last + 1 : s);
-    if (last == NULL) {
-        *ip = cli_strdup("");
-        *published = cli_strdup("");
-        return;
+    *ip = cli_strdup(s);
+    for (size_t i = 0; i < SW_ARRAY_LEN(parts); i++) {
+        char *colon = strrchr(*ip, ':');
+
+        *parts[i] = cli_strdup(colon != NULL ? colon + 1 : *ip);
+        *(colon != NULL ? colon : *ip) = '\0';
     }
-    for (const char *p = s; p < last; p++) {
-        if (*p == ':')
-            mid = p;
-    }
-    *published =
-        cli_strndup(mid != NULL ? mid + 1 : s, (size_t)(last - (mid != NULL ? mid + 1 : s)));
-    *ip = cli_strndup(s, mid != NULL ? (size_t)(mid - s) : 0);
 }
 
 static int check_address(char **ip, struct sw_err *err)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cli/base/order.h"
+#include "cli/base/sort.h"
 #include "cli/render/escape.h"
 #include "cli/render/human.h"
 #include "cli/status/status.h"
@@ -508,20 +509,18 @@ static int by_risk(const void *a, const void *b)
 /* Appends the @items with @protection to @sorted, the oldest backup first. Return: their number. */
 static size_t select_data(json_t *sorted, const json_t *items, enum protection protection)
 {
-    SW_CLEANUP(sw_free_ptr)
-    json_t **found = cli_alloc((json_array_size(items) + 1) * sizeof(json_t *));
-    size_t n = 0, i;
+    json_auto_t *found = json_array();
     json_t *item;
+    size_t i;
 
     json_array_foreach(items, i, item)
     {
         if (protection_of(item) == protection)
-            found[n++] = item;
+            json_array_append(found, item);
     }
-    qsort(found, n, sizeof(json_t *), by_risk);
-    for (i = 0; i < n; i++)
-        json_array_append(sorted, found[i]);
-    return n;
+    sort_stable(found, by_risk);
+    json_array_extend(sorted, found);
+    return json_array_size(found);
 }
 
 static struct unprotected print_data(const struct page *p, const json_t *items)

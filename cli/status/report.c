@@ -99,25 +99,17 @@ static void explain_missing_summary(json_t *report, const struct status_response
 
 /* ---- with one ---- */
 
-static void add_stacks_of(json_t *set, const json_t *list)
+static json_t *stacks_of(const json_t *list)
 {
+    SW_CLEANUP(strv_fini) struct strv names = { 0 };
     const json_t *item;
     size_t i;
 
     json_array_foreach(list, i, item)
     {
         if (js_str(item, "Stack")[0] != '\0')
-            json_object_set_new(set, js_str(item, "Stack"), json_true());
+            sw_strs_insert(&names, js_str(item, "Stack"));
     }
-}
-
-static json_t *stacks_of(const json_t *list)
-{
-    SW_CLEANUP(strv_fini) struct strv names = { 0 };
-    json_auto_t *set = json_object();
-
-    add_stacks_of(set, list);
-    js_sorted_keys(set, &names);
     return js_strings(&names);
 }
 
