@@ -15,6 +15,12 @@
 
 #define HOST "HostConfig."
 
+/* How one value of the model is copied to a request. */
+struct request_field {
+    const char *from, *to; /* dotted paths in the model and the request; NULL ends a table */
+    enum { SENT_AS_IS, SENT_BYTES, SENT_NS, SENT_SECONDS, SENT_BILLIONTHS } unit;
+};
+
 static const struct request_field service_fields[] = {
     { "command", "Cmd", SENT_AS_IS },
     { "domainname", "Domainname", SENT_AS_IS },
@@ -92,7 +98,8 @@ static const struct request_field host_fields[] = {
 
 };
 
-json_t *request_copy(json_t *to, const json_t *from, const struct request_field *fields)
+/* Copies each of @fields that @from has. Return: @to. */
+static json_t *request_copy(json_t *to, const json_t *from, const struct request_field *fields)
 {
     for (const struct request_field *f = fields; f->from != NULL; f++) {
         const json_t *v = js_get(from, f->from);
@@ -111,6 +118,222 @@ json_t *request_copy(json_t *to, const json_t *from, const struct request_field 
     }
     return to;
 }
+
+/* ---- volumes and mounts ---------------------------------------------------------------------- */
+
+json_t *request_volume(const json_t *volume)
+{
+    static const struct request_field fields[] = {
+        { "name", "Name", SENT_AS_IS },
+        { "driver", "Driver", SENT_AS_IS },
+        { "driver_opts", "DriverOpts", SENT_AS_IS },
+        { "labels", "Labels", SENT_AS_IS },
+        { .from = NULL },
+    };
+
+    return request_copy(json_object(), volume, fields);
+}
+
+char *request_file_target(const char *section, const json_t *use)
+{
+    return normalize_path(js_str(use, js_get(use, "target") != NULL ? "target" : "source"),
+                          strcmp(section, "secrets") == 0 ? "/run/secrets" : "/");
+}
+
+/* Whether the mount can be sent in "Binds" as "source:target:options". Unlike "Mounts", that form
+ * creates a missing host directory and supports SELinux labels. */
+static bool fits_in_binds(const json_t *v, const char *source)
+{
+    if (*source == '\0' || strchr(source, ':') != NULL || strchr(js_str(v, "target"), ':') != NULL)
+        return false;
+    if (strcmp(js_str(v, "type"), "volume") == 0)
+        return js_len(v, "volume") == 0;
+    return strcmp(js_str(v, "type"), "bind") == 0 && js_get(v, "bind.create_host_path") == NULL &&
+           js_get(v, "bind.recursive") == NULL;
+}
+
+static json_t *as_bind(const json_t *v, const char *source)
+{
+    const char *label = js_str(v, "bind.selinux");
+    const char *propagation = js_str(v, "bind.propagation");
+
+    return json_sprintf("%s:%s:%s%s%s%s%s", source, js_str(v, "target"),
+                        js_bool(v, "read_only") ? "ro" : "rw", *label != '\0' ? "," : "", label,
+                        *propagation != '\0' ? "," : "", propagation);
+}
+
+static json_t *as_mount(const json_t *v, const char *source)
+{
+    static const struct request_field fields[] = {
+        { "type", "Type", SENT_AS_IS },
+        { "target", "Target", SENT_AS_IS },
+        { "read_only", "ReadOnly", SENT_AS_IS },
+        { "consistency", "Consistency", SENT_AS_IS },
+        { "bind.propagation", "BindOptions.Propagation", SENT_AS_IS },
+        { "volume.labels", "VolumeOptions.Labels", SENT_AS_IS },
+        { "volume.nocopy", "VolumeOptions.NoCopy", SENT_AS_IS },
+        { "volume.subpath", "VolumeOptions.Subpath", SENT_AS_IS },
+        { "image.subpath", "ImageOptions.Subpath", SENT_AS_IS },
+        { "tmpfs.size", "TmpfsOptions.SizeBytes", SENT_BYTES },
+        { "tmpfs.mode", "TmpfsOptions.Mode", SENT_AS_IS },
+        { .from = NULL },
+    };
+    static const char *const recursive[][2] = {
+        { "disabled", "BindOptions.NonRecursive" },
+        { "writable", "BindOptions.ReadOnlyNonRecursive" },
+        { "readonly", "BindOptions.ReadOnlyForceRecursive" },
+    };
+    json_t *mount = request_copy(json_object(), v, fields);
+
+    js_set_str(mount, "Source", source);
+    for (size_t i = 0; i < SW_ARRAY_LEN(recursive); i++) {
+        if (strcmp(js_str(v, "bind.recursive"), recursive[i][0]) == 0)
+            js_set_bool(mount, recursive[i][1], true);
+    }
+    return mount;
+}
+
+/* Bind-mounts the secrets or configs that are files on this machine. The others are copied into the
+ * container when it is created. */
+static void mount_files(const json_t *model, const json_t *service, const char *section,
+                        json_t *host)
+{
+    const json_t *use;
+    size_t i;
+
+    json_array_foreach(js_get(service, section), i, use)
+    {
+        const char *file = js_str(project_get(model, section, js_str(use, "source")), "file");
+        SW_CLEANUP(sw_free_ptr) char *target = request_file_target(section, use);
+
+        if (*file != '\0')
+            json_array_append_new(js_arr(host, "Mounts"),
+                                  json_pack("{s:s,s:s,s:s,s:b}", "Type", "bind", "Source", file,
+                                            "Target", target, "ReadOnly", true));
+    }
+}
+
+static void request_mounts(const json_t *model, const json_t *service, json_t *host)
+{
+    const json_t *v;
+    size_t i;
+
+    json_array_foreach(js_get(service, "volumes"), i, v)
+    {
+        const char *source = js_str(v, "source");
+
+        if (strcmp(js_str(v, "type"), "volume") == 0)
+            source = js_str(project_get(model, "volumes", source), "name");
+        if (fits_in_binds(v, source))
+            json_array_append_new(js_arr(host, "Binds"), as_bind(v, source));
+        else
+            json_array_append_new(js_arr(host, "Mounts"), as_mount(v, source));
+    }
+    json_array_foreach(js_get(service, "tmpfs"), i, v)
+    {
+        SW_CLEANUP(sw_free_ptr) char *target = NULL;
+        const char *options = text_cut(js_text(v), ':', &target);
+
+        js_put(js_obj(host, "Tmpfs"), target, options != NULL ? options : "");
+    }
+    mount_files(model, service, "secrets", host);
+    mount_files(model, service, "configs", host);
+}
+
+/* ---- networks and endpoints ------------------------------------------------------------------ */
+
+json_t *request_network(const json_t *network)
+{
+    static const struct request_field fields[] = {
+        { "name", "Name", SENT_AS_IS },
+        { "driver", "Driver", SENT_AS_IS },
+        { "driver_opts", "Options", SENT_AS_IS },
+        { "internal", "Internal", SENT_AS_IS },
+        { "attachable", "Attachable", SENT_AS_IS },
+        { "labels", "Labels", SENT_AS_IS },
+        { "enable_ipv4", "EnableIPv4", SENT_AS_IS },
+        { "enable_ipv6", "EnableIPv6", SENT_AS_IS },
+        { "ipam.driver", "IPAM.Driver", SENT_AS_IS },
+        { "ipam.options", "IPAM.Options", SENT_AS_IS },
+        { .from = NULL },
+
+    };
+    static const struct request_field pool_fields[] = {
+        { "subnet", "Subnet", SENT_AS_IS },
+        { "gateway", "Gateway", SENT_AS_IS },
+        { "ip_range", "IPRange", SENT_AS_IS },
+        { "aux_addresses", "AuxiliaryAddresses", SENT_AS_IS },
+        { .from = NULL },
+    };
+    json_t *body = request_copy(json_object(), network, fields);
+    const json_t *pool;
+    size_t i;
+
+    js_set_bool(body, "CheckDuplicate", true);
+    json_array_foreach(js_get(network, "ipam.config"), i, pool)
+    {
+        json_array_append_new(js_arr(body, "IPAM.Config"),
+                              request_copy(json_object(), pool, pool_fields));
+    }
+    return body;
+}
+
+static json_t *endpoint_of(const json_t *attachment, const struct request_names *names)
+{
+    static const struct request_field fields[] = {
+        { "driver_opts", "DriverOpts", SENT_AS_IS },
+        { "gw_priority", "GwPriority", SENT_AS_IS },
+        { "ipv4_address", "IPAMConfig.IPv4Address", SENT_AS_IS },
+        { "ipv6_address", "IPAMConfig.IPv6Address", SENT_AS_IS },
+        { "link_local_ips", "IPAMConfig.LinkLocalIPs", SENT_AS_IS },
+        { "mac_address", "MacAddress", SENT_AS_IS },
+        { .from = NULL },
+    };
+    json_t *endpoint = request_copy(json_object(), attachment, fields);
+    json_t *aliases = js_arr(endpoint, "Aliases");
+
+    js_append_str(aliases, names->container);
+    if (names->service != NULL) {
+        js_append_str(aliases, names->service);
+        json_array_extend(aliases, js_get(attachment, "aliases"));
+    }
+    if (names->links.n > 0)
+        js_set(endpoint, "Links", js_strings(&names->links));
+    if (js_get(attachment, "interface_name") != NULL)
+        js_put(js_obj(endpoint, "DriverOpts"), "com.docker.network.endpoint.ifname",
+               js_str(attachment, "interface_name"));
+    return endpoint;
+}
+
+/* The network with the highest priority becomes the container's NetworkMode and gets the service's
+ * MAC address. */
+static void request_endpoints(const json_t *model, const json_t *service,
+                              const struct request_names *names, json_t *body)
+{
+    json_t *first = body, *attachment;
+    int64_t highest = 0;
+    const char *key;
+
+    json_object_foreach(js_get(service, "networks"), key, attachment)
+    {
+        const char *name = js_str(project_get(model, "networks", key), "name");
+        json_t *endpoints = js_obj(body, "NetworkingConfig.EndpointsConfig");
+
+        if (json_object_get(endpoints, name) == NULL)
+            json_object_set_new(endpoints, name, endpoint_of(attachment, names));
+        if (first != body && js_int(attachment, "priority") <= highest)
+            continue;
+        first = json_object_get(endpoints, name);
+        highest = js_int(attachment, "priority");
+        js_set_str(body, "HostConfig.NetworkMode", name);
+    }
+    if (js_get(service, "mac_address") != NULL && js_get(first, "MacAddress") == NULL)
+        js_set_str(first, "MacAddress", js_str(service, "mac_address"));
+    if (first == body && names->links.n > 0)
+        js_set(body, "HostConfig.Links", js_strings(&names->links));
+}
+
+/* ---- containers ------------------------------------------------------------------------------ */
 
 static void set_env_and_hosts(const json_t *service, json_t *body)
 {

@@ -26,15 +26,4 @@ json_t *request_volume(const json_t *volume);
  * "configs". Release with sw_free(). */
 char *request_file_target(const char *section, const json_t *use);
 
-/* How one value of the model is copied to a request. */
-struct request_field {
-    const char *from, *to; /* dotted paths in the model and the request; NULL ends a table */
-    enum { SENT_AS_IS, SENT_BYTES, SENT_NS, SENT_SECONDS, SENT_BILLIONTHS } unit;
-};
-/** request_copy() - copy each of @fields that @from has. Return: @to. */
-json_t *request_copy(json_t *to, const json_t *from, const struct request_field *fields);
-void request_mounts(const json_t *model, const json_t *service, json_t *host);
-void request_endpoints(const json_t *model, const json_t *service,
-                       const struct request_names *names, json_t *body);
-
 #endif

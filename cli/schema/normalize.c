@@ -13,12 +13,19 @@
 
 char *normalize_path(const char *path, const char *dir)
 {
-    SW_CLEANUP(sw_free_ptr) char *joined = NULL;
+    return *path == '/' ? cli_strdup(path) : sw_path_join(dir, path);
+}
 
-    if (*path == '/')
-        return cli_strdup(path);
-    joined = cli_printf("%s/%s", dir, path);
-    return sw_path_clean(joined);
+char *normalize_source(const char *s, const char *dir, const struct compose_world *w)
+{
+    const char *home = w->getenv(w->arg, "HOME");
+
+    if (*s == '~' && home != NULL && (s[1] == '\0' || s[1] == '/')) {
+        SW_CLEANUP(sw_free_ptr) char *joined = cli_printf("%s%s", home, s + 1);
+
+        return normalize_path(joined, dir);
+    }
+    return normalize_path(s, dir);
 }
 
 /* ---- scalars --------------------------------------------------------------------------------- */

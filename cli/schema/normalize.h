@@ -41,9 +41,6 @@ struct normalizer {
  * Return: 0; SW_E_INVALID.
  */
 int normalize(const struct normalizer *x, struct yn **n, const struct schema *s);
-/** normalize_mount() - the short form "src:dst:opts" of a volume as a map. @out: returned. */
-int normalize_mount(const struct yn *short_form, const char *dir, const struct compose_world *w,
-                    struct yn **out, struct sw_err *err);
 /** normalize_source() - like normalize_path(), but also expands a leading "~". Returned. */
 char *normalize_source(const char *s, const char *dir, const struct compose_world *w);
 /** normalize_path() - @path seen from @dir, cleaned. Returned. */

@@ -10,6 +10,7 @@
 
 #include "cli/base/text.h"
 #include "cli/schema/command_line.h"
+#include "cli/schema/normalize.h"
 #include "cli/spec/ports.h"
 #include "cli/yaml/yaml.h"
 #include "common/base/macro.h"
@@ -146,6 +147,15 @@ int expand_external(const struct normalizer *x, struct yn **n)
     return 0;
 }
 
+static struct yn *bind_source(const struct normalizer *x, const char *s, const struct yn *at)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = normalize_source(s, x->dir, x->world);
+    struct yn *source = yn_string(path, at);
+
+    source->was_relative = *s != '/' && *s != '~';
+    return source;
+}
+
 /* The device of a local volume that is a bind mount is a path like any other. */
 int expand_volumes(const struct normalizer *x, struct yn **n)
 {
@@ -153,16 +163,10 @@ int expand_volumes(const struct normalizer *x, struct yn **n)
         const struct yn *volume = (*n)->items[i].value;
         struct yn *options = yn_get(volume, "driver_opts");
         const struct yn *device = yn_get(options, "device");
-        SW_CLEANUP(sw_free_ptr) char *path = NULL;
 
-        if (strcmp(yn_text(yn_get(volume, "driver")), "local") != 0 ||
-            strcmp(yn_text(yn_get(options, "o")), "bind") != 0 || !yn_is(device, YN_STRING))
-            continue;
-        path = normalize_source(device->text, x->dir, x->world);
-        const bool was_relative = *device->text != '/' && *device->text != '~';
-
-        yn_replace(yn_slot(options, "device"), yn_string(path, device));
-        yn_get(options, "device")->was_relative = was_relative;
+        if (strcmp(yn_text(yn_get(volume, "driver")), "local") == 0 &&
+            strcmp(yn_text(yn_get(options, "o")), "bind") == 0 && yn_is(device, YN_STRING))
+            yn_replace(yn_slot(options, "device"), bind_source(x, device->text, device));
     }
     return expand_external(x, n);
 }
@@ -387,19 +391,87 @@ int expand_devices(const struct normalizer *x, struct yn **n)
     return expand_items(x, n, add_device);
 }
 
+static void apply_options(struct yn *m, const char *options, const struct yn *at)
+{
+    static const char *const propagation[] = { "rprivate", "private", "rshared",
+                                               "shared",   "rslave",  "slave" };
+    SW_CLEANUP(strv_fini) struct strv list = { 0 };
+
+    text_split(options, ',', &list);
+    for (size_t i = 0; i < list.n; i++) {
+        const char *o = list.v[i];
+
+        if (strcmp(o, "ro") == 0)
+            yn_set(m, "read_only", yn_bool(true, at));
+        else if (strcmp(o, "nocopy") == 0)
+            yn_set(yn_ensure(m, "volume", YN_MAP), "nocopy", yn_bool(true, at));
+        for (size_t k = 0; k < SW_ARRAY_LEN(propagation); k++) {
+            if (strcmp(o, propagation[k]) == 0)
+                yn_set(yn_ensure(m, "bind", YN_MAP), "propagation", yn_string(o, at));
+        }
+        /* other options are ignored, as Docker ignores them */
+    }
+}
+
+/* "source:target:options". A source that looks like a path is a bind mount. */
+static int mount_from_text(const struct normalizer *x, const struct yn *v, struct yn *m)
+{
+    SW_CLEANUP(strv_fini) struct strv parts = { 0 };
+    bool bind;
+
+    if (*v->text == '\0')
+        return yn_fail(v, x->err, "invalid empty volume spec");
+    text_split(v->text, ':', &parts);
+    if (parts.n > 3)
+        return yn_fail(v, x->err, "invalid spec: %s: too many colons", v->text);
+    for (size_t i = 0; i < parts.n; i++) {
+        if (*parts.v[i] == '\0')
+            return yn_fail(v, x->err, "invalid spec: %s: empty section between colons", v->text);
+    }
+    bind = parts.n > 1 && strchr("./~", *parts.v[0]) != NULL;
+    yn_set(m, "type", yn_string(bind ? "bind" : "volume", v));
+    if (parts.n > 1)
+        yn_set(m, "source", bind ? bind_source(x, parts.v[0], v) : yn_string(parts.v[0], v));
+    yn_set(m, "target", yn_string(parts.n > 1 ? parts.v[1] : parts.v[0], v));
+    if (parts.n > 2)
+        apply_options(m, parts.v[2], v);
+    return 0;
+}
+
+static int mount_from_map(const struct normalizer *x, struct yn *mount)
+{
+    const char *source = yn_text(yn_get(mount, "source"));
+    const struct yn *size = yn_at(mount, "tmpfs.size");
+    struct sw_err why;
+    int64_t bytes;
+
+    if (strcmp(yn_text(yn_get(mount, "type")), "bind") == 0) {
+        if (*source == '\0')
+            return yn_fail(
+                mount, x->err,
+                "invalid mount config for type \"bind\": field Source must not be empty");
+        yn_set(mount, "source", bind_source(x, source, mount));
+    }
+    if (size == NULL)
+        return 0;
+    if (text_bytes(yn_text(size), &bytes, &why) < 0)
+        return yn_fail(size, x->err, "tmpfs.size: %s", why.msg);
+    yn_set(yn_get(mount, "tmpfs"), "size", yn_int(bytes, mount));
+    return 0;
+}
+
 /* Docker Compose also cleans the target, keeps the SELinux option, and gives every short form the
  * member "bind" or "volume", even if it is empty. */
 static int add_mount(const struct normalizer *x, const struct yn *item, struct yn *list)
 {
     const char *last = strrchr(yn_text(item), ':');
-    struct yn *mount = NULL;
+    struct yn *mount = item->kind == YN_MAP ? yn_copy(item) : yn_new(YN_MAP, item);
     SW_CLEANUP(sw_free_ptr) char *target = NULL;
     SW_CLEANUP(strv_fini) struct strv options = { 0 };
-    const char *type;
 
-    if (normalize_mount(item, x->dir, x->world, &mount, x->err) < 0)
-        return x->err->code;
     yn_append(list, mount);
+    if ((item->kind == YN_MAP ? mount_from_map(x, mount) : mount_from_text(x, item, mount)) < 0)
+        return x->err->code;
     if (x->format == STACK_FILE)
         return 0;
     target = sw_path_clean(yn_text(yn_get(mount, "target")));
@@ -407,15 +479,12 @@ static int add_mount(const struct normalizer *x, const struct yn *item, struct y
         set_if_not_empty(mount, "target", target);
     if (item->kind == YN_MAP)
         return 0;
-    type = yn_text(yn_get(mount, "type"));
-    if (yn_get(mount, type) == NULL)
-        yn_set(mount, type, yn_new(YN_MAP, item));
+    (void)yn_ensure(mount, yn_text(yn_get(mount, "type")), YN_MAP);
     text_split(last != NULL ? last + 1 : "", ',', &options);
     if (!strv_has(&options, "z") && !strv_has(&options, "Z"))
         return 0;
-    if (yn_get(mount, "bind") == NULL)
-        yn_set(mount, "bind", yn_new(YN_MAP, item));
-    set_if_not_empty(yn_get(mount, "bind"), "selinux", strv_has(&options, "z") ? "z" : "Z");
+    set_if_not_empty(yn_ensure(mount, "bind", YN_MAP), "selinux",
+                     strv_has(&options, "z") ? "z" : "Z");
     return 0;
 }
 

@@ -38,18 +38,12 @@ int compose_stack_name(const char *s, struct sw_err *err)
     return 0;
 }
 
-static void add_once(struct strv *l, const char *s)
-{
-    if (!strv_has(l, s))
-        strv_add(l, s);
-}
-
 /* Options docker knows of but a cluster has no use for. */
 static int sort_out(struct compose *c, const struct yn *root, struct sw_err *err)
 {
     const struct yn *services = yn_get(root, "services");
     SW_CLEANUP(strv_fini) struct strv bad = { 0 };
-    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    SW_CLEANUP(sw_free_ptr) char *text = NULL;
 
     for (size_t i = 0; yn_is(services, YN_MAP) && i < services->n; i++) {
         for (const struct schema *m = schema_service; m->key != NULL; m++) {
@@ -61,22 +55,20 @@ static int sort_out(struct compose *c, const struct yn *root, struct sw_err *err
                 strv_take(&bad, cli_printf("%s: %s (%s:%u)", m->key, m->stack.forbidden, v->file,
                                            v->line));
             if ((m->stack.flags & STACK_IGNORED) != 0)
-                add_once(&c->unsupported, m->key);
+                sw_strs_insert(&c->unsupported, m->key);
             if (m->stack.deprecated != NULL) {
                 SW_CLEANUP(sw_free_ptr)
                 char *line = cli_printf("%s: %s", m->key, m->stack.deprecated);
 
-                add_once(&c->deprecated, line);
+                sw_strs_insert(&c->deprecated, line);
             }
         }
     }
     if (bad.n == 0)
         return 0;
     strv_sort(&bad);
-    for (size_t i = 0; i < bad.n; i++)
-        sw_buf_printf(&text, "\n\n%s", bad.v[i]);
-    return sw_err_set(err, SW_E_INVALID, "Compose file contains unsupported options:%s",
-                      sw_buf_str(&text));
+    text = strv_join(&bad, "\n\n");
+    return sw_err_set(err, SW_E_INVALID, "Compose file contains unsupported options:\n\n%s", text);
 }
 
 static int check_version(const struct yn *root, struct sw_err *err)
@@ -172,8 +164,6 @@ int compose_load(struct compose *out, const struct compose_source *sources, size
         return r;
     }
     unset_use_tree(world->unset, out->root);
-    strv_sort(&out->unsupported);
-    strv_sort(&out->deprecated);
     if (out->root == NULL)
         return sw_err_set(err, SW_E_INVALID, "no compose file was given");
     return 0;

@@ -12,14 +12,6 @@
 #include "common/base/time.h"
 #include "common/template/service.h"
 
-static void put_key(json_t *o, const char *key, json_t *value)
-{
-    json_t *k = js_string(key);
-
-    json_object_set_new(o, json_string_value(k), value);
-    json_decref(k);
-}
-
 json_t *convert_map(const struct yn *map)
 {
     SW_CLEANUP(yn_free_ptr) struct yn *sorted = yn_copy(map);
@@ -27,7 +19,7 @@ json_t *convert_map(const struct yn *map)
 
     yn_sort_keys(sorted);
     for (size_t i = 0; sorted != NULL && i < sorted->n; i++)
-        put_key(o, sorted->items[i].key, js_string(yn_text(sorted->items[i].value)));
+        js_put(o, sorted->items[i].key, yn_text(sorted->items[i].value));
     return o;
 }
 
@@ -64,12 +56,11 @@ int64_t convert_duration(const struct yn *n)
 static json_t *ipam(const struct yn *n)
 {
     const struct yn *config = yn_get(n, "config");
-    json_t *o = json_object();
+    json_t *o;
 
-    if (n == NULL || (yn_get(n, "driver") == NULL && (config == NULL || config->n == 0))) {
-        json_decref(o);
+    if (yn_get(n, "driver") == NULL && yn_count(config) == 0)
         return json_null();
-    }
+    o = json_object();
     js_set_str(o, "Driver", yn_text(yn_get(n, "driver")));
     json_object_set_new(o, "Options",
                         yn_get(n, "options") != NULL ? convert_map(yn_get(n, "options"))
@@ -127,14 +118,11 @@ static void networks(struct convert *x, json_t *out)
     for (size_t i = 0; services != NULL && i < services->n; i++) {
         const struct yn *n = yn_get(services->items[i].value, "networks");
 
-        if ((n == NULL || n->n == 0) && !strv_has(&used, "default"))
-            strv_add(&used, "default");
-        for (size_t k = 0; n != NULL && k < n->n; k++) {
-            if (!strv_has(&used, n->items[k].key))
-                strv_add(&used, n->items[k].key);
-        }
+        if (yn_count(n) == 0)
+            sw_strs_insert(&used, "default");
+        for (size_t k = 0; k < yn_count(n); k++)
+            sw_strs_insert(&used, n->items[k].key);
     }
-    strv_sort(&used);
     for (size_t i = 0; i < used.n; i++) {
         const struct yn *n = yn_get(declared, used.v[i]);
 
@@ -236,8 +224,7 @@ static int file_object(struct convert *x, const char *section, const char *key, 
                                      sw_tmpl_bytes(data.data, data.len), &why) < 0)
             return yn_fail(o, x->err, "%s: %s", name, why.msg);
         text = base64_encode(data.data, data.len, false);
-        if (data.len > 0)
-            sw_explicit_bzero(data.data, data.len);
+        sw_explicit_bzero(data.data, data.len);
         js_set_str(spec, "Data", text);
     }
     if (yn_get(o, "template_driver") != NULL)
@@ -293,15 +280,6 @@ static int check_volumes(struct convert *x)
     return 0;
 }
 
-static void put_place(json_t *places, const char *kind, const char *name, const struct yn *at)
-{
-    SW_CLEANUP(sw_free_ptr) char *key = cli_printf("%s %s", kind, name);
-    SW_CLEANUP(sw_free_ptr) char *place = yn_place(at);
-
-    if (json_object_get(places, key) == NULL && *place != '\0')
-        put_key(places, key, js_string(place));
-}
-
 /* Records where each object is declared, under its name in the cluster, so that errors from the
  * daemon can be reported with file and line. */
 static void put_places(struct convert *x, json_t *places)
@@ -319,8 +297,11 @@ static void put_places(struct convert *x, json_t *places)
             SW_CLEANUP(sw_free_ptr)
             char *name = i == 0 ? compose_scope(x->stack, map->items[k].key)
                                 : convert_object_name(x, map->items[k].key, o);
+            SW_CLEANUP(sw_free_ptr) char *key = cli_printf("%s %s", kinds[i][1], name);
+            SW_CLEANUP(sw_free_ptr) char *place = yn_place(o);
 
-            put_place(places, kinds[i][1], name, o);
+            if (json_object_get(places, key) == NULL && *place != '\0')
+                js_put(places, key, place);
         }
     }
 }

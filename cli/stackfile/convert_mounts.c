@@ -66,17 +66,16 @@ static int one_mount(struct convert *x, const struct yn *v, json_t *m)
     js_set_str(m, "Type", type);
     if (tmpfs && *source != '\0')
         return yn_fail(v, x->err, "invalid tmpfs source, source must be empty");
-    if (strcmp(type, "volume") == 0 && *source != '\0') {
-        if (named_volume(x, v, m) < 0)
-            return x->err->code;
-    } else if (*source != '\0') {
+    if (*source != '\0')
         js_set_str(m, "Source", source);
-    }
     js_set_str(m, "Target", yn_text(yn_get(v, "target")));
     if (yn_is_true(yn_get(v, "read_only")))
         js_set_bool(m, "ReadOnly", true);
     if (yn_get(v, "consistency") != NULL)
         js_set_str(m, "Consistency", yn_text(yn_get(v, "consistency")));
+    /* Docker has the options after the other members. */
+    if (strcmp(type, "volume") == 0 && *source != '\0')
+        return named_volume(x, v, m);
     if (bind && yn_at(v, "bind.propagation") != NULL)
         js_set_str(m, "BindOptions.Propagation", yn_text(yn_at(v, "bind.propagation")));
     if (bind && yn_is_true(yn_at(v, "bind.create_host_path")))
@@ -88,22 +87,6 @@ static int one_mount(struct convert *x, const struct yn *v, json_t *m)
     return 0;
 }
 
-/* The members in docker's order whatever the file's was. */
-static json_t *ordered(json_t *m)
-{
-    static const char *const order[] = { "Type",          "Source",      "Target",
-                                         "ReadOnly",      "Consistency", "BindOptions",
-                                         "VolumeOptions", "TmpfsOptions" };
-    json_t *o = json_object();
-
-    for (size_t i = 0; i < sizeof(order) / sizeof(*order); i++) {
-        if (json_object_get(m, order[i]) != NULL)
-            json_object_set(o, order[i], json_object_get(m, order[i]));
-    }
-    json_decref(m);
-    return o;
-}
-
 int convert_mounts(struct convert *x, const struct yn *s, json_t *container)
 {
     const struct yn *list = yn_get(s, "volumes");
@@ -112,11 +95,9 @@ int convert_mounts(struct convert *x, const struct yn *s, json_t *container)
     for (size_t i = 0; list != NULL && i < list->n; i++) {
         json_t *m = json_object();
 
-        if (one_mount(x, list->items[i].value, m) < 0) {
-            json_decref(m);
+        json_array_append_new(js_arr(container, "Mounts"), m);
+        if (one_mount(x, list->items[i].value, m) < 0)
             return x->err->code;
-        }
-        json_array_append_new(js_arr(container, "Mounts"), ordered(m));
     }
     for (size_t i = 0; tmpfs != NULL && i < tmpfs->n; i++) { /* "/run" or "/run:size=1m" */
         SW_CLEANUP(sw_free_ptr) char *target = NULL;

@@ -11,8 +11,8 @@
 
 static void drop(struct yn *map, const char *key, struct strv *ignored)
 {
-    if (yn_get(map, key) != NULL && !strv_has(ignored, key))
-        strv_add(ignored, key);
+    if (yn_get(map, key) != NULL)
+        sw_strs_insert(ignored, key);
     yn_del(map, key);
 }
 
