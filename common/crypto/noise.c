@@ -1,39 +1,25 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * How it works: a pattern is a row of strings, one per message, one character per token:
+ * How it works: the pattern is a row of strings, one per message, one character per token:
  *   e s      send a key
- *   E A B S  mix in the shared secret ee, es, se, ss (the first letter is the initiator's key)
- *   p        mix in a pre-shared key
+ *   E A B    mix in the shared secret ee, es, se (the first letter is the initiator's key)
  * Writing and reading walk the same row; only what a token does to the bytes differs. */
 #include "common/crypto/noise.h"
 
 #include <assert.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include <sodium.h>
 
 #include "common/base/macro.h"
 #include "common/crypto/aead.h"
-#include "common/crypto/noisehash.h"
 #include "common/crypto/secret.h"
 
-struct pattern {
-    const char *name;
-    bool initiator_known; /* pre-message -> s */
-    bool responder_known; /* pre-message <- s */
-    bool initiator_has_s;
-    bool responder_has_s;
-    const char *messages[4]; /* NULL-terminated */
-};
+static const char *const pattern[] = { "e", "eEsA", "sB" };
 
-static const struct pattern patterns[] = {
-    { "NN", false, false, false, false, { "e", "eE", NULL } },
-    { "NK", false, true, false, true, { "eA", "eE", NULL } },
-    { "KK", true, true, true, true, { "eAS", "eEB", NULL } },
-    { "XX", false, false, true, true, { "e", "eEsA", "sB", NULL } },
-    { "IK", false, true, true, true, { "eAsS", "eEB", NULL } },
+struct noise_bytes {
+    const void *p;
+    size_t n;
 };
 
 /* ChaChaPoly has a little-endian counter, and AESGCM a big-endian one (sections 12.3 and 12.4). */
@@ -133,45 +119,70 @@ void sw_noise_use_gcm(struct sw_noise_cipher *c, const struct sw_aead *gcm)
 
 /* ---------------------------------------------------------------- symmetric state, section 5.2 */
 
-static void mix_hash(struct sw_noise *n, const void *p, size_t len)
+/* BLAKE2b of @n pieces; @out may be one of them. */
+static void digest(const struct noise_bytes *parts, size_t n, uint8_t *out)
 {
-    const struct noise_bytes parts[2] = { { n->h, n->hash_len }, { p, len } };
+    crypto_generichash_blake2b_state st;
 
-    sw_noise_digest(n->hash_len, parts, 2, n->h);
+    (void)crypto_generichash_blake2b_init(&st, NULL, 0, SW_NOISE_HASH);
+    for (size_t i = 0; i < n; i++)
+        if (parts[i].n > 0)
+            (void)crypto_generichash_blake2b_update(&st, parts[i].p, parts[i].n);
+    (void)crypto_generichash_blake2b_final(&st, out, SW_NOISE_HASH);
+    sw_wipe(&st, sizeof(st));
 }
 
-static void set_key(struct sw_noise *n, const uint8_t *key)
+/* RFC 2104, of @a followed by @b; the key is always one hash long, hence shorter than a block. */
+static void hmac(const uint8_t *key, struct noise_bytes a, struct noise_bytes b, uint8_t *out)
 {
-    memcpy(n->cipher.key, key, SW_KEY_BYTES);
-    n->cipher.nonce = 0;
-    n->cipher.has_key = true;
+    uint8_t pad[128];
+    uint8_t inner[SW_NOISE_HASH];
+
+    memset(pad, 0x36, sizeof(pad));
+    for (size_t i = 0; i < SW_NOISE_HASH; i++)
+        pad[i] ^= key[i];
+    digest((const struct noise_bytes[]){ { pad, sizeof(pad) }, a, b }, 3, inner);
+    for (size_t i = 0; i < sizeof(pad); i++)
+        pad[i] ^= 0x36 ^ 0x5c;
+    digest((const struct noise_bytes[]){ { pad, sizeof(pad) }, { inner, sizeof(inner) } }, 2, out);
+    sw_wipe(pad, sizeof(pad));
+    sw_wipe(inner, sizeof(inner));
+}
+
+/* HKDF with two outputs (section 4.3). */
+static void hkdf(const uint8_t *ck, struct noise_bytes ikm, uint8_t out[2][SW_NOISE_HASH])
+{
+    const struct noise_bytes none = {};
+    uint8_t temp[SW_NOISE_HASH];
+
+    hmac(ck, ikm, none, temp);
+    hmac(temp, none, (struct noise_bytes){ "\x01", 1 }, out[0]);
+    hmac(temp, (struct noise_bytes){ out[0], SW_NOISE_HASH }, (struct noise_bytes){ "\x02", 1 },
+         out[1]);
+    sw_wipe(temp, sizeof(temp));
+}
+
+static void mix_hash(struct sw_noise *n, const void *p, size_t len)
+{
+    digest((const struct noise_bytes[]){ { n->h, SW_NOISE_HASH }, { p, len } }, 2, n->h);
 }
 
 static void mix_key(struct sw_noise *n, const uint8_t *ikm)
 {
-    uint8_t out[3][SW_NOISE_HASH_MAX];
+    uint8_t out[2][SW_NOISE_HASH];
 
-    sw_noise_hkdf(n->hash_len, n->ck, ikm, SW_KEY_BYTES, out);
-    memcpy(n->ck, out[0], n->hash_len);
-    set_key(n, out[1]);
-    sw_wipe(out, sizeof(out));
-}
-
-static void mix_key_and_hash(struct sw_noise *n, const uint8_t *ikm)
-{
-    uint8_t out[3][SW_NOISE_HASH_MAX];
-
-    sw_noise_hkdf(n->hash_len, n->ck, ikm, SW_KEY_BYTES, out);
-    memcpy(n->ck, out[0], n->hash_len);
-    mix_hash(n, out[1], n->hash_len);
-    set_key(n, out[2]);
+    hkdf(n->ck, (struct noise_bytes){ ikm, SW_KEY_BYTES }, out);
+    memcpy(n->ck, out[0], SW_NOISE_HASH);
+    memcpy(n->cipher.key, out[1], SW_KEY_BYTES);
+    n->cipher.nonce = 0;
+    n->cipher.has_key = true;
     sw_wipe(out, sizeof(out));
 }
 
 /* Return: bytes written or < 0. */
 static ssize_t encrypt_and_hash(struct sw_noise *n, const void *plain, size_t len, uint8_t *out)
 {
-    const struct noise_bytes ad = { n->h, n->hash_len };
+    const struct noise_bytes ad = { n->h, SW_NOISE_HASH };
     size_t total = len;
 
     if (n->cipher.has_key) {
@@ -188,10 +199,10 @@ static ssize_t encrypt_and_hash(struct sw_noise *n, const void *plain, size_t le
 /* Return: bytes of plain text or < 0. */
 static ssize_t decrypt_and_hash(struct sw_noise *n, const uint8_t *sealed, size_t len, uint8_t *out)
 {
-    uint8_t h[SW_NOISE_HASH_MAX];
-    const struct noise_bytes ad = { h, n->hash_len };
+    uint8_t h[SW_NOISE_HASH];
+    const struct noise_bytes ad = { h, SW_NOISE_HASH };
 
-    memcpy(h, n->h, n->hash_len);
+    memcpy(h, n->h, SW_NOISE_HASH);
     mix_hash(n, sealed, len);
     if (!n->cipher.has_key) {
         if (len > 0)
@@ -205,15 +216,10 @@ static ssize_t decrypt_and_hash(struct sw_noise *n, const uint8_t *sealed, size_
 
 /* ---------------------------------------------------------------- handshake state, section 5.3 */
 
-static bool uses_psk(const struct sw_noise *n)
-{
-    return n->psk_at[0] >= 0;
-}
-
 static int mix_dh(struct sw_noise *n, char token)
 {
-    bool ours_is_s = token == 'S' || token == (n->initiator ? 'B' : 'A');
-    bool theirs_is_s = token == 'S' || token == (n->initiator ? 'A' : 'B');
+    bool ours_is_s = token == (n->initiator ? 'B' : 'A');
+    bool theirs_is_s = token == (n->initiator ? 'A' : 'B');
     uint8_t shared[SW_KEY_BYTES];
     int r;
 
@@ -224,18 +230,6 @@ static int mix_dh(struct sw_noise *n, char token)
     return r;
 }
 
-static void mix_psk(struct sw_noise *n)
-{
-    mix_key_and_hash(n, n->psks[n->next_psk++]);
-}
-
-static void sent_or_got_e(struct sw_noise *n, const uint8_t *e)
-{
-    mix_hash(n, e, SW_KEY_BYTES);
-    if (uses_psk(n)) /* section 9.2 */
-        mix_key(n, e);
-}
-
 static ssize_t write_token(struct sw_noise *n, char token, uint8_t *out)
 {
     switch (token) {
@@ -243,7 +237,7 @@ static ssize_t write_token(struct sw_noise *n, char token, uint8_t *out)
         if (!n->fixed_e)
             sw_dh_key_make(&n->e);
         memcpy(out, n->e.public_key, SW_KEY_BYTES);
-        sent_or_got_e(n, out);
+        mix_hash(n, out, SW_KEY_BYTES);
         return SW_KEY_BYTES;
     case 's':
         return encrypt_and_hash(n, n->s.public_key, SW_KEY_BYTES, out);
@@ -261,10 +255,10 @@ static ssize_t read_token(struct sw_noise *n, char token, const uint8_t *in, siz
         if (left < want)
             return SW_E_CRYPTO;
         memcpy(n->re, in, want);
-        sent_or_got_e(n, n->re);
+        mix_hash(n, n->re, want);
         return (ssize_t)want;
     case 's':
-        want += n->cipher.has_key ? SW_NOISE_TAG : 0;
+        want += SW_NOISE_TAG;
         if (left < want || decrypt_and_hash(n, in, want, n->rs) < 0)
             return SW_E_CRYPTO;
         n->has_rs = true;
@@ -272,14 +266,6 @@ static ssize_t read_token(struct sw_noise *n, char token, const uint8_t *in, siz
     default:
         return mix_dh(n, token);
     }
-}
-
-/* psk0 stands before the first message's tokens, pskN behind those of message N. */
-static void psk_here(struct sw_noise *n, int place)
-{
-    for (size_t i = 0; i < SW_NOISE_PSKS_MAX; i++)
-        if (n->psk_at[i] == place)
-            mix_psk(n);
 }
 
 static int fail(struct sw_noise *n, int code, struct sw_err *err)
@@ -303,20 +289,16 @@ int sw_noise_write(struct sw_noise *n, const void *payload, size_t len, uint8_t 
     assert(may(n, true));
     if (len > SW_NOISE_MAX - SW_NOISE_OVERHEAD)
         return fail(n, SW_E_INVALID, err);
-    if (n->message == 0)
-        psk_here(n, 0);
-    for (const char *t = *n->pattern; *t != '\0'; t++) {
+    for (const char *t = pattern[n->message]; *t != '\0'; t++) {
         r = write_token(n, *t, out + at);
         if (r < 0)
             return fail(n, SW_E_CRYPTO, err);
         at += (size_t)r;
     }
-    psk_here(n, (int)n->message + 1);
     r = encrypt_and_hash(n, payload, len, out + at);
     if (r < 0)
         return fail(n, SW_E_CRYPTO, err);
     *out_len = at + (size_t)r;
-    n->pattern++;
     n->message++;
     return 0;
 }
@@ -330,121 +312,41 @@ int sw_noise_read(struct sw_noise *n, const void *msg, size_t len, uint8_t *out,
     assert(may(n, false));
     if (len > SW_NOISE_MAX)
         return fail(n, SW_E_INVALID, err);
-    if (n->message == 0)
-        psk_here(n, 0);
-    for (const char *t = *n->pattern; *t != '\0'; t++) {
+    for (const char *t = pattern[n->message]; *t != '\0'; t++) {
         r = read_token(n, *t, in, len);
         if (r < 0)
             return fail(n, SW_E_CRYPTO, err);
         in += r;
         len -= (size_t)r;
     }
-    psk_here(n, (int)n->message + 1);
     r = decrypt_and_hash(n, in, len, out);
     if (r < 0)
         return fail(n, SW_E_CRYPTO, err);
     *out_len = (size_t)r;
-    n->pattern++;
     n->message++;
     return 0;
 }
 
 /* ------------------------------------------------------------------ setting up */
 
-/* "XXpsk3" -> pattern XX and modifier 3; "XXpsk0+psk2". Return: NULL when unknown. */
-static const struct pattern *parse_pattern(struct sw_noise *n, const char *s, size_t len)
+int sw_noise_init(struct sw_noise *n, const struct sw_noise_options *opt, struct sw_err *err)
 {
-    const struct pattern *found = NULL;
-    size_t k = 0;
+    static_assert(sizeof(SW_NOISE_XX) <= SW_NOISE_HASH, "a longer name would be hashed");
 
-    for (size_t i = 0; i < SW_ARRAY_LEN(patterns) && len >= 2; i++)
-        if (memcmp(patterns[i].name, s, 2) == 0)
-            found = &patterns[i];
-    for (size_t i = 0; i < SW_NOISE_PSKS_MAX; i++)
-        n->psk_at[i] = -1;
-    for (size_t at = 2; found != NULL && at < len; at += 4) {
-        if (at > 2 && s[at++] != '+')
-            return NULL;
-        if (len - at < 4 || memcmp(s + at, "psk", 3) != 0 || s[at + 3] < '0' || s[at + 3] > '9' ||
-            k == SW_NOISE_PSKS_MAX)
-            return NULL;
-        n->psk_at[k++] = s[at + 3] - '0';
-    }
-    return found;
-}
-
-static const struct pattern *parse_protocol(struct sw_noise *n, const char *protocol)
-{
-    const char *name = protocol + strlen("Noise_");
-    const char *end;
-
-    if (strncmp(protocol, "Noise_", strlen("Noise_")) != 0)
-        return NULL;
-    end = strchr(name, '_');
-    if (end == NULL)
-        return NULL;
-    if (strcmp(end, "_25519_ChaChaPoly_BLAKE2b") == 0)
-        n->hash_len = 64;
-    else if (strcmp(end, "_25519_ChaChaPoly_SHA256") == 0)
-        n->hash_len = 32;
-    else
-        return NULL;
-    return parse_pattern(n, name, (size_t)(end - name));
-}
-
-static bool take_keys(struct sw_noise *n, const struct pattern *p,
-                      const struct sw_noise_options *opt)
-{
-    size_t psks = 0;
-
+    memset(n, 0, sizeof(*n));
+    if (strcmp(opt->protocol, SW_NOISE_XX) != 0)
+        return sw_err_set(err, SW_E_INVALID, "unknown handshake protocol '%s'", opt->protocol);
+    if (opt->s == NULL)
+        return sw_err_set(err, SW_E_INVALID, "keys missing for '%s'", opt->protocol);
     n->initiator = opt->initiator;
-    if (opt->s != NULL) {
-        n->s = *opt->s;
-        n->has_s = true;
-    }
+    n->s = *opt->s;
     if (opt->e != NULL) {
         n->e = *opt->e;
         n->fixed_e = true;
     }
-    if (opt->initiator ? p->responder_known : p->initiator_known) {
-        if (opt->rs == NULL)
-            return false;
-        memcpy(n->rs, opt->rs, SW_KEY_BYTES);
-        n->has_rs = true;
-    }
-    for (size_t i = 0; i < SW_NOISE_PSKS_MAX; i++)
-        psks += n->psk_at[i] >= 0;
-    if (opt->n_psks != psks)
-        return false;
-    for (size_t i = 0; i < psks; i++)
-        memcpy(n->psks[i], opt->psks[i], SW_KEY_BYTES);
-    return n->has_s || !(opt->initiator ? p->initiator_has_s : p->responder_has_s);
-}
-
-int sw_noise_init(struct sw_noise *n, const struct sw_noise_options *opt, struct sw_err *err)
-{
-    const struct noise_bytes name = { opt->protocol, strlen(opt->protocol) };
-    const struct pattern *p;
-
-    memset(n, 0, sizeof(*n));
-    p = parse_protocol(n, opt->protocol);
-    if (p == NULL)
-        return sw_err_set(err, SW_E_INVALID, "unknown handshake protocol '%s'", opt->protocol);
-    if (!take_keys(n, p, opt)) {
-        sw_noise_fini(n);
-        return sw_err_set(err, SW_E_INVALID, "keys missing for '%s'", opt->protocol);
-    }
-    n->pattern = p->messages;
-    if (name.n <= n->hash_len)
-        memcpy(n->h, name.p, name.n);
-    else
-        sw_noise_digest(n->hash_len, &name, 1, n->h);
-    memcpy(n->ck, n->h, n->hash_len);
+    memcpy(n->h, SW_NOISE_XX, sizeof(SW_NOISE_XX));
+    memcpy(n->ck, n->h, SW_NOISE_HASH);
     mix_hash(n, opt->prologue, opt->prologue_len);
-    if (p->initiator_known)
-        mix_hash(n, opt->initiator ? n->s.public_key : n->rs, SW_KEY_BYTES);
-    if (p->responder_known)
-        mix_hash(n, opt->initiator ? n->rs : n->s.public_key, SW_KEY_BYTES);
     return 0;
 }
 
@@ -461,7 +363,7 @@ bool sw_noise_is_our_turn(const struct sw_noise *n)
 
 bool sw_noise_is_done(const struct sw_noise *n)
 {
-    return !n->failed && *n->pattern == NULL;
+    return !n->failed && n->message == SW_ARRAY_LEN(pattern);
 }
 
 const uint8_t *sw_noise_peer(const struct sw_noise *n)
@@ -472,12 +374,12 @@ const uint8_t *sw_noise_peer(const struct sw_noise *n)
 void sw_noise_split(const struct sw_noise *n, struct sw_noise_cipher *send,
                     struct sw_noise_cipher *recv)
 {
-    uint8_t out[3][SW_NOISE_HASH_MAX];
+    uint8_t out[2][SW_NOISE_HASH];
     struct sw_noise_cipher *first = n->initiator ? send : recv;
     struct sw_noise_cipher *second = n->initiator ? recv : send;
 
     assert(sw_noise_is_done(n));
-    sw_noise_hkdf(n->hash_len, n->ck, NULL, 0, out);
+    hkdf(n->ck, (struct noise_bytes){}, out);
     *first = (struct sw_noise_cipher){ .has_key = true };
     *second = (struct sw_noise_cipher){ .has_key = true };
     memcpy(first->key, out[0], SW_KEY_BYTES);

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
- * noise.h - the Noise protocol framework, revision 34, over X25519 and ChaCha20-Poly1305.
+ * noise.h - the handshake Noise_XX_25519_ChaChaPoly_BLAKE2b of the Noise framework, revision 34.
  *
- * A handshake is two or three messages that alternate between initiator and responder; afterwards
+ * A handshake is three messages that alternate between initiator and responder; afterwards
  * each direction has a cipher with a key and a counter. Rules: any failure ends the handshake (the
  * struct is then only good for sw_noise_fini), and a ciphertext is made once and never again - a
  * copied cipher would use a nonce twice.
- * Source: noiseprotocol.org/noise.html sections 5, 7, 9; patterns NN, NK, KK, XX, IK with pskN. */
+ * Source: noiseprotocol.org/noise.html sections 5 and 7. */
 #ifndef SWARM_COMMON_CRYPTO_NOISE_H
 #define SWARM_COMMON_CRYPTO_NOISE_H
 
@@ -16,11 +16,10 @@
 #include "common/base/err.h"
 #include "common/crypto/keys.h"
 
-#define SW_NOISE_XX       "Noise_XX_25519_ChaChaPoly_BLAKE2b"
-#define SW_NOISE_TAG      16
-#define SW_NOISE_HASH_MAX 64
-#define SW_NOISE_MAX      65535 /* bytes of any message */
-#define SW_NOISE_PSKS_MAX 2
+#define SW_NOISE_XX   "Noise_XX_25519_ChaChaPoly_BLAKE2b"
+#define SW_NOISE_TAG  16
+#define SW_NOISE_HASH 64
+#define SW_NOISE_MAX  65535 /* bytes of any message */
 #define SW_NOISE_OVERHEAD                                                                          \
     (2 * SW_KEY_BYTES + 2 * SW_NOISE_TAG) /* of a handshake message, at most */
 
@@ -46,34 +45,25 @@ void sw_noise_rekey(struct sw_noise_cipher *c);
 void sw_noise_use_gcm(struct sw_noise_cipher *c, const struct sw_aead *gcm);
 
 struct sw_noise_options {
-    const char *protocol; /* "Noise_XX_25519_ChaChaPoly_BLAKE2b", ..._SHA256; copied */
+    const char *protocol; /* must be SW_NOISE_XX */
     bool initiator;
     const void *prologue; /* both sides must have the same; not kept */
     size_t prologue_len;
-    const struct sw_dh_key *s; /* our static key, NULL when the pattern has none; copied */
-    const uint8_t *rs;         /* the peer's public key, when the pattern wants it known; copied */
+    const struct sw_dh_key *s; /* our static key; copied */
     const struct sw_dh_key *e; /* tests only: a fixed ephemeral key; copied */
-    const uint8_t (*psks)[SW_KEY_BYTES];
-    size_t n_psks;
 };
 
 struct sw_noise { /* secret, private; embed and end with sw_noise_fini() */
     struct sw_noise_cipher cipher;
-    uint8_t ck[SW_NOISE_HASH_MAX];
-    uint8_t h[SW_NOISE_HASH_MAX];
-    size_t hash_len;
+    uint8_t ck[SW_NOISE_HASH];
+    uint8_t h[SW_NOISE_HASH];
     struct sw_dh_key s;
     struct sw_dh_key e;
     uint8_t rs[SW_KEY_BYTES];
     uint8_t re[SW_KEY_BYTES];
-    uint8_t psks[SW_NOISE_PSKS_MAX][SW_KEY_BYTES];
-    size_t next_psk;
-    const char *const *pattern;    /* messages still to come */
-    int psk_at[SW_NOISE_PSKS_MAX]; /* modifiers psk0..psk9; -1 = none */
     unsigned message;
     bool initiator;
     bool fixed_e;
-    bool has_s;
     bool has_rs;
     bool failed;
 };
