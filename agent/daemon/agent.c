@@ -10,7 +10,7 @@
 #include "agent/api/audit/audit.h"
 #include "agent/api/backup/backup.h"
 #include "agent/api/backup_repository.h"
-#include "agent/api/create/build_step.h"
+#include "agent/api/create/codec.h"
 #include "agent/api/disk_requests.h"
 #include "agent/api/engine_id.h"
 #include "agent/api/metrics/metrics.h"
@@ -846,7 +846,6 @@ static int build_audit(struct agent *a, struct sw_err *err)
 static int build_api(struct agent *a, struct sw_err *err)
 {
     const struct http_server_options server = { .max_connections = CONNECTIONS };
-    int r;
 
     a->api = (struct agent_api){ .loop = a->loop,
                                  .version = sw_version,
@@ -881,23 +880,16 @@ static int build_api(struct agent *a, struct sw_err *err)
                                  .net = a->net,
                                  .worker = a->worker,
                                  .member = a->member };
-    r = agent_api_init(&a->api, err);
-    if (r == 0)
-        r = node_backup_new(&a->backup, &a->api, err);
-    if (r == 0)
-        r = http_server_new(&a->http, a->loop, a->api.router, &server, err);
-    if (r == 0)
-        r = agent_api_listen(a->http, a->sockets, a->socket, a->o.socket_group, err);
-    if (r == 0)
-        r = listen_read_only(a, err);
-    if (r == 0)
-        r = listeners_open(
-            &a->listeners,
-            &(struct listeners_with){ a->loop, a->http, a->read_only_http, a->sockets }, &a->o,
-            a->socket, err);
-    if (r == 0)
-        socket_holder_start(a->sockets);
-    return r;
+    if (agent_api_init(&a->api, err) < 0 || node_backup_new(&a->backup, &a->api, err) < 0 ||
+        http_server_new(&a->http, a->loop, a->api.router, &server, err) < 0 ||
+        agent_api_listen(a->http, a->sockets, a->socket, a->o.socket_group, err) < 0 ||
+        listen_read_only(a, err) < 0 ||
+        listeners_open(&a->listeners,
+                       &(struct listeners_with){ a->loop, a->http, a->read_only_http, a->sockets },
+                       &a->o, a->socket, err) < 0)
+        return err->code;
+    socket_holder_start(a->sockets);
+    return 0;
 }
 
 static int build_metrics(struct agent *a, struct sw_err *err)
@@ -927,12 +919,44 @@ static int build_metrics(struct agent *a, struct sw_err *err)
     return 0;
 }
 
+static int build_modules(struct agent *a, struct sw_err *err)
+{
+    const struct upgrade_node node = { a->hostname, a->o.state_dir, a->o.run_dir,
+                                       a->o.libexec_dir };
+
+    if (upgrade_check(&node, err) < 0 || net_probe(err) < 0 ||
+        sw_dir_make(a->o.state_dir, 0711, err) < 0 || sw_dir_make(a->o.run_dir, 0711, err) < 0)
+        return err->code;
+    take_over_sockets(a);
+    if (upgrade_migrate(&node, err) < 0)
+        return err->code;
+    a->syncer = sw_syncer_new(a->loop);
+    build_events(a);
+    if (build_member(a, err) < 0 || build_images(a, err) < 0)
+        return err->code;
+    build_image_gc(a);
+    if (build_net(a, err) < 0)
+        return err->code;
+    build_plugins(a);
+    if (build_volumes(a, err) < 0)
+        return err->code;
+    build_mounts(a);
+    if (build_containers(a, err) < 0 || build_builds(a, err) < 0)
+        return err->code;
+    a->software = software_monitor_new(a->loop, describe_again, get_server_pids, a);
+    if (open_member(a, err) < 0)
+        return err->code;
+    build_health(a);
+    build_managed_plugins(a);
+    if (build_audit(a, err) < 0 || build_api(a, err) < 0)
+        return err->code;
+    return build_metrics(a, err);
+}
+
 int agent_new(struct agent **out, uv_loop_t *loop, const struct agent_options *o,
               struct sw_err *err)
 {
     struct agent *a = sw_calloc(1, sizeof(*a));
-    const struct upgrade_node node = { a->hostname, o->state_dir, o->run_dir, o->libexec_dir };
-    int r;
 
     a->loop = loop;
     a->o = *o;
@@ -947,56 +971,9 @@ int agent_new(struct agent **out, uv_loop_t *loop, const struct agent_options *o
     sw_timer_init(&a->tidy, loop, on_tidy, a);
     sw_timer_init(&a->end, loop, on_end, a);
     sw_timer_init(&a->hold, loop, release_api, a);
-    r = upgrade_check(&node, err);
-    if (r == 0)
-        r = net_probe(err);
-    if (r == 0)
-        r = sw_dir_make(o->state_dir, 0711, err);
-    if (r == 0)
-        r = sw_dir_make(o->run_dir, 0711, err);
-    if (r == 0)
-        take_over_sockets(a);
-    if (r == 0)
-        r = upgrade_migrate(&node, err);
-    if (r == 0)
-        a->syncer = sw_syncer_new(loop);
-    if (r == 0)
-        build_events(a);
-    if (r == 0)
-        r = build_member(a, err);
-    if (r == 0)
-        r = build_images(a, err);
-    if (r == 0)
-        build_image_gc(a);
-    if (r == 0)
-        r = build_net(a, err);
-    if (r == 0)
-        build_plugins(a);
-    if (r == 0)
-        r = build_volumes(a, err);
-    if (r == 0)
-        build_mounts(a);
-    if (r == 0)
-        r = build_containers(a, err);
-    if (r == 0)
-        r = build_builds(a, err);
-    if (r == 0)
-        a->software = software_monitor_new(a->loop, describe_again, get_server_pids, a);
-    if (r == 0)
-        r = open_member(a, err);
-    if (r == 0)
-        build_health(a);
-    if (r == 0)
-        build_managed_plugins(a);
-    if (r == 0)
-        r = build_audit(a, err);
-    if (r == 0)
-        r = build_api(a, err);
-    if (r == 0)
-        r = build_metrics(a, err);
-    if (r < 0) {
+    if (build_modules(a, err) < 0) {
         sw_free(a); /* the process exits, which releases the modules */
-        return r;
+        return err->code;
     }
     /* Until its adoption, a running container would be shown as created. */
     http_server_hold(a->http, true);
@@ -1016,8 +993,7 @@ static void on_end(void *arg)
     audit_stop(a->audit);
     sw_work_abandon(a->socket_repair);
     socket_holder_free(a->sockets);
-    health_free(a->health);
-    a->health = NULL;
+    health_free(sw_steal(a->health));
     image_gc_stop(a->image_gc);
     managed_free(sw_steal(a->managed_plugins));
     member_stop(a->member);
@@ -1029,8 +1005,7 @@ static void on_end(void *arg)
     replication_free(sw_steal(a->replication));
     standby_images_free(sw_steal(a->standby_images));
     node_backup_stop(a->backup);
-    event_swarm_free(a->swarm_events);
-    a->swarm_events = NULL;
+    event_swarm_free(sw_steal(a->swarm_events));
     worker_free(a->worker);
     a->worker = NULL;
     a->api.mounts = NULL;

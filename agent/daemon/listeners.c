@@ -20,10 +20,7 @@
 #define BIND_WAIT_MS 2000
 
 struct listeners {
-    uv_loop_t *loop;
-    struct http_server *http;
-    struct http_server *read_only;
-    struct socket_holder *holder;
+    struct listeners_with with;
     const struct agent_options *o;
     int sockets[TLS_SOCKETS_MAX]; /* owned until they are passed to the supervisor */
     size_t n_sockets;
@@ -72,9 +69,9 @@ static int open_host(struct listeners *h, const char *text, const char *socket, 
     if (host_address_parse(text, h->o->tlsverify, &a, err) < 0)
         return err->code;
     if (a.path != NULL)
-        return is_same_file(a.path, socket)
-                   ? 0
-                   : agent_api_listen(h->http, h->holder, a.path, h->o->socket_group, err);
+        return is_same_file(a.path, socket) ? 0
+                                            : agent_api_listen(h->with.http, h->with.holder, a.path,
+                                                               h->o->socket_group, err);
     if (h->o->tlsverify && h->n_sockets == TLS_SOCKETS_MAX)
         return sw_err_set(err, SW_E_INVALID, "host: more than %d addresses", TLS_SOCKETS_MAX);
     fd = listen_tcp(text, &a.at, err);
@@ -87,7 +84,7 @@ static int open_host(struct listeners *h, const char *text, const char *socket, 
     log_warn(
         "%s gives root access to every local program: use --tlsverify to require a certificate",
         text);
-    return http_server_listen_fd(h->http, fd, err);
+    return http_server_listen_fd(h->with.http, fd, err);
 }
 
 static void on_client(void *arg, int fd, const struct tls_client *client)
@@ -98,14 +95,15 @@ static void on_client(void *arg, int fd, const struct tls_client *client)
 
     (void)snprintf(peer.address, sizeof(peer.address), "%s", client->address);
     (void)snprintf(peer.name, sizeof(peer.name), "%s", client->name);
-    if (http_server_adopt(client->read_only ? h->read_only : h->http, fd, &peer, &err) < 0)
+    if (http_server_adopt(client->read_only ? h->with.read_only : h->with.http, fd, &peer, &err) <
+        0)
         log_warn("can't accept a client: %s", err.msg);
 }
 
 static int start_tls(struct listeners *h, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *program = sw_asprintf("%s/swarm-tls", h->o->libexec_dir);
-    const struct tls_supervisor_options o = { .loop = h->loop,
+    const struct tls_supervisor_options o = { .loop = h->with.loop,
                                               .program = program,
                                               .ca = h->o->tlscacert,
                                               .read_only_ca = h->o->tlscacert_read_only,
@@ -129,10 +127,7 @@ int listeners_open(struct listeners **out, const struct listeners_with *with,
     if (o->hosts.n == 0)
         return 0;
     h = sw_calloc(1, sizeof(*h));
-    h->loop = with->loop;
-    h->http = with->http;
-    h->read_only = with->read_only;
-    h->holder = with->holder;
+    h->with = *with;
     h->o = o;
     for (size_t i = 0; r == 0 && i < o->hosts.n; i++)
         r = open_host(h, o->hosts.items[i], socket, err);

@@ -2,6 +2,7 @@
  * probe.c - look at the machine: reads, and tries in a child with its own namespaces. */
 #include <errno.h>
 #include <fcntl.h>
+#include <grp.h>
 #include <linux/capability.h>
 #include <linux/if_link.h>
 #include <linux/if_tun.h>
@@ -21,6 +22,7 @@
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/mount.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
@@ -31,14 +33,14 @@
 #include <unistd.h>
 
 #include "agent/daemon/preflight/preflight.h"
-#include "agent/daemon/preflight/run.h"
-#include "agent/daemon/preflight/user_ns.h"
 #include "agent/sandbox/core/cgroup.h"
+#include "agent/sandbox/core/mounts.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
 #include "common/base/user_ns.h"
 #include "common/io/file.h"
+#include "common/io/run.h"
 
 #define TRIAL        "preflight.tmp" /* folder in the state directory, gone afterwards */
 #define TRIAL_LIMIT  10              /* seconds, then the child is ended */
@@ -106,11 +108,10 @@ static void probe_cgroups(struct preflight_facts *f)
         { "memory", CGROUP_MEMORY },
         { "pids", CGROUP_PIDS },
     };
-    char list[512] = "";
+    SW_CLEANUP(sw_buf_fini) struct sw_buf list = SW_BUF_INIT;
     struct cgroup cg;
     struct sw_err err;
     size_t missing = 0;
-    FILE *file;
 
     if (cgroup_init(&cg, CGROUP_ROOT, "swarm", "", &err) < 0) {
         f->cgroup_error = ENOENT;
@@ -119,13 +120,9 @@ static void probe_cgroups(struct preflight_facts *f)
     f->cgroup_version = cg.version;
     if (access(cg.version == 2 ? CGROUP_ROOT : CGROUP_ROOT "/memory", W_OK) < 0 && errno != ENOENT)
         f->cgroup_error = errno;
-    file = fopen(CGROUP_ROOT "/cgroup.controllers", "re");
-    if (file != NULL) {
-        list[fread(list, 1, sizeof(list) - 1, file)] = '\0';
-        (void)fclose(file);
-    }
+    (void)sw_file_read(CGROUP_ROOT "/cgroup.controllers", 4096, &list, &err);
     for (size_t i = 0; i < SW_ARRAY_LEN(wanted); i++)
-        if (cg.version == 2 ? !has_word(list, wanted[i].name)
+        if (cg.version == 2 ? !has_word(sw_buf_str(&list), wanted[i].name)
                             : (cg.present & SW_BIT(wanted[i].v1)) == 0)
             f->cgroup_missing[missing++] = wanted[i].name;
 }
@@ -236,6 +233,50 @@ static void remove_trial(const char *state_dir)
     }
 }
 
+#define NOBODY 65534 /* the user and group of the confined helper programs */
+
+/* The kernel refuses a new procfs or sysfs unless one is mounted without anything covering parts of
+ * it. LXC provides those, and an AppArmor profile that allows mounts, if nesting is enabled. The
+ * descriptors are closed when the process exits. Return: 0 or a positive errno. */
+static int try_mounts(void)
+{
+    const unsigned attrs = MOUNT_ATTR_NOSUID | MOUNT_ATTR_NOEXEC | MOUNT_ATTR_NODEV;
+    int r;
+
+    if (mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) < 0)
+        return errno;
+    r = mounts_new_fs("proc", NULL, attrs);
+    if (r >= 0)
+        r = mounts_new_fs("sysfs", NULL, attrs | MOUNT_ATTR_RDONLY);
+    return r < 0 ? -r : 0;
+}
+
+/* Only a child is in the new PID namespace. */
+static int nesting_error(void)
+{
+    const pid_t pid = fork();
+    int status = 0;
+
+    if (pid == 0)
+        _exit(try_mounts());
+    if (pid > 0)
+        (void)TEMP_FAILURE_RETRY(waitpid(pid, &status, 0));
+    return WIFEXITED(status) ? WEXITSTATUS(status) : 0;
+}
+
+/* It must come last, because it changes the caller's user. syscalls: fork, mount, fsopen, setresuid */
+static void probe_user_ns(struct preflight_user_ns *out)
+{
+    struct rlimit limit;
+
+    out->memlock_limited =
+        getrlimit(RLIMIT_MEMLOCK, &limit) == 0 && limit.rlim_max != RLIM_INFINITY;
+    out->nesting_error = nesting_error();
+    if (setgroups(0, NULL) < 0 || setresgid(NOBODY, NOBODY, NOBODY) < 0 ||
+        setresuid(NOBODY, NOBODY, NOBODY) < 0)
+        out->ids_error = errno;
+}
+
 static void try_all(struct preflight_facts *f)
 {
     static const int flags[] = { CLONE_NEWNS,  CLONE_NEWPID, CLONE_NEWNET,
@@ -255,7 +296,7 @@ static void try_all(struct preflight_facts *f)
     f->nft_error = nft_error();
     f->tun_error = tun_error();
     if (f->user_ns.active && f->namespaces[0] == 0)
-        preflight_probe_user_ns(&f->user_ns);
+        probe_user_ns(&f->user_ns);
 }
 
 /* Concurrent runs of "swarmd --check" use the same TRIAL folder. A run that keeps the lock for longer
@@ -340,6 +381,38 @@ static int seccomp_error(void)
     return syscall(SYS_seccomp, SECCOMP_GET_ACTION_AVAIL, 0, &action) < 0 ? errno : 0;
 }
 
+#define VERSION_MS 5000
+
+/* Runs "<dir>/<p->name> --version". @dir: NULL if it is unknown, which counts as absent. */
+static void ask_version(struct preflight_program *p, const char *dir, const char *version)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf output = SW_BUF_INIT;
+    char wanted[64];
+    char path[4096];
+    const struct sw_run_options o = { .argv = (const char *const[]){ path, "--version", NULL },
+                                      .input_fd = -1,
+                                      .output = &output,
+                                      .errors = &output,
+                                      .max_bytes = sizeof(p->answer),
+                                      .timeout_ms = VERSION_MS };
+    struct sw_err ignored;
+    int r;
+
+    p->error = ENOENT;
+    if (dir == NULL)
+        return;
+    (void)snprintf(path, sizeof(path), "%s/%s", dir, p->name);
+    r = sw_run(&o, &ignored);
+    (void)snprintf(p->answer, sizeof(p->answer), "%s", sw_buf_str(&output));
+    p->answer[strcspn(p->answer, "\n")] = '\0';
+    if (r >= 0 || p->answer[0] != '\0')
+        p->error = 0;
+    else
+        p->error = r == SW_E_DEADLINE ? ETIMEDOUT : -r;
+    (void)snprintf(wanted, sizeof(wanted), "%s %s", p->name, version);
+    p->same = strcmp(p->answer, wanted) == 0;
+}
+
 void preflight_probe(struct preflight_facts *f, const struct preflight_options *o,
                      const char *version)
 {
@@ -371,5 +444,5 @@ void preflight_probe(struct preflight_facts *f, const struct preflight_options *
     probe_ports(f);
     f->manager_user_absent = user != NULL && user[0] != '\0' && getpwnam(user) == NULL;
     for (size_t i = 0; i < PREFLIGHT_PROGRAMS; i++)
-        preflight_ask_version(&f->programs[i], o->libexec_dir, version);
+        ask_version(&f->programs[i], o->libexec_dir, version);
 }

@@ -25,7 +25,7 @@ struct search {
     struct stat last; /* the executable that was last asked, which most shims share */
     bool last_is_old;
     size_t running, old;
-    struct sw_buf names;
+    struct sw_buf *names;
 };
 
 /* Whether the process @pid, which is a @program, has a version before @than. Its file has usually been
@@ -68,7 +68,7 @@ static void visit_shim(void *arg, const char *id, pid_t pid)
     s->last = st;
     s->running++;
     if (s->last_is_old && s->old++ < NAMED_MAX)
-        sw_buf_printf(&s->names, "%s%.12s", s->old > 1 ? ", " : "", id);
+        sw_buf_printf(s->names, "%s%.12s", s->old > 1 ? ", " : "", id);
 }
 
 /* Each swarmd starts its own swarm-socket, which outlives it. */
@@ -79,15 +79,11 @@ static bool last_swarmd_was_too_old(const struct upgrade_node *node)
     return pid > 0 && is_older(node, "swarm-socket", pid, SW_RELEASE_PREVIOUS_NAME);
 }
 
-static void search_fini(struct search *s)
-{
-    sw_buf_fini(&s->names);
-}
-
 int upgrade_check(const struct upgrade_node *node, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *bundles = sw_asprintf("%s/containers", node->state_dir);
-    SW_CLEANUP(search_fini) struct search s = { .node = node, .names = SW_BUF_INIT };
+    SW_CLEANUP(sw_buf_fini) struct sw_buf names = SW_BUF_INIT;
+    struct search s = { .node = node, .names = &names };
     struct sw_err refusal;
 
     if (container_each_shim(bundles, visit_shim, &s, err) < 0)
@@ -97,10 +93,10 @@ int upgrade_check(const struct upgrade_node *node, struct sw_err *err)
                    ? sw_release_admit(node->hostname, 0, SW_RELEASE, err)
                    : 0;
     if (s.old > NAMED_MAX)
-        sw_buf_printf(&s.names, " and %zu more", s.old - NAMED_MAX);
+        sw_buf_printf(&names, " and %zu more", s.old - NAMED_MAX);
     (void)sw_release_admit(node->hostname, 0, SW_RELEASE, &refusal);
     return sw_err_set(err, refusal.code,
                       "%s; with " SW_RELEASE_PREVIOUS_NAME ", restart the containers that a "
                       "release before " OLDEST_SHIM " has started: %s",
-                      refusal.msg, sw_buf_str(&s.names));
+                      refusal.msg, sw_buf_str(&names));
 }
