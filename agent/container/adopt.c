@@ -193,24 +193,6 @@ static bool has_network(const struct ctr *ctr)
            (!spec->ports_at_start || (ctr->record->n_ports > 0 && spec->restart == NULL));
 }
 
-/* Lists the networks to adopt, with the ports that were chosen when they were attached. */
-static void list_networks(struct ctr_table *table, struct ctr_attach *out, struct net_attach *list,
-                          size_t *n)
-{
-    *n = 0;
-    sw_list_each(l, &table->list)
-    {
-        struct ctr *ctr = sw_list_entry(l, struct ctr, link);
-
-        if (ctr->work != CTR_WORK_ADOPT || ctr->network == CTR_NETWORK_NONE ||
-            ctr_has_no_interfaces(ctr))
-            continue;
-        ctr_attach_current(ctr, &out[*n]);
-        list[*n] = out[*n].a;
-        (*n)++;
-    }
-}
-
 static void readopt_network(struct adoption *a)
 {
     struct ctr_attach *attach = sw_calloc(a->n + 1, sizeof(*attach));
@@ -219,7 +201,18 @@ static void readopt_network(struct adoption *a)
     size_t n = 0;
 
     a->readopting = true;
-    list_networks(a->table, attach, list, &n);
+    sw_list_each(l, &a->table->list)
+    {
+        struct ctr *ctr = sw_list_entry(l, struct ctr, link);
+
+        if (ctr->work != CTR_WORK_ADOPT || ctr->network == CTR_NETWORK_NONE ||
+            ctr_has_no_interfaces(ctr))
+            continue;
+        ctr_attach_current(ctr,
+                           &attach[n]); /* with the ports that were chosen when it was attached */
+        list[n] = attach[n].a;
+        n++;
+    }
     if (net_readopt(a->table->o.net, list, n, on_each, finish, a, &err) < 0) {
         log_error("cannot adopt the networks of running containers: %s", err.msg);
         finish(a);

@@ -7,6 +7,7 @@
 
 #include "agent/container/ctr_priv.h"
 #include "agent/container/publish.h"
+#include "agent/container/spec/labels.h"
 #include "agent/container/spec/spec.h"
 #include "agent/net/hosts.h"
 #include "common/base/alloc.h"
@@ -34,9 +35,8 @@ static Swarm__V1__PortConfig__Protocol from_net(enum net_proto p)
 static void read_mac(const char *text, uint8_t out[6])
 {
     memset(out, 0, 6);
-    if (text[0] != '\0')
-        (void)sscanf(text, "%2hhx:%2hhx:%2hhx:%2hhx:%2hhx:%2hhx", &out[0], &out[1], &out[2],
-                     &out[3], &out[4], &out[5]);
+    (void)sscanf(text, "%2hhx:%2hhx:%2hhx:%2hhx:%2hhx:%2hhx", &out[0], &out[1], &out[2], &out[3],
+                 &out[4], &out[5]);
 }
 
 static void add_networks(const Swarm__V1__ContainerConfig *s, struct ctr_attach *out)
@@ -144,9 +144,7 @@ static void attach_of(const struct ctr *ctr, const Swarm__V1__ContainerConfig *s
     /* The name the container sees: what it looks up to find its own address. */
     if (c->hostname[0] != '\0')
         out->a.hostname = c->hostname;
-    for (size_t i = 0; i < c->n_labels; i++)
-        if (strcmp(c->labels[i]->key, SW_LABEL_STACK) == 0)
-            out->a.stack = c->labels[i]->value;
+    out->a.stack = labels_get(c, SW_LABEL_STACK);
     if (s->options != NULL) {
         out->a.domainname = s->options->domainname;
         out->a.single_use = s->options->single_use;
@@ -163,11 +161,6 @@ static void attach_of(const struct ctr *ctr, const Swarm__V1__ContainerConfig *s
     ctr_endpoint_sysctls(c, out);
     if (s->owner[0] == '\0')
         ctr_links_add(ctr, s, out);
-}
-
-void ctr_attach_spec(const struct ctr *ctr, struct ctr_attach *out)
-{
-    attach_of(ctr, ctr_spec(ctr), out);
 }
 
 void ctr_attach_current(struct ctr *ctr, struct ctr_attach *out)
@@ -191,10 +184,7 @@ void ctr_attach_as(struct ctr *ctr, const Swarm__V1__ContainerConfig *s, struct 
 
 void ctr_attach_fini(struct ctr_attach *a)
 {
-    for (size_t i = 0; a->lines != NULL && a->lines[i] != NULL; i++)
-        sw_free(a->lines[i]);
-    sw_free(a->lines);
-    sw_free(a->hosts);
+    sw_strs_fini(&a->hosts);
     sw_free(a->link_sysctls);
     sw_free(a->user_sysctls);
     sw_buf_fini(&a->avoid);
@@ -360,7 +350,7 @@ void ctr_attach(struct ctr *ctr)
     if (ctr->reused || was_lost)
         ctr_attach_current(ctr, &a);
     else
-        ctr_attach_spec(ctr, &a);
+        attach_of(ctr, ctr_spec(ctr), &a);
     a.a.again = was_lost;
     if (a.a.router && ctr_shares_network(ctr))
         ctr_allow_routing(ctr);

@@ -41,6 +41,12 @@ static void merged_close(struct merged *m)
         (void)close(m->fd[--m->n]);
 }
 
+static void merged_free(struct merged **m)
+{
+    merged_close(*m);
+    sw_free(*m);
+}
+
 static bool is_whiteout(const struct stat *st)
 {
     return S_ISCHR(st->st_mode) && st->st_rdev == 0;
@@ -59,7 +65,6 @@ static bool look_up(const struct merged *in, const char *name, struct stat *st,
 {
     bool found = false;
 
-    inside->n = 0;
     for (size_t i = 0; i < in->n; i++) {
         struct stat now;
         int fd;
@@ -113,22 +118,18 @@ static int compare_one(struct changes *c, int upper, const struct merged *image,
 {
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/%s", folder, name);
     SW_CLEANUP(sw_close_ptr) int fd = -1;
-    struct merged *inside = sw_malloc(sizeof(*inside));
+    SW_CLEANUP(merged_free) struct merged *inside = sw_calloc(1, sizeof(*inside));
     struct stat now;
     struct stat was = { 0 };
     bool existed;
     bool changed;
     int r = 0;
 
-    if (fstatat(upper, name, &now, AT_SYMLINK_NOFOLLOW) < 0) {
-        sw_free(inside);
+    if (fstatat(upper, name, &now, AT_SYMLINK_NOFOLLOW) < 0)
         return 0; /* the entry was just removed */
-    }
     existed = look_up(image, name, &was, inside);
-    if (!existed && is_whiteout(&now)) {
-        sw_free(inside);
+    if (!existed && is_whiteout(&now))
         return 0;
-    }
     changed = !(existed && S_ISDIR(now.st_mode) && S_ISDIR(was.st_mode) && same_folder(&now, &was));
     if ((!existed || is_whiteout(&now)) && !*listed && *folder != '\0') {
         r = add(c, folder, CHANGE_MODIFIED);
@@ -146,8 +147,6 @@ static int compare_one(struct changes *c, int upper, const struct merged *image,
         if (fd >= 0)
             r = compare(c, fd, inside, path, changed, depth + 1);
     }
-    merged_close(inside);
-    sw_free(inside);
     return r;
 }
 
@@ -171,15 +170,13 @@ int changes_find(struct changes *out, const char *const *lower, const char *uppe
                  struct sw_err *err)
 {
     SW_CLEANUP(sw_close_ptr) int top = open(upper, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    struct merged *image = sw_calloc(1, sizeof(*image));
+    SW_CLEANUP(merged_free) struct merged *image = sw_calloc(1, sizeof(*image));
     size_t n = 0;
     int r = 0;
 
     *out = (struct changes){ 0 };
-    if (top < 0 && errno == ENOENT) { /* it was never started */
-        sw_free(image);
+    if (top < 0 && errno == ENOENT) /* it was never started */
         return 0;
-    }
     if (top < 0)
         r = -errno;
     while (lower[n] != NULL)
@@ -194,8 +191,6 @@ int changes_find(struct changes *out, const char *const *lower, const char *uppe
     }
     if (r == 0)
         r = compare(out, top, image, "", true, 0);
-    merged_close(image);
-    sw_free(image);
     if (r < 0) {
         changes_fini(out);
         return sw_err_errno(err, -r, "compare a container with its image");

@@ -231,8 +231,8 @@ void ctr_connects_resume(struct ctr *ctr)
         begin(first);
 }
 
-static void add(struct ctr *ctr, const struct ctr_network *n, Swarm__V1__NetworkAttachment *at,
-                void (*done)(void *arg, const struct sw_err *err), void *arg)
+void ctr_connect(struct ctr *ctr, const struct ctr_network *n, Swarm__V1__NetworkAttachment *at,
+                 void (*done)(void *arg, const struct sw_err *err), void *arg)
 {
     struct ctr_connect *j = sw_calloc(1, sizeof(*j));
 
@@ -246,16 +246,10 @@ static void add(struct ctr *ctr, const struct ctr_network *n, Swarm__V1__Network
     ctr_connects_resume(ctr);
 }
 
-void ctr_connect(struct ctr *ctr, const struct ctr_network *n, Swarm__V1__NetworkAttachment *at,
-                 void (*done)(void *arg, const struct sw_err *err), void *arg)
-{
-    add(ctr, n, at, done, arg);
-}
-
 void ctr_disconnect(struct ctr *ctr, const struct ctr_network *n,
                     void (*done)(void *arg, const struct sw_err *err), void *arg)
 {
-    add(ctr, n, NULL, done, arg);
+    ctr_connect(ctr, n, NULL, done, arg);
 }
 
 void ctr_refresh_networks(struct ctr *ctr, void (*done)(void *arg, const struct sw_err *err),
@@ -263,7 +257,7 @@ void ctr_refresh_networks(struct ctr *ctr, void (*done)(void *arg, const struct 
 {
     static const struct ctr_network none = { "", "", "", 0 };
 
-    add(ctr, &none, NULL, done, arg);
+    ctr_connect(ctr, &none, NULL, done, arg);
 }
 
 static void on_egress_released(void *arg, const struct sw_err *err)

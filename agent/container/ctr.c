@@ -144,16 +144,13 @@ void ctr_free(struct ctr *ctr)
     ctr_unsent_free(sw_steal(ctr->unsent));
     sw_timer_fini(&ctr->plugins.progress);
     if (ctr->container != NULL)
-        container_free(ctr->container);
-    ctr->container = NULL;
+        container_free(sw_steal(ctr->container));
     sw_list_del(&ctr->link);
     if (sw_strmap_get(&ctr->table->by_id, ctr->id) == ctr)
         (void)sw_strmap_del(&ctr->table->by_id, ctr->id);
-    volume_servers_free(ctr->servers);
-    ctr->servers = NULL;
+    volume_servers_free(sw_steal(ctr->servers));
     sw_free(sw_steal(ctr->reserved_id));
-    pb_free(ctr->record);
-    ctr->record = NULL;
+    pb_free(sw_steal(ctr->record));
     ctr_unref(ctr);
 }
 
@@ -247,13 +244,12 @@ char *ctr_log_attributes(const struct ctr *ctr)
     SW_CLEANUP(sw_free_ptr) char *bundle = ctr_bundle(ctr);
     const Swarm__V1__LogDriver *log = ctr_spec(ctr)->log_driver;
     struct log_source source = { .ctr = ctr_spec(ctr), .container_id = ctr->id };
-    struct image_config *image = NULL;
+    struct image_config *image = log != NULL && log->n_options > 0 ? ctr_image(ctr) : NULL;
     struct spec *spec = NULL;
     struct sw_err ignored;
     char *text;
 
-    if (log != NULL && log->n_options > 0 &&
-        image_resolve(ctr->table->o.images, ctr->record->image, &image, &ignored) == 0) {
+    if (image != NULL) {
         struct spec_input in = { .ctr = ctr_spec(ctr),
                                  .image = image,
                                  .node_hostname = ctr->table->hostname,

@@ -223,16 +223,13 @@ struct ctr_attach {
     struct net_attach a;
     struct net_attachment *nets;
     struct net_port *ports;
-    const char **hosts; /* the configured extra hosts, followed by @lines */
-    char **lines;
+    struct sw_strs hosts; /* with links: the configured extra hosts, followed by the linked ones */
     char *link_sysctls;
     char *user_sysctls;
     struct sw_buf avoid; /* array of struct sw_ip */
 };
-/** ctr_attach_spec() - describe the configured networks and ports. */
-void ctr_attach_spec(const struct ctr *ctr, struct ctr_attach *out);
-/** ctr_attach_current() - like ctr_attach_spec(), with the port numbers chosen earlier. The sandbox
- * must exist. */
+/** ctr_attach_current() - describe the configured networks and ports, with the port numbers chosen
+ * earlier. The sandbox must exist. */
 void ctr_attach_current(struct ctr *ctr, struct ctr_attach *out);
 void ctr_attach_fini(struct ctr_attach *a);
 /** ctr_attach_as() - like ctr_attach_current(), for the configuration @s. */
@@ -314,12 +311,10 @@ void ctr_transfer_volumes(const struct ctr *ctr);
  * new location. */
 void ctr_find_volumes(struct ctr *ctr);
 
-/* client.c */
+/* wait.c */
 /** ctr_clients_notify() - call the waiting clients. @c: the sandbox that is about to start; NULL if
  * @ctr is being freed. */
 void ctr_clients_notify(struct ctr *ctr, struct container *c);
-
-/* wait.c */
 /** ctr_wake() - complete the waits for @reached and for the conditions before it in the enum. */
 void ctr_wake(struct ctr *ctr, enum ctr_until reached, int code);
 /** ctr_wake_if_stopped() - complete the waits for CTR_NOT_RUNNING if a restart was abandoned. */
@@ -363,7 +358,6 @@ void ctr_log_forward_free(struct ctr *ctr);
 /* events.c */
 /** ctr_emit_action() - emit a container event without further attributes, such as "start". */
 void ctr_emit_action(const struct ctr *ctr, const char *action);
-void ctr_emit_stop_signal(const struct ctr *ctr); /* "kill", unless the grace period is 0 */
 void ctr_emit_die(const struct ctr *ctr); /* from ctr->exit; nothing if the process never ran */
 /** ctr_emit_network_events() - emit "connect" after attaching, or "disconnect" before detaching,
  * for each network. */

@@ -17,24 +17,16 @@
 
 struct attributes {
     struct event_attribute *list;
-    char **names; /* copies of the label keys */
-    size_t n, capacity;
+    size_t n;
+    struct sw_strs keys; /* copies of those of the labels */
 };
-
-static void count_label(void *arg, const char *key, size_t n, const char *value)
-{
-    (void)key;
-    (void)n;
-    (void)value;
-    ((struct attributes *)arg)->capacity++;
-}
 
 static void add_label(void *arg, const char *key, size_t n, const char *value)
 {
     struct attributes *a = arg;
 
-    a->names[a->n] = sw_strndup(key, n);
-    a->list[a->n] = (struct event_attribute){ a->names[a->n], value };
+    sw_strs_add_n(&a->keys, key, n);
+    a->list[a->n] = (struct event_attribute){ a->keys.v[a->n], value };
     a->n++;
 }
 
@@ -42,14 +34,11 @@ static void emit(const struct ctr *ctr, const struct image_config *image, const 
                  const struct event_attribute *more, size_t n_more)
 {
     struct event e = { .type = "container", .action = action, .id = ctr->id };
-    struct attributes a = { .capacity = 0 };
-    size_t n_labels;
+    const size_t n_labels =
+        (image != NULL ? image->n_labels : 0) + ctr_spec(ctr)->container->n_labels;
+    struct attributes a = { .list = sw_calloc(n_labels + n_more + 2, sizeof(*a.list)) };
 
-    labels_each(image, ctr_spec(ctr), count_label, &a);
-    a.list = sw_calloc(a.capacity + n_more + 2, sizeof(*a.list));
-    a.names = sw_calloc(a.capacity + 1, sizeof(*a.names));
     labels_each(image, ctr_spec(ctr), add_label, &a);
-    n_labels = a.n;
     for (size_t i = 0; i < n_more; i++)
         a.list[a.n++] = more[i];
     a.list[a.n++] = (struct event_attribute){ "image", ctr_spec(ctr)->container->image };
@@ -57,29 +46,15 @@ static void emit(const struct ctr *ctr, const struct image_config *image, const 
     e.attributes = a.list;
     e.n_attributes = a.n;
     event_emit(ctr->table->o.events, &e);
-    while (n_labels > 0)
-        sw_free(a.names[--n_labels]);
-    sw_free(a.names);
+    sw_strs_fini(&a.keys);
     sw_free(a.list);
-}
-
-static struct image_config *image_of(const struct ctr *ctr)
-{
-    struct image_config *image = NULL;
-    struct sw_err ignored;
-
-    return image_resolve(ctr->table->o.images, ctr->record->image, &image, &ignored) == 0 ? image
-                                                                                          : NULL;
 }
 
 void ctr_emit_event(const struct ctr *ctr, const char *action, const struct event_attribute *more,
                     size_t n)
 {
-    struct image_config *image;
+    struct image_config *image = ctr_image(ctr);
 
-    if (ctr->table->o.events == NULL)
-        return;
-    image = image_of(ctr);
     emit(ctr, image, action, more, n);
     image_config_free(image);
 }
@@ -102,7 +77,7 @@ static int stop_signal(const struct ctr *ctr, const struct image_config *image)
 
 int ctr_stop_signal(const struct ctr *ctr)
 {
-    struct image_config *image = image_of(ctr);
+    struct image_config *image = ctr_image(ctr);
     int signo = stop_signal(ctr, image);
 
     image_config_free(image);
@@ -120,19 +95,10 @@ static void emit_kill(const struct ctr *ctr, const struct image_config *image, i
 
 void ctr_emit_kill(const struct ctr *ctr, int signo)
 {
-    struct image_config *image;
+    struct image_config *image = ctr_image(ctr);
 
-    if (ctr->table->o.events == NULL)
-        return;
-    image = image_of(ctr);
     emit_kill(ctr, image, signo != 0 ? signo : stop_signal(ctr, image));
     image_config_free(image);
-}
-
-void ctr_emit_stop_signal(const struct ctr *ctr)
-{
-    if (ctr->grace_ms != 0) /* otherwise ctr_emit_die() reports the SIGKILL */
-        ctr_emit_kill(ctr, 0);
 }
 
 /* Whether the shim sent SIGKILL at the end of the grace period. */
@@ -149,9 +115,9 @@ void ctr_emit_die(const struct ctr *ctr)
     const struct event_attribute more[] = { { "execDuration", seconds }, { "exitCode", code } };
     struct image_config *image;
 
-    if (ctr->table->o.events == NULL || !ctr->exit.started)
+    if (!ctr->exit.started)
         return;
-    image = image_of(ctr);
+    image = ctr_image(ctr);
     (void)snprintf(code, sizeof(code), "%d", ctr->exit.code);
     (void)snprintf(seconds, sizeof(seconds), "%lld",
                    (long long)((ctr->exit.finished_ns - ctr->exit.started_ns) / SW_NS_PER_S));
@@ -165,56 +131,43 @@ void ctr_emit_die(const struct ctr *ctr)
 
 /* ---- networks -------------------------------------------------------------------------------- */
 
-static void emit_network(const struct ctr *ctr, bool connected, const char *id, const char *name,
-                         const char *driver)
+void ctr_emit_network_event(const struct ctr *ctr, bool connected, const struct ctr_network *n)
 {
     const struct event_attribute a[] = { { "container", ctr->id },
-                                         { "name", name },
-                                         { "type", driver } };
+                                         { "name", n->name },
+                                         { "type", n->driver } };
     struct event e = { .type = "network",
                        .action = connected ? "connect" : "disconnect",
-                       .id = id,
+                       .id = n->id,
                        .attributes = a,
                        .n_attributes = SW_ARRAY_LEN(a) };
 
     event_emit(ctr->table->o.events, &e);
 }
 
-static const char *predefined_network(const struct ctr *ctr)
-{
-    Swarm__V1__NetworkAttachment__Kind kind = spec_network(ctr_spec(ctr));
-
-    if (kind == SWARM__V1__NETWORK_ATTACHMENT__KIND__HOST)
-        return "host";
-    return kind == SWARM__V1__NETWORK_ATTACHMENT__KIND__NONE ? "none" : "bridge";
-}
-
-void ctr_emit_network_event(const struct ctr *ctr, bool connected, const struct ctr_network *n)
-{
-    if (ctr->table->o.events != NULL)
-        emit_network(ctr, connected, n->id, n->name, n->driver);
-}
-
 void ctr_emit_network_events(const struct ctr *ctr, bool connected)
 {
-    const struct net_result *r;
+    const Swarm__V1__NetworkAttachment__Kind kind = spec_network(ctr_spec(ctr));
+    const struct net_result *r = net_result_of(ctr->table->o.net, ctr->id);
     const struct sw_predefined *own;
     size_t n = 0;
 
-    if (ctr->table->o.events == NULL)
-        return;
-    r = net_result_of(ctr->table->o.net, ctr->id);
     for (size_t i = 0; r != NULL && i < r->n_ifaces; i++) {
         const Swarm__V1__NetworkTable *t = net_table_of(ctr->table->o.net, r->ifaces[i].network);
 
         if (t == NULL)
             continue;
-        emit_network(ctr, connected, t->id, t->name,
-                     t->local != NULL ? t->local->driver : "overlay");
+        ctr_emit_network_event(
+            ctr, connected,
+            &(struct ctr_network){ t->name, t->id, t->local != NULL ? t->local->driver : "overlay",
+                                   0 });
         n++;
     }
     if (n > 0 || (r == NULL && !ctr_has_no_interfaces(ctr)) || ctr_shares_network(ctr))
         return;
-    own = sw_predefined_find(predefined_network(ctr));
-    emit_network(ctr, connected, own->id, own->name, own->driver);
+    own = sw_predefined_find(kind == SWARM__V1__NETWORK_ATTACHMENT__KIND__HOST   ? "host"
+                             : kind == SWARM__V1__NETWORK_ATTACHMENT__KIND__NONE ? "none"
+                                                                                 : "bridge");
+    ctr_emit_network_event(ctr, connected,
+                           &(struct ctr_network){ own->name, own->id, own->driver, 0 });
 }

@@ -184,8 +184,7 @@ static void update_status(struct ctr_health *h, bool ok)
 static void probe_over(struct ctr_health *h, bool ok)
 {
     sw_timer_stop(&h->timeout);
-    container_exec_free(h->exec);
-    h->exec = NULL;
+    container_exec_free(sw_steal(h->exec));
     if (h->ctr->container == NULL || container_state(h->ctr->container) == CONTAINER_DEAD)
         return; /* ended with its container, which tells that itself in a moment */
     ok = ok && !h->timed_out;
@@ -339,24 +338,6 @@ static int64_t or_default(int64_t v, int64_t fallback)
     return v > 0 ? v : fallback;
 }
 
-static void health_free(struct ctr_health *h)
-{
-    probe_argv_free(h->argv);
-    sw_buf_fini(&h->output);
-    for (size_t i = 0; i < h->n_log; i++)
-        sw_free(h->log[i].output);
-    sw_free(h);
-}
-
-static void configure(struct ctr_health *h, const struct probe_config *c)
-{
-    h->interval_ns = or_default(c->interval_ns, DEFAULT_INTERVAL_NS);
-    h->timeout_ns = or_default(c->timeout_ns, DEFAULT_TIMEOUT_NS);
-    h->start_period_ns = c->start_period_ns;
-    h->start_interval_ns = or_default(c->start_interval_ns, START_INTERVAL_NS);
-    h->retries = c->retries > 0 ? (unsigned)c->retries : DEFAULT_RETRIES;
-}
-
 /* @image: NULL if it has been removed, in which case it may have had a VOLUME. */
 static bool writes_data(const Swarm__V1__ContainerSpec *c, const struct image_config *image)
 {
@@ -406,7 +387,11 @@ static void begin(struct ctr *ctr, const struct image_config *image)
     /* Not after an adoption, which would probe all containers of the node at once. */
     h->wants_early = ctr->ops->may_probe_early != NULL && ctr->work == CTR_WORK_START &&
                      c.start_interval_ns == 0;
-    configure(h, &c);
+    h->interval_ns = or_default(c.interval_ns, DEFAULT_INTERVAL_NS);
+    h->timeout_ns = or_default(c.timeout_ns, DEFAULT_TIMEOUT_NS);
+    h->start_period_ns = c.start_period_ns;
+    h->start_interval_ns = or_default(c.start_interval_ns, START_INTERVAL_NS);
+    h->retries = (unsigned)or_default(c.retries, DEFAULT_RETRIES);
     h->began_ns = sw_mono_ns();
     ctr->health = h;
     schedule(h);
@@ -414,13 +399,11 @@ static void begin(struct ctr *ctr, const struct image_config *image)
 
 void ctr_health_start(struct ctr *ctr)
 {
-    struct image_config *image = NULL;
-    struct sw_err ignored;
+    struct image_config *image;
 
     if (ctr->health != NULL)
         return;
-    if (image_resolve(ctr->table->o.images, ctr->record->image, &image, &ignored) < 0)
-        image = NULL;
+    image = ctr_image(ctr);
     begin(ctr, image);
     image_config_free(image);
 }
@@ -435,17 +418,21 @@ void ctr_health_stop(struct ctr *ctr)
     ctr_listening_cancel(sw_steal(h->query));
     sw_timer_fini(&h->next);
     sw_timer_fini(&h->timeout);
-    if (h->exec != NULL)
-        container_exec_free(h->exec);
-    h->exec = NULL;
+    container_exec_free(sw_steal(h->exec));
 }
 
 void ctr_health_free(struct ctr *ctr)
 {
+    struct ctr_health *h = ctr->health;
+
+    if (h == NULL)
+        return;
     ctr_health_stop(ctr);
-    if (ctr->health != NULL)
-        health_free(ctr->health);
-    ctr->health = NULL;
+    probe_argv_free(h->argv);
+    sw_buf_fini(&h->output);
+    for (size_t i = 0; i < h->n_log; i++)
+        sw_free(h->log[i].output);
+    sw_free(sw_steal(ctr->health));
 }
 
 struct ctr_probe_counts ctr_table_probe_counts(const struct ctr_table *table)

@@ -1,15 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0
  * links.c - docker run --link on the default bridge, which has no DNS: entries in /etc/hosts, and
- * environment variables (link_env.h).
+ * environment variables such as DB_PORT_5432_TCP_ADDR.
  *
  * Both hold the addresses at the time of the start. On user-defined networks the resolver handles
  * links instead. Source: moby daemon/container_operations_unix.go, setupLinkedContainers(). */
+#include <ctype.h>
+#include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "agent/container/ctr_priv.h"
-#include "agent/container/spec/link_env.h"
 #include "common/base/alloc.h"
+#include "common/base/ip.h"
+#include "common/base/parse.h"
 
 static const Swarm__V1__NetworkAttachment *on_bridge(const Swarm__V1__ContainerConfig *s)
 {
@@ -84,26 +88,89 @@ bool ctr_has_links(const Swarm__V1__ContainerConfig *s)
     return at != NULL && at->n_links > 0;
 }
 
+/* ---- the environment ------------------------------------------------------------------------- */
+
+/* Source: Docker's manual, "Legacy container links". */
+
+struct writer {
+    struct sw_strs *out;
+    char prefix[256];
+    struct sw_ip_text addr;
+    unsigned long first; /* rank of the lowest port so far, which PREFIX_PORT names */
+};
+
+static void to_variable(char *name)
+{
+    for (char *c = name; *c != '\0'; c++)
+        *c = (char)(*c == '-' ? '_' : toupper((unsigned char)*c));
+}
+
+/* @ports: "80/tcp", "80" */
+static void add_ports(struct writer *w, char *const *ports, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        const char *slash = strchr(ports[i], '/');
+        unsigned long port = sw_uint_or(ports[i], 0);
+        const char *proto = slash != NULL ? slash + 1 : "tcp";
+        unsigned long rank = 2 * port + (strcmp(proto, "tcp") != 0);
+        char name[sizeof(w->prefix) + 40];
+
+        (void)snprintf(name, sizeof(name), "%s_PORT_%lu_%.4s", w->prefix, port, proto);
+        to_variable(name);
+        sw_strs_take(w->out, sw_asprintf("%s=%s://%s:%lu", name, proto, w->addr.s, port));
+        sw_strs_take(w->out, sw_asprintf("%s_ADDR=%s", name, w->addr.s));
+        sw_strs_take(w->out, sw_asprintf("%s_PORT=%lu", name, port));
+        sw_strs_take(w->out, sw_asprintf("%s_PROTO=%s", name, proto));
+        if (rank >= w->first)
+            continue;
+        w->first = rank;
+        sw_strs_take(w->out, sw_asprintf("%s_PORT=%s://%s:%lu", w->prefix, proto, w->addr.s, port));
+    }
+}
+
+static void add_env(const struct writer *w, char *const *env, size_t n)
+{
+    for (size_t i = 0; i < n; i++)
+        if (strncmp(env[i], "HOME=", 5) != 0 && strncmp(env[i], "PATH=", 5) != 0)
+            sw_strs_take(w->out, sw_asprintf("%s_ENV_%s", w->prefix, env[i]));
+}
+
+/* Appends what the container @from gets for its link @alias. A later entry overrides an earlier one of
+ * the same name. */
+static void add_link_env(struct sw_strs *out, const char *from, const char *alias,
+                         const struct ctr *to)
+{
+    const Swarm__V1__ContainerConfig *s = ctr_spec(to);
+    struct writer w = { .out = out, .addr = sw_ip4_text(address(to)), .first = ULONG_MAX };
+    struct image_config *image = ctr_image(to);
+
+    if (image == NULL)
+        return;
+    (void)snprintf(w.prefix, sizeof(w.prefix), "%s", alias);
+    to_variable(w.prefix);
+    add_ports(&w, image->ports, image->n_ports);
+    if (s->options != NULL)
+        add_ports(&w, s->options->exposed, s->options->n_exposed);
+    sw_strs_take(out, sw_asprintf("%s_NAME=/%s/%s", w.prefix, from, alias));
+    add_env(&w, image->env, image->n_env);
+    add_env(&w, s->container->env, s->container->n_env);
+    image_config_free(image);
+}
+
 void ctr_links_env(const struct ctr *ctr, struct sw_strs *out)
 {
     const Swarm__V1__NetworkAttachment *at = on_bridge(ctr_spec(ctr));
 
     for (size_t i = 0; at != NULL && i < at->n_links; i++) {
-        struct link_env l = { .from = ctr_spec(ctr)->name };
-        const struct ctr *to = target(ctr, at->links[i], &l.alias);
-        struct image_config *image = NULL;
-        struct sw_err ignored;
+        const char *alias;
+        const struct ctr *to = target(ctr, at->links[i], &alias);
 
-        l.addr = address(to);
-        if (l.addr == 0 ||
-            image_resolve(ctr->table->o.images, to->record->image, &image, &ignored) < 0)
-            continue;
-        l.to = ctr_spec(to);
-        l.image = image;
-        link_env_add(&l, out);
-        image_config_free(image);
+        if (address(to) != 0)
+            add_link_env(out, ctr_spec(ctr)->name, alias, to);
     }
 }
+
+/* ---- /etc/hosts ------------------------------------------------------------------------------ */
 
 /* The address, followed by the alias, the host name and, if it differs from the alias, the
  * container's name. */
@@ -121,24 +188,18 @@ void ctr_links_add(const struct ctr *ctr, const Swarm__V1__ContainerConfig *s,
                    struct ctr_attach *out)
 {
     const Swarm__V1__NetworkAttachment *at = on_bridge(s);
-    size_t n = 0;
 
-    if (at == NULL || at->n_links == 0)
+    if (!ctr_has_links(s))
         return;
-    out->hosts = sw_calloc(out->a.n_hosts + at->n_links + 1, sizeof(*out->hosts));
-    out->lines = sw_calloc(at->n_links + 1, sizeof(*out->lines));
+    for (size_t i = 0; i < out->a.n_hosts; i++)
+        sw_strs_add(&out->hosts, out->a.hosts[i]);
     for (size_t i = 0; i < at->n_links; i++) {
         const char *alias;
         const struct ctr *to = target(ctr, at->links[i], &alias);
-        uint32_t addr = address(to);
 
-        if (addr == 0)
-            continue;
-        out->lines[n] = hosts_line(to, alias, addr);
-        out->hosts[out->a.n_hosts + n] = out->lines[n];
-        n++;
+        if (address(to) != 0)
+            sw_strs_take(&out->hosts, hosts_line(to, alias, address(to)));
     }
-    memcpy(out->hosts, out->a.hosts, out->a.n_hosts * sizeof(*out->hosts));
-    out->a.hosts = out->hosts;
-    out->a.n_hosts += n;
+    out->a.hosts = (const char *const *)out->hosts.v;
+    out->a.n_hosts = out->hosts.n;
 }

@@ -96,8 +96,9 @@ static void send_stop(struct ctr *ctr)
         ctr->unsent = ctr_unsent_new(ctr);
     ctr->delayed_ns = 0;
     if (container_stop(ctr->container, 0, ctr->grace_ms, &err) == 0) {
-        if (ctr->stage == CTR_RUNNING)
-            ctr_emit_stop_signal(ctr);
+        /* Without a grace period, ctr_emit_die() reports the SIGKILL. */
+        if (ctr->stage == CTR_RUNNING && ctr->grace_ms != 0)
+            ctr_emit_kill(ctr, 0);
     } else if (err.code != SW_E_NOT_MODIFIED) {
         log_warn("can't stop container=%.12s: %s", ctr->id, err.msg);
         sw_timer_start(&ctr->stop_delay, STOP_RETRY_MS);

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "agent/container/ctr_priv.h"
+#include "agent/container/spec/spec.h"
 #include "agent/sandbox/core/copy_tree.h"
 #include "agent/sandbox/core/inroot.h"
 #include "agent/volume/plugin/plugin_volume.h"
@@ -45,15 +46,6 @@ void ctr_plugins_cancel(struct ctr *ctr)
 
 /* ---- mount ---- */
 
-static bool has_target(const Swarm__V1__ContainerSpec *c, const char *target)
-{
-    for (size_t i = 0; i < c->n_mounts; i++) {
-        if (strcmp(c->mounts[i]->target, target) == 0)
-            return true;
-    }
-    return false;
-}
-
 /* --volume-driver also applies to the image's VOLUME paths. */
 static void add_image_volumes(struct ctr *ctr, const struct image_config *image)
 {
@@ -65,7 +57,7 @@ static void add_image_volumes(struct ctr *ctr, const struct image_config *image)
     for (size_t i = 0; i < image->n_volumes; i++) {
         Swarm__V1__Mount *m;
 
-        if (has_target(c, image->volumes[i]))
+        if (spec_find_mount(c, image->volumes[i]) != NULL)
             continue;
         m = pb_new(&swarm__v1__mount__descriptor);
         m->type = SWARM__V1__MOUNT__TYPE__VOLUME;

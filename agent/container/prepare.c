@@ -20,16 +20,6 @@
 
 /* ---- the sandbox ----------------------------------------------------------------------------- */
 
-/* The container of a task is named "SERVICE.SLOT.ID". */
-static void note_service(const struct ctr *ctr, const Swarm__V1__ContainerSpec *c)
-{
-    const char *name = ctr_spec(ctr)->name;
-    SW_CLEANUP(sw_free_ptr) char *service = sw_strndup(name, strcspn(name, "."));
-
-    if (ctr->table->o.volumes != NULL && strcmp(ctr_spec(ctr)->owner, "task") == 0)
-        volumes_note_task(ctr->table->o.volumes, c, service);
-}
-
 /* Anonymous volumes are directories in the bundle. */
 int ctr_make_volumes(const struct ctr *ctr, const Swarm__V1__ContainerSpec *c, const struct spec *s,
                      const struct volume_claims *task, struct sw_err *err)
@@ -148,16 +138,18 @@ static int provide_volumes(struct ctr *ctr, const struct spec *spec, const char 
     const Swarm__V1__ContainerSpec *c = ctr_spec(ctr)->container;
     const bool is_task = ctr->ops->check_volumes != NULL;
     struct volume_claims claims = { 0 };
-    int r = ctr_check_compose(ctr, err);
+    const char *name = ctr_spec(ctr)->name; /* of a task's container: "SERVICE.SLOT.ID" */
+    SW_CLEANUP(sw_free_ptr) char *service = sw_strndup(name, strcspn(name, "."));
+    int r = 0;
 
-    if (r == 0)
-        r = sw_dir_make(bundle, 0700, err);
-    if (r == 0 && is_task)
+    if (ctr_check_compose(ctr, err) < 0 || sw_dir_make(bundle, 0700, err) < 0)
+        return err->code;
+    if (is_task)
         r = ctr->ops->check_volumes(ctr->arg, &claims, err);
     if (r == 0)
         r = ctr_make_volumes(ctr, c, spec, is_task ? &claims : NULL, err);
-    if (r == 0)
-        note_service(ctr, c);
+    if (r == 0 && ctr->table->o.volumes != NULL && strcmp(ctr_spec(ctr)->owner, "task") == 0)
+        volumes_note_task(ctr->table->o.volumes, c, service);
     return r;
 }
 
@@ -430,8 +422,7 @@ static void with_servers(struct ctr *ctr)
     struct volumes *volumes = ctr->table->o.volumes;
     struct sw_err err;
 
-    volume_servers_free(ctr->servers);
-    ctr->servers = NULL;
+    volume_servers_free(sw_steal(ctr->servers));
     if (volumes != NULL)
         volumes_settle(volumes, ctr->record->spec->container);
     if (volume_servers_find(&ctr->servers, ctr->table->o.loop, ctr_spec(ctr)->container, on_servers,

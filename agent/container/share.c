@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "agent/container/ctr_priv.h"
+#include "agent/container/spec/spec.h"
 #include "agent/volume/project/project.h"
 #include "agent/volume/volume.h"
 #include "common/base/alloc.h"
@@ -167,12 +168,12 @@ const struct ctr *ctr_network_owner(const struct ctr *ctr)
 char *ctr_read_shared_file(const struct ctr *ctr, const char *name)
 {
     const struct ctr *of = ctr_network_owner(ctr);
-    SW_CLEANUP(sw_free_ptr) char *bundle = of != NULL ? ctr_bundle(of) : NULL;
-    SW_CLEANUP(sw_free_ptr) char *path = NULL;
+    SW_CLEANUP(sw_free_ptr)
+    char *path =
+        of != NULL ? sw_asprintf("%s/containers/%s/%s", ctr->table->data_dir, of->id, name) : NULL;
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     struct sw_err ignored;
 
-    path = bundle != NULL ? sw_asprintf("%s/%s", bundle, name) : NULL;
     return path != NULL && sw_file_read(path, 1 << 20, &text, &ignored) == 0
                ? sw_strdup(sw_buf_str(&text))
                : NULL;
@@ -322,12 +323,10 @@ int ctr_keep_volumes(const struct ctr *ctr, bool own, struct sw_err *err)
 
 static Swarm__V1__Mount *mount_at(Swarm__V1__ContainerSpec *c, const char *target)
 {
-    Swarm__V1__Mount *m;
+    Swarm__V1__Mount *m = spec_find_mount(c, target);
 
-    for (size_t i = 0; i < c->n_mounts; i++) {
-        if (strcmp(c->mounts[i]->target, target) == 0)
-            return c->mounts[i];
-    }
+    if (m != NULL)
+        return m;
     m = pb_new(&swarm__v1__mount__descriptor);
     m->type = SWARM__V1__MOUNT__TYPE__VOLUME;
     pb_set_string(&m->target, target);

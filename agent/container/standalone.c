@@ -14,9 +14,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/container/standalone_name.h"
 #include "agent/volume/mounts.h"
 #include "common/base/alloc.h"
+#include "common/base/id.h"
+#include "common/base/macro.h"
 #include "common/base/time.h"
 #include "common/io/timer.h"
 #include "common/log/log.h"
@@ -538,6 +539,61 @@ struct standalone *standalone_find(const struct standalone_table *table, const c
 }
 
 /* ---- create and rename ----------------------------------------------------------------------- */
+
+#define STANDALONE_NAME_MAX 64
+#define NAME_CHARS          "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-"
+
+static int standalone_name_check(const struct ctr_table *table, const char *name,
+                                 struct sw_err *err)
+{
+    const struct ctr *ctr;
+    struct ctr_info i;
+
+    if (strlen(name) < 2 || strchr("_.-", name[0]) != NULL ||
+        name[strspn(name, NAME_CHARS)] != '\0')
+        return sw_err_set(err, SW_E_INVALID,
+                          "Invalid container name (%s), only [a-zA-Z0-9][a-zA-Z0-9_.-] are allowed",
+                          name);
+    ctr = ctr_table_find_by_name(table, name);
+    if (ctr == NULL)
+        return 0;
+    ctr_get_info(ctr, &i);
+    return sw_err_set(
+        err, SW_E_CONFLICT,
+        "Conflict. The container name \"/%s\" is already in use by container \"%s\". "
+        "You have to remove (or rename) that container to be able to reuse that name.",
+        name, i.id);
+}
+
+/* Generates an unused name such as "calm_otter". */
+static void standalone_name_make(const struct ctr_table *table, char out[STANDALONE_NAME_MAX])
+{
+    static const char *const adjectives[] = {
+        "amber",  "brisk",  "calm",  "clear", "eager", "early", "fair",  "fresh",
+        "gentle", "green",  "keen",  "kind",  "light", "lucky", "merry", "mild",
+        "neat",   "nimble", "plain", "proud", "quick", "quiet", "ready", "ripe",
+        "sharp",  "silver", "smart", "solid", "sunny", "swift", "warm",  "wise"
+    };
+    static const char *const nouns[] = {
+        "acorn", "badger", "beaver", "birch",   "brook", "cedar",   "cloud",  "clover",
+        "crane", "dune",   "falcon", "fern",    "finch", "harbor",  "hazel",  "heron",
+        "lark",  "linden", "maple",  "meadow",  "otter", "pebble",  "pine",   "raven",
+        "reed",  "river",  "robin",  "sparrow", "stone", "thistle", "willow", "wren"
+    };
+    uint8_t random[4];
+
+    do {
+        int n;
+
+        sw_random(random, sizeof(random));
+        n = snprintf(out, STANDALONE_NAME_MAX, "%s_%s",
+                     adjectives[random[0] % SW_ARRAY_LEN(adjectives)],
+                     nouns[random[1] % SW_ARRAY_LEN(nouns)]);
+        if (ctr_table_find_by_name(table, out) != NULL) /* there are only 1024 combinations */
+            (void)snprintf(out + n, (size_t)(STANDALONE_NAME_MAX - n), "_%u",
+                           random[2] * 256u + random[3]);
+    } while (ctr_table_find_by_name(table, out) != NULL);
+}
 
 static int check_or_make_name(const struct standalone_table *table,
                               Swarm__V1__ContainerConfig *spec, struct sw_err *err)

@@ -80,14 +80,8 @@ struct servers {
     void (*done)(void *arg, const struct sw_err *err);
     void *arg;
     size_t n, found;
-    struct server *v;
+    struct server v[];
 };
-
-static void destroy(struct servers *s)
-{
-    sw_free(s->v);
-    sw_free(s);
-}
 
 void volume_servers_free(struct servers *s)
 {
@@ -99,7 +93,7 @@ void volume_servers_free(struct servers *s)
     if (s->asking)
         (void)uv_cancel((uv_req_t *)&s->req);
     else
-        destroy(s);
+        sw_free(s);
 }
 
 const char *volume_servers_address(const struct servers *s, const char *name)
@@ -168,7 +162,7 @@ static void on_answer(uv_getaddrinfo_t *req, int status, struct addrinfo *list)
         keep_address(v, list);
     uv_freeaddrinfo(list);
     if (s->freed) {
-        destroy(s);
+        sw_free(s);
         return;
     }
     if (s->done == NULL)
@@ -214,12 +208,11 @@ int volume_servers_find(struct servers **out, struct uv_loop_s *loop,
                         void (*done)(void *arg, const struct sw_err *err), void *arg,
                         struct sw_err *err)
 {
-    struct servers *s = sw_calloc(1, sizeof(*s));
+    struct servers *s = sw_calloc(1, sizeof(*s) + c->n_mounts * sizeof(s->v[0]));
     char name[VOLUME_SERVERS_NAME_MAX];
     int r = 0;
 
     *out = NULL;
-    s->v = sw_calloc(c->n_mounts + 1, sizeof(*s->v));
     s->loop = loop;
     s->done = done;
     s->arg = arg;

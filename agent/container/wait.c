@@ -1,6 +1,28 @@
 /* SPDX-License-Identifier: Apache-2.0
- * wait.c - docker wait: waiting for a container to stop, exit or be removed. */
+ * wait.c - clients that wait for a container: to attach to its stdio before it starts (docker run,
+ * docker start -a), or for it to stop, exit or be removed (docker wait). */
 #include "agent/container/ctr_priv.h"
+
+void ctr_client_wait(struct ctr *ctr, struct ctr_client *w)
+{
+    sw_list_push_back(&ctr->clients, &w->link);
+}
+
+void ctr_client_end(struct ctr_client *w)
+{
+    sw_list_del(&w->link);
+}
+
+void ctr_clients_notify(struct ctr *ctr, struct container *c)
+{
+    struct sw_list *l;
+
+    while ((l = sw_list_pop_front(&ctr->clients)) != NULL) {
+        struct ctr_client *w = sw_list_entry(l, struct ctr_client, link);
+
+        w->joined(w, c);
+    }
+}
 
 static bool is_stopped(const struct ctr *ctr)
 {

@@ -110,13 +110,11 @@ static int read_texts(struct cdi_edits *e, const json_t *o, const char *member,
     return 0;
 }
 
-/* Return: @array, reallocated for one more element; NULL with @err. */
-static void *grow(void *array, size_t n, size_t size, struct sw_err *err)
+static int check_room(size_t n, struct sw_err *err)
 {
-    if (n < ENTRIES_MAX)
-        return sw_realloc(array, (n + 1) * size);
-    (void)sw_err_set(err, SW_E_INVALID, "more than %d edits of one kind", ENTRIES_MAX);
-    return NULL;
+    return n < ENTRIES_MAX
+               ? 0
+               : sw_err_set(err, SW_E_INVALID, "more than %d edits of one kind", ENTRIES_MAX);
 }
 
 /* ---- the kinds of edit ---- */
@@ -146,7 +144,6 @@ static int add_group(struct cdi_edits *e, const json_t *v, struct sw_err *err)
 static int add_device(struct cdi_edits *e, const json_t *o, struct sw_err *err)
 {
     struct container_device d = { 0 };
-    struct container_device *all;
 
     if (read_path(e, o, "path", &d.target, err) < 0)
         return err->code;
@@ -163,10 +160,9 @@ static int add_device(struct cdi_edits *e, const json_t *o, struct sw_err *err)
             return 0;
         }
     }
-    all = grow(e->devices, e->n_devices, sizeof(d), err);
-    if (all == NULL)
+    if (check_room(e->n_devices, err) < 0)
         return err->code;
-    e->devices = all;
+    e->devices = sw_realloc(e->devices, (e->n_devices + 1) * sizeof(d));
     e->devices[e->n_devices++] = d;
     return 0;
 }
@@ -205,7 +201,6 @@ static int add_mount(struct cdi_edits *e, const json_t *o, struct sw_err *err)
 {
     struct container_mount m = { .type = CONTAINER_MOUNT_BIND };
     const char *const *options = NULL;
-    struct container_mount *all;
     const char *type = "bind";
 
     if (read_text(e, o, "type", &type, err) < 0)
@@ -225,10 +220,9 @@ static int add_mount(struct cdi_edits *e, const json_t *o, struct sw_err *err)
             return 0;
         }
     }
-    all = grow(e->mounts, e->n_mounts, sizeof(m), err);
-    if (all == NULL)
+    if (check_room(e->n_mounts, err) < 0)
         return err->code;
-    e->mounts = all;
+    e->mounts = sw_realloc(e->mounts, (e->n_mounts + 1) * sizeof(m));
     e->mounts[e->n_mounts++] = m;
     return 0;
 }
@@ -236,7 +230,6 @@ static int add_mount(struct cdi_edits *e, const json_t *o, struct sw_err *err)
 static int add_hook(struct cdi_edits *e, const json_t *o, struct sw_err *err)
 {
     struct container_hook h = { 0 };
-    struct container_hook *all;
     const char *name = "without a name";
     uint32_t timeout_s = 0;
 
@@ -249,10 +242,9 @@ static int add_hook(struct cdi_edits *e, const json_t *o, struct sw_err *err)
         read_number(o, "timeout", &timeout_s, NULL, err) < 0)
         return err->code;
     h.timeout_s = timeout_s;
-    all = grow(e->hooks, e->n_hooks, sizeof(h), err);
-    if (all == NULL)
+    if (check_room(e->n_hooks, err) < 0)
         return err->code;
-    e->hooks = all;
+    e->hooks = sw_realloc(e->hooks, (e->n_hooks + 1) * sizeof(h));
     e->hooks[e->n_hooks++] = h;
     return 0;
 }

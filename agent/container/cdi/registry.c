@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
- * registry.c - finds the CDI files and indexes their devices by qualified name. */
+ * registry.c - finds and parses the CDI files, and indexes their devices by qualified name. */
 #include <dirent.h>
 #include <errno.h>
+#include <stdint.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/stat.h>
 
 #include "agent/container/cdi/priv.h"
@@ -10,8 +12,160 @@
 #include "common/base/buf.h"
 #include "common/base/text.h"
 #include "common/io/file.h"
+#include "common/yaml/yaml.h"
 
 #define NAME_CHARS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-"
+
+/* ---- YAML ------------------------------------------------------------------------------------ */
+
+static bool is_null(const struct sw_yaml_node *n)
+{
+    return n->plain && (n->len == 0 || strcmp(n->text, "~") == 0 || strcmp(n->text, "null") == 0);
+}
+
+static int invalid(unsigned line, const char *why, struct sw_err *err)
+{
+    return sw_err_set(err, SW_E_INVALID, "invalid YAML at line %u: %s", line, why);
+}
+
+static int convert(const struct sw_yaml_node *n, json_t **out, struct sw_err *err)
+{
+    json_auto_t *collection = NULL;
+
+    if (n->kind == SW_YAML_ALIAS)
+        return sw_err_set(err, SW_E_INVALID, "YAML aliases are not supported (line %u)", n->line);
+    if (n->kind == SW_YAML_SCALAR) {
+        *out = is_null(n) ? json_null() : json_stringn(n->text, n->len);
+        return 0;
+    }
+    collection = n->kind == SW_YAML_MAPPING ? json_object() : json_array();
+    for (const struct sw_yaml_node *item = n->first; item != NULL; item = item->next) {
+        const char *key = NULL;
+        json_t *value = NULL;
+
+        if (n->kind == SW_YAML_MAPPING) {
+            if (item->kind != SW_YAML_SCALAR || is_null(item))
+                return invalid(item->line, "a key is not a string", err);
+            key = item->text;
+            item = item->next;
+        }
+        if (convert(item, &value, err) < 0)
+            return err->code;
+        if (key != NULL)
+            (void)json_object_set_new(collection, key, value);
+        else
+            (void)json_array_append_new(collection, value);
+    }
+    *out = sw_steal(collection);
+    return 0;
+}
+
+/* Every scalar other than null becomes a string. */
+static int cdi_yaml_load(json_t **out, const char *text, size_t len, struct sw_err *err)
+{
+    /* Without aliases, the size of the file limits the number of nodes. */
+    SW_CLEANUP(sw_yaml_free_ptr)
+    struct sw_yaml *y = sw_yaml_new(text, strnlen(text, len), SIZE_MAX);
+    const struct sw_yaml_node *root = NULL;
+    struct sw_err why;
+    int r = sw_yaml_next(y, &root, &why);
+
+    if (r == SW_YAML_END)
+        return invalid(1, "the file is empty", err);
+    return r < 0 ? invalid(sw_yaml_error_line(y), why.msg, err) : convert(root, out, err);
+}
+
+/* ---- unknown keys ---------------------------------------------------------------------------- */
+
+/* Keys that the CDI specification does not define are ignored, so a misspelt one leaves a container
+ * without its device, or with another. They therefore get a warning. */
+
+#define WARNINGS_MAX 8 /* for one file */
+
+struct key {
+    const char *name;          /* NULL ends a list */
+    const struct key *members; /* of the value, or of its elements; NULL if they are not checked */
+};
+
+static const struct key node_keys[] = {
+    { "path", NULL },        { "hostPath", NULL },
+    { "type", NULL },        { "major", NULL },
+    { "minor", NULL },       { "fileMode", NULL },
+    { "permissions", NULL }, { "uid", NULL },
+    { "gid", NULL },         { 0 },
+};
+static const struct key mount_keys[] = {
+    { "hostPath", NULL }, { "containerPath", NULL }, { "type", NULL }, { "options", NULL }, { 0 },
+};
+static const struct key hook_keys[] = {
+    { "hookName", NULL }, { "path", NULL },    { "args", NULL },
+    { "env", NULL },      { "timeout", NULL }, { 0 },
+};
+static const struct key edit_keys[] = {
+    { "env", NULL },
+    { "deviceNodes", node_keys },
+    { "mounts", mount_keys },
+    { "hooks", hook_keys },
+    { "additionalGids", NULL },
+    { "intelRdt", NULL },
+    { "netDevices", NULL },
+    { 0 },
+};
+static const struct key device_keys[] = {
+    { "name", NULL },
+    { "annotations", NULL },
+    { "containerEdits", edit_keys },
+    { 0 },
+};
+static const struct key file_keys[] = {
+    { "cdiVersion", NULL },          { "kind", NULL },
+    { "annotations", NULL },         { "devices", device_keys },
+    { "containerEdits", edit_keys }, { 0 },
+};
+
+struct key_check {
+    const char *path;
+    struct sw_strs *warnings;
+    size_t n_added;
+};
+
+/* @similar: the known key that differs only in case, or NULL. */
+static void warn(struct key_check *c, const char *name, const char *similar)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *text = similar != NULL ? sw_asprintf("%s: unknown key \"%s\"; did you mean \"%s\"?",
+                                               c->path, name, similar)
+                                 : sw_asprintf("%s: unknown key \"%.64s\"", c->path, name);
+
+    sw_text_repair(text);
+    if (c->n_added == WARNINGS_MAX || sw_strs_has(c->warnings, text))
+        return;
+    sw_strs_add(c->warnings, text);
+    c->n_added++;
+}
+
+static void check_object(struct key_check *c, json_t *object, const struct key *known)
+{
+    const char *name;
+    json_t *value;
+
+    json_object_foreach(object, name, value)
+    {
+        const struct key *k = known;
+
+        while (k->name != NULL && strcasecmp(k->name, name) != 0)
+            k++;
+        if (k->name == NULL || strcmp(k->name, name) != 0)
+            warn(c, name, k->name);
+        if (k->members == NULL)
+            continue;
+        check_object(c, value, k->members);
+        for (size_t i = 0; i < json_array_size(value); i++)
+            check_object(c, json_array_get(value, i), k->members);
+    }
+}
+
+/* ---- the index ------------------------------------------------------------------------------- */
 
 static bool is_made_of(const char *text, const char *chars)
 {
@@ -88,7 +242,7 @@ int cdi_add(struct cdi_registry *r, const char *path, const char *text, size_t l
     } else if ((file = json_loadb(text, len, 0, &where)) == NULL) {
         return sw_err_set(err, SW_E_INVALID, "invalid JSON at line %d", where.line);
     }
-    cdi_check_keys(file, path, &r->warnings);
+    check_object(&(struct key_check){ .path = path, .warnings = &r->warnings }, file, file_keys);
     if (check(file, err) < 0)
         return err->code;
     json_array_foreach(json_object_get(file, "devices"), i, device)

@@ -376,22 +376,24 @@ static void add_extra(Swarm__V1__LogTarget *t, struct pairs *p)
     }
 }
 
-static int fill(Swarm__V1__LogTarget *t, const struct log_source *s)
+Swarm__V1__LogTarget *log_target(const struct log_source *s)
 {
     SW_CLEANUP(pairs_fini) struct pairs labels = { 0 };
     SW_CLEANUP(pairs_fini) struct pairs extra = { 0 };
     SW_CLEANUP(sw_buf_fini) struct sw_buf tag = SW_BUF_INIT;
     SW_CLEANUP(sw_buf_fini) struct sw_buf command = command_of(s->argv);
     const struct sw_tmpl_value id = short_id(s->container_id);
+    Swarm__V1__LogTarget *t;
     struct sw_err ignored;
 
     choose(s, &labels, &extra);
     if (expand_tag(s, &labels, &tag, &ignored) < 0 || tag.len == 0)
         sw_buf_add(&tag, id.bytes, id.len);
+    if (sw_buf_failed(&tag) || sw_buf_failed(&command))
+        return NULL;
+    t = pb_new(&swarm__v1__log_target__descriptor);
     t->created_ns = s->created_ns;
     t->driver = pb_clone(s->ctr->log_driver);
-    if (sw_buf_failed(&tag) || sw_buf_failed(&command))
-        return -ENOMEM;
     pb_set_string(&t->container_id, s->container_id);
     pb_set_string(&t->container_name, s->ctr->name);
     pb_set_string(&t->image_id, s->image != NULL ? s->image->id : "");
@@ -400,16 +402,5 @@ static int fill(Swarm__V1__LogTarget *t, const struct log_source *s)
     pb_set_string(&t->hostname, s->hostname);
     pb_set_string(&t->tag, sw_buf_str(&tag));
     add_extra(t, &extra);
-    return 0;
-}
-
-Swarm__V1__LogTarget *log_target(const struct log_source *s)
-{
-    Swarm__V1__LogTarget *t = pb_new(&swarm__v1__log_target__descriptor);
-
-    if (fill(t, s) < 0) {
-        pb_free(t);
-        t = NULL;
-    }
     return t;
 }

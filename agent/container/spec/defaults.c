@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/container/spec/spec_priv.h"
+#include "agent/container/spec/spec.h"
 #include "agent/sandbox/core/ulimit.h"
 #include "common/base/parse.h"
 
@@ -52,28 +52,4 @@ void ctr_defaults_dns(const struct ctr_defaults *d, struct net_dns *dns)
         dns->options = d->dns.options;
         dns->n_options = d->dns.n_options;
     }
-}
-
-static bool has_ulimit(const struct spec *s, const char *name)
-{
-    for (size_t i = 0; i < s->c.ulimits_len; i++)
-        if (strcmp(s->ulimits[i].name, name) == 0)
-            return true;
-    return false;
-}
-
-void spec_defaults(struct spec *s, const struct spec_input *in)
-{
-    const struct ctr_defaults *d = in->defaults;
-
-    for (size_t i = 0; i < RLIM_NLIMITS; i++)
-        if (d->ulimits[i].name != NULL && !has_ulimit(s, d->ulimits[i].name))
-            s->ulimits[s->c.ulimits_len++] = d->ulimits[i];
-    if (s->c.shm_bytes == 0)
-        s->c.shm_bytes = (uint64_t)d->shm_bytes;
-    if (in->ctr->container->init == NULL && s->c.pid_ns == CONTAINER_NS_PRIVATE)
-        s->c.init = d->init;
-    if (in->ctr->options == NULL && d->host_cgroup_ns)
-        s->c.cgroup_ns = CONTAINER_NS_HOST;
-    s->c.no_new_privs |= d->no_new_privileges;
 }

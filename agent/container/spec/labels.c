@@ -16,3 +16,11 @@ void labels_each(const struct image_config *image, const Swarm__V1__ContainerCon
     for (size_t i = 0; i < c->n_labels; i++)
         visit(arg, c->labels[i]->key, strlen(c->labels[i]->key), c->labels[i]->value);
 }
+
+const char *labels_get(const Swarm__V1__ContainerSpec *c, const char *key)
+{
+    for (size_t i = c->n_labels; i > 0; i--)
+        if (strcmp(c->labels[i - 1]->key, key) == 0)
+            return c->labels[i - 1]->value;
+    return NULL;
+}

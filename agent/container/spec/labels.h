@@ -14,4 +14,7 @@
 void labels_each(const struct image_config *image, const Swarm__V1__ContainerConfig *b,
                  void (*visit)(void *arg, const char *key, size_t n, const char *value), void *arg);
 
+/** labels_get() - the last value of @key among the labels of @c, borrowed; NULL if there is none. */
+const char *labels_get(const Swarm__V1__ContainerSpec *c, const char *key);
+
 #endif

@@ -48,6 +48,8 @@ const struct container_spec *spec_container(const struct spec *s);
 /** spec_volumes() - named volumes it uses: their directories must exist before the create. */
 size_t spec_volumes(const struct spec *s, const char *const **dirs);
 
+/** spec_find_mount() - the first mount of @c at exactly @target, or NULL. */
+Swarm__V1__Mount *spec_find_mount(const Swarm__V1__ContainerSpec *c, const char *target);
 /** spec_network() - HOST or NONE for those network modes, and OVERLAY for any other. */
 Swarm__V1__NetworkAttachment__Kind spec_network(const Swarm__V1__ContainerConfig *b);
 
