@@ -5,9 +5,7 @@
 #include <string.h>
 
 #include "agent/api/api_priv.h"
-#include "agent/api/audit.h"
 #include "agent/api/backup_repository.h"
-#include "agent/api/container/port_forward.h"
 #include "agent/api/engine_id.h"
 #include "agent/api/read_only/read_only.h"
 #include "agent/api/task/access.h"
@@ -58,11 +56,11 @@ int agent_api_init(struct agent_api *a, struct sw_err *err)
         r = volume_archive_add_routes(a, err);
     for (size_t i = 0; r == 0 && i < SW_ARRAY_LEN(tables); i++)
         r = http_router_add(a->router, tables[i]->routes, tables[i]->n, a, err);
-    if (r == 0)
-        api_hold_replies_until_synced(a);
-    if (r == 0)
-        api_audit_watch(a);
-    return r;
+    if (r < 0)
+        return r;
+    api_hold_replies_until_synced(a);
+    api_audit_watch(a);
+    return 0;
 }
 
 void agent_api_fini(struct agent_api *a)
@@ -77,6 +75,38 @@ void agent_api_fini(struct agent_api *a)
     execs_free(sw_steal(a->execs));
 }
 
+void api_reply_ok(void *req, const struct sw_err *err)
+{
+    if (err != NULL)
+        http_reply_err(req, err);
+    else
+        http_reply_empty(req, 200);
+}
+
+void api_reply_no_content(void *req, const struct sw_err *err)
+{
+    if (err != NULL)
+        http_reply_err(req, err);
+    else
+        http_reply_empty(req, 204);
+}
+
+bool api_has_filter(const struct docker_filters *f, const char *key)
+{
+    size_t n;
+
+    (void)docker_filters_get(f, key, &n);
+    return n > 0;
+}
+
+bool api_prunes_labels(const struct docker_filters *f,
+                       const char *(*lookup)(const void *labels, const char *name),
+                       const void *labels)
+{
+    return docker_filters_labels(f, "label", lookup, labels) &&
+           !(api_has_filter(f, "label!") && docker_filters_labels(f, "label!", lookup, labels));
+}
+
 void api_container_event(const struct agent_api *a, const char *id, const char *action,
                          const struct event_attribute *more, size_t n)
 {
@@ -84,13 +114,4 @@ void api_container_event(const struct agent_api *a, const char *id, const char *
 
     if (ctr != NULL)
         ctr_emit_event(ctr, action, more, n);
-}
-
-json_t *api_names(char *const *full, size_t n)
-{
-    json_t *a = json_array();
-
-    for (size_t i = 0; i < n; i++)
-        json_array_append_new(a, json_string(sw_image_name_familiar(full[i])));
-    return a;
 }

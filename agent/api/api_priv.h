@@ -9,6 +9,7 @@
 #include "agent/image/image.h"
 #include "agent/sandbox/container.h"
 #include "agent/volume/volume.h"
+#include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/http/proxy.h"
 #include "common/io/size.h"
@@ -30,11 +31,29 @@ extern const struct api_table api_system, api_images, api_transfer, api_registry
     api_distribution, api_build, api_build_cache, api_containers, api_lifecycle,
     api_container_prune, api_commit, api_logs_stats, api_attach, api_archive, api_top_resize,
     api_execs, api_services, api_swarm, api_networks, api_network_connect, api_network_prune,
-    api_volumes, api_system_df, api_events, api_audit, api_plugins, api_one_off, api_absent;
+    api_volumes, api_system_df, api_events, api_audit, api_plugins, api_one_off, api_port_forward,
+    api_absent;
 
 /** api_table_find() - the row of @table with exactly this @method and @pattern, which must exist. */
 const struct http_route *api_table_find(const struct api_table *table, const char *method,
                                         const char *pattern);
+
+/** api_reply_ok(), api_reply_no_content() - callbacks of an operation that finish the request @req
+ * with @err, or if that is NULL with an empty response of status 200 or 204. */
+void api_reply_ok(void *req, const struct sw_err *err);
+void api_reply_no_content(void *req, const struct sw_err *err);
+
+SW_DEFINE_CLEANUP(docker_filters_free, struct docker_filters *);
+/** api_has_filter() - whether the filter @key has a value. */
+bool api_has_filter(const struct docker_filters *f, const char *key);
+/** api_prunes_labels() - whether the filters "label" and "label!" of a prune select an object.
+ * @lookup, @labels: as for docker_filters_labels(). */
+bool api_prunes_labels(const struct docker_filters *f,
+                       const char *(*lookup)(const void *labels, const char *name),
+                       const void *labels);
+
+/** api_audit_watch() - log the requests of @a->router and @a->task_router, if there is @a->audit. */
+void api_audit_watch(struct agent_api *a);
 
 /** api_hold_replies_until_synced() - make @a->router delay the reply to a change of a container or
  * volume until the change is on disk. */
@@ -119,9 +138,6 @@ bool execs_task_of_id(const char *id, char out[SW_ID_CHARS + 1]);
  * false if @name does not end with a dot and an ID. */
 bool api_task_of_name(const char *name, struct sw_id *out);
 
-/** api_names() - Return: a new array of the image names in Docker's short form ("web:1"). */
-json_t *api_names(char *const *full, size_t n);
-
 struct api_import_query {
     struct image_ref ref;
     const char *changes[128];
@@ -205,6 +221,15 @@ struct container_ref { /* the result of api_container_find() */
 /** api_container_find() - look up a container. @name and errors: see api_container_inspect(). */
 int api_container_find(const struct agent_api *n, const char *name, struct container_ref *out,
                        struct sw_err *err);
+
+/** api_standalone_find() - the same for a standalone container. Return: NULL with @err, which is
+ * SW_E_CONFLICT for the container of a task. */
+struct standalone *api_standalone_find(const struct agent_api *n, const char *name,
+                                       struct sw_err *err);
+
+/** network_link_remove() - remove the link @path, such as "web/db" for the alias db in the container
+ * web, and reply to @req, at once or later. @path is borrowed for the call. */
+void network_link_remove(struct http_request *req, const struct agent_api *n, const char *path);
 
 /* ---- build_cache.c ---- */
 

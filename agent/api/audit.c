@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
  * audit.c - GET /audit: the newest lines of this node's audit log. Docker has no such route. */
-#include "agent/api/audit.h"
 
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/api/api_priv.h"
 #include "agent/api/audit/audit.h"
 #include "common/http/logs.h"
 

@@ -13,13 +13,10 @@ void engine_id(const char *dir, char out[SW_ID_CHARS + 1])
     struct sw_err err;
     struct sw_id id;
 
-    if (path != NULL && sw_file_read(path, SW_ID_CHARS + 1, &have, &err) == 0 &&
-        have.len == SW_ID_CHARS) {
-        for (size_t i = 0; i < SW_ID_CHARS; i++)
-            out[i] = (char)have.data[i];
-        out[SW_ID_CHARS] = '\0';
-        if (sw_id_parse(out, &id))
-            return;
+    if (path != NULL && sw_file_read(path, SW_ID_CHARS, &have, &err) == 0 &&
+        sw_id_parse(sw_buf_str(&have), &id)) {
+        sw_id_format(&id, out);
+        return;
     }
     sw_id_random(&id);
     sw_id_format(&id, out);

@@ -67,18 +67,13 @@ static json_t *event_json(const struct event *e)
 
 /* ---- listeners ---- */
 
-static void release_source(const struct api_event_source *source)
-{
-    if (source->done != NULL)
-        source->done(source->arg);
-}
-
 static void listener_free(struct listener *l)
 {
     event_reader_free(l->reader);
     docker_filters_free(l->filters);
     sw_timer_fini(&l->until);
-    release_source(&l->source);
+    if (l->source.done != NULL)
+        l->source.done(l->source.arg);
     sw_free(l);
 }
 
@@ -181,44 +176,36 @@ static int read_query(struct listener *l, struct event_reader_options *o, struct
     return docker_filters_of(&l->filters, l->req, NULL, err);
 }
 
-static int begin(struct listener *l, int64_t *left_ns, struct sw_err *err)
-{
-    struct event_reader_options o = { .wants = wants, .take = take, .ended = on_ended, .arg = l };
-    int r = read_query(l, &o, err);
-
-    if (o.since_ns == 0 && o.until_ns == 0 && l->source.listed_ns != 0) {
-        o.since_ns = l->source.listed_ns;
-        l->only_tasks_before_ns = event_now(l->source.log);
-    }
-    if (r == 0) {
-        sw_timer_init(&l->until, l->source.loop, on_until, l);
-        l->reader = event_reader_new(l->source.log, &o);
-    }
-    *left_ns = o.until_ns != 0 ? SW_MAX(o.until_ns - sw_now_ns(), INT64_C(0)) : -1;
-    return r;
-}
-
 void api_events_serve(struct http_request *req, const struct api_event_source *source)
 {
     struct listener *l = sw_calloc(1, sizeof(*l));
-    struct sw_err err = { 0 };
+    struct event_reader_options o = { .wants = wants, .take = take, .ended = on_ended, .arg = l };
+    struct sw_err err;
     int64_t left_ns;
 
     l->req = req;
     l->source = *source;
-    if (begin(l, &left_ns, &err) < 0) {
+    if (read_query(l, &o, &err) < 0) {
         listener_free(l);
         http_reply_err(req, &err);
         return;
     }
+    if (o.since_ns == 0 && o.until_ns == 0 && source->listed_ns != 0) {
+        o.since_ns = source->listed_ns;
+        l->only_tasks_before_ns = event_now(source->log);
+    }
+    sw_timer_init(&l->until, source->loop, on_until, l);
+    l->reader = event_reader_new(source->log, &o);
+    left_ns = o.until_ns > 0 ? o.until_ns - sw_now_ns() : 0;
+
     http_stream_start(req, 200, "application/json");
     http_on_close(req, on_gone, l);
     http_on_drain(req, on_drain, l);
     event_reader_go_on(l->reader);
-    if (left_ns == 0)
-        on_until(l);
-    else if (left_ns > 0)
+    if (left_ns > 0)
         sw_timer_start(&l->until, (uint64_t)(left_ns / SW_NS_PER_MS) + 1);
+    else if (o.until_ns != 0)
+        on_until(l);
 }
 
 /* Return: 0 unless the client is a local process. */

@@ -88,17 +88,24 @@ static bool needs_digest(const char *name)
     return strchr(name, '@') == NULL && image_id_prefix(name) == NULL;
 }
 
-static void look_up(struct http_request *req, const struct agent_api *a, const char *name)
+/* Return: borrowed; NULL if this node has no image of that name. */
+static const char *local_digest(const struct agent_api *a, const char *name)
 {
-    struct posting *p = sw_calloc(1, sizeof(*p));
     const struct image *img;
     struct sw_err ignored;
 
-    p->a = a;
-    p->req = req;
-    p->name = sw_strdup(name);
-    if (image_find(a->images, name, &img, &ignored) == 0)
-        strcpy(p->here, img->manifest);
+    return image_find(a->images, name, &img, &ignored) == 0 ? img->manifest : NULL;
+}
+
+static void look_up(struct http_request *req, const struct agent_api *a, const char *name)
+{
+    struct posting *p = sw_calloc(1, sizeof(*p));
+    const char *here = local_digest(a, name);
+    struct sw_err ignored;
+
+    *p = (struct posting){ a, req, sw_strdup(name), "" };
+    if (here != NULL)
+        strcpy(p->here, here);
     if (image_locate_digest(a->swarm, name, on_digest, p, &ignored) < 0)
         on_digest(p, NULL, NULL);
 }
@@ -161,19 +168,12 @@ static void continue_deploy(struct deploying *d);
 static void on_deploy_digest(void *arg, const struct image_facts *facts, const char *why)
 {
     struct deploying *d = arg;
-    const struct image *img = NULL;
-    struct sw_err ignored;
+    const char *name = next_image(d);
 
     (void)why;
     /* While swarmd stops, the image store may be closed. */
-    if (!http_is_gone(d->req)) {
-        if (facts == NULL && image_find(d->a->images, next_image(d), &img, &ignored) < 0)
-            img = NULL;
-        note_image(d, next_image(d),
-                   facts != NULL ? facts->manifest
-                   : img != NULL ? img->manifest
-                                 : NULL);
-    }
+    if (!http_is_gone(d->req))
+        note_image(d, name, facts != NULL ? facts->manifest : local_digest(d->a, name));
     continue_deploy(d);
 }
 
@@ -186,16 +186,13 @@ static void continue_deploy(struct deploying *d)
 
     for (; d->next < json_array_size(services) && !http_is_gone(d->req); d->next++) {
         const char *name = next_image(d);
-        const struct image *img;
 
         if (name != NULL && json_object_get(d->known, name) == NULL) {
             const bool is_tag = needs_digest(name);
 
             if (is_tag && image_locate_digest(d->a->swarm, name, on_deploy_digest, d, &err) == 0)
                 return;
-            note_image(d, name,
-                       is_tag && image_find(d->a->images, name, &img, &err) == 0 ? img->manifest
-                                                                                 : NULL);
+            note_image(d, name, is_tag ? local_digest(d->a, name) : NULL);
         }
         if (name != NULL)
             (void)json_object_update_missing(json_array_get(services, d->next),

@@ -35,10 +35,9 @@ bool api_manager(const struct agent_api *a, struct http_daemon *out, struct sw_e
 
 bool api_has_manager(const struct agent_api *a)
 {
-    struct http_daemon ignored;
-    struct sw_err err;
+    struct sw_err ignored;
 
-    return api_manager(a, &ignored, &err);
+    return manager_socket(a, &ignored) != NULL;
 }
 
 void api_proxy(struct http_request *req, void *arg)
@@ -77,21 +76,19 @@ static void on_entered(void *arg, const char *node_id, const struct sw_err *err)
 static void on_init(struct http_request *req, void *arg)
 {
     const struct agent_api *a = arg;
-    json_t *body = body_or_reply(req);
+    json_auto_t *body = body_or_reply(req);
 
     if (body != NULL)
         member_init(a->member, body, on_entered, req);
-    json_decref(body);
 }
 
 static void on_join(struct http_request *req, void *arg)
 {
     const struct agent_api *a = arg;
-    json_t *body = body_or_reply(req);
+    json_auto_t *body = body_or_reply(req);
 
     if (body != NULL)
         member_join(a->member, body, on_entered, req);
-    json_decref(body);
 }
 
 static void on_restore(struct http_request *req, void *arg)
@@ -110,20 +107,16 @@ static void on_restore(struct http_request *req, void *arg)
 static void on_unlocked(void *arg, const char *node_id, const struct sw_err *err)
 {
     (void)node_id;
-    if (err != NULL)
-        http_reply_err(arg, err);
-    else
-        http_reply_empty(arg, 200);
+    api_reply_ok(arg, err);
 }
 
 static void on_unlock(struct http_request *req, void *arg)
 {
     const struct agent_api *a = arg;
-    json_t *body = body_or_reply(req);
+    json_auto_t *body = body_or_reply(req);
 
     if (body != NULL)
         member_unlock(a->member, docker_json_str(body, "UnlockKey"), on_unlocked, req);
-    json_decref(body);
 }
 
 static void on_left(void *arg, const char *warning, const struct sw_err *err)

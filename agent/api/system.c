@@ -44,16 +44,11 @@ static const char *swarm_state(const struct agent_api *a)
 
 static void on_ping(struct http_request *req, void *arg)
 {
-    const struct agent_api *a = arg;
-
     http_set_header(req, "Cache-Control", "no-cache, no-store, must-revalidate");
     http_set_header(req, "Pragma", "no-cache");
     http_set_header(req, "Builder-Version", "1");
-    http_set_header(req, "Swarm", swarm_state(a));
-    if (http_is_head(req))
-        http_reply(req, 200, "text/plain; charset=utf-8", NULL, 0);
-    else
-        http_reply(req, 200, "text/plain; charset=utf-8", "OK", 2);
+    http_set_header(req, "Swarm", swarm_state(arg));
+    http_reply(req, 200, "text/plain; charset=utf-8", "OK", http_is_head(req) ? 0 : 2);
 }
 
 const char *api_reported_version(const struct agent_api *a)
@@ -66,10 +61,9 @@ const char *api_engine_version(const struct agent_api *a, const struct http_requ
     return http_is_from_own_client(req) ? a->version : api_reported_version(a);
 }
 
-/* An extension, for the program "swarm" when it is called as "docker". */
-static void add_reported_version(const struct agent_api *a, json_t *o)
+static void set(json_t *o, const char *key, json_t *value)
 {
-    (void)json_object_set_new(o, "ReportedVersion", json_string(api_reported_version(a)));
+    json_object_set_new(o, key, value);
 }
 
 /* GoVersion must be there, the client prints it. */
@@ -95,16 +89,12 @@ static void on_version(struct http_request *req, void *arg)
         (void)json_array_append_new(
             json_object_get(all, "Components"),
             json_pack("{s:s,s:s}", "Name", "swarmd", "Version", a->version));
-    add_reported_version(a, all);
+    /* An extension, for the program "swarm" when it is called as "docker". */
+    set(all, "ReportedVersion", json_string(api_reported_version(a)));
     http_reply_json(req, 200, all);
 }
 
 /* ---- info ------------------------------------------------------------------------------------ */
-
-static void set(json_t *o, const char *key, json_t *value)
-{
-    json_object_set_new(o, key, value);
-}
 
 static json_t *generic_resources(const Swarm__V1__Resources *r)
 {
@@ -183,14 +173,13 @@ static json_t *log_drivers(void)
 }
 
 struct counts {
-    int total, running, paused, stopped;
+    int running, paused, stopped;
 };
 
 static void count(void *arg, const struct container_view *t)
 {
     struct counts *c = arg;
 
-    c->total++;
     if (t->paused)
         c->paused++;
     else if (t->running)
@@ -221,16 +210,10 @@ static json_t *swarm_info(const struct member_facts *f)
     set(s, "LocalNodeState", json_string(f->locked ? "locked" : state));
     set(s, "ControlAvailable", json_false());
     set(s, "Error", error_text(f));
-    if (f->belongs) {
-        json_t *remote = json_array();
-
-        for (size_t i = 0; i < f->n_managers; i++)
-            (void)json_array_append_new(
-                remote, json_pack("{s:s,s:s}", "NodeID", "", "Addr", f->managers[i]));
-        set(s, "RemoteManagers", remote);
-    } else {
-        set(s, "RemoteManagers", json_null());
-    }
+    set(s, "RemoteManagers", f->belongs ? json_array() : json_null());
+    for (size_t i = 0; f->belongs && i < f->n_managers; i++)
+        (void)json_array_append_new(json_object_get(s, "RemoteManagers"),
+                                    json_pack("{s:s,s:s}", "NodeID", "", "Addr", f->managers[i]));
     return s;
 }
 
@@ -329,7 +312,7 @@ static json_t *make_info(const struct agent_api *a, const struct http_request *r
     container_view_each(a, count, &c);
     sw_rfc3339(sw_now_ns(), now);
     set(info, "ID", json_string(a->id));
-    set(info, "Containers", json_integer(c.total));
+    set(info, "Containers", json_integer(c.running + c.paused + c.stopped));
     set(info, "ContainersRunning", json_integer(c.running));
     set(info, "ContainersPaused", json_integer(c.paused));
     set(info, "ContainersStopped", json_integer(c.stopped));
@@ -355,7 +338,7 @@ static json_t *make_info(const struct agent_api *a, const struct http_request *r
     set(info, "NoProxy", json_string(""));
     set(info, "Labels", prefixed("", a->labels, a->n_labels));
     set(info, "ServerVersion", json_string(api_engine_version(a, req)));
-    add_reported_version(a, info);
+    set(info, "ReportedVersion", json_string(api_reported_version(a)));
     set(info, "Runtimes", json_pack("{s:{s:s}}", "swarm-shim", "path", "swarm-shim"));
     set(info, "DefaultRuntime", json_string("swarm-shim"));
     set(info, "Swarm", swarm_info(&f));

@@ -17,7 +17,6 @@ struct usage {
     struct http_request *req;
     unsigned types;
     json_t *containers; /* all containers, as in GET /containers/json */
-    json_t *images;
     json_t *answer;
     struct sw_sizes *counting;
 };
@@ -25,7 +24,6 @@ struct usage {
 static void usage_free(struct usage *u)
 {
     json_decref(u->containers);
-    json_decref(u->images);
     json_decref(u->answer);
     sw_free(u);
 }
@@ -33,12 +31,6 @@ static void usage_free(struct usage *u)
 static void answer(struct usage *u)
 {
     http_reply_json(u->req, 200, json_incref(u->answer));
-    usage_free(u);
-}
-
-static void refuse(struct usage *u, const struct sw_err *err)
-{
-    http_reply_err(u->req, err);
     usage_free(u);
 }
 
@@ -62,11 +54,6 @@ static void on_client_left(struct http_request *req, void *arg)
     sw_sizes_cancel(u->counting);
     usage_free(u);
     http_abort(req);
-}
-
-static void count_containers(struct usage *u)
-{
-    api_sizes_start(&u->counting, u->a, u->containers, on_containers, u);
 }
 
 /* ---- volumes --------------------------------------------------------------------------------- */
@@ -93,7 +80,7 @@ static json_t *volume_usage(const struct agent_api *a, const struct volume_size 
 static void then_containers(struct usage *u)
 {
     if ((u->types & CONTAINERS) != 0 && !http_is_gone(u->req))
-        count_containers(u);
+        api_sizes_start(&u->counting, u->a, u->containers, on_containers, u);
     else
         answer(u);
 }
@@ -158,25 +145,19 @@ static json_int_t layers_bytes(const struct agent_api *a)
 
 static int read_types(const struct http_request *req, unsigned *out, struct sw_err *err)
 {
-    static const struct {
-        const char *name;
-        unsigned type;
-    } all[] = { { "container", CONTAINERS },
-                { "image", IMAGES },
-                { "volume", VOLUMES },
-                { "build-cache", BUILD_CACHE } };
+    static const char *const names[] = { "container", "image", "volume",
+                                         "build-cache" }; /* by bit */
     const char *name;
 
     *out = 0;
     for (size_t i = 0; (name = http_query_nth(req, "type", i)) != NULL; i++) {
-        unsigned type = 0;
+        unsigned bit = 0;
 
-        for (size_t k = 0; k < SW_ARRAY_LEN(all); k++)
-            if (strcmp(all[k].name, name) == 0)
-                type = all[k].type;
-        if (type == 0)
+        while (bit < SW_ARRAY_LEN(names) && strcmp(names[bit], name) != 0)
+            bit++;
+        if (bit == SW_ARRAY_LEN(names))
             return sw_err_set(err, SW_E_INVALID, "unknown object type: %s", name);
-        *out |= type;
+        *out |= SW_BIT(bit);
     }
     if (*out == 0)
         *out = CONTAINERS | IMAGES | VOLUMES | BUILD_CACHE;
@@ -188,34 +169,31 @@ static void on_usage(struct http_request *req, void *arg)
     const struct agent_api *a = arg;
     struct sw_err err = { 0 };
     unsigned types = 0;
+    json_t *containers = NULL;
     struct usage *u;
 
     if (read_types(req, &types, &err) < 0) {
         http_reply_err(req, &err);
         return;
     }
-    u = sw_calloc(1, sizeof(*u));
-    u->a = a;
-    u->req = req;
-    u->types = types;
-    if ((types & (CONTAINERS | IMAGES)) != 0) {
-        u->containers = api_container_list(a, true);
-        if (u->containers == NULL) {
-            (void)sw_err_set(&err, SW_E_INTERNAL, "out of memory");
-            refuse(u, &err);
-            return;
-        }
-        u->images = api_images_usage(a, req);
+    if ((types & CONTAINERS) != 0 && (containers = api_container_list(a, true)) == NULL) {
+        http_reply_error(req, 500, "out of memory");
+        return;
     }
-    u->answer = json_pack("{s:I, s:O?, s:n, s:n, s:o}", "LayersSize",
-                          (types & IMAGES) != 0 ? layers_bytes(a) : (json_int_t)0, "Images",
-                          (types & IMAGES) != 0 ? u->images : NULL, "Containers", "Volumes",
-                          "BuildCache", (types & BUILD_CACHE) != 0 ? json_array() : json_null());
+    u = sw_malloc(sizeof(*u));
+    *u = (struct usage){ .a = a, .req = req, .types = types, .containers = containers };
+    u->answer =
+        json_pack("{s:I, s:o?, s:n, s:n, s:o}", "LayersSize",
+                  (types & IMAGES) != 0 ? layers_bytes(a) : (json_int_t)0, "Images",
+                  (types & IMAGES) != 0 ? api_images_usage(a, req) : NULL, "Containers", "Volumes",
+                  "BuildCache", (types & BUILD_CACHE) != 0 ? json_array() : json_null());
     http_on_close(req, on_client_left, u);
-    if ((types & BUILD_CACHE) == 0)
+    if ((types & BUILD_CACHE) == 0) {
         then_volumes(u);
-    else if (api_build_cache_list(a, on_build_cache, u, &err) < 0)
-        refuse(u, &err);
+    } else if (api_build_cache_list(a, on_build_cache, u, &err) < 0) {
+        http_reply_err(req, &err);
+        usage_free(u);
+    }
 }
 
 static const struct http_route routes[] = {

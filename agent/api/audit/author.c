@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "agent/container/ctr.h"
+#include "agent/container/spec/labels.h"
 #include "common/base/alloc.h"
 #include "common/base/parse.h"
 #include "common/base/time.h"
@@ -166,17 +167,6 @@ static bool find_container(const struct ctr_table *table, pid_t pid, const struc
     return s.found != NULL || s.shim <= 1;
 }
 
-static const char *label_of(const Swarm__V1__ContainerSpec *spec, const char *key)
-{
-    const char *value = NULL;
-
-    for (size_t i = 0; i < spec->n_labels; i++) {
-        if (strcmp(spec->labels[i]->key, key) == 0)
-            value = spec->labels[i]->value;
-    }
-    return value;
-}
-
 static void describe_container(const struct authors *all, const struct ctr *ctr, struct author *out)
 {
     struct ctr_info info;
@@ -188,8 +178,8 @@ static void describe_container(const struct authors *all, const struct ctr *ctr,
     if (strcmp(info.spec->owner, "task") == 0) { /* any other container chooses its own labels */
         const Swarm__V1__ContainerSpec *spec = info.spec->container;
 
-        audit_record_set(out->client, "Service", label_of(spec, "com.docker.swarm.service.name"));
-        audit_record_set(out->client, "Task", label_of(spec, "com.docker.swarm.task.id"));
+        audit_record_set(out->client, "Service", labels_get(spec, "com.docker.swarm.service.name"));
+        audit_record_set(out->client, "Task", labels_get(spec, "com.docker.swarm.task.id"));
     }
     set_text(out, "container %.128s on %s", info.spec->name[0] != '\0' ? info.spec->name : info.id,
              all->hostname);

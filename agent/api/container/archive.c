@@ -1,29 +1,179 @@
 /* SPDX-License-Identifier: Apache-2.0
  * archive.c - docker cp in both directions, docker export and docker diff.
  *
- *   [mount the volumes of plugins ->] [look up file servers ->] resolve the path (archive_stat.h)
+ *   [mount the volumes of plugins ->] [look up file servers ->] resolve the path
  *       -> stream the tar (agent/container/copy.h) -> reply
  *
  * A file system mounted in a container may hang, so no step accesses it on the loop thread. */
+#include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
 
 #include "agent/api/api_priv.h"
-#include "agent/api/container/archive_stat.h"
+#include "agent/api/container/archive_path.h"
 #include "agent/container/changes.h"
 #include "agent/container/copy.h"
 #include "agent/container/ctr.h"
 #include "agent/container/volume_servers.h"
 #include "agent/image/unpack/unpack.h"
+#include "agent/sandbox/container.h"
+#include "agent/sandbox/core/inroot.h"
+#include "agent/sandbox/core/userns.h"
 #include "agent/volume/mounts.h"
 #include "common/base/alloc.h"
 #include "common/base/base64.h"
+#include "common/base/buf.h"
+#include "common/io/work.h"
 #include "common/log/log.h"
 #include "proto/pb.h"
 
+#define LOOKUP_TIMEOUT_MS 20000
 /* reading from the client pauses above this many queued bytes */
 #define INPUT_HIGH ((size_t)512 << 10)
+
+enum archive_for { ARCHIVE_FROM, ARCHIVE_INTO, ARCHIVE_WHOLE };
+
+/* ---- resolving the path, on a thread of its own ---------------------------------------------- */
+
+/* A path is resolved once, inside the container's root (inroot.h). After that only file descriptors
+ * are used. Those that a copy does not take are closed with the struct. */
+struct lookup {
+    enum archive_for what;
+    bool only_stat; /* for HEAD; no file is copied */
+    struct ctr_files *files;
+    char *path, *name; /* the client's, for error messages */
+
+    bool lacks_volume;       /* see ctr_files_lack_volume(); the path was not resolved then */
+    bool link_lacks_volume;  /* the same for what the entry links to; @target may be a link then */
+    int dir;                 /* the directory */
+    int root;                /* ARCHIVE_INTO: the container's root */
+    int lease;               /* hold it while the files are in use; -1 if none */
+    struct archive_path at;  /* ARCHIVE_FROM: the entry in @dir */
+    struct stat st;          /* of that entry */
+    char target[PATH_MAX];   /* symlink target as the container sees it, or "" */
+    struct sw_buf unmounted; /* ARCHIVE_INTO: see ctr_files_check_mounts() */
+    uint32_t uid, gid;       /* the container's user */
+    struct userns_map ids;   /* the ID mapping of its user namespace */
+};
+
+static void lookup_free(void *data)
+{
+    struct lookup *k = data;
+
+    container_root_close((const int[]){ k->dir, k->root, k->lease }, 3);
+    sw_buf_fini(&k->unmounted);
+    ctr_files_free(k->files);
+    sw_free(k->path);
+    sw_free(k->name);
+    sw_free(k);
+}
+
+static int path_error(const struct lookup *k, int r, struct sw_err *err)
+{
+    if (r == -ENOENT || r == -ENOTDIR)
+        return sw_err_set(err, SW_E_NOT_FOUND, "Could not find the file %s in container %s",
+                          k->path, k->name);
+    return sw_err_errno(err, -r, "%s", k->path);
+}
+
+/* Finds the target of a symbolic link as the container sees it. */
+static void link_target(int root, struct lookup *k)
+{
+    SW_CLEANUP(sw_free_ptr) char *whole = sw_asprintf("%s/%s", k->at.folder, k->at.name);
+    SW_CLEANUP(sw_close_ptr) int fd = inroot_open(root, whole, O_PATH, 0);
+    char self[64];
+    ssize_t n = -1;
+
+    if (fd >= 0) {
+        (void)snprintf(self, sizeof(self), "/proc/self/fd/%d", fd);
+        n = readlink(self, k->target, sizeof(k->target) - 1);
+    }
+    if (n < 0) /* a dangling link */
+        n = readlinkat(k->dir, k->at.name, k->target, sizeof(k->target) - 1);
+    k->target[n > 0 ? n : 0] = '\0';
+}
+
+static int find_file(struct lookup *k, int root, struct sw_err *err)
+{
+    k->dir = inroot_open(root, k->at.folder, O_PATH | O_DIRECTORY, 0);
+    if (k->dir == -ENOTDIR && strcmp(k->at.name, ".") == 0) /* "/file/" */
+        return sw_err_set(err, SW_E_INTERNAL, "lstat %s: not a directory", k->path);
+    if (k->dir < 0)
+        return path_error(k, k->dir, err);
+    if (fstatat(k->dir, k->at.name, &k->st, AT_SYMLINK_NOFOLLOW) < 0)
+        return path_error(k, -errno, err);
+    if (S_ISLNK(k->st.st_mode))
+        link_target(root, k);
+    return 0;
+}
+
+/* Opens the directory to extract into. A symlink to a directory is accepted. */
+static int find_folder(struct lookup *k, const struct ctr_root *root, const char *path,
+                       struct sw_err *err)
+{
+    struct statvfs fs = { 0 };
+    struct stat at;
+    struct stat top;
+    int dir;
+
+    dir = k->dir = inroot_open(root->fd, path, O_PATH | O_DIRECTORY, 0);
+    if (dir == -ENOTDIR)
+        return sw_err_set(err, SW_E_INVALID, "extraction point is not a directory");
+    if (dir < 0)
+        return path_error(k, dir, err);
+    if (fstatvfs(dir, &fs) == 0 && fstat(dir, &at) == 0 && fstat(root->fd, &top) == 0) {
+        bool of_image = at.st_dev == top.st_dev;
+
+        if ((fs.f_flag & ST_RDONLY) != 0 || (of_image && root->read_only))
+            return sw_err_set(err, SW_E_FORBIDDEN, "%s is marked read-only",
+                              of_image ? "container rootfs" : "mounted volume");
+    }
+    return 0;
+}
+
+static int lookup(void *data, struct sw_err *err)
+{
+    struct lookup *k = data;
+    struct ctr_root root = { .fd = -1 };
+    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/%s", k->at.folder, k->at.name);
+    int r = ctr_files_open(k->files, k->what == ARCHIVE_INTO ? path : NULL, &root, err);
+
+    if (r < 0)
+        return r;
+    k->lease = root.lease;
+    k->uid = root.uid;
+    k->gid = root.gid;
+    k->ids = root.ids;
+    if (k->what == ARCHIVE_WHOLE) {
+        k->dir = root.fd;
+        return 0;
+    }
+    k->lacks_volume = k->what == ARCHIVE_INTO
+                          ? ctr_files_lack_volume(k->files, root.fd, path, ".")
+                          : ctr_files_lack_volume(k->files, root.fd, k->at.folder, k->at.name);
+    if (k->what == ARCHIVE_INTO || k->lacks_volume) {
+        k->root = root.fd;
+        if (k->lacks_volume)
+            return 0;
+        r = ctr_files_check_mounts(k->files, root.fd, path, ".", &k->unmounted, err);
+        return r < 0 ? r : find_folder(k, &root, path, err);
+    }
+    /* After a failed HEAD, a client would go on with a copy into the parent directory. */
+    if (!k->only_stat)
+        r = ctr_files_check_mounts(k->files, root.fd, k->at.folder, k->at.name, NULL, err);
+    if (r == 0)
+        r = find_file(k, root.fd, err);
+    if (r == 0 && S_ISLNK(k->st.st_mode))
+        k->link_lacks_volume = ctr_files_lack_volume(k->files, root.fd, path, ".");
+    (void)close(root.fd);
+    return r;
+}
+
+/* ---- the transfer ---------------------------------------------------------------------------- */
 
 struct transfer {
     struct http_request *req;
@@ -34,7 +184,7 @@ struct transfer {
     struct servers *servers;
     struct sw_work *stat_job; /* NULL once the path is resolved */
     struct copy *copy;
-    int lease;     /* taken from struct archive_found */
+    int lease;     /* taken from struct lookup */
     bool has_stat; /* HEAD: the answer's header is set, and a further lookup only improves it */
 
     /* Only for a stopped container with volumes of plugins. */
@@ -121,7 +271,7 @@ static void set_stat_header(struct http_request *req, json_t *stat)
     json_decref(stat);
 }
 
-static void send_files(struct transfer *t, struct archive_found *f)
+static void send_files(struct transfer *t, struct lookup *f)
 {
     const struct copy_events ev = { .data = out_data, .done = out_done, .arg = t };
     bool whole = t->what == ARCHIVE_WHOLE;
@@ -154,10 +304,7 @@ static void in_done(void *arg, const struct sw_err *err)
 {
     struct transfer *t = arg;
 
-    if (err != NULL)
-        http_reply_err(t->req, err);
-    else
-        http_reply_empty(t->req, 200);
+    api_reply_ok(t->req, err);
     transfer_free(t);
 }
 
@@ -171,7 +318,7 @@ static void on_body(struct http_request *req, const void *data, size_t len, void
         http_body_pause(req);
 }
 
-static void take_files(struct transfer *t, struct archive_found *f)
+static void take_files(struct transfer *t, struct lookup *f)
 {
     const struct copy_events ev = { .drained = in_drained, .done = in_done, .arg = t };
     struct copy_options o = {
@@ -230,7 +377,7 @@ static void find_servers(struct transfer *t, const char *reached);
 
 static void on_found(void *arg, void *data, const struct sw_err *err)
 {
-    struct archive_found *f = data;
+    struct lookup *f = data;
     struct transfer *t = arg;
 
     t->stat_job = NULL;
@@ -264,19 +411,36 @@ static void on_found(void *arg, void *data, const struct sw_err *err)
 
 static void resolve_path(struct transfer *t, const struct ctr *b)
 {
-    struct archive_query q = { .what = t->what,
-                               .path = http_query(t->req, "path"),
-                               .name = http_arg(t->req, "id"),
-                               .only_stat = http_is_head(t->req),
-                               .reached = t->reached,
-                               .servers = t->servers };
+    struct lookup *k = sw_calloc(1, sizeof(*k));
+    const struct sw_work_ops job = { .work = lookup,
+                                     .done = on_found,
+                                     .free = lookup_free,
+                                     .data = k,
+                                     .arg = t,
+                                     .deadline_ms = LOOKUP_TIMEOUT_MS,
+                                     .what = "resolve a path in the container" };
+    const char *path = http_query(t->req, "path");
     struct sw_err err;
+    int r;
 
+    k->dir = k->root = k->lease = -1;
+    k->what = t->what;
+    k->only_stat = http_is_head(t->req);
+    k->path = sw_strdup(path != NULL ? path : "");
+    k->name = sw_strdup(http_arg(t->req, "id"));
+    if (t->what != ARCHIVE_WHOLE && !archive_path_read(&k->at, path))
+        r = path_error(k, -ENAMETOOLONG, &err);
+    else
+        r = ctr_files_new(&k->files, b, t->reached, t->servers, &err);
     /* Docker has no such parameter. With it, compose writes secrets before the first start. */
-    if (q.what == ARCHIVE_INTO && http_query_bool(t->req, "allowReadOnlyRootfs", false))
-        q.what = ARCHIVE_INTO_READ_ONLY;
-    if (archive_stat(&t->stat_job, t->node->loop, b, &q, on_found, t, &err) < 0)
+    if (r == 0 && t->what == ARCHIVE_INTO && http_query_bool(t->req, "allowReadOnlyRootfs", false))
+        r = ctr_files_allow_writes(k->files, b, &err);
+    if (r == 0)
+        r = sw_work_start(&t->stat_job, t->node->loop, &job, &err);
+    if (r < 0) {
+        lookup_free(k);
         refuse(t, &err);
+    }
 }
 
 static void on_servers(void *arg, const struct sw_err *result)
@@ -340,40 +504,40 @@ static bool mount_plugin_volumes(struct transfer *t, const struct ctr *b)
     return true;
 }
 
-static void begin(struct http_request *req, const struct agent_api *n, const char *name,
-                  enum archive_for what)
+static void begin(struct http_request *req, const struct agent_api *n, enum archive_for what)
 {
-    struct transfer *t = sw_calloc(1, sizeof(*t));
     struct sw_err err;
-    const struct ctr *b = find_ctr(n, name, &err);
+    const struct ctr *b = find_ctr(n, http_arg(req, "id"), &err);
+    struct transfer *t;
     struct ctr_info i;
 
-    *t = (struct transfer){ .req = req, .node = n, .what = what, .lease = -1 };
-    http_on_close(req, on_gone, t);
     if (b == NULL) {
-        refuse(t, &err);
+        http_reply_err(req, &err);
         return;
     }
     ctr_get_info(b, &i);
-    t->container = sw_strdup(i.id);
+    t = sw_malloc(sizeof(*t));
+    *t = (struct transfer){
+        .req = req, .node = n, .what = what, .container = sw_strdup(i.id), .lease = -1
+    };
+    http_on_close(req, on_gone, t);
     if (!mount_plugin_volumes(t, b))
         find_servers(t, what != ARCHIVE_WHOLE ? http_query(req, "path") : NULL);
 }
 
 static void on_export(struct http_request *req, void *arg)
 {
-    begin(req, arg, http_arg(req, "id"), ARCHIVE_WHOLE);
+    begin(req, arg, ARCHIVE_WHOLE);
 }
 
 static void on_archive(struct http_request *req, void *arg)
 {
-    const char *name = http_arg(req, "id");
     const char *path = http_query(req, "path");
 
     if (path == NULL || *path == '\0')
         http_reply_error(req, 400, "bad parameter: path cannot be empty");
     else
-        begin(req, arg, name, strcmp(http_method(req), "PUT") == 0 ? ARCHIVE_INTO : ARCHIVE_FROM);
+        begin(req, arg, strcmp(http_method(req), "PUT") == 0 ? ARCHIVE_INTO : ARCHIVE_FROM);
 }
 
 /* ---- docker diff ---- */

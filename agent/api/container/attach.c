@@ -202,18 +202,6 @@ static void client_left(void *arg)
 
 /* ---- the request ---- */
 
-/* StdinOnce (docker run -i): the container's stdin is closed when the first client's input ends. */
-static int read_stdin_once(const struct agent_api *n, const char *id, bool *once,
-                           struct sw_err *err)
-{
-    json_auto_t *o = NULL;
-
-    if (api_container_inspect(n, id, &o, err) < 0)
-        return err->code;
-    *once = json_is_true(json_object_get(json_object_get(o, "Config"), "StdinOnce"));
-    return 0;
-}
-
 static int check(const struct agent_api *n, struct http_request *req, const char *name,
                  struct container_ref *c, struct console_options *o, struct sw_err *err)
 {
@@ -239,13 +227,13 @@ static struct attach *attach_new(struct http_request *req, const struct agent_ap
                                             client_pause, client_left };
     struct attach *t = sw_calloc(1, sizeof(*t));
     struct console_options o = { 0 };
-    bool close_stdin = false;
+    json_auto_t *inspected = NULL;
     struct container_ref c = { 0 };
     struct sw_err err;
     int r = check(n, req, name, &c, &o, &err);
 
     if (r == 0 && o.in && !c.tty)
-        r = read_stdin_once(n, c.id, &close_stdin, &err);
+        r = api_container_inspect(n, c.id, &inspected, &err);
     if (r == 0 && with_logs) {
         const struct container_log_options all = { .out = o.out, .err = o.err, .tail = -1 };
 
@@ -260,7 +248,9 @@ static struct attach *attach_new(struct http_request *req, const struct agent_ap
     memcpy(t->id, c.id, sizeof(t->id));
     t->stream = http_query_bool(req, "stream", false);
     t->o = (struct container_attach_options){ .in = o.in, .out = o.out, .err = o.err };
-    t->o.close_stdin = close_stdin;
+    /* StdinOnce (docker run -i): the container's stdin is closed when the first client's input ends. */
+    t->o.close_stdin =
+        json_is_true(json_object_get(json_object_get(inspected, "Config"), "StdinOnce"));
     t->console = console_new(req, &o, &ops, t);
     if (t->console == NULL) {
         attach_free(t);

@@ -5,6 +5,7 @@
  *   -> unpause -> reply when the image is on disk
  *
  * Source: moby daemon/commit.go, image/image.go (NewChildImage). */
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -21,18 +22,12 @@ struct commit {
     struct http_request *req; /* NULL after the reply, or if the client has disconnected */
     const struct agent_api *n;
     char id[CONTAINER_ID_CHARS + 1];
-    char *upper;
+    char upper[PATH_MAX];
     bool pausing, paused; /* by this commit */
     bool holds;           /* it shares the pause @hold_token, which something else began */
     uint64_t hold_token;
     struct commit *commit;
 };
-
-static void commit_free(struct commit *t)
-{
-    sw_free(t->upper);
-    sw_free(t);
-}
 
 static void thaw(void *arg)
 {
@@ -58,7 +53,7 @@ static void stop(struct commit *t)
     if (t->pausing)
         return; /* on_paused() calls this again */
     thaw(t);
-    commit_free(t);
+    sw_free(t);
 }
 
 static void refuse(struct commit *t, const struct sw_err *err)
@@ -89,7 +84,7 @@ static void on_committed(void *arg, const char *image, const struct sw_err *err)
     }
     api_container_event(t->n, t->id, "commit", more, SW_ARRAY_LEN(more));
     http_reply_json(t->req, 201, json_pack("{s:s}", "Id", image));
-    commit_free(t);
+    sw_free(t);
 }
 
 static void pack(struct commit *t)
@@ -106,11 +101,10 @@ static void on_paused(int status, void *data)
 
     t->pausing = false;
     t->paused = status == 0;
-    if (t->req != NULL) { /* if the container has exited meanwhile, its layer is still there */
+    if (t->req != NULL) /* if the container has exited meanwhile, its layer is still there */
         pack(t);
-        return;
-    }
-    stop(t);
+    else
+        stop(t);
 }
 
 /* ---- the image configuration ---- */
@@ -136,8 +130,7 @@ static void merge_env(json_t *own, const json_t *from)
 
 static bool is_set(const json_t *v)
 {
-    return (json_is_array(v) && json_array_size(v) > 0) ||
-           (json_is_object(v) && json_object_size(v) > 0) || json_string_length(v) > 0;
+    return json_array_size(v) + json_object_size(v) + json_string_length(v) > 0;
 }
 
 /* The container's configuration, overridden by the one in the request. */
@@ -184,8 +177,8 @@ static int begin_image(struct commit *t, const json_t *overrides, struct sw_err 
     struct image_import what = { .message = http_query(t->req, "comment"),
                                  .author = http_query(t->req, "author") };
     struct api_import_query query;
-    json_t *container = NULL;
-    json_t *config;
+    json_auto_t *container = NULL;
+    json_auto_t *config = NULL;
     char *text, *container_config;
     int r = api_import_query_read(&query, t->req, &what, err);
 
@@ -207,38 +200,25 @@ static int begin_image(struct commit *t, const json_t *overrides, struct sw_err 
     r = commit_start(&t->commit, t->n->loop, t->n->images, &what, &events, err);
     free(text); /* jansson's */
     free(container_config);
-    json_decref(config);
-    json_decref(container);
     return r;
 }
 
 /* ---- the request ---- */
 
-/* The client sends "null" if it overrides nothing. */
-static int read_body(const struct http_request *req, json_t **out, struct sw_err *err)
-{
-    size_t len;
-    const char *body = http_body(req, &len);
-
-    *out = NULL;
-    return strncmp(body, "null", 4) == 0 ? 0 : http_body_json(req, true, out, err);
-}
-
 static int begin(struct commit *t, struct container_ref *c, struct sw_err *err)
 {
     const char *name = http_query(t->req, "container");
-    json_t *overrides = NULL;
-    int r = read_body(t->req, &overrides, err);
+    json_auto_t *overrides = NULL;
+    size_t len;
 
-    if (r == 0)
-        r = api_container_find(t->n, name != NULL ? name : "", c, err);
-    if (r == 0) {
-        memcpy(t->id, c->id, sizeof(t->id));
-        t->upper = sw_asprintf("%s/upper", c->bundle);
-        r = begin_image(t, overrides, err);
-    }
-    json_decref(overrides);
-    return r;
+    /* The client sends "null" if it overrides nothing. */
+    if ((strncmp(http_body(t->req, &len), "null", 4) != 0 &&
+         http_body_json(t->req, true, &overrides, err) < 0) ||
+        api_container_find(t->n, name != NULL ? name : "", c, err) < 0)
+        return err->code;
+    memcpy(t->id, c->id, sizeof(t->id));
+    (void)snprintf(t->upper, sizeof(t->upper), "%s/upper", c->bundle);
+    return begin_image(t, overrides, err);
 }
 
 static void on_commit(struct http_request *req, void *arg)

@@ -436,12 +436,12 @@ static const char **strings(const json_t *list)
 static int run(struct exec *x, struct container *c, const json_t *start_options, bool detach,
                struct sw_err *err)
 {
-    static const struct container_exec_events events = { .started = on_started,
-                                                         .failed = on_failed,
-                                                         .output = on_output,
-                                                         .drained = on_drained,
-                                                         .exited = on_exited };
-    struct container_exec_events ev = events;
+    const struct container_exec_events ev = { .started = on_started,
+                                              .failed = on_failed,
+                                              .output = on_output,
+                                              .drained = on_drained,
+                                              .exited = on_exited,
+                                              .data = x };
     const struct agent_api *a = x->all->a;
     SW_CLEANUP(sw_free_ptr) const char **argv = strings(docker_json_get(x->config, "Cmd"));
     SW_CLEANUP(sw_free_ptr) const char **env = strings(docker_json_get(x->config, "Env"));
@@ -459,7 +459,6 @@ static int run(struct exec *x, struct container *c, const json_t *start_options,
     o.discard = detach && !o.tty;
     size_of(x->config, &o);
     size_of(start_options, &o);
-    ev.data = x;
     if (o.privileged)
         ctr_allow_routing(ctr_table_find(a->ctr_table, x->container_id));
     return container_exec(&x->process, c, &o, &ev, err);
@@ -484,9 +483,7 @@ static void start(struct exec *x, struct http_request *req, struct container *c,
         x->detached = req;
         http_on_close(req, on_detached_gone, x);
     } else {
-        x->console = console_new(req, &o, &ops, x);
-        if (x->console == NULL)
-            return;
+        x->console = console_new(req, &o, &ops, x); /* only a WebSocket can fail */
     }
     x->state = EXEC_RUNNING;
     x->all->idle--;
@@ -513,7 +510,7 @@ static void on_start(struct http_request *req, void *arg)
     struct exec *x = find_or_refuse(a, req);
     struct container_ref c;
     struct sw_err err;
-    json_t *start_options = NULL;
+    json_auto_t *start_options = NULL;
 
     if (x == NULL)
         return;
@@ -525,7 +522,6 @@ static void on_start(struct http_request *req, void *arg)
                          x->state == EXEC_RUNNING ? "is already running" : "has already run");
     else
         start(x, req, c.container, start_options);
-    json_decref(start_options);
 }
 
 static void on_resize(struct http_request *req, void *arg)
@@ -541,10 +537,8 @@ static void on_resize(struct http_request *req, void *arg)
         http_reply_err(req, &err);
     else if (x->process == NULL)
         http_reply_error(req, 409, "exec process is not started");
-    else if (container_exec_resize(x->process, rows, cols, &err) < 0)
-        http_reply_err(req, &err);
     else
-        http_reply_empty(req, 200);
+        api_reply_ok(req, container_exec_resize(x->process, rows, cols, &err) < 0 ? &err : NULL);
 }
 
 /* Docker has no such route. The signal goes to the process group, as one from a terminal does. */
@@ -561,10 +555,8 @@ static void on_kill(struct http_request *req, void *arg)
         http_reply_error(req, 400, "Invalid signal: %s", name);
     else if (x->process == NULL)
         http_reply_error(req, 409, "the process is not running");
-    else if (container_exec_signal(x->process, signo, &err) < 0)
-        http_reply_err(req, &err);
     else
-        http_reply_empty(req, 204);
+        api_reply_no_content(req, container_exec_signal(x->process, signo, &err) < 0 ? &err : NULL);
 }
 
 /* ---- inspect ---- */
@@ -590,8 +582,7 @@ static void on_inspect(struct http_request *req, void *arg)
 {
     const struct agent_api *a = arg;
     const struct exec *x = find_or_refuse(a, req);
-    const char *given;
-    char *keys;
+    SW_CLEANUP(sw_free_ptr) char *keys = NULL;
     struct container_ref c;
     struct sw_err err;
 
@@ -601,8 +592,8 @@ static void on_inspect(struct http_request *req, void *arg)
         http_reply_error(req, 404, "No such exec instance: %s", x->id);
         return;
     }
-    given = docker_json_str(x->config, "DetachKeys");
-    keys = sw_base64_encode(x->keys.keys, given != NULL && *given != '\0' ? x->keys.len : 0);
+    keys = sw_base64_encode(x->keys.keys,
+                            *docker_json_text(x->config, "DetachKeys") != '\0' ? x->keys.len : 0);
     http_reply_json(req, 200,
                     json_pack("{s:s,s:b,s:o,s:o,s:b,s:b,s:b,s:b,s:s,s:s*,s:i}", "ID", x->id,
                               "Running", x->state == EXEC_RUNNING, "ExitCode",
@@ -613,7 +604,6 @@ static void on_inspect(struct http_request *req, void *arg)
                               docker_json_bool(x->config, "AttachStdout", false), "CanRemove",
                               false, "ContainerID", x->container_id, "DetachKeys", keys, "Pid",
                               x->pid));
-    sw_free(keys);
 }
 
 static const struct http_route routes[] = {

@@ -10,7 +10,6 @@
 #include <unistd.h>
 
 #include "agent/api/container/inspect.h"
-#include "agent/api/container/inspect_defaults.h"
 #include "agent/container/log/log_driver.h"
 #include "agent/container/spec/spec.h"
 #include "agent/net/net.h"
@@ -128,7 +127,7 @@ static json_t *bound_ports(const struct inspect_ctx *m, const struct container_v
 
 static json_t *listed_ports(const struct inspect_ctx *m, const struct container_view *t)
 {
-    json_t *ports = has_ports(m, t) ? bound_ports(m, t) : NULL;
+    json_auto_t *ports = has_ports(m, t) ? bound_ports(m, t) : NULL;
     json_t *out = json_array();
     const char *key;
     const json_t *bindings;
@@ -153,7 +152,6 @@ static json_t *listed_ports(const struct inspect_ctx *m, const struct container_
                                                        (int)sw_int_or(port, 0), "Type", type));
         }
     }
-    json_decref(ports);
     return out;
 }
 
@@ -208,7 +206,7 @@ static void add_health(json_t *o, const struct container_view *t, bool log)
 
 static void add_annotations(json_t *summary, const Swarm__V1__StandaloneOptions *o)
 {
-    json_t *host;
+    json_auto_t *host = NULL;
 
     /* Few containers have any, and parsing takes most of the time of a list. */
     if (o == NULL || o->host_config.len == 0 ||
@@ -218,15 +216,13 @@ static void add_annotations(json_t *summary, const Swarm__V1__StandaloneOptions 
     if (json_object_size(docker_json_get(host, "Annotations")) > 0)
         (void)json_object_set(json_object_get(summary, "HostConfig"), "Annotations",
                               docker_json_get(host, "Annotations"));
-    json_decref(host);
 }
 
 /* As in Docker, the ID replaces a name that no longer refers to the container's image. The name of
  * a task's image is resolved by the managers, and need not exist on this node. */
 static const char *listed_image(struct inspect_ctx *m, const struct container_view *t)
 {
-    const Swarm__V1__ContainerSpec *w = inspect_args(t);
-    const char *name = w != NULL ? w->image : "";
+    const char *name = t->spec->container->image;
 
     if (!t->standalone || t->image_id[0] == '\0' ||
         strcmp(inspect_ctx_image_id(m, name), t->image_id) == 0)
@@ -239,13 +235,11 @@ json_t *inspect_summary(struct inspect_ctx *m, const struct container_view *t)
     struct spec *s = inspect_ctx_from(m, t);
     const struct container_spec *c = s != NULL ? spec_container(s) : NULL;
     json_t *o;
-    char name[300];
     char status[96];
 
-    (void)snprintf(name, sizeof(name), "/%s", t->name);
     status_text(t, status);
-    o = json_pack("{s:s,s:[s],s:s,s:s,s:o,s:I,s:o,s:o,s:s,s:s,s:{s:s},s:{s:o},s:o}", "Id",
-                  t->container_id, "Names", name, "Image", listed_image(m, t), "ImageID",
+    o = json_pack("{s:s,s:[s+],s:s,s:s,s:o,s:I,s:o,s:o,s:s,s:s,s:{s:s},s:{s:o},s:o}", "Id",
+                  t->container_id, "Names", "/", t->name, "Image", listed_image(m, t), "ImageID",
                   t->image_id, "Command", command_text(m, c), "Created",
                   (json_int_t)(t->created_ns / SW_NS_PER_S), "Ports", listed_ports(m, t), "Labels",
                   inspect_labels(m->image, t), "State", t->state, "Status", status, "HostConfig",
@@ -356,36 +350,24 @@ static void set_isolation(json_t *o, const struct container_view *t)
                               json_string(given.host_cgroup_ns ? "host" : "private"));
 }
 
-static void add_task_mounts(json_t *host, const Swarm__V1__ContainerSpec *c)
-{
-    if (c == NULL || c->n_mounts == 0)
-        return;
-    (void)json_object_set_new(host, "Mounts", json_array());
-    for (size_t i = 0; i < c->n_mounts; i++)
-        (void)json_array_append_new(json_object_get(host, "Mounts"),
-                                    codec_write(&codec_mount, c->mounts[i]));
-}
-
 static void inspect_one(struct search *s, const struct container_view *t)
 {
     const struct container_spec *c = NULL;
     char created[SW_RFC3339_MAX];
     struct spec *spec;
     struct inspect_ctx m;
-    char name[300];
 
     inspect_ctx_init(&m, s->n);
     spec = inspect_ctx_from(&m, t);
     if (spec != NULL)
         c = spec_container(spec);
     sw_rfc3339(t->created_ns, created);
-    (void)snprintf(name, sizeof(name), "/%s", t->name);
     s->json = json_pack(
-        "{s:s,s:s,s:s,s:o,s:o,s:s,s:s,s:i,s:s,s:s,s:s,s:s,s:s,s:n,s:o,s:{s:n,s:s},s:o,s:o,"
+        "{s:s,s:s,s:s,s:o,s:o,s:s,s:s+,s:i,s:s,s:s,s:s,s:s,s:s,s:n,s:o,s:{s:n,s:s},s:o,s:o,"
         "s:{s:s,s:s,s:o,s:s,s:o}}",
         "Id", t->container_id, "Created", created, "Path", c != NULL ? c->argv[0] : "", "Args",
         inspect_strings(c != NULL ? c->argv + 1 : NULL), "State", state_json(t), "Image",
-        t->image_id, "Name", name, "RestartCount", (int)t->restarts, "Driver", "overlay2",
+        t->image_id, "Name", "/", t->name, "RestartCount", (int)t->restarts, "Driver", "overlay2",
         "Platform", "linux", "MountLabel", "", "ProcessLabel", "", "AppArmorProfile", "", "ExecIDs",
         "HostConfig", inspect_host_config(t, c), "GraphDriver", "Data", "Name", "overlay2",
         "Mounts", inspect_mounts(t, c), "Config", inspect_config(&m, t, c), "NetworkSettings",
@@ -399,8 +381,6 @@ static void inspect_one(struct search *s, const struct container_view *t)
     set_log_path(s->json, t);
     if (t->spec->options != NULL)
         inspect_as_requested(s->json, t->spec);
-    else
-        add_task_mounts(json_object_get(s->json, "HostConfig"), inspect_args(t));
     inspect_defaults_add(json_object_get(s->json, "HostConfig"));
     if (!has_ports(&m, t))
         (void)json_object_clear(
@@ -428,14 +408,12 @@ int api_container_inspect(const struct agent_api *n, const char *name, json_t **
 
 static void find_one(struct search *s, const struct container_view *t)
 {
-    const Swarm__V1__ContainerSpec *w = inspect_args(t);
-
     (void)snprintf(s->at->id, sizeof(s->at->id), "%s", t->container_id);
     (void)snprintf(s->at->name, sizeof(s->at->name), "/%s", t->name);
     (void)snprintf(s->at->bundle, sizeof(s->at->bundle), "%s", t->bundle);
     s->at->container = t->running ? t->container : NULL;
     s->at->created_ns = t->created_ns;
-    s->at->tty = w != NULL && w->tty;
+    s->at->tty = t->spec->container->tty;
     s->at->standalone = t->standalone;
 }
 

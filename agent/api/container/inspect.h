@@ -33,8 +33,6 @@ const char *inspect_ctx_image_id(struct inspect_ctx *m, const char *name);
 /** inspect_summary() - Return: a new object, as in GET /containers/json. */
 json_t *inspect_summary(struct inspect_ctx *m, const struct container_view *t);
 
-/** inspect_args() - Return: the specification as the user gave it, borrowed; NULL if unknown. */
-const Swarm__V1__ContainerSpec *inspect_args(const struct container_view *t);
 json_t *inspect_labels(const struct image_config *image, const struct container_view *t);
 json_t *inspect_strings(const char *const *v); /* NULL-terminated */
 /** inspect_or_null() - the array or object @v (owned), or JSON null if it is empty. */
@@ -50,6 +48,10 @@ json_t *inspect_host_config(const struct container_view *t, const struct contain
 /** inspect_as_requested() - overlay "Config" and "HostConfig" with the values from the create
  * request. */
 void inspect_as_requested(json_t *inspected, const Swarm__V1__ContainerConfig *s);
+
+/** inspect_defaults_add() - add the missing fields to "HostConfig" with dockerd's values. Clients read
+ * these fields without checking that they exist. */
+void inspect_defaults_add(json_t *host);
 
 /* ---- inspect_task.c ---- */
 

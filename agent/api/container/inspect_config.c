@@ -2,6 +2,7 @@
  * inspect_config.c - "Config" and "HostConfig" of docker inspect. Values that the specification
  * leaves to the image are computed again as they were for the start. */
 #include <errno.h>
+#include <stddef.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -13,11 +14,6 @@
 #include "common/base/macro.h"
 #include "common/base/time.h"
 #include "common/json/codec.h"
-
-const Swarm__V1__ContainerSpec *inspect_args(const struct container_view *t)
-{
-    return t->spec->container;
-}
 
 static void add_label(void *labels, const char *key, size_t n, const char *value)
 {
@@ -117,7 +113,7 @@ static json_t *environment(const char *const *env, const Swarm__V1__ContainerSpe
 {
     json_t *a = inspect_strings(env);
 
-    for (size_t i = 0; w != NULL && i < w->n_env; i++)
+    for (size_t i = 0; i < w->n_env; i++)
         if (strchr(w->env[i], '=') == NULL)
             (void)json_array_append_new(a, json_string(w->env[i]));
     for (size_t i = 0; env != NULL && env[i] != NULL; i++)
@@ -145,7 +141,7 @@ static void add_command(json_t *config, const struct container_view *t,
                         const struct image_config *image)
 {
     static const struct image_config no_image;
-    const Swarm__V1__ContainerSpec *w = inspect_args(t);
+    const Swarm__V1__ContainerSpec *w = t->spec->container;
     const bool cleared = t->spec->options != NULL && t->spec->options->no_entrypoint;
     const struct image_config *from = image != NULL ? image : &no_image;
 
@@ -160,17 +156,17 @@ static void add_command(json_t *config, const struct container_view *t,
                                                             : list_or_null(w->args, w->n_args));
 }
 
+/* Return: NULL if there is no health check. */
 static json_t *health_json(const Swarm__V1__ContainerSpec *w, const struct image_config *image)
 {
     struct probe_config c;
-    json_t *test = json_array();
 
-    probe_merge(&c, w != NULL ? w->health : NULL, image);
-    for (size_t i = 0; i < c.n_test; i++)
-        (void)json_array_append_new(test, json_string(c.test[i]));
-    return json_pack("{s:o,s:I,s:I,s:I,s:I,s:I}", "Test", test, "Interval",
-                     (json_int_t)c.interval_ns, "Timeout", (json_int_t)c.timeout_ns, "StartPeriod",
-                     (json_int_t)c.start_period_ns, "StartInterval",
+    probe_merge(&c, w->health, image);
+    if (c.n_test == 0)
+        return NULL;
+    return json_pack("{s:o,s:I,s:I,s:I,s:I,s:I}", "Test", codec_strings(c.n_test, c.test),
+                     "Interval", (json_int_t)c.interval_ns, "Timeout", (json_int_t)c.timeout_ns,
+                     "StartPeriod", (json_int_t)c.start_period_ns, "StartInterval",
                      (json_int_t)c.start_interval_ns, "Retries", (json_int_t)c.retries);
 }
 
@@ -187,10 +183,10 @@ static json_t *volumes_json(const struct image_config *image)
 json_t *inspect_config(const struct inspect_ctx *m, const struct container_view *t,
                        const struct container_spec *c)
 {
-    const Swarm__V1__ContainerSpec *w = inspect_args(t);
-    const char *stop = w != NULL && w->stop_signal[0] != '\0' ? w->stop_signal
-                       : m->image != NULL                     ? m->image->stop_signal
-                                                              : NULL;
+    const Swarm__V1__ContainerSpec *w = t->spec->container;
+    const char *stop = w->stop_signal[0] != '\0' ? w->stop_signal
+                       : m->image != NULL        ? m->image->stop_signal
+                                                 : NULL;
     char hostname[256];
     json_t *o;
 
@@ -199,20 +195,17 @@ json_t *inspect_config(const struct inspect_ctx *m, const struct container_view 
         (void)snprintf(hostname, sizeof(hostname), "%s", c->hostname);
     o = json_pack("{s:s,s:s,s:s,s:b,s:b,s:b,s:b,s:b,s:b,s:o,s:o,s:s,s:o,s:s,s:n,s:o}", "Hostname",
                   hostname, "Domainname", "", "User", c != NULL && c->user != NULL ? c->user : "",
-                  "AttachStdin", 0, "AttachStdout", 0, "AttachStderr", 0, "Tty",
-                  (int)(w != NULL && w->tty), "OpenStdin", (int)(w != NULL && w->open_stdin),
-                  "StdinOnce", 0, "Env", environment(c != NULL ? c->env : NULL, w), "Cmd",
-                  json_null(), "Image", w != NULL ? w->image : "", "Volumes",
-                  volumes_json(m->image), "WorkingDir", c != NULL && c->cwd != NULL ? c->cwd : "",
-                  "OnBuild", "Labels", inspect_labels(m->image, t));
+                  "AttachStdin", 0, "AttachStdout", 0, "AttachStderr", 0, "Tty", (int)w->tty,
+                  "OpenStdin", (int)w->open_stdin, "StdinOnce", 0, "Env",
+                  environment(c != NULL ? c->env : NULL, w), "Cmd", json_null(), "Image", w->image,
+                  "Volumes", volumes_json(m->image), "WorkingDir",
+                  c != NULL && c->cwd != NULL ? c->cwd : "", "OnBuild", "Labels",
+                  inspect_labels(m->image, t));
     if (stop != NULL && stop[0] != '\0')
         (void)json_object_set_new(o, "StopSignal", json_string(stop));
-    (void)json_object_set_new(o, "Healthcheck", health_json(w, m->image));
-    if (json_array_size(json_object_get(json_object_get(o, "Healthcheck"), "Test")) == 0)
-        (void)json_object_del(o, "Healthcheck");
-    if (w != NULL)
-        add_command(o, t, m->image);
-    if (w != NULL && !t->standalone && w->stop_grace_ns != NULL)
+    (void)json_object_set_new(o, "Healthcheck", health_json(w, m->image)); /* NULL is not added */
+    add_command(o, t, m->image);
+    if (!t->standalone && w->stop_grace_ns != NULL)
         (void)json_object_set_new(o, "StopTimeout",
                                   json_integer(w->stop_grace_ns->value / SW_NS_PER_S));
     return o;
@@ -243,17 +236,15 @@ static json_t *paths_json(const struct container_spec *c, const char *const *own
 static json_t *common_host_config(const struct container_view *t, const struct container_spec *c)
 {
     const Swarm__V1__LogDriver *log = t->spec->log_driver;
-    json_t *options = json_object();
 
-    for (size_t i = 0; log != NULL && i < log->n_options; i++)
-        (void)json_object_set_new(options, log->options[i]->key,
-                                  json_string(log->options[i]->value));
     return json_pack(
         "{s:n,s:{s:s,s:o},s:s,s:{},s:{s:s,s:i},s:b,s:o,s:o,s:s,s:s,s:b,s:b,s:I,s:s,s:s,s:I,s:I,s:"
         "i,s:o}",
         "Binds", "LogConfig", "Type", log != NULL && log->name[0] != '\0' ? log->name : "json-file",
-        "Config", options, "NetworkMode", inspect_network_mode(t), "PortBindings", "RestartPolicy",
-        "Name", "", "MaximumRetryCount", 0, "AutoRemove", 0, "CapAdd",
+        "Config",
+        log != NULL ? codec_labels(log->n_options, (void *const *)log->options) : json_object(),
+        "NetworkMode", inspect_network_mode(t), "PortBindings", "RestartPolicy", "Name", "",
+        "MaximumRetryCount", 0, "AutoRemove", 0, "CapAdd",
         inspect_or_null(inspect_strings(c != NULL ? c->cap_add : NULL)), "CapDrop",
         inspect_or_null(inspect_strings(c != NULL ? c->cap_drop : NULL)), "IpcMode", "private",
         "CgroupnsMode", "private", "Privileged", 0, "ReadonlyRootfs",
@@ -306,7 +297,7 @@ static bool is_unset(const json_t *v)
 
 static void apply_request(json_t *in, const char *member, ProtobufCBinaryData text, bool all)
 {
-    json_t *requested = json_loadb((const char *)text.data, text.len, 0, NULL);
+    json_auto_t *requested = json_loadb((const char *)text.data, text.len, 0, NULL);
     json_t *o = json_object_get(in, member);
     const char *key;
     json_t *v;
@@ -324,20 +315,18 @@ static void apply_request(json_t *in, const char *member, ProtobufCBinaryData te
         else if (strcmp(key, "Volumes") == 0)
             (void)json_object_update_missing(json_object_get(o, key), v);
     }
-    json_decref(requested);
 }
 
 static void show_ports(json_t *in)
 {
     json_t *of = json_object_get(json_object_get(in, "NetworkSettings"), "Ports");
-    json_t *exposed = json_object();
+    json_auto_t *exposed = json_object();
     const char *key;
     const json_t *ignored;
 
     json_object_foreach(of, key, ignored)(void) json_object_set_new(exposed, key, json_object());
     if (json_object_size(exposed) > 0)
         (void)json_object_set(json_object_get(in, "Config"), "ExposedPorts", exposed);
-    json_decref(exposed);
 }
 
 /* Rewrites the link "db:database" of the container "web" as "/db:/web/database". On networks other
@@ -390,4 +379,56 @@ void inspect_as_requested(json_t *inspected, const Swarm__V1__ContainerConfig *s
     show_ports(inspected);
     show_links(inspected);
     show_swap(json_object_get(inspected, "HostConfig"));
+}
+
+/* ---- defaults of HostConfig ------------------------------------------------------------------ */
+
+static const char *const texts[] = { "Cgroup",     "CgroupParent", "ContainerIDFile",
+                                     "CpusetCpus", "CpusetMems",   "PidMode",
+                                     "UTSMode",    "UsernsMode",   "VolumeDriver" };
+static const char *const numbers[] = {
+    "BlkioWeight",       "CpuCount",           "CpuPercent",  "CpuPeriod",          "CpuQuota",
+    "CpuRealtimePeriod", "CpuRealtimeRuntime", "CpuShares",   "IOMaximumBandwidth", "IOMaximumIOps",
+    "MemoryReservation", "MemorySwap",         "OomScoreAdj",
+};
+static const char *const lists[] = {
+    "BlkioDeviceReadBps",
+    "BlkioDeviceReadIOps",
+    "BlkioDeviceWriteBps",
+    "BlkioDeviceWriteIOps",
+    "BlkioWeightDevice",
+    "Devices",
+    "Dns",
+    "DnsOptions",
+    "DnsSearch",
+    "Ulimits",
+};
+static const char *const nulls[] = {
+    "DeviceCgroupRules", "DeviceRequests", "ExtraHosts",  "GroupAdd", "Links",
+    "MemorySwappiness",  "SecurityOpt",    "VolumesFrom",
+};
+
+static void add_missing(json_t *host, const char *const *names, size_t n, json_t *value)
+{
+    for (size_t i = 0; i < n; i++)
+        if (json_object_get(host, names[i]) == NULL)
+            (void)json_object_set(host, names[i], value);
+    json_decref(value);
+}
+
+void inspect_defaults_add(json_t *host)
+{
+    static const char *const no[] = { "OomKillDisable", "PublishAllPorts" };
+    static const char *const sizes[] = { "ConsoleSize" };
+    json_t *log = json_object_get(host, "LogConfig");
+    const char *driver = json_string_value(json_object_get(log, "Type"));
+
+    add_missing(host, texts, SW_ARRAY_LEN(texts), json_string(""));
+    add_missing(host, numbers, SW_ARRAY_LEN(numbers), json_integer(0));
+    add_missing(host, lists, SW_ARRAY_LEN(lists), json_array());
+    add_missing(host, nulls, SW_ARRAY_LEN(nulls), json_null());
+    add_missing(host, no, SW_ARRAY_LEN(no), json_false());
+    add_missing(host, sizes, SW_ARRAY_LEN(sizes), json_pack("[i,i]", 0, 0));
+    if (driver != NULL && driver[0] == '\0')
+        (void)json_object_set_new(log, "Type", json_string("json-file"));
 }

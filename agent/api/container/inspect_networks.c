@@ -33,13 +33,12 @@ static void add_name(json_t *list, const char *name)
 
 static json_t *names_json(const struct container_view *t, const A *at)
 {
-    json_t *list = json_array();
     char id[SHORT_ID + 1];
+    json_t *list;
 
-    if (at == NULL || at->kind != SWARM__V1__NETWORK_ATTACHMENT__KIND__OVERLAY) {
-        json_decref(list);
+    if (at == NULL || at->kind != SWARM__V1__NETWORK_ATTACHMENT__KIND__OVERLAY)
         return json_null();
-    }
+    list = json_array();
     (void)snprintf(id, sizeof(id), "%s", t->container_id);
     add_name(list, t->name);
     for (size_t i = 0; i < at->n_aliases; i++)

@@ -113,6 +113,7 @@ void inspect_task_options(json_t *host, const Swarm__V1__ContainerConfig *s)
 {
     const Swarm__V1__ContainerSpec *c = s->container;
 
+    set_unless_empty(host, "Mounts", messages(&codec_mount, (void *const *)c->mounts, c->n_mounts));
     set_unless_empty(host, "Sysctls", codec_labels(c->n_sysctls, (void *const *)c->sysctls));
     set_unless_empty(host, "Ulimits",
                      messages(&codec_ulimit, (void *const *)c->ulimits, c->n_ulimits));

@@ -13,7 +13,6 @@
 #include "agent/api/create/label_mistakes.h"
 #include "agent/api/create/priv.h"
 #include "agent/api/create/remote_volumes.h"
-#include "agent/api/network/links.h"
 #include "agent/base/event/event.h"
 #include "agent/container/spec/spec.h"
 #include "agent/container/standalone.h"
@@ -24,38 +23,38 @@
 #include "common/rules/signal_name.h"
 #include "proto/pb.h"
 
+struct standalone *api_standalone_find(const struct agent_api *n, const char *name,
+                                       struct sw_err *err)
+{
+    struct container_ref c;
+
+    if (api_container_find(n, name, &c, err) < 0)
+        return NULL;
+    if (c.standalone)
+        return standalone_find(n->standalone_table, c.id);
+    (void)sw_err_set(err, SW_E_CONFLICT,
+                     "container %s belongs to a service: update or remove the service instead",
+                     name);
+    return NULL;
+}
+
 /* Finds the standalone container that the request names. Return: NULL after replying with an
  * error. */
 static struct standalone *find(struct http_request *req, const struct agent_api *n)
 {
-    const char *name = http_arg(req, "id");
-    struct container_ref c;
     struct sw_err err;
+    struct standalone *p = api_standalone_find(n, http_arg(req, "id"), &err);
 
-    if (api_container_find(n, name, &c, &err) == 0) {
-        if (c.standalone)
-            return standalone_find(n->standalone_table, c.id);
-        (void)sw_err_set(&err, SW_E_CONFLICT,
-                         "container %s belongs to a service: update or remove the service instead",
-                         name);
-    }
-    http_reply_err(req, &err);
-    return NULL;
-}
-
-static void reply(void *arg, const struct sw_err *err)
-{
-    if (err != NULL)
-        http_reply_err(arg, err);
-    else
-        http_reply_empty(arg, 204);
+    if (p == NULL)
+        http_reply_err(req, &err);
+    return p;
 }
 
 static void submit(struct http_request *req, struct standalone *p, struct standalone_request *o)
 {
     o->arg = req;
     if (o->done == NULL)
-        o->done = reply;
+        o->done = api_reply_no_content;
     standalone_request(p, o);
 }
 
@@ -68,7 +67,7 @@ static void submit_to_owner(struct http_request *req, const struct agent_api *n,
                                              .grace_ms = o->grace_ms,
                                              .force = o->force,
                                              .volumes = o->volumes,
-                                             .done = reply,
+                                             .done = api_reply_no_content,
                                              .arg = req };
     struct container_ref c;
     struct sw_err err;
@@ -110,8 +109,6 @@ static void on_created(void *arg, const char *id, const struct sw_err *err)
         http_reply_json(c->req, 201, json_pack("{s:s,s:O}", "Id", id, "Warnings", c->warnings));
     else if (c->image[0] != '\0' && err->code == SW_E_NOT_FOUND)
         http_reply_error(c->req, 404, "No such image: %s", c->image);
-    else if (err->code == SW_E_INTERNAL)
-        http_reply_error(c->req, 500, "%s", err->msg);
     else
         http_reply_err(c->req, err);
     creation_free(c);
@@ -220,7 +217,7 @@ static void on_create(struct http_request *req, void *arg)
 {
     const struct agent_api *n = arg;
     const char *platform = http_query(req, "platform");
-    json_t *body = NULL;
+    json_auto_t *body = NULL;
     struct sw_err err;
     int r = 0;
 
@@ -232,7 +229,6 @@ static void on_create(struct http_request *req, void *arg)
         r = check_platform(n, platform, docker_json_text(body, "Image"), &err);
     if (r == 0)
         r = create(req, n, body, &err);
-    json_decref(body);
     if (r < 0)
         http_reply_err(req, &err);
 }
@@ -246,7 +242,7 @@ static void on_started(void *arg, const struct sw_err *err)
     if (err != NULL && err->code == -ENOEXEC)
         http_reply_error(arg, 400, "unable to start container process: %s", err->msg);
     else
-        reply(arg, err);
+        api_reply_no_content(arg, err);
 }
 
 /* dockerd answers 500 whatever the cause, even for a missing network. */
@@ -256,7 +252,7 @@ static void on_restarted(void *arg, const struct sw_err *err)
         http_reply_error(arg, 500, "Cannot restart container %s: %s", http_arg(arg, "id"),
                          err->msg);
     else
-        reply(arg, err);
+        api_reply_no_content(arg, err);
 }
 
 static void on_start(struct http_request *req, void *arg)
@@ -300,44 +296,27 @@ static int read_stop(const struct http_request *req, struct standalone_request *
     return o->signo != 0 ? 0 : sw_err_set(err, SW_E_INVALID, "Invalid signal: %s", signal);
 }
 
-static void stop_or_restart(struct http_request *req, const struct agent_api *n,
-                            enum standalone_action what)
-{
-    struct standalone_request o = { .what = what };
-    struct sw_err err;
-    struct standalone *p;
-
-    if (read_stop(req, &o, &err) < 0) {
-        http_reply_err(req, &err);
-        return;
-    }
-    if (what == STANDALONE_STOP) {
-        submit_to_owner(req, n, &o);
-        return;
-    }
-    o.done = on_restarted;
-    p = find(req, n);
-    if (p != NULL)
-        submit(req, p, &o);
-}
-
 static void on_stop(struct http_request *req, void *arg)
 {
-    stop_or_restart(req, arg, STANDALONE_STOP);
+    struct standalone_request o = { .what = STANDALONE_STOP };
+    struct sw_err err;
+
+    if (read_stop(req, &o, &err) < 0)
+        http_reply_err(req, &err);
+    else
+        submit_to_owner(req, arg, &o);
 }
 
 static void on_restart(struct http_request *req, void *arg)
 {
-    stop_or_restart(req, arg, STANDALONE_RESTART);
-}
+    struct standalone_request o = { .what = STANDALONE_RESTART, .done = on_restarted };
+    struct standalone *p;
+    struct sw_err err;
 
-/* Replies only when the process has exited, because clients send docker rm right after docker
- * kill. */
-static void kill_standalone(struct http_request *req, struct standalone *p)
-{
-    struct standalone_request o = { .what = STANDALONE_STOP, .done = reply, .arg = req };
-
-    standalone_request(p, &o);
+    if (read_stop(req, &o, &err) < 0)
+        http_reply_err(req, &err);
+    else if ((p = find(req, arg)) != NULL)
+        submit(req, p, &o);
 }
 
 /* The stop signal and SIGKILL are meant to end the container, so they suspend its restart policy and
@@ -383,12 +362,13 @@ static void on_kill(struct http_request *req, void *arg)
         r = sw_err_set(&err, SW_E_CONFLICT,
                        "Cannot kill container: %s: Container %s is not running", name, c.id);
     if (r == 0 && p != NULL && signo == SIGKILL) {
-        kill_standalone(req, p);
+        /* The reply waits for the exit, because clients send docker rm right after docker kill. */
+        submit(req, p, &(struct standalone_request){ .what = STANDALONE_STOP });
         return;
     }
     if (r == 0)
         r = send_signal(n, &c, signo, &err);
-    reply(req, r < 0 ? &err : NULL);
+    api_reply_no_content(req, r < 0 ? &err : NULL);
 }
 
 /* ---- wait ------------------------------------------------------------------------------------ */
@@ -568,7 +548,7 @@ static void on_rename(struct http_request *req, void *arg)
     if (r == 0)
         ctr_emit_event(standalone_ctr(p), "rename", &(struct event_attribute){ "oldName", was }, 1);
     pb_free(s);
-    reply(req, r < 0 ? &err : NULL);
+    api_reply_no_content(req, r < 0 ? &err : NULL);
 }
 
 /* A value of 0 leaves that limit unchanged. */
@@ -598,13 +578,13 @@ static struct container_resources limits_of(const Swarm__V1__ContainerConfig *s)
 static int update(struct standalone *p, json_t *body, struct sw_err *err)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ContainerConfig *s = copy_of(p);
-    struct container_resources limits;
     struct ctr_info i;
     int r = update_decode(s, body, err);
 
     ctr_get_info(standalone_ctr(p), &i);
     if (r == 0 && i.stage == CTR_RUNNING && i.container != NULL) {
-        limits = limits_of(s);
+        const struct container_resources limits = limits_of(s);
+
         r = container_update(i.container, &limits, err);
     }
     if (r == 0)
@@ -618,15 +598,13 @@ static void on_update(struct http_request *req, void *arg)
 {
     const struct agent_api *n = arg;
     struct standalone *p = find(req, n);
-    json_t *warnings = json_array();
-    json_t *body = NULL;
+    json_auto_t *warnings = json_array();
+    json_auto_t *body = NULL;
     struct sw_err err;
     int r;
 
-    if (p == NULL) {
-        json_decref(warnings);
+    if (p == NULL)
         return;
-    }
     r = http_body_json(req, false, &body, &err);
     if (r == 0 && http_api_version(req) < 140 && docker_json_int(body, "PidsLimit", 1) == 0)
         (void)json_object_del(body, "PidsLimit"); /* these clients send 0 for "unchanged" */
@@ -634,12 +612,10 @@ static void on_update(struct http_request *req, void *arg)
         r = create_host_support(body, n->host, warnings, &err);
     if (r == 0)
         r = update(p, body, &err);
-    json_decref(body);
     if (r < 0)
         http_reply_err(req, &err);
     else
         http_reply_json(req, 200, json_pack("{s:O}", "Warnings", warnings));
-    json_decref(warnings);
 }
 
 /* ---- remove ---------------------------------------------------------------------------------- */

@@ -90,21 +90,6 @@ static void on_reader_gone(struct http_request *req, void *arg)
     reading_end(arg);
 }
 
-static char *log_attributes_of(const struct agent_api *n, const char *id)
-{
-    const struct ctr *b = ctr_table_find(n->ctr_table, id);
-
-    return b != NULL ? ctr_log_attributes(b) : NULL;
-}
-
-/* Fails if the container's log driver keeps no local copy to read. */
-static int check_readable(const struct agent_api *n, const char *id, struct sw_err *err)
-{
-    const struct ctr *b = ctr_table_find(n->ctr_table, id);
-
-    return b != NULL ? ctr_log_readable(b, err) : 0;
-}
-
 void api_stream_log(struct http_request *req, const struct agent_api *a, const char *bundle,
                     bool tty, const char *attributes)
 {
@@ -140,18 +125,19 @@ static void on_logs(struct http_request *req, void *arg)
 {
     const struct agent_api *a = arg;
     SW_CLEANUP(sw_free_ptr) char *attributes = NULL;
+    const struct ctr *ctr;
     struct docker_log_query q;
     struct container_ref c = { 0 };
     struct sw_err err;
 
     if (docker_log_query(req, &q, &err) < 0 ||
         api_container_find(a, http_arg(req, "id"), &c, &err) < 0 ||
-        check_readable(a, c.id, &err) < 0) {
+        ((ctr = ctr_table_find(a->ctr_table, c.id)) != NULL && ctr_log_readable(ctr, &err) < 0)) {
         http_reply_err(req, &err);
         return;
     }
-    if (q.details)
-        attributes = log_attributes_of(a, c.id);
+    if (q.details && ctr != NULL)
+        attributes = ctr_log_attributes(ctr);
     api_stream_log(req, a, c.bundle, c.tty, attributes);
 }
 
@@ -209,16 +195,14 @@ static json_t *cpu_json(const struct reading_of_cpu *r)
 
 static json_t *memory_json(const struct container_stats *c)
 {
-    uint64_t all;
-
-    all = sw_node_memory_bytes();
     /* What is cache and can go at once has another name in each version of control groups. */
     return json_pack("{s:I,s:I,s:I,s:{s:I,s:I,s:I,s:I}}", "usage", (json_int_t)c->memory_bytes,
                      "max_usage", (json_int_t)c->memory_peak_bytes, "limit",
-                     (json_int_t)SW_MIN(c->memory_limit_bytes, all), "stats", "cache",
-                     (json_int_t)c->memory_cache_bytes, "rss", (json_int_t)c->memory_rss_bytes,
-                     "inactive_file", (json_int_t)c->memory_inactive_file_bytes,
-                     "total_inactive_file", (json_int_t)c->memory_inactive_file_bytes);
+                     (json_int_t)SW_MIN(c->memory_limit_bytes, sw_node_memory_bytes()), "stats",
+                     "cache", (json_int_t)c->memory_cache_bytes, "rss",
+                     (json_int_t)c->memory_rss_bytes, "inactive_file",
+                     (json_int_t)c->memory_inactive_file_bytes, "total_inactive_file",
+                     (json_int_t)c->memory_inactive_file_bytes);
 }
 
 static json_t *disk_json(const struct container_stats *c)

@@ -5,7 +5,6 @@
  *       \---------------------------\-- error, deadline, client gone --^
  *
  * The socket is created in the container's network namespace, so nothing runs in the container. */
-#include "agent/api/container/port_forward.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -14,6 +13,7 @@
 
 #include <uv.h>
 
+#include "agent/api/api_priv.h"
 #include "agent/net/netlink/ns.h"
 #include "agent/net/netlink/sock_diag.h"
 #include "common/base/alloc.h"

@@ -32,8 +32,6 @@ struct pruned {
 
 static void prune_free(struct prune *p)
 {
-    if (p == NULL)
-        return;
     json_decref(p->candidates);
     json_decref(p->deleted);
     docker_filters_free(p->f);
@@ -92,17 +90,19 @@ static bool is_old_enough(const struct prune *p, const json_t *c)
     return api_container_find(p->n, id, &ref, &ignored) == 0 && ref.created_ns < p->until_ns;
 }
 
-static bool is_wanted(const struct prune *p, const json_t *c)
+static bool add_if_wanted(void *arg, json_t *c)
 {
-    const json_t *labels = json_object_get(c, "Labels");
-    const char *state = json_string_value(json_object_get(c, "State"));
-    size_t without = 0;
+    const struct prune *p = arg;
+    const char *state = sw_json_text(c, "State");
+    /* A task's container that is only created is about to start. */
+    const bool is_unused = strcmp(state, "exited") == 0 ||
+                           (strcmp(state, "created") == 0 &&
+                            standalone_find(p->n->standalone_table, sw_json_text(c, "Id")) != NULL);
 
-    (void)docker_filters_get(p->f, "label!", &without);
-    return (strcmp(state, "exited") == 0 || strcmp(state, "created") == 0) &&
-           docker_filters_labels(p->f, "label", NULL, labels) &&
-           (without == 0 || !docker_filters_labels(p->f, "label!", NULL, labels)) &&
-           is_old_enough(p, c);
+    if (is_unused && api_prunes_labels(p->f, NULL, json_object_get(c, "Labels")) &&
+        is_old_enough(p, c))
+        (void)json_array_append(p->candidates, c);
+    return true;
 }
 
 static int remove_one(const struct agent_api *n, struct pruned *q, struct sw_err *err)
@@ -153,50 +153,22 @@ static void on_gone(struct http_request *req, void *arg)
     http_abort(req);
 }
 
-static int measure(struct prune *p, struct sw_err *err)
-{
-    json_t *all = api_container_list(p->n, true);
-    json_t *c;
-    size_t i;
-
-    if (all == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
-    p->candidates = json_array();
-    json_array_foreach(all, i, c)
-    {
-        const char *id = json_string_value(json_object_get(c, "Id"));
-        const char *state = json_string_value(json_object_get(c, "State"));
-
-        /* A task's container that is only created is about to start. */
-        if (is_wanted(p, c) &&
-            (strcmp(state, "exited") == 0 || standalone_find(p->n->standalone_table, id) != NULL))
-            (void)json_array_append(p->candidates, c);
-    }
-    json_decref(all);
-    api_sizes_start(&p->measuring, p->n, p->candidates, on_measured, p);
-    return 0;
-}
-
 static void on_prune(struct http_request *req, void *arg)
 {
     static const char *const allowed[] = { "until", "label", "label!", NULL };
     struct prune *p = sw_calloc(1, sizeof(*p));
     struct sw_err err;
-    int r = docker_filters_of(&p->f, req, allowed, &err);
 
-    if (r == 0)
-        r = docker_filters_until(p->f, &p->until_ns, &err);
-    if (r == 0) {
-        p->req = req;
-        p->n = arg;
-        p->deleted = json_array();
-        r = measure(p, &err);
-    }
-    if (r < 0) {
+    *p =
+        (struct prune){ .req = req, .n = arg, .candidates = json_array(), .deleted = json_array() };
+    if (docker_filters_of(&p->f, req, allowed, &err) < 0 ||
+        docker_filters_until(p->f, &p->until_ns, &err) < 0 ||
+        api_container_each(p->n, true, add_if_wanted, p, &err) < 0) {
         prune_free(p);
         http_reply_err(req, &err);
         return;
     }
+    api_sizes_start(&p->measuring, p->n, p->candidates, on_measured, p);
     http_on_close(req, on_gone, p);
 }
 

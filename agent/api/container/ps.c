@@ -25,70 +25,77 @@
 
 struct process {
     const struct ps_world *w;
-    int pid;
-    unsigned uid, gid;
     char comm[64];
     char state;
-    int ppid, pgrp, session, tty, tpgid;
-    unsigned flags;
+    int tty;
     unsigned long long utime, stime, start; /* ticks */
-    long priority, nice, threads;
-    unsigned long vsize, rss; /* bytes, pages */
-    unsigned long locked_kib;
+    long long pid, ppid, pgrp, session, tpgid, uid, gid, priority, nice, threads;
+    long long vsize_kib, rss_kib, locked_kib, age_s;
 };
 
 struct ps_column {
     const char *key;
     const char *title;
-    void (*show)(const struct process *p, char out[TEXT_MAX]); /* NULL: the command line */
+    void (*show)(const struct process *p, char out[TEXT_MAX]);
+    size_t number_at; /* without @show: the offset of a long long; 0 for the command line */
 };
 
 /* ---- reading /proc ---- */
 
+/* Return: false if the process is gone, or the file has more than @max bytes. */
+static bool read_proc(const struct process *p, const char *name, size_t max, struct sw_buf *out)
+{
+    struct sw_err ignored;
+    char path[256];
+
+    (void)snprintf(path, sizeof(path), "%s/%lld/%s", p->w->proc, p->pid, name);
+    return sw_file_read(path, max, out, &ignored) == 0;
+}
+
 static bool read_stat(struct process *p)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
-    struct sw_err ignored;
-    char path[256];
     const char *from;
     const char *to;
+    unsigned long long vsize, pages;
 
-    (void)snprintf(path, sizeof(path), "%s/%d/stat", p->w->proc, p->pid);
-    if (sw_file_read(path, 4096, &text, &ignored) != 0)
+    if (!read_proc(p, "stat", 4096, &text))
         return false;
     from = strchr(sw_buf_str(&text), '(');
     to = strrchr(sw_buf_str(&text), ')'); /* the name itself may contain a parenthesis */
     if (from == NULL || to == NULL || to < from)
         return false;
     (void)snprintf(p->comm, sizeof(p->comm), "%.*s", (int)(to - from - 1), from + 1);
-    return sscanf(to + 1,
-                  " %c %d %d %d %d %d %u %*u %*u %*u %*u %llu %llu %*d %*d %ld %ld %ld %*d %llu "
-                  "%lu %lu",
-                  &p->state, &p->ppid, &p->pgrp, &p->session, &p->tty, &p->tpgid, &p->flags,
-                  &p->utime, &p->stime, &p->priority, &p->nice, &p->threads, &p->start, &p->vsize,
-                  &p->rss) == 15;
+    if (sscanf(to + 1,
+               " %c %lld %lld %lld %d %lld %*u %*u %*u %*u %*u %llu %llu %*d %*d %lld %lld %lld "
+               "%*d %llu %llu %llu",
+               &p->state, &p->ppid, &p->pgrp, &p->session, &p->tty, &p->tpgid, &p->utime, &p->stime,
+               &p->priority, &p->nice, &p->threads, &p->start, &vsize, &pages) != 14)
+        return false;
+    p->priority = 39 - p->priority;
+    p->vsize_kib = (long long)(vsize / 1024);
+    p->rss_kib = (long long)pages * (sysconf(_SC_PAGESIZE) / 1024);
+    p->age_s = SW_MAX((long long)p->w->up_s - (long long)(p->start / p->w->ticks), 0);
+    return true;
 }
 
 static bool read_status(struct process *p)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
-    struct sw_err ignored;
-    char path[256];
     const char *uid;
     const char *gid;
     const char *locked;
 
-    (void)snprintf(path, sizeof(path), "%s/%d/status", p->w->proc, p->pid);
-    if (sw_file_read(path, 65536, &text, &ignored) != 0)
+    if (!read_proc(p, "status", 65536, &text))
         return false;
     uid = strstr(sw_buf_str(&text), "\nUid:");
     gid = strstr(sw_buf_str(&text), "\nGid:");
     locked = strstr(sw_buf_str(&text), "\nVmLck:");
     if (locked != NULL)
-        (void)sscanf(locked, "\nVmLck: %lu", &p->locked_kib);
+        (void)sscanf(locked, "\nVmLck: %lld", &p->locked_kib);
     /* the second number is the effective ID */
-    return uid != NULL && gid != NULL && sscanf(uid, "\nUid: %*u %u", &p->uid) == 1 &&
-           sscanf(gid, "\nGid: %*u %u", &p->gid) == 1;
+    return uid != NULL && gid != NULL && sscanf(uid, "\nUid: %*u %lld", &p->uid) == 1 &&
+           sscanf(gid, "\nGid: %*u %lld", &p->gid) == 1;
 }
 
 /* ---- columns ---- */
@@ -103,36 +110,6 @@ static void put(char out[TEXT_MAX], const char *fmt, ...)
     va_end(ap);
 }
 
-static void show_pid(const struct process *p, char out[TEXT_MAX])
-{
-    put(out, "%d", p->pid);
-}
-
-static void show_ppid(const struct process *p, char out[TEXT_MAX])
-{
-    put(out, "%d", p->ppid);
-}
-
-static void show_pgid(const struct process *p, char out[TEXT_MAX])
-{
-    put(out, "%d", p->pgrp);
-}
-
-static void show_sid(const struct process *p, char out[TEXT_MAX])
-{
-    put(out, "%d", p->session);
-}
-
-static void show_uid(const struct process *p, char out[TEXT_MAX])
-{
-    put(out, "%u", p->uid);
-}
-
-static void show_gid(const struct process *p, char out[TEXT_MAX])
-{
-    put(out, "%u", p->gid);
-}
-
 /* Shows the user's name on the host, which may differ from the name in the container. */
 static void show_user(const struct process *p, char out[TEXT_MAX])
 {
@@ -141,7 +118,7 @@ static void show_user(const struct process *p, char out[TEXT_MAX])
     struct passwd *found = NULL;
     char text[4096];
 
-    show_uid(p, out);
+    put(out, "%lld", p->uid);
     if (f == NULL)
         return;
     while (fgetpwent_r(f, &entry, text, sizeof(text), &found) == 0)
@@ -152,17 +129,10 @@ static void show_user(const struct process *p, char out[TEXT_MAX])
     (void)fclose(f);
 }
 
-static uint64_t age_s(const struct process *p)
-{
-    uint64_t start = p->start / p->w->ticks;
-
-    return p->w->up_s > start ? p->w->up_s - start : 0;
-}
-
 /* In tenths of a percent. */
 static uint64_t cpu_share(const struct process *p)
 {
-    uint64_t age = age_s(p);
+    uint64_t age = (uint64_t)p->age_s;
 
     return age > 0 ? (p->utime + p->stime) * 1000 / p->w->ticks / age : 0;
 }
@@ -182,27 +152,12 @@ static void show_cpu(const struct process *p, char out[TEXT_MAX])
         put(out, "%u.%u", (unsigned)(share / 10), (unsigned)(share % 10));
 }
 
-static unsigned long rss_kib(const struct process *p)
-{
-    return p->rss * ((unsigned long)sysconf(_SC_PAGESIZE) / 1024);
-}
-
 static void show_memory(const struct process *p, char out[TEXT_MAX])
 {
-    uint64_t share = p->w->memory_kib > 0 ? (uint64_t)rss_kib(p) * 1000 / p->w->memory_kib : 0;
+    uint64_t share = p->w->memory_kib > 0 ? (uint64_t)p->rss_kib * 1000 / p->w->memory_kib : 0;
 
     share = SW_MIN(share, 999u);
     put(out, "%u.%u", (unsigned)(share / 10), (unsigned)(share % 10));
-}
-
-static void show_vsz(const struct process *p, char out[TEXT_MAX])
-{
-    put(out, "%lu", p->vsize / 1024);
-}
-
-static void show_rss(const struct process *p, char out[TEXT_MAX])
-{
-    put(out, "%lu", rss_kib(p));
 }
 
 static void show_tty(const struct process *p, char out[TEXT_MAX])
@@ -233,21 +188,6 @@ static void show_stat(const struct process *p, char out[TEXT_MAX])
         p->pgrp == p->tpgid ? "+" : "");
 }
 
-static void show_nice(const struct process *p, char out[TEXT_MAX])
-{
-    put(out, "%ld", p->nice);
-}
-
-static void show_priority(const struct process *p, char out[TEXT_MAX])
-{
-    put(out, "%ld", 39 - p->priority);
-}
-
-static void show_threads(const struct process *p, char out[TEXT_MAX])
-{
-    put(out, "%ld", p->threads);
-}
-
 static void show_comm(const struct process *p, char out[TEXT_MAX])
 {
     put(out, "%s%s", p->comm, p->state == 'Z' ? " <defunct>" : "");
@@ -264,7 +204,7 @@ static struct tm local(int64_t s)
 
 static struct tm start_time(const struct process *p)
 {
-    return local(p->w->now_s - (int64_t)age_s(p));
+    return local(p->w->now_s - p->age_s);
 }
 
 /* Shows the time for a process started today, the date for one started this year, and otherwise the
@@ -321,63 +261,60 @@ static void show_bsd_time(const struct process *p, char out[TEXT_MAX])
 
 static void show_elapsed(const struct process *p, char out[TEXT_MAX])
 {
-    span_text(age_s(p), out, true);
+    span_text((uint64_t)p->age_s, out, true);
 }
 
-static void show_elapsed_s(const struct process *p, char out[TEXT_MAX])
-{
-    put(out, "%llu", (unsigned long long)age_s(p));
-}
+#define NUMBER(member) .number_at = offsetof(struct process, member)
 
 static const struct ps_column columns[] = {
-    { "pid", "PID", show_pid },
-    { "ppid", "PPID", show_ppid },
-    { "pgid", "PGID", show_pgid },
-    { "pgrp", "PGRP", show_pgid },
-    { "sid", "SID", show_sid },
-    { "sess", "SESS", show_sid },
-    { "uid", "UID", show_uid },
-    { "euid", "EUID", show_uid },
-    { "gid", "GID", show_gid },
-    { "egid", "EGID", show_gid },
-    { "user", "USER", show_user },
-    { "euser", "EUSER", show_user },
-    { "uname", "USER", show_user },
-    { "c", "C", show_c },
-    { "pcpu", "%CPU", show_cpu },
-    { "%cpu", "%CPU", show_cpu },
-    { "pmem", "%MEM", show_memory },
-    { "%mem", "%MEM", show_memory },
-    { "vsz", "VSZ", show_vsz },
-    { "vsize", "VSZ", show_vsz },
-    { "rss", "RSS", show_rss },
-    { "rssize", "RSS", show_rss },
-    { "tty", "TT", show_tty },
-    { "tt", "TT", show_tty },
-    { "tname", "TTY", show_tty },
-    { "s", "S", show_s },
-    { "state", "S", show_s },
-    { "stat", "STAT", show_stat },
-    { "ni", "NI", show_nice },
-    { "nice", "NI", show_nice },
-    { "pri", "PRI", show_priority },
-    { "nlwp", "NLWP", show_threads },
-    { "thcount", "THCNT", show_threads },
-    { "stime", "STIME", show_stime },
-    { "start_time", "START", show_stime },
-    { "lstart", "STARTED", show_lstart },
-    { "time", "TIME", show_time },
-    { "cputime", "TIME", show_time },
-    { "bsdtime", "TIME", show_bsd_time },
-    { "etime", "ELAPSED", show_elapsed },
-    { "etimes", "ELAPSED", show_elapsed_s },
-    { "comm", "COMMAND", show_comm },
-    { "ucmd", "CMD", show_comm },
-    { "args", "COMMAND", NULL },
-    { "command", "COMMAND", NULL },
-    { "cmd", "CMD", NULL },
+    { "pid", "PID", NUMBER(pid) },
+    { "ppid", "PPID", NUMBER(ppid) },
+    { "pgid", "PGID", NUMBER(pgrp) },
+    { "pgrp", "PGRP", NUMBER(pgrp) },
+    { "sid", "SID", NUMBER(session) },
+    { "sess", "SESS", NUMBER(session) },
+    { "uid", "UID", NUMBER(uid) },
+    { "euid", "EUID", NUMBER(uid) },
+    { "gid", "GID", NUMBER(gid) },
+    { "egid", "EGID", NUMBER(gid) },
+    { "user", "USER", .show = show_user },
+    { "euser", "EUSER", .show = show_user },
+    { "uname", "USER", .show = show_user },
+    { "c", "C", .show = show_c },
+    { "pcpu", "%CPU", .show = show_cpu },
+    { "%cpu", "%CPU", .show = show_cpu },
+    { "pmem", "%MEM", .show = show_memory },
+    { "%mem", "%MEM", .show = show_memory },
+    { "vsz", "VSZ", NUMBER(vsize_kib) },
+    { "vsize", "VSZ", NUMBER(vsize_kib) },
+    { "rss", "RSS", NUMBER(rss_kib) },
+    { "rssize", "RSS", NUMBER(rss_kib) },
+    { "tty", "TT", .show = show_tty },
+    { "tt", "TT", .show = show_tty },
+    { "tname", "TTY", .show = show_tty },
+    { "s", "S", .show = show_s },
+    { "state", "S", .show = show_s },
+    { "stat", "STAT", .show = show_stat },
+    { "ni", "NI", NUMBER(nice) },
+    { "nice", "NI", NUMBER(nice) },
+    { "pri", "PRI", NUMBER(priority) },
+    { "nlwp", "NLWP", NUMBER(threads) },
+    { "thcount", "THCNT", NUMBER(threads) },
+    { "stime", "STIME", .show = show_stime },
+    { "start_time", "START", .show = show_stime },
+    { "lstart", "STARTED", .show = show_lstart },
+    { "time", "TIME", .show = show_time },
+    { "cputime", "TIME", .show = show_time },
+    { "bsdtime", "TIME", .show = show_bsd_time },
+    { "etime", "ELAPSED", .show = show_elapsed },
+    { "etimes", "ELAPSED", NUMBER(age_s) },
+    { "comm", "COMMAND", .show = show_comm },
+    { "ucmd", "CMD", .show = show_comm },
+    { "args", "COMMAND", .show = NULL },
+    { "command", "COMMAND", .show = NULL },
+    { "cmd", "CMD", .show = NULL },
 };
-static const struct ps_column full_user = { "uid", "UID", show_user }; /* -f */
+static const struct ps_column full_user = { "uid", "UID", .show = show_user }; /* -f */
 
 /* ---- options ---- */
 
@@ -510,12 +447,9 @@ static json_t *text_json(char *s)
 static json_t *command_json(const struct process *p)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
-    struct sw_err ignored;
-    char path[256];
     char name[TEXT_MAX];
 
-    (void)snprintf(path, sizeof(path), "%s/%d/cmdline", p->w->proc, p->pid);
-    (void)sw_file_read(path, COMMAND_MAX, &text, &ignored);
+    (void)read_proc(p, "cmdline", COMMAND_MAX, &text);
     while (text.len > 0 && text.data[text.len - 1] == '\0')
         text.len--;
     if (text.len == 0) { /* a kernel thread, or a zombie */
@@ -537,14 +471,15 @@ json_t *ps_row(const struct ps_format *f, const struct ps_world *w, pid_t pid)
         return NULL;
     row = json_array();
     for (size_t i = 0; i < f->n; i++) {
-        char text[TEXT_MAX];
+        const struct ps_column *c = f->columns[i];
+        char text[TEXT_MAX] = "";
 
-        if (f->columns[i]->show == NULL) {
-            (void)json_array_append_new(row, command_json(&p));
-            continue;
-        }
-        f->columns[i]->show(&p, text);
-        (void)json_array_append_new(row, text_json(text));
+        if (c->show != NULL)
+            c->show(&p, text);
+        else if (c->number_at != 0)
+            put(text, "%lld", *(const long long *)(const void *)((const char *)&p + c->number_at));
+        (void)json_array_append_new(row, c->show != NULL || c->number_at != 0 ? text_json(text)
+                                                                              : command_json(&p));
     }
     return row;
 }

@@ -5,22 +5,19 @@
 
 #include "agent/api/api_priv.h"
 #include "common/base/alloc.h"
+#include "common/base/strs.h"
 #include "common/json/member.h"
 
 /* The writable layer is containers/ID/upper in the state directory. */
 void api_sizes_start(struct sw_sizes **out, const struct agent_api *a, const json_t *containers,
                      void (*done)(void *arg, const uint64_t *bytes), void *arg)
 {
-    size_t n = json_array_size(containers);
-    SW_CLEANUP(sw_free_ptr) char **paths = sw_calloc(n + 1, sizeof(*paths));
+    SW_CLEANUP(sw_strs_fini) struct sw_strs paths = { 0 };
 
-    for (size_t i = 0; i < n; i++) {
-        paths[i] = sw_asprintf("%s/containers/%s/upper", a->state_dir,
-                               sw_json_text(json_array_get(containers, i), "Id"));
-    }
-    *out = sw_sizes_start(a->loop, (const char *const *)paths, n, done, arg);
-    for (size_t i = 0; i < n; i++)
-        sw_free(paths[i]);
+    for (size_t i = 0; i < json_array_size(containers); i++)
+        sw_strs_take(&paths, sw_asprintf("%s/containers/%s/upper", a->state_dir,
+                                         sw_json_text(json_array_get(containers, i), "Id")));
+    *out = sw_sizes_start(a->loop, (const char *const *)paths.v, paths.n, done, arg);
 }
 
 void api_sizes_put(const struct agent_api *a, json_t *containers, const uint64_t *bytes)

@@ -297,6 +297,75 @@ static const struct codec_field option_fields[] = {
 static const struct codec codec_options =
     CODEC("HostConfig", swarm__v1__standalone_options__descriptor, option_fields);
 
+/* ---- HostConfig: devices and their block I/O limits ------------------------------------------ */
+
+static const struct codec_field device_fields[] = {
+    F(Swarm__V1__ContainerDevice, source, "PathOnHost", CODEC_STRING),
+    F(Swarm__V1__ContainerDevice, target, "PathInContainer", CODEC_STRING),
+    F(Swarm__V1__ContainerDevice, permissions, "CgroupPermissions", CODEC_STRING),
+};
+static const struct codec codec_device =
+    CODEC("DeviceMapping", swarm__v1__container_device__descriptor, device_fields);
+
+static const struct codec_field weight_fields[] = {
+    F(Swarm__V1__ContainerBlockLimit, device, "Path", CODEC_STRING),
+    F(Swarm__V1__ContainerBlockLimit, value, "Weight", CODEC_U64),
+};
+static const struct codec codec_weight =
+    CODEC("WeightDevice", swarm__v1__container_block_limit__descriptor, weight_fields);
+
+static const struct codec_field rate_fields[] = {
+    F(Swarm__V1__ContainerBlockLimit, device, "Path", CODEC_STRING),
+    F(Swarm__V1__ContainerBlockLimit, value, "Rate", CODEC_U64),
+};
+static const struct codec codec_rate =
+    CODEC("ThrottleDevice", swarm__v1__container_block_limit__descriptor, rate_fields);
+
+static int read_block(O *o, Swarm__V1__ContainerBlockLimit__What what, const json_t *v,
+                      struct sw_err *err)
+{
+    bool weight = what == SWARM__V1__CONTAINER_BLOCK_LIMIT__WHAT__WEIGHT;
+
+    if (!json_is_array(v))
+        return codec_type_error(v, NULL, weight ? "[]*WeightDevice" : "[]*ThrottleDevice", err);
+    for (size_t i = 0; i < json_array_size(v); i++) {
+        Swarm__V1__ContainerBlockLimit *b = NULL;
+        int r = codec_decode(weight ? &codec_weight : &codec_rate, json_array_get(v, i), &b, err);
+
+        if (r < 0)
+            return r;
+        b->what = what;
+        pb_add(&o->n_block_limits, &o->block_limits, b);
+        if (weight && (b->value < 10 || b->value > 1000))
+            return sw_err_set(err, SW_E_INVALID, "Range of blkio weight is from 10 to 1000");
+    }
+    return 0;
+}
+
+#define READ_BLOCK(name, WHAT)                                                                     \
+    static int name(void *msg, const json_t *v, struct sw_err *err)                                \
+    {                                                                                              \
+        return read_block(msg, SWARM__V1__CONTAINER_BLOCK_LIMIT__WHAT__##WHAT, v, err);            \
+    }
+READ_BLOCK(read_weights, WEIGHT)
+READ_BLOCK(read_read_bps, READ_BPS)
+READ_BLOCK(read_write_bps, WRITE_BPS)
+READ_BLOCK(read_read_iops, READ_IOPS)
+READ_BLOCK(read_write_iops, WRITE_IOPS)
+
+/* docker update cannot change these. */
+static const struct codec_field resource_fields[] = {
+    F_MSGS(O, devices, "Devices", codec_device),
+    F_LIST(O, device_rules, "DeviceCgroupRules", CODEC_STRINGS),
+    F_CUSTOM("BlkioWeightDevice", read_weights, NULL),
+    F_CUSTOM("BlkioDeviceReadBps", read_read_bps, NULL),
+    F_CUSTOM("BlkioDeviceWriteBps", read_write_bps, NULL),
+    F_CUSTOM("BlkioDeviceReadIOps", read_read_iops, NULL),
+    F_CUSTOM("BlkioDeviceWriteIOps", read_write_iops, NULL),
+};
+static const struct codec codec_resources =
+    CODEC("Resources", swarm__v1__standalone_options__descriptor, resource_fields);
+
 /* ---- restart policy -------------------------------------------------------------------------- */
 
 static int read_restart(Swarm__V1__ContainerRestart *r, const json_t *v, struct sw_err *err)
@@ -428,7 +497,7 @@ static int read_host(Swarm__V1__ContainerConfig *s, const json_t *config, const 
     if (r == 0)
         r = create_namespaces(s->options, config, host, err);
     if (r == 0)
-        r = create_devices(s->options, host, err);
+        r = codec_read(&codec_resources, s->options, host, err);
     if (r == 0)
         r = create_limits(s, host, err);
     return r == 0 ? read_restart(s->restart, docker_json_get(host, "RestartPolicy"), err) : r;
@@ -446,12 +515,11 @@ static void store_json(ProtobufCBinaryData *out, const json_t *o)
 
 static void store_request(Swarm__V1__ContainerConfig *s, const json_t *body, const json_t *host)
 {
-    json_t *config = json_copy((json_t *)(uintptr_t)body);
+    json_auto_t *config = json_copy((json_t *)(uintptr_t)body);
 
     (void)json_object_del(config, "HostConfig");
     (void)json_object_del(config, "NetworkingConfig");
     store_json(&s->options->config, config);
-    json_decref(config);
     store_json(&s->options->host_config, host);
 }
 
@@ -521,7 +589,7 @@ int create_decode(Swarm__V1__ContainerConfig **out, const json_t *body,
                   const struct image_config *image, struct sw_err *err)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ContainerConfig *s = empty();
-    json_t *nothing = json_object();
+    json_auto_t *nothing = json_object();
     const json_t *host = docker_json_get(body, "HostConfig");
     int r = read_config(s, body, err);
 
@@ -537,11 +605,9 @@ int create_decode(Swarm__V1__ContainerConfig **out, const json_t *body,
         r = check(s->container, err);
     if (r == 0)
         r = check_auto_remove(s, err);
-    if (r == 0)
-        store_request(s, body, host);
-    json_decref(nothing);
     if (r < 0)
         return r;
+    store_request(s, body, host);
     s->ports_at_start = true;
     *out = sw_steal(s);
     return 0;
@@ -600,8 +666,8 @@ static int merge_update(json_t *host, const json_t *body, struct sw_err *err)
 
 int update_decode(Swarm__V1__ContainerConfig *s, const json_t *body, struct sw_err *err)
 {
-    json_t *host = json_loadb((const char *)s->options->host_config.data,
-                              s->options->host_config.len, 0, NULL);
+    json_auto_t *host = json_loadb((const char *)s->options->host_config.data,
+                                   s->options->host_config.len, 0, NULL);
     int r = create_limits(s, body, err);
 
     if (docker_json_int(body, "PidsLimit", 1) == 0) /* unlike the other limits, 0 removes it */
@@ -614,6 +680,5 @@ int update_decode(Swarm__V1__ContainerConfig *s, const json_t *body, struct sw_e
         r = merge_update(host, body, err);
     if (r == 0)
         store_json(&s->options->host_config, host);
-    json_decref(host);
     return r;
 }

@@ -26,4 +26,17 @@ int create_decode(Swarm__V1__ContainerConfig **out, const json_t *body,
  * nothing. Return: as create_decode(). */
 int update_decode(Swarm__V1__ContainerConfig *spec, const json_t *body, struct sw_err *err);
 
+struct container_host;
+
+/**
+ * create_build_step() - check and decode @host_config as POST /containers/create does
+ * @host_config: settings that the kernel lacks are set to null
+ * @warnings:    an array that receives Docker's warnings about those settings
+ * @out:         returned, without an image or a command; release with pb_free()
+ *
+ * Return: 0; SW_E_INVALID; SW_E_UNSUPPORTED.
+ */
+int create_build_step(const struct container_host *machine, json_t *host_config, json_t *warnings,
+                      Swarm__V1__ContainerConfig **out, struct sw_err *err);
+
 #endif

@@ -9,6 +9,7 @@
 #include "agent/api/create/priv.h"
 #include "agent/container/cdi/cdi.h"
 #include "common/base/alloc.h"
+#include "common/base/buf.h"
 #include "common/base/macro.h"
 #include "common/json/member.h"
 #include "proto/pb.h"
@@ -16,25 +17,20 @@
 #define DEVICES_MAX 256
 
 /* Formats the capabilities as Go does: "[[gpu]]". */
-static void capabilities_text(const json_t *v, char *out, size_t room)
+static void put_capabilities(struct sw_buf *out, const json_t *v, unsigned depth)
 {
-    size_t used = (size_t)snprintf(out, room, "[");
+    sw_buf_putc(out, '[');
+    for (size_t i = 0; i < json_array_size(v); i++) {
+        const json_t *item = json_array_get(v, i);
 
-    for (size_t i = 0; i < json_array_size(v) && used < room; i++) {
-        const json_t *all = json_array_get(v, i);
-
-        used += (size_t)snprintf(out + used, room - used, i > 0 ? " [" : "[");
-        for (size_t k = 0; k < json_array_size(all) && used < room; k++) {
-            const char *word = json_string_value(json_array_get(all, k));
-
-            used += (size_t)snprintf(out + used, room - used, "%s%s", k > 0 ? " " : "",
-                                     word != NULL ? word : "");
-        }
-        if (used < room)
-            used += (size_t)snprintf(out + used, room - used, "]");
+        if (i > 0)
+            sw_buf_putc(out, ' ');
+        if (depth == 0)
+            put_capabilities(out, item, 1);
+        else if (json_is_string(item))
+            sw_buf_puts(out, json_string_value(item));
     }
-    if (used < room)
-        (void)snprintf(out + used, room - used, "]");
+    sw_buf_putc(out, ']');
 }
 
 static bool is_gpu_capability(const char *name)
@@ -89,13 +85,12 @@ static int add_request(const struct cdi_registry *cdi, const json_t *request, st
 {
     const json_t *capabilities = docker_json_get(request, "Capabilities");
     const json_t *given = docker_json_get(request, "DeviceIDs");
-    const char *driver = docker_json_str(request, "Driver");
     const char *ids[DEVICES_MAX];
-    struct cdi_gpu_request wanted = { .driver = driver != NULL ? driver : "",
+    struct cdi_gpu_request wanted = { .driver = docker_json_text(request, "Driver"),
                                       .count = docker_json_int(request, "Count", 0),
                                       .ids = ids,
                                       .n_ids = json_array_size(given) };
-    char text[128];
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     int r;
 
     if (check_types(request, err) < 0)
@@ -114,10 +109,10 @@ static int add_request(const struct cdi_registry *cdi, const json_t *request, st
     r = wants_gpu(capabilities) ? cdi_select_gpus(cdi, &wanted, names, err) : CDI_NO_GPUS;
     if (r != CDI_NO_GPUS)
         return r;
-    capabilities_text(capabilities, text, sizeof(text));
+    put_capabilities(&text, capabilities, 0);
     (void)sw_err_set(err, SW_E_UNSUPPORTED,
-                     "could not select device driver \"%s\" with capabilities: %s", wanted.driver,
-                     text);
+                     "could not select device driver \"%s\" with capabilities: %.127s",
+                     wanted.driver, sw_buf_str(&text));
     return cdi_explain_missing(cdi, err);
 }
 

@@ -142,19 +142,13 @@ int create_endpoint(Swarm__V1__NetworkAttachment **out, const char *network, con
 {
     SW_CLEANUP(pb_free_ptr) A *a = pb_new(&swarm__v1__network_attachment__descriptor);
     const char *name = create_network_name(network);
-    int r = 0;
 
-    if (json_is_object(settings))
-        r = codec_read(&codec_endpoint, a, settings, err);
-    if (r < 0)
-        return r;
     a->kind = kind_of(name);
-    r = check_predefined(a, err);
-    if (r == 0)
-        r = check_settings(a, err);
-    if (r == 0 && a->kind == SWARM__V1__NETWORK_ATTACHMENT__KIND__OVERLAY)
+    if ((json_is_object(settings) && codec_read(&codec_endpoint, a, settings, err) < 0) ||
+        check_predefined(a, err) < 0 || check_settings(a, err) < 0)
+        return err->code;
+    if (a->kind == SWARM__V1__NETWORK_ATTACHMENT__KIND__OVERLAY)
         pb_set_string(&a->name, name);
-    if (r == 0)
-        *out = sw_steal(a);
-    return r;
+    *out = sw_steal(a);
+    return 0;
 }

@@ -9,6 +9,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "agent/api/create/codec.h"
 #include "agent/api/create/priv.h"
 #include "agent/sandbox/container.h"
 #include "common/base/alloc.h"
@@ -187,9 +188,23 @@ int create_host_support(json_t *host, const struct container_host *machine, json
                       err);
     if (docker_json_int(host, "MemorySwappiness", 0) == -1) /* the kernel's default */
         drop(host, "MemorySwappiness");
-    if (r == 0)
-        discard(host, machine, warnings);
-    if (r == 0)
-        warn(host, warnings);
-    return r;
+    if (r < 0)
+        return r;
+    discard(host, machine, warnings);
+    warn(host, warnings);
+    return 0;
+}
+
+int create_build_step(const struct container_host *machine, json_t *host_config, json_t *warnings,
+                      Swarm__V1__ContainerConfig **out, struct sw_err *err)
+{
+    json_auto_t *body = json_pack("{s:s, s:O}", "Image", "scratch", "HostConfig", host_config);
+    const char *network = docker_json_str(host_config, "NetworkMode");
+
+    if (network != NULL && create_other(network) != NULL)
+        return sw_err_set(err, SW_E_UNSUPPORTED,
+                          "networkmode %.100s of a build is not supported by swarmd", network);
+    if (create_host_support(host_config, machine, warnings, err) < 0)
+        return err->code;
+    return create_decode(out, body, NULL, err);
 }

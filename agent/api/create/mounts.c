@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
- * mounts.c - docker run -v and --tmpfs. Source: moby volume/mounts/linux_parser.go. */
+ * mounts.c - docker run -v and --tmpfs, and the options of HostConfig.Mounts.
+ *
+ * Source: moby volume/mounts/linux_parser.go and the handler of POST /containers/create. */
 #include <string.h>
 
 #include "agent/api/create/priv.h"
+#include "agent/container/spec/spec.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/json/member.h"
@@ -17,9 +20,8 @@ static int add(Swarm__V1__ContainerSpec *c, Swarm__V1__Mount__Type type, const c
     if (target[0] != '/')
         return sw_err_set(err, SW_E_INVALID, "invalid mount path: '%s' mount path must be absolute",
                           target);
-    for (size_t i = 0; i < c->n_mounts; i++)
-        if (strcmp(c->mounts[i]->target, target) == 0)
-            return sw_err_set(err, SW_E_INVALID, "Duplicate mount point: %s", target);
+    if (spec_find_mount(c, target) != NULL)
+        return sw_err_set(err, SW_E_INVALID, "Duplicate mount point: %s", target);
     m = pb_new(&swarm__v1__mount__descriptor);
     pb_set_string(&m->source, source);
     pb_set_string(&m->target, target);
@@ -154,15 +156,76 @@ int create_mounts(Swarm__V1__ContainerSpec *c, const json_t *config, const json_
     }
     json_object_foreach(docker_json_get(config, "Volumes"), target, v)
     {
-        bool named = false;
-
-        for (i = 0; i < c->n_mounts; i++)
-            named |= strcmp(c->mounts[i]->target, target) == 0;
-        r = named ? 0 : add(c, SWARM__V1__MOUNT__TYPE__VOLUME, "", target, &m, err);
-        if (r < 0)
-            return r;
+        if (spec_find_mount(c, target) == NULL &&
+            add(c, SWARM__V1__MOUNT__TYPE__VOLUME, "", target, &m, err) < 0)
+            return err->code;
     }
     set_volume_driver(c, first, docker_json_str(host, "VolumeDriver"));
     create_mounts_sort(c);
+    return 0;
+}
+
+/* ---- HostConfig.Mounts ----------------------------------------------------------------------- */
+
+#define IS(m, kind) ((m)->type == SWARM__V1__MOUNT__TYPE__##kind)
+
+static int invalid(const Swarm__V1__Mount *m, const char *why, struct sw_err *err)
+{
+    const char *type = IS(m, BIND)     ? "bind"
+                       : IS(m, VOLUME) ? "volume"
+                       : IS(m, TMPFS)  ? "tmpfs"
+                                       : "image";
+
+    return sw_err_set(err, SW_E_INVALID, "invalid mount config for type \"%s\": %s", type, why);
+}
+
+static int check_type(const Swarm__V1__Mount *m, struct sw_err *err)
+{
+    if (m->has_bind_options && !IS(m, BIND))
+        return invalid(m, "field BindOptions must not be specified", err);
+    if (m->has_volume_options && !IS(m, VOLUME))
+        return invalid(m, "field VolumeOptions must not be specified", err);
+    if (m->has_tmpfs_options && !IS(m, TMPFS))
+        return invalid(m, "field TmpfsOptions must not be specified", err);
+    if (m->has_image_options && !IS(m, IMAGE))
+        return invalid(m, "field ImageOptions must not be specified", err);
+    if (IS(m, IMAGE) && m->source[0] == '\0')
+        return invalid(m, "field Source must not be empty", err);
+    if (m->subpath_enabled && m->source[0] == '\0')
+        return invalid(m, "must not set Subpath when using anonymous volumes", err);
+    return 0;
+}
+
+static int check(const Swarm__V1__Mount *m, unsigned version, struct sw_err *err)
+{
+    if (IS(m, IMAGE) && version < 148)
+        return sw_err_set(err, SW_E_INVALID, "Mount type \"Image\" needs API v1.48 or newer");
+    if (m->volume_subpath[0] != '\0' && version < 145)
+        return sw_err_set(err, SW_E_INVALID, "VolumeOptions.Subpath needs API v1.45 or newer");
+    /* Before 1.42, clients could send the options of another type. */
+    return version < 142 || IS(m, NPIPE) || IS(m, CLUSTER) ? 0 : check_type(m, err);
+}
+
+/* The container keeps this image even if the tag moves. */
+static int pin_image(const struct image_store *images, Swarm__V1__Mount *m, struct sw_err *err)
+{
+    const struct image *img = NULL;
+
+    if (image_find(images, m->source, &img, err) < 0)
+        return err->code;
+    m->read_only = true;
+    pb_set_string(&m->image_id, img->id);
+    return 0;
+}
+
+int create_mount_options(Swarm__V1__ContainerSpec *c, const struct image_store *images,
+                         unsigned version, struct sw_err *err)
+{
+    for (size_t i = 0; i < c->n_mounts; i++) {
+        Swarm__V1__Mount *m = c->mounts[i];
+
+        if (check(m, version, err) < 0 || (IS(m, IMAGE) && pin_image(images, m, err) < 0))
+            return err->code;
+    }
     return 0;
 }

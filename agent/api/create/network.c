@@ -15,19 +15,6 @@
 
 /* ---- networks -------------------------------------------------------------------------------- */
 
-/* User-defined networks are resolved when the container starts, so they need not exist yet. */
-static int join(Swarm__V1__ContainerConfig *s, const char *name, const json_t *settings,
-                struct sw_err *err)
-{
-    Swarm__V1__NetworkAttachment *a = NULL;
-    int r;
-
-    r = create_endpoint(&a, name, settings, err);
-    if (r == 0)
-        pb_add(&s->n_networks, &s->networks, a);
-    return r;
-}
-
 /* An attachment to the default bridge without settings is implied and is not stored. */
 static void drop_default(Swarm__V1__ContainerConfig *s)
 {
@@ -40,35 +27,27 @@ static void drop_default(Swarm__V1__ContainerConfig *s)
 }
 
 struct network_request {
-    const char *main;    /* the network named by NetworkMode */
-    const json_t *links; /* HostConfig.Links; applies only to the default bridge */
-    const char *mac;     /* Config.MacAddress; newer clients set it per endpoint */
+    const char *main; /* the network named by NetworkMode */
+    json_t *links;    /* HostConfig.Links; applies only to the default bridge */
+    const char *mac;  /* Config.MacAddress; newer clients set it per endpoint */
 };
 
-/* Return: new reference. */
-static json_t *settings_of(const char *network, const json_t *given,
-                           const struct network_request *w)
+/* User-defined networks are resolved when the container starts, so they need not exist yet. */
+static int join(Swarm__V1__ContainerConfig *s, const char *network, json_t *given,
+                const struct network_request *w, struct sw_err *err)
 {
-    json_t *o = json_is_object(given) ? json_copy((json_t *)(uintptr_t)given) : json_object();
-    const char *mac = docker_json_str(o, "MacAddress");
+    json_auto_t *settings = json_is_object(given) ? json_copy(given) : json_object();
+    const bool is_main = strcmp(network, w->main) == 0;
+    Swarm__V1__NetworkAttachment *a = NULL;
 
-    if (strcmp(network, w->main) != 0)
-        return o;
-    if (strcmp(network, "bridge") == 0 && json_array_size(w->links) > 0)
-        (void)json_object_set(o, "Links", (json_t *)(uintptr_t)w->links);
-    if ((mac == NULL || mac[0] == '\0') && w->mac != NULL)
-        (void)json_object_set_new(o, "MacAddress", json_string(w->mac));
-    return o;
-}
-
-static int join_as(Swarm__V1__ContainerConfig *s, const char *network, const json_t *given,
-                   const struct network_request *w, struct sw_err *err)
-{
-    json_t *settings = settings_of(network, given, w);
-    int r = join(s, network, settings, err);
-
-    json_decref(settings);
-    return r;
+    if (is_main && strcmp(network, "bridge") == 0 && json_array_size(w->links) > 0)
+        (void)json_object_set(settings, "Links", w->links);
+    if (is_main && *docker_json_text(settings, "MacAddress") == '\0' && w->mac != NULL)
+        (void)json_object_set_new(settings, "MacAddress", json_string(w->mac));
+    if (create_endpoint(&a, network, settings, err) < 0)
+        return err->code;
+    pb_add(&s->n_networks, &s->networks, a);
+    return 0;
 }
 
 static bool is_host_or_none(const Swarm__V1__ContainerConfig *s)
@@ -101,10 +80,10 @@ static int join_all(Swarm__V1__ContainerConfig *s, const json_t *endpoints,
 
         found = found || strcmp(network, w->main) == 0;
         if (r == 0)
-            r = join_as(s, network, e, w, err);
+            r = join(s, network, e, w, err);
     }
     if (r == 0 && !found)
-        r = join_as(s, w->main, NULL, w, err);
+        r = join(s, w->main, NULL, w, err);
     drop_default(s);
     if (r == 0 && s->n_networks > 1 && is_host_or_none(s))
         r = sw_err_set(err, SW_E_INVALID,
@@ -162,19 +141,6 @@ static int read_range(const char *text, struct port_range *out, struct sw_err *e
     return invalid_port(text, err);
 }
 
-static int read_port(const char *text, Swarm__V1__PortConfig *p, struct sw_err *err)
-{
-    struct port_range r = { 0 };
-
-    if (read_range(text, &r, err) < 0)
-        return err->code;
-    if (r.first != r.last)
-        return invalid_port(text, err);
-    p->target = r.first;
-    p->protocol = (Swarm__V1__PortConfig__Protocol)r.protocol;
-    return 0;
-}
-
 /* Parses a host port: "8080", "8000-8010", or "" for any free port. */
 static int read_published(const char *text, Swarm__V1__PortConfig *p, struct sw_err *err)
 {
@@ -194,12 +160,19 @@ static int publish(Swarm__V1__ContainerConfig *s, const char *target, const char
                    const char *port, struct sw_err *err)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__PortConfig *p = pb_new(&swarm__v1__port_config__descriptor);
+    struct port_range range = { 0 };
     struct sw_ip addr = { 0 };
 
-    if (read_port(target, p, err) < 0 || read_published(port, p, err) < 0)
+    if (read_range(target, &range, err) < 0)
+        return err->code;
+    if (range.first != range.last)
+        return invalid_port(target, err);
+    if (read_published(port, p, err) < 0)
         return err->code;
     if (ip[0] != '\0' && !sw_ip_parse(ip, &addr))
         return sw_err_set(err, SW_E_INVALID, "invalid IP address: %s", ip);
+    p->target = range.first;
+    p->protocol = (Swarm__V1__PortConfig__Protocol)range.protocol;
     p->host_addr = addr.len == 4 ? sw_ip4_number(addr) : 0;
     p->mode = SWARM__V1__PORT_CONFIG__MODE__HOST;
     pb_set_string(&p->host_ip, ip);
@@ -216,12 +189,10 @@ static int read_bindings(Swarm__V1__ContainerConfig *s, const json_t *of, struct
     {
         for (size_t i = 0; i < json_array_size(list); i++) {
             const json_t *b = json_array_get(list, i);
-            const char *ip = docker_json_str(b, "HostIp");
-            const char *port = docker_json_str(b, "HostPort");
-            int r = publish(s, target, ip != NULL ? ip : "", port != NULL ? port : "", err);
 
-            if (r < 0)
-                return r;
+            if (publish(s, target, docker_json_text(b, "HostIp"), docker_json_text(b, "HostPort"),
+                        err) < 0)
+                return err->code;
         }
     }
     return 0;

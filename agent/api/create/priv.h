@@ -11,8 +11,6 @@ struct agent_api;
 /** create_limits() - decode Memory, CpuShares and the other limits. A value of 0 changes
  * nothing. */
 int create_limits(Swarm__V1__ContainerConfig *s, const json_t *host, struct sw_err *err);
-/** create_devices() - decode Devices and the block I/O limits per device. */
-int create_devices(Swarm__V1__StandaloneOptions *o, const json_t *host, struct sw_err *err);
 struct cdi_dirs;
 /** create_device_requests() - translate DeviceRequests into names of CDI devices. If there are any,
  * it reads the files in @dirs and appends their problems to the array @warnings. */

@@ -19,7 +19,7 @@
 #include "common/json/member.h"
 #include "proto/pb.h"
 
-#define ANONYMOUS_NAME_CHARS 64 /* see agent/container/spec/spec_mounts.c */
+#define ANONYMOUS_NAME_CHARS 64 /* see agent/container/spec/spec.c */
 
 struct inheritance {
     const struct agent_api *n;
@@ -29,14 +29,6 @@ struct inheritance {
     int result;
     struct sw_err *err;
 };
-
-static bool is_taken(const Swarm__V1__ContainerSpec *c, const char *target)
-{
-    for (size_t i = 0; i < c->n_mounts; i++)
-        if (strcmp(c->mounts[i]->target, target) == 0)
-            return true;
-    return false;
-}
 
 /* An anonymous volume is named after its directory, ".../volumes/NAME/_data". */
 static void set_anonymous(Swarm__V1__Mount *mine, const struct container_mount *m,
@@ -61,7 +53,7 @@ static void inherit_mount(struct inheritance *t, const struct container_mount *m
         from == NULL || (from->type == SWARM__V1__MOUNT__TYPE__VOLUME && from->source[0] == '\0');
     Swarm__V1__Mount *mine;
 
-    if (m->type == CONTAINER_MOUNT_TMPFS || is_taken(t->to, m->target))
+    if (m->type == CONTAINER_MOUNT_TMPFS || spec_find_mount(t->to, m->target) != NULL)
         return;
     if (anonymous && strchr(m->source, '/') == NULL) { /* such as device=tmpfs */
         t->result = sw_err_set(t->err, SW_E_INVALID,

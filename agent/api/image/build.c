@@ -5,31 +5,35 @@
  * A classic client sends the context as a tar and reads lines of JSON. An error before the first
  * line gets an HTTP error status. A later one is sent as the last line of the 200 response.
  *
- * Source: Engine API 1.51, ImageBuild; docker-cli's image build. */
+ * Source: Engine API 1.51, ImageBuild; docker-cli's image build; moby
+ * router/build/build_routes.go. */
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #include "agent/api/api_priv.h"
-#include "agent/api/image/build_query.h"
 #include "agent/build/build.h"
 #include "agent/build/buildkit/buildkit.h"
+#include "agent/image/ref.h"
 #include "agent/image/registry/registry.h"
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/base/macro.h"
 #include "common/base/text.h"
 #include "common/crypto/secret.h"
+#include "common/http/http.h"
 #include "common/json/member.h"
 
-#define HELD_MAX ((size_t)1 << 20) /* bytes; see building.held */
+#define BUILD_QUERY_TAGS_MAX 64
+#define HELD_MAX             ((size_t)1 << 20) /* bytes; see building.held */
 
 struct building {
     struct http_request *req;
     struct build *build;
     char *logins;       /* X-Registry-Config */
     struct sw_buf rest; /* an incomplete UTF-8 character at the end of the last output */
-    struct image_ref *tags;
+    struct image_ref tags[BUILD_QUERY_TAGS_MAX];
     size_t n_tags;
     bool started; /* the response has begun */
     bool quiet;
@@ -38,6 +42,180 @@ struct building {
     char container[13]; /* of the running step, or "" */
     char image[IMAGE_DIGEST_LEN + 1]; /* the current stage so far, or "" */
 };
+
+/* ---- the query ------------------------------------------------------------------------------- */
+
+/* The value of a parameter, or NULL if it is absent or has one of the empty values. */
+static const char *given(const struct http_request *req, const char *name)
+{
+    const char *value = http_query(req, name);
+
+    return value != NULL && *value != '\0' && strcmp(value, "null") != 0 && strcmp(value, "[]") != 0
+               ? value
+               : NULL;
+}
+
+/* Refuses the parameters that neither builder supports. */
+static int build_query_check(const struct http_request *req, struct sw_err *err)
+{
+    const char *version = given(req, "version");
+    const char *isolation = given(req, "isolation");
+
+    if (version != NULL && strcmp(version, "1") != 0 && strcmp(version, "2") != 0)
+        return sw_err_set(err, SW_E_INVALID, "invalid version \"%.40s\"", version);
+    if (isolation != NULL && strcasecmp(isolation, "default") != 0)
+        return sw_err_set(err, SW_E_INVALID, "unsupported isolation: \"%.40s\"", isolation);
+    if (given(req, "securityopt") != NULL)
+        return sw_err_set(err, SW_E_UNSUPPORTED,
+                          "securityopt of a build is not supported by swarmd");
+    return 0;
+}
+
+/* Parses {"NAME":"value"}. Entries with a null value are skipped. */
+static int read_pairs(const struct http_request *req, const char *name, struct sw_strs *out,
+                      struct sw_err *err)
+{
+    const char *text = http_query(req, name);
+    json_auto_t *o =
+        text != NULL && *text != '\0' ? json_loads(text, JSON_DECODE_ANY, NULL) : json_null();
+    const char *key;
+    json_t *value;
+
+    if (!json_is_object(o) && !json_is_null(o))
+        return sw_err_set(err, SW_E_INVALID, "%s: must be a JSON object with string values", name);
+    json_object_foreach(o, key, value)
+    {
+        if (json_is_string(value))
+            sw_strs_take(out, sw_asprintf("%s=%s", key, json_string_value(value)));
+    }
+    return 0;
+}
+
+static int read_tags(const struct http_request *req, struct image_ref *tags, size_t *n,
+                     struct sw_err *err)
+{
+    const char *name;
+
+    for (size_t i = 0; (name = http_query_nth(req, "t", i)) != NULL; i++) {
+        if (*name == '\0')
+            continue;
+        if (*n == BUILD_QUERY_TAGS_MAX)
+            return sw_err_set(err, SW_E_INVALID, "more than %d tags", BUILD_QUERY_TAGS_MAX);
+        if (image_ref_parse(&tags[*n], name, err) < 0)
+            return err->code;
+        image_ref_default_tag(&tags[(*n)++]);
+    }
+    return 0;
+}
+
+static int read_cache_from(const struct http_request *req, struct sw_strs *out, struct sw_err *err)
+{
+    const char *text = given(req, "cachefrom");
+    json_auto_t *list = text != NULL ? json_loads(text, 0, NULL) : NULL;
+    bool good = text == NULL || json_is_array(list);
+
+    for (size_t i = 0; good && i < json_array_size(list); i++) {
+        good = json_is_string(json_array_get(list, i));
+        if (good)
+            sw_strs_add(out, json_string_value(json_array_get(list, i)));
+    }
+    if (!good)
+        return sw_err_set(err, SW_E_INVALID, "cachefrom: must be a JSON array of strings");
+    return 0;
+}
+
+enum kind { NUMBER, TEXT, JSON, REPEATED };
+
+static const struct {
+    const char *parameter;
+    const char *member;
+    enum kind kind;
+} host_members[] = {
+    { "memory", "Memory", NUMBER },           { "memswap", "MemorySwap", NUMBER },
+    { "shmsize", "ShmSize", NUMBER },         { "cpushares", "CpuShares", NUMBER },
+    { "cpuperiod", "CpuPeriod", NUMBER },     { "cpuquota", "CpuQuota", NUMBER },
+    { "cpusetcpus", "CpusetCpus", TEXT },     { "cpusetmems", "CpusetMems", TEXT },
+    { "cgroupparent", "CgroupParent", TEXT }, { "networkmode", "NetworkMode", TEXT },
+    { "ulimits", "Ulimits", JSON },           { "extrahosts", "ExtraHosts", REPEATED },
+};
+
+/* Return: a new reference; NULL if the parameter is malformed. */
+static json_t *value_of(const struct http_request *req, const char *name, enum kind kind)
+{
+    struct sw_err ignored;
+    const char *text;
+    json_t *list;
+    int64_t n;
+
+    if (kind == NUMBER)
+        return http_query_int(req, name, 0, &n, &ignored) == 0 ? json_integer(n) : NULL;
+    if (kind != REPEATED)
+        return kind == TEXT ? json_string(http_query(req, name))
+                            : json_loads(http_query(req, name), 0, NULL);
+    list = json_array();
+    for (size_t i = 0; (text = http_query_nth(req, name, i)) != NULL; i++) {
+        if (json_array_append_new(list, json_string(text)) < 0) {
+            json_decref(list);
+            return NULL;
+        }
+    }
+    return list;
+}
+
+static int read_host_config(const struct http_request *req, json_t *out, struct sw_err *err)
+{
+    for (size_t i = 0; i < SW_ARRAY_LEN(host_members); i++) {
+        const char *name = host_members[i].parameter;
+        json_t *value;
+
+        if (given(req, name) == NULL)
+            continue;
+        value = value_of(req, name, host_members[i].kind);
+        if (value == NULL)
+            return sw_err_set(err, SW_E_INVALID, "invalid value for %s", name);
+        (void)json_object_set_new(out, host_members[i].member, value);
+    }
+    return 0;
+}
+
+static enum build_keep read_keep(const struct http_request *req)
+{
+    if (http_query_bool(req, "forcerm", false))
+        return BUILD_KEEP_NONE;
+    return given(req, "rm") == NULL || http_query_bool(req, "rm", true) ? BUILD_KEEP_FAILED
+                                                                        : BUILD_KEEP_ALL;
+}
+
+/* @out must be zeroed, borrows from @req and @tags, and needs build_options_fini() even after a
+ * failure. */
+static int build_query_read(const struct http_request *req, struct build_options *out,
+                            struct image_ref *tags, struct sw_err *err)
+{
+    out->dockerfile = http_query(req, "dockerfile");
+    out->remote = http_query(req, "remote");
+    out->target = http_query(req, "target");
+    out->platform = http_query(req, "platform");
+    out->squash = http_query_bool(req, "squash", false);
+    out->no_cache = http_query_bool(req, "nocache", false);
+    out->pull = http_query_bool(req, "pull", false);
+    out->keep = read_keep(req);
+    out->serial = true;
+    out->drop_ignored = true;
+    /* Our own parameter: "swarm build" asks for the image that a current "docker build" makes. */
+    out->classic = !http_query_bool(req, "buildkitrules", false);
+    out->image_per_step = out->classic && !http_query_bool(req, "q", false);
+    out->tags = tags;
+    out->host_config = json_object();
+    if (given(req, "outputs") != NULL)
+        return sw_err_set(err, SW_E_UNSUPPORTED,
+                          "outputs of a classic build is not supported by swarmd: use version=2");
+    if (read_host_config(req, out->host_config, err) < 0 ||
+        read_pairs(req, "buildargs", &out->args, err) < 0 ||
+        read_pairs(req, "labels", &out->labels, err) < 0 ||
+        read_cache_from(req, &out->cache_from, err) < 0)
+        return err->code;
+    return read_tags(req, tags, &out->n_tags, err);
+}
 
 /* ---- the response ---- */
 
@@ -189,7 +367,6 @@ static void building_free(struct building *t)
     sw_free(t->logins);
     sw_buf_fini(&t->rest);
     sw_buf_fini(&t->held);
-    sw_free(t->tags);
     sw_free(t);
 }
 
@@ -265,24 +442,21 @@ static void build_classic(struct http_request *req, void *arg)
                                                 .ask = on_ask,
                                                 .done = on_done };
     const struct agent_api *n = arg;
-    struct image_ref *tags = sw_calloc(BUILD_QUERY_TAGS_MAX, sizeof(*tags));
     struct building *t = sw_calloc(1, sizeof(*t));
     const char *logins = http_header(req, "X-Registry-Config");
     struct build_options o = { 0 };
     struct sw_err err;
-    int r = build_query_read(req, &o, tags, &err);
+    int r = build_query_read(req, &o, t->tags, &err);
 
     if (r == 0) {
         t->req = req;
         t->quiet = http_query_bool(req, "q", false);
-        t->tags = sw_steal(tags);
         t->n_tags = o.n_tags;
         t->classic = o.classic;
         t->logins = sw_strdup(logins);
         r = build_start(&t->build, n->builds, &o, &events, t, &err);
     }
     build_options_fini(&o);
-    sw_free(tags);
     if (r < 0) {
         building_free(t);
         http_reply_err(req, &err);

@@ -65,8 +65,7 @@ struct pruning {
 
 static void pruning_free(struct pruning *p)
 {
-    if (p != NULL)
-        docker_filters_free(p->f);
+    docker_filters_free(p->f);
     sw_free(p);
 }
 
@@ -82,10 +81,8 @@ static bool matches_flag(const struct docker_filters *f, const char *key, bool i
 
 static bool matches(const struct docker_filters *f, const struct build_record *r)
 {
-    size_t labels;
-
-    (void)docker_filters_get(f, "label", &labels); /* from "system prune"; no record has labels */
-    return labels == 0 && docker_filters_prefix(f, "id", r->id) &&
+    /* "label" comes from "system prune"; no record has labels. */
+    return !api_has_filter(f, "label") && docker_filters_prefix(f, "id", r->id) &&
            docker_filters_match(f, "type", r->type) &&
            docker_filters_part(f, "description", r->description) &&
            matches_flag(f, "inuse", r->in_use) && matches_flag(f, "shared", r->shared) &&
@@ -103,14 +100,13 @@ static bool spare(void *arg, const struct build_record *r)
  * other prunes, "0" means now. */
 static int read_until(struct pruning *p, struct sw_err *err)
 {
-    size_t n;
-    const bool is_old = docker_filters_get(p->f, "unused-for", &n) != NULL && n > 0;
+    const bool is_old = api_has_filter(p->f, "unused-for");
     const char *key = is_old ? "unused-for" : "until";
-    const char *const *v;
+    size_t n;
+    const char *const *v = docker_filters_get(p->f, key, &n);
 
-    if (is_old && docker_filters_get(p->f, "until", &n) != NULL && n > 0)
+    if (is_old && api_has_filter(p->f, "until"))
         return sw_err_set(err, SW_E_INVALID, "conflicting filters: \"until\" and \"unused-for\"");
-    v = docker_filters_get(p->f, key, &n);
     p->until_ns = INT64_MAX;
     for (size_t i = 0; i < n; i++) {
         int64_t ns;
@@ -182,16 +178,11 @@ static void on_prune(struct http_request *req, void *arg)
     struct pruning *p = sw_calloc(1, sizeof(*p));
     struct build_prune what = { .spare = spare, .done = on_pruned, .arg = p };
     struct sw_err err;
-    int r = read_filters(p, req, &err);
 
-    if (r == 0)
-        r = read_limits(req, &what, &err);
-    if (r == 0) {
-        p->req = req;
-        p->all = http_query_bool(req, "all", false);
-        r = buildkit_prune(n->buildkit, &what, &err);
-    }
-    if (r < 0) {
+    p->req = req;
+    p->all = http_query_bool(req, "all", false);
+    if (read_filters(p, req, &err) < 0 || read_limits(req, &what, &err) < 0 ||
+        buildkit_prune(n->buildkit, &what, &err) < 0) {
         pruning_free(p);
         http_reply_err(req, &err);
     }

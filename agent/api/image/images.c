@@ -46,12 +46,6 @@ static void add_user(void *arg, const struct container_view *c)
     (void)json_array_append_new(json_object_get(users, c->image_id), json_string(c->container_id));
 }
 
-static void usage_find_users(struct usage *u, const struct agent_api *a)
-{
-    u->users = json_object();
-    container_view_each(a, add_user, u->users);
-}
-
 static void usage_find_layers(struct usage *u, const struct agent_api *a)
 {
     for (size_t i = 0; i < image_count(a->images); i++) {
@@ -137,13 +131,14 @@ static bool matches_reference(const struct docker_filters *f, const char *full)
     return n == 0;
 }
 
-/* The tags or digests of an image that pass the filter "reference". */
+/* The tags or digests of an image that pass the filter "reference", in Docker's short form
+ * ("web:1"). @f may be NULL. */
 static json_t *matching_names(const struct docker_filters *f, const struct sw_strs *names)
 {
     json_t *list = json_array();
 
     for (size_t i = 0; i < names->n; i++)
-        if (matches_reference(f, names->v[i]))
+        if (f == NULL || matches_reference(f, names->v[i]))
             json_array_append_new(list, json_string(sw_image_name_familiar(names->v[i])));
     return list;
 }
@@ -179,7 +174,6 @@ struct list_filter {
     int64_t before_ns;
     int64_t since_ns;
     bool dangling;
-    bool has_dangling;
     bool all; /* include the images that builds keep as cache */
 };
 
@@ -189,7 +183,6 @@ static int list_filter_init(struct list_filter *l, const struct agent_api *a,
     static const char *const allowed[] = { "dangling", "label",     "before", "since",
                                            "until",    "reference", NULL };
     int64_t until_ns = INT64_MAX;
-    size_t n;
     int r = docker_filters_of(&l->f, req, allowed, err);
 
     if (r == 0)
@@ -203,8 +196,6 @@ static int list_filter_init(struct list_filter *l, const struct agent_api *a,
     if (r < 0)
         return r;
     l->before_ns = SW_MIN(l->before_ns, until_ns);
-    docker_filters_get(l->f, "dangling", &n);
-    l->has_dangling = n > 0;
     l->all = http_query_bool(req, "all", false);
     return 0;
 }
@@ -241,75 +232,43 @@ static json_t *image_summary(const struct agent_api *a, const struct http_reques
 
 static bool list_has(const struct list_filter *l, const struct image *img, const json_t *config)
 {
-    size_t n;
-
-    docker_filters_get(l->f, "reference", &n);
     if (img->created_ns >= l->before_ns || img->created_ns <= l->since_ns)
         return false;
     if (image_is_step(img) && !l->all)
         return false;
     /* An image that has only a digest passes both dangling=true and dangling=false. */
-    if (l->has_dangling && (l->dangling ? img->names.n > 0 : img->names.n + img->digests.n == 0))
+    if (api_has_filter(l->f, "dangling") &&
+        (l->dangling ? img->names.n > 0 : img->names.n + img->digests.n == 0))
         return false;
-    if (n > 0 && !any_matches(l->f, &img->names) && !any_matches(l->f, &img->digests))
+    if (api_has_filter(l->f, "reference") && !any_matches(l->f, &img->names) &&
+        !any_matches(l->f, &img->digests))
         return false;
     return docker_filters_labels(l->f, "label", label_of, config);
 }
 
-json_t *api_images_usage(const struct agent_api *a, const struct http_request *req)
+/* @l: NULL for system df, which lists all images with their shared size and number of containers. */
+static json_t *list_images(const struct agent_api *a, const struct http_request *req,
+                           const struct list_filter *l)
 {
-    SW_CLEANUP(usage_fini) struct usage usage = { .users = NULL };
-    struct docker_filters *none = NULL;
+    const bool shared = l == NULL || http_query_bool(req, "shared-size", false);
+    const bool count = l == NULL || http_api_version(req) >= 151;
+    const bool manifests =
+        l != NULL && http_api_version(req) >= 147 && http_query_bool(req, "manifests", false);
+    SW_CLEANUP(usage_fini) struct usage usage = { .users = json_object() };
     json_t *list = json_array();
-    struct sw_err ignored;
 
-    if (docker_filters_parse(&none, NULL, NULL, &ignored) < 0)
-        return list;
-    usage_find_users(&usage, a);
-    usage_find_layers(&usage, a);
-    for (size_t i = 0; i < image_count(a->images); i++) {
-        const struct image *img = image_at(a->images, i);
-        json_t *config = load_config(a, img);
-        json_t *o = image_summary(a, req, img, none, config);
-
-        json_decref(config);
-        json_object_set_new(o, "SharedSize", shared_size(&usage, img));
-        json_object_set_new(o, "Containers", user_count(&usage, img));
-        json_array_append_new(list, o);
-    }
-    docker_filters_free(none);
-    return list;
-}
-
-static void on_list(struct http_request *req, void *arg)
-{
-    const struct agent_api *a = arg;
-    struct list_filter l = { .f = NULL };
-    bool shared = http_query_bool(req, "shared-size", false);
-    bool manifests = http_api_version(req) >= 147 && http_query_bool(req, "manifests", false);
-    bool count = http_api_version(req) >= 151;
-    SW_CLEANUP(usage_fini) struct usage usage = { .users = NULL };
-    struct sw_err err = { 0 };
-    json_t *list;
-
-    if (list_filter_init(&l, a, req, &err) < 0) {
-        docker_filters_free(l.f);
-        http_reply_err(req, &err);
-        return;
-    }
     if (count || manifests)
-        usage_find_users(&usage, a);
+        container_view_each(a, add_user, usage.users);
     if (shared)
         usage_find_layers(&usage, a);
-    list = json_array();
     for (size_t i = 0; i < image_count(a->images); i++) {
         const struct image *img = image_at(a->images, i);
         json_auto_t *config = load_config(a, img);
         json_t *o;
 
-        if (!list_has(&l, img, config))
+        if (l != NULL && !list_has(l, img, config))
             continue;
-        o = image_summary(a, req, img, l.f, config);
+        o = image_summary(a, req, img, l != NULL ? l->f : NULL, config);
         if (shared)
             json_object_set_new(o, "SharedSize", shared_size(&usage, img));
         if (count)
@@ -318,8 +277,24 @@ static void on_list(struct http_request *req, void *arg)
             add_manifests(o, req, img, config, &usage);
         json_array_append_new(list, o);
     }
+    return list;
+}
+
+json_t *api_images_usage(const struct agent_api *a, const struct http_request *req)
+{
+    return list_images(a, req, NULL);
+}
+
+static void on_list(struct http_request *req, void *arg)
+{
+    struct list_filter l = { .f = NULL };
+    struct sw_err err;
+
+    if (list_filter_init(&l, arg, req, &err) < 0)
+        http_reply_err(req, &err);
+    else
+        http_reply_json(req, 200, list_images(arg, req, &l));
     docker_filters_free(l.f);
-    http_reply_json(req, 200, list);
 }
 
 /* ---- inspect --------------------------------------------------------------------------------- */
@@ -341,9 +316,7 @@ static json_t *full_config(const json_t *theirs)
 
 static json_t *text_of(const json_t *config, const char *key)
 {
-    const char *s = json_string_value(json_object_get(config, key));
-
-    return json_string(s == NULL ? "" : s);
+    return json_string(sw_json_text(config, key));
 }
 
 /* Returns the image's comment, or that of its last history entry. */
@@ -368,8 +341,8 @@ static json_t *image_detail(const struct agent_api *a, const struct image *img,
     sw_rfc3339(img->created_ns, created);
     sw_rfc3339(img->tagged_ns, tagged);
     o = json_pack("{s:s, s:o, s:o, s:s, s:s, s:s, s:o}", "Id", img->id, "RepoTags",
-                  api_names(img->names.v, img->names.n), "RepoDigests",
-                  api_names(img->digests.v, img->digests.n), "Parent", parent_of(a, img), "Created",
+                  matching_names(NULL, &img->names), "RepoDigests",
+                  matching_names(NULL, &img->digests), "Parent", parent_of(a, img), "Created",
                   created, "Container", "", "ContainerConfig", full_config(NULL));
     json_object_set_new(o, "DockerVersion", text_of(config, "docker_version"));
     json_object_set_new(o, "Author", text_of(config, "author"));
@@ -432,8 +405,6 @@ static json_t *history_entry(const json_t *h, const struct image *img, size_t *l
 {
     bool empty = json_is_true(json_object_get(h, "empty_layer"));
     const char *created = json_string_value(json_object_get(h, "created"));
-    const char *by = json_string_value(json_object_get(h, "created_by"));
-    const char *comment = json_string_value(json_object_get(h, "comment"));
     int64_t ns = 0;
     json_int_t size = 0;
 
@@ -441,11 +412,11 @@ static json_t *history_entry(const json_t *h, const struct image *img, size_t *l
         size = (json_int_t)img->layers[(*layer)++].disk_size;
     if (created != NULL && !sw_rfc3339_parse(created, &ns))
         ns = 0;
-    return json_pack(
-        "{s:s, s:I, s:s, s:o, s:I, s:s}", "Id", newest ? img->id : "<missing>", "Created",
-        (json_int_t)(ns / SW_NS_PER_S), "CreatedBy", by == NULL ? "" : by, "Tags",
-        newest && img->names.n > 0 ? api_names(img->names.v, img->names.n) : json_null(), "Size",
-        size, "Comment", comment == NULL ? "" : comment);
+    return json_pack("{s:s, s:I, s:s, s:o, s:I, s:s}", "Id", newest ? img->id : "<missing>",
+                     "Created", (json_int_t)(ns / SW_NS_PER_S), "CreatedBy",
+                     sw_json_text(h, "created_by"), "Tags",
+                     newest && img->names.n > 0 ? matching_names(NULL, &img->names) : json_null(),
+                     "Size", size, "Comment", sw_json_text(h, "comment"));
 }
 
 static void on_history(struct http_request *req, void *arg)
@@ -453,7 +424,7 @@ static void on_history(struct http_request *req, void *arg)
     const struct agent_api *a = arg;
     const struct image *img;
     struct sw_err err = { 0 };
-    json_t *config;
+    json_auto_t *config = NULL;
     json_t *history;
     json_t *list;
     size_t layer = 0;
@@ -471,7 +442,6 @@ static void on_history(struct http_request *req, void *arg)
         json_array_insert_new(list, 0,
                               history_entry(json_array_get(history, i), img, &layer,
                                             i + 1 == json_array_size(history)));
-    json_decref(config);
     http_reply_json(req, 200, list);
 }
 
@@ -507,12 +477,6 @@ static void on_written(const struct sw_err *err, void *arg)
     sw_free(p);
 }
 
-static void refuse(struct pending *p, const struct sw_err *err)
-{
-    http_reply_err(p->req, err);
-    sw_free(p);
-}
-
 static void on_tag(struct http_request *req, void *arg)
 {
     const struct agent_api *a = arg;
@@ -530,7 +494,7 @@ static void on_tag(struct http_request *req, void *arg)
     if (r == 0)
         r = image_tag(a->images, http_arg(req, "name"), &ref, on_written, p, &err);
     if (r < 0) {
-        refuse(p, &err);
+        on_written(&err, p);
         return;
     }
     image_ref_full(&ref, name);
@@ -561,7 +525,7 @@ static void on_delete(struct http_request *req, void *arg)
         platform_query_find(a, http_arg(req, "name"), &want, &img, &err) < 0 ||
         image_remove(a->images, http_arg(req, "name"), http_query_bool(req, "force", false),
                      &removed, on_written, p, &err) < 0) {
-        refuse(p, &err);
+        on_written(&err, p);
         return;
     }
     p->body = removed_json(&removed);
@@ -580,20 +544,13 @@ struct prune {
 static bool prune_keeps(const struct image *img, void *arg)
 {
     const struct prune *p = arg;
-    json_t *config;
-    size_t spared;
-    bool match;
+    json_auto_t *config = NULL;
 
     if (img->created_ns >= p->until_ns || (p->dangling && image_is_step(img)) ||
         (p->check != NULL && prune_check_keeps(p->check, img)))
         return true;
     config = load_config(p->a, img);
-    match = docker_filters_labels(p->f, "label", label_of, config);
-    docker_filters_get(p->f, "label!", &spared);
-    if (spared > 0 && docker_filters_labels(p->f, "label!", label_of, config))
-        match = false;
-    json_decref(config);
-    return !match;
+    return !api_prunes_labels(p->f, label_of, config);
 }
 
 static void prune_free(struct prune *how)

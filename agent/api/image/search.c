@@ -19,9 +19,8 @@ struct searching {
     struct docker_filters *f;
     /* the term's registry, with a trailing slash; "" for Docker Hub */
     char host[IMAGE_NAME_MAX + 1];
-    bool only_official, official;
-    bool only_automated, automated;
-    json_int_t stars; /* minimum */
+    bool official, automated; /* the values of these filters */
+    json_int_t stars;         /* minimum */
 };
 
 static void searching_free(struct searching *s)
@@ -32,7 +31,6 @@ static void searching_free(struct searching *s)
 
 static json_t *row(const struct searching *s, const json_t *found)
 {
-    const char *about = json_string_value(json_object_get(found, "description"));
     SW_CLEANUP(sw_free_ptr)
     char *name = sw_asprintf("%s%s", s->host, json_string_value(json_object_get(found, "name")));
     bool official = json_is_true(json_object_get(found, "is_official"));
@@ -41,12 +39,12 @@ static json_t *row(const struct searching *s, const json_t *found)
         http_api_keeps_field(s->req, 145) && json_is_true(json_object_get(found, "is_automated"));
     json_int_t stars = json_integer_value(json_object_get(found, "star_count"));
 
-    if ((s->only_official && official != s->official) ||
-        (s->only_automated && automated != s->automated) || stars < s->stars)
+    if ((api_has_filter(s->f, "is-official") && official != s->official) ||
+        (api_has_filter(s->f, "is-automated") && automated != s->automated) || stars < s->stars)
         return NULL;
     return json_pack("{s:s, s:s, s:b, s:b, s:I}", "name", name, "description",
-                     about != NULL ? about : "", "is_official", official, "is_automated", automated,
-                     "star_count", stars);
+                     sw_json_text(found, "description"), "is_official", official, "is_automated",
+                     automated, "star_count", stars);
 }
 
 static void on_found(void *arg, const json_t *answer, const struct sw_err *err)
@@ -101,10 +99,6 @@ static int read_filters(struct searching *s, struct sw_err *err)
 
     if (r < 0)
         return r;
-    (void)docker_filters_get(s->f, "is-official", &n);
-    s->only_official = n > 0;
-    (void)docker_filters_get(s->f, "is-automated", &n);
-    s->only_automated = n > 0;
     stars = docker_filters_get(s->f, "stars", &n);
     for (size_t i = 0; i < n; i++) {
         /* A number that does not fit saturates. */

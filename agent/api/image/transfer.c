@@ -16,8 +16,7 @@
 struct transfer {
     struct http_request *req;
     struct image_op *op;
-    json_t *lines; /* for the answer, which starts when the upload is complete */
-    bool import;
+    json_t *lines;                   /* for the answer, which starts when the upload is complete */
     struct registry_query *download; /* while an import reads from a URL */
     const struct agent_api *loads;   /* NULL for an import */
 };
@@ -32,7 +31,8 @@ static void on_line(const char *text, void *arg)
 
         api_image_tagged(t->loads, name, false);
     }
-    json_array_append_new(t->lines, json_pack("{s:s}", t->import ? "status" : "stream", text));
+    json_array_append_new(t->lines,
+                          json_pack("{s:s}", t->loads == NULL ? "status" : "stream", text));
 }
 
 static void on_drain(void *arg)
@@ -193,7 +193,6 @@ static void import_start(struct http_request *req, const struct agent_api *a, co
     struct sw_err err = { 0 };
     int r;
 
-    t->import = true;
     /* The comment is pushed with the image, so it must not contain the URL's credentials. */
     (void)snprintf(origin, sizeof(origin), "Imported from %s", sw_shown_url(source).s);
     r = api_import_query_read(&query, req, &what, &err);

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 
 #include "agent/container/ctr.h"
+#include "agent/container/spec/labels.h"
 #include "agent/sandbox/core/cgroup.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
@@ -47,15 +48,6 @@ static struct entry *entry_at(const struct metrics_containers *list, size_t i)
 
 /* ---- the list -------------------------------------------------------------------------------- */
 
-static const char *label_of(const Swarm__V1__ContainerSpec *spec, const char *key)
-{
-    for (size_t i = spec != NULL ? spec->n_labels : 0; i > 0; i--) { /* the last one counts */
-        if (strcmp(spec->labels[i - 1]->key, key) == 0)
-            return spec->labels[i - 1]->value;
-    }
-    return NULL;
-}
-
 static uint64_t cpu_limit_nano(const Swarm__V1__ContainerConfig *c)
 {
     const Swarm__V1__Resources *limits = c->resources != NULL ? c->resources->limits : NULL;
@@ -74,9 +66,9 @@ static void copy_labels(struct entry *e, const Swarm__V1__ContainerConfig *c)
     const char *labels[LABELS] = { [LABEL_NAME] = c->name };
 
     if (strcmp(c->owner, "task") == 0) {
-        labels[LABEL_SERVICE] = label_of(c->container, "com.docker.swarm.service.name");
-        labels[LABEL_STACK] = label_of(c->container, SW_LABEL_STACK);
-        labels[LABEL_TASK] = label_of(c->container, "com.docker.swarm.task.id");
+        labels[LABEL_SERVICE] = labels_get(c->container, "com.docker.swarm.service.name");
+        labels[LABEL_STACK] = labels_get(c->container, SW_LABEL_STACK);
+        labels[LABEL_TASK] = labels_get(c->container, "com.docker.swarm.task.id");
     }
     for (size_t i = 0; i < LABELS; i++)
         e->labels[i] = sw_strdup(labels[i]);

@@ -56,21 +56,6 @@ static int find_network(const struct agent_api *n, const char *name, struct ctr_
     return 0;
 }
 
-static int find_ctr(const struct agent_api *n, const char *name, struct ctr **out,
-                    struct sw_err *err)
-{
-    struct container_ref c;
-    int r = api_container_find(n, name, &c, err);
-
-    if (r == 0 && !c.standalone)
-        r = sw_err_set(err, SW_E_CONFLICT,
-                       "container %s belongs to a service: update or remove the service instead",
-                       name);
-    if (r == 0)
-        *out = standalone_ctr(standalone_find(n->standalone_table, c.id));
-    return r;
-}
-
 /* The modes host, none and container:NAME exclude all other networks. */
 static int check_exclusive_mode(const struct ctr_info *i, const struct ctr_network *net,
                                 struct sw_err *err)
@@ -92,28 +77,20 @@ static int check_exclusive_mode(const struct ctr_info *i, const struct ctr_netwo
     return 0;
 }
 
-static void on_done(void *arg, const struct sw_err *err)
-{
-    if (err != NULL)
-        http_reply_err(arg, err);
-    else
-        http_reply_empty(arg, 200);
-}
-
 static int connect_container(struct http_request *req, const struct agent_api *n,
                              const json_t *body, struct sw_err *err)
 {
-    const char *name = docker_json_str(body, "Container");
     SW_CLEANUP(pb_free_ptr) Swarm__V1__NetworkAttachment *at = NULL;
     struct ctr_network net;
-    struct ctr *b = NULL;
+    struct standalone *p;
+    struct ctr *b;
     struct ctr_info i;
-    int r = find_network(n, http_arg(req, "id"), &net, err);
+    int r;
 
-    if (r == 0)
-        r = find_ctr(n, name != NULL ? name : "", &b, err);
-    if (r < 0)
-        return r;
+    if (find_network(n, http_arg(req, "id"), &net, err) < 0 ||
+        (p = api_standalone_find(n, docker_json_text(body, "Container"), err)) == NULL)
+        return err->code;
+    b = standalone_ctr(p);
     ctr_get_info(b, &i);
     http_set_object_name(req, i.spec->name);
     r = check_exclusive_mode(&i, &net, err);
@@ -125,22 +102,23 @@ static int connect_container(struct http_request *req, const struct agent_api *n
     if (r == 0)
         r = create_check_endpoint(n, at, err);
     if (r == 0)
-        ctr_connect(b, &net, sw_steal(at), on_done, req);
+        ctr_connect(b, &net, sw_steal(at), api_reply_ok, req);
     return r;
 }
 
 static int disconnect_container(struct http_request *req, const struct agent_api *n,
                                 const json_t *body, struct sw_err *err)
 {
-    const char *name = docker_json_str(body, "Container");
     const char *network = http_arg(req, "id");
     struct ctr_network net;
-    struct ctr *b = NULL;
+    struct standalone *p;
+    struct ctr *b;
     struct ctr_info i;
-    int r = find_ctr(n, name != NULL ? name : "", &b, err);
 
-    if (r < 0)
-        return r;
+    p = api_standalone_find(n, docker_json_text(body, "Container"), err);
+    if (p == NULL)
+        return err->code;
+    b = standalone_ctr(p);
     ctr_get_info(b, &i);
     http_set_object_name(req, i.spec->name);
     if (find_network(n, network, &net, err) < 0) {
@@ -155,7 +133,7 @@ static int disconnect_container(struct http_request *req, const struct agent_api
     if (!ctr_is_connected(i.spec, &net))
         return sw_err_set(err, SW_E_INTERNAL, "container %s is not connected to %snetwork %s", i.id,
                           i.stage == CTR_RUNNING ? "" : "the ", net.name);
-    ctr_disconnect(b, &net, on_done, req);
+    ctr_disconnect(b, &net, api_reply_ok, req);
     return 0;
 }
 
@@ -163,14 +141,10 @@ static void serve(struct http_request *req, const struct agent_api *n,
                   int (*it)(struct http_request *req, const struct agent_api *n, const json_t *body,
                             struct sw_err *err))
 {
-    struct sw_err err = { 0 };
-    json_t *body = NULL;
-    int r = http_body_json(req, false, &body, &err);
+    json_auto_t *body = NULL;
+    struct sw_err err;
 
-    if (r == 0)
-        r = it(req, n, body, &err);
-    json_decref(body);
-    if (r < 0)
+    if (http_body_json(req, false, &body, &err) < 0 || it(req, n, body, &err) < 0)
         http_reply_err(req, &err);
 }
 

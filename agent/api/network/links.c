@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
  * links.c - DELETE /containers/{id}?link=1 (docker rm --link), which removes a link on the default
  * bridge. Source: moby daemon/delete.go, rmLink(). */
-#include "agent/api/network/links.h"
 
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/api/api_priv.h"
 #include "agent/container/standalone.h"
 #include "common/base/alloc.h"
 #include "proto/pb.h"
@@ -55,14 +55,6 @@ static void drop_from_request(ProtobufCBinaryData *host_config, const char *alia
     free(text); /* jansson's */
 }
 
-static void on_done(void *arg, const struct sw_err *err)
-{
-    if (err != NULL)
-        http_reply_err(arg, err);
-    else
-        http_reply_empty(arg, 204);
-}
-
 static int remove_from(struct http_request *req, struct standalone *p, const char *alias,
                        struct sw_err *err)
 {
@@ -80,7 +72,7 @@ static int remove_from(struct http_request *req, struct standalone *p, const cha
     drop_from_request(&s->options->host_config, alias);
     if (standalone_change(p, sw_steal(s), err) < 0)
         return err->code;
-    ctr_refresh_networks(standalone_ctr(p), on_done, req);
+    ctr_refresh_networks(standalone_ctr(p), api_reply_no_content, req);
     return 0;
 }
 

@@ -29,11 +29,7 @@ static const char *const ipam_drivers[] = { "default", NULL };
 typedef Swarm__V1__LocalNetwork L;
 static const struct codec_field ipam_fields[] = {
     F_ONE_OF(L, ipam_driver, "Driver", ipam_drivers, "IPAM.Driver not supported by swarmd"),
-    { .json = "Options",
-      .kind = CODEC_LABELS,
-      .offset = offsetof(L, ipam_options),
-      .n_offset = offsetof(L, n_ipam_options),
-      .flags = CODEC_ALWAYS },
+    F_LIST_ALWAYS(L, ipam_options, "Options", CODEC_LABELS, NULL),
     F_MSGS(L, subnets, "Config", codec_subnet),
 };
 static const struct codec codec_ipam =
@@ -50,16 +46,8 @@ static const struct codec_field local_fields[] = {
     F_ALWAYS(L, ipv6, "EnableIPv6", CODEC_BOOL),
     F_PART("IPAM", codec_ipam),
     F_ALWAYS(L, attachable, "Attachable", CODEC_BOOL),
-    { .json = "Options",
-      .kind = CODEC_LABELS,
-      .offset = offsetof(L, options),
-      .n_offset = offsetof(L, n_options),
-      .flags = CODEC_ALWAYS },
-    { .json = "Labels",
-      .kind = CODEC_LABELS,
-      .offset = offsetof(L, labels),
-      .n_offset = offsetof(L, n_labels),
-      .flags = CODEC_ALWAYS },
+    F_LIST_ALWAYS(L, options, "Options", CODEC_LABELS, NULL),
+    F_LIST_ALWAYS(L, labels, "Labels", CODEC_LABELS, NULL),
     F_PART("ConfigFrom", codec_config_from),
     F_ALWAYS(L, config_only, "ConfigOnly", CODEC_BOOL),
 };
@@ -76,12 +64,12 @@ static const struct codec codec_table =
 
 /* ---- list and inspect ---- */
 
-static void add_member(void *arg, const struct net_local_member *m)
+void network_add_member(void *containers, const struct net_local_member *m)
 {
     const struct net_iface *i = m->iface;
     struct sw_prefix p = sw_prefix4(i->addr, i->prefix_len);
 
-    (void)json_object_set_new(arg, m->container_id,
+    (void)json_object_set_new(containers, m->container_id,
                               json_pack("{s:s,s:s,s:s,s:s,s:s}", "Name", m->container_name,
                                         "EndpointID", m->container_id, "MacAddress",
                                         sw_mac_text(i->mac).s, "IPv4Address",
@@ -97,7 +85,7 @@ json_t *network_local_json(const struct net *net, const Swarm__V1__NetworkTable 
 
     sw_rfc3339(t->local->created_ns, created);
     if (members)
-        (void)net_local_members(net, t->key, add_member, on);
+        (void)net_local_members(net, t->key, network_add_member, on);
     (void)codec_write_into(&codec_table, t, o);
     (void)json_object_set_new(o, "Id", json_string(t->id));
     (void)json_object_set_new(o, "Created", json_string(created));
@@ -115,7 +103,6 @@ void network_local_bridge(const struct net *net, json_t *o, bool members)
 {
     struct net_stats s;
     struct sw_prefix p;
-    json_t *on;
 
     if (net == NULL)
         return;
@@ -128,11 +115,8 @@ void network_local_bridge(const struct net *net, json_t *o, bool members)
     (void)json_object_set_new(o, "Options",
                               json_pack("{s:s,s:s}", "com.docker.network.bridge.default_bridge",
                                         "true", NET_LOCAL_LINK, NET_BRIDGE_NAME));
-    if (!members)
-        return;
-    on = json_object();
-    (void)net_local_members(net, 0, add_member, on);
-    (void)json_object_set_new(o, "Containers", on);
+    if (members)
+        (void)net_local_members(net, 0, network_add_member, json_object_get(o, "Containers"));
 }
 
 struct listing {
@@ -233,10 +217,9 @@ void network_local_create(struct http_request *req, const struct agent_api *a, c
     struct sw_err err;
     int r = decode(body, &t, &err);
 
+    *o = (struct pending){ .req = req, .events = a->events };
     if (r == 0) {
         http_set_object_name(req, docker_json_str(body, "Name"));
-        o->req = req;
-        o->events = a->events;
         r = net_local_create(a->net, t, on_created, o, &err);
     }
     if (r < 0) {
@@ -264,7 +247,6 @@ void network_local_remove(struct http_request *req, const struct agent_api *a,
 {
     struct pending *o = sw_calloc(1, sizeof(*o));
     struct sw_err err;
-    int r;
 
     o->req = req;
     o->events = a->events;
@@ -272,8 +254,7 @@ void network_local_remove(struct http_request *req, const struct agent_api *a,
     (void)snprintf(o->name, sizeof(o->name), "%s", t->name);
     (void)snprintf(o->driver, sizeof(o->driver), "%s", t->local->driver);
     http_set_object_name(req, t->name);
-    r = net_local_remove(a->net, t, on_removed, o, &err);
-    if (r < 0) {
+    if (net_local_remove(a->net, t, on_removed, o, &err) < 0) {
         sw_free(o);
         http_reply_err(req, &err);
     }

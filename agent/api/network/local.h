@@ -8,6 +8,10 @@
 #include "swarm/v1/network.pb-c.h"
 
 struct net;
+struct net_local_member;
+
+/** network_add_member() - add @m to the object "Containers" of a network. */
+void network_add_member(void *containers, const struct net_local_member *m);
 
 /** network_local_json() - Return: a new object as in GET /networks/{id}. @members: include the
  * attached containers, which lists omit. */

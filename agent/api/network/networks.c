@@ -45,32 +45,6 @@ static json_t *local_json(const struct agent_api *a, const struct sw_predefined 
     return o;
 }
 
-static const char *no_label(const void *labels, const char *name)
-{
-    (void)labels;
-    (void)name;
-    return NULL;
-}
-
-/* "dangling" selects unused networks. The predefined networks are never dangling. */
-static bool is_wanted_in_use(const struct docker_filters *f)
-{
-    struct sw_err ignored;
-    bool dangling = false;
-
-    return docker_filters_bool(f, "dangling", false, &dangling, &ignored) == 0 && !dangling;
-}
-
-static bool local_matches(const struct docker_filters *f, const struct sw_predefined *l)
-{
-    return is_wanted_in_use(f) && docker_filters_part(f, "id", l->id) &&
-           docker_filters_part(f, "name", l->name) &&
-           docker_filters_match(f, "driver", l->driver) &&
-           docker_filters_match(f, "scope", "local") &&
-           docker_filters_match(f, "type", "builtin") &&
-           docker_filters_labels(f, "label", no_label, NULL);
-}
-
 /* ---- list ------------------------------------------------------------------------------------ */
 
 struct list_wait {
@@ -92,7 +66,7 @@ static void on_managers_list(int status, const char *body, size_t len, const str
                              void *arg)
 {
     struct list_wait *w = arg;
-    json_t *theirs = err == NULL && status == 200 ? json_loadb(body, len, 0, NULL) : NULL;
+    json_auto_t *theirs = err == NULL && status == 200 ? json_loadb(body, len, 0, NULL) : NULL;
 
     if (err == NULL && status >= 400 && status < 500) {
         http_reply(w->req, status, "application/json", body, len);
@@ -104,7 +78,6 @@ static void on_managers_list(int status, const char *body, size_t len, const str
         json_array_extend(w->list, theirs != NULL ? list_for_version(w->req, theirs) : w->known);
         http_reply_json(w->req, 200, json_incref(w->list));
     }
-    json_decref(theirs);
 }
 
 /* Inserts the local networks behind the opening bracket. A long list is not empty. */
@@ -123,47 +96,49 @@ static bool begin_long_list(const char *body, size_t len, struct sw_buf *out, vo
 
 static const struct http_relay_ops list_ops = { begin_long_list, on_managers_list, list_wait_free };
 
-static bool custom_matches(const struct agent_api *a, const struct docker_filters *f,
-                           const json_t *n)
+/* Applies all filters but "label". Only a network that was created on this node can be @unused. */
+static bool matches(const struct docker_filters *f, const json_t *n, const char *type, bool unused)
 {
-    const char *id = json_string_value(json_object_get(n, "Id"));
-    const Swarm__V1__NetworkTable *t = net_local_find(a->net, id);
-    struct sw_err ignored;
-    size_t asked;
-    bool dangling = false;
+    struct sw_err ignored; /* on_list() has checked the value */
+    bool dangling = unused;
 
-    (void)docker_filters_get(f, "dangling", &asked);
-    (void)docker_filters_bool(f, "dangling", false, &dangling, &ignored);
-    return docker_filters_part(f, "id", id) && docker_filters_part(f, "name", t->name) &&
-           docker_filters_match(f, "driver", t->local->driver) &&
-           docker_filters_match(f, "scope", t->local->swarm_scope ? "swarm" : "local") &&
-           docker_filters_match(f, "type", "custom") &&
-           docker_filters_labels(f, "label", NULL, json_object_get(n, "Labels")) &&
-           (asked == 0 || dangling == (net_local_members(a->net, t->key, NULL, NULL) == 0));
+    (void)docker_filters_bool(f, "dangling", unused, &dangling, &ignored);
+    return dangling == unused && docker_filters_part(f, "id", sw_json_text(n, "Id")) &&
+           docker_filters_part(f, "name", sw_json_text(n, "Name")) &&
+           docker_filters_match(f, "driver", sw_json_text(n, "Driver")) &&
+           docker_filters_match(f, "scope", sw_json_text(n, "Scope")) &&
+           docker_filters_match(f, "type", type);
 }
 
 static void add_custom(json_t *list, const struct agent_api *a, const struct docker_filters *f,
                        bool swarm_scope)
 {
-    json_t *made = network_local_list(a->net, swarm_scope);
+    json_auto_t *made = network_local_list(a->net, swarm_scope);
     json_t *n;
     size_t i;
 
     json_array_foreach(made, i, n)
     {
-        if (custom_matches(a, f, n))
+        const Swarm__V1__NetworkTable *t = net_local_find(a->net, sw_json_text(n, "Id"));
+        const bool unused =
+            api_has_filter(f, "dangling") && net_local_members(a->net, t->key, NULL, NULL) == 0;
+
+        if (matches(f, n, "custom", unused) &&
+            docker_filters_labels(f, "label", NULL, json_object_get(n, "Labels")))
             json_array_append(list, n);
     }
-    json_decref(made);
 }
 
 static json_t *local_list(const struct agent_api *a, const struct docker_filters *f)
 {
     json_t *list = json_array();
 
-    for (size_t i = 0; i < SW_PREDEFINED_MAX; i++)
-        if (local_matches(f, &sw_predefined[i]))
-            json_array_append_new(list, local_json(a, &sw_predefined[i], false));
+    for (size_t i = 0; i < SW_PREDEFINED_MAX; i++) {
+        json_auto_t *n = local_json(a, &sw_predefined[i], false);
+
+        if (matches(f, n, "builtin", false) && !api_has_filter(f, "label"))
+            json_array_append(list, n);
+    }
     add_custom(list, a, f, false);
     return list;
 }
@@ -171,27 +146,13 @@ static json_t *local_list(const struct agent_api *a, const struct docker_filters
 /* Lists the swarm networks in use on this node. */
 static json_t *known_list(const struct agent_api *a, const struct docker_filters *f)
 {
+    json_auto_t *overlays = api_overlay_list(a);
     json_t *list = json_array();
 
-    if (docker_filters_match(f, "scope", "swarm")) {
-        json_t *theirs = api_overlay_list(a);
-        const json_t *n;
-        size_t i;
-
-        json_array_foreach(theirs, i, n)
-        {
-            const char *name = json_string_value(json_object_get(n, "Name"));
-            const char *id = json_string_value(json_object_get(n, "Id"));
-
-            if (name != NULL && id != NULL && is_wanted_in_use(f) &&
-                docker_filters_part(f, "name", name) && docker_filters_part(f, "id", id) &&
-                docker_filters_match(f, "driver", "overlay") &&
-                docker_filters_match(f, "type", "custom"))
-                json_array_append(list, (json_t *)(uintptr_t)n);
-        }
-        json_decref(theirs);
-        add_custom(list, a, f, true);
-    }
+    for (size_t i = 0; i < json_array_size(overlays); i++)
+        if (matches(f, json_array_get(overlays, i), "custom", false))
+            json_array_append(list, json_array_get(overlays, i));
+    add_custom(list, a, f, true);
     return list;
 }
 
@@ -200,7 +161,7 @@ static void on_list(struct http_request *req, void *arg)
     static const char *const allowed[] = { "driver", "id",   "label",    "name",
                                            "scope",  "type", "dangling", NULL };
     const struct agent_api *a = arg;
-    struct docker_filters *f = NULL;
+    SW_CLEANUP(docker_filters_free_ptr) struct docker_filters *f = NULL;
     struct sw_err err = { 0 };
     struct list_wait *w;
     struct http_daemon manager;
@@ -208,14 +169,12 @@ static void on_list(struct http_request *req, void *arg)
 
     if (docker_filters_of(&f, req, allowed, &err) < 0 ||
         docker_filters_bool(f, "dangling", false, &ignored, &err) < 0) {
-        docker_filters_free(f);
         http_reply_err(req, &err);
         return;
     }
     w = sw_malloc(sizeof(*w));
     *w = (struct list_wait){ req, list_for_version(req, local_list(a, f)),
                              list_for_version(req, known_list(a, f)) };
-    docker_filters_free(f);
     if (api_manager(a, &manager, &err) &&
         http_relay(req, a->loop, &manager, &list_ops, w, &err) == 0)
         return;
@@ -228,32 +187,27 @@ static void on_list(struct http_request *req, void *arg)
 
 static json_t *workers_network(const struct agent_api *a, const char *name)
 {
-    json_t *all = api_overlay_list(a);
+    json_auto_t *all = api_overlay_list(a);
     json_t *by_id = NULL;
     json_t *by_name = NULL;
     json_t *by_prefix = NULL;
     size_t n_prefixes = 0;
-    json_t *found;
     json_t *n;
     size_t i;
 
     json_array_foreach(all, i, n)
     {
-        const char *its = json_string_value(json_object_get(n, "Name"));
-        const char *id = json_string_value(json_object_get(n, "Id"));
+        const char *id = sw_json_text(n, "Id");
 
-        if (its != NULL && strcmp(its, name) == 0)
+        if (strcmp(sw_json_text(n, "Name"), name) == 0)
             by_name = n;
-        if (id == NULL || strncmp(id, name, strlen(name)) != 0)
+        if (strncmp(id, name, strlen(name)) != 0)
             continue;
         if (strcmp(id, name) == 0)
             by_id = n;
         by_prefix = n_prefixes++ == 0 ? n : NULL;
     }
-    found = by_id != NULL ? by_id : by_name;
-    found = json_incref(found != NULL ? found : by_prefix);
-    json_decref(all);
-    return found;
+    return json_incref(by_id != NULL ? by_id : by_name != NULL ? by_name : by_prefix);
 }
 
 struct one_wait {
@@ -307,20 +261,14 @@ static bool begin_long_network(const char *body, size_t len, struct sw_buf *out,
 static const struct http_relay_ops network_ops = { begin_long_network, on_managers_network,
                                                    sw_free };
 
-static void managers_network(struct http_request *req, struct agent_api *a)
+static void managers_network(struct http_request *req, const struct agent_api *a,
+                             const struct http_daemon *manager)
 {
-    struct one_wait *w;
-    struct http_daemon manager;
-    struct sw_err err = { 0 };
+    struct one_wait *w = sw_malloc(sizeof(*w));
+    struct sw_err err;
 
-    if (!api_manager(a, &manager, &err)) {
-        api_proxy(req, a);
-        return;
-    }
-    w = sw_malloc(sizeof(*w));
-    w->a = a;
-    w->req = req;
-    if (http_relay(req, a->loop, &manager, &network_ops, w, &err) == 0)
+    *w = (struct one_wait){ a, req };
+    if (http_relay(req, a->loop, manager, &network_ops, w, &err) == 0)
         return;
     sw_free(w);
     http_reply_err(req, &err);
@@ -348,24 +296,22 @@ static void on_inspect(struct http_request *req, void *arg)
     bool here = scope == NULL || *scope == '\0' || strcmp(scope, "local") == 0;
     const struct sw_predefined *l = here ? sw_predefined_find(name) : NULL;
     const Swarm__V1__NetworkTable *made = find_in_scope(a, name, scope);
-    bool managed = api_has_manager(a);
+    struct http_daemon manager;
+    struct sw_err ignored;
     json_t *n;
 
-    if (l != NULL) {
+    if (l != NULL)
         http_reply_json(req, 200, for_version(req, local_json(a, l, true)));
-    } else if (made != NULL) {
+    else if (made != NULL)
         http_reply_json(req, 200, for_version(req, network_local_json(a->net, made, true)));
-    } else if (scope != NULL && strcmp(scope, "local") == 0) {
+    else if (scope != NULL && strcmp(scope, "local") == 0)
         http_reply_error(req, 404, "network %s not found", name);
-    } else if (managed) {
-        managers_network(req, arg);
-    } else {
-        n = workers_network(a, name);
-        if (n != NULL)
-            http_reply_json(req, 200, for_version(req, n));
-        else
-            http_reply_error(req, 404, "network %s not found", name);
-    }
+    else if (api_manager(a, &manager, &ignored))
+        managers_network(req, a, &manager);
+    else if ((n = workers_network(a, name)) != NULL)
+        http_reply_json(req, 200, for_version(req, n));
+    else
+        http_reply_error(req, 404, "network %s not found", name);
 }
 
 static void on_delete(struct http_request *req, void *arg)
@@ -419,7 +365,7 @@ static void create_here(struct http_request *req, const struct agent_api *a, jso
     struct http_daemon manager;
     struct sw_err err;
 
-    if (name[strspn(name, plain)] == '\0' && api_has_manager(a) && api_manager(a, &manager, &err)) {
+    if (name[strspn(name, plain)] == '\0' && api_manager(a, &manager, &err)) {
         *w = (struct create_wait){ req, a, json_incref(body) };
         if (http_fetch(a->loop, &manager, target, FETCH_MAX, on_same_name, w, &err) == 0)
             return;
@@ -433,31 +379,24 @@ static void on_create(struct http_request *req, void *arg)
 {
     const struct agent_api *a = arg;
     struct sw_err err = { 0 };
-    json_t *body = NULL;
-    const char *driver;
+    json_auto_t *body = NULL;
     const char *name;
-    const char *scope;
     bool config_only;
-    bool swarm;
+    bool swarm_scope, swarm;
 
     if (http_body_json(req, false, &body, &err) < 0) {
         http_reply_err(req, &err);
         return;
     }
-    if (create_refuse_labels(req, body, SW_ON_NETWORK, NULL)) {
-        json_decref(body);
+    if (create_refuse_labels(req, body, SW_ON_NETWORK, NULL))
         return;
-    }
-    driver = docker_json_str(body, "Driver");
-    scope = docker_json_str(body, "Scope");
     name = docker_json_str(body, "Name");
     config_only = docker_json_bool(body, "ConfigOnly", false);
-    swarm = (driver != NULL && strcmp(driver, "overlay") == 0) ||
-            (scope != NULL && strcmp(scope, "swarm") == 0);
+    swarm_scope = strcmp(docker_json_text(body, "Scope"), "swarm") == 0;
+    swarm = swarm_scope || strcmp(docker_json_text(body, "Driver"), "overlay") == 0;
     if (name != NULL && sw_predefined_find(name) != NULL)
         http_reply_error(req, 403, "operation is not permitted on predefined %s network", name);
-    else if (config_only && ((scope != NULL && strcmp(scope, "swarm") == 0) ||
-                             docker_json_bool(body, "Ingress", false)))
+    else if (config_only && (swarm_scope || docker_json_bool(body, "Ingress", false)))
         http_reply_error(req, 403, "%s", NET_LOCAL_CONFIG_FIELDS);
     else if (swarm && !config_only && !docker_json_bool(body, "EnableIPv4", true))
         http_reply_error(req, 400, "IPv4 cannot be disabled in a Swarm scoped network");
@@ -467,7 +406,6 @@ static void on_create(struct http_request *req, void *arg)
         create_here(req, a, body, name != NULL ? name : "");
     else
         http_reply_error(req, 501, "local networks cannot be created on this node");
-    json_decref(body);
 }
 
 static const struct http_route routes[] = {

@@ -5,6 +5,8 @@
 #include <string.h>
 
 #include "agent/api/api_priv.h"
+#include "agent/api/network/local.h"
+#include "agent/net/local.h"
 #include "agent/net/net.h"
 #include "common/base/alloc.h"
 
@@ -73,35 +75,13 @@ struct members {
 
 static void add_member(void *arg, const struct container_view *w)
 {
-    struct members *m = arg;
+    const struct members *m = arg;
     const struct net_result *r = net_result_of(m->n->net, w->container_id);
 
-    for (size_t i = 0; r != NULL && i < r->n_ifaces; i++) {
-        const struct net_iface *f = &r->ifaces[i];
-        json_t *o;
-
-        if (f->network != m->t->key)
-            continue;
-        o = json_pack("{s:s,s:s,s:s,s:s}", "Name", w->name, "EndpointID", w->container_id,
-                      "MacAddress", sw_mac_text(f->mac).s, "IPv6Address",
-                      f->ip6.ip.len != 0 ? sw_prefix_text(f->ip6).s : "");
-        (void)json_object_set_new(
-            o, "IPv4Address", json_string(sw_prefix_text(sw_prefix4(f->addr, f->prefix_len)).s));
-        (void)json_object_set_new(m->out, w->container_id, o);
-    }
-}
-
-struct wanted {
-    const char *id;
-    const Swarm__V1__NetworkTable *t;
-};
-
-static void find_table(void *arg, const Swarm__V1__NetworkTable *t)
-{
-    struct wanted *w = arg;
-
-    if (strcmp(t->id, w->id) == 0)
-        w->t = t;
+    for (size_t i = 0; r != NULL && i < r->n_ifaces; i++)
+        if (r->ifaces[i].network == m->t->key)
+            network_add_member(
+                m->out, &(struct net_local_member){ w->container_id, w->name, &r->ifaces[i] });
 }
 
 static void add_peer(void *peers, const void *entry)
@@ -113,26 +93,18 @@ static void add_peer(void *peers, const void *entry)
     (void)json_array_append_new(peers, json_pack("{s:s,s:s}", "Name", name, "IP", node->data_addr));
 }
 
-static json_t *peers_json(const struct net *net, uint64_t key)
-{
-    json_t *peers = json_array();
-
-    net_table_nodes(net, key, add_peer, peers);
-    return peers;
-}
-
 void api_overlay_add_members(const struct agent_api *a, json_t *network)
 {
-    struct wanted w = { docker_json_str(network, "Id"), NULL };
-    struct members m = { .n = a };
+    const char *id = docker_json_text(network, "Id");
+    struct members m = { .n = a, .t = net_table_find(a->net, id) };
+    json_t *peers;
 
-    if (w.id != NULL)
-        net_tables(m.n->net, find_table, &w);
-    if (w.t == NULL)
+    if (m.t == NULL || strcmp(m.t->id, id) != 0)
         return; /* no task on it here */
-    m.t = w.t;
     m.out = json_object();
-    container_view_each(m.n, add_member, &m);
+    container_view_each(a, add_member, &m);
     (void)json_object_set_new(network, "Containers", m.out);
-    (void)json_object_set_new(network, "Peers", peers_json(a->net, w.t->key));
+    peers = json_array();
+    net_table_nodes(a->net, m.t->key, add_peer, peers);
+    (void)json_object_set_new(network, "Peers", peers);
 }

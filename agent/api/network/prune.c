@@ -47,16 +47,11 @@ static void finish(struct prune *p)
 
 static bool is_wanted(const struct prune *p, const json_t *n)
 {
-    const json_t *labels = json_object_get(n, "Labels");
-    const char *created = json_string_value(json_object_get(n, "Created"));
     int64_t made_ns = 0;
-    size_t without;
 
-    (void)docker_filters_get(p->f, "label!", &without);
-    return docker_filters_labels(p->f, "label", NULL, labels) &&
-           (without == 0 || !docker_filters_labels(p->f, "label!", NULL, labels)) &&
+    return api_prunes_labels(p->f, NULL, json_object_get(n, "Labels")) &&
            (p->until_ns == INT64_MAX ||
-            (created != NULL && sw_rfc3339_parse(created, &made_ns) && made_ns < p->until_ns));
+            (sw_rfc3339_parse(sw_json_text(n, "Created"), &made_ns) && made_ns < p->until_ns));
 }
 
 static void add_deleted(struct prune *p)
@@ -181,7 +176,7 @@ static void ask_swarm(struct prune *p)
     json_decref(p->left);
     p->left = json_array();
     p->at = 0;
-    if (!api_has_manager(p->a) || !api_manager(p->a, &o.to, &err) ||
+    if (!api_manager(p->a, &o.to, &err) ||
         http_call_start(&p->call, p->a->loop, &o, &ops, p, &err) < 0)
         finish(p);
 }
@@ -224,11 +219,9 @@ static void on_prune(struct http_request *req, void *arg)
     static const char *const allowed[] = { "until", "label", "label!", NULL };
     struct prune *p = sw_calloc(1, sizeof(*p));
     struct sw_err err;
-    int r = docker_filters_of(&p->f, req, allowed, &err);
 
-    if (r == 0)
-        r = docker_filters_until(p->f, &p->until_ns, &err);
-    if (r < 0) {
+    if (docker_filters_of(&p->f, req, allowed, &err) < 0 ||
+        docker_filters_until(p->f, &p->until_ns, &err) < 0) {
         docker_filters_free(p->f);
         sw_free(p);
         http_reply_err(req, &err);

@@ -9,8 +9,6 @@
 #define ENABLE_TIMEOUT_S     30
 #define ENABLE_TIMEOUT_MAX_S 3600
 
-SW_DEFINE_CLEANUP(docker_filters_free, struct docker_filters *);
-
 /* ---- reading ---- */
 
 static void on_list(struct http_request *req, void *arg)
@@ -21,18 +19,16 @@ static void on_list(struct http_request *req, void *arg)
     json_t *list;
     struct sw_err err;
     bool enabled = false;
-    size_t by_state = 0;
 
     if (docker_filters_of(&filters, req, allowed, &err) < 0 ||
         docker_filters_bool(filters, "enabled", false, &enabled, &err) < 0) {
         http_reply_err(req, &err);
         return;
     }
-    (void)docker_filters_get(filters, "enabled", &by_state);
     list = docker_filters_part(filters, "capability", "volumedriver")
                ? managed_list(a->managed_plugins)
                : json_array();
-    for (size_t i = json_array_size(list); by_state > 0 && i-- > 0;)
+    for (size_t i = json_array_size(list); api_has_filter(filters, "enabled") && i-- > 0;)
         if (docker_json_bool(json_array_get(list, i), "Enabled", false) != enabled)
             (void)json_array_remove(list, i);
     http_reply_json(req, 200, list);

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "agent/api/container/port_forward.h"
+#include "agent/api/api_priv.h"
 #include "common/base/alloc.h"
 
 /* The routes that start, stop or remove a container are left out: a manager changes the service.

@@ -20,8 +20,8 @@
 
 #include <openssl/err.h>
 
+#include "agent/api/tls/files.h"
 #include "agent/api/tls/protocol.h"
-#include "agent/api/tls/read_only.h"
 #include "agent/api/tls/relay.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
@@ -324,17 +324,6 @@ static void on_client(uv_poll_t *p, int status, int events)
 
 /* ---- start ----------------------------------------------------------------------------------- */
 
-static void format_peer(struct conn *c, const struct sockaddr_storage *from)
-{
-    const struct sockaddr_in *v4 = (const void *)from;
-    const struct sockaddr_in6 *v6 = (const void *)from;
-    const void *address =
-        from->ss_family == AF_INET6 ? (const void *)&v6->sin6_addr : (const void *)&v4->sin_addr;
-
-    if (inet_ntop(from->ss_family, address, c->from, sizeof(c->from)) == NULL)
-        c->from[0] = '\0';
-}
-
 /* TCP keepalive detects a client that has vanished, even after it has half-closed the
  * connection. */
 static void set_options(int fd)
@@ -368,7 +357,7 @@ void conn_new(struct tls_server *g, int fd, const struct sockaddr_storage *from)
     c->fd = fd;
     c->client.poll.data = c;
     c->handles = 1;
-    format_peer(c, from);
+    (void)uv_ip_name((const struct sockaddr *)from, c->from, sizeof(c->from));
     set_options(fd);
     if (g->n_pending >= CONN_PENDING_MAX)
         conn_close(sw_list_entry(g->pending.next, struct conn, link));

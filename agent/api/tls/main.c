@@ -18,9 +18,7 @@
 #include "agent/api/tls/conn.h"
 #include "agent/api/tls/files.h"
 #include "agent/api/tls/protocol.h"
-#include "agent/api/tls/read_only.h"
 #include "agent/api/tls/request.h"
-#include "agent/api/tls/validity.h"
 #include "common/base/fd.h"
 #include "common/base/macro.h"
 #include "common/base/version.h"
@@ -33,7 +31,6 @@
 
 struct options {
     struct tls_files files;
-    const char *read_only_ca;
     const char *request;
     int64_t sockets;
     int64_t log_level;
@@ -55,7 +52,7 @@ static const struct sw_opt rows[] = {
       .help = "CA certificate that client certificates must be signed by" },
     { .name = "tlscacert-read-only",
       .type = SW_OPT_STRING,
-      .at = offsetof(struct options, read_only_ca),
+      .at = offsetof(struct options, files.read_only_ca),
       .arg = "FILE",
       .help = "CA certificate of read-only clients" },
     { .name = "tlscert",
@@ -172,25 +169,10 @@ static void on_control(uv_poll_t *p, int status, int events)
         retire(p->data);
 }
 
-static int load_files(struct listening *l, const struct options *o, struct sw_err *err)
-{
-    struct tls_server *s = &l->tls_server;
-
-    if (tls_files_load(&s->tls, &o->files, err) < 0)
-        return err->code;
-    l->validity[TLS_FILE_CERT] = tls_validity_of_server(s->tls);
-    /* The read-only CAs are added to the same store below. */
-    l->validity[TLS_FILE_CA] = tls_validity_of_cas(s->tls);
-    if (o->read_only_ca != NULL &&
-        tls_read_only_load(&s->read_only_cas, s->tls, o->read_only_ca, err) < 0)
-        return err->code;
-    l->validity[TLS_FILE_READ_ONLY_CA] = tls_validity_of_list(s->read_only_cas);
-    return 0;
-}
-
 static int open_all(struct listening *l, const struct options *o, struct sw_err *err)
 {
-    int r = load_files(l, o, err);
+    struct tls_server *s = &l->tls_server;
+    int r = tls_files_load(&s->tls, &s->read_only_cas, l->validity, &o->files, err);
 
     if (r == 0)
         r = sw_confine_no_io_uring(err);
@@ -206,9 +188,9 @@ static int open_all(struct listening *l, const struct options *o, struct sw_err 
     if (r < 0)
         return sw_err_set(err, r, "accept connections: %s", uv_strerror(r));
     l->control.data = l;
-    l->tls_server.loop = &l->loop;
-    l->tls_server.on_empty = on_empty;
-    sw_list_init(&l->tls_server.pending);
+    s->loop = &l->loop;
+    s->on_empty = on_empty;
+    sw_list_init(&s->pending);
     return tls_confine(err);
 }
 

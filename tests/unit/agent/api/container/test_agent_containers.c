@@ -27,7 +27,8 @@ static struct {
 
 static void add_container(const char *id, const char *name, int64_t created_ns, bool running)
 {
-    static const Swarm__V1__ContainerConfig spec;
+    static Swarm__V1__ContainerSpec container;
+    static const Swarm__V1__ContainerConfig spec = { .container = &container };
 
     assert_true(t.n_views < SW_ARRAY_LEN(t.views));
     t.views[t.n_views++] = (struct container_view){ .spec = &spec,

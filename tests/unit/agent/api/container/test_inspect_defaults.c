@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "agent/api/container/inspect_defaults.h"
+#include "agent/api/container/inspect.h"
 
 static void assert_field(const char *host, const char *member, const char *want)
 {

@@ -113,6 +113,7 @@ static int setup(void **state)
     assert_int_equal(cgroup.version, 2);
     config = pb_new(&swarm__v1__container_config__descriptor);
     assert_non_null(config);
+    config->container = pb_new(&swarm__v1__container_spec__descriptor);
     assert_int_equal(pb_set_string(&config->name, "web.1"), 0);
     assert_int_equal(pb_set_string(&config->owner, "task"), 0);
     return 0;
