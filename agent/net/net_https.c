@@ -89,13 +89,10 @@ int net_https_drain(uint8_t len, struct sw_ip proxy, char *const *host_ips, size
                     struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
-    struct nft_ctx *ctx = nft_open();
-    int r;
+    SW_CLEANUP(nft_close_ptr) struct nft_ctx *ctx = nft_open();
 
     rules_https_drain(&text, len, proxy, host_ips, n);
-    r = nft_run(ctx, &text, err);
-    nft_close(ctx);
-    return r;
+    return nft_run(ctx, &text, err);
 }
 
 int net_https_filter(int netns_fd, enum net_filter_change change,
@@ -103,8 +100,7 @@ int net_https_filter(int netns_fd, enum net_filter_change change,
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     SW_CLEANUP(sw_close_ptr) int home = -1;
-    struct nft_ctx *ctx;
-    int r;
+    SW_CLEANUP(nft_close_ptr) struct nft_ctx *ctx = NULL;
 
     if (destinations->n == 0 && change != NET_FILTER_REPLACE)
         return 0;
@@ -116,7 +112,5 @@ int net_https_filter(int netns_fd, enum net_filter_change change,
         return err->code;
     ctx = nft_open();
     ns_leave(home);
-    r = nft_run(ctx, &text, err);
-    nft_close(ctx);
-    return r;
+    return nft_run(ctx, &text, err);
 }

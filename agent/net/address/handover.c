@@ -31,11 +31,9 @@ static void delete_table(struct sw_buf *b, const char *table)
 
 static int run(const struct sw_buf *b, struct sw_err *err)
 {
-    struct nft_ctx *nft = nft_open();
-    int r = nft_run(nft, b, err);
+    SW_CLEANUP(nft_close_ptr) struct nft_ctx *nft = nft_open();
 
-    nft_close(nft);
-    return r;
+    return nft_run(nft, b, err);
 }
 
 /* The statement "fwd" exists only in the family netdev, which has no conntrack. The set

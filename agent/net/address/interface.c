@@ -55,7 +55,7 @@ static struct nl_msg *message(int type, int flags, struct sw_ip ip, int index)
     const struct ifaddrmsg ifa = { .ifa_family = ip.len == 4 ? AF_INET : AF_INET6,
                                    .ifa_prefixlen = (uint8_t)(8 * ip.len),
                                    .ifa_index = (uint32_t)index };
-    struct nl_msg *m = sw_allocated(nlk_msg(type, flags, &ifa, sizeof(ifa)));
+    struct nl_msg *m = nlk_msg(type, flags, &ifa, sizeof(ifa));
 
     (void)nla_put(m, IFA_LOCAL, ip.len, ip.b);
     return m;

@@ -121,13 +121,10 @@ static int cont_veth(struct nlk *nl, const struct link_veth *v, bool adopt, int 
     }
     if (r == LINK_ABSENT) {
         link_add_veth(nl, v);
-        r = nlk_commit(nl, err);
-        if (r == 0)
-            r = link_get(nl, v->name, &l, err);
+        r = link_commit_new(nl, v->name, &l, err);
     }
-    if (r != 0)
-        return r < 0 ? sw_err_wrap(err, "%s", v->peer_name)
-                     : sw_err_set(err, -EIO, "%s vanished", v->name);
+    if (r < 0)
+        return sw_err_wrap(err, "%s", v->peer_name);
     *index = l.index;
     return 0;
 }
@@ -204,14 +201,6 @@ static void cont_settle(struct kern *k, const struct kern_cont *c)
     }
 }
 
-static bool cont_on_mesh(const struct kern_cont *c)
-{
-    for (size_t i = 0; i < c->n_ports; i++)
-        if (c->ports[i].net->t->ingress)
-            return true;
-    return false;
-}
-
 /* Behind 1:1 NAT, an unencrypted overlay has a bridge but no VXLAN device. */
 static int check_uplink(const struct kern *k, const struct kern_net *net, struct sw_err *err)
 {
@@ -273,7 +262,7 @@ static bool lacks_local_address(const struct kern_cont *c, const struct net_atta
 static int cont_inside(struct kern *k, struct kern_cont *c, const struct kern_spec *s,
                        struct sw_err *err)
 {
-    int r = inside_sysctls(s->a, cont_on_mesh(c), err);
+    int r = inside_sysctls(s->a, kern_mesh_port(c) != NULL, err);
 
     if (r == 0 && s->adopt)
         r = readopt_links(k, c, err);
@@ -500,7 +489,6 @@ void kern_cont_forget(struct kern *k, bool egress_too)
 int kern_resolver(struct kern *k, const char *id, int fds[NETD_DNS_FDS], struct sw_err *err)
 {
     struct kern_cont *c = kern_cont_find(k, id);
-    struct nft_ctx *ctx;
     int r;
 
     if (c == NULL)
@@ -508,10 +496,8 @@ int kern_resolver(struct kern *k, const char *id, int fds[NETD_DNS_FDS], struct 
     r = ns_enter(c->ns, err);
     if (r < 0)
         return r;
-    ctx = nft_open();
-    r = inside_resolver(k, ctx, fds, err);
+    r = inside_resolver(k, fds, err);
     ns_leave(k->home);
-    nft_close(ctx);
     return r < 0 ? sw_err_wrap(err, "container %.12s", id) : 0;
 }
 
@@ -524,14 +510,14 @@ static bool cont_counter(struct nlk *nl, const char *outer, const char *inner,
     if (link_get(nl, outer, &l, &err) != 0)
         return false;
     /* Seen from the other end of the pair: what we received it sent. */
-    *o = (struct net_counters){ .rx_bytes = l.tx_bytes,
-                                .rx_packets = l.tx_packets,
-                                .rx_errors = l.tx_errors,
-                                .rx_dropped = l.tx_dropped,
-                                .tx_bytes = l.rx_bytes,
-                                .tx_packets = l.rx_packets,
-                                .tx_errors = l.rx_errors,
-                                .tx_dropped = l.rx_dropped };
+    *o = (struct net_counters){ .rx_bytes = l.stats.tx_bytes,
+                                .rx_packets = l.stats.tx_packets,
+                                .rx_errors = l.stats.tx_errors,
+                                .rx_dropped = l.stats.tx_dropped,
+                                .tx_bytes = l.stats.rx_bytes,
+                                .tx_packets = l.stats.rx_packets,
+                                .tx_errors = l.stats.rx_errors,
+                                .tx_dropped = l.stats.rx_dropped };
     snprintf(o->name, sizeof(o->name), "%s", inner);
     return true;
 }

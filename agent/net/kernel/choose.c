@@ -58,6 +58,14 @@ struct kern_port *kern_gateway_port6(const struct kern_cont *c)
     return best;
 }
 
+const struct kern_port *kern_mesh_port(const struct kern_cont *c)
+{
+    for (size_t i = 0; i < c->n_ports; i++)
+        if (c->ports[i].net->t->ingress)
+            return &c->ports[i];
+    return NULL;
+}
+
 uint32_t kern_cont_addr(const struct kern_cont *c)
 {
     const struct kern_port *best = kern_gateway_port(c);

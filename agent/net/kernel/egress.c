@@ -115,20 +115,17 @@ static int egress_choose(struct kern *k, const struct kern_options *o, struct eg
     return r;
 }
 
-static int egress_link_sysctls(const char *name, struct sw_err *err)
+int egress_link_sysctls(const char *name, struct sw_err *err)
 {
     static const char *const on[] = {
         "route_localnet", /* 127.0.0.1:port of the node */
         "rp_filter",      /* no foreign source from the container */
         "forwarding",
     };
-    char path[128];
     int r = 0;
 
-    for (size_t i = 0; r == 0 && i < SW_ARRAY_LEN(on); i++) {
-        snprintf(path, sizeof(path), "net/ipv4/conf/%s/%s", name, on[i]);
-        r = ns_sysctl(path, "1", err);
-    }
+    for (size_t i = 0; r == 0 && i < SW_ARRAY_LEN(on); i++)
+        r = ns_sysctl(ns_conf("ipv4", name, on[i]).s, "1", err);
     return r;
 }
 
@@ -156,12 +153,9 @@ int egress_init(struct kern *k, const struct kern_options *o, struct sw_err *err
     link_mac_of(k->bridge_subnet + 1, mac);
     if (f.bridge == 0) {
         link_add_bridge(&k->node, k->bridge_name, mac, 0);
-        r = nlk_commit(&k->node, err);
-        if (r == 0)
-            r = link_get(&k->node, k->bridge_name, &l, err);
+        if (link_commit_new(&k->node, k->bridge_name, &l, err) < 0)
+            return err->code;
     }
-    if (r != 0)
-        return r < 0 ? r : sw_err_set(err, -EIO, "%s vanished", k->bridge_name);
     k->bridge = l.index;
     link_up(&k->node, l.index);
     link_addr_add(&k->node, l.index, k->bridge_subnet + 1, k->bridge_len);
@@ -180,11 +174,11 @@ int egress_delete(struct kern *k, struct sw_err *err)
 int egress_link(struct kern *k, const struct kern_cont *c, const char *name, int index,
                 struct sw_err *err)
 {
-    struct link_route route = { .dst = c->egress_addr, .dst_len = 32, .oif = index };
+    struct link_route route = { .dst = sw_prefix4(c->egress_addr, 32), .oif = index };
     int r;
 
-    link_neigh_mac(&k->node, index, c->egress_addr, c->result.ifaces[c->n_ports].mac);
-    link_route_add(&k->node, &route);
+    link_neigh_set(&k->node, index, sw_ip4(c->egress_addr), c->result.ifaces[c->n_ports].mac);
+    link_route_add(&k->node, &route, "route");
     r = nlk_commit(&k->node, err);
     if (r < 0)
         return r;
@@ -201,11 +195,10 @@ static void egress_open_link(const char *name, bool on)
 {
     static const char *const knobs[] = { "route_localnet", "forwarding" };
     struct sw_err err;
-    char path[128];
 
     for (size_t i = 0; i < SW_ARRAY_LEN(knobs); i++) {
-        snprintf(path, sizeof(path), "net/ipv4/conf/%s/%s", name, knobs[i]);
-        if (ns_sysctl(path, on ? "1" : "0", &err) < 0 && err.code != -ENOENT)
+        if (ns_sysctl(ns_conf("ipv4", name, knobs[i]).s, on ? "1" : "0", &err) < 0 &&
+            err.code != -ENOENT)
             log_warn("cannot set the forwarding sysctls of an interface link=%s error=%s", name,
                      err.msg);
     }
@@ -274,10 +267,8 @@ static int egress_addr_take(struct kern *k, bool default_bridge, uint32_t *addr,
 static struct sw_prefix overlay_overlap(const struct table *t, struct sw_prefix with)
 {
     for (size_t i = 0; t->local == NULL && !t->ingress && i <= t->n_more; i++) {
-        struct table_subnet s = i < t->n_more ? t->more[i] : table_subnet_of(t, t->subnet);
-
-        if (sw_prefix_overlap(sw_prefix4(s.base, s.len), with))
-            return sw_prefix4(s.base, s.len);
+        if (sw_prefix_overlap(table_subnet_at(t, i), with))
+            return table_subnet_at(t, i);
     }
     return (struct sw_prefix){ 0 };
 }

@@ -220,9 +220,8 @@ static void queue_deletions(struct nlk *nl, struct sw_buf *tuples, uint8_t famil
         const struct nlattr *a = (const void *)(tuples->data + at);
         struct nl_msg *m = ct_msg(IPCTNL_MSG_CT_DELETE, 0, family);
 
-        if (m != NULL)
-            nla_put(m, CTA_TUPLE_ORIG | NLA_F_NESTED, nla_len(a), nla_data(a));
-        if (m != NULL && zone != 0)
+        nla_put(m, CTA_TUPLE_ORIG | NLA_F_NESTED, nla_len(a), nla_data(a));
+        if (zone != 0)
             nla_put_u16(m, CTA_ZONE, htons(zone));
         nlk_queue(nl, m, ENOENT, "delete connection");
         at += (size_t)nla_total_size(nla_len(a));
@@ -235,13 +234,9 @@ static void queue_deletions(struct nlk *nl, struct sw_buf *tuples, uint8_t famil
 static struct nl_msg *backend_dump_msg(uint32_t backend)
 {
     struct nl_msg *m = ct_msg(IPCTNL_MSG_CT_GET, NLM_F_DUMP, AF_INET);
-    struct nlattr *outer;
-    struct nlattr *ip;
+    struct nlattr *outer = nla_nest_start(m, CTA_TUPLE_REPLY | NLA_F_NESTED);
+    struct nlattr *ip = nla_nest_start(m, CTA_TUPLE_IP | NLA_F_NESTED);
 
-    if (m == NULL)
-        return NULL;
-    outer = nla_nest_start(m, CTA_TUPLE_REPLY | NLA_F_NESTED);
-    ip = nla_nest_start(m, CTA_TUPLE_IP | NLA_F_NESTED);
     nla_put_u32(m, CTA_IP_V4_SRC, htonl(backend));
     nla_nest_end(m, ip);
     nla_nest_end(m, outer);
@@ -277,7 +272,7 @@ static int dump_all(struct flush *f, struct nlk *nl, struct sw_err *err)
 static int flush_in(struct flush *f, int ns, struct sw_err *err)
 {
     struct sw_err ignored;
-    struct nlk nl = { 0 };
+    SW_CLEANUP(nlk_close) struct nlk nl = { 0 };
     long entries = 1;
     int r = ns_enter(ns, err);
 
@@ -297,7 +292,6 @@ static int flush_in(struct flush *f, int ns, struct sw_err *err)
     queue_deletions(&nl, &f->found[1], AF_INET6, f->zone);
     if (nlk_commit(&nl, r == 0 ? err : &ignored) < 0)
         r = err->code;
-    nlk_close(&nl);
     return r;
 }
 
@@ -334,7 +328,7 @@ static void flush_mesh(struct flush *f)
     if (f->n_gone == 0 && f->n_ports == 0)
         return;
     if (link_get(&f->k->node, KERN_LEG_NAME, &l, &ignored) == 0 && (l.flags & IFF_RUNNING))
-        now = (struct kern_mesh_traffic){ l.index, l.tx_packets + l.tx_dropped };
+        now = (struct kern_mesh_traffic){ l.index, l.stats.tx_packets + l.stats.tx_dropped };
     if (f->n_ports == 0 && now.link != 0 && now.link == idle->link && now.packets == idle->packets)
         return;
     flush_node(f);

@@ -54,16 +54,14 @@ struct router_search {
 static void router_search_link(void *arg, const struct link_info *l)
 {
     struct router_search *s = arg;
-    char path[128];
+    const struct ns_path path = s->family == FORWARDING_IP4
+                                    ? ns_conf("ipv4", l->name, "forwarding")
+                                    : ns_conf("ipv6", l->name, "force_forwarding");
 
     if (l->group == KERN_FAILCLOSED_GROUP || name_is_egress(l->name) ||
         strcmp(l->name, KERN_LEG_NAME) == 0)
         return;
-    if (s->family == FORWARDING_IP4)
-        (void)snprintf(path, sizeof(path), "net/ipv4/conf/%s/forwarding", l->name);
-    else
-        (void)snprintf(path, sizeof(path), "net/ipv6/conf/%s/force_forwarding", l->name);
-    if (sysctl_is_set(path))
+    if (sysctl_is_set(path.s))
         (void)snprintf(s->link, sizeof(s->link), "%s", l->name);
 }
 
@@ -107,13 +105,12 @@ bool forwarding_is_restricted(const struct kern *k, enum forwarding_family famil
 /* With forwarding enabled, an interface ignores router advertisements unless accept_ra is 2. */
 static void keep_accepting_ra(const char *link)
 {
+    const struct ns_path path = ns_conf("ipv6", link, "accept_ra");
     struct sw_err ignored;
-    char path[128];
     long now = 0;
 
-    (void)snprintf(path, sizeof(path), "net/ipv6/conf/%s/accept_ra", link);
-    if (ns_sysctl_get(path, &now) == 0 && now == 1)
-        (void)ns_sysctl(path, "2", &ignored);
+    if (ns_sysctl_get(path.s, &now) == 0 && now == 1)
+        (void)ns_sysctl(path.s, "2", &ignored);
 }
 
 static void keep_link_accepting_ra(void *arg, const struct link_info *l)

@@ -11,12 +11,9 @@
 
 #include "agent/net/kernel/ip6.h"
 #include "agent/net/kernel/kern_priv.h"
-#include "agent/net/kernel/return_bpf.h"
 #include "agent/net/model/rules.h"
-#include "agent/net/netlink/local_route.h"
 #include "agent/net/netlink/nft.h"
 #include "agent/net/netlink/ns.h"
-#include "agent/net/netlink/peer6.h"
 #include "agent/net/netlink/policy.h"
 #include "agent/net/routing/return_routes.h"
 #include "common/base/alloc.h"
@@ -93,17 +90,15 @@ static void inside_return_routes(struct nlk *nl, const struct kern_port *p, bool
     /* The node's ingress address is not a local address there, so it does not answer ARP. */
     if (p->net->t->own_addr != 0)
         link_neigh_put(nl, p->inner, p->net->t->own_addr);
-    policy_route_add(nl, &rule, p->inner, &gateway);
-    policy_rule_add(nl, &rule);
+    policy_add(nl, &rule, p->inner, &gateway);
     if (!ip6)
         return;
     rule.family = AF_INET6;
     link_mac_of(RULES_RETURN_GATEWAY, mac);
-    link_neigh6_put(nl, p->inner, &gateway6, mac);
-    policy_route_add(nl, &rule, p->inner, &gateway6);
-    policy_rule_add(nl, &rule);
-    policy_rule_add(nl, &udp6);
-    local_route_add(nl, INSIDE_LO, sw_ip4(NET_PROXY_SOURCE), &own); /* see proxy.h */
+    link_neigh_set(nl, p->inner, gateway6, mac);
+    policy_add(nl, &rule, p->inner, &gateway6);
+    policy_add(nl, &udp6, p->inner, &gateway6);
+    link_local_route_add(nl, INSIDE_LO, sw_ip4(NET_PROXY_SOURCE), &own); /* see proxy.h */
 }
 
 /* Replaces the IPv4 return route by one with @mtu. It has its own table and rule, as in the containers
@@ -120,8 +115,7 @@ static void inside_return_mtu4(struct nlk *nl, const struct kern_port *p, uint32
 
     if (mtu == 0)
         return;
-    policy_route_add(nl, &rule, p->inner, &gateway);
-    policy_rule_add(nl, &rule);
+    policy_add(nl, &rule, p->inner, &gateway);
 }
 
 /* The mesh sends IPv6 clients to every task, including one whose interface @l was created while
@@ -145,11 +139,10 @@ static void inside_subnet_routes(struct nlk *nl, const struct kern_port *p)
     const struct table *t = p->net->t;
 
     for (size_t i = 0; !t->ingress && i <= t->n_more; i++) {
-        struct table_subnet s = i < t->n_more ? t->more[i] : table_subnet_of(t, t->subnet);
-        struct link_route route = { .dst = s.base, .dst_len = s.len, .oif = p->inner };
+        struct link_route route = { .dst = table_subnet_at(t, i), .oif = p->inner };
 
-        if (s.base != table_subnet_of(t, p->addr).base)
-            link_route_add(nl, &route);
+        if (sw_ip4_number(route.dst.ip) != table_subnet_of(t, p->addr).base)
+            link_route_add(nl, &route, "route");
     }
 }
 
@@ -178,10 +171,9 @@ static int inside_port(struct kern *k, struct nlk *nl, struct kern_port *p, stru
                        struct sw_err *err)
 {
     struct link_info l;
-    int r = link_get(nl, p->inner_name, &l, err);
 
-    if (r != 0)
-        return r < 0 ? r : sw_err_set(err, -ENODEV, "%s vanished", p->inner_name);
+    if (link_find(nl, p->inner_name, &l, err) < 0)
+        return err->code;
     p->inner = l.index;
     if (p->addr != 0)
         link_addr_add(nl, p->inner, p->addr, table_subnet_of(p->net->t, p->addr).len);
@@ -205,42 +197,37 @@ static int inside_port(struct kern *k, struct nlk *nl, struct kern_port *p, stru
  * subnet. See rules_https.c. */
 static void inside_https_route(struct nlk *nl, const struct link_route *egress)
 {
-    const struct sw_ip gateway = sw_ip4(egress->gateway);
     const struct policy_rule rule = { .family = AF_INET,
                                       .pref = INSIDE_RULE_HTTPS,
                                       .table = INSIDE_RULE_HTTPS };
 
-    policy_route_add(nl, &rule, egress->oif, &gateway);
-    policy_rule_add(nl, &rule);
+    policy_add(nl, &rule, egress->oif, &egress->gateway);
 }
 
 static int inside_egress(struct kern *k, struct nlk *nl, struct kern_cont *c,
                          struct sysctls sysctls, struct sw_err *err)
 {
     const struct net_iface *i = &c->result.ifaces[c->n_ports];
-    struct link_route route = { .gateway = k->bridge_subnet + 1 };
-    struct sw_prefix range = egress_default_bridge_range(k);
+    struct link_route route = { .gateway = sw_ip4(k->bridge_subnet + 1) };
     struct link_info l;
-    int r = link_get(nl, i->name, &l, err);
 
-    if (r != 0)
-        return r < 0 ? r : sw_err_set(err, -ENODEV, "%s vanished", i->name);
+    if (link_find(nl, i->name, &l, err) < 0)
+        return err->code;
     link_addr_add(nl, l.index, c->egress_addr, k->bridge_len);
     if (!(l.flags & IFF_UP))
         link_up(nl, l.index);
-    link_neigh_put(nl, l.index, route.gateway);
+    link_neigh_put(nl, l.index, k->bridge_subnet + 1);
     route.oif = l.index;
     if (c->egress_addr == rules_alternate_addr(c->egress_addr))
-        link_route_add(nl,
-                       &(struct link_route){ .dst = route.gateway, .dst_len = 32, .oif = l.index });
+        link_route_add(nl, &(struct link_route){ .dst = { route.gateway, 32 }, .oif = l.index },
+                       "route");
     if (kern_gateway_port(c) == NULL)
-        link_route_add(nl, &route);
+        link_route_add(nl, &route, "route");
     if (c->https_proxy)
         inside_https_route(nl, &route);
     if (c->bridge) { /* the default bridge has no ports: route to its other containers */
-        route.dst = sw_ip4_number(range.ip);
-        route.dst_len = range.bits;
-        link_route_add(nl, &route);
+        route.dst = egress_default_bridge_range(k);
+        link_route_add(nl, &route, "route");
     }
     if (ip6_inside_egress(nl, c, &l, err) < 0)
         return err->code;
@@ -254,8 +241,7 @@ int inside_links(struct kern *k, struct kern_cont *c, const struct net_attach *a
 {
     const struct kern_port *way = kern_gateway_port(c);
     const struct kern_port *way6 = c->egress_addr6.len == 0 ? kern_gateway_port6(c) : NULL;
-    struct link_route out = { 0 };
-    struct nlk nl;
+    SW_CLEANUP(nlk_close) struct nlk nl = { 0 };
     int r = nlk_open(&nl, NETLINK_ROUTE, err);
 
     if (r < 0)
@@ -265,18 +251,19 @@ int inside_links(struct kern *k, struct kern_cont *c, const struct net_attach *a
         r = inside_port(k, &nl, &c->ports[i], sysctls_of(c, a, i), err);
     if (r == 0 && c->egress_addr != 0)
         r = inside_egress(k, &nl, c, sysctls_of(c, a, c->n_ports), err);
-    if (r == 0 && way != NULL) {
-        out.gateway = way->net->t->gateway;
-        out.oif = way->inner;
-        link_route_add(&nl, &out);
-    }
+    if (r == 0 && way != NULL)
+        link_route_add(
+            &nl, &(struct link_route){ .gateway = sw_ip4(way->net->t->gateway), .oif = way->inner },
+            "route");
     if (r == 0 && way6 != NULL && way6->addr6.len != 0)
-        link_route6_add(&nl, way6->inner, &way6->net->t->local->gateway6);
+        link_route_add(
+            &nl,
+            &(struct link_route){ .gateway = way6->net->t->local->gateway6, .oif = way6->inner },
+            "IPv6 route");
     if (r == 0)
         r = nlk_commit(&nl, err);
     for (size_t i = 0; r == 0 && i < c->result.n_ifaces; i++)
         link_settle(&nl, c->result.ifaces[i].name);
-    nlk_close(&nl);
     return r;
 }
 
@@ -312,8 +299,6 @@ static int inside_apply(struct kern *k, struct kern_cont *c, const struct kern_p
                         bool link_rules, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
-    struct nft_ctx *ctx;
-    int r;
 
     if (c->has_table && (c->is_task || is_on_overlay(c)))
         rules_task_clear(&b, k->ip6_in_kernel);
@@ -327,19 +312,8 @@ static int inside_apply(struct kern *k, struct kern_cont *c, const struct kern_p
         inside_return_text(&b, c, mesh);
     if (b.len == 0 && !sw_buf_failed(&b))
         return 0;
-    ctx = nft_open();
-    r = kern_nft(k, ctx, &b, err);
-    nft_close(ctx);
     c->has_table = true;
-    return r;
-}
-
-static const struct kern_port *find_mesh_port(const struct kern_cont *c)
-{
-    for (size_t i = 0; i < c->n_ports; i++)
-        if (c->ports[i].net->t->ingress)
-            return &c->ports[i];
-    return NULL;
+    return kern_nft_here(k, &b, err);
 }
 
 static void zone_sysctls(const struct net_attach *a)
@@ -362,26 +336,23 @@ static void zone_sysctls(const struct net_attach *a)
 void inside_zones(struct kern *k, const struct kern_cont *c, const struct net_attach *a)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
-    const struct kern_port *mesh = find_mesh_port(c);
-    struct nft_ctx *ctx;
+    const struct kern_port *mesh = kern_mesh_port(c);
     struct sw_err err;
 
     if (mesh == NULL)
         return;
     rules_return_zones(&b, mesh->inner_name);
-    ctx = nft_open();
-    if (kern_nft(k, ctx, &b, &err) == 0)
+    if (kern_nft_here(k, &b, &err) == 0)
         zone_sysctls(a);
     else
         log_warn("cannot set up conntrack zones: a client cannot use one source port through two "
                  "nodes container=%.12s error=%s",
                  c->id, err.msg);
-    nft_close(ctx);
 }
 
 int inside_rules(struct kern *k, struct kern_cont *c, struct sw_err *err)
 {
-    const struct kern_port *mesh = find_mesh_port(c);
+    const struct kern_port *mesh = kern_mesh_port(c);
     int r = inside_apply(k, c, mesh, true, err);
 
     if (mesh != NULL && sw_in_user_ns())
@@ -442,7 +413,7 @@ static int resolver_socket(int type, uint16_t *port, struct sw_err *err)
 }
 
 /* Not port 53 itself: a name server in the container could not bind it any more. */
-int inside_resolver(struct kern *k, struct nft_ctx *ctx, int fds[NETD_DNS_FDS], struct sw_err *err)
+int inside_resolver(struct kern *k, int fds[NETD_DNS_FDS], struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
     SW_CLEANUP(sw_close_ptr) int udp = -1;
@@ -463,7 +434,7 @@ int inside_resolver(struct kern *k, struct nft_ctx *ctx, int fds[NETD_DNS_FDS], 
     if (own < 0 || own_tcp < 0)
         return sw_err_errno(err, errno, "resolver socket");
     rules_resolver(&b, udp_port, tcp_port);
-    if (kern_nft(k, ctx, &b, err) < 0)
+    if (kern_nft_here(k, &b, err) < 0)
         return sw_err_wrap(err, "resolver rules");
     fds[0] = sw_steal_fd(&udp);
     fds[1] = sw_steal_fd(&tcp);

@@ -27,7 +27,7 @@ int inside_rules(struct kern *k, struct kern_cont *c, struct sw_err *err);
 /** inside_resolver() - sockets at 127.0.0.11 and the rules that lead port 53 to them.
  * @fds: returned: UDP, listening TCP, and one for the container's own nameservers.
  * Return: 0 or -errno. */
-int inside_resolver(struct kern *k, struct nft_ctx *ctx, int fds[NETD_DNS_FDS], struct sw_err *err);
+int inside_resolver(struct kern *k, int fds[NETD_DNS_FDS], struct sw_err *err);
 
 /* A change of a network: its entries before and after, as far as they may differ. */
 struct inside_delta {

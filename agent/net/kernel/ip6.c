@@ -11,17 +11,13 @@
 
 #include "agent/net/kernel/kern_priv.h"
 #include "agent/net/netlink/ns.h"
-#include "agent/net/netlink/peer6.h"
 
 /* The node's end of every egress link has this address. */
 static const struct sw_ip egress_gateway = { 16, { 0xfe, 0x80, [15] = 1 } };
 
 static int set_sysctl(const char *link, const char *name, const char *value, struct sw_err *err)
 {
-    char path[80];
-
-    (void)snprintf(path, sizeof(path), "net/ipv6/conf/%s/%s", link, name);
-    return ns_sysctl(path, value, err);
+    return ns_sysctl(ns_conf("ipv6", link, name).s, value, err);
 }
 
 /* Link-local addresses are derived from unique MACs, so they need no duplicate address detection.
@@ -42,19 +38,14 @@ void ip6_disable(const char *link)
     (void)set_sysctl(link, "disable_ipv6", "1", &ignored);
 }
 
-static bool is_enabled(const char *link)
-{
-    char path[80];
-    long disabled = 1;
-
-    (void)snprintf(path, sizeof(path), "net/ipv6/conf/%s/disable_ipv6", link);
-    return ns_sysctl_get(path, &disabled) == 0 && disabled == 0;
-}
-
 /* An interface that is in use keeps the sysctls that its endpoint or its container has set. */
 static bool is_configured(const struct link_info *l)
 {
-    return (l->flags & IFF_UP) && is_enabled(l->name);
+    long disabled = 1;
+
+    if (l->flags & IFF_UP)
+        (void)ns_sysctl_get(ns_conf("ipv6", l->name, "disable_ipv6").s, &disabled);
+    return disabled == 0;
 }
 
 void ip6_init(struct kern *k)
@@ -180,7 +171,8 @@ int ip6_inside_egress(struct nlk *nl, const struct kern_cont *c, const struct li
     if (!is_configured(l) && ip6_enable(l->name, err) < 0)
         return err->code;
     link_addr6_add(nl, l->index, &c->egress_addr6, 128);
-    link_route6_add(nl, l->index, &egress_gateway);
+    link_route_add(nl, &(struct link_route){ .gateway = egress_gateway, .oif = l->index },
+                   "IPv6 route");
     return 0;
 }
 
@@ -194,6 +186,7 @@ int ip6_egress_link(struct kern *k, const struct kern_cont *c, const char *name,
     if (ip6_forwarding_start(k, err) < 0 || ip6_enable(name, err) < 0)
         return err->code;
     link_addr6_add(&k->node, index, &egress_gateway, 64);
-    link_host_route6_add(&k->node, index, &c->egress_addr6);
+    link_route_add(&k->node, &(struct link_route){ .dst = { c->egress_addr6, 128 }, .oif = index },
+                   "IPv6 host route");
     return nlk_commit(&k->node, err);
 }

@@ -76,6 +76,13 @@ int kern_nft(struct kern *k, struct nft_ctx *c, const struct sw_buf *text, struc
     return r;
 }
 
+int kern_nft_here(struct kern *k, const struct sw_buf *text, struct sw_err *err)
+{
+    SW_CLEANUP(nft_close_ptr) struct nft_ctx *c = nft_open();
+
+    return kern_nft(k, c, text, err);
+}
+
 int kern_new(struct kern **out, const struct kern_options *o, struct sw_err *err)
 {
     struct kern *k = sw_calloc(1, sizeof(*k));

@@ -69,6 +69,10 @@ void flood_forget(struct kern_net *n); /* frees the counts and leaves the kernel
 /* local_link.c: local networks */
 /** local_apply() - like overlay_apply(), for a local network: its bridge and its gateway link. */
 int local_apply(struct kern *k, struct kern_net *n, const struct table *t, struct sw_err *err);
+/** leg_add() - create the gateway link of the local or ingress network @n, with @port in its bridge.
+ * The node's end stays down, and is described in @out. */
+int leg_add(struct kern *k, const struct kern_net *n, const struct table *t, const char *port,
+            struct link_info *out, struct sw_err *err);
 void local_text(struct sw_buf *b, const struct table *t, bool add);
 /** local_admit() - add or remove the node's rules for one local network. After a failure all rules
  * are marked for rebuilding. */
@@ -157,6 +161,8 @@ int egress_delete(struct kern *k, struct sw_err *err);
  * @index. */
 int egress_link(struct kern *k, const struct kern_cont *c, const char *name, int index,
                 struct sw_err *err);
+/** egress_link_sysctls() - set the IPv4 sysctls of the node's end of a link to containers. */
+int egress_link_sysctls(const char *name, struct sw_err *err);
 /** egress_open() - set the sysctls "forwarding" and "route_localnet" on all interfaces that lead to
  * containers. They may be on only while the nftables rules are installed. */
 void egress_open(struct kern *k, bool on);
@@ -274,6 +280,11 @@ static inline bool net_has_own_link(const struct kern_net *n)
 /* firewall.c */
 void kern_firewall_link(const char *link, bool add);
 
+/* return_bpf.c */
+/** return_bpf_attach() - attach the filters to interface @index of the thread's network namespace,
+ * replacing earlier ones. */
+int return_bpf_attach(int index, struct sw_err *err);
+
 /* readopt.c */
 /** readopt_links() - read the interface names and addresses of an adopted container. The thread is
  * in the container's namespace. */
@@ -303,6 +314,8 @@ struct kern_port *kern_gateway_port(const struct kern_cont *c);
 /** kern_gateway_port6() - likewise for IPv6. Among equal priorities, kern_gateway_port() comes
  * first. */
 struct kern_port *kern_gateway_port6(const struct kern_cont *c);
+/** kern_mesh_port() - the port of @c on the ingress network, or NULL. */
+const struct kern_port *kern_mesh_port(const struct kern_cont *c);
 /** kern_cont_addr() - the address at which the node reaches the container; 0 if it cannot. */
 uint32_t kern_cont_addr(const struct kern_cont *c);
 
@@ -355,5 +368,7 @@ void kern_cont_forget(struct kern *k, bool egress_too);
 void kern_net_release(struct kern *k, struct kern_net *n); /* drop one reference */
 /* Does nothing for an empty @text, but fails if it is empty because an allocation has failed. */
 int kern_nft(struct kern *k, struct nft_ctx *c, const struct sw_buf *text, struct sw_err *err);
+/** kern_nft_here() - kern_nft() in the namespace that the thread is in. */
+int kern_nft_here(struct kern *k, const struct sw_buf *text, struct sw_err *err);
 
 #endif

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/net/kernel/ip6.h"
 #include "agent/net/kernel/kern_priv.h"
 #include "agent/net/model/rules.h"
 #include "agent/net/netlink/ns.h"
@@ -17,62 +18,59 @@
 /* The address that the MAC of the gateway link is derived from. */
 static uint32_t leg_mac_addr(const struct table *t)
 {
+    if (t->local == NULL)
+        return t->own_addr;
     return t->local->no_ip4 ? 1 : t->gateway;
 }
 
 static int leg_sysctls(const char *link, bool ip6, struct sw_err *err)
 {
-    static const char *const on[] = { "route_localnet", "rp_filter", "forwarding" };
-    struct sw_err ignored;
-    char path[128];
-    int r = 0;
+    int r = egress_link_sysctls(link, err);
 
-    for (size_t i = 0; r == 0 && i < SW_ARRAY_LEN(on); i++) {
-        (void)snprintf(path, sizeof(path), "net/ipv4/conf/%s/%s", link, on[i]);
-        r = ns_sysctl(path, "1", err);
+    if (!ip6) {
+        ip6_disable(link);
+        return r;
     }
     /* Ignore router advertisements from containers (CVE-2020-13401). */
-    (void)snprintf(path, sizeof(path), "net/ipv6/conf/%s/accept_ra", link);
-    if (r == 0 && ip6)
-        r = ns_sysctl(path, "0", err);
-    (void)snprintf(path, sizeof(path), "net/ipv6/conf/%s/disable_ipv6", link);
-    if (ip6)
-        return r == 0 ? ns_sysctl(path, "0", err) : r;
-    (void)ns_sysctl(path, "1", &ignored);
-    return r;
+    if (r == 0)
+        r = ns_sysctl(ns_conf("ipv6", link, "accept_ra").s, "0", err);
+    return r == 0 ? ns_sysctl(ns_conf("ipv6", link, "disable_ipv6").s, "0", err) : r;
 }
 
-static int leg_create(struct kern *k, const struct kern_net *n, const struct table *t,
-                      const char *port, struct sw_err *err)
+int leg_add(struct kern *k, const struct kern_net *n, const struct table *t, const char *port,
+            struct link_info *out, struct sw_err *err)
 {
     struct link_info l;
     uint8_t mac[6];
     struct link_veth v = { .name = port,
                            .master = n->bridge,
                            .mtu = n->mtu,
-                           .peer_name = t->local->link,
+                           .peer_name = t->local != NULL ? t->local->link : KERN_LEG_NAME,
                            .peer_mac = mac,
                            .peer_ns = k->home };
-    int r = link_get(&k->node, t->local->link, &l, err);
 
-    if (r == 0)
-        return sw_err_set(err, SW_E_CONFLICT, "interface %s already exists", t->local->link);
     link_mac_of(leg_mac_addr(t), mac);
-    if (r == LINK_ABSENT) {
-        link_add_veth(&k->over, &v);
-        r = nlk_commit(&k->over, err);
-    }
-    if (r == 0)
-        r = link_get(&k->node, t->local->link, &l, err);
-    if (r == 0) {
-        failclosed_link(k, l.index, failclosed_gateway_program(t));
-        r = link_get(&k->over, port, &l, err);
-    }
-    if (r != 0)
-        return r < 0 ? r : sw_err_set(err, -EIO, "%s vanished", port);
+    link_add_veth(&k->over, &v);
+    if (link_commit_new(&k->over, port, &l, err) < 0 ||
+        link_find(&k->node, v.peer_name, out, err) < 0)
+        return err->code;
+    failclosed_link(k, out->index, failclosed_gateway_program(t));
     link_set_port(&k->over, l.index, LINK_PORT_CONTAINER);
     link_fdb_put(&k->over, l.index, leg_mac_addr(t), NULL);
     return nlk_commit(&k->over, err);
+}
+
+static int leg_replace(struct kern *k, const struct kern_net *n, const struct table *t,
+                       const char *port, struct sw_err *err)
+{
+    struct link_info l;
+    int r = link_remove(&k->over, port, err);
+
+    if (r == 0)
+        r = link_get(&k->node, t->local->link, &l, err);
+    if (r == 0)
+        return sw_err_set(err, SW_E_CONFLICT, "interface %s already exists", t->local->link);
+    return r < 0 ? r : leg_add(k, n, t, port, &l, err);
 }
 
 static int leg_up(struct kern *k, const struct kern_net *n, const struct table *t,
@@ -80,10 +78,10 @@ static int leg_up(struct kern *k, const struct kern_net *n, const struct table *
 {
     bool ip6 = t->subnet6.ip.len != 0 && !t->local->options.ip6.no_address;
     struct link_info l;
-    int r = link_get(&k->node, t->local->link, &l, err);
+    int r = link_find(&k->node, t->local->link, &l, err);
 
-    if (r != 0)
-        return r < 0 ? r : sw_err_set(err, -EIO, "%s vanished", t->local->link);
+    if (r < 0)
+        return r;
     if (l.mtu != n->mtu)
         link_set_mtu(&k->node, l.index, n->mtu);
     if (t->local->alt_name[0] != '\0')
@@ -121,17 +119,6 @@ static bool leg_exists(struct kern *k, const struct kern_net *n, const struct ta
            memcmp(inner.mac, mac, sizeof(mac)) == 0;
 }
 
-static int leg_remove(struct kern *k, const char *port, struct sw_err *err)
-{
-    struct link_info l;
-    int r = link_get(&k->over, port, &l, err);
-
-    if (r != 0)
-        return r < 0 ? r : 0;
-    link_del(&k->over, l.index);
-    return nlk_commit(&k->over, err);
-}
-
 int local_apply(struct kern *k, struct kern_net *n, const struct table *t, struct sw_err *err)
 {
     char port[NET_IFNAME_MAX];
@@ -146,11 +133,8 @@ int local_apply(struct kern *k, struct kern_net *n, const struct table *t, struc
     n->mtu = t->mtu != 0 ? t->mtu : LOCAL_MTU;
     if (r == 0)
         r = overlay_bridge(k, n, t, err);
-    if (r == 0 && !leg_exists(k, n, t, port)) {
-        r = leg_remove(k, port, err);
-        if (r == 0)
-            r = leg_create(k, n, t, port, err);
-    }
+    if (r == 0 && !leg_exists(k, n, t, port))
+        r = leg_replace(k, n, t, port, err);
     if (r == 0)
         r = leg_up(k, n, t, err);
     n->has_leg = r == 0;

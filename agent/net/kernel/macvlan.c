@@ -6,6 +6,7 @@
 
 #include "agent/net/kernel/kern_priv.h"
 #include "agent/net/netlink/ns.h"
+#include "common/base/alloc.h"
 #include "common/log/log.h"
 
 #define PROBE "swm0"
@@ -53,12 +54,10 @@ static int make_own_parent(struct kern *k, const struct table *t, struct sw_err 
         r = link_get(&k->over, peer, &l, err);
     if (r == LINK_ABSENT) {
         link_add_veth(&k->over, &v);
-        r = nlk_commit(&k->over, err);
-        if (r == 0)
-            r = link_get(&k->over, peer, &l, err);
+        r = link_commit_new(&k->over, peer, &l, err);
     }
-    if (r != 0)
-        return r < 0 ? r : sw_err_set(err, -EIO, "%s vanished", peer);
+    if (r < 0)
+        return r;
     link_up(&k->over, l.index); /* the parent has no carrier without it */
     r = nlk_commit(&k->over, err);
     link_settle(&k->over, name);
@@ -90,10 +89,8 @@ int macvlan_apply(struct kern *k, struct kern_net *n, const struct table *t, str
         return sw_err_set(err, SW_E_UNSUPPORTED,
                           "the driver %s is not supported by this node's kernel",
                           t->local->ipvlan ? "ipvlan" : "macvlan");
-    if (r == 0 && link_get(nl, PROBE, &l, err) == 0) {
-        link_del(nl, l.index);
-        r = nlk_commit(nl, err);
-    }
+    if (r == 0)
+        r = link_remove(nl, PROBE, err);
     n->dirty = r < 0;
     return r < 0 ? sw_err_wrap(err, "network %s", t->local->name) : 0;
 }
@@ -104,18 +101,12 @@ int macvlan_apply(struct kern *k, struct kern_net *n, const struct table *t, str
 static int rename_link(const char *name, const char *wanted, struct sw_err *err)
 {
     struct link_info l;
-    struct nlk nl;
-    int r = nlk_open(&nl, NETLINK_ROUTE, err);
+    SW_CLEANUP(nlk_close) struct nlk nl = { 0 };
 
-    if (r < 0)
-        return r;
-    r = link_get(&nl, name, &l, err);
-    if (r == 0) {
-        link_rename(&nl, l.index, wanted);
-        r = nlk_commit(&nl, err);
-    }
-    nlk_close(&nl);
-    return r == LINK_ABSENT ? sw_err_set(err, -ENODEV, "%s vanished", name) : r;
+    if (nlk_open(&nl, NETLINK_ROUTE, err) < 0 || link_find(&nl, name, &l, err) < 0)
+        return err->code;
+    link_rename(&nl, l.index, wanted);
+    return nlk_commit(&nl, err);
 }
 
 int macvlan_link(struct kern *k, const struct kern_cont *c, const struct kern_port *p,
@@ -150,15 +141,12 @@ int macvlan_link(struct kern *k, const struct kern_cont *c, const struct kern_po
 
 static int delete_link(const struct kern_port *p, struct sw_err *err)
 {
-    struct nlk nl;
-    int r = nlk_open(&nl, NETLINK_ROUTE, err);
+    SW_CLEANUP(nlk_close) struct nlk nl = { 0 };
 
-    if (r < 0)
-        return r;
+    if (nlk_open(&nl, NETLINK_ROUTE, err) < 0)
+        return err->code;
     link_del(&nl, p->inner);
-    r = nlk_commit(&nl, err);
-    nlk_close(&nl);
-    return r;
+    return nlk_commit(&nl, err);
 }
 
 /* The link exists only inside the container, whose namespace another container may keep alive. */

@@ -11,7 +11,6 @@
 #include "agent/net/kernel/ip6.h"
 #include "agent/net/kernel/kern_priv.h"
 #include "agent/net/model/rules.h"
-#include "agent/net/netlink/local_route.h"
 #include "agent/net/netlink/nft.h"
 #include "agent/net/netlink/ns.h"
 #include "agent/net/routing/ingress_route.h"
@@ -25,10 +24,10 @@ static bool mesh_has_ip6(const struct kern *k)
 static int leg_routes(struct kern *k, const struct table *t, struct sw_err *err)
 {
     struct link_info l;
-    int r = link_get(&k->node, KERN_LEG_NAME, &l, err);
+    int r = link_find(&k->node, KERN_LEG_NAME, &l, err);
 
-    if (r != 0)
-        return r < 0 ? r : sw_err_set(err, -EIO, KERN_LEG_NAME " vanished");
+    if (r < 0)
+        return r;
     if (!(l.flags & IFF_UP))
         link_up(&k->node, l.index);
     ingress_route_add(&k->node, l.index, t, overlay_ingress_mtu4(k, t));
@@ -53,35 +52,14 @@ int kern_routing_check(struct kern *k, struct sw_err *err)
     return r == LINK_ABSENT ? ingress_rules_update(&k->node, KERN_LEG_NAME, false, err) : r;
 }
 
-static int leg_make(struct kern *k, struct kern_net *n, const struct table *t, struct sw_err *err)
+static int leg_make(struct kern *k, struct kern_net *n, const struct table *t, const char *port,
+                    struct sw_err *err)
 {
-    char port[NET_IFNAME_MAX];
     struct link_info l;
-    uint8_t mac[6];
-    struct link_veth v = { .name = port,
-                           .master = n->bridge,
-                           .mtu = n->mtu,
-                           .peer_name = KERN_LEG_NAME,
-                           .peer_mac = mac,
-                           .peer_ns = k->home };
-    int r;
+    int r = leg_add(k, n, t, port, &l, err);
 
-    name_of_net(port, 'L', n->key);
-    link_mac_of(t->own_addr, mac);
-    link_add_veth(&k->over, &v);
-    r = nlk_commit(&k->over, err);
-    if (r == 0)
-        r = link_get(&k->over, port, &l, err);
-    if (r != 0)
-        return r < 0 ? r : sw_err_set(err, -EIO, "%s vanished", port);
-    link_set_port(&k->over, l.index, LINK_PORT_CONTAINER);
-    link_fdb_put(&k->over, l.index, t->own_addr, NULL);
-    r = nlk_commit(&k->over, err);
-    if (r == 0)
-        r = link_get(&k->node, KERN_LEG_NAME, &l, err);
-    if (r != 0)
-        return r < 0 ? r : sw_err_set(err, -EIO, KERN_LEG_NAME " vanished");
-    failclosed_link(k, l.index, failclosed_gateway_program(t));
+    if (r < 0)
+        return r;
     ip6_disable(KERN_LEG_NAME); /* until leg_ip6() has turned off duplicate address detection */
     link_up(&k->node, l.index);
     r = nlk_commit(&k->node, err);
@@ -110,24 +88,20 @@ static void leg_loopback_route(struct kern *k, int index)
     long disabled = 1;
 
     if (ns_sysctl_get("net/ipv6/conf/lo/disable_ipv6", &disabled) == 0 && disabled == 0)
-        local_route_add(&k->node, index, (struct sw_ip){ 16, { [15] = 1 } }, NULL);
+        link_local_route_add(&k->node, index, (struct sw_ip){ 16, { [15] = 1 } }, NULL);
 }
 
 static int leg_ip6(struct kern *k, const struct table *t, struct sw_err *err)
 {
     const struct sw_ip addr = table_ip6(t, t->own_addr);
     struct link_info l;
-    int r;
 
     if (!mesh_has_ip6(k)) {
         ip6_disable(KERN_LEG_NAME);
         return 0;
     }
-    r = ip6_enable(KERN_LEG_NAME, err);
-    if (r == 0)
-        r = link_get(&k->node, KERN_LEG_NAME, &l, err);
-    if (r != 0)
-        return r < 0 ? r : sw_err_set(err, -EIO, KERN_LEG_NAME " vanished");
+    if (ip6_enable(KERN_LEG_NAME, err) < 0 || link_find(&k->node, KERN_LEG_NAME, &l, err) < 0)
+        return err->code;
     link_addr6_add(&k->node, l.index, &addr, t->subnet6.bits);
     leg_loopback_route(k, l.index);
     return nlk_commit(&k->node, err);
@@ -156,7 +130,7 @@ int mesh_leg(struct kern *k, struct kern_net *n, const struct table *t, struct s
     } else if (r >= 0) {
         if (r == 0)
             mesh_leg_delete(k, n);
-        r = t->own_addr != 0 ? leg_make(k, n, t, err) : 0;
+        r = t->own_addr != 0 ? leg_make(k, n, t, port, err) : 0;
     }
     if (r == 0 && t->own_addr != 0)
         r = leg_sysctls(err);
@@ -170,17 +144,10 @@ int mesh_leg(struct kern *k, struct kern_net *n, const struct table *t, struct s
 
 void mesh_leg_delete(struct kern *k, struct kern_net *n)
 {
-    struct link_info l;
     struct sw_err err;
-    int r = link_get(&k->node, KERN_LEG_NAME, &l, &err);
 
-    if (r == 0) {
-        link_del(&k->node, l.index);
-        r = nlk_commit(&k->node, &err);
-    }
-    if (r >= 0)
-        r = ingress_rules_update(&k->node, KERN_LEG_NAME, false, &err);
-    if (r < 0)
+    if (link_remove(&k->node, KERN_LEG_NAME, &err) < 0 ||
+        ingress_rules_update(&k->node, KERN_LEG_NAME, false, &err) < 0)
         log_warn("ingress leg not removed error=%s", err.msg);
     n->has_leg = false;
 }

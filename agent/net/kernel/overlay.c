@@ -24,7 +24,6 @@
 #include "agent/net/netd/netd_open.h"
 #include "agent/net/netlink/nft.h"
 #include "agent/net/netlink/ns.h"
-#include "agent/net/netlink/peer6.h"
 #include "common/base/alloc.h"
 #include "common/log/log.h"
 
@@ -54,13 +53,8 @@ void overlay_bypass_br_netfilter(struct kern *k)
 
 int overlay_ns(struct kern *k, struct sw_err *err)
 {
-    static const char *const knobs[][2] = {
-        { "net/ipv6/conf/all/disable_ipv6", "1" },
-        { "net/ipv6/conf/default/disable_ipv6", "1" },
-    };
     SW_CLEANUP(sw_free_ptr) char *dir = sw_asprintf("%s/netns", k->state_dir);
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/netns/overlay", k->state_dir);
-    struct sw_err ignored;
     bool made;
     int r;
 
@@ -76,8 +70,10 @@ int overlay_ns(struct kern *k, struct sw_err *err)
         return r;
     k->has_flood_rules = false;
     r = nlk_open(&k->over, NETLINK_ROUTE, err);
-    for (size_t i = 0; made && i < SW_ARRAY_LEN(knobs); i++)
-        (void)ns_sysctl(knobs[i][0], knobs[i][1], &ignored); /* absent: nothing to turn off */
+    if (made) {
+        ip6_disable("all");
+        ip6_disable("default");
+    }
     bypass_br_netfilter();
     k->overlay_nft = nft_open();
     ns_leave(k->home);
@@ -141,17 +137,14 @@ int overlay_bridge(struct kern *k, struct kern_net *n, const struct table *t, st
     if (r == LINK_ABSENT) {
         link_mac_of(overlay_bridge_addr(t), mac);
         link_add_bridge(&k->over, name, mac, n->mtu);
-        r = nlk_commit(&k->over, err);
-        if (r == 0)
-            r = link_get(&k->over, name, &l, err);
+        r = link_commit_new(&k->over, name, &l, err);
     } else if (r == 0 && l.mtu != n->mtu) {
         link_set_mtu(&k->over, l.index, n->mtu);
         r = nlk_commit(&k->over, err);
     }
-    if (r < 0)
-        return r;
-    n->bridge = l.index;
-    return r == 0 && l.index != 0 ? 0 : sw_err_set(err, -EIO, "bridge %s vanished", name);
+    if (r == 0)
+        n->bridge = l.index;
+    return r;
 }
 
 /* The kernel accepts IPv6 neighbors only on an interface with IPv6. With a link-local address the
@@ -159,14 +152,12 @@ int overlay_bridge(struct kern *k, struct kern_net *n, const struct table *t, st
 static int overlay_bridge_ip6(struct kern *k, const struct kern_net *n, struct sw_err *err)
 {
     char name[NET_IFNAME_MAX];
-    char path[80];
     int r = ns_enter(k->overlay, err);
 
     if (r < 0)
         return r;
     name_of_net(name, 'B', n->key);
-    (void)snprintf(path, sizeof(path), "net/ipv6/conf/%s/addr_gen_mode", name);
-    r = ns_sysctl(path, "1", err);
+    r = ns_sysctl(ns_conf("ipv6", name, "addr_gen_mode").s, "1", err);
     if (r == 0)
         r = ip6_enable(name, err);
     ns_leave(k->home);
@@ -218,15 +209,9 @@ static bool overlay_uplink_fits(const struct kern *k, const struct table *t,
 static int overlay_remove_link(struct kern *k, char kind, uint64_t key, struct sw_err *err)
 {
     char name[NET_IFNAME_MAX];
-    struct link_info l;
-    int r;
 
     name_of_net(name, kind, key);
-    r = link_get(&k->over, name, &l, err);
-    if (r != 0)
-        return r < 0 ? r : 0;
-    link_del(&k->over, l.index);
-    return nlk_commit(&k->over, err);
+    return link_remove(&k->over, name, err);
 }
 
 static int overlay_uplink(struct kern *k, struct kern_net *n, const struct table *t,
@@ -250,9 +235,7 @@ static int overlay_uplink(struct kern *k, struct kern_net *n, const struct table
     if (r == LINK_ABSENT) {
         r = overlay_make_uplink(k, n, t, name, err);
         if (r == 0)
-            r = link_get(&k->over, name, &l, err);
-        if (r == LINK_ABSENT)
-            r = sw_err_set(err, -EIO, "%s vanished", name);
+            r = link_find(&k->over, name, &l, err);
         if (r == 0 && !t->encrypted)
             failclosed_link(k, l.index, FAILCLOSED_FROM_VXLAN);
     }
@@ -353,10 +336,7 @@ static void overlay_neigh6(struct kern *k, const struct kern_net *n, const struc
     if (ip.len == 0 || !ip6_is_usable(k, t, n->mtu))
         return;
     link_mac_of(addr, mac);
-    if (put)
-        link_neigh6_put(&k->over, n->bridge, &ip, mac);
-    else
-        link_neigh6_del(&k->over, n->bridge, &ip);
+    link_neigh_set(&k->over, n->bridge, ip, put ? mac : NULL);
 }
 
 static void overlay_resident(struct kern *k, const struct kern_net *n, const struct table *t,
@@ -391,8 +371,7 @@ static void overlay_scan_apply(struct kern *k, struct kern_net *n, const struct 
 
     for (size_t i = 0; i < s->gone.len / sizeof(*gone); i++) {
         if (gone[i].what == SCAN_NEIGH) {
-            overlay_neigh6(k, n, s->t, table_ip6(s->t, gone[i].addr), gone[i].addr, false);
-            link_neigh_del(&k->over, n->bridge, gone[i].addr);
+            overlay_neighbor(k, n, s->t, gone[i].addr, false);
         } else if (gone[i].what != SCAN_FLOOD) {
             link_fdb_del(&k->over, n->uplink, gone[i].addr,
                          gone[i].what == SCAN_DST ? &gone[i].dst : NULL);
@@ -436,7 +415,10 @@ static int overlay_entries_scan(struct kern *k, struct kern_net *n, const struct
 void overlay_neighbor(struct kern *k, const struct kern_net *n, const struct table *t,
                       uint32_t addr, bool put)
 {
-    (put ? link_neigh_put : link_neigh_del)(&k->over, n->bridge, addr);
+    if (put)
+        link_neigh_put(&k->over, n->bridge, addr);
+    else
+        link_neigh_set(&k->over, n->bridge, sw_ip4(addr), NULL);
     overlay_neigh6(k, n, t, table_ip6(t, addr), addr, put);
 }
 
@@ -499,9 +481,9 @@ void overlay_own_mac(struct kern *k, const struct kern_port *p)
 
     if (p->net->t->local != NULL || memcmp(p->mac, none, sizeof(none)) == 0)
         return;
-    link_neigh_mac(&k->over, p->net->bridge, p->addr, p->mac);
+    link_neigh_set(&k->over, p->net->bridge, sw_ip4(p->addr), p->mac);
     if (p->addr6.len != 0)
-        link_neigh6_put(&k->over, p->net->bridge, &p->addr6, p->mac);
+        link_neigh_set(&k->over, p->net->bridge, p->addr6, p->mac);
 }
 
 /* Call after entries of residents were written, because those have the derived MAC. */

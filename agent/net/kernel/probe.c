@@ -78,45 +78,36 @@ static void probe_nft(struct probe *p)
         "add chain ip probe post { type nat hook postrouting priority 100 ; }\n"
         "add chain ip probe refuse { type filter hook output priority -150 ; }\n"
         "add chain ip probe rerouted { type route hook output priority -150 ; }\n";
-    struct sw_buf b = SW_BUF_INIT;
-    struct nft_ctx *ctx = nft_open();
+    SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
+    SW_CLEANUP(nft_close_ptr) struct nft_ctx *ctx = nft_open();
     struct sw_err err;
 
     sw_buf_puts(&b, base);
     if (nft_run(ctx, &b, &err) < 0) {
         lacks(p, "CONFIG_NF_TABLES_IPV4 with CONFIG_NFT_NAT", "every service", err.msg);
-    } else {
-        for (size_t i = 0; i < SW_ARRAY_LEN(rules); i++) {
-            sw_buf_clear(&b);
-            sw_buf_printf(&b, "add rule ip probe %s\n", rules[i].rule);
-            if (nft_run(ctx, &b, &err) < 0)
-                lacks(p, rules[i].feature, rules[i].needed_for, err.msg);
-        }
+        return;
     }
-    sw_buf_fini(&b);
-    nft_close(ctx);
+    for (size_t i = 0; i < SW_ARRAY_LEN(rules); i++) {
+        sw_buf_clear(&b);
+        sw_buf_printf(&b, "add rule ip probe %s\n", rules[i].rule);
+        if (nft_run(ctx, &b, &err) < 0)
+            lacks(p, rules[i].feature, rules[i].needed_for, err.msg);
+    }
 }
 
 /* Standalone containers work without these, so swarmd starts nevertheless. */
 static void probe_swarm_hooks(void)
 {
-    static const struct probe_rule chains[] = {
-        { "CONFIG_NF_TABLES_BRIDGE", "overlay networks",
-          "add table bridge probe\n"
-          "add chain bridge probe c { type filter hook input priority 0 ; }" },
-    };
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
-    struct nft_ctx *ctx = nft_open();
+    SW_CLEANUP(nft_close_ptr) struct nft_ctx *ctx = nft_open();
     struct sw_err err;
 
-    for (size_t i = 0; i < SW_ARRAY_LEN(chains); i++) {
-        sw_buf_clear(&b);
-        sw_buf_printf(&b, "%s\n", chains[i].rule);
-        if (nft_run(ctx, &b, &err) < 0)
-            log_warn("%s will not work because the kernel lacks %s error=%s", chains[i].needed_for,
-                     chains[i].feature, err.msg);
-    }
-    nft_close(ctx);
+    sw_buf_puts(&b, "add table bridge probe\n"
+                    "add chain bridge probe c { type filter hook input priority 0 ; }\n");
+    if (nft_run(ctx, &b, &err) < 0)
+        log_warn("overlay networks will not work because the kernel lacks CONFIG_NF_TABLES_BRIDGE "
+                 "error=%s",
+                 err.msg);
 }
 
 static int probe_all(struct probe *p, struct sw_err *err)
@@ -161,8 +152,7 @@ int probe_container_rules(const struct kern *k, struct sw_err *err)
         [RULES_IP4] = { sw_ip4(addr), sw_prefix4(addr, 32), sw_ip4(addr) },
     };
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
-    struct nft_ctx *ctx;
-    int r;
+    SW_CLEANUP(nft_close_ptr) struct nft_ctx *ctx = NULL;
 
     if (unshare(CLONE_NEWNET) < 0)
         return sw_err_errno(err, errno, "make a network namespace");
@@ -171,7 +161,5 @@ int probe_container_rules(const struct kern *k, struct sw_err *err)
     rules_resolver(&b, 1, 1);
     if (k->mesh != NULL)
         rules_return(&b, "eth0", addrs);
-    r = nft_run(ctx, &b, err);
-    nft_close(ctx);
-    return r;
+    return nft_run(ctx, &b, err);
 }

@@ -130,8 +130,6 @@ static int open_inside(struct kern *k, const struct kern_port *mesh, const struc
                        struct net_result *out, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf rules = SW_BUF_INIT;
-    struct nft_ctx *ctx;
-    int r;
 
     out->proxy_sockets =
         sw_calloc(SW_MIN(a->n_mesh_ports, (size_t)2 * PORTS_MAX), sizeof(*out->proxy_sockets));
@@ -139,23 +137,17 @@ static int open_inside(struct kern *k, const struct kern_port *mesh, const struc
     if (open_sockets(mesh, a, NET_TCP, out, &rules, err) < 0 ||
         open_sockets(mesh, a, NET_UDP, out, &rules, err) < 0)
         return err->code;
-    ctx = nft_open();
-    r = kern_nft(k, ctx, &rules, err);
-    nft_close(ctx);
-    return r;
+    return kern_nft_here(k, &rules, err);
 }
 
 void kern_proxy_open(struct kern *k, const struct kern_cont *c, const struct net_attach *a,
                      struct net_result *out)
 {
-    const struct kern_port *mesh = NULL;
+    const struct kern_port *mesh = kern_mesh_port(c);
     struct sw_err err;
     int r;
 
-    for (size_t i = 0; i < c->n_ports; i++)
-        if (c->ports[i].net->t->ingress && c->ports[i].addr6.len != 0)
-            mesh = &c->ports[i];
-    if (mesh == NULL || a->n_mesh_ports == 0)
+    if (mesh == NULL || mesh->addr6.len == 0 || a->n_mesh_ports == 0)
         return;
     r = ns_enter(c->ns, &err);
     if (r == 0) {

@@ -4,6 +4,7 @@
 
 #include "agent/net/kernel/kern_priv.h"
 #include "agent/net/model/rules.h"
+#include "common/base/alloc.h"
 
 struct found {
     const struct kern *k;
@@ -95,15 +96,12 @@ static bool was_router(struct kern *k, const struct kern_cont *c)
 int readopt_links(struct kern *k, struct kern_cont *c, struct sw_err *err)
 {
     struct found f = { k, c, 0 };
-    struct nlk nl;
+    SW_CLEANUP(nlk_close) struct nlk nl = { 0 };
     int r = nlk_open(&nl, NETLINK_ROUTE, err);
 
     if (r < 0)
         return r;
     c->router = c->router || was_router(k, c);
     r = link_addr_list(&nl, found_addr, &f, err);
-    if (r == 0)
-        r = link_list(&nl, found_link, &f, err);
-    nlk_close(&nl);
-    return r;
+    return r == 0 ? link_list(&nl, found_link, &f, err) : r;
 }

@@ -89,12 +89,10 @@ static int reject_at_bridge(struct kern *k, uint64_t key, const struct link_info
     if (r == LINK_ABSENT) {
         link_mac_of(0, mac);
         link_add_bridge(&k->over, name, mac, ETH_DATA_LEN);
-        r = nlk_commit(&k->over, err);
-        if (r == 0)
-            r = link_get(&k->over, name, &bridge, err);
+        r = link_commit_new(&k->over, name, &bridge, err);
     }
-    if (r != 0)
-        return r < 0 ? r : sw_err_set(err, -EIO, "%s vanished", name);
+    if (r < 0)
+        return r;
     link_set_master(&k->over, peer->index, bridge.index);
     return nlk_commit(&k->over, err);
 }

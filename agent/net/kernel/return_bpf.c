@@ -1,10 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0
- * return_bpf.c - see return_bpf.h. The mark holds the last four bytes of a gateway's MAC, in
- * network byte order. All MACs on the ingress network begin with the same two bytes. */
-#include "agent/net/kernel/return_bpf.h"
-
+ * return_bpf.c - tc filters that do the work of rules_return_link() where nftables cannot.
+ *
+ * Recent kernels do not let nftables change packets in a network namespace that belongs to a user
+ * namespace, and kernels before 5.16 have no egress hook.
+ *
+ * The mark holds the last four bytes of a gateway's MAC, in network byte order. All MACs on the
+ * ingress network begin with the same two bytes. */
 #include <linux/if_ether.h>
 
+#include "agent/net/kernel/kern_priv.h"
 #include "agent/net/kernel/tc_bpf.h"
 #include "agent/net/model/rules.h"
 #include "common/base/alloc.h"
@@ -47,8 +51,7 @@ int return_bpf_attach(int index, struct sw_err *err)
 {
     SW_CLEANUP(sw_close_ptr) int received = -1;
     SW_CLEANUP(sw_close_ptr) int sent = -1;
-    struct nlk nl;
-    int r;
+    SW_CLEANUP(nlk_close) struct nlk nl = { 0 };
 
     received = load_received(err);
     if (received < 0)
@@ -56,10 +59,7 @@ int return_bpf_attach(int index, struct sw_err *err)
     sent = load_sent(err);
     if (sent < 0)
         return sent;
-    r = nlk_open(&nl, NETLINK_ROUTE, err);
-    if (r < 0)
-        return r;
-    r = tc_bpf_attach(&nl, index, received, sent, err);
-    nlk_close(&nl);
-    return r;
+    if (nlk_open(&nl, NETLINK_ROUTE, err) < 0)
+        return err->code;
+    return tc_bpf_attach(&nl, index, received, sent, err);
 }

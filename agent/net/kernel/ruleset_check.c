@@ -14,6 +14,7 @@
 #include <sys/socket.h>
 
 #include "agent/net/kernel/kern_priv.h"
+#include "common/base/alloc.h"
 #include "common/log/log.h"
 
 #define FAMILY_INET 1 /* NFPROTO_INET; linux/netfilter.h conflicts with netinet/in.h */
@@ -52,10 +53,8 @@ static int ruleset_check_rules(struct nlk *nl, uint8_t family, const char *table
         nlk_msg(NFNL_SUBSYS_NFTABLES << 8 | NFT_MSG_GETRULE, NLM_F_DUMP, &nf, sizeof(nf));
     int r;
 
-    if (m != NULL) {
-        nla_put_string(m, NFTA_RULE_TABLE, table);
-        nla_put_string(m, NFTA_RULE_CHAIN, chain);
-    }
+    nla_put_string(m, NFTA_RULE_TABLE, table);
+    nla_put_string(m, NFTA_RULE_CHAIN, chain);
     r = nlk_dump(nl, m, ruleset_check_count, n, err);
     return r == -ENOENT ? 0 : r;
 }
@@ -81,8 +80,7 @@ static int ruleset_check_handle(struct nlk *nl, const struct ruleset_check_table
     int r;
 
     *handle = 0;
-    if (m != NULL)
-        nla_put_string(m, NFTA_TABLE_NAME, t->name);
+    nla_put_string(m, NFTA_TABLE_NAME, t->name);
     r = nlk_dump(nl, m, ruleset_check_table_one, handle, err);
     return r == -ENOENT ? 0 : r;
 }
@@ -92,14 +90,13 @@ static bool ruleset_check_read(enum kern_rules which, struct kern_built *out)
 {
     const struct ruleset_check_table *t = &ruleset_check_tables[which];
     struct sw_err err;
-    struct nlk nl;
+    SW_CLEANUP(nlk_close) struct nlk nl = { 0 };
     int r = nlk_open(&nl, NETLINK_NETFILTER, &err);
 
     if (r == 0)
         r = ruleset_check_handle(&nl, t, &out->handle, &err);
     for (size_t i = 0; r == 0 && t->chains[i] != NULL; i++)
         r = ruleset_check_rules(&nl, t->family, t->name, t->chains[i], &out->rules, &err);
-    nlk_close(&nl);
     if (r < 0)
         log_warn("cannot check the firewall rules error=%s", err.msg);
     return r == 0;

@@ -42,19 +42,17 @@ static void queue_filter(struct nlk *nl, int index, uint32_t side, struct progra
     struct nl_msg *m = nlk_msg(RTM_NEWTFILTER, NLM_F_CREATE, &tc, sizeof(tc));
     struct nlattr *options;
 
-    if (m != NULL) {
-        nla_put_string(m, TCA_KIND, "bpf");
-        options = nla_nest_start(m, TCA_OPTIONS);
-        if (p.classic != NULL) {
-            nla_put_u16(m, TCA_BPF_OPS_LEN, p.n);
-            nla_put(m, TCA_BPF_OPS, (int)(p.n * sizeof(*p.classic)), p.classic);
-        } else {
-            nla_put_u32(m, TCA_BPF_FD, (uint32_t)p.fd);
-        }
-        nla_put_string(m, TCA_BPF_NAME, "swarm");
-        nla_put_u32(m, TCA_BPF_FLAGS, TCA_BPF_FLAG_ACT_DIRECT);
-        nla_nest_end(m, options);
+    nla_put_string(m, TCA_KIND, "bpf");
+    options = nla_nest_start(m, TCA_OPTIONS);
+    if (p.classic != NULL) {
+        nla_put_u16(m, TCA_BPF_OPS_LEN, p.n);
+        nla_put(m, TCA_BPF_OPS, (int)(p.n * sizeof(*p.classic)), p.classic);
+    } else {
+        nla_put_u32(m, TCA_BPF_FD, (uint32_t)p.fd);
     }
+    nla_put_string(m, TCA_BPF_NAME, "swarm");
+    nla_put_u32(m, TCA_BPF_FLAGS, TCA_BPF_FLAG_ACT_DIRECT);
+    nla_nest_end(m, options);
     nlk_queue(nl, m, 0, "tc filter");
 }
 
@@ -66,8 +64,7 @@ static int attach(struct nlk *nl, int index, struct program in, int out, struct 
     struct nl_msg *m = nlk_msg(RTM_NEWQDISC, NLM_F_CREATE, &tc, sizeof(tc));
     int r;
 
-    if (m != NULL)
-        nla_put_string(m, TCA_KIND, "clsact");
+    nla_put_string(m, TCA_KIND, "clsact");
     nlk_queue(nl, m, 0, "clsact qdisc");
     /* Commit the qdisc first. If the interface already has an "ingress" qdisc, this fails; that
      * qdisc would apply both filters to received packets. */

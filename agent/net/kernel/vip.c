@@ -49,7 +49,7 @@ static struct rules_vip_net describe(const struct kern_net *n)
 struct sysctl {
     const char *path;
     const char *value;
-    const char *of_bridge; /* if set, the sysctl is @path/BRIDGE/@of_bridge */
+    bool of_bridge; /* @path is the name of one of the bridge's IPv4 sysctls */
 };
 
 /* A new namespace inherits the host's IPv4 settings, so the defaults cannot be relied on. Without
@@ -57,36 +57,32 @@ struct sysctl {
  * the connection. The namespace has no IPv4 addresses and no IP sockets, so accept_local and
  * ip_early_demux only save each packet a route lookup and a socket lookup. */
 static const struct sysctl sysctls4[] = {
-    { "net/netfilter/nf_conntrack_tcp_be_liberal", "1", NULL },
-    { "net/ipv4/fwmark_reflect", "1", NULL },
-    { "net/ipv4/icmp_ratemask", "0", NULL },
-    { "net/ipv4/ip_early_demux", "0", NULL },
-    { "net/ipv4/conf/all/accept_local", "1", NULL },
-    { "net/ipv4/conf/all/rp_filter", "0", NULL },
-    { "net/ipv4/conf/all/send_redirects", "0", NULL },
-    { "net/ipv4/conf", "0", "rp_filter" },
-    { "net/ipv4/conf", "0", "send_redirects" },
-    { "net/ipv4/conf", "1", "forwarding" },
+    { "net/netfilter/nf_conntrack_tcp_be_liberal", "1", false },
+    { "net/ipv4/fwmark_reflect", "1", false },
+    { "net/ipv4/icmp_ratemask", "0", false },
+    { "net/ipv4/ip_early_demux", "0", false },
+    { "net/ipv4/conf/all/accept_local", "1", false },
+    { "net/ipv4/conf/all/rp_filter", "0", false },
+    { "net/ipv4/conf/all/send_redirects", "0", false },
+    { "rp_filter", "0", true },
+    { "send_redirects", "0", true },
+    { "forwarding", "1", true },
     { 0 },
 };
 
 static const struct sysctl sysctls6[] = {
-    { "net/ipv6/fwmark_reflect", "1", NULL },
-    { "net/ipv6/icmp/ratelimit", "0", NULL },
-    { "net/ipv6/conf/all/forwarding", "1", NULL },
+    { "net/ipv6/fwmark_reflect", "1", false },
+    { "net/ipv6/icmp/ratelimit", "0", false },
+    { "net/ipv6/conf/all/forwarding", "1", false },
     { 0 },
 };
 
 static int write_sysctls(const struct sysctl *s, const char *bridge, struct sw_err *err)
 {
-    char path[80];
     int r = 0;
 
-    for (; s->path != NULL && r == 0; s++) {
-        if (s->of_bridge != NULL)
-            (void)snprintf(path, sizeof(path), "%s/%s/%s", s->path, bridge, s->of_bridge);
-        r = ns_sysctl(s->of_bridge != NULL ? path : s->path, s->value, err);
-    }
+    for (; s->path != NULL && r == 0; s++)
+        r = ns_sysctl(s->of_bridge ? ns_conf("ipv4", bridge, s->path).s : s->path, s->value, err);
     return r;
 }
 
@@ -103,8 +99,7 @@ static void route_family(struct kern *k, const struct kern_net *n, uint8_t famil
 {
     struct policy_rule rule = routing_rule(n->vip_bridge, family);
 
-    policy_route_add(&k->over, &rule, n->vip_bridge, NULL);
-    policy_rule_add(&k->over, &rule);
+    policy_add(&k->over, &rule, n->vip_bridge, NULL);
 }
 
 /* Let the bridge of @n route packets back into itself. */

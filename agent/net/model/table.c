@@ -31,6 +31,12 @@ struct table_subnet table_subnet_of(const struct table *t, uint32_t addr)
     return (struct table_subnet){ t->subnet, t->subnet_len };
 }
 
+struct sw_prefix table_subnet_at(const struct table *t, size_t i)
+{
+    return i < t->n_more ? sw_prefix4(t->more[i].base, t->more[i].len)
+                         : sw_prefix4(t->subnet, t->subnet_len);
+}
+
 struct sw_ip table_ip6(const struct table *t, uint32_t addr)
 {
     return t->local != NULL ? table_local_ip6(t, addr) : sw_ip6_embed(t->subnet6, addr);

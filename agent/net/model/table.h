@@ -156,6 +156,8 @@ uint32_t table_local_pick(const struct table *t, uint32_t *used, size_t n);
 
 /** table_subnet_of() - the subnet of @t that contains @addr; its first one if none does. */
 struct table_subnet table_subnet_of(const struct table *t, uint32_t addr);
+/** table_subnet_at() - each subnet of @t, for an @i of 0 .. t->n_more. */
+struct sw_prefix table_subnet_at(const struct table *t, size_t i);
 
 /** table_ip6() - the IPv6 address of the container, VIP or node with the IPv4 address @addr. Its
  * len is 0 if the network has no IPv6 subnet or @addr is 0. */

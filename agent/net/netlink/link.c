@@ -52,22 +52,6 @@ static void link_parse_vxlan(struct nlattr *data, struct link_info *l)
         nla_memcpy(l->vxlan_local, a[IFLA_VXLAN_LOCAL6], 16);
 }
 
-static void link_parse_stats(const struct nlattr *a, struct link_info *l)
-{
-    struct rtnl_link_stats64 s;
-
-    memset(&s, 0, sizeof(s));
-    nla_memcpy(&s, a, sizeof(s));
-    l->rx_bytes = s.rx_bytes;
-    l->rx_packets = s.rx_packets;
-    l->rx_errors = s.rx_errors;
-    l->rx_dropped = s.rx_dropped;
-    l->tx_bytes = s.tx_bytes;
-    l->tx_packets = s.tx_packets;
-    l->tx_errors = s.tx_errors;
-    l->tx_dropped = s.tx_dropped;
-}
-
 static bool link_parse(struct nlmsghdr *h, struct link_info *l)
 {
     struct nlattr *a[IFLA_MAX + 1];
@@ -90,7 +74,7 @@ static bool link_parse(struct nlmsghdr *h, struct link_info *l)
     if (a[IFLA_ADDRESS] != NULL)
         nla_memcpy(l->mac, a[IFLA_ADDRESS], sizeof(l->mac));
     if (a[IFLA_STATS64] != NULL)
-        link_parse_stats(a[IFLA_STATS64], l);
+        nla_memcpy(&l->stats, a[IFLA_STATS64], sizeof(l->stats));
     if (a[IFLA_LINKINFO] == NULL ||
         nla_parse_nested(info, IFLA_INFO_MAX, a[IFLA_LINKINFO], NULL) < 0)
         return true;
@@ -113,12 +97,23 @@ int link_get(struct nlk *k, const char *name, struct link_info *out, struct sw_e
     int r;
 
     memset(out, 0, sizeof(*out));
-    if (m != NULL)
-        nla_put_string(m, IFLA_IFNAME, name);
+    nla_put_string(m, IFLA_IFNAME, name);
     r = nlk_dump(k, m, link_get_one, out, err);
     if (r == -ENODEV)
         return LINK_ABSENT;
     return r < 0 ? sw_err_wrap(err, "look for link %s", name) : 0;
+}
+
+int link_find(struct nlk *k, const char *name, struct link_info *out, struct sw_err *err)
+{
+    int r = link_get(k, name, out, err);
+
+    return r == LINK_ABSENT ? sw_err_set(err, -EIO, "%s vanished", name) : r;
+}
+
+int link_commit_new(struct nlk *k, const char *name, struct link_info *out, struct sw_err *err)
+{
+    return nlk_commit(k, err) < 0 ? err->code : link_find(k, name, out, err);
 }
 
 void link_settle(struct nlk *k, const char *name)
@@ -166,8 +161,6 @@ static struct nl_msg *link_new(const char *name, uint32_t mtu, const uint8_t *ma
                              .ifi_change = (unsigned)flags };
     struct nl_msg *m = nlk_msg(RTM_NEWLINK, NLM_F_CREATE | NLM_F_EXCL, &ifi, sizeof(ifi));
 
-    if (m == NULL)
-        return NULL;
     nla_put_string(m, IFLA_IFNAME, name);
     if (mtu != 0)
         nla_put_u32(m, IFLA_MTU, mtu);
@@ -176,45 +169,50 @@ static struct nl_msg *link_new(const char *name, uint32_t mtu, const uint8_t *ma
     return m;
 }
 
+/* The nested attributes that hold the settings of one kind of link. */
+struct link_data {
+    struct nlattr *info, *data;
+};
+
+static struct link_data link_data_start(struct nl_msg *m, const char *kind)
+{
+    struct nlattr *info = nla_nest_start(m, IFLA_LINKINFO);
+
+    nla_put_string(m, IFLA_INFO_KIND, kind);
+    return (struct link_data){ info, nla_nest_start(m, IFLA_INFO_DATA) };
+}
+
+static void link_queue_new(struct nlk *k, struct nl_msg *m, struct link_data d, const char *what)
+{
+    nla_nest_end(m, d.data);
+    nla_nest_end(m, d.info);
+    nlk_queue(k, m, 0, what);
+}
+
 void link_add_bridge(struct nlk *k, const char *name, const uint8_t mac[6], uint32_t mtu)
 {
     struct nl_msg *m = link_new(name, mtu, mac, IFF_UP);
-    struct nlattr *info;
-    struct nlattr *data;
+    struct link_data d = link_data_start(m, "bridge");
 
-    if (m != NULL) {
-        info = nla_nest_start(m, IFLA_LINKINFO);
-        nla_put_string(m, IFLA_INFO_KIND, "bridge");
-        data = nla_nest_start(m, IFLA_INFO_DATA);
-        nla_put_u8(m, IFLA_BR_MCAST_SNOOPING, 0);
-        nla_put_u32(m, IFLA_BR_STP_STATE, 0);
-        nla_nest_end(m, data);
-        nla_nest_end(m, info);
-    }
-    nlk_queue(k, m, 0, "create bridge");
+    nla_put_u8(m, IFLA_BR_MCAST_SNOOPING, 0);
+    nla_put_u32(m, IFLA_BR_STP_STATE, 0);
+    link_queue_new(k, m, d, "create bridge");
 }
 
 void link_add_macvlan(struct nlk *k, const struct link_macvlan *v)
 {
     struct nl_msg *m = link_new(v->name, v->mtu, v->mac, 0);
-    struct nlattr *info;
-    struct nlattr *data;
+    struct link_data d;
 
-    if (m != NULL) {
-        nla_put_u32(m, IFLA_LINK, (uint32_t)v->parent);
-        if (v->ns >= 0)
-            nla_put_u32(m, IFLA_NET_NS_FD, (uint32_t)v->ns);
-        info = nla_nest_start(m, IFLA_LINKINFO);
-        nla_put_string(m, IFLA_INFO_KIND, v->ipvlan ? "ipvlan" : "macvlan");
-        data = nla_nest_start(m, IFLA_INFO_DATA);
-        if (v->ipvlan)
-            nla_put_u16(m, IFLA_IPVLAN_MODE, (uint16_t)v->mode);
-        else
-            nla_put_u32(m, IFLA_MACVLAN_MODE, v->mode);
-        nla_nest_end(m, data);
-        nla_nest_end(m, info);
-    }
-    nlk_queue(k, m, 0, v->ipvlan ? "create ipvlan device" : "create macvlan device");
+    nla_put_u32(m, IFLA_LINK, (uint32_t)v->parent);
+    if (v->ns >= 0)
+        nla_put_u32(m, IFLA_NET_NS_FD, (uint32_t)v->ns);
+    d = link_data_start(m, v->ipvlan ? "ipvlan" : "macvlan");
+    if (v->ipvlan)
+        nla_put_u16(m, IFLA_IPVLAN_MODE, (uint16_t)v->mode);
+    else
+        nla_put_u32(m, IFLA_MACVLAN_MODE, v->mode);
+    link_queue_new(k, m, d, v->ipvlan ? "create ipvlan device" : "create macvlan device");
 }
 
 static void link_put_peer(struct nl_msg *m, const struct link_veth *v)
@@ -237,51 +235,37 @@ static void link_put_peer(struct nl_msg *m, const struct link_veth *v)
 void link_add_veth(struct nlk *k, const struct link_veth *v)
 {
     struct nl_msg *m = link_new(v->name, v->mtu, v->mac, IFF_UP);
-    struct nlattr *info;
-    struct nlattr *data;
+    struct link_data d;
 
-    if (m != NULL) {
-        if (v->master != 0)
-            nla_put_u32(m, IFLA_MASTER, (uint32_t)v->master);
-        info = nla_nest_start(m, IFLA_LINKINFO);
-        nla_put_string(m, IFLA_INFO_KIND, "veth");
-        data = nla_nest_start(m, IFLA_INFO_DATA);
-        link_put_peer(m, v);
-        nla_nest_end(m, data);
-        nla_nest_end(m, info);
-    }
-    nlk_queue(k, m, 0, "create veth pair");
+    if (v->master != 0)
+        nla_put_u32(m, IFLA_MASTER, (uint32_t)v->master);
+    d = link_data_start(m, "veth");
+    link_put_peer(m, v);
+    link_queue_new(k, m, d, "create veth pair");
 }
 
 void link_add_vxlan(struct nlk *k, const struct link_vxlan *v)
 {
     const struct ifla_vxlan_port_range low = { htons(LINK_LOW_PORT_MIN), htons(LINK_LOW_PORT_MAX) };
     struct nl_msg *m = link_new(v->name, v->mtu, NULL, 0);
-    struct nlattr *info;
-    struct nlattr *data;
+    struct link_data d;
 
-    if (m != NULL) {
-        nla_put_u32(m, IFLA_NET_NS_FD, (uint32_t)v->ns);
-        info = nla_nest_start(m, IFLA_LINKINFO);
-        nla_put_string(m, IFLA_INFO_KIND, "vxlan");
-        data = nla_nest_start(m, IFLA_INFO_DATA);
-        nla_put_u32(m, IFLA_VXLAN_ID, v->vni);
-        nla_put_u16(m, IFLA_VXLAN_PORT, htons(v->port));
-        nla_put_u8(m, IFLA_VXLAN_LEARNING, 0);
-        if (v->low_ports)
-            nla_put(m, IFLA_VXLAN_PORT_RANGE, sizeof(low), &low);
-        if (v->local->len == 16) {
-            nla_put(m, IFLA_VXLAN_LOCAL6, 16, v->local->b);
-            nla_put_u8(m, IFLA_VXLAN_UDP_ZERO_CSUM6_TX, 1);
-            nla_put_u8(m, IFLA_VXLAN_UDP_ZERO_CSUM6_RX, 1);
-        } else {
-            nla_put(m, IFLA_VXLAN_LOCAL, 4, v->local->b);
-            nla_put_u8(m, IFLA_VXLAN_UDP_CSUM, 0);
-        }
-        nla_nest_end(m, data);
-        nla_nest_end(m, info);
+    nla_put_u32(m, IFLA_NET_NS_FD, (uint32_t)v->ns);
+    d = link_data_start(m, "vxlan");
+    nla_put_u32(m, IFLA_VXLAN_ID, v->vni);
+    nla_put_u16(m, IFLA_VXLAN_PORT, htons(v->port));
+    nla_put_u8(m, IFLA_VXLAN_LEARNING, 0);
+    if (v->low_ports)
+        nla_put(m, IFLA_VXLAN_PORT_RANGE, sizeof(low), &low);
+    if (v->local->len == 16) {
+        nla_put(m, IFLA_VXLAN_LOCAL6, 16, v->local->b);
+        nla_put_u8(m, IFLA_VXLAN_UDP_ZERO_CSUM6_TX, 1);
+        nla_put_u8(m, IFLA_VXLAN_UDP_ZERO_CSUM6_RX, 1);
+    } else {
+        nla_put(m, IFLA_VXLAN_LOCAL, 4, v->local->b);
+        nla_put_u8(m, IFLA_VXLAN_UDP_CSUM, 0);
     }
-    nlk_queue(k, m, 0, "create vxlan device");
+    link_queue_new(k, m, d, "create vxlan device");
 }
 
 /* ----------------------------------------------------------------------------------- changing */
@@ -302,16 +286,25 @@ void link_del(struct nlk *k, int index)
     nlk_queue(k, nlk_msg(RTM_DELLINK, 0, &ifi, sizeof(ifi)), ENODEV, "delete link");
 }
 
+int link_remove(struct nlk *k, const char *name, struct sw_err *err)
+{
+    struct link_info l;
+    int r = link_get(k, name, &l, err);
+
+    if (r != 0)
+        return r < 0 ? r : 0;
+    link_del(k, l.index);
+    return nlk_commit(k, err);
+}
+
 void link_doom(struct nlk *k, const char *name)
 {
     struct ifinfomsg down = { .ifi_family = AF_UNSPEC, .ifi_change = IFF_UP };
     struct nl_msg *m = nlk_msg(RTM_SETLINK, 0, &down, sizeof(down));
 
-    if (m != NULL) {
-        nla_put_string(m, IFLA_IFNAME, name);
-        nla_put_u32(m, IFLA_GROUP, LINK_GROUP_DOOMED);
-        nla_put_u32(m, IFLA_MASTER, 0);
-    }
+    nla_put_string(m, IFLA_IFNAME, name);
+    nla_put_u32(m, IFLA_GROUP, LINK_GROUP_DOOMED);
+    nla_put_u32(m, IFLA_MASTER, 0);
     nlk_queue(k, m, ENODEV, "delete link");
 }
 
@@ -320,8 +313,7 @@ void link_del_doomed(struct nlk *k)
     struct ifinfomsg ifi = { .ifi_family = AF_UNSPEC };
     struct nl_msg *m = nlk_msg(RTM_DELLINK, 0, &ifi, sizeof(ifi));
 
-    if (m != NULL)
-        nla_put_u32(m, IFLA_GROUP, LINK_GROUP_DOOMED);
+    nla_put_u32(m, IFLA_GROUP, LINK_GROUP_DOOMED);
     nlk_queue(k, m, ENODEV, "delete links");
 }
 
@@ -339,8 +331,7 @@ void link_rename(struct nlk *k, int index, const char *name)
 {
     struct nl_msg *m = link_change(index, 0);
 
-    if (m != NULL)
-        nla_put_string(m, IFLA_IFNAME, name);
+    nla_put_string(m, IFLA_IFNAME, name);
     nlk_queue(k, m, 0, "rename link");
 }
 
@@ -349,13 +340,10 @@ void link_add_name(struct nlk *k, int index, const char *name)
     struct ifinfomsg ifi = { .ifi_family = AF_UNSPEC, .ifi_index = index };
     struct nl_msg *m =
         nlk_msg(RTM_NEWLINKPROP, NLM_F_CREATE | NLM_F_EXCL | NLM_F_APPEND, &ifi, sizeof(ifi));
-    struct nlattr *list;
+    struct nlattr *list = nla_nest_start(m, IFLA_PROP_LIST | NLA_F_NESTED);
 
-    if (m != NULL) {
-        list = nla_nest_start(m, IFLA_PROP_LIST | NLA_F_NESTED);
-        nla_put_string(m, IFLA_ALT_IFNAME, name);
-        nla_nest_end(m, list);
-    }
+    nla_put_string(m, IFLA_ALT_IFNAME, name);
+    nla_nest_end(m, list);
     nlk_queue(k, m, EEXIST, "add alternative link name");
 }
 
@@ -363,8 +351,7 @@ void link_set_mtu(struct nlk *k, int index, uint32_t mtu)
 {
     struct nl_msg *m = link_change(index, 0);
 
-    if (m != NULL)
-        nla_put_u32(m, IFLA_MTU, mtu);
+    nla_put_u32(m, IFLA_MTU, mtu);
     nlk_queue(k, m, 0, "set MTU");
 }
 
@@ -372,8 +359,7 @@ void link_set_group(struct nlk *k, int index, uint32_t group)
 {
     struct nl_msg *m = link_change(index, 0);
 
-    if (m != NULL)
-        nla_put_u32(m, IFLA_GROUP, group);
+    nla_put_u32(m, IFLA_GROUP, group);
     nlk_queue(k, m, ENODEV, "set link group");
 }
 
@@ -381,10 +367,8 @@ void link_set_master(struct nlk *k, int index, int master)
 {
     struct nl_msg *m = link_change(index, 0);
 
-    if (m != NULL) {
-        nla_put_u32(m, IFLA_MASTER, (uint32_t)master);
-        nla_put_u32(m, IFLA_TXQLEN, LINK_TXQLEN);
-    }
+    nla_put_u32(m, IFLA_MASTER, (uint32_t)master);
+    nla_put_u32(m, IFLA_TXQLEN, LINK_TXQLEN);
     nlk_queue(k, m, 0, "put link into bridge");
 }
 
@@ -393,17 +377,14 @@ void link_set_port(struct nlk *k, int index, enum link_port kind)
     struct ifinfomsg ifi = { .ifi_family = AF_BRIDGE, .ifi_index = index };
     struct nl_msg *m = nlk_msg(RTM_SETLINK, 0, &ifi, sizeof(ifi));
     bool uplink = kind != LINK_PORT_CONTAINER && kind != LINK_PORT_ISOLATED;
-    struct nlattr *p;
+    struct nlattr *p = nla_nest_start(m, IFLA_PROTINFO | NLA_F_NESTED);
 
-    if (m != NULL) {
-        p = nla_nest_start(m, IFLA_PROTINFO | NLA_F_NESTED);
-        nla_put_u8(m, IFLA_BRPORT_LEARNING, 0);
-        nla_put_u8(m, IFLA_BRPORT_UNICAST_FLOOD, kind == LINK_PORT_FLOOD_ALL);
-        nla_put_u8(m, IFLA_BRPORT_MCAST_FLOOD, kind != LINK_PORT_UPLINK);
-        nla_put_u8(m, IFLA_BRPORT_BCAST_FLOOD, kind != LINK_PORT_UPLINK);
-        nla_put_u8(m, IFLA_BRPORT_NEIGH_SUPPRESS, uplink);
-        nla_put_u8(m, IFLA_BRPORT_ISOLATED, kind == LINK_PORT_ISOLATED);
-        nla_nest_end(m, p);
-    }
+    nla_put_u8(m, IFLA_BRPORT_LEARNING, 0);
+    nla_put_u8(m, IFLA_BRPORT_UNICAST_FLOOD, kind == LINK_PORT_FLOOD_ALL);
+    nla_put_u8(m, IFLA_BRPORT_MCAST_FLOOD, kind != LINK_PORT_UPLINK);
+    nla_put_u8(m, IFLA_BRPORT_BCAST_FLOOD, kind != LINK_PORT_UPLINK);
+    nla_put_u8(m, IFLA_BRPORT_NEIGH_SUPPRESS, uplink);
+    nla_put_u8(m, IFLA_BRPORT_ISOLATED, kind == LINK_PORT_ISOLATED);
+    nla_nest_end(m, p);
     nlk_queue(k, m, 0, "set bridge port");
 }

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0
  * link.h - the rtnetlink messages that are needed here: links, ports, neighbours, routes.
  *
- * Every link_*() that changes something only queues; nlk_commit() sends. Addresses of containers
- * are numbers (10.0.0.1 = 0x0a000001). */
+ * Every link_*() that returns nothing only queues its change; nlk_commit() sends. Addresses of
+ * containers are numbers (10.0.0.1 = 0x0a000001). */
 #ifndef SWARM_AGENT_NET_NETLINK_LINK_H
 #define SWARM_AGENT_NET_NETLINK_LINK_H
 
+#include <linux/if_link.h>
 #include <net/if.h>
 #include <netinet/in.h>
 #include <stdbool.h>
@@ -30,12 +31,17 @@ struct link_info {
     uint16_t vxlan_port;
     bool vxlan_low_ports;
     uint8_t vxlan_local[16]; /* 4 or 16 bytes are used */
-    uint64_t rx_bytes, rx_packets, rx_errors, rx_dropped;
-    uint64_t tx_bytes, tx_packets, tx_errors, tx_dropped;
+    struct rtnl_link_stats64 stats;
 };
 
 /** link_get() - by name. Return: 0; LINK_ABSENT; -errno. */
 int link_get(struct nlk *k, const char *name, struct link_info *out, struct sw_err *err);
+/** link_find() - likewise, for a link that must exist. Return: 0 or -errno. */
+int link_find(struct nlk *k, const char *name, struct link_info *out, struct sw_err *err);
+/** link_commit_new() - nlk_commit(), then link_find() for the link that it has created. */
+int link_commit_new(struct nlk *k, const char *name, struct link_info *out, struct sw_err *err);
+/** link_remove() - delete a link, if it exists, and commit. Return: 0 or -errno. */
+int link_remove(struct nlk *k, const char *name, struct sw_err *err);
 /**
  * link_settle() - wait, some milliseconds at most, until a link that was just set up carries
  * packets
@@ -116,7 +122,9 @@ void link_set_port(struct nlk *k, int index, enum link_port kind);
 
 /* Permanent neighbour of a bridge: who has @addr. */
 void link_neigh_put(struct nlk *k, int index, uint32_t addr);
-void link_neigh_del(struct nlk *k, int index, uint32_t addr);
+/** link_neigh_set() - likewise for an IPv4 or IPv6 address with any MAC. If @mac is NULL, the entry
+ * is deleted; a missing one is not an error. */
+void link_neigh_set(struct nlk *k, int index, struct sw_ip ip, const uint8_t *mac);
 /* Static forwarding entry of the MAC of @addr to a bridge port; with @dst also on the vxlan itself.
  */
 void link_fdb_put(struct nlk *k, int index, uint32_t addr, const struct sw_ip *dst);
@@ -130,10 +138,8 @@ void link_flood_del(struct nlk *k, int index, const struct sw_ip *dst);
 /** link_fdb_local() - like link_fdb_put(), but the bridge passes frames for the MAC up to its own
  * device. Neighbor suppression still answers on behalf of port @index. */
 void link_fdb_local(struct nlk *k, int index, uint32_t addr);
-/** link_fdb_mac(), link_neigh_mac() - like link_fdb_put() and link_neigh_put(), for a MAC that is
- * not derived from the address. */
+/** link_fdb_mac() - like link_fdb_put(), for a MAC that is not derived from the address. */
 void link_fdb_mac(struct nlk *k, int index, const uint8_t mac[6]);
-void link_neigh_mac(struct nlk *k, int index, uint32_t addr, const uint8_t mac[6]);
 
 /* What a bridge and its uplink have now. @dst is NULL for entries of the bridge itself, and
  * @local is set for those of link_fdb_local(). */
@@ -150,16 +156,25 @@ int link_entries_list(struct nlk *k, int bridge, int uplink, const struct link_e
 /** link_addr_add() - queue adding the IPv4 address @addr (host order) with a prefix of @prefix_len
  * bits. nlk_commit() reports any error; an address that exists already is not one. */
 void link_addr_add(struct nlk *k, int index, uint32_t addr, uint8_t prefix_len);
-/** link_addr6_add(), link_route6_add() - add an IPv6 address, or the IPv6 default route. */
+/** link_addr6_add() - likewise for an IPv6 address. */
 void link_addr6_add(struct nlk *k, int index, const struct sw_ip *ip, uint8_t prefix_len);
-void link_route6_add(struct nlk *k, int index, const struct sw_ip *gateway);
+
+/* An IPv4 or IPv6 route. Source: ip-route(8). */
 struct link_route {
-    uint32_t dst;
-    uint8_t dst_len;
-    uint32_t gateway; /* 0: on the link */
+    struct sw_prefix dst; /* 0 bits: the default route, of IPv4 unless an address is IPv6 */
+    struct sw_ip gateway; /* len 0: on the link */
     int oif;
+    uint32_t table; /* 0: the main one */
+    uint32_t mtu;   /* in bytes; 0: that of the link */
+    bool onlink;    /* @gateway need not be in a subnet of the link */
+    bool local;     /* of the type "local" */
 };
-void link_route_add(struct nlk *k, const struct link_route *r);
+/** link_route_add() - add or replace a route. @what is a static text for the error message. */
+void link_route_add(struct nlk *k, const struct link_route *r, const char *what);
+/** link_local_route_add() - deliver packets for @dst locally, without giving link @index that address.
+ * An existing route is not an error.
+ * @source: the source address of packets to @dst from an unbound socket; NULL: @dst itself */
+void link_local_route_add(struct nlk *k, int index, struct sw_ip dst, const struct sw_ip *source);
 
 /** link_addr_list() - every address of the namespace. Return: 0 or -errno. */
 int link_addr_list(struct nlk *k,

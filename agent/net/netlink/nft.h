@@ -5,6 +5,7 @@
 #define SWARM_AGENT_NET_NETLINK_NFT_H
 
 #include "agent/net/nft/translate.h"
+#include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/base/err.h"
 
@@ -20,6 +21,7 @@ struct nft_ctx;
  */
 struct nft_ctx *nft_open(void);
 void nft_close(struct nft_ctx *c);
+SW_DEFINE_CLEANUP(nft_close, struct nft_ctx *);
 
 /**
  * nft_run() - apply all commands of @text, or none

@@ -22,15 +22,11 @@ int nlk_open(struct nlk *k, int protocol, struct sw_err *err)
     int r;
 
     memset(k, 0, sizeof(*k));
-    sw_buf_init(&k->out);
     sw_random(&k->seq, sizeof(k->seq));
-    k->sk = nl_socket_alloc();
-    if (k->sk == NULL)
-        return sw_err_set(err, -ENOMEM, "netlink socket");
+    k->sk = sw_allocated(nl_socket_alloc());
     r = nl_connect(k->sk, protocol);
     if (r < 0) {
-        nl_socket_free(k->sk);
-        k->sk = NULL;
+        nl_socket_free(sw_steal(k->sk));
         return sw_err_set(err, -EIO, "netlink socket: %s", nl_geterror(r));
     }
     nl_socket_set_buffer_size(k->sk, NLK_RCVBUF, 0);
@@ -53,15 +49,10 @@ void nlk_close(struct nlk *k)
 
 struct nl_msg *nlk_msg(int type, int flags, const void *hdr, size_t len)
 {
-    struct nl_msg *m = nlmsg_alloc_size(1024);
+    struct nl_msg *m = sw_allocated(nlmsg_alloc_size(1024));
+    struct nlmsghdr *h = nlmsg_put(m, NL_AUTO_PORT, 0, type, (int)len, NLM_F_REQUEST | flags);
 
-    if (m == NULL)
-        return NULL;
-    if (nlmsg_put(m, NL_AUTO_PORT, 0, type, (int)len, NLM_F_REQUEST | flags) == NULL) {
-        nlmsg_free(m);
-        return NULL;
-    }
-    memcpy(nlmsg_data(nlmsg_hdr(m)), hdr, len);
+    memcpy(nlmsg_data(h), hdr, len);
     return m;
 }
 
@@ -79,20 +70,19 @@ static void nlk_fail(struct nlk *k, int code, const char *what, const char *deta
 /* The kernel's own words, when it has any (NLMSGERR_ATTR_MSG). */
 static const char *nlk_ext_text(const struct nlmsghdr *h)
 {
-    static const char none[] = "";
     const struct nlmsgerr *e = NLMSG_DATA(h);
     size_t at = NLMSG_LENGTH(sizeof(*e));
     struct nlattr *a;
 
     if (!(h->nlmsg_flags & NLM_F_ACK_TLVS))
-        return none;
+        return "";
     if (!(h->nlmsg_flags & NLM_F_CAPPED))
         at += e->msg.nlmsg_len - NLMSG_HDRLEN;
     if (at >= h->nlmsg_len)
-        return none;
+        return "";
     a = nla_find((const struct nlattr *)(const void *)((const char *)h + at),
                  (int)(h->nlmsg_len - at), NLMSGERR_ATTR_MSG);
-    return a != NULL ? nla_get_string(a) : none;
+    return a != NULL ? nla_get_string(a) : "";
 }
 
 static void nlk_on_answer(struct nlk *k, const struct nlmsghdr *h, uint32_t first)
@@ -174,20 +164,13 @@ static void nlk_flush(struct nlk *k)
 
 void nlk_queue(struct nlk *k, struct nl_msg *m, int tolerate, const char *what)
 {
-    struct nlmsghdr *h;
+    struct nlmsghdr *h = nlmsg_hdr(m);
 
-    if (m == NULL) {
-        nlk_fail(k, -ENOMEM, what, NULL);
-        return;
-    }
     if (k->queued == NLK_BATCH)
         nlk_flush(k);
-    h = nlmsg_hdr(m);
     h->nlmsg_flags |= NLM_F_ACK;
     h->nlmsg_pid = nl_socket_get_local_port(k->sk);
-    k->ops[k->queued].what = what;
-    k->ops[k->queued].tolerate = tolerate;
-    k->queued++;
+    k->ops[k->queued++] = (struct nlk_op){ what, tolerate };
     sw_buf_add(&k->out, h, NLMSG_ALIGN(h->nlmsg_len));
     nlmsg_free(m);
 }
@@ -245,12 +228,9 @@ int nlk_dump(struct nlk *k, struct nl_msg *m, void (*each)(void *arg, struct nlm
              void *arg, struct sw_err *err)
 {
     struct nlk_dump_state d = { each, arg, k->seq++, 1 };
-    struct nlmsghdr *h;
+    struct nlmsghdr *h = nlmsg_hdr(m);
     int r = 0;
 
-    if (m == NULL)
-        return sw_err_set(err, -ENOMEM, "netlink query");
-    h = nlmsg_hdr(m);
     h->nlmsg_seq = d.seq;
     h->nlmsg_pid = nl_socket_get_local_port(k->sk);
     if (nl_sendto(k->sk, h, h->nlmsg_len) < 0)

@@ -38,10 +38,10 @@ struct nlk {
 int nlk_open(struct nlk *k, int protocol, struct sw_err *err);
 void nlk_close(struct nlk *k); /* also of an unopened, zeroed one */
 
-/** nlk_msg() - a message with its fixed header copied from @hdr; NULL when memory is gone. */
+/** nlk_msg() - a message with its fixed header copied from @hdr. Never NULL. */
 struct nl_msg *nlk_msg(int type, int flags, const void *hdr, size_t len);
 
-/** nlk_queue() - @m is owned (NULL: counts as out of memory). Errors appear in nlk_commit(). */
+/** nlk_queue() - @m is owned. Errors appear in nlk_commit(). */
 void nlk_queue(struct nlk *k, struct nl_msg *m, int tolerate, const char *what);
 
 /** nlk_commit() - send what is queued and wait for the answers. All messages are tried, the first

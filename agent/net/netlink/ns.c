@@ -158,6 +158,14 @@ static int ns_sysctl_open(const char *path, int flags)
     return fd;
 }
 
+struct ns_path ns_conf(const char *family, const char *link, const char *name)
+{
+    struct ns_path path;
+
+    (void)snprintf(path.s, sizeof(path.s), "net/%s/conf/%s/%s", family, link, name);
+    return path;
+}
+
 int ns_sysctl(const char *path, const char *value, struct sw_err *err)
 {
     SW_CLEANUP(sw_close_ptr) int fd = -1;

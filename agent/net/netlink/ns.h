@@ -44,4 +44,10 @@ int ns_sysctl(const char *path, const char *value, struct sw_err *err);
 /** ns_sysctl_get() - read a number. Return: 0 or -errno. */
 int ns_sysctl_get(const char *path, long *out);
 
+struct ns_path {
+    char s[128];
+};
+/** ns_conf() - the path of the sysctl @name of interface @link. @family is "ipv4" or "ipv6". */
+struct ns_path ns_conf(const char *family, const char *link, const char *name);
+
 #endif

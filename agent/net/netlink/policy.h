@@ -4,8 +4,7 @@
 #ifndef SWARM_AGENT_NET_NETLINK_POLICY_H
 #define SWARM_AGENT_NET_NETLINK_POLICY_H
 
-#include "agent/net/netlink/nlk.h"
-#include "common/base/ip.h"
+#include "agent/net/netlink/link.h"
 
 struct policy_rule {
     uint8_t family; /* AF_INET or AF_INET6 */
@@ -14,19 +13,14 @@ struct policy_rule {
     uint32_t mask; /* the bits of @mark that are compared; 0: none */
     uint8_t proto; /* IPPROTO_*; 0: any */
     uint32_t table;
-    uint32_t route_mtu; /* for policy_route_add(), in bytes; 0: that of the link */
+    uint32_t route_mtu; /* of the default route, in bytes; 0: that of the link */
 };
 
-/** policy_rule_add(), policy_rule_del() - an existing or a missing rule is not an error. */
-void policy_rule_add(struct nlk *k, const struct policy_rule *r);
+/** policy_add() - add the rule @r, unless it exists, and the default route of its table, through link
+ * @index. @gateway need not be in a subnet of the link. If it is NULL, every destination is on the
+ * link. */
+void policy_add(struct nlk *k, const struct policy_rule *r, int index, const struct sw_ip *gateway);
+/** policy_rule_del() - a missing rule is not an error. */
 void policy_rule_del(struct nlk *k, const struct policy_rule *r);
-
-/** policy_route_add() - add or replace the default route of the table of @r, through link @index.
- * @gateway need not be in a subnet of the link. If it is NULL, every destination is on the link. */
-void policy_route_add(struct nlk *k, const struct policy_rule *r, int index,
-                      const struct sw_ip *gateway);
-
-/** policy_put_mtu() - add an MTU of @mtu bytes to the route message @m, unless it is 0. */
-void policy_put_mtu(struct nl_msg *m, uint32_t mtu);
 
 #endif

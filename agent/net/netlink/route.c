@@ -9,27 +9,34 @@
 
 #include "agent/net/netlink/link.h"
 
+#define PUT          (NLM_F_CREATE | NLM_F_REPLACE)
+#define LOCAL_METRIC 1024 /* the kernel's own local routes have 0 and take precedence */
+
 /* ------------------------------------------------------------------- neighbours and forwarding */
 
-static struct nl_msg *neigh_msg(int type, uint8_t family, int index, uint8_t flags, uint16_t state)
-{
-    struct ndmsg nd = {
-        .ndm_family = family, .ndm_ifindex = index, .ndm_state = state, .ndm_flags = flags
-    };
+static const uint8_t zero_mac[6];
 
-    return nlk_msg(type, type == RTM_NEWNEIGH ? NLM_F_CREATE | NLM_F_REPLACE : 0, &nd, sizeof(nd));
+/* @flags of 0 make it a deletion. @mac and @dst may be NULL. */
+static struct nl_msg *neigh_msg(int flags, struct ndmsg nd, const uint8_t *mac,
+                                const struct sw_ip *dst)
+{
+    struct nl_msg *m = nlk_msg(flags != 0 ? RTM_NEWNEIGH : RTM_DELNEIGH, flags, &nd, sizeof(nd));
+
+    if (mac != NULL)
+        nla_put(m, NDA_LLADDR, 6, mac);
+    if (dst != NULL)
+        nla_put(m, NDA_DST, dst->len, dst->b);
+    return m;
 }
 
-static void neigh_queue(struct nlk *k, int type, int index, uint32_t addr, const uint8_t *mac)
+void link_neigh_set(struct nlk *k, int index, struct sw_ip ip, const uint8_t *mac)
 {
-    struct nl_msg *m = neigh_msg(type, AF_INET, index, 0, NUD_PERMANENT);
+    struct ndmsg nd = { .ndm_family = ip.len == 4 ? AF_INET : AF_INET6,
+                        .ndm_ifindex = index,
+                        .ndm_state = NUD_PERMANENT };
 
-    if (m != NULL) {
-        nla_put_u32(m, NDA_DST, htonl(addr));
-        if (mac != NULL)
-            nla_put(m, NDA_LLADDR, 6, mac);
-    }
-    nlk_queue(k, m, type == RTM_DELNEIGH ? ENOENT : 0, "neighbour entry");
+    nlk_queue(k, neigh_msg(mac != NULL ? PUT : 0, nd, mac, &ip), mac != NULL ? 0 : ENOENT,
+              ip.len == 4 ? "neighbour entry" : "IPv6 neighbor entry");
 }
 
 void link_neigh_put(struct nlk *k, int index, uint32_t addr)
@@ -37,107 +44,69 @@ void link_neigh_put(struct nlk *k, int index, uint32_t addr)
     uint8_t mac[6];
 
     link_mac_of(addr, mac);
-    neigh_queue(k, RTM_NEWNEIGH, index, addr, mac);
+    link_neigh_set(k, index, sw_ip4(addr), mac);
 }
 
-void link_neigh_mac(struct nlk *k, int index, uint32_t addr, const uint8_t mac[6])
+/* An entry with @dst belongs to the VXLAN device, and one without to its bridge. */
+static struct nl_msg *fdb_msg(int flags, int index, bool local, const uint8_t *mac,
+                              const struct sw_ip *dst)
 {
-    neigh_queue(k, RTM_NEWNEIGH, index, addr, mac);
+    struct ndmsg nd = { .ndm_family = AF_BRIDGE,
+                        .ndm_ifindex = index,
+                        .ndm_state = local ? NUD_PERMANENT : NUD_NOARP,
+                        .ndm_flags = dst != NULL ? NTF_SELF : NTF_MASTER };
+
+    if (dst != NULL)
+        nd.ndm_state |= NUD_PERMANENT;
+    return neigh_msg(flags, nd, mac, dst);
 }
 
-void link_neigh_del(struct nlk *k, int index, uint32_t addr)
+static void fdb_queue(struct nlk *k, int flags, int index, bool local, uint32_t addr,
+                      const struct sw_ip *dst)
 {
-    neigh_queue(k, RTM_DELNEIGH, index, addr, NULL);
-}
-
-static void fdb_mac_queue(struct nlk *k, int type, int index, const uint8_t *mac,
-                          const struct sw_ip *dst)
-{
-    uint8_t flags = dst != NULL ? NTF_SELF : NTF_MASTER;
-    uint16_t state = dst != NULL ? NUD_PERMANENT | NUD_NOARP : NUD_NOARP;
-    struct nl_msg *m = neigh_msg(type, AF_BRIDGE, index, flags, state);
-
-    if (m != NULL) {
-        nla_put(m, NDA_LLADDR, 6, mac);
-        if (dst != NULL)
-            nla_put(m, NDA_DST, dst->len, dst->b);
-    }
-    nlk_queue(k, m, type == RTM_DELNEIGH ? ENOENT : 0, "forwarding entry");
-}
-
-static void fdb_queue(struct nlk *k, int type, int index, uint32_t addr, const struct sw_ip *dst)
-{
+    const int tolerate = flags == 0 ? ENOENT : flags & NLM_F_EXCL ? EEXIST : 0;
     uint8_t mac[6];
 
     link_mac_of(addr, mac);
-    fdb_mac_queue(k, type, index, mac, dst);
+    nlk_queue(k, fdb_msg(flags, index, local, mac, NULL), tolerate, "forwarding entry");
+    if (dst != NULL)
+        nlk_queue(k, fdb_msg(flags, index, local, mac, dst), tolerate, "forwarding entry");
 }
 
 void link_fdb_mac(struct nlk *k, int index, const uint8_t mac[6])
 {
-    fdb_mac_queue(k, RTM_NEWNEIGH, index, mac, NULL);
+    nlk_queue(k, fdb_msg(PUT, index, false, mac, NULL), 0, "forwarding entry");
 }
 
 void link_fdb_put(struct nlk *k, int index, uint32_t addr, const struct sw_ip *dst)
 {
-    fdb_queue(k, RTM_NEWNEIGH, index, addr, NULL);
-    if (dst != NULL)
-        fdb_queue(k, RTM_NEWNEIGH, index, addr, dst);
+    fdb_queue(k, PUT, index, false, addr, dst);
 }
 
 void link_fdb_local(struct nlk *k, int index, uint32_t addr)
 {
-    struct nl_msg *m = neigh_msg(RTM_NEWNEIGH, AF_BRIDGE, index, NTF_MASTER, NUD_PERMANENT);
-    uint8_t mac[6];
-
-    link_mac_of(addr, mac);
-    if (m != NULL)
-        nla_put(m, NDA_LLADDR, sizeof(mac), mac);
-    nlk_queue(k, m, 0, "forwarding entry");
+    fdb_queue(k, PUT, index, true, addr, NULL);
 }
 
 void link_fdb_add(struct nlk *k, int index, uint32_t addr)
 {
-    struct ndmsg nd = { .ndm_family = AF_BRIDGE,
-                        .ndm_ifindex = index,
-                        .ndm_state = NUD_NOARP,
-                        .ndm_flags = NTF_MASTER };
-    struct nl_msg *m = nlk_msg(RTM_NEWNEIGH, NLM_F_CREATE | NLM_F_EXCL, &nd, sizeof(nd));
-    uint8_t mac[6];
-
-    link_mac_of(addr, mac);
-    if (m != NULL)
-        nla_put(m, NDA_LLADDR, sizeof(mac), mac);
-    nlk_queue(k, m, EEXIST, "forwarding entry");
+    fdb_queue(k, NLM_F_CREATE | NLM_F_EXCL, index, false, addr, NULL);
 }
 
 void link_fdb_del(struct nlk *k, int index, uint32_t addr, const struct sw_ip *dst)
 {
-    fdb_queue(k, RTM_DELNEIGH, index, addr, NULL);
-    if (dst != NULL)
-        fdb_queue(k, RTM_DELNEIGH, index, addr, dst);
+    fdb_queue(k, 0, index, false, addr, dst);
 }
-
-static const uint8_t zero_mac[6];
 
 void link_flood_put(struct nlk *k, int index, const struct sw_ip *dst)
 {
-    struct ndmsg nd = { .ndm_family = AF_BRIDGE,
-                        .ndm_ifindex = index,
-                        .ndm_state = NUD_PERMANENT | NUD_NOARP,
-                        .ndm_flags = NTF_SELF };
-    struct nl_msg *m = nlk_msg(RTM_NEWNEIGH, NLM_F_CREATE | NLM_F_APPEND, &nd, sizeof(nd));
-
-    if (m != NULL) {
-        nla_put(m, NDA_LLADDR, sizeof(zero_mac), zero_mac);
-        nla_put(m, NDA_DST, dst->len, dst->b);
-    }
-    nlk_queue(k, m, 0, "multicast destination");
+    nlk_queue(k, fdb_msg(NLM_F_CREATE | NLM_F_APPEND, index, false, zero_mac, dst), 0,
+              "multicast destination");
 }
 
 void link_flood_del(struct nlk *k, int index, const struct sw_ip *dst)
 {
-    fdb_mac_queue(k, RTM_DELNEIGH, index, zero_mac, dst);
+    nlk_queue(k, fdb_msg(0, index, false, zero_mac, dst), ENOENT, "forwarding entry");
 }
 
 struct entries_state {
@@ -197,8 +166,7 @@ int link_entries_list(struct nlk *k, int bridge, int uplink, const struct link_e
     struct nl_msg *m = nlk_msg(RTM_GETNEIGH, NLM_F_DUMP, &nd, sizeof(nd));
     int r;
 
-    if (m != NULL)
-        nla_put_u32(m, NDA_IFINDEX, (uint32_t)bridge);
+    nla_put_u32(m, NDA_IFINDEX, (uint32_t)bridge);
     r = nlk_dump(k, m, entries_one, &s, err);
     if (r == 0)
         r = nlk_dump(k, nlk_msg(RTM_GETNEIGH, NLM_F_DUMP, &fdb, sizeof(fdb)), entries_one, &s, err);
@@ -216,12 +184,10 @@ void link_addr_add(struct nlk *k, int index, uint32_t addr, uint8_t prefix_len)
     struct nl_msg *m = nlk_msg(RTM_NEWADDR, NLM_F_CREATE | NLM_F_EXCL, &ifa, sizeof(ifa));
     uint32_t mask = prefix_len == 0 ? 0 : ~0u << (32 - prefix_len);
 
-    if (m != NULL) {
-        nla_put_u32(m, IFA_LOCAL, htonl(addr));
-        nla_put_u32(m, IFA_ADDRESS, htonl(addr));
-        if (prefix_len < 31)
-            nla_put_u32(m, IFA_BROADCAST, htonl(addr | ~mask));
-    }
+    nla_put_u32(m, IFA_LOCAL, htonl(addr));
+    nla_put_u32(m, IFA_ADDRESS, htonl(addr));
+    if (prefix_len < 31)
+        nla_put_u32(m, IFA_BROADCAST, htonl(addr | ~mask));
     nlk_queue(k, m, EEXIST, "add address");
 }
 
@@ -235,27 +201,9 @@ void link_addr6_add(struct nlk *k, int index, const struct sw_ip *ip, uint8_t pr
                              .ifa_index = (unsigned)index };
     struct nl_msg *m = nlk_msg(RTM_NEWADDR, NLM_F_CREATE | NLM_F_EXCL, &ifa, sizeof(ifa));
 
-    if (m != NULL) {
-        nla_put(m, IFA_LOCAL, 16, ip->b);
-        nla_put(m, IFA_ADDRESS, 16, ip->b);
-    }
+    nla_put(m, IFA_LOCAL, 16, ip->b);
+    nla_put(m, IFA_ADDRESS, 16, ip->b);
     nlk_queue(k, m, EEXIST, "add IPv6 address");
-}
-
-void link_route6_add(struct nlk *k, int index, const struct sw_ip *gateway)
-{
-    struct rtmsg rt = { .rtm_family = AF_INET6,
-                        .rtm_table = RT_TABLE_MAIN,
-                        .rtm_protocol = RTPROT_STATIC,
-                        .rtm_scope = RT_SCOPE_UNIVERSE,
-                        .rtm_type = RTN_UNICAST };
-    struct nl_msg *m = nlk_msg(RTM_NEWROUTE, NLM_F_CREATE | NLM_F_REPLACE, &rt, sizeof(rt));
-
-    if (m != NULL) {
-        nla_put(m, RTA_GATEWAY, 16, gateway->b);
-        nla_put_u32(m, RTA_OIF, (uint32_t)index);
-    }
-    nlk_queue(k, m, 0, "IPv6 route");
 }
 
 struct addr_state {
@@ -293,22 +241,49 @@ int link_addr_list(struct nlk *k,
 
 /* -------------------------------------------------------------------------------------- routes */
 
-void link_route_add(struct nlk *k, const struct link_route *r)
+static struct nl_msg *route_msg(int flags, const struct link_route *r)
 {
-    struct rtmsg rt = { .rtm_family = AF_INET,
-                        .rtm_dst_len = r->dst_len,
-                        .rtm_table = RT_TABLE_MAIN,
+    struct rtmsg rt = { .rtm_family =
+                            r->dst.ip.len == 16 || r->gateway.len == 16 ? AF_INET6 : AF_INET,
+                        .rtm_dst_len = r->dst.bits,
                         .rtm_protocol = RTPROT_STATIC,
-                        .rtm_scope = r->gateway != 0 ? RT_SCOPE_UNIVERSE : RT_SCOPE_LINK,
-                        .rtm_type = RTN_UNICAST };
-    struct nl_msg *m = nlk_msg(RTM_NEWROUTE, NLM_F_CREATE | NLM_F_REPLACE, &rt, sizeof(rt));
+                        .rtm_scope = r->local ? RT_SCOPE_HOST : RT_SCOPE_LINK,
+                        .rtm_type = r->local ? RTN_LOCAL : RTN_UNICAST,
+                        .rtm_flags = r->onlink ? RTNH_F_ONLINK : 0 };
+    struct nl_msg *m;
 
-    if (m != NULL) {
-        if (r->dst_len != 0)
-            nla_put_u32(m, RTA_DST, htonl(r->dst));
-        if (r->gateway != 0)
-            nla_put_u32(m, RTA_GATEWAY, htonl(r->gateway));
-        nla_put_u32(m, RTA_OIF, (uint32_t)r->oif);
+    if (r->gateway.len != 0)
+        rt.rtm_scope = RT_SCOPE_UNIVERSE;
+    m = nlk_msg(RTM_NEWROUTE, flags, &rt, sizeof(rt));
+    nla_put_u32(m, RTA_TABLE, r->table != 0 ? r->table : RT_TABLE_MAIN);
+    nla_put_u32(m, RTA_OIF, (uint32_t)r->oif);
+    if (r->dst.bits != 0)
+        nla_put(m, RTA_DST, r->dst.ip.len, r->dst.ip.b);
+    if (r->gateway.len != 0)
+        nla_put(m, RTA_GATEWAY, r->gateway.len, r->gateway.b);
+    if (r->mtu != 0) {
+        struct nlattr *metrics = nla_nest_start(m, RTA_METRICS);
+
+        nla_put_u32(m, RTAX_MTU, r->mtu);
+        nla_nest_end(m, metrics);
     }
-    nlk_queue(k, m, 0, "route");
+    return m;
+}
+
+void link_route_add(struct nlk *k, const struct link_route *r, const char *what)
+{
+    nlk_queue(k, route_msg(PUT, r), 0, what);
+}
+
+void link_local_route_add(struct nlk *k, int index, struct sw_ip dst, const struct sw_ip *source)
+{
+    const struct link_route r = {
+        .dst = { dst, (uint8_t)(8 * dst.len) }, .oif = index, .table = RT_TABLE_LOCAL, .local = true
+    };
+    struct nl_msg *m = route_msg(NLM_F_CREATE, &r);
+
+    nla_put_u32(m, RTA_PRIORITY, LOCAL_METRIC);
+    if (source != NULL)
+        nla_put(m, RTA_PREFSRC, source->len, source->b);
+    nlk_queue(k, m, EEXIST, "local route");
 }

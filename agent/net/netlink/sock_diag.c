@@ -11,6 +11,7 @@
 
 #include "agent/net/netlink/nlk.h"
 #include "agent/net/netlink/ns.h"
+#include "common/base/alloc.h"
 #include "common/base/macro.h"
 
 #define STATE(name) SW_BIT(TCP_##name)
@@ -100,7 +101,7 @@ int sock_diag_visit(int ns, int home, bool (*visit)(void *arg, const struct sock
                     void *arg, struct sw_err *err)
 {
     struct scan s = { visit, arg, SW_BUF_INIT };
-    struct nlk nl;
+    SW_CLEANUP(nlk_close) struct nlk nl = { 0 };
     int r = ns_enter(ns, err);
 
     if (r < 0)
@@ -115,7 +116,6 @@ int sock_diag_visit(int ns, int home, bool (*visit)(void *arg, const struct sock
     if (r == 0)
         r = abort_all(&nl, &s.to_abort, err);
     sw_buf_fini(&s.to_abort);
-    nlk_close(&nl);
     return r;
 }
 
@@ -185,8 +185,7 @@ static struct nl_msg *listener_request(uint8_t family, uint8_t proto, uint16_t f
     };
     struct nl_msg *m = nlk_msg(SOCK_DIAG_BY_FAMILY, NLM_F_DUMP, &request, sizeof(request));
 
-    if (m != NULL)
-        (void)nla_put(m, INET_DIAG_REQ_BYTECODE, sizeof(filter), filter);
+    (void)nla_put(m, INET_DIAG_REQ_BYTECODE, sizeof(filter), filter);
     return m;
 }
 
@@ -195,7 +194,7 @@ int sock_diag_listeners(uint8_t proto, uint16_t first, uint16_t last,
                         struct sw_err *err)
 {
     struct listener_scan s = { visit, arg };
-    struct nlk nl;
+    SW_CLEANUP(nlk_close) struct nlk nl = { 0 };
     int r;
 
     /* Without the SCTP module there are no such sockets, and the query could load it. */
@@ -207,6 +206,5 @@ int sock_diag_listeners(uint8_t proto, uint16_t first, uint16_t last,
     r = nlk_dump(&nl, listener_request(AF_INET, proto, first, last), on_listener, &s, err);
     if (r == 0)
         r = nlk_dump(&nl, listener_request(AF_INET6, proto, first, last), on_listener, &s, err);
-    nlk_close(&nl);
     return r;
 }

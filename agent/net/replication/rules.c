@@ -1,12 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/net/replication/rules.h"
 
-#include <arpa/inet.h>
 #include <linux/rtnetlink.h>
 #include <string.h>
 
 #include "agent/net/kernel/kern_priv.h"
-#include "agent/net/netlink/policy.h"
 #include "common/base/alloc.h"
 
 #define T       "ip swarm "
@@ -68,24 +66,17 @@ void kern_replication_rules(struct kern *k, bool anew, struct sw_buf *b)
 
 void kern_replication_route(struct kern *k, int index, const struct table *t)
 {
-    struct rtmsg rt = { .rtm_family = AF_INET,
-                        .rtm_dst_len = 16,
-                        .rtm_table = RT_TABLE_LOCAL,
-                        .rtm_protocol = RTPROT_STATIC,
-                        .rtm_scope = RT_SCOPE_HOST,
-                        .rtm_type = RTN_LOCAL };
-    const uint32_t mtu = overlay_ingress_mtu4(k, t);
-    struct nl_msg *m;
+    struct link_route route = { .dst = sw_prefix4(NET_REPLICATION_REMOTE, 16),
+                                .oif = index,
+                                .table = RT_TABLE_LOCAL,
+                                .mtu = overlay_ingress_mtu4(k, t),
+                                .local = true };
 
     if (k->replication.n == 0)
         return;
-    m = nlk_msg(RTM_NEWROUTE, NLM_F_CREATE | NLM_F_REPLACE, &rt, sizeof(rt));
-    if (m != NULL) {
-        nla_put_u32(m, RTA_DST, htonl(NET_REPLICATION_REMOTE));
-        nla_put_u32(m, RTA_OIF, (uint32_t)index);
-        policy_put_mtu(m, mtu != 0 ? mtu : k->mesh->mtu);
-    }
-    nlk_queue(&k->node, m, 0, "route of replicated volumes");
+    if (route.mtu == 0)
+        route.mtu = k->mesh->mtu;
+    link_route_add(&k->node, &route, "route of replicated volumes");
 }
 
 int kern_replication_set(struct kern *k, const struct net_replication_link *links, size_t n,

@@ -20,38 +20,20 @@
 #include <linux/rtnetlink.h>
 
 #include "agent/net/netlink/link.h"
-#include "agent/net/netlink/policy.h"
-
-/* @i is 0 .. t->n_more. */
-static struct table_subnet subnet_at(const struct table *t, size_t i)
-{
-    return i < t->n_more ? t->more[i] : table_subnet_of(t, t->subnet);
-}
-
-static void route_add(struct nlk *nl, int index, struct table_subnet s, bool local, uint32_t mtu)
-{
-    struct rtmsg rt = { .rtm_family = AF_INET,
-                        .rtm_dst_len = s.len,
-                        .rtm_protocol = RTPROT_STATIC,
-                        .rtm_scope = local ? RT_SCOPE_HOST : RT_SCOPE_LINK,
-                        .rtm_type = local ? RTN_LOCAL : RTN_UNICAST };
-    struct nl_msg *m = nlk_msg(RTM_NEWROUTE, NLM_F_CREATE | NLM_F_REPLACE, &rt, sizeof(rt));
-
-    if (m != NULL) {
-        nla_put_u32(m, RTA_TABLE, INGRESS_ROUTE_TABLE);
-        nla_put_u32(m, RTA_DST, htonl(s.base));
-        nla_put_u32(m, RTA_OIF, (uint32_t)index);
-        policy_put_mtu(m, mtu);
-    }
-    nlk_queue(nl, m, 0, "route to the ingress network");
-}
 
 void ingress_route_add(struct nlk *nl, int index, const struct table *t, uint32_t mtu)
 {
+    struct link_route route = { .oif = index, .table = INGRESS_ROUTE_TABLE, .mtu = mtu };
+
     link_addr_add(nl, index, t->own_addr, 32);
-    for (size_t i = 0; i <= t->n_more; i++)
-        route_add(nl, index, subnet_at(t, i), false, mtu);
-    route_add(nl, index, (struct table_subnet){ .base = t->own_addr, .len = 32 }, true, 0);
+    for (size_t i = 0; i <= t->n_more; i++) {
+        route.dst = table_subnet_at(t, i);
+        link_route_add(nl, &route, "route to the ingress network");
+    }
+    route.dst = sw_prefix4(t->own_addr, 32);
+    route.mtu = 0;
+    route.local = true;
+    link_route_add(nl, &route, "route to the ingress network");
 }
 
 int ingress_route_withdraw(struct nlk *nl, int index, const struct table *t, struct sw_err *err)
@@ -62,10 +44,8 @@ int ingress_route_withdraw(struct nlk *nl, int index, const struct table *t, str
                         .rtm_scope = RT_SCOPE_NOWHERE };
     struct nl_msg *m = nlk_msg(RTM_DELROUTE, 0, &rt, sizeof(rt));
 
-    if (m != NULL) {
-        nla_put_u32(m, RTA_DST, htonl(t->own_addr));
-        nla_put_u32(m, RTA_OIF, (uint32_t)index);
-    }
+    nla_put_u32(m, RTA_DST, htonl(t->own_addr));
+    nla_put_u32(m, RTA_OIF, (uint32_t)index);
     nlk_queue(nl, m, ESRCH, "delete a route");
     return nlk_commit(nl, err);
 }

@@ -58,22 +58,20 @@ static void queue_rule(struct nlk *nl, const char *link, struct rule rule, bool 
     struct nl_msg *m = nlk_msg(add ? RTM_NEWRULE : RTM_DELRULE, add ? NLM_F_CREATE | NLM_F_EXCL : 0,
                                &hdr, sizeof(hdr));
 
-    if (m != NULL) {
-        nla_put_u32(m, FRA_PRIORITY, rule.priority);
-        /* systemd-networkd deletes the rules that it has not configured, except the kernel's. */
-        nla_put_u8(m, FRA_PROTOCOL, RTPROT_KERNEL);
-        if (rule.action == FR_ACT_TO_TBL)
-            nla_put_u32(m, FRA_TABLE, INGRESS_ROUTE_TABLE);
-        else
-            nla_put_string(m, FRA_IIFNAME, link);
-        if (rule.action == FR_ACT_GOTO) {
-            nla_put_u32(m, FRA_GOTO, rule.priority + 2);
-            nla_put_u32(m, FRA_FWMASK, RULES_HAIRPIN_MARK);
-        }
-        if (rule.action == FR_ACT_TO_TBL && rule.priority != PRIORITY_LAST) {
-            nla_put_u32(m, FRA_FWMARK, RULES_ROUTE_MARK);
-            nla_put_u32(m, FRA_FWMASK, RULES_ROUTE_MARK);
-        }
+    nla_put_u32(m, FRA_PRIORITY, rule.priority);
+    /* systemd-networkd deletes the rules that it has not configured, except the kernel's. */
+    nla_put_u8(m, FRA_PROTOCOL, RTPROT_KERNEL);
+    if (rule.action == FR_ACT_TO_TBL)
+        nla_put_u32(m, FRA_TABLE, INGRESS_ROUTE_TABLE);
+    else
+        nla_put_string(m, FRA_IIFNAME, link);
+    if (rule.action == FR_ACT_GOTO) {
+        nla_put_u32(m, FRA_GOTO, rule.priority + 2);
+        nla_put_u32(m, FRA_FWMASK, RULES_HAIRPIN_MARK);
+    }
+    if (rule.action == FR_ACT_TO_TBL && rule.priority != PRIORITY_LAST) {
+        nla_put_u32(m, FRA_FWMARK, RULES_ROUTE_MARK);
+        nla_put_u32(m, FRA_FWMASK, RULES_ROUTE_MARK);
     }
     nlk_queue(nl, m, add ? EEXIST : ENOENT, "routing rule");
 }

@@ -7,7 +7,6 @@
 #include "agent/net/kernel/kern_priv.h"
 #include "agent/net/model/rules.h"
 #include "agent/net/netlink/ns.h"
-#include "agent/net/netlink/peer6.h"
 #include "agent/net/netlink/policy.h"
 #include "common/base/alloc.h"
 
@@ -27,23 +26,21 @@ static void queue_route(struct nlk *nl, const struct kern_port *p, uint32_t node
     uint8_t mac[6];
 
     link_neigh_put(nl, p->inner, node);
-    policy_route_add(nl, &rule, p->inner, &gateway);
-    policy_rule_add(nl, &rule);
+    policy_add(nl, &rule, p->inner, &gateway);
     if (p->addr6.len == 0)
         return;
     rule.family = AF_INET6;
     rule.route_mtu = 0;
     memcpy(gateway6.b + 12, gateway.b, 4);
     link_mac_of(node, mac);
-    link_neigh6_put(nl, p->inner, &gateway6, mac);
-    policy_route_add(nl, &rule, p->inner, &gateway6);
-    policy_rule_add(nl, &rule);
+    link_neigh_set(nl, p->inner, gateway6, mac);
+    policy_add(nl, &rule, p->inner, &gateway6);
 }
 
 static int add_routes(const struct kern *k, const struct kern_port *p, const struct table *t,
                       struct sw_err *err)
 {
-    struct nlk nl;
+    SW_CLEANUP(nlk_close) struct nlk nl = { 0 };
     int r = nlk_open(&nl, NETLINK_ROUTE, err);
 
     if (r < 0)
@@ -52,9 +49,7 @@ static int add_routes(const struct kern *k, const struct kern_port *p, const str
     for (size_t i = 0; i < t->n_nodes; i++)
         if (t->nodes[i] != p->addr)
             queue_route(&nl, p, t->nodes[i], overlay_ingress_mtu4(k, p->net->t));
-    r = nlk_commit(&nl, err);
-    nlk_close(&nl);
-    return r;
+    return nlk_commit(&nl, err);
 }
 
 int return_routes_install(const struct kern *k, const struct kern_port *p, struct sw_err *err)
