@@ -33,7 +33,7 @@ static void update_index(struct replica *replica, struct table_index **index,
         rules_mesh_base(&bytes, mesh, "swgw", true, 7);
         return;
     }
-    assert(table_index_change(*index, d, &old, &new) == 0);
+    table_index_change(*index, d, &old, &new);
     rules_vip(&bytes, vips, &net, old, new);
     rules_mesh(&bytes, mesh, old, new);
     rules_isolation(&bytes, old, new);

@@ -477,10 +477,10 @@ void flush_published(struct kern *k)
     struct kern_cont *c;
     size_t it = 0;
 
-    if (k->mesh != NULL && (d.new = table_index_view(k->mesh->index, TABLE_SERVICES)) != NULL)
+    if (k->mesh != NULL) {
+        d.new = table_index_view(k->mesh->index, TABLE_SERVICES);
         flush_conntrack(k, &d, 1);
-    else if (k->mesh != NULL)
-        log_warn("cannot flush stale conntrack entries error=out of memory");
+    }
     table_free(d.new);
     while ((c = sw_map_next(&k->conts, &it)) != NULL)
         flush_host_ports(k, c, false);

@@ -149,7 +149,6 @@ static int guard_rebuild(struct kern *k, const char *base, const struct table *c
         SW_CLEANUP(table_free_ptr) struct table *all = NULL;
 
         all = table_index_view(kern_net_find(k, tables[i]->key)->index, TABLE_REMOTES);
-        b.failed = b.failed || all == NULL;
         guard_add_remotes(k, all, &b);
     }
     r = kern_nft(k, k->nft, &b, err);

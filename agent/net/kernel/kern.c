@@ -141,7 +141,6 @@ static void kern_overlay_close(struct kern *k)
     nft_close(sw_steal(k->overlay_nft));
     nlk_close(&k->over);
     sw_close_ptr(&k->overlay);
-    k->overlay = -1;
     k->antispoof = (struct kern_antispoof){ 0 };
     rules_balancers_fini(&k->vips.balancers);
     k->vips.installed = k->mesh_rules.isolation_installed = false;
@@ -339,24 +338,20 @@ static void kern_net_distrust(struct kern *k, struct kern_net *n)
 static int kern_index_replace(struct kern *k, const Swarm__V1__NetworkTableDiff *diff,
                               struct inside_delta *out, struct sw_err *err)
 {
-    SW_CLEANUP(table_index_free_ptr) struct table_index *index = NULL;
-    SW_CLEANUP(table_free_ptr) struct table *old = NULL;
-    SW_CLEANUP(table_free_ptr) struct table *new = NULL;
+    struct table_index *index;
     struct kern_net *n = kern_net_find(k, diff->key);
     const struct sw_map *silent = diff->settings->encrypted ? &k->silent : &k->silent_plain;
 
     if (table_index_new(&index, diff, k->node_key, silent, err) < 0)
         return err->code;
-    new = table_index_view(index, TABLE_ALL);
-    if (new == NULL || (n != NULL && (old = table_index_view(n->index, TABLE_ALL)) == NULL))
-        return sw_err_set(err, -ENOMEM, "network %llu", (unsigned long long)diff->key);
-    n = kern_net_get(k, diff->key);
+    out->old = n != NULL ? table_index_view(n->index, TABLE_ALL) : NULL;
+    out->new = table_index_view(index, TABLE_ALL);
+    out->net = n = kern_net_get(k, diff->key);
     if (n->needs_copy)
         kern_net_distrust(k, n);
     n->needs_copy = false;
     table_index_free(n->index);
-    n->index = sw_steal(index);
-    *out = (struct inside_delta){ n, sw_steal(old), sw_steal(new) };
+    n->index = index;
     return 0;
 }
 
@@ -364,7 +359,7 @@ static int kern_index_change(struct kern *k, const Swarm__V1__NetworkTableDiff *
                              struct inside_delta *out, struct sw_err *err)
 {
     struct kern_net *n = kern_net_find(k, diff->key);
-    int r;
+    int r = 0;
 
     out->net = n;
     if (diff->complete)
@@ -372,8 +367,8 @@ static int kern_index_change(struct kern *k, const Swarm__V1__NetworkTableDiff *
     else if (n == NULL || n->needs_copy)
         r = sw_err_set(err, SW_E_CONFLICT, "network %llu needs a complete copy of its table",
                        (unsigned long long)diff->key);
-    else if ((r = table_index_change(n->index, diff, &out->old, &out->new)) < 0)
-        (void)sw_err_set(err, r, "network %llu", (unsigned long long)diff->key);
+    else
+        table_index_change(n->index, diff, &out->old, &out->new);
     if (r < 0 && n != NULL)
         n->needs_copy = true;
     return r;
@@ -452,12 +447,9 @@ int kern_silence(struct kern *k, const uint64_t *nodes, const enum kern_reach *r
     for (size_t it = 0; (net = sw_map_next(&k->nets, &it)) != NULL;) {
         if (net->gone || net->needs_copy)
             continue;
-        if (table_index_silence(net->index, nodes, n, &d[n_d].old, &d[n_d].new) < 0) {
-            net->needs_copy = true;
-            first = sw_err_set(err, -ENOMEM, "unreachable nodes");
-        } else if (d[n_d].new != NULL) {
+        table_index_silence(net->index, nodes, n, &d[n_d].old, &d[n_d].new);
+        if (d[n_d].new != NULL)
             d[n_d++].net = net;
-        }
     }
     if (n_d > 0)
         kern_commit(k, d, n_d, &first, err);
@@ -499,7 +491,6 @@ int kern_remove(struct kern *k, uint64_t key, struct sw_err *err)
 
         k->mesh = NULL;
         k->mesh_rules.isolation_installed = false;
-        k->node_dirty = k->node_dirty || all == NULL;
         r = mesh_rules(k, all, NULL, err);
         mesh_leg_delete(k, n);
         k->node_dirty = true; /* should it come back, its old table is no base for a difference */
@@ -745,7 +736,6 @@ int kern_purge(struct kern *k, bool egress_too, struct sw_err *err)
     if (local)
         return first;
     kern_overlay_close(k);
-    if (path != NULL)
-        ns_unpin(path);
+    ns_unpin(path);
     return first;
 }

@@ -193,7 +193,7 @@ static void mesh_everything(struct kern *k, struct sw_buf *b)
     const struct kern_net *n;
     size_t it = 0;
 
-    rules_node_base(b, &base, false);
+    rules_node_base(b, &base);
     if (k->ip6_in_kernel)
         sw_buf_puts(b, "add table ip6 swarm\ndelete table ip6 swarm\n");
     rules_mesh_base(b, &k->mesh_rules.balancers, KERN_LEG_NAME, mesh_has_ip6(k),
@@ -203,8 +203,8 @@ static void mesh_everything(struct kern *k, struct sw_buf *b)
             rules_firewall(b, family, links);
     while ((c = sw_map_next(&k->conts, &it)) != NULL)
         container_rules(b, c);
-    if (k->mesh != NULL && (mesh = table_index_view(k->mesh->index, TABLE_SERVICES)) == NULL)
-        b->failed = true;
+    if (k->mesh != NULL)
+        mesh = table_index_view(k->mesh->index, TABLE_SERVICES);
     rules_mesh(b, &k->mesh_rules.balancers, NULL, mesh);
     for (it = 0; (n = sw_map_next(&k->nets, &it)) != NULL;)
         if (n->t != NULL && n->t->local != NULL && !n->gone)
@@ -255,7 +255,7 @@ int mesh_isolate(struct kern *k, const struct inside_delta *d, struct sw_err *er
     SW_CLEANUP(table_free_ptr) struct table *all = NULL;
     struct kern_mesh_rules *m = &k->mesh_rules;
     char uplink[NET_IFNAME_MAX];
-    int r = 0;
+    int r;
 
     if (k->mesh == NULL) {
         m->isolation_installed = false;
@@ -268,14 +268,11 @@ int mesh_isolate(struct kern *k, const struct inside_delta *d, struct sw_err *er
         m->own_addr = k->mesh->t->own_addr;
         rules_isolation_base(&b, uplink, m->own_addr);
         all = table_index_view(k->mesh->index, TABLE_NODES);
-        if (all != NULL)
-            rules_isolation(&b, NULL, all);
-        b.failed = b.failed || all == NULL;
+        rules_isolation(&b, NULL, all);
     } else if (d != NULL) {
         rules_isolation(&b, d->old, d->new);
     }
-    if (b.len > 0 || sw_buf_failed(&b))
-        r = overlay_nft(k, &b, err);
+    r = overlay_nft(k, &b, err);
     m->isolation_installed = r == 0;
     k->mesh->dirty = k->mesh->dirty || r < 0; /* which is reported as a problem of the node */
     return r < 0 ? sw_err_wrap(err, "isolate the ingress network") : 0;

@@ -15,6 +15,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -25,6 +26,7 @@
 #include "agent/net/netlink/nft.h"
 #include "agent/net/netlink/ns.h"
 #include "common/base/alloc.h"
+#include "common/base/compare.h"
 #include "common/log/log.h"
 
 #define VXLAN_OVERHEAD_V4 50u
@@ -269,22 +271,13 @@ struct overlay_gone {
     struct sw_ip dst;
 };
 
+/* Return: the index of the remote with @addr, or -1. */
 static long overlay_find(const struct table *t, uint32_t addr)
 {
-    size_t lo = 0;
-    size_t hi = t->n_remotes;
+    const struct table_remote *m =
+        bsearch(&addr, t->remotes, t->n_remotes, sizeof(*m), sw_compare_u32);
 
-    while (lo < hi) {
-        size_t mid = (lo + hi) / 2;
-
-        if (t->remotes[mid].addr == addr)
-            return (long)mid;
-        if (t->remotes[mid].addr < addr)
-            lo = mid + 1;
-        else
-            hi = mid;
-    }
-    return -1;
+    return m != NULL ? m - t->remotes : -1;
 }
 
 static void overlay_scan_neigh(void *arg, uint32_t addr, bool usable)
@@ -436,8 +429,6 @@ static int overlay_entries_all(struct kern *k, struct kern_net *n, struct sw_err
 {
     SW_CLEANUP(table_free_ptr) struct table *all = table_index_view(n->index, TABLE_REMOTES);
 
-    if (all == NULL)
-        return sw_err_set(err, -ENOMEM, "forwarding entries");
     if (overlay_entries_scan(k, n, all, err) < 0)
         return err->code;
     return refuse_restore(k, n, all, err);

@@ -216,12 +216,11 @@ static int follow_nodes(struct kern *k, struct kern_net *n, const uint64_t *node
                         struct sw_err *err)
 {
     SW_CLEANUP(table_free_ptr) struct table *t = table_index_nodes_view(n->index, nodes, count);
-    int r = t != NULL ? refuse_apply(k, n, NULL, t, err)
-                      : sw_err_set(err, -ENOMEM, "unreachable nodes");
+    int r = refuse_apply(k, n, NULL, t, err);
 
     n->dirty |= r < 0;
     /* The other node may have rebooted. Or this one was cut off, and the other has reset its ends. */
-    for (size_t i = 0; t != NULL && i < t->n_owners; i++) {
+    for (size_t i = 0; i < t->n_owners; i++) {
         if (sw_map_get(&k->unreachable, t->owners[i].node) == NULL)
             reset_schedule(k, n, RESET_RETURNED, t->owners[i].addr);
     }

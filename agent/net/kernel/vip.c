@@ -147,7 +147,6 @@ static void network_text(struct sw_buf *b, struct kern *k, const struct kern_net
     SW_CLEANUP(table_free_ptr) struct table *all = table_index_view(n->index, TABLE_SERVICES);
     const struct rules_vip_net net = describe(n);
 
-    b->failed = b->failed || all == NULL;
     rules_vip_network(b, &k->vips.balancers, &net, add);
     rules_vip(b, &k->vips.balancers, &net, add ? NULL : all, add ? all : NULL);
 }
@@ -201,7 +200,7 @@ int vip_update(struct kern *k, const struct inside_delta *d, size_t n_d, struct 
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
     struct kern_net *n;
-    int r = 0;
+    int r;
 
     if (k->node_hold) {
         k->vips.installed = false;
@@ -210,8 +209,7 @@ int vip_update(struct kern *k, const struct inside_delta *d, size_t n_d, struct 
     if (!base_text(&b, k))
         return 0;
     changes_text(&b, k, d, n_d);
-    if (b.len > 0 || sw_buf_failed(&b))
-        r = overlay_nft(k, &b, err);
+    r = overlay_nft(k, &b, err);
     /* Routes come last: the rules have loaded conntrack, whose sysctl route() writes. */
     for (size_t it = 0; r == 0 && (n = sw_map_next(&k->nets, &it)) != NULL;) {
         if (n->vip_bridge != 0 && !n->vip_routed)

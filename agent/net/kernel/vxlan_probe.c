@@ -48,20 +48,18 @@ static void add_target(struct vxlan_probe *p, uint64_t node, struct vxlan_target
 }
 
 /* The search begins after the local address, so that different nodes choose different peers. */
-static int add_network(struct vxlan_probe *p, const struct kern *k, const struct kern_net *n)
+static void add_network(struct vxlan_probe *p, const struct kern *k, const struct kern_net *n)
 {
     SW_CLEANUP(table_free_ptr) struct table *t = NULL;
     uint32_t source;
     size_t first = 0;
 
-    if (n->t->encrypted || n->t->local != NULL || n->uplink == 0 || n->index == NULL)
-        return 0;
+    if (n->t->encrypted || n->t->local != NULL || n->uplink == 0)
+        return;
     source = local_addr(k, n);
     if (source == 0)
-        return 0;
+        return;
     t = table_index_view(n->index, TABLE_REMOTES);
-    if (t == NULL)
-        return -ENOMEM;
     while (first < t->n_remotes && t->remotes[first].addr < source)
         first++;
     for (size_t i = 0; i < t->n_remotes; i++) {
@@ -71,7 +69,6 @@ static int add_network(struct vxlan_probe *p, const struct kern *k, const struct
         if (owner != NULL && !owner->down)
             add_target(p, owner->node, (struct vxlan_target){ n->uplink, source, addr });
     }
-    return 0;
 }
 
 /* Only a socket for all protocols sees frames before the bridge forwards them. It is bound after the
@@ -106,10 +103,9 @@ int vxlan_probe_new(struct vxlan_probe **out, struct kern *k, struct sw_err *err
     int r = 0;
 
     p->socket = -1;
-    for (size_t it = 0; r == 0 && (n = sw_map_next(&k->nets, &it)) != NULL;)
-        if (add_network(p, k, n) < 0)
-            r = sw_err_set(err, -ENOMEM, "probe the unencrypted networks");
-    if (r == 0 && p->n_peers > 0)
+    for (size_t it = 0; (n = sw_map_next(&k->nets, &it)) != NULL;)
+        add_network(p, k, n);
+    if (p->n_peers > 0)
         r = open_socket(p, k, err);
     if (r < 0) {
         vxlan_probe_free(p);

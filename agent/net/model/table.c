@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/compare.h"
 #include "proto/network_subnets.h"
 
 #define TABLE_VNI_MAX 0xffffffu
@@ -42,9 +43,9 @@ struct sw_ip table_ip6(const struct table *t, uint32_t addr)
     return t->local != NULL ? table_local_ip6(t, addr) : sw_ip6_embed(t->subnet6, addr);
 }
 
-uint32_t table_ip4(const struct table *t, struct sw_ip ip)
+uint32_t table_addr_of(const struct table *t, struct sw_ip ip)
 {
-    return sw_ip6_extract(t->subnet6, t->subnet, ip);
+    return ip.len == 4 ? sw_ip4_number(ip) : sw_ip6_extract(t->subnet6, t->subnet, ip);
 }
 
 static int table_check_more(const Swarm__V1__NetworkTable *t, struct sw_err *err)
@@ -166,17 +167,16 @@ void table_free(struct table *t)
     sw_free(t);
 }
 
-static int compare_resident(const void *addr, const void *resident)
-{
-    uint32_t x = *(const uint32_t *)addr;
-    uint32_t y = ((const struct table_resident *)resident)->addr;
-
-    return (x > y) - (x < y);
-}
-
 const struct table_resident *table_resident_find(const struct table *t, uint32_t addr)
 {
     if (t->n_residents == 0)
         return NULL;
-    return bsearch(&addr, t->residents, t->n_residents, sizeof(*t->residents), compare_resident);
+    return bsearch(&addr, t->residents, t->n_residents, sizeof(*t->residents), sw_compare_u32);
+}
+
+const struct table_owner *table_owner_find(const struct table *t, uint32_t addr)
+{
+    if (t->n_owners == 0)
+        return NULL;
+    return bsearch(&addr, t->owners, t->n_owners, sizeof(*t->owners), sw_compare_u32);
 }

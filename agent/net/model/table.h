@@ -17,6 +17,8 @@
 #include "proto/network_diff.h"
 #include "swarm/v1/network.pb-c.h"
 
+/* The next three begin with @addr, so that sw_compare_u32() finds them. */
+
 /* An address that is reached through another node. */
 struct table_remote {
     uint32_t addr;
@@ -162,8 +164,6 @@ struct sw_prefix table_subnet_at(const struct table *t, size_t i);
 /** table_ip6() - the IPv6 address of the container, VIP or node with the IPv4 address @addr. Its
  * len is 0 if the network has no IPv6 subnet or @addr is 0. */
 struct sw_ip table_ip6(const struct table *t, uint32_t addr);
-/** table_ip4() - the inverse of table_ip6() on an overlay. Return: 0 for any other address. */
-uint32_t table_ip4(const struct table *t, struct sw_ip ip);
 
 /** table_owner_find() - Return: the entry of @t->owners for @addr, or NULL. */
 const struct table_owner *table_owner_find(const struct table *t, uint32_t addr);

@@ -406,47 +406,34 @@ static void select_diff(const struct table_index *x, const Swarm__V1__NetworkTab
 
 /* ---- interface ------------------------------------------------------------------------------- */
 
-int table_index_change(struct table_index *x, const Swarm__V1__NetworkTableDiff *d,
-                       struct table **old, struct table **new)
+void table_index_change(struct table_index *x, const Swarm__V1__NetworkTableDiff *d,
+                        struct table **old, struct table **new)
 {
     SW_CLEANUP(index_selection_fini) struct index_selection s = { 0 };
-    SW_CLEANUP(table_free_ptr) struct table *before = NULL;
 
     select_diff(x, d, &s);
-    before = index_view(x, &s);
-    if (before == NULL)
-        return -ENOMEM;
+    *old = index_view(x, &s);
     apply(x, d);
     *new = index_view(x, &s);
-    if (*new == NULL)
-        return -ENOMEM;
-    *old = sw_steal(before);
-    return 0;
 }
 
-int table_index_silence(struct table_index *x, const uint64_t *nodes, size_t n, struct table **old,
-                        struct table **new)
+void table_index_silence(struct table_index *x, const uint64_t *nodes, size_t n, struct table **old,
+                         struct table **new)
 {
     SW_CLEANUP(index_selection_fini) struct index_selection s = { 0 };
-    SW_CLEANUP(table_free_ptr) struct table *before = NULL;
     struct index_node *node;
     bool affected;
 
-    *old = *new = NULL;
     for (size_t i = 0; i < n; i++)
         if ((node = sw_map_get(&x->nodes, nodes[i])) != NULL &&
             node->silent != is_silent(x, node->key))
             select_backends_on(node, &s);
     affected = s.services.len > 0 || sw_buf_failed(&s.services);
-    if (affected && (before = index_view(x, &s)) == NULL)
-        return -ENOMEM;
+    *old = affected ? index_view(x, &s) : NULL;
     for (size_t i = 0; i < n; i++)
         if ((node = sw_map_get(&x->nodes, nodes[i])) != NULL)
             node->silent = is_silent(x, node->key);
-    if (affected && (*new = index_view(x, &s)) == NULL)
-        return -ENOMEM;
-    *old = sw_steal(before);
-    return 0;
+    *new = affected ? index_view(x, &s) : NULL;
 }
 
 struct table *table_index_nodes_view(const struct table_index *x, const uint64_t *nodes, size_t n)

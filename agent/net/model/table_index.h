@@ -40,19 +40,17 @@ SW_DEFINE_CLEANUP(table_index_free, struct table_index *);
 
 /**
  * table_index_change() - apply a difference that has been checked and contains no settings
- * @old, @new: returned on success; release with table_free()
- *
- * Return: 0; -ENOMEM, after which @d may have been applied.
+ * @old, @new: returned; release with table_free()
  */
-int table_index_change(struct table_index *x, const Swarm__V1__NetworkTableDiff *d,
-                       struct table **old, struct table **new);
+void table_index_change(struct table_index *x, const Swarm__V1__NetworkTableDiff *d,
+                        struct table **old, struct table **new);
 /** table_index_silence() - like table_index_change(), after @nodes were added to the set of
  * unreachable nodes or removed from it. Sets @old and @new to NULL if no service is affected. */
-int table_index_silence(struct table_index *x, const uint64_t *nodes, size_t n, struct table **old,
-                        struct table **new);
+void table_index_silence(struct table_index *x, const uint64_t *nodes, size_t n, struct table **old,
+                         struct table **new);
 
 /** table_index_view() - the current state, with all entries of the TABLE_* lists in @lists.
- * Return: a table to release with table_free(); NULL if out of memory. */
+ * Return: a table to release with table_free(). */
 struct table *table_index_view(const struct table_index *x, unsigned lists);
 /** table_index_nodes_view() - likewise, with the addresses of the @n @nodes and their endpoints. */
 struct table *table_index_nodes_view(const struct table_index *x, const uint64_t *nodes, size_t n);

@@ -90,8 +90,7 @@ static inline void index_select(struct sw_buf *keys, uint64_t key)
 }
 
 void index_selection_fini(struct index_selection *s);
-/** index_view() - the table of the entries in @s, which is sorted in place. Return: NULL if out of
- * memory. */
+/** index_view() - the table of the entries in @s, which is sorted in place. */
 struct table *index_view(const struct table_index *x, struct index_selection *s);
 
 #endif

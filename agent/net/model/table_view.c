@@ -217,18 +217,14 @@ static void add_service(const struct table_index *x, const struct index_service 
     sw_buf_add(&out->services, &service, sizeof(service));
 }
 
-/* Take the array out of @b. It is allocated even if empty, and NULL if memory ran out. */
+/* Take the array out of @b. It is allocated even if empty. */
 static void *take_array(struct sw_buf *b, size_t size, size_t *n)
 {
-    void *array;
-
     *n = b->len / size;
-    array = sw_buf_steal(b);
-    sw_buf_fini(b);
-    return array;
+    return sw_allocated(sw_buf_steal(b));
 }
 
-static bool take_lists(struct table *t, struct lists *l)
+static void take_lists(struct table *t, struct lists *l)
 {
     size_t backends;
     size_t ports;
@@ -242,10 +238,6 @@ static bool take_lists(struct table *t, struct lists *l)
     t->services = take_array(&l->services, sizeof(*t->services), &t->n_services);
     t->backend_pool = take_array(&l->backends, sizeof(*t->backend_pool), &backends);
     t->port_pool = take_array(&l->ports, sizeof(*t->port_pool), &ports);
-    if (t->remotes == NULL || t->owners == NULL || t->residents == NULL || t->nodes == NULL ||
-        t->addrs == NULL || t->silent == NULL || t->services == NULL || t->backend_pool == NULL ||
-        t->port_pool == NULL)
-        return false;
     backends = ports = 0;
     for (size_t i = 0; i < t->n_services; i++) {
         t->services[i].backends = t->backend_pool + backends;
@@ -254,12 +246,11 @@ static bool take_lists(struct table *t, struct lists *l)
         backends += t->services[i].n_backends + t->services[i].n_backends6;
         ports += t->services[i].n_ports;
     }
-    return true;
 }
 
 struct table *index_view(const struct table_index *x, struct index_selection *s)
 {
-    SW_CLEANUP(table_free_ptr) struct table *t = NULL;
+    struct table *t = NULL;
     const struct index_node *self = sw_map_get(&x->nodes, x->node_key);
     size_t n_addrs = sort_keys(&s->addrs);
     size_t n_services = sort_keys(&s->services);
@@ -268,9 +259,9 @@ struct table *index_view(const struct table_index *x, struct index_selection *s)
     struct lists lists = { 0 };
     struct sw_err err;
 
-    if (sw_buf_failed(&s->addrs) || sw_buf_failed(&s->services) ||
-        table_new(&t, x->settings, &err) < 0)
-        return NULL;
+    if (sw_buf_failed(&s->addrs) || sw_buf_failed(&s->services))
+        sw_out_of_memory();
+    (void)table_new(&t, x->settings, &err); /* table_index_new() has checked them */
     t->own_addr = self != NULL && self->at != NULL ? self->at->addr : 0;
     for (size_t i = 0; i < n_addrs; i++) {
         const struct index_addr *a = sw_map_get(&x->addrs, addrs[i]);
@@ -289,7 +280,8 @@ struct table *index_view(const struct table_index *x, struct index_selection *s)
             add_service(x, service, &lists);
     }
     sort_addrs(&lists.silent, 0);
-    return take_lists(t, &lists) ? sw_steal(t) : NULL;
+    take_lists(t, &lists);
+    return t;
 }
 
 void index_selection_fini(struct index_selection *s)

@@ -56,7 +56,7 @@ int return_routes_install(const struct kern *k, const struct kern_port *p, struc
 {
     SW_CLEANUP(table_free_ptr) struct table *all = table_index_view(p->net->index, TABLE_NODES);
 
-    return all != NULL ? add_routes(k, p, all, err) : sw_err_set(err, -ENOMEM, "list the nodes");
+    return add_routes(k, p, all, err);
 }
 
 static bool has_new_node(const struct table *old, const struct table *new)

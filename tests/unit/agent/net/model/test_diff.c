@@ -166,7 +166,7 @@ static void flush(struct replica *r, struct table_index **index, const struct sw
         assert_int_equal(table_index_new(index, d, 1, silent, &err), 0);
         new = table_index_view(*index, TABLE_ALL);
     } else {
-        assert_int_equal(table_index_change(*index, d, &old, &new), 0);
+        table_index_change(*index, d, &old, &new);
     }
     kernel_change(k, old, new);
 }
@@ -179,7 +179,7 @@ static void toggle_silent(struct table_index *index, struct sw_map *silent, uint
 
     if (sw_map_del(silent, node) == NULL)
         assert_int_equal(sw_map_put(silent, node, silent), 0);
-    assert_int_equal(table_index_silence(index, &node, 1, &old, &new), 0);
+    table_index_silence(index, &node, 1, &old, &new);
     kernel_change(k, old, new);
 }
 
@@ -282,7 +282,7 @@ static void port_of_two_services_goes_to_the_other_when_one_is_removed(void **st
     assert_int_equal(table_index_new(&index, &d, 1, NULL, &err), 0);
     removal.removed_services = &b.sv[1].key;
     removal.n_removed_services = 1;
-    assert_int_equal(table_index_change(index, &removal, &old, &new), 0);
+    table_index_change(index, &removal, &old, &new);
     assert_int_equal(old->n_services, 2); /* the third is not affected */
     assert_int_equal(old->services[0].n_ports, 0);
     assert_int_equal(old->services[1].n_ports, 1);

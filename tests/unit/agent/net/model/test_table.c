@@ -333,7 +333,7 @@ static void endpoint_that_stopped_serving_is_listed_when_its_node_becomes_silent
     d = table_as_diff(&b.t);
     assert_int_equal(table_index_new(&index, &d, 1, &silent, &err), 0);
     assert_int_equal(sw_map_put(&silent, node, &silent), 0);
-    assert_int_equal(table_index_silence(index, &node, 1, &old, &new), 0);
+    table_index_silence(index, &node, 1, &old, &new);
     assert_non_null(new);
     assert_int_equal(old->n_silent, 0);
     assert_int_equal(new->n_silent, 1);
