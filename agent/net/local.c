@@ -259,12 +259,6 @@ struct local_job {
     void *arg;
 };
 
-static void job_free(struct local_job *j)
-{
-    sw_buf_fini(&j->table);
-    sw_free(j);
-}
-
 static int create_apply(struct local_job *j, struct sw_err *err)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__NetworkTable *t = NULL;
@@ -314,7 +308,7 @@ static void create_done(struct net_job *job)
                              "the network was removed while it was being created");
         j->done(j->arg, NULL, &job->err);
     }
-    job_free(j);
+    sw_buf_fini(&j->table);
 }
 
 static int create_submit(struct net *net, struct net_table *t, net_local_cb done, void *arg)
@@ -322,7 +316,8 @@ static int create_submit(struct net *net, struct net_table *t, net_local_cb done
     struct local_job *j = sw_calloc(1, sizeof(*j));
 
     if (replica_encode(t->replica, &j->table) < 0) {
-        job_free(j);
+        sw_buf_fini(&j->table);
+        sw_free(j);
         return -ENOMEM;
     }
     t->creating = t->msg->local->swarm_scope;
@@ -436,7 +431,6 @@ static void remove_done(struct net_job *job)
     struct local_job *j = (struct local_job *)job;
 
     j->done(j->arg, NULL, job->result < 0 ? &job->err : NULL);
-    job_free(j);
 }
 
 int net_local_remove(struct net *net, const Swarm__V1__NetworkTable *t, net_local_cb done,

@@ -30,12 +30,11 @@ struct config_job {
     void *arg;
 };
 
-static void job_free(struct config_job *j)
+static void job_fini(struct config_job *j)
 {
     sw_free(j->path);
     sw_buf_fini(&j->bytes);
     pb_free(j->removed);
-    sw_free(j);
 }
 
 static struct config_job *job_new(const struct net *net, uint64_t key, net_local_cb done, void *arg)
@@ -71,7 +70,7 @@ static void create_done(struct net_job *job)
         job->result = sw_err_set(&job->err, SW_E_NOT_FOUND,
                                  "the network was removed while it was being created");
     j->done(j->arg, job->result == 0 ? t : NULL, job->result == 0 ? NULL : &job->err);
-    job_free(j);
+    job_fini(j);
 }
 
 /* The driver is not known yet, so the settings are tried as those of a bridge network. */
@@ -101,7 +100,8 @@ int net_config_create(struct net *net, Swarm__V1__NetworkTable *table, net_local
     pb_set_string(&t->local->driver, "null");
     pb_set_string(&t->local->ipam_driver, "default");
     if (pb_pack(t, &j->bytes) < 0) {
-        job_free(j);
+        job_fini(j);
+        sw_free(j);
         return sw_err_set(err, -ENOMEM, "create a network");
     }
     sw_map_set(&net->configs, j->key, sw_steal(t));
@@ -123,7 +123,7 @@ static void remove_done(struct net_job *job)
     if (job->result < 0) /* its file is still there */
         sw_map_set(&job->net->configs, j->key, sw_steal(j->removed));
     j->done(j->arg, NULL, job->result < 0 ? &job->err : NULL);
-    job_free(j);
+    job_fini(j);
 }
 
 int net_config_remove(struct net *net, const Swarm__V1__NetworkTable *t, net_local_cb done,

@@ -49,16 +49,14 @@ static void repair_done(struct net_job *j)
         resume_tables(j->net);
         net_applied_again(j->net);
     }
-    sw_free(j);
 }
 
 static void repair_fire(void *arg)
 {
     struct net *net = arg;
-    struct net_job *j = net->closing ? NULL : sw_calloc(1, sizeof(*j));
 
-    if (j != NULL)
-        net_job_submit(net, j, repair_run, repair_done);
+    if (!net->closing)
+        net_job_submit(net, NULL, repair_run, repair_done);
 }
 
 void net_failed(struct net *net, const char *what, const struct sw_err *err)
@@ -115,7 +113,6 @@ static void net_destroy(struct net *net)
     bindings_fini(&net->listeners.active);
     net_netd_free(net);
     kern_free(net->kern);
-    sw_free(net->state_dir);
     sw_free(net->save_dir);
     sw_free(net->sysctl_dir);
     sw_free(net->run_dir);
@@ -136,19 +133,13 @@ static bool user_exists(const char *user)
     return false;
 }
 
-static int net_copy_options(struct net *net, const struct net_options *o, struct sw_err *err)
+static void net_copy_options(struct net *net, const struct net_options *o)
 {
-    if (o->state_dir == NULL || o->run_dir == NULL)
-        return sw_err_set(err, SW_E_INVALID, "state_dir and run_dir are needed");
-    if (o->bridge_len != 0 && (o->bridge_len < 8 || o->bridge_len > 28))
-        return sw_err_set(err, SW_E_INVALID, "bridge prefix length %u: 8 .. 28", o->bridge_len);
-    net->state_dir = sw_strdup(o->state_dir);
     net->run_dir = sw_strdup(o->run_dir);
     net->netd_path = sw_strdup(o->netd_path);
     net->netd_user = user_exists(o->netd_user) ? sw_strdup(o->netd_user) : NULL;
     net->save_dir = sw_asprintf("%s/net", o->state_dir);
     net->sysctl_dir = sw_strdup(o->sysctl_dir != NULL ? o->sysctl_dir : "/proc/sys");
-    return 0;
 }
 
 /* The stored tables are loaded first, so that a new bridge avoids the subnets of local networks. */
@@ -170,9 +161,6 @@ int net_new(struct net **out, struct uv_loop_s *loop, const struct net_options *
 {
     struct kern_options k = { .state_dir = o->state_dir,
                               .drop_link_local = o->drop_link_local,
-                              .bridge_name = o->bridge_name,
-                              .bridge_subnet = o->bridge_subnet,
-                              .bridge_len = o->bridge_len,
                               .defaults = o->defaults };
     struct net *net = sw_calloc(1, sizeof(*net));
     int r;
@@ -181,19 +169,11 @@ int net_new(struct net **out, struct uv_loop_s *loop, const struct net_options *
     net->cb = *cb;
     sw_list_init(&net->jobs);
     sw_list_init(&net->changes);
-    sw_map_init(&net->tables);
-    sw_map_init(&net->copies);
-    sw_map_init(&net->silent);
-    sw_map_init(&net->no_path);
-    sw_map_init(&net->silent_changed);
     sw_list_init(&net->netd.tables);
-    sw_map_init(&net->conts);
     sw_backoff_init(&net->repair_pause, NET_REPAIR_MIN_MS, NET_REPAIR_MAX_MS);
-    r = net_copy_options(net, o, err);
-    if (r == 0)
-        net_timers(net);
-    if (r == 0)
-        r = sw_dir_make(o->state_dir, 0700, err);
+    net_copy_options(net, o);
+    net_timers(net);
+    r = sw_dir_make(o->state_dir, 0700, err);
     if (r == 0)
         r = net_load_kern(net, k, err);
     if (r == 0) {
@@ -223,21 +203,8 @@ void net_idle(struct net *net)
         freed(arg);
 }
 
-/* A job that does nothing, so that the end always comes from the loop. */
-static void free_run(struct net_job *j)
-{
-    (void)j;
-}
-
-static void free_done(struct net_job *j)
-{
-    sw_free(j);
-}
-
 void net_free(struct net *net, void (*done)(void *arg), void *arg)
 {
-    struct net_job *j = sw_calloc(1, sizeof(*j));
-
     net_flush_now(net); /* as in net_save_fire() */
     net->closing = true;
     net->freed = done;
@@ -255,10 +222,7 @@ void net_free(struct net *net, void (*done)(void *arg), void *arg)
     net_change_end(net);
     net_netd_close(net);
     net_save_close(net);
-    if (j != NULL)
-        net_job_submit(net, j, free_run, free_done);
-    else
-        net_idle(net);
+    net_job_submit(net, NULL, NULL, NULL); /* so that the end always comes from the loop */
 }
 
 /* ------------------------------------------------------------------------------------ identity */
@@ -278,7 +242,6 @@ int net_set_identity(struct net *net, const struct net_identity *id, struct sw_e
     net->node_id = id->node_id;
     net->identity_new = true;
     net->data_addr_found = false;
-    net_netd_wanted(net);
     net_flush_again(net);
     net_cont_poll(net);
     if (net->netd.keys != NULL) /* the keys of every pair depend on the identity */

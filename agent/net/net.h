@@ -73,10 +73,7 @@ struct net_options {
     const char *netd_path;  /* copied; program to start; NULL: encrypted networks and DNS are off */
     const char *netd_user;  /* copied; whom it becomes; NULL or "": stays as swarmd is */
     bool drop_link_local;   /* block containers from 169.254.0.0/16, except for DNS */
-    uint32_t bridge_subnet; /* 0: the first free subnet that @defaults allows */
-    uint8_t bridge_len;     /* prefix length, 8 .. 28; 0: 16 */
-    const char *bridge_name; /* copied; NULL: swarm0 */
-    const char *sysctl_dir;  /* copied; where the files of kernel_limits.h are; NULL: /proc/sys */
+    const char *sysctl_dir; /* copied; where the files of kernel_limits.h are; NULL: /proc/sys */
     struct net_defaults defaults;
 };
 
@@ -132,16 +129,14 @@ void net_netd_upgrade(struct net *net);
 void net_free(struct net *net, void (*done)(void *arg), void *arg);
 
 /**
- * net_purge() - the node leaves its swarm: remove everything of ours from the kernel
+ * net_purge() - the node leaves its swarm: remove the swarm's networks from the kernel
  * @done: called once on the loop; @err->code is 0 or the first failure
  *
- * Networks, ingress, TAPs, the overlay namespace, saved tables; swarm-netd ends. Containers that
- * are still attached lose their overlay interfaces; with @egress_too also the bridge, its rules and
- * egress interfaces, and no new swarm-netd is started before it is needed. The net stays usable:
- * net_set_identity() begins anew.
+ * Networks, ingress, TAPs, the overlay namespace, saved tables; swarm-netd is replaced. Containers
+ * that are still attached lose their overlay interfaces. The net stays usable: net_set_identity()
+ * begins anew.
  */
-void net_purge(struct net *net, bool egress_too, void (*done)(void *arg, const struct sw_err *err),
-               void *arg);
+void net_purge(struct net *net, void (*done)(void *arg, const struct sw_err *err), void *arg);
 
 /**
  * net_set_identity() - the node joined (or starts as a member)

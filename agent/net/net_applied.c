@@ -4,18 +4,11 @@
  * The changes are flushed, and an empty job is queued behind them. When that job is done, the kernel
  * has the changes and they are queued for swarm-netd, which answers each piece after applying it. */
 #include "agent/net/net_priv.h"
-#include "common/base/alloc.h"
-
-static void fence_run(struct net_job *j)
-{
-    (void)j;
-}
 
 static void fence_done(struct net_job *j)
 {
     j->net->applied.fences--;
     net_applied_check(j->net);
-    sw_free(j);
 }
 
 /* A swarm-netd that is not running answers no queries, and its successor gets the current tables. */
@@ -41,7 +34,7 @@ void net_applied_again(struct net *net)
         return;
     net_flush_now(net);
     net->applied.fences++;
-    net_job_submit(net, sw_calloc(1, sizeof(struct net_job)), fence_run, fence_done);
+    net_job_submit(net, NULL, NULL, fence_done);
 }
 
 void net_when_applied(struct net *net, void (*done)(void *arg), void *arg)

@@ -5,7 +5,6 @@
 
 #include "agent/net/kernel/proxy.h"
 #include "agent/net/net_priv.h"
-#include "agent/net/net_spec.h"
 #include "common/base/alloc.h"
 
 /* ---- results --------------------------------------------------------------------------------- */
@@ -52,9 +51,8 @@ static void change_run(struct net_job *job)
     struct kern_cont *c = NULL;
 
     job->result = kern_change(job->net->kern, &j->a, &c, &job->err);
-    if (job->result < 0)
-        return;
-    j->result = net_result_copy(&c->result);
+    if (job->result >= 0)
+        j->result = net_result_copy(&c->result);
 }
 
 /* Swap the new configuration into @c. The container ID stays, because the map uses that string as
@@ -92,7 +90,6 @@ static void change_done(struct net_job *job)
     j->cb(j->arg, good ? c->result : NULL, good ? &none : &job->err);
     net_result_free(j->result);
     net_spec_free(&j->a);
-    sw_free(j);
 }
 
 /* ---- waiting for the managers ---------------------------------------------------------------- */
@@ -258,13 +255,6 @@ static void route_run(struct net_job *j)
     j->result = kern_let_route(j->net->kern, ((struct route_job *)j)->id, &j->err);
 }
 
-static void route_done(struct net_job *j)
-{
-    if (j->result < 0)
-        net_failed(j->net, "cannot exempt a container from anti-spoofing", &j->err);
-    sw_free(j);
-}
-
 void net_let_route(struct net *net, const char *container_id)
 {
     size_t size = strlen(container_id) + 1;
@@ -274,5 +264,6 @@ void net_let_route(struct net *net, const char *container_id)
         return;
     j = sw_calloc(1, sizeof(*j) + size);
     memcpy(j->id, container_id, size);
-    net_job_submit(net, &j->job, route_run, route_done);
+    j->job.failure = "cannot exempt a container from anti-spoofing";
+    net_job_submit(net, &j->job, route_run, NULL);
 }

@@ -16,7 +16,6 @@
 
 #include "agent/net/kernel/proxy.h"
 #include "agent/net/net_priv.h"
-#include "agent/net/net_spec.h"
 #include "agent/net/netlink/ns.h"
 #include "common/base/alloc.h"
 #include "common/log/log.h"
@@ -74,6 +73,13 @@ static void cont_forget(struct net_cont *c)
     net_table_release(c->net, &c->a);
     net_instance_sweep_soon(c->net);
     net_ports_check_again(c->net);
+}
+
+static void cont_fail(struct net_cont *c, const struct sw_err *err)
+{
+    cont_forget(c);
+    cont_report(c, err);
+    net_cont_free(c);
 }
 
 /* -------------------------------------------------------------------------------------- attach */
@@ -152,21 +158,11 @@ static void attach_done(struct net_job *j)
         else
             j->net->failures++;
         net_ports_explain(j->net, &c->a, &j->err);
-        cont_forget(c);
-        cont_report(c, &j->err);
-        net_cont_free(c);
+        cont_fail(c, &j->err);
     } else {
         cont_attached(c, a);
     }
     net_result_free(a->result);
-    sw_free(a);
-}
-
-static void cont_fail(struct net_cont *c, const struct sw_err *err)
-{
-    cont_forget(c);
-    cont_report(c, err);
-    net_cont_free(c);
 }
 
 static void cont_attach(struct net_cont *c)
@@ -311,14 +307,25 @@ static int networks_check(const struct net_attach *a, struct sw_err *err)
     return 0;
 }
 
-static int cont_new(struct net *net, const struct net_attach *a, struct net_cont **out,
-                    struct sw_err *err)
+/* @a is the caller's, which has the namespace. */
+static int cont_open_ns(struct net_cont *c, const struct net_attach *a, struct sw_err *err)
+{
+    c->ns = a->netns_fd >= 0 ? fcntl(a->netns_fd, F_DUPFD_CLOEXEC, 3) : ns_open_pid(a->pid, err);
+    if (c->ns < 0)
+        return a->netns_fd >= 0 ? sw_err_errno(err, errno, "network namespace") : c->ns;
+    return ns_foreign(c->ns, err) < 0 ? sw_err_wrap(err, "attach container %s", a->container_id)
+                                      : 0;
+}
+
+int net_cont_add(struct net *net, const struct net_attach *a, bool adopt, net_attach_cb cb,
+                 void *arg, struct sw_err *err)
 {
     struct net_cont *c;
-    int r = attach_check(a, err);
 
-    if (r < 0)
-        return r;
+    if (net->closing)
+        return sw_err_set(err, SW_E_CANCELED, "shutting down");
+    if (attach_check(a, err) < 0)
+        return err->code;
     if (sw_strmap_get(&net->conts, a->container_id) != NULL)
         return sw_err_set(err, SW_E_CONFLICT, "container %s is attached already", a->container_id);
     c = sw_calloc(1, sizeof(*c));
@@ -326,52 +333,19 @@ static int cont_new(struct net *net, const struct net_attach *a, struct net_cont
     c->net = net;
     c->state = CONT_WAITING;
     c->dns[0] = c->dns[1] = c->dns[2] = c->dns[3] = c->ns = -1;
-    r = net_local_resolve(net, &c->a, err);
-    if (r == 0)
-        r = networks_check(&c->a, err);
-    if (r < 0) {
+    if (net_local_resolve(net, &c->a, err) < 0 || networks_check(&c->a, err) < 0 ||
+        cont_open_ns(c, a, err) < 0 || (!adopt && net_standalone_admit(net, &c->a, err) < 0)) {
         net_cont_free(c);
-        return r;
+        return err->code;
     }
+    err->code = 0; /* net_readopt() reads it later */
+    sw_strmap_set(&net->conts, c->a.container_id, c);
     c->deadline_ms = uv_now(net->loop) + NET_TABLE_WAIT_MS;
-    c->ns = a->netns_fd >= 0 ? fcntl(a->netns_fd, F_DUPFD_CLOEXEC, 3) : ns_open_pid(a->pid, err);
-    if (c->ns < 0 && a->netns_fd >= 0)
-        sw_err_errno(err, errno, "network namespace");
-    if (c->ns >= 0 && ns_foreign(c->ns, err) < 0)
-        sw_err_wrap(err, "attach container %s", a->container_id);
-    else if (c->ns >= 0 && sw_strmap_put(&net->conts, c->a.container_id, c) < 0)
-        sw_err_set(err, -ENOMEM, "attach");
-    else if (c->ns >= 0)
-        err->code = 0;
-    if (err->code != 0) {
-        net_cont_free(c);
-        return err->code;
-    }
-    *out = c;
-    return 0;
-}
-
-int net_cont_add(struct net *net, const struct net_attach *a, bool adopt, net_attach_cb cb,
-                 void *arg, struct sw_err *err)
-{
-    struct net_cont *c = NULL;
-
-    if (net->closing)
-        return sw_err_set(err, SW_E_CANCELED, "shutting down");
-    (void)cont_new(net, a, &c, err);
-    if (c == NULL)
-        return err->code;
-    if (!adopt && net_standalone_admit(net, &c->a, err) < 0) {
-        (void)sw_strmap_del(&net->conts, c->a.container_id);
-        net_cont_free(c);
-        return err->code;
-    }
     c->adopt = adopt;
     if (adopt) /* a table that was not saved comes with the session, which is opened afterwards */
         c->deadline_ms = uv_now(net->loop);
     c->cb = cb;
     c->cb_arg = arg;
-    net_netd_wanted(net);
     (void)net_standalone_resolve(net, &c->a); /* so that a previous address is requested again */
     net_standalone_changed(net, &c->a);
     net_cont_poll(net);
@@ -418,18 +392,11 @@ static void delete_links_run(struct net_job *j)
     kern_delete_links(j->net->kern);
 }
 
-static void delete_links_done(struct net_job *j)
-{
-    sw_free(j);
-}
-
 /* Deleting a link blocks all other jobs for 10 to 40 ms, so a detach only sets its links down. By the
  * time that this timer fires, the kernel has usually deleted them along with their namespace. */
 void net_cont_delete_links_fire(void *arg)
 {
-    struct net_job *j = sw_calloc(1, sizeof(*j));
-
-    net_job_submit(arg, j, delete_links_run, delete_links_done);
+    net_job_submit(arg, NULL, delete_links_run, NULL);
 }
 
 /* Detaches that come while another job runs go together in one. */
@@ -442,26 +409,19 @@ struct detach_one {
 struct detach_job {
     struct net_job job;
     struct detach_one *all;
-    const char **ids;
-    size_t n, room;
+    size_t n;
 };
 
 static void detach_run(struct net_job *j)
 {
     struct detach_job *d = (struct detach_job *)j;
+    SW_CLEANUP(sw_free_ptr) const char **ids = sw_calloc(d->n, sizeof(*ids));
     size_t n = 0;
 
     for (size_t i = 0; i < d->n; i++)
         if (d->all[i].c != NULL)
-            d->ids[n++] = d->all[i].c->a.container_id;
-    kern_detach(j->net->kern, d->ids, n);
-}
-
-static void detach_free(struct detach_job *d)
-{
-    sw_free(d->all);
-    sw_free(d->ids);
-    sw_free(d);
+            ids[n++] = d->all[i].c->a.container_id;
+    kern_detach(j->net->kern, ids, n);
 }
 
 static void detach_done(struct net_job *j)
@@ -476,14 +436,7 @@ static void detach_done(struct net_job *j)
         if (d->all[i].done != NULL)
             d->all[i].done(d->all[i].arg);
     }
-    detach_free(d);
-}
-
-static void detach_grow(struct detach_job *d)
-{
-    d->room = d->room == 0 ? 8 : 2 * d->room;
-    d->all = sw_realloc(d->all, d->room * sizeof(*d->all));
-    d->ids = sw_realloc((void *)(uintptr_t)d->ids, d->room * sizeof(*d->ids));
+    sw_free(d->all);
 }
 
 /* The last job of the queue, when it is one of these and has not begun: anything before it keeps
@@ -506,8 +459,7 @@ static void detach_submit(struct net *net, const struct detach_one *one)
 
     if (fresh)
         d = sw_calloc(1, sizeof(*d));
-    if (d->n == d->room)
-        detach_grow(d);
+    d->all = sw_realloc(d->all, (d->n + 1) * sizeof(*d->all));
     d->all[d->n++] = *one;
     if (fresh)
         net_job_submit(net, &d->job, detach_run, detach_done);

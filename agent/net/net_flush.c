@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "agent/net/net_paths.h"
 #include "agent/net/net_priv.h"
 #include "common/base/alloc.h"
 #include "common/log/log.h"
@@ -43,7 +44,6 @@ static void flush_free(struct flush_job *f)
     sw_free(f->tables);
     sw_free(f->nodes);
     sw_free(f->reach);
-    sw_free(f);
 }
 
 /* ---- in the job ------------------------------------------------------------------------------ */
@@ -180,7 +180,6 @@ static void take_silent_nodes(struct net *net, struct flush_job *f)
         f->reach[f->n_nodes++] = reach_of(net, node);
     }
     sw_map_fini(&net->silent_changed);
-    sw_map_init(&net->silent_changed);
 }
 
 static struct flush_job *flush_new(struct net *net)
@@ -247,7 +246,7 @@ void net_flush_again(struct net *net)
 static void log_silence(const struct net *net, uint64_t node, bool silent)
 {
     SW_CLEANUP(pb_free_ptr)
-    Swarm__V1__DataPeer *peer = net->netd.keys != NULL ? replica_peer(net->netd.keys, node) : NULL;
+    Swarm__V1__DataPeer *peer = net_find_peer(net, node);
     char text[SW_ID_CHARS + 1];
     struct sw_id id;
 

@@ -27,7 +27,6 @@ static void inspect_done(struct net_job *j)
 
     i->done(i->arg, j->result == 0 ? &i->found : NULL, &j->err);
     vxlan_probe_free(i->found.vxlan);
-    sw_free(i);
 }
 
 void net_inspect(struct net *net, net_inspect_done *done, void *arg)

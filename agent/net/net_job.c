@@ -4,6 +4,7 @@
  * Order is that of submission. Between run() and done() the loop touches neither the job nor the
  * kernel half. */
 #include "agent/net/net_priv.h"
+#include "common/base/alloc.h"
 #include "common/io/work.h"
 
 static void job_start(struct net *net);
@@ -12,7 +13,8 @@ static void job_work(void *arg)
 {
     struct net *net = arg;
 
-    net->running->run(net->running);
+    if (net->running->run != NULL)
+        net->running->run(net->running);
 }
 
 static void job_after(void *arg)
@@ -27,7 +29,12 @@ static void job_after(void *arg)
     net_ports_after_job(net);
     net_watch_after_job(net);
     job_start(net);
-    j->done(j); /* may free the job */
+    if (j->result < 0 && j->failure != NULL)
+        net_failed(net, j->failure, &j->err);
+    if (j->done != NULL)
+        j->done(j);
+    if (j != net->running && sw_list_empty(&j->link)) /* unless done() has submitted it again */
+        sw_free(j);
     net_idle(net);
 }
 
@@ -46,6 +53,8 @@ static void job_start(struct net *net)
 
 void net_job_submit(struct net *net, struct net_job *j, net_job_fn run, net_job_fn done)
 {
+    if (j == NULL)
+        j = sw_calloc(1, sizeof(*j));
     j->net = net;
     j->run = run;
     j->done = done;

@@ -7,17 +7,15 @@
 #include <errno.h>
 #include <signal.h>
 #include <string.h>
-#include <sys/socket.h>
-#include <sys/un.h>
 #include <unistd.h>
 
 #include "agent/net/net_paths.h"
 #include "agent/net/net_priv.h"
-#include "agent/net/net_tell.h"
 #include "agent/net/net_watchdog.h"
 #include "common/base/alloc.h"
 #include "common/io/exe.h"
 #include "common/io/file.h"
+#include "common/io/unixsock.h"
 #include "common/log/log.h"
 #include "proto/pb.h"
 
@@ -37,14 +35,10 @@ static bool netd_listens(const struct net *net)
 {
     SW_CLEANUP(sw_free_ptr) char *path = netd_socket(net);
     SW_CLEANUP(sw_close_ptr) int fd = -1;
-    struct sockaddr_un sa = { .sun_family = AF_UNIX };
+    struct sw_err ignored;
+    int r = sw_unix_connect(path, &fd, &ignored);
 
-    if (strlen(path) >= sizeof(sa.sun_path))
-        return false;
-    strcpy(sa.sun_path, path);
-    fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    return fd >= 0 &&
-           (connect(fd, (const struct sockaddr *)&sa, sizeof(sa)) == 0 || errno == EAGAIN);
+    return r == 0 || r == -EAGAIN;
 }
 
 /* ------------------------------------------------------------------------------------- process */
@@ -53,7 +47,7 @@ static void start_later(struct net *net)
 {
     struct net_netd *d = &net->netd;
 
-    if (!net->closing && !d->off && d->client != NULL && !sw_timer_is_running(&d->restart.timer))
+    if (!net->closing && d->client != NULL && !sw_timer_is_running(&d->restart.timer))
         (void)sw_restart_later(&d->restart);
 }
 
@@ -88,7 +82,7 @@ static void start_fire(void *arg)
     struct net *net = arg;
     struct sw_err err;
 
-    if (net->closing || net->netd.off || net->netd.up || net->netd.process != NULL)
+    if (net->closing || net->netd.up || net->netd.process != NULL)
         return;
     if (!netd_listens(net) && process_start(net, &err) < 0)
         log_error("%s", err.msg);
@@ -132,8 +126,7 @@ static void netd_on_down(void *ctx, const struct sw_err *why)
 static void log_event(const struct net *net, const Swarm__V1__NetdEvent *e)
 {
     SW_CLEANUP(pb_free_ptr)
-    Swarm__V1__DataPeer *peer =
-        net->netd.keys != NULL ? replica_peer(net->netd.keys, e->node) : NULL;
+    Swarm__V1__DataPeer *peer = net_find_peer(net, e->node);
     const char *name = "";
 
     if (peer != NULL)
@@ -155,27 +148,18 @@ static void replace_after_rollback(struct net *net)
 
 static void netd_on_event(void *ctx, const Swarm__V1__NetdEvent *e)
 {
-    if (e->kind == SWARM__V1__NETD_EVENT__KIND__ROLLED_BACK) {
+    if (e->kind == SWARM__V1__NETD_EVENT__KIND__ROLLED_BACK)
         replace_after_rollback(ctx);
-        return;
-    }
-    if (e->kind == SWARM__V1__NETD_EVENT__KIND__PEER_HEARD) {
+    else if (e->kind == SWARM__V1__NETD_EVENT__KIND__PEER_HEARD)
         net_node_silent(ctx, e->node, KERN_REACHABLE);
-        return;
-    }
-    if (e->kind == SWARM__V1__NETD_EVENT__KIND__PEER_NO_PATH) {
+    else if (e->kind == SWARM__V1__NETD_EVENT__KIND__PEER_NO_PATH)
         net_node_silent(ctx, e->node, KERN_NO_PATH);
-        return;
-    }
-    if (e->kind == SWARM__V1__NETD_EVENT__KIND__PEER_SILENT) {
+    else if (e->kind == SWARM__V1__NETD_EVENT__KIND__PEER_SILENT)
         net_node_silent(ctx, e->node, KERN_SILENT);
-        return;
-    }
-    if (e->kind == SWARM__V1__NETD_EVENT__KIND__PATHS) {
+    else if (e->kind == SWARM__V1__NETD_EVENT__KIND__PATHS)
         net_paths_changed(ctx, e->paths);
-        return;
-    }
-    log_event(ctx, e);
+    else
+        log_event(ctx, e);
 }
 
 /* ------------------------------------------------------------------------------------ watchdog */
@@ -266,26 +250,16 @@ void net_netd_free(struct net *net)
     sw_timer_fini(&d->send);
     sw_timer_fini(&d->retry);
     sw_timer_fini(&d->sockets_retry);
-    net_tell_free(net);
+    sw_strs_fini(&d->dns);
+    net_tell_forget_keys(net);
+    sw_free(d->made);
 }
 
-void net_netd_wanted(struct net *net)
-{
-    struct net_netd *d = &net->netd;
-
-    if (!d->off)
-        return;
-    d->off = false;
-    if (!d->up)
-        sw_timer_start(&d->restart.timer, 0);
-}
-
-void net_netd_end(struct net *net, bool off)
+void net_netd_end(struct net *net)
 {
     struct net_netd *d = &net->netd;
     struct sw_err err;
 
-    d->off = off;
     net_tell_forget_keys(net);
     d->n_made = 0;
     if (d->up && netd_client_signal(d->client, SIGTERM, &err) < 0)

@@ -65,19 +65,9 @@ static void name_service(void *arg, const void *entry)
     }
 }
 
-static const struct net_table *ingress_table(const struct net *net)
-{
-    const struct net_table *t;
-
-    for (size_t it = 0; (t = sw_map_next(&net->tables, &it)) != NULL;)
-        if (t->msg->ingress)
-            return t;
-    return NULL;
-}
-
 void net_ports_explain(const struct net *net, const struct net_attach *a, struct sw_err *err)
 {
-    const struct net_table *t = ingress_table(net);
+    const struct net_table *t = net_table_ingress(net);
     struct refusal r = { a, err, false };
 
     if (t != NULL && err->code == SW_E_CONFLICT && a->n_ports > 0)
@@ -214,13 +204,12 @@ void net_ports_forget(struct net *net)
     for (size_t it = 0; (s = sw_map_next(&net->port_conflicts, &it)) != NULL;)
         pb_free(s);
     sw_map_fini(&net->port_conflicts);
-    sw_map_init(&net->port_conflicts);
     problem_clear(KIND, 0);
 }
 
 void net_ports_check_all(struct net *net)
 {
-    const struct net_table *t = ingress_table(net);
+    const struct net_table *t = net_table_ingress(net);
     struct check c = check_begin(net);
 
     net_ports_forget(net);
@@ -262,7 +251,7 @@ static void add_saved(void *listeners, const void *service)
 
 void net_ports_load(struct net *net)
 {
-    const struct net_table *t = ingress_table(net);
+    const struct net_table *t = net_table_ingress(net);
 
     if (t != NULL)
         replica_each(t->replica, REPLICA_SERVICES, add_saved, &net->kern->listeners);
@@ -278,7 +267,6 @@ static void listeners_done(struct net_job *j)
     if (j->result < 0)
         net_failed(j->net, "cannot update the rules for the host's listeners", &j->err);
     j->net->listeners.checking = false;
-    sw_free(j);
 }
 
 void net_ports_fire(void *arg)
@@ -288,7 +276,7 @@ void net_ports_fire(void *arg)
     if (net->listeners.checking)
         return;
     net->listeners.checking = true;
-    net_job_submit(net, sw_calloc(1, sizeof(struct net_job)), listeners_run, listeners_done);
+    net_job_submit(net, NULL, listeners_run, listeners_done);
 }
 
 void net_ports_after_job(struct net *net)

@@ -39,6 +39,7 @@
 #include "agent/net/netd/netd_client.h"
 #include "common/base/list.h"
 #include "common/base/map.h"
+#include "common/base/strs.h"
 #include "common/io/helper.h"
 #include "common/io/timer.h"
 
@@ -47,15 +48,17 @@
 struct net_job;
 typedef void (*net_job_fn)(struct net_job *j);
 
-/* Embedded first in what a job needs; freed by its done(). */
+/* Embedded first in what a job needs; comes from sw_calloc() and is freed after its done(). */
 struct net_job {
     struct sw_list link;
     struct net *net;
-    net_job_fn run;  /* on the pool: may use net->kern and the job, nothing else */
-    net_job_fn done; /* on the loop */
+    net_job_fn run;      /* on the pool: may use net->kern and the job, nothing else */
+    net_job_fn done;     /* on the loop */
+    const char *failure; /* if set, a negative result goes to net_failed() before done() */
     struct sw_err err;
     int result;
 };
+/** net_job_submit() - take over @j; NULL for a job without data. @run and @done may be NULL. */
 void net_job_submit(struct net *net, struct net_job *j, net_job_fn run, net_job_fn done);
 
 /* -------------------------------------------------------------------------------------- tables */
@@ -93,7 +96,7 @@ struct net_announcement { /* net_announce.c */
 struct net_cont {
     struct net *net;
     enum net_cont_state state;
-    struct net_attach a; /* a copy, see net_spec.h */
+    struct net_attach a; /* from net_spec_copy() */
     int ns;              /* owned until the attach job has it; -1 afterwards */
     bool adopt;
     uint64_t deadline_ms; /* loop time */
@@ -114,7 +117,6 @@ struct net_cont {
 struct net_netd {
     struct netd_client *client; /* NULL: no netd wanted */
     bool up;
-    bool off;               /* after a purge: nothing to do for it, none is started */
     bool libraries_checked; /* by net_netd_upgrade() */
     uint32_t workers;
     struct sw_list tables;            /* struct net_table, waiting to be sent */
@@ -131,12 +133,11 @@ struct net_netd {
     char last_crash[64];       /* how the last of them ended */
     struct net_data_key *made; /* start keys of this netd */
     size_t n_made;
-    size_t making;  /* requests under way */
-    size_t telling; /* peers and epochs that netd has not taken yet */
-    char **dns;     /* containers that this netd had when it greeted */
-    size_t n_dns;
-    bool has_udp;      /* it has its data path sockets, */
-    char udp_addr[64]; /* for this address and port */
+    size_t making;      /* requests under way */
+    size_t telling;     /* peers and epochs that netd has not taken yet */
+    struct sw_strs dns; /* containers that this netd had when it greeted */
+    bool has_udp;       /* it has its data path sockets, */
+    char udp_addr[64];  /* for this address and port */
     uint32_t udp_port;
     struct sw_err sockets_error; /* of the last attempt; code 0: none */
     unsigned checks_no_sockets;  /* consecutive watchdog checks with that error */
@@ -178,7 +179,6 @@ struct net_readopt; /* net_readopt.c: a readopt under way */
 struct net {
     uv_loop_t *loop;
     struct net_callbacks cb;
-    char *state_dir;
     char *run_dir;
     char *netd_path;
     char *netd_user; /* NULL: as swarmd itself */
@@ -250,6 +250,7 @@ void net_table_add(struct net *net, struct replica *replica);
  */
 bool net_table_is_usable(const struct net *net, const struct net_table *t);
 bool net_has_table(const struct net *net, uint64_t key);
+const struct net_table *net_table_ingress(const struct net *net); /* NULL: none */
 void net_table_drop(struct net *net, struct net_table *t);
 /** net_table_release() - a container that was attached as @a is gone. */
 void net_table_release(struct net *net, const struct net_attach *a);
@@ -340,8 +341,7 @@ bool net_announce_is_done(struct net *net, struct net_announcement *an, const st
 int net_netd_start(struct net *net, struct sw_err *err);
 void net_netd_close(struct net *net);
 void net_netd_free(struct net *net);
-void net_netd_end(struct net *net, bool off); /* tell the program to stop; @off: for good */
-void net_netd_wanted(struct net *net);        /* there is something to do for it */
+void net_netd_end(struct net *net); /* make the program exit; a new one is started */
 void net_netd_identity(struct net *net);
 void net_tell_sockets_fire(void *arg); /* the callback of net_netd.sockets_retry */
 /** net_netd_keys() - make missing start keys, send the peers, and report the result. */
@@ -358,6 +358,34 @@ void net_netd_dns_again(struct net *net, struct net_cont *c);
 void net_netd_dns_gone(struct net *net, const char *id);
 void net_resolv_fire(void *arg);      /* the resolv timer */
 void net_netd_sweep(struct net *net); /* remove what the greeting listed and nobody wants */
+
+/* net_tell.c */
+/** net_tell_all() - it greeted: say everything again, pass descriptors where it has none. */
+void net_tell_all(struct net *net, const Swarm__V1__NetdHelloReply *hello);
+void net_tell_forget_keys(struct net *net); /* wipes the epochs' secrets */
+
+/** net_tell() - send one request to swarm-netd. @what is a static string for the log. A request
+ * that is lost with the connection is not reported, because the whole state is sent again after
+ * reconnecting. */
+void net_tell(struct net *net, Swarm__V1__NetdRequest *q, const int *fds, size_t n_fds,
+              const char *what);
+
+/* net_tell_table.c */
+/** net_tell_table() - send what netd does not have of @t, now or when it has answered enough. */
+void net_tell_table(struct net *net, struct net_table *t);
+/** net_tell_more_soon() - continue with tables and peers in the next turn of the loop. */
+void net_tell_more_soon(struct net *net);
+/** net_tell_retry_later() - a request failed with @err. Return: false if the connection was lost;
+ * everything is then sent again after the next greeting. */
+bool net_tell_retry_later(struct net *net, const struct sw_err *err);
+void net_tell_send_fire(void *arg);  /* the timer net_netd.send */
+void net_tell_retry_fire(void *arg); /* the timer net_netd.retry */
+
+/* net_tell_keys.c */
+/** net_tell_add_key() - remember a start key that netd has. */
+void net_tell_add_key(struct net *net, const Swarm__V1__NetdEpochReply *e);
+/** net_tell_more_peers() - send the next changed peers, unless a request is unanswered. */
+void net_tell_more_peers(struct net *net);
 
 /* net_watch.c */
 #define NET_WATCH_BUF 65536
@@ -428,6 +456,11 @@ bool net_change_refused(struct net *net, const char *container_id, const struct 
 void net_change_end(struct net *net); /* cancel all waiting changes */
 struct net_result *net_result_copy(const struct net_result *r);
 void net_result_free(struct net_result *r);
+
+/* net_spec.c */
+/** net_spec_copy() - copy all texts and lists, but not the descriptor. */
+void net_spec_copy(struct net_attach *to, const struct net_attach *from);
+void net_spec_free(struct net_attach *a);
 
 /* net_save.c */
 void net_save_soon(struct net *net);

@@ -142,9 +142,9 @@ void net_problem_netd(struct net *net)
 {
     struct net_netd *d = &net->netd;
 
-    d->checks_down = d->up || d->off ? 0 : d->checks_down + 1;
+    d->checks_down = d->up ? 0 : d->checks_down + 1;
     d->checks_up = d->up ? d->checks_up + 1 : 0;
-    if (d->off || d->checks_up >= NETD_STABLE_MS / NET_WATCHDOG_MS)
+    if (d->checks_up >= NETD_STABLE_MS / NET_WATCHDOG_MS)
         d->crashes = 0;
     if (d->crashes >= NETD_CRASHES)
         problem_set(KIND_NETD, 0, PROBLEM_OVERLAYS,
@@ -178,8 +178,8 @@ static bool report_conflict(const struct net *net, const Swarm__V1__NodeDescript
                             struct sw_prefix subnet)
 {
     struct sw_prefix other = sw_prefix4(net->kern->bridge_subnet, net->kern->bridge_len);
-    const char *link = net->kern->bridge_name;
-    bool found = other.bits != 0 && sw_prefix_overlap(subnet, other);
+    const char *link = NET_BRIDGE_NAME;
+    bool found = sw_prefix_overlap(subnet, other);
 
     for (size_t i = 0; !found && i < routes->n_site_subnets; i++) {
         other = sw_prefix4(routes->site_subnets[i]->subnet, routes->site_subnets[i]->subnet_len);
@@ -196,22 +196,12 @@ static bool report_conflict(const struct net *net, const Swarm__V1__NodeDescript
     return found;
 }
 
-static const Swarm__V1__NetworkTable *ingress_of(const struct net *net)
-{
-    const struct net_table *t;
-
-    for (size_t it = 0; (t = sw_map_next(&net->tables, &it)) != NULL;) {
-        if (t->msg->ingress)
-            return t->msg;
-    }
-    return NULL;
-}
-
 /* The leader avoids the routes that it knows, but not later ones, and a user may choose the subnet. */
 static void check_ingress_subnets(struct net *net, bool always)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__NodeDescription *routes = NULL;
-    const Swarm__V1__NetworkTable *m = ingress_of(net);
+    const struct net_table *t = net_table_ingress(net);
+    const Swarm__V1__NetworkTable *m = t != NULL ? t->msg : NULL;
     uint64_t subnets = m != NULL ? sw_hash_u64(m->key) + m->n_more_subnets : 0;
     bool found;
 

@@ -33,11 +33,6 @@ static void readopt_free(struct net_readopt *run)
     sw_free(run);
 }
 
-struct readopt_job {
-    struct net_job job;
-    struct net_readopt *run;
-};
-
 static void release_run(struct net_job *j)
 {
     struct sw_err err;
@@ -51,7 +46,7 @@ static void release_run(struct net_job *j)
 
 static void release_done(struct net_job *j)
 {
-    struct net_readopt *run = ((struct readopt_job *)j)->run;
+    struct net_readopt *run = j->net->readopt;
 
     j->net->readopt = NULL;
     if (j->result < 0)
@@ -62,18 +57,12 @@ static void release_done(struct net_job *j)
     if (run->done != NULL)
         run->done(run->arg);
     readopt_free(run);
-    sw_free(j);
 }
 
 static void readopt_less(struct net_readopt *run)
 {
-    struct readopt_job *j;
-
-    if (--run->left > 0)
-        return;
-    j = sw_calloc(1, sizeof(*j));
-    j->run = run;
-    net_job_submit(run->net, &j->job, release_run, release_done);
+    if (--run->left == 0)
+        net_job_submit(run->net, NULL, release_run, release_done);
 }
 
 static void readopt_on_one(void *arg, const struct net_result *r, const struct sw_err *err)
@@ -86,34 +75,15 @@ static void readopt_on_one(void *arg, const struct net_result *r, const struct s
     readopt_less(one->run);
 }
 
-static void begin_run(struct net_job *j)
-{
-    (void)j;
-}
-
 /* The first turn of the loop: those that failed at once. */
 static void begin_done(struct net_job *j)
 {
-    struct net_readopt *run = ((struct readopt_job *)j)->run;
+    struct net_readopt *run = j->net->readopt;
 
-    sw_free(j);
     for (size_t i = 0; i < run->n; i++)
         if (run->all[i].err.code < 0)
             readopt_on_one(&run->all[i], NULL, &run->all[i].err);
     readopt_less(run);
-}
-
-static struct net_readopt *readopt_new(const struct net_attach *list, size_t n)
-{
-    struct net_readopt *run = sw_calloc(1, sizeof(*run));
-
-    run->all = sw_calloc(n + 1, sizeof(*run->all));
-    for (size_t i = 0; i < n; i++) {
-        run->all[i].run = run;
-        run->all[i].id = sw_strdup(list[i].container_id);
-        run->n++;
-    }
-    return run;
 }
 
 int net_readopt(struct net *net, const struct net_attach *list, size_t n,
@@ -121,7 +91,6 @@ int net_readopt(struct net *net, const struct net_attach *list, size_t n,
                              const struct sw_err *err),
                 void (*done)(void *arg), void *arg, struct sw_err *err)
 {
-    struct readopt_job *j;
     struct net_readopt *run;
 
     if (net->adopted || net->closing)
@@ -129,9 +98,11 @@ int net_readopt(struct net *net, const struct net_attach *list, size_t n,
     for (size_t i = 0; i < n; i++)
         if (list[i].container_id == NULL)
             return sw_err_set(err, SW_E_INVALID, "container without id");
-    j = sw_calloc(1, sizeof(*j));
-    run = readopt_new(list, n);
-    j->run = run;
+    run = sw_calloc(1, sizeof(*run));
+    run->all = sw_calloc(n + 1, sizeof(*run->all));
+    for (; run->n < n; run->n++)
+        run->all[run->n] =
+            (struct readopt_one){ .run = run, .id = sw_strdup(list[run->n].container_id) };
     run->net = net;
     run->each = each;
     run->done = done;
@@ -142,7 +113,7 @@ int net_readopt(struct net *net, const struct net_attach *list, size_t n,
     for (size_t i = 0; i < n; i++)
         (void)net_cont_add(net, &list[i], true, readopt_on_one, &run->all[i], &run->all[i].err);
     net_flush_now(net);
-    net_job_submit(net, &j->job, begin_run, begin_done);
+    net_job_submit(net, NULL, NULL, begin_done);
     return 0;
 }
 
@@ -171,7 +142,6 @@ static void counters_done(struct net_job *j)
 
     c->cb(c->arg, c->c, c->n);
     sw_free(c->id);
-    sw_free(c);
 }
 
 void net_counters(struct net *net, const char *container_id,
@@ -189,14 +159,13 @@ void net_counters(struct net *net, const char *container_id,
 
 struct purge_job {
     struct net_job job;
-    bool egress_too;
     void (*done)(void *arg, const struct sw_err *err);
     void *arg;
 };
 
 static void purge_run(struct net_job *j)
 {
-    j->result = kern_purge(j->net->kern, ((struct purge_job *)j)->egress_too, &j->err);
+    j->result = kern_purge(j->net->kern, false, &j->err);
     net_problem_kernel(j->net, NULL);
 }
 
@@ -206,11 +175,9 @@ static void purge_done(struct net_job *j)
 
     if (p->done != NULL)
         p->done(p->arg, &j->err);
-    sw_free(p);
 }
 
-void net_purge(struct net *net, bool egress_too, void (*done)(void *arg, const struct sw_err *err),
-               void *arg)
+void net_purge(struct net *net, void (*done)(void *arg, const struct sw_err *err), void *arg)
 {
     struct purge_job *p = sw_calloc(1, sizeof(*p));
     struct net_table *t;
@@ -224,18 +191,14 @@ void net_purge(struct net *net, bool egress_too, void (*done)(void *arg, const s
     }
     net_reset_forget(net);
     sw_map_fini(&net->silent);
-    sw_map_init(&net->silent);
     sw_map_fini(&net->no_path);
-    sw_map_init(&net->no_path);
     sw_map_fini(&net->silent_changed);
-    sw_map_init(&net->silent_changed);
     net_table_drop_copies(net);
     net_problem_limits(net, true);
     sw_free(net->data_addr);
     net->data_addr = NULL;
     net->node_key = 0;
-    net_netd_end(net, egress_too);
-    p->egress_too = egress_too;
+    net_netd_end(net);
     p->done = done;
     p->arg = arg;
     net_job_submit(net, &p->job, purge_run, purge_done);

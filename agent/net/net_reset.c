@@ -94,10 +94,7 @@ static void reset_done(struct net_job *j)
 {
     struct net *net = j->net;
 
-    if (j->result < 0)
-        net_failed(net, "connections not reset", &j->err);
     sw_buf_fini(&((struct reset_job *)j)->nodes);
-    sw_free(j);
     net->reset.running = false;
     arm(net);
 }
@@ -115,6 +112,7 @@ static void reset_fire(void *arg)
     j->n_unreachable = take_changes(r, true, &j->nodes);
     j->n_returned = take_changes(r, false, &j->nodes);
     r->running = true;
+    j->job.failure = "connections not reset";
     net_job_submit(net, &j->job, reset_run, reset_done);
 }
 

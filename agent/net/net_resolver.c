@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "agent/net/hosts.h"
-#include "agent/net/net_tell.h"
+#include "agent/net/net_priv.h"
 #include "common/base/alloc.h"
 #include "proto/pb.h"
 
@@ -164,7 +164,6 @@ static void dns_done(struct net_job *j)
     for (size_t i = 0; i < NETD_DNS_FDS; i++)
         sw_close_ptr(&d->fds[i]);
     sw_free(d->id);
-    sw_free(d);
 }
 
 static void dns_open(struct net *net, struct net_cont *c)
@@ -178,21 +177,13 @@ static void dns_open(struct net *net, struct net_cont *c)
     net_job_submit(net, &d->job, dns_run, dns_done);
 }
 
-static bool dns_known(const struct net_netd *d, const char *id)
-{
-    for (size_t i = 0; i < d->n_dns; i++)
-        if (strcmp(d->dns[i], id) == 0)
-            return true;
-    return false;
-}
-
 void net_netd_dns(struct net *net, struct net_cont *c)
 {
     if (!net->netd.up || c->state != CONT_ATTACHED || c->resolver_told || c->resolver_job)
         return;
     if (c->dns[0] >= 0)
         dns_pass(net, c, c->dns);
-    else if (dns_known(&net->netd, c->a.container_id))
+    else if (sw_strs_has(&net->netd.dns, c->a.container_id))
         dns_tell(net, c, NULL, 0);
     else
         dns_open(net, c);

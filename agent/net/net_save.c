@@ -70,7 +70,6 @@ static void remove_done(struct net_job *j)
 {
     if (j->result < 0)
         log_warn("cannot remove a saved network table error=%s", j->err.msg);
-    sw_free(j);
 }
 
 static void save_done(struct net_job *j)
@@ -92,7 +91,6 @@ static void save_done(struct net_job *j)
         sw_timer_start(&net->save, SAVE_RETRY_MS);
     else
         net_save_soon(net);
-    sw_free(s);
 }
 
 static struct save_job *save_new(size_t n)

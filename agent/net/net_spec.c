@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * net_spec.c - a copy of struct net_attach that outlives the caller's, and its ports' addresses. */
-#include "agent/net/net_spec.h"
+#include "agent/net/net_priv.h"
 
 #include <string.h>
 
@@ -74,30 +74,17 @@ static void attachments_copy(struct net_attach *to, const struct net_attach *fro
         at[i].links = list_copy(from->attachments[i].links, from->attachments[i].n_links);
         at[i].name = sw_strdup(from->attachments[i].name);
         at[i].sysctls = sw_strdup(from->attachments[i].sysctls);
-        to->n_attachments++;
     }
-}
-
-static void link_settings_copy(struct net_attach *to, const struct net_attach *from)
-{
-    to->egress_endpoint = from->egress_endpoint;
-    to->ip6 = from->ip6;
-    to->https_proxy = from->https_proxy;
-    to->egress_held = from->egress_held;
-    to->unpublished = from->unpublished;
-    to->egress_sysctls = sw_strdup(from->egress_sysctls);
-    to->link_sysctls = sw_strdup(from->link_sysctls);
-    to->user_sysctls = sw_strdup(from->user_sysctls);
-    if (from->n_avoid > 0)
-        to->avoid = sw_memdup(from->avoid, from->n_avoid * sizeof(*from->avoid));
-    to->n_avoid = from->n_avoid;
 }
 
 void net_spec_copy(struct net_attach *to, const struct net_attach *from)
 {
-    memset(to, 0, sizeof(*to));
+    *to = *from;
     attachments_copy(to, from);
-    link_settings_copy(to, from);
+    to->egress_sysctls = sw_strdup(from->egress_sysctls);
+    to->link_sysctls = sw_strdup(from->link_sysctls);
+    to->user_sysctls = sw_strdup(from->user_sysctls);
+    to->avoid = sw_memdup(from->avoid, from->n_avoid * sizeof(*from->avoid));
     to->container_id = sw_strdup(from->container_id);
     to->container_name = sw_strdup(from->container_name != NULL ? from->container_name : "");
     to->hostname = sw_strdup(from->hostname != NULL ? from->hostname : "");
@@ -105,23 +92,10 @@ void net_spec_copy(struct net_attach *to, const struct net_attach *from)
     to->stack = sw_strdup(from->stack != NULL ? from->stack : "");
     to->ports = sw_memdup(from->ports, from->n_ports * sizeof(*from->ports));
     to->mesh_ports = sw_memdup(from->mesh_ports, from->n_mesh_ports * sizeof(*from->mesh_ports));
-    to->n_mesh_ports = from->n_mesh_ports;
     to->dns.servers = list_copy(from->dns.servers, from->dns.n_servers);
     to->dns.search = list_copy(from->dns.search, from->dns.n_search);
     to->dns.options = list_copy(from->dns.options, from->dns.n_options);
     to->hosts = list_copy(from->hosts, from->n_hosts);
-    to->n_ports = from->n_ports;
-    to->dns.n_servers = from->dns.n_servers;
-    to->dns.n_search = from->dns.n_search;
-    to->dns.n_options = from->dns.n_options;
-    to->n_hosts = from->n_hosts;
     to->netns_fd = -1;
     to->pid = 0;
-    to->again = from->again;
-    to->task = from->task;
-    to->egress = from->egress;
-    to->router = from->router;
-    to->single_use = from->single_use;
-    to->bridge = from->bridge;
-    memcpy(to->mac, from->mac, sizeof(to->mac));
 }

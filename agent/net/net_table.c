@@ -21,6 +21,16 @@ bool net_has_table(const struct net *net, uint64_t key)
     return t != NULL && !t->creating && net_table_is_usable(net, t);
 }
 
+const struct net_table *net_table_ingress(const struct net *net)
+{
+    const struct net_table *t;
+
+    for (size_t it = 0; (t = sw_map_next(&net->tables, &it)) != NULL;)
+        if (t->msg->ingress)
+            return t;
+    return NULL;
+}
+
 void net_table_nodes(const struct net *net, uint64_t key,
                      void (*visit)(void *arg, const void *node), void *arg)
 {
@@ -149,13 +159,6 @@ static void remove_run(struct net_job *j)
     net_problem_forget(key); /* a repair that ran before this job may have set one again */
 }
 
-static void remove_done(struct net_job *j)
-{
-    if (j->result < 0)
-        net_failed(j->net, "network not removed", &j->err);
-    sw_free(j);
-}
-
 void net_remove_network(struct net *net, uint64_t key)
 {
     struct net_table *t = sw_map_get(&net->tables, key);
@@ -169,7 +172,8 @@ void net_remove_network(struct net *net, uint64_t key)
     net_netd_table_gone(net, key);
     j = sw_calloc(1, sizeof(*j));
     j->key = key;
-    net_job_submit(net, &j->job, remove_run, remove_done);
+    j->job.failure = "network not removed";
+    net_job_submit(net, &j->job, remove_run, NULL);
 }
 
 static bool key_in(const uint64_t *keys, size_t n, uint64_t key)
@@ -234,13 +238,11 @@ static void sweep_done(struct net_job *j)
         log_warn("left-over networks not removed error=%s", j->err.msg);
     j->net->synced = true;
     net_https_synced(j->net);
-    sw_free(j);
 }
 
 void net_retain_networks(struct net *net, const uint64_t *keys, size_t n)
 {
     struct net_table *t;
-    struct net_job *j;
     size_t it = 0;
     uint64_t key;
 
@@ -254,6 +256,5 @@ void net_retain_networks(struct net *net, const uint64_t *keys, size_t n)
     if (!net->adopted || net->data_addr == NULL)
         return;
     net_flush_now(net); /* what is known must be in place before the unknown is removed */
-    j = sw_calloc(1, sizeof(*j));
-    net_job_submit(net, j, sweep_run, sweep_done);
+    net_job_submit(net, NULL, sweep_run, sweep_done);
 }

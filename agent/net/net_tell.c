@@ -5,7 +5,7 @@
  * list the thing: a netd that lived on while swarmd was away keeps its queues and sockets. Opening
  * TAP queues and resolver sockets is kernel work, hence a job; when netd was replaced meanwhile
  * (its round is over) the new one has asked for its own and these are closed. */
-#include "agent/net/net_tell.h"
+#include "agent/net/net_priv.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -150,7 +150,6 @@ static void taps_done(struct net_job *j)
             close(f->fds[i]);
     else
         taps_tell(net, t, f->fds, f->n);
-    sw_free(f);
     if (t != NULL && stale)
         net_netd_table(net, t); /* for the netd that is there now */
 }
@@ -178,18 +177,13 @@ void net_netd_table(struct net *net, struct net_table *t)
     net_tell_table(net, t);
 }
 
-static void taps_wait_run(struct net_job *j)
-{
-    (void)j;
-}
-
 bool net_netd_wait_for_taps(struct net_job *j, const struct net_attach *a)
 {
-    for (size_t i = 0; j->run != taps_wait_run && j->result == 0 && i < a->n_attachments; i++) {
+    for (size_t i = 0; j->run != NULL && j->result == 0 && i < a->n_attachments; i++) {
         const struct net_table *t = sw_map_get(&j->net->tables, a->attachments[i].network);
 
         if (t != NULL && t->tap_job) {
-            net_job_submit(j->net, j, taps_wait_run, j->done); /* jobs run in order */
+            net_job_submit(j->net, j, NULL, j->done); /* jobs run in order */
             return true;
         }
     }
@@ -210,17 +204,6 @@ void net_netd_table_gone(struct net *net, uint64_t key)
 }
 
 /* ------------------------------------------------------------------------------------- greeting */
-
-static void hello_dns(struct net_netd *d, const Swarm__V1__NetdHelloReply *hello)
-{
-    for (size_t i = 0; i < d->n_dns; i++)
-        sw_free(d->dns[i]);
-    sw_free(d->dns);
-    d->n_dns = hello->n_dns;
-    d->dns = sw_calloc(d->n_dns + 1, sizeof(*d->dns));
-    for (size_t i = 0; i < d->n_dns; i++)
-        d->dns[i] = sw_strdup(hello->dns[i]);
-}
 
 static void hello_networks(struct net *net, const Swarm__V1__NetdHelloReply *hello)
 {
@@ -259,7 +242,9 @@ void net_tell_all(struct net *net, const Swarm__V1__NetdHelloReply *hello)
     d->making = 0;
     for (size_t i = 0; i < hello->n_keys; i++)
         net_tell_add_key(net, hello->keys[i]);
-    hello_dns(d, hello);
+    sw_strs_fini(&d->dns);
+    for (size_t i = 0; i < hello->n_dns; i++)
+        sw_strs_add(&d->dns, hello->dns[i]);
     hello_networks(net, hello);
     net_netd_identity(net);
     while ((t = sw_map_next(&net->tables, &it)) != NULL)
@@ -277,18 +262,7 @@ void net_netd_sweep(struct net *net)
 
     if (!net->adopted || net->readopt != NULL)
         return; /* it is not yet known who lives */
-    for (size_t i = 0; i < d->n_dns; i++)
-        if (sw_strmap_get(&net->conts, d->dns[i]) == NULL)
-            net_netd_dns_gone(net, d->dns[i]);
-}
-
-void net_tell_free(struct net *net)
-{
-    struct net_netd *d = &net->netd;
-
-    for (size_t i = 0; i < d->n_dns; i++)
-        sw_free(d->dns[i]);
-    sw_free(d->dns);
-    net_tell_forget_keys(net);
-    sw_free(d->made);
+    for (size_t i = 0; i < d->dns.n; i++)
+        if (sw_strmap_get(&net->conts, d->dns.v[i]) == NULL)
+            net_netd_dns_gone(net, d->dns.v[i]);
 }

@@ -6,7 +6,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "agent/net/net_tell.h"
+#include "agent/net/net_priv.h"
 #include "common/log/log.h"
 #include "proto/pb.h"
 

@@ -50,7 +50,7 @@ static void watch_run(struct net_job *j)
         j->result = kern_repair(k, &j->err);
     if (j->result == 0 && !k->node_hold)
         j->result = kern_routing_check(k, &j->err);
-    if (w->all && !k->node_hold && k->bridge != 0) {
+    if (w->all && !k->node_hold) {
         bool was_dirty = k->node_dirty;
 
         kern_firewall(k, true);
@@ -81,7 +81,6 @@ static void watch_done(struct net_job *j)
         net->guard_soon = true;
         sw_timer_start(&net->guard, WATCH_SOON_MS);
     }
-    sw_free(w);
 }
 
 static void watch_submit(struct net *net, bool all)

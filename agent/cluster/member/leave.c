@@ -117,7 +117,7 @@ static void on_manager_ended(void *arg)
     if (m->kept_dir != NULL &&
         kept_state_finish(m->o.state_dir, m->kept_dir, &m->kept_err) == -ENOENT)
         m->keeps_state = false; /* there is none */
-    net_purge(m->with.net, false, on_purged, m);
+    net_purge(m->with.net, on_purged, m);
 }
 
 static void on_tasks_gone(void *arg)

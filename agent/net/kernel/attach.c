@@ -61,25 +61,12 @@ int attach_port(const struct kern *k, struct kern_port *p, const struct net_atta
     return 0;
 }
 
-static int cont_networks(const struct kern *k, struct kern_cont *c, const struct net_attach *a,
-                         struct sw_err *err)
-{
-    int r = 0;
-
-    c->ports = sw_calloc(a->n_attachments + 1, sizeof(*c->ports));
-    for (size_t i = 0; i < a->n_attachments && r == 0; i++) {
-        r = attach_port(k, &c->ports[i], &a->attachments[i], err);
-        c->n_ports += r == 0;
-    }
-    return r;
-}
-
 static int cont_new(struct kern *k, const struct kern_spec *s, struct kern_cont **out,
                     struct sw_err *err)
 {
     const struct net_attach *a = s->a;
     struct kern_cont *c = sw_calloc(1, sizeof(*c));
-    int r;
+    int r = 0;
 
     c->ns = -1;
     c->dirty = true;
@@ -94,7 +81,11 @@ static int cont_new(struct kern *k, const struct kern_spec *s, struct kern_cont 
     c->id = sw_strdup(a->container_id);
     c->result.ports = sw_memdup(a->ports, a->n_ports * sizeof(*a->ports));
     c->result.n_ports = a->n_ports;
-    r = cont_networks(k, c, a, err);
+    c->ports = sw_calloc(a->n_attachments + 1, sizeof(*c->ports));
+    for (size_t i = 0; i < a->n_attachments && r == 0; i++) {
+        r = attach_port(k, &c->ports[i], &a->attachments[i], err);
+        c->n_ports += r == 0;
+    }
     if (r == 0)
         sw_strmap_set(&k->conts, c->id, c);
     *out = c; /* also after these failures: the caller undoes them */
@@ -307,15 +298,12 @@ int attach_texts(struct kern_cont *c, const struct net_attach *a, struct sw_err 
     return 0;
 }
 
-/* Bridge and base rules of the node must be there before the first container that needs them. */
+/* The base rules of the node must be there before the first container that needs them. */
 static int cont_node_rules(struct kern *k, struct sw_err *err)
 {
-    struct kern_options o = { .bridge_subnet = k->bridge_subnet, .bridge_len = k->bridge_len };
     struct sw_err six;
     int r;
 
-    if (k->bridge == 0 && egress_init(k, &o, err) < 0) /* removed by a purge */
-        return err->code;
     if (!k->node_dirty || k->node_hold)
         return 0;
     r = mesh_rules(k, NULL, NULL, err);

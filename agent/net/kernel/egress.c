@@ -27,7 +27,6 @@
 #include "common/log/log.h"
 #include "proto/pb.h"
 
-#define EGRESS_LEN        16
 #define EGRESS_CANDIDATES 4096u /* subnets tried per pool */
 #define EGRESS_PORT_FIRST 32768
 #define EGRESS_PORT_COUNT (60999 - EGRESS_PORT_FIRST + 1)
@@ -78,7 +77,7 @@ static void egress_try(const Swarm__V1__NodeDescription *host, const struct net_
     }
 }
 
-/* The subnet: what the bridge has already, what was asked for, or the first that nobody routes. */
+/* The subnet: what the bridge has already, or the first that nobody routes. */
 static int egress_choose(struct kern *k, const struct kern_options *o, struct egress_find *f,
                          struct sw_err *err)
 {
@@ -87,16 +86,14 @@ static int egress_choose(struct kern *k, const struct kern_options *o, struct eg
     size_t n_pools = net_defaults_pools(&k->defaults, &pools);
     int r = 0;
 
-    f->len = o->bridge_len != 0 ? o->bridge_len : EGRESS_LEN;
-    f->candidate = o->bridge_subnet;
     if (f->bridge != 0)
         r = link_addr_list(&k->node, egress_find_addr, f, err);
-    if (r == 0 && o->bridge_subnet == 0 && f->own != 0) {
+    if (r == 0 && f->own != 0) {
         f->len = f->own_len;
         f->candidate = f->own & table_mask(f->own_len);
         return 0;
     }
-    if (r < 0 || o->bridge_subnet != 0)
+    if (r < 0)
         return r;
     host = pb_new(&swarm__v1__node_description__descriptor);
     r = host_routes_list(host);
@@ -134,13 +131,13 @@ int egress_init(struct kern *k, const struct kern_options *o, struct sw_err *err
     struct egress_find f = { 0 };
     struct link_info l;
     uint8_t mac[6];
-    int r = link_get(&k->node, k->bridge_name, &l, err);
+    int r = link_get(&k->node, NET_BRIDGE_NAME, &l, err);
 
     if (r < 0)
         return r;
     f.bridge = r == 0 ? l.index : 0;
     if (r == 0 && strcmp(l.kind, "bridge") != 0)
-        return sw_err_set(err, SW_E_CONFLICT, "link %s exists and is no bridge", k->bridge_name);
+        return sw_err_set(err, SW_E_CONFLICT, "link %s exists and is no bridge", NET_BRIDGE_NAME);
     r = egress_choose(k, o, &f, err);
     if (r < 0)
         return r;
@@ -152,8 +149,8 @@ int egress_init(struct kern *k, const struct kern_options *o, struct sw_err *err
                             : "another interface has that subnet");
     link_mac_of(k->bridge_subnet + 1, mac);
     if (f.bridge == 0) {
-        link_add_bridge(&k->node, k->bridge_name, mac, 0);
-        if (link_commit_new(&k->node, k->bridge_name, &l, err) < 0)
+        link_add_bridge(&k->node, NET_BRIDGE_NAME, mac, 0);
+        if (link_commit_new(&k->node, NET_BRIDGE_NAME, &l, err) < 0)
             return err->code;
     }
     k->bridge = l.index;
@@ -161,13 +158,6 @@ int egress_init(struct kern *k, const struct kern_options *o, struct sw_err *err
     link_addr_add(&k->node, l.index, k->bridge_subnet + 1, k->bridge_len);
     r = nlk_commit(&k->node, err);
     return r == 0 ? forwarding_init(k, &l, err) : r;
-}
-
-int egress_delete(struct kern *k, struct sw_err *err)
-{
-    link_del(&k->node, k->bridge);
-    k->bridge = 0;
-    return nlk_commit(&k->node, err);
 }
 
 /* Thread in the container's namespace: the knobs are the node's. */
@@ -259,7 +249,7 @@ static int egress_addr_take(struct kern *k, bool default_bridge, uint32_t *addr,
             return 0;
         }
     }
-    return sw_err_set(err, SW_E_EXHAUSTED, "bridge %s has no free address", k->bridge_name);
+    return sw_err_set(err, SW_E_EXHAUSTED, "bridge %s has no free address", NET_BRIDGE_NAME);
 }
 
 /* The subnet of the overlay @t that overlaps @with; 0 bits if there is none. The ingress network is
@@ -286,7 +276,7 @@ static int check_overlay(const struct kern *k, const struct kern_cont *c, const 
             err, SW_E_PRECONDITION,
             "the subnet %s contains %s, the address of the node's bridge %s: choose a "
             "subnet without that address, or make it the gateway of the network's first subnet",
-            sw_prefix_text(subnet).s, sw_ip4_text(gateway).s, k->bridge_name);
+            sw_prefix_text(subnet).s, sw_ip4_text(gateway).s, NET_BRIDGE_NAME);
     subnet = overlay_overlap(t, own);
     if (subnet.bits != 0)
         return sw_err_set(
@@ -498,11 +488,7 @@ void egress_ports_text(struct sw_buf *b, const struct kern_cont *c, bool add)
 
         if (direct && port_modes_is_direct(c, i, NET_IP4))
             rules_direct_port(b, &h, add);
-        if (p->family == NET_IP6 || p->no_host_port)
-            continue;
-        if (add)
-            rules_host_port_add(b, &h);
-        else
-            rules_host_port_del(b, &h);
+        if (p->family != NET_IP6 && !p->no_host_port)
+            rules_host_port(b, &h, add);
     }
 }

@@ -14,8 +14,7 @@
 #include "common/base/user_ns.h"
 #include "common/log/log.h"
 
-#define T                "inet swarm_pass "
-#define FAILCLOSED_EMPTY "add table " T "\ndelete table " T "\n"
+#define T "inet swarm_pass "
 
 /* ---------------------------------------------------------------------------------------- links */
 
@@ -148,7 +147,7 @@ int failclosed_update(struct kern *k, struct sw_err *err)
     bool open = !k->closed && !k->failclosed.vxlan_unguarded;
     int r = 0;
 
-    if (k->node_hold || k->bridge == 0 || (open && k->node_dirty))
+    if (k->node_hold || (open && k->node_dirty))
         return 0; /* the previous rules are still installed, and so is their swarm_pass */
     sw_buf_puts(&b, FAILCLOSED_EMPTY);
     if (open)
@@ -171,12 +170,4 @@ void failclosed_forget(struct kern *k)
     sw_free(k->failclosed.text);
     k->failclosed.text = NULL;
     k->built[KERN_RULES_PASS].wanted = false;
-}
-
-void failclosed_purge(struct kern *k, struct sw_buf *b)
-{
-    sw_buf_puts(b, FAILCLOSED_EMPTY);
-    failclosed_forget(k);
-    k->failclosed.vxlan_port = 0;
-    k->failclosed.vxlan_unguarded = false;
 }

@@ -26,6 +26,8 @@
 #include "agent/net/netlink/nlk.h"
 #include "common/base/err.h"
 
+#define FAILCLOSED_EMPTY "add table inet swarm_pass\ndelete table inet swarm_pass\n"
+
 /* If a tag stays on a packet, its low four bits select the transmit queue. They are 0, the default
  * queue. */
 enum failclosed_tag {

@@ -343,7 +343,7 @@ static bool is_forwarding_off(const struct kern *k)
     long forwarding = 1;
 
     (void)ns_sysctl_get("net/ipv4/ip_forward", &forwarding);
-    return forwarding == 0 && k->bridge != 0 && !(k->forwarding.pending & FORWARDING_IP4);
+    return forwarding == 0 && !(k->forwarding.pending & FORWARDING_IP4);
 }
 
 static void report_problem(const struct kern *k)
@@ -416,7 +416,7 @@ static bool inspect_iptables(const struct kern *k, size_t family, struct firewal
 
     if (program == NULL || firewall_list(program, &text) != 0 || sw_buf_failed(&text))
         return false;
-    lacks_our_rules = k->bridge != 0 && (family == RULES_IP4 || k->has_ip6_table) &&
+    lacks_our_rules = (family == RULES_IP4 || k->has_ip6_table) &&
                       firewall_plan(sw_buf_str(&text), true, steps) > 0;
     (void)snprintf(c.family, sizeof(c.family), "%s", family == RULES_IP6 ? "ip6" : "ip");
     for (size_t i = 0; i < SW_ARRAY_LEN(chains); i++) {

@@ -83,7 +83,6 @@ void flood_forget(struct kern_net *n)
     for (size_t it = 0; (p = sw_map_next(&n->flood_peers, &it)) != NULL;)
         sw_free(p);
     sw_map_fini(&n->flood_peers);
-    sw_map_init(&n->flood_peers);
 }
 
 bool flood_has(const struct kern_net *n, struct sw_ip dst)

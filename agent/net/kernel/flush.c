@@ -253,7 +253,7 @@ static int dump_backends(struct flush *f, struct nlk *nl, struct sw_err *err)
 
     for (size_t i = 0; i < f->n_gone && r == 0; i++)
         r = nlk_dump(nl, backend_dump_msg(f->gone[i].addr), flush_one, f, err);
-    if (r == 0 && f->net != NULL && kern_net_has_ip6(f->net))
+    if (r == 0 && f->net != NULL && f->net->has_ip6)
         r = nlk_dump(nl, ct_msg(IPCTNL_MSG_CT_GET, NLM_F_DUMP, AF_INET6), flush_one, f, err);
     return r;
 }

@@ -41,7 +41,7 @@ static int record_write(struct kern *k, uint32_t flags, struct sw_err *err)
 {
     link_set_group(&k->node, k->bridge, RECORD_BASE | flags);
     if (nlk_commit(&k->node, err) < 0)
-        return sw_err_wrap(err, "record the forwarding state on %s", k->bridge_name);
+        return sw_err_wrap(err, "record the forwarding state on %s", NET_BRIDGE_NAME);
     k->forwarding.record = flags;
     return 0;
 }
@@ -131,8 +131,6 @@ int forwarding_enable(struct kern *k, enum forwarding_family family, struct sw_e
     uint32_t flags = (k->forwarding.record & ~RECORD_NO_DROP) |
                      (k->defaults.forward_no_drop ? RECORD_NO_DROP : 0);
 
-    if (k->bridge == 0)
-        return 0; /* after a purge; egress_init() starts again */
     if (flags != k->forwarding.record && record_write(k, flags, err) < 0)
         return err->code;
     if (!(k->forwarding.pending & family))

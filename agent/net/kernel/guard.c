@@ -133,7 +133,6 @@ static void guard_clear_peers(struct kern *k)
     for (size_t it = 0; (p = sw_map_next(&k->guard_peers, &it)) != NULL;)
         sw_free(p);
     sw_map_fini(&k->guard_peers);
-    sw_map_init(&k->guard_peers);
 }
 
 /* Replace the table by the rules in @base and the addresses of all networks in @tables. */

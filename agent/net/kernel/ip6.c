@@ -73,7 +73,7 @@ int ip6_check(const struct kern *k, const struct kern_net *n, struct sw_err *err
         return sw_err_set(err, SW_E_UNSUPPORTED,
                           "subnet %s needs IPv6, which is disabled in this node's kernel",
                           subnet.s);
-    if (!kern_net_has_ip6(n))
+    if (!n->has_ip6)
         return sw_err_set(err, SW_E_UNSUPPORTED,
                           "subnet %s needs an MTU of %u, but this node's data path leaves an "
                           "unencrypted network only %u: use an encrypted one",
@@ -108,7 +108,7 @@ static int choose_port(const struct kern *k, struct kern_port *p, const struct n
 {
     const struct table *t = p->net->t;
 
-    if (!kern_net_has_ip6(p->net))
+    if (!p->net->has_ip6)
         return 0;
     if (p->ip6 == NET_IP6_DISABLED) {
         p->addr6 = (struct sw_ip){ 0 };

@@ -96,13 +96,7 @@ int kern_new(struct kern **out, const struct kern_options *o, struct sw_err *err
     k->defaults = o->defaults;
     k->node_dirty = true;
     k->drop_link_local = o->drop_link_local;
-    sw_map_init(&k->nets);
-    sw_map_init(&k->conts);
-    sw_map_init(&k->silent);
-    sw_map_init(&k->silent_plain);
-    sw_map_init(&k->guard_peers);
     k->state_dir = sw_strdup(o->state_dir);
-    k->bridge_name = sw_strdup(o->bridge_name != NULL ? o->bridge_name : NET_BRIDGE_NAME);
     k->nft = nft_open();
     r = k->nft == NULL ? sw_err_set(err, -ENOMEM, "node network") : 0;
     if (r == 0)
@@ -170,7 +164,6 @@ void kern_free(struct kern *k)
     nlk_close(&k->node);
     sw_close_ptr(&k->home);
     sw_free(k->state_dir);
-    sw_free(k->bridge_name);
     guard_fini(k);
     sw_map_fini(&k->silent);
     sw_map_fini(&k->silent_plain);
@@ -711,28 +704,20 @@ int kern_purge(struct kern *k, bool egress_too, struct sw_err *err)
 
         kern_note(k, forwarding_restore(k, &one), &one, &first, err);
         kern_firewall(k, false);
-        kern_note(k, egress_delete(k, &one), &one, &first, err);
+        kern_note(k, link_remove(&k->node, NET_BRIDGE_NAME, &one), &one, &first, err);
         sw_buf_puts(&b, "add table ip swarm\ndelete table ip swarm\n");
         if (k->ip6_in_kernel)
             sw_buf_puts(&b, "add table ip6 swarm\ndelete table ip6 swarm\n");
-        ruleset_check_note(k, KERN_RULES_MESH6, false);
-        rules_balancers_fini(&k->mesh_rules.balancers);
         if (ip6_table)
             sw_buf_puts(&b, "add table ip6 swarm_local\ndelete table ip6 swarm_local\n");
-        k->has_ip6_table = k->ip6_routed = false;
-        ruleset_check_note(k, KERN_RULES_IP6, false);
         rules_guard(&b, 0, NULL, 0);
-        guard_forget(k);
-        failclosed_purge(k, &b);
+        sw_buf_puts(&b, FAILCLOSED_EMPTY);
         kern_note(k, kern_nft(k, k->nft, &b, &one), &one, &first, err);
-        k->node_dirty = true;
     }
     k->node_key = 0;
     reset_forget(k);
     sw_map_fini(&k->silent);
     sw_map_fini(&k->silent_plain);
-    sw_map_init(&k->silent);
-    sw_map_init(&k->silent_plain);
     if (local)
         return first;
     kern_overlay_close(k);

@@ -34,9 +34,6 @@ struct nft_ctx;
 
 struct kern_options {
     const char *state_dir;
-    const char *bridge_name;
-    uint32_t bridge_subnet; /* 0: find a free one */
-    uint8_t bridge_len;
     bool drop_link_local;
     struct net_defaults defaults;
     /* borrowed; subnets of stored networks, which have no routes yet after a reboot */
@@ -70,18 +67,12 @@ struct kern_net {
     struct kern_refuse refuse;
     struct mesh_redirect *redirect; /* owned; NULL except on the ingress network */
     bool has_leg;
-    bool has_ip6;     /* see kern_net_has_ip6() */
+    bool has_ip6;     /* this node gives its containers IPv6 addresses */
     bool has_filters; /* failclosed.c has attached the tc filters to its interfaces */
     int vip_bridge;   /* vip.c: the bridge that the rules of its VIPs were made for; 0: none */
     bool vip_ip6;     /* they include IPv6 */
     bool vip_routed;  /* that bridge has its routes and sysctls */
 };
-
-/** kern_net_has_ip6() - whether this node gives the containers on @n IPv6 addresses. */
-static inline bool kern_net_has_ip6(const struct kern_net *n)
-{
-    return n->has_ip6;
-}
 
 struct kern_port { /* a container's interface on a network; not its egress link */
     struct kern_net *net;
@@ -171,7 +162,6 @@ struct kern_forwarding { /* forwarding.c */
 
 struct kern {
     char *state_dir;
-    char *bridge_name;
     struct net_defaults defaults;
     uint32_t bridge_subnet;
     uint8_t bridge_len;
@@ -334,7 +324,8 @@ int kern_taps(struct kern *k, uint64_t key, size_t n, int *fds, struct sw_err *e
 /** kern_counters() - of a container's interfaces. Return: how many. */
 size_t kern_counters(struct kern *k, const char *id, struct net_counters *out, size_t max);
 
-/** kern_purge() - remove everything. Return: 0 or the first failure; all is tried. */
+/** kern_purge() - remove the overlay networks. With @egress_too, remove everything; only kern_free()
+ * may follow. Return: 0 or the first failure; all is tried. */
 int kern_purge(struct kern *k, bool egress_too, struct sw_err *err);
 
 #endif

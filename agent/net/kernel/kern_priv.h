@@ -138,8 +138,6 @@ enum failclosed_program failclosed_gateway_program(const struct table *t);
  * traffic that they filter. */
 int failclosed_update(struct kern *k, struct sw_err *err);
 void failclosed_forget(struct kern *k); /* call when its table was removed */
-/* append the commands that delete its table */
-void failclosed_purge(struct kern *k, struct sw_buf *b);
 
 /* antispoof.c */
 /** antispoof_admit() - restrict the source addresses that @c may use on its bridge ports. Works
@@ -156,7 +154,6 @@ bool antispoof_is_fixed(const struct link_info *port);
 
 /* egress.c */
 int egress_init(struct kern *k, const struct kern_options *o, struct sw_err *err);
-int egress_delete(struct kern *k, struct sw_err *err);
 /** egress_link() - configure the node's end of the egress link of @c, which has @name and
  * @index. */
 int egress_link(struct kern *k, const struct kern_cont *c, const char *name, int index,

@@ -18,7 +18,7 @@
 
 static bool mesh_has_ip6(const struct kern *k)
 {
-    return k->mesh != NULL && k->ip6_on_node && kern_net_has_ip6(k->mesh);
+    return k->mesh != NULL && k->ip6_on_node && k->mesh->has_ip6;
 }
 
 static int leg_routes(struct kern *k, const struct table *t, struct sw_err *err)

@@ -122,7 +122,7 @@ bool kern_ruleset_check(struct kern *k)
 {
     bool lost = false;
 
-    if (k->node_hold || k->bridge == 0)
+    if (k->node_hold)
         return false; /* the rules are about to be rebuilt */
     for (enum kern_rules i = 0; i < KERN_RULES_COUNT && !lost; i++)
         lost = k->built[i].wanted && ruleset_check_is_missing(k, i);

@@ -163,8 +163,8 @@ static bool base_text(struct sw_buf *b, struct kern *k)
         if (!has_vips(n))
             continue;
         any = true;
-        ip6 = ip6 || kern_net_has_ip6(n);
-        if (n->vip_bridge != 0 && (n->vip_bridge != n->bridge || n->vip_ip6 != kern_net_has_ip6(n)))
+        ip6 = ip6 || n->has_ip6;
+        if (n->vip_bridge != 0 && (n->vip_bridge != n->bridge || n->vip_ip6 != n->has_ip6))
             k->vips.installed = false;
     }
     if (!any || (k->vips.installed && (!ip6 || k->vips.balancers.n == RULES_FAMILIES)))
@@ -190,7 +190,7 @@ static void changes_text(struct sw_buf *b, struct kern *k, const struct inside_d
         if (!has_vips(n) || n->vip_bridge != 0)
             continue;
         n->vip_bridge = n->bridge;
-        n->vip_ip6 = kern_net_has_ip6(n);
+        n->vip_ip6 = n->has_ip6;
         n->vip_routed = false;
         network_text(b, k, n, true);
     }

@@ -433,8 +433,6 @@ static struct replica *replica_new(const struct format *format, uint64_t key)
 
     r->format = format;
     r->key = key;
-    for (size_t i = 0; i < REPLICA_LISTS; i++)
-        sw_map_init(&r->entries[i]);
     for (size_t i = 0; i < REPLICA_READERS; i++)
         sw_list_init(&r->readers[i].unread);
     sw_list_init(&r->stable);

@@ -120,10 +120,9 @@ struct rules_node {
 void rules_forward_drop(struct sw_buf *b, const char *table);
 /** rules_metadata_reject() - append rules that reject all but DNS to chain "metadata" of @table. */
 void rules_metadata_reject(struct sw_buf *b, const char *table);
-/** rules_node_base() - everything that does not depend on services and containers. Unless @fresh,
- * the existing table is deleted first. The caller adds mesh and host ports in the same
- * transaction. */
-void rules_node_base(struct sw_buf *b, const struct rules_node *n, bool fresh);
+/** rules_node_base() - everything that does not depend on services and containers. The
+ * existing table is deleted first. The caller adds mesh and host ports in the same transaction. */
+void rules_node_base(struct sw_buf *b, const struct rules_node *n);
 
 /** rules_alternate_addr() - the address in the reserved range 240.0.0.0/4 (RFC 1112, section 4) that
  * replaces @addr of the node's bridge in a container whose overlay network overlaps that bridge. */
@@ -196,8 +195,7 @@ struct rules_host_port {
     uint32_t addr;      /* the container's on the bridge */
     bool follows_firewall;
 };
-void rules_host_port_add(struct sw_buf *b, const struct rules_host_port *p);
-void rules_host_port_del(struct sw_buf *b, const struct rules_host_port *p);
+void rules_host_port(struct sw_buf *b, const struct rules_host_port *p, bool add);
 /** rules_direct_port() - add or delete the element that opens @p->target at the container's own
  * address, if its network is routed or has trusted interfaces. */
 void rules_direct_port(struct sw_buf *b, const struct rules_host_port *p, bool add);

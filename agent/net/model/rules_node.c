@@ -211,10 +211,9 @@ static void node_sources(struct sw_buf *b, const struct rules_node *n)
                   net.s, n->bridge_len, egress, alternate.s, n->bridge_len, egress);
 }
 
-void rules_node_base(struct sw_buf *b, const struct rules_node *n, bool fresh)
+void rules_node_base(struct sw_buf *b, const struct rules_node *n)
 {
-    if (!fresh)
-        sw_buf_puts(b, "add table ip swarm\ndelete table ip swarm\n");
+    sw_buf_puts(b, "add table ip swarm\ndelete table ip swarm\n");
     node_objects(b);
     node_direct(b, n);
     node_filters(b, n);
@@ -278,9 +277,10 @@ void rules_local(struct sw_buf *b, const struct rules_local *l, bool add)
 
 /* -------------------------------------------------------------------------------- host ports */
 
-static void host_port(struct sw_buf *b, const char *verb, const struct rules_host_port *p,
-                      bool value)
+void rules_host_port(struct sw_buf *b, const struct rules_host_port *p, bool add)
 {
+    const char *verb = add ? "add" : "delete";
+
     if (p->follows_firewall)
         sw_buf_printf(b, "%s element " T "firewalled_host { %s . %u }\n", verb,
                       rules_proto_name(p->proto), p->published);
@@ -290,19 +290,9 @@ static void host_port(struct sw_buf *b, const char *verb, const struct rules_hos
     else
         sw_buf_printf(b, "%s element " T "host_ports { %s . %u", verb, rules_proto_name(p->proto),
                       p->published);
-    if (value)
+    if (add)
         sw_buf_printf(b, " : %s . %u", sw_ip4_text(p->addr).s, p->target);
     sw_buf_puts(b, " }\n");
-}
-
-void rules_host_port_add(struct sw_buf *b, const struct rules_host_port *p)
-{
-    host_port(b, "add", p, true);
-}
-
-void rules_host_port_del(struct sw_buf *b, const struct rules_host_port *p)
-{
-    host_port(b, "delete", p, false);
 }
 
 void rules_direct_port(struct sw_buf *b, const struct rules_host_port *p, bool add)

@@ -455,11 +455,6 @@ int table_index_new(struct table_index **out, const Swarm__V1__NetworkTableDiff 
     if (table_check_diff(&settings, d, err) < 0)
         return err->code;
     x = sw_calloc(1, sizeof(*x));
-    sw_map_init(&x->addrs);
-    sw_map_init(&x->nodes);
-    sw_map_init(&x->services);
-    sw_map_init(&x->endpoints);
-    sw_map_init(&x->claims);
     x->node_key = node_key;
     x->silent = silent;
     x->settings = pb_clone(&settings);

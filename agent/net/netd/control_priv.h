@@ -60,7 +60,6 @@ struct netd_answer {
 
 void netd_answer_init(struct netd_answer *a);
 void netd_answer_fini(struct netd_answer *a);
-void netd_close_fds(const int *fds, size_t n);
 void netd_request_free(Swarm__V1__NetdRequest *m); /* wipes secrets first */
 
 /** netd_control_do() - carry out one request. @fds: owned in any case. Return: code of the answer;

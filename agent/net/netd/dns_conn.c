@@ -121,7 +121,6 @@ void dns_conn_accept(struct dns_container *c)
     (void)uv_tcp_init(c->server->loop, &n->tcp);
     n->tcp.data = n;
     n->container = c;
-    sw_buf_init(&n->in);
     sw_list_push_back(&c->conns, &n->link);
     c->n_conns++;
     if (uv_accept((uv_stream_t *)&c->tcp, (uv_stream_t *)&n->tcp) < 0 ||

@@ -287,7 +287,6 @@ static bool probe_start(struct flight *f, const struct sockaddr *to, bool own)
 
     if (p == NULL)
         return false;
-    sw_buf_init(&p->in);
     p->flight = f;
     f->probe = p;
     if (f->client.conn != NULL) {

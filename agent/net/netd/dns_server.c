@@ -11,6 +11,7 @@
 
 #include "agent/net/netd/dns_priv.h"
 #include "agent/net/netd/netd_client.h"
+#include "agent/net/netd/netd_pipe.h"
 #include "common/base/alloc.h"
 #include "common/base/id.h"
 #include "common/base/macro.h"
@@ -30,7 +31,6 @@ int dns_server_new(struct dns_server **out, struct uv_loop_s *loop,
     s->names = names;
     s->ctx = ctx;
     sw_list_init(&s->containers);
-    sw_map_init(&s->by_id);
     *out = s;
     return 0;
 }
@@ -203,11 +203,10 @@ static void container_close(struct dns_container *c)
         uv_close((uv_handle_t *)&c->fwd, container_on_closed);
 }
 
-static int open_udp(struct dns_container *c, uv_udp_t *h, int *fd, uv_udp_recv_cb cb)
+static int open_udp(uv_udp_t *h, int *fd, uv_udp_recv_cb cb)
 {
     int r = uv_udp_open(h, *fd);
 
-    (void)c;
     if (r < 0)
         return r;
     *fd = -1; /* the handle's from here on */
@@ -232,9 +231,9 @@ static int container_open(struct dns_container *c, int *fds, size_t n_fds, struc
     }
     r = sw_timer_try_init(&c->next_tcp, c->server->loop, dns_forward_next_tcp, c, err);
     if (r == 0)
-        r = open_udp(c, &c->udp, &fds[0], on_query);
+        r = open_udp(&c->udp, &fds[0], on_query);
     if (r == 0 && n_fds > 2)
-        r = open_udp(c, &c->fwd, &fds[2], on_forwarded);
+        r = open_udp(&c->fwd, &fds[2], on_forwarded);
     if (r == 0 && (r = uv_tcp_open(&c->tcp, fds[1])) == 0) {
         fds[1] = -1;
         r = uv_listen((uv_stream_t *)&c->tcp, TCP_BACKLOG, on_connection);
@@ -305,14 +304,6 @@ static void container_set(struct dns_container *c, const Swarm__V1__NetdDnsAttac
     }
 }
 
-static void close_fds(const int *fds, size_t n)
-{
-    for (size_t i = 0; i < n; i++) {
-        if (fds[i] >= 0)
-            (void)close(fds[i]);
-    }
-}
-
 int dns_server_attach(struct dns_server *s, const Swarm__V1__NetdDnsAttach *m, const int *fds_in,
                       size_t n_fds, struct sw_err *err)
 {
@@ -321,7 +312,7 @@ int dns_server_attach(struct dns_server *s, const Swarm__V1__NetdDnsAttach *m, c
     int r = 0;
 
     if (m->container_id[0] == 0 || n_fds == 1 || n_fds > SW_ARRAY_LEN(fds)) {
-        close_fds(fds_in, n_fds);
+        netd_close_fds(fds_in, n_fds);
         return sw_err_set(err, SW_E_INVALID, "resolver with %zu descriptors for container '%s'",
                           n_fds, m->container_id);
     }
@@ -333,7 +324,7 @@ int dns_server_attach(struct dns_server *s, const Swarm__V1__NetdDnsAttach *m, c
         if (c != NULL)
             container_close(c);
         r = container_new(s, m->container_id, fds, n_fds, &c, err);
-        close_fds(fds, n_fds);
+        netd_close_fds(fds, n_fds);
     }
     if (r == 0)
         container_set(c, m);

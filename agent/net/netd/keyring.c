@@ -29,7 +29,6 @@ int netd_keyring_new(struct netd_keyring **out, unsigned workers,
     sw_list_init(&k->peers);
     sw_list_init(&k->changed);
     sw_list_init(&k->busy);
-    sw_map_init(&k->by_node);
     *out = k;
     return 0;
 }

@@ -248,8 +248,7 @@ static int request_pack(struct netd_client *c, const Swarm__V1__NetdRequest *req
     if (n <= NETD_FRAME_MAX)
         bytes = sw_try_malloc(n);
     if (bytes == NULL) {
-        for (size_t i = 0; i < n_fds; i++)
-            (void)close(fds[i]);
+        netd_close_fds(fds, n_fds);
         return n > NETD_FRAME_MAX
                    ? sw_err_set(err, SW_E_INVALID, "message of %zu bytes to swarm-netd", n)
                    : sw_err_set(err, -ENOMEM, "message to swarm-netd");
@@ -289,8 +288,7 @@ int netd_client_request(struct netd_client *c, Swarm__V1__NetdRequest *req, cons
 {
     if (c->state == CLIENT_UP && n_fds <= NETD_FDS_MAX)
         return request_send(c, req, fds, n_fds, reply, ctx, err);
-    for (size_t i = 0; i < n_fds; i++)
-        (void)close(fds[i]);
+    netd_close_fds(fds, n_fds);
     return c->state != CLIENT_UP
                ? sw_err_set(err, SW_E_UNAVAILABLE, "swarm-netd is not connected")
                : sw_err_set(err, SW_E_INVALID, "%zu descriptors in one message", n_fds);

@@ -24,14 +24,6 @@
 #define SNDBUF                                                                                     \
     (256 * 1024) /* what may wait below us, see worker_tx.c; the kernel takes twice that */
 
-static void close_all(int *fds, size_t n)
-{
-    for (size_t i = 0; i < n; i++) {
-        (void)close(fds[i]);
-        fds[i] = -1;
-    }
-}
-
 /* ---------------------------------------------------------------------------------------- taps */
 
 static int tap_queue(const char *name, struct sw_err *err)
@@ -59,7 +51,8 @@ int netd_tap_open(const char *name, size_t n, int *fds, struct sw_err *err)
     for (size_t i = 0; i < n; i++) {
         fds[i] = tap_queue(name, err);
         if (fds[i] < 0) {
-            close_all(fds, i);
+            while (i > 0)
+                sw_close_ptr(&fds[--i]);
             return err->code;
         }
     }
@@ -190,7 +183,8 @@ int netd_udp_open(const char *local_addr, uint16_t port, size_t workers, int *fd
     for (size_t i = 0; i < 2 * workers; i++) {
         fds[i] = i % 2 == 0 ? udp_one(&in, true, err) : udp_out(&out, i / 2, err);
         if (fds[i] < 0) {
-            close_all(fds, i);
+            while (i > 0)
+                sw_close_ptr(&fds[--i]);
             return sw_err_wrap(err, "%s port %u", local_addr, port);
         }
     }

@@ -25,20 +25,20 @@ void netd_pipe_init(struct netd_pipe *p, int fd)
 {
     memset(p, 0, sizeof(*p));
     p->fd = fd;
-    sw_buf_init(&p->in);
     sw_list_init(&p->out);
 }
 
-static void close_fds(const int *fds, size_t n)
+void netd_close_fds(const int *fds, size_t n)
 {
     for (size_t i = 0; i < n; i++)
-        (void)close(fds[i]);
+        if (fds[i] >= 0)
+            (void)close(fds[i]);
 }
 
 static void out_free(struct out_frame *o)
 {
     sw_list_del(&o->link);
-    close_fds(o->fds, o->n_fds);
+    netd_close_fds(o->fds, o->n_fds);
     sw_wipe(o->bytes, o->len);
     sw_free(o);
 }
@@ -48,12 +48,11 @@ static void in_wipe(struct netd_pipe *p)
     if (p->in.data != NULL)
         sw_wipe(p->in.data, p->in.cap);
     sw_buf_fini(&p->in);
-    sw_buf_init(&p->in);
 }
 
 void netd_pipe_fini(struct netd_pipe *p)
 {
-    close_fds(p->fds, p->n_fds);
+    netd_close_fds(p->fds, p->n_fds);
     p->n_fds = 0;
     in_wipe(p);
     while (!sw_list_empty(&p->out))
@@ -103,7 +102,7 @@ static int read_some(struct netd_pipe *p, struct sw_err *err)
     if (n == 0)
         return sw_err_set(err, SW_E_UNAVAILABLE, "control socket was closed by the other end");
     if (p->n_fds + n_fds > NETD_PIPE_FDS) {
-        close_fds(fds, n_fds);
+        netd_close_fds(fds, n_fds);
         return sw_err_set(err, SW_E_PROTOCOL, "too many descriptors on the control socket");
     }
     memcpy(p->fds + p->n_fds, fds, n_fds * sizeof(fds[0]));
@@ -165,13 +164,13 @@ int netd_pipe_write(struct netd_pipe *p, const void *bytes, size_t n, const int 
     struct out_frame *o;
 
     if (n == 0 || n > NETD_FRAME_MAX || n_fds > SW_UNIX_FDS_MAX) {
-        close_fds(fds, n_fds);
+        netd_close_fds(fds, n_fds);
         return sw_err_set(err, SW_E_INVALID, "control message of %zu bytes, %zu descriptors", n,
                           n_fds);
     }
     o = sw_try_malloc(sizeof(*o) + 4 + n);
     if (o == NULL) {
-        close_fds(fds, n_fds);
+        netd_close_fds(fds, n_fds);
         return sw_err_set(err, -ENOMEM, "control message");
     }
     o->n_fds = n_fds;
@@ -197,7 +196,7 @@ int netd_pipe_flush(struct netd_pipe *p, struct sw_err *err)
             return 1;
         if (n < 0)
             return sw_err_errno(err, (int)-n, "write control socket");
-        close_fds(o->fds, o->n_fds);
+        netd_close_fds(o->fds, o->n_fds);
         o->n_fds = 0;
         o->sent += (size_t)n;
         if (o->sent == o->len)

@@ -59,4 +59,7 @@ int netd_pipe_write(struct netd_pipe *p, const void *bytes, size_t n, const int 
  * for the socket to be writable, -errno. */
 int netd_pipe_flush(struct netd_pipe *p, struct sw_err *err);
 
+/** netd_close_fds() - close those of the @n descriptors that are not negative. */
+void netd_close_fds(const int *fds, size_t n);
+
 #endif

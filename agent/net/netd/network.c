@@ -9,6 +9,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "agent/net/netd/netd_pipe.h"
 #include "agent/net/netd/owners.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
@@ -71,7 +72,6 @@ int netd_networks_new(struct netd_networks **out, struct netd_workers *ws, unsig
     ns->ws = ws;
     ns->workers = workers;
     sw_list_init(&ns->all);
-    sw_map_init(&ns->by_key);
     *out = ns;
     return 0;
 }
@@ -130,8 +130,7 @@ static void taps_free(struct netd_garbage *g)
 {
     struct taps *t = sw_container_of(g, struct taps, garbage);
 
-    for (unsigned i = 0; i < t->n; i++)
-        (void)close(t->fds[i]);
+    netd_close_fds(t->fds, t->n);
     sw_free(t);
 }
 
@@ -218,16 +217,14 @@ int netd_networks_add(struct netd_networks *ns, const Swarm__V1__NetdAddNetwork 
 
     n = r == 0 ? network_get(ns, m->key, err) : NULL;
     if (n == NULL) {
-        for (size_t i = 0; i < n_fds; i++)
-            (void)close(fds[i]);
+        netd_close_fds(fds, n_fds);
         return err->code;
     }
     r = slot_take(ns, n, err);
     if (r == 0 && n_fds > 0)
         r = taps_set(ns, n, fds, err);
     if (r < 0) {
-        for (size_t i = 0; i < n_fds; i++)
-            (void)close(fds[i]);
+        netd_close_fds(fds, n_fds);
         if (n->taps == NULL && n->table.owners == NULL)
             netd_networks_remove(ns, m->key);
         return r;

@@ -28,8 +28,6 @@ struct netd_owners *netd_owners_new(const Swarm__V1__NetworkTable *settings)
 
     if (o == NULL)
         return NULL;
-    sw_map_init(&o->endpoints);
-    sw_map_init(&o->nodes);
     o->net = vtep_net_new(settings->subnet, settings->subnet_len);
     if (o->net == NULL) {
         sw_free(o);

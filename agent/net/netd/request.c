@@ -7,17 +7,12 @@
 
 #include "agent/net/netd/control_priv.h"
 #include "agent/net/netd/netd_client.h"
+#include "agent/net/netd/netd_pipe.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
 #include "common/crypto/secret.h"
 #include "common/log/log.h"
 #include "proto/pb.h"
-
-void netd_close_fds(const int *fds, size_t n)
-{
-    for (size_t i = 0; i < n; i++)
-        (void)close(fds[i]);
-}
 
 void netd_request_free(Swarm__V1__NetdRequest *m)
 {

@@ -17,18 +17,12 @@ static void links_run(struct net_job *j)
     j->result = kern_replication_set(j->net->kern, l->links, l->n, &j->err);
 }
 
-static void links_done(struct net_job *j)
-{
-    if (j->result < 0)
-        net_failed(j->net, "cannot install the rules of replicated volumes", &j->err);
-    sw_free(j);
-}
-
 void net_set_replication_links(struct net *net, const struct net_replication_link *links, size_t n)
 {
     struct links_job *l = sw_calloc(1, sizeof(*l) + n * sizeof(*links));
 
     for (; l->n < n; l->n++)
         l->links[l->n] = links[l->n];
-    net_job_submit(net, &l->job, links_run, links_done);
+    l->job.failure = "cannot install the rules of replicated volumes";
+    net_job_submit(net, &l->job, links_run, NULL);
 }

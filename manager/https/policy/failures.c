@@ -44,7 +44,6 @@ void backend_failures_replace(struct backend_failures *f, const Swarm__V1__Https
     }
     if (f->by_port.len == 0) {
         sw_map_fini(&f->by_port);
-        sw_map_init(&f->by_port);
     }
 }
 

@@ -232,7 +232,6 @@ void proxy_servers_refresh(struct proxy_servers *s, struct proxy_items *items)
         }
     }
     sw_map_fini(&s->stale);
-    sw_map_init(&s->stale);
 }
 
 size_t proxy_servers_addresses(const struct proxy_servers *s, uint64_t key, uint32_t *out,

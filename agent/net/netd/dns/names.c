@@ -380,11 +380,6 @@ struct dns_names *dns_names_empty(const Swarm__V1__NetworkTable *t)
     d->local = t->local != NULL;
     d->no_ip4 = t->local != NULL && t->local->ipv4_disabled;
     d->ingress = t->ingress;
-    sw_map_init(&d->by_name);
-    sw_map_init(&d->by_addr);
-    sw_map_init(&d->services);
-    sw_map_init(&d->endpoints);
-    sw_map_init(&d->waiting);
     return d;
 }
 

@@ -105,6 +105,12 @@ static void on_freed(void *arg)
     _exit(0);
 }
 
+static void on_freed_after_purge(void *arg)
+{
+    (void)arg;
+    _exit(0);
+}
+
 static void on_purged(void *arg, const struct sw_err *err)
 {
     (void)arg;
@@ -233,7 +239,8 @@ static void on_message(uv_poll_t *p, int status, int events)
         net_free(self.net, on_freed, NULL);
         break;
     case PURGE:
-        net_purge(self.net, true, on_purged, NULL);
+        net_purge(self.net, on_purged, NULL);
+        net_free(self.net, on_freed_after_purge, NULL); /* at once: no new swarm-netd is started */
         break;
     }
 }
@@ -329,9 +336,10 @@ void node_stop(struct node *n)
     node_reap(n);
 }
 
-void node_purge(struct node *n)
+void node_purge_and_stop(struct node *n)
 {
     must(n, PURGE, NULL, 0);
+    node_reap(n);
 }
 
 pid_t node_netd_pid(const struct node *n)

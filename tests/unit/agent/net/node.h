@@ -37,7 +37,7 @@ struct node_attach { /* plain bytes: crosses the socket */
 void node_start(struct node *n, int ns, const char *dir, const char *addr, uint64_t key);
 void node_kill(struct node *n); /* -9: netd and the kernel go on */
 void node_stop(struct node *n); /* net_free() */
-void node_purge(struct node *n);
+void node_purge_and_stop(struct node *n);
 void node_identify(struct node *n);        /* says again who it is */
 pid_t node_netd_pid(const struct node *n); /* 0: nobody listens */
 

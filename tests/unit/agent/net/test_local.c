@@ -84,7 +84,7 @@ static int setup(void **state)
 static int teardown(void **state)
 {
     (void)state;
-    net_purge(f.net, true, on_purged, NULL);
+    net_purge(f.net, on_purged, NULL);
     until_done();
     end();
     assert_int_equal(uv_loop_close(&f.loop), 0);

@@ -66,8 +66,7 @@ static int teardown(void **state)
     for (unsigned i = 0; i < LAB_NODES; i++) {
         pid_t netd;
 
-        node_purge(&f->n[i]);
-        node_stop(&f->n[i]);
+        node_purge_and_stop(&f->n[i]);
         netd = node_netd_pid(&f->n[i]);
         assert_int_equal(netd, 0); /* it ended with the purge */
     }

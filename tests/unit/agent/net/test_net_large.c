@@ -19,7 +19,6 @@
 
 #include "agent/base/problem/problem.h"
 #include "agent/net/net_priv.h"
-#include "agent/net/net_tell.h"
 #include "common/base/time.h"
 #include "common/crypto/keys.h"
 #include "common/log/log.h"
@@ -477,7 +476,6 @@ static void on_purged(void *arg, const struct sw_err *err)
 {
     (void)arg;
     f.err = *err;
-    net_free(f.net, NULL, NULL);
 }
 
 static int setup(void **state)
@@ -504,7 +502,8 @@ static int setup(void **state)
 static int teardown(void **state)
 {
     (void)state;
-    net_purge(f.net, true, on_purged, NULL);
+    net_purge(f.net, on_purged, NULL);
+    net_free(f.net, NULL, NULL); /* at once, so that no new swarm-netd is started */
     uv_run(&f.loop, UV_RUN_DEFAULT);
     lab_out(&f.lab);
     lab_stop(&f.lab);
