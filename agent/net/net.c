@@ -4,11 +4,8 @@
  * After a job has failed, the repair timer tries again with exponential back-off. */
 #include "agent/net/net.h"
 
-#include <errno.h>
 #include <pwd.h>
 #include <stdio.h>
-#include <string.h>
-#include <unistd.h>
 
 #include "agent/net/net_priv.h"
 #include "common/base/alloc.h"

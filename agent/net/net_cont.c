@@ -12,7 +12,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "agent/net/kernel/proxy.h"
 #include "agent/net/net_priv.h"

@@ -6,8 +6,6 @@
  * is killed. net_tell.c sends it its configuration. */
 #include <errno.h>
 #include <signal.h>
-#include <string.h>
-#include <unistd.h>
 
 #include "agent/net/net_paths.h"
 #include "agent/net/net_priv.h"

@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
  * net_readopt.c - containers of the last swarmd; counters; leaving the swarm. */
-#include <errno.h>
-#include <string.h>
 
 #include "agent/net/net_priv.h"
 #include "common/base/alloc.h"

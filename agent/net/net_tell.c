@@ -7,7 +7,6 @@
  * (its round is over) the new one has asked for its own and these are closed. */
 #include "agent/net/net_priv.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>

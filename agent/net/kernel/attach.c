@@ -10,7 +10,6 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "agent/net/hosts.h"
 #include "agent/net/kernel/ip6.h"
@@ -22,8 +21,6 @@
 
 void kern_cont_free(struct kern_cont *c)
 {
-    if (c == NULL)
-        return;
     sw_close_ptr(&c->ns);
     sw_free(c->id);
     sw_free(c->ports);

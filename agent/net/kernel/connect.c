@@ -16,12 +16,8 @@ struct change {
     struct kern *k;
     struct kern_cont *c;
     const struct net_attach *a;
-    struct kern_port *old; /* the previous ports; @c has copies of those that are kept */
-    size_t n_old;
-    uint32_t old_egress;
-    char old_egress_name[NET_IFNAME_MAX];
-    bool old_bridge;
-    struct net_endpoint old_egress_endpoint;
+    struct kern_cont
+        old;      /* a shallow copy of @c before; @c has copies of the ports that are kept */
     bool started; /* links or routes may have changed */
 };
 
@@ -51,7 +47,7 @@ static int take_ports(struct change *h, struct sw_err *err)
         if (r < 0)
             continue;
         c->n_ports++;
-        was = port_on(h->old, h->n_old, p->net);
+        was = port_on(h->old.ports, h->old.n_ports, p->net);
         if (was != NULL)
             *p = *was;
         else
@@ -119,17 +115,17 @@ static void undo(struct change *h)
 {
     struct kern_cont *c = h->c;
 
-    doom_removed(h, c->ports, c->n_ports, h->old, h->n_old);
-    if (h->old_egress == 0 && c->egress_addr != 0)
+    doom_removed(h, c->ports, c->n_ports, h->old.ports, h->old.n_ports);
+    if (h->old.egress_addr == 0 && c->egress_addr != 0)
         doom_egress(h);
     kern_delete_links(h->k);
     release(h->k, c->ports, c->n_ports);
-    c->ports = h->old;
-    c->n_ports = h->n_old;
-    c->bridge = h->old_bridge;
-    c->egress_endpoint = h->old_egress_endpoint;
-    c->egress_addr = h->old_egress;
-    memcpy(c->egress_name, h->old_egress_name, sizeof(c->egress_name));
+    c->ports = h->old.ports;
+    c->n_ports = h->old.n_ports;
+    c->bridge = h->old.bridge;
+    c->egress_endpoint = h->old.egress_endpoint;
+    c->egress_addr = h->old.egress_addr;
+    memcpy(c->egress_name, h->old.egress_name, sizeof(c->egress_name));
     choose_fill_result(h->k, c);
     if (h->started)
         restore(h->k, c, h->a);
@@ -141,7 +137,7 @@ static void leave(struct change *h)
     struct kern_cont *c = h->c;
 
     h->started = true;
-    doom_removed(h, h->old, h->n_old, c->ports, c->n_ports);
+    doom_removed(h, h->old.ports, h->old.n_ports, c->ports, c->n_ports);
     if (c->egress_addr != 0 && !choose_egress(c, h->a)) {
         doom_egress(h);
         c->egress_addr = 0;
@@ -195,12 +191,7 @@ int kern_change(struct kern *k, const struct net_attach *a, struct kern_cont **o
     addr = kern_cont_addr(c);
     had_ip6_rules = ip6_has_port_rules(c);
     egress_ports_text(&ports, c, false);
-    h.old = c->ports;
-    h.n_old = c->n_ports;
-    h.old_egress = c->egress_addr;
-    memcpy(h.old_egress_name, c->egress_name, sizeof(h.old_egress_name));
-    h.old_bridge = c->bridge;
-    h.old_egress_endpoint = c->egress_endpoint;
+    h.old = *c;
     c->bridge = a->bridge;
     c->egress_endpoint = a->egress_endpoint;
     c->router = c->router || a->router;
@@ -214,7 +205,7 @@ int kern_change(struct kern *k, const struct net_attach *a, struct kern_cont **o
         undo(&h);
         return sw_err_wrap(err, "network of container %.12s", c->id);
     }
-    release(k, h.old, h.n_old);
+    release(k, h.old.ports, h.old.n_ports);
     if (kern_cont_addr(c) != addr) {
         republish(k, c, &ports);
         flush_host_ports_moved(k, c, addr);

@@ -15,7 +15,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
 #include "agent/net/host_routes.h"
 #include "agent/net/kernel/ip6.h"

@@ -18,7 +18,6 @@
 #include <linux/netfilter/nfnetlink.h>
 #include <linux/netfilter/nfnetlink_conntrack.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "agent/net/kernel/flush.h"
 #include "agent/net/kernel/kern_priv.h"

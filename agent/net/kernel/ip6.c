@@ -7,8 +7,6 @@
  * their addresses from the interfaces. */
 #include "agent/net/kernel/ip6.h"
 
-#include <stdio.h>
-
 #include "agent/net/kernel/kern_priv.h"
 #include "agent/net/netlink/ns.h"
 

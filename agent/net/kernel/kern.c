@@ -240,13 +240,9 @@ static struct kern_net *kern_net_get(struct kern *k, uint64_t key)
 }
 
 /* Remember the first failure of several steps that are all tried. */
-static void kern_note(struct kern *k, int r, const struct sw_err *one, int *first,
-                      struct sw_err *err)
+static void kern_note(int r, const struct sw_err *one, int *first, struct sw_err *err)
 {
-    if (r >= 0)
-        return;
-    k->failures++;
-    if (*first == 0) {
+    if (r < 0 && *first == 0) {
         *first = r;
         *err = *one;
     }
@@ -270,7 +266,7 @@ static void kern_apply_links(struct kern *k, struct kern_net *n, const struct ta
     n->dirty = n->dirty || r < 0;
     n->has_ip6 = ip6_is_usable(k, t, n->mtu);
 
-    kern_note(k, r, &one, first, err);
+    kern_note(r, &one, first, err);
     if (r < 0 || !t->ingress)
         return;
     /* The rules have not followed the changes of a network that was not the mesh. */
@@ -278,7 +274,7 @@ static void kern_apply_links(struct kern *k, struct kern_net *n, const struct ta
     k->mesh = n;
     if (!was_dirty && n->has_leg && own == t->own_addr && n_more == t->n_more && mtu == n->mtu)
         return;
-    kern_note(k, mesh_leg(k, n, t, &one), &one, first, err);
+    kern_note(mesh_leg(k, n, t, &one), &one, first, err);
     if (n->has_leg)
         mesh_redirect_add_gateway(k, n, t->own_addr);
 }
@@ -301,17 +297,17 @@ static int kern_apply_deltas(struct kern *k, struct inside_delta *d, size_t n, s
     int first = 0;
 
     if (anew)
-        kern_note(k, mesh_rules(k, NULL, NULL, &one), &one, &first, err);
+        kern_note(mesh_rules(k, NULL, NULL, &one), &one, &first, err);
     else if (!k->node_hold && mesh != NULL)
-        kern_note(k, mesh_rules(k, mesh->old, mesh->new, &one), &one, &first, err);
+        kern_note(mesh_rules(k, mesh->old, mesh->new, &one), &one, &first, err);
     if (local_rules6(k, &one) < 0 && kern_needs_ip6(d, n))
-        kern_note(k, one.code, &one, &first, err);
-    kern_note(k, failclosed_update(k, &one), &one, &first, err);
-    kern_note(k, mesh_forward_ip6(k, &one), &one, &first, err);
+        kern_note(one.code, &one, &first, err);
+    kern_note(failclosed_update(k, &one), &one, &first, err);
+    kern_note(mesh_forward_ip6(k, &one), &one, &first, err);
     if (mesh != NULL && sw_in_user_ns())
-        kern_note(k, return_routes_update(k, mesh, &one), &one, &first, err);
-    kern_note(k, mesh_isolate(k, mesh, &one), &one, &first, err);
-    kern_note(k, vip_update(k, d, n, &one), &one, &first, err);
+        kern_note(return_routes_update(k, mesh, &one), &one, &first, err);
+    kern_note(mesh_isolate(k, mesh, &one), &one, &first, err);
+    kern_note(vip_update(k, d, n, &one), &one, &first, err);
     flush_conntrack(k, d, n);
     if (anew && !k->node_dirty)
         flush_published(k);
@@ -373,7 +369,7 @@ static void kern_commit(struct kern *k, struct inside_delta *d, size_t n, int *f
 {
     struct sw_err one;
 
-    kern_note(k, guard_apply(k, d, n, &one), &one, first, err);
+    kern_note(guard_apply(k, d, n, &one), &one, first, err);
     for (size_t i = 0; i < n; i++) {
         struct kern_net *net = d[i].net;
 
@@ -388,7 +384,7 @@ static void kern_commit(struct kern *k, struct inside_delta *d, size_t n, int *f
             kern_firewall_link(net->t->local->link, true);
     }
     if (n > 0 || k->node_dirty)
-        kern_note(k, kern_apply_deltas(k, d, n, &one), &one, first, err);
+        kern_note(kern_apply_deltas(k, d, n, &one), &one, first, err);
     for (size_t i = 0; i < n; i++) {
         table_free(d[i].old);
         table_drop_lists(d[i].new);
@@ -406,7 +402,7 @@ int kern_apply(struct kern *k, Swarm__V1__NetworkTableDiff *const *diffs, size_t
     for (size_t i = 0; i < n; i++) {
         int r = kern_index_change(k, diffs[i], &d[n_d], &one);
 
-        kern_note(k, r, &one, &first, err);
+        kern_note(r, &one, &first, err);
         n_d += r == 0;
     }
     kern_commit(k, d, n_d, &first, err);
@@ -457,9 +453,9 @@ static void kern_rules_after_remove(struct kern *k)
     struct sw_err err;
     int first = 0;
 
-    kern_note(k, guard_apply(k, NULL, 0, &one), &one, &first, &err);
-    kern_note(k, local_rules6(k, &one), &one, &first, &err);
-    kern_note(k, failclosed_update(k, &one), &one, &first, &err);
+    kern_note(guard_apply(k, NULL, 0, &one), &one, &first, &err);
+    kern_note(local_rules6(k, &one), &one, &first, &err);
+    kern_note(failclosed_update(k, &one), &one, &first, &err);
     if (first < 0)
         log_warn("cannot remove the rules of a network error=%s", err.msg);
 }
@@ -521,17 +517,17 @@ int kern_repair(struct kern *k, struct sw_err *err)
     size_t it = 0;
     int first = 0;
 
-    kern_note(k, guard_apply(k, NULL, 0, &one), &one, &first, err);
+    kern_note(guard_apply(k, NULL, 0, &one), &one, &first, err);
     while ((n = sw_map_next(&k->nets, &it)) != NULL) {
         if (n->gone || n->t == NULL)
             continue;
         if (n->dirty || (n->t->ingress && n->t->own_addr != 0 && !n->has_leg))
             kern_apply_links(k, n, NULL, n->t, &first, err);
     }
-    kern_note(k, kern_apply_deltas(k, NULL, 0, &one), &one, &first, err);
+    kern_note(kern_apply_deltas(k, NULL, 0, &one), &one, &first, err);
     if (!k->node_hold)
-        kern_note(k, inside_repair(k, &one), &one, &first, err);
-    kern_note(k, repair_container_rules(k, &one), &one, &first, err);
+        kern_note(inside_repair(k, &one), &one, &first, err);
+    kern_note(repair_container_rules(k, &one), &one, &first, err);
     return first;
 }
 
@@ -696,15 +692,15 @@ int kern_purge(struct kern *k, bool egress_too, struct sw_err *err)
             continue;
         }
         n->users = 0;
-        kern_note(k, kern_remove(k, n->key, &one), &one, &first, err);
+        kern_note(kern_remove(k, n->key, &one), &one, &first, err);
     }
-    kern_note(k, kern_sweep(k, true, &one), &one, &first, err);
+    kern_note(kern_sweep(k, true, &one), &one, &first, err);
     if (egress_too) {
         bool ip6_table = k->has_ip6_table || (k->forwarding.record & FORWARDING_IP6);
 
-        kern_note(k, forwarding_restore(k, &one), &one, &first, err);
+        kern_note(forwarding_restore(k, &one), &one, &first, err);
         kern_firewall(k, false);
-        kern_note(k, link_remove(&k->node, NET_BRIDGE_NAME, &one), &one, &first, err);
+        kern_note(link_remove(&k->node, NET_BRIDGE_NAME, &one), &one, &first, err);
         sw_buf_puts(&b, "add table ip swarm\ndelete table ip swarm\n");
         if (k->ip6_in_kernel)
             sw_buf_puts(&b, "add table ip6 swarm\ndelete table ip6 swarm\n");
@@ -712,7 +708,7 @@ int kern_purge(struct kern *k, bool egress_too, struct sw_err *err)
             sw_buf_puts(&b, "add table ip6 swarm_local\ndelete table ip6 swarm_local\n");
         rules_guard(&b, 0, NULL, 0);
         sw_buf_puts(&b, FAILCLOSED_EMPTY);
-        kern_note(k, kern_nft(k, k->nft, &b, &one), &one, &first, err);
+        kern_note(kern_nft(k, k->nft, &b, &one), &one, &first, err);
     }
     k->node_key = 0;
     reset_forget(k);

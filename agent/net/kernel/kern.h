@@ -219,7 +219,6 @@ struct kern {
     bool container_rules_failed; /* kern_repair() must check whether that affects all containers */
     uint64_t nft_runs;
     uint64_t nft_failures;
-    uint64_t failures;
 };
 
 /** kern_new() - open sockets, make or find egress bridge; see net_new(). Return: 0 or negative. */
@@ -324,8 +323,8 @@ int kern_taps(struct kern *k, uint64_t key, size_t n, int *fds, struct sw_err *e
 /** kern_counters() - of a container's interfaces. Return: how many. */
 size_t kern_counters(struct kern *k, const char *id, struct net_counters *out, size_t max);
 
-/** kern_purge() - remove the overlay networks. With @egress_too, remove everything; only kern_free()
- * may follow. Return: 0 or the first failure; all is tried. */
+/** kern_purge() - remove the overlay networks. With @egress_too, remove everything; only
+ * kern_free() may follow. Return: 0 or the first failure; all is tried. */
 int kern_purge(struct kern *k, bool egress_too, struct sw_err *err);
 
 #endif

@@ -69,8 +69,8 @@ void flood_forget(struct kern_net *n); /* frees the counts and leaves the kernel
 /* local_link.c: local networks */
 /** local_apply() - like overlay_apply(), for a local network: its bridge and its gateway link. */
 int local_apply(struct kern *k, struct kern_net *n, const struct table *t, struct sw_err *err);
-/** leg_add() - create the gateway link of the local or ingress network @n, with @port in its bridge.
- * The node's end stays down, and is described in @out. */
+/** leg_add() - create the gateway link of the local or ingress network @n, with @port in its
+ * bridge. The node's end stays down, and is described in @out. */
 int leg_add(struct kern *k, const struct kern_net *n, const struct table *t, const char *port,
             struct link_info *out, struct sw_err *err);
 void local_text(struct sw_buf *b, const struct table *t, bool add);

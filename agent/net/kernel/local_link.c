@@ -3,8 +3,6 @@
  *
  * local.h has a drawing. The gateway link ("leg") is the veth pair between the bridge and the
  * node's namespace. */
-#include <errno.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "agent/net/kernel/ip6.h"

@@ -4,8 +4,6 @@
  * The leg is a veth pair: KERN_LEG_NAME with the node's own ingress address in the node's
  * namespace, the other end a port of the ingress bridge. Its MAC says to the tasks which node it
  * is. */
-#include <errno.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "agent/net/kernel/ip6.h"

@@ -14,11 +14,9 @@
  * visible in the mount namespace of the next swarmd. */
 #include <errno.h>
 #include <fcntl.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include "agent/net/kernel/ip6.h"
 #include "agent/net/kernel/kern_priv.h"
@@ -384,27 +382,6 @@ static void overlay_scan_apply(struct kern *k, struct kern_net *n, const struct 
     overlay_residents(k, n, s->t, NULL, true);
 }
 
-static int overlay_entries_scan(struct kern *k, struct kern_net *n, const struct table *t,
-                                struct sw_err *err)
-{
-    SW_CLEANUP(sw_free_ptr) unsigned char *seen = sw_calloc(t->n_remotes + 1, 1);
-    struct overlay_scan s = { t, seen, SW_BUF_INIT };
-    struct link_entries e = { &s, overlay_scan_neigh, overlay_scan_fdb, overlay_scan_flood };
-    int r;
-
-    r = link_entries_list(&k->over, n->bridge, n->uplink, &e, err);
-    if (r == 0 && sw_buf_failed(&s.gone))
-        r = sw_err_set(err, -ENOMEM, "forwarding entries");
-    if (r == 0) {
-        flood_forget(n);
-        flood_add(k, n, t);
-        overlay_scan_apply(k, n, &s);
-        r = nlk_commit(&k->over, err);
-    }
-    sw_buf_fini(&s.gone);
-    return r;
-}
-
 void overlay_neighbor(struct kern *k, const struct kern_net *n, const struct table *t,
                       uint32_t addr, bool put)
 {
@@ -428,10 +405,21 @@ static void overlay_entry(struct kern *k, struct kern_net *n, const struct table
 static int overlay_entries_all(struct kern *k, struct kern_net *n, struct sw_err *err)
 {
     SW_CLEANUP(table_free_ptr) struct table *all = table_index_view(n->index, TABLE_REMOTES);
+    SW_CLEANUP(sw_free_ptr) unsigned char *seen = sw_calloc(all->n_remotes + 1, 1);
+    struct overlay_scan s = { all, seen, SW_BUF_INIT };
+    struct link_entries e = { &s, overlay_scan_neigh, overlay_scan_fdb, overlay_scan_flood };
+    int r = link_entries_list(&k->over, n->bridge, n->uplink, &e, err);
 
-    if (overlay_entries_scan(k, n, all, err) < 0)
-        return err->code;
-    return refuse_restore(k, n, all, err);
+    if (r == 0 && sw_buf_failed(&s.gone))
+        r = sw_err_set(err, -ENOMEM, "forwarding entries");
+    if (r == 0) {
+        flood_forget(n);
+        flood_add(k, n, all);
+        overlay_scan_apply(k, n, &s);
+        r = nlk_commit(&k->over, err);
+    }
+    sw_buf_fini(&s.gone);
+    return r == 0 ? refuse_restore(k, n, all, err) : r;
 }
 
 static int overlay_entries_diff(struct kern *k, struct kern_net *n, const struct table *old,

@@ -2,9 +2,6 @@
  * probe.c - what this kernel lacks, found by trying in a namespace that is thrown away. */
 #include <errno.h>
 #include <sched.h>
-#include <stdio.h>
-#include <string.h>
-#include <unistd.h>
 
 #include "agent/net/kernel/kern_priv.h"
 #include "agent/net/model/rules.h"

@@ -301,13 +301,6 @@ int refuse_apply(struct kern *k, struct kern_net *n, const struct table *old, co
 
 /* ---- after a restart or a repair ------------------------------------------------------------- */
 
-static void ignore_neighbor(void *arg, uint32_t addr, bool usable)
-{
-    (void)arg;
-    (void)addr;
-    (void)usable;
-}
-
 static void collect_fdb(void *arg, uint32_t addr, const struct sw_ip *dst, bool local)
 {
     (void)dst;
@@ -318,9 +311,7 @@ static void collect_fdb(void *arg, uint32_t addr, const struct sw_ip *dst, bool 
 int refuse_restore(struct kern *k, struct kern_net *n, const struct table *all, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf found = SW_BUF_INIT;
-    const struct link_entries entries = { .arg = &found,
-                                          .neigh = ignore_neighbor,
-                                          .fdb = collect_fdb };
+    const struct link_entries entries = { .arg = &found, .fdb = collect_fdb };
     const uint32_t *addrs;
 
     refuse_forget(n);

@@ -7,7 +7,6 @@
  *
  * The containers are visited only when a node is lost or returns. When a single task ends, its own
  * node closes its connections before it removes the interfaces. */
-#include <errno.h>
 
 #include "agent/net/kernel/kern_priv.h"
 #include "agent/net/model/rules.h"

@@ -4,7 +4,6 @@
  * model/rules_vip.c explains the data path, and overlay.c gives the VIPs their neighbor and FDB
  * entries. The index of a network's bridge is its packet mark and determines its routing table and
  * its conntrack zone, so a restarted swarmd arrives at the same values. */
-#include <stdio.h>
 #include <sys/socket.h>
 
 #include "agent/net/kernel/kern_priv.h"

@@ -61,21 +61,9 @@ bool net_local_macvlan_mode(const Swarm__V1__LocalNetwork *l, uint32_t *out)
     return false;
 }
 
-static bool is_off(const char *text)
-{
-    static const char *const words[] = { "false", "0", "f", "F", "FALSE", "False" };
-
-    for (size_t i = 0; i < SW_ARRAY_LEN(words); i++)
-        if (strcmp(text, words[i]) == 0)
-            return true;
-    return false;
-}
-
 bool net_local_option_enabled(const Swarm__V1__LocalNetwork *l, const char *name)
 {
-    const char *text = net_local_option(l, name);
-
-    return text == NULL || !is_off(text);
+    return sw_bool_or(net_local_option(l, name), SW_BOOL_GO, true);
 }
 
 /* ---- checks ---------------------------------------------------------------------------------- */

@@ -2,7 +2,6 @@
 #include "agent/net/model/table.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "common/base/compare.h"
 #include "proto/network_subnets.h"

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * table_index.c - a change has four steps: select the addresses and services that it can affect,
  * make a table of them, change the index, and make a second table of the same selection. */
-#include <errno.h>
 #include <netinet/in.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
  * dns_conn.c - DNS over TCP (RFC 7766): messages with a length before them. */
-#include <stdlib.h>
 #include <string.h>
 
 #include "agent/net/netd/dns_priv.h"

@@ -19,7 +19,6 @@
  * is forwarded for a container that is only on internal networks. */
 #include <errno.h>
 #include <fcntl.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/net/netd/keyring.h"
 
-#include <arpa/inet.h>
 #include <assert.h>
 #include <errno.h>
 #include <netinet/in.h>
@@ -35,7 +34,7 @@ int netd_keyring_new(struct netd_keyring **out, unsigned workers,
 
 /* --------------------------------------------------------------------------------------- epochs */
 
-static struct epoch *epoch_find(struct netd_keyring *k, uint64_t number)
+struct epoch *netd_epoch_find(struct netd_keyring *k, uint64_t number)
 {
     for (size_t i = 0; i < k->n_epochs; i++) {
         if (k->epochs[i].number == number)
@@ -74,7 +73,7 @@ static int epoch_room(struct netd_keyring *k, struct sw_err *err)
 int netd_keyring_make(struct netd_keyring *k, uint64_t number, uint8_t start_key[SW_KEY_BYTES],
                       struct sw_err *err)
 {
-    struct epoch *e = epoch_find(k, number);
+    struct epoch *e = netd_epoch_find(k, number);
     struct sw_dh_key *key;
     size_t at;
     int r;

@@ -113,4 +113,7 @@ void netd_peer_changed(struct netd_keyring *k, struct peer *p);
 /** netd_keyring_unpublish() - empty the maps and mark every peer as changed. */
 void netd_keyring_unpublish(struct netd_keyring *k);
 
+/** netd_epoch_find() - Return: the epoch with @number, or NULL. */
+struct epoch *netd_epoch_find(struct netd_keyring *k, uint64_t number);
+
 #endif

@@ -7,7 +7,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
-#include <unistd.h>
 
 #include "agent/net/netd/netd_pipe.h"
 #include "agent/net/netd/owners.h"

@@ -240,15 +240,6 @@ static int key_use(struct netd_keyring *k, struct peer *p, const Swarm__V1__Data
     return r;
 }
 
-static const struct epoch *own_epoch(const struct netd_keyring *k, uint64_t number)
-{
-    for (size_t i = 0; i < k->n_epochs; i++) {
-        if (k->epochs[i].number == number)
-            return &k->epochs[i];
-    }
-    return NULL;
-}
-
 int netd_peer_update(struct netd_keyring *k, struct peer *p, const Swarm__V1__DataPeer *d,
                      char *why, size_t why_size)
 {
@@ -260,13 +251,13 @@ int netd_peer_update(struct netd_keyring *k, struct peer *p, const Swarm__V1__Da
     sw_list_each(l, &p->pairs)
     {
         struct pair *pair = sw_list_entry(l, struct pair, link);
-        const struct epoch *e = own_epoch(k, pair->epoch);
+        const struct epoch *e = netd_epoch_find(k, pair->epoch);
 
         pair->live = pair->live && e != NULL && e->drop_at_ms != 0;
     }
     for (size_t i = 0; i < d->n_keys; i++) {
         const Swarm__V1__NodeDataKey *key = d->keys[i];
-        const struct epoch *e = own_epoch(k, key->epoch);
+        const struct epoch *e = netd_epoch_find(k, key->epoch);
         int r;
 
         if (e == NULL || e->secret == NULL)

@@ -145,7 +145,7 @@ void link_fdb_mac(struct nlk *k, int index, const uint8_t mac[6]);
  * @local is set for those of link_fdb_local(). */
 struct link_entries {
     void *arg;
-    void (*neigh)(void *arg, uint32_t addr, bool usable);
+    void (*neigh)(void *arg, uint32_t addr, bool usable); /* may be NULL */
     void (*fdb)(void *arg, uint32_t addr, const struct sw_ip *dst, bool local);
     void (*flood)(void *arg, const struct sw_ip *dst); /* of link_flood_put(); may be NULL */
 };
@@ -171,8 +171,8 @@ struct link_route {
 };
 /** link_route_add() - add or replace a route. @what is a static text for the error message. */
 void link_route_add(struct nlk *k, const struct link_route *r, const char *what);
-/** link_local_route_add() - deliver packets for @dst locally, without giving link @index that address.
- * An existing route is not an error.
+/** link_local_route_add() - deliver packets for @dst locally, without giving link @index that
+ * address. An existing route is not an error.
  * @source: the source address of packets to @dst from an unbound socket; NULL: @dst itself */
 void link_local_route_add(struct nlk *k, int index, struct sw_ip dst, const struct sw_ip *source);
 

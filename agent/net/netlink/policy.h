@@ -16,9 +16,9 @@ struct policy_rule {
     uint32_t route_mtu; /* of the default route, in bytes; 0: that of the link */
 };
 
-/** policy_add() - add the rule @r, unless it exists, and the default route of its table, through link
- * @index. @gateway need not be in a subnet of the link. If it is NULL, every destination is on the
- * link. */
+/** policy_add() - add the rule @r, unless it exists, and the default route of its table, through
+ * link @index. @gateway need not be in a subnet of the link. If it is NULL, every destination is on
+ * the link. */
 void policy_add(struct nlk *k, const struct policy_rule *r, int index, const struct sw_ip *gateway);
 /** policy_rule_del() - a missing rule is not an error. */
 void policy_rule_del(struct nlk *k, const struct policy_rule *r);

@@ -5,7 +5,6 @@
 #include <linux/if_addr.h>
 #include <linux/neighbour.h>
 #include <linux/rtnetlink.h>
-#include <string.h>
 
 #include "agent/net/netlink/link.h"
 
@@ -141,7 +140,7 @@ static void entries_one(void *arg, struct nlmsghdr *h)
     zero = a[NDA_LLADDR] != NULL && nla_memcmp(a[NDA_LLADDR], zero_mac, sizeof(zero_mac)) == 0;
     if (nd->ndm_family == AF_INET && nd->ndm_ifindex == s->bridge && a[NDA_DST] != NULL) {
         addr = ntohl(nla_get_u32(a[NDA_DST]));
-        if (nd->ndm_state & NUD_PERMANENT)
+        if (nd->ndm_state & NUD_PERMANENT && s->e->neigh != NULL)
             s->e->neigh(s->e->arg, addr, ours && mac_addr == addr);
     } else if (nd->ndm_family == AF_BRIDGE && nd->ndm_ifindex == s->uplink && (ours || zero)) {
         if (nd->ndm_flags & NTF_SELF && a[NDA_DST] != NULL && nla_len(a[NDA_DST]) <= 16) {

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/net/routing/return_routes.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "agent/net/kernel/kern_priv.h"

@@ -42,9 +42,8 @@ void backend_failures_replace(struct backend_failures *f, const Swarm__V1__Https
             f->changed(f->arg, e->what.service);
         sw_free(sw_map_del(&f->by_port, key));
     }
-    if (f->by_port.len == 0) {
+    if (f->by_port.len == 0)
         sw_map_fini(&f->by_port);
-    }
 }
 
 bool backend_failures_confirm(struct backend_failures *f, int64_t now_ms)
