@@ -20,26 +20,27 @@
 #include "cli/cmd/system/context_managers.h"
 #include "cli/render/escape.h"
 #include "common/base/macro.h"
+#include "common/base/path.h"
 #include "common/base/version.h"
 
 #define EXIT_USAGE 125 /* docker's status for a wrong option */
 
 static const struct option global_options[] = {
-    { "config", 0, OPT_STRING, NULL, "Location of client config files", NULL, NULL, false },
-    { "context", 'c', OPT_STRING, NULL,
-      "Name of the context to use to connect to the daemon (overrides DOCKER_HOST env var and "
-      "default "
-      "context set with \"docker context use\")",
-      NULL, NULL, false },
-    { "debug", 'D', OPT_BOOL, NULL, "Enable debug mode", NULL, NULL, false },
+    OPTION_STRING("config", 0, "Location of client config files"),
+    OPTION_STRING(
+        "context", 'c',
+        "Name of the context to use to connect to the daemon (overrides DOCKER_HOST env var and "
+        "default "
+        "context set with \"docker context use\")"),
+    OPTION_BOOL("debug", 'D', "Enable debug mode"),
     { "host", 'H', OPT_LIST, "string", "Daemon socket to connect to", NULL, NULL, false },
     { "log-level", 'l', OPT_STRING, NULL, "Accepted for compatibility", NULL, NULL, true },
-    { "tls", 0, OPT_BOOL, NULL, "Use TLS; implied by --tlsverify", NULL, NULL, false },
-    { "tlscacert", 0, OPT_STRING, NULL, "Trust certs signed only by this CA", NULL, NULL, false },
-    { "tlscert", 0, OPT_STRING, NULL, "Path to TLS certificate file", NULL, NULL, false },
-    { "tlskey", 0, OPT_STRING, NULL, "Path to TLS key file", NULL, NULL, false },
-    { "tlsverify", 0, OPT_BOOL, NULL, "Use TLS and verify the remote", NULL, NULL, false },
-    { "version", 'v', OPT_BOOL, NULL, "Print version information and quit", NULL, NULL, false },
+    OPTION_BOOL("tls", 0, "Use TLS; implied by --tlsverify"),
+    OPTION_STRING("tlscacert", 0, "Trust certs signed only by this CA"),
+    OPTION_STRING("tlscert", 0, "Path to TLS certificate file"),
+    OPTION_STRING("tlskey", 0, "Path to TLS key file"),
+    OPTION_BOOL("tlsverify", 0, "Use TLS and verify the remote"),
+    OPTION_BOOL("version", 'v', "Print version information and quit"),
 };
 
 const struct option *root_options(size_t *n)
@@ -239,15 +240,35 @@ static void usage_hint(const struct cli *cli, const struct path *p, const char *
             *usage_of(cli, c) != '\0' ? " " : "", usage_of(cli, c), verb, path);
 }
 
+static void count_operands(const char *usage, size_t *min, size_t *max)
+{
+    int depth = 0;
+
+    *min = *max = 0;
+    for (const char *word = usage, *p = usage; *p != '\0'; p++) {
+        depth += (*p == '[') - (*p == ']');
+        if (depth > 0 || (p[1] != ' ' && p[1] != '\0'))
+            continue;
+        *min += *word != '[' || *p != ']';
+        *max += !text_prefix(word, "[OPTIONS]");
+        word = p[1] == ' ' ? p + 2 : p;
+    }
+    if (strstr(usage, "...") != NULL)
+        *max = SIZE_MAX;
+}
+
 /* Return: an exit status when the number of operands is wrong, 0 when it is right. */
 static int check_count(const struct cli *cli, const struct path *p, size_t n)
 {
     const struct command *c = leaf(p);
-    size_t min = is_dockers(cli, c) ? 1 : (size_t)c->min;
-    size_t max = is_dockers(cli, c) ? 1 : c->max == CMD_ANY ? SIZE_MAX : (size_t)c->max;
+    size_t min = (size_t)c->min, max = c->max == CMD_ANY ? SIZE_MAX : (size_t)c->max;
     SW_CLEANUP(sw_free_ptr) char *path = path_text(cli, p);
     const char *verb = "Run";
 
+    if (is_dockers(cli, c))
+        min = max = 1;
+    else if (max == 0)
+        count_operands(c->usage, &min, &max);
     if (n >= min && n <= max)
         return 0;
     fprintf(stderr, "%s: '%s' ", cli->program, path);
@@ -300,6 +321,22 @@ static int complete_operands(struct cli *cli, const struct path *p, struct args 
     return RUN_EXIT_ERROR; /* any other status is the command's */
 }
 
+static int run_each(struct cli *cli, const struct command *c, const struct args *args)
+{
+    int status = 0;
+
+    for (size_t i = 0; i < args->pos.n; i++) {
+        struct sw_err err = { 0 };
+
+        if (c->run_each(cli, args, args->pos.v[i], &err) < 0) {
+            fflush(stdout);
+            cli_report(cli, &err);
+            status = 1;
+        }
+    }
+    return status;
+}
+
 static int run_command(struct cli *cli, const struct path *p, struct args *args, struct sw_err *err)
 {
     const struct command *c = leaf(p);
@@ -310,10 +347,18 @@ static int run_command(struct cli *cli, const struct path *p, struct args *args,
         cli->without_failover = rule == FAILOVER_NEVER;
     r = complete_operands(cli, p, args, err);
     if (r == 0)
-        r = c->run(cli, args, err);
+        r = c->run != NULL ? c->run(cli, args, err) : run_each(cli, c, args);
     if (r == 0 && (rule == FAILOVER_CHANGES_MANAGERS || rule == FAILOVER_ADDS_MACHINES))
         context_managers_refresh(cli, rule == FAILOVER_ADDS_MACHINES);
     return r;
+}
+
+static int refuse_option(const struct cli *cli, const struct path *p, const struct sw_err *err)
+{
+    fprintf(stderr, "%s\n", err->msg);
+    hint_option(cli, leaf(p)->options, options_count(leaf(p)->options), err);
+    usage_hint(cli, p, "Run");
+    return EXIT_USAGE;
 }
 
 static int run_leaf(struct cli *cli, const struct path *p, char **argv, size_t argc)
@@ -328,10 +373,7 @@ static int run_leaf(struct cli *cli, const struct path *p, char **argv, size_t a
         help_leaf(cli, p);
         r = 0;
     } else if (r < 0) {
-        fprintf(stderr, "%s\n", err.msg);
-        hint_option(cli, c->options, options_count(c->options), &err);
-        usage_hint(cli, p, "Run");
-        r = EXIT_USAGE;
+        r = refuse_option(cli, p, &err);
     } else {
         r = check_count(cli, p, args.pos.n);
         if (r == 0)
@@ -399,10 +441,7 @@ static int run_group(struct cli *cli, struct path *p, char **argv, size_t argc)
     int r = args_parse(&args, c->options, options_count(c->options), argv, argc, false, &err);
 
     if (r < 0) {
-        fprintf(stderr, "%s\n", err.msg);
-        hint_option(cli, c->options, options_count(c->options), &err);
-        usage_hint(cli, p, "Run");
-        r = EXIT_USAGE;
+        r = refuse_option(cli, p, &err);
     } else if (r == ARGS_HELP || args.pos.n == 0) {
         help_leaf(cli, p);
         r = 0;
@@ -425,7 +464,7 @@ static int enter(struct cli *cli, struct path *p, const struct command *c, char 
     p->step[p->n++] = c;
     if (c->subs != NULL)
         return run_group(cli, p, argv + 1, argc - 1);
-    if (c->run != NULL)
+    if (c->run != NULL || c->run_each != NULL)
         return run_leaf(cli, p, argv + 1, argc - 1);
     path = path_text(cli, p);
     fprintf(stderr, "'%s' is not supported: %s\n", path, c->summary);
@@ -479,10 +518,7 @@ int cli_get(struct cli *cli, const char *path, json_t **out, struct sw_err *err)
 
 static const char *program_name(const char *argv0)
 {
-    const char *slash = strrchr(argv0, '/');
-    const char *base = slash != NULL ? slash + 1 : argv0;
-
-    return strcmp(base, "docker") == 0 ? "docker" : "swarm";
+    return strcmp(sw_path_base(argv0), "docker") == 0 ? "docker" : "swarm";
 }
 
 int command_main(int argc, char **argv)

@@ -35,10 +35,14 @@ struct command {
     const char *usage;   /* behind the command's path: "[OPTIONS] SERVICE [SERVICE...]" */
     const char *summary;
     const struct option *options; /* ends with OPTION_END, NULL: none */
-    int min, max;                 /* operands */
+    /* The number of operands. If @max is 0, both are taken from the words of @usage: one in brackets
+     * is optional, and "..." removes the upper bound. */
+    int min, max;
     bool options_first;
     /* Return: 0; > 0 an exit status, everything was said already; < 0 with @err filled. */
     int (*run)(struct cli *cli, const struct args *args, struct sw_err *err);
+    /* Instead of @run: called for each operand, and prints what it did. An error does not stop the rest. */
+    int (*run_each)(struct cli *cli, const struct args *args, const char *name, struct sw_err *err);
     const struct command *subs; /* ends with a row without name */
     bool hidden;
     const char *top; /* top-level shortcut, such as "ps" for "container ls"; or NULL */

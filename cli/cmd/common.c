@@ -18,6 +18,13 @@
 #include "common/base/path.h"
 #include "common/base/time.h"
 
+const struct option cmd_format_options[] = { OPTION_FORMAT, OPTION_END };
+const struct option cmd_inspect_options[] = { OPTION_INSPECT_FORMAT, OPTION_END };
+const struct option cmd_pretty_options[] = { OPTION_INSPECT_FORMAT, OPTION_PRETTY, OPTION_END };
+const struct option cmd_ls_options[] = { OPTION_FILTER, OPTION_FORMAT, OPTION_QUIET_IDS,
+                                         OPTION_END };
+const struct option cmd_ids_options[] = { OPTION_FORMAT, OPTION_QUIET_IDS, OPTION_END };
+
 int cmd_check_timeout(const char *value, struct sw_err *err)
 {
     return value[0] == '-' ? sw_err_set(err, SW_E_INVALID, "must not be negative") : 0;
@@ -132,24 +139,6 @@ void cmd_exit_on_interrupt(const char *text)
 bool cmd_lost_race(int r, const struct sw_err *err, unsigned *tries)
 {
     return r < 0 && strstr(err->msg, "update out of sequence") != NULL && ++*tries < CMD_TRIES;
-}
-
-int cmd_each(struct cli *cli, const struct args *args,
-             int (*one)(struct cli *cli, const struct args *args, const char *name,
-                        struct sw_err *err))
-{
-    int status = 0;
-
-    for (size_t i = 0; i < args->pos.n; i++) {
-        struct sw_err err = { 0 };
-
-        if (one(cli, args, args->pos.v[i], &err) < 0) {
-            fflush(stdout);
-            cli_report(cli, &err);
-            status = 1;
-        }
-    }
-    return status;
 }
 
 char *cmd_id(const char *id, bool full)

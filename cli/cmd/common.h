@@ -26,27 +26,18 @@
         "filter", 'f', OPT_LIST, "filter", "Filter output based on conditions provided", NULL,     \
             filters_check, false                                                                   \
     }
-#define OPTION_FORMAT                                                                              \
-    {                                                                                              \
-        "format", 0, OPT_STRING, NULL, FORMAT_HELP, NULL, NULL, false                              \
-    }
-#define OPTION_QUIET_IDS                                                                           \
-    {                                                                                              \
-        "quiet", 'q', OPT_BOOL, NULL, "Only display IDs", NULL, NULL, false                        \
-    }
-#define OPTION_NO_TRUNC                                                                            \
-    {                                                                                              \
-        "no-trunc", 0, OPT_BOOL, NULL, "Do not truncate output", NULL, NULL, false                 \
-    }
-#define OPTION_INSPECT_FORMAT                                                                      \
-    {                                                                                              \
-        "format", 'f', OPT_STRING, NULL, INSPECT_FORMAT_HELP, NULL, NULL, false                    \
-    }
-#define OPTION_PRETTY                                                                              \
-    {                                                                                              \
-        "pretty", 0, OPT_BOOL, NULL, "Print the information in a human friendly format", NULL,     \
-            NULL, false                                                                            \
-    }
+#define OPTION_FORMAT         OPTION_STRING("format", 0, FORMAT_HELP)
+#define OPTION_QUIET_IDS      OPTION_BOOL("quiet", 'q', "Only display IDs")
+#define OPTION_NO_TRUNC       OPTION_BOOL("no-trunc", 0, "Do not truncate output")
+#define OPTION_INSPECT_FORMAT OPTION_STRING("format", 'f', INSPECT_FORMAT_HELP)
+#define OPTION_PRETTY         OPTION_BOOL("pretty", 0, "Print the information in a human friendly format")
+
+/* Option tables that many commands have. */
+extern const struct option cmd_format_options[];  /* --format of a list */
+extern const struct option cmd_inspect_options[]; /* --format of "inspect" */
+extern const struct option cmd_pretty_options[];  /* the same and --pretty */
+extern const struct option cmd_ls_options[];      /* --filter, --format and --quiet */
+extern const struct option cmd_ids_options[];     /* --format and --quiet */
 
 /** cmd_check_timeout() - an option.check that refuses a negative duration. */
 int cmd_check_timeout(const char *value, struct sw_err *err);
@@ -79,12 +70,6 @@ void cmd_exit_on_interrupt(const char *text);
  * @tries: counted, CMD_TRIES at most. */
 #define CMD_TRIES 5
 bool cmd_lost_race(int r, const struct sw_err *err, unsigned *tries);
-
-/** cmd_each() - run @one for each operand. Errors are printed as they come. Return: 0, or 1 when
- * one failed. @one prints what it did. */
-int cmd_each(struct cli *cli, const struct args *args,
-             int (*one)(struct cli *cli, const struct args *args, const char *name,
-                        struct sw_err *err));
 
 /* Where inspect finds an object: raw JSON text, so that numbers and order stay as they came. */
 typedef int (*inspect_get)(struct cli *cli, const char *name, struct sw_buf *raw,

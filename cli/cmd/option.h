@@ -42,6 +42,16 @@ struct option {
         NULL, 0, OPT_BOOL, NULL, NULL, NULL, NULL, false                                           \
     }
 
+/* Rows for options that have no placeholder of their own, no default and no check. */
+#define OPTION_ROW(name, letter, type, help, hidden)                                               \
+    {                                                                                              \
+        name, letter, type, NULL, help, NULL, NULL, hidden                                         \
+    }
+#define OPTION_BOOL(name, letter, help)   OPTION_ROW(name, letter, OPT_BOOL, help, false)
+#define OPTION_STRING(name, letter, help) OPTION_ROW(name, letter, OPT_STRING, help, false)
+#define OPTION_LIST(name, letter, help)   OPTION_ROW(name, letter, OPT_LIST, help, false)
+#define OPTION_INT(name, letter, help)    OPTION_ROW(name, letter, OPT_INT, help, false)
+#define OPTION_HIDDEN(name, type)         OPTION_ROW(name, 0, type, "", true)
 #define OPTION_ALIAS(name, of)                                                                     \
     {                                                                                              \
         name, 0, OPT_ALIAS, NULL, "", of, NULL, true                                               \

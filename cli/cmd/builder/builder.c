@@ -128,15 +128,13 @@ static int run_version(struct cli *cli, const struct args *args, struct sw_err *
     return 0;
 }
 
-static const struct option ls_options[] = { OPTION_FORMAT, OPTION_END };
 static const struct option du_options[] = {
     OPTION_FORMAT,
-    { "verbose", 0, OPT_BOOL, NULL, "Provide a more verbose output", NULL, NULL, false },
+    OPTION_BOOL("verbose", 0, "Provide a more verbose output"),
     OPTION_END,
 };
 static const struct option inspect_options[] = {
-    { "bootstrap", 0, OPT_BOOL, NULL, "Ensure builder has booted before inspecting", NULL, NULL,
-      false },
+    OPTION_BOOL("bootstrap", 0, "Ensure builder has booted before inspecting"),
     OPTION_END,
 };
 
@@ -158,12 +156,11 @@ const struct command cmd_builder[] = {
       .usage = "[OPTIONS] [NAME]",
       .summary = "Inspect the builder",
       .options = inspect_options,
-      .max = 1,
       .run = run_inspect },
     { .name = "ls",
       .usage = "[OPTIONS]",
       .summary = "List builders",
-      .options = ls_options,
+      .options = cmd_format_options,
       .run = run_ls },
     { .name = "prune",
       .usage = "[OPTIONS]",
@@ -173,8 +170,6 @@ const struct command cmd_builder[] = {
     { .name = "use",
       .usage = "NAME",
       .summary = "Check that NAME is the current builder",
-      .min = 1,
-      .max = 1,
       .run = run_use,
       .hidden = true },
     { .name = "version", .usage = "", .summary = "Show the version", .run = run_version },

@@ -19,8 +19,7 @@
     { "email", 0, OPT_STRING, "address",                                                           \
       "Get certificates by ACME with this contact, and accept the CA's terms",                     \
       NULL, NULL, false },                                                                         \
-    { "profile", 0, OPT_STRING, NULL, "Certificate profile to request from the CA",                \
-      NULL, NULL, false }
+    OPTION_STRING("profile", 0, "Certificate profile to request from the CA")
 /* clang-format on */
 
 /** acme_options_read() - set a member of the object @settings for each of those options that is given.

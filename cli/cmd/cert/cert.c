@@ -135,18 +135,6 @@ static int renew_one(struct cli *cli, const struct args *args, const char *name,
     return call_one(cli, "POST", name, "/renew", err);
 }
 
-static int cert_rm(struct cli *cli, const struct args *args, struct sw_err *err)
-{
-    (void)err;
-    return cmd_each(cli, args, remove_one);
-}
-
-static int cert_renew(struct cli *cli, const struct args *args, struct sw_err *err)
-{
-    (void)err;
-    return cmd_each(cli, args, renew_one);
-}
-
 static int print_ca(const json_t *ca, struct sw_err *err)
 {
     if (js_str(ca, "Certificate")[0] == '\0') {
@@ -182,12 +170,12 @@ static int cert_ca(struct cli *cli, const struct args *args, struct sw_err *err)
 }
 
 static const struct option ca_options[] = {
-    { "rotate", 0, OPT_BOOL, NULL, "Replace the CA and its certificates first", NULL, NULL, false },
+    OPTION_BOOL("rotate", 0, "Replace the CA and its certificates first"),
     OPTION_END,
 };
 static const struct option ls_options[] = {
     OPTION_FORMAT,
-    { "quiet", 'q', OPT_BOOL, NULL, "Only display names", NULL, NULL, false },
+    OPTION_BOOL("quiet", 'q', "Only display names"),
     OPTION_END,
 };
 
@@ -195,8 +183,6 @@ const struct command cmd_cert[] = {
     { .name = "add",
       .usage = "FILE|- [FILE...]",
       .summary = "Add a certificate, its chain and its private key from PEM files",
-      .min = 1,
-      .max = CMD_ANY,
       .run = cert_add },
     { .name = "ca",
       .usage = "[OPTIONS]",
@@ -212,15 +198,11 @@ const struct command cmd_cert[] = {
     { .name = "renew",
       .usage = "CERTIFICATE [CERTIFICATE...]",
       .summary = "Start to renew certificates now, or retry after a failure",
-      .min = 1,
-      .max = CMD_ANY,
-      .run = cert_renew },
+      .run_each = renew_one },
     { .name = "rm",
       .aliases = "remove",
       .usage = "CERTIFICATE [CERTIFICATE...]",
       .summary = "Remove unused certificates, or added ones once they have a replacement",
-      .min = 1,
-      .max = CMD_ANY,
-      .run = cert_rm },
+      .run_each = remove_one },
     { .name = NULL },
 };

@@ -11,22 +11,6 @@
 #include "common/base/macro.h"
 #include "common/base/version.h"
 
-#define SWITCH(name, letter, help)                                                                 \
-    {                                                                                              \
-        name, letter, OPT_BOOL, NULL, help, NULL, NULL, false                                      \
-    }
-#define VALUE(name, letter, help)                                                                  \
-    {                                                                                              \
-        name, letter, OPT_STRING, NULL, help, NULL, NULL, false                                    \
-    }
-#define VALUES(name, letter, help)                                                                 \
-    {                                                                                              \
-        name, letter, OPT_LIST, NULL, help, NULL, NULL, false                                      \
-    }
-#define NUMBER(name, letter, help)                                                                 \
-    {                                                                                              \
-        name, letter, OPT_INT, NULL, help, NULL, NULL, false                                       \
-    }
 #define POLICY(name)                                                                               \
     {                                                                                              \
         name, 0, OPT_STRING, NULL, "When to pull images (\"always\", \"missing\", \"never\")",     \
@@ -37,37 +21,39 @@
         name, 0, OPT_BOOL, NULL, "", NULL, check_refused, true                                     \
     }
 
-#define INDEX   NUMBER("index", 0, "Index of the container if service has multiple replicas")
-#define NO_DEPS SWITCH("no-deps", 0, "Don't start or restart linked services")
+#define INDEX   OPTION_INT("index", 0, "Index of the container if service has multiple replicas")
+#define NO_DEPS OPTION_BOOL("no-deps", 0, "Don't start or restart linked services")
 #define ORPHANS                                                                                    \
-    SWITCH("remove-orphans", 0, "Remove containers for services not defined in the Compose file")
-#define QUIET SWITCH("quiet", 'q', "Don't print progress")
+    OPTION_BOOL("remove-orphans", 0,                                                               \
+                "Remove containers for services not defined in the Compose file")
+#define QUIET OPTION_BOOL("quiet", 'q', "Don't print progress")
 #define TIMEOUT                                                                                    \
-    NUMBER("timeout", 't', "Seconds to wait for a container to stop before it is killed")
+    OPTION_INT("timeout", 't', "Seconds to wait for a container to stop before it is killed")
 #define IMAGES                                                                                     \
-    SWITCH("build", 0, "Build images before starting containers"), POLICY("pull"),                 \
-        SWITCH("quiet-build", 0, "Suppress the build output"),                                     \
-        SWITCH("quiet-pull", 0, "Pull without printing progress")
+    OPTION_BOOL("build", 0, "Build images before starting containers"), POLICY("pull"),            \
+        OPTION_BOOL("quiet-build", 0, "Suppress the build output"),                                \
+        OPTION_BOOL("quiet-pull", 0, "Pull without printing progress")
 #define CREATING                                                                                   \
     IMAGES, ORPHANS,                                                                               \
-        SWITCH("force-recreate", 0, "Recreate containers even if nothing has changed"),            \
-        SWITCH("no-build", 0, "Don't build an image, even if it's missing"),                       \
-        SWITCH("no-recreate", 0, "If containers already exist, don't recreate them"),              \
-        VALUES("scale", 0, "Scale SERVICE to NUM instances (\"SERVICE=NUM\")"),                    \
-        SWITCH("yes", 'y', "Accepted for compatibility (there are no prompts)")
+        OPTION_BOOL("force-recreate", 0, "Recreate containers even if nothing has changed"),       \
+        OPTION_BOOL("no-build", 0, "Don't build an image, even if it's missing"),                  \
+        OPTION_BOOL("no-recreate", 0, "If containers already exist, don't recreate them"),         \
+        OPTION_LIST("scale", 0, "Scale SERVICE to NUM instances (\"SERVICE=NUM\")"),               \
+        OPTION_BOOL("yes", 'y', "Accepted for compatibility (there are no prompts)")
 #define WAITING                                                                                    \
-    SWITCH("wait", 0, "Wait for services to be running or healthy. Implies detached mode"),        \
-        NUMBER("wait-timeout", 0, "Maximum duration in seconds to wait")
+    OPTION_BOOL("wait", 0, "Wait for services to be running or healthy. Implies detached mode"),   \
+        OPTION_INT("wait-timeout", 0, "Maximum duration in seconds to wait")
 #define PREFIXES                                                                                   \
-    SWITCH("no-color", 0, "Produce monochrome output"),                                            \
-        SWITCH("no-log-prefix", 0, "Don't print prefix in logs")
+    OPTION_BOOL("no-color", 0, "Produce monochrome output"),                                       \
+        OPTION_BOOL("no-log-prefix", 0, "Don't print prefix in logs")
 #define PROCESS                                                                                    \
-    SWITCH("detach", 'd', "Run in the background"),                                                \
-        VALUES("env", 'e', "Set environment variables"),                                           \
-        SWITCH("interactive", 'i', "Keep STDIN open (default true)"),                              \
-        SWITCH("no-tty", 'T', "Disable pseudo-TTY allocation"), OPTION_ALIAS("no-TTY", "no-tty"),  \
-        SWITCH("tty", 't', "Allocate a pseudo-TTY"), VALUE("user", 'u', "Run as this user"),       \
-        VALUE("workdir", 'w', "Working directory inside the container")
+    OPTION_BOOL("detach", 'd', "Run in the background"),                                           \
+        OPTION_LIST("env", 'e', "Set environment variables"),                                      \
+        OPTION_BOOL("interactive", 'i', "Keep STDIN open (default true)"),                         \
+        OPTION_BOOL("no-tty", 'T', "Disable pseudo-TTY allocation"),                               \
+        OPTION_ALIAS("no-TTY", "no-tty"), OPTION_BOOL("tty", 't', "Allocate a pseudo-TTY"),        \
+        OPTION_STRING("user", 'u', "Run as this user"),                                            \
+        OPTION_STRING("workdir", 'w', "Working directory inside the container")
 
 static int check_policy(const char *value, struct sw_err *err)
 {
@@ -86,15 +72,17 @@ static int check_refused(const char *value, struct sw_err *err)
 }
 
 const struct option compose_options[] = {
-    VALUE("ansi", 0, "Control when to print ANSI colors (\"never\", \"always\", \"auto\")"),
-    VALUES("env-file", 0, "Specify an alternate environment file"),
-    VALUES("file", 'f', "Compose configuration files"),
-    VALUES("profile", 0, "Specify a profile to enable"),
-    VALUE("progress", 0, "Set type of progress output (\"auto\", \"tty\", \"plain\", \"quiet\")"),
-    VALUE("project-directory", 0,
-          "Specify an alternate working directory (default: the directory of the first Compose "
-          "file)"),
-    VALUE("project-name", 'p', "Project name"),
+    OPTION_STRING("ansi", 0, "Control when to print ANSI colors (\"never\", \"always\", \"auto\")"),
+    OPTION_LIST("env-file", 0, "Specify an alternate environment file"),
+    OPTION_LIST("file", 'f', "Compose configuration files"),
+    OPTION_LIST("profile", 0, "Specify a profile to enable"),
+    OPTION_STRING("progress", 0,
+                  "Set type of progress output (\"auto\", \"tty\", \"plain\", \"quiet\")"),
+    OPTION_STRING(
+        "project-directory", 0,
+        "Specify an alternate working directory (default: the directory of the first Compose "
+        "file)"),
+    OPTION_STRING("project-name", 'p', "Project name"),
     REFUSED("all-resources"),
     REFUSED("compatibility"),
     REFUSED("dry-run"),
@@ -102,115 +90,118 @@ const struct option compose_options[] = {
 };
 
 static const struct option of_attach[] = {
-    VALUE("detach-keys", 0, DETACH_KEYS_HELP),
+    OPTION_STRING("detach-keys", 0, DETACH_KEYS_HELP),
     INDEX,
-    SWITCH("no-stdin", 0, "Do not attach STDIN"),
-    SWITCH("sig-proxy", 0, "Proxy all received signals to the process (default true)"),
+    OPTION_BOOL("no-stdin", 0, "Do not attach STDIN"),
+    OPTION_BOOL("sig-proxy", 0, "Proxy all received signals to the process (default true)"),
     OPTION_END,
 };
 static const struct option of_build[] = {
-    VALUES("build-arg", 0, "Set build-time variables for services"),
-    VALUE("memory", 'm', "Memory limit"),
-    SWITCH("no-cache", 0, "Do not use cache when building the image"),
-    VALUE("progress", 0, "Set type of progress output"),
-    SWITCH("pull", 0, "Always attempt to pull a newer version of the image"),
-    SWITCH("push", 0, "Push service images"),
+    OPTION_LIST("build-arg", 0, "Set build-time variables for services"),
+    OPTION_STRING("memory", 'm', "Memory limit"),
+    OPTION_BOOL("no-cache", 0, "Do not use cache when building the image"),
+    OPTION_STRING("progress", 0, "Set type of progress output"),
+    OPTION_BOOL("pull", 0, "Always attempt to pull a newer version of the image"),
+    OPTION_BOOL("push", 0, "Push service images"),
     QUIET,
-    VALUES("ssh", 0, "SSH agent socket or keys to expose to the builds"),
-    SWITCH("with-dependencies", 0, "Also build dependencies"),
+    OPTION_LIST("ssh", 0, "SSH agent socket or keys to expose to the builds"),
+    OPTION_BOOL("with-dependencies", 0, "Also build dependencies"),
     OPTION_END,
 };
 static const struct option of_config[] = {
-    VALUE("format", 0, "Format the output (\"yaml\", \"json\")"),
-    VALUE("hash", 0, "Print the config hash of the given services (\"*\" for all)"),
-    SWITCH("images", 0, "Print the image names"),
-    SWITCH("networks", 0, "Print the network names"),
-    VALUE("output", 'o', "Save to file"),
-    SWITCH("profiles", 0, "Print the profile names"),
-    SWITCH("quiet", 'q', "Only validate the configuration"),
-    SWITCH("services", 0, "Print the service names"),
-    SWITCH("volumes", 0, "Print the volume names"),
+    OPTION_STRING("format", 0, "Format the output (\"yaml\", \"json\")"),
+    OPTION_STRING("hash", 0, "Print the config hash of the given services (\"*\" for all)"),
+    OPTION_BOOL("images", 0, "Print the image names"),
+    OPTION_BOOL("networks", 0, "Print the network names"),
+    OPTION_STRING("output", 'o', "Save to file"),
+    OPTION_BOOL("profiles", 0, "Print the profile names"),
+    OPTION_BOOL("quiet", 'q', "Only validate the configuration"),
+    OPTION_BOOL("services", 0, "Print the service names"),
+    OPTION_BOOL("volumes", 0, "Print the volume names"),
     REFUSED("no-interpolate"),
     REFUSED("resolve-image-digests"),
     OPTION_END,
 };
 static const struct option of_cp[] = {
-    SWITCH("archive", 'a', "Archive mode (copy all uid/gid information)"),
-    SWITCH("follow-link", 'L', "Always follow symbol link in SRC_PATH"),
+    OPTION_BOOL("archive", 'a', "Archive mode (copy all uid/gid information)"),
+    OPTION_BOOL("follow-link", 'L', "Always follow symbol link in SRC_PATH"),
     INDEX,
     OPTION_END,
 };
 static const struct option of_create[] = { CREATING, OPTION_END };
 static const struct option of_down[] = {
     ORPHANS,
-    VALUE("rmi", 0,
-          "Remove images used by services (\"all\", or \"local\" for those without a custom tag)"),
+    OPTION_STRING(
+        "rmi", 0,
+        "Remove images used by services (\"all\", or \"local\" for those without a custom tag)"),
     TIMEOUT,
-    SWITCH("volumes", 'v', "Remove the project's named volumes and anonymous volumes"),
+    OPTION_BOOL("volumes", 'v', "Remove the project's named volumes and anonymous volumes"),
     OPTION_END,
 };
 static const struct option of_events[] = {
-    VALUE("format", 0, "Format the output using \"json\" or a Go template"),
-    VALUE("since", 0, "Show all events created since timestamp"),
-    VALUE("until", 0, "Stream events until this timestamp"),
+    OPTION_STRING("format", 0, "Format the output using \"json\" or a Go template"),
+    OPTION_STRING("since", 0, "Show all events created since timestamp"),
+    OPTION_STRING("until", 0, "Stream events until this timestamp"),
     OPTION_END,
 };
 static const struct option of_exec[] = {
     PROCESS,
     INDEX,
-    SWITCH("privileged", 0, "Give extended privileges to the process"),
+    OPTION_BOOL("privileged", 0, "Give extended privileges to the process"),
     OPTION_END,
 };
-static const struct option of_kill[] = { VALUE("signal", 's', "Signal to send (default SIGKILL)"),
-                                         OPTION_END };
-static const struct option of_lists[] = { OPTION_FORMAT, OPTION_QUIET_IDS, OPTION_END };
+static const struct option of_kill[] = {
+    OPTION_STRING("signal", 's', "Signal to send (default SIGKILL)"), OPTION_END
+};
 static const struct option of_logs[] = {
-    SWITCH("follow", 'f', "Follow log output"),
+    OPTION_BOOL("follow", 'f', "Follow log output"),
     INDEX,
     PREFIXES,
-    VALUE("since", 0, "Show logs since a timestamp or a relative time (e.g. \"42m\")"),
-    VALUE("tail", 'n', "Number of lines to show from the end of each log"),
-    SWITCH("timestamps", 't', "Show timestamps"),
-    VALUE("until", 0, "Show logs before a timestamp or a relative time (e.g. \"42m\")"),
+    OPTION_STRING("since", 0, "Show logs since a timestamp or a relative time (e.g. \"42m\")"),
+    OPTION_STRING("tail", 'n', "Number of lines to show from the end of each log"),
+    OPTION_BOOL("timestamps", 't', "Show timestamps"),
+    OPTION_STRING("until", 0, "Show logs before a timestamp or a relative time (e.g. \"42m\")"),
     OPTION_END,
 };
 static const struct option of_ls[] = {
-    SWITCH("all", 'a', "Show all projects, including stopped ones"),
+    OPTION_BOOL("all", 'a', "Show all projects, including stopped ones"),
     OPTION_FORMAT,
-    SWITCH("quiet", 'q', "Only display names"),
+    OPTION_BOOL("quiet", 'q', "Only display names"),
     OPTION_END,
 };
-static const struct option of_port[] = { INDEX, VALUE("protocol", 0, "tcp or udp (default tcp)"),
+static const struct option of_port[] = { INDEX,
+                                         OPTION_STRING("protocol", 0, "tcp or udp (default tcp)"),
                                          OPTION_END };
 static const struct option of_ps[] = {
-    SWITCH("all", 'a', "Show all containers, including stopped ones and those created by \"run\""),
+    OPTION_BOOL("all", 'a',
+                "Show all containers, including stopped ones and those created by \"run\""),
     OPTION_FILTER,
     OPTION_FORMAT,
     OPTION_NO_TRUNC,
     OPTION_QUIET_IDS,
-    SWITCH("services", 0, "Display services"),
-    VALUES("status", 0, "Filter containers by status"),
+    OPTION_BOOL("services", 0, "Display services"),
+    OPTION_LIST("status", 0, "Filter containers by status"),
     OPTION_END,
 };
 static const struct option of_pull[] = {
-    SWITCH("ignore-buildable", 0, "Ignore images that can be built"),
-    SWITCH("ignore-pull-failures", 0, "Pull what it can and ignore failures"),
-    SWITCH("include-deps", 0, "Also pull dependencies"),
+    OPTION_BOOL("ignore-buildable", 0, "Ignore images that can be built"),
+    OPTION_BOOL("ignore-pull-failures", 0, "Pull what it can and ignore failures"),
+    OPTION_BOOL("include-deps", 0, "Also pull dependencies"),
     POLICY("policy"),
     QUIET,
     OPTION_END,
 };
 static const struct option of_push[] = {
-    SWITCH("ignore-push-failures", 0, "Push what it can and ignore failures"),
-    SWITCH("include-deps", 0, "Also push dependencies"),
+    OPTION_BOOL("ignore-push-failures", 0, "Push what it can and ignore failures"),
+    OPTION_BOOL("include-deps", 0, "Also push dependencies"),
     QUIET,
     OPTION_END,
 };
 static const struct option of_restart[] = { NO_DEPS, TIMEOUT, OPTION_END };
 static const struct option of_rm[] = {
-    SWITCH("force", 'f', "Don't ask to confirm removal"),
-    SWITCH("stop", 's', "Stop the containers before removing"),
-    SWITCH("volumes", 'v', "Remove any anonymous volumes attached to the containers"),
+    OPTION_BOOL("force", 'f', "Don't ask to confirm removal"),
+    OPTION_BOOL("stop", 's', "Stop the containers before removing"),
+    OPTION_BOOL("volumes", 'v', "Remove any anonymous volumes attached to the containers"),
     OPTION_END,
 };
 static const struct option of_run[] = {
@@ -219,16 +210,16 @@ static const struct option of_run[] = {
     NO_DEPS,
     ORPHANS,
     QUIET,
-    VALUES("cap-add", 0, "Add Linux capabilities"),
-    VALUES("cap-drop", 0, "Drop Linux capabilities"),
-    VALUE("entrypoint", 0, "Override the entrypoint of the image"),
-    VALUES("label", 'l', "Add or override a label"),
-    VALUE("name", 0, "Assign a name to the container"),
-    VALUES("publish", 'p', "Publish a container's port(s) to the host"),
-    SWITCH("rm", 0, "Remove the container when it exits"),
-    SWITCH("service-ports", 'P', "Publish the service's ports"),
-    SWITCH("use-aliases", 0, "Use the service's network aliases"),
-    VALUES("volume", 'v', "Bind mount a volume"),
+    OPTION_LIST("cap-add", 0, "Add Linux capabilities"),
+    OPTION_LIST("cap-drop", 0, "Drop Linux capabilities"),
+    OPTION_STRING("entrypoint", 0, "Override the entrypoint of the image"),
+    OPTION_LIST("label", 'l', "Add or override a label"),
+    OPTION_STRING("name", 0, "Assign a name to the container"),
+    OPTION_LIST("publish", 'p', "Publish a container's port(s) to the host"),
+    OPTION_BOOL("rm", 0, "Remove the container when it exits"),
+    OPTION_BOOL("service-ports", 'P', "Publish the service's ports"),
+    OPTION_BOOL("use-aliases", 0, "Use the service's network aliases"),
+    OPTION_LIST("volume", 'v', "Bind mount a volume"),
     OPTION_END,
 };
 static const struct option of_scale[] = { NO_DEPS, OPTION_END };
@@ -240,29 +231,31 @@ static const struct option of_up[] = {
     PREFIXES,
     TIMEOUT,
     WAITING,
-    SWITCH("abort-on-container-exit", 0, "Stop all containers if any container exits"),
-    SWITCH("abort-on-container-failure", 0,
-           "Stop all containers if any container exits with an error"),
-    SWITCH("always-recreate-deps", 0, "Recreate the containers of dependencies"),
-    VALUES("attach", 0, "Attach only to the specified services"),
-    SWITCH("attach-dependencies", 0, "Also attach to the log output of dependencies"),
-    SWITCH("detach", 'd', "Run containers in the background"),
-    VALUE("exit-code-from", 0,
-          "Return the exit code of the selected service. Implies --abort-on-container-exit"),
-    VALUES("no-attach", 0, "Do not attach to the specified services"),
-    SWITCH("no-start", 0, "Don't start the services after creating them"),
-    SWITCH("renew-anon-volumes", 'V',
-           "Recreate containers with new anonymous volumes instead of reusing the old ones"),
-    SWITCH("timestamps", 0, "Show timestamps"),
+    OPTION_BOOL("abort-on-container-exit", 0, "Stop all containers if any container exits"),
+    OPTION_BOOL("abort-on-container-failure", 0,
+                "Stop all containers if any container exits with an error"),
+    OPTION_BOOL("always-recreate-deps", 0, "Recreate the containers of dependencies"),
+    OPTION_LIST("attach", 0, "Attach only to the specified services"),
+    OPTION_BOOL("attach-dependencies", 0, "Also attach to the log output of dependencies"),
+    OPTION_BOOL("detach", 'd', "Run containers in the background"),
+    OPTION_STRING(
+        "exit-code-from", 0,
+        "Return the exit code of the selected service. Implies --abort-on-container-exit"),
+    OPTION_LIST("no-attach", 0, "Do not attach to the specified services"),
+    OPTION_BOOL("no-start", 0, "Don't start the services after creating them"),
+    OPTION_BOOL("renew-anon-volumes", 'V',
+                "Recreate containers with new anonymous volumes instead of reusing the old ones"),
+    OPTION_BOOL("timestamps", 0, "Show timestamps"),
     REFUSED("menu"),
     REFUSED("watch"),
     OPTION_END,
 };
 static const struct option of_version[] = {
-    VALUE("format", 'f',
-          "Format the output (\"pretty\", \"json\"); JSON has the matching version of Docker "
-          "Compose"),
-    SWITCH("short", 0, "Show only the version number"),
+    OPTION_STRING(
+        "format", 'f',
+        "Format the output (\"pretty\", \"json\"); JSON has the matching version of Docker "
+        "Compose"),
+    OPTION_BOOL("short", 0, "Show only the version number"),
     OPTION_END,
 };
 
@@ -322,26 +315,24 @@ DEFINE_RUN(wait, 0)
     {                                                                                              \
         .name = (#word), .options = (table), .summary = (text), .run = run_##word, __VA_ARGS__     \
     }
-#define SERVICES .usage = "[OPTIONS] [SERVICE...]", .max = CMD_ANY
+#define SERVICES .usage = "[OPTIONS] [SERVICE...]"
 
 const struct command cmd_compose[] = {
     SUBCOMMAND(attach, of_attach, "Attach to a service's running container",
-               .usage = "[OPTIONS] SERVICE", .min = 1, .max = 1),
+               .usage = "[OPTIONS] SERVICE"),
     SUBCOMMAND(build, of_build, "Build or rebuild services", SERVICES),
     SUBCOMMAND(config, of_config,
                "Print the merged configuration, in a format that \"stack deploy\" also accepts",
                SERVICES),
     SUBCOMMAND(cp, of_cp, "Copy files between a service's containers and this machine",
-               .usage = "[OPTIONS] SERVICE:SRC_PATH|SRC_PATH|- SERVICE:DEST_PATH|DEST_PATH|-",
-               .min = 2, .max = 2),
+               .usage = "[OPTIONS] SERVICE:SRC_PATH|SRC_PATH|- SERVICE:DEST_PATH|DEST_PATH|-"),
     SUBCOMMAND(create, of_create, "Create containers for services", SERVICES),
     SUBCOMMAND(down, of_down, "Stop and remove containers and networks", SERVICES),
     SUBCOMMAND(events, of_events, "Receive real time events from containers",
-               .usage = "[OPTIONS] [SERVICE]", .max = 1),
+               .usage = "[OPTIONS] [SERVICE]"),
     SUBCOMMAND(exec, of_exec, "Execute a command in a running container",
-               .usage = "[OPTIONS] SERVICE COMMAND [ARG...]", .min = 2, .max = CMD_ANY,
-               .options_first = true),
-    SUBCOMMAND(images, of_lists, "List images used by the containers", SERVICES),
+               .usage = "[OPTIONS] SERVICE COMMAND [ARG...]", .options_first = true),
+    SUBCOMMAND(images, cmd_ids_options, "List images used by the containers", SERVICES),
     SUBCOMMAND(kill, of_kill, "Force stop containers", SERVICES),
     SUBCOMMAND(logs, of_logs, "View output from containers", SERVICES),
     { .name = "ls",
@@ -351,17 +342,15 @@ const struct command cmd_compose[] = {
       .run = compose_ls },
     SUBCOMMAND(pause, NULL, "Pause services", SERVICES),
     SUBCOMMAND(port, of_port, "Print the public port for a port binding",
-               .usage = "[OPTIONS] SERVICE PRIVATE_PORT", .min = 2, .max = 2),
+               .usage = "[OPTIONS] SERVICE PRIVATE_PORT"),
     SUBCOMMAND(ps, of_ps, "List containers", SERVICES),
     SUBCOMMAND(pull, of_pull, "Pull service images", SERVICES),
     SUBCOMMAND(push, of_push, "Push the images of services that have a build section", SERVICES),
     SUBCOMMAND(restart, of_restart, "Restart containers", SERVICES),
     SUBCOMMAND(rm, of_rm, "Remove stopped containers", SERVICES),
     SUBCOMMAND(run, of_run, "Run a one-off command on a service",
-               .usage = "[OPTIONS] SERVICE [COMMAND] [ARG...]", .min = 1, .max = CMD_ANY,
-               .options_first = true),
-    SUBCOMMAND(scale, of_scale, "Scale services", .usage = "[OPTIONS] SERVICE=REPLICAS...",
-               .min = 1, .max = CMD_ANY),
+               .usage = "[OPTIONS] SERVICE [COMMAND] [ARG...]", .options_first = true),
+    SUBCOMMAND(scale, of_scale, "Scale services", .usage = "[OPTIONS] SERVICE=REPLICAS..."),
     SUBCOMMAND(start, of_start, "Start services", SERVICES),
     SUBCOMMAND(stats, container_stats_options, "Display a live stream of resource usage", SERVICES),
     SUBCOMMAND(stop, of_stop, "Stop services", SERVICES),
@@ -369,7 +358,7 @@ const struct command cmd_compose[] = {
     SUBCOMMAND(unpause, NULL, "Unpause services", SERVICES),
     SUBCOMMAND(up, of_up, "Create and start containers", SERVICES),
     SUBCOMMAND(version, of_version, "Show the version", .usage = "[OPTIONS]"),
-    SUBCOMMAND(volumes, of_lists, "List volumes", .usage = "[OPTIONS]"),
+    SUBCOMMAND(volumes, cmd_ids_options, "List volumes", .usage = "[OPTIONS]"),
     SUBCOMMAND(wait, NULL, "Block until the containers of services stop", SERVICES),
     COMMAND_REFUSED("bridge", "use \"swarm deploy\" to run a project on a cluster"),
     COMMAND_REFUSED("commit", "use \"container commit\""),

@@ -307,13 +307,11 @@ int container_run_cp(struct cli *cli, const struct args *args, struct sw_err *er
 }
 
 const struct option container_cp_options[] = {
-    { "archive", 'a', OPT_BOOL, NULL, "Archive mode (copy all uid/gid information)", NULL, NULL,
-      false },
-    { "follow-link", 'L', OPT_BOOL, NULL, "Always follow symbol link in SRC_PATH", NULL, NULL,
-      false },
-    { "quiet", 'q', OPT_BOOL, NULL,
-      "Suppress progress output during copy. Progress output is automatically suppressed if no "
-      "terminal is attached",
-      NULL, NULL, false },
+    OPTION_BOOL("archive", 'a', "Archive mode (copy all uid/gid information)"),
+    OPTION_BOOL("follow-link", 'L', "Always follow symbol link in SRC_PATH"),
+    OPTION_BOOL(
+        "quiet", 'q',
+        "Suppress progress output during copy. Progress output is automatically suppressed if no "
+        "terminal is attached"),
     OPTION_END,
 };

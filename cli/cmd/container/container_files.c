@@ -139,15 +139,13 @@ int container_run_port(struct cli *cli, const struct args *args, struct sw_err *
 }
 
 const struct option container_export_options[] = {
-    { "output", 'o', OPT_STRING, NULL, "Write to a file, instead of STDOUT", NULL, NULL, false },
+    OPTION_STRING("output", 'o', "Write to a file, instead of STDOUT"),
     OPTION_END,
 };
 const struct option container_commit_options[] = {
-    { "author", 'a', OPT_STRING, NULL,
-      "Author (e.g., \"John Hannibal Smith <hannibal@a-team.com>\")", NULL, NULL, false },
-    { "change", 'c', OPT_LIST, NULL, "Apply Dockerfile instruction to the created image", NULL,
-      NULL, false },
-    { "message", 'm', OPT_STRING, NULL, "Commit message", NULL, NULL, false },
+    OPTION_STRING("author", 'a', "Author (e.g., \"John Hannibal Smith <hannibal@a-team.com>\")"),
+    OPTION_LIST("change", 'c', "Apply Dockerfile instruction to the created image"),
+    OPTION_STRING("message", 'm', "Commit message"),
     { "no-pause", 0, OPT_BOOL, NULL, "Disable pausing container during commit", NULL, NULL, true },
     { "pause", 'p', OPT_BOOL, NULL, "Pause container during commit", "true", NULL, false },
     OPTION_END,

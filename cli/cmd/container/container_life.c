@@ -184,31 +184,24 @@ int container_run_start(struct cli *cli, const struct args *args, struct sw_err 
 
 /* ---- options --------------------------------------------------------------------------------- */
 
-#define OPTION_SIGNAL                                                                              \
-    {                                                                                              \
-        "signal", 's', OPT_STRING, NULL, "Signal to send to the container", NULL, NULL, false      \
-    }
+#define OPTION_SIGNAL OPTION_STRING("signal", 's', "Signal to send to the container")
 
 const struct option container_start_options[] = {
-    { "attach", 'a', OPT_BOOL, NULL, "Attach STDOUT/STDERR and forward signals", NULL, NULL,
-      false },
-    { "detach-keys", 0, OPT_STRING, NULL, DETACH_KEYS_HELP, NULL, NULL, false },
-    { "interactive", 'i', OPT_BOOL, NULL, "Attach container's STDIN", NULL, NULL, false },
+    OPTION_BOOL("attach", 'a', "Attach STDOUT/STDERR and forward signals"),
+    OPTION_STRING("detach-keys", 0, DETACH_KEYS_HELP),
+    OPTION_BOOL("interactive", 'i', "Attach container's STDIN"),
     OPTION_END,
 };
 const struct option container_stop_options[] = {
     OPTION_SIGNAL,
     OPTION_ALIAS("time", "timeout"),
-    { "timeout", 't', OPT_INT, NULL, "Seconds to wait before killing the container", NULL, NULL,
-      false },
+    OPTION_INT("timeout", 't', "Seconds to wait before killing the container"),
     OPTION_END,
 };
 const struct option container_kill_options[] = { OPTION_SIGNAL, OPTION_END };
 const struct option container_rm_options[] = {
-    { "force", 'f', OPT_BOOL, NULL, "Force the removal of a running container (uses SIGKILL)", NULL,
-      NULL, false },
-    { "link", 'l', OPT_BOOL, NULL, "Remove the specified link", NULL, NULL, false },
-    { "volumes", 'v', OPT_BOOL, NULL, "Remove anonymous volumes associated with the container",
-      NULL, NULL, false },
+    OPTION_BOOL("force", 'f', "Force the removal of a running container (uses SIGKILL)"),
+    OPTION_BOOL("link", 'l', "Remove the specified link"),
+    OPTION_BOOL("volumes", 'v', "Remove anonymous volumes associated with the container"),
     OPTION_END,
 };

@@ -195,16 +195,14 @@ int container_run_ls(struct cli *cli, const struct args *args, struct sw_err *er
 }
 
 const struct option container_ls_options[] = {
-    { "all", 'a', OPT_BOOL, NULL, "Show all containers (default shows just running)", NULL, NULL,
-      false },
+    OPTION_BOOL("all", 'a', "Show all containers (default shows just running)"),
     OPTION_FILTER,
     OPTION_FORMAT,
     { "last", 'n', OPT_INT, NULL, "Show n last created containers (includes all states)", "-1",
       NULL, false },
-    { "latest", 'l', OPT_BOOL, NULL, "Show the latest created container (includes all states)",
-      NULL, NULL, false },
-    { "no-trunc", 0, OPT_BOOL, NULL, "Don't truncate output", NULL, NULL, false },
-    { "quiet", 'q', OPT_BOOL, NULL, "Only display container IDs", NULL, NULL, false },
-    { "size", 's', OPT_BOOL, NULL, "Display total file sizes", NULL, NULL, false },
+    OPTION_BOOL("latest", 'l', "Show the latest created container (includes all states)"),
+    OPTION_BOOL("no-trunc", 0, "Don't truncate output"),
+    OPTION_BOOL("quiet", 'q', "Only display container IDs"),
+    OPTION_BOOL("size", 's', "Display total file sizes"),
     OPTION_END,
 };

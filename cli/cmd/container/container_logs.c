@@ -63,18 +63,18 @@ int container_run_logs(struct cli *cli, const struct args *args, struct sw_err *
 }
 
 const struct option container_logs_options[] = {
-    { "details", 0, OPT_BOOL, NULL, "Show extra details provided to logs", NULL, NULL, false },
-    { "follow", 'f', OPT_BOOL, NULL, "Follow log output", NULL, NULL, false },
-    { "since", 0, OPT_STRING, NULL,
-      "Show logs since timestamp (e.g. \"2013-01-02T13:23:37Z\") or relative (e.g. \"42m\" for 42 "
-      "minutes)",
-      NULL, NULL, false },
+    OPTION_BOOL("details", 0, "Show extra details provided to logs"),
+    OPTION_BOOL("follow", 'f', "Follow log output"),
+    OPTION_STRING("since", 0,
+                  "Show logs since timestamp (e.g. \"2013-01-02T13:23:37Z\") or relative (e.g. "
+                  "\"42m\" for 42 "
+                  "minutes)"),
     { "tail", 'n', OPT_STRING, NULL, "Number of lines to show from the end of the logs", "all",
       NULL, false },
-    { "timestamps", 't', OPT_BOOL, NULL, "Show timestamps", NULL, NULL, false },
-    { "until", 0, OPT_STRING, NULL,
-      "Show logs before a timestamp (e.g. \"2013-01-02T13:23:37Z\") or relative (e.g. \"42m\" for "
-      "42 minutes)",
-      NULL, NULL, false },
+    OPTION_BOOL("timestamps", 't', "Show timestamps"),
+    OPTION_STRING("until", 0,
+                  "Show logs before a timestamp (e.g. \"2013-01-02T13:23:37Z\") or relative (e.g. "
+                  "\"42m\" for "
+                  "42 minutes)"),
     OPTION_END,
 };

@@ -207,11 +207,9 @@ int container_run_stats(struct cli *cli, const struct args *args, struct sw_err 
 }
 
 const struct option container_stats_options[] = {
-    { "all", 'a', OPT_BOOL, NULL, "Show all containers (default shows just running)", NULL, NULL,
-      false },
+    OPTION_BOOL("all", 'a', "Show all containers (default shows just running)"),
     OPTION_FORMAT,
-    { "no-stream", 0, OPT_BOOL, NULL, "Disable streaming stats and only pull the first result",
-      NULL, NULL, false },
+    OPTION_BOOL("no-stream", 0, "Disable streaming stats and only pull the first result"),
     OPTION_NO_TRUNC,
     OPTION_END,
 };

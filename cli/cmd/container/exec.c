@@ -108,20 +108,15 @@ int exec_run(struct cli *cli, const struct args *args, struct sw_err *err)
 }
 
 const struct option exec_options[] = {
-    { "detach", 'd', OPT_BOOL, NULL, "Detached mode: run command in the background", NULL, NULL,
-      false },
-    { "detach-keys", 0, OPT_STRING, NULL, DETACH_KEYS_HELP, NULL, NULL, false },
+    OPTION_BOOL("detach", 'd', "Detached mode: run command in the background"),
+    OPTION_STRING("detach-keys", 0, DETACH_KEYS_HELP),
     { "env", 'e', OPT_LIST, NULL, "Set environment variables", NULL, env_check, false },
-    { "env-file", 0, OPT_LIST, NULL, "Read in a file of environment variables", NULL, NULL, false },
-    { "interactive", 'i', OPT_BOOL, NULL, "Keep STDIN open even if not attached", NULL, NULL,
-      false },
-    { "privileged", 0, OPT_BOOL, NULL, "Give extended privileges to the command", NULL, NULL,
-      false },
-    { "tty", 't', OPT_BOOL, NULL, "Allocate a pseudo-TTY", NULL, NULL, false },
-    { "user", 'u', OPT_STRING, NULL, "Username or UID (format: \"<name|uid>[:<group|gid>]\")", NULL,
-      NULL, false },
-    { "workdir", 'w', OPT_STRING, NULL, "Working directory inside the container", NULL, NULL,
-      false },
+    OPTION_LIST("env-file", 0, "Read in a file of environment variables"),
+    OPTION_BOOL("interactive", 'i', "Keep STDIN open even if not attached"),
+    OPTION_BOOL("privileged", 0, "Give extended privileges to the command"),
+    OPTION_BOOL("tty", 't', "Allocate a pseudo-TTY"),
+    OPTION_STRING("user", 'u', "Username or UID (format: \"<name|uid>[:<group|gid>]\")"),
+    OPTION_STRING("workdir", 'w', "Working directory inside the container"),
     OPTION_END,
 };
 
@@ -161,8 +156,8 @@ int attach_run(struct cli *cli, const struct args *args, struct sw_err *err)
 }
 
 const struct option attach_options[] = {
-    { "detach-keys", 0, OPT_STRING, NULL, DETACH_KEYS_HELP, NULL, NULL, false },
-    { "no-stdin", 0, OPT_BOOL, NULL, "Do not attach STDIN", NULL, NULL, false },
+    OPTION_STRING("detach-keys", 0, DETACH_KEYS_HELP),
+    OPTION_BOOL("no-stdin", 0, "Do not attach STDIN"),
     { "sig-proxy", 0, OPT_BOOL, NULL, "Proxy all received signals to the process", "true", NULL,
       false },
     OPTION_END,

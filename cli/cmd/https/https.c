@@ -265,9 +265,8 @@ static int https_disable(struct cli *cli, const struct args *args, struct sw_err
 
 static const struct option enable_options[] = {
     ACME_OPTIONS,
-    { "access-log", 0, OPT_BOOL, NULL, "Write each request to the log of swarm-proxy", NULL, NULL,
-      false },
-    { "detach", 'd', OPT_BOOL, NULL, "Do not wait for the proxies", NULL, NULL, false },
+    OPTION_BOOL("access-log", 0, "Write each request to the log of swarm-proxy"),
+    OPTION_BOOL("detach", 'd', "Do not wait for the proxies"),
     { "host-ip", 0, OPT_LIST, "address", "Use ports 80 and 443 of this address only", NULL, NULL,
       false },
     { "proxy-protocol", 0, OPT_LIST, "cidr",
@@ -279,11 +278,9 @@ static const struct option enable_options[] = {
     OPTION_END,
 };
 static const struct option disable_options[] = {
-    { "force", 'f', OPT_BOOL, NULL, "Disable HTTPS even if services have routes", NULL, NULL,
-      false },
+    OPTION_BOOL("force", 'f', "Disable HTTPS even if services have routes"),
     OPTION_END,
 };
-static const struct option status_options[] = { OPTION_INSPECT_FORMAT, OPTION_END };
 
 const struct command cmd_https[] = {
     { .name = "disable",
@@ -299,7 +296,7 @@ const struct command cmd_https[] = {
     { .name = "status",
       .usage = "[OPTIONS]",
       .summary = "Show the settings and the state of each node's proxy and ports",
-      .options = status_options,
+      .options = cmd_inspect_options,
       .run = https_status },
     { .name = NULL },
 };

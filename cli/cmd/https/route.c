@@ -169,7 +169,7 @@ static int route_ls(struct cli *cli, const struct args *args, struct sw_err *err
 static const struct option ls_options[] = {
     OPTION_FILTER,
     OPTION_FORMAT,
-    { "quiet", 'q', OPT_BOOL, NULL, "Only display hosts and paths", NULL, NULL, false },
+    OPTION_BOOL("quiet", 'q', "Only display hosts and paths"),
     OPTION_END,
 };
 

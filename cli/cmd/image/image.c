@@ -12,11 +12,9 @@
 #include "cli/spec/platform.h"
 
 #define OPTION_PLATFORM(verb)                                                                      \
-    {                                                                                              \
-        "platform", 0, OPT_STRING, NULL,                                                           \
-            verb " only the given platform: \"os[/arch[/variant]]\", such as \"linux/amd64\"",     \
-            NULL, NULL, false                                                                      \
-    }
+    OPTION_STRING("platform", 0,                                                                   \
+                  verb                                                                             \
+                  " only the given platform: \"os[/arch[/variant]]\", such as \"linux/amd64\"")
 
 const char *image_default_platform(const struct args *args)
 {
@@ -43,7 +41,7 @@ int image_platform_query(struct cli *cli, const struct args *args, const char *k
     return 0;
 }
 
-int image_run_tag(struct cli *cli, const struct args *args, struct sw_err *err)
+static int run_tag(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     SW_CLEANUP(imageref_fini) struct imageref ref = { 0 };
     SW_CLEANUP(sw_free_ptr) char *repository = NULL;
@@ -75,7 +73,7 @@ static void say_deleted(const json_t *list)
     }
 }
 
-int image_run_rm(struct cli *cli, const struct args *args, struct sw_err *err)
+static int run_rm(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     bool force = args_bool(args, "force");
     struct client *c = NULL;
@@ -126,65 +124,57 @@ static int run_inspect(struct cli *cli, const struct args *args, struct sw_err *
     return cmd_inspect(cli, args, get_image, NULL, err);
 }
 
-const struct option image_ls_options[] = {
-    { "all", 'a', OPT_BOOL, NULL, "Show all images (default hides intermediate images)", NULL, NULL,
-      false },
-    { "digests", 0, OPT_BOOL, NULL, "Show digests", NULL, NULL, false },
+static const struct option ls_options[] = {
+    OPTION_BOOL("all", 'a', "Show all images (default hides intermediate images)"),
+    OPTION_BOOL("digests", 0, "Show digests"),
     OPTION_FILTER,
     OPTION_FORMAT,
-    { "no-trunc", 0, OPT_BOOL, NULL, "Don't truncate output", NULL, NULL, false },
-    { "quiet", 'q', OPT_BOOL, NULL, "Only show image IDs", NULL, NULL, false },
+    OPTION_BOOL("no-trunc", 0, "Don't truncate output"),
+    OPTION_BOOL("quiet", 'q', "Only show image IDs"),
     OPTION_END,
 };
-const struct option image_rm_options[] = {
-    { "force", 'f', OPT_BOOL, NULL, "Force removal of the image", NULL, NULL, false },
-    { "no-prune", 0, OPT_BOOL, NULL, "Do not delete untagged parents", NULL, NULL, false },
+static const struct option rm_options[] = {
+    OPTION_BOOL("force", 'f', "Force removal of the image"),
+    OPTION_BOOL("no-prune", 0, "Do not delete untagged parents"),
     OPTION_PLATFORM("Remove"),
     OPTION_END,
 };
-const struct option image_load_options[] = {
-    { "input", 'i', OPT_STRING, NULL, "Read from tar archive file, instead of STDIN", NULL, NULL,
-      false },
+static const struct option load_options[] = {
+    OPTION_STRING("input", 'i', "Read from tar archive file, instead of STDIN"),
     OPTION_PLATFORM("Load"),
-    { "quiet", 'q', OPT_BOOL, NULL, "Suppress the load output", NULL, NULL, false },
+    OPTION_BOOL("quiet", 'q', "Suppress the load output"),
     OPTION_END,
 };
-const struct option image_import_options[] = {
-    { "change", 'c', OPT_LIST, NULL, "Apply Dockerfile instruction to the created image", NULL,
-      NULL, false },
-    { "message", 'm', OPT_STRING, NULL, "Set commit message for imported image", NULL, NULL,
-      false },
-    { "platform", 0, OPT_STRING, NULL, "Set platform if server is multi-platform capable", NULL,
-      NULL, false },
+static const struct option import_options[] = {
+    OPTION_LIST("change", 'c', "Apply Dockerfile instruction to the created image"),
+    OPTION_STRING("message", 'm', "Set commit message for imported image"),
+    OPTION_STRING("platform", 0, "Set platform if server is multi-platform capable"),
     OPTION_END,
 };
-const struct option image_save_options[] = {
-    { "output", 'o', OPT_STRING, NULL, "Write to a file, instead of STDOUT", NULL, NULL, false },
+static const struct option save_options[] = {
+    OPTION_STRING("output", 'o', "Write to a file, instead of STDOUT"),
     OPTION_PLATFORM("Save"),
     OPTION_END,
 };
-const struct option image_pull_options[] = {
-    { "all-tags", 'a', OPT_BOOL, NULL, "Download all tagged images in the repository", NULL, NULL,
-      false },
-    { "platform", 0, OPT_STRING, NULL, "Set platform if server is multi-platform capable", NULL,
-      NULL, false },
-    { "quiet", 'q', OPT_BOOL, NULL, "Suppress verbose output", NULL, NULL, false },
+static const struct option pull_options[] = {
+    OPTION_BOOL("all-tags", 'a', "Download all tagged images in the repository"),
+    OPTION_STRING("platform", 0, "Set platform if server is multi-platform capable"),
+    OPTION_BOOL("quiet", 'q', "Suppress verbose output"),
     OPTION_END,
 };
-const struct option image_push_options[] = {
-    { "all-tags", 'a', OPT_BOOL, NULL, "Push all tags of an image to the repository", NULL, NULL,
-      false },
+static const struct option push_options[] = {
+    OPTION_BOOL("all-tags", 'a', "Push all tags of an image to the repository"),
     OPTION_PLATFORM("Push"),
-    { "quiet", 'q', OPT_BOOL, NULL, "Suppress verbose output", NULL, NULL, false },
+    OPTION_BOOL("quiet", 'q', "Suppress verbose output"),
     OPTION_END,
 };
-const struct option image_history_options[] = {
+static const struct option history_options[] = {
     OPTION_FORMAT,
     { "human", 'H', OPT_BOOL, NULL, "Print sizes and dates in human readable format", "true", NULL,
       false },
-    { "no-trunc", 0, OPT_BOOL, NULL, "Don't truncate output", NULL, NULL, false },
+    OPTION_BOOL("no-trunc", 0, "Don't truncate output"),
     OPTION_PLATFORM("Show"),
-    { "quiet", 'q', OPT_BOOL, NULL, "Only show image IDs", NULL, NULL, false },
+    OPTION_BOOL("quiet", 'q', "Only show image IDs"),
     OPTION_END,
 };
 static const struct option inspect_options[] = { OPTION_INSPECT_FORMAT, OPTION_PLATFORM("Inspect"),
@@ -202,35 +192,28 @@ const struct command cmd_image[] = {
     { .name = "history",
       .usage = "[OPTIONS] IMAGE",
       .summary = "Show the history of an image",
-      .options = image_history_options,
-      .min = 1,
-      .max = 1,
+      .options = history_options,
       .run = image_run_history },
     { .name = "import",
       .usage = "[OPTIONS] file|URL|- [REPOSITORY[:TAG]]",
       .summary = "Import the contents from a tarball to create a filesystem image",
-      .options = image_import_options,
-      .min = 1,
-      .max = 2,
+      .options = import_options,
       .run = image_run_import },
     { .name = "inspect",
       .usage = "[OPTIONS] IMAGE [IMAGE...]",
       .summary = "Display detailed information on one or more images",
       .options = inspect_options,
-      .min = 1,
-      .max = CMD_ANY,
       .run = run_inspect },
     { .name = "load",
       .usage = "[OPTIONS]",
       .summary = "Load an image from a tar archive or STDIN",
-      .options = image_load_options,
+      .options = load_options,
       .run = image_run_load },
     { .name = "ls",
       .aliases = "list",
       .usage = "[OPTIONS] [REPOSITORY[:TAG]]",
       .summary = "List images",
-      .options = image_ls_options,
-      .max = 1,
+      .options = ls_options,
       .run = image_run_ls },
     { .name = "prune",
       .usage = "[OPTIONS]",
@@ -240,37 +223,27 @@ const struct command cmd_image[] = {
     { .name = "pull",
       .usage = "[OPTIONS] NAME[:TAG|@DIGEST]",
       .summary = "Download an image from a registry",
-      .options = image_pull_options,
-      .min = 1,
-      .max = 1,
+      .options = pull_options,
       .run = image_run_pull },
     { .name = "push",
       .usage = "[OPTIONS] NAME[:TAG]",
       .summary = "Upload an image to a registry",
-      .options = image_push_options,
-      .min = 1,
-      .max = 1,
+      .options = push_options,
       .run = image_run_push },
     { .name = "rm",
       .aliases = "remove",
       .usage = "[OPTIONS] IMAGE [IMAGE...]",
       .summary = "Remove one or more images",
-      .options = image_rm_options,
-      .min = 1,
-      .max = CMD_ANY,
-      .run = image_run_rm },
+      .options = rm_options,
+      .run = run_rm },
     { .name = "save",
       .usage = "[OPTIONS] IMAGE [IMAGE...]",
       .summary = "Save one or more images to a tar archive (streamed to STDOUT by default)",
-      .options = image_save_options,
-      .min = 1,
-      .max = CMD_ANY,
+      .options = save_options,
       .run = image_run_save },
     { .name = "tag",
       .usage = "SOURCE_IMAGE[:TAG] TARGET_IMAGE[:TAG]",
       .summary = "Create a tag TARGET_IMAGE that refers to SOURCE_IMAGE",
-      .min = 2,
-      .max = 2,
-      .run = image_run_tag },
+      .run = run_tag },
     { .name = NULL },
 };

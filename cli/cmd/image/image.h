@@ -37,16 +37,6 @@ int image_bad_name(const char *name, struct sw_err *err);
 int image_run_push(struct cli *cli, const struct args *args, struct sw_err *err);
 
 /* Rows used both below "image" and at the top: image ls / images, image rm / rmi ... */
-extern const struct option image_ls_options[];
-extern const struct option image_rm_options[];
-extern const struct option image_load_options[];
-extern const struct option image_import_options[];
-extern const struct option image_save_options[];
-extern const struct option image_pull_options[];
-extern const struct option image_push_options[];
-extern const struct option image_history_options[];
 extern const struct option image_search_options[];
-int image_run_rm(struct cli *cli, const struct args *args, struct sw_err *err);
-int image_run_tag(struct cli *cli, const struct args *args, struct sw_err *err);
 
 #endif

@@ -17,11 +17,9 @@
 #define PASSWORD_MAX (32u << 10) /* the tokens of cloud registries are several KiB long */
 
 const struct option login_options[] = {
-    { "password", 'p', OPT_STRING, NULL, "Password or Personal Access Token (PAT)", NULL, NULL,
-      false },
-    { "password-stdin", 0, OPT_BOOL, NULL,
-      "Take the Password or Personal Access Token (PAT) from stdin", NULL, NULL, false },
-    { "username", 'u', OPT_STRING, NULL, "Username", NULL, NULL, false },
+    OPTION_STRING("password", 'p', "Password or Personal Access Token (PAT)"),
+    OPTION_BOOL("password-stdin", 0, "Take the Password or Personal Access Token (PAT) from stdin"),
+    OPTION_STRING("username", 'u', "Username"),
     OPTION_END,
 };
 

@@ -8,7 +8,7 @@ const struct option image_search_options[] = {
     OPTION_FILTER,
     OPTION_FORMAT,
     { "limit", 0, OPT_STRING, "int", "Max number of search results", NULL, NULL, false },
-    { "no-trunc", 0, OPT_BOOL, NULL, "Don't truncate output", NULL, NULL, false },
+    OPTION_BOOL("no-trunc", 0, "Don't truncate output"),
     OPTION_END,
 };
 

@@ -123,47 +123,38 @@ static int remove_one(struct cli *cli, const struct args *args, const char *name
     return call_and_print(cli, "DELETE", name, args_bool(args, "force") ? "?force=1" : "", err);
 }
 
-static int run_rm(struct cli *cli, const struct args *args, struct sw_err *err)
-{
-    (void)err;
-    return cmd_each(cli, args, remove_one);
-}
+#define GRANT_ALL                                                                                  \
+    OPTION_BOOL("grant-all-permissions", 0, "Grant the plugin's privileges without asking")
 
-/* clang-format off */
-#define SWITCH(name, letter, help) { name, letter, OPT_BOOL, NULL, help, NULL, NULL, false }
-#define IGNORED(name)              { name, 0, OPT_BOOL, NULL, "", NULL, NULL, true }
-/* clang-format on */
-#define GRANT_ALL SWITCH("grant-all-permissions", 0, "Grant the plugin's privileges without asking")
-
-static const struct option create_options[] = { IGNORED("compress"), OPTION_END };
+static const struct option create_options[] = { OPTION_HIDDEN("compress", OPT_BOOL), OPTION_END };
 static const struct option disable_options[] = {
-    SWITCH("force", 'f', "Disable the plugin even if it has volumes"),
+    OPTION_BOOL("force", 'f', "Disable the plugin even if it has volumes"),
     OPTION_END,
 };
 static const struct option enable_options[] = {
     { "timeout", 0, OPT_INT, NULL, "Seconds to wait for the plugin to start", "30", NULL, false },
     OPTION_END,
 };
-static const struct option inspect_options[] = { OPTION_INSPECT_FORMAT, OPTION_END };
 static const struct option install_options[] = {
-    { "alias", 0, OPT_STRING, NULL, "Name of the plugin on this node", NULL, NULL, false },
-    SWITCH("disable", 0, "Do not enable the plugin"),
-    IGNORED("disable-content-trust"),
+    OPTION_STRING("alias", 0, "Name of the plugin on this node"),
+    OPTION_BOOL("disable", 0, "Do not enable the plugin"),
+    OPTION_HIDDEN("disable-content-trust", OPT_BOOL),
     GRANT_ALL,
     OPTION_END,
 };
 static const struct option ls_options[] = {
     OPTION_FILTER, OPTION_FORMAT, OPTION_NO_TRUNC, OPTION_QUIET_IDS, OPTION_END,
 };
-static const struct option push_options[] = { IGNORED("disable-content-trust"), OPTION_END };
+static const struct option push_options[] = { OPTION_HIDDEN("disable-content-trust", OPT_BOOL),
+                                              OPTION_END };
 static const struct option rm_options[] = {
-    SWITCH("force", 'f', "Remove the plugin even if it is enabled or has volumes"),
+    OPTION_BOOL("force", 'f', "Remove the plugin even if it is enabled or has volumes"),
     OPTION_END,
 };
 static const struct option upgrade_options[] = {
-    IGNORED("disable-content-trust"),
+    OPTION_HIDDEN("disable-content-trust", OPT_BOOL),
     GRANT_ALL,
-    SWITCH("skip-remote-check", 0, "Do not ask if REMOTE differs from the plugin's reference"),
+    OPTION_BOOL("skip-remote-check", 0, "Do not ask if REMOTE differs from the plugin's reference"),
     OPTION_END,
 };
 
@@ -172,43 +163,31 @@ const struct command cmd_plugin[] = {
       .usage = "PLUGIN PLUGIN-DATA-DIR",
       .summary = "Create a plugin from a directory with config.json and rootfs",
       .options = create_options,
-      .min = 2,
-      .max = 2,
       .run = plugin_run_create },
     { .name = "disable",
       .usage = "[OPTIONS] PLUGIN",
       .summary = "Disable a plugin",
       .options = disable_options,
-      .min = 1,
-      .max = 1,
       .run = run_disable },
     { .name = "enable",
       .usage = "[OPTIONS] PLUGIN",
       .summary = "Enable a plugin",
       .options = enable_options,
-      .min = 1,
-      .max = 1,
       .run = run_enable },
     { .name = "inspect",
       .usage = "[OPTIONS] PLUGIN [PLUGIN...]",
       .summary = "Display detailed information on one or more plugins",
-      .options = inspect_options,
-      .min = 1,
-      .max = CMD_ANY,
+      .options = cmd_inspect_options,
       .run = run_inspect },
     { .name = "install",
       .usage = "[OPTIONS] PLUGIN [KEY=VALUE...]",
       .summary = "Install a volume plugin on this node",
       .options = install_options,
-      .min = 1,
-      .max = CMD_ANY,
       .run = plugin_run_install },
     { .name = "logs",
       .usage = "[OPTIONS] PLUGIN",
       .summary = "Show the output of a plugin",
       .options = container_logs_options,
-      .min = 1,
-      .max = 1,
       .run = run_logs },
     { .name = "ls",
       .aliases = "list",
@@ -220,29 +199,21 @@ const struct command cmd_plugin[] = {
       .usage = "PLUGIN[:TAG]",
       .summary = "Push a plugin to a registry",
       .options = push_options,
-      .min = 1,
-      .max = 1,
       .run = plugin_run_push },
     { .name = "rm",
       .aliases = "remove",
       .usage = "[OPTIONS] PLUGIN [PLUGIN...]",
       .summary = "Remove one or more plugins",
       .options = rm_options,
-      .min = 1,
-      .max = CMD_ANY,
-      .run = run_rm },
+      .run_each = remove_one },
     { .name = "set",
       .usage = "PLUGIN KEY=VALUE [KEY=VALUE...]",
       .summary = "Change the settings of a disabled plugin",
-      .min = 2,
-      .max = CMD_ANY,
       .run = run_set },
     { .name = "upgrade",
       .usage = "[OPTIONS] PLUGIN [REMOTE]",
       .summary = "Upgrade a disabled plugin",
       .options = upgrade_options,
-      .min = 1,
-      .max = 2,
       .run = plugin_run_upgrade },
     { .name = NULL },
 };

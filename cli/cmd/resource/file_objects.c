@@ -130,12 +130,6 @@ static int secret_ls(struct cli *cli, const struct args *args, struct sw_err *er
     return list(cli, args, true, err);
 }
 
-static int secret_rm(struct cli *cli, const struct args *args, struct sw_err *err)
-{
-    (void)err;
-    return cmd_each(cli, args, remove_secret);
-}
-
 static int secret_inspect(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     return cmd_inspect(cli, args, get_secret, secret_pretty, err);
@@ -156,29 +150,20 @@ static int config_ls(struct cli *cli, const struct args *args, struct sw_err *er
     return list(cli, args, false, err);
 }
 
-static int config_rm(struct cli *cli, const struct args *args, struct sw_err *err)
-{
-    (void)err;
-    return cmd_each(cli, args, remove_config);
-}
-
 static int config_inspect(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     return cmd_inspect(cli, args, get_config, config_pretty, err);
 }
 
-static const struct option ls_options[] = { OPTION_FILTER, OPTION_FORMAT, OPTION_QUIET_IDS,
-                                            OPTION_END };
-static const struct option inspect_options[] = { OPTION_INSPECT_FORMAT, OPTION_PRETTY, OPTION_END };
 static const struct option secret_create_options[] = {
-    { "driver", 'd', OPT_STRING, NULL, "Secret driver", NULL, NULL, false },
+    OPTION_STRING("driver", 'd', "Secret driver"),
     { "label", 'l', OPT_LIST, NULL, "Secret labels", NULL, label_check, false },
-    { "template-driver", 0, OPT_STRING, NULL, "Template driver", NULL, NULL, false },
+    OPTION_STRING("template-driver", 0, "Template driver"),
     OPTION_END,
 };
 static const struct option config_create_options[] = {
     { "label", 'l', OPT_LIST, NULL, "Config labels", NULL, label_check, false },
-    { "template-driver", 0, OPT_STRING, NULL, "Template driver", NULL, NULL, false },
+    OPTION_STRING("template-driver", 0, "Template driver"),
     OPTION_END,
 };
 
@@ -187,35 +172,27 @@ const struct command cmd_secret[] = {
       .usage = "[OPTIONS] SECRET [file|-]",
       .summary = "Create a secret from a file or STDIN as content",
       .options = secret_create_options,
-      .min = 1,
-      .max = 2,
       .run = secret_create },
     { .name = "inspect",
       .usage = "[OPTIONS] SECRET [SECRET...]",
       .summary = "Display detailed information on one or more secrets",
-      .options = inspect_options,
-      .min = 1,
-      .max = CMD_ANY,
+      .options = cmd_pretty_options,
       .run = secret_inspect },
     { .name = "ls",
       .aliases = "list",
       .usage = "[OPTIONS]",
       .summary = "List secrets",
-      .options = ls_options,
+      .options = cmd_ls_options,
       .run = secret_ls },
     { .name = "rm",
       .aliases = "remove",
       .usage = "SECRET [SECRET...]",
       .summary = "Remove one or more secrets",
-      .min = 1,
-      .max = CMD_ANY,
-      .run = secret_rm },
+      .run_each = remove_secret },
     { .name = "update",
       .usage = "[OPTIONS] SECRET file|-",
       .summary = "Replace the content of a secret and update the services that use it",
       .options = file_update_options,
-      .min = 2,
-      .max = 2,
       .run = secret_update },
     { .name = NULL },
 };
@@ -225,35 +202,27 @@ const struct command cmd_config[] = {
       .usage = "[OPTIONS] CONFIG file|-",
       .summary = "Create a config from a file or STDIN",
       .options = config_create_options,
-      .min = 2,
-      .max = 2,
       .run = config_create },
     { .name = "inspect",
       .usage = "[OPTIONS] CONFIG [CONFIG...]",
       .summary = "Display detailed information on one or more configs",
-      .options = inspect_options,
-      .min = 1,
-      .max = CMD_ANY,
+      .options = cmd_pretty_options,
       .run = config_inspect },
     { .name = "ls",
       .aliases = "list",
       .usage = "[OPTIONS]",
       .summary = "List configs",
-      .options = ls_options,
+      .options = cmd_ls_options,
       .run = config_ls },
     { .name = "rm",
       .aliases = "remove",
       .usage = "CONFIG [CONFIG...]",
       .summary = "Remove one or more configs",
-      .min = 1,
-      .max = CMD_ANY,
-      .run = config_rm },
+      .run_each = remove_config },
     { .name = "update",
       .usage = "[OPTIONS] CONFIG file|-",
       .summary = "Replace the content of a config and update the services that use it",
       .options = file_update_options,
-      .min = 2,
-      .max = 2,
       .run = config_update },
     { .name = NULL },
 };

@@ -13,12 +13,11 @@
 #include "common/rules/limit.h"
 
 const struct option file_update_options[] = {
-    { "detach", 'd', OPT_BOOL, NULL,
-      "Exit immediately instead of waiting for the services to converge", NULL, NULL, false },
-    { "quiet", 'q', OPT_BOOL, NULL, "Suppress progress output", NULL, NULL, false },
-    { "signal", 's', OPT_STRING, NULL,
-      "Replace the file in the running tasks and send them this signal, instead of replacing them",
-      NULL, NULL, false },
+    OPTION_BOOL("detach", 'd', "Exit immediately instead of waiting for the services to converge"),
+    OPTION_BOOL("quiet", 'q', "Suppress progress output"),
+    OPTION_STRING("signal", 's',
+                  "Replace the file in the running tasks and send them this signal, instead of "
+                  "replacing them"),
     OPTION_END,
 };
 

@@ -169,12 +169,6 @@ static int remove_one(struct cli *cli, const struct args *args, const char *name
     return 0;
 }
 
-static int run_rm(struct cli *cli, const struct args *args, struct sw_err *err)
-{
-    (void)err;
-    return cmd_each(cli, args, remove_one);
-}
-
 /* ---- connect and disconnect ------------------------------------------------------------------ */
 
 static const struct option_map endpoint_places[] = {
@@ -242,33 +236,30 @@ static int run_inspect(struct cli *cli, const struct args *args, struct sw_err *
 }
 
 static const struct option ls_options[] = {
-    OPTION_FILTER,
-    OPTION_FORMAT,
-    OPTION_NO_TRUNC,
-    { "quiet", 'q', OPT_BOOL, NULL, "Only display network IDs", NULL, NULL, false },
+    OPTION_FILTER,   OPTION_FORMAT,
+    OPTION_NO_TRUNC, OPTION_BOOL("quiet", 'q', "Only display network IDs"),
     OPTION_END,
 };
 static const struct option create_options[] = {
-    { "attachable", 0, OPT_BOOL, NULL, "Enable manual container attachment", NULL, NULL, false },
+    OPTION_BOOL("attachable", 0, "Enable manual container attachment"),
     { "aux-address", 0, OPT_LIST, "map", "Auxiliary IPv4 or IPv6 addresses used by Network driver",
       "map[]", NULL, false },
-    { "config-from", 0, OPT_STRING, NULL, "The network from which to copy the configuration", NULL,
-      NULL, false },
-    { "config-only", 0, OPT_BOOL, NULL, "Create a configuration only network", NULL, NULL, false },
+    OPTION_STRING("config-from", 0, "The network from which to copy the configuration"),
+    OPTION_BOOL("config-only", 0, "Create a configuration only network"),
     { "driver", 'd', OPT_STRING, NULL, "Driver to manage the Network", "bridge", NULL, false },
     { "gateway", 0, OPT_LIST, "strings", "IPv4 or IPv6 Gateway for the master subnet", NULL, NULL,
       false },
-    { "ingress", 0, OPT_BOOL, NULL, "Create swarm routing-mesh network", NULL, NULL, false },
-    { "internal", 0, OPT_BOOL, NULL, "Restrict external access to the network", NULL, NULL, false },
+    OPTION_BOOL("ingress", 0, "Create swarm routing-mesh network"),
+    OPTION_BOOL("internal", 0, "Restrict external access to the network"),
     { "ip-range", 0, OPT_LIST, "strings", "Allocate container ip from a sub-range", NULL, NULL,
       false },
     { "ipam-driver", 0, OPT_STRING, NULL, "IP Address Management Driver", "default", NULL, false },
     { "ipam-opt", 0, OPT_LIST, "map", "Set IPAM driver specific options", "map[]", NULL, false },
     { "ipv4", 0, OPT_BOOL, NULL, "Enable or disable IPv4 address assignment", "true", NULL, false },
-    { "ipv6", 0, OPT_BOOL, NULL, "Enable or disable IPv6 address assignment", NULL, NULL, false },
+    OPTION_BOOL("ipv6", 0, "Enable or disable IPv6 address assignment"),
     { "label", 0, OPT_LIST, NULL, "Set metadata on a network", NULL, label_check, false },
     { "opt", 'o', OPT_LIST, "map", "Set driver specific options", "map[]", NULL, false },
-    { "scope", 0, OPT_STRING, NULL, "Control the network's scope", NULL, NULL, false },
+    OPTION_STRING("scope", 0, "Control the network's scope"),
     { "subnet", 0, OPT_LIST, "strings", "Subnet in CIDR format that represents a network segment",
       NULL, NULL, false },
     OPTION_END,
@@ -277,35 +268,32 @@ static const struct option connect_options[] = {
     { "alias", 0, OPT_LIST, "strings", "Add network-scoped alias for the container", NULL, NULL,
       false },
     { "driver-opt", 0, OPT_LIST, "strings", "driver options for the network", NULL, NULL, false },
-    { "gw-priority", 0, OPT_INT, NULL,
-      "Highest gw-priority provides the default gateway. Accepts positive and negative values.",
-      NULL, NULL, false },
-    { "ip", 0, OPT_STRING, NULL, "IPv4 address (e.g., \"172.30.100.104\")", NULL, NULL, false },
-    { "ip6", 0, OPT_STRING, NULL, "IPv6 address (e.g., \"2001:db8::33\")", NULL, NULL, false },
+    OPTION_INT(
+        "gw-priority", 0,
+        "Highest gw-priority provides the default gateway. Accepts positive and negative values."),
+    OPTION_STRING("ip", 0, "IPv4 address (e.g., \"172.30.100.104\")"),
+    OPTION_STRING("ip6", 0, "IPv6 address (e.g., \"2001:db8::33\")"),
     { "link", 0, OPT_LIST, NULL, "Add link to another container", NULL, link_check, false },
     { "link-local-ip", 0, OPT_LIST, "strings", "Add a link-local address for the container", NULL,
       NULL, false },
     OPTION_END,
 };
 static const struct option disconnect_options[] = {
-    { "force", 'f', OPT_BOOL, NULL, "Force the container to disconnect from a network", NULL, NULL,
-      false },
+    OPTION_BOOL("force", 'f', "Force the container to disconnect from a network"),
     OPTION_END,
 };
 static const struct option enlarge_options[] = {
-    { "subnet", 0, OPT_STRING, NULL,
-      "Subnet to add, in CIDR format (default: one from the swarm's address pool)", NULL, NULL,
-      false },
+    OPTION_STRING("subnet", 0,
+                  "Subnet to add, in CIDR format (default: one from the swarm's address pool)"),
     OPTION_END,
 };
 static const struct option inspect_options[] = {
     OPTION_INSPECT_FORMAT,
-    { "verbose", 'v', OPT_BOOL, NULL, "Verbose output for diagnostics", NULL, NULL, false },
+    OPTION_BOOL("verbose", 'v', "Verbose output for diagnostics"),
     OPTION_END,
 };
 static const struct option rm_options[] = {
-    { "force", 'f', OPT_BOOL, NULL, "Do not error if the network does not exist", NULL, NULL,
-      false },
+    OPTION_BOOL("force", 'f', "Do not error if the network does not exist"),
     OPTION_END,
 };
 const struct command cmd_network[] = {
@@ -313,36 +301,26 @@ const struct command cmd_network[] = {
       .usage = "[OPTIONS] NETWORK CONTAINER",
       .summary = "Connect a container to a network",
       .options = connect_options,
-      .min = 2,
-      .max = 2,
       .run = run_connect },
     { .name = "create",
       .usage = "[OPTIONS] NETWORK",
       .summary = "Create a network",
       .options = create_options,
-      .min = 1,
-      .max = 1,
       .run = run_create },
     { .name = "disconnect",
       .usage = "[OPTIONS] NETWORK CONTAINER",
       .summary = "Disconnect a container from a network",
       .options = disconnect_options,
-      .min = 2,
-      .max = 2,
       .run = run_disconnect },
     { .name = "enlarge",
       .usage = "[OPTIONS] NETWORK",
       .summary = "Add a subnet to the ingress network",
       .options = enlarge_options,
-      .min = 1,
-      .max = 1,
       .run = run_enlarge },
     { .name = "inspect",
       .usage = "[OPTIONS] NETWORK [NETWORK...]",
       .summary = "Display detailed information on one or more networks",
       .options = inspect_options,
-      .min = 1,
-      .max = CMD_ANY,
       .run = run_inspect },
     { .name = "ls",
       .aliases = "list",
@@ -360,8 +338,6 @@ const struct command cmd_network[] = {
       .usage = "NETWORK [NETWORK...]",
       .summary = "Remove one or more networks",
       .options = rm_options,
-      .min = 1,
-      .max = CMD_ANY,
-      .run = run_rm },
+      .run_each = remove_one },
     { .name = NULL },
 };

@@ -96,12 +96,6 @@ static int remove_one(struct cli *cli, const struct args *args, const char *name
     return 0;
 }
 
-static int run_rm(struct cli *cli, const struct args *args, struct sw_err *err)
-{
-    (void)err;
-    return cmd_each(cli, args, remove_one);
-}
-
 static int get_volume(struct cli *cli, const char *name, struct sw_buf *raw, struct sw_err *err)
 {
     return strchr(name, '/') != NULL ? volume_copy_inspect(cli, name, raw, err)
@@ -114,11 +108,10 @@ static int run_inspect(struct cli *cli, const struct args *args, struct sw_err *
 }
 
 static const struct option ls_options[] = {
-    { "all-nodes", 0, OPT_BOOL, NULL,
-      "List the volumes of all nodes, with their size, users and state", NULL, NULL, false },
+    OPTION_BOOL("all-nodes", 0, "List the volumes of all nodes, with their size, users and state"),
     OPTION_FILTER,
     OPTION_FORMAT,
-    { "quiet", 'q', OPT_BOOL, NULL, "Only display volume names", NULL, NULL, false },
+    OPTION_BOOL("quiet", 'q', "Only display volume names"),
     OPTION_END,
 };
 static const struct option create_options[] = {
@@ -128,37 +121,32 @@ static const struct option create_options[] = {
     OPTION_END,
 };
 static const struct option export_options[] = {
-    { "output", 'o', OPT_STRING, NULL, "Write to a file, instead of STDOUT", NULL, NULL, false },
-    { "pause", 0, OPT_BOOL, NULL,
-      "Pause the volume's containers for the whole export, or with false not at all", NULL, NULL,
-      false },
+    OPTION_STRING("output", 'o', "Write to a file, instead of STDOUT"),
+    OPTION_BOOL("pause", 0,
+                "Pause the volume's containers for the whole export, or with false not at all"),
     OPTION_END,
 };
 static const struct option import_options[] = {
-    { "force", 0, OPT_BOOL, NULL,
-      "Accept a volume that is in use, and kill its containers when the files are in place", NULL,
-      NULL, false },
+    OPTION_BOOL(
+        "force", 0,
+        "Accept a volume that is in use, and kill its containers when the files are in place"),
     { "from", 0, OPT_STRING, "node", "With --use, the copy to replace, if replicas have several",
       NULL, NULL, false },
-    { "input", 'i', OPT_STRING, NULL, "Read from a file, instead of STDIN", NULL, NULL, false },
-    { "replace", 0, OPT_BOOL, NULL, "Accept a volume that has files, and discard them", NULL, NULL,
-      false },
-    { "use", 0, OPT_BOOL, NULL, "Continue with the imported data, although another node has data",
-      NULL, NULL, false },
+    OPTION_STRING("input", 'i', "Read from a file, instead of STDIN"),
+    OPTION_BOOL("replace", 0, "Accept a volume that has files, and discard them"),
+    OPTION_BOOL("use", 0, "Continue with the imported data, although another node has data"),
     OPTION_END,
 };
 static const struct option use_options[] = {
-    { "empty", 0, OPT_BOOL, NULL,
-      "Start the volumes that the node lacks empty, and keep the old copies", NULL, NULL, false },
+    OPTION_BOOL("empty", 0, "Start the volumes that the node lacks empty, and keep the old copies"),
     { "from", 0, OPT_STRING, "node", "Replace the copy on this node, if replicas have several",
       NULL, NULL, false },
     OPTION_END,
 };
 static const struct option rm_options[] = {
-    { "force", 'f', OPT_BOOL, NULL, "Force the removal of one or more volumes", NULL, NULL, false },
+    OPTION_BOOL("force", 'f', "Force the removal of one or more volumes"),
     OPTION_END,
 };
-static const struct option inspect_options[] = { OPTION_INSPECT_FORMAT, OPTION_END };
 
 const struct command cmd_volume[] = {
     { .name = "convert",
@@ -166,36 +154,27 @@ const struct command cmd_volume[] = {
       .summary = "Turn a local volume into a replicated one, or back",
       .more = "The tasks that use the volume are stopped while its files are copied.",
       .options = volume_convert_options,
-      .min = 2,
-      .max = 2,
       .run = volume_convert_run },
     { .name = "create",
       .usage = "[OPTIONS] [VOLUME]",
       .summary = "Create a volume",
       .options = create_options,
-      .max = 1,
       .run = run_create },
     { .name = "export",
       .usage = "[OPTIONS] [NODE/]VOLUME",
       .summary = "Save the files of a volume on any node as a tar archive",
       .options = export_options,
-      .min = 1,
-      .max = 1,
       .run = volume_export_run },
     { .name = "import",
       .usage = "[OPTIONS] [NODE/]VOLUME",
       .summary = "Create or restore a volume on any node from a tar archive",
       .options = import_options,
-      .min = 1,
-      .max = 1,
       .run = volume_import_run },
     { .name = "inspect",
       .usage = "[OPTIONS] VOLUME [VOLUME...]",
       .summary = "Display detailed information on one or more volumes",
       .more = "On a manager, NODE/VOLUME is the copy on that node.",
-      .options = inspect_options,
-      .min = 1,
-      .max = CMD_ANY,
+      .options = cmd_inspect_options,
       .run = run_inspect },
     { .name = "ls",
       .aliases = "list",
@@ -217,7 +196,7 @@ const struct command cmd_volume[] = {
     { .name = "moves",
       .usage = "[OPTIONS]",
       .summary = "List current and recent moves of volumes",
-      .options = volume_moves_options,
+      .options = cmd_ids_options,
       .run = volume_moves_run },
     { .name = "promote",
       .usage = "[OPTIONS] NODE/VOLUME",
@@ -226,8 +205,6 @@ const struct command cmd_volume[] = {
           "Use it only if the other copy is gone for good, or to choose between diverged copies.\n"
           "The other copy is overwritten.",
       .options = volume_promote_options,
-      .min = 1,
-      .max = 1,
       .run = volume_promote_run },
     { .name = "prune",
       .usage = "[OPTIONS]",
@@ -239,15 +216,11 @@ const struct command cmd_volume[] = {
       .summary = "Repair the damaged file system of a replicated volume",
       .more = "It runs \"e2fsck -fy\", which changes both copies and can lose the damaged files.",
       .options = volume_repair_options,
-      .min = 1,
-      .max = 1,
       .run = volume_repair_run },
     { .name = "resize",
       .usage = "[OPTIONS] VOLUME SIZE",
       .summary = "Enlarge a replicated volume while it is in use",
       .options = volume_resize_options,
-      .min = 2,
-      .max = 2,
       .run = volume_resize_run },
     { .name = "restore",
       .usage = "[OPTIONS] [NODE/]VOLUME [VOLUME...]",
@@ -261,7 +234,7 @@ const struct command cmd_volume[] = {
     { .name = "restores",
       .usage = "[OPTIONS]",
       .summary = "List current and recent restores of volumes",
-      .options = volume_restores_options,
+      .options = cmd_ids_options,
       .run = volume_restores_run },
     { .name = "rm",
       .aliases = "remove",
@@ -270,9 +243,7 @@ const struct command cmd_volume[] = {
       .more = "On a manager, NODE/VOLUME is the copy on that node. Removing the current copy of a\n"
               "service that way needs --force.",
       .options = rm_options,
-      .min = 1,
-      .max = CMD_ANY,
-      .run = run_rm },
+      .run_each = remove_one },
     COMMAND_REFUSED("update", "cluster volumes are not available"),
     { .name = "use",
       .usage = "[OPTIONS] NODE/VOLUME",
@@ -281,8 +252,6 @@ const struct command cmd_volume[] = {
           "The services that use the volume restart on that node. No data is copied or deleted.\n"
           "For a folder of the host, write NODE//PATH.",
       .options = use_options,
-      .min = 1,
-      .max = 1,
       .run = volume_use_run },
     { .name = "verify",
       .usage = "[OPTIONS] VOLUME",
@@ -291,8 +260,6 @@ const struct command cmd_volume[] = {
           "The exit status is 1 if they differ. The standby is then repaired from the primary,\n"
           "and keeps the blocks that are overwritten.",
       .options = volume_verify_options,
-      .min = 1,
-      .max = 1,
       .run = volume_verify_run },
     { .name = NULL },
 };

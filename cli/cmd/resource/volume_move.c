@@ -391,15 +391,12 @@ void volume_move_warn_drain(struct cli *cli, const char *node)
 }
 
 const struct option volume_move_options[] = {
-    { "cancel", 0, OPT_BOOL, NULL, "Abort the move of a volume", NULL, NULL, false },
-    { "detach", 'd', OPT_BOOL, NULL, "Print the ID of the move instead of waiting for it", NULL,
-      NULL, false },
+    OPTION_BOOL("cancel", 0, "Abort the move of a volume"),
+    OPTION_BOOL("detach", 'd', "Print the ID of the move instead of waiting for it"),
     { "max-pause", 0, OPT_DURATION, NULL,
       "Abort if the tasks would be stopped for longer (default 5m plus their stop grace period)",
       NULL, NULL, false },
-    { "quiet", 'q', OPT_BOOL, NULL, "Suppress progress output", NULL, NULL, false },
+    OPTION_BOOL("quiet", 'q', "Suppress progress output"),
     VOLUME_OPTION_WAIT_TIMEOUT,
     OPTION_END,
 };
-
-const struct option volume_moves_options[] = { OPTION_FORMAT, OPTION_QUIET_IDS, OPTION_END };

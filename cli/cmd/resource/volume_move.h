@@ -6,7 +6,6 @@
 #include "cli/cmd/command.h"
 
 extern const struct option volume_move_options[];
-extern const struct option volume_moves_options[];
 
 /** volume_move_run() - start a move and show its progress, or cancel one. The move does not depend
  * on the client. Return: as command.run. */

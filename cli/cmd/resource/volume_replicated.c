@@ -460,26 +460,18 @@ int volume_replicated_wait(struct cli *cli, int64_t timeout_ns, struct sw_err *e
     return poll_until(&w.poll, err);
 }
 
-#define OPTION_DETACH_VOLUME                                                                       \
-    {                                                                                              \
-        "detach", 'd', OPT_BOOL, NULL, "Do not wait for the result", NULL, NULL, false             \
-    }
-#define OPTION_QUIET_VOLUME                                                                        \
-    {                                                                                              \
-        "quiet", 'q', OPT_BOOL, NULL, "Suppress progress output", NULL, NULL, false                \
-    }
+#define OPTION_DETACH_VOLUME OPTION_BOOL("detach", 'd', "Do not wait for the result")
+#define OPTION_QUIET_VOLUME  OPTION_BOOL("quiet", 'q', "Suppress progress output")
 
 const struct option volume_convert_options[] = {
     OPTION_DETACH_VOLUME,
     OPTION_QUIET_VOLUME,
-    { "size", 0, OPT_STRING, NULL,
-      "Fixed size of the replicated volume (by default it grows as needed)", NULL, NULL, false },
+    OPTION_STRING("size", 0, "Fixed size of the replicated volume (by default it grows as needed)"),
     OPTION_END,
 };
 
 const struct option volume_promote_options[] = {
-    { "accept-data-loss", 0, OPT_BOOL, NULL, "Give up the writes that this copy lacks", NULL, NULL,
-      false },
+    OPTION_BOOL("accept-data-loss", 0, "Give up the writes that this copy lacks"),
     OPTION_DETACH_VOLUME,
     OPTION_QUIET_VOLUME,
     OPTION_END,
@@ -487,8 +479,7 @@ const struct option volume_promote_options[] = {
 
 const struct option volume_verify_options[] = {
     OPTION_DETACH_VOLUME,
-    { "discard", 0, OPT_BOOL, NULL, "Instead, delete the blocks that repairs have overwritten",
-      NULL, NULL, false },
+    OPTION_BOOL("discard", 0, "Instead, delete the blocks that repairs have overwritten"),
     OPTION_QUIET_VOLUME,
     VOLUME_OPTION_WAIT_TIMEOUT,
     OPTION_END,

@@ -338,28 +338,18 @@ int volume_restores_run(struct cli *cli, const struct args *args, struct sw_err 
 }
 
 const struct option volume_restore_options[] = {
-    { "at", 0, OPT_STRING, NULL, "ID of the backup (default the newest that has the volume)", NULL,
-      NULL, false },
-    { "cancel", 0, OPT_BOOL, NULL, "Abort a restore that has not replaced any files yet", NULL,
-      NULL, false },
-    { "detach", 'd', OPT_BOOL, NULL, "Print the ID of the restore instead of waiting for it", NULL,
-      NULL, false },
-    { "discard", 0, OPT_BOOL, NULL, "Delete the present files first if there is no room for both",
-      NULL, NULL, false },
+    OPTION_STRING("at", 0, "ID of the backup (default the newest that has the volume)"),
+    OPTION_BOOL("cancel", 0, "Abort a restore that has not replaced any files yet"),
+    OPTION_BOOL("detach", 'd', "Print the ID of the restore instead of waiting for it"),
+    OPTION_BOOL("discard", 0, "Delete the present files first if there is no room for both"),
     { "lost-node", 0, OPT_STRING, "node",
       "Restore all volumes of this node, which is down or removed", NULL, NULL, false },
-    { "name", 0, OPT_STRING, NULL, "Create a volume with this name, and leave the original alone",
-      NULL, NULL, false },
-    { "node", 0, OPT_STRING, NULL, "Node to restore to (default the one with the current copy)",
-      NULL, NULL, false },
-    { "only", 0, OPT_BOOL, NULL, "Allow other volumes of the same containers to keep newer data",
-      NULL, NULL, false },
-    { "path", 0, OPT_STRING, NULL, "Restore only this file or directory, relative to the volume",
-      NULL, NULL, false },
-    { "quiet", 'q', OPT_BOOL, NULL, "Suppress progress output", NULL, NULL, false },
+    OPTION_STRING("name", 0, "Create a volume with this name, and leave the original alone"),
+    OPTION_STRING("node", 0, "Node to restore to (default the one with the current copy)"),
+    OPTION_BOOL("only", 0, "Allow other volumes of the same containers to keep newer data"),
+    OPTION_STRING("path", 0, "Restore only this file or directory, relative to the volume"),
+    OPTION_BOOL("quiet", 'q', "Suppress progress output"),
     { "wait-timeout", 0, OPT_DURATION, NULL, "How long to wait for the tasks to run again", "2m",
       NULL, false },
     OPTION_END,
 };
-
-const struct option volume_restores_options[] = { OPTION_FORMAT, OPTION_QUIET_IDS, OPTION_END };

@@ -6,7 +6,6 @@
 #include "cli/cmd/command.h"
 
 extern const struct option volume_restore_options[];
-extern const struct option volume_restores_options[];
 
 /** volume_restore_run() - start a restore and show its progress, or cancel one. The restore does not depend on
  * the client. Return: as command.run. */

@@ -12,31 +12,31 @@
 #define SERVICE_OPTIONS(STD)                                                                       \
     VERDICT_SERVICE_OPTIONS,                                                                       \
     SERVICE_LABEL_OPTIONS                                                                          \
-    { "cap-add", 0, OPT_LIST, NULL, "Add Linux capabilities", NULL, NULL, false },                 \
-    { "cap-drop", 0, OPT_LIST, NULL, "Drop Linux capabilities", NULL, NULL, false },               \
-    { "detach", 'd', OPT_BOOL, NULL, "Exit immediately instead of waiting for the service to converge", NULL, NULL, false }, \
+    OPTION_LIST("cap-add", 0, "Add Linux capabilities"),                 \
+    OPTION_LIST("cap-drop", 0, "Drop Linux capabilities"),               \
+    OPTION_BOOL("detach", 'd', "Exit immediately instead of waiting for the service to converge"), \
     { "endpoint-mode", 0, OPT_STRING, NULL, "Endpoint mode (vip or dnsrr)", STD("vip"), NULL, false }, \
     { "entrypoint", 0, OPT_STRING, "command", "Overwrite the default ENTRYPOINT of the image", NULL, words_check, false }, \
-    { "health-cmd", 0, OPT_STRING, NULL, "Command to run to check health", NULL, NULL, false },    \
+    OPTION_STRING("health-cmd", 0, "Command to run to check health"),    \
     { "health-interval", 0, OPT_DURATION, NULL, "Time between running the check (ms|s|m|h)", NULL, NULL, false }, \
-    { "health-retries", 0, OPT_INT, NULL, "Consecutive failures needed to report unhealthy", NULL, NULL, false }, \
+    OPTION_INT("health-retries", 0, "Consecutive failures needed to report unhealthy"), \
     { "health-start-interval", 0, OPT_DURATION, NULL, "Time between running the check during the start period (ms|s|m|h)", NULL, NULL, false }, \
     { "health-start-period", 0, OPT_DURATION, NULL, "Start period for the container to initialize before counting retries towards unstable (ms|s|m|h)", NULL, NULL, false }, \
     { "health-timeout", 0, OPT_DURATION, NULL, "Maximum time to allow one check to run (ms|s|m|h)", NULL, NULL, false }, \
-    { "hostname", 0, OPT_STRING, NULL, "Container hostname", NULL, NULL, false },                  \
-    { "init", 0, OPT_BOOL, NULL, "Use an init inside each service container to forward signals and reap processes", NULL, NULL, false }, \
-    { "isolation", 0, OPT_STRING, NULL, "Service container isolation mode", NULL, NULL, false },   \
+    OPTION_STRING("hostname", 0, "Container hostname"),                  \
+    OPTION_BOOL("init", 0, "Use an init inside each service container to forward signals and reap processes"), \
+    OPTION_STRING("isolation", 0, "Service container isolation mode"),   \
     { "limit-cpu", 0, OPT_CPUS, NULL, "Limit CPUs", NULL, NULL, false },                           \
     { "limit-memory", 0, OPT_BYTES, NULL, "Limit Memory", NULL, NULL, false },                     \
-    { "limit-pids", 0, OPT_INT, NULL, "Limit maximum number of processes (default 0 = unlimited)", NULL, NULL, false }, \
-    { "log-driver", 0, OPT_STRING, NULL, "Logging driver for service", NULL, NULL, false },        \
-    { "log-opt", 0, OPT_LIST, NULL, "Logging driver options", NULL, NULL, false },                 \
+    OPTION_INT("limit-pids", 0, "Limit maximum number of processes (default 0 = unlimited)"), \
+    OPTION_STRING("log-driver", 0, "Logging driver for service"),        \
+    OPTION_LIST("log-opt", 0, "Logging driver options"),                 \
     { "max-concurrent", 0, OPT_UINT, NULL, "Number of job tasks to run concurrently (default equal to --replicas)", NULL, NULL, false }, \
-    { "no-healthcheck", 0, OPT_BOOL, NULL, "Disable any container-specified HEALTHCHECK", NULL, NULL, false }, \
-    { "no-resolve-image", 0, OPT_BOOL, NULL, "Do not query the registry to resolve image digest and supported platforms", NULL, NULL, false }, \
-    { "oom-score-adj", 0, OPT_INT, NULL, "Tune host's OOM preferences (-1000 to 1000) ", NULL, NULL, false }, \
-    { "quiet", 'q', OPT_BOOL, NULL, "Suppress progress output", NULL, NULL, false },               \
-    { "read-only", 0, OPT_BOOL, NULL, "Mount the container's root filesystem as read only", NULL, NULL, false }, \
+    OPTION_BOOL("no-healthcheck", 0, "Disable any container-specified HEALTHCHECK"), \
+    OPTION_BOOL("no-resolve-image", 0, "Do not query the registry to resolve image digest and supported platforms"), \
+    OPTION_INT("oom-score-adj", 0, "Tune host's OOM preferences (-1000 to 1000) "), \
+    OPTION_BOOL("quiet", 'q', "Suppress progress output"),               \
+    OPTION_BOOL("read-only", 0, "Mount the container's root filesystem as read only"), \
     { "replicas", 0, OPT_UINT, NULL, "Number of tasks", NULL, NULL, false },                       \
     { "replicas-max-per-node", 0, OPT_UINT, NULL, "Maximum number of tasks per node (default 0 = unlimited)", NULL, NULL, false }, \
     { "reserve-cpu", 0, OPT_CPUS, NULL, "Reserve CPUs", NULL, NULL, false },                       \
@@ -52,17 +52,17 @@
     { "rollback-order", 0, OPT_STRING, NULL, "Rollback order (\"start-first\", \"stop-first\")", STD("stop-first"), NULL, false }, \
     { "rollback-parallelism", 0, OPT_UINT, NULL, "Maximum number of tasks rolled back simultaneously (0 to roll back all at once)", STD("1"), NULL, false }, \
     { "stop-grace-period", 0, OPT_DURATION, NULL, "Time to wait before force killing a container (ns|us|ms|s|m|h)", STD("10s"), NULL, false }, \
-    { "stop-signal", 0, OPT_STRING, NULL, "Signal to stop the container", NULL, NULL, false },     \
-    { "tty", 't', OPT_BOOL, NULL, "Allocate a pseudo-TTY", NULL, NULL, false },                    \
+    OPTION_STRING("stop-signal", 0, "Signal to stop the container"),     \
+    OPTION_BOOL("tty", 't', "Allocate a pseudo-TTY"),                    \
     { "update-delay", 0, OPT_DURATION, NULL, "Delay between updates (ns|us|ms|s|m|h)", STD("0s"), NULL, false }, \
     { "update-failure-action", 0, OPT_STRING, NULL, "Action on update failure (\"pause\", \"continue\", \"rollback\")", STD("pause"), NULL, false }, \
     { "update-max-failure-ratio", 0, OPT_FLOAT, NULL, "Failure rate to tolerate during an update", STD("0"), NULL, false }, \
     { "update-monitor", 0, OPT_DURATION, NULL, "Duration after each task update to monitor for failure (ns|us|ms|s|m|h)", STD("5s"), NULL, false }, \
     { "update-order", 0, OPT_STRING, NULL, "Update order (\"start-first\", \"stop-first\")", STD("stop-first"), NULL, false }, \
     { "update-parallelism", 0, OPT_UINT, NULL, "Maximum number of tasks updated simultaneously (0 to update all at once)", STD("1"), NULL, false }, \
-    { "user", 'u', OPT_STRING, NULL, "Username or UID (format: <name|uid>[:<group|gid>])", NULL, NULL, false }, \
-    { "with-registry-auth", 0, OPT_BOOL, NULL, "Send registry authentication details to swarm agents", NULL, NULL, false }, \
-    { "workdir", 'w', OPT_STRING, NULL, "Working directory inside the container", NULL, NULL, false }
+    OPTION_STRING("user", 'u', "Username or UID (format: <name|uid>[:<group|gid>])"), \
+    OPTION_BOOL("with-registry-auth", 0, "Send registry authentication details to swarm agents"), \
+    OPTION_STRING("workdir", 'w', "Working directory inside the container")
 /* clang-format on */
 
 /** service_flags() - put the options of SERVICE_OPTIONS that were given into @spec. */
@@ -134,6 +134,7 @@ int service_run_runs(struct cli *cli, const struct args *args, struct sw_err *er
 int service_run_ps(struct cli *cli, const struct args *args, struct sw_err *err);
 int service_run_logs(struct cli *cli, const struct args *args, struct sw_err *err);
 extern const struct option service_logs_options[];
+extern const struct option task_ps_options[]; /* of "service ps" and "node ps" */
 /** service_print_stack_logs() - the logs of the stack that @args names, with service_logs_options.
  * @services: those that it has now, which decide the width of the prefixes. */
 int service_print_stack_logs(struct cli *cli, const struct args *args, const json_t *services,

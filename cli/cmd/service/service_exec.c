@@ -71,20 +71,17 @@ int service_run_exec(struct cli *cli, const struct args *args, struct sw_err *er
 }
 
 const struct option service_exec_options[] = {
-    { "detach", 'd', OPT_BOOL, NULL, "Run the command in the background", NULL, NULL, false },
-    { "detach-keys", 0, OPT_STRING, NULL, DETACH_KEYS_HELP, NULL, NULL, false },
+    OPTION_BOOL("detach", 'd', "Run the command in the background"),
+    OPTION_STRING("detach-keys", 0, DETACH_KEYS_HELP),
     { "env", 'e', OPT_LIST, NULL, "Set environment variables", NULL, env_check, false },
-    { "env-file", 0, OPT_LIST, NULL, "Read in a file of environment variables", NULL, NULL, false },
+    OPTION_LIST("env-file", 0, "Read in a file of environment variables"),
     { "interactive", 'i', OPT_BOOL, NULL, "Forward STDIN", "true", NULL, false },
-    { "no-tty", 'T', OPT_BOOL, NULL, "Do not allocate a pseudo-TTY", NULL, NULL, false },
-    { "privileged", 0, OPT_BOOL, NULL, "Give extended privileges to the command", NULL, NULL,
-      false },
-    { "tty", 't', OPT_BOOL, NULL,
-      "Allocate a pseudo-TTY (the default if STDIN and STDOUT are terminals)", NULL, NULL, false },
-    { "user", 'u', OPT_STRING, NULL, "Username or UID (format: \"<name|uid>[:<group|gid>]\")", NULL,
-      NULL, false },
-    { "workdir", 'w', OPT_STRING, NULL, "Working directory inside the container", NULL, NULL,
-      false },
+    OPTION_BOOL("no-tty", 'T', "Do not allocate a pseudo-TTY"),
+    OPTION_BOOL("privileged", 0, "Give extended privileges to the command"),
+    OPTION_BOOL("tty", 't',
+                "Allocate a pseudo-TTY (the default if STDIN and STDOUT are terminals)"),
+    OPTION_STRING("user", 'u', "Username or UID (format: \"<name|uid>[:<group|gid>]\")"),
+    OPTION_STRING("workdir", 'w', "Working directory inside the container"),
     OPTION_END,
 };
 

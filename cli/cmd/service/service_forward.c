@@ -204,7 +204,7 @@ int visualizer_run(struct cli *cli, const struct args *args, struct sw_err *err)
 }
 
 const struct option visualizer_options[] = {
-    { "no-browser", 0, OPT_BOOL, NULL, "Only print the address of the page", NULL, NULL, false },
+    OPTION_BOOL("no-browser", 0, "Only print the address of the page"),
     { "port", 'p', OPT_STRING, "port", "Local port to listen on (default: any free one)", NULL,
       NULL, false },
     OPTION_END,

@@ -27,7 +27,7 @@ static const struct table history_table = {
 const struct option service_history_options[] = {
     OPTION_FORMAT,
     OPTION_NO_TRUNC,
-    { "quiet", 'q', OPT_BOOL, NULL, "Only display version numbers", NULL, NULL, false },
+    OPTION_BOOL("quiet", 'q', "Only display version numbers"),
     OPTION_END,
 };
 

@@ -221,25 +221,22 @@ static int run_job(struct cli *cli, const struct args *args, struct sw_err *err)
 
 /* clang-format off */
 #define JOB_OPTIONS                                                                                \
-    { "detach", 'd', OPT_BOOL, NULL, "For a job: print the number of the run and exit immediately", NULL, NULL, false }, \
-    { "quiet", 'q', OPT_BOOL, NULL, "For a job: wait for the run without printing its output", NULL, NULL, false }
+    OPTION_BOOL("detach", 'd', "For a job: print the number of the run and exit immediately"), \
+    OPTION_BOOL("quiet", 'q', "For a job: wait for the run without printing its output")
 /* clang-format on */
 
 const struct option service_run_options[] = {
     JOB_OPTIONS,
-    { "entrypoint", 0, OPT_STRING, NULL, "Override the entrypoint of the service and its image",
-      NULL, NULL, false },
+    OPTION_STRING("entrypoint", 0, "Override the entrypoint of the service and its image"),
     { "env", 'e', OPT_LIST, NULL, "Set environment variables", NULL, env_check, false },
-    { "env-file", 0, OPT_LIST, NULL, "Read in a file of environment variables", NULL, NULL, false },
+    OPTION_LIST("env-file", 0, "Read in a file of environment variables"),
     { "interactive", 'i', OPT_BOOL, NULL, "Forward STDIN", "true", NULL, false },
-    { "no-tty", 'T', OPT_BOOL, NULL, "Do not allocate a pseudo-TTY", NULL, NULL, false },
+    OPTION_BOOL("no-tty", 'T', "Do not allocate a pseudo-TTY"),
     { "rm", 0, OPT_BOOL, NULL, "Accepted for compatibility", NULL, NULL, true },
-    { "tty", 't', OPT_BOOL, NULL,
-      "Allocate a pseudo-TTY (the default if STDIN and STDOUT are terminals)", NULL, NULL, false },
-    { "user", 'u', OPT_STRING, NULL, "Username or UID (format: \"<name|uid>[:<group|gid>]\")", NULL,
-      NULL, false },
-    { "workdir", 'w', OPT_STRING, NULL, "Working directory inside the container", NULL, NULL,
-      false },
+    OPTION_BOOL("tty", 't',
+                "Allocate a pseudo-TTY (the default if STDIN and STDOUT are terminals)"),
+    OPTION_STRING("user", 'u', "Username or UID (format: \"<name|uid>[:<group|gid>]\")"),
+    OPTION_STRING("workdir", 'w', "Working directory inside the container"),
     OPTION_END,
 };
 

@@ -156,8 +156,7 @@ int service_run_stats(struct cli *cli, const struct args *args, struct sw_err *e
 
 const struct option service_stats_options[] = {
     OPTION_FORMAT,
-    { "no-stream", 0, OPT_BOOL, NULL, "Disable streaming stats and only pull the first result",
-      NULL, NULL, false },
+    OPTION_BOOL("no-stream", 0, "Disable streaming stats and only pull the first result"),
     OPTION_NO_TRUNC,
     OPTION_END,
 };

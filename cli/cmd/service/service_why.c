@@ -8,8 +8,6 @@
 #include "cli/render/tabs.h"
 #include "common/base/time.h"
 
-const struct option service_why_options[] = { OPTION_INSPECT_FORMAT, OPTION_END };
-
 /* Appends @n bytes of a text that a task or a node has chosen. Control sequences (ECMA-48 section
  * 5.4) are dropped, and other control characters become spaces. */
 static void put_safe(struct sw_buf *out, const char *s, size_t n)

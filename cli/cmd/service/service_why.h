@@ -5,8 +5,6 @@
 
 #include "cli/cmd/common.h"
 
-extern const struct option service_why_options[];
-
 /** service_why_run() - print the report on a service. Return: 0, whatever the report says; < 0 if
  * it cannot be fetched. */
 int service_why_run(struct cli *cli, const struct args *args, struct sw_err *err);

@@ -14,8 +14,8 @@ const struct option snapshot_files_options[] = {
     OPTION_FORMAT,
     { "key-file", 0, OPT_STRING, "file",
       "Use the repository of this recovery key (\"-\" for STDIN)", NULL, NULL, false },
-    { "quiet", 'q', OPT_BOOL, NULL, "Only display paths", NULL, NULL, false },
-    { "recursive", 'R', OPT_BOOL, NULL, "Also list subdirectories", NULL, NULL, false },
+    OPTION_BOOL("quiet", 'q', "Only display paths"),
+    OPTION_BOOL("recursive", 'R', "Also list subdirectories"),
     OPTION_END,
 };
 

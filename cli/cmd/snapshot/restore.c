@@ -30,12 +30,10 @@ static int check_mapping(const char *value, struct sw_err *err)
 }
 
 const struct option snapshot_restore_options[] = {
-    { "advertise-addr", 0, OPT_STRING, NULL,
-      "Advertised address (format: \"<ip|interface>[:port]\")", NULL, NULL, false },
+    OPTION_STRING("advertise-addr", 0, "Advertised address (format: \"<ip|interface>[:port]\")"),
     { "at", 0, OPT_STRING, "backup", "ID of the backup, instead of the newest", NULL, NULL, false },
-    { "data-path-addr", 0, OPT_STRING, NULL,
-      "Address or interface to use for data path traffic (format: \"<ip|interface>\")", NULL, NULL,
-      false },
+    OPTION_STRING("data-path-addr", 0,
+                  "Address or interface to use for data path traffic (format: \"<ip|interface>\")"),
     { "key-file", 0, OPT_STRING, "file", "Read the recovery key from a file (\"-\" for STDIN)",
       NULL, NULL, false },
     { "listen-addr", 0, OPT_STRING, "node-addr",
@@ -43,9 +41,8 @@ const struct option snapshot_restore_options[] = {
     { "map", 0, OPT_LIST, NULL, "Choose the machine that replaces a node (\"former=new\")", NULL,
       check_mapping, false },
     { "nodes", 0, OPT_UINT, NULL, "Wait until this many machines have joined", NULL, NULL, false },
-    { "skip", 0, OPT_LIST, NULL, "Leave out a volume or image", NULL, NULL, false },
-    { "take-over", 0, OPT_BOOL, NULL, "The former cluster is gone: release what a restore holds",
-      NULL, NULL, false },
+    OPTION_LIST("skip", 0, "Leave out a volume or image"),
+    OPTION_BOOL("take-over", 0, "The former cluster is gone: release what a restore holds"),
     SETUP_OPTIONS,
     SETUP_OPTION_PACKAGE,
     OPTION_END,

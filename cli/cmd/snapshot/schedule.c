@@ -37,18 +37,16 @@ const struct option snapshot_schedule_options[] = {
     { "keep", 0, OPT_INT, NULL, "Number of newest backups to keep", "14", NULL, false },
     { "keep-daily", 0, OPT_INT, NULL, "Number of past days for which a backup is kept", "14", NULL,
       false },
-    { "keep-hourly", 0, OPT_INT, NULL, "Number of past hours for which a backup is kept", NULL,
-      NULL, false },
+    OPTION_INT("keep-hourly", 0, "Number of past hours for which a backup is kept"),
     { "keep-monthly", 0, OPT_INT, NULL, "Number of past months for which a backup is kept", "6",
       NULL, false },
     { "keep-weekly", 0, OPT_INT, NULL, "Number of past weeks for which a backup is kept", "8", NULL,
       false },
-    { "now", 0, OPT_BOOL, NULL, "Also make a backup now, and wait for it", NULL, NULL, false },
-    { "off", 0, OPT_BOOL, NULL, "Suspend scheduled backups", NULL, NULL, false },
-    { "on", 0, OPT_BOOL, NULL, "Resume scheduled backups", NULL, NULL, false },
+    OPTION_BOOL("now", 0, "Also make a backup now, and wait for it"),
+    OPTION_BOOL("off", 0, "Suspend scheduled backups"),
+    OPTION_BOOL("on", 0, "Resume scheduled backups"),
     OPTION_KEY_OUTPUT,
-    { "rm", 0, OPT_BOOL, NULL, "Remove the schedule and the credentials, but not the backups", NULL,
-      NULL, false },
+    OPTION_BOOL("rm", 0, "Remove the schedule and the credentials, but not the backups"),
     { "ssh-key", 0, OPT_STRING, "file", "Private key for SFTP, without a passphrase", NULL, NULL,
       false },
     { "ssh-known-hosts", 0, OPT_STRING, "file",
@@ -59,8 +57,7 @@ const struct option snapshot_schedule_options[] = {
 };
 const struct option snapshot_key_options[] = {
     OPTION_KEY_OUTPUT,
-    { "rotate", 0, OPT_BOOL, NULL,
-      "Replace the key, and remove all other passwords of the repository", NULL, NULL, false },
+    OPTION_BOOL("rotate", 0, "Replace the key, and remove all other passwords of the repository"),
     OPTION_END,
 };
 

@@ -188,29 +188,19 @@ static int remove_one(struct cli *cli, const struct args *args, const char *id, 
     return 0;
 }
 
-static int snapshot_rm(struct cli *cli, const struct args *args, struct sw_err *err)
-{
-    (void)err;
-    return cmd_each(cli, args, remove_one);
-}
-
 #define OPTION_KEY_FILE                                                                            \
     {                                                                                              \
         "key-file", 0, OPT_STRING, "file",                                                         \
             "Use the repository of this recovery key (\"-\" for STDIN)", NULL, NULL, false         \
     }
-#define OPTION_NO_PROGRESS                                                                         \
-    {                                                                                              \
-        "quiet", 'q', OPT_BOOL, NULL, "Suppress progress output", NULL, NULL, false                \
-    }
+#define OPTION_NO_PROGRESS OPTION_BOOL("quiet", 'q', "Suppress progress output")
 
 static const struct option create_options[] = { OPTION_NO_PROGRESS, OPTION_END };
 static const struct option ls_options[] = {
     OPTION_FORMAT,
     OPTION_KEY_FILE,
     OPTION_QUIET_IDS,
-    { "volume", 0, OPT_STRING, NULL, "List the backups of one volume (\"[node/]name\")", NULL, NULL,
-      false },
+    OPTION_STRING("volume", 0, "List the backups of one volume (\"[node/]name\")"),
     OPTION_END,
 };
 static const struct option inspect_options[] = {
@@ -220,11 +210,9 @@ static const struct option inspect_options[] = {
     OPTION_END,
 };
 static const struct option rm_options[] = {
-    { "force", 'f', OPT_BOOL, NULL, "Remove a backup even if it has the last copy of a volume",
-      NULL, NULL, false },
+    OPTION_BOOL("force", 'f', "Remove a backup even if it has the last copy of a volume"),
     OPTION_END,
 };
-static const struct option status_options[] = { OPTION_INSPECT_FORMAT, OPTION_END };
 static const struct option verify_options[] = { OPTION_KEY_FILE, OPTION_NO_PROGRESS, OPTION_END };
 
 const struct command cmd_snapshot[] = {
@@ -237,15 +225,12 @@ const struct command cmd_snapshot[] = {
       .usage = "[OPTIONS] [NODE/]VOLUME [PATH]",
       .summary = "List the files in the backup of a volume",
       .options = snapshot_files_options,
-      .min = 1,
-      .max = 2,
       .run = snapshot_run_files,
       .more = "PATH is relative to the volume. \"volume restore --path\" restores one." },
     { .name = "inspect",
       .usage = "[OPTIONS] [BACKUP]",
       .summary = "Display the manifest of a backup, by default the newest",
       .options = inspect_options,
-      .max = 1,
       .run = snapshot_inspect },
     { .name = "key",
       .usage = "[OPTIONS]",
@@ -261,14 +246,12 @@ const struct command cmd_snapshot[] = {
     { .name = "release",
       .usage = "[HOLD...]",
       .summary = "Let a restored cluster take over from the former one",
-      .max = CMD_ANY,
       .run = snapshot_run_release,
       .more = snapshot_release_more },
     { .name = "restore",
       .usage = "[OPTIONS] [[USER@]HOST...]",
       .summary = "Restore a cluster on empty machines",
       .options = snapshot_restore_options,
-      .max = CMD_ANY,
       .run = snapshot_run_restore,
       .more = snapshot_restore_more },
     { .name = "rm",
@@ -276,14 +259,11 @@ const struct command cmd_snapshot[] = {
       .usage = "[OPTIONS] BACKUP [BACKUP...]",
       .summary = "Remove one or more backups",
       .options = rm_options,
-      .min = 1,
-      .max = CMD_ANY,
-      .run = snapshot_rm },
+      .run_each = remove_one },
     { .name = "schedule",
       .usage = "[OPTIONS] [REPOSITORY]",
       .summary = "Set up or change scheduled backups",
       .options = snapshot_schedule_options,
-      .max = 1,
       .run = snapshot_run_schedule,
       .more = "REPOSITORY is s3:https://HOST/BUCKET, sftp:USER@HOST:PATH, rest:https://HOST/PATH,\n"
               "or the absolute path of a directory on this manager. If a repository or\n"
@@ -293,13 +273,12 @@ const struct command cmd_snapshot[] = {
     { .name = "status",
       .usage = "[OPTIONS]",
       .summary = "Show the schedule and the outcome of the last backup",
-      .options = status_options,
+      .options = cmd_inspect_options,
       .run = snapshot_run_status },
     { .name = "verify",
       .usage = "[OPTIONS] [BACKUP]",
       .summary = "Read and check a backup, by default the newest",
       .options = verify_options,
-      .max = 1,
       .run = snapshot_verify },
     { .name = NULL },
 };

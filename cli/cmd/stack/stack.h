@@ -10,9 +10,9 @@
 #define OPTION_ENV_FILE \
     { "env-file", 0, OPT_LIST, "strings", "Read variables from this file instead of \".env\"", NULL, NULL, false }
 #define STACK_DEPLOY_OPTIONS(resolve_image) \
-    { "prune", 0, OPT_BOOL, NULL, "Prune services that are no longer referenced", NULL, NULL, false }, \
+    OPTION_BOOL("prune", 0, "Prune services that are no longer referenced"), \
     { "resolve-image", 0, OPT_STRING, NULL, "Query the registry to resolve image digest and supported platforms (\"always\", \"changed\", \"never\")", resolve_image, NULL, false }, \
-    { "with-registry-auth", 0, OPT_BOOL, NULL, "Send registry authentication details to Swarm agents", NULL, NULL, false }
+    OPTION_BOOL("with-registry-auth", 0, "Send registry authentication details to Swarm agents")
 /* clang-format on */
 
 /* The texts of the compose files while they are in use. */

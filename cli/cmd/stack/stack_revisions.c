@@ -87,9 +87,9 @@ int stack_run_history(struct cli *cli, const struct args *args, struct sw_err *e
 /* ---- rollback -------------------------------------------------------------------------------- */
 
 const struct option stack_rollback_options[] = {
-    { "detach", 'd', OPT_BOOL, NULL, "Do not wait for the result", NULL, NULL, false },
-    { "dry-run", 0, OPT_BOOL, NULL, "Only show what would change", NULL, NULL, false },
-    { "quiet", 'q', OPT_BOOL, NULL, "Suppress progress output", NULL, NULL, false },
+    OPTION_BOOL("detach", 'd', "Do not wait for the result"),
+    OPTION_BOOL("dry-run", 0, "Only show what would change"),
+    OPTION_BOOL("quiet", 'q', "Suppress progress output"),
     { "to", 0, OPT_UINT, NULL, "Return to this revision of \"stack history\"", NULL, NULL, false },
     VERDICT_OPTIONS("Fail unless the result runs and is healthy (the default without --detach)"),
     OPTION_END,

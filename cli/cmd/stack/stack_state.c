@@ -11,12 +11,12 @@
 #include "common/rules/service/depends_on.h"
 
 const struct option stack_stop_options[] = {
-    { "detach", 'd', OPT_BOOL, NULL, "Do not wait for the tasks to end", NULL, NULL, false },
+    OPTION_BOOL("detach", 'd', "Do not wait for the tasks to end"),
     OPTION_END,
 };
 const struct option stack_start_options[] = {
-    { "detach", 'd', OPT_BOOL, NULL, "Do not wait for the result", NULL, NULL, false },
-    { "quiet", 'q', OPT_BOOL, NULL, "Suppress progress output", NULL, NULL, false },
+    OPTION_BOOL("detach", 'd', "Do not wait for the result"),
+    OPTION_BOOL("quiet", 'q', "Suppress progress output"),
     VERDICT_OPTIONS("Fail unless the services run and are healthy (the default without --detach)"),
     OPTION_END,
 };

@@ -200,21 +200,10 @@ static int remove_one(struct cli *cli, const struct args *args, const char *addr
     return 0;
 }
 
-static int address_rm(struct cli *cli, const struct args *args, struct sw_err *err)
-{
-    (void)err;
-    return cmd_each(cli, args, remove_one);
-}
-
-#define OPTION_DETACH                                                                              \
-    {                                                                                              \
-        "detach", 'd', OPT_BOOL, NULL, "Do not wait until a node has the address", NULL, NULL,     \
-            false                                                                                  \
-    }
+#define OPTION_DETACH OPTION_BOOL("detach", 'd', "Do not wait until a node has the address")
 
 static const struct option add_options[] = {
-    { "constraint", 0, OPT_LIST, NULL, "Constraint on the nodes that may hold the address", NULL,
-      NULL, false },
+    OPTION_LIST("constraint", 0, "Constraint on the nodes that may hold the address"),
     OPTION_DETACH,
     { "hook", 0, OPT_STRING, "name",
       "Program in the nodes' hook directory that makes the provider move the address", NULL, NULL,
@@ -223,10 +212,9 @@ static const struct option add_options[] = {
       "Interface to use, instead of the one whose subnet contains the address", NULL, NULL, false },
     OPTION_END,
 };
-static const struct option inspect_options[] = { OPTION_INSPECT_FORMAT, OPTION_END };
 static const struct option ls_options[] = {
     OPTION_FORMAT,
-    { "quiet", 'q', OPT_BOOL, NULL, "Only display addresses", NULL, NULL, false },
+    OPTION_BOOL("quiet", 'q', "Only display addresses"),
     OPTION_END,
 };
 static const struct option move_options[] = { OPTION_DETACH, OPTION_END };
@@ -236,15 +224,11 @@ const struct command cmd_address[] = {
       .usage = "[OPTIONS] ADDRESS",
       .summary = "Add an IP address that moves to another node when its node fails",
       .options = add_options,
-      .min = 1,
-      .max = 1,
       .run = address_add },
     { .name = "inspect",
       .usage = "[OPTIONS] ADDRESS [ADDRESS...]",
       .summary = "Display detailed information on one or more floating addresses",
-      .options = inspect_options,
-      .min = 1,
-      .max = CMD_ANY,
+      .options = cmd_inspect_options,
       .run = address_inspect },
     { .name = "ls",
       .aliases = "list",
@@ -256,15 +240,11 @@ const struct command cmd_address[] = {
       .usage = "[OPTIONS] ADDRESS NODE",
       .summary = "Move a floating address to a node",
       .options = move_options,
-      .min = 2,
-      .max = 2,
       .run = address_move },
     { .name = "rm",
       .aliases = "remove",
       .usage = "ADDRESS [ADDRESS...]",
       .summary = "Remove one or more floating addresses",
-      .min = 1,
-      .max = CMD_ANY,
-      .run = address_rm },
+      .run_each = remove_one },
     { .name = NULL },
 };

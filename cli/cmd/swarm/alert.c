@@ -168,17 +168,10 @@ static int remove_one(struct cli *cli, const struct args *args, const char *name
     return 0;
 }
 
-static int alert_rm(struct cli *cli, const struct args *args, struct sw_err *err)
-{
-    (void)err;
-    return cmd_each(cli, args, remove_one);
-}
-
 static const struct option add_options[] = {
     { "interval", 0, OPT_DURATION, NULL, "Time between the pings of a heartbeat", "1m", NULL,
       false },
-    { "test", 0, OPT_BOOL, NULL,
-      "Send a test message, and keep the webhook only if it is delivered", NULL, NULL, false },
+    OPTION_BOOL("test", 0, "Send a test message, and keep the webhook only if it is delivered"),
     { "token-file", 0, OPT_STRING, "file", "Read a bearer token from a file (\"-\" for STDIN)",
       NULL, NULL, false },
     { "type", 0, OPT_STRING, NULL,
@@ -191,7 +184,7 @@ static const struct option add_options[] = {
 };
 static const struct option ls_options[] = {
     OPTION_FORMAT,
-    { "quiet", 'q', OPT_BOOL, NULL, "Only display names", NULL, NULL, false },
+    OPTION_BOOL("quiet", 'q', "Only display names"),
     OPTION_END,
 };
 
@@ -201,8 +194,6 @@ const struct command cmd_alert[] = {
       .summary =
           "Add a webhook that is notified when a problem begins or ends, or is pinged periodically",
       .options = add_options,
-      .min = 1,
-      .max = 2,
       .run = alert_add },
     { .name = "ls",
       .aliases = "list",
@@ -214,14 +205,10 @@ const struct command cmd_alert[] = {
       .aliases = "remove",
       .usage = "WEBHOOK [WEBHOOK...]",
       .summary = "Remove one or more webhooks",
-      .min = 1,
-      .max = CMD_ANY,
-      .run = alert_rm },
+      .run_each = remove_one },
     { .name = "test",
       .usage = "WEBHOOK",
       .summary = "Send a test message to a webhook",
-      .min = 1,
-      .max = 1,
       .run = alert_test },
     { .name = NULL },
 };

@@ -13,17 +13,17 @@
 
 const struct option node_grant_options[] = {
     SETUP_LOGIN_OPTIONS,
-    { "all", 0, OPT_BOOL, NULL, "Grant access to all nodes", NULL, NULL, false },
+    OPTION_BOOL("all", 0, "Grant access to all nodes"),
     { "key", 0, OPT_STRING, "file", "The person's public SSH keys (\"-\" for STDIN)", NULL, NULL,
       false },
-    { "ssh-user", 0, OPT_STRING, NULL, "Log in to every node as this user", NULL, NULL, false },
+    OPTION_STRING("ssh-user", 0, "Log in to every node as this user"),
     OPTION_END,
 };
 
 const struct option node_revoke_options[] = {
     SETUP_LOGIN_OPTIONS,
-    { "all", 0, OPT_BOOL, NULL, "Revoke access to all nodes", NULL, NULL, false },
-    { "ssh-user", 0, OPT_STRING, NULL, "Log in to every node as this user", NULL, NULL, false },
+    OPTION_BOOL("all", 0, "Revoke access to all nodes"),
+    OPTION_STRING("ssh-user", 0, "Log in to every node as this user"),
     OPTION_END,
 };
 

@@ -22,9 +22,9 @@ static int check_label(const char *label, struct sw_err *err)
 /* These are passed on to "swarm join" on the machine. */
 /* clang-format off */
 #define JOIN_OPTIONS \
-    { "advertise-addr", 0, OPT_STRING, NULL, "Advertised address (format: \"<ip|interface>[:port]\")", NULL, NULL, false }, \
+    OPTION_STRING("advertise-addr", 0, "Advertised address (format: \"<ip|interface>[:port]\")"), \
     { "availability", 0, OPT_STRING, NULL, "Availability of the node (\"active\", \"pause\", \"drain\")", "active", NULL, false }, \
-    { "data-path-addr", 0, OPT_STRING, NULL, "Address or interface to use for data path traffic (format: \"<ip|interface>\")", NULL, NULL, false }, \
+    OPTION_STRING("data-path-addr", 0, "Address or interface to use for data path traffic (format: \"<ip|interface>\")"), \
     { "listen-addr", 0, OPT_STRING, "node-addr", "Listen address (format: \"<ip|interface>[:port]\")", "0.0.0.0:2377", NULL, false }
 /* clang-format on */
 
@@ -35,7 +35,7 @@ const struct option node_add_options[] = {
     SETUP_OPTIONS,
     SETUP_OPTION_PACKAGE,
     { "label", 0, OPT_LIST, NULL, "Set a node label (\"key=value\")", NULL, check_label, false },
-    { "manager", 0, OPT_BOOL, NULL, "Join as a manager", NULL, NULL, false },
+    OPTION_BOOL("manager", 0, "Join as a manager"),
     OPTION_END,
 };
 

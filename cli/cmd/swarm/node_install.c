@@ -17,8 +17,8 @@
 const struct option node_install_options[] = {
     SETUP_LOGIN_OPTIONS,
     NODE_PROGRAMS_OPTION,
-    { "all", 0, OPT_BOOL, NULL, "Install on all nodes that lack a program", NULL, NULL, false },
-    { "ssh-user", 0, OPT_STRING, NULL, "Log in to every node as this user", NULL, NULL, false },
+    OPTION_BOOL("all", 0, "Install on all nodes that lack a program"),
+    OPTION_STRING("ssh-user", 0, "Log in to every node as this user"),
     OPTION_END,
 };
 

@@ -39,12 +39,11 @@
 #define POLL_MS      500
 
 const struct option node_reboot_options[] = {
-    { "accept-host-key", 0, OPT_BOOL, NULL,
-      "Trust and record the SSH key of a host that is not yet known", NULL, NULL, false },
-    { "all", 0, OPT_BOOL, NULL, "Reboot all nodes", NULL, NULL, false },
-    { "if-needed", 0, OPT_BOOL, NULL, "Skip nodes that do not report that a reboot is due", NULL,
-      NULL, false },
-    { "ssh-user", 0, OPT_STRING, NULL, "Log in to every node as this user", NULL, NULL, false },
+    OPTION_BOOL("accept-host-key", 0,
+                "Trust and record the SSH key of a host that is not yet known"),
+    OPTION_BOOL("all", 0, "Reboot all nodes"),
+    OPTION_BOOL("if-needed", 0, "Skip nodes that do not report that a reboot is due"),
+    OPTION_STRING("ssh-user", 0, "Log in to every node as this user"),
     { "sudo-password-file", 0, OPT_STRING, "file",
       "Read the password for sudo from a file (\"-\" for STDIN)", NULL, NULL, false },
     { "timeout", 0, OPT_DURATION, NULL,

@@ -9,7 +9,7 @@
 
 const struct option node_reset_options[] = {
     SETUP_LOGIN_OPTIONS,
-    { "force", 'f', OPT_BOOL, NULL, "Do not prompt for confirmation", NULL, NULL, false },
+    OPTION_BOOL("force", 'f', "Do not prompt for confirmation"),
     OPTION_END,
 };
 

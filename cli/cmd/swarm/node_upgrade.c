@@ -20,10 +20,9 @@
 
 const struct option node_upgrade_options[] = {
     SETUP_OPTIONS,
-    { "all", 0, OPT_BOOL, NULL, "Upgrade all nodes", NULL, NULL, false },
-    { "allow-downgrade", 0, OPT_BOOL, NULL, "Allow a package that is older than the installed one",
-      NULL, NULL, false },
-    { "ssh-user", 0, OPT_STRING, NULL, "Log in to every node as this user", NULL, NULL, false },
+    OPTION_BOOL("all", 0, "Upgrade all nodes"),
+    OPTION_BOOL("allow-downgrade", 0, "Allow a package that is older than the installed one"),
+    OPTION_STRING("ssh-user", 0, "Log in to every node as this user"),
     OPTION_END,
 };
 

@@ -12,7 +12,7 @@
 
 /* clang-format off */
 #define SETUP_LOGIN_OPTIONS \
-    { "accept-host-key", 0, OPT_BOOL, NULL, "Trust and record the SSH key of a host that is not yet known", NULL, NULL, false }, \
+    OPTION_BOOL("accept-host-key", 0, "Trust and record the SSH key of a host that is not yet known"), \
     { "sudo-password-file", 0, OPT_STRING, "file", "Read the password for sudo from a file (\"-\" for STDIN)", NULL, NULL, false }
 #define SETUP_OPTIONS \
     SETUP_LOGIN_OPTIONS, \
@@ -21,7 +21,7 @@
     { "timeout", 0, OPT_DURATION, NULL, "How long to wait for a node to become Ready (ns|us|ms|s|m|h)", "2m0s", NULL, false }
 #define SETUP_OPTION_PACKAGE \
     { "package", 0, OPT_LIST, "path", "Package to install, or a directory with one for each architecture", NULL, NULL, false }, \
-    { "replication", 0, OPT_BOOL, NULL, "Also install DRBD, which replicated volumes need", NULL, NULL, false }
+    OPTION_BOOL("replication", 0, "Also install DRBD, which replicated volumes need")
 /* clang-format on */
 
 struct setup { /* initialize with {0} */

@@ -9,7 +9,7 @@
 /* clang-format off */
 #define SWARM_EXTERNAL_CA { "external-ca", 0, OPT_LIST, NULL, "", NULL, swarm_refuse_external_ca, true }
 #define SWARM_OPTIONS                                                                              \
-    { "autolock", 0, OPT_BOOL, NULL, AUTOLOCK_HELP, NULL, NULL, false },                           \
+    OPTION_BOOL("autolock", 0, AUTOLOCK_HELP),                           \
     { "cert-expiry", 0, OPT_DURATION, NULL, "Validity period for node certificates (ns|us|ms|s|m|h)", "2160h0m0s", NULL, false }, \
     { "dispatcher-heartbeat", 0, OPT_DURATION, NULL, "Dispatcher heartbeat period (ns|us|ms|s|m|h)", "5s", NULL, false }, \
     SWARM_EXTERNAL_CA, \

@@ -9,15 +9,13 @@
 #define DOCKER_SOCKET "unix:///var/run/docker.sock"
 
 const struct option adopt_flags[] = {
-    { "dry-run", 0, OPT_BOOL, NULL, "Only show the plan", NULL, NULL, false },
+    OPTION_BOOL("dry-run", 0, "Only show the plan"),
     { "from", 0, OPT_STRING, NULL, "Docker daemon socket to copy from", DOCKER_SOCKET, NULL,
       false },
-    { "no-start", 0, OPT_BOOL, NULL,
-      "Do not start containers and services (a later run starts them)", NULL, NULL, false },
-    { "stop", 0, OPT_BOOL, NULL,
-      "Stop the workloads in Docker, copy their data again and start them here", NULL, NULL,
-      false },
-    { "yes", 'y', OPT_BOOL, NULL, "Do not prompt for confirmation", NULL, NULL, false },
+    OPTION_BOOL("no-start", 0, "Do not start containers and services (a later run starts them)"),
+    OPTION_BOOL("stop", 0,
+                "Stop the workloads in Docker, copy their data again and start them here"),
+    OPTION_BOOL("yes", 'y', "Do not prompt for confirmation"),
     OPTION_END,
 };
 

@@ -35,12 +35,10 @@ static int check_tail(const char *value, struct sw_err *err)
 const struct option system_audit_options[] = {
     OPTION_FORMAT,
     OPTION_NO_TRUNC,
-    { "since", 0, OPT_STRING, NULL, "Show requests since a timestamp or a duration ago (42m)", NULL,
-      NULL, false },
+    OPTION_STRING("since", 0, "Show requests since a timestamp or a duration ago (42m)"),
     { "tail", 'n', OPT_STRING, NULL, "Number of requests to show, at most 10000 (default 100)",
       NULL, check_tail, false },
-    { "until", 0, OPT_STRING, NULL, "Show requests until a timestamp or a duration ago (42m)", NULL,
-      NULL, false },
+    OPTION_STRING("until", 0, "Show requests until a timestamp or a duration ago (42m)"),
     OPTION_END,
 };
 

@@ -24,27 +24,19 @@ static int check_pairs(const char *value, struct sw_err *err)
     return 0;
 }
 
-#define OPTION_DESCRIPTION                                                                         \
-    {                                                                                              \
-        "description", 0, OPT_STRING, NULL, "Description of the context", NULL, NULL, false        \
-    }
+#define OPTION_DESCRIPTION OPTION_STRING("description", 0, "Description of the context")
 #define OPTION_DOCKER                                                                              \
     {                                                                                              \
         "docker", 0, OPT_LIST, "stringToString", "set the docker endpoint", "[]", check_pairs,     \
             false                                                                                  \
     }
 #define OPTION_FAILOVER                                                                            \
-    {                                                                                              \
-        "failover", 0, OPT_BOOL, NULL,                                                             \
-            "Learn and check the cluster's managers, and use another one if the host fails", NULL, \
-            NULL, false                                                                            \
-    }
+    OPTION_BOOL("failover", 0,                                                                     \
+                "Learn and check the cluster's managers, and use another one if the host fails")
 
 const struct option context_create_options[] = {
-    OPTION_DESCRIPTION,
-    OPTION_DOCKER,
-    OPTION_FAILOVER,
-    { "from", 0, OPT_STRING, NULL, "create context from a named context", NULL, NULL, false },
+    OPTION_DESCRIPTION, OPTION_DOCKER,
+    OPTION_FAILOVER,    OPTION_STRING("from", 0, "create context from a named context"),
     OPTION_END,
 };
 const struct option context_update_options[] = { OPTION_DESCRIPTION, OPTION_DOCKER, OPTION_FAILOVER,

@@ -324,10 +324,8 @@ int system_run_df(struct cli *cli, const struct args *args, struct sw_err *err)
 }
 
 const struct option system_df_options[] = {
-    { "all-nodes", 0, OPT_BOOL, NULL, "Show the disk usage of every node of the swarm", NULL, NULL,
-      false },
+    OPTION_BOOL("all-nodes", 0, "Show the disk usage of every node of the swarm"),
     OPTION_FORMAT,
-    { "verbose", 'v', OPT_BOOL, NULL, "Show detailed information on space usage", NULL, NULL,
-      false },
+    OPTION_BOOL("verbose", 'v', "Show detailed information on space usage"),
     OPTION_END,
 };

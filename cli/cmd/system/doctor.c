@@ -36,10 +36,8 @@
 
 const struct option doctor_options[] = {
     { "format", 0, OPT_STRING, NULL, "Output format: \"text\" or \"json\"", "text", NULL, false },
-    { "local", 0, OPT_BOOL, NULL, "Check only the daemon's own node, without asking the leader",
-      NULL, NULL, false },
-    { "report", 0, OPT_STRING, NULL,
-      "Write a fault report to this file (\"-\" for standard output)", NULL, NULL, false },
+    OPTION_BOOL("local", 0, "Check only the daemon's own node, without asking the leader"),
+    OPTION_STRING("report", 0, "Write a fault report to this file (\"-\" for standard output)"),
     OPTION_END,
 };
 

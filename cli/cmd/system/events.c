@@ -145,8 +145,8 @@ int system_run_events(struct cli *cli, const struct args *args, struct sw_err *e
 
 const struct option system_events_options[] = {
     OPTION_FILTER,
-    { "format", 0, OPT_STRING, NULL, INSPECT_FORMAT_HELP, NULL, NULL, false },
-    { "since", 0, OPT_STRING, NULL, "Show all events created since timestamp", NULL, NULL, false },
-    { "until", 0, OPT_STRING, NULL, "Stream events until this timestamp", NULL, NULL, false },
+    OPTION_STRING("format", 0, INSPECT_FORMAT_HELP),
+    OPTION_STRING("since", 0, "Show all events created since timestamp"),
+    OPTION_STRING("until", 0, "Stream events until this timestamp"),
     OPTION_END,
 };

@@ -291,10 +291,7 @@ int system_run_prune(struct cli *cli, const struct args *args, struct sw_err *er
         "filter", 0, OPT_LIST, "filter", "Provide filter values (e.g. \"" example "\")", NULL,     \
             filters_check, false                                                                   \
     }
-#define OPTION_PRUNE_FORCE                                                                         \
-    {                                                                                              \
-        "force", 'f', OPT_BOOL, NULL, "Do not prompt for confirmation", NULL, NULL, false          \
-    }
+#define OPTION_PRUNE_FORCE OPTION_BOOL("force", 'f', "Do not prompt for confirmation")
 
 const struct option prune_options[] = {
     OPTION_PRUNE_FILTER("until=<timestamp>"),
@@ -302,22 +299,19 @@ const struct option prune_options[] = {
     OPTION_END,
 };
 const struct option prune_images_options[] = {
-    { "all", 'a', OPT_BOOL, NULL, "Remove all unused images, not just dangling ones", NULL, NULL,
-      false },
+    OPTION_BOOL("all", 'a', "Remove all unused images, not just dangling ones"),
     OPTION_PRUNE_FILTER("until=<timestamp>"),
     OPTION_PRUNE_FORCE,
     OPTION_END,
 };
 const struct option prune_volumes_options[] = {
-    { "all", 'a', OPT_BOOL, NULL, "Remove all unused volumes, not just anonymous ones", NULL, NULL,
-      false },
+    OPTION_BOOL("all", 'a', "Remove all unused volumes, not just anonymous ones"),
     OPTION_PRUNE_FILTER("label=<label>"),
     OPTION_PRUNE_FORCE,
     OPTION_END,
 };
 const struct option prune_builds_options[] = {
-    { "all", 'a', OPT_BOOL, NULL, "Remove all unused build cache, not just dangling ones", NULL,
-      NULL, false },
+    OPTION_BOOL("all", 'a', "Remove all unused build cache, not just dangling ones"),
     OPTION_PRUNE_FILTER("until=24h"),
     OPTION_PRUNE_FORCE,
     { "keep-storage", 0, OPT_BYTES, NULL, "Amount of disk space to keep for cache", NULL, NULL,
@@ -331,13 +325,11 @@ const struct option prune_builds_options[] = {
 };
 
 const struct option system_prune_options[] = {
-    { "all", 'a', OPT_BOOL, NULL, "Remove all unused images not just dangling ones", NULL, NULL,
-      false },
-    { "all-nodes", 0, OPT_BOOL, NULL,
-      "Prune every node of the swarm; keeps images that users stored or services need", NULL, NULL,
-      false },
+    OPTION_BOOL("all", 'a', "Remove all unused images not just dangling ones"),
+    OPTION_BOOL("all-nodes", 0,
+                "Prune every node of the swarm; keeps images that users stored or services need"),
     OPTION_PRUNE_FILTER("label=<key>=<value>"),
     OPTION_PRUNE_FORCE,
-    { "volumes", 0, OPT_BOOL, NULL, "Prune anonymous volumes", NULL, NULL, false },
+    OPTION_BOOL("volumes", 0, "Prune anonymous volumes"),
     OPTION_END,
 };

@@ -19,7 +19,7 @@
 #define DEFAULT_LINES 30    /* if the output is not a terminal */
 
 const struct option status_options[] = {
-    { "all", 'a', OPT_BOOL, NULL, "Do not shorten lists and messages", NULL, NULL, false },
+    OPTION_BOOL("all", 'a', "Do not shorten lists and messages"),
     OPTION_INSPECT_FORMAT,
     OPTION_END,
 };

@@ -154,12 +154,10 @@ int system_run_inspect(struct cli *cli, const struct args *args, struct sw_err *
     return cmd_inspect(cli, args, get_any, NULL, err);
 }
 
-const struct option system_info_options[] = { OPTION_INSPECT_FORMAT, OPTION_END };
 const struct option system_inspect_options[] = {
     OPTION_INSPECT_FORMAT,
-    { "size", 's', OPT_BOOL, NULL, "Display total file sizes if the type is container", NULL, NULL,
-      false },
-    { "type", 0, OPT_STRING, NULL, "Only inspect objects of the given type", NULL, NULL, false },
+    OPTION_BOOL("size", 's', "Display total file sizes if the type is container"),
+    OPTION_STRING("type", 0, "Only inspect objects of the given type"),
     OPTION_END,
 };
 
@@ -187,7 +185,7 @@ const struct command cmd_system[] = {
     { .name = "info",
       .usage = "[OPTIONS]",
       .summary = "Display system-wide information",
-      .options = system_info_options,
+      .options = cmd_inspect_options,
       .run = system_run_info },
     { .name = "prune",
       .usage = "[OPTIONS]",

@@ -14,7 +14,6 @@ int system_run_df(struct cli *cli, const struct args *args, struct sw_err *err);
 int system_run_audit(struct cli *cli, const struct args *args, struct sw_err *err);
 extern const struct option system_audit_options[];
 extern const struct option system_df_options[];
-extern const struct option system_info_options[];
 extern const struct option system_events_options[];
 extern const struct option system_inspect_options[];
 /* Supplies the value of an absent field; see struct tmpl_options. */

@@ -11,7 +11,7 @@
 
 /* clang-format off */
 #define VERDICT_OPTIONS(help)                                                                      \
-    { "wait", 0, OPT_BOOL, NULL, help, NULL, NULL, false },                                        \
+    OPTION_BOOL("wait", 0, help),                                        \
     { "wait-timeout", 0, OPT_DURATION, NULL, "Like --wait, and fail after this time (0 for no limit)", "10m", cmd_check_timeout, false }
 #define VERDICT_SERVICE_OPTIONS                                                                    \
     VERDICT_OPTIONS("Fail unless the result runs and is healthy; a rollback is a failure")
