@@ -516,6 +516,13 @@ int cli_get(struct cli *cli, const char *path, json_t **out, struct sw_err *err)
     return cli_call(cli, "GET", path, NULL, out, err);
 }
 
+int cli_stream(struct cli *cli, const struct client_stream *s, struct sw_err *err)
+{
+    struct client *c = NULL;
+
+    return cli_client(cli, &c, err) < 0 ? err->code : client_stream(c, s, err);
+}
+
 static const char *program_name(const char *argv0)
 {
     return strcmp(sw_path_base(argv0), "docker") == 0 ? "docker" : "swarm";

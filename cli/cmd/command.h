@@ -80,6 +80,9 @@ int cli_call(struct cli *cli, const char *method, const char *path, const json_t
 /** cli_get() - cli_call("GET", path). */
 int cli_get(struct cli *cli, const char *path, json_t **out, struct sw_err *err);
 
+/** cli_stream() - client_stream() on the connection of cli_client(). */
+int cli_stream(struct cli *cli, const struct client_stream *s, struct sw_err *err);
+
 /* The groups, one per file. */
 extern const struct command cmd_swarm[];
 extern const struct command cmd_builder[];

@@ -3,18 +3,22 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "cli/base/text.h"
 #include "cli/client/config.h"
+#include "cli/cmd/natural.h"
 #include "cli/cmd/output_file.h"
 #include "cli/cmd/watch.h"
 #include "cli/render/escape.h"
 #include "cli/render/human.h"
 #include "cli/spec/parts.h"
+#include "common/base/macro.h"
 #include "common/base/path.h"
 #include "common/base/time.h"
 
@@ -95,6 +99,67 @@ int cmd_table_configured(const struct table *t, const json_t *rows, const struct
     return print_table(t, rows, format, args_bool(args, "quiet"), err);
 }
 
+int cmd_ls(struct cli *cli, const struct args *args, const struct cmd_listing *l,
+           struct sw_err *err)
+{
+    json_auto_t *filters = NULL;
+    json_auto_t *objects = NULL;
+    json_auto_t *rows = json_array();
+
+    if (cmd_filters(args, &filters, err) < 0 || cmd_list(cli, l->path, filters, &objects, err) < 0)
+        return err->code;
+    for (size_t i = 0; i < json_array_size(objects); i++)
+        json_array_append_new(rows,
+                              l->row_of(json_array_get(objects, i), args_bool(args, "no-trunc")));
+    if (l->sort_by != NULL)
+        natural_sort(rows, l->sort_by);
+    return l->setting != NULL ? cmd_table_configured(l->table, rows, args, l->setting, err)
+                              : cmd_table(l->table, rows, args, err);
+}
+
+void cmd_expand(struct sw_buf *url, const char *path, const char *name)
+{
+    const char *mark = strstr(path, "{}");
+
+    sw_buf_add(url, path, mark != NULL ? (size_t)(mark - path) : strlen(path));
+    if (mark != NULL)
+        url_path(url, "", name, mark + 2);
+}
+
+int cmd_call(struct cli *cli, const char *route, const char *name, const json_t *body, json_t **out,
+             struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+    SW_CLEANUP(sw_free_ptr) char *method = NULL;
+
+    cmd_expand(&url, text_cut(route, ' ', &method), name);
+    return cli_call(cli, method, sw_buf_str(&url), body, out, err);
+}
+
+void cmd_query_flag(struct sw_buf *url, const char *key, const struct args *args,
+                    const char *option)
+{
+    if (args_bool(args, option))
+        url_query(url, key, "1");
+}
+
+void cmd_query_value(struct sw_buf *url, const char *key, const struct args *args,
+                     const char *option)
+{
+    if (args_set(args, option))
+        url_query(url, key, args_str(args, option));
+}
+
+ssize_t cmd_upload_buffer(void *buffer, char *out, size_t room)
+{
+    struct sw_buf *b = buffer;
+    const size_t n = SW_MIN(room, b->len);
+
+    memcpy(out, sw_buf_str(b), n);
+    sw_buf_consume(b, n);
+    return (ssize_t)n;
+}
+
 int cmd_get(struct cli *cli, const char *before, const char *name, json_t **out, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
@@ -166,6 +231,45 @@ char *cmd_ago(int64_t then_ns)
     return cli_take(&b);
 }
 
+char *cmd_size(double bytes, int digits)
+{
+    struct sw_buf b = SW_BUF_INIT;
+
+    human_size(&b, bytes, digits);
+    return cli_take(&b);
+}
+
+char *cmd_join(const json_t *array, const char *between)
+{
+    SW_CLEANUP(strv_fini) struct strv texts = { 0 };
+
+    cmd_append_texts(&texts, array);
+    return strv_join(&texts, between);
+}
+
+void row_take(json_t *row, const char *path, char *text)
+{
+    js_set_str(row, path, text);
+    sw_free(text);
+}
+
+void cmd_append(struct strv *out, const struct strv *list)
+{
+    for (size_t i = 0; i < list->n; i++)
+        strv_add(out, list->v[i]);
+}
+
+void cmd_append_texts(struct strv *out, const json_t *array)
+{
+    for (size_t i = 0; i < json_array_size(array); i++)
+        strv_add(out, js_text(json_array_get(array, i)));
+}
+
+const char *cmd_label(const json_t *object, const char *key)
+{
+    return js_text(json_object_get(js_get(object, "Labels"), key));
+}
+
 char *cmd_labels(const json_t *labels)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
@@ -193,6 +297,13 @@ static char *current_directory(void)
         named.st_dev == actual.st_dev && named.st_ino == actual.st_ino)
         return strdup(pwd);
     return realpath(".", NULL);
+}
+
+char *cmd_cwd(void)
+{
+    char cwd[PATH_MAX];
+
+    return cli_strdup(getcwd(cwd, sizeof(cwd)) != NULL ? cwd : "/");
 }
 
 char *cmd_absolute(const char *path)
@@ -262,6 +373,14 @@ void cmd_warnings(const json_t *answer)
     {
         escape_printf(stderr, "%s\n", json_string_value(w));
     }
+}
+
+void cmd_warn_each(const json_t *answer)
+{
+    const json_t *warnings = js_get(answer, "Warnings");
+
+    for (size_t i = 0; i < json_array_size(warnings); i++)
+        escape_printf(stderr, "WARNING: %s\n", js_text(json_array_get(warnings, i)));
 }
 
 static void warn_pairs(void *unused, const char *text)

@@ -55,6 +55,30 @@ char *cmd_format(const struct args *args, const char *setting);
 /** cmd_table_configured() - like cmd_table(), with the format of cmd_format(). */
 int cmd_table_configured(const struct table *t, const json_t *rows, const struct args *args,
                          const char *setting, struct sw_err *err);
+struct cmd_listing {
+    const char *path;
+    const struct table *table;
+    json_t *(*row_of)(const json_t *object, bool full); /* returns a new row. @full: --no-trunc */
+    const char *sort_by; /* a field of the rows; NULL keeps the daemon's order */
+    const char *setting; /* as for cmd_format(); may be NULL */
+};
+
+/** cmd_ls() - list the objects that match --filter, and print a row for each. */
+int cmd_ls(struct cli *cli, const struct args *args, const struct cmd_listing *l,
+           struct sw_err *err);
+
+/** cmd_call() - cli_call() for a @route such as "POST /services/{}/run", with the escaped @name for "{}". */
+int cmd_call(struct cli *cli, const char *route, const char *name, const json_t *body, json_t **out,
+             struct sw_err *err);
+/** cmd_query_flag() - append "@key=1" to the query of @url if the switch @option is on. */
+void cmd_query_flag(struct sw_buf *url, const char *key, const struct args *args,
+                    const char *option);
+/** cmd_query_value() - append @key with the value of @option to the query of @url if that was given. */
+void cmd_query_value(struct sw_buf *url, const char *key, const struct args *args,
+                     const char *option);
+/** cmd_upload_buffer() - a client_stream.on_upload that consumes the struct sw_buf @buffer. */
+ssize_t cmd_upload_buffer(void *buffer, char *out, size_t room);
+
 /** cmd_get() - GET <before><name>. @before: "/nodes/" */
 int cmd_get(struct cli *cli, const char *before, const char *name, json_t **out,
             struct sw_err *err);
@@ -76,26 +100,48 @@ typedef int (*inspect_get)(struct cli *cli, const char *name, struct sw_buf *raw
                            struct sw_err *err);
 /* Human form of one object. */
 typedef void (*inspect_pretty)(struct cli *cli, struct sw_buf *out, const json_t *object);
-/** cmd_inspect() - print all operands as one JSON array, or by --format, or by @pretty. */
-int cmd_inspect(struct cli *cli, const struct args *args, inspect_get get, inspect_pretty pretty,
+struct inspection {
+    const char *path;      /* of an object, with "{}" for its name */
+    inspect_get get;       /* if there is no such path */
+    inspect_pretty pretty; /* may be NULL */
+};
+
+/** cmd_inspect() - print all operands as one JSON array, or by --format or --pretty. Without operands, it
+ * prints the one object at @how.path. */
+int cmd_inspect(struct cli *cli, const struct args *args, struct inspection how,
                 struct sw_err *err);
 /** cmd_inspect_names() - the same with the names in @names. */
 int cmd_inspect_names(struct cli *cli, const struct strv *names, const char *format,
-                      inspect_get get, inspect_pretty pretty, struct sw_err *err);
-/** inspect_path() - GET <before><name><after> into @raw: the body of most inspect_get functions. */
-int inspect_path(struct cli *cli, const char *before, const char *name, const char *after,
-                 struct sw_buf *raw, struct sw_err *err);
+                      struct inspection how, struct sw_err *err);
+/** cmd_expand() - append @path to @url, with the escaped @name for "{}". */
+void cmd_expand(struct sw_buf *url, const char *path, const char *name);
+/** inspect_path() - GET @path, with @name for "{}", into @raw. */
+int inspect_path(struct cli *cli, const char *path, const char *name, struct sw_buf *raw,
+                 struct sw_err *err);
 
 /** cmd_id() - 12 characters of an id, or all of it. Returned. */
 char *cmd_id(const char *id, bool full);
 int64_t cmd_time(const json_t *object, const char *path); /* RFC 3339 in ns since 1970, 0: never */
 char *cmd_ago(int64_t then_ns);
+/** cmd_size() - human_size() as a string. Returned. */
+char *cmd_size(double bytes, int digits);
+/** cmd_join() - the strings of @array with the separator @between. Returned. */
+char *cmd_join(const json_t *array, const char *between);
+/** row_take() - js_set_str() for a @text that is owned. */
+void row_take(json_t *row, const char *path, char *text);
+/** cmd_append(), cmd_append_texts() - append copies of the strings of a list or of a JSON array to @out. */
+void cmd_append(struct strv *out, const struct strv *list);
+void cmd_append_texts(struct strv *out, const json_t *array);
+/** cmd_label() - the value of @key in the member "Labels" of @object, or "". Borrowed. */
+const char *cmd_label(const json_t *object, const char *key);
 /** cmd_labels() - "a=b,c=d". Returned. */
 char *cmd_labels(const json_t *labels);
 /** cmd_read() - a whole file; "-" is standard input. At most @max bytes. */
 int cmd_read(const char *path, size_t max, struct sw_buf *out, struct sw_err *err);
 /** cmd_write() - save @text with output_file_save(), without flags. Return: 0; -errno. */
 int cmd_write(const char *path, const char *text, struct sw_err *err);
+/** cmd_cwd() - the working directory, with symbolic links resolved; "/" if it is unknown. Returned. */
+char *cmd_cwd(void);
 /** cmd_absolute() - @path as an absolute path without "." and ".." components. Symbolic links are
  * not resolved. Release with sw_free(). */
 char *cmd_absolute(const char *path);
@@ -107,8 +153,10 @@ int cmd_label_options(const struct cli *cli, const struct args *args, json_t *la
 /** cmd_confirm() - ask on the terminal; no input means no. */
 bool cmd_confirm(const char *question);
 const char *cmd_getenv(void *unused, const char *name); /* an env_lookup */
-/** cmd_print() - a JSON string list, one a line, to standard error: warnings of an answer. */
+/** cmd_warnings() - a JSON string list, one a line, to standard error: warnings of an answer. */
 void cmd_warnings(const json_t *answer);
+/** cmd_warn_each() - the same, with the prefix "WARNING: ". */
+void cmd_warn_each(const json_t *answer);
 /** cmd_is_swarmd() - whether @info, the answer to GET /info, is that of swarmd. */
 bool cmd_is_swarmd(const json_t *info);
 

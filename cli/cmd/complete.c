@@ -9,6 +9,7 @@
 
 #include "cli/base/text.h"
 #include "cli/client/context.h"
+#include "cli/cmd/common.h"
 #include "cli/cmd/endpoint.h"
 #include "cli/cmd/root.h"
 #include "cli/cmd/stack/short_names.h"
@@ -102,8 +103,7 @@ static void add_short_names(const struct complete *c, const json_t *services, st
     {
         const char *name = js_str(each, "Spec.Name");
 
-        if (strcmp(js_text(json_object_get(js_get(each, "Spec.Labels"), STACK_LABEL)), stack) ==
-                0 &&
+        if (strcmp(cmd_label(js_get(each, "Spec"), STACK_LABEL), stack) == 0 &&
             text_prefix(name, stack) && name[strlen(stack)] == '_' &&
             !strv_has(names, name + strlen(stack) + 1))
             strv_add(names, name + strlen(stack) + 1);

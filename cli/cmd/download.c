@@ -16,9 +16,8 @@ static int receive(struct cli *cli, const char *path, struct output_file *out, s
     struct client_stream s = {
         .method = "GET", .path = path, .upload_fd = -1, .on_data = put, .arg = out
     };
-    struct client *c = NULL;
 
-    if (cli_client(cli, &c, err) < 0 || client_stream(c, &s, err) < 0)
+    if (cli_stream(cli, &s, err) < 0)
         return err->code;
     return output_file_commit(out, err);
 }

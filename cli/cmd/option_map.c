@@ -1,13 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/cmd/option_map.h"
 
-static json_t *map_of(const struct strv *list)
+json_t *option_map_pairs(json_t *object, const struct strv *pairs)
 {
-    json_t *map = json_object();
-
-    for (size_t i = 0; i < list->n; i++)
-        js_map_set(map, list->v[i]);
-    return map;
+    for (size_t i = 0; i < pairs->n; i++)
+        js_map_set(object, pairs->v[i]);
+    return object;
 }
 
 static json_t *value_of(const struct args *args, const struct option_map *p)
@@ -28,7 +26,7 @@ static json_t *value_of(const struct args *args, const struct option_map *p)
     case AS_LIST:
         return js_strings(args_list(args, p->option));
     case AS_MAP:
-        return map_of(args_list(args, p->option));
+        return option_map_pairs(json_object(), args_list(args, p->option));
     case AS_FLOAT:
         break;
     }
@@ -51,4 +49,18 @@ bool option_map_any(const struct args *args, const struct option_map *places, si
             return true;
     }
     return false;
+}
+
+int option_map_parse(json_t *object, const char *path, const struct strv *values,
+                     int (*parse)(const char *s, json_t **out, struct sw_err *err),
+                     struct sw_err *err)
+{
+    for (size_t i = 0; i < values->n; i++) {
+        json_t *one = NULL;
+
+        if (parse(values->v[i], &one, err) < 0)
+            return err->code;
+        json_array_append_new(js_arr(object, path), one);
+    }
+    return 0;
 }

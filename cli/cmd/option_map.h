@@ -29,4 +29,12 @@ void option_map_apply(json_t *object, const struct args *args, const struct opti
                       size_t n);
 bool option_map_any(const struct args *args, const struct option_map *places, size_t n);
 
+/** option_map_pairs() - set a member of @object for each "K=V" of @pairs. Return: @object. */
+json_t *option_map_pairs(json_t *object, const struct strv *pairs);
+/** option_map_parse() - append each of @values, converted by @parse, to the array at @path of @object. Without
+ * values, no array is created. */
+int option_map_parse(json_t *object, const char *path, const struct strv *values,
+                     int (*parse)(const char *s, json_t **out, struct sw_err *err),
+                     struct sw_err *err);
+
 #endif

@@ -410,3 +410,12 @@ ssize_t pack_read(void *pack, char *out, size_t room)
     p->size += n;
     return (ssize_t)n;
 }
+
+void pack_put(struct sw_buf *out, const struct tar_entry *e, const void *content)
+{
+    static const char zeros[TAR_BLOCK];
+
+    tar_put(out, e);
+    sw_buf_add(out, content, (size_t)e->size);
+    sw_buf_add(out, zeros, tar_padding(e->size));
+}

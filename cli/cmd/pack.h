@@ -5,6 +5,7 @@
 
 #include "cli/client/client.h"
 #include "cli/spec/copy.h"
+#include "common/tar/tar.h"
 
 struct pack; /* opaque */
 
@@ -32,6 +33,9 @@ ssize_t pack_read(void *pack, char *out, size_t room);
 uint64_t pack_size(const struct pack *p);         /* bytes produced so far */
 uint64_t pack_content_size(const struct pack *p); /* how much of pack_measure() that covers */
 void pack_close(struct pack *p);
+
+/** pack_put() - append @e and its @e->size bytes of @content to the archive @out. */
+void pack_put(struct sw_buf *out, const struct tar_entry *e, const void *content);
 
 struct unpack; /* opaque */
 

@@ -10,6 +10,7 @@
 #include "cli/base/text.h"
 #include "cli/client/auth.h"
 #include "cli/cmd/common.h"
+#include "cli/cmd/option_map.h"
 #include "cli/cmd/stream.h"
 #include "cli/render/human.h"
 
@@ -71,9 +72,7 @@ static void add_pairs(struct sw_buf *url, const char *key, const struct strv *li
 {
     json_auto_t *o = json_object();
 
-    for (size_t i = 0; i < list->n; i++)
-        js_map_set(o, list->v[i]);
-    add_json(url, key, o);
+    add_json(url, key, option_map_pairs(o, list));
 }
 
 static int add_limits(struct sw_buf *url, const struct args *args, struct sw_err *err)
@@ -94,11 +93,10 @@ static int add_limits(struct sw_buf *url, const struct args *args, struct sw_err
 static void add_cache_sources(struct sw_buf *url, const struct args *args)
 {
     SW_CLEANUP(strv_fini) struct strv images = { 0 };
-    json_auto_t *list = json_array();
+    json_auto_t *list = NULL;
 
     build_cache_sources(args, &images);
-    for (size_t i = 0; i < images.n; i++)
-        (void)json_array_append_new(list, json_string(images.v[i]));
+    list = js_strings(&images);
     if (images.n > 0)
         add_json(url, "cachefrom", list);
 }
@@ -121,7 +119,6 @@ static void write_query(struct sw_buf *url, const struct args *args, const char 
 {
     const struct strv *tags = args_list(args, "tag");
     const struct strv *hosts = args_list(args, "add-host");
-    char number[24];
 
     sw_buf_puts(url, "/build");
     for (size_t i = 0; i < tags->n; i++)
@@ -134,18 +131,12 @@ static void write_query(struct sw_buf *url, const struct args *args, const char 
     url_query(url, "target", args_str(args, "target"));
     url_query(url, "platform", args_str(args, "platform"));
     url_query(url, "version", "1");
-    (void)snprintf(number, sizeof(number), "%lld", (long long)args_bytes(args, "memory"));
-    url_query(url, "memory", number);
-    (void)snprintf(number, sizeof(number), "%lld", (long long)args_bytes(args, "shm-size"));
-    url_query(url, "shmsize", number);
-    if (args_bool(args, "no-cache"))
-        url_query(url, "nocache", "1");
-    if (args_bool(args, "pull"))
-        url_query(url, "pull", "1");
-    if (args_bool(args, "quiet"))
-        url_query(url, "q", "1");
-    if (args_bool(args, "squash"))
-        url_query(url, "squash", "1");
+    sw_buf_printf(url, "&memory=%lld&shmsize=%lld", (long long)args_bytes(args, "memory"),
+                  (long long)args_bytes(args, "shm-size"));
+    cmd_query_flag(url, "nocache", args, "no-cache");
+    cmd_query_flag(url, "pull", args, "pull");
+    cmd_query_flag(url, "q", args, "quiet");
+    cmd_query_flag(url, "squash", args, "squash");
 }
 
 int build_run_classic(struct cli *cli, const struct args *args, struct sw_err *err)

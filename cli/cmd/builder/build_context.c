@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "cli/cmd/builder/build.h"
+#include "cli/cmd/common.h"
 #include "cli/cmd/pack.h"
 #include "common/base/fd.h"
 #include "common/base/macro.h"
@@ -85,13 +86,10 @@ static int read_file(const char *path, struct sw_buf *out, struct sw_err *err)
 /* Adds a Dockerfile that is not part of the directory to the archive, as @name. */
 static void add_dockerfile(struct context *x, const struct sw_buf *text, const char *name)
 {
-    static const char zeros[TAR_BLOCK];
     struct tar_entry e = { .type = TAR_FILE, .mode = 0644, .size = text->len };
 
     e.path = cli_strdup(name);
-    tar_put(&x->first, &e);
-    sw_buf_add(&x->first, text->data, text->len);
-    sw_buf_add(&x->first, zeros, tar_padding(text->len));
+    pack_put(&x->first, &e, text->data);
     tar_entry_fini(&e);
     sw_free(x->file);
     x->file = cli_strdup(name);
@@ -185,11 +183,11 @@ static int open_folder(struct context *x, const char *folder, const char *file, 
         r = read_ignore(x, folder, err);
     if (r == 0)
         r = pack_open(&x->pack, inside, &x->plan, err);
-    if (r == 0)
-        pack_filter(x->pack, filter_entry, x);
-    if (r == 0)
-        pack_strict(x->pack, &x->why);
-    return r;
+    if (r < 0)
+        return r;
+    pack_filter(x->pack, filter_entry, x);
+    pack_strict(x->pack, &x->why);
+    return 0;
 }
 
 /* ---- standard input -------------------------------------------------------------------------- */
@@ -234,13 +232,10 @@ ssize_t context_read(struct context *x, char *out, size_t room)
 {
     ssize_t n;
 
-    if (x->first.len > 0) {
-        n = (ssize_t)SW_MIN(room, x->first.len);
-        memcpy(out, x->first.data, (size_t)n);
-        sw_buf_consume(&x->first, (size_t)n);
-    } else {
+    if (x->first.len > 0)
+        n = cmd_upload_buffer(&x->first, out, room);
+    else
         n = x->pack != NULL ? pack_read(x->pack, out, room) : read(STDIN_FILENO, out, room);
-    }
     x->size += n > 0 ? (uint64_t)n : 0;
     return n;
 }

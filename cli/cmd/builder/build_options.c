@@ -207,8 +207,7 @@ void build_cache_sources(const struct args *args, struct strv *out)
 
         if (strchr(given->v[i], '=') == NULL)
             text_split(given->v[i], ',', out);
-        else if (build_fields(given->v[i], known, f, &ignored) == 0 &&
-                 strcmp(js_str(f, "type"), "registry") == 0)
+        else if (build_fields(given->v[i], known, f, &ignored) == 0 && js_is(f, "type", "registry"))
             strv_add(out, js_str(f, "ref"));
         else
             fprintf(stderr, "WARNING: --cache-from %s is not supported and is not used\n",

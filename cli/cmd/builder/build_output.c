@@ -8,6 +8,7 @@
 
 #include "cli/base/text.h"
 #include "cli/cmd/builder/build_session.h"
+#include "cli/cmd/common.h"
 #include "common/io/file.h"
 
 static int on_folder(void *arg, const char *data, size_t n, struct sw_err *err)
@@ -85,8 +86,7 @@ int build_output_open(struct build_output *out, struct solve_request *o, const s
     const struct strv *given = args_list(args, "output");
     const struct strv *tags = args_list(args, "tag");
 
-    for (size_t i = 0; i < tags->n; i++)
-        strv_add(&o->tags, tags->v[i]);
+    cmd_append(&o->tags, tags);
     if (given->n > 0 && read_output(out, o, given->v[0], err) < 0)
         return sw_err_wrap(err, "--output %s", given->v[0]);
     out->push = out->push || args_bool(args, "push");

@@ -9,6 +9,7 @@
 #include "cli/base/text.h"
 #include "cli/cmd/builder/build_session.h"
 #include "cli/cmd/common.h"
+#include "common/base/path.h"
 #include "common/io/file.h"
 #include "common/rules/archive.h"
 #include "common/tar/tar.h"
@@ -52,14 +53,13 @@ static int add_named(struct solve_request *o, const char *pair, struct sw_err *e
 static int read_dockerfile(struct solve_request *o, const char *path, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *ignore = cli_printf("%s.dockerignore", path);
-    const char *slash = strrchr(path, '/');
 
     if (cmd_read(path, FILE_MAX, &o->dockerfile, err) < 0)
         return sw_err_wrap(err, "failed to read dockerfile");
     js_put(o->attrs, "dockerfilekey", "dockerfile");
     if (strcmp(path, "-") == 0)
         return 0;
-    js_put(o->attrs, "filename", slash != NULL ? slash + 1 : path);
+    js_put(o->attrs, "filename", sw_path_base(path));
     o->has_ignore = access(ignore, F_OK) == 0;
     return o->has_ignore ? cmd_read(ignore, FILE_MAX, &o->ignore, err) : 0;
 }

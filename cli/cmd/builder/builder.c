@@ -71,14 +71,6 @@ static int run_use(struct cli *cli, const struct args *args, struct sw_err *err)
     return describe(cli, args, b, err);
 }
 
-static void set_size(json_t *row, const char *key, int64_t bytes)
-{
-    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
-
-    human_size(&text, (double)bytes, 4);
-    js_set_str(row, key, sw_buf_str(&text));
-}
-
 #define DU_COLUMNS "{{.ID}}\t{{.Reclaimable}}\t{{.Size}}\t{{.LastUsedAt}}"
 
 static int run_du(struct cli *cli, const struct args *args, struct sw_err *err)
@@ -101,18 +93,16 @@ static int run_du(struct cli *cli, const struct args *args, struct sw_err *err)
         return err->code;
     json_array_foreach(js_get(usage, "BuildCache"), i, row)
     {
-        SW_CLEANUP(sw_free_ptr) char *used = cmd_ago(cmd_time(row, "LastUsedAt"));
-
         total += js_int(row, "Size");
         unused += js_bool(row, "InUse") ? 0 : js_int(row, "Size");
         js_set_bool(row, "Reclaimable", !js_bool(row, "InUse"));
-        js_set_str(row, "LastUsedAt", used);
-        set_size(row, "Size", js_int(row, "Size"));
+        row_take(row, "LastUsedAt", cmd_ago(cmd_time(row, "LastUsedAt")));
+        row_take(row, "Size", cmd_size((double)js_int(row, "Size"), 4));
     }
     if (cmd_table(&table, js_get(usage, "BuildCache"), args, err) < 0)
         return err->code;
-    set_size(usage, "Reclaimable", unused);
-    set_size(usage, "Total", total);
+    row_take(usage, "Reclaimable", cmd_size((double)unused, 4));
+    row_take(usage, "Total", cmd_size((double)total, 4));
     if (!args_set(args, "format"))
         printf("Reclaimable:\t%s\nTotal:\t\t%s\n", js_str(usage, "Reclaimable"),
                js_str(usage, "Total"));

@@ -34,23 +34,21 @@ static const struct table table = {
     "Name",
 };
 
+static json_t *row_of(const json_t *certificate, bool full)
+{
+    json_t *row = json_object();
+
+    (void)full;
+    for (size_t k = 0; k < SW_ARRAY_LEN(columns); k++)
+        js_put(row, columns[k].field, js_str(certificate, columns[k].field));
+    return row;
+}
+
 static int cert_ls(struct cli *cli, const struct args *args, struct sw_err *err)
 {
-    json_auto_t *certificates = NULL;
-    json_auto_t *rows = json_array();
+    static const struct cmd_listing listing = { "/certificates", &table, row_of, "Name", NULL };
 
-    if (cli_get(cli, "/certificates", &certificates, err) < 0)
-        return err->code;
-    for (size_t i = 0; i < json_array_size(certificates); i++) {
-        json_t *row = json_object();
-
-        for (size_t k = 0; k < SW_ARRAY_LEN(columns); k++)
-            js_put(row, columns[k].field,
-                   js_str(json_array_get(certificates, i), columns[k].field));
-        json_array_append_new(rows, row);
-    }
-    natural_sort(rows, "Name");
-    return cmd_table(&table, rows, args, err);
+    return cmd_ls(cli, args, &listing, err);
 }
 
 static int cert_add(struct cli *cli, const struct args *args, struct sw_err *err)
@@ -73,13 +71,9 @@ static int cert_add(struct cli *cli, const struct args *args, struct sw_err *err
     return 0;
 }
 
-static int call_one(struct cli *cli, const char *method, const char *name, const char *after,
-                    struct sw_err *err)
+static int call_one(struct cli *cli, const char *route, const char *name, struct sw_err *err)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
-
-    url_path(&url, "/certificates/", name, after);
-    if (cli_call(cli, method, sw_buf_str(&url), NULL, NULL, err) < 0)
+    if (cmd_call(cli, route, name, NULL, NULL, err) < 0)
         return err->code;
     printf("%s\n", name);
     return 0;
@@ -88,7 +82,7 @@ static int call_one(struct cli *cli, const char *method, const char *name, const
 /* Return: the fingerprint of the added certificate of the listed name @c, or "". */
 static const char *added_fingerprint(const json_t *c)
 {
-    return strcmp(js_str(c, "Source"), "added") == 0 ? js_str(c, "Fingerprint") : "";
+    return js_is(c, "Source", "added") ? js_str(c, "Fingerprint") : "";
 }
 
 static void warn_of_other_names(const json_t *certificates, const char *name)
@@ -123,7 +117,7 @@ static int remove_one(struct cli *cli, const struct args *args, const char *name
 
     (void)args;
     if (cli_get(cli, "/certificates", &before, err) < 0 ||
-        call_one(cli, "DELETE", name, "", err) < 0)
+        call_one(cli, "DELETE /certificates/{}", name, err) < 0)
         return err->code;
     warn_of_other_names(before, name);
     return 0;
@@ -132,7 +126,7 @@ static int remove_one(struct cli *cli, const struct args *args, const char *name
 static int renew_one(struct cli *cli, const struct args *args, const char *name, struct sw_err *err)
 {
     (void)args;
-    return call_one(cli, "POST", name, "/renew", err);
+    return call_one(cli, "POST /certificates/{}/renew", name, err);
 }
 
 static int print_ca(const json_t *ca, struct sw_err *err)

@@ -123,7 +123,7 @@ static void set_labels(const struct composing *x, const struct compose_replica *
 static json_t *with_target(const json_t *list, const char *key, const char *target)
 {
     for (size_t i = 0; i < json_array_size(list); i++) {
-        if (strcmp(js_str(json_array_get(list, i), key), target) == 0)
+        if (js_is(json_array_get(list, i), key, target))
             return json_array_get(list, i);
     }
     return NULL;
@@ -157,10 +157,10 @@ static void inherit_volumes(const json_t *older, const json_t *service, json_t *
         const json_t *declared = with_target(js_get(service, "volumes"), "target", target);
         json_t *mount = with_target(js_get(body, "HostConfig.Mounts"), "Target", target);
 
-        if (strcmp(js_str(had, "Type"), "volume") != 0 ||
+        if (!js_is(had, "Type", "volume") ||
             json_object_get(js_get(body, "HostConfig.Tmpfs"), target) != NULL)
             continue;
-        if (strcmp(js_str(mount, "Type"), "volume") == 0 && *js_str(mount, "Source") == '\0')
+        if (js_is(mount, "Type", "volume") && *js_str(mount, "Source") == '\0')
             js_set_str(mount, "Source", js_str(had, "Name"));
         else if (declared == NULL && is_declared(js_get(older, "Config.Volumes"), target))
             json_array_append_new(js_arr(body, "HostConfig.Mounts"),
@@ -197,7 +197,6 @@ int compose_body(struct composing *x, const struct compose_replica *r, json_t **
                  struct sw_err *err)
 {
     json_auto_t *service = resolved(x, compose_service(x, r->service), true);
-    SW_CLEANUP(sw_free_ptr) char *image = compose_image_name(x, r->service);
     struct request_names names = { .container = r->name };
     json_auto_t *body = NULL;
     int done;
@@ -209,7 +208,7 @@ int compose_body(struct composing *x, const struct compose_replica *r, json_t **
     strv_fini(&names.links);
     if (done < 0 || set_security(x, service, body, err) < 0)
         return sw_err_wrap(err, "service %s", r->service);
-    js_set_str(body, "Image", image);
+    row_take(body, "Image", compose_image_name(x, r->service));
     set_labels(x, r, body);
     inherit_volumes(r->predecessor, service, body);
     container_proxies(x->cli, body);
@@ -269,9 +268,7 @@ int compose_make(struct composing *x, const struct compose_replica *r, json_t *b
     if (write_files(x, service, "secrets", made, err) < 0 ||
         write_files(x, service, "configs", made, err) < 0 ||
         (auths != NULL && socket_put_credentials(x->client, made, auths, err) < 0)) {
-        SW_CLEANUP(sw_free_ptr) char *path = cli_printf("/containers/%s", made);
-
-        (void)client_call(x->client, "DELETE", path, NULL, NULL, &ignored);
+        (void)cmd_call(x->cli, "DELETE /containers/{}", made, NULL, NULL, &ignored);
         return sw_err_wrap(err, "service %s", r->service);
     }
     *id = cli_strdup(made);

@@ -36,7 +36,7 @@ static bool is_ours(const struct composing *x, const char *section, const char *
         return x->named.n == 0;
     json_object_foreach(js_get(x->model, section), key, object)
     {
-        if (strcmp(js_str(object, "name"), name) == 0)
+        if (js_is(object, "name", name))
             return !js_bool(object, "external") && compose_is_used(x, section, key);
     }
     return false;

@@ -340,8 +340,7 @@ int compose_follow(struct composing *x, const struct strv *services, bool past, 
         !args_bool(x->args, "no-color") &&
         (strcmp(ansi, "always") == 0 ||
          (strcmp(ansi, "never") != 0 && getenv("NO_COLOR") == NULL && isatty(STDOUT_FILENO)));
-    for (size_t i = 0; i < services->n; i++)
-        strv_add(&f->shown, services->v[i]);
+    cmd_append(&f->shown, services);
     x->follow = f;
     sw_fd_allow(8 * PROJECT_REPLICAS_MAX);
     return poll_containers(x, true, err);

@@ -23,11 +23,9 @@ char *compose_image_name(const struct composing *x, const char *service)
 static int look_up(struct composing *x, const char *service, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *name = compose_image_name(x, service);
-    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     json_auto_t *image = NULL;
 
-    url_path(&url, "/images/", name, "/json");
-    if (cli_get(x->cli, sw_buf_str(&url), &image, err) < 0)
+    if (cmd_call(x->cli, "GET /images/{}/json", name, NULL, &image, err) < 0)
         return err->code == SW_E_NOT_FOUND ? IMAGE_ABSENT : sw_err_wrap(err, "service %s", service);
     js_put(x->images, service, js_str(image, "Id"));
     return 0;
@@ -92,9 +90,9 @@ static int ensure_mounted_images(struct composing *x, const json_t *service, str
         SW_CLEANUP(sw_buf_fini) struct sw_buf raw = SW_BUF_INIT;
         int r;
 
-        if (strcmp(js_str(mount, "type"), "image") != 0 || strcmp(policy, "never") == 0)
+        if (!js_is(mount, "type", "image") || strcmp(policy, "never") == 0)
             continue;
-        r = inspect_path(x->cli, "/images/", name, "/json", &raw, err);
+        r = inspect_path(x->cli, "/images/{}/json", name, &raw, err);
         if (r == SW_E_NOT_FOUND || (r == 0 && schema_always_pulls(policy)))
             r = pull(x, service, name, err);
         if (r < 0)

@@ -152,10 +152,9 @@ int compose_wait(struct composing *x, struct sw_err *err)
         return sw_err_set(err, SW_E_NOT_FOUND, "no containers for project \"%s\"", x->name);
     for (size_t i = 0; i < json_array_size(replicas); i++) {
         const char *id = js_str(json_array_get(replicas, i), "Id");
-        SW_CLEANUP(sw_free_ptr) char *path = cli_printf("/containers/%s/wait", id);
         json_auto_t *answer = NULL;
 
-        if (client_call(x->client, "POST", path, NULL, &answer, err) < 0)
+        if (cmd_call(x->cli, "POST /containers/{}/wait", id, NULL, &answer, err) < 0)
             return err->code;
         printf("container \"%s\" exited with status code %d\n", id,
                (int)js_int(answer, "StatusCode"));

@@ -25,7 +25,7 @@ static int find(struct composing *x, const char *kind, const json_t *wanted, jso
         return r;
     if (r < 0 && external)
         return sw_err_set(err, r, "%s %s declared as external, but could not be found", kind, name);
-    if (!external && strcmp(js_str(*found, "Name"), name) != 0) /* "db" also matches an ID prefix */
+    if (!external && !js_is(*found, "Name", name)) /* "db" also matches an ID prefix */
         return OBJECT_ABSENT;
     if (!external && strcmp(compose_label(*found, "project"), x->name) != 0)
         fprintf(stderr,
@@ -145,7 +145,7 @@ bool compose_is_used(const struct composing *x, const char *section, const char 
         if (json_object_get(uses, key) != NULL)
             return true;
         for (size_t k = 0; k < json_array_size(uses); k++) {
-            if (strcmp(js_str(json_array_get(uses, k), "source"), key) == 0)
+            if (js_is(json_array_get(uses, k), "source", key))
                 return true;
         }
     }

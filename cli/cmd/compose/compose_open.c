@@ -37,8 +37,7 @@ void compose_split_setting(const struct strv *given, const char *variable, char 
 
     if (given->n == 0 && variable != NULL)
         text_split(variable, separator, &parts);
-    for (size_t i = 0; i < given->n; i++)
-        strv_add(out, given->v[i]);
+    cmd_append(out, given);
     for (size_t i = 0; i < parts.n; i++) {
         if (*sw_text_trim(parts.v[i]) != '\0')
             strv_add(out, sw_text_trim(parts.v[i]));
@@ -135,8 +134,7 @@ static int read_dotenv(struct composing *x, const struct compose_world *w, const
         return 0;
     if (project_dotenv(w, path, false, &all, err) < 0)
         return err->code;
-    for (size_t i = 0; i < x->variables.n; i++)
-        strv_add(&all, x->variables.v[i]);
+    cmd_append(&all, &x->variables);
     strv_fini(&x->variables);
     x->variables = all;
     all = (struct strv){ 0 };
@@ -286,14 +284,12 @@ static int choose(struct composing *x, bool needs, struct sw_err *err)
 static int check_not_a_stack(struct composing *x, unsigned how, struct sw_err *err)
 {
     const bool is_harmless = json_array_size(x->containers) > 0 && !args_bool(x->args, "volumes");
-    json_auto_t *filters = NULL;
     json_auto_t *services = NULL;
     struct sw_err ignored;
 
     if ((how & COMPOSE_STARTS) == 0 && ((how & COMPOSE_CHANGES) == 0 || is_harmless))
         return 0;
-    if (stack_filter(NULL, x->name, &filters, &ignored) < 0 ||
-        cmd_list(x->cli, "/services", filters, &services, &ignored) < 0 ||
+    if (stack_list(x->cli, "/services", x->name, &services, &ignored) < 0 ||
         json_array_size(services) == 0)
         return 0;
     fprintf(stderr,

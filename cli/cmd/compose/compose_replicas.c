@@ -54,7 +54,7 @@ static bool is_outdated(const struct composing *x, const char *name, const json_
             return true;
     }
     return strcmp(compose_label(c, "config-hash"), hash) != 0 ||
-           strcmp(js_str(c, "ImageID"), js_text(json_object_get(x->images, name))) != 0 ||
+           !js_is(c, "ImageID", js_text(json_object_get(x->images, name))) ||
            lacks_volume(x, service, c);
 }
 
@@ -185,7 +185,7 @@ static int converge(struct composing *x, const char *service, int64_t wanted, st
         number = js_int(kept, "Number");
         if (is_outdated(x, service, kept))
             json_array_append(outdated, kept);
-        else if (strcmp(js_str(kept, "State"), "running") == 0)
+        else if (js_is(kept, "State", "running"))
             compose_report(x, "Container", js_str(kept, "Name"), "Running");
     }
     if (!x->keep_surplus && compose_discard(x, surplus, err) < 0)

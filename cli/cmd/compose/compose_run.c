@@ -35,7 +35,7 @@ static int add_volume(struct composing *x, json_t *service, const char *text, js
         return err->code;
     text_split(text, ':', &parts);
     for (size_t i = json_array_size(volumes); i-- > 0;) {
-        if (strcmp(js_str(json_array_get(volumes, i), "target"), parts.v[parts.n > 1]) == 0)
+        if (js_is(json_array_get(volumes, i), "target", parts.v[parts.n > 1]))
             json_array_remove(volumes, i);
     }
     declared = project_get(x->model, "volumes", parts.v[0]);
@@ -135,7 +135,6 @@ int compose_run(struct composing *x, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *keys = terminal_keys(x->args);
     SW_CLEANUP(sw_free_ptr) char *id = NULL;
-    SW_CLEANUP(sw_free_ptr) char *start = NULL;
     json_auto_t *binds = json_array();
     bool detach = args_bool(x->args, "detach");
     struct foreground f = {
@@ -157,6 +156,5 @@ int compose_run(struct composing *x, struct sw_err *err)
     if (!detach)
         return foreground(x->cli, &f, &status, err) < 0 ? err->code : status;
     puts(id);
-    start = cli_printf("/containers/%s/start", id);
-    return cmd_post(x->cli, start, NULL, err);
+    return cmd_call(x->cli, "POST /containers/{}/start", id, NULL, NULL, err);
 }

@@ -160,7 +160,7 @@ int compose_images(struct composing *x, struct sw_err *err)
 
         json_array_foreach(images, k, image)
         {
-            if (strcmp(js_str(image, "Id"), js_str(c, "ImageID")) == 0)
+            if (js_is(image, "Id", js_str(c, "ImageID")))
                 image_rows(names, image, false);
         }
         if (json_array_append(rows, json_array_get(names, 0)) == 0)
@@ -225,12 +225,6 @@ int compose_ls(struct cli *cli, const struct args *args, struct sw_err *err)
 
 /* ---- config ---------------------------------------------------------------------------------- */
 
-static void add_texts(struct strv *lines, const json_t *list)
-{
-    for (size_t i = 0; i < json_array_size(list); i++)
-        strv_add(lines, js_text(json_array_get(list, i)));
-}
-
 /* Prints the lists that options like --services ask for. Returns false if there is no such
  * option. */
 static bool print_names(struct composing *x)
@@ -257,13 +251,13 @@ static bool print_names(struct composing *x)
         if (images)
             strv_take(&lines, compose_image_name(x, name));
         if (profiles)
-            add_texts(&lines, js_get(each, "profiles"));
+            cmd_append_texts(&lines, js_get(each, "profiles"));
         if (strv_has(&hashes, "*") || strv_has(&hashes, name))
             strv_take(&lines, cli_printf("%s %s", name, hash));
     }
     json_object_foreach(x->dormant, name, each)
     {
-        add_texts(&lines, profiles ? each : NULL);
+        cmd_append_texts(&lines, profiles ? each : NULL);
     }
     print_lines(&lines);
     return asked;

@@ -36,8 +36,7 @@ int compose_hooks(struct composing *x, const json_t *container, const char *whic
         for (size_t k = 0; k < SW_ARRAY_LEN(same); k++)
             compose_append_option(&words, same[k][1], js_get(hook, same[k][0]));
         strv_add(&words, js_str(container, "Id"));
-        for (size_t k = 0; k < js_len(hook, "command"); k++)
-            strv_add(&words, js_text(json_array_get(js_get(hook, "command"), k)));
+        cmd_append_texts(&words, js_get(hook, "command"));
         status = command_call(x->cli, &words);
         if (status != 0)
             return sw_err_set(err, SW_E_INTERNAL, "container %s: its %s hook exited with status %d",
@@ -165,7 +164,7 @@ static const char *goal_of(const struct composing *x, const char *service)
     for (size_t i = 0; i < x->chosen.n; i++) {
         const json_t *needs = js_get(compose_service(x, x->chosen.v[i]), "depends_on");
 
-        if (strcmp(js_str(json_object_get(needs, service), "condition"), COMPLETED) == 0)
+        if (js_is(json_object_get(needs, service), "condition", COMPLETED))
             return COMPLETED;
     }
     return RUNNING;
@@ -209,8 +208,7 @@ static int start_ready(struct composing *x, enum compose_action action, struct s
         json_array_extend(wave, replicas);
         strv_add(&ready, x->chosen.v[i]);
     }
-    for (size_t i = 0; i < ready.n; i++)
-        strv_add(started, ready.v[i]);
+    cmd_append(started, &ready);
     return compose_act(x, action, wave, err);
 }
 

@@ -24,7 +24,7 @@ const char *compose_label(const json_t *object, const char *name)
 {
     SW_CLEANUP(sw_free_ptr) char *key = cli_printf(COMPOSE_LABEL "%s", name);
 
-    return js_text(json_object_get(js_get(object, "Labels"), key));
+    return cmd_label(object, key);
 }
 
 char *compose_hash(const json_t *hashed)
@@ -178,13 +178,12 @@ static void begin(struct composing *x, const struct action *a, const json_t *c,
     struct client_stream s = { .method = a->method, .upload_fd = -1 };
 
     compose_report_begin(x, "Container", js_str(c, "Name"), a->begun);
-    if (a->before != NULL && strcmp(js_str(c, "State"), "running") == 0 &&
+    if (a->before != NULL && js_is(c, "State", "running") &&
         compose_hooks(x, c, a->before, outcome) < 0)
         /* a failing hook must not prevent the stop */
         escape_printf(stderr, "WARNING: %s\n", outcome->msg);
     url_path(&url, "/containers/", js_str(c, "Id"), a->path);
-    if (args_set(x->args, a->option))
-        url_query(&url, a->parameter, args_str(x->args, a->option));
+    cmd_query_value(&url, a->parameter, x->args, a->option);
     s.path = sw_buf_str(&url);
     (void)streams_add(x->streams, x->client, &s, outcome, outcome);
 }

@@ -9,25 +9,15 @@
 
 int container_get(struct cli *cli, const char *name, json_t **out, struct sw_err *err)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
-
-    url_path(&url, "/containers/", name, "/json");
-    return cli_get(cli, sw_buf_str(&url), out, err);
-}
-
-static int get_raw(struct cli *cli, const char *name, struct sw_buf *raw, struct sw_err *err)
-{
-    return inspect_path(cli, "/containers/", name, "/json", raw, err);
-}
-
-static int get_sized(struct cli *cli, const char *name, struct sw_buf *raw, struct sw_err *err)
-{
-    return inspect_path(cli, "/containers/", name, "/json?size=1", raw, err);
+    return cmd_call(cli, "GET /containers/{}/json", name, NULL, out, err);
 }
 
 static int run_inspect(struct cli *cli, const struct args *args, struct sw_err *err)
 {
-    return cmd_inspect(cli, args, args_bool(args, "size") ? get_sized : get_raw, NULL, err);
+    const char *path =
+        args_bool(args, "size") ? "/containers/{}/json?size=1" : "/containers/{}/json";
+
+    return cmd_inspect(cli, args, (struct inspection){ .path = path }, err);
 }
 
 static const struct option inspect_options[] = {

@@ -130,15 +130,11 @@ static void set_capabilities(json_t *body, const struct args *args)
 /* Sets the image, the command and the entrypoint. */
 static void set_command(json_t *body, const struct args *args)
 {
-    SW_CLEANUP(strv_fini) struct strv entrypoint = { 0 };
-
     js_set_str(body, "Image", args->pos.v[0]);
     for (size_t i = 1; i < args->pos.n; i++)
         js_append_str(js_arr(body, "Cmd"), args->pos.v[i]);
-    if (!args_set(args, "entrypoint"))
-        return;
-    strv_add(&entrypoint, args_str(args, "entrypoint")); /* "" resets the image's entrypoint */
-    js_set(body, "Entrypoint", js_strings(&entrypoint));
+    if (args_set(args, "entrypoint")) /* "" resets the image's entrypoint */
+        js_append_str(js_arr(body, "Entrypoint"), args_str(args, "entrypoint"));
 }
 
 static void set_streams(json_t *body, const struct args *args)
@@ -167,10 +163,8 @@ static int set_volumes(json_t *body, const struct args *args, struct sw_err *err
     const struct strv *volumes = args_list(args, "volume");
     const struct strv *mounts = args_list(args, "mount");
     const struct strv *tmpfs = args_list(args, "tmpfs");
-    SW_CLEANUP(sw_free_ptr) char *cwd = cli_alloc(PATH_MAX);
+    SW_CLEANUP(sw_free_ptr) char *cwd = cmd_cwd();
 
-    if (getcwd(cwd, PATH_MAX) == NULL)
-        strcpy(cwd, "/");
     for (size_t i = 0; i < volumes->n; i++) {
         SW_CLEANUP(sw_free_ptr) char *bind = NULL;
 
@@ -232,15 +226,9 @@ static int set_objects(json_t *body, const struct args *args, struct sw_err *err
     };
 
     for (size_t i = 0; i < SW_ARRAY_LEN(lists); i++) {
-        const struct strv *given = args_list(args, lists[i].option);
-
-        for (size_t k = 0; k < given->n; k++) {
-            json_t *o = NULL;
-
-            if (lists[i].parse(given->v[k], &o, err) < 0)
-                return err->code;
-            json_array_append_new(js_arr(body, lists[i].path), o);
-        }
+        if (option_map_parse(body, lists[i].path, args_list(args, lists[i].option), lists[i].parse,
+                             err) < 0)
+            return err->code;
     }
     return 0;
 }
@@ -337,7 +325,7 @@ static int set_restart(json_t *body, const struct args *args, struct sw_err *err
     if (restart_parse(args_str(args, "restart"), &policy, err) < 0)
         return err->code;
     js_set(body, HOST "RestartPolicy", policy);
-    if (args_bool(args, "rm") && strcmp(js_str(policy, "Name"), "no") != 0)
+    if (args_bool(args, "rm") && !js_is(policy, "Name", "no"))
         return sw_err_set(err, SW_E_INVALID,
                           "conflicting options: cannot specify both --restart and --rm");
     return 0;

@@ -27,23 +27,12 @@ struct copying {
     bool verbose;          /* print "Successfully copied" */
 };
 
-static char *current_dir(void)
-{
-    char *cwd = getcwd(NULL, 0);
-    char *copy = cli_strdup(cwd != NULL ? cwd : "/");
-
-    free(cwd);
-    return copy;
-}
-
 static void print_done(const struct copying *k, uint64_t bytes, const char *to)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf size = SW_BUF_INIT;
+    SW_CLEANUP(sw_free_ptr) char *size = cmd_size((double)bytes, 3);
 
-    if (!k->verbose)
-        return;
-    human_size(&size, (double)bytes, 3);
-    fprintf(stderr, "Successfully copied %s to %s\n", sw_buf_str(&size), to);
+    if (k->verbose)
+        fprintf(stderr, "Successfully copied %s to %s\n", size, to);
 }
 
 /* ---- the container's side -------------------------------------------------------------------- */
@@ -143,7 +132,7 @@ static int check_folder_of(const char *path, struct sw_err *err)
 
 static int copy_out(struct copying *k, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *cwd = current_dir();
+    SW_CLEANUP(sw_free_ptr) char *cwd = cmd_cwd();
     SW_CLEANUP(sw_free_ptr) char *target = NULL;
     SW_CLEANUP(sw_free_ptr) char *folder = NULL;
     SW_CLEANUP(sw_free_ptr) char *named = NULL;
@@ -224,7 +213,7 @@ static int stat_local(const char *path, bool follow, char **found, bool *is_fold
 
 static int send_files(const struct copying *k, const struct copy_end *to, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *cwd = current_dir();
+    SW_CLEANUP(sw_free_ptr) char *cwd = cmd_cwd();
     SW_CLEANUP(sw_free_ptr) char *path = copy_clean(cwd, k->from);
     SW_CLEANUP(sw_free_ptr) char *found = NULL;
     SW_CLEANUP(sw_free_ptr) char *shown = cli_printf("%s:%s", k->container, to->path);

@@ -60,10 +60,8 @@ void container_proxies(const struct cli *cli, json_t *body)
 {
     SW_CLEANUP(strv_fini) struct strv env = { 0 };
     json_auto_t *config = config_load();
-    const json_t *text;
-    size_t i;
 
-    json_array_foreach(js_get(body, "Env"), i, text) strv_add(&env, json_string_value(text));
+    cmd_append_texts(&env, js_get(body, "Env"));
     config_proxies(config, cli->host, &env);
     if (env.n > 0)
         js_set(body, "Env", js_strings(&env));
@@ -74,10 +72,7 @@ static void warn(const json_t *body, const json_t *answer)
     const json_t *text;
     size_t i;
 
-    json_array_foreach(js_get(answer, "Warnings"), i, text)
-    {
-        escape_printf(stderr, "WARNING: %s\n", json_string_value(text));
-    }
+    cmd_warn_each(answer);
     json_array_foreach(js_get(body, "HostConfig.Dns"), i, text)
     {
         const char *ip = json_string_value(text);
@@ -101,18 +96,15 @@ static int create_or_pull(struct cli *cli, const struct args *args, const json_t
     const char *platform = image_default_platform(args);
     bool quiet = args_bool(args, "quiet");
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
-    struct client *c = NULL;
     int r;
 
     sw_buf_puts(&url, "/containers/create");
-    if (args_set(args, "name"))
-        url_query(&url, "name", args_str(args, "name"));
+    cmd_query_value(&url, "name", args, "name");
     if (*platform != '\0')
         url_query(&url, "platform", platform);
-    if (cli_client(cli, &c, err) < 0 ||
-        (strcmp(pull, "always") == 0 && image_pull(cli, ref, platform, stderr, quiet, err) < 0))
+    if (strcmp(pull, "always") == 0 && image_pull(cli, ref, platform, stderr, quiet, err) < 0)
         return err->code;
-    r = client_call(c, "POST", sw_buf_str(&url), body, answer, err);
+    r = cli_call(cli, "POST", sw_buf_str(&url), body, answer, err);
     if (!lacks_image(r, err) || ref->path == NULL || strcmp(pull, "never") == 0 ||
         strcmp(pull, "always") == 0)
         return r;
@@ -123,7 +115,7 @@ static int create_or_pull(struct cli *cli, const struct args *args, const json_t
     }
     if (image_pull(cli, ref, platform, stderr, quiet, err) < 0)
         return err->code;
-    return client_call(c, "POST", sw_buf_str(&url), body, answer, err);
+    return cli_call(cli, "POST", sw_buf_str(&url), body, answer, err);
 }
 
 static bool is_id(const char *image)

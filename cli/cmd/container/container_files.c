@@ -13,13 +13,11 @@
 int container_run_diff(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     static const char *const kinds[] = { "C", "A", "D" };
-    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     json_auto_t *changes = NULL;
     const json_t *change;
     size_t i;
 
-    url_path(&url, "/containers/", args->pos.v[0], "/changes");
-    if (cli_get(cli, sw_buf_str(&url), &changes, err) < 0)
+    if (cmd_call(cli, "GET /containers/{}/changes", args->pos.v[0], NULL, &changes, err) < 0)
         return err->code;
     json_array_foreach(changes, i, change)
     {

@@ -50,10 +50,8 @@ static int post_action(struct cli *cli, const struct args *args, const char *pat
     SW_CLEANUP(sw_buf_fini) struct sw_buf after = SW_BUF_INIT;
 
     sw_buf_puts(&after, path);
-    if (args_set(args, "signal"))
-        url_query(&after, "signal", args_str(args, "signal"));
-    if (args_set(args, "timeout"))
-        url_query(&after, "t", args_str(args, "timeout"));
+    cmd_query_value(&after, "signal", args, "signal");
+    cmd_query_value(&after, "t", args, "timeout");
     return request_all(cli, args, "POST", &after, false, err);
 }
 
@@ -89,10 +87,8 @@ int container_run_rm(struct cli *cli, const struct args *args, struct sw_err *er
 
     if (force)
         url_query(&after, "force", "1");
-    if (args_bool(args, "link"))
-        url_query(&after, "link", "1");
-    if (args_bool(args, "volumes"))
-        url_query(&after, "v", "1");
+    cmd_query_flag(&after, "link", args, "link");
+    cmd_query_flag(&after, "v", args, "volumes");
     return request_all(cli, args, "DELETE", &after, force, err);
 }
 
@@ -106,11 +102,9 @@ int container_run_wait(struct cli *cli, const struct args *args, struct sw_err *
     if (cli_client(cli, &c, err) < 0)
         return err->code;
     for (size_t i = 0; i < args->pos.n; i++) {
-        SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
         json_auto_t *answer = NULL;
 
-        url_path(&url, "/containers/", args->pos.v[i], "/wait");
-        if (client_call(c, "POST", sw_buf_str(&url), NULL, &answer, err) < 0) {
+        if (cmd_call(cli, "POST /containers/{}/wait", args->pos.v[i], NULL, &answer, err) < 0) {
             cli_report(cli, err);
             status = 1;
             continue;
@@ -166,10 +160,7 @@ int container_run_start(struct cli *cli, const struct args *args, struct sw_err 
     if (args_bool(args, "attach") || args_bool(args, "interactive"))
         return start_attached(cli, args, err);
     for (size_t i = 0; i < args->pos.n; i++) {
-        SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
-
-        url_path(&url, "/containers/", args->pos.v[i], "/start");
-        if (cmd_post(cli, sw_buf_str(&url), NULL, err) == 0) {
+        if (cmd_call(cli, "POST /containers/{}/start", args->pos.v[i], NULL, NULL, err) == 0) {
             printf("%s\n", args->pos.v[i]);
             continue;
         }

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/base/sort.h"
 #include "cli/cmd/image/image.h"
 #include "cli/render/human.h"
 #include "cli/spec/imageref.h"
@@ -37,24 +38,21 @@ static int by_port(const void *x, const void *y)
 
 static char *ports(const json_t *list)
 {
-    size_t n = json_array_size(list);
-    json_t **v = cli_alloc((n + 1) * sizeof(json_t *));
+    json_auto_t *sorted = json_copy((json_t *)(uintptr_t)list);
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
 
-    for (size_t i = 0; i < n; i++)
-        v[i] = json_array_get(list, i);
-    qsort(v, n, sizeof(*v), by_port);
-    for (size_t i = 0; i < n; i++) {
-        const char *ip = js_str(v[i], "IP");
+    sort_stable(sorted, by_port);
+    for (size_t i = 0; i < json_array_size(sorted); i++) {
+        const json_t *port = json_array_get(sorted, i);
+        const char *ip = js_str(port, "IP");
         bool v6 = strchr(ip, ':') != NULL;
 
         sw_buf_puts(&b, i > 0 ? ", " : "");
-        if (js_int(v[i], "PublicPort") != 0)
+        if (js_int(port, "PublicPort") != 0)
             sw_buf_printf(&b, "%s%s%s:%lld->", v6 ? "[" : "", ip, v6 ? "]" : "",
-                          (long long)js_int(v[i], "PublicPort"));
-        sw_buf_printf(&b, "%lld/%s", (long long)js_int(v[i], "PrivatePort"), js_str(v[i], "Type"));
+                          (long long)js_int(port, "PublicPort"));
+        sw_buf_printf(&b, "%lld/%s", (long long)js_int(port, "PrivatePort"), js_str(port, "Type"));
     }
-    sw_free(v);
     return cli_take(&b);
 }
 
@@ -132,34 +130,24 @@ static char *image_text(const json_t *c, bool full)
 json_t *container_row(const json_t *c, bool full)
 {
     int64_t created = js_int(c, "Created") * SW_NS_PER_S;
-    SW_CLEANUP(sw_free_ptr) char *id = cmd_id(js_str(c, "Id"), full);
-    SW_CLEANUP(sw_free_ptr) char *command = command_text(js_str(c, "Command"), full);
-    SW_CLEANUP(sw_free_ptr) char *since = cmd_ago(created);
-    SW_CLEANUP(sw_free_ptr) char *published = ports(js_get(c, "Ports"));
-    SW_CLEANUP(sw_free_ptr) char *called = names(js_get(c, "Names"), full);
-    SW_CLEANUP(sw_free_ptr) char *labels = cmd_labels(js_get(c, "Labels"));
-    SW_CLEANUP(sw_free_ptr) char *mounts = joined(js_get(c, "Mounts"), "Name", full);
-    SW_CLEANUP(sw_free_ptr)
-    char *networks = joined(js_get(c, "NetworkSettings.Networks"), "", full);
-    SW_CLEANUP(sw_free_ptr) char *size = size_of(c);
     SW_CLEANUP(sw_free_ptr) char *image = image_text(c, full);
     SW_CLEANUP(sw_buf_fini) struct sw_buf at = SW_BUF_INIT;
     json_t *row = json_object();
 
     human_utc_go(&at, created);
-    js_set_str(row, "ID", id);
+    row_take(row, "ID", cmd_id(js_str(c, "Id"), full));
     js_set_str(row, "Image", *image != '\0' ? image : "<no image>");
-    js_set_str(row, "Command", command);
+    row_take(row, "Command", command_text(js_str(c, "Command"), full));
     js_set_str(row, "CreatedAt", sw_buf_str(&at));
-    js_set_str(row, "RunningFor", since);
+    row_take(row, "RunningFor", cmd_ago(created));
     js_set_str(row, "Status", js_str(c, "Status"));
     js_set_str(row, "State", js_str(c, "State"));
-    js_set_str(row, "Ports", published);
-    js_set_str(row, "Names", called);
-    js_set_str(row, "Labels", labels);
-    js_set_str(row, "Mounts", mounts);
-    js_set_str(row, "Networks", networks);
-    js_set_str(row, "Size", size);
+    row_take(row, "Ports", ports(js_get(c, "Ports")));
+    row_take(row, "Names", names(js_get(c, "Names"), full));
+    row_take(row, "Labels", cmd_labels(js_get(c, "Labels")));
+    row_take(row, "Mounts", joined(js_get(c, "Mounts"), "Name", full));
+    row_take(row, "Networks", joined(js_get(c, "NetworkSettings.Networks"), "", full));
+    row_take(row, "Size", size_of(c));
     return row;
 }
 
@@ -167,31 +155,19 @@ int container_run_ls(struct cli *cli, const struct args *args, struct sw_err *er
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     SW_CLEANUP(sw_free_ptr) char *format = cmd_format(args, "psFormat");
-    json_auto_t *filters = NULL;
-    json_auto_t *list = NULL;
-    json_auto_t *rows = json_array();
-    size_t i;
-    json_t *c;
+    const struct table *table = args_bool(args, "size") ? &sized_table : &container_table;
 
-    if (cmd_filters(args, &filters, err) < 0)
-        return err->code;
     sw_buf_puts(&url, "/containers/json");
-    if (args_bool(args, "all"))
-        url_query(&url, "all", "1");
+    cmd_query_flag(&url, "all", args, "all");
     if (args_bool(args, "latest"))
         url_query(&url, "limit", "1");
     else if (args_set(args, "last"))
         url_query(&url, "limit", args_str(args, "last"));
     if (args_set(args, "size") ? args_bool(args, "size") : strstr(format, ".Size") != NULL)
         url_query(&url, "size", "1");
-    if (cmd_list(cli, sw_buf_str(&url), filters, &list, err) < 0)
-        return err->code;
-    json_array_foreach(list, i, c)
-    {
-        json_array_append_new(rows, container_row(c, args_bool(args, "no-trunc")));
-    }
-    return cmd_table_configured(args_bool(args, "size") ? &sized_table : &container_table, rows,
-                                args, "psFormat", err);
+    return cmd_ls(cli, args,
+                  &(struct cmd_listing){ sw_buf_str(&url), table, container_row, NULL, "psFormat" },
+                  err);
 }
 
 const struct option container_ls_options[] = {

@@ -30,33 +30,25 @@ int container_print_logs(struct cli *cli, const char *before, const char *name, 
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     SW_CLEANUP(frames_fini) struct frames frames = { .on_frame = put_frame };
-    struct client *c = NULL;
     struct client_stream s = { .method = "GET", .upload_fd = -1, .arg = &frames };
 
     url_path(&url, before, name, "/logs?stderr=1&stdout=1");
-    if (args_bool(args, "details"))
-        url_query(&url, "details", "1");
-    if (args_bool(args, "follow"))
-        url_query(&url, "follow", "1");
-    if (args_bool(args, "timestamps"))
-        url_query(&url, "timestamps", "1");
+    cmd_query_flag(&url, "details", args, "details");
+    cmd_query_flag(&url, "follow", args, "follow");
+    cmd_query_flag(&url, "timestamps", args, "timestamps");
     url_query(&url, "tail", args_set(args, "tail") ? args_str(args, "tail") : "all");
     if (since_query(&url, args, err) < 0)
         return err->code;
     s.path = sw_buf_str(&url);
     s.on_data = tty ? put_raw : put_framed;
-    if (cli_client(cli, &c, err) < 0)
-        return err->code;
-    return client_stream(c, &s, err);
+    return cli_stream(cli, &s, err);
 }
 
 int container_run_logs(struct cli *cli, const struct args *args, struct sw_err *err)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     json_auto_t *container = NULL;
 
-    url_path(&url, "/containers/", args->pos.v[0], "/json");
-    if (cli_get(cli, sw_buf_str(&url), &container, err) < 0)
+    if (container_get(cli, args->pos.v[0], &container, err) < 0)
         return err->code;
     return container_print_logs(cli, "/containers/", js_str(container, "Id"),
                                 js_bool(container, "Config.Tty"), args, err);

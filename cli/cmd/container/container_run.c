@@ -2,6 +2,7 @@
  * container_run.c - "run": create a container and start it, attached or detached. */
 #include <string.h>
 
+#include "cli/cmd/common.h"
 #include "cli/cmd/container/container_body.h"
 #include "cli/cmd/container/container_create.h"
 #include "cli/cmd/container/foreground.h"
@@ -35,11 +36,9 @@ static int fail(const struct cli *cli, const struct sw_err *err)
 
 static int start_detached(struct cli *cli, const char *id, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *path = cli_printf("/containers/%s/start", id);
-
     printf("%s\n", id);
     (void)fflush(stdout);
-    if (cli_call(cli, "POST", path, NULL, NULL, err) < 0)
+    if (cmd_call(cli, "POST /containers/{}/start", id, NULL, NULL, err) < 0)
         return fail(cli, err);
     return 0;
 }

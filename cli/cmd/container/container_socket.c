@@ -6,6 +6,8 @@
 
 #include "cli/base/text.h"
 #include "cli/client/config.h"
+#include "cli/cmd/common.h"
+#include "cli/cmd/pack.h"
 #include "cli/render/gojson.h"
 #include "common/base/macro.h"
 #include "common/tar/tar.h"
@@ -38,33 +40,20 @@ int socket_prepare(const struct cli *cli, json_t *body, json_t **auths, struct s
     return 0;
 }
 
-static ssize_t take(void *arg, char *out, size_t room)
-{
-    struct sw_buf *b = arg;
-    size_t n = SW_MIN(room, b->len);
-
-    memcpy(out, b->data, n);
-    sw_buf_consume(b, n);
-    return (ssize_t)n;
-}
-
 int container_put_file(struct client *c, const char *id, const struct tar_entry *e,
                        const void *content, struct sw_err *err)
 {
-    static const char zeros[TAR_BLOCK];
     SW_CLEANUP(sw_free_ptr)
     char *path = cli_printf("/containers/%s/archive?path=%%2F&allowReadOnlyRootfs=1", id);
     SW_CLEANUP(sw_buf_fini) struct sw_buf archive = SW_BUF_INIT;
     struct client_stream s = { .method = "PUT",
                                .path = path,
                                .upload_fd = -1,
-                               .on_upload = take,
+                               .on_upload = cmd_upload_buffer,
                                .content_type = "application/x-tar",
                                .arg = &archive };
 
-    tar_put(&archive, e);
-    sw_buf_add(&archive, content, (size_t)e->size);
-    sw_buf_add(&archive, zeros, tar_padding(e->size));
+    pack_put(&archive, e, content);
     tar_put_end(&archive);
     return client_stream(c, &s, err);
 }

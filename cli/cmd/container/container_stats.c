@@ -28,9 +28,7 @@ static const struct table stats_table = {
 
 static void set_percent(json_t *row, const char *key, double part, double whole)
 {
-    SW_CLEANUP(sw_free_ptr) char *text = cli_printf("%.2f%%", whole > 0 ? part / whole * 100 : 0);
-
-    js_set_str(row, key, text);
+    row_take(row, key, cli_printf("%.2f%%", whole > 0 ? part / whole * 100 : 0));
 }
 
 static void set_pair(json_t *row, const char *key, double a, double b)
@@ -100,17 +98,14 @@ static void set_traffic(json_t *row, const json_t *s)
 
 json_t *container_stats_row(const char *container, const json_t *s, bool full)
 {
-    SW_CLEANUP(sw_free_ptr) char *id = cmd_id(js_str(s, "id"), full);
-    SW_CLEANUP(sw_free_ptr)
-    char *pids = cli_printf("%lld", (long long)js_int(s, "pids_stats.current"));
     const char *name = js_str(s, "name");
     json_t *row = json_object();
 
     js_set_str(row, "BlockIO", "");
     js_set_str(row, "Container", container);
-    js_set_str(row, "ID", id);
+    row_take(row, "ID", cmd_id(js_str(s, "id"), full));
     js_set_str(row, "Name", *name != '\0' ? name + (*name == '/') : "--");
-    js_set_str(row, "PIDs", pids);
+    row_take(row, "PIDs", cli_printf("%lld", (long long)js_int(s, "pids_stats.current")));
     set_cpu(row, s);
     set_memory(row, s);
     set_traffic(row, s);
@@ -124,8 +119,7 @@ static int find(struct cli *cli, const struct args *args, struct strv *out, stru
     const json_t *one;
     size_t i;
 
-    for (i = 0; i < args->pos.n; i++)
-        strv_add(out, args->pos.v[i]);
+    cmd_append(out, &args->pos);
     if (args->pos.n > 0)
         return 0;
     if (cmd_list(cli, args_bool(args, "all") ? "/containers/json?all=1" : "/containers/json", NULL,

@@ -66,11 +66,9 @@ int container_run_update(struct cli *cli, const struct args *args, struct sw_err
     if (cli_client(cli, &c, err) < 0)
         return err->code;
     for (i = 0; i < args->pos.n; i++) {
-        SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
         json_auto_t *answer = NULL;
 
-        url_path(&url, "/containers/", args->pos.v[i], "/update");
-        if (client_call(c, "POST", sw_buf_str(&url), body, &answer, err) < 0) {
+        if (cmd_call(cli, "POST /containers/{}/update", args->pos.v[i], body, &answer, err) < 0) {
             cli_report(cli, err);
             status = 1;
             continue;

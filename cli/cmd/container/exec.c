@@ -15,12 +15,10 @@
 
 /* ---- exec ------------------------------------------------------------------------------------ */
 
-static int create_exec(const struct cli *cli, struct client *c, const struct args *args,
-                       const struct exec_target *t, char **id, struct sw_err *err)
+static int create_exec(struct cli *cli, const struct args *args, const struct exec_target *t,
+                       char **id, struct sw_err *err)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     SW_CLEANUP(strv_fini) struct strv env = { 0 };
-    SW_CLEANUP(sw_free_ptr) char *keys = terminal_keys(args);
     json_auto_t *body = json_object();
     json_auto_t *answer = NULL;
     bool detach = args_bool(args, "detach");
@@ -36,11 +34,10 @@ static int create_exec(const struct cli *cli, struct client *c, const struct arg
     js_set_bool(body, "Privileged", args_bool(args, "privileged"));
     js_set_str(body, "User", args_str(args, "user"));
     js_set_str(body, "WorkingDir", args_str(args, "workdir"));
-    js_set_str(body, "DetachKeys", keys);
+    row_take(body, "DetachKeys", terminal_keys(args));
     if (env.n > 0)
         js_set(body, "Env", js_strings(&env));
-    url_path(&url, "/containers/", t->container, "/exec");
-    if (client_call(c, "POST", sw_buf_str(&url), body, &answer, err) < 0)
+    if (cmd_call(cli, "POST /containers/{}/exec", t->container, body, &answer, err) < 0)
         return err->code;
     *id = cli_strdup(js_str(answer, "Id"));
     return 0;
@@ -53,7 +50,6 @@ static int follow(struct cli *cli, struct client *c, const struct args *args,
     SW_CLEANUP(sw_free_ptr) char *start = cli_printf("/exec/%s/start", id);
     SW_CLEANUP(sw_free_ptr) char *resize = cli_printf("/exec/%s/resize", id);
     SW_CLEANUP(sw_free_ptr) char *kill = cli_printf("/exec/%s/kill", id);
-    SW_CLEANUP(sw_free_ptr) char *shown = cli_printf("/exec/%s/json", id);
     SW_CLEANUP(sw_free_ptr) char *keys = terminal_keys(args);
     struct terminal s = { .in = t->interactive,
                           .tty = t->tty,
@@ -71,7 +67,7 @@ static int follow(struct cli *cli, struct client *c, const struct args *args,
     if (r == TERMINAL_DETACHED)
         return sw_err_set(err, SW_E_INVALID, TERMINAL_DETACHED_TEXT);
     if (r == 0)
-        r = client_call(c, "GET", shown, NULL, &answer, err);
+        r = cmd_call(cli, "GET /exec/{}/json", id, NULL, &answer, err);
     if (r == 0 && js_bool(answer, "Running")) /* a manager on the way to its node has restarted */
         return sw_err_set(err, SW_E_UNAVAILABLE,
                           "lost the connection; the command is still running");
@@ -87,13 +83,12 @@ int exec_in(struct cli *cli, const struct args *args, const struct exec_target *
 
     if (!detach && terminal_check(t->interactive, t->tty, err) < 0)
         return err->code;
-    if (cli_client(cli, &c, err) < 0 || create_exec(cli, c, args, t, &id, err) < 0)
+    if (cli_client(cli, &c, err) < 0 || create_exec(cli, args, t, &id, err) < 0)
         return err->code;
     if (detach) {
-        SW_CLEANUP(sw_free_ptr) char *start = cli_printf("/exec/%s/start", id);
         json_auto_t *how = json_pack("{s:b,s:b}", "Detach", 1, "Tty", t->tty);
 
-        return client_call(c, "POST", start, how, NULL, err);
+        return cmd_call(cli, "POST /exec/{}/start", id, how, NULL, err);
     }
     return follow(cli, c, args, t, id, err);
 }
@@ -182,20 +177,17 @@ static void add_line(struct sw_buf *text, const json_t *cells)
 int top_run(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
-    SW_CLEANUP(sw_buf_fini) struct sw_buf options = SW_BUF_INIT;
+    SW_CLEANUP(sw_free_ptr)
+    char *options = strv_join(&(struct strv){ .v = args->pos.v + 1, .n = args->pos.n - 1 }, " ");
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     SW_CLEANUP(sw_buf_fini) struct sw_buf out = SW_BUF_INIT;
     json_auto_t *answer = NULL;
     const json_t *row;
     size_t i;
 
-    for (i = 1; i < args->pos.n; i++) {
-        sw_buf_puts(&options, i > 1 ? " " : "");
-        sw_buf_puts(&options, args->pos.v[i]);
-    }
     url_path(&url, "/containers/", args->pos.v[0], "/top");
-    if (options.len > 0)
-        url_query(&url, "ps_args", sw_buf_str(&options));
+    if (*options != '\0')
+        url_query(&url, "ps_args", options);
     if (cli_get(cli, sw_buf_str(&url), &answer, err) < 0)
         return err->code;
     add_line(&text, js_get(answer, "Titles"));

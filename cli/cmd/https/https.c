@@ -46,7 +46,7 @@ static size_t count(const json_t *s, const char *list, const char *member, const
     size_t n = 0;
 
     for (size_t i = 0; i < js_len(s, list); i++)
-        n += strcmp(js_str(json_array_get(js_get(s, list), i), member), value) == 0;
+        n += js_is(json_array_get(js_get(s, list), i), member, value);
     return n;
 }
 
@@ -127,19 +127,12 @@ static int print_status(const json_t *s, const struct args *args, struct sw_err 
     return 0;
 }
 
-static int get_raw(struct cli *cli, const char *name, struct sw_buf *raw, struct sw_err *err)
-{
-    return inspect_path(cli, "/", name, "", raw, err);
-}
-
 static int https_status(struct cli *cli, const struct args *args, struct sw_err *err)
 {
-    SW_CLEANUP(strv_fini) struct strv names = { 0 };
     json_auto_t *s = NULL;
 
-    strv_add(&names, "https");
     if (args_set(args, "format"))
-        return cmd_inspect_names(cli, &names, args_str(args, "format"), get_raw, NULL, err);
+        return cmd_inspect(cli, args, (struct inspection){ .path = "/https" }, err);
     return cli_get(cli, "/https", &s, err) < 0 ? err->code : print_status(s, args, err);
 }
 
@@ -250,8 +243,7 @@ static int https_disable(struct cli *cli, const struct args *args, struct sw_err
     for (size_t i = 0; i < json_array_size(routes) && !args_bool(args, "force"); i++) {
         const json_t *route = json_array_get(routes, i);
 
-        if (strcmp(js_str(route, "Cause"), "disabled") != 0 &&
-            strcmp(js_str(route, "Cause"), "label") != 0)
+        if (!js_is(route, "Cause", "disabled") && !js_is(route, "Cause", "label"))
             return sw_err_set(
                 err, SW_E_PRECONDITION,
                 "routes such as %s would stop working; use --force to disable HTTPS anyway",

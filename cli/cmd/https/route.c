@@ -62,8 +62,7 @@ static int check_unused(struct cli *cli, const char *service, const char *name, 
     for (size_t i = 0; r == 0 && i < json_array_size(found); i++) {
         const char *other = js_str(json_array_get(found, i), "ServiceName");
 
-        if (strcmp(other, service) != 0 &&
-            strcmp(js_str(json_array_get(found, i), "Cause"), "conflict") != 0)
+        if (strcmp(other, service) != 0 && !js_is(json_array_get(found, i), "Cause", "conflict"))
             return sw_err_set(err, SW_E_CONFLICT, "the service %s already has the route %s", other,
                               name);
     }
@@ -133,19 +132,19 @@ static const char *certificate_of(const json_t *o)
                                                                                   : "none";
 }
 
-static json_t *row_of(const json_t *o)
+static json_t *row_of(const json_t *o, bool full)
 {
     SW_CLEANUP(sw_free_ptr)
     char *tasks = cli_printf("%lld/%lld", (long long)js_int(o, "ServingTasks"),
                              (long long)js_int(o, "DesiredTasks"));
-    SW_CLEANUP(sw_free_ptr) char *date = cli_printf("%.10s", js_str(o, "ExpiresAt"));
     json_t *row = json_object();
 
+    (void)full;
     js_set_str(row, "Route", js_str(o, "Name")[0] != '\0' ? js_str(o, "Name") : "<invalid>");
     js_set_str(row, "Service", js_str(o, "ServiceName"));
     js_set_str(row, "Tasks", js_get(o, "Redirect") != NULL ? "redirect" : tasks);
     js_set_str(row, "Certificate", certificate_of(o));
-    js_set_str(row, "Expires", date);
+    row_take(row, "Expires", cli_printf("%.10s", js_str(o, "ExpiresAt")));
     js_set_str(row, "Problem", js_str(o, "Problem"));
     js_set_str(row, "Cause", js_str(o, "Cause"));
     js_set_str(row, "Label", js_str(o, "Label"));
@@ -154,16 +153,9 @@ static json_t *row_of(const json_t *o)
 
 static int route_ls(struct cli *cli, const struct args *args, struct sw_err *err)
 {
-    json_auto_t *filters = NULL;
-    json_auto_t *routes = NULL;
-    json_auto_t *rows = json_array();
+    static const struct cmd_listing listing = { "/routes", &table, row_of, "Route", NULL };
 
-    if (cmd_filters(args, &filters, err) < 0 || cmd_list(cli, "/routes", filters, &routes, err) < 0)
-        return err->code;
-    for (size_t i = 0; i < json_array_size(routes); i++)
-        json_array_append_new(rows, row_of(json_array_get(routes, i)));
-    natural_sort(rows, "Route");
-    return cmd_table(&table, rows, args, err);
+    return cmd_ls(cli, args, &listing, err);
 }
 
 static const struct option ls_options[] = {

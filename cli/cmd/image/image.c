@@ -89,8 +89,7 @@ static int run_rm(struct cli *cli, const struct args *args, struct sw_err *err)
         url_path(&url, "/images/", args->pos.v[i], "");
         if (force)
             url_query(&url, "force", "1");
-        if (args_bool(args, "no-prune"))
-            url_query(&url, "noprune", "1");
+        cmd_query_flag(&url, "noprune", args, "no-prune");
         if (image_platform_query(cli, args, "platforms", "1.50", &url, err) < 0)
             return err->code;
         r = client_call(c, "DELETE", sw_buf_str(&url), NULL, &list, err);
@@ -106,22 +105,14 @@ static int run_rm(struct cli *cli, const struct args *args, struct sw_err *err)
     return status;
 }
 
-static const char *inspect_suffix; /* "/json" and the query, while run_inspect() runs */
-
-static int get_image(struct cli *cli, const char *name, struct sw_buf *raw, struct sw_err *err)
-{
-    return inspect_path(cli, "/images/", name, inspect_suffix, raw, err);
-}
-
 static int run_inspect(struct cli *cli, const struct args *args, struct sw_err *err)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf suffix = SW_BUF_INIT;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf path = SW_BUF_INIT;
 
-    sw_buf_puts(&suffix, "/json");
-    if (image_platform_query(cli, args, "platform", "1.49", &suffix, err) < 0)
+    sw_buf_puts(&path, "/images/{}/json");
+    if (image_platform_query(cli, args, "platform", "1.49", &path, err) < 0)
         return err->code;
-    inspect_suffix = sw_buf_str(&suffix);
-    return cmd_inspect(cli, args, get_image, NULL, err);
+    return cmd_inspect(cli, args, (struct inspection){ .path = sw_buf_str(&path) }, err);
 }
 
 static const struct option ls_options[] = {

@@ -33,34 +33,22 @@ static const struct table digest_table = {
     "ID",
 };
 
-static char *size_text(double bytes, int digits)
-{
-    SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
-
-    human_size(&b, bytes, digits);
-    return cli_take(&b);
-}
-
 static json_t *row_of(const json_t *image, const char *repository, const char *tag,
                       const char *digest, bool full)
 {
     int64_t created = js_int(image, "Created") * SW_NS_PER_S;
-    SW_CLEANUP(sw_free_ptr) char *id = cmd_id(js_str(image, "Id"), full);
-    SW_CLEANUP(sw_free_ptr) char *since = cmd_ago(created);
-    SW_CLEANUP(sw_free_ptr) char *size = size_text((double)js_int(image, "Size"), 3);
-    SW_CLEANUP(sw_free_ptr) char *virtual = size_text((double)js_int(image, "Size"), 4);
     SW_CLEANUP(sw_buf_fini) struct sw_buf at = SW_BUF_INIT;
     json_t *row = json_object();
 
     human_utc_go(&at, created);
-    js_set_str(row, "ID", id);
+    row_take(row, "ID", cmd_id(js_str(image, "Id"), full));
     js_set_str(row, "Repository", repository);
     js_set_str(row, "Tag", tag);
     js_set_str(row, "Digest", digest);
-    js_set_str(row, "CreatedSince", since);
+    row_take(row, "CreatedSince", cmd_ago(created));
     js_set_str(row, "CreatedAt", sw_buf_str(&at));
-    js_set_str(row, "Size", size);
-    js_set_str(row, "VirtualSize", virtual);
+    row_take(row, "Size", cmd_size((double)js_int(image, "Size"), 3));
+    row_take(row, "VirtualSize", cmd_size((double)js_int(image, "Size"), 4));
     js_set_str(row, "SharedSize", "N/A");
     js_set_str(row, "UniqueSize", "N/A");
     js_set(row, "Containers",
@@ -183,7 +171,6 @@ char *image_ellipsis(const char *s, size_t max)
 static json_t *history_row(const json_t *h, bool full, bool human)
 {
     int64_t created = js_int(h, "Created") * SW_NS_PER_S;
-    SW_CLEANUP(sw_free_ptr) char *id = cmd_id(js_str(h, "Id"), full);
     SW_CLEANUP(sw_free_ptr) char *since = cmd_ago(created);
     SW_CLEANUP(sw_free_ptr) char *by = cli_strdup(js_str(h, "CreatedBy"));
     SW_CLEANUP(sw_free_ptr) char *shown = NULL;
@@ -196,10 +183,10 @@ static json_t *history_row(const json_t *h, bool full, bool human)
             *p = ' ';
     }
     shown = full ? cli_strdup(by) : image_ellipsis(by, 45);
-    size = human ? size_text((double)js_int(h, "Size"), 3)
+    size = human ? cmd_size((double)js_int(h, "Size"), 3)
                  : cli_printf("%lld", (long long)js_int(h, "Size"));
     sw_rfc3339(created, at);
-    js_set_str(row, "ID", id);
+    row_take(row, "ID", cmd_id(js_str(h, "Id"), full));
     js_set_str(row, "CreatedSince", created <= 0 ? "N/A" : since);
     js_set_str(row, "CreatedAt", at);
     js_set_str(row, "CreatedBy", shown);

@@ -66,8 +66,7 @@ int image_run_import(struct cli *cli, const struct args *args, struct sw_err *er
     for (size_t i = 0; i < changes->n; i++)
         url_query(&url, "changes", changes->v[i]);
     url_query(&url, "fromSrc", remote ? source : "-");
-    if (args_set(args, "message"))
-        url_query(&url, "message", args_str(args, "message"));
+    cmd_query_value(&url, "message", args, "message");
     if (*image_default_platform(args) != '\0')
         url_query(&url, "platform", image_default_platform(args));
     if (args->pos.n > 1)

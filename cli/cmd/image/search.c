@@ -29,8 +29,6 @@ static json_t *row_of(const json_t *found, bool full)
 {
     SW_CLEANUP(sw_free_ptr)
     char *about = image_ellipsis(js_str(found, "description"), full ? SIZE_MAX : 45);
-    SW_CLEANUP(sw_free_ptr)
-    char *stars = cli_printf("%lld", (long long)js_int(found, "star_count"));
     json_t *row = json_object();
 
     for (char *p = about; *p != '\0'; p++) {
@@ -39,7 +37,7 @@ static json_t *row_of(const json_t *found, bool full)
     }
     js_set_str(row, "Name", js_str(found, "name"));
     js_set_str(row, "Description", about);
-    js_set_str(row, "StarCount", stars);
+    row_take(row, "StarCount", cli_printf("%lld", (long long)js_int(found, "star_count")));
     js_set_str(row, "IsOfficial", json_is_true(js_get(found, "is_official")) ? "[OK]" : "");
     return row;
 }
@@ -58,8 +56,7 @@ int image_run_search(struct cli *cli, const struct args *args, struct sw_err *er
 
     sw_buf_puts(&url, "/images/search");
     url_query(&url, "term", args->pos.v[0]);
-    if (args_set(args, "limit"))
-        url_query(&url, "limit", args_str(args, "limit"));
+    cmd_query_value(&url, "limit", args, "limit");
     if (cmd_filters(args, &filters, err) < 0)
         return err->code;
     url_filters(&url, filters);

@@ -11,15 +11,6 @@
 
 #define DESCRIPTION_COLUMNS 45
 
-int plugin_call(struct cli *cli, const char *method, const char *name, const char *after,
-                const json_t *body, struct sw_err *err)
-{
-    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
-
-    url_path(&url, "/plugins/", name, after);
-    return cli_call(cli, method, sw_buf_str(&url), body, NULL, err);
-}
-
 static const struct table_column columns[] = {
     { "ID", "ID" },
     { "Name", "NAME" },
@@ -36,12 +27,11 @@ static const struct table plugin_table = {
 
 static json_t *row_of(const json_t *plugin, bool full)
 {
-    SW_CLEANUP(sw_free_ptr) char *id = cmd_id(js_str(plugin, "Id"), full);
     SW_CLEANUP(sw_free_ptr) char *description = sw_shown_copy(js_str(plugin, "Config.Description"));
     SW_CLEANUP(sw_free_ptr) char *shortened = image_ellipsis(description, DESCRIPTION_COLUMNS);
     json_t *row = json_object();
 
-    js_set_str(row, "ID", id);
+    row_take(row, "ID", cmd_id(js_str(plugin, "Id"), full));
     js_set_str(row, "Name", js_str(plugin, "Name"));
     js_set_str(row, "Description", full ? description : shortened);
     js_set_bool(row, "Enabled", js_bool(plugin, "Enabled"));
@@ -51,28 +41,15 @@ static json_t *row_of(const json_t *plugin, bool full)
 
 static int run_ls(struct cli *cli, const struct args *args, struct sw_err *err)
 {
-    json_auto_t *filters = NULL;
-    json_auto_t *plugins = NULL;
-    json_auto_t *rows = json_array();
+    static const struct cmd_listing listing = { "/plugins", &plugin_table, row_of, "Name",
+                                                "pluginsFormat" };
 
-    if (cmd_filters(args, &filters, err) < 0 ||
-        cmd_list(cli, "/plugins", filters, &plugins, err) < 0)
-        return err->code;
-    for (size_t i = 0; i < json_array_size(plugins); i++)
-        json_array_append_new(rows,
-                              row_of(json_array_get(plugins, i), args_bool(args, "no-trunc")));
-    natural_sort(rows, "Name");
-    return cmd_table_configured(&plugin_table, rows, args, "pluginsFormat", err);
-}
-
-static int get_plugin(struct cli *cli, const char *name, struct sw_buf *raw, struct sw_err *err)
-{
-    return inspect_path(cli, "/plugins/", name, "/json", raw, err);
+    return cmd_ls(cli, args, &listing, err);
 }
 
 static int run_inspect(struct cli *cli, const struct args *args, struct sw_err *err)
 {
-    return cmd_inspect(cli, args, get_plugin, NULL, err);
+    return cmd_inspect(cli, args, (struct inspection){ .path = "/plugins/{}/json" }, err);
 }
 
 static int run_logs(struct cli *cli, const struct args *args, struct sw_err *err)
@@ -86,7 +63,7 @@ int plugin_set(struct cli *cli, const char *name, const struct args *args, struc
 
     for (size_t i = 1; i < args->pos.n; i++)
         js_append_str(list, args->pos.v[i]);
-    return plugin_call(cli, "POST", name, "/set", list, err);
+    return cmd_call(cli, "POST /plugins/{}/set", name, list, NULL, err);
 }
 
 static int run_set(struct cli *cli, const struct args *args, struct sw_err *err)
@@ -94,10 +71,9 @@ static int run_set(struct cli *cli, const struct args *args, struct sw_err *err)
     return plugin_set(cli, args->pos.v[0], args, err);
 }
 
-static int call_and_print(struct cli *cli, const char *method, const char *name, const char *after,
-                          struct sw_err *err)
+static int call_and_print(struct cli *cli, const char *route, const char *name, struct sw_err *err)
 {
-    if (plugin_call(cli, method, name, after, NULL, err) < 0)
+    if (cmd_call(cli, route, name, NULL, NULL, err) < 0)
         return err->code;
     printf("%s\n", name);
     return 0;
@@ -106,21 +82,26 @@ static int call_and_print(struct cli *cli, const char *method, const char *name,
 static int run_enable(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     const long long seconds = args_set(args, "timeout") ? args_int(args, "timeout") : 30;
-    SW_CLEANUP(sw_free_ptr) char *after = cli_printf("/enable?timeout=%lld", seconds);
+    SW_CLEANUP(sw_free_ptr)
+    char *route = cli_printf("POST /plugins/{}/enable?timeout=%lld", seconds);
 
-    return call_and_print(cli, "POST", args->pos.v[0], after, err);
+    return call_and_print(cli, route, args->pos.v[0], err);
 }
 
 static int run_disable(struct cli *cli, const struct args *args, struct sw_err *err)
 {
-    return call_and_print(cli, "POST", args->pos.v[0],
-                          args_bool(args, "force") ? "/disable?force=1" : "/disable", err);
+    return call_and_print(cli,
+                          args_bool(args, "force") ? "POST /plugins/{}/disable?force=1"
+                                                   : "POST /plugins/{}/disable",
+                          args->pos.v[0], err);
 }
 
 static int remove_one(struct cli *cli, const struct args *args, const char *name,
                       struct sw_err *err)
 {
-    return call_and_print(cli, "DELETE", name, args_bool(args, "force") ? "?force=1" : "", err);
+    return call_and_print(
+        cli, args_bool(args, "force") ? "DELETE /plugins/{}?force=1" : "DELETE /plugins/{}", name,
+        err);
 }
 
 #define GRANT_ALL                                                                                  \

@@ -5,10 +5,6 @@
 
 #include "cli/cmd/common.h"
 
-/** plugin_call() - send a request for /plugins/<name><after>. @body is borrowed and may be NULL.
- * Return: as client_call(). */
-int plugin_call(struct cli *cli, const char *method, const char *name, const char *after,
-                const json_t *body, struct sw_err *err);
 /** plugin_set() - apply the operands of @args after the first to the plugin @name.
  * Return: as client_call(). */
 int plugin_set(struct cli *cli, const char *name, const struct args *args, struct sw_err *err);

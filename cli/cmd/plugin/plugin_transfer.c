@@ -82,10 +82,10 @@ int plugin_run_install(struct cli *cli, const struct args *args, struct sw_err *
         return err->code;
     if ((args->pos.n > 1 && plugin_set(cli, name, args, err) < 0) ||
         (!args_bool(args, "disable") &&
-         plugin_call(cli, "POST", name, "/enable?timeout=0", NULL, err) < 0)) {
+         cmd_call(cli, "POST /plugins/{}/enable?timeout=0", name, NULL, NULL, err) < 0)) {
         /* The plugin is removed, so that the corrected command can be repeated. */
         cli_report(cli, err);
-        return plugin_call(cli, "DELETE", name, "", NULL, err) < 0 ? err->code : 1;
+        return cmd_call(cli, "DELETE /plugins/{}", name, NULL, NULL, err) < 0 ? err->code : 1;
     }
     printf("Installed plugin %s\n", remote);
     return 0;
@@ -99,8 +99,7 @@ int plugin_run_upgrade(struct cli *cli, const struct args *args, struct sw_err *
     json_auto_t *plugin = NULL;
     const char *remote;
 
-    url_path(&url, "/plugins/", args->pos.v[0], "/json");
-    if (cli_get(cli, sw_buf_str(&url), &plugin, err) < 0)
+    if (cmd_call(cli, "GET /plugins/{}/json", args->pos.v[0], NULL, &plugin, err) < 0)
         return err->code;
     if (js_bool(plugin, "Enabled"))
         return sw_err_set(err, SW_E_CONFLICT, "the plugin must be disabled before upgrading");
@@ -113,7 +112,6 @@ int plugin_run_upgrade(struct cli *cli, const struct args *args, struct sw_err *
     if (strcmp(from, to) != 0 && !args_bool(args, "skip-remote-check") &&
         !cmd_confirm("Plugin images do not match, are you sure?"))
         return sw_err_set(err, SW_E_CANCELED, "plugin upgrade has been cancelled");
-    sw_buf_clear(&url);
     url_path(&url, "/plugins/", js_str(plugin, "Name"), "/upgrade");
     if (pull(cli, args, remote, &url, err) < 0)
         return err->code;

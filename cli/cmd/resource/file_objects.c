@@ -3,6 +3,7 @@
  * Secrets and configs: the same commands on two kinds of named files. */
 #include "cli/cmd/common.h"
 #include "cli/cmd/natural.h"
+#include "cli/cmd/option_map.h"
 #include "cli/cmd/pretty.h"
 #include "cli/cmd/resource/file_update.h"
 #include "cli/spec/parts.h"
@@ -31,44 +32,32 @@ static const struct table config_table = {
 
 static json_t *row_of(const json_t *o, bool secret)
 {
-    SW_CLEANUP(sw_free_ptr) char *created = cmd_ago(cmd_time(o, "CreatedAt"));
-    SW_CLEANUP(sw_free_ptr) char *updated = cmd_ago(cmd_time(o, "UpdatedAt"));
-    SW_CLEANUP(sw_free_ptr) char *labels = cmd_labels(js_get(o, "Spec.Labels"));
     json_t *row = json_object();
 
     js_set_str(row, "ID", js_str(o, "ID"));
     js_set_str(row, "Name", js_str(o, "Spec.Name"));
     if (secret)
         js_set_str(row, "Driver", js_str(o, "Spec.Driver.Name"));
-    js_set_str(row, "CreatedAt", created);
-    js_set_str(row, "UpdatedAt", updated);
-    js_set_str(row, "Labels", labels);
+    row_take(row, "CreatedAt", cmd_ago(cmd_time(o, "CreatedAt")));
+    row_take(row, "UpdatedAt", cmd_ago(cmd_time(o, "UpdatedAt")));
+    row_take(row, "Labels", cmd_labels(js_get(o, "Spec.Labels")));
     return row;
 }
 
-static int list(struct cli *cli, const struct args *args, bool secret, struct sw_err *err)
+static json_t *secret_row(const json_t *o, bool full)
 {
-    json_auto_t *filters = NULL;
-    json_auto_t *objects = NULL;
-    json_auto_t *rows = json_array();
-    size_t i;
-    json_t *o;
+    (void)full;
+    return row_of(o, true);
+}
 
-    if (cmd_filters(args, &filters, err) < 0 ||
-        cmd_list(cli, secret ? "/secrets" : "/configs", filters, &objects, err) < 0)
-        return err->code;
-    json_array_foreach(objects, i, o)
-    {
-        json_array_append_new(rows, row_of(o, secret));
-    }
-    natural_sort(rows, "Name");
-    return cmd_table_configured(secret ? &secret_table : &config_table, rows, args,
-                                secret ? "secretFormat" : "configFormat", err);
+static json_t *config_row(const json_t *o, bool full)
+{
+    (void)full;
+    return row_of(o, false);
 }
 
 static int create(struct cli *cli, const struct args *args, bool secret, struct sw_err *err)
 {
-    const struct strv *labels = args_list(args, "label");
     const char *file = args->pos.n > 1 ? args->pos.v[1] : NULL;
     json_auto_t *b = json_object();
     json_auto_t *answer = NULL;
@@ -76,9 +65,7 @@ static int create(struct cli *cli, const struct args *args, bool secret, struct 
     if (file == NULL && !args_set(args, "driver"))
         return sw_err_set(err, SW_E_INVALID, "%s file is required", secret ? "secret" : "config");
     js_set_str(b, "Name", args->pos.v[0]);
-    js_obj(b, "Labels");
-    for (size_t i = 0; i < labels->n; i++)
-        js_map_set(js_obj(b, "Labels"), labels->v[i]);
+    option_map_pairs(js_obj(b, "Labels"), args_list(args, "label"));
     if (file != NULL && file_read(secret ? "secret" : "config", file, b, err) < 0)
         return err->code;
     if (args_set(args, "driver"))
@@ -105,16 +92,6 @@ static int remove_config(struct cli *cli, const struct args *args, const char *n
     return cmd_delete(cli, "/configs/", name, "", err);
 }
 
-static int get_secret(struct cli *cli, const char *name, struct sw_buf *raw, struct sw_err *err)
-{
-    return inspect_path(cli, "/secrets/", name, "", raw, err);
-}
-
-static int get_config(struct cli *cli, const char *name, struct sw_buf *raw, struct sw_err *err)
-{
-    return inspect_path(cli, "/configs/", name, "", raw, err);
-}
-
 static int secret_create(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     return create(cli, args, true, err);
@@ -127,12 +104,15 @@ static int secret_update(struct cli *cli, const struct args *args, struct sw_err
 
 static int secret_ls(struct cli *cli, const struct args *args, struct sw_err *err)
 {
-    return list(cli, args, true, err);
+    return cmd_ls(
+        cli, args,
+        &(struct cmd_listing){ "/secrets", &secret_table, secret_row, "Name", "secretFormat" },
+        err);
 }
 
 static int secret_inspect(struct cli *cli, const struct args *args, struct sw_err *err)
 {
-    return cmd_inspect(cli, args, get_secret, secret_pretty, err);
+    return cmd_inspect(cli, args, (struct inspection){ "/secrets/{}", NULL, secret_pretty }, err);
 }
 
 static int config_create(struct cli *cli, const struct args *args, struct sw_err *err)
@@ -147,12 +127,15 @@ static int config_update(struct cli *cli, const struct args *args, struct sw_err
 
 static int config_ls(struct cli *cli, const struct args *args, struct sw_err *err)
 {
-    return list(cli, args, false, err);
+    return cmd_ls(
+        cli, args,
+        &(struct cmd_listing){ "/configs", &config_table, config_row, "Name", "configFormat" },
+        err);
 }
 
 static int config_inspect(struct cli *cli, const struct args *args, struct sw_err *err)
 {
-    return cmd_inspect(cli, args, get_config, config_pretty, err);
+    return cmd_inspect(cli, args, (struct inspection){ "/configs/{}", NULL, config_pretty }, err);
 }
 
 static const struct option secret_create_options[] = {

@@ -51,13 +51,11 @@ static const char *base_of(const char *kind)
 
 int file_post(struct cli *cli, const struct file_post *p, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr)
-    char *version = cli_printf("%lld", (long long)js_int(p->old, "Version.Index"));
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     json_auto_t *now = NULL;
 
     url_path(&url, base_of(p->kind), js_str(p->old, "ID"), "/update");
-    url_query(&url, "version", version);
+    sw_buf_printf(&url, "?version=%lld", (long long)js_int(p->old, "Version.Index"));
     url_query(&url, "users", p->all_users ? "all" : "others");
     if (p->signal != NULL)
         url_query(&url, "signal", p->signal);
@@ -85,7 +83,7 @@ static int users_of(struct cli *cli, const struct file_post *p, json_t *out, str
             continue; /* a job gets the new content on its next run */
         json_array_foreach(js_get(c, secret ? "Secrets" : "Configs"), k, ref)
         {
-            if (strcmp(js_str(ref, secret ? "SecretID" : "ConfigID"), js_str(p->old, "ID")) == 0)
+            if (js_is(ref, secret ? "SecretID" : "ConfigID", js_str(p->old, "ID")))
                 json_object_set_new(out, js_str(service, "Spec.Name"),
                                     json_integer(js_int(ref, "Revision")));
         }

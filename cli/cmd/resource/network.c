@@ -33,50 +33,28 @@ static const char *yes_no(bool b)
 static json_t *row_of(const json_t *n, bool full)
 {
     const char *raw_id = *js_str(n, "Id") != '\0' ? js_str(n, "Id") : js_str(n, "ID");
-    SW_CLEANUP(sw_free_ptr) char *id = cmd_id(raw_id, full);
-    SW_CLEANUP(sw_free_ptr) char *labels = cmd_labels(js_get(n, "Labels"));
     SW_CLEANUP(sw_buf_fini) struct sw_buf created = SW_BUF_INIT;
     json_t *row = json_object();
 
     human_utc_go(&created, cmd_time(n, "Created"));
-    js_set_str(row, "ID", id);
+    row_take(row, "ID", cmd_id(raw_id, full));
     js_set_str(row, "Name", js_str(n, "Name"));
     js_set_str(row, "Driver", js_str(n, "Driver"));
     js_set_str(row, "Scope", js_str(n, "Scope"));
     js_set_str(row, "IPv4", yes_no(js_bool(n, "EnableIPv4")));
     js_set_str(row, "IPv6", yes_no(js_bool(n, "EnableIPv6")));
     js_set_str(row, "Internal", yes_no(js_bool(n, "Internal")));
-    js_set_str(row, "Labels", labels);
+    row_take(row, "Labels", cmd_labels(js_get(n, "Labels")));
     js_set_str(row, "CreatedAt", sw_buf_str(&created));
     return row;
 }
 
 static int run_ls(struct cli *cli, const struct args *args, struct sw_err *err)
 {
-    json_auto_t *filters = NULL;
-    json_auto_t *networks = NULL;
-    json_auto_t *rows = json_array();
-    size_t i;
-    json_t *n;
+    static const struct cmd_listing listing = { "/networks", &network_table, row_of, "Name",
+                                                "networksFormat" };
 
-    if (cmd_filters(args, &filters, err) < 0 ||
-        cmd_list(cli, "/networks", filters, &networks, err) < 0)
-        return err->code;
-    json_array_foreach(networks, i, n)
-    {
-        json_array_append_new(rows, row_of(n, args_bool(args, "no-trunc")));
-    }
-    natural_sort(rows, "Name");
-    return cmd_table_configured(&network_table, rows, args, "networksFormat", err);
-}
-
-static void set_map(json_t *body, const struct args *args, const char *option, const char *key)
-{
-    const struct strv *l = args_list(args, option);
-    json_t *map = js_obj(body, key);
-
-    for (size_t i = 0; i < l->n; i++)
-        js_map_set(map, l->v[i]);
+    return cmd_ls(cli, args, &listing, err);
 }
 
 static int run_create(struct cli *cli, const struct args *args, struct sw_err *err)
@@ -92,7 +70,7 @@ static int run_create(struct cli *cli, const struct args *args, struct sw_err *e
         js_set_bool(b, "EnableIPv6", args_bool(args, "ipv6"));
     js_set_str(b, "IPAM.Driver",
                args_set(args, "ipam-driver") ? args_str(args, "ipam-driver") : "default");
-    set_map(b, args, "ipam-opt", "IPAM.Options");
+    option_map_pairs(js_obj(b, "IPAM.Options"), args_list(args, "ipam-opt"));
     if (network_ipam(args, js_arr(b, "IPAM.Config"), err) < 0)
         return err->code;
     js_set_bool(b, "Internal", args_bool(args, "internal"));
@@ -103,13 +81,12 @@ static int run_create(struct cli *cli, const struct args *args, struct sw_err *e
         js_set_str(b, "ConfigFrom.Network", args_str(args, "config-from"));
     else
         js_set(b, "ConfigFrom", json_null());
-    set_map(b, args, "opt", "Options");
-    set_map(b, args, "label", "Labels");
+    option_map_pairs(js_obj(b, "Options"), args_list(args, "opt"));
+    option_map_pairs(js_obj(b, "Labels"), args_list(args, "label"));
     js_set_str(b, "Name", args->pos.v[0]);
     js_set_bool(b, "CheckDuplicate", true); /* asked for up to API 1.43 */
     /* Any other network exists only on the node that creates it. */
-    cli->without_failover =
-        strcmp(js_str(b, "Driver"), "overlay") != 0 && strcmp(js_str(b, "Scope"), "swarm") != 0;
+    cli->without_failover = !js_is(b, "Driver", "overlay") && !js_is(b, "Scope", "swarm");
     if (cli_call(cli, "POST", "/networks/create", b, &answer, err) < 0)
         return err->code;
     if (*js_str(answer, "Warning") != '\0')
@@ -121,14 +98,12 @@ static int run_create(struct cli *cli, const struct args *args, struct sw_err *e
 /* Prints the subnet that was added. */
 static int run_enlarge(struct cli *cli, const struct args *args, struct sw_err *err)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     json_auto_t *body = json_object();
     json_auto_t *network = NULL;
     const json_t *subnets;
 
     js_set_str(body, "Subnet", args_str(args, "subnet"));
-    url_path(&url, "/networks/", args->pos.v[0], "/enlarge");
-    if (cmd_post(cli, sw_buf_str(&url), body, err) < 0 ||
+    if (cmd_call(cli, "POST /networks/{}/enlarge", args->pos.v[0], body, NULL, err) < 0 ||
         cmd_get(cli, "/networks/", args->pos.v[0], &network, err) < 0)
         return err->code;
     subnets = js_get(network, "IPAM.Config");
@@ -139,12 +114,10 @@ static int run_enlarge(struct cli *cli, const struct args *args, struct sw_err *
 static int remove_one(struct cli *cli, const struct args *args, const char *name,
                       struct sw_err *err)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     json_auto_t *network = NULL;
     struct client *c = NULL;
     int r;
 
-    url_path(&url, "/networks/", name, "");
     if (cli_client(cli, &c, err) < 0)
         return err->code;
     if (cmd_get(cli, "/networks/", name, &network, err) == 0 && js_bool(network, "Ingress") &&
@@ -156,11 +129,11 @@ static int remove_one(struct cli *cli, const struct args *args, const char *name
             "want "
             "to continue?"))
         return 0;
-    if (context_managers_passed_over(cli) != NULL && strcmp(js_str(network, "Scope"), "swarm") != 0)
+    if (context_managers_passed_over(cli) != NULL && !js_is(network, "Scope", "swarm"))
         return sw_err_set(err, SW_E_UNAVAILABLE,
                           "%s is not a network of the swarm, so only %s can remove it", name,
                           js_str(context_managers_passed_over(cli), "Host"));
-    r = client_call(c, "DELETE", sw_buf_str(&url), NULL, NULL, err);
+    r = cmd_call(cli, "DELETE /networks/{}", name, NULL, NULL, err);
     if (r == SW_E_NOT_FOUND && args_bool(args, "force"))
         return 0;
     if (r < 0)
@@ -190,7 +163,6 @@ static void set_strings(json_t *endpoint, const struct args *args, const char *o
 
 static int run_connect(struct cli *cli, const struct args *args, struct sw_err *err)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     SW_CLEANUP(strv_fini) struct strv opts = { 0 };
     json_auto_t *body = json_object();
     json_t *endpoint = js_obj(body, "EndpointConfig");
@@ -205,34 +177,23 @@ static int run_connect(struct cli *cli, const struct args *args, struct sw_err *
             return sw_err_set(err, SW_E_INVALID, "invalid key/value pair format in driver options");
         js_map_set(js_obj(endpoint, "DriverOpts"), opts.v[i]);
     }
-    url_path(&url, "/networks/", args->pos.v[0], "/connect");
-    return cmd_post(cli, sw_buf_str(&url), body, err);
+    return cmd_call(cli, "POST /networks/{}/connect", args->pos.v[0], body, NULL, err);
 }
 
 static int run_disconnect(struct cli *cli, const struct args *args, struct sw_err *err)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     json_auto_t *body = json_object();
 
     js_set_str(body, "Container", args->pos.v[1]);
     js_set_bool(body, "Force", args_bool(args, "force"));
-    url_path(&url, "/networks/", args->pos.v[0], "/disconnect");
-    return cmd_post(cli, sw_buf_str(&url), body, err);
-}
-
-static int get_plain(struct cli *cli, const char *name, struct sw_buf *raw, struct sw_err *err)
-{
-    return inspect_path(cli, "/networks/", name, "", raw, err);
-}
-
-static int get_verbose(struct cli *cli, const char *name, struct sw_buf *raw, struct sw_err *err)
-{
-    return inspect_path(cli, "/networks/", name, "?verbose=true", raw, err);
+    return cmd_call(cli, "POST /networks/{}/disconnect", args->pos.v[0], body, NULL, err);
 }
 
 static int run_inspect(struct cli *cli, const struct args *args, struct sw_err *err)
 {
-    return cmd_inspect(cli, args, args_bool(args, "verbose") ? get_verbose : get_plain, NULL, err);
+    const char *path = args_bool(args, "verbose") ? "/networks/{}?verbose=true" : "/networks/{}";
+
+    return cmd_inspect(cli, args, (struct inspection){ .path = path }, err);
 }
 
 static const struct option ls_options[] = {

@@ -4,6 +4,7 @@
 
 #include "cli/cmd/common.h"
 #include "cli/cmd/natural.h"
+#include "cli/cmd/option_map.h"
 #include "cli/cmd/resource/volume_cluster.h"
 #include "cli/cmd/resource/volume_copy.h"
 #include "cli/cmd/resource/volume_move.h"
@@ -39,14 +40,13 @@ static int run_ls(struct cli *cli, const struct args *args, struct sw_err *err)
         return err->code;
     json_array_foreach(js_get(answer, "Volumes"), i, v)
     {
-        SW_CLEANUP(sw_free_ptr) char *labels = cmd_labels(js_get(v, "Labels"));
         json_t *row = json_object();
 
         js_set_str(row, "Name", js_str(v, "Name"));
         js_set_str(row, "Driver", js_str(v, "Driver"));
         js_set_str(row, "Scope", js_str(v, "Scope"));
         js_set_str(row, "Mountpoint", js_str(v, "Mountpoint"));
-        js_set_str(row, "Labels", labels);
+        row_take(row, "Labels", cmd_labels(js_get(v, "Labels")));
         json_array_append_new(rows, row);
     }
     cmd_warnings(answer);
@@ -59,21 +59,16 @@ static int run_ls(struct cli *cli, const struct args *args, struct sw_err *err)
 
 static int run_create(struct cli *cli, const struct args *args, struct sw_err *err)
 {
-    const struct strv *labels = args_list(args, "label");
-    const struct strv *opts = args_list(args, "opt");
+    static const struct option_map places[] = { { "opt", "DriverOpts", AS_MAP },
+                                                { "label", "Labels", AS_MAP } };
     json_auto_t *b = json_object();
     json_auto_t *answer = NULL;
-    struct client *c = NULL;
 
     js_set_str(b, "Driver", args_set(args, "driver") ? args_str(args, "driver") : "local");
-    for (size_t i = 0; i < opts->n; i++)
-        js_map_set(js_obj(b, "DriverOpts"), opts->v[i]);
-    for (size_t i = 0; i < labels->n; i++)
-        js_map_set(js_obj(b, "Labels"), labels->v[i]);
+    option_map_apply(b, args, places, SW_ARRAY_LEN(places));
     if (args->pos.n > 0)
         js_set_str(b, "Name", args->pos.v[0]);
-    if (cli_client(cli, &c, err) < 0 ||
-        client_call(c, "POST", "/volumes/create", b, &answer, err) < 0)
+    if (cli_call(cli, "POST", "/volumes/create", b, &answer, err) < 0)
         return err->code;
     cmd_warnings(answer);
     printf("%s\n", js_str(answer, "Name"));
@@ -83,14 +78,11 @@ static int run_create(struct cli *cli, const struct args *args, struct sw_err *e
 static int remove_one(struct cli *cli, const struct args *args, const char *name,
                       struct sw_err *err)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
-    struct client *c = NULL;
-
     if (strchr(name, '/') != NULL)
         return volume_copy_remove(cli, name, args_bool(args, "force"), err);
-    url_path(&url, "/volumes/", name, args_bool(args, "force") ? "?force=1" : "");
-    if (cli_client(cli, &c, err) < 0 ||
-        client_call(c, "DELETE", sw_buf_str(&url), NULL, NULL, err) < 0)
+    if (cmd_call(cli,
+                 args_bool(args, "force") ? "DELETE /volumes/{}?force=1" : "DELETE /volumes/{}",
+                 name, NULL, NULL, err) < 0)
         return err->code;
     printf("%s\n", name);
     return 0;
@@ -99,12 +91,12 @@ static int remove_one(struct cli *cli, const struct args *args, const char *name
 static int get_volume(struct cli *cli, const char *name, struct sw_buf *raw, struct sw_err *err)
 {
     return strchr(name, '/') != NULL ? volume_copy_inspect(cli, name, raw, err)
-                                     : inspect_path(cli, "/volumes/", name, "", raw, err);
+                                     : inspect_path(cli, "/volumes/{}", name, raw, err);
 }
 
 static int run_inspect(struct cli *cli, const struct args *args, struct sw_err *err)
 {
-    return cmd_inspect(cli, args, get_volume, NULL, err);
+    return cmd_inspect(cli, args, (struct inspection){ .get = get_volume }, err);
 }
 
 static const struct option ls_options[] = {

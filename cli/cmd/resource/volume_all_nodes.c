@@ -76,24 +76,19 @@ static json_t *volume_row(const json_t *node, const json_t *volume, const json_t
 {
     SW_CLEANUP(sw_free_ptr)
     char *reference = cli_printf("%s/%s", js_str(node, "Hostname"), js_str(volume, "Name"));
-    SW_CLEANUP(sw_free_ptr)
-    char *links = cli_printf("%lld", (long long)js_int(volume, "UserCount"));
-    SW_CLEANUP(sw_buf_fini) struct sw_buf size = SW_BUF_INIT;
     SW_CLEANUP(sw_buf_fini) struct sw_buf users = SW_BUF_INIT;
     json_t *row = json_object();
 
-    if (js_int(volume, "Size") < 0)
-        sw_buf_puts(&size, "N/A");
-    else
-        human_size(&size, (double)js_int(volume, "Size"), 4);
     add_users(&users, volume);
     set_shown(row, "Node", js_str(node, "Hostname"));
     set_shown(row, "Name", js_str(volume, "Name"));
     set_shown(row, "Reference", reference);
     set_shown(row, "UsedBy", sw_buf_str(&users));
     js_set_str(row, "NodeID", js_str(node, "ID"));
-    js_set_str(row, "Size", sw_buf_str(&size));
-    js_set_str(row, "Links", links);
+    row_take(row, "Size",
+             js_int(volume, "Size") < 0 ? cli_strdup("N/A")
+                                        : cmd_size((double)js_int(volume, "Size"), 4));
+    row_take(row, "Links", cli_printf("%lld", (long long)js_int(volume, "UserCount")));
     set_state(row, volume, copy);
     return row;
 }
@@ -226,7 +221,7 @@ static json_t *replicated_row(const json_t *volume, const json_t *copy, const ch
                                         json_array_get(js_get(volume, "Services"), i), "Running",
                                         true));
     sw_buf_printf(&state, "%s%s", role, js_str(volume, "State"));
-    if (js_get(volume, "SyncedPercent") != NULL && strcmp(js_str(volume, "State"), "syncing") == 0)
+    if (js_get(volume, "SyncedPercent") != NULL && js_is(volume, "State", "syncing"))
         sw_buf_printf(&state, " %d%%", (int)js_int(volume, "SyncedPercent"));
     row = volume_row(node, listed, NULL);
     js_set_str(row, "State", sw_buf_str(&state));
@@ -262,8 +257,6 @@ static int add_replicated(struct cli *cli, json_t *rows, const struct selection 
 
 int volume_ls_all_nodes(struct cli *cli, const struct args *args, struct sw_err *err)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
-    json_auto_t *body = json_pack("{s:b}", "Sizes", !args_bool(args, "quiet"));
     json_auto_t *rows = json_array();
     json_auto_t *filters = NULL;
     json_auto_t *nodes = NULL;
@@ -272,11 +265,8 @@ int volume_ls_all_nodes(struct cli *cli, const struct args *args, struct sw_err 
     const struct selection selection = { args, names };
     const struct table *t = &table;
 
-    if (cmd_filters(args, &filters, err) < 0)
-        return err->code;
-    gojson_compact(&text, filters, false);
-    js_set_str(body, "Filters", sw_buf_str(&text));
-    if (all_nodes_ask(cli, "/nodes/volumes", body, &nodes, err) < 0)
+    if (cmd_filters(args, &filters, err) < 0 ||
+        all_nodes_volumes(cli, filters, !args_bool(args, "quiet"), &nodes, err) < 0)
         return err->code;
     if (shows_state(args) && volume_copies_get(cli, NULL, &copies, err) < 0)
         return err->code;

@@ -71,17 +71,10 @@ static int locate(struct cli *cli, const char *ref, const struct args *import, s
             return locate_locally(info, ref, url, err);
         return err->code;
     }
-    if (strcmp(js_str(*found, "NodeID"), js_str(info, "Swarm.NodeID")) != 0)
+    if (!js_is(*found, "NodeID", js_str(info, "Swarm.NodeID")))
         url_path(url, "/nodes/", js_str(*found, "NodeID"), "");
     url_path(url, "/volumes/", js_str(*found, "Name"), "");
     return 0;
-}
-
-static int transfer(struct cli *cli, const struct client_stream *s, struct sw_err *err)
-{
-    struct client *c = NULL;
-
-    return cli_client(cli, &c, err) < 0 ? err->code : client_stream(c, s, err);
 }
 
 /* ---- export ---------------------------------------------------------------------------------- */
@@ -117,7 +110,7 @@ static int export_to(struct cli *cli, const char *path, int fd, struct sw_err *e
     const struct client_stream s = {
         .method = "POST", .path = path, .upload_fd = -1, .on_data = on_data, .arg = &sink
     };
-    const int r = transfer(cli, &s, err);
+    const int r = cli_stream(cli, &s, err);
 
     if (r == 0 || !sink.begun || sink.failed)
         return r;
@@ -203,10 +196,8 @@ int volume_import_run(struct cli *cli, const struct args *args, struct sw_err *e
         locate(cli, args->pos.v[0], args, &url, &found, err) < 0)
         return err->code;
     sw_buf_puts(&url, "/import");
-    if (args_bool(args, "replace"))
-        url_query(&url, "replace", "1");
-    if (args_bool(args, "force"))
-        url_query(&url, "force", "1");
+    cmd_query_flag(&url, "replace", args, "replace");
+    cmd_query_flag(&url, "force", args, "force");
     if (js_bool(found, "Use"))
         url_query(&url, "use", "1");
     /* The volume of a relative mount is named STACK.PATH. */
@@ -216,7 +207,7 @@ int volume_import_run(struct cli *cli, const struct args *args, struct sw_err *e
         url_query(&url, "warnings", "1");
     source.fd = fd;
     s.path = sw_buf_str(&url);
-    if (transfer(cli, &s, err) < 0)
+    if (cli_stream(cli, &s, err) < 0)
         return source.error != 0 ? sw_err_errno(err, source.error, "read the archive") : err->code;
     result = json_loads(sw_buf_str(&response), 0, NULL);
     cmd_warnings(result);

@@ -33,7 +33,7 @@ int volume_copies_get(struct cli *cli, const char *name, json_t **out, struct sw
     sw_buf_puts(&url, "/nodes/volumes/copies");
     if (name != NULL)
         url_query(&url, "name", name);
-    return cli_call(cli, "GET", sw_buf_str(&url), NULL, out, err);
+    return cli_get(cli, sw_buf_str(&url), out, err);
 }
 
 /* ---- rm, inspect ----------------------------------------------------------------------------- */
@@ -47,7 +47,7 @@ static int locate(struct cli *cli, const char *ref, json_t **out, struct sw_err 
         return err->code;
     sw_buf_puts(&url, "/nodes/volumes/locate");
     url_query(&url, "name", ref);
-    return cli_call(cli, "GET", sw_buf_str(&url), NULL, out, err);
+    return cli_get(cli, sw_buf_str(&url), out, err);
 }
 
 struct report {
@@ -145,7 +145,7 @@ int volume_copy_inspect(struct cli *cli, const char *ref, struct sw_buf *raw, st
     json_object_del(volume, "Status"); /* only the leader knows it */
     json_array_foreach(copies, i, copy)
     {
-        if (strcmp(js_str(copy, "NodeID"), js_str(found, "NodeID")) == 0)
+        if (js_is(copy, "NodeID", js_str(found, "NodeID")))
             json_object_set(volume, "Status", copy);
     }
     gojson_compact(raw, volume, false);
@@ -204,11 +204,9 @@ int volume_import_locate(struct cli *cli, const char *ref, const struct args *ar
     sw_buf_puts(&url, "/nodes/volumes/locate");
     url_query(&url, "name", ref);
     url_query(&url, "create", "1");
-    if (args_bool(args, "use"))
-        url_query(&url, "use", "1");
-    if (args_set(args, "from"))
-        url_query(&url, "from", args_str(args, "from"));
-    return cli_call(cli, "GET", sw_buf_str(&url), NULL, out, err);
+    cmd_query_flag(&url, "use", args, "use");
+    cmd_query_value(&url, "from", args, "from");
+    return cli_get(cli, sw_buf_str(&url), out, err);
 }
 
 /* A manager of 1.9 sends neither "Use" nor "ImportedAt". */
@@ -217,7 +215,7 @@ static bool is_imported(const json_t *found, const json_t *before)
     if (js_get(found, "Use") == NULL)
         return js_bool(found, "Reported");
     return *js_str(found, "ImportedAt") != '\0' &&
-           strcmp(js_str(found, "ImportedAt"), js_str(before, "ImportedAt")) != 0;
+           !js_is(found, "ImportedAt", js_str(before, "ImportedAt"));
 }
 
 void volume_await_import(struct cli *cli, const json_t *before)

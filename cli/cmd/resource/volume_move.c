@@ -56,19 +56,15 @@ static char *names_of(const json_t *move, const char *path)
     return cli_take(&out);
 }
 
-static bool is_at(const json_t *move, const char *stage)
-{
-    return strcmp(js_str(move, "Stage"), stage) == 0;
-}
-
 static bool has_failed(const json_t *move)
 {
-    return is_at(move, "aborting") || is_at(move, "discarding") || is_at(move, "aborted");
+    return js_is(move, "Stage", "aborting") || js_is(move, "Stage", "discarding") ||
+           js_is(move, "Stage", "aborted");
 }
 
 static bool is_copying(const json_t *move)
 {
-    return (is_at(move, "copying") || is_at(move, "finishing")) &&
+    return (js_is(move, "Stage", "copying") || js_is(move, "Stage", "finishing")) &&
            js_int(move, "Progress.Total") > 0;
 }
 
@@ -134,17 +130,17 @@ static void show(struct progress *p, const json_t *move)
     size_t room = p->width > strlen(volumes) + 24 ? p->width - strlen(volumes) - 4 : 20;
 
     for (size_t i = 0; i < SW_ARRAY_LEN(actions); i++) {
-        if (is_at(move, actions[i].stage))
+        if (js_is(move, "Stage", actions[i].stage))
             sw_buf_puts(&line, actions[i].text);
     }
-    if (is_at(move, "copying") && pass > 1)
+    if (js_is(move, "Stage", "copying") && pass > 1)
         sw_buf_printf(&line, " changes (pass %lld)", (long long)pass);
     if (js_str(move, "Progress.Waiting")[0] != '\0') {
         sw_buf_puts(&line, ": ");
         put_text(&line, js_str(move, "Progress.Waiting"));
     } else if (is_copying(move) && p->terminal) {
         put_bar(&line, move);
-    } else if (is_copying(move) && is_at(move, "copying") && pass == 1) {
+    } else if (is_copying(move) && js_is(move, "Stage", "copying") && pass == 1) {
         sw_buf_printf(&line, " %d%%", 10 * done_of(move, 10));
     }
     if (p->terminal && line.len > room) /* a line that wraps cannot be rewritten */
@@ -155,7 +151,7 @@ static void show(struct progress *p, const json_t *move)
 /* An abort may have to wait for a node, but its outcome is certain. */
 static bool is_decided(const json_t *move)
 {
-    return is_at(move, "complete") || is_at(move, "aborted") ||
+    return js_is(move, "Stage", "complete") || js_is(move, "Stage", "aborted") ||
            (has_failed(move) && js_str(move, "Progress.Waiting")[0] != '\0');
 }
 
@@ -230,12 +226,12 @@ static bool is_meant(const json_t *move, const char *what)
     SW_CLEANUP(sw_free_ptr)
     char *node = slash != NULL ? cli_strndup(what, (size_t)(slash - what)) : NULL;
 
-    if (strcmp(js_str(move, "ID"), what) == 0)
+    if (js_is(move, "ID", what))
         return true;
     if (node != NULL && strcmp(node, js_str(move, "Source.Hostname")) != 0 &&
         strcmp(node, js_str(move, "Source.NodeID")) != 0)
         return false;
-    return !is_at(move, "complete") && !is_at(move, "aborted") &&
+    return !js_is(move, "Stage", "complete") && !js_is(move, "Stage", "aborted") &&
            js_array_has(js_get(move, "Volumes"), slash != NULL ? slash + 1 : what);
 }
 
@@ -326,17 +322,10 @@ static char *details_of(const json_t *move)
     } else if (is_copying(move)) {
         sw_buf_printf(&out, "pass %lld, ", (long long)js_int(move, "Progress.Pass"));
         put_amounts(&out, move);
-    } else if (is_at(move, "complete")) {
+    } else if (js_is(move, "Stage", "complete")) {
         put_result(&out, move);
     }
     return cli_take(&out);
-}
-
-/* @text is owned. */
-static void set_cell(json_t *row, const char *name, char *text)
-{
-    js_set_str(row, name, text);
-    sw_free(text);
 }
 
 int volume_moves_run(struct cli *cli, const struct args *args, struct sw_err *err)
@@ -363,14 +352,14 @@ int volume_moves_run(struct cli *cli, const struct args *args, struct sw_err *er
     {
         json_t *row = json_object();
 
-        set_cell(row, "ID", text_of(move, "ID"));
-        set_cell(row, "Volumes", names_of(move, "Volumes"));
-        set_cell(row, "Services", names_of(move, "Services"));
-        set_cell(row, "Source", text_of(move, "Source.Hostname"));
-        set_cell(row, "Target", text_of(move, "Target.Hostname"));
-        set_cell(row, "Stage", text_of(move, "Stage"));
-        set_cell(row, "Started", cmd_ago(cmd_time(move, "StartedAt")));
-        set_cell(row, "Details", details_of(move));
+        row_take(row, "ID", text_of(move, "ID"));
+        row_take(row, "Volumes", names_of(move, "Volumes"));
+        row_take(row, "Services", names_of(move, "Services"));
+        row_take(row, "Source", text_of(move, "Source.Hostname"));
+        row_take(row, "Target", text_of(move, "Target.Hostname"));
+        row_take(row, "Stage", text_of(move, "Stage"));
+        row_take(row, "Started", cmd_ago(cmd_time(move, "StartedAt")));
+        row_take(row, "Details", details_of(move));
         json_array_insert_new(rows, 0, row);
     }
     return cmd_table(&table, rows, args, err);

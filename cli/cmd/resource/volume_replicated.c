@@ -82,7 +82,7 @@ struct operation {
 
 static bool is_in(const json_t *volume, const char *state)
 {
-    return strcmp(js_str(volume, "State"), state) == 0;
+    return js_is(volume, "State", state);
 }
 
 /* Return: for sw_free(). Steps of 10 % keep the output short where it is not a terminal. */
@@ -328,22 +328,18 @@ static void describe_copy(struct cli *cli, const json_t *node, const json_t *vol
 /* Only its node knows the size and the labels of a local volume. */
 static int describe_local(struct cli *cli, const char *name, json_t *body, struct sw_err *err)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     json_auto_t *filters = json_pack("{s:[s]}", "name", name);
-    json_auto_t *question = json_pack("{s:b}", "Sizes", true);
     json_auto_t *nodes = NULL;
     const json_t *node, *volume;
     size_t i, k;
 
-    gojson_compact(&text, filters, false);
-    js_set_str(question, "Filters", sw_buf_str(&text));
-    if (all_nodes_ask(cli, "/nodes/volumes", question, &nodes, err) < 0)
+    if (all_nodes_volumes(cli, filters, true, &nodes, err) < 0)
         return err->code;
     json_array_foreach(nodes, i, node)
     {
         json_array_foreach(js_get(node, "Volumes"), k, volume)
         {
-            if (strcmp(js_str(volume, "Name"), name) == 0)
+            if (js_is(volume, "Name", name))
                 describe_copy(cli, node, volume, body);
         }
     }

@@ -15,23 +15,18 @@
 #define RESTORES_PATH "/nodes/volumes/restores"
 #define POLL_MS       100
 
-static bool is_at(const json_t *restore, const char *stage)
-{
-    return strcmp(js_str(restore, "Stage"), stage) == 0;
-}
-
 static bool has_ended(const json_t *restore)
 {
-    return is_at(restore, "complete") || is_at(restore, "failed");
+    return js_is(restore, "Stage", "complete") || js_is(restore, "Stage", "failed");
 }
 
 static const char *activity_of(const json_t *restore)
 {
     if (js_get(restore, "Progress") != NULL)
         return js_str(restore, "Progress.status");
-    if (is_at(restore, "waiting"))
+    if (js_is(restore, "Stage", "waiting"))
         return "waiting for an earlier restore";
-    return is_at(restore, "planning") ? "reading the backup" : js_str(restore, "Stage");
+    return js_is(restore, "Stage", "planning") ? "reading the backup" : js_str(restore, "Stage");
 }
 
 /* ---- following a restore --------------------------------------------------------------------- */
@@ -43,7 +38,7 @@ static int report(const json_t *restore, struct sw_err *err)
     json_t *each;
     size_t i;
 
-    if (is_at(restore, "failed"))
+    if (js_is(restore, "Stage", "failed"))
         return sw_err_set(err, SW_E_PRECONDITION, "the restore failed: %s",
                           js_str(restore, "Error"));
     json_array_foreach(js_get(restore, "Warnings"), i, each)
@@ -126,7 +121,7 @@ static int64_t wait_timeout_ns(const struct args *args)
 static void take_result(const json_t *restore, struct strv *restored, int64_t *oldest_ns,
                         json_t *left)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    SW_CLEANUP(sw_free_ptr) char *requested = cmd_join(js_get(restore, "Requested"), ", ");
     struct sw_err failed;
     json_t *each;
     size_t i;
@@ -140,10 +135,7 @@ static void take_result(const json_t *restore, struct strv *restored, int64_t *o
         }
         return;
     }
-    json_array_foreach(js_get(restore, "Requested"), i, each)
-        sw_buf_printf(&text, "%s%s", i > 0 ? ", " : "", js_text(each));
-    sw_buf_printf(&text, ": %s", js_str(restore, "Error"));
-    js_append_str(left, sw_buf_str(&text));
+    json_array_append_new(left, json_sprintf("%s: %s", requested, js_str(restore, "Error")));
 }
 
 /* Return: as command.run. */
@@ -203,8 +195,8 @@ static int cancel(struct cli *cli, const char *what, struct sw_err *err)
         return err->code;
     json_array_foreach(restores, i, restore)
     {
-        if (has_ended(restore) || (strcmp(js_str(restore, "ID"), what) != 0 &&
-                                   !js_array_has(js_get(restore, "Requested"), what)))
+        if (has_ended(restore) ||
+            (!js_is(restore, "ID", what) && !js_array_has(js_get(restore, "Requested"), what)))
             continue;
         if (url.len > 0)
             return sw_err_set(err, SW_E_INVALID, "several restores match %s: specify the ID", what);

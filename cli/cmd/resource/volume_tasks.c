@@ -6,6 +6,7 @@
 
 #include "cli/client/poll.h"
 #include "cli/cmd/common.h"
+#include "cli/cmd/service/service.h"
 #include "cli/render/escape.h"
 #include "cli/render/gojson.h"
 #include "cli/render/progress.h"
@@ -28,13 +29,6 @@ static bool has_failed_permanently(const json_t *task)
            (js_is(task, "Status.State", "failed") || js_is(task, "Status.State", "rejected"));
 }
 
-static char *slot_name(const char *service, const json_t *task)
-{
-    return js_int(task, "Slot") != 0
-               ? cli_printf("%s.%lld", service, (long long)js_int(task, "Slot"))
-               : cli_printf("%s.%s", service, js_str(task, "NodeID"));
-}
-
 /* @out: returned; the newest task of each slot, with the keys of volume_tasks.slots. */
 static int list_slots(const struct volume_tasks *t, struct cli *cli, json_t **out,
                       struct sw_err *err)
@@ -48,7 +42,7 @@ static int list_slots(const struct volume_tasks *t, struct cli *cli, json_t **ou
     *out = json_object();
     json_array_foreach(tasks, i, task)
     {
-        SW_CLEANUP(sw_free_ptr) char *key = slot_name(js_str(task, "ServiceID"), task);
+        SW_CLEANUP(sw_free_ptr) char *key = task_slot_name(js_str(task, "ServiceID"), task);
         const json_t *other = json_object_get(*out, key);
 
         if (js_get(task, "JobIteration") != NULL || js_is(task, "DesiredState", "remove"))
@@ -157,7 +151,7 @@ static int check(void *arg, struct sw_err *err)
         if (is_running(task) && *js_text(known) == '\0') /* it has no progress line to update */
             continue;
         service = service_name(t, cli, key, task);
-        name = slot_name(service, task);
+        name = task_slot_name(service, task);
         progress_put(w->progress, name,
                      is_running(task) ? "running" : "waiting for the task to run", 0, 0);
         if (!is_running(task) && r != SW_E_PRECONDITION)

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "cli/cmd/common.h"
 #include "cli/cmd/verdict/replicas.h"
 #include "common/base/macro.h"
 #include "common/rules/service/project_labels.h"
@@ -55,8 +56,7 @@ static bool may_complete(const json_t *service)
     const char *condition = js_str(service, "Spec.TaskTemplate.RestartPolicy.Condition");
 
     if (*condition == '\0')
-        return strcmp(js_text(json_object_get(js_get(service, "Spec.Labels"), SW_LABEL_COMPOSE)),
-                      "true") == 0;
+        return strcmp(cmd_label(js_get(service, "Spec"), SW_LABEL_COMPOSE), "true") == 0;
     return strcmp(condition, "none") == 0 || strcmp(condition, "on-failure") == 0;
 }
 
@@ -312,7 +312,7 @@ static bool step_replicated_job(struct converge *c, const struct converge_input 
         if (total <= BARS_MAX)
             draw_task(p, id, task, observed(task), STEPS_OF_JOB);
         active += !is_terminal(observed(task));
-        completed += strcmp(js_str(task, "Status.State"), "complete") == 0;
+        completed += js_is(task, "Status.State", "complete");
     }
     draw_job(p, completed, total);
     draw_active(p, active, total, completed, concurrent);
@@ -332,8 +332,7 @@ static bool step_global_job(struct converge *c, const struct converge_input *in,
             return false;
         }
         /* Nodes that join later run the job too, but are not waited for. */
-        for (size_t i = 0; i < keys.n; i++)
-            strv_add(&c->nodes, keys.v[i]);
+        cmd_append(&c->nodes, &keys);
         draw_job(p, 0, (long)c->nodes.n);
         c->initialized = true;
     }
@@ -342,7 +341,7 @@ static bool step_global_job(struct converge *c, const struct converge_input *in,
 
         if (c->nodes.n <= BARS_MAX)
             draw_task(p, keys.v[i], task, observed(task), STEPS_OF_JOB);
-        completed += strcmp(js_str(task, "Status.State"), "complete") == 0;
+        completed += js_is(task, "Status.State", "complete");
     }
     draw_job(p, completed, (long)c->nodes.n);
     return completed == (long)c->nodes.n;

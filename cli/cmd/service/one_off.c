@@ -119,7 +119,6 @@ static int run_attached(struct cli *cli, const char *container, const struct exe
 int one_off_run(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     const struct exec_target target = service_exec_target(args);
-    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     SW_CLEANUP(sw_free_ptr) char *service = NULL;
     SW_CLEANUP(sw_free_ptr) char *container = NULL;
     const char *replica = text_cut(args->pos.v[0], '.', &service);
@@ -130,9 +129,8 @@ int one_off_run(struct cli *cli, const struct args *args, struct sw_err *err)
     struct client *c;
     int r;
 
-    url_path(&url, "/services/", service, "/one-off");
     if (build_request(cli, args, &target, body, err) < 0 || cli_client(cli, &c, err) < 0 ||
-        client_call(c, "POST", sw_buf_str(&url), body, &created, err) < 0)
+        cmd_call(cli, "POST /services/{}/one-off", service, body, &created, err) < 0)
         return err->code;
     o.id = js_str(created, "ID");
     r = poll_until(

@@ -25,9 +25,9 @@ static struct run_result from_records(const json_t *runs, int64_t iteration)
     {
         if (js_int(run, "JobIteration.Index") != iteration)
             continue;
-        if (strcmp(js_str(run, "State"), "running") == 0)
+        if (js_is(run, "State", "running"))
             return (struct run_result){ .progress = RUN_ACTIVE };
-        if (strcmp(js_str(run, "State"), "complete") == 0)
+        if (js_is(run, "State", "complete"))
             return (struct run_result){ .progress = RUN_ENDED };
         return failure(RUN_ENDED,
                        js_bool(run, "TimedOut") ? RUN_EXIT_TIMEOUT : js_int(run, "ExitCode"),
@@ -38,7 +38,7 @@ static struct run_result from_records(const json_t *runs, int64_t iteration)
 
 static bool is_complete(const json_t *task)
 {
-    return strcmp(js_str(task, "Status.State"), "complete") == 0;
+    return js_is(task, "Status.State", "complete");
 }
 
 static bool is_active(const json_t *task)

@@ -20,7 +20,7 @@ static int remove_one(struct cli *cli, const struct args *args, const char *name
 
 static int get_service(struct cli *cli, const char *name, struct sw_buf *raw, struct sw_err *err)
 {
-    int r = inspect_path(cli, "/services/", name, "?insertDefaults=true", raw, err);
+    int r = inspect_path(cli, "/services/{}?insertDefaults=true", name, raw, err);
 
     if (r == SW_E_NOT_FOUND)
         return sw_err_set(err, SW_E_NOT_FOUND, "Error: no such service: %s", name);
@@ -31,11 +31,12 @@ static int run_inspect(struct cli *cli, const struct args *args, struct sw_err *
 {
     SW_CLEANUP(sw_free_ptr) char *format = cmd_format(args, "serviceInspectFormat");
     bool pretty = strcmp(format, "pretty") == 0;
+    const struct inspection how = { NULL, get_service,
+                                    pretty || args_bool(args, "pretty") ? service_pretty : NULL };
 
     if (args_bool(args, "pretty"))
-        return cmd_inspect(cli, args, get_service, service_pretty, err);
-    return cmd_inspect_names(cli, &args->pos, pretty ? "" : format, get_service,
-                             pretty ? service_pretty : NULL, err);
+        return cmd_inspect(cli, args, how, err);
+    return cmd_inspect_names(cli, &args->pos, pretty ? "" : format, how, err);
 }
 
 const struct option task_ps_options[] = {

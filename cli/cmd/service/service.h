@@ -103,6 +103,8 @@ int service_check_deploy(struct cli *cli, const json_t *info, struct sw_err *err
 
 /** task_has_ended() - true if the observed state of @task is final. */
 bool task_has_ended(const json_t *task);
+/** task_slot_name() - "SERVICE.SLOT", or "SERVICE.NODE_ID" if @task has no slot. Returned. */
+char *task_slot_name(const char *service, const json_t *task);
 extern const struct table task_table;
 /** tasks_print() - a list of tasks, newest of each slot first, as "service ps" shows them.
  * @full: nothing is shortened. */

@@ -81,23 +81,6 @@ static const struct option_map lists[] = {
     { "constraint", TASK "Placement.Constraints", AS_LIST },
 };
 
-/* Each value of @option through @parse into the array at @path. */
-static int set_parsed(json_t *spec, const struct args *args, const char *option, const char *path,
-                      int (*parse)(const char *s, json_t **out, struct sw_err *err),
-                      struct sw_err *err)
-{
-    const struct strv *l = args_list(args, option);
-
-    for (size_t i = 0; i < l->n; i++) {
-        json_t *one = NULL;
-
-        if (parse(l->v[i], &one, err) < 0)
-            return err->code;
-        json_array_append_new(js_arr(spec, path), one);
-    }
-    return 0;
-}
-
 static int set_env(const struct cli *cli, json_t *spec, const struct args *args, struct sw_err *err)
 {
     SW_CLEANUP(strv_fini) struct strv env = { 0 };
@@ -112,10 +95,8 @@ static int set_env(const struct cli *cli, json_t *spec, const struct args *args,
 static int set_mounts(json_t *spec, const struct args *args, struct sw_err *err)
 {
     const struct strv *l = args_list(args, "mount");
-    char cwd[4096];
+    SW_CLEANUP(sw_free_ptr) char *cwd = cmd_cwd();
 
-    if (getcwd(cwd, sizeof(cwd)) == NULL)
-        strcpy(cwd, "/");
     for (size_t i = 0; i < l->n; i++) {
         json_t *m = NULL;
 
@@ -162,7 +143,7 @@ static int set_networks(struct cli *cli, json_t *spec, const struct args *args, 
     size_t i;
     json_t *n;
 
-    if (set_parsed(spec, args, "network", TASK "Networks", network_parse, err) < 0)
+    if (option_map_parse(spec, TASK "Networks", args_list(args, "network"), network_parse, err) < 0)
         return err->code;
     json_array_foreach(js_get(spec, TASK "Networks"), i, n)
     {
@@ -173,11 +154,6 @@ static int set_networks(struct cli *cli, json_t *spec, const struct args *args, 
         js_set_str(n, "Target", id);
     }
     return 0;
-}
-
-static int refuse(struct sw_err *err, const char *what)
-{
-    return sw_err_set(err, SW_E_INVALID, "%s", what);
 }
 
 static bool says_how_to_update(const struct args *args)
@@ -204,14 +180,18 @@ static int set_mode(json_t *spec, const struct args *args, struct sw_err *err)
     bool global = strcmp(mode, "global") == 0 || strcmp(mode, "global-job") == 0;
 
     if (global && replicas)
-        return refuse(err, "replicas can only be used with replicated or replicated-job mode");
+        return sw_err_set(err, SW_E_INVALID,
+                          "replicas can only be used with replicated or replicated-job mode");
     if (global && args_uint(args, "replicas-max-per-node") > 0)
-        return refuse(
-            err, "replicas-max-per-node can only be used with replicated or replicated-job mode");
+        return sw_err_set(
+            err, SW_E_INVALID,
+            "replicas-max-per-node can only be used with replicated or replicated-job mode");
     if (concurrent && strcmp(mode, "replicated-job") != 0)
-        return refuse(err, "max-concurrent can only be used with replicated-job mode");
+        return sw_err_set(err, SW_E_INVALID,
+                          "max-concurrent can only be used with replicated-job mode");
     if (strstr(mode, "-job") != NULL && says_how_to_update(args))
-        return refuse(err, "update and rollback configuration is not supported for jobs");
+        return sw_err_set(err, SW_E_INVALID,
+                          "update and rollback configuration is not supported for jobs");
     if (strcmp(mode, "global") == 0) {
         js_obj(spec, "Mode.Global");
     } else if (strcmp(mode, "global-job") == 0) {
@@ -245,33 +225,21 @@ static int set_ports(json_t *spec, const struct args *args, struct sw_err *err)
     return 0;
 }
 
-static void set_args(json_t *spec, const struct args *args)
-{
-    for (size_t i = 1; i < args->pos.n; i++)
-        js_append_str(js_arr(spec, CONTAINER "Args"), args->pos.v[i]);
-}
-
-static void set_image(json_t *spec)
-{
-    SW_CLEANUP(sw_free_ptr) char *tagged = imageref_tagged(js_str(spec, CONTAINER "Image"));
-
-    if (tagged != NULL)
-        js_set_str(spec, CONTAINER "Image", tagged);
-}
-
 static int build(struct cli *cli, const struct args *args, json_t *spec, struct sw_err *err)
 {
     option_map_apply(spec, args, lists, SW_ARRAY_LEN(lists));
-    set_args(spec, args);
+    for (size_t i = 1; i < args->pos.n; i++)
+        js_append_str(js_arr(spec, CONTAINER "Args"), args->pos.v[i]);
     caps_effective(args_list(args, "cap-add"), args_list(args, "cap-drop"),
                    js_obj(spec, "TaskTemplate.ContainerSpec"));
     if (set_env(cli, spec, args, err) < 0 || set_mounts(spec, args, err) < 0 ||
         set_hosts(spec, args, err) < 0 ||
-        set_parsed(spec, args, "ulimit", CONTAINER "Ulimits", ulimit_parse, err) < 0 ||
-        set_parsed(spec, args, "placement-pref", TASK "Placement.Preferences", pref_parse, err) <
+        option_map_parse(spec, CONTAINER "Ulimits", args_list(args, "ulimit"), ulimit_parse, err) <
             0 ||
-        set_parsed(spec, args, "generic-resource", TASK "Resources.Reservations.GenericResources",
-                   generic_parse, err) < 0 ||
+        option_map_parse(spec, TASK "Placement.Preferences", args_list(args, "placement-pref"),
+                         pref_parse, err) < 0 ||
+        option_map_parse(spec, TASK "Resources.Reservations.GenericResources",
+                         args_list(args, "generic-resource"), generic_parse, err) < 0 ||
         service_flags(spec, args, err) < 0 || set_mode(spec, args, err) < 0 ||
         set_ports(spec, args, err) < 0 || service_label_check(spec, args, err) < 0 ||
         route_flags(cli, spec, args, err) < 0)
@@ -285,9 +253,9 @@ static int build(struct cli *cli, const struct args *args, json_t *spec, struct 
 int service_run_create(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     json_auto_t *spec = skeleton(args);
-    SW_CLEANUP(sw_free_ptr) char *tagged = NULL;
+    SW_CLEANUP(sw_free_ptr) char *tagged = imageref_tagged(js_str(spec, CONTAINER "Image"));
     SW_CLEANUP(sw_free_ptr) char *auth = NULL;
-    SW_CLEANUP(sw_free_ptr) char *id = NULL;
+    const char *id;
     json_auto_t *answer = NULL;
     SW_CLEANUP(verdict_fini) struct verdict verdict = { 0 };
     bool resolved = true;
@@ -295,17 +263,17 @@ int service_run_create(struct cli *cli, const struct args *args, struct sw_err *
     if (verdict_check_options(args, err) < 0 || build(cli, args, spec, err) < 0 ||
         service_check_deploy(cli, NULL, err) < 0)
         return err->code;
-    set_image(spec);
-    tagged = cli_strdup(js_str(spec, CONTAINER "Image"));
+    if (tagged != NULL)
+        js_set_str(spec, CONTAINER "Image", tagged);
     if (args_bool(args, "with-registry-auth"))
         auth = service_auth(spec);
     if (!args_bool(args, "no-resolve-image"))
         resolved = service_resolve_image(cli, spec, auth);
     if (service_send(cli, "/services/create", spec, auth, &answer, err) < 0)
         return err->code;
-    id = cli_strdup(js_str(answer, "ID"));
+    id = js_str(answer, "ID");
     if (!resolved)
-        service_warn_unresolved(tagged);
+        service_warn_unresolved(tagged != NULL ? tagged : js_str(spec, CONTAINER "Image"));
     printf("%s\n", id);
     fflush(stdout);
     verdict_expect(&verdict, cli, args,

@@ -7,6 +7,7 @@
 
 #include "cli/base/sort.h"
 #include "cli/base/text.h"
+#include "cli/cmd/option_map.h"
 #include "cli/cmd/service/service.h"
 #include "cli/spec/mounts.h"
 #include "cli/spec/parts.h"
@@ -105,7 +106,7 @@ static size_t find(const json_t *list, const char *key, const char *value)
 {
     size_t i = 0;
 
-    while (i < json_array_size(list) && strcmp(js_str(json_array_get(list, i), key), value) != 0)
+    while (i < json_array_size(list) && !js_is(json_array_get(list, i), key, value))
         i++;
     return i;
 }
@@ -133,13 +134,11 @@ static int edit_mounts(json_t *spec, const struct args *args, struct sw_err *err
     const struct strv *add = args_list(args, "mount-add");
     const struct strv *rm = args_list(args, "mount-rm");
     SW_CLEANUP(strv_fini) struct strv targets = { 0 };
-    char cwd[4096];
+    SW_CLEANUP(sw_free_ptr) char *cwd = cmd_cwd();
     json_t *list;
 
     if (add->n == 0 && rm->n == 0)
         return 0;
-    if (getcwd(cwd, sizeof(cwd)) == NULL)
-        strcpy(cwd, "/");
     list = js_arr(spec, CONTAINER "Mounts");
     for (size_t i = 0; i < add->n; i++) {
         json_t *m = NULL;
@@ -165,10 +164,10 @@ static bool same_port(const json_t *a, const json_t *b, bool published_too)
 {
     bool any_address = !published_too && *js_str(a, "HostIP") == '\0';
 
-    return (any_address || strcmp(js_str(a, "HostIP"), js_str(b, "HostIP")) == 0) &&
-           strcmp(js_str(a, "Protocol"), js_str(b, "Protocol")) == 0 &&
+    return (any_address || js_is(a, "HostIP", js_str(b, "HostIP"))) &&
+           js_is(a, "Protocol", js_str(b, "Protocol")) &&
            js_int(a, "TargetPort") == js_int(b, "TargetPort") &&
-           strcmp(js_str(a, "PublishMode"), js_str(b, "PublishMode")) == 0 &&
+           js_is(a, "PublishMode", js_str(b, "PublishMode")) &&
            (!published_too || js_int(a, "PublishedPort") == js_int(b, "PublishedPort"));
 }
 
@@ -393,13 +392,8 @@ static int edit_prefs(json_t *spec, const struct args *args, struct sw_err *err)
         json_array_remove(
             list, find(list, "Spread.SpreadDescriptor", js_str(p, "Spread.SpreadDescriptor")));
     }
-    for (size_t i = 0; i < add->n; i++) {
-        json_t *p = NULL;
-
-        if (pref_parse(add->v[i], &p, err) < 0)
-            return err->code;
-        json_array_append_new(js_arr(spec, path), p);
-    }
+    if (option_map_parse(spec, path, add, pref_parse, err) < 0)
+        return err->code;
     drop_if_empty(spec, path);
     return 0;
 }
@@ -430,23 +424,12 @@ static int edit_generic(json_t *spec, const struct args *args, struct sw_err *er
     return 0;
 }
 
-static void json_to_strv(const json_t *array, struct strv *out)
-{
-    size_t i;
-    json_t *v;
-
-    json_array_foreach(array, i, v)
-    {
-        strv_add(out, json_string_value(v));
-    }
-}
-
 /* Dropping what was added takes it back, and the other way round; RESET empties a list first. */
 static void move_caps(const struct strv *wanted, const struct strv *except, struct strv *into,
                       struct strv *from)
 {
     for (size_t i = 0; i < wanted->n; i++) {
-        size_t k = 0;
+        const size_t k = sw_strs_index(from, wanted->v[i]);
 
         if (except != NULL && strv_has(except, wanted->v[i]))
             continue;
@@ -454,8 +437,6 @@ static void move_caps(const struct strv *wanted, const struct strv *except, stru
             strv_fini(into);
             continue;
         }
-        while (k < from->n && strcmp(from->v[k], wanted->v[i]) != 0)
-            k++;
         if (k < from->n)
             strv_remove(from, k);
         else if (!strv_has(into, wanted->v[i]))
@@ -474,11 +455,11 @@ static void edit_caps(json_t *spec, const struct args *args)
 
     if (!args_set(args, "cap-add") && !args_set(args, "cap-drop"))
         return;
-    json_to_strv(js_get(container, "CapabilityAdd"), &added);
-    json_to_strv(js_get(container, "CapabilityDrop"), &dropped);
+    cmd_append_texts(&added, js_get(container, "CapabilityAdd"));
+    cmd_append_texts(&dropped, js_get(container, "CapabilityDrop"));
     caps_effective(args_list(args, "cap-add"), args_list(args, "cap-drop"), normal);
-    json_to_strv(js_get(normal, "CapabilityAdd"), &add);
-    json_to_strv(js_get(normal, "CapabilityDrop"), &drop);
+    cmd_append_texts(&add, js_get(normal, "CapabilityAdd"));
+    cmd_append_texts(&drop, js_get(normal, "CapabilityDrop"));
     move_caps(&drop, &add, &dropped, &added);
     move_caps(&add, NULL, &added, &dropped);
     json_object_del(container, "CapabilityAdd");

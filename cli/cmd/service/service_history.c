@@ -60,17 +60,14 @@ static char *change_text(const json_t *change, bool full)
 
 static json_t *row_of(const json_t *entry)
 {
-    int64_t created_ns = cmd_time(entry, "CreatedAt");
-    SW_CLEANUP(sw_free_ptr) char *since = created_ns != 0 ? cmd_ago(created_ns) : cli_strdup("N/A");
-    SW_CLEANUP(sw_free_ptr) char *version = cli_printf("%lld", (long long)js_int(entry, "Version"));
     SW_CLEANUP(sw_buf_fini) struct sw_buf action = SW_BUF_INIT;
     json_t *row = json_object();
 
     sw_buf_puts(&action, js_str(entry, "Action"));
     if (js_int(entry, "RestoredVersion") != 0)
         sw_buf_printf(&action, " to %lld", (long long)js_int(entry, "RestoredVersion"));
-    js_set_str(row, "Version", version);
-    js_set_str(row, "CreatedSince", since);
+    row_take(row, "Version", cli_printf("%lld", (long long)js_int(entry, "Version")));
+    row_take(row, "CreatedSince", cmd_ago(cmd_time(entry, "CreatedAt")));
     js_set_str(row, "CreatedAt", js_str(entry, "CreatedAt"));
     js_set_str(row, "Action", sw_buf_str(&action));
     js_set_str(row, "Author",
@@ -113,17 +110,13 @@ static void add_rows(json_t *rows, const json_t *entry, const struct args *args)
 static void add_move(json_t *rows, const json_t *move)
 {
     SW_CLEANUP(sw_free_ptr) char *since = cmd_ago(cmd_time(move, "StartedAt"));
-    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    SW_CLEANUP(sw_free_ptr) char *volumes = cmd_join(js_get(move, "Volumes"), ", ");
     json_t *row = json_pack("{s:s,s:s,s:s,s:s}", "Version", "", "CreatedSince", since, "Action",
                             "volume-move", "Author", js_bool(move, "Drain") ? "(drain)" : "");
-    const json_t *name;
-    size_t i;
 
-    json_array_foreach(js_get(move, "Volumes"), i, name)
-        sw_buf_printf(&text, "%s%s", i > 0 ? ", " : "", js_text(name));
-    sw_buf_printf(&text, ": %s -> %s (%s)", js_str(move, "Source.Hostname"),
-                  js_str(move, "Target.Hostname"), js_str(move, "Stage"));
-    js_set_str(row, "Changes", sw_buf_str(&text));
+    row_take(row, "Changes",
+             cli_printf("%s: %s -> %s (%s)", volumes, js_str(move, "Source.Hostname"),
+                        js_str(move, "Target.Hostname"), js_str(move, "Stage")));
     json_array_append_new(rows, row);
 }
 

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/base/sort.h"
 #include "cli/cmd/natural.h"
 #include "cli/cmd/service/service.h"
 #include "cli/render/escape.h"
@@ -116,35 +117,31 @@ static int by_port(const void *x, const void *y)
 
 static char *ports(const json_t *service)
 {
-    const json_t *list = js_get(service, "Endpoint.Ports");
-    size_t n = json_array_size(list);
-    json_t **sorted = cli_alloc((n + 1) * sizeof(json_t *));
+    json_auto_t *sorted = json_copy(js_get(service, "Endpoint.Ports"));
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
     struct range r = { .protocol = "" };
 
-    for (size_t i = 0; i < n; i++)
-        sorted[i] = json_array_get(list, i);
-    qsort(sorted, n, sizeof(*sorted), by_port);
-    for (size_t i = 0; i < n; i++) {
-        int64_t p = js_int(sorted[i], "PublishedPort");
-        int64_t t = js_int(sorted[i], "TargetPort");
-        const char *protocol = js_str(sorted[i], "Protocol");
+    sort_stable(sorted, by_port);
+    for (size_t i = 0; i < json_array_size(sorted); i++) {
+        const json_t *port = json_array_get(sorted, i);
+        int64_t p = js_int(port, "PublishedPort");
+        int64_t t = js_int(port, "TargetPort");
+        const char *protocol = js_str(port, "Protocol");
         bool joins = strcmp(protocol, r.protocol) == 0 &&
-                     strcmp(js_str(sorted[i], "HostIP"), js_str(r.first, "HostIP")) == 0 &&
-                     p - r.p1 <= 1 && t >= r.t1 && t - r.t1 <= 1 && !(r.t1 != r.t0 && t <= r.t1);
+                     js_is(port, "HostIP", js_str(r.first, "HostIP")) && p - r.p1 <= 1 &&
+                     t >= r.t1 && t - r.t1 <= 1 && !(r.t1 != r.t0 && t <= r.t1);
 
-        if (strcmp(js_str(sorted[i], "PublishMode"), "ingress") != 0)
+        if (!js_is(port, "PublishMode", "ingress"))
             continue;
         if (joins) {
             r.p1 = p;
             r.t1 = t;
         } else {
             put_range(&b, &r);
-            r = (struct range){ protocol, p, p, t, t, sorted[i] };
+            r = (struct range){ protocol, p, p, t, t, port };
         }
     }
     put_range(&b, &r);
-    sw_free(sorted);
     return cli_take(&b);
 }
 
@@ -156,19 +153,15 @@ json_t *services_rows(const json_t *services)
 
     json_array_foreach(services, i, s)
     {
-        SW_CLEANUP(sw_free_ptr) char *id = cmd_id(js_str(s, "ID"), false);
-        SW_CLEANUP(sw_free_ptr) char *count = replicas(s);
-        SW_CLEANUP(sw_free_ptr)
-        char *image = imageref_undigested(js_str(s, "Spec.TaskTemplate.ContainerSpec.Image"));
-        SW_CLEANUP(sw_free_ptr) char *published = ports(s);
         json_t *row = json_object();
 
-        js_set_str(row, "ID", id);
+        row_take(row, "ID", cmd_id(js_str(s, "ID"), false));
         js_set_str(row, "Name", js_str(s, "Spec.Name"));
         js_set_str(row, "Mode", mode_name(s));
-        js_set_str(row, "Replicas", count);
-        js_set_str(row, "Image", image);
-        js_set_str(row, "Ports", published);
+        row_take(row, "Replicas", replicas(s));
+        row_take(row, "Image",
+                 imageref_undigested(js_str(s, "Spec.TaskTemplate.ContainerSpec.Image")));
+        row_take(row, "Ports", ports(s));
         json_array_append_new(rows, row);
     }
     natural_sort(rows, "Name");
@@ -199,8 +192,7 @@ int services_print(const json_t *services, const struct args *args, struct sw_er
 static void omit_proxy(json_t *services)
 {
     for (size_t i = json_array_size(services); i-- > 0;) {
-        if (strcmp(js_str(json_array_get(services, i), "Spec.TaskTemplate.Runtime"),
-                   SW_PROXY_RUNTIME) == 0)
+        if (js_is(json_array_get(services, i), "Spec.TaskTemplate.Runtime", SW_PROXY_RUNTIME))
             (void)json_array_remove(services, i);
     }
 }

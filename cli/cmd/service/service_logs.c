@@ -204,15 +204,13 @@ static int build_query(struct sw_buf *url, const struct args *args, struct sw_er
 {
     if (args_bool(args, "details") || !args_bool(args, "raw"))
         url_query(url, "details", "1");
-    if (args_bool(args, "follow"))
-        url_query(url, "follow", "1");
+    cmd_query_flag(url, "follow", args, "follow");
     if (since_query(url, args, err) < 0)
         return err->code;
     url_query(url, "stderr", "1");
     url_query(url, "stdout", "1");
     url_query(url, "tail", args_set(args, "tail") ? args_str(args, "tail") : "all");
-    if (args_bool(args, "timestamps"))
-        url_query(url, "timestamps", "1");
+    cmd_query_flag(url, "timestamps", args, "timestamps");
     return 0;
 }
 

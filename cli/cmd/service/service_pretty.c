@@ -139,13 +139,8 @@ static void mode(json_t *c, const json_t *spec)
 
 static void ago(json_t *c, const char *key, const json_t *from, const char *path)
 {
-    int64_t then = cmd_time(from, path);
-    SW_CLEANUP(sw_free_ptr) char *text = NULL;
-
-    if (then == 0)
-        return;
-    text = cmd_ago(then);
-    js_set_str(c, key, text);
+    if (cmd_time(from, path) != 0)
+        row_take(c, key, cmd_ago(cmd_time(from, path)));
 }
 
 static void update_status(json_t *c, const json_t *service)
@@ -161,7 +156,7 @@ static void update_status(json_t *c, const json_t *service)
     if (strstr(js_str(from, "Message"), js_str(from, "Failure")) == NULL)
         js_set_str(u, "Failure", js_str(from, "Failure"));
     ago(u, "Started", from, "StartedAt");
-    if (strcmp(js_str(from, "State"), "completed") == 0)
+    if (js_is(from, "State", "completed"))
         ago(u, "Completed", from, "CompletedAt");
     json_object_set_new(c, "UpdateStatus", u);
 }
@@ -241,11 +236,8 @@ void service_pretty(struct cli *cli, struct sw_buf *out, const json_t *service)
     json_object_set(c, "Labels", js_get(spec, "Labels"));
     mode(c, spec);
     autoscale_status(c, service);
-    if (js_get(service, "StoppedAt") != NULL) {
-        SW_CLEANUP(sw_free_ptr) char *ago = cmd_ago(cmd_time(service, "StoppedAt"));
-
-        js_set_str(c, "Stopped", ago);
-    }
+    if (js_get(service, "StoppedAt") != NULL)
+        row_take(c, "Stopped", cmd_ago(cmd_time(service, "StoppedAt")));
     update_status(c, service);
     json_object_set(c, "Placement", js_get(spec, "TaskTemplate.Placement"));
     preferences(c, spec);

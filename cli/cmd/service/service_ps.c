@@ -15,14 +15,14 @@ static int choose(const char *arg, const json_t *by_id, const json_t *by_name, c
     *id = NULL;
     json_array_foreach(by_id, i, s)
     {
-        if (strcmp(js_str(s, "ID"), arg) == 0) {
+        if (js_is(s, "ID", arg)) {
             *id = js_str(s, "ID");
             return 0;
         }
     }
     json_array_foreach(by_name, i, s)
     {
-        if (strcmp(js_str(s, "Spec.Name"), arg) == 0) {
+        if (js_is(s, "Spec.Name", arg)) {
             *id = js_str(s, "ID");
             return 0;
         }

@@ -42,13 +42,11 @@ static void on_interrupt(int sig)
 }
 
 /* The request is never repeated, because the job could then run twice. */
-static int start(struct run *r, struct client *c, struct sw_err *err)
+static int start(struct run *r, struct sw_err *err)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     json_auto_t *answer = NULL;
 
-    url_path(&url, "/services/", r->id, "/run");
-    if (client_call(c, "POST", sw_buf_str(&url), NULL, &answer, err) < 0)
+    if (cmd_call(r->cli, "POST /services/{}/run", r->id, NULL, &answer, err) < 0)
         return err->code;
     r->iteration = js_int(answer, "JobIteration.Index");
     return 0;
@@ -80,7 +78,7 @@ static void report_error(struct run *r, const json_t *task)
     const char *id = js_str(task, "ID");
     const char *error = js_str(task, "Status.Err");
 
-    if (*error == '\0' || strcmp(js_str(r->reported, id), error) == 0)
+    if (*error == '\0' || js_is(r->reported, id, error))
         return;
     js_set_str(r->reported, id, error);
     escape_printf(stderr, "task %.12s (%s): %s\n", id, js_str(task, "Status.State"), error);
@@ -161,11 +159,10 @@ static int wait_for_end(struct run *r, struct sw_err *err)
 static int report_result(const struct run *r)
 {
     if (r->result.progress != RUN_ENDED) {
-        SW_CLEANUP(sw_free_ptr) char *words = cli_printf("service logs --follow %s", r->name);
-        SW_CLEANUP(sw_free_ptr) char *command = command_say(r->cli, words);
-
-        fprintf(stderr, "Run %lld continues in the background. Use `%s` to see its output.\n",
-                r->iteration, command);
+        fprintf(stderr,
+                "Run %lld continues in the background. Use `%s service logs --follow %s` to see "
+                "its output.\n",
+                r->iteration, r->cli->program, r->name);
         return 128 + SIGINT;
     }
     if (!task_output_is_complete(r->output))
@@ -211,7 +208,7 @@ static int run_job(struct cli *cli, const struct args *args, struct sw_err *err)
         return err->code;
     r.id = js_str(service, "ID");
     r.name = js_str(service, "Spec.Name");
-    if (start(&r, c, err) < 0)
+    if (start(&r, err) < 0)
         return err->code;
     if (!args_bool(args, "detach"))
         return follow(&r, c, service, err);
@@ -250,8 +247,7 @@ static int run_either(struct cli *cli, const struct args *args, struct sw_err *e
     int r;
 
     args_pass_on(args, job_options, &words);
-    for (size_t i = 0; i < args->pos.n; i++)
-        strv_add(&words, args->pos.v[i]);
+    cmd_append(&words, &args->pos);
     r = args_parse(&job, job_options, options_count(job_options), words.v, words.n, true, err);
     if (r != 0 || job.pos.n > 1 || args_set(args, "entrypoint"))
         return one_off_run(cli, args, err);

@@ -26,7 +26,7 @@ static bool is_unreachable(const json_t *nodes, const char *id)
     {
         const char *state = js_str(node, "Status.State");
 
-        if (strcmp(js_str(node, "ID"), id) == 0)
+        if (js_is(node, "ID", id))
             return strncmp(state, "down", strlen("down")) == 0 ||
                    strncmp(state, "disconnected", strlen("disconnected")) == 0;
     }

@@ -4,6 +4,7 @@
 
 #include "cli/cmd/container/container.h"
 #include "cli/cmd/natural.h"
+#include "cli/cmd/service/service.h"
 #include "cli/cmd/service/service_exec.h"
 #include "cli/cmd/service/task_select.h"
 #include "common/base/macro.h"
@@ -47,16 +48,13 @@ static json_t *row_of(const struct sample *s, const json_t *task, const json_t *
                                            "NetIO",   "BlockIO",  "PIDs" };
     const bool full = args_bool(s->args, "no-trunc");
     const char *service = names_service(s->names, js_str(task, "ServiceID"));
-    SW_CLEANUP(sw_free_ptr) char *id = cmd_id(js_str(task, "ID"), full);
     SW_CLEANUP(sw_free_ptr)
     char *container = cmd_id(js_str(task, "Status.ContainerStatus.ContainerID"), full);
     SW_CLEANUP(sw_free_ptr)
-    char *name = js_int(task, "Slot") != 0
-                     ? cli_printf("%s.%lld", service, (long long)js_int(task, "Slot"))
-                     : cli_printf("%s.%s", service, js_str(task, "NodeID"));
+    char *name = task_slot_name(service, task);
     json_t *row = container_stats_row(container, stats, full);
 
-    js_set_str(row, "ID", id);
+    row_take(row, "ID", cmd_id(js_str(task, "ID"), full));
     js_set_str(row, "Name", name);
     js_set_str(row, "Node", names_node(s->names, js_str(task, "NodeID")));
     for (size_t i = 0; stats == NULL && i < SW_ARRAY_LEN(figures); i++)

@@ -88,11 +88,9 @@ static int post_update(struct cli *cli, const json_t *service, const char *auth,
 {
     json_auto_t *answer = NULL;
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
-    SW_CLEANUP(sw_free_ptr)
-    char *version = cli_printf("%lld", (long long)js_int(service, "Version.Index"));
 
     url_path(&url, "/services/", js_str(service, "ID"), "/update");
-    url_query(&url, "version", version);
+    sw_buf_printf(&url, "?version=%lld", (long long)js_int(service, "Version.Index"));
     sw_buf_puts(&url, extra);
     return service_send(cli, sw_buf_str(&url), js_get(service, "Spec"), auth, &answer, err);
 }
@@ -258,11 +256,10 @@ int service_run_update(struct cli *cli, const struct args *args, struct sw_err *
 static int rollback_to(struct cli *cli, const char *name, uint64_t version, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
-    SW_CLEANUP(sw_free_ptr) char *number = cli_printf("%llu", (unsigned long long)version);
     json_auto_t *answer = NULL;
 
     url_path(&url, "/services/", name, "/rollback");
-    url_query(&url, "to", number);
+    sw_buf_printf(&url, "?to=%llu", (unsigned long long)version);
     if (cli_call(cli, "POST", sw_buf_str(&url), NULL, &answer, err) < 0)
         return err->code;
     cmd_warnings(answer);

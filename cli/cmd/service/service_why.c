@@ -156,11 +156,6 @@ void service_why_text(struct sw_buf *out, json_t *report, int64_t now_ns)
     put_nodes(out, report);
 }
 
-static int fetch(struct cli *cli, const char *name, struct sw_buf *raw, struct sw_err *err)
-{
-    return inspect_path(cli, "/services/", name, "/why", raw, err);
-}
-
 int service_why_run(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf raw = SW_BUF_INIT;
@@ -168,8 +163,8 @@ int service_why_run(struct cli *cli, const struct args *args, struct sw_err *err
     json_auto_t *report = NULL;
 
     if (args_str(args, "format")[0] != '\0')
-        return cmd_inspect(cli, args, fetch, NULL, err);
-    if (fetch(cli, args->pos.v[0], &raw, err) < 0)
+        return cmd_inspect(cli, args, (struct inspection){ .path = "/services/{}/why" }, err);
+    if (inspect_path(cli, "/services/{}/why", args->pos.v[0], &raw, err) < 0)
         return err->code;
     report = json_loadb(sw_buf_str(&raw), raw.len, 0, NULL);
     if (!json_is_object(report))

@@ -4,13 +4,15 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/base/sort.h"
 #include "cli/base/text.h"
 #include "cli/cmd/common.h"
+#include "cli/cmd/service/service.h"
 #include "common/base/id.h"
 
 static bool is_healthy(const json_t *task)
 {
-    return strcmp(js_str(task, "Status.State"), "running") == 0;
+    return js_is(task, "Status.State", "running");
 }
 
 /* A task is "starting" until its first successful health check. One on a node that is down still has
@@ -19,7 +21,7 @@ static bool has_process(const json_t *task)
 {
     const char *desired = js_str(task, "DesiredState");
 
-    return (is_healthy(task) || strcmp(js_str(task, "Status.State"), "starting") == 0) &&
+    return (is_healthy(task) || js_is(task, "Status.State", "starting")) &&
            strcmp(desired, "shutdown") != 0 && strcmp(desired, "remove") != 0;
 }
 
@@ -39,22 +41,15 @@ static int compare(const void *left, const void *right)
 
 static int add_listed(struct cli *cli, const json_t *filters, json_t *out, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) json_t **found = NULL;
     json_auto_t *tasks = NULL;
-    json_t *task;
-    size_t i, n = 0;
 
     if (cmd_list(cli, "/tasks", filters, &tasks, err) < 0)
         return err->code;
-    found = cli_alloc((json_array_size(tasks) + 1) * sizeof(json_t *));
-    json_array_foreach(tasks, i, task)
-    {
-        if (has_process(task))
-            found[n++] = task;
+    sort_stable(tasks, compare);
+    for (size_t i = 0; i < json_array_size(tasks); i++) {
+        if (has_process(json_array_get(tasks, i)))
+            json_array_append(out, json_array_get(tasks, i));
     }
-    qsort(found, n, sizeof(json_t *), compare);
-    for (i = 0; i < n; i++)
-        json_array_append(out, found[i]);
     return 0;
 }
 
@@ -134,11 +129,9 @@ char *task_container(struct names *names, const json_t *task)
     const char *service_id = js_str(task, "ServiceID");
     const char *service = names_service(names, service_id);
     const char *container_id = js_str(task, "Status.ContainerStatus.ContainerID");
+    SW_CLEANUP(sw_free_ptr) char *slot = task_slot_name(service, task);
 
     if (strcmp(service, service_id) == 0 && container_id[0] != '\0')
         return cli_strdup(container_id);
-    if (js_int(task, "Slot") != 0)
-        return cli_printf("%s.%lld.%s", service, (long long)js_int(task, "Slot"),
-                          js_str(task, "ID"));
-    return cli_printf("%s.%s.%s", service, js_str(task, "NodeID"), js_str(task, "ID"));
+    return cli_printf("%s.%s", slot, js_str(task, "ID"));
 }

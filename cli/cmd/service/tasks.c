@@ -54,10 +54,8 @@ static int print_with_volumes(json_t *rows, const struct args *args, struct sw_e
     return cmd_table_configured(&table, rows, args, "tasksFormat", err);
 }
 
-static char *task_name(struct names *names, const json_t *task)
+char *task_slot_name(const char *service, const json_t *task)
 {
-    const char *service = names_service(names, js_str(task, "ServiceID"));
-
     if (js_int(task, "Slot") != 0)
         return cli_printf("%s.%lld", service, (long long)js_int(task, "Slot"));
     return cli_printf("%s.%s", service, js_str(task, "NodeID"));
@@ -106,26 +104,19 @@ static char *port_text(const json_t *task)
 
 static json_t *row_of(struct names *names, const json_t *task, bool full)
 {
-    SW_CLEANUP(sw_free_ptr) char *id = cmd_id(js_str(task, "ID"), full);
-    SW_CLEANUP(sw_free_ptr) char *name = task_name(names, task);
-    SW_CLEANUP(sw_free_ptr) char *current = current_state(task);
-    SW_CLEANUP(sw_free_ptr) char *error = error_text(task, full);
-    SW_CLEANUP(sw_free_ptr) char *ports = port_text(task);
     SW_CLEANUP(sw_buf_fini) struct sw_buf desired = SW_BUF_INIT;
-    SW_CLEANUP(sw_free_ptr) char *image = NULL;
+    const char *image = js_str(task, "Spec.ContainerSpec.Image");
     json_t *row = json_object();
 
-    image = full ? cli_strdup(js_str(task, "Spec.ContainerSpec.Image"))
-                 : imageref_undigested(js_str(task, "Spec.ContainerSpec.Image"));
     human_state(&desired, js_str(task, "DesiredState"));
-    js_set_str(row, "ID", id);
-    js_set_str(row, "Name", name);
-    js_set_str(row, "Image", image);
+    row_take(row, "ID", cmd_id(js_str(task, "ID"), full));
+    row_take(row, "Name", task_slot_name(names_service(names, js_str(task, "ServiceID")), task));
+    row_take(row, "Image", full ? cli_strdup(image) : imageref_undigested(image));
     js_set_str(row, "Node", names_node(names, js_str(task, "NodeID")));
     js_set_str(row, "DesiredState", sw_buf_str(&desired));
-    js_set_str(row, "CurrentState", current);
-    js_set_str(row, "Error", error);
-    js_set_str(row, "Ports", ports);
+    row_take(row, "CurrentState", current_state(task));
+    row_take(row, "Error", error_text(task, full));
+    row_take(row, "Ports", port_text(task));
     if (js_get(task, "VolumeNote") != NULL)
         js_set_str(row, "Volume", js_str(task, "VolumeNote"));
     return row;
@@ -139,20 +130,12 @@ static int newest_first(const void *x, const void *y)
     return (ta < tb) - (ta > tb);
 }
 
-static json_t *by_age(const json_t *tasks)
-{
-    json_t *out = json_copy((json_t *)(uintptr_t)tasks);
-
-    sort_stable(out, newest_first);
-    return out;
-}
-
 int tasks_print(struct cli *cli, const json_t *tasks, const struct args *args, bool full,
                 struct sw_err *err)
 {
     const char *format = args_str(args, "format");
     bool is_table = (*format == '\0' || text_prefix(format, "table")) && !args_bool(args, "quiet");
-    json_auto_t *sorted = by_age(tasks);
+    json_auto_t *sorted = json_copy((json_t *)(uintptr_t)tasks);
     json_auto_t *rows = json_array();
     SW_CLEANUP(sw_free_ptr) char *previous = cli_strdup("");
     bool volumes = strstr(format, ".Volume") != NULL;
@@ -162,6 +145,7 @@ int tasks_print(struct cli *cli, const json_t *tasks, const struct args *args, b
 
     names_init(&names, cli, args_bool(args, "no-resolve"));
     names_read(&names, tasks);
+    sort_stable(sorted, newest_first);
     json_array_foreach(sorted, i, each)
     {
         json_array_append_new(rows, row_of(&names, each, full));
@@ -173,9 +157,7 @@ int tasks_print(struct cli *cli, const json_t *tasks, const struct args *args, b
         SW_CLEANUP(sw_free_ptr) char *name = cli_strdup(js_str(each, "Name"));
 
         if (is_table && strcmp(name, previous) == 0) {
-            SW_CLEANUP(sw_free_ptr) char *indented = cli_printf(" \\_ %s", name);
-
-            js_set_str(each, "Name", indented);
+            row_take(each, "Name", cli_printf(" \\_ %s", name));
         }
         volumes |= js_get(each, "Volume") != NULL && strcmp(cli->program, "docker") != 0;
         sw_free(previous);
@@ -191,7 +173,7 @@ bool task_has_ended(const json_t *task)
                                           "rejected", "orphaned", NULL };
 
     for (const char *const *s = states; *s != NULL; s++) {
-        if (strcmp(js_str(task, "Status.State"), *s) == 0)
+        if (js_is(task, "Status.State", *s))
             return true;
     }
     return false;

@@ -58,7 +58,7 @@ static json_t *active_nodes(json_t *nodes)
 
     json_array_foreach(nodes, i, n)
     {
-        if (strcmp(js_str(n, "Status.State"), "down") == 0)
+        if (js_is(n, "Status.State", "down"))
             continue;
         /* For Docker's client, all other nodes are alike. */
         js_set_str(n, "Status.State", "ready");
@@ -109,9 +109,8 @@ static int update_verdict(struct waiter *w, const json_t *service, struct sw_err
 
     if (js_bool(service, "UpdateStatus.AwaitsPromotion")) {
         SW_CLEANUP(sw_free_ptr)
-        char *words = cli_printf("service promote %s", js_str(service, "Spec.Name"));
-        SW_CLEANUP(sw_free_ptr) char *command = command_say(w->cli, words);
-        SW_CLEANUP(sw_free_ptr) char *hint = cli_printf("%s: run `%s`", message, command);
+        char *hint = cli_printf("%s: run `%s service promote %s`", message, w->cli->program,
+                                js_str(service, "Spec.Name"));
 
         progress_message(&w->progress, "", hint);
         return 1;
@@ -216,7 +215,7 @@ static int check_health(struct waiter *w, const json_t *tasks, struct sw_err *er
     json_array_foreach(tasks, i, task)
     {
         if (sw_reason_parse(js_str(task, "Status.Reason")) == SW_REASON_NOT_HEALTHY_YET &&
-            strcmp(js_str(task, "DesiredState"), "shutdown") != 0)
+            !js_is(task, "DesiredState", "shutdown"))
             found = task;
     }
     if (!finding_lasts(&w->unhealthy_ns, found != NULL, sw_mono_ns(), UNHEALTHY_NS))
@@ -281,9 +280,9 @@ static int round_of(struct waiter *w, struct sw_err *err)
 
 static void say_interrupted(struct waiter *w)
 {
-    SW_CLEANUP(sw_free_ptr) char *words = cli_printf("service ps %s", w->service);
-    SW_CLEANUP(sw_free_ptr) char *command = command_say(w->cli, words);
-    SW_CLEANUP(sw_free_ptr) char *hint = cli_printf("Use `%s` to check progress.", command);
+    SW_CLEANUP(sw_free_ptr)
+    char *hint =
+        cli_printf("Use `%s service ps %s` to check progress.", w->cli->program, w->service);
 
     if (w->converged)
         return;

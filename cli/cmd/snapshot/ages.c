@@ -30,11 +30,9 @@ bool snapshot_add_ages(struct cli *cli, json_t *rows)
     }
     json_array_foreach(rows, i, each)
     {
-        SW_CLEANUP(sw_free_ptr)
-        char *age = age_of(json_object_get(json_object_get(by_node, js_str(each, "NodeID")),
-                                           js_str(each, "Name")));
-
-        js_set_str(each, "Backup", age);
+        row_take(each, "Backup",
+                 age_of(json_object_get(json_object_get(by_node, js_str(each, "NodeID")),
+                                        js_str(each, "Name"))));
     }
     return true;
 }

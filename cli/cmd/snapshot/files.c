@@ -59,19 +59,13 @@ int snapshot_run_files(struct cli *cli, const struct args *args, struct sw_err *
     if (build_request(args, body, err) < 0 || cli_client(cli, &c, err) < 0 ||
         snapshot_call(c, "files", body, NULL, &list, err) < 0)
         return err->code;
-    json_array_foreach(js_get(list, "Warnings"), i, each)
-    {
-        escape_printf(stderr, "WARNING: %s\n", js_text(each));
-    }
+    cmd_warn_each(list);
     if (!args_bool(args, "quiet"))
         escape_printf(stderr, "Backup %s, saved on %s at %.19sZ\n", js_str(list, "ID"),
                       js_str(list, "Node"), js_str(list, "SavedAt"));
     json_array_foreach(js_get(list, "Files"), i, each)
     {
-        SW_CLEANUP(sw_buf_fini) struct sw_buf size = SW_BUF_INIT;
-
-        human_size(&size, (double)js_int(each, "Size"), 4);
-        js_set_str(each, "Size", sw_buf_str(&size));
+        row_take(each, "Size", cmd_size((double)js_int(each, "Size"), 4));
     }
     if (cmd_table(&table, js_get(list, "Files"), args, err) < 0)
         return err->code;

@@ -38,7 +38,7 @@ static bool may_install(const struct former *f, const Swarm__V1__ManifestFile *f
     {
         if (js_bool(other, "Manager") && node_file_has_node(file, js_str(other, "NodeID")))
             return true;
-        shared |= other != f->node && strcmp(js_str(other, "Target.NodeID"), target) == 0;
+        shared |= other != f->node && js_is(other, "Target.NodeID", target);
     }
     return !shared;
 }
@@ -53,7 +53,7 @@ static int install_hook(const struct former *f, const Swarm__V1__ManifestFile *f
 
     if (cli_get(f->cli, node, &target, err) < 0)
         return err->code;
-    if (!may_install(f, file, strcmp(js_str(target, "Spec.Role"), "worker") != 0))
+    if (!may_install(f, file, !js_is(target, "Spec.Role", "worker")))
         return sw_err_set(err, SW_E_PERMISSION,
                           "it is from a worker, and this machine is a manager or also replaces "
                           "another node; check it, and install it by hand");
@@ -90,7 +90,7 @@ static int read_config(const struct former *f, Swarm__V1__ManifestFile **out, st
         return err->code;
     json_array_foreach(files, i, file)
     {
-        if (strcmp(js_str(file, "Name"), NODE_FILE_CONFIG) != 0)
+        if (!js_is(file, "Name", NODE_FILE_CONFIG))
             continue;
         if (*js_str(file, "Error") != '\0')
             return sw_err_set(err, SW_E_PERMISSION, "%s", js_str(file, "Error"));
@@ -105,7 +105,7 @@ static void compare_options(const struct former *f, const Swarm__V1__ManifestFil
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ManifestFile *present = NULL;
     SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
-    SW_CLEANUP(sw_buf_fini) struct sw_buf list = SW_BUF_INIT;
+    SW_CLEANUP(sw_free_ptr) char *list = NULL;
     const char *former = js_str(f->node, "Hostname");
     const char *target = js_str(f->node, "Target.Hostname");
     struct sw_err err = { 0 };
@@ -117,10 +117,9 @@ static void compare_options(const struct former *f, const Swarm__V1__ManifestFil
         node_files_compare_options(saved->content, present->content, &names);
         if (names.n == 0)
             return;
-        for (size_t i = 0; i < names.n; i++)
-            sw_buf_printf(&list, "%s%s", i > 0 ? ", " : "", names.v[i]);
+        list = strv_join(&names, ", ");
         restore_say(stderr, "WARNING: swarmd.conf of %s differs from that of %s in: %s", target,
-                    former, sw_buf_str(&list));
+                    former, list);
     }
     say_how_to_read(f, saved);
 }

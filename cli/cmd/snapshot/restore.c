@@ -149,7 +149,7 @@ static int find_earlier_attempt(struct restore *r, struct sw_err *err)
 
     if (cli_get(r->cli, "/info", &info, err) < 0)
         return err->code;
-    if (strcmp(js_str(info, "Swarm.LocalNodeState"), "inactive") == 0)
+    if (js_is(info, "Swarm.LocalNodeState", "inactive"))
         return 0;
     if (read_status(r, err) < 0) {
         if (err->code != SW_E_NOT_FOUND)
@@ -235,9 +235,9 @@ static int restore_state(struct restore *r, struct sw_err *err)
 
 static bool is_ready(const json_t *node)
 {
-    return strcmp(js_str(node, "Status.State"), "ready") == 0 &&
-           (strcmp(js_str(node, "Spec.Role"), "manager") != 0 ||
-            strcmp(js_str(node, "ManagerStatus.Reachability"), "reachable") == 0);
+    return js_is(node, "Status.State", "ready") &&
+           (!js_is(node, "Spec.Role", "manager") ||
+            js_is(node, "ManagerStatus.Reachability", "reachable"));
 }
 
 struct joining {
@@ -341,8 +341,7 @@ static bool replaces_any(const json_t *status, const json_t *node, const char *p
 
     json_array_foreach(js_get(status, "Nodes"), i, former)
     {
-        if (js_bool(former, property) &&
-            strcmp(js_str(former, "Target.NodeID"), js_str(node, "ID")) == 0)
+        if (js_bool(former, property) && js_is(former, "Target.NodeID", js_str(node, "ID")))
             return true;
     }
     return false;
@@ -351,7 +350,7 @@ static bool replaces_any(const json_t *status, const json_t *node, const char *p
 /* A failure is only a warning, because the data and the other services do not depend on these steps. */
 static void prepare_for_role(struct restore *r, const json_t *node)
 {
-    const char *host = js_text(json_object_get(js_get(node, "Spec.Labels"), DESTINATION_LABEL));
+    const char *host = cmd_label(js_get(node, "Spec"), DESTINATION_LABEL);
     const bool manager =
         js_get(node, "ManagerStatus") != NULL || replaces_any(r->status, node, "Manager");
     const struct {

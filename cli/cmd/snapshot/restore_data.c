@@ -76,7 +76,7 @@ static int check_newest_is_unambiguous(const struct restore_source *s, struct sw
         return err->code;
     json_array_foreach(backups, i, backup)
     {
-        const bool same = strcmp(js_str(backup, "ClusterID"), cluster) == 0;
+        const bool same = js_is(backup, "ClusterID", cluster);
 
         if (same && other != NULL)
             return sw_err_set(err, SW_E_PRECONDITION,
@@ -213,11 +213,9 @@ struct transfer {
 static void say_item(struct transfer *t, const Swarm__V1__ManifestEntry *entry, const char *what)
 {
     SW_CLEANUP(sw_free_ptr) char *name = manifest_entry_name(entry);
-    SW_CLEANUP(sw_buf_fini) struct sw_buf size = SW_BUF_INIT;
+    SW_CLEANUP(sw_free_ptr) char *size = cmd_size((double)entry->size, 4);
 
-    human_size(&size, (double)entry->size, 4);
-    restore_say(stdout, "[%zu/%zu] %s (%s): %s", ++t->number, t->total, name, sw_buf_str(&size),
-                what);
+    restore_say(stdout, "[%zu/%zu] %s (%s): %s", ++t->number, t->total, name, size, what);
     if (*entry->error != '\0' && manifest_has_item(entry))
         restore_say(stderr, "WARNING: %s is from an earlier backup (%s): %s", name,
                     entry->captured_at, entry->error);
@@ -232,13 +230,11 @@ static int fail_item(const Swarm__V1__ManifestEntry *entry, struct sw_err *err)
 
 static bool refers_to(struct cli *cli, const char *reference, const char *image_id)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     json_auto_t *image = NULL;
     struct sw_err absent;
 
-    url_path(&url, "/images/", reference, "/json");
-    return cli_get(cli, sw_buf_str(&url), &image, &absent) == 0 &&
-           strcmp(js_str(image, "Id"), image_id) == 0;
+    return cmd_call(cli, "GET /images/{}/json", reference, NULL, &image, &absent) == 0 &&
+           js_is(image, "Id", image_id);
 }
 
 /* The machine may have the same image under other names. */
@@ -342,7 +338,7 @@ static void exclude_nested(Swarm__V1__BindInstall *install, const json_t *volume
         SW_CLEANUP(sw_free_ptr) char *path = project_join("/", js_str(other, "TargetPath"));
         const char *rest = project_below(outer, path);
 
-        if (rest != NULL && *rest != '\0' && strcmp(js_str(other, "NodeID"), node_id) == 0)
+        if (rest != NULL && *rest != '\0' && js_is(other, "NodeID", node_id))
             pb_add(&install->n_exclude, &install->exclude, cli_strdup(rest + 1));
     }
 }
@@ -405,8 +401,7 @@ static bool is_planned(const json_t *plan, const char *node, const char *name)
 
     json_array_foreach(js_get(plan, "Volumes"), i, planned)
     {
-        if (strcmp(js_str(planned, "TargetName"), name) == 0 &&
-            strcmp(js_str(planned, "Target.NodeID"), node) == 0)
+        if (js_is(planned, "TargetName", name) && js_is(planned, "Target.NodeID", node))
             return true;
     }
     return false;

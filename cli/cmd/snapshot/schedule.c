@@ -116,7 +116,7 @@ static void print_checks(FILE *to, const json_t *s)
     if (js_get(s, "LastCheckAt") != NULL)
         fprintf(to, "Daily check:  %s%s\n", js_get(s, "CheckError") != NULL ? "failed, " : "",
                 checked);
-    if (strcmp(js_str(s, "Damage"), js_str(s, "Problem")) != 0)
+    if (!js_is(s, "Damage", js_str(s, "Problem")))
         print_field(to, "Damage:", js_str(s, "Damage"));
 }
 
@@ -155,7 +155,7 @@ static void print_status(FILE *to, const json_t *s, bool backup_follows)
     if (js_get(s, "LastBackup") != NULL)
         fprintf(to, "Last backup:  %s, %s, %s\n", js_str(s, "LastBackup.ID"),
                 js_str(s, "LastBackup.State"), ago);
-    else if (strcmp(js_str(s, "State"), "held") == 0)
+    else if (js_is(s, "State", "held"))
         print_field(to, "Last backup:", "none; backups are held since the restore");
     else if (!backup_follows)
         print_field(to, "Last backup:", "none; \"swarm snapshot create\" makes one now");
@@ -177,19 +177,12 @@ static void print_status(FILE *to, const json_t *s, bool backup_follows)
     snapshot_print_unsaved(to, s);
 }
 
-static int get_status(struct cli *cli, const char *name, struct sw_buf *raw, struct sw_err *err)
-{
-    return inspect_path(cli, "/snapshots/", name, "", raw, err);
-}
-
 int snapshot_run_status(struct cli *cli, const struct args *args, struct sw_err *err)
 {
-    SW_CLEANUP(strv_fini) struct strv names = { 0 };
     json_auto_t *status = NULL;
 
-    strv_add(&names, "schedule");
     if (args_set(args, "format"))
-        return cmd_inspect_names(cli, &names, args_str(args, "format"), get_status, NULL, err);
+        return cmd_inspect(cli, args, (struct inspection){ .path = "/snapshots/schedule" }, err);
     if (cli_get(cli, "/snapshots/schedule", &status, err) < 0)
         return err->code;
     print_status(stdout, status, false);
@@ -212,8 +205,7 @@ static int write_key(struct cli *cli, struct output_file *out, const json_t *for
 
     if (cli_get(cli, "/snapshots/key", &key, err) < 0 || backup_key_check(key, err) < 0)
         return err->code;
-    if (former != NULL &&
-        strcmp(js_str(former, BACKUP_KEY_PASSWORD), js_str(key, BACKUP_KEY_PASSWORD)) != 0) {
+    if (former != NULL && !js_is(former, BACKUP_KEY_PASSWORD, js_str(key, BACKUP_KEY_PASSWORD))) {
         SW_CLEANUP(sw_free_ptr) char *location = backup_key_location(former);
 
         fprintf(stderr,

@@ -106,15 +106,11 @@ static int snapshot_create(struct cli *cli, const struct args *args, struct sw_e
 
 static json_t *row_of(const json_t *backup)
 {
-    SW_CLEANUP(sw_free_ptr) char *ago = cmd_ago(cmd_time(backup, "CreatedAt"));
-    SW_CLEANUP(sw_free_ptr) char *note = sw_shown_copy(js_str(backup, "Note"));
-    SW_CLEANUP(sw_buf_fini) struct sw_buf size = SW_BUF_INIT;
     json_t *row = json_deep_copy(backup);
 
-    human_size(&size, (double)js_int(backup, "Size"), 4);
-    js_set_str(row, "CreatedSince", ago);
-    js_set_str(row, "Size", sw_buf_str(&size));
-    js_set_str(row, "Note", note);
+    row_take(row, "CreatedSince", cmd_ago(cmd_time(backup, "CreatedAt")));
+    row_take(row, "Size", cmd_size((double)js_int(backup, "Size"), 4));
+    row_take(row, "Note", sw_shown_copy(js_str(backup, "Note")));
     return row;
 }
 
@@ -130,9 +126,8 @@ static int list_volume(struct cli *cli, const struct args *args, struct sw_err *
     for (size_t i = 0; i < json_array_size(entries); i++) {
         json_t *row = row_of(json_array_get(entries, i));
         const int64_t saved_ns = cmd_time(row, "SavedAt");
-        SW_CLEANUP(sw_free_ptr) char *ago = saved_ns != 0 ? cmd_ago(saved_ns) : cli_strdup("never");
 
-        js_set_str(row, "SavedSince", ago);
+        row_take(row, "SavedSince", saved_ns != 0 ? cmd_ago(saved_ns) : cli_strdup("never"));
         json_array_append_new(rows, row);
     }
     return cmd_table(&history_table, rows, args, err);
@@ -167,16 +162,16 @@ static int snapshot_inspect(struct cli *cli, const struct args *args, struct sw_
 
 static int snapshot_verify(struct cli *cli, const struct args *args, struct sw_err *err)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf size = SW_BUF_INIT;
+    SW_CLEANUP(sw_free_ptr) char *size = NULL;
     json_auto_t *result = NULL;
 
     if (call(cli, args, "verify", optional_id(args), &result, err) < 0)
         return err->code;
-    human_size(&size, (double)js_int(result, "Size"), 4);
+    size = cmd_size((double)js_int(result, "Size"), 4);
     printf("Backup %s %s intact (%s read).\n", js_str(result, "ID"),
            js_bool(result, "Reduced") ? "has expired; the volumes that it still has are"
                                       : "is complete and",
-           sw_buf_str(&size));
+           size);
     return 0;
 }
 

@@ -12,7 +12,7 @@ static char *subject_of(const json_t *place)
     const size_t n = js_len(place, "Services");
     const char *first = js_text(json_array_get(js_get(place, "Services"), 0));
 
-    if (strcmp(js_str(place, "Type"), "unknown") == 0)
+    if (js_is(place, "Type", "unknown"))
         return sw_strdup("mounts");
     return cli_printf("bind mount %s of service %s%s", js_str(place, "Name"), first,
                       n > 1 ? " and others" : "");
@@ -49,15 +49,13 @@ void snapshot_print_unsaved(FILE *to, const json_t *status)
     json_object_foreach(lines, key, line)
     {
         const size_t n = json_object_size(js_get(line, "Nodes"));
-        const bool unknown = strcmp(js_str(line, "Place.Type"), "unknown") == 0;
+        const bool unknown = js_is(line, "Place.Type", "unknown");
         SW_CLEANUP(sw_free_ptr)
         char *more = n > 1 ? cli_printf(" and %zu more", n - 1) : sw_strdup("");
-        SW_CLEANUP(sw_free_ptr)
-        char *text = cli_printf("%s on %s%s: %s", js_str(line, "Subject"),
-                                js_str(line, "Place.Hostname"), more, js_str(line, "Place.Reason"));
-        SW_CLEANUP(sw_free_ptr) char *shown = sw_shown_copy(text);
 
-        fprintf(to, "%-14s%s\n", unknown ? "Not checked:" : "Not saved:", shown);
+        escape_print_line(to, "%-14s%s on %s%s: %s",
+                          unknown ? "Not checked:" : "Not saved:", js_str(line, "Subject"),
+                          js_str(line, "Place.Hostname"), more, js_str(line, "Place.Reason"));
     }
 }
 

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "cli/render/escape.h"
 #include "common/backup/messages.h"
 #include "common/base/time.h"
 #include "common/rules/shown_text.h"
@@ -29,13 +30,11 @@ static void add(struct ways *all, const char *way, const char *reason, const cha
 
 static void add_node(struct ways *all, struct cli *cli, const char *id, const char *node)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     SW_CLEANUP(pb_free_ptr) Swarm__V1__CapturePlan *plan = NULL;
     json_auto_t *reply = NULL;
     struct sw_err err;
 
-    url_path(&url, "/nodes/", id, "/captures/plan?ways=1");
-    if (cli_get(cli, sw_buf_str(&url), &reply, &err) < 0 ||
+    if (cmd_call(cli, "GET /nodes/{}/captures/plan?ways=1", id, NULL, &reply, &err) < 0 ||
         codec_decode(&capture_plan_codec, reply, &plan, &err) < 0)
         add(all, "unknown", err.msg, node, NULL);
     for (size_t i = 0; plan != NULL && i < plan->n_ways; i++) {
@@ -48,13 +47,6 @@ static void add_node(struct ways *all, struct cli *cli, const char *id, const ch
     }
 }
 
-static void print_line(FILE *to, const char *label, const char *text)
-{
-    SW_CLEANUP(sw_free_ptr) char *shown = sw_shown_copy(text);
-
-    fprintf(to, "%-14s%s\n", label, shown);
-}
-
 static void print_ways(const struct ways *all, FILE *to)
 {
     const json_t *subjects, *each;
@@ -63,18 +55,13 @@ static void print_ways(const struct ways *all, FILE *to)
 
     json_object_foreach(all->subjects, way, subjects)
     {
-        SW_CLEANUP(sw_buf_fini) struct sw_buf line = SW_BUF_INIT;
+        SW_CLEANUP(sw_free_ptr) char *list = cmd_join(subjects, ", ");
 
-        sw_buf_puts(&line, way);
-        json_array_foreach(subjects, i, each)
-        {
-            sw_buf_printf(&line, "%s %s", i == 0 ? ":" : ",", js_text(each));
-        }
-        print_line(to, "Source:", sw_buf_str(&line));
+        escape_print_line(to, "Source:       %s: %s", way, list);
     }
     json_array_foreach(all->warnings, i, each)
     {
-        print_line(to, "Warning:", js_text(each));
+        escape_print_line(to, "Warning:      %s", js_text(each));
     }
 }
 
@@ -91,9 +78,7 @@ void snapshot_print_ways(struct cli *cli, FILE *to)
     size_t i;
 
     if (cli_client(cli, &c, &err) < 0 || cli_get(cli, "/nodes", &nodes, &err) < 0) {
-        SW_CLEANUP(sw_free_ptr) char *text = cli_printf("unknown (%s)", err.msg);
-
-        print_line(to, "Source:", text);
+        escape_print_line(to, "Source:       unknown (%s)", err.msg);
         return;
     }
     client_set_timeout(c, REQUEST_MS);
@@ -101,7 +86,7 @@ void snapshot_print_ways(struct cli *cli, FILE *to)
     {
         const char *hostname = js_str(node, "Description.Hostname");
 
-        if (strcmp(js_str(node, "Status.State"), "ready") != 0)
+        if (!js_is(node, "Status.State", "ready"))
             add(&all, "unknown", "not ready", hostname, NULL);
         else if (sw_mono_ns() > deadline_ns)
             add(&all, "unknown", "not asked, because the others took too long", hostname, NULL);

@@ -33,8 +33,7 @@ static bool add_folder(const struct build_graph *g, struct build_node *n, const 
     struct sw_ignore *rules = NULL;
     struct sw_err ignored; /* the build reports it */
 
-    for (size_t i = 0; i < js_len(folder, "paths"); i++)
-        strv_add(&paths, js_text(json_array_get(js_get(folder, "paths"), i)));
+    cmd_append_texts(&paths, js_get(folder, "paths"));
     if (*c.dir == '/' && build_context_rules(&c, &rules, &ignored) == 0)
         digest = listing_digest(c.dir, &paths, rules, g->sums, &g->stop);
     sw_ignore_free(rules);

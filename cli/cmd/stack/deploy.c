@@ -226,8 +226,7 @@ static int load_tree(struct loading *l, struct yn **out, struct sw_err *err)
         return err->code;
     if (x->files.n == 0)
         return refuse_without_files(x, err);
-    for (size_t i = 0; i < x->env_files.n; i++)
-        strv_add(&l->files->env_files, x->env_files.v[i]);
+    cmd_append(&l->files->env_files, &x->env_files);
     if (x->files.n == 2 && !names_files(x))
         refuse_override(l->d, &x->files);
     for (size_t i = 0; i < x->variables.n; i++) {

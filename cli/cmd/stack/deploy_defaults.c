@@ -27,14 +27,9 @@
 #define LISTEN_TIMEOUT_NS (30 * SW_NS_PER_S)
 #define GLOBAL_REPLICAS   10 /* assumed, because the label must not change with the number of nodes */
 
-static const json_t *stored_spec(const struct deploy *d, const json_t *spec)
-{
-    return js_get(json_object_get(d->services, js_str(spec, "Name")), "Spec");
-}
-
 bool deploy_writes_host_path(const json_t *mount)
 {
-    return strcmp(js_str(mount, "Type"), "bind") == 0 && !js_bool(mount, "ReadOnly") &&
+    return js_is(mount, "Type", "bind") && !js_bool(mount, "ReadOnly") &&
            !text_suffix(js_str(mount, "Source"), ".sock");
 }
 
@@ -129,7 +124,7 @@ static bool mounts_project(const json_t *spec)
  * of another user. */
 static void set_files_owner(const struct deploy *d, json_t *spec)
 {
-    const json_t *stored = stored_spec(d, spec);
+    const json_t *stored = stack_stored_spec(d, spec);
     json_auto_t *owner = NULL;
     struct stat st;
 
@@ -168,8 +163,8 @@ void deploy_set_defaults(struct deploy *d)
         /* The present number is only for comparisons and dockerd. The leader does not get it. */
         if (js_get(spec, "Mode.Replicated") != NULL && js_get(spec, REPLICAS) == NULL) {
             json_object_set_new(d->keep_replicas, js_str(spec, "Name"), json_true());
-            if (js_get(stored_spec(d, spec), REPLICAS) != NULL)
-                js_set_int(spec, REPLICAS, js_int(stored_spec(d, spec), REPLICAS));
+            if (js_get(stack_stored_spec(d, spec), REPLICAS) != NULL)
+                js_set_int(spec, REPLICAS, js_int(stack_stored_spec(d, spec), REPLICAS));
         }
         deploy_adapt_mounts(d, spec);
         if (d->is_swarmd) {
@@ -194,7 +189,7 @@ static char *describe_port(const json_t *spec, const json_t *port, bool has_fire
     SW_CLEANUP(sw_free_ptr)
     char *number = cli_printf("Port %lld", (long long)js_int(port, "PublishedPort"));
     const char *nodes =
-        strcmp(js_str(port, "PublishMode"), "host") == 0 ? "the nodes of its tasks" : "every node";
+        js_is(port, "PublishMode", "host") ? "the nodes of its tasks" : "every node";
 
     if (text_prefix(address, "127.") || strcmp(address, "::1") == 0)
         return NULL;
@@ -244,7 +239,7 @@ void deploy_print_ports(const struct deploy *d)
 
     json_array_foreach(js_get(d->wanted, "services"), i, spec)
     {
-        json_auto_t *before = public_ports(stored_spec(d, spec), has_firewall);
+        json_auto_t *before = public_ports(stack_stored_spec(d, spec), has_firewall);
         json_auto_t *after = public_ports(spec, has_firewall);
         const char *text;
         json_t *ignored;

@@ -70,7 +70,7 @@ static void create_host_path(const struct deploy *d, const json_t *spec, json_t 
     if (!js_array_has(json_object_get(js_get(d->wanted, "creatable"), name), target) ||
         json_object_get(json_object_get(js_get(d->wanted, "relative"), name), target) != NULL)
         return;
-    if (old != NULL && strcmp(js_str(old, "Source"), source) == 0) {
+    if (old != NULL && js_is(old, "Source", source)) {
         if (js_bool(old, CREATES))
             js_set_bool(mount, CREATES, true);
     } else if (!is_system_path(source) && project_writes_to(d, source)) {
@@ -173,7 +173,7 @@ static void adapt_sourceless(const struct deploy *d, json_t *spec, json_t *mount
     const char *use = declared_use(spec, target);
 
     /* Release 1.9 wrote the name into the mount, and its removal would replace the tasks. */
-    if (strcmp(js_str(old, "Source"), name) == 0 && strcmp(use, "disposable") != 0) {
+    if (js_is(old, "Source", name) && strcmp(use, "disposable") != 0) {
         js_set_str(mount, "Source", name);
         js_put(js_obj(mount, "VolumeOptions.Labels"), STACK_LABEL, d->stack);
     } else if (*use == '\0' && *js_str(mount, "Source") == '\0' && !js_bool(mount, "ReadOnly") &&
@@ -191,14 +191,13 @@ void deploy_adapt_mounts(const struct deploy *d, json_t *spec)
     {
         const json_t *old = deployed_mount(d, spec, js_str(mount, "Target"));
 
-        if (strcmp(js_str(mount, "Type"), "bind") == 0)
+        if (js_is(mount, "Type", "bind"))
             create_host_path(d, spec, mount, old);
         /* Named volumes and project mounts have options. */
-        else if (strcmp(js_str(mount, "Type"), "volume") == 0 &&
-                 js_get(mount, "VolumeOptions") == NULL)
+        else if (js_is(mount, "Type", "volume") && js_get(mount, "VolumeOptions") == NULL)
             adapt_sourceless(d, spec, mount, old);
         /* "stack deploy" keeps a trailing slash, and its removal would replace the tasks. */
-        if (old != NULL && strcmp(js_str(old, "Source"), js_str(mount, "Source")) == 0 &&
+        if (old != NULL && js_is(old, "Source", js_str(mount, "Source")) &&
             js_get(mount, "VolumeOptions.Subpath") == NULL)
             js_set_str(mount, "Target", js_str(old, "Target"));
     }

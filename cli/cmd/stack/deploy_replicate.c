@@ -33,17 +33,13 @@ static bool turns_on(const struct deploy *d)
 /* Only its node knows the size of a local volume. */
 static int measure(struct deploy *d, const char *stack, json_t *sizes, struct sw_err *err)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     SW_CLEANUP(sw_free_ptr) char *label = cli_printf(STACK_LABEL "=%s", stack);
     json_auto_t *filters = json_pack("{s:[s],s:[s]}", "label", label, "driver", "local");
-    json_auto_t *question = json_pack("{s:b}", "Sizes", true);
     json_auto_t *nodes = NULL;
     const json_t *node, *volume;
     size_t i, k;
 
-    gojson_compact(&text, filters, false);
-    js_set_str(question, "Filters", sw_buf_str(&text));
-    if (all_nodes_ask(d->cli, "/nodes/volumes", question, &nodes, err) < 0)
+    if (all_nodes_volumes(d->cli, filters, true, &nodes, err) < 0)
         return err->code;
     json_array_foreach(nodes, i, node)
     {
@@ -161,12 +157,10 @@ static int judge(struct waiting *w, struct sw_err *err)
 
 static int check(void *arg, struct sw_err *err)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     struct waiting *w = arg;
     json_t *answer = NULL;
 
-    url_path(&url, "/stacks/", w->d->stack, "/replication");
-    if (cli_get(w->d->cli, sw_buf_str(&url), &answer, err) < 0)
+    if (cmd_call(w->d->cli, "GET /stacks/{}/replication", w->d->stack, NULL, &answer, err) < 0)
         return poll_request_failed(err);
     /* The timeout is for a lack of progress, which each line shows in its Text or its Progress. */
     if (!json_equal(js_get(answer, "Volumes"), js_get(w->last, "Volumes")))

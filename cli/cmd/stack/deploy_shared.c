@@ -14,7 +14,7 @@
 
 static const char *stack_of(const json_t *labeled)
 {
-    return js_text(json_object_get(js_get(labeled, "Labels"), STACK_LABEL));
+    return cmd_label(labeled, STACK_LABEL);
 }
 
 static bool is_foreign(const struct deploy *d, const json_t *labeled)
@@ -31,7 +31,7 @@ static const char *key_of(const char *name, const char *stack)
 static bool has_item(const json_t *list, const char *member, const char *value)
 {
     for (size_t i = 0; i < json_array_size(list); i++) {
-        if (strcmp(js_str(json_array_get(list, i), member), value) == 0)
+        if (js_is(json_array_get(list, i), member, value))
             return true;
     }
     return false;
@@ -96,7 +96,7 @@ static void check_routes(struct deploy *d, const json_t *spec, const json_t *oth
     list_routes(spec, &wanted);
     if (wanted.n == 0)
         return;
-    list_routes(js_get(json_object_get(d->services, js_str(spec, "Name")), "Spec"), &deployed);
+    list_routes(stack_stored_spec(d, spec), &deployed);
     list_routes(other, &taken);
     for (size_t i = 0; i < wanted.n; i++) {
         if (strv_has(&taken, wanted.v[i]) && !strv_has(&deployed, wanted.v[i]))
@@ -140,7 +140,7 @@ static void check_pair(struct deploy *d, const json_t *spec, const json_t *other
     json_array_foreach(js_get(spec, MOUNTS), i, each)
     {
         const char *source = js_str(each, "Source");
-        bool is_volume = strcmp(js_str(each, "Type"), "volume") == 0;
+        bool is_volume = js_is(each, "Type", "volume");
 
         if (*source != '\0' && strstr(source, ".Service.") == NULL &&
             (is_volume || (same_key && deploy_writes_host_path(each))) &&

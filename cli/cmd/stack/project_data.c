@@ -185,7 +185,7 @@ bool project_data_check(struct deploy *d, const struct project_tree *t, const js
         int r;
 
         /* NoData is no reason to skip a copy, because the node's report may be on its way. */
-        if (strcmp(js_str(copy, "Name"), js_str(m->mount, "Source")) != 0 ||
+        if (!js_is(copy, "Name", js_str(m->mount, "Source")) ||
             (*state != '\0' && strcmp(state, "current") != 0 && strcmp(state, "unused") != 0))
             continue;
         r = ask_node(d, copy, m, &a->tar, &paths, &why);

@@ -24,11 +24,6 @@
 
 #define NAMED_MAX 5 /* of the paths that are left out of one mount */
 
-static const char *label_of(const json_t *object, const char *key)
-{
-    return js_text(json_object_get(js_get(object, "Labels"), key));
-}
-
 static void find_mounts(const struct deploy *d, struct project_plan *plan)
 {
     json_t *service, *spec, *mount;
@@ -112,7 +107,7 @@ static void find_unsent(json_t *deployed, struct project_tree *t)
     {
         SW_CLEANUP(strv_fini) struct strv lines = { 0 };
 
-        text_split(label_of(json_array_get(versions, 0), LABEL_UNSENT), '\n', &lines);
+        text_split(cmd_label(json_array_get(versions, 0), LABEL_UNSENT), '\n', &lines);
         for (size_t i = 0; i < lines.n && *lines.v[i] != '\0'; i++) {
             SW_CLEANUP(sw_free_ptr) char *path = project_join(t->plan->dir, lines.v[i]);
 
@@ -166,7 +161,7 @@ static int read_tree(struct deploy *d, json_t *deployed, struct project_tree *tr
     {
         SW_CLEANUP(sw_free_ptr) char *path = project_join(d->project_dir, relative);
 
-        if (strcmp(label_of(json_array_get(versions, 0), LABEL_TYPE), "file") == 0 &&
+        if (strcmp(cmd_label(json_array_get(versions, 0), LABEL_TYPE), "file") == 0 &&
             access(path, F_OK) < 0)
             strv_add(&tree->files, path);
     }
@@ -174,8 +169,7 @@ static int read_tree(struct deploy *d, json_t *deployed, struct project_tree *tr
         return err->code;
     read_option(d, tree, "upload", &tree->upload);
     read_option(d, tree, "no-upload", &tree->no_upload);
-    for (size_t i = 0; i < tree->plan->imported.n; i++)
-        strv_add(&tree->no_upload, tree->plan->imported.v[i]);
+    cmd_append(&tree->no_upload, &tree->plan->imported);
     for (size_t i = 0; i < d->private_files.n; i++) {
         strv_add(&tree->private_files, d->private_files.v[i]);
         check_mounted_private(d, tree, d->private_files.v[i]);
@@ -235,7 +229,7 @@ static bool lacks_untracked_files(const struct deploy *d, const json_t *newest,
                                   const struct project_archive *a)
 {
     SW_CLEANUP(sw_free_ptr)
-    char *path = project_join(d->project_dir, label_of(newest, PARTS_LABEL_UNTRACKED));
+    char *path = project_join(d->project_dir, cmd_label(newest, PARTS_LABEL_UNTRACKED));
 
     return a->first_untracked == NULL && access(path, F_OK) < 0 && !is_named(d, path);
 }
@@ -250,10 +244,10 @@ static void check_removals(struct deploy *d, const struct project_tree *t, const
     /* There, a missing file was deleted on purpose, and the node protects those with data. */
     const bool only_tracked = project_nearest(&t->plan->writable, path) != NULL &&
                               project_nearest(&t->git.listed, path) != NULL;
-    const bool is_empty = a->n_files == 0 && *label_of(newest, LABEL_TYPE) != '\0';
+    const bool is_empty = a->n_files == 0 && *cmd_label(newest, LABEL_TYPE) != '\0';
     SW_CLEANUP(sw_free_ptr) char *word = project_shell_word(s->relative);
 
-    if (!has_option && !a->needs_upload && *label_of(newest, LABEL_UPLOADED) != '\0') {
+    if (!has_option && !a->needs_upload && *cmd_label(newest, LABEL_UPLOADED) != '\0') {
         stack_refuse(d,
                      "%s: %s has untracked files that were sent with --upload\n"
                      "  Repeat that option to send them as they are here.\n"
@@ -265,8 +259,8 @@ static void check_removals(struct deploy *d, const struct project_tree *t, const
                      "  Pass --no-upload %s to keep all deployed files.\n"
                      "  Pass --upload %s to remove the missing ones.",
                      s->mount->place, s->relative, is_empty ? "" : ", such as ",
-                     is_empty ? "" : label_of(newest, PARTS_LABEL_UNTRACKED), word, word);
-    } else if (a->withholds_private && *label_of(newest, PARTS_LABEL_NO_PRIVATE) == '\0') {
+                     is_empty ? "" : cmd_label(newest, PARTS_LABEL_UNTRACKED), word, word);
+    } else if (a->withholds_private && *cmd_label(newest, PARTS_LABEL_NO_PRIVATE) == '\0') {
         for (size_t i = 0; i < a->private_files.n; i++) {
             SW_CLEANUP(sw_free_ptr) char *file = project_shell_word(a->private_files.v[i]);
 
@@ -334,7 +328,7 @@ static int choose_version(struct deploy *d, const struct project_tree *tree, con
     json_t *newest = json_array_get(versions, 0), *same = NULL;
 
     /* A fresh clone does not have the untracked keys, and must not remove them from the nodes. */
-    s->is_kept = (a->is_missing || a->is_declined) && *label_of(newest, LABEL_TYPE) != '\0';
+    s->is_kept = (a->is_missing || a->is_declined) && *cmd_label(newest, LABEL_TYPE) != '\0';
     if (s->is_kept) {
         s->version = json_incref(newest);
         return 0;
@@ -497,8 +491,7 @@ int project_files_prepare(struct deploy *d, struct sw_err *err)
         return err->code;
     project_plan_apply(&plan, d->services, copies);
     deploy_import_relate(d, &plan);
-    for (size_t i = 0; i < plan.files_only.n; i++)
-        strv_add(&d->files_only, plan.files_only.v[i]);
+    cmd_append(&d->files_only, &plan.files_only);
     for (size_t i = 0; i < plan.notes.n; i++)
         escape_print_line(stdout, "%s", plan.notes.v[i]);
     if (plan.n_mounts == 0)

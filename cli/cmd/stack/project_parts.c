@@ -245,8 +245,7 @@ json_t *parts_add(struct deploy *d, json_t *labels, const struct parts_content *
         sw_chunk_index_name(c->index.data, i, name);
         json_object_set_new(d->chunks, name, json_stringn_nocheck(sw_buf_str(tar) + at, n));
     }
-    for (size_t i = 0; i < c->archive->files.n; i++)
-        strv_take(&d->sent_files, cli_strdup(c->archive->files.v[i]));
+    cmd_append(&d->sent_files, &c->archive->files);
     return version;
 }
 

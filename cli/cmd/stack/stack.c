@@ -29,6 +29,15 @@ int stack_filter(const struct args *args, const char *stack, json_t **out, struc
     return 0;
 }
 
+int stack_list(struct cli *cli, const char *path, const char *stack, json_t **out,
+               struct sw_err *err)
+{
+    json_auto_t *filters = NULL;
+
+    return stack_filter(NULL, stack, &filters, err) < 0 ? err->code
+                                                        : cmd_list(cli, path, filters, out, err);
+}
+
 /* Return: the kinds of the problems of @stack in @list, which may be NULL. Release with sw_free(). */
 static char *problems_of(const json_t *list, const char *stack)
 {
@@ -38,8 +47,7 @@ static char *problems_of(const json_t *list, const char *stack)
 
     json_array_foreach(js_get(list, "Problems"), i, problem)
     {
-        if (strcmp(js_str(problem, "Stack"), stack) == 0 &&
-            !strv_has(&kinds, js_str(problem, "Kind")))
+        if (js_is(problem, "Stack", stack) && !strv_has(&kinds, js_str(problem, "Kind")))
             strv_add(&kinds, js_str(problem, "Kind"));
     }
     if (kinds.n == 0 && (!js_bool(list, "Current") || js_bool(list, "Truncated")))
@@ -60,9 +68,7 @@ static void add_problems(struct cli *cli, const struct args *args, json_t *rows)
     (void)cli_get(cli, "/problems", &list, &ignored);
     json_array_foreach(rows, i, row)
     {
-        SW_CLEANUP(sw_free_ptr) char *kinds = problems_of(list, js_str(row, "Name"));
-
-        js_set_str(row, "Problems", kinds);
+        row_take(row, "Problems", problems_of(list, js_str(row, "Name")));
     }
 }
 
@@ -91,11 +97,10 @@ static int run_ls(struct cli *cli, const struct args *args, struct sw_err *err)
     }
     json_object_foreach(counts, name, each)
     {
-        SW_CLEANUP(sw_free_ptr) char *n = cli_printf("%lld", (long long)json_integer_value(each));
         json_t *row = json_object();
 
         js_set_str(row, "Name", name);
-        js_set_str(row, "Services", n);
+        row_take(row, "Services", cli_printf("%lld", (long long)json_integer_value(each)));
         json_array_append_new(rows, row);
     }
     natural_sort(rows, "Name");
@@ -136,11 +141,9 @@ static int run_services(struct cli *cli, const struct args *args, struct sw_err 
 static int run_logs(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     const char *stack = args->pos.v[0];
-    json_auto_t *filters = NULL;
     json_auto_t *services = NULL;
 
-    if (stack_filter(NULL, stack, &filters, err) < 0 ||
-        cmd_list(cli, "/services", filters, &services, err) < 0)
+    if (stack_list(cli, "/services", stack, &services, err) < 0)
         return err->code;
     if (json_array_size(services) == 0)
         return sw_err_set(err, SW_E_NOT_FOUND, "nothing found in stack: %s", stack);

@@ -44,6 +44,9 @@ struct compose_world stack_files_world(struct stack_files *files);
 
 /** stack_filter() - filters with the label of @stack; @args may add its --filter options. */
 int stack_filter(const struct args *args, const char *stack, json_t **out, struct sw_err *err);
+/** stack_list() - cmd_list() for the objects at @path that have the label of @stack. */
+int stack_list(struct cli *cli, const char *path, const char *stack, json_t **out,
+               struct sw_err *err);
 
 /** stack_folder() - the digest by which the leader knows the stacks that were deployed from the project
  * directory @dir on this machine. Release with sw_free(). */

@@ -290,7 +290,7 @@ static void pin_resolved(struct deploy *d, json_t *spec, const char *image)
 
 static const char *image_in_file(const json_t *spec)
 {
-    return js_text(json_object_get(js_get(spec, "Labels"), IMAGE_LABEL));
+    return cmd_label(spec, IMAGE_LABEL);
 }
 
 /* "service update --image" leaves the label as it is. */
@@ -299,7 +299,7 @@ static bool still_has_image(const json_t *old, const char *image)
     SW_CLEANUP(sw_free_ptr) char *stored = imageref_undigested(js_str(old, IMAGE));
     SW_CLEANUP(sw_free_ptr) char *tagged = imageref_tagged(stored);
 
-    return strcmp(js_str(old, IMAGE), image) == 0 || (tagged != NULL && strcmp(tagged, image) == 0);
+    return js_is(old, IMAGE, image) || (tagged != NULL && strcmp(tagged, image) == 0);
 }
 
 /* The record stays with its image, also in a deploy that does not build. @built: of d->built, or NULL. */
@@ -323,17 +323,12 @@ static char *wanted_image(const json_t *spec)
     return tagged != NULL ? tagged : cli_strdup(image_in_file(spec));
 }
 
-static const json_t *stored_spec(const struct deploy *d, const json_t *spec)
-{
-    return js_get(json_object_get(d->services, js_str(spec, "Name")), "Spec");
-}
-
 enum pin { PIN_BUILT, PIN_DEPLOYED, PIN_RESOLVED, PIN_NONE };
 
 /* @image: of wanted_image(). */
 static enum pin choose_pin(const struct deploy *d, const json_t *spec, const char *image)
 {
-    const json_t *old = stored_spec(d, spec);
+    const json_t *old = stack_stored_spec(d, spec);
     const char *how =
         args_set(d->args, "resolve-image") ? args_str(d->args, "resolve-image") : "always";
 
@@ -351,7 +346,7 @@ static enum pin choose_pin(const struct deploy *d, const json_t *spec, const cha
 void stack_pin_image(struct deploy *d, json_t *spec)
 {
     SW_CLEANUP(sw_free_ptr) char *image = wanted_image(spec);
-    const json_t *old = stored_spec(d, spec);
+    const json_t *old = stack_stored_spec(d, spec);
     const json_t *built = json_object_get(d->built, image);
 
     switch (choose_pin(d, spec, image)) {
@@ -381,7 +376,7 @@ void stack_prefetch_images(struct deploy *d, bool of_new_services)
     {
         SW_CLEANUP(sw_free_ptr) char *image = imageref_tagged(image_in_file(spec));
 
-        if (image == NULL || (stored_spec(d, spec) == NULL) != of_new_services ||
+        if (image == NULL || (stack_stored_spec(d, spec) == NULL) != of_new_services ||
             json_object_get(seen, image) != NULL || choose_pin(d, spec, image) != PIN_RESOLVED)
             continue;
         json_object_set_new(seen, image, json_true());

@@ -126,7 +126,7 @@ static int read_local_volumes(struct deploy *d, struct volumes *v, struct sw_err
 
 static bool is_replicated(const json_t *volume_options)
 {
-    return strcmp(js_str(volume_options, "DriverConfig.Name"), "replicated") == 0;
+    return js_is(volume_options, "DriverConfig.Name", "replicated");
 }
 
 /* The leader refuses a change of a deployed volume. It does not know the options of one that no service
@@ -178,7 +178,7 @@ static bool reserves_gpus(const json_t *spec)
     json_array_foreach(js_get(spec, "TaskTemplate.Resources.Reservations.GenericResources"), i,
                        resource)
     {
-        if (strcmp(js_str(resource, "DiscreteResourceSpec.Kind"), "gpu") == 0)
+        if (js_is(resource, "DiscreteResourceSpec.Kind", "gpu"))
             return true;
     }
     return false;
@@ -212,7 +212,7 @@ static void check_first_effect(struct deploy *d, const json_t *spec, const json_
 static int check_service(struct deploy *d, const json_t *spec, struct volumes *v,
                          struct sw_err *err)
 {
-    const json_t *stored = js_get(json_object_get(d->services, js_str(spec, "Name")), "Spec");
+    const json_t *stored = stack_stored_spec(d, spec);
     const json_t *mount;
     size_t i;
 

@@ -94,6 +94,8 @@ int stack_diff(struct deploy *d, struct sw_err *err);
 int stack_open(struct deploy *d, struct sw_err *err);
 /** stack_existing() - the object @name of a @section of d->all. Borrowed; NULL if there is none. */
 const json_t *stack_existing(const struct deploy *d, const char *section, const char *name);
+/** stack_stored_spec() - the deployed specification of the service @spec, or NULL. Borrowed. */
+const json_t *stack_stored_spec(const struct deploy *d, const json_t *spec);
 /** stack_is_wanted() - whether the files have the service with this full name. */
 bool stack_is_wanted(const struct deploy *d, const char *service);
 /** stack_is_step() - whether another service of the files waits for @service to complete. */

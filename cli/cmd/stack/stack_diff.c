@@ -54,11 +54,9 @@ static void print_changes(json_t *changes)
     json_array_foreach(changes, i, change)
     {
         SW_CLEANUP(sw_buf_fini) struct sw_buf line = SW_BUF_INIT;
-        SW_CLEANUP(sw_free_ptr) char *shown = NULL;
 
         spec_diff_format(&line, change);
-        shown = sw_shown_copy(sw_buf_str(&line));
-        printf("        %s\n", shown);
+        escape_print_line(stdout, "        %s", sw_buf_str(&line));
     }
 }
 

@@ -9,7 +9,7 @@
 
 bool stack_is_generated(const json_t *spec)
 {
-    return strcmp(js_str(spec, "Driver.Name"), SW_GENERATE_DRIVER) == 0;
+    return js_is(spec, "Driver.Name", SW_GENERATE_DRIVER);
 }
 
 char *stack_describe_generated(const json_t *spec)

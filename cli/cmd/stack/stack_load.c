@@ -45,14 +45,12 @@ const struct compose_world stack_world = { cmd_getenv, read_file, warn, warn, NU
 /* The folder of the first file, absolute: all relative paths start there. */
 static char *folder(const char *first)
 {
-    char cwd[4096];
+    SW_CLEANUP(sw_free_ptr) char *cwd = cmd_cwd();
     const char *slash = strrchr(first, '/');
     SW_CLEANUP(sw_free_ptr)
     char *dir = cli_strndup(first, slash != NULL ? (size_t)(slash - first) : 0);
     SW_CLEANUP(sw_free_ptr) char *joined = NULL;
 
-    if (getcwd(cwd, sizeof(cwd)) == NULL)
-        strcpy(cwd, "/");
     if (strcmp(first, "-") == 0 || slash == NULL)
         return cli_strdup(cwd);
     if (*first == '/')

@@ -17,13 +17,11 @@
  * them. */
 static void check_builtin(struct deploy *d, const char *name)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     json_auto_t *network = NULL;
     struct sw_err why;
 
-    url_path(&url, "/networks/", name, "");
-    url_query(&url, "scope", "swarm");
-    if (cli_get(d->cli, sw_buf_str(&url), &network, &why) == SW_E_UNSUPPORTED)
+    if (cmd_call(d->cli, "GET /networks/{}?scope=swarm", name, NULL, &network, &why) ==
+        SW_E_UNSUPPORTED)
         stack_refuse_at(d, "network", name, "%s", why.msg);
 }
 
@@ -51,7 +49,7 @@ static int check_network(struct deploy *d, const char *name, struct sw_err *err)
                         "network \"%s\" is declared as external, but could not be found. You need "
                         "to create a swarm-scoped network before the stack is deployed",
                         name);
-    else if (strcmp(js_str(network, "Scope"), "swarm") != 0)
+    else if (!js_is(network, "Scope", "swarm"))
         stack_refuse_scope(d, name, js_str(network, "Scope"));
     return 0;
 }
@@ -76,13 +74,10 @@ static int prune(struct deploy *d, struct sw_err *err)
 
     json_object_foreach(d->services, name, old)
     {
-        SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
-
         if (!stack_is_pruned(d, name))
             continue;
         printf("Removing service %s\n", name);
-        url_path(&url, "/services/", js_str(old, "ID"), "");
-        if (client_call(d->client, "DELETE", sw_buf_str(&url), NULL, NULL, err) < 0)
+        if (cmd_call(d->cli, "DELETE /services/{}", js_str(old, "ID"), NULL, NULL, err) < 0)
             return sw_err_wrap(err, "failed to remove service %s", name);
     }
     return 0;
@@ -169,8 +164,6 @@ static int update_service(struct deploy *d, json_t *spec, const char *auth, json
                           struct sw_err *err)
 {
     for (unsigned tries = 0;;) {
-        SW_CLEANUP(sw_free_ptr)
-        char *version = cli_printf("%lld", (long long)js_int(*service, "Version.Index"));
         SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
         json_auto_t *before = json_incref(*service);
         json_auto_t *answer = NULL;
@@ -179,7 +172,7 @@ static int update_service(struct deploy *d, json_t *spec, const char *auth, json
         js_set_int(spec, "TaskTemplate.ForceUpdate",
                    js_int(before, "Spec.TaskTemplate.ForceUpdate"));
         url_path(&url, "/services/", js_str(before, "ID"), "/update");
-        url_query(&url, "version", version);
+        sw_buf_printf(&url, "?version=%lld", (long long)js_int(before, "Version.Index"));
         r = service_send(d->cli, sw_buf_str(&url), spec, auth, &answer, err);
         if (!cmd_lost_race(r, err, &tries))
             return r;

@@ -85,7 +85,7 @@ static int read_section(struct deploy *d, const char *path, json_t *own, struct 
     json_array_foreach(list, i, object)
     {
         const json_t *spec = js_get(object, "Spec") != NULL ? js_get(object, "Spec") : object;
-        const char *stack = js_text(json_object_get(js_get(spec, "Labels"), STACK_LABEL));
+        const char *stack = cmd_label(spec, STACK_LABEL);
 
         if (own != NULL && strcmp(stack, d->stack) == 0)
             json_object_set(own, js_str(spec, "Name"), object);
@@ -121,6 +121,11 @@ static int read_sections(struct deploy *d, struct sw_err *err)
 const json_t *stack_existing(const struct deploy *d, const char *section, const char *name)
 {
     return json_object_get(js_get(d->all, section), name);
+}
+
+const json_t *stack_stored_spec(const struct deploy *d, const json_t *spec)
+{
+    return js_get(json_object_get(d->services, js_str(spec, "Name")), "Spec");
 }
 
 bool stack_is_wanted(const struct deploy *d, const char *service)
@@ -184,14 +189,12 @@ static void omit_from_unsupported(struct compose *c, const char *key)
  * an account, and is not the result of a build on this manager. */
 static bool comes_from_registry(struct deploy *d, const char *image)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     json_auto_t *local = NULL;
     struct sw_err ignored;
 
-    url_path(&url, "/images/", image, "/json");
     return strchr(image, '@') != NULL ||
            (strchr(image, '/') != NULL &&
-            (cli_get(d->cli, sw_buf_str(&url), &local, &ignored) < 0 ||
+            (cmd_call(d->cli, "GET /images/{}/json", image, NULL, &local, &ignored) < 0 ||
              js_len(local, "RepoDigests") > 0));
 }
 

@@ -179,14 +179,13 @@ int stack_dry_request(struct deploy *d, json_t **out, struct sw_err *err)
 
 int stack_dry_run(struct deploy *d, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *url = url_of(d, "/deploy?dry-run=1");
     json_auto_t *body = NULL;
     json_auto_t *plan = NULL;
     json_t *each;
     size_t i;
 
     if (stack_dry_request(d, &body, err) < 0 ||
-        client_call(d->client, "POST", url, body, &plan, err) < 0)
+        cmd_call(d->cli, "POST /stacks/{}/deploy?dry-run=1", d->stack, body, &plan, err) < 0)
         return err->code;
     take_refusals(d, plan);
     json_decref(d->plan);
@@ -197,16 +196,6 @@ int stack_dry_run(struct deploy *d, struct sw_err *err)
 }
 
 /* ---- the deploy itself ----------------------------------------------------------------------- */
-
-static ssize_t on_upload(void *arg, char *out, size_t room)
-{
-    struct sw_buf *data = arg;
-    const size_t n = room < data->len ? room : data->len;
-
-    memcpy(out, sw_buf_str(data), n);
-    sw_buf_consume(data, n);
-    return (ssize_t)n;
-}
 
 static int upload_missing(struct deploy *d, const struct request *r, const json_t *plan,
                           struct sw_err *err)
@@ -221,7 +210,7 @@ static int upload_missing(struct deploy *d, const struct request *r, const json_
         const struct client_stream s = { .method = "POST",
                                          .path = url,
                                          .upload_fd = -1,
-                                         .on_upload = on_upload,
+                                         .on_upload = cmd_upload_buffer,
                                          .content_type = "application/octet-stream",
                                          .arg = &data };
 

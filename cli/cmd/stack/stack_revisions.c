@@ -50,12 +50,11 @@ static json_t *row_of(const json_t *stack, const json_t *revision, bool full)
 {
     const char *commit = js_str(revision, "Commit");
     const int digits = (int)strcspn(commit, "-");
-    SW_CLEANUP(sw_free_ptr) char *ago = cmd_ago(cmd_time(revision, "Time"));
     json_t *row = json_object();
 
     js_set(row, "Revision", json_sprintf("%lld", (long long)js_int(revision, "Number")));
     js_set_bool(row, "Current", js_int(revision, "Number") == js_int(stack, "Revision"));
-    js_set_str(row, "CreatedSince", ago);
+    row_take(row, "CreatedSince", cmd_ago(cmd_time(revision, "Time")));
     js_set_str(row, "CreatedAt", js_str(revision, "Time"));
     js_set_str(row, "Author", js_str(revision, "Author"));
     js_set(row, "Commit",

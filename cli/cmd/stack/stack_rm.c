@@ -6,6 +6,7 @@
 
 #include "cli/client/poll.h"
 #include "cli/cmd/natural.h"
+#include "cli/cmd/service/service.h"
 #include "cli/cmd/stack/stack_deploy.h"
 #include "cli/cmd/stack/stack_volumes.h"
 #include "cli/cmd/stack/stack_watch.h"
@@ -139,23 +140,16 @@ static void remove_list(struct removal *x, json_t *list, const char *before, con
 static int check_tasks(void *arg, struct sw_err *err)
 {
     const struct removal *x = arg;
-    json_auto_t *filters = NULL;
     json_auto_t *tasks = NULL;
     bool running = false;
     size_t i;
     json_t *t;
 
-    if (stack_filter(NULL, x->stack, &filters, err) < 0)
-        return err->code;
-    if (cmd_list(x->cli, "/tasks", filters, &tasks, err) < 0)
+    if (stack_list(x->cli, "/tasks", x->stack, &tasks, err) < 0)
         return poll_request_failed(err);
     json_array_foreach(tasks, i, t)
     {
-        const char *s = js_str(t, "Status.State");
-
-        running |= strcmp(s, "complete") != 0 && strcmp(s, "shutdown") != 0 &&
-                   strcmp(s, "failed") != 0 && strcmp(s, "rejected") != 0 &&
-                   strcmp(s, "orphaned") != 0 && strcmp(s, "remove") != 0;
+        running |= !task_has_ended(t) && !js_is(t, "Status.State", "remove");
     }
     return running ? POLL_PENDING : 0;
 }
@@ -261,7 +255,6 @@ static int remove_stack(struct removal *x, bool wait, struct sw_err *err)
     const struct poll_options poll = {
         .client = x->client, .check = check_tasks, .arg = x, .interval_ms = RETRY_MS
     };
-    json_auto_t *filters = NULL;
     json_auto_t *services = NULL;
     json_auto_t *networks = NULL;
     json_auto_t *secrets = NULL;
@@ -269,11 +262,10 @@ static int remove_stack(struct removal *x, bool wait, struct sw_err *err)
     json_auto_t *plan = NULL;
     int r;
 
-    if (stack_filter(NULL, x->stack, &filters, err) < 0 ||
-        cmd_list(x->cli, "/services", filters, &services, err) < 0 ||
-        cmd_list(x->cli, "/networks", filters, &networks, err) < 0 ||
-        cmd_list(x->cli, "/secrets", filters, &secrets, err) < 0 ||
-        cmd_list(x->cli, "/configs", filters, &configs, err) < 0)
+    if (stack_list(x->cli, "/services", x->stack, &services, err) < 0 ||
+        stack_list(x->cli, "/networks", x->stack, &networks, err) < 0 ||
+        stack_list(x->cli, "/secrets", x->stack, &secrets, err) < 0 ||
+        stack_list(x->cli, "/configs", x->stack, &configs, err) < 0)
         return err->code;
     x->failed = x->unavailable = false;
     print_kept_secrets(x, services);
@@ -329,13 +321,11 @@ static int remove_with_volumes(struct removal *x, bool force, struct sw_err *err
 {
     SW_CLEANUP(stack_volumes_fini) struct stack_volumes confirmed = { 0 };
     SW_CLEANUP(stack_volumes_fini) struct stack_volumes now = { 0 };
-    json_auto_t *filters = NULL;
     json_auto_t *services = NULL;
     const json_t *copy;
     size_t i;
 
-    if (stack_filter(NULL, x->stack, &filters, err) < 0 ||
-        cmd_list(x->cli, "/services", filters, &services, err) < 0 ||
+    if (stack_list(x->cli, "/services", x->stack, &services, err) < 0 ||
         stack_volumes_find(x->cli, x->stack, services, NULL, &confirmed, err) < 0)
         return err->code;
     /* A second attempt would lack the services, which show what is external. */

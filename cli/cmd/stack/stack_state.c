@@ -21,21 +21,10 @@ const struct option stack_start_options[] = {
     OPTION_END,
 };
 
-static int post(struct cli *cli, const char *stack, const char *verb, struct sw_err *err)
-{
-    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
-
-    url_path(&url, "/stacks/", stack, verb);
-    return cmd_post(cli, sw_buf_str(&url), NULL, err);
-}
-
 /* @out: returned. */
 static int list_stopped(struct cli *cli, const char *stack, json_t **out, struct sw_err *err)
 {
-    json_auto_t *filters = NULL;
-
-    if (stack_filter(NULL, stack, &filters, err) < 0 ||
-        cmd_list(cli, "/services", filters, out, err) < 0)
+    if (stack_list(cli, "/services", stack, out, err) < 0)
         return err->code;
     for (size_t i = json_array_size(*out); i-- > 0;) {
         if (js_get(json_array_get(*out, i), "StoppedAt") == NULL)
@@ -48,7 +37,7 @@ static int list_stopped(struct cli *cli, const char *stack, json_t **out, struct
 static bool depends_on(const json_t *service, const json_t *other)
 {
     const char *name = js_str(other, "Spec.Name");
-    const char *at = js_text(json_object_get(js_get(service, "Spec.Labels"), SW_LABEL_DEPENDS_ON));
+    const char *at = cmd_label(js_get(service, "Spec"), SW_LABEL_DEPENDS_ON);
 
     for (; *(at += strspn(at, ", ")) != '\0'; at += strcspn(at, ",")) {
         if (strcspn(at, ":, ") == strlen(name) && strncmp(at, name, strlen(name)) == 0)
@@ -89,7 +78,8 @@ int stack_run_stop(struct cli *cli, const struct args *args, struct sw_err *err)
     const char *stack = args->pos.v[0];
     json_auto_t *services = NULL;
 
-    if (post(cli, stack, "/stop", err) < 0 || list_stopped(cli, stack, &services, err) < 0)
+    if (cmd_call(cli, "POST /stacks/{}/stop", stack, NULL, NULL, err) < 0 ||
+        list_stopped(cli, stack, &services, err) < 0)
         return err->code;
     print_all(true, services);
     return args_bool(args, "detach") ? 0 : service_wait_stopped(cli, stack, true, err);
@@ -130,7 +120,7 @@ int stack_run_start(struct cli *cli, const struct args *args, struct sw_err *err
     json_auto_t *services = NULL;
 
     if (verdict_check_options(args, err) < 0 || list_stopped(cli, stack, &services, err) < 0 ||
-        post(cli, stack, "/start", err) < 0)
+        cmd_call(cli, "POST /stacks/{}/start", stack, NULL, NULL, err) < 0)
         return err->code;
     if (json_array_size(services) == 0)
         escape_print_line(stdout, "No service of stack %s is stopped", stack);

@@ -222,15 +222,11 @@ static void consider(const struct search *s, const json_t *volume, const char *o
 /* @label: a filter, or NULL. @out: returned. */
 static int ask_nodes(struct cli *cli, const char *label, json_t **out, struct sw_err *err)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     json_auto_t *filters = json_object();
-    json_auto_t *body = json_object();
 
     if (label != NULL)
         filters_set(filters, "label", label);
-    gojson_compact(&text, filters, false);
-    js_set_str(body, "Filters", sw_buf_str(&text));
-    return all_nodes_ask(cli, "/nodes/volumes", body, out, err);
+    return all_nodes_volumes(cli, filters, false, out, err);
 }
 
 /* Return: -1 if @node has not answered; otherwise whether it lists the volume @name. */

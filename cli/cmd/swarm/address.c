@@ -6,6 +6,7 @@
 #include "cli/client/poll.h"
 #include "cli/cmd/common.h"
 #include "cli/cmd/natural.h"
+#include "cli/render/escape.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
 #include "common/rules/floating_address.h"
@@ -27,13 +28,6 @@ static const struct table table = {
     "Address",
 };
 
-static void set_shown(json_t *row, const char *name, const char *text)
-{
-    SW_CLEANUP(sw_free_ptr) char *shown = sw_shown_copy(text);
-
-    js_set_str(row, name, shown);
-}
-
 /* The items are strings or nodes. */
 static void set_list(json_t *row, const json_t *address, const char *name)
 {
@@ -45,17 +39,18 @@ static void set_list(json_t *row, const json_t *address, const char *name)
     {
         sw_buf_printf(&text, "%s%s%s", i > 0 ? "," : "", js_text(item), js_str(item, "Hostname"));
     }
-    set_shown(row, name, sw_buf_str(&text));
+    row_take(row, name, sw_shown_copy(sw_buf_str(&text)));
 }
 
-static json_t *row_of(const json_t *address)
+static json_t *row_of(const json_t *address, bool full)
 {
     static const char *const texts[] = { "Address", "State", "Hook", "Problem", "Interface" };
     json_t *row = json_object();
 
+    (void)full;
     for (size_t i = 0; i < SW_ARRAY_LEN(texts); i++)
-        set_shown(row, texts[i], js_str(address, texts[i]));
-    set_shown(row, "Node", js_str(address, "Holder.Hostname"));
+        row_take(row, texts[i], sw_shown_copy(js_str(address, texts[i])));
+    row_take(row, "Node", sw_shown_copy(js_str(address, "Holder.Hostname")));
     set_list(row, address, "Standbys");
     set_list(row, address, "Constraints");
     return row;
@@ -63,46 +58,31 @@ static json_t *row_of(const json_t *address)
 
 static int address_ls(struct cli *cli, const struct args *args, struct sw_err *err)
 {
-    json_auto_t *addresses = NULL;
-    json_auto_t *rows = json_array();
+    static const struct cmd_listing listing = { "/addresses", &table, row_of, "Address", NULL };
 
-    if (cli_get(cli, "/addresses", &addresses, err) < 0)
-        return err->code;
-    for (size_t i = 0; i < json_array_size(addresses); i++)
-        json_array_append_new(rows, row_of(json_array_get(addresses, i)));
-    natural_sort(rows, "Address");
-    return cmd_table(&table, rows, args, err);
-}
-
-static int get_address(struct cli *cli, const char *name, struct sw_buf *raw, struct sw_err *err)
-{
-    return inspect_path(cli, "/addresses/", name, "", raw, err);
+    return cmd_ls(cli, args, &listing, err);
 }
 
 static int address_inspect(struct cli *cli, const struct args *args, struct sw_err *err)
 {
-    return cmd_inspect(cli, args, get_address, NULL, err);
+    return cmd_inspect(cli, args, (struct inspection){ .path = "/addresses/{}" }, err);
 }
 
 static int show_outcome(const json_t *address, const char *node_id, struct sw_err *err)
 {
-    json_auto_t *row = row_of(address);
+    json_auto_t *row = row_of(address, false);
     const json_t *failure;
     size_t i;
 
-    if (strcmp(js_str(row, "State"), "active") != 0)
+    if (!js_is(row, "State", "active"))
         return sw_err_set(err, SW_E_UNAVAILABLE, "%s is configured, but not active: %s",
                           js_str(row, "Address"), js_str(row, "Problem"));
     json_array_foreach(js_get(address, "Failures"), i, failure)
     {
-        SW_CLEANUP(sw_free_ptr)
-        char *text = cli_printf("%s cannot hold it: %s", js_str(failure, "Hostname"),
-                                js_str(failure, "Error"));
-        SW_CLEANUP(sw_free_ptr) char *shown = sw_shown_copy(text);
-
-        fprintf(stderr, "WARNING: %s\n", shown);
+        escape_print_line(stderr, "WARNING: %s cannot hold it: %s", js_str(failure, "Hostname"),
+                          js_str(failure, "Error"));
     }
-    if (node_id != NULL && strcmp(js_str(address, "Holder.NodeID"), node_id) != 0)
+    if (node_id != NULL && !js_is(address, "Holder.NodeID", node_id))
         return sw_err_set(err, SW_E_UNAVAILABLE, "%s is on %s instead", js_str(row, "Address"),
                           js_str(row, "Node"));
     printf("%s is on %s.\n", js_str(row, "Address"), js_str(row, "Node"));
@@ -122,8 +102,7 @@ static int check_address(void *arg, struct sw_err *err)
     json_decref(sw_steal(a->address));
     if (cmd_get(a->cli, "/addresses/", a->name, &a->address, err) < 0)
         return poll_request_failed(err);
-    if (strcmp(js_str(a->address, "State"), "pending") != 0 ||
-        *js_str(a->address, "Problem") != '\0')
+    if (!js_is(a->address, "State", "pending") || *js_str(a->address, "Problem") != '\0')
         return 0;
     return POLL_PENDING;
 }
@@ -164,25 +143,16 @@ static int address_add(struct cli *cli, const struct args *args, struct sw_err *
     return wait_until_active(cli, args, NULL, err);
 }
 
-static int path_of(const char *address, const char *after, struct sw_buf *out, struct sw_err *err)
-{
-    struct sw_ip ip;
-
-    url_path(out, "/addresses/", address, after);
-    return sw_floating_address_parse(address, &ip, err);
-}
-
 static int address_move(struct cli *cli, const struct args *args, struct sw_err *err)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     json_auto_t *body = json_object();
     json_auto_t *node = NULL;
 
-    if (path_of(args->pos.v[0], "/move", &url, err) < 0 ||
+    if (sw_floating_address_parse(args->pos.v[0], &(struct sw_ip){ 0 }, err) < 0 ||
         cmd_get(cli, "/nodes/", args->pos.v[1], &node, err) < 0)
         return err->code;
     js_set_str(body, "Node", js_str(node, "ID"));
-    if (cmd_post(cli, sw_buf_str(&url), body, err) < 0)
+    if (cmd_call(cli, "POST /addresses/{}/move", args->pos.v[0], body, NULL, err) < 0)
         return err->code;
     return wait_until_active(cli, args, js_str(node, "ID"), err);
 }
@@ -190,11 +160,9 @@ static int address_move(struct cli *cli, const struct args *args, struct sw_err 
 static int remove_one(struct cli *cli, const struct args *args, const char *address,
                       struct sw_err *err)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
-
     (void)args;
-    if (path_of(address, "", &url, err) < 0 ||
-        cli_call(cli, "DELETE", sw_buf_str(&url), NULL, NULL, err) < 0)
+    if (sw_floating_address_parse(address, &(struct sw_ip){ 0 }, err) < 0 ||
+        cmd_call(cli, "DELETE /addresses/{}", address, NULL, NULL, err) < 0)
         return err->code;
     printf("%s\n", address);
     return 0;

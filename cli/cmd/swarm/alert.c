@@ -24,42 +24,34 @@ static const struct table table = {
     "Name",
 };
 
-static json_t *row_of(const json_t *o)
+static json_t *row_of(const json_t *o, bool full)
 {
     int64_t delivered_ns = cmd_time(o, "DeliveredAt");
-    SW_CLEANUP(sw_free_ptr) char *created = cmd_ago(cmd_time(o, "CreatedAt"));
     SW_CLEANUP(sw_free_ptr) char *delivered = cmd_ago(delivered_ns);
     SW_CLEANUP(sw_free_ptr) char *failed = cmd_ago(cmd_time(o, "LastErrorAt"));
     SW_CLEANUP(sw_free_ptr) char *error = cli_printf("%s: %s", failed, js_str(o, "LastError"));
-    SW_CLEANUP(sw_free_ptr) char *pending = cli_printf("%lld", (long long)js_int(o, "Pending"));
-    SW_CLEANUP(sw_free_ptr) char *dropped = cli_printf("%lld", (long long)js_int(o, "Dropped"));
     char interval[SW_DURATION_MAX] = "";
     json_t *row = json_object();
 
+    (void)full;
     if (js_int(o, "Interval") != 0)
         sw_duration_format(js_int(o, "Interval"), interval);
     js_set_str(row, "Interval", interval);
     js_set_str(row, "Name", js_str(o, "Name"));
     js_set_str(row, "Type", js_str(o, "Type"));
     js_set_str(row, "DeliveredAt", delivered_ns != 0 ? delivered : "never");
-    js_set_str(row, "Pending", pending);
-    js_set_str(row, "Dropped", dropped);
+    row_take(row, "Pending", cli_printf("%lld", (long long)js_int(o, "Pending")));
+    row_take(row, "Dropped", cli_printf("%lld", (long long)js_int(o, "Dropped")));
     js_set_str(row, "LastError", js_str(o, "LastError")[0] != '\0' ? error : "");
-    js_set_str(row, "CreatedAt", created);
+    row_take(row, "CreatedAt", cmd_ago(cmd_time(o, "CreatedAt")));
     return row;
 }
 
 static int alert_ls(struct cli *cli, const struct args *args, struct sw_err *err)
 {
-    json_auto_t *webhooks = NULL;
-    json_auto_t *rows = json_array();
+    static const struct cmd_listing listing = { "/alerts", &table, row_of, "Name", NULL };
 
-    if (cli_get(cli, "/alerts", &webhooks, err) < 0)
-        return err->code;
-    for (size_t i = 0; i < json_array_size(webhooks); i++)
-        json_array_append_new(rows, row_of(json_array_get(webhooks, i)));
-    natural_sort(rows, "Name");
-    return cmd_table(&table, rows, args, err);
+    return cmd_ls(cli, args, &listing, err);
 }
 
 /* Sets @member of @body to the single line in the file that @option names, if that is given. */
@@ -97,21 +89,17 @@ static int set_interval(json_t *body, const struct args *args, struct sw_err *er
     return 0;
 }
 
-static int call_one(struct cli *cli, const char *method, const char *name, const char *after,
-                    struct sw_err *err)
+static int call_one(struct cli *cli, const char *route, const char *name, struct sw_err *err)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
-
     /* An address that is given by mistake must not get into the path, which is logged. */
     if (!sw_name_is_data(name))
         return sw_err_set(err, SW_E_INVALID, "that is not the name of a webhook");
-    url_path(&url, "/alerts/", name, after);
-    return cli_call(cli, method, sw_buf_str(&url), NULL, NULL, err);
+    return cmd_call(cli, route, name, NULL, NULL, err);
 }
 
 static int alert_test(struct cli *cli, const struct args *args, struct sw_err *err)
 {
-    if (call_one(cli, "POST", args->pos.v[0], "/test", err) < 0)
+    if (call_one(cli, "POST /alerts/{}/test", args->pos.v[0], err) < 0)
         return err->code;
     printf("The test message was delivered to %s.\n", args->pos.v[0]);
     return 0;
@@ -124,7 +112,7 @@ static int test_new_webhook(struct cli *cli, const struct args *args, struct sw_
 
     if (alert_test(cli, args, err) == 0)
         return 0;
-    if (call_one(cli, "DELETE", args->pos.v[0], "", &removal) < 0)
+    if (call_one(cli, "DELETE /alerts/{}", args->pos.v[0], &removal) < 0)
         return sw_err_wrap(
             err,
             "the webhook was added (remove it with \"swarm alert rm %s\"), but its test failed",
@@ -162,7 +150,7 @@ static int remove_one(struct cli *cli, const struct args *args, const char *name
                       struct sw_err *err)
 {
     (void)args;
-    if (call_one(cli, "DELETE", name, "", err) < 0)
+    if (call_one(cli, "DELETE /alerts/{}", name, err) < 0)
         return err->code;
     printf("%s\n", name);
     return 0;

@@ -259,7 +259,7 @@ static int check_system(void *arg, size_t index, struct sw_err *err)
 
 static bool is_manager(const json_t *node)
 {
-    return strcmp(js_str(node, "Spec.Role"), "manager") == 0;
+    return js_is(node, "Spec.Role", "manager");
 }
 
 /* Two managers are less available than one, so none is added unless there will be three. */

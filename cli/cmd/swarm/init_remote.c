@@ -83,7 +83,7 @@ static int select_context(const char *destination, const char *url, char **out, 
             if (context_save(meta, err) < 0)
                 return err->code;
         }
-        if (strcmp(js_str(meta, "Endpoints.docker.Host"), url) != 0)
+        if (!js_is(meta, "Endpoints.docker.Host", url))
             continue;
         if (config_set_context(name, keeps_docker_context(), err) < 0)
             return err->code;

@@ -19,7 +19,7 @@ static void print_managers(const json_t *nodes)
     size_t managers = 0;
 
     for (size_t i = 0; i < json_array_size(nodes); i++)
-        managers += strcmp(js_str(json_array_get(nodes, i), "Spec.Role"), "manager") == 0;
+        managers += js_is(json_array_get(nodes, i), "Spec.Role", "manager");
     if (managers < 3)
         printf("- If a manager fails, nothing is rescheduled until it returns. That needs three "
                "managers:\n    repeat this command with three machines\n");
@@ -72,7 +72,7 @@ static void print_backups(struct cli *cli)
                "recovery.key REPOSITORY\n");
     else if (r < 0)
         print_unknown("backups are scheduled", &err);
-    else if (strcmp(js_str(schedule, "State"), "suspended") == 0)
+    else if (js_is(schedule, "State", "suspended"))
         printf("- Backups are suspended.\n    swarm snapshot schedule --on\n");
 }
 
@@ -110,7 +110,7 @@ static void print_dns_records(const json_t *nodes)
         SW_CLEANUP(sw_free_ptr) char *record = NULL;
         struct sw_ip ip;
 
-        if (strcmp(js_str(node, "Spec.Role"), "manager") != 0)
+        if (!js_is(node, "Spec.Role", "manager"))
             continue;
         ip = address_for_clients(node);
         record =

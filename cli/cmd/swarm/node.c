@@ -122,16 +122,13 @@ static void print_problems(const json_t *nodes)
 
 static json_t *row_of(const json_t *node, const char *self, const json_t *tls_root)
 {
-    SW_CLEANUP(sw_free_ptr) char *status = status_of(node);
-    SW_CLEANUP(sw_free_ptr) char *availability = capital(js_str(node, "Spec.Availability"));
-    SW_CLEANUP(sw_free_ptr) char *reachability = manager_status(node);
     json_t *row = json_object();
 
     js_set_str(row, "ID", js_str(node, "ID"));
     js_set_str(row, "Hostname", js_str(node, "Description.Hostname"));
-    js_set_str(row, "Status", status);
-    js_set_str(row, "Availability", availability);
-    js_set_str(row, "ManagerStatus", reachability);
+    row_take(row, "Status", status_of(node));
+    row_take(row, "Availability", capital(js_str(node, "Spec.Availability")));
+    row_take(row, "ManagerStatus", manager_status(node));
     js_set_str(row, "EngineVersion", js_str(node, "Description.Engine.EngineVersion"));
     js_set_str(row, "TLSStatus", tls_status(node, tls_root));
     js_set_bool(row, "Self", strcmp(self, js_str(node, "ID")) == 0);
@@ -196,13 +193,14 @@ static int get_node(struct cli *cli, const char *name, struct sw_buf *raw, struc
 
     if (names_self(cli, name, &id, err) < 0)
         return err->code;
-    return inspect_path(cli, "/nodes/", id,
-                        strcmp(cli->program, "docker") != 0 ? "?software=1" : "", raw, err);
+    return inspect_path(cli,
+                        strcmp(cli->program, "docker") != 0 ? "/nodes/{}?software=1" : "/nodes/{}",
+                        id, raw, err);
 }
 
 static int run_inspect(struct cli *cli, const struct args *args, struct sw_err *err)
 {
-    return cmd_inspect(cli, args, get_node, node_pretty, err);
+    return cmd_inspect(cli, args, (struct inspection){ NULL, get_node, node_pretty }, err);
 }
 
 /* Read a node, let @change edit its spec, write it back. @change: > 0 nothing to write. @id: of the
@@ -212,11 +210,8 @@ static int edit_once(struct cli *cli, const char *name, const struct args *args,
                      char **id, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
-    SW_CLEANUP(sw_free_ptr) char *version = NULL;
     json_auto_t *node = NULL;
     json_auto_t *answer = NULL;
-    const json_t *warning;
-    size_t i;
     int r;
 
     if (cmd_get(cli, "/nodes/", name, &node, err) < 0)
@@ -226,13 +221,11 @@ static int edit_once(struct cli *cli, const char *name, const struct args *args,
     r = change(js_obj(node, "Spec"), args, err);
     if (r != 0)
         return r;
-    version = cli_printf("%lld", (long long)js_int(node, "Version.Index"));
     url_path(&url, "/nodes/", js_str(node, "ID"), "/update");
-    url_query(&url, "version", version);
+    sw_buf_printf(&url, "?version=%lld", (long long)js_int(node, "Version.Index"));
     if (cli_call(cli, "POST", sw_buf_str(&url), js_get(node, "Spec"), &answer, err) < 0)
         return err->code;
-    json_array_foreach(js_get(answer, "Warnings"), i, warning)
-        escape_printf(stderr, "WARNING: %s\n", js_text(warning));
+    cmd_warn_each(answer);
     /* The node was drained already, or the leader is older and has no warnings. */
     if (js_len(answer, "Warnings") == 0 && args_set(args, "availability") &&
         strcasecmp(args_str(args, "availability"), "drain") == 0)
@@ -296,7 +289,7 @@ static int to_manager(json_t *spec, const struct args *args, struct sw_err *err)
 {
     (void)args;
     (void)err;
-    if (strcmp(js_str(spec, "Role"), "manager") == 0)
+    if (js_is(spec, "Role", "manager"))
         return 1;
     js_set_str(spec, "Role", "manager");
     return 0;
@@ -306,7 +299,7 @@ static int to_worker(json_t *spec, const struct args *args, struct sw_err *err)
 {
     (void)args;
     (void)err;
-    if (strcmp(js_str(spec, "Role"), "worker") == 0)
+    if (js_is(spec, "Role", "worker"))
         return 1;
     js_set_str(spec, "Role", "worker");
     return 0;

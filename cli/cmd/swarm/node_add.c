@@ -168,8 +168,7 @@ static int join(struct add *a, struct machine *m, const char *address, struct sw
     strv_add(&words, "client");
     strv_add(&words, "join");
     strv_add(&words, "--token-file=-");
-    for (size_t i = 0; i < a->join_options->n; i++)
-        strv_add(&words, a->join_options->v[i]);
+    cmd_append(&words, a->join_options);
     strv_add(&words, "--");
     strv_add(&words, address);
     return machine_step(m, (const char *const *)words.v,

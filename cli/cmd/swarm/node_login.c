@@ -49,7 +49,7 @@ static int is_self(struct cli *cli, const json_t *node, struct sw_err *err)
 
     if (names_node_in_use(cli, &self, err) < 0)
         return err->code;
-    return strcmp(js_str(node, "ID"), self) == 0;
+    return js_is(node, "ID", self);
 }
 
 int node_login_destinations(struct cli *cli, const struct args *args, const json_t *node,
@@ -64,8 +64,8 @@ int node_login_destinations(struct cli *cli, const struct args *args, const json
     if (setup_node_in_use(cli, &self, err) < 0)
         return err->code;
     context = destination_of_url(cli->host);
-    if (destination_of_node(node, user, context,
-                            strcmp(js_str(node, "ID"), js_str(self, "ID")) == 0, &labeled, err) < 0)
+    if (destination_of_node(node, user, context, js_is(node, "ID", js_str(self, "ID")), &labeled,
+                            err) < 0)
         return err->code;
     own = destination_own_user(context, self);
     if (*user == '\0' && *own != '\0' && *destination_label(self) != '\0')

@@ -73,7 +73,7 @@ int node_ping_run(struct cli *cli, const struct args *args, struct sw_err *err)
     json_array_foreach(js_get(report, "Paths"), i, path)
     {
         json_array_append_new(rows, row_of(path));
-        unreachable += strcmp(js_str(path, "Path"), "unreachable") == 0;
+        unreachable += js_is(path, "Path", "unreachable");
     }
     if (cmd_table(&path_table, rows, args, err) < 0)
         return err->code;

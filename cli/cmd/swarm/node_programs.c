@@ -164,7 +164,7 @@ static bool needs(const json_t *node, enum software program)
 {
     const json_t *label = json_object_get(js_get(node, "Spec.Labels"), SW_LABEL_HTTPS);
 
-    return strcmp(js_str(node, "Spec.Role"), "manager") == 0 ||
+    return js_is(node, "Spec.Role", "manager") ||
            (program == SOFTWARE_HAPROXY &&
             sw_setting_value(SW_LABEL_HTTPS, json_string_value(label)) != 0);
 }

@@ -227,12 +227,11 @@ struct change {
 /* Each change can be repeated, so it does not matter whether one without an answer was made. */
 static int try_change(void *arg, struct sw_err *err)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf path = SW_BUF_INIT;
     const struct change *change = arg;
 
-    url_path(&path, "/nodes/", change->reboot->id, "/reboot");
-    if (cli_call(change->reboot->run->cli, change->body != NULL ? "POST" : "DELETE",
-                 sw_buf_str(&path), change->body, NULL, err) == 0)
+    if (cmd_call(change->reboot->run->cli,
+                 change->body != NULL ? "POST /nodes/{}/reboot" : "DELETE /nodes/{}/reboot",
+                 change->reboot->id, change->body, NULL, err) == 0)
         return 0;
     return change->body == NULL && err->code == SW_E_NOT_FOUND ? 0 : poll_request_failed(err);
 }
@@ -517,7 +516,7 @@ static int reboot_node(struct reboot *r, struct sw_err *err)
 static int resume(struct run *run, const json_t *node, struct strv *ids, struct sw_err *err)
 {
     SW_CLEANUP(reboot_fini) struct reboot r;
-    const bool is_away = strcmp(js_str(node, "Reboot.Stage"), "returned") != 0;
+    const bool is_away = !js_is(node, "Reboot.Stage", "returned");
 
     reboot_init(&r, run, node);
     say(&r, "completing the reboot of an earlier run");
@@ -578,7 +577,7 @@ static int admit(struct run *run, const json_t *node, struct sw_err *err)
     struct facts facts;
 
     /* What a node that is down has reported last may be outdated. */
-    if (args_bool(run->args, "if-needed") && strcmp(js_str(node, "Status.State"), "ready") == 0 &&
+    if (args_bool(run->args, "if-needed") && js_is(node, "Status.State", "ready") &&
         !js_bool(node, "Description.Software.RebootRequired")) {
         escape_printf(stdout, "%s: no reboot is due\n", hostname(node));
         return 0;

@@ -68,16 +68,12 @@ static int check_node(struct waiting *w, struct sw_err *err)
 
 static int check_paths(struct waiting *w, struct sw_err *err)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     json_auto_t *report = NULL;
     json_auto_t *nodes = NULL;
-    struct client *c = NULL;
     size_t reached = 0;
 
-    url_path(&url, "/nodes/", w->node->id, "/ping");
-    if (cli_client(w->cli, &c, err) < 0 || cli_get(w->cli, "/nodes", &nodes, err) < 0)
-        return err->code;
-    if (client_call(c, "POST", sw_buf_str(&url), NULL, &report, err) < 0 ||
+    if (cli_get(w->cli, "/nodes", &nodes, err) < 0 ||
+        cmd_call(w->cli, "POST /nodes/{}/ping", w->node->id, NULL, &report, err) < 0 ||
         rollout_check_paths(report, nodes, w->node->all_paths, &reached, err) < 0)
         return err->code;
     if (js_len(report, "Paths") == 0 && json_array_size(nodes) > 1 && ++w->empty < EMPTY_PINGS)

@@ -197,7 +197,7 @@ static void list_ends(struct check *c)
 
         for (size_t i = 0; i < in->n; i++)
             named |= in->hosts[i].node == node;
-        if (named || strcmp(js_str(node, "ManagerStatus.Reachability"), "reachable") != 0)
+        if (named || !js_is(node, "ManagerStatus.Reachability", "reachable"))
             continue;
         c->paths.ends[c->paths.n].name = js_str(node, "Description.Hostname");
         set_member(&c->paths.ends[c->paths.n++], node);

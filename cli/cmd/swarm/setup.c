@@ -103,8 +103,7 @@ int setup_check(struct machine *m, const struct facts *facts, const struct strv 
 
     machine_say(m, "checking the system, the kernel and the ports");
     strv_add(&words, "check");
-    for (size_t i = 0; i < ports->n; i++)
-        strv_add(&words, ports->v[i]);
+    cmd_append(&words, ports);
     if (machine_step(m, (const char *const *)words.v, NULL, NULL, err) < 0)
         return err->code;
     if (facts->docker)

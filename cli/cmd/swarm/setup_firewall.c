@@ -23,8 +23,7 @@ static json_t *diagnose(struct cli *cli, const char *id)
 
     if (cli_get(cli, "/nodes", &nodes, &ignored) < 0)
         return NULL;
-    json_array_foreach(nodes, i, node)
-        js_set_bool(node, "Selected", strcmp(js_str(node, "ID"), id) == 0);
+    json_array_foreach(nodes, i, node) js_set_bool(node, "Selected", js_is(node, "ID", id));
     body = json_pack("{s:o}", "Nodes", doctor_plan(nodes));
     if (client_call(cli->client, "POST", "/nodes/diagnose", body, &answer, &ignored) < 0)
         return NULL;

@@ -128,8 +128,8 @@ struct rotation {
 
 static bool matches_cluster(const json_t *cluster, const json_t *node, const char *field)
 {
-    return strcmp(js_str(js_get(node, "Description.TLSInfo"), field),
-                  js_str(js_get(cluster, "TLSInfo"), field)) == 0;
+    return js_is(js_get(node, "Description.TLSInfo"), field,
+                 js_str(js_get(cluster, "TLSInfo"), field));
 }
 
 static void count_node(struct rotation *r, struct progress *p, const json_t *cluster,
@@ -142,7 +142,7 @@ static void count_node(struct rotation *r, struct progress *p, const json_t *clu
 
     r->certs += cert;
     r->roots += root;
-    if (strcmp(js_str(node, "Status.State"), "ready") == 0)
+    if (js_is(node, "Status.State", "ready"))
         r->waits |= !cert || !root;
     else if (!cert && js_get(node, "ManagerStatus") != NULL)
         progress_put(p, name,

@@ -5,6 +5,7 @@
 
 #include "cli/base/text.h"
 #include "cli/cmd/natural.h"
+#include "cli/render/gojson.h"
 #include "common/base/macro.h"
 
 #define BATCH_NODES 64u /* that the leader asks at the same time */
@@ -71,6 +72,17 @@ int all_nodes_ask(struct cli *cli, const char *path, json_t *body, json_t **out,
     }
     *out = json_incref(nodes);
     return 0;
+}
+
+int all_nodes_volumes(struct cli *cli, const json_t *filters, bool sizes, json_t **out,
+                      struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    json_auto_t *body = json_pack("{s:b}", "Sizes", sizes);
+
+    gojson_compact(&text, filters, false);
+    js_set_str(body, "Filters", sw_buf_str(&text));
+    return all_nodes_ask(cli, "/nodes/volumes", body, out, err);
 }
 
 bool all_nodes_answered(const json_t *node)

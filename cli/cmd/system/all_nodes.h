@@ -23,4 +23,8 @@ bool all_nodes_answered(const json_t *node);
  * Return: the exit status, 1 if there is such a node and otherwise 0. */
 int all_nodes_report(const json_t *nodes);
 
+/** all_nodes_volumes() - all_nodes_ask() for the volumes that match @filters. @sizes: measure them too. */
+int all_nodes_volumes(struct cli *cli, const json_t *filters, bool sizes, json_t **out,
+                      struct sw_err *err);
+
 #endif

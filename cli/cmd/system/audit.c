@@ -92,7 +92,6 @@ static char *request_text(const json_t *line, bool full)
 /* A row is the line itself, plus the columns that it lacks. */
 static json_t *row_of(const json_t *line, bool full)
 {
-    SW_CLEANUP(sw_free_ptr) char *request = request_text(line, full);
     const time_t seconds = (time_t)(cmd_time(line, "Time") / SW_NS_PER_S);
     json_t *row = json_deep_copy(line);
     char local[32] = "";
@@ -101,7 +100,7 @@ static json_t *row_of(const json_t *line, bool full)
     if (localtime_r(&seconds, &tm) != NULL)
         (void)strftime(local, sizeof(local), "%Y-%m-%d %H:%M:%S", &tm);
     js_set_str(row, "LocalTime", local);
-    js_set_str(row, "Request", request);
+    row_take(row, "Request", request_text(line, full));
     for (size_t i = 0; i < SW_ARRAY_LEN(columns); i++) {
         if (json_object_get(row, columns[i].field) == NULL)
             js_set_str(row, columns[i].field, "");
@@ -116,8 +115,7 @@ int system_run_audit(struct cli *cli, const struct args *args, struct sw_err *er
     json_auto_t *rows = json_array();
 
     sw_buf_puts(&url, "/audit");
-    if (args_set(args, "tail"))
-        url_query(&url, "tail", args_str(args, "tail"));
+    cmd_query_value(&url, "tail", args, "tail");
     if (since_query(&url, args, err) < 0 || cli_get(cli, sw_buf_str(&url), &lines, err) < 0)
         return err->code;
     for (size_t i = json_array_size(lines); i-- > 0;)

@@ -137,7 +137,7 @@ static void add_row(json_t *rows, const json_t *meta, const char *current, const
 {
     json_t *row = json_object();
 
-    js_set_bool(row, "Current", strcmp(js_str(meta, "Name"), current) == 0);
+    js_set_bool(row, "Current", js_is(meta, "Name", current));
     js_set_str(row, "Description", description);
     js_set_str(row, "DockerEndpoint", js_str(meta, "Endpoints.docker.Host"));
     js_set_str(row, "Error", js_str(meta, "Error"));
@@ -172,7 +172,7 @@ static int run_ls(struct cli *cli, const struct args *args, struct sw_err *err)
     json_array_foreach(all, i, one)
     {
         add_row(rows, one, cli->context, js_str(one, "Metadata.Description"));
-        found |= strcmp(js_str(one, "Name"), cli->context) == 0;
+        found |= js_is(one, "Name", cli->context);
     }
     if (!found) {
         json_auto_t *lost =
@@ -224,7 +224,7 @@ static int run_inspect(struct cli *cli, const struct args *args, struct sw_err *
 
     strv_add(&current, cli->context);
     return cmd_inspect_names(cli, args->pos.n > 0 ? &args->pos : &current, args_str(args, "format"),
-                             get_context, NULL, err);
+                             (struct inspection){ .get = get_context }, err);
 }
 
 static int run_show(struct cli *cli, const struct args *args, struct sw_err *err)

@@ -10,6 +10,7 @@
 #include "cli/client/context.h"
 #include "cli/cmd/common.h"
 #include "cli/cmd/output_file.h"
+#include "cli/cmd/pack.h"
 #include "cli/cmd/system/context.h"
 #include "cli/render/gojson.h"
 #include "common/base/macro.h"
@@ -22,18 +23,13 @@
 static void put(struct sw_buf *out, const char *path, enum tar_type type,
                 const struct sw_buf *content)
 {
-    static const char zeros[TAR_BLOCK];
     SW_CLEANUP(sw_free_ptr) char *name = cli_strdup(path);
     const struct tar_entry e = { .type = type,
                                  .path = name,
                                  .mode = type == TAR_FOLDER ? 0700 : 0600,
                                  .size = content != NULL ? content->len : 0 };
 
-    tar_put(out, &e);
-    if (content == NULL)
-        return;
-    sw_buf_add(out, content->data, content->len);
-    sw_buf_add(out, zeros, tar_padding(content->len));
+    pack_put(out, &e, content != NULL ? sw_buf_str(content) : "");
 }
 
 static void pack(const struct bundle *b, struct sw_buf *out)

@@ -101,7 +101,7 @@ static void take_list(struct cli *cli, json_t *next, bool quiet)
         return;
     if (context_load(cli->context, &meta, &ignored) == 0 &&
         js_get(meta, MANAGER_LIST_PATH) != NULL &&
-        strcmp(js_str(meta, "Endpoints.docker.Host"), first_host(cli->managers)) == 0 &&
+        js_is(meta, "Endpoints.docker.Host", first_host(cli->managers)) &&
         save(meta, next, &ignored) == 0)
         announce(cli, next, quiet);
     (void)json_object_clear(cli->managers); /* the client has a reference to this object */

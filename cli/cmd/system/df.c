@@ -10,26 +10,14 @@
 #include "common/base/macro.h"
 #include "common/json/disk_usage.h"
 
-static char *size_text(int64_t bytes)
-{
-    SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
-
-    human_size(&b, (double)bytes, 4);
-    return cli_take(&b);
-}
-
 static void set_size(json_t *row, const char *key, int64_t bytes)
 {
-    SW_CLEANUP(sw_free_ptr) char *text = size_text(bytes);
-
-    js_set_str(row, key, bytes < 0 ? "N/A" : text);
+    row_take(row, key, bytes < 0 ? cli_strdup("N/A") : cmd_size((double)bytes, 4));
 }
 
 static void set_number(json_t *row, const char *key, int64_t n)
 {
-    SW_CLEANUP(sw_free_ptr) char *text = cli_printf("%lld", (long long)n);
-
-    js_set_str(row, key, n < 0 ? "N/A" : text);
+    row_take(row, key, n < 0 ? cli_strdup("N/A") : cli_printf("%lld", (long long)n));
 }
 
 /* ---- summary --------------------------------------------------------------------------------- */
@@ -63,19 +51,17 @@ static long long percent_of(int64_t part, int64_t whole)
 
 static json_t *kind_row(enum disk_usage_kind kind, struct disk_usage_total sum)
 {
-    SW_CLEANUP(sw_free_ptr) char *unused = size_text(sum.reclaimable_bytes);
-    SW_CLEANUP(sw_free_ptr)
-    char *part =
-        kind != DISK_USAGE_BUILD_CACHE && sum.bytes > 0
-            ? cli_printf("%s (%lld%%)", unused, percent_of(sum.reclaimable_bytes, sum.bytes))
-            : cli_strdup(unused);
+    SW_CLEANUP(sw_free_ptr) char *unused = cmd_size((double)sum.reclaimable_bytes, 4);
     json_t *row = json_object();
 
     js_set_str(row, "Type", kinds[kind].title);
     set_number(row, "TotalCount", sum.count);
     set_number(row, "Active", sum.active);
     set_size(row, "Size", sum.bytes);
-    js_set_str(row, "Reclaimable", part);
+    row_take(row, "Reclaimable",
+             kind != DISK_USAGE_BUILD_CACHE && sum.bytes > 0
+                 ? cli_printf("%s (%lld%%)", unused, percent_of(sum.reclaimable_bytes, sum.bytes))
+                 : cli_strdup(unused));
     return row;
 }
 
@@ -111,11 +97,7 @@ static const struct table nodes_table = {
 static void add_node_rows(json_t *rows, const json_t *node)
 {
     int64_t disk_bytes = js_int(node, "Disk.Size");
-    SW_CLEANUP(sw_free_ptr) char *size = size_text(disk_bytes);
-    SW_CLEANUP(sw_free_ptr)
-    char *used =
-        cli_printf("%lld%% of %s",
-                   percent_of(js_int(node, "Disk.Used"), SW_MAX(disk_bytes, (int64_t)1)), size);
+    SW_CLEANUP(sw_free_ptr) char *size = cmd_size((double)disk_bytes, 4);
 
     for (enum disk_usage_kind k = 0; k < DISK_USAGE_KINDS; k++) {
         const json_t *u = js_get(node, kinds[k].member);
@@ -125,7 +107,10 @@ static void add_node_rows(json_t *rows, const json_t *node)
 
         js_set_str(row, "Node", js_str(node, "Hostname"));
         js_set_str(row, "NodeID", js_str(node, "ID"));
-        js_set_str(row, "DiskUsed", used);
+        row_take(row, "DiskUsed",
+                 cli_printf("%lld%% of %s",
+                            percent_of(js_int(node, "Disk.Used"), SW_MAX(disk_bytes, (int64_t)1)),
+                            size));
         json_array_append_new(rows, row);
     }
 }
@@ -180,7 +165,7 @@ static json_t *container_usage(const json_t *container)
     row = container_row(without, false);
     json_array_foreach(js_get(container, "Mounts"), i, mount)
     {
-        volumes += strcmp(js_str(mount, "Driver"), "local") == 0;
+        volumes += js_is(mount, "Driver", "local");
     }
     set_number(row, "LocalVolumes", volumes);
     return row;
@@ -198,16 +183,13 @@ static json_t *volume_usage(const json_t *volume)
 
 static json_t *build_usage(const json_t *build)
 {
-    SW_CLEANUP(sw_free_ptr) char *id = cmd_id(js_str(build, "ID"), false);
-    SW_CLEANUP(sw_free_ptr) char *created = cmd_ago(cmd_time(build, "CreatedAt"));
-    SW_CLEANUP(sw_free_ptr) char *used = cmd_ago(cmd_time(build, "LastUsedAt"));
     json_t *row = json_object();
 
-    js_set_str(row, "ID", id);
+    row_take(row, "ID", cmd_id(js_str(build, "ID"), false));
     js_set_str(row, "CacheType", js_str(build, "Type"));
     set_size(row, "Size", js_int(build, "Size"));
-    js_set_str(row, "CreatedSince", created);
-    js_set_str(row, "LastUsedSince", used);
+    row_take(row, "CreatedSince", cmd_ago(cmd_time(build, "CreatedAt")));
+    row_take(row, "LastUsedSince", cmd_ago(cmd_time(build, "LastUsedAt")));
     set_number(row, "UsageCount", js_int(build, "UsageCount"));
     js_set_str(row, "Shared", js_bool(build, "Shared") ? "true" : "false");
     return row;
@@ -298,7 +280,7 @@ static int show_all(const json_t *usage, const char *format, struct sw_err *err)
             sw_buf_puts(&out, sections[i].title);
         } else {
             SW_CLEANUP(sw_free_ptr)
-            char *size = size_text(disk_usage_total(usage, DISK_USAGE_BUILD_CACHE).bytes);
+            char *size = cmd_size((double)disk_usage_total(usage, DISK_USAGE_BUILD_CACHE).bytes, 4);
 
             sw_buf_printf(&out, "\nBuild cache usage: %s\n\n", size);
         }

@@ -92,12 +92,11 @@ static json_t *startup_checks(void)
 
 static void collect_without_daemon(const struct cli *cli, json_t *facts, const struct sw_err *why)
 {
-    SW_CLEANUP(sw_free_ptr) char *error = cli_strndup(why->msg, strcspn(why->msg, "\n"));
     bool remote = !text_prefix(cli->host, "unix://");
     char name[_POSIX_HOST_NAME_MAX + 1] = "";
     json_t *node, *items;
 
-    js_set_str(facts, "Daemon.Error", error);
+    row_take(facts, "Daemon.Error", cli_strndup(why->msg, strcspn(why->msg, "\n")));
     js_set_bool(facts, "Daemon.Denied", why->code == SW_E_PERMISSION);
     js_set_bool(facts, "Daemon.Remote", remote);
     (void)gethostname(name, sizeof(name) - 1);
@@ -309,7 +308,7 @@ static json_t *list_nodes(struct client *c, json_t *facts)
     json_t *nodes = NULL;
     struct sw_err err;
 
-    if (strcmp(js_str(swarm, "LocalNodeState"), "inactive") == 0)
+    if (js_is(swarm, "LocalNodeState", "inactive"))
         return NULL;
     if (js_bool(swarm, "ControlAvailable") &&
         client_call(c, "GET", "/nodes", NULL, &nodes, &err) == 0) {

@@ -34,8 +34,7 @@ static json_t *own_node(const json_t *facts)
 
     json_array_foreach(js_get(facts, "Nodes"), i, node)
     {
-        if (js_bool(node, "Selected") &&
-            strcmp(js_str(node, "ID"), js_str(facts, "Info.Swarm.NodeID")) == 0)
+        if (js_bool(node, "Selected") && js_is(node, "ID", js_str(facts, "Info.Swarm.NodeID")))
             return node;
     }
     return NULL;

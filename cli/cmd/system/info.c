@@ -94,10 +94,8 @@ static void cluster(json_t *c)
     }
     js_set_str(c, "Pools", sw_buf_str(&pools));
     js_set_int(c, "History", js_int(spec, "Orchestration.TaskHistoryRetentionLimit"));
-    js_set_str(c, "LostVolume",
-               js_text(json_object_get(js_get(spec, "Labels"), SW_LABEL_LOST_VOLUME)));
-    js_set_str(c, "DrainVolume",
-               js_text(json_object_get(js_get(spec, "Labels"), SW_LABEL_DRAIN_VOLUME)));
+    js_set_str(c, "LostVolume", cmd_label(spec, SW_LABEL_LOST_VOLUME));
+    js_set_str(c, "DrainVolume", cmd_label(spec, SW_LABEL_DRAIN_VOLUME));
     js_set_int(raft, "SnapshotInterval", js_int(spec, "Raft.SnapshotInterval"));
     js_set_int(raft, "KeepOldSnapshots", js_int(spec, "Raft.KeepOldSnapshots"));
     js_set_int(raft, "HeartbeatTick", js_int(spec, "Raft.HeartbeatTick"));
@@ -164,26 +162,19 @@ static void insecure(json_t *c)
     json_t *out = json_array();
     const char *key;
     json_t *v;
-    size_t i;
 
     json_object_foreach((json_t *)(uintptr_t)index, key, v)
     {
         if (!js_bool(v, "Secure"))
             js_append_str(out, key);
     }
-    json_array_foreach(js_get(c, "RegistryConfig.InsecureRegistryCIDRs"), i, v)
-    {
-        json_array_append(out, v);
-    }
+    json_array_extend(out, js_get(c, "RegistryConfig.InsecureRegistryCIDRs"));
     json_object_set_new(c, "Insecure", out);
 }
 
 /* A cluster of two managers loses its state's majority with either of them. */
 static void warn(const json_t *info)
 {
-    size_t i;
-    json_t *w;
-
     if (js_bool(info, "Swarm.ControlAvailable") && js_int(info, "Swarm.Managers") == 2)
         fprintf(
             stderr,
@@ -191,14 +182,8 @@ static void warn(const json_t *info)
             "         no fault tolerance, and poses a high risk to lose control over the cluster.\n"
             "         Refer to https://docs.docker.com/engine/swarm/admin_guide/ to configure the\n"
             "         Swarm for fault-tolerance.\n\n");
-    json_array_foreach(js_get(info, "Swarm.Warnings"), i, w)
-    {
-        escape_printf(stderr, "%s\n", json_string_value(w));
-    }
-    json_array_foreach(js_get(info, "Warnings"), i, w)
-    {
-        escape_printf(stderr, "%s\n", json_string_value(w));
-    }
+    cmd_warnings(js_get(info, "Swarm"));
+    cmd_warnings(info);
 }
 
 /* API 1.49 and 1.50 removed fields, such as BridgeNfIptables, that existing templates use. They are

@@ -11,13 +11,13 @@
 #include "cli/render/template.h"
 #include "common/base/macro.h"
 
-int inspect_path(struct cli *cli, const char *before, const char *name, const char *after,
-                 struct sw_buf *raw, struct sw_err *err)
+int inspect_path(struct cli *cli, const char *path, const char *name, struct sw_buf *raw,
+                 struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     struct client *c = NULL;
 
-    url_path(&url, before, name, after);
+    cmd_expand(&url, path, name);
     if (cli_client(cli, &c, err) < 0)
         return err->code;
     return client_raw(c, sw_buf_str(&url), raw, err);
@@ -70,12 +70,12 @@ static int add(struct inspected *x, const struct sw_buf *raw, struct sw_err *err
 }
 
 int cmd_inspect_names(struct cli *cli, const struct strv *names, const char *format,
-                      inspect_get get, inspect_pretty pretty, struct sw_err *err)
+                      struct inspection how, struct sw_err *err)
 {
     SW_CLEANUP(tmpl_free_ptr) struct tmpl *tm = NULL;
     SW_CLEANUP(strv_fini) struct strv failures = { 0 };
     struct inspected x = { .cli = cli,
-                           .pretty = *format == '\0' ? pretty : NULL,
+                           .pretty = *format == '\0' ? how.pretty : NULL,
                            .compact = strcmp(format, "json") == 0 };
 
     if (*format != '\0' && !x.compact) {
@@ -88,8 +88,10 @@ int cmd_inspect_names(struct cli *cli, const struct strv *names, const char *for
     for (size_t i = 0; i < names->n; i++) {
         SW_CLEANUP(sw_buf_fini) struct sw_buf raw = SW_BUF_INIT;
         struct sw_err why = { 0 };
+        const int r = how.get != NULL ? how.get(cli, names->v[i], &raw, &why)
+                                      : inspect_path(cli, how.path, names->v[i], &raw, &why);
 
-        if (get(cli, names->v[i], &raw, &why) < 0 || add(&x, &raw, &why) < 0) {
+        if (r < 0 || add(&x, &raw, &why) < 0) {
             hint_note_error(&why);
             strv_add(&failures, why.msg);
         }
@@ -110,13 +112,14 @@ int cmd_inspect_names(struct cli *cli, const struct strv *names, const char *for
     return failures.n > 0;
 }
 
-int cmd_inspect(struct cli *cli, const struct args *args, inspect_get get, inspect_pretty pretty,
-                struct sw_err *err)
+int cmd_inspect(struct cli *cli, const struct args *args, struct inspection how, struct sw_err *err)
 {
-    bool human = args_bool(args, "pretty");
+    const struct strv unnamed = { .v = (char *[]){ (char[]){ "" } }, .n = 1 };
 
-    if (human && *args_str(args, "format") != '\0')
+    if (!args_bool(args, "pretty"))
+        how.pretty = NULL;
+    else if (*args_str(args, "format") != '\0')
         return sw_err_set(err, SW_E_INVALID, "--format is incompatible with human friendly format");
-    return cmd_inspect_names(cli, &args->pos, args_str(args, "format"), get, human ? pretty : NULL,
-                             err);
+    return cmd_inspect_names(cli, args->pos.n > 0 ? &args->pos : &unnamed, args_str(args, "format"),
+                             how, err);
 }

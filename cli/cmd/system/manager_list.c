@@ -31,8 +31,8 @@ json_t *manager_list_of_context(const json_t *meta)
 
     if (!json_is_object(list))
         return NULL;
-    return strcmp(js_str(manager_list_first(list), "Host"), host) == 0 ? json_deep_copy(list)
-                                                                       : manager_list_new(host);
+    return js_is(manager_list_first(list), "Host", host) ? json_deep_copy(list)
+                                                         : manager_list_new(host);
 }
 
 static json_t *find_id(const json_t *array, const char *id)
@@ -42,7 +42,7 @@ static json_t *find_id(const json_t *array, const char *id)
 
     json_array_foreach(array, i, each)
     {
-        if (strcmp(js_str(each, "ID"), id) == 0)
+        if (js_is(each, "ID", id))
             return each;
     }
     return NULL;
@@ -65,8 +65,8 @@ bool manager_list_is_current(const json_t *list, const json_t *info)
             return false;
     }
     return json_array_size(remote) == js_len(list, "Managers") &&
-           strcmp(js_str(list, "ClusterID"), js_str(info, "Swarm.Cluster.ID")) == 0 &&
-           strcmp(js_str(manager_list_first(list), "ID"), js_str(info, "Swarm.NodeID")) == 0;
+           js_is(list, "ClusterID", js_str(info, "Swarm.Cluster.ID")) &&
+           js_is(manager_list_first(list), "ID", js_str(info, "Swarm.NodeID"));
 }
 
 /* ---- addresses ------------------------------------------------------------------------------- */
@@ -117,8 +117,7 @@ static void add_others(json_t *list, const struct manager_facts *facts)
         const char *id = js_str(node, "ID");
         SW_CLEANUP(sw_free_ptr) char *host = NULL;
 
-        if (strcmp(js_str(node, "Spec.Role"), "manager") != 0 ||
-            manager_list_find(list, id) != NULL)
+        if (!js_is(node, "Spec.Role", "manager") || manager_list_find(list, id) != NULL)
             continue;
         if (strcmp(id, js_str(facts->info, "Swarm.NodeID")) == 0)
             host = cli_strdup(facts->host);
@@ -133,7 +132,7 @@ static void add_others(json_t *list, const struct manager_facts *facts)
 json_t *manager_list_update(const json_t *list, const struct manager_facts *facts)
 {
     const json_t *first = manager_list_first(list);
-    bool first_in_use = strcmp(js_str(first, "Host"), facts->host) == 0;
+    bool first_in_use = js_is(first, "Host", facts->host);
     SW_CLEANUP(sw_free_ptr) char *context = destination_of_url(facts->host);
     SW_CLEANUP(sw_free_ptr) char *user = NULL;
     json_t *next = json_object();

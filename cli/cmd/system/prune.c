@@ -43,10 +43,7 @@ static int prune(struct cli *cli, const struct kind *k, const json_t *filters, b
     if (cli_call(cli, "POST", sw_buf_str(&url), NULL, &answer, err) < 0)
         return err->code;
     *bytes += js_int(answer, "SpaceReclaimed");
-    json_array_foreach(js_get(answer, "Warnings"), i, one)
-    {
-        escape_printf(stderr, "WARNING: %s\n", js_text(one));
-    }
+    cmd_warn_each(answer);
     if (js_len(answer, k->list) == 0)
         return 0;
     printf("%s\n", k->title);
@@ -65,10 +62,9 @@ static int prune(struct cli *cli, const struct kind *k, const json_t *filters, b
 
 static void print_total(int64_t bytes)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf size = SW_BUF_INIT;
+    SW_CLEANUP(sw_free_ptr) char *size = cmd_size((double)bytes, 4);
 
-    human_size(&size, (double)bytes, 4);
-    printf("Total reclaimed space: %s\n", sw_buf_str(&size));
+    printf("Total reclaimed space: %s\n", size);
 }
 
 /* @filter and @value are an additional filter; "" for none. */
@@ -208,16 +204,14 @@ static int print_nodes(const json_t *nodes, struct sw_err *err)
 
     json_array_foreach(nodes, i, node)
     {
-        SW_CLEANUP(sw_buf_fini) struct sw_buf size = SW_BUF_INIT;
         json_t *row;
 
         if (!all_nodes_answered(node))
             continue;
         row = json_object();
         json_object_update(row, js_get(node, "Deleted"));
-        human_size(&size, js_num(node, "SpaceReclaimed"), 4);
         js_set_str(row, "Node", js_str(node, "Hostname"));
-        js_set_str(row, "Reclaimed", sw_buf_str(&size));
+        row_take(row, "Reclaimed", cmd_size(js_num(node, "SpaceReclaimed"), 4));
         json_array_append_new(rows, row);
         bytes += js_num(node, "SpaceReclaimed");
     }

@@ -99,18 +99,18 @@ int system_run_version(struct cli *cli, const struct args *args, struct sw_err *
 
 /* Where inspect looks for a name, in docker's order. */
 static const struct {
-    const char *type, *before, *after;
+    const char *type, *path;
 } kinds[] = {
-    { "container", "/containers/", "/json" },
-    { "image", "/images/", "/json" },
-    { "network", "/networks/", "" },
-    { "volume", "/volumes/", "" },
-    { "service", "/services/", "?insertDefaults=true" },
-    { "task", "/tasks/", "" },
-    { "node", "/nodes/", "" },
-    { "plugin", "/plugins/", "/json" },
-    { "secret", "/secrets/", "" },
-    { "config", "/configs/", "" },
+    { "container", "/containers/{}/json" },
+    { "image", "/images/{}/json" },
+    { "network", "/networks/{}" },
+    { "volume", "/volumes/{}" },
+    { "service", "/services/{}?insertDefaults=true" },
+    { "task", "/tasks/{}" },
+    { "node", "/nodes/{}" },
+    { "plugin", "/plugins/{}/json" },
+    { "secret", "/secrets/{}" },
+    { "config", "/configs/{}" },
 };
 
 /* Options of the running "inspect". A process runs only one. */
@@ -120,12 +120,12 @@ static bool wants_size;
 static int get_any(struct cli *cli, const char *name, struct sw_buf *raw, struct sw_err *err)
 {
     for (size_t i = 0; i < SW_ARRAY_LEN(kinds); i++) {
-        const char *after = i == 0 && wants_size ? "/json?size=1" : kinds[i].after;
+        const char *path = i == 0 && wants_size ? "/containers/{}/json?size=1" : kinds[i].path;
         int r;
 
         if (*wanted_type != '\0' && strcmp(wanted_type, kinds[i].type) != 0)
             continue;
-        r = inspect_path(cli, kinds[i].before, name, after, raw, err);
+        r = inspect_path(cli, path, name, raw, err);
         if (r == 0 || *wanted_type != '\0')
             return r;
         /* Not here, not a manager, not offered, or a name that cannot be one of these. */
@@ -151,7 +151,7 @@ int system_run_inspect(struct cli *cli, const struct args *args, struct sw_err *
                           "\"image\", \"network\", \"node\", "
                           "\"plugin\", \"secret\", \"service\", \"task\", \"volume\"",
                           wanted_type);
-    return cmd_inspect(cli, args, get_any, NULL, err);
+    return cmd_inspect(cli, args, (struct inspection){ .get = get_any }, err);
 }
 
 const struct option system_inspect_options[] = {

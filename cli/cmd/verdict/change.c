@@ -8,7 +8,7 @@
 
 static bool is_in(const json_t *service, const char *state)
 {
-    return strcmp(js_str(service, "UpdateStatus.State"), state) == 0;
+    return js_is(service, "UpdateStatus.State", state);
 }
 
 static bool is_rolled_back(const json_t *service)
@@ -41,8 +41,7 @@ static bool continues_rollback(const json_t *before, const json_t *after)
         return js_bool(before, "UpdateStatus.AwaitsPromotion") &&
                is_same_spec(js_get(before, "Spec"), js_get(after, "Spec"));
     return is_in(before, "rollback_started") &&
-           strcmp(js_str(before, "UpdateStatus.StartedAt"),
-                  js_str(after, "UpdateStatus.StartedAt")) == 0;
+           js_is(before, "UpdateStatus.StartedAt", js_str(after, "UpdateStatus.StartedAt"));
 }
 
 static const json_t *rollback_target(const json_t *service)
@@ -121,8 +120,7 @@ bool change_is_empty(const struct change *c)
 {
     return is_same_spec(js_get(c->before, "Spec"), js_get(c->after, "Spec")) &&
            (js_get(c->after, "UpdateStatus") == NULL ||
-            strcmp(js_str(c->before, "UpdateStatus.StartedAt"),
-                   js_str(c->after, "UpdateStatus.StartedAt")) == 0);
+            js_is(c->before, "UpdateStatus.StartedAt", js_str(c->after, "UpdateStatus.StartedAt")));
 }
 
 void change_fini(struct change *c)

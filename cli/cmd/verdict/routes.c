@@ -34,7 +34,7 @@ static const json_t *find_updating_proxy(const json_t *https)
 
     json_array_foreach(js_get(https, "Proxies"), i, proxy)
     {
-        if (strcmp(js_str(proxy, "State"), "updating") == 0)
+        if (js_is(proxy, "State", "updating"))
             return proxy;
     }
     return NULL;

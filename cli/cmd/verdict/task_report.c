@@ -19,9 +19,9 @@ static json_t *find_entry(const json_t *report, const json_t *task)
 
     json_array_foreach(js_get(report, "Tasks"), i, entry)
     {
-        if (strcmp(js_str(entry, "ID"), js_str(task, "ID")) == 0)
+        if (js_is(entry, "ID", js_str(task, "ID")))
             return entry;
-        if (strcmp(js_str(entry, "Reason"), js_str(task, "Status.Err")) == 0)
+        if (js_is(entry, "Reason", js_str(task, "Status.Err")))
             similar = entry;
     }
     return similar;
@@ -58,7 +58,7 @@ static void add_log(struct cli *cli, const json_t *task, json_t *entry)
     SW_CLEANUP(frames_fini) struct frames frames = { .on_frame = append_frame, .arg = &text };
     struct sw_err ignored;
 
-    if (inspect_path(cli, "/tasks/", js_str(task, "ID"), LOG_QUERY, &raw, &ignored) < 0)
+    if (inspect_path(cli, "/tasks/{}" LOG_QUERY, js_str(task, "ID"), &raw, &ignored) < 0)
         return;
     if (js_bool(task, "Spec.ContainerSpec.TTY"))
         sw_buf_puts(&text, sw_buf_str(&raw));
@@ -70,15 +70,13 @@ static void add_log(struct cli *cli, const json_t *task, json_t *entry)
 
 static void report_task(struct cli *cli, const json_t *task, const char *output)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     json_auto_t *report = NULL;
     json_auto_t *entry = NULL;
     struct sw_err ignored;
 
     client_set_timeout(cli->client, REQUEST_MS);
-    url_path(&url, "/services/", js_str(task, "ServiceID"), "/why");
-    (void)cli_get(cli, sw_buf_str(&url), &report, &ignored);
+    (void)cmd_call(cli, "GET /services/{}/why", js_str(task, "ServiceID"), NULL, &report, &ignored);
     entry = json_incref(find_entry(report, task));
     if (entry == NULL)
         entry = entry_of(task);
