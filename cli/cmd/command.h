@@ -100,5 +100,10 @@ extern const struct command cmd_plugin[];
 extern const struct command cmd_volume[];
 extern const struct command cmd_system[];
 extern const struct command cmd_container[];
+extern const struct command cmd_snapshot[];
+extern const struct command cmd_cert[];
+extern const struct command cmd_https[];
+extern const struct command cmd_alert[];
+extern const struct command cmd_address[];
 
 #endif

@@ -6,20 +6,11 @@
 #include <string.h>
 
 #include "cli/cmd/builder/build.h"
-#include "cli/cmd/cert/cert.h"
 #include "cli/cmd/complete.h"
-#include "cli/cmd/https/https.h"
 #include "cli/cmd/https/route.h"
 #include "cli/cmd/image/image.h"
-#include "cli/cmd/image/login.h"
-#include "cli/cmd/service/service_forward.h"
-#include "cli/cmd/snapshot/snapshot.h"
+#include "cli/cmd/service/service.h"
 #include "cli/cmd/stack/stack.h"
-#include "cli/cmd/swarm/address.h"
-#include "cli/cmd/swarm/alert.h"
-#include "cli/cmd/system/adopt.h"
-#include "cli/cmd/system/doctor.h"
-#include "cli/cmd/system/status.h"
 #include "cli/cmd/system/system.h"
 #include "common/base/macro.h"
 

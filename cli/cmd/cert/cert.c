@@ -1,6 +1,5 @@
-/* SPDX-License-Identifier: Apache-2.0 */
-#include "cli/cmd/cert/cert.h"
-
+/* SPDX-License-Identifier: Apache-2.0
+ * cert.c - "swarm cert": the TLS certificates of routes. */
 #include <string.h>
 #include <strings.h>
 

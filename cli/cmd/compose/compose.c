@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "cli/cmd/container/container.h"
-#include "cli/cmd/container/container_options.h"
 #include "cli/cmd/system/client_info.h"
 #include "common/base/macro.h"
 #include "common/base/version.h"

@@ -4,8 +4,8 @@
 
 #include "cli/base/text.h"
 #include "cli/cmd/compose/compose.h"
+#include "cli/cmd/container/container.h"
 #include "cli/cmd/container/container_body.h"
-#include "cli/cmd/container/container_create.h"
 #include "cli/cmd/container/container_socket.h"
 #include "common/base/macro.h"
 #include "common/base/parse.h"

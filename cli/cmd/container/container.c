@@ -2,9 +2,6 @@
  * container.c - the table of "container" commands, and "container inspect". */
 #include "cli/cmd/container/container.h"
 
-#include "cli/cmd/container/container_create.h"
-#include "cli/cmd/container/container_options.h"
-#include "cli/cmd/container/exec.h"
 #include "cli/cmd/system/prune.h"
 
 int container_get(struct cli *cli, const char *name, json_t **out, struct sw_err *err)

@@ -60,4 +60,48 @@ void container_stats_repaint(const struct sw_buf *text);
 extern const struct option container_stats_options[];
 int container_run_stats(struct cli *cli, const struct args *args, struct sw_err *err);
 
+/* container_options.c - the option table that "run" and "create" share. */
+#define CONTAINER_RUN_ONLY 3 /* leading rows that "create" does not have */
+
+extern const struct option container_run_options[];
+#define container_create_options (&container_run_options[CONTAINER_RUN_ONLY])
+
+#define DETACH_KEYS_HELP "Override the key sequence for detaching a container"
+
+/* container_create.c - "create" and "run". */
+#define EXIT_DAEMON 125 /* Docker's exit status if the container did not run */
+
+/** container_create() - create a container for "run" or "create", pulling the image according to
+ * --pull. @body: from container_body(). @id: returned, release with sw_free(). */
+int container_create(struct cli *cli, const struct args *args, json_t *body, char **id,
+                     struct sw_err *err);
+/** container_proxies() - add the proxy variables from config.json to the environment in @body. */
+void container_proxies(const struct cli *cli, json_t *body);
+
+int container_run_create(struct cli *cli, const struct args *args, struct sw_err *err);
+int container_run_run(struct cli *cli, const struct args *args, struct sw_err *err);
+
+/** container_print_error() - print @err and a pointer to the help of @command. Return: @status. */
+int container_print_error(const struct cli *cli, const char *command, int status,
+                          const struct sw_err *err);
+
+/* exec.c - "exec", "attach" and "top": commands that act on a running container. */
+struct exec_target {
+    const char *container; /* name or ID */
+    bool interactive;      /* forward standard input */
+    bool tty;
+    bool separator; /* the operand after the container is "--", and not the command */
+    bool signals;   /* forward SIGINT, SIGTERM and others to the process */
+};
+/** exec_in() - run the command that follows the first operand of @args, with the other options of
+ * "exec". Return: the command's exit status; < 0. */
+int exec_in(struct cli *cli, const struct args *args, const struct exec_target *t,
+            struct sw_err *err);
+
+extern const struct option exec_options[];
+extern const struct option attach_options[];
+int exec_run(struct cli *cli, const struct args *args, struct sw_err *err);
+int attach_run(struct cli *cli, const struct args *args, struct sw_err *err);
+int top_run(struct cli *cli, const struct args *args, struct sw_err *err);
+
 #endif

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * container_create.c - create a container, pulling its image if necessary. */
-#include "cli/cmd/container/container_create.h"
+#include "cli/cmd/container/container.h"
 
 #include <errno.h>
 #include <string.h>

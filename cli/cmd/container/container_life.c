@@ -6,7 +6,6 @@
 #include "cli/base/text.h"
 #include "cli/cmd/common.h"
 #include "cli/cmd/container/container.h"
-#include "cli/cmd/container/container_options.h"
 #include "cli/cmd/container/foreground.h"
 #include "cli/cmd/terminal.h"
 

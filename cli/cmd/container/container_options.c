@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * container_options.c - the options of "run" and "create", with Docker's help texts. */
-#include "cli/cmd/container/container_options.h"
+#include "cli/cmd/container/container.h"
 
 #include "cli/spec/hostconfig.h"
 #include "cli/spec/mounts.h"

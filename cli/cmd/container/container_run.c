@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "cli/cmd/common.h"
+#include "cli/cmd/container/container.h"
 #include "cli/cmd/container/container_body.h"
-#include "cli/cmd/container/container_create.h"
 #include "cli/cmd/container/foreground.h"
 #include "cli/cmd/terminal.h"
 #include "common/base/macro.h"

@@ -1,12 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
  * exec.c - "exec", "attach" and "top". */
-#include "cli/cmd/container/exec.h"
+#include "cli/cmd/container/container.h"
 
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/cmd/container/container.h"
-#include "cli/cmd/container/container_options.h"
 #include "cli/cmd/container/foreground.h"
 #include "cli/cmd/terminal.h"
 #include "cli/render/escape.h"

@@ -1,6 +1,5 @@
-/* SPDX-License-Identifier: Apache-2.0 */
-#include "cli/cmd/https/https.h"
-
+/* SPDX-License-Identifier: Apache-2.0
+ * https.c - "swarm https": enable, configure and disable the built-in proxy. */
 #include <string.h>
 
 #include "cli/client/poll.h"

@@ -39,4 +39,9 @@ int image_run_push(struct cli *cli, const struct args *args, struct sw_err *err)
 /* Rows used both below "image" and at the top: image ls / images, image rm / rmi ... */
 extern const struct option image_search_options[];
 
+/* login.c - "login" and "logout": store and remove registry credentials. */
+extern const struct option login_options[];
+int login_run(struct cli *cli, const struct args *args, struct sw_err *err);
+int logout_run(struct cli *cli, const struct args *args, struct sw_err *err);
+
 #endif

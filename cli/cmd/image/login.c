@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * login.c - "login" and "logout". */
-#include "cli/cmd/image/login.h"
+#include "cli/cmd/image/image.h"
 
 #include <signal.h>
 #include <stdio.h>

@@ -6,7 +6,7 @@
 #include "cli/cmd/resource/volume_cluster.h"
 #include "cli/cmd/resource/volume_copy.h"
 #include "cli/cmd/resource/volume_replicated.h"
-#include "cli/cmd/snapshot/ages.h"
+#include "cli/cmd/snapshot/snapshot.h"
 #include "cli/cmd/system/all_nodes.h"
 #include "cli/render/gojson.h"
 #include "cli/render/human.h"

@@ -16,4 +16,26 @@ int volume_import_run(struct cli *cli, const struct args *args, struct sw_err *e
  * @fd: returned. Return: 0; SW_E_INVALID; -errno. */
 int volume_open_archive(const char *file, int *fd, struct sw_err *err);
 
+/* volume_move.c - the commands "volume move" and "volume moves". */
+extern const struct option volume_move_options[];
+
+/** volume_move_run() - start a move and show its progress, or cancel one. The move does not depend
+ * on the client. Return: as command.run. */
+int volume_move_run(struct cli *cli, const struct args *args, struct sw_err *err);
+/** volume_moves_run() - list the current and recent moves. Return: as command.run. */
+int volume_moves_run(struct cli *cli, const struct args *args, struct sw_err *err);
+
+/** volume_move_warn_drain() - print to standard error what the drain of @node (an ID or name) means
+ * for its volumes, if anything. Errors are ignored. */
+void volume_move_warn_drain(struct cli *cli, const char *node);
+
+/* volume_restore.c - the commands "volume restore" and "volume restores". */
+extern const struct option volume_restore_options[];
+
+/** volume_restore_run() - start a restore and show its progress, or cancel one. The restore does not depend on
+ * the client. Return: as command.run. */
+int volume_restore_run(struct cli *cli, const struct args *args, struct sw_err *err);
+/** volume_restores_run() - list the current and recent restores. Return: as command.run. */
+int volume_restores_run(struct cli *cli, const struct args *args, struct sw_err *err);
+
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cli/cmd/resource/volume_restore.h"
+#include "cli/cmd/resource/volume_cluster.h"
 
 #include <string.h>
 

@@ -1,12 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cli/cmd/service/one_off.h"
+#include "cli/cmd/service/service.h"
 
 #include <string.h>
 
 #include "cli/base/text.h"
 #include "cli/client/poll.h"
-#include "cli/cmd/service/service.h"
-#include "cli/cmd/service/service_exec.h"
 #include "cli/cmd/service/task_select.h"
 #include "cli/cmd/terminal.h"
 #include "cli/render/escape.h"

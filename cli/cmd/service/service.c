@@ -5,8 +5,6 @@
 
 #include "cli/client/port_forward.h"
 #include "cli/cmd/container/container.h"
-#include "cli/cmd/service/service_exec.h"
-#include "cli/cmd/service/service_forward.h"
 #include "cli/cmd/service/service_why.h"
 #include "cli/cmd/service/task_select.h"
 #include "common/base/macro.h"

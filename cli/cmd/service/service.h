@@ -4,6 +4,7 @@
 #define SWARM_CLI_CMD_SERVICE_SERVICE_H
 
 #include "cli/cmd/common.h"
+#include "cli/cmd/container/container.h"
 #include "cli/cmd/service/service_labels.h"
 #include "cli/cmd/verdict/verdict.h"
 
@@ -146,5 +147,29 @@ void service_pretty(struct cli *cli, struct sw_buf *out, const json_t *service);
 extern const struct option service_create_options[];
 extern const struct option service_update_options[];
 extern const struct option service_history_options[];
+
+/* service_edit.c - the -add and -rm options of "service update". */
+/** service_edit() - apply them to @spec. Lists keep their order where the engine sees it (env,
+ * hosts), and are sorted where it does not, so that nothing looks changed that is not. */
+int service_edit(struct cli *cli, json_t *spec, const struct args *args, struct sw_err *err);
+
+/* service_exec.c - "service exec", "service cp" and "service stats". They find the containers of
+ * tasks and then use the container endpoints, which a manager passes to the task's node. */
+extern const struct option service_exec_options[];
+extern const struct option service_stats_options[];
+/** service_exec_target() - how @args, of "service exec" or "service run", connects the streams. It has no container. */
+struct exec_target service_exec_target(const struct args *args);
+int service_run_exec(struct cli *cli, const struct args *args, struct sw_err *err);
+int service_run_cp(struct cli *cli, const struct args *args, struct sw_err *err);
+int service_run_stats(struct cli *cli, const struct args *args, struct sw_err *err);
+
+/* one_off.c - "service run SERVICE COMMAND". agent/api/container/one_off.c has the protocol. */
+/** one_off_run() - run the command of @args to its end. Return: its exit status; < 0. */
+int one_off_run(struct cli *cli, const struct args *args, struct sw_err *err);
+
+/* service_forward.c - "service forward" and "visualizer". */
+extern const struct option visualizer_options[];
+int service_run_forward(struct cli *cli, const struct args *args, struct sw_err *err);
+int visualizer_run(struct cli *cli, const struct args *args, struct sw_err *err);
 
 #endif

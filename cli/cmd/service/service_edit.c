@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cli/cmd/service/service_edit.h"
+#include "cli/cmd/service/service.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -8,7 +8,6 @@
 #include "cli/base/sort.h"
 #include "cli/base/text.h"
 #include "cli/cmd/option_map.h"
-#include "cli/cmd/service/service.h"
 #include "cli/spec/mounts.h"
 #include "cli/spec/parts.h"
 #include "cli/spec/ports.h"

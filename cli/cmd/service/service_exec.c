@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * service_exec.c - "service exec" and "service cp". */
-#include "cli/cmd/service/service_exec.h"
+#include "cli/cmd/service/service.h"
 
 #include <assert.h>
 #include <string.h>
@@ -8,8 +8,6 @@
 #include <unistd.h>
 
 #include "cli/cmd/container/container.h"
-#include "cli/cmd/container/container_options.h"
-#include "cli/cmd/container/exec.h"
 #include "cli/cmd/service/task_select.h"
 #include "cli/spec/copy.h"
 #include "cli/spec/parts.h"

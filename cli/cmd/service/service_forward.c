@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cli/cmd/service/service_forward.h"
+#include "cli/cmd/service/service.h"
 
 #include <string.h>
 #include <unistd.h>

@@ -4,7 +4,6 @@
 #include <signal.h>
 #include <string.h>
 
-#include "cli/cmd/service/one_off.h"
 #include "cli/cmd/service/run_result.h"
 #include "cli/cmd/service/service.h"
 #include "cli/cmd/service/task_output.h"

@@ -5,7 +5,6 @@
 #include "cli/cmd/container/container.h"
 #include "cli/cmd/natural.h"
 #include "cli/cmd/service/service.h"
-#include "cli/cmd/service/service_exec.h"
 #include "cli/cmd/service/task_select.h"
 #include "common/base/macro.h"
 

@@ -6,7 +6,6 @@
 #include "cli/base/text.h"
 #include "cli/cmd/https/route.h"
 #include "cli/cmd/service/service.h"
-#include "cli/cmd/service/service_edit.h"
 #include "cli/cmd/service/wait.h"
 #include "cli/spec/imageref.h"
 #include "cli/spec/labels.h"

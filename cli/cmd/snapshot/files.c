@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cli/cmd/snapshot/files.h"
+#include "cli/cmd/snapshot/snapshot.h"
 
 #include "cli/cmd/common.h"
 #include "cli/cmd/snapshot/call.h"

@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cli/cmd/snapshot/node_files.h"
+#include "cli/cmd/snapshot/restore_data.h"
 
 #include <string.h>
 #include <unistd.h>
 
 #include "cli/cmd/common.h"
-#include "cli/cmd/snapshot/restore_data.h"
 #include "common/backup/node_files.h"
 #include "common/rules/shown_text.h"
 

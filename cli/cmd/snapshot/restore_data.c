@@ -5,7 +5,6 @@
 
 #include "cli/cmd/common.h"
 #include "cli/cmd/snapshot/call.h"
-#include "cli/cmd/snapshot/node_files.h"
 #include "cli/project/path.h"
 #include "cli/render/human.h"
 #include "common/backup/messages.h"

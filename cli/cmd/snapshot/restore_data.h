@@ -27,4 +27,12 @@ json_t *restore_list_volumes(const struct restore_source *s);
  * Return: 0; the first error, with the name of its item. */
 int restore_send_data(const struct restore_source *s, const json_t *plan, struct sw_err *err);
 
+/* node_files.c - the hooks and the swarmd.conf in a backup: put the hooks back, compare the options, print a file. */
+/** restore_node_files() - for each former node of @plan (GET /restore), install its hooks on its replacement,
+ * and name the options that differ there. @m has the files' contents. What fails is a warning. */
+void restore_node_files(struct cli *cli, const Swarm__V1__Manifest *m, const json_t *plan);
+/** snapshot_print_node_file() - write the file @reference, a NODE/NAME, of @manifest to standard output.
+ * Return: 0; SW_E_NOT_FOUND; SW_E_INVALID. */
+int snapshot_print_node_file(const json_t *manifest, const char *reference, struct sw_err *err);
+
 #endif

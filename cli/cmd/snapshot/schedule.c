@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cli/cmd/snapshot/schedule.h"
+#include "cli/cmd/snapshot/snapshot.h"
 
 #include <string.h>
 #include <sys/stat.h>
@@ -8,9 +8,6 @@
 #include "cli/cmd/common.h"
 #include "cli/cmd/key_file.h"
 #include "cli/cmd/snapshot/call.h"
-#include "cli/cmd/snapshot/snapshot.h"
-#include "cli/cmd/snapshot/unsaved.h"
-#include "cli/cmd/snapshot/ways.h"
 #include "cli/cmd/swarm/node_programs.h"
 #include "common/backup/advice.h"
 #include "common/backup/key.h"

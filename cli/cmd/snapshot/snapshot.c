@@ -5,11 +5,7 @@
 
 #include "cli/cmd/common.h"
 #include "cli/cmd/snapshot/call.h"
-#include "cli/cmd/snapshot/files.h"
-#include "cli/cmd/snapshot/node_files.h"
-#include "cli/cmd/snapshot/restore.h"
-#include "cli/cmd/snapshot/schedule.h"
-#include "cli/cmd/snapshot/unsaved.h"
+#include "cli/cmd/snapshot/restore_data.h"
 #include "cli/render/human.h"
 #include "common/base/macro.h"
 #include "common/rules/shown_text.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cli/cmd/snapshot/unsaved.h"
+#include "cli/cmd/snapshot/snapshot.h"
 
 #include <string.h>
 

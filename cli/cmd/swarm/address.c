@@ -1,6 +1,5 @@
-/* SPDX-License-Identifier: Apache-2.0 */
-#include "cli/cmd/swarm/address.h"
-
+/* SPDX-License-Identifier: Apache-2.0
+ * address.c - swarm address: floating addresses. */
 #include <string.h>
 
 #include "cli/client/poll.h"

@@ -1,6 +1,5 @@
-/* SPDX-License-Identifier: Apache-2.0 */
-#include "cli/cmd/swarm/alert.h"
-
+/* SPDX-License-Identifier: Apache-2.0
+ * alert.c - swarm alert: the webhooks that receive the cluster's problems. */
 #include <string.h>
 
 #include "cli/cmd/common.h"

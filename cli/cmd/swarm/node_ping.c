@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cli/cmd/swarm/node_ping.h"
+#include "cli/cmd/swarm/node.h"
 
 #include <string.h>
 

@@ -10,7 +10,7 @@
  * "Plan", "stop" and "end" change the node's record of the reboot, on which the leader acts
  * (manager/view/node/reboot.h). That record is the only state. It expires, so an interrupted command
  * leaves nothing behind for long, and a repeated one first completes the reboot that it finds. */
-#include "cli/cmd/swarm/node_reboot.h"
+#include "cli/cmd/swarm/node.h"
 
 #include <string.h>
 #include <unistd.h>

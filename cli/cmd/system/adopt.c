@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * adopt.c - options, confirmation and summary of "swarm adopt". */
-#include "cli/cmd/system/adopt.h"
+#include "cli/cmd/system/system.h"
 
 #include "cli/adopt/adopt.h"
 #include "cli/cmd/common.h"

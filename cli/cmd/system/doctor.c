@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * A request that fails is a fact like any other, so only invalid arguments end the command early. */
-#include "cli/cmd/system/doctor.h"
+#include "cli/cmd/system/system.h"
 
 #include <errno.h>
 #include <libgen.h>

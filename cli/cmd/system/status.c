@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * A request that fails is part of the report, so only invalid arguments end the command early. */
-#include "cli/cmd/system/status.h"
+#include "cli/cmd/system/system.h"
 
 #include <string.h>
 #include <sys/ioctl.h>
@@ -10,7 +10,6 @@
 #include "cli/base/text.h"
 #include "cli/cmd/common.h"
 #include "cli/cmd/endpoint.h"
-#include "cli/cmd/system/system.h"
 #include "cli/status/status.h"
 #include "common/base/time.h"
 

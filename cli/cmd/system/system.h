@@ -25,4 +25,23 @@ int system_fill(struct sw_buf *out, const char *format, const json_t *object, fi
 /** system_format() - like system_fill(), but prints to standard output. */
 int system_format(const char *format, const json_t *object, struct sw_err *err);
 
+/* adopt.c - "swarm adopt": migrate from dockerd. The migration itself is in cli/adopt. */
+extern const struct option adopt_flags[];
+extern const char adopt_more[]; /* long description for --help */
+int adopt_run(struct cli *cli, const struct args *args, struct sw_err *err);
+
+/* doctor.c - "swarm doctor": collects facts from the daemon, and prints what cli/doctor concludes. */
+extern const struct option doctor_options[];
+extern const char doctor_more[];
+
+/** doctor_run() - Return: an enum doctor_status; < 0 for invalid arguments. */
+int doctor_run(struct cli *cli, const struct args *args, struct sw_err *err);
+
+/* status.c - "swarm status": asks the daemon, and prints what cli/status makes of the responses. */
+extern const struct option status_options[];
+extern const char status_more[];
+
+/** status_run() - Return: an enum status_result; < 0 for invalid arguments. */
+int status_run(struct cli *cli, const struct args *args, struct sw_err *err);
+
 #endif
