@@ -27,6 +27,9 @@ const struct option cmd_inspect_options[] = { OPTION_INSPECT_FORMAT, OPTION_END 
 const struct option cmd_pretty_options[] = { OPTION_INSPECT_FORMAT, OPTION_PRETTY, OPTION_END };
 const struct option cmd_ls_options[] = { OPTION_FILTER, OPTION_FORMAT, OPTION_QUIET_IDS,
                                          OPTION_END };
+const struct option cmd_names_options[] = { OPTION_FORMAT,
+                                            OPTION_BOOL("quiet", 'q', "Only display names"),
+                                            OPTION_END };
 const struct option cmd_ids_options[] = { OPTION_FORMAT, OPTION_QUIET_IDS, OPTION_END };
 
 int cmd_check_timeout(const char *value, struct sw_err *err)

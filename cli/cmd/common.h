@@ -38,6 +38,7 @@ extern const struct option cmd_inspect_options[]; /* --format of "inspect" */
 extern const struct option cmd_pretty_options[];  /* the same and --pretty */
 extern const struct option cmd_ls_options[];      /* --filter, --format and --quiet */
 extern const struct option cmd_ids_options[];     /* --format and --quiet */
+extern const struct option cmd_names_options[];   /* the same for objects without an ID */
 
 /** cmd_check_timeout() - an option.check that refuses a negative duration. */
 int cmd_check_timeout(const char *value, struct sw_err *err);

@@ -138,17 +138,6 @@ static void offer_names(const struct complete *c, const struct kind *k, const ch
     json_decref(answer);
 }
 
-static void offer_contexts(const struct complete *c)
-{
-    json_auto_t *all = context_all();
-    const json_t *one;
-    size_t i;
-
-    offer(c, CONTEXT_DEFAULT, "");
-    json_array_foreach(all, i, one)
-        offer(c, js_str(one, "Name"), js_str(one, "Metadata.Description"));
-}
-
 /* Offers one alternative of an operand such as "self|NODE": object names, file names or a literal
  * word. For "CONTAINER:SRC_PATH" the container names are offered. */
 static void offer_alternative(struct complete *c, const char *alt, bool is_new)
@@ -163,8 +152,15 @@ static void offer_alternative(struct complete *c, const char *alt, bool is_new)
         c->files = true;
     else if (islower((unsigned char)*alt))
         offer(c, alt, "");
-    else if (strcmp(alt, "CONTEXT") == 0 && !is_new)
-        offer_contexts(c);
+    else if (strcmp(alt, "CONTEXT") == 0 && !is_new) {
+        json_auto_t *all = context_all();
+        const json_t *one;
+        size_t i;
+
+        offer(c, CONTEXT_DEFAULT, "");
+        json_array_foreach(all, i, one)
+            offer(c, js_str(one, "Name"), js_str(one, "Metadata.Description"));
+    }
     for (size_t i = 0; i < SW_ARRAY_LEN(kinds); i++)
         if (strlen(kinds[i].name) == n && strncmp(alt, kinds[i].name, n) == 0 &&
             (!is_new || strcmp(alt, "IMAGE") == 0))

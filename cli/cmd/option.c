@@ -303,15 +303,6 @@ static size_t line_len(const char *s, size_t room, size_t slop, bool *skip)
     return nl > 0 && nl < w ? nl : w;
 }
 
-static void indented(struct sw_buf *out, const char *s, size_t n, size_t indent)
-{
-    for (size_t i = 0; i < n; i++) {
-        sw_buf_putc(out, s[i]);
-        if (s[i] == '\n')
-            sw_buf_printf(out, "%*s", (int)indent, "");
-    }
-}
-
 static void wrapped(struct sw_buf *out, const char *s, size_t indent, size_t width)
 {
     const size_t slop = 5;
@@ -328,7 +319,11 @@ static void wrapped(struct sw_buf *out, const char *s, size_t indent, size_t wid
 
         if (!first)
             sw_buf_printf(out, "\n%*s", (int)indent, "");
-        indented(out, s, n, indent);
+        for (size_t i = 0; i < n; i++) {
+            sw_buf_putc(out, s[i]);
+            if (s[i] == '\n')
+                sw_buf_printf(out, "%*s", (int)indent, "");
+        }
         s += n + skip;
     }
 }
@@ -396,4 +391,13 @@ void options_help(struct sw_buf *out, const struct option *options, size_t n, si
         sw_buf_putc(out, '\n');
     }
     sw_free(sorted);
+}
+
+bool args_any(const struct args *a)
+{
+    for (size_t i = 0; i < a->n_options; i++) {
+        if (a->values[i].set)
+            return true;
+    }
+    return false;
 }

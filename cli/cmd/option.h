@@ -79,6 +79,7 @@ void args_fini(struct args *a);
 
 /* Getters. An option that the command's table lacks counts as not given. */
 bool args_set(const struct args *a, const char *name);
+bool args_any(const struct args *a);                          /* whether any option was given */
 const char *args_str(const struct args *a, const char *name); /* "" when not given */
 const struct strv *args_list(const struct args *a, const char *name);
 bool args_bool(const struct args *a, const char *name);

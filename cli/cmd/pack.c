@@ -240,15 +240,6 @@ int pack_measure(const struct pack *p, uint64_t *bytes, struct sw_err *err)
     return 0;
 }
 
-/* Each entry was examined before it was read, so all are of one instant if they are still the same. */
-static void check_unchanged(struct pack *p)
-{
-    struct survey s = { 0 };
-
-    if (survey(p, false, &s, p->why) == 0 && s.digest != p->digest)
-        (void)fail_exact(s.newest, EAGAIN, p->why);
-}
-
 /* Return: the name under which the file of @st has been sent, borrowed; NULL if @name is its first. */
 static const char *find_link(struct pack *p, const struct stat *st, const char *name)
 {
@@ -353,8 +344,13 @@ static void next(struct pack *p)
     while (p->ready.len == 0) {
         f = p->why == NULL || p->why->code == 0 ? fts_read(p->walk) : NULL;
         if (f == NULL) {
-            if (p->links != NULL && p->why->code == 0)
-                check_unchanged(p);
+            if (p->links != NULL && p->why->code == 0) {
+                /* Each entry was examined before it was read, so all are of one instant if they are still the same. */
+                struct survey s = { 0 };
+
+                if (survey(p, false, &s, p->why) == 0 && s.digest != p->digest)
+                    (void)fail_exact(s.newest, EAGAIN, p->why);
+            }
             tar_put_end(&p->ready);
             p->ended = true;
             return;

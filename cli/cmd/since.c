@@ -7,11 +7,6 @@
 #include "cli/client/url.h"
 #include "common/base/time.h"
 
-static char *text_of(int64_t ns)
-{
-    return cli_printf("%lld.%09lld", (long long)(ns / SW_NS_PER_S), (long long)(ns % SW_NS_PER_S));
-}
-
 int since_format(const char *s, int64_t now_ns, char **out, struct sw_err *err)
 {
     int64_t ns;
@@ -19,7 +14,8 @@ int since_format(const char *s, int64_t now_ns, char **out, struct sw_err *err)
     if (*s != '\0' && strspn(s, "0123456789.") == strlen(s))
         *out = cli_strdup(s);
     else if (sw_timestamp_parse(s, now_ns, &ns))
-        *out = text_of(ns);
+        *out =
+            cli_printf("%lld.%09lld", (long long)(ns / SW_NS_PER_S), (long long)(ns % SW_NS_PER_S));
     else
         return sw_err_set(err, SW_E_INVALID, "failed to parse value as time or duration: \"%s\"",
                           s);

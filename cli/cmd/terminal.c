@@ -137,15 +137,6 @@ static void read_typed(struct running *r)
         hijack_send_end(r->s->h);
 }
 
-static void send_typed(struct running *r)
-{
-    ssize_t n = hijack_send(r->s->h, r->typed.data, r->typed.len);
-
-    if (n < 0)
-        r->input_ended = true; /* not fatal: the remaining output must still be read */
-    sw_buf_consume(&r->typed, n < 0 ? r->typed.len : (size_t)n);
-}
-
 /* Copies the available output. Return: 0; 1 at EOF; < 0 on errors. */
 static int receive(struct running *r, struct sw_err *err)
 {
@@ -181,8 +172,13 @@ static int relay(struct running *r, struct sw_err *err)
             on_signal(r);
         if (p[2].revents != 0)
             read_typed(r);
-        if ((p[0].revents & POLLOUT) != 0 && r->typed.len > 0)
-            send_typed(r);
+        if ((p[0].revents & POLLOUT) != 0 && r->typed.len > 0) {
+            ssize_t n = hijack_send(r->s->h, r->typed.data, r->typed.len);
+
+            if (n < 0)
+                r->input_ended = true; /* not fatal: the remaining output must still be read */
+            sw_buf_consume(&r->typed, n < 0 ? r->typed.len : (size_t)n);
+        }
         if ((p[0].revents & ~POLLOUT) != 0)
             done = receive(r, err);
     }

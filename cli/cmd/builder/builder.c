@@ -9,7 +9,6 @@
 #include "cli/cmd/builder/build.h"
 #include "cli/cmd/common.h"
 #include "cli/cmd/system/prune.h"
-#include "cli/render/human.h"
 #include "common/base/macro.h"
 #include "common/base/version.h"
 

@@ -6,7 +6,6 @@
 #include "cli/client/poll.h"
 #include "cli/cmd/cert/files.h"
 #include "cli/cmd/common.h"
-#include "cli/cmd/natural.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
 
@@ -166,11 +165,6 @@ static const struct option ca_options[] = {
     OPTION_BOOL("rotate", 0, "Replace the CA and its certificates first"),
     OPTION_END,
 };
-static const struct option ls_options[] = {
-    OPTION_FORMAT,
-    OPTION_BOOL("quiet", 'q', "Only display names"),
-    OPTION_END,
-};
 
 const struct command cmd_cert[] = {
     { .name = "add",
@@ -186,7 +180,7 @@ const struct command cmd_cert[] = {
       .aliases = "list",
       .usage = "[OPTIONS]",
       .summary = "List certificates",
-      .options = ls_options,
+      .options = cmd_names_options,
       .run = cert_ls },
     { .name = "renew",
       .usage = "CERTIFICATE [CERTIFICATE...]",

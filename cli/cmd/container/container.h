@@ -33,6 +33,13 @@ int container_run_rm(struct cli *cli, const struct args *args, struct sw_err *er
 extern const struct option container_update_options[];
 int container_run_update(struct cli *cli, const struct args *args, struct sw_err *err);
 
+/* clang-format off */
+#define LOG_TIME_OPTIONS \
+    OPTION_STRING("since", 0, "Show logs since timestamp (e.g. \"2013-01-02T13:23:37Z\") or relative (e.g. \"42m\" for 42 minutes)"), \
+    { "tail", 'n', OPT_STRING, NULL, "Number of lines to show from the end of the logs", "all", NULL, false }, \
+    OPTION_BOOL("timestamps", 't', "Show timestamps"), \
+    OPTION_STRING("until", 0, "Show logs before a timestamp (e.g. \"2013-01-02T13:23:37Z\") or relative (e.g. \"42m\" for 42 minutes)")
+/* clang-format on */
 extern const struct option container_logs_options[];
 /** container_print_logs() - print <before><name>/logs according to container_logs_options. @tty: the
  * response has no frames. Return: as client_stream(). */

@@ -2,7 +2,6 @@
  * container_body.c - validate the options of "run" and "create" and build the request. */
 #include "cli/cmd/container/container_body.h"
 
-#include <limits.h>
 #include <string.h>
 #include <strings.h>
 #include <unistd.h>

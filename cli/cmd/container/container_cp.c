@@ -11,7 +11,6 @@
 #include "cli/cmd/container/container.h"
 #include "cli/cmd/download.h"
 #include "cli/cmd/pack.h"
-#include "cli/render/human.h"
 
 /* Go's os.FileMode. */
 #define GO_FOLDER  (1LL << 31)

@@ -57,16 +57,6 @@ int container_run_logs(struct cli *cli, const struct args *args, struct sw_err *
 const struct option container_logs_options[] = {
     OPTION_BOOL("details", 0, "Show extra details provided to logs"),
     OPTION_BOOL("follow", 'f', "Follow log output"),
-    OPTION_STRING("since", 0,
-                  "Show logs since timestamp (e.g. \"2013-01-02T13:23:37Z\") or relative (e.g. "
-                  "\"42m\" for 42 "
-                  "minutes)"),
-    { "tail", 'n', OPT_STRING, NULL, "Number of lines to show from the end of the logs", "all",
-      NULL, false },
-    OPTION_BOOL("timestamps", 't', "Show timestamps"),
-    OPTION_STRING("until", 0,
-                  "Show logs before a timestamp (e.g. \"2013-01-02T13:23:37Z\") or relative (e.g. "
-                  "\"42m\" for "
-                  "42 minutes)"),
+    LOG_TIME_OPTIONS,
     OPTION_END,
 };

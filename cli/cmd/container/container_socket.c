@@ -2,14 +2,11 @@
  * container_socket.c - --use-api-socket, and uploading a single file to a container. */
 #include "cli/cmd/container/container_socket.h"
 
-#include <string.h>
-
 #include "cli/base/text.h"
 #include "cli/client/config.h"
 #include "cli/cmd/common.h"
 #include "cli/cmd/pack.h"
 #include "cli/render/gojson.h"
-#include "common/base/macro.h"
 #include "common/tar/tar.h"
 
 #define FOLDER "/run/secrets/docker"

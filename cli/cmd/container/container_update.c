@@ -35,15 +35,6 @@ void container_limits(json_t *host, const struct args *args)
         js_set_int(host, "MemorySwap", swap);
 }
 
-static bool any_given(const struct args *args)
-{
-    for (size_t i = 0; i < args->n_options; i++) {
-        if (args->values[i].set)
-            return true;
-    }
-    return false;
-}
-
 int container_run_update(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     json_auto_t *body = json_object();
@@ -54,7 +45,7 @@ int container_run_update(struct cli *cli, const struct args *args, struct sw_err
     int status = 0;
     size_t i;
 
-    if (!any_given(args))
+    if (!args_any(args))
         return sw_err_set(err, SW_E_INVALID,
                           "you must provide one or more flags when using this command");
     container_limits(body, args);

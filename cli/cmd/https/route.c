@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "cli/cmd/common.h"
-#include "cli/cmd/natural.h"
 #include "common/base/macro.h"
 #include "common/rules/route.h"
 

@@ -5,7 +5,6 @@
 
 #include "cli/cmd/container/container.h"
 #include "cli/cmd/image/image.h"
-#include "cli/cmd/natural.h"
 #include "common/base/macro.h"
 #include "common/rules/shown_text.h"
 

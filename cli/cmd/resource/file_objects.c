@@ -2,7 +2,6 @@
  *
  * Secrets and configs: the same commands on two kinds of named files. */
 #include "cli/cmd/common.h"
-#include "cli/cmd/natural.h"
 #include "cli/cmd/option_map.h"
 #include "cli/cmd/pretty.h"
 #include "cli/cmd/resource/file_update.h"

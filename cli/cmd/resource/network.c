@@ -2,7 +2,6 @@
 #include <string.h>
 
 #include "cli/cmd/common.h"
-#include "cli/cmd/natural.h"
 #include "cli/cmd/option_map.h"
 #include "cli/cmd/resource/network.h"
 #include "cli/cmd/system/context_managers.h"

@@ -8,8 +8,6 @@
 #include "cli/cmd/resource/volume_replicated.h"
 #include "cli/cmd/snapshot/snapshot.h"
 #include "cli/cmd/system/all_nodes.h"
-#include "cli/render/gojson.h"
-#include "cli/render/human.h"
 #include "common/base/macro.h"
 #include "common/rules/filter/pattern.h"
 #include "common/rules/shown_text.h"

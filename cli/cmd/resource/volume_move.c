@@ -110,17 +110,6 @@ static const struct {
     { "aborted", "aborted" },
 };
 
-static void put_bar(struct sw_buf *out, const json_t *move)
-{
-    int done = done_of(move, BAR_CELLS);
-
-    sw_buf_puts(out, " [");
-    for (int i = 0; i < BAR_CELLS; i++)
-        sw_buf_putc(out, i < done ? '=' : i == done ? '>' : ' ');
-    sw_buf_puts(out, "] ");
-    put_amounts(out, move);
-}
-
 /* Without a terminal there is a line for each stage, and for each tenth of the first pass. */
 static void show(struct progress *p, const json_t *move)
 {
@@ -139,7 +128,13 @@ static void show(struct progress *p, const json_t *move)
         sw_buf_puts(&line, ": ");
         put_text(&line, js_str(move, "Progress.Waiting"));
     } else if (is_copying(move) && p->terminal) {
-        put_bar(&line, move);
+        int done = done_of(move, BAR_CELLS);
+
+        sw_buf_puts(&line, " [");
+        for (int i = 0; i < BAR_CELLS; i++)
+            sw_buf_putc(&line, i < done ? '=' : i == done ? '>' : ' ');
+        sw_buf_puts(&line, "] ");
+        put_amounts(&line, move);
     } else if (is_copying(move) && js_is(move, "Stage", "copying") && pass == 1) {
         sw_buf_printf(&line, " %d%%", 10 * done_of(move, 10));
     }
@@ -237,7 +232,6 @@ static bool is_meant(const json_t *move, const char *what)
 
 static int cancel(struct cli *cli, const char *what, struct sw_err *err)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     json_auto_t *moves = NULL;
     const char *id = NULL;
     json_t *move;
@@ -256,8 +250,7 @@ static int cancel(struct cli *cli, const char *what, struct sw_err *err)
     }
     if (id == NULL)
         return sw_err_set(err, SW_E_NOT_FOUND, "no move of %s is in progress", what);
-    url_path(&url, MOVES_PATH "/", id, "/cancel");
-    if (cmd_post(cli, sw_buf_str(&url), NULL, err) < 0)
+    if (cmd_call(cli, "POST " MOVES_PATH "/{}/cancel", id, NULL, NULL, err) < 0)
         return err->code;
     escape_printf(stdout, "%s\n", what);
     return 0;

@@ -8,7 +8,6 @@
 #include "cli/cmd/resource/volume_tasks.h"
 #include "cli/cmd/system/all_nodes.h"
 #include "cli/render/escape.h"
-#include "cli/render/gojson.h"
 #include "cli/render/progress.h"
 #include "common/base/time.h"
 #include "common/rules/task_status.h"

@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/cmd/resource/volume_cluster.h"
 
-#include <string.h>
-
 #include "cli/client/poll.h"
 #include "cli/cmd/common.h"
 #include "cli/cmd/names.h"

@@ -75,17 +75,7 @@ const struct option service_logs_options[] = {
     OPTION_BOOL("no-task-ids", 0, "Do not include task IDs in output"),
     OPTION_BOOL("no-trunc", 0, "Do not truncate output"),
     OPTION_BOOL("raw", 0, "Do not neatly format logs"),
-    OPTION_STRING("since", 0,
-                  "Show logs since timestamp (e.g. \"2013-01-02T13:23:37Z\") or relative (e.g. "
-                  "\"42m\" for 42 "
-                  "minutes)"),
-    { "tail", 'n', OPT_STRING, NULL, "Number of lines to show from the end of the logs", "all",
-      NULL, false },
-    OPTION_BOOL("timestamps", 't', "Show timestamps"),
-    OPTION_STRING("until", 0,
-                  "Show logs before a timestamp (e.g. \"2013-01-02T13:23:37Z\") or relative (e.g. "
-                  "\"42m\" for "
-                  "42 minutes)"),
+    LOG_TIME_OPTIONS,
     OPTION_END,
 };
 

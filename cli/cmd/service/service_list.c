@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * service ls, and the same table for "stack services". */
-#include <stdlib.h>
 #include <string.h>
 
 #include "cli/base/sort.h"

@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include <string.h>
 
 #include "cli/base/text.h"
 #include "cli/cmd/names.h"

@@ -2,7 +2,6 @@
  * service_run.c - "service run": start a run of a job, and wait until it has ended and its output
  * is printed. Only the output of the tasks goes to stdout. */
 #include <signal.h>
-#include <string.h>
 
 #include "cli/cmd/service/run_result.h"
 #include "cli/cmd/service/service.h"

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/cmd/service/task_select.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "cli/base/sort.h"

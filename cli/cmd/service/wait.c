@@ -12,6 +12,7 @@
 #include "cli/cmd/common.h"
 #include "cli/cmd/service/converge.h"
 #include "cli/cmd/verdict/finding.h"
+#include "cli/cmd/verdict/requests.h"
 #include "cli/cmd/watch.h"
 #include "cli/render/escape.h"
 #include "common/base/time.h"
@@ -87,15 +88,6 @@ static char *find_port_conflict(const json_t *service, const json_t *nodes)
     return NULL;
 }
 
-static int get_tasks(struct waiter *w, const json_t *service, json_t **out, struct sw_err *err)
-{
-    json_auto_t *filters = json_object();
-
-    filters_set(filters, "service", js_str(service, "ID"));
-    filters_set(filters, "_up-to-date", "true");
-    return cmd_list(w->cli, "/tasks", filters, out, err);
-}
-
 static bool is_rolled_back(const json_t *service)
 {
     return text_prefix(js_str(service, "UpdateStatus.State"), "rollback");
@@ -154,15 +146,6 @@ static void say_converged(struct waiter *w)
     progress_put(&w->progress, "verify", text, 0, 0);
     if (w->last_word != NULL)
         progress_message(&w->progress, "rollback", w->last_word);
-}
-
-/* A job with a schedule has no tasks to wait for. */
-static void say_scheduled(struct waiter *w, const json_t *service)
-{
-    const char *next = js_str(service, "CronStatus.NextRunAt");
-    SW_CLEANUP(sw_free_ptr) char *text = cli_printf("job scheduled, next run at %s", next);
-
-    progress_message(&w->progress, "", *next != '\0' ? text : "job has no next run");
 }
 
 /* After a step: start, show or reset the clock. Return: 1 when a job is complete. */
@@ -246,7 +229,11 @@ static int round_of(struct waiter *w, struct sw_err *err)
     if (cmd_get(w->cli, "/services/", w->service, &service, err) < 0)
         return request_failed(w, err);
     if (js_get(service, "CronStatus") != NULL) {
-        say_scheduled(w, service);
+        /* A job with a schedule has no tasks to wait for. */
+        const char *next = js_str(service, "CronStatus.NextRunAt");
+        SW_CLEANUP(sw_free_ptr) char *text = cli_printf("job scheduled, next run at %s", next);
+
+        progress_message(&w->progress, "", *next != '\0' ? text : "job has no next run");
         return 1;
     }
     if (js_int(service, "Spec.UpdateConfig.Monitor") != 0)
@@ -261,7 +248,8 @@ static int round_of(struct waiter *w, struct sw_err *err)
         say_converged(w);
         return 1;
     }
-    if (get_tasks(w, service, &tasks, err) < 0 || cmd_list(w->cli, "/nodes", NULL, &nodes, err) < 0)
+    if (verdict_get_tasks(w->cli, "service", js_str(service, "ID"), "true", &tasks, err) < 0 ||
+        cmd_list(w->cli, "/nodes", NULL, &nodes, err) < 0)
         return request_failed(w, err);
     w->read_ns = sw_mono_ns();
     active = active_nodes(nodes);

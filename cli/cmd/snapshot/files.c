@@ -4,7 +4,6 @@
 #include "cli/cmd/common.h"
 #include "cli/cmd/snapshot/call.h"
 #include "cli/render/escape.h"
-#include "cli/render/human.h"
 #include "common/base/macro.h"
 #include "common/base/text.h"
 

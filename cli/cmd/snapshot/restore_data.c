@@ -6,7 +6,6 @@
 #include "cli/cmd/common.h"
 #include "cli/cmd/snapshot/call.h"
 #include "cli/project/path.h"
-#include "cli/render/human.h"
 #include "common/backup/messages.h"
 #include "common/backup/request.h"
 #include "common/rules/image_ref.h"

@@ -6,7 +6,6 @@
 #include "cli/cmd/common.h"
 #include "cli/cmd/snapshot/call.h"
 #include "cli/cmd/snapshot/restore_data.h"
-#include "cli/render/human.h"
 #include "common/base/macro.h"
 #include "common/rules/shown_text.h"
 

@@ -1,11 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/cmd/snapshot/snapshot.h"
 
-#include <string.h>
-
 #include "cli/cmd/common.h"
 #include "cli/render/escape.h"
-#include "common/rules/shown_text.h"
 
 static char *subject_of(const json_t *place)
 {

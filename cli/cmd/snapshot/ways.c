@@ -1,12 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/cmd/snapshot/snapshot.h"
 
-#include <string.h>
-
 #include "cli/render/escape.h"
 #include "common/backup/messages.h"
 #include "common/base/time.h"
-#include "common/rules/shown_text.h"
 
 #define REQUEST_MS  20000
 #define DEADLINE_NS (20 * SW_NS_PER_S) /* no further node is asked after it */

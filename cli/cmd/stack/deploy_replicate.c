@@ -7,7 +7,6 @@
 #include "cli/cmd/stack/stack_deploy.h"
 #include "cli/cmd/system/all_nodes.h"
 #include "cli/render/escape.h"
-#include "cli/render/gojson.h"
 #include "cli/render/progress.h"
 #include "cli/stackfile/compose.h"
 #include "common/base/macro.h"

@@ -11,7 +11,6 @@
 #include "cli/stackfile/compare.h"
 #include "common/base/macro.h"
 #include "common/json/spec_diff.h"
-#include "common/rules/shown_text.h"
 
 #define EXIT_CHANGES 2
 

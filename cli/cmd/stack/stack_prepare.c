@@ -157,15 +157,6 @@ static void say_ignored(const struct compose *c)
         fprintf(stderr, "%s\n\n", c->deprecated.v[i]);
 }
 
-/* Docker's own notice; the swarm program has always deployed in the background. */
-static void say_detached(const struct args *args)
-{
-    if (!args_set(args, "detach"))
-        fprintf(stderr,
-                "Since --detach=false was not specified, tasks will be created in the background.\n"
-                "In a future release, --detach=false will become the default.\n");
-}
-
 static int check_arguments(const struct deploy *d, struct sw_err *err)
 {
     static const char *const modes[] = { "always", "changed", "never" };
@@ -290,8 +281,11 @@ static int convert(struct deploy *d, struct compose *c, struct stack_files *file
     if (!ignores_security)
         omit_from_unsupported(c, "security_opt");
     say_ignored(c);
-    if (d->as_docker)
-        say_detached(d->args);
+    /* Docker's own notice; the swarm program has always deployed in the background. */
+    if (d->as_docker && !args_set(d->args, "detach"))
+        fprintf(stderr,
+                "Since --detach=false was not specified, tasks will be created in the background.\n"
+                "In a future release, --detach=false will become the default.\n");
     stack_name_built_images(d, c);
     if (compose_convert(c, d->stack, &world, &d->wanted, err) < 0)
         return err->code;

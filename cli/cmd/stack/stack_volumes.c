@@ -12,7 +12,6 @@
 #include "cli/cmd/resource/volume_copy.h"
 #include "cli/cmd/system/all_nodes.h"
 #include "cli/render/escape.h"
-#include "cli/render/gojson.h"
 #include "cli/stackfile/compose.h"
 #include "common/base/id.h"
 #include "common/base/macro.h"

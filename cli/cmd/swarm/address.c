@@ -1,10 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  * address.c - swarm address: floating addresses. */
-#include <string.h>
 
 #include "cli/client/poll.h"
 #include "cli/cmd/common.h"
-#include "cli/cmd/natural.h"
 #include "cli/render/escape.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"

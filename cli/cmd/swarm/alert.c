@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "cli/cmd/common.h"
-#include "cli/cmd/natural.h"
 #include "common/base/macro.h"
 #include "common/base/text.h"
 #include "common/base/time.h"
@@ -169,11 +168,6 @@ static const struct option add_options[] = {
       false },
     OPTION_END,
 };
-static const struct option ls_options[] = {
-    OPTION_FORMAT,
-    OPTION_BOOL("quiet", 'q', "Only display names"),
-    OPTION_END,
-};
 
 const struct command cmd_alert[] = {
     { .name = "add",
@@ -186,7 +180,7 @@ const struct command cmd_alert[] = {
       .aliases = "list",
       .usage = "[OPTIONS]",
       .summary = "List webhooks",
-      .options = ls_options,
+      .options = cmd_names_options,
       .run = alert_ls },
     { .name = "rm",
       .aliases = "remove",

@@ -61,12 +61,6 @@ static bool has_local_engine(void)
     return lstat("/var/run/docker.sock", &st) == 0;
 }
 
-/* Otherwise a developer's next "docker compose up" would run on the manager. */
-static bool keeps_docker_context(void)
-{
-    return config_has_own_context() || has_local_engine();
-}
-
 /* A context of the same name that points elsewhere is kept. @out: the name, returned. */
 static int select_context(const char *destination, const char *url, char **out, struct sw_err *err)
 {
@@ -85,7 +79,9 @@ static int select_context(const char *destination, const char *url, char **out, 
         }
         if (!js_is(meta, "Endpoints.docker.Host", url))
             continue;
-        if (config_set_context(name, keeps_docker_context(), err) < 0)
+        /* With a local engine, Docker keeps its context. Otherwise a developer's next "docker compose up" would
+* run on the manager. */
+        if (config_set_context(name, config_has_own_context() || has_local_engine(), err) < 0)
             return err->code;
         *out = sw_steal(name);
         return 0;

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * init_summary.c - what a new swarm is not protected against yet. It asks the cluster, so that a repeated "init"
  * leaves out what has been set up since. */
-#include <string.h>
 
 #include "cli/cmd/swarm/node_programs.h"
 #include "cli/cmd/swarm/setup.h"

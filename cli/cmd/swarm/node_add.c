@@ -162,7 +162,7 @@ static int join(struct add *a, struct machine *m, const char *address, struct sw
     json_auto_t *cluster = NULL;
 
     /* The token is read last, because it may have been rotated during the installation. */
-    if (swarm_inspect(a->cli, &cluster, err) < 0)
+    if (cli_get(a->cli, "/swarm", &cluster, err) < 0)
         return err->code;
     machine_say(m, "joining %s as a %s", address, a->manager ? "manager" : "worker");
     strv_add(&words, "client");
@@ -275,7 +275,7 @@ int node_add_machines(struct cli *cli, const struct args *args, struct setup *s,
 
     args_pass_on(args, join_options, &options);
     /* GET /swarm fails, with the reason, unless the daemon is a manager that has a leader. */
-    if (setup_limit_requests(cli, err) < 0 || swarm_inspect(cli, &cluster, err) < 0 ||
+    if (setup_limit_requests(cli, err) < 0 || cli_get(cli, "/swarm", &cluster, err) < 0 ||
         cli_get(cli, "/info", &a.info, err) < 0)
         return err->code;
     a.info_mono_ns = sw_mono_ns();

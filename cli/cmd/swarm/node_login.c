@@ -10,7 +10,7 @@
 #include "cli/render/escape.h"
 #include "common/base/fd.h"
 
-static const char *hostname(const json_t *node)
+const char *node_hostname(const json_t *node)
 {
     return js_str(node, "Description.Hostname");
 }
@@ -83,7 +83,7 @@ static struct machine *open_local(struct cli *cli, struct setup *s, const json_t
     struct facts facts;
 
     if (!text_prefix(cli->host, "unix://") || is_self(cli, node, &ignored) <= 0 ||
-        machine_open(&m, NULL, hostname(node), &s->login, &ignored) < 0 ||
+        machine_open(&m, NULL, node_hostname(node), &s->login, &ignored) < 0 ||
         machine_facts(m, &facts, &ignored) < 0 || strcmp(facts.node, js_str(node, "ID")) != 0)
         return NULL;
     return sw_steal(m);
@@ -104,10 +104,10 @@ static int open_node(struct cli *cli, const struct args *args, struct setup *s, 
         return err->code;
     for (size_t i = 0; i < destinations.n; i++) {
         if (i > 0)
-            escape_print_line(stderr, "%s: warning: %s", hostname(node), err->msg);
-        escape_print_line(stdout, "%s: connecting to %s", hostname(node), destinations.v[i]);
+            escape_print_line(stderr, "%s: warning: %s", node_hostname(node), err->msg);
+        escape_print_line(stdout, "%s: connecting to %s", node_hostname(node), destinations.v[i]);
         (void)fflush(stdout);
-        if (machine_open(m, destinations.v[i], hostname(node), &s->login, err) == 0 &&
+        if (machine_open(m, destinations.v[i], node_hostname(node), &s->login, err) == 0 &&
             machine_become_root(*m, err) == 0)
             return 0;
         machine_free(sw_steal(*m));
@@ -121,7 +121,7 @@ int node_login_open(struct cli *cli, const struct args *args, struct setup *s, c
     SW_CLEANUP(machine_free_ptr) struct machine *m = NULL;
 
     if (open_node(cli, args, s, node, &m, err) < 0 || machine_facts(m, facts, err) < 0 ||
-        facts_check_identity(facts, js_str(node, "ID"), hostname(node), err) < 0) {
+        facts_check_identity(facts, js_str(node, "ID"), node_hostname(node), err) < 0) {
         fprintf(stderr,
                 "To change where the command logs in, use --ssh-user, or run '%s node update "
                 "--label-add " DESTINATION_LABEL "=USER@HOST %s'.\n",

@@ -25,4 +25,7 @@ int node_login_destinations(struct cli *cli, const struct args *args, const json
 int node_login_open(struct cli *cli, const struct args *args, struct setup *s, const json_t *node,
                     struct machine **out, struct facts *facts, struct sw_err *err);
 
+/** node_hostname() - the host name of @node. Borrowed. */
+const char *node_hostname(const json_t *node);
+
 #endif

@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/cmd/swarm/node.h"
 
-#include <string.h>
-
 #include "cli/cmd/names.h"
 #include "cli/cmd/natural.h"
 #include "common/base/macro.h"

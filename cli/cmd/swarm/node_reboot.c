@@ -89,11 +89,6 @@ struct reboot {
                  struct sw_err *err);
 };
 
-static const char *hostname(const json_t *node)
-{
-    return js_str(node, "Description.Hostname");
-}
-
 static void cluster_fini(struct reboot_cluster *c)
 {
     json_t *all[] = { c->nodes,   c->volumes,   c->moves, c->restores,
@@ -119,7 +114,7 @@ static void reboot_init(struct reboot *r, struct run *run, const json_t *node)
 {
     *r = (struct reboot){ .run = run,
                           .id = cli_strdup(js_str(node, "ID")),
-                          .name = cli_strdup(hostname(node)) };
+                          .name = cli_strdup(node_hostname(node)) };
     progress_init(&r->progress, stdout, false);
     r->progress.terminal = false; /* the lines of a login come in between */
     r->progress.once = true;
@@ -387,7 +382,7 @@ static int check_allowed(struct run *run, const json_t *node, bool warns, struct
     if (reboot_check_allowed(&run->cluster, node, &warnings, err) < 0)
         return err->code;
     for (size_t i = 0; warns && i < warnings.n; i++)
-        warn(hostname(node), warnings.v[i]);
+        warn(node_hostname(node), warnings.v[i]);
     return 0;
 }
 
@@ -550,7 +545,7 @@ static int check_reported(void *arg, struct sw_err *err)
             continue;
         (void)sw_err_set(err, SW_E_PRECONDITION,
                          "%s does not report whether a reboot is due: omit --if-needed",
-                         hostname(node));
+                         node_hostname(node));
         return POLL_PENDING;
     }
     return 0;
@@ -579,7 +574,7 @@ static int admit(struct run *run, const json_t *node, struct sw_err *err)
     /* What a node that is down has reported last may be outdated. */
     if (args_bool(run->args, "if-needed") && js_is(node, "Status.State", "ready") &&
         !js_bool(node, "Description.Software.RebootRequired")) {
-        escape_printf(stdout, "%s: no reboot is due\n", hostname(node));
+        escape_printf(stdout, "%s: no reboot is due\n", node_hostname(node));
         return 0;
     }
     if (check_allowed(run, node, true, err) < 0 ||
@@ -610,20 +605,13 @@ static int admit_all(struct run *run, struct sw_err *err)
     while ((node = reboot_next(run->cluster.nodes, &ids, sw_buf_str(&run->local_boot_id))) !=
            NULL) {
         if (admit(run, node, err) < 0)
-            return sw_err_wrap(err, "no node was rebooted: %s", hostname(node));
+            return sw_err_wrap(err, "no node was rebooted: %s", node_hostname(node));
         strv_remove(&ids, sw_strs_index(&ids, js_str(node, "ID")));
     }
     return 0;
 }
 
 /* ---- second pass ----------------------------------------------------------------------------- */
-
-/* A load balancer needs several checks to use the previous node again. */
-static void wait_for_load_balancers(const struct run *run)
-{
-    if (run->n_rebooted > 0 && js_bool(run->cluster.https, "Enabled"))
-        (void)sleep((unsigned)(js_int(run->cluster.https, "ShutdownDelay") / SW_NS_PER_S));
-}
 
 static int reboot_next_node(struct run *run, struct sw_err *err)
 {
@@ -634,7 +622,9 @@ static int reboot_next_node(struct run *run, struct sw_err *err)
 
     if (node == NULL)
         return sw_err_set(err, SW_E_NOT_FOUND, "node %s has been removed", run->pending.v[0]);
-    wait_for_load_balancers(run);
+    /* A load balancer needs several checks to use the previous node again. */
+    if (run->n_rebooted > 0 && js_bool(run->cluster.https, "Enabled"))
+        (void)sleep((unsigned)(js_int(run->cluster.https, "ShutdownDelay") / SW_NS_PER_S));
     reboot_init(&r, run, node);
     i = sw_strs_index(&run->pending, r.id);
     r.machine = run->machines[i];
@@ -656,7 +646,7 @@ static void show_remaining(const struct run *run)
         const json_t *node = rollout_find(run->cluster.nodes, run->pending.v[i]);
 
         if (node != NULL)
-            escape_printf(stderr, " %s", hostname(node));
+            escape_printf(stderr, " %s", node_hostname(node));
     }
     fputc('\n', stderr);
 }

@@ -69,11 +69,6 @@ static void upgrade_fini(struct upgrade *u)
     setup_fini(&u->setup);
 }
 
-static const char *hostname(const json_t *node)
-{
-    return js_str(node, "Description.Hostname");
-}
-
 /* ---- first pass ------------------------------------------------------------------------------ */
 
 static bool is_up_to_date(const struct upgrade *u, const json_t *node)
@@ -94,7 +89,7 @@ static bool is_up_to_date(const struct upgrade *u, const json_t *node)
 
 static int skip_node(struct upgrade *u, const json_t *node, struct sw_err *err)
 {
-    escape_printf(stdout, "%s: already runs %s\n", hostname(node),
+    escape_printf(stdout, "%s: already runs %s\n", node_hostname(node),
                   js_str(node, "Description.Engine.EngineVersion"));
     (void)fflush(stdout);
     /* An earlier run may have stopped at this node because of its data path. */
@@ -211,7 +206,7 @@ static int prepare_all(struct upgrade *u, struct sw_err *err)
         return err->code;
     while ((node = rollout_next(u->nodes, &ids)) != NULL) {
         if (prepare(u, node, err) < 0)
-            return sw_err_wrap(err, "no node was upgraded: %s", hostname(node));
+            return sw_err_wrap(err, "no node was upgraded: %s", node_hostname(node));
         strv_remove(&ids, sw_strs_index(&ids, js_str(node, "ID")));
     }
     return 0;
@@ -268,7 +263,7 @@ static int upgrade_node(struct upgrade *u, const json_t *nodes, const json_t *no
     if (install(u, t, err) < 0 || machine_facts(t->machine, &facts, err) < 0 ||
         node_wait(u->cli, &wait, err) < 0)
         return err->code;
-    escape_printf(stdout, "Node %s now runs %s.\n", hostname(node), facts.version);
+    escape_printf(stdout, "Node %s now runs %s.\n", node_hostname(node), facts.version);
     return 0;
 }
 
@@ -286,7 +281,7 @@ static int upgrade_next(struct upgrade *u, struct sw_err *err)
         return sw_err_set(err, SW_E_NOT_FOUND, "node %s has been removed", u->pending.v[0]);
     i = sw_strs_index(&u->pending, js_str(node, "ID"));
     if (upgrade_node(u, nodes, node, &u->targets[i], err) < 0)
-        return sw_err_wrap(err, "%s", hostname(node));
+        return sw_err_wrap(err, "%s", node_hostname(node));
     machine_free(u->targets[i].machine);
     strv_remove(&u->pending, i);
     memmove(&u->targets[i], &u->targets[i + 1], (u->pending.n - i) * sizeof(*u->targets));

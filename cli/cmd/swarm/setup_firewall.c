@@ -3,7 +3,6 @@
  *
  * They are not run, because only the administrator knows from which addresses the ports should be
  * reachable and where the rules are saved. */
-#include <string.h>
 
 #include "cli/cmd/swarm/setup.h"
 #include "cli/doctor/doctor.h"

@@ -5,8 +5,10 @@
 
 #include "cli/base/text.h"
 #include "cli/cmd/names.h"
+#include "cli/cmd/option_map.h"
 #include "cli/cmd/swarm/node_programs.h"
 #include "cli/cmd/swarm/setup.h"
+#include "common/base/macro.h"
 #include "common/crypto/token.h"
 #include "common/rules/service/volume.h"
 
@@ -15,34 +17,22 @@
 
 void swarm_settings(json_t *spec, const struct args *args)
 {
-    if (args_set(args, "task-history-limit"))
-        js_set_int(spec, "Orchestration.TaskHistoryRetentionLimit",
-                   args_int(args, "task-history-limit"));
-    if (args_set(args, "dispatcher-heartbeat"))
-        js_set_int(spec, "Dispatcher.HeartbeatPeriod", args_ns(args, "dispatcher-heartbeat"));
-    if (args_set(args, "cert-expiry"))
-        js_set_int(spec, "CAConfig.NodeCertExpiry", args_ns(args, "cert-expiry"));
-    if (args_set(args, "snapshot-interval"))
-        js_set_int(spec, "Raft.SnapshotInterval", args_int(args, "snapshot-interval"));
-    if (args_set(args, "max-snapshots"))
-        js_set_int(spec, "Raft.KeepOldSnapshots", args_int(args, "max-snapshots"));
-    if (args_set(args, "data-key-period"))
-        js_set_int(spec, "EncryptionConfig.DataKeyRotationPeriod",
-                   args_ns(args, "data-key-period"));
-    if (args_set(args, "autolock"))
-        js_set_bool(spec, "EncryptionConfig.AutoLockManagers", args_bool(args, "autolock"));
-}
+    static const struct option_map places[] = {
+        { "task-history-limit", "Orchestration.TaskHistoryRetentionLimit", AS_INT },
+        { "dispatcher-heartbeat", "Dispatcher.HeartbeatPeriod", AS_NS },
+        { "cert-expiry", "CAConfig.NodeCertExpiry", AS_NS },
+        { "snapshot-interval", "Raft.SnapshotInterval", AS_INT },
+        { "max-snapshots", "Raft.KeepOldSnapshots", AS_INT },
+        { "data-key-period", "EncryptionConfig.DataKeyRotationPeriod", AS_NS },
+        { "autolock", "EncryptionConfig.AutoLockManagers", AS_BOOL },
+    };
 
-int swarm_inspect(struct cli *cli, json_t **out, struct sw_err *err)
-{
-    return cli_get(cli, "/swarm", out, err);
+    option_map_apply(spec, args, places, SW_ARRAY_LEN(places));
 }
 
 int swarm_update(struct cli *cli, const json_t *cluster, const char *rotate, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
-    SW_CLEANUP(sw_free_ptr)
-    char *version = cli_printf("%lld", (long long)js_int(cluster, "Version.Index"));
 
     sw_buf_puts(&url, "/swarm/update");
     if (strcmp(rotate, "DataKeys") == 0)
@@ -50,7 +40,7 @@ int swarm_update(struct cli *cli, const json_t *cluster, const char *rotate, str
     url_query(&url, "rotateManagerToken", strcmp(rotate, "Manager") == 0 ? "true" : "false");
     url_query(&url, "rotateManagerUnlockKey", strcmp(rotate, "Key") == 0 ? "true" : "false");
     url_query(&url, "rotateWorkerToken", strcmp(rotate, "Worker") == 0 ? "true" : "false");
-    url_query(&url, "version", version);
+    sw_buf_printf(&url, "&version=%lld", (long long)js_int(cluster, "Version.Index"));
     return cmd_post(cli, sw_buf_str(&url), js_get(cluster, "Spec"), err);
 }
 
@@ -61,7 +51,8 @@ int swarm_say_join(struct cli *cli, const char *node_id, bool worker, bool manag
     json_auto_t *node = NULL;
     json_auto_t *cluster = NULL;
 
-    if (cmd_get(cli, "/nodes/", node_id, &node, err) < 0 || swarm_inspect(cli, &cluster, err) < 0)
+    if (cmd_get(cli, "/nodes/", node_id, &node, err) < 0 ||
+        cli_get(cli, "/swarm", &cluster, err) < 0)
         return err->code;
     if (js_get(node, "ManagerStatus") == NULL)
         return 0;
@@ -76,16 +67,21 @@ int swarm_say_join(struct cli *cli, const char *node_id, bool worker, bool manag
     return 0;
 }
 
+static void put_addresses(json_t *b, const struct args *args)
+{
+    js_set_str(b, "ListenAddr",
+               args_set(args, "listen-addr") ? args_str(args, "listen-addr") : LISTEN);
+    js_set_str(b, "AdvertiseAddr", args_str(args, "advertise-addr"));
+    js_set_str(b, "DataPathAddr", args_str(args, "data-path-addr"));
+}
+
 static json_t *init_body(const struct args *args)
 {
     json_t *b = json_object();
     const struct strv *pools = args_list(args, "default-addr-pool");
     json_t *list;
 
-    js_set_str(b, "ListenAddr",
-               args_set(args, "listen-addr") ? args_str(args, "listen-addr") : LISTEN);
-    js_set_str(b, "AdvertiseAddr", args_str(args, "advertise-addr"));
-    js_set_str(b, "DataPathAddr", args_str(args, "data-path-addr"));
+    put_addresses(b, args);
     js_set_int(b, "DataPathPort", args_int(args, "data-path-port"));
     js_set_bool(b, "ForceNewCluster", args_bool(args, "force-new-cluster"));
     js_set(b, "Spec.Labels", json_null());
@@ -140,13 +136,8 @@ static int init_here(struct cli *cli, const struct args *args, struct sw_err *er
     SW_CLEANUP(sw_free_ptr) char *token_words = command_say(cli, "swarm join-token");
     json_auto_t *body = init_body(args);
     json_auto_t *answer = NULL;
-    struct client *c = NULL;
-    int r;
 
-    if (cli_client(cli, &c, err) < 0)
-        return err->code;
-    r = client_call(c, "POST", "/swarm/init", body, &answer, err);
-    if (r < 0)
+    if (cli_call(cli, "POST", "/swarm/init", body, &answer, err) < 0)
         return swarm_hint_address(err);
     printf("Swarm initialized: current node (%s) is now a manager.\n\n", json_string_value(answer));
     if (swarm_say_join(cli, json_string_value(answer), true, false, err) < 0)
@@ -222,10 +213,7 @@ static int run_join(struct cli *cli, const struct args *args, struct sw_err *err
 
     if (swarm_check_availability(args, err) < 0)
         return err->code;
-    js_set_str(b, "ListenAddr",
-               args_set(args, "listen-addr") ? args_str(args, "listen-addr") : LISTEN);
-    js_set_str(b, "AdvertiseAddr", args_str(args, "advertise-addr"));
-    js_set_str(b, "DataPathAddr", args_str(args, "data-path-addr"));
+    put_addresses(b, args);
     js_append_str(js_arr(b, "RemoteAddrs"), args->pos.v[0]);
     if (put_token(b, args, err) < 0)
         return err->code;
@@ -250,13 +238,13 @@ static int run_join_token(struct cli *cli, const struct args *args, struct sw_er
     if (args_bool(args, "rotate")) {
         json_auto_t *before = NULL;
 
-        if (swarm_inspect(cli, &before, err) < 0 ||
+        if (cli_get(cli, "/swarm", &before, err) < 0 ||
             swarm_update(cli, before, worker ? "Worker" : "Manager", err) < 0)
             return err->code;
         if (!quiet)
             printf("Successfully rotated %s join token.\n\n", role);
     }
-    if (swarm_inspect(cli, &cluster, err) < 0)
+    if (cli_get(cli, "/swarm", &cluster, err) < 0)
         return err->code;
     if (quiet) {
         printf("%s\n", js_str(cluster, worker ? "JoinTokens.Worker" : "JoinTokens.Manager"));
@@ -307,14 +295,11 @@ static int set_volume_default(struct cli *cli, json_t *cluster, const struct arg
 static int run_update(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     json_auto_t *cluster = NULL;
-    bool given = false;
     bool was_locked;
 
-    for (size_t i = 0; i < args->n_options; i++)
-        given |= args->values[i].set;
-    if (!given)
+    if (!args_any(args))
         return CMD_HELP;
-    if (swarm_inspect(cli, &cluster, err) < 0)
+    if (cli_get(cli, "/swarm", &cluster, err) < 0)
         return err->code;
     was_locked = js_bool(cluster, "Spec.EncryptionConfig.AutoLockManagers");
     swarm_settings(js_obj(cluster, "Spec"), args);

@@ -24,8 +24,6 @@ void swarm_settings(json_t *spec, const struct args *args);
 int swarm_refuse_external_ca(const char *value, struct sw_err *err);
 /** swarm_check_availability() - validate --availability. Return: 0; SW_E_INVALID. */
 int swarm_check_availability(const struct args *args, struct sw_err *err);
-/** swarm_inspect() - GET /swarm. */
-int swarm_inspect(struct cli *cli, json_t **out, struct sw_err *err);
 /** swarm_update() - POST the spec of @cluster back. @rotate: "", "Worker", "Manager" (tokens),
  * "Key" (unlock key) or "DataKeys" (of the overlay). */
 int swarm_update(struct cli *cli, const json_t *cluster, const char *rotate, struct sw_err *err);

@@ -64,8 +64,7 @@ static int request(struct cli *cli, const char *path, struct backup *b, struct s
                                .value = b->key,
                                .on_data = on_data,
                                .arg = b };
-    struct client *c = NULL;
-    int r = cli_client(cli, &c, err) < 0 ? err->code : client_stream(c, &s, err);
+    int r = cli_stream(cli, &s, err);
 
     if (r == SW_E_NOT_FOUND)
         return sw_err_set(err, r, "this daemon does not support backups: it is not swarmd");

@@ -52,7 +52,7 @@ int swarm_run_unlock_key(struct cli *cli, const struct args *args, struct sw_err
     if (args_bool(args, "rotate")) {
         json_auto_t *cluster = NULL;
 
-        if (swarm_inspect(cli, &cluster, err) < 0)
+        if (cli_get(cli, "/swarm", &cluster, err) < 0)
             return err->code;
         if (!js_bool(cluster, "Spec.EncryptionConfig.AutoLockManagers"))
             return sw_err_set(err, SW_E_INVALID, "cannot rotate because autolock is not turned on");
@@ -170,7 +170,7 @@ static int check_rotation(void *arg, struct sw_err *err)
     json_auto_t *nodes = NULL;
     struct rotation r = { 0 };
 
-    if (swarm_inspect(w->cli, &cluster, err) < 0 ||
+    if (cli_get(w->cli, "/swarm", &cluster, err) < 0 ||
         cmd_list(w->cli, "/nodes", NULL, &nodes, err) < 0)
         return poll_request_failed(err);
     for (size_t i = 0; i < json_array_size(nodes); i++)
@@ -217,7 +217,7 @@ int swarm_run_ca(struct cli *cli, const struct args *args, struct sw_err *err)
     json_auto_t *after = NULL;
     json_t *spec;
 
-    if (swarm_inspect(cli, &cluster, err) < 0)
+    if (cli_get(cli, "/swarm", &cluster, err) < 0)
         return err->code;
     if (!args_bool(args, "rotate")) {
         for (size_t i = 0; i < 3; i++) {
@@ -241,7 +241,7 @@ int swarm_run_ca(struct cli *cli, const struct args *args, struct sw_err *err)
     if (args_bool(args, "detach"))
         return 0;
     if (wait_rotation(cli, args_bool(args, "quiet"), err) < 0 ||
-        swarm_inspect(cli, &after, err) < 0)
+        cli_get(cli, "/swarm", &after, err) < 0)
         return err->code;
     return print_root(after, err);
 }

@@ -6,7 +6,6 @@
 #include "cli/cmd/image/image.h"
 #include "cli/cmd/system/all_nodes.h"
 #include "cli/cmd/system/system.h"
-#include "cli/render/human.h"
 #include "common/base/macro.h"
 #include "common/json/disk_usage.h"
 

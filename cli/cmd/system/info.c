@@ -8,7 +8,6 @@
 #include "cli/cmd/pretty.h"
 #include "cli/cmd/system/client_info.h"
 #include "cli/cmd/system/system.h"
-#include "cli/render/escape.h"
 #include "cli/render/human.h"
 #include "common/base/time.h"
 #include "common/base/version.h"

@@ -7,8 +7,6 @@
 #include "cli/cmd/common.h"
 #include "cli/cmd/natural.h"
 #include "cli/cmd/system/all_nodes.h"
-#include "cli/render/escape.h"
-#include "cli/render/human.h"
 #include "common/base/macro.h"
 
 #define SURE "\nAre you sure you want to continue?"

@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/cmd/verdict/change.h"
 
-#include <string.h>
-
 #include "cli/base/text.h"
 #include "common/rules/service/wait.h"
 

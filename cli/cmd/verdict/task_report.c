@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/cmd/verdict/task_report.h"
 
-#include <string.h>
-
 #include "cli/client/frames.h"
 #include "cli/cmd/service/service_why.h"
 #include "common/base/time.h"
