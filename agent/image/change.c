@@ -45,19 +45,14 @@ int store_name(struct image_store *s, struct image *img, const char *full, struc
     return 0;
 }
 
-bool image_is_named(const struct image_store *s, const char *id, const struct image_ref *ref)
+static bool is_named(const struct image_store *s, const char *id, struct image_ref ref)
 {
     const struct image *img = store_by_id(s, id);
     char full[IMAGE_REF_MAX + 32];
-    struct image_ref named = *ref;
 
-    image_ref_default_tag(&named);
-    image_ref_full(&named, full);
-    for (size_t i = 0; img != NULL && i < img->names.n; i++) {
-        if (strcmp(img->names.v[i], full) == 0)
-            return true;
-    }
-    return false;
+    image_ref_default_tag(&ref);
+    image_ref_full(&ref, full);
+    return img != NULL && sw_strs_has(&img->names, full);
 }
 
 /* The caller still has to commit the change. */
@@ -100,7 +95,7 @@ int image_tag_all(struct image_store *s, const char *what, const struct image_re
     bool changed = false;
 
     for (size_t i = 0; i < n; i++) {
-        if (image_is_named(s, what, &refs[i]))
+        if (is_named(s, what, refs[i]))
             continue;
         if (add_tag(s, what, &refs[i], true, err) < 0) {
             if (changed) /* also takes back image_mark_result() */
@@ -236,7 +231,6 @@ static void untag_digests(struct image_store *s, struct image *img, const char *
 static int remove_found(struct image_store *s, struct image *img, const char *by_name, bool force,
                         struct image_removed *out, struct sw_err *err)
 {
-    bool running;
     bool by_digest = by_name != NULL && strchr(by_name, '@') != NULL;
     bool last = img->names.n + (by_digest ? img->digests.n : 0) <= 1;
     int r;
@@ -254,11 +248,11 @@ static int remove_found(struct image_store *s, struct image *img, const char *by
     r = check_in_use(s, img, by_name, force, err);
     if (r < 0)
         return r;
-    if (by_name != NULL && user_of(s, img, &running) != NULL)
+    if (by_name != NULL && image_is_used(s, img))
         untag(s, img, by_name, out);
     else
         remove_names(s, img, out);
-    if (user_of(s, img, &running) == NULL)
+    if (!image_is_used(s, img))
         drop(s, img, out);
     return 0;
 }
@@ -289,12 +283,11 @@ void image_prune(struct image_store *s, bool all, bool (*keep)(const struct imag
                  void *keep_arg, struct image_removed *out, image_done *done, void *arg)
 {
     struct image_removed removed = { 0 };
-    bool running;
 
     for (size_t i = s->n_images; i-- > 0;) {
         struct image *img = s->images[i];
 
-        if ((img->names.n > 0 && !all) || user_of(s, img, &running) != NULL ||
+        if ((img->names.n > 0 && !all) || image_is_used(s, img) ||
             (keep != NULL && keep(img, keep_arg)))
             continue;
         remove_names(s, img, &removed);

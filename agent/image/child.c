@@ -6,20 +6,18 @@
 #include <signal.h>
 #include <spawn.h>
 #include <stdio.h>
-#include <string.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/base/path.h"
 #include "common/io/unixsock.h"
 
 int child_spawn(const char *path, char *const env[], int socket, pid_t *pid)
 {
-    const char *slash = strrchr(path, '/');
-    char name[64];
-    char *argv[] = { name, NULL };
+    char *argv[] = { (char *)(uintptr_t)sw_path_base(path), NULL };
     posix_spawn_file_actions_t fa;
     posix_spawnattr_t at;
     sigset_t set;
@@ -27,7 +25,6 @@ int child_spawn(const char *path, char *const env[], int socket, pid_t *pid)
 
     if (r != 0)
         return r;
-    (void)snprintf(name, sizeof(name), "%s", slash != NULL ? slash + 1 : path);
     r = posix_spawnattr_init(&at);
     if (r != 0) {
         (void)posix_spawn_file_actions_destroy(&fa);

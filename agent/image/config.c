@@ -13,6 +13,7 @@
 #include "agent/image/store.h"
 #include "common/base/alloc.h"
 #include "common/base/parse.h"
+#include "common/json/member.h"
 
 #define PORTS_MAX 65536 /* of one image, after ranges are expanded */
 
@@ -110,20 +111,13 @@ static void take_ports(struct image_config *c, json_t *o)
     c->n_ports = ports.n;
 }
 
-static char *string_of(const json_t *o, const char *key)
-{
-    const char *s = json_string_value(json_object_get(o, key));
-
-    return sw_strdup(s == NULL ? "" : s);
-}
-
 static void take_health(struct image_health *h, const json_t *o)
 {
-    h->interval_ns = json_integer_value(json_object_get(o, "Interval"));
-    h->timeout_ns = json_integer_value(json_object_get(o, "Timeout"));
-    h->start_period_ns = json_integer_value(json_object_get(o, "StartPeriod"));
-    h->start_interval_ns = json_integer_value(json_object_get(o, "StartInterval"));
-    h->retries = json_integer_value(json_object_get(o, "Retries"));
+    h->interval_ns = sw_json_int(o, "Interval");
+    h->timeout_ns = sw_json_int(o, "Timeout");
+    h->start_period_ns = sw_json_int(o, "StartPeriod");
+    h->start_interval_ns = sw_json_int(o, "StartInterval");
+    h->retries = sw_json_int(o, "Retries");
     take_array(&h->test, &h->n_test, json_object_get(o, "Test"));
 }
 
@@ -136,9 +130,9 @@ static void take_config(struct image_config *c, const json_t *o)
     take_ports(c, json_object_get(o, "ExposedPorts"));
     take_keys(&c->volumes, &c->n_volumes, json_object_get(o, "Volumes"), false);
     take_array(&c->shell, &c->n_shell, json_object_get(o, "Shell"));
-    c->user = string_of(o, "User");
-    c->workdir = string_of(o, "WorkingDir");
-    c->stop_signal = string_of(o, "StopSignal");
+    c->user = sw_strdup(sw_json_text(o, "User"));
+    c->workdir = sw_strdup(sw_json_text(o, "WorkingDir"));
+    c->stop_signal = sw_strdup(sw_json_text(o, "StopSignal"));
     take_health(&c->health, json_object_get(o, "Healthcheck"));
 }
 

@@ -98,13 +98,22 @@ void disk_no_layers_path(const char *dir, char *out, size_t size)
     (void)snprintf(out, size, "%s/no-layers", dir);
 }
 
-void disk_digest(const void *data, size_t n, char out[IMAGE_DIGEST_LEN + 1])
+void disk_digest_end(struct sw_sha256 *hash, char out[IMAGE_DIGEST_LEN + 1])
 {
     uint8_t sha256[SW_SHA256_BYTES];
 
-    sw_sha256(data, n, sha256);
+    sw_sha256_final(hash, sha256);
     strcpy(out, "sha256:");
     sw_hex(sha256, sizeof(sha256), out + strlen(out));
+}
+
+void disk_digest(const void *data, size_t n, char out[IMAGE_DIGEST_LEN + 1])
+{
+    struct sw_sha256 hash;
+
+    sw_sha256_init(&hash);
+    sw_sha256_add(&hash, data, n);
+    disk_digest_end(&hash, out);
 }
 
 /* The hashed text is not a valid tar, so no layer's blob can have the same digest. */

@@ -30,6 +30,9 @@ void disk_no_layers_path(const char *dir, char *out, size_t size);
 
 /** disk_digest() - the digest of @n bytes, as "sha256:..". */
 void disk_digest(const void *data, size_t n, char out[IMAGE_DIGEST_LEN + 1]);
+struct sw_sha256;
+/** disk_digest_end() - end @hash, and get its result in the same form. */
+void disk_digest_end(struct sw_sha256 *hash, char out[IMAGE_DIGEST_LEN + 1]);
 /** disk_chain_add() - advance @chain, which identifies a stack of layers and starts as "", by the
  * layer whose blob is @digest. The result names the stack's attribute layer (implied.c). */
 void disk_chain_add(char chain[IMAGE_DIGEST_LEN + 1], const char *digest);

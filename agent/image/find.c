@@ -11,17 +11,16 @@
 #include "agent/image/store.h"
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
+#include "common/base/strs.h"
 #include "common/base/time.h"
 
-static bool has(char *const *v, size_t n, const char *s, const char **where)
+static bool has(const struct sw_strs *l, const char *s, const char **where)
 {
-    for (size_t i = 0; i < n; i++) {
-        if (strcmp(v[i], s) == 0) {
-            *where = v[i];
-            return true;
-        }
-    }
-    return false;
+    const size_t i = sw_strs_index(l, s);
+
+    if (i < l->n)
+        *where = l->v[i];
+    return i < l->n;
 }
 
 static int find_prefix(const struct image_store *s, const char *hex, struct image **out)
@@ -52,8 +51,7 @@ static int find_ref(const struct image_store *s, struct image_ref *ref, struct i
     for (size_t i = 0; i < s->n_images; i++) {
         struct image *img = s->images[i];
 
-        if (has(img->names.v, img->names.n, full, by_name) ||
-            has(img->digests.v, img->digests.n, full, by_name) ||
+        if (has(&img->names, full, by_name) || has(&img->digests, full, by_name) ||
             (ref->digest[0] != '\0' &&
              (strcmp(img->id, ref->digest) == 0 || strcmp(img->manifest, ref->digest) == 0))) {
             *out = img;

@@ -78,18 +78,12 @@ static int check_not_canceled(const struct stage *s, struct sw_err *err)
     return poll(&p, 1, 0) > 0 ? sw_err_set(err, SW_E_CANCELED, "canceled") : 0;
 }
 
-/* Gives the root the owner and mode that unpacking would: changes to "/" are not part of a
- * layer. */
-static void reset_root(int dir)
-{
-    (void)!fchown(dir, 0, 0);
-    (void)fchmod(dir, 0755);
-}
-
 int stage_folder(struct stage *s, const char *upper, int (*opaque_of)(int dir, struct sw_err *err),
                  struct staged_blob *b, struct sw_err *err)
 {
     struct disk_layer_meta meta = { "", 0 };
+    char layer[DISK_PATH_MAX];
+    char fs[DISK_PATH_MAX + 8];
     struct frame_totals totals = { 0 };
     SW_CLEANUP(sw_close_ptr) int opaque = -1;
     SW_CLEANUP(sw_close_ptr) int dir = -1;
@@ -111,9 +105,17 @@ int stage_folder(struct stage *s, const char *upper, int (*opaque_of)(int dir, s
     sw_close_ptr(&b->fd);
     if (r < 0 || stage_layer_is_there(s, b->digest, &meta))
         return r;
-    reset_root(dir);
+    /* The root gets the owner and mode that unpacking would give it: changes to "/" are not part of a layer. */
+    (void)!fchown(dir, 0, 0);
+    (void)fchmod(dir, 0755);
     meta.bytes = totals.bytes;
     strcpy(meta.diff_id, b->digest);
-    r = stage_layer_take(s, b->digest, upper, &meta, err);
+    if (stage_layer_new(s, b->digest, layer, err) < 0)
+        return err->code;
+    snprintf(fs, sizeof(fs), "%s/fs", layer);
+    if (rename(upper, fs) == 0)
+        r = stage_layer_keep(s, b->digest, &meta, err);
+    else if (errno != EXDEV) /* on another file system, the layer is unpacked as usual */
+        r = sw_err_errno(err, errno, "move '%s'", upper);
     return r == 0 ? check_not_canceled(s, err) : r;
 }

@@ -201,8 +201,6 @@ typedef void image_done(const struct sw_err *err, void *arg);
  * image_tag(). */
 int image_tag_all(struct image_store *s, const char *what, const struct image_ref *refs, size_t n,
                   image_done *done, void *arg, struct sw_err *err);
-/** image_is_named() - whether the image @id already has the tag @ref. */
-bool image_is_named(const struct image_store *s, const char *id, const struct image_ref *ref);
 /** image_tag() - give the image @what the name @ref as well. Return: 0: @done follows; < 0: not. */
 int image_tag(struct image_store *s, const char *what, const struct image_ref *ref,
               image_done *done, void *arg, struct sw_err *err);

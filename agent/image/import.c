@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <jansson.h>
@@ -12,9 +14,11 @@
 #include "agent/image/op.h"
 #include "agent/image/platform.h"
 #include "agent/image/plugin.h"
+#include "agent/image/stage.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
+#include "common/io/file.h"
 
 struct import {
     char *name;                  /* full reference, "" for none */
@@ -44,73 +48,54 @@ static void import_free(void *params)
 }
 
 /* @layer is NULL if no layer is added. */
-static char *make_config(const struct import *p, const struct staged_blob *layer)
-{
-    json_t *layers = json_object_get(json_object_get(p->root, "rootfs"), "diff_ids");
-    char *text = layer == NULL || json_array_append_new(layers, json_string(layer->digest)) == 0
-                     ? json_dumps(p->root, JSON_COMPACT)
-                     : NULL;
-    char *out = sw_strdup(text);
-
-    free(text); /* jansson's */
-    return out;
-}
-
 static int make_image(struct image_op *op, struct stage *s, const struct staged_blob *layer,
                       struct sw_err *err)
 {
     struct import *p = op->params;
-    SW_CLEANUP(sw_free_ptr) char *config = make_config(p, layer);
+    SW_CLEANUP(config_facts_fini) struct config_facts facts = { 0 };
     SW_CLEANUP(sw_free_ptr) char *json = NULL;
-    struct staged_blob config_blob = { .fd = -1 };
-    struct staged_blob manifest_blob = { .fd = -1 };
-    struct config_facts facts = { 0 };
+    struct staged_blob config_blob, manifest_blob;
     char docker_manifest[] = MEDIA_DOCKER_MANIFEST;
     char docker_config[] = MEDIA_DOCKER_CONFIG;
     char docker_plugin[] = MEDIA_DOCKER_PLUGIN;
     char docker_layer[] = MEDIA_DOCKER_LAYER;
-    struct manifest_desc *item = &p->items[p->n_lower];
-    struct manifest m = { .media_type = docker_manifest,
-                          .items = p->items,
-                          .n_items = p->n_lower + (layer != NULL) };
-    /* the others are in the store */
-    const struct staged_blob *layers[MANIFEST_LAYERS_MAX] = { NULL };
+    struct manifest m = { .media_type = docker_manifest, .items = p->items, .n_items = p->n_lower };
+    const struct staged_blob *layers[MANIFEST_LAYERS_MAX] = {
+        NULL
+    }; /* the others are in the store */
     struct stage_image what = { &m, manifest_blob.digest, 0, &facts, layers };
+    json_t *diff_ids = json_object_get(json_object_get(p->root, "rootfs"), "diff_ids");
     struct image *img = NULL;
+    char *config;
     size_t len = 0;
-    int r = config == NULL ? sw_err_set(err, -ENOMEM, "import image") : 0;
+    int r;
 
-    if (r == 0)
-        r = stage_blob_put(s, &config_blob, config, strlen(config), err);
-    if (r == 0)
-        r = config_facts_parse(&facts, config, strlen(config), err);
     if (layer != NULL) {
-        layers[p->n_lower] = layer;
-        *item = (struct manifest_desc){ .media_type = docker_layer, .size = layer->size };
-        strcpy(item->digest, layer->digest);
+        layers[m.n_items] = layer;
+        m.items[m.n_items] =
+            (struct manifest_desc){ .media_type = docker_layer, .size = layer->size };
+        strcpy(m.items[m.n_items++].digest, layer->digest);
+        (void)json_array_append_new(diff_ids, json_string(layer->digest));
     }
+    config = sw_allocated(json_dumps(p->root, JSON_COMPACT));
+    r = config_facts_parse(&facts, config, strlen(config), err);
+    if (r == 0)
+        r = stage_document(s, &config_blob, config, strlen(config), err);
+    free(config); /* jansson's */
+    if (r < 0)
+        return r;
     strcpy(m.config.digest, config_blob.digest);
     m.config.media_type = p->parse_plugin != NULL ? docker_plugin : docker_config;
     m.config.size = config_blob.size;
-    if (r == 0)
-        json = manifest_make(&m.config, m.items, m.n_items, &len);
-    if (r == 0 && json == NULL)
-        r = sw_err_set(err, -ENOMEM, "import image");
-    if (r == 0)
-        r = stage_blob_put(s, &manifest_blob, json, len, err);
+    json = manifest_make(&m.config, m.items, m.n_items, &len);
     what.manifest_size = len;
-    if (r == 0)
-        r = stage_blob_keep(s, &config_blob, err);
-    if (r == 0)
-        r = stage_blob_keep(s, &manifest_blob, err);
-    if (r == 0)
-        r = stage_image(s, &what, &img, err);
-    config_facts_fini(&facts);
-    if (r == 0) {
-        img->step = sw_steal(p->step);
-        strcpy(img->parent, p->parent);
-    }
-    return r == 0 ? op_found(op, img, &p->name, *p->name != '\0', err) : r;
+    if (stage_document(s, &manifest_blob, json, len, err) < 0 ||
+        stage_image(s, &what, &img, err) < 0)
+        return err->code;
+    img->step = sw_steal(p->step);
+    strcpy(img->parent, p->parent);
+    op_found(op, img, &p->name, *p->name != '\0');
+    return 0;
 }
 
 static int import_run(struct image_op *op, struct stage *stage, struct sw_err *err)
@@ -146,7 +131,7 @@ static int fresh_root(const char *platform, json_t **out, struct sw_err *err)
                      "rootfs", "type", "layers", "diff_ids", "history");
     if (is.variant[0] != '\0')
         (void)json_object_set_new(*out, "variant", json_string(is.variant));
-    return *out != NULL ? 0 : sw_err_set(err, -ENOMEM, "import image");
+    return 0;
 }
 
 /* Copies the configuration and the layers that the new image inherits from its parent. */
@@ -264,6 +249,44 @@ int image_import(struct image_store *s, struct image_op **out, const struct imag
 }
 
 /* ---- plugins --------------------------------------------------------------------------------- */
+
+static int no_opaque_directories(int dir, struct sw_err *err)
+{
+    int fd = memfd_create("opaque", MFD_CLOEXEC);
+
+    (void)dir;
+    return fd >= 0 ? fd : sw_err_errno(err, errno, "read the plugin's rootfs");
+}
+
+/* A symbolic link in the archive would refer to a file of the host. */
+static bool has_type(const char *path, mode_t type)
+{
+    struct stat st;
+
+    return lstat(path, &st) == 0 && (st.st_mode & S_IFMT) == type;
+}
+
+/* Splits the archive of "docker plugin create": config.json is appended to @config, and the directory
+ * rootfs is staged as the layer @b. */
+static int stage_plugin(struct stage *s, int in, struct sw_buf *config, struct staged_blob *b,
+                        struct sw_err *err)
+{
+    char dir[DISK_PATH_MAX];
+    char path[DISK_PATH_MAX + 16];
+
+    if (stage_extract(s, in, dir, err) < 0)
+        return err->code;
+    (void)snprintf(path, sizeof(path), "%s/config.json", dir);
+    if (!has_type(path, S_IFREG))
+        return sw_err_set(err, SW_E_INVALID,
+                          "config not found: config.json must be a regular file");
+    if (sw_file_read(path, MANIFEST_JSON_MAX, config, err) < 0)
+        return err->code;
+    (void)snprintf(path, sizeof(path), "%s/rootfs", dir);
+    if (!has_type(path, S_IFDIR))
+        return sw_err_set(err, SW_E_INVALID, "no rootfs found: rootfs must be a directory");
+    return stage_folder(s, path, no_opaque_directories, b, err);
+}
 
 static int import_plugin_run(struct image_op *op, struct stage *stage, struct sw_err *err)
 {

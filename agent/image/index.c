@@ -10,6 +10,7 @@
 #include "agent/image/store.h"
 #include "common/base/alloc.h"
 #include "common/json/codec.h"
+#include "common/json/member.h"
 
 #define INDEX_VERSION 1
 
@@ -146,29 +147,21 @@ static struct image *decode_image(json_t *o)
 int index_decode(const char *text, size_t len, struct image ***out, size_t *n_out,
                  struct sw_err *err)
 {
-    json_error_t je;
-    json_t *root = json_loadb(text, len, 0, &je);
+    json_auto_t *root = json_loadb(text, len, 0, NULL);
     json_t *list = json_object_get(root, "images");
+    const bool known = json_is_array(list) && sw_json_int(root, "version") == INDEX_VERSION;
     size_t n = json_array_size(list);
     struct image **v = sw_calloc(n + 1, sizeof(*v));
     size_t i = 0;
 
-    if (root != NULL && json_is_array(list) &&
-        json_integer_value(json_object_get(root, "version")) == INDEX_VERSION)
-        for (; i < n; i++) {
-            v[i] = decode_image(json_array_get(list, i));
-            if (v[i] == NULL)
-                break;
-        }
-    if (root == NULL || !json_is_array(list) || i < n ||
-        json_integer_value(json_object_get(root, "version")) != INDEX_VERSION) {
-        while (i-- > 0)
-            image_free(v[i]);
+    while (known && i < n && (v[i] = decode_image(json_array_get(list, i))) != NULL)
+        i++;
+    if (!known || i < n) {
+        for (size_t k = 0; k < i; k++)
+            image_free(v[k]);
         sw_free(v);
-        json_decref(root);
         return sw_err_set(err, SW_E_CORRUPT, "the image index is damaged (image %zu)", i + 1);
     }
-    json_decref(root);
     *out = v;
     *n_out = n;
     return 0;

@@ -34,7 +34,9 @@ static int fetch_json(struct image_op *op, struct stage *s, const char *digest, 
     r = op_fetch(op, s, digest, size, b, err);
     if (r == 0)
         r = stage_blob_read(s, b, json, err);
-    return r == 0 ? stage_blob_keep(s, b, err) : r;
+    if (r == 0)
+        stage_blob_keep(s, b);
+    return r;
 }
 
 static int fetch_layers(struct image_op *op, struct stage *s, const struct manifest *m,
@@ -72,7 +74,9 @@ static int add(struct image_op *op, struct stage *s, const struct manifest *m,
     if (r == 0)
         r = stage_image(s, &what, &img, err);
     sw_free(blobs);
-    return r == 0 ? op_found(op, img, &in->name, in->name != NULL, err) : r;
+    if (r == 0)
+        op_found(op, img, &in->name, in->name != NULL);
+    return r;
 }
 
 /* An image may be requested by a digest other than that of the manifest which the peer offers. The

@@ -174,14 +174,14 @@ static int add_parts(struct load *l, struct parts *p, char *const *names, size_t
     struct stage_image what = { &p->manifest, p->manifest_blob.digest, p->manifest_blob.size,
                                 &p->facts, p->layers };
     struct image *img = NULL;
-    int r;
 
     if (!is_wanted(l, &p->facts))
         return 0;
-    r = stage_blob_keep(l->stage, &p->manifest_blob, err);
-    if (r == 0)
-        r = stage_image(l->stage, &what, &img, err);
-    return r == 0 ? op_found(l->op, img, names, n, err) : r;
+    stage_blob_keep(l->stage, &p->manifest_blob);
+    if (stage_image(l->stage, &what, &img, err) < 0)
+        return err->code;
+    op_found(l->op, img, names, n);
+    return 0;
 }
 
 static int parse_config(struct load *l, struct parts *p, const struct staged_blob *config,
@@ -190,9 +190,8 @@ static int parse_config(struct load *l, struct parts *p, const struct staged_blo
     SW_CLEANUP(sw_free_ptr) char *json = NULL;
     int r = stage_blob_read(l->stage, config, &json, err);
 
-    if (r == 0)
-        r = config_facts_parse(&p->facts, json, (size_t)config->size, err);
-    return r == 0 ? stage_blob_keep(l->stage, config, err) : r;
+    stage_blob_keep(l->stage, config);
+    return r == 0 ? config_facts_parse(&p->facts, json, (size_t)config->size, err) : r;
 }
 
 /* From a manifest of the OCI layout. */
@@ -267,17 +266,13 @@ static int resolve_manifest(struct load *l, const char *digest, struct manifest 
 /* ---- docker save ----------------------------------------------------------------------------- */
 
 static int add_row_parts(struct load *l, struct parts *p, const struct archive_row *row,
-                         struct sw_err *err)
+                         const struct file *config, struct sw_err *err)
 {
     struct manifest *m = &p->manifest;
     SW_CLEANUP(sw_free_ptr) char *json = NULL;
-    struct file *config = need(l, row->config, err);
     size_t len;
-    int r;
+    int r = parse_config(l, p, &config->blob, err);
 
-    if (config == NULL)
-        return err->code;
-    r = parse_config(l, p, &config->blob, err);
     if (r < 0)
         return r;
     m->media_type = sw_strdup(MEDIA_DOCKER_MANIFEST);
@@ -298,8 +293,6 @@ static int add_row_parts(struct load *l, struct parts *p, const struct archive_r
         m->n_items++;
     }
     json = manifest_make(&m->config, m->items, m->n_items, &len);
-    if (json == NULL)
-        return sw_err_set(err, -ENOMEM, "add image");
     return stage_blob_put(l->stage, &p->manifest_blob, json, len, err);
 }
 
@@ -310,7 +303,7 @@ static bool manifest_for_config(struct load *l, const struct manifest *index, co
 {
     struct sw_err ignored;
 
-    for (size_t i = 0; index != NULL && i < index->n_items; i++) {
+    for (size_t i = 0; i < index->n_items; i++) {
         const struct manifest_desc *d = &index->items[i];
 
         if (resolve_manifest(l, d->original[0] != '\0' ? d->original : d->digest, &p->manifest,
@@ -340,10 +333,10 @@ static int full_names(const struct archive_row *row, struct sw_strs *names, stru
 }
 
 /* Adds the MANIFEST_REPO_DIGEST whose blob leads to this @config, if there is one. */
-static int add_repo_digest(struct load *l, const struct manifest *index, const char *config,
-                           struct sw_strs *names, struct sw_err *err)
+static void add_repo_digest(struct load *l, const struct manifest *index, const char *config,
+                            struct sw_strs *names)
 {
-    for (size_t i = 0; index != NULL && i < index->n_items; i++) {
+    for (size_t i = 0; i < index->n_items; i++) {
         const char *claimed = index->items[i].repo_digest;
         struct manifest manifest = { 0 };
         char full[IMAGE_REF_MAX + 32];
@@ -363,10 +356,11 @@ static int add_repo_digest(struct load *l, const struct manifest *index, const c
         ref.tag[0] = '\0';
         image_ref_full(&ref, full);
         sw_strs_add(names, full);
-        file = need_blob(l, ref.digest, err);
-        return file != NULL ? stage_blob_keep(l->stage, &file->blob, err) : err->code;
+        stage_blob_keep(
+            l->stage,
+            &need_blob(l, ref.digest, &ignored)->blob); /* resolve_manifest() has read it */
+        return;
     }
-    return 0;
 }
 
 static int add_row(struct load *l, const struct archive_row *row, const struct manifest *index,
@@ -384,9 +378,9 @@ static int add_row(struct load *l, const struct archive_row *row, const struct m
     if (r == 0 && manifest_for_config(l, index, config->blob.digest, &p, &file))
         r = add_manifest(l, &p, file, err);
     else if (r == 0)
-        r = add_row_parts(l, &p, row, err);
+        r = add_row_parts(l, &p, row, config, err);
     if (r == 0 && is_wanted(l, &p.facts))
-        r = add_repo_digest(l, index, config->blob.digest, &names, err);
+        add_repo_digest(l, index, config->blob.digest, &names);
     if (r == 0)
         r = add_parts(l, &p, names.v, names.n, err);
     manifest_fini(&p.manifest);
@@ -428,13 +422,6 @@ static int add_desc(struct load *l, const struct manifest_desc *d, struct sw_err
     return r;
 }
 
-/* manifest.json lists one platform of each image, so the requested one may be only in
- * index.json. */
-static bool needs_index(const struct load *l, bool has_rows)
-{
-    return !has_rows || (l->only != NULL && l->op->n_found == 0);
-}
-
 static int no_image(const struct load *l, struct sw_err *err)
 {
     char text[96];
@@ -467,8 +454,9 @@ static int add_images(struct load *l, struct sw_err *err)
             r = archive_rows_parse(&rows, &n_rows, json, (size_t)rows_file->blob.size, err);
     }
     for (size_t i = 0; r == 0 && i < n_rows; i++)
-        r = add_row(l, &rows[i], index_file == NULL ? NULL : &index, err);
-    if (index.is_index && needs_index(l, rows_file != NULL)) {
+        r = add_row(l, &rows[i], &index, err);
+    /* manifest.json lists one platform of each image, so the requested one may be only in index.json. */
+    if (index.is_index && (rows_file == NULL || (l->only != NULL && l->op->n_found == 0))) {
         for (size_t i = 0; r == 0 && i < index.n_items; i++) {
             const struct manifest_desc *d = &index.items[i];
 
@@ -483,13 +471,11 @@ static int add_images(struct load *l, struct sw_err *err)
     return r;
 }
 
-int load_run(struct image_op *op, struct stage *stage, struct sw_err *err)
+static int load_run(struct image_op *op, struct stage *stage, struct sw_err *err)
 {
     struct load l = { .op = op, .stage = stage, .only = op->params };
-    int r;
+    int r = read_archive(&l, err);
 
-    sw_map_init(&l.by_path);
-    r = read_archive(&l, err);
     if (r == 0)
         r = add_images(&l, err);
     load_fini(&l);

@@ -11,6 +11,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
+#include "common/json/member.h"
 
 static json_t *load(const char *json, size_t len, const char *what, struct sw_err *err)
 {
@@ -22,13 +23,6 @@ static json_t *load(const char *json, size_t len, const char *what, struct sw_er
     else if (v == NULL)
         sw_err_set(err, SW_E_INVALID, "%s is not valid JSON: line %d: %s", what, je.line, je.text);
     return v;
-}
-
-static const char *str(const json_t *o, const char *key)
-{
-    const char *s = json_string_value(json_object_get(o, key));
-
-    return s == NULL ? "" : s;
 }
 
 /* ---- descriptors, manifests, indexes --------------------------------------------------------- */
@@ -47,8 +41,8 @@ static int parse_desc(struct manifest_desc *d, const json_t *o, struct sw_err *e
 {
     const json_t *platform = json_object_get(o, "platform");
     const json_t *notes = json_object_get(o, "annotations");
-    const char *digest = str(o, "digest");
-    const char *name = str(notes, "io.containerd.image.name");
+    const char *digest = sw_json_text(o, "digest");
+    const char *name = sw_json_text(notes, "io.containerd.image.name");
     json_int_t size = json_integer_value(json_object_get(o, "size"));
 
     if (!image_digest_is_valid(digest))
@@ -57,19 +51,19 @@ static int parse_desc(struct manifest_desc *d, const json_t *o, struct sw_err *e
         return sw_err_set(err, SW_E_INVALID, "negative size of %s", digest);
     strcpy(d->digest, digest);
     d->size = (uint64_t)size;
-    if (image_digest_is_valid(str(notes, MANIFEST_ORIGINAL)))
-        strcpy(d->original, str(notes, MANIFEST_ORIGINAL));
-    if (*str(notes, MANIFEST_REPO_DIGEST) != '\0')
-        d->repo_digest = sw_strdup(str(notes, MANIFEST_REPO_DIGEST));
+    if (image_digest_is_valid(sw_json_text(notes, MANIFEST_ORIGINAL)))
+        strcpy(d->original, sw_json_text(notes, MANIFEST_ORIGINAL));
+    if (*sw_json_text(notes, MANIFEST_REPO_DIGEST) != '\0')
+        d->repo_digest = sw_strdup(sw_json_text(notes, MANIFEST_REPO_DIGEST));
     if (*name == '\0')
-        name = str(notes, "org.opencontainers.image.ref.name");
-    d->media_type = sw_strdup(str(o, "mediaType"));
+        name = sw_json_text(notes, "org.opencontainers.image.ref.name");
+    d->media_type = sw_strdup(sw_json_text(o, "mediaType"));
     if (*name != '\0')
         d->name = sw_strdup(name);
     if (platform != NULL) {
-        d->os = sw_strdup(str(platform, "os"));
-        d->architecture = sw_strdup(str(platform, "architecture"));
-        d->variant = sw_strdup(str(platform, "variant"));
+        d->os = sw_strdup(sw_json_text(platform, "os"));
+        d->architecture = sw_strdup(sw_json_text(platform, "architecture"));
+        d->variant = sw_strdup(sw_json_text(platform, "variant"));
     }
     return 0;
 }
@@ -86,10 +80,8 @@ static int parse_items(struct manifest *m, const json_t *items, struct sw_err *e
     for (; m->n_items < n; m->n_items++) {
         int r = parse_desc(&m->items[m->n_items], json_array_get(items, m->n_items), err);
 
-        if (r < 0) {
-            desc_fini(&m->items[m->n_items]);
+        if (r < 0)
             return sw_err_wrap(err, "%s %zu", m->is_index ? "manifest" : "layer", m->n_items + 1);
-        }
     }
     return 0;
 }
@@ -104,7 +96,7 @@ int manifest_parse(struct manifest *out, const char *json, size_t len, struct sw
     if (root == NULL)
         return err->code;
     m.is_index = json_is_array(manifests);
-    m.media_type = sw_strdup(str(root, "mediaType"));
+    m.media_type = sw_strdup(sw_json_text(root, "mediaType"));
     if (json_integer_value(json_object_get(root, "schemaVersion")) != 2)
         r = sw_err_set(err, SW_E_INVALID, "manifest: schemaVersion is not 2");
     else if (m.is_index)
@@ -175,7 +167,7 @@ static int parse_strings(struct sw_strs *out, const json_t *a, size_t max, const
 
 static int parse_row(struct archive_row *row, const json_t *o, struct sw_err *err)
 {
-    const char *config = str(o, "Config");
+    const char *config = sw_json_text(o, "Config");
     int r;
 
     if (*config == '\0')
@@ -239,9 +231,9 @@ int config_facts_parse(struct config_facts *out, const char *json, size_t len, s
     if (r < 0)
         return r;
     ids = json_object_get(json_object_get(root, "rootfs"), "diff_ids");
-    f.architecture = sw_strdup(str(root, "architecture"));
-    f.os = sw_strdup(str(root, "os"));
-    f.variant = sw_strdup(str(root, "variant"));
+    f.architecture = sw_strdup(sw_json_text(root, "architecture"));
+    f.os = sw_strdup(sw_json_text(root, "os"));
+    f.variant = sw_strdup(sw_json_text(root, "variant"));
     f.diff_ids = sw_calloc(SW_MIN(json_array_size(ids), (size_t)MANIFEST_LAYERS_MAX) + 1,
                            sizeof(*f.diff_ids));
     if (!json_is_array(ids))
@@ -256,7 +248,7 @@ int config_facts_parse(struct config_facts *out, const char *json, size_t len, s
         else
             strcpy(f.diff_ids[f.n_diff_ids++], id);
     }
-    if (r == 0 && !sw_rfc3339_parse(str(root, "created"), &f.created_ns))
+    if (r == 0 && !sw_rfc3339_parse(sw_json_text(root, "created"), &f.created_ns))
         f.created_ns = 0;
     json_decref(root);
     if (r < 0) {
@@ -288,21 +280,16 @@ char *manifest_make(const struct manifest_desc *config, const struct manifest_de
                     size_t n, size_t *len)
 {
     json_t *list = json_array();
-    json_t *root = NULL;
-    char *text = NULL;
-    char *out = NULL;
+    json_auto_t *root =
+        json_pack("{s:i, s:s, s:o, s:o}", "schemaVersion", 2, "mediaType", MEDIA_DOCKER_MANIFEST,
+                  "config", desc_json(config), "layers", list);
+    char *text, *out;
 
     for (size_t i = 0; i < n; i++)
         json_array_append_new(list, desc_json(&layers[i]));
-    root = json_pack("{s:i, s:s, s:o, s:o}", "schemaVersion", 2, "mediaType", MEDIA_DOCKER_MANIFEST,
-                     "config", desc_json(config), "layers", list);
-    if (root != NULL)
-        text = json_dumps(root, JSON_INDENT(3));
-    json_decref(root);
-    if (text != NULL) {
-        *len = strlen(text);
-        out = sw_memdup(text, *len + 1);
-        free(text); /* jansson's */
-    }
+    text = sw_allocated(json_dumps(root, JSON_INDENT(3)));
+    *len = strlen(text);
+    out = sw_strdup(text);
+    free(text); /* jansson's */
     return out;
 }

@@ -10,12 +10,11 @@
 #include <jansson.h>
 
 #include "agent/image/manifest.h"
+#include "common/json/member.h"
 
 static bool has_text(const json_t *object, const char *key, const char *text)
 {
-    const char *value = json_string_value(json_object_get(object, key));
-
-    return value != NULL && strcmp(value, text) == 0;
+    return strcmp(sw_json_text(object, key), text) == 0;
 }
 
 static bool set_text(json_t *object, const char *key, const char *text)

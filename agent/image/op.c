@@ -30,17 +30,6 @@ static void on_thread_end(void *arg);
 
 /* ---- life ------------------------------------------------------------------------------------ */
 
-static void found_free(struct image_op *op)
-{
-    for (size_t i = 0; i < op->n_found; i++) {
-        image_free(op->found[i].image);
-        sw_strs_fini(&op->found[i].names);
-    }
-    sw_free(op->found);
-    op->found = NULL;
-    op->n_found = 0;
-}
-
 static void on_handle_closed(uv_handle_t *h)
 {
     struct image_op *op = h->data;
@@ -48,11 +37,13 @@ static void on_handle_closed(uv_handle_t *h)
 
     if (--op->open_handles > 0)
         return;
-    found_free(op);
-    if (op->free_params != NULL)
-        op->free_params(op->params);
-    if (op->in_fd >= 0)
-        close(op->in_fd);
+    for (size_t i = 0; i < op->n_found; i++) {
+        image_free(op->found[i].image);
+        sw_strs_fini(&op->found[i].names);
+    }
+    sw_free(op->found);
+    op->free_params(op->params);
+    sw_close_ptr(&op->in_fd);
     close(op->cancel_fd);
     sw_list_del(&op->link);
     sw_free(op);
@@ -128,12 +119,6 @@ fail:
 
 /* ---- the thread ------------------------------------------------------------------------------ */
 
-static void tell_loop(struct image_op *op, enum op_event event)
-{
-    atomic_store(&op->event, (int)event);
-    uv_async_send(&op->async);
-}
-
 void op_notify(struct image_op *op)
 {
     int none = OP_EVENT_NONE;
@@ -166,21 +151,15 @@ static void op_thread(void *arg)
     sw_free(stage);
 }
 
-int op_found(struct image_op *op, struct image *image, char *const *names, size_t n_names,
-             struct sw_err *err)
+void op_found(struct image_op *op, struct image *image, char *const *names, size_t n_names)
 {
-    struct op_image *f = sw_realloc(op->found, (op->n_found + 1) * sizeof(*f));
+    struct op_image *f;
 
-    if (f == NULL) {
-        image_free(image);
-        return sw_err_set(err, -ENOMEM, "add image");
-    }
-    op->found = f;
-    f += op->n_found++;
+    op->found = sw_realloc(op->found, (op->n_found + 1) * sizeof(*f));
+    f = &op->found[op->n_found++];
     *f = (struct op_image){ .image = image };
     for (size_t i = 0; i < n_names; i++)
         sw_strs_insert(&f->names, names[i]);
-    return 0;
 }
 
 static int fetch_into(struct image_op *op, struct stage *stage, struct staged_blob *b,
@@ -218,12 +197,12 @@ int op_fetch(struct image_op *op, struct stage *stage, const char *digest, uint6
                           (unsigned long long)stage->limits.archive_bytes);
     strcpy(op->fetch_digest, digest);
     op->fetch_size = size;
-    tell_loop(op, OP_EVENT_FETCH);
+    atomic_store(&op->event, (int)OP_EVENT_FETCH);
+    uv_async_send(&op->async);
     r = fetch_into(op, stage, b, err);
     if (r == 0)
         r = stage_blob_end(b, err);
-    else if (b->fd >= 0)
-        close(sw_steal_fd(&b->fd));
+    sw_close_ptr(&b->fd);
     if (r == 0 && strcmp(b->digest, digest) != 0)
         r = sw_err_set(err, SW_E_INVALID, "digest mismatch: expected %s, got %s", digest,
                        b->digest);

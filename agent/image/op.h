@@ -85,8 +85,7 @@ int op_new(struct image_store *s, struct image_op **out, const struct op_options
 /* ---- on the thread -------------------------------------------------------------------------- */
 
 /** op_found() - one more image; @image is owned, @names copied. */
-int op_found(struct image_op *op, struct image *image, char *const *names, size_t n_names,
-             struct sw_err *err);
+void op_found(struct image_op *op, struct image *image, char *const *names, size_t n_names);
 /** op_fetch() - ask the source for a blob and put it into @b, digest and size checked. */
 int op_fetch(struct image_op *op, struct stage *stage, const char *digest, uint64_t size,
              struct staged_blob *b, struct sw_err *err);
@@ -94,8 +93,5 @@ int op_fetch(struct image_op *op, struct stage *stage, const char *digest, uint6
 /** op_notify() - schedule on_notify() on the loop. Several calls may be coalesced. Any thread of
  * the operation may call it. */
 void op_notify(struct image_op *op);
-
-/* load.c, import.c: on the thread */
-int load_run(struct image_op *op, struct stage *stage, struct sw_err *err);
 
 #endif

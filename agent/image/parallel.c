@@ -1,16 +1,22 @@
-/* SPDX-License-Identifier: Apache-2.0 */
-#include "agent/image/parallel.h"
+/* SPDX-License-Identifier: Apache-2.0
+ * parallel.c - run the parts of one operation on up to IMAGE_LANES threads, called lanes. */
 
 #include <errno.h>
 #include <stdatomic.h>
 #include <stdint.h>
+#include <string.h>
 #include <unistd.h>
 #include <uv.h>
 
 #include "agent/image/remote.h"
+#include "agent/image/stage.h"
+#include "common/base/alloc.h"
+#include "common/base/strs.h"
 
 struct shared {
-    const struct parallel_job *job;
+    size_t n;
+    stage_part_fn *run;
+    void *arg;
     atomic_size_t next;
     atomic_bool failed;
     struct sw_err err; /* the first error */
@@ -20,42 +26,55 @@ struct lane {
     struct shared *all;
     unsigned number;
     uv_thread_t thread;
+    struct stage stage;
 };
 
 static void lane_run(void *arg)
 {
-    const struct lane *l = arg;
+    struct lane *l = arg;
     struct shared *all = l->all;
-    const struct parallel_job *j = all->job;
     uint64_t one = 1;
     struct sw_err err;
 
-    for (size_t i; (i = atomic_fetch_add(&all->next, 1)) < j->n && !atomic_load(&all->failed);) {
+    for (size_t i; (i = atomic_fetch_add(&all->next, 1)) < all->n && !atomic_load(&all->failed);) {
         err.code = 0;
-        if (j->run(j->arg, l->number, i, &err) == 0 || atomic_exchange(&all->failed, true))
+        if (all->run(all->arg, &l->stage, l->number, i, &err) == 0 ||
+            atomic_exchange(&all->failed, true))
             continue;
         all->err = err;
-        (void)!write(j->cancel_fd, &one, sizeof(one));
+        (void)!write(l->stage.cancel_fd, &one, sizeof(one));
     }
-    if (j->end != NULL)
-        j->end(j->arg, l->number);
+    child_close(&l->stage.child); /* it would die with this thread anyway */
 }
 
-int parallel_run(const struct parallel_job *job, struct sw_err *err)
+int stage_parallel(struct stage *s, size_t n, stage_part_fn *run, void *arg, struct sw_err *err)
 {
-    struct shared all = { .job = job };
-    struct lane lanes[IMAGE_LANES];
-    unsigned n = 0;
+    SW_CLEANUP(sw_free_ptr) struct lane *lanes = sw_calloc(IMAGE_LANES, sizeof(*lanes));
+    struct shared all = { .n = n, .run = run, .arg = arg };
+    unsigned started = 0;
 
-    for (; n < IMAGE_LANES && n < job->n; n++) {
-        lanes[n] = (struct lane){ .all = &all, .number = n };
-        if (uv_thread_create(&lanes[n].thread, lane_run, &lanes[n]) != 0)
+    for (; started < IMAGE_LANES && started < n; started++) {
+        struct lane *l = &lanes[started];
+
+        l->all = &all;
+        l->number = started;
+        l->stage.dir = s->dir;
+        l->stage.program = s->program;
+        memcpy(l->stage.tmp, s->tmp, sizeof(s->tmp));
+        l->stage.limits = s->limits;
+        l->stage.cancel_fd = s->cancel_fd;
+        l->stage.child = (struct child)CHILD_INIT;
+        if (uv_thread_create(&l->thread, lane_run, l) != 0)
             break;
     }
-    if (n == 0 && job->n > 0)
+    if (started == 0 && n > 0)
         return sw_err_set(err, -EAGAIN, "start a thread");
-    for (unsigned i = 0; i < n; i++)
-        (void)uv_thread_join(&lanes[i].thread);
+    for (struct lane *l = lanes; l < lanes + started; l++) {
+        (void)uv_thread_join(&l->thread);
+        for (size_t i = 0; i < l->stage.layers.n; i++)
+            sw_strs_add(&s->layers, l->stage.layers.v[i]);
+        sw_strs_fini(&l->stage.layers);
+    }
     if (!atomic_load(&all.failed))
         return 0;
     *err = all.err;

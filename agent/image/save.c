@@ -44,7 +44,6 @@ struct image_save {
     unsigned refs; /* the pipe and the job */
     bool pipe_closed;
     bool thread_ended;
-    bool paused;
 
     int out_fd;   /* the tar's way out, then swarm-unpack's alone */
     int files_fd; /* the thread's: files for the tar */
@@ -95,9 +94,7 @@ static int save_text(struct image_save *s, const char *path, const char *text, s
 {
     int r = frame_write_file(s->files_fd, path, len);
 
-    for (size_t at = 0; r == 0 && at < len; at += FRAME_MAX)
-        r = frame_write(s->files_fd, FRAME_DATA, text + at, SW_MIN(len - at, (size_t)FRAME_MAX));
-    return sent(r, err);
+    return sent(r < 0 ? r : frame_write_data(s->files_fd, text, len), err);
 }
 
 static int save_json(struct image_save *s, const char *path, json_t *value, struct sw_err *err)
@@ -397,7 +394,7 @@ void save_cancel_all(struct image_store *store)
     }
 }
 
-static void copy_image(struct save_image *out, const struct image *img, const char *by_name)
+static void copy_image(struct save_image *out, const struct image *img)
 {
     strcpy(out->id, img->id);
     strcpy(out->manifest, img->manifest);
@@ -407,8 +404,6 @@ static void copy_image(struct save_image *out, const struct image *img, const ch
         sw_strs_add(&out->layers, img->layers[i].digest);
         sw_strs_add(&out->diff_ids, img->layers[i].diff_id);
     }
-    if (by_name != NULL && strchr(by_name, '@') == NULL)
-        sw_strs_insert(&out->names, by_name);
 }
 
 static char *repo_digest_of(const struct image_store *store, const struct image *img,
@@ -436,11 +431,11 @@ static int copy_images(struct image_save *s, const char *const *names, size_t n,
             k++;
         if (k == s->n_images) {
             s->n_images++;
-            copy_image(&s->images[k], img, by_name);
+            copy_image(&s->images[k], img);
             s->images[k].repo_digest = repo_digest_of(s->store, img, by_name);
-        } else if (by_name != NULL && strchr(by_name, '@') == NULL) {
-            sw_strs_insert(&s->images[k].names, by_name);
         }
+        if (by_name != NULL && strchr(by_name, '@') == NULL)
+            sw_strs_insert(&s->images[k].names, by_name);
     }
     return 0;
 }

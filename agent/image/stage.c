@@ -12,12 +12,14 @@
 #include <unistd.h>
 
 #include "agent/image/disk.h"
+#include "agent/image/remote.h"
 #include "agent/image/store.h"
 #include "agent/image/unpack/room.h"
 #include "common/base/alloc.h"
 #include "common/base/fd.h"
 #include "common/base/id.h"
 #include "common/base/macro.h"
+#include "common/base/strs.h"
 #include "common/base/user_ns.h"
 #include "common/io/file.h"
 #include "common/log/log.h"
@@ -61,7 +63,7 @@ void stage_close(struct stage *s)
     snprintf(path, sizeof(path), "%s/tmp/%s", s->dir, s->tmp);
     if (s->tmp[0] != '\0')
         disk_remove_tree(path, &ignored); /* what stays goes when the store is opened again */
-    sw_free(s->layers);
+    sw_strs_fini(&s->layers);
     sw_free(s->moves);
 }
 
@@ -118,21 +120,11 @@ int stage_blob_add(struct staged_blob *b, const void *data, size_t n, struct sw_
     return r;
 }
 
-static void digest_format(const uint8_t sha256[32], char out[IMAGE_DIGEST_LEN + 1])
-{
-    memcpy(out, "sha256:", 7);
-    sw_hex(sha256, 32, out + 7);
-}
-
 int stage_blob_end(struct staged_blob *b, struct sw_err *err)
 {
-    uint8_t sha256[SW_SHA256_BYTES];
-    int fd = sw_steal_fd(&b->fd);
-
-    if (close(fd) < 0)
+    if (close(sw_steal_fd(&b->fd)) < 0)
         return sw_err_errno(err, errno, "write image data");
-    sw_sha256_final(&b->hash, sha256);
-    digest_format(sha256, b->digest);
+    disk_digest_end(&b->hash, b->digest);
     return 0;
 }
 
@@ -198,30 +190,45 @@ bool stage_blob_is_kept(const struct stage *s, const char *digest)
     return false;
 }
 
-int stage_blob_keep(struct stage *s, const struct staged_blob *b, struct sw_err *err)
+void stage_blob_keep(struct stage *s, const struct staged_blob *b)
 {
-    struct staged_blob_move *m;
-
     if (stage_blob_is_kept(s, b->digest))
-        return 0;
-    m = sw_realloc(s->moves, (s->n_moves + 1) * sizeof(*m));
-    if (m == NULL)
-        return sw_err_set(err, -ENOMEM, "keep image data");
-    s->moves = m;
-    m += s->n_moves++;
-    m->index = b->index;
-    strcpy(m->digest, b->digest);
-    return 0;
+        return;
+    s->moves = sw_realloc(s->moves, (s->n_moves + 1) * sizeof(*s->moves));
+    s->moves[s->n_moves].index = b->index;
+    strcpy(s->moves[s->n_moves++].digest, b->digest);
+}
+
+int stage_document(struct stage *s, struct staged_blob *b, const void *p, size_t n,
+                   struct sw_err *err)
+{
+    int r = stage_blob_put(s, b, p, n, err);
+
+    if (r == 0)
+        stage_blob_keep(s, b);
+    return r;
+}
+
+int stage_blob_adopt(struct stage *s, struct staged_blob *b, const char *path, const char *digest,
+                     uint64_t size, struct sw_err *err)
+{
+    char to[DISK_PATH_MAX];
+
+    memset(b, 0, sizeof(*b));
+    b->fd = -1;
+    b->index = s->next_blob++;
+    b->size = size;
+    strcpy(b->digest, digest);
+    blob_tmp_path(s, b->index, to, sizeof(to));
+    return link(path, to) == 0 ? 0 : sw_err_errno(err, errno, "link '%s'", path);
 }
 
 const char *stage_blob_media_type(struct stage *s, const struct staged_blob *b)
 {
-    char path[DISK_PATH_MAX];
+    struct sw_err ignored;
+    SW_CLEANUP(sw_close_ptr) int fd = stage_blob_open(s, b, &ignored);
     uint8_t magic[4] = { 0 };
-    SW_CLEANUP(sw_close_ptr) int fd = -1;
 
-    blob_tmp_path(s, b->index, path, sizeof(path));
-    fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd >= 0 && read(fd, magic, sizeof(magic)) == sizeof(magic)) {
         if (magic[0] == 0x1f && magic[1] == 0x8b)
             return MEDIA_DOCKER_LAYER_GZ;
@@ -333,42 +340,23 @@ static int check_diff_id(const char *expected, const char *got, struct sw_err *e
                             got);
 }
 
-static void add_layer(struct stage *s, const char *digest)
+static int stage_unpacked(struct stage *s, const char *digest, int blob, const char *diff_id,
+                          struct disk_layer_meta *meta, struct sw_err *err)
 {
-    struct staged_layer *l = sw_realloc(s->layers, (s->n_layers + 1) * sizeof(*l));
-
-    s->layers = l;
-    strcpy(l[s->n_layers++].digest, digest);
-}
-
-static int stage_unpacked(struct stage *s, const char *digest, const char *layer, int blob,
-                          const char *diff_id, uint64_t *bytes, struct sw_err *err)
-{
-    char fs[DISK_PATH_MAX + 8];
+    char fs[DISK_PATH_MAX];
     struct frame_totals totals = { 0 };
-    struct disk_layer_meta meta = { "", 0 };
     bool plain = strcmp(digest, diff_id) == 0; /* we have hashed the blob ourselves */
-    int r;
 
-    snprintf(fs, sizeof(fs), "%s/fs", layer);
-    r = sw_dir_make(fs, 0755, err);
-    if (r == 0)
-        r = unpack(s, blob, fs, plain, &totals, err);
-    if (r < 0)
-        return r;
-    if (plain)
-        strcpy(meta.diff_id, digest);
-    else
-        digest_format(totals.sha256, meta.diff_id);
-    meta.bytes = totals.bytes;
-    r = check_diff_id(diff_id, meta.diff_id, err);
-    if (r == 0)
-        r = disk_layer_meta_write(layer, &meta, err);
-    if (r < 0)
-        return r;
-    *bytes = totals.bytes;
-    add_layer(s, digest);
-    return 0;
+    stage_path(s, digest + 7, fs, sizeof(fs) - strlen("/fs"));
+    strcat(fs, "/fs");
+    if (sw_dir_make(fs, 0755, err) < 0 || unpack(s, blob, fs, plain, &totals, err) < 0)
+        return err->code;
+    strcpy(meta->diff_id, digest);
+    if (!plain)
+        sw_hex(totals.sha256, sizeof(totals.sha256), meta->diff_id + strlen("sha256:"));
+    meta->bytes = totals.bytes;
+    return check_diff_id(diff_id, meta->diff_id, err) < 0 ? err->code
+                                                          : stage_layer_keep(s, digest, meta, err);
 }
 
 int stage_layer_new(const struct stage *s, const char *digest, char out[DISK_PATH_MAX],
@@ -376,21 +364,6 @@ int stage_layer_new(const struct stage *s, const char *digest, char out[DISK_PAT
 {
     stage_path(s, digest + 7, out, DISK_PATH_MAX);
     return sw_dir_make(out, 0755, err);
-}
-
-int stage_layer_take(struct stage *s, const char *digest, const char *fs,
-                     const struct disk_layer_meta *meta, struct sw_err *err)
-{
-    char layer[DISK_PATH_MAX];
-    char to[DISK_PATH_MAX + 8];
-    int r = stage_layer_new(s, digest, layer, err);
-
-    if (r < 0)
-        return r;
-    snprintf(to, sizeof(to), "%s/fs", layer);
-    if (rename(fs, to) < 0)
-        return errno == EXDEV ? 0 : sw_err_errno(err, errno, "move '%s'", fs);
-    return stage_layer_keep(s, digest, meta, err);
 }
 
 void stage_layer_path(const struct stage *s, const char *digest, char out[DISK_PATH_MAX])
@@ -409,7 +382,7 @@ int stage_layer_keep(struct stage *s, const char *digest, const struct disk_laye
     stage_path(s, digest + 7, layer, sizeof(layer));
     r = disk_layer_meta_write(layer, meta, err);
     if (r == 0)
-        add_layer(s, digest);
+        sw_strs_add(&s->layers, digest);
     return r;
 }
 
@@ -426,18 +399,13 @@ bool stage_layer_is_there(const struct stage *s, const char *digest, struct disk
 }
 
 int stage_layer(struct stage *s, const char *digest, const struct staged_blob *b,
-                const char *diff_id, uint64_t *bytes, struct sw_err *err)
+                const char *diff_id, struct disk_layer_meta *meta, struct sw_err *err)
 {
-    char layer[DISK_PATH_MAX];
     char path[DISK_PATH_MAX];
-    struct disk_layer_meta meta = { "", 0 };
     SW_CLEANUP(sw_close_ptr) int blob = -1;
 
-    if (stage_layer_is_there(s, digest, &meta)) {
-        *bytes = meta.bytes;
-        return check_diff_id(diff_id, meta.diff_id, err);
-    }
-    stage_path(s, digest + 7, layer, sizeof(layer));
+    if (stage_layer_is_there(s, digest, meta))
+        return check_diff_id(diff_id, meta->diff_id, err);
     if (b != NULL)
         blob_tmp_path(s, b->index, path, sizeof(path));
     else
@@ -445,57 +413,15 @@ int stage_layer(struct stage *s, const char *digest, const struct staged_blob *b
     blob = open(path, O_RDONLY | O_CLOEXEC);
     if (blob < 0)
         return sw_err_errno(err, errno, "open layer %s", digest);
-    return stage_unpacked(s, digest, layer, blob, diff_id, bytes, err);
+    return stage_unpacked(s, digest, blob, diff_id, meta, err);
 }
 
 int stage_layer_stream(struct stage *s, const char *digest, int in, const char *diff_id,
                        struct sw_err *err)
 {
-    char layer[DISK_PATH_MAX];
-    uint64_t bytes;
+    struct disk_layer_meta meta;
 
-    stage_path(s, digest + 7, layer, sizeof(layer));
-    return stage_unpacked(s, digest, layer, in, diff_id, &bytes, err);
-}
-
-/* ---- several threads ------------------------------------------------------------------------- */
-
-void stage_lane(struct stage *lane, const struct stage *main)
-{
-    memset(lane, 0, sizeof(*lane));
-    lane->dir = main->dir;
-    lane->program = main->program;
-    memcpy(lane->tmp, main->tmp, sizeof(lane->tmp));
-    lane->limits = main->limits;
-    lane->cancel_fd = main->cancel_fd;
-    lane->child = (struct child)CHILD_INIT;
-}
-
-void stage_join(struct stage *main, struct stage *lane)
-{
-    struct staged_layer *l =
-        sw_realloc(main->layers, (main->n_layers + lane->n_layers + 1) * sizeof(*l));
-
-    child_close(&lane->child);
-    main->layers = l;
-    if (lane->n_layers > 0)
-        memcpy(l + main->n_layers, lane->layers, lane->n_layers * sizeof(*l));
-    main->n_layers += lane->n_layers;
-    sw_free(lane->layers);
-}
-
-int stage_blob_adopt(struct stage *s, struct staged_blob *b, const char *path, const char *digest,
-                     uint64_t size, struct sw_err *err)
-{
-    char to[DISK_PATH_MAX];
-
-    memset(b, 0, sizeof(*b));
-    b->fd = -1;
-    b->index = s->next_blob++;
-    b->size = size;
-    strcpy(b->digest, digest);
-    blob_tmp_path(s, b->index, to, sizeof(to));
-    return link(path, to) == 0 ? 0 : sw_err_errno(err, errno, "link '%s'", path);
+    return stage_unpacked(s, digest, in, diff_id, &meta, err);
 }
 
 /* ---- commit ---------------------------------------------------------------------------------- */
@@ -512,12 +438,12 @@ int stage_commit(struct stage *s, bool later, struct sw_err *err)
 {
     char from[DISK_PATH_MAX];
     char to[DISK_PATH_MAX];
-    bool sync = s->n_layers + s->n_moves > 0 && !later;
+    bool sync = s->layers.n + s->n_moves > 0 && !later;
     int r = sync ? disk_sync(s->dir, err) : 0;
 
-    for (size_t i = 0; r == 0 && i < s->n_layers; i++) {
-        stage_path(s, s->layers[i].digest + 7, from, sizeof(from));
-        disk_layer_path(s->dir, s->layers[i].digest, to, sizeof(to));
+    for (size_t i = 0; r == 0 && i < s->layers.n; i++) {
+        stage_path(s, s->layers.v[i] + 7, from, sizeof(from));
+        disk_layer_path(s->dir, s->layers.v[i], to, sizeof(to));
         r = move_into_place(from, to, err);
     }
     for (size_t i = 0; r == 0 && i < s->n_moves; i++) {
@@ -526,6 +452,56 @@ int stage_commit(struct stage *s, bool later, struct sw_err *err)
         r = move_into_place(from, to, err);
     }
     return r == 0 && sync ? disk_sync(s->dir, err) : r;
+}
+
+/* ---- images ---------------------------------------------------------------------------------- */
+
+/* Below this total blob size, starting more swarm-unpack processes costs more than it saves. */
+#define WORTH_BYTES ((uint64_t)4 << 20)
+
+struct unpacking {
+    const struct stage_image *what;
+    bool missing[MANIFEST_LAYERS_MAX];
+};
+
+static int unpack_one(void *arg, struct stage *s, [[maybe_unused]] unsigned lane, size_t i,
+                      struct sw_err *err)
+{
+    const struct unpacking *u = arg;
+    struct disk_layer_meta meta;
+    int r = !u->missing[i]
+                ? 0
+                : stage_layer(s, u->what->manifest->items[i].digest, u->what->layer_blobs[i],
+                              u->what->facts->diff_ids[i], &meta, err);
+
+    return r == 0 || r == SW_E_CANCELED ? r : sw_err_wrap(err, "layer %zu", i + 1);
+}
+
+/* Fills @missing, and returns whether unpacking in parallel is worthwhile. */
+static bool find_missing(const struct stage *s, const struct manifest *m, bool *missing)
+{
+    struct disk_layer_meta meta;
+    uint64_t bytes = 0;
+    size_t n = 0;
+
+    for (size_t i = 0; i < m->n_items; i++) {
+        missing[i] = !stage_layer_is_there(s, m->items[i].digest, &meta);
+        for (size_t k = 0; k < i; k++)
+            missing[i] = missing[i] && strcmp(m->items[k].digest, m->items[i].digest) != 0;
+        n += missing[i];
+        bytes += missing[i] ? m->items[i].size : 0;
+    }
+    return n > 1 && bytes >= WORTH_BYTES;
+}
+
+/* Unpacks the layers in parallel if that is worthwhile. stage_image_layers() does the rest, one by one. */
+static int unpack_ahead(struct stage *s, const struct stage_image *what, struct sw_err *err)
+{
+    struct unpacking u = { .what = what };
+
+    return find_missing(s, what->manifest, u.missing)
+               ? stage_parallel(s, what->manifest->n_items, unpack_one, &u, err)
+               : 0;
 }
 
 static int stage_image_layers(struct stage *s, const struct stage_image *what, struct image *img,
@@ -540,21 +516,16 @@ static int stage_image_layers(struct stage *s, const struct stage_image *what, s
         int r;
 
         strcpy(l->digest, m->items[i].digest);
-        strcpy(l->diff_id, what->facts->diff_ids[i]);
         l->size = m->items[i].size;
         l->media_type = sw_strdup(m->items[i].media_type);
         img->n_layers++;
-        r = stage_layer(s, l->digest, b, l->diff_id, &l->disk_size, err);
-        if (r == 0 && l->diff_id[0] == '\0') {
-            if (!stage_layer_is_there(s, l->digest, &meta))
-                return sw_err_set(err, SW_E_INTERNAL, "cannot read the diff ID of layer %zu",
-                                  i + 1);
-            strcpy(l->diff_id, meta.diff_id);
-        }
-        if (r == 0 && b != NULL)
-            r = stage_blob_keep(s, b, err);
+        r = stage_layer(s, l->digest, b, what->facts->diff_ids[i], &meta, err);
         if (r < 0)
             return r == SW_E_CANCELED ? r : sw_err_wrap(err, "layer %zu", i + 1);
+        strcpy(l->diff_id, meta.diff_id); /* the config of a plugin may not have it */
+        l->disk_size = meta.bytes;
+        if (b != NULL)
+            stage_blob_keep(s, b);
     }
     return 0;
 }
@@ -571,7 +542,7 @@ int stage_image(struct stage *s, const struct stage_image *what, struct image **
                           m->n_items, what->facts->n_diff_ids);
     if (m->n_items > s->limits.layers)
         return sw_err_set(err, SW_E_INVALID, "the image has more than %u layers", s->limits.layers);
-    if (stage_layers(s, what, err) < 0)
+    if (unpack_ahead(s, what, err) < 0)
         return err->code;
     img = sw_calloc(1, sizeof(*img));
     strcpy(img->id, m->config.digest);

@@ -22,10 +22,7 @@ struct stage {
     int cancel_fd;
     struct child child; /* from the first archive on */
     unsigned next_blob;
-    struct staged_layer {
-        char digest[IMAGE_DIGEST_LEN + 1];
-    } * layers; /* unpacked and to be moved */
-    size_t n_layers;
+    struct sw_strs layers; /* digests of those that are unpacked and to be moved */
     struct staged_blob_move {
         unsigned index;
         char digest[IMAGE_DIGEST_LEN + 1];
@@ -68,7 +65,10 @@ int stage_blob_open(const struct stage *s, const struct staged_blob *b, struct s
  * Return: 0; SW_E_INVALID; SW_E_CANCELED; -errno. */
 int stage_blob_inflate(struct stage *s, int in, struct staged_blob *b, struct sw_err *err);
 /** stage_blob_keep() - it is to become a blob of the store at commit. */
-int stage_blob_keep(struct stage *s, const struct staged_blob *b, struct sw_err *err);
+void stage_blob_keep(struct stage *s, const struct staged_blob *b);
+/** stage_document() - stage_blob_put() and stage_blob_keep(). */
+int stage_document(struct stage *s, struct staged_blob *b, const void *p, size_t n,
+                   struct sw_err *err);
 bool stage_blob_is_kept(const struct stage *s, const char *digest);
 /** stage_blob_media_type() - of a layer, by its first bytes; static text. */
 const char *stage_blob_media_type(struct stage *s, const struct staged_blob *b);
@@ -77,12 +77,12 @@ const char *stage_blob_media_type(struct stage *s, const struct staged_blob *b);
  * stage_layer() - have the layer unpacked, unless the store has it already
  * @b:       its blob; NULL: the store has the blob
  * @diff_id: what the uncompressed tar must hash to; "": anything
- * @bytes:   filled: unpacked size
+ * @meta:    filled
  *
  * Return: 0; SW_E_INVALID "digest mismatch: expected .. got ..", or what the archive does wrong.
  */
 int stage_layer(struct stage *s, const char *digest, const struct staged_blob *b,
-                const char *diff_id, uint64_t *bytes, struct sw_err *err);
+                const char *diff_id, struct disk_layer_meta *meta, struct sw_err *err);
 
 /** stage_extract() - extract the tar that is read from @in (borrowed) into a directory that is
  * removed with the stage, and get its path. Once per stage.
@@ -96,20 +96,18 @@ bool stage_layer_is_there(const struct stage *s, const char *digest, struct disk
  * verify @digest. */
 int stage_layer_stream(struct stage *s, const char *digest, int in, const char *diff_id,
                        struct sw_err *err);
-/** stage_lane() - initialize @lane for use by another thread of the stage @main. Call stage_join()
- * before @main is committed. Only stage_layer(), stage_layer_stream() and stage_join() accept a
- * lane. */
-void stage_lane(struct stage *lane, const struct stage *main);
-void stage_join(struct stage *main, struct stage *lane);
+/** stage_part_fn() - process part @i on the thread of @lane. @s is that thread's view of the stage,
+ * in which it may only unpack layers. Return: 0 or < 0. */
+typedef int stage_part_fn(void *arg, struct stage *s, unsigned lane, size_t i, struct sw_err *err);
+
+/** stage_parallel() - run @n parts on up to IMAGE_LANES threads, and wait for them. A part that fails
+ * cancels the operation, which stops the others.
+ * Return: 0, or the first error. */
+int stage_parallel(struct stage *s, size_t n, stage_part_fn *run, void *arg, struct sw_err *err);
 /** stage_blob_adopt() - hard-link the already verified file @path into the stage as a blob. */
 int stage_blob_adopt(struct stage *s, struct staged_blob *b, const char *path, const char *digest,
                      uint64_t size, struct sw_err *err);
 
-/** stage_layer_take() - move the directory @fs into the stage as the unpacked layer @digest. If it
- * is on another file system it is left alone, and the layer must be unpacked as usual.
- * Return: 0; -errno. */
-int stage_layer_take(struct stage *s, const char *digest, const char *fs,
-                     const struct disk_layer_meta *meta, struct sw_err *err);
 /** stage_layer_path() - the directory of the layer @digest: in the store if it is there, and
  * otherwise in this stage. Its files are in "fs" below it. */
 void stage_layer_path(const struct stage *s, const char *digest, char out[DISK_PATH_MAX]);
@@ -133,12 +131,6 @@ int stage_attribute_layers(struct stage *s, const struct image *img, struct sw_e
 int stage_folder(struct stage *s, const char *upper, int (*opaque_of)(int dir, struct sw_err *err),
                  struct staged_blob *b, struct sw_err *err);
 
-/** stage_plugin() - read the tar of "docker plugin create" from @in (plugin.c). Its config.json is
- * appended to @config, and its directory rootfs is staged as the layer @b.
- * Return: 0; SW_E_INVALID; SW_E_CANCELED; -errno. */
-int stage_plugin(struct stage *s, int in, struct sw_buf *config, struct staged_blob *b,
-                 struct sw_err *err);
-
 /** stage_commit() - move everything into the store. With @later, the sync is left to the next write
  * of the index. */
 int stage_commit(struct stage *s, bool later, struct sw_err *err);
@@ -154,7 +146,5 @@ struct stage_image {
 };
 int stage_image(struct stage *s, const struct stage_image *what, struct image **out,
                 struct sw_err *err);
-/** stage_layers() - unpack the layers for stage_image() in parallel, if that is worthwhile. */
-int stage_layers(struct stage *s, const struct stage_image *what, struct sw_err *err);
 
 #endif

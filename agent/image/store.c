@@ -178,6 +178,19 @@ struct unpackers *image_unpackers(const struct image_store *s)
     return s->unpackers;
 }
 
+static void store_free(struct image_store *s)
+{
+    for (size_t i = 0; i < s->n_images; i++)
+        image_free(s->images[i]);
+    sw_free(s->images);
+    store_events_discard(s);
+    sw_free(s->saved_text);
+    unpackers_free(s->unpackers);
+    sw_free(s->dir);
+    sw_free(s->program);
+    sw_free(s);
+}
+
 int image_store_open(struct image_store **out, struct uv_loop_s *loop,
                      const struct image_store_options *opt, struct sw_err *err)
 {
@@ -211,13 +224,7 @@ int image_store_open(struct image_store **out, struct uv_loop_s *loop,
     if (r == 0 && (s->saved_text = index_encode(s->images, s->n_images)) == NULL)
         r = sw_err_set(err, -ENOMEM, "out of memory");
     if (r < 0) {
-        for (size_t i = 0; i < s->n_images; i++)
-            image_free(s->images[i]);
-        sw_free(s->images);
-        unpackers_free(s->unpackers);
-        sw_free(s->dir);
-        sw_free(s->program);
-        sw_free(s);
+        store_free(s);
         return sw_err_wrap(err, "open image store");
     }
     index_file_reserve(s->dir, strlen(s->saved_text));
@@ -366,15 +373,7 @@ static void on_close_timer_closed(uv_handle_t *h)
     void (*closed)(void *arg) = s->closed;
     void *arg = s->closed_arg;
 
-    for (size_t i = 0; i < s->n_images; i++)
-        image_free(s->images[i]);
-    sw_free(s->images);
-    store_events_discard(s);
-    sw_free(s->saved_text);
-    unpackers_free(s->unpackers);
-    sw_free(s->dir);
-    sw_free(s->program);
-    sw_free(s);
+    store_free(s);
     if (closed != NULL)
         closed(arg);
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * sweep.c - remove what the index does not name. */
-#include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -13,40 +13,44 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/base/map.h"
+#include "common/base/strs.h"
+#include "common/io/file.h"
 #include "common/io/work.h"
 #include "common/log/log.h"
 
 #define PARTIAL_S (24 * 3600)
 
 struct sweep {
-    char *dir;
+    const char *dir;    /* the store's */
     struct sw_map keep; /* hex digests, borrowed from names */
-    char (*names)[IMAGE_DIGEST_LEN + 1];
-    size_t n;
+    struct sw_strs names;
     unsigned removed;
     time_t partial_ttl_s; /* how long partial downloads are kept */
     struct sw_err err;
 };
 
+/* Return: 0; -errno. */
+static int list(const char *dir, const char *kind, struct sw_strs *names)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/%s", dir, kind);
+    SW_CLEANUP(sw_close_ptr) int fd = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
+
+    return fd < 0 ? -errno : sw_dir_names(fd, names);
+}
+
 int sweep_tmp(const char *dir, struct sw_err *err)
 {
+    SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
     char path[DISK_PATH_MAX];
     struct sw_err left;
-    DIR *d;
+    int r = list(dir, "tmp", &names);
 
-    snprintf(path, sizeof(path), "%s/tmp", dir);
-    d = opendir(path);
-    if (d == NULL)
-        return sw_err_errno(err, errno, "open '%s'", path);
-    for (struct dirent *e; (e = readdir(d)) != NULL;) {
-        if (strcmp(e->d_name, ".") == 0 || strcmp(e->d_name, "..") == 0)
-            continue;
-        snprintf(path, sizeof(path), "%s/tmp/%s", dir, e->d_name);
+    for (size_t i = 0; i < names.n; i++) {
+        snprintf(path, sizeof(path), "%s/tmp/%s", dir, names.v[i]);
         if (disk_remove_tree(path, &left) < 0) /* rubbish never keeps the store from opening */
             log_warn("image store: %s", left.msg);
     }
-    closedir(d);
-    return 0;
+    return r < 0 ? sw_err_errno(err, -r, "open '%s/tmp'", dir) : 0;
 }
 
 /* A layer is renamed first: half a layer must never be found under its name. */
@@ -66,43 +70,30 @@ static int sweep_one(struct sweep *w, const char *kind, const char *name)
 
 static void sweep_folder(struct sweep *w, const char *kind)
 {
-    char path[DISK_PATH_MAX];
-    DIR *d;
+    SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
 
-    snprintf(path, sizeof(path), "%s/%s", w->dir, kind);
-    d = opendir(path);
-    if (d == NULL)
-        return;
-    for (struct dirent *e; (e = readdir(d)) != NULL;) {
-        if (strcmp(e->d_name, ".") == 0 || strcmp(e->d_name, "..") == 0 ||
-            sw_strmap_get(&w->keep, e->d_name) != NULL)
-            continue;
-        if (sweep_one(w, kind, e->d_name) == 0)
+    (void)list(w->dir, kind, &names);
+    for (size_t i = 0; i < names.n; i++) {
+        if (sw_strmap_get(&w->keep, names.v[i]) == NULL && sweep_one(w, kind, names.v[i]) == 0)
             w->removed++;
     }
-    closedir(d);
 }
 
 /* Removes old partial downloads. Newer ones are kept for the next pull to resume. */
 static void sweep_partial(struct sweep *w)
 {
+    SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
     char path[DISK_PATH_MAX];
     time_t now = time(NULL);
     struct stat st;
-    DIR *d;
 
-    snprintf(path, sizeof(path), "%s/partial", w->dir);
-    d = opendir(path);
-    if (d == NULL)
-        return;
-    for (struct dirent *e; (e = readdir(d)) != NULL;) {
-        snprintf(path, sizeof(path), "%s/partial/%s", w->dir, e->d_name);
-        if (e->d_name[0] != '.' &&
-            (sw_strmap_get(&w->keep, e->d_name) != NULL ||
-             (lstat(path, &st) == 0 && now - st.st_mtime >= w->partial_ttl_s)))
+    (void)list(w->dir, "partial", &names);
+    for (size_t i = 0; i < names.n; i++) {
+        snprintf(path, sizeof(path), "%s/partial/%s", w->dir, names.v[i]);
+        if (sw_strmap_get(&w->keep, names.v[i]) != NULL ||
+            (lstat(path, &st) == 0 && now - st.st_mtime >= w->partial_ttl_s))
             disk_remove_tree(path, &w->err);
     }
-    closedir(d);
 }
 
 static void on_sweep(void *arg)
@@ -115,14 +106,6 @@ static void on_sweep(void *arg)
     sweep_folder(w, "blobs/sha256");
 }
 
-static void sweep_free(struct sweep *w)
-{
-    sw_map_fini(&w->keep);
-    sw_free(w->names);
-    sw_free(w->dir);
-    sw_free(w);
-}
-
 static void on_swept(void *arg)
 {
     struct image_store *s = arg;
@@ -132,7 +115,9 @@ static void on_swept(void *arg)
         log_warn("images not swept: %s", w->err.msg);
     else if (w->removed > 0)
         log_info("images swept removed=%u", w->removed);
-    sweep_free(w);
+    sw_map_fini(&w->keep);
+    sw_strs_fini(&w->names);
+    sw_free(w);
     s->sweeping = false;
     s->stuck = false;
     store_settle(s);
@@ -140,23 +125,18 @@ static void on_swept(void *arg)
 
 static void keep(struct sweep *w, const char *digest)
 {
-    strcpy(w->names[w->n], digest + 7);
-    sw_strmap_set(&w->keep, w->names[w->n++], w);
+    sw_strs_add(&w->names, digest + 7);
+    sw_strmap_set(&w->keep, w->names.v[w->names.n - 1], w);
 }
 
 void sweep_start(struct image_store *s)
 {
     struct sweep *w = sw_calloc(1, sizeof(*w));
-    size_t n = 0;
 
     s->sweep_wanted = false;
     w->partial_ttl_s = s->sweep_partial ? 0 : PARTIAL_S;
     s->sweep_partial = false;
-    for (size_t i = 0; i < s->n_images; i++)
-        n += 2 + 2 * s->images[i]->n_layers + s->images[i]->digests.n;
-    sw_map_init(&w->keep);
-    w->dir = sw_strdup(s->dir);
-    w->names = sw_calloc(n + 1, sizeof(*w->names));
+    w->dir = s->dir;
     for (size_t i = 0; i < s->n_images; i++) {
         const struct image *img = s->images[i];
         char chain[IMAGE_DIGEST_LEN + 1] = "";

@@ -245,9 +245,8 @@ class Tree(unittest.TestCase):
     def test_json_members_have_one_reader(self):
         reader = re.compile(r'\{\n.* (\w+) = (json_string_value\(json_object_get|docker_json_str)\(\w+, [\w"]+\)+;\s+'
                             r'return \1 [!=]= NULL \? (\1 : ""|"" : \1);')
-        older = ("agent/image/manifest.c",)
         self.none([f"{path}: use common/json/member.h" for path in files(*CODE)
-                   if path not in older and "json_" in text(path) and reader.search(text(path))])
+                   if "json_" in text(path) and reader.search(text(path))])
 
     def test_each_included_folder_is_used_by_the_target(self):
         made, uses = cmake_targets()

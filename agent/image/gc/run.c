@@ -266,12 +266,8 @@ static void ask_next(void *arg)
         return;
     }
     call.msg = &run->batch->base;
-    if (swarm->ask_leader(swarm->arg, &call, &err) == 0)
-        return;
-    run->call = NULL;
-    run->err = err;
-    (void)sw_err_wrap(&run->err, "ask the leader which images are in use");
-    finish(run);
+    if (swarm->ask_leader(swarm->arg, &call, &err) < 0)
+        on_reply(NULL, 0, &err, run);
 }
 
 static int by_last_use(const void *left, const void *right)

@@ -38,24 +38,22 @@ static int ask_where(const struct image_swarm *s, struct image_ref *ref,
     return s->ask_leader(s->arg, &call, err);
 }
 
-/* Writes @reference pinned to the leader's digest to @out. Returns false if there is no digest. */
-static bool pin(const char *reference, const Swarm__V1__LocateImageReply *r,
-                char out[IMAGE_REF_MAX + 32])
+/* Sets the peers of @o from @r. If the leader knows the digest, writes the reference of @o with it
+ * to @pinned, and makes that the reference. */
+static void take_reply(struct image_fetch_options *o, const Swarm__V1__LocateImageReply *r,
+                       char pinned[IMAGE_REF_MAX + 32])
 {
     struct image_ref ref;
     struct sw_err ignored;
 
-    if (!image_digest_is_valid(r->digest) || image_ref_parse(&ref, reference, &ignored) < 0)
-        return false;
+    o->addresses = (const char *const *)r->peer_addrs;
+    o->n_addresses = r->n_peer_addrs;
+    o->nodes = r->n_peer_nodes == r->n_peer_addrs ? r->peer_nodes : NULL;
+    if (!image_digest_is_valid(r->digest) || image_ref_parse(&ref, o->reference, &ignored) < 0)
+        return;
     strcpy(ref.digest, r->digest);
-    image_ref_full(&ref, out);
-    return true;
-}
-
-/* Return: the keys of the peers; NULL unless there is one for each address. */
-static const uint64_t *nodes_of(const Swarm__V1__LocateImageReply *r)
-{
-    return r->n_peer_nodes == r->n_peer_addrs ? r->peer_nodes : NULL;
+    image_ref_full(&ref, pinned);
+    o->reference = pinned;
 }
 
 int image_locate_key(const char *reference, char out[IMAGE_REF_MAX + 32], struct sw_err *err)
@@ -165,23 +163,15 @@ static void on_located_fetch(const uint8_t *bytes, size_t len, const struct sw_e
     struct image_fetch_options o = { .reference = f->reference, .done = on_fetched, .arg = f };
     struct image_fetcher *fetcher = f->swarm->fetcher(f->swarm->arg);
 
-    if (err != NULL) {
-        if (err->code == SW_E_NOT_FOUND)
-            (void)sw_err_set(&f->err, SW_E_NOT_FOUND, "No such image: %.160s (%.200s)",
-                             sw_image_name_familiar(f->reference), err->msg);
-        else
-            not_located(f, err);
-        if (err->code == SW_E_NOT_FOUND)
-            f->miss = IMAGE_MISS_WORKER_TAG;
-        fetch_end(f, &f->err);
-        return;
-    }
-    if (pb_unpack(&swarm__v1__locate_image_reply__descriptor, bytes, len, &r, &f->err) == 0) {
-        o.addresses = (const char *const *)r->peer_addrs;
-        o.n_addresses = r->n_peer_addrs;
-        o.nodes = nodes_of(r);
-        if (pin(f->reference, r, f->pinned))
-            o.reference = f->pinned;
+    if (err != NULL && err->code == SW_E_NOT_FOUND) {
+        (void)sw_err_set(&f->err, SW_E_NOT_FOUND, "No such image: %.160s (%.200s)",
+                         sw_image_name_familiar(f->reference), err->msg);
+        f->miss = IMAGE_MISS_WORKER_TAG;
+    } else if (err != NULL) {
+        not_located(f, err);
+    } else if (pb_unpack(&swarm__v1__locate_image_reply__descriptor, bytes, len, &r, &f->err) ==
+               0) {
+        take_reply(&o, r, f->pinned);
         no_such_image(f, r);
         if (fetcher != NULL && r->n_peer_addrs > 0 && image_fetch(fetcher, &o, &f->err) == 0)
             return;
@@ -284,11 +274,7 @@ static void on_located(const uint8_t *bytes, size_t len, const struct sw_err *er
         asking_end(q, NULL, local.msg);
         return;
     }
-    o.addresses = (const char *const *)r->peer_addrs;
-    o.n_addresses = r->n_peer_addrs;
-    o.nodes = nodes_of(r);
-    if (pin(q->reference, r, q->pinned))
-        o.reference = q->pinned;
+    take_reply(&o, r, q->pinned);
     if (q->digest_only && q->pinned[0] != '\0')
         asking_end(q, &(struct image_facts){ .manifest = r->digest }, NULL);
     else if (q->digest_only && image_find(q->swarm->images, q->reference, &here, &local) == 0)

@@ -4,7 +4,8 @@
  *   DIAL --up--> ASK --it has it--> INGEST --committed--> ENDED
  *     \----------- this peer failed ------/ -> DIAL the next, or ENDED when there is none
  *
- * A transfer belongs to a reference; whoever wants the same image waits with it. */
+ * A transfer belongs to a reference; whoever wants the same image waits with it.
+ * image_ask() uses a transfer of its own, which ends with the answer to ASK. */
 #include <assert.h>
 #include <errno.h>
 #include <string.h>
@@ -24,6 +25,7 @@
 
 #define STALL_MS 10000
 #define DIAL_MS  5000u
+#define ASK_MS   5000 /* image_ask(): for the connection to one peer and its answer together */
 
 enum transfer_state { TRANSFER_DIAL, TRANSFER_ASK, TRANSFER_INGEST, TRANSFER_ENDED };
 
@@ -41,6 +43,9 @@ struct transfer {
     char *reference;
     struct peer_list peers;
     struct sw_list waiters;
+    /* The callback of image_ask() until it is called; NULL in a fetch. */
+    void (*on_facts)(const struct image_facts *facts, const struct sw_err *err, void *arg);
+    void *facts_arg;
     struct sw_rpc_conn *conn;
     struct sw_rpc_stream *ask;  /* METHOD_IMAGE_GET under way */
     struct sw_rpc_stream *blob; /* METHOD_BLOB_GET under way */
@@ -69,24 +74,13 @@ static void on_timer_closed(uv_handle_t *h)
 static void drop_peer(struct transfer *t)
 {
     uv_timer_stop(&t->timer);
-    if (t->ingest != NULL) {
-        struct image_ingest *in = t->ingest;
-
-        t->ingest = NULL;
-        image_ingest_cancel(in);
-    }
+    image_ingest_cancel(sw_steal(t->ingest));
     if (t->ask != NULL)
-        sw_rpc_stream_cancel(t->ask);
-    t->ask = NULL;
+        sw_rpc_stream_cancel(sw_steal(t->ask));
     if (t->blob != NULL)
-        sw_rpc_stream_cancel(t->blob);
-    t->blob = NULL;
-    if (t->conn != NULL) {
-        struct sw_rpc_conn *c = t->conn;
-
-        t->conn = NULL;
-        sw_rpc_conn_close(c);
-    }
+        sw_rpc_stream_cancel(sw_steal(t->blob));
+    if (t->conn != NULL)
+        sw_rpc_conn_close(sw_steal(t->conn));
 }
 
 /* Every ending comes through here. */
@@ -100,13 +94,13 @@ static void transfer_end(struct transfer *t, const struct sw_err *err)
     t->state = TRANSFER_ENDED;
     drop_peer(t);
     sw_list_del(&t->link);
+    if (t->on_facts != NULL)
+        t->on_facts(NULL, &copy, t->facts_arg);
     for (struct sw_list *l; (l = sw_list_pop_front(&t->waiters)) != NULL;) {
         struct image_fetch *w = sw_list_entry(l, struct image_fetch, link);
-        image_done *done = w->done;
-        void *arg = w->arg;
 
+        w->done(err == NULL ? NULL : &copy, w->arg);
         sw_free(w);
-        done(err == NULL ? NULL : &copy, arg);
     }
     uv_close((uv_handle_t *)&t->timer, on_timer_closed);
 }
@@ -115,9 +109,10 @@ static void peer_failed(struct transfer *t, const struct sw_err *err)
 {
     struct sw_err copy = *err;
 
-    log_info("image not fetched image=%s peer=%s%s: %s", t->reference,
-             t->peers.addresses[t->peers.current], t->peers.holder != 0 ? " via=leader" : "",
-             copy.msg);
+    if (t->on_facts == NULL)
+        log_info("image not fetched image=%s peer=%s%s: %s", t->reference,
+                 t->peers.addresses[t->peers.current], t->peers.holder != 0 ? " via=leader" : "",
+                 copy.msg);
     if (t->state == TRANSFER_INGEST)
         peer_list_reached(&t->peers);
     /* If the leader does not reach the peer either, the first attempt's error says more. */
@@ -137,8 +132,12 @@ static void on_stall(uv_timer_t *timer)
     struct transfer *t = timer->data;
     struct sw_err err;
 
-    sw_err_set(&err, SW_E_DEADLINE, "%s: nothing came for %llu s",
-               t->peers.addresses[t->peers.current], (unsigned long long)t->stall_ms / 1000);
+    if (t->on_facts != NULL)
+        sw_err_set(&err, SW_E_DEADLINE, "no answer within %llu s",
+                   (unsigned long long)t->stall_ms / 1000);
+    else
+        sw_err_set(&err, SW_E_DEADLINE, "%s: nothing came for %llu s",
+                   t->peers.addresses[t->peers.current], (unsigned long long)t->stall_ms / 1000);
     peer_failed(t, &err);
 }
 
@@ -228,8 +227,7 @@ static int source_fetch(const char *digest, uint64_t size, void *arg, struct sw_
     if (t->conn == NULL)
         return sw_err_set(err, SW_E_UNAVAILABLE, "the peer is gone");
     if (t->blob != NULL) /* all its bytes are here; its end must not be taken for the next one's */
-        sw_rpc_stream_cancel(t->blob);
-    t->blob = NULL;
+        sw_rpc_stream_cancel(sw_steal(t->blob));
     if (size == 0) /* nothing to wait for */
         return 0;
     r = sw_rpc_stream_open(&t->blob, t->conn, &open, err);
@@ -244,8 +242,7 @@ static int source_fetch(const char *digest, uint64_t size, void *arg, struct sw_
     t->blob_left = size;
     r = sw_rpc_stream_send_msg(t->blob, &m.base, err);
     if (r < 0) {
-        sw_rpc_stream_cancel(t->blob);
-        t->blob = NULL;
+        sw_rpc_stream_cancel(sw_steal(t->blob));
         return r;
     }
     alive(t);
@@ -272,8 +269,7 @@ static void source_cancel(void *arg)
     struct transfer *t = arg;
 
     if (t->blob != NULL)
-        sw_rpc_stream_cancel(t->blob);
-    t->blob = NULL;
+        sw_rpc_stream_cancel(sw_steal(t->blob));
     uv_timer_stop(&t->timer);
 }
 
@@ -325,23 +321,46 @@ static void ingest(struct transfer *t, const Swarm__V1__ImageGetReply *reply)
     uv_timer_stop(&t->timer);
 }
 
+static void report_facts(struct transfer *t, Swarm__V1__ImageGetReply *reply)
+{
+    const __typeof__(t->on_facts) done = t->on_facts;
+    char *slash = strchr(reply->platform, '/');
+    const struct image_facts facts = { .manifest = reply->manifest,
+                                       .manifest_type = reply->manifest_type,
+                                       .manifest_size = reply->manifest_size,
+                                       .os = reply->platform,
+                                       .architecture = slash != NULL ? slash + 1 : "",
+                                       .blob_bytes = reply->bytes,
+                                       .in_registry = reply->in_registry };
+
+    if (slash != NULL)
+        *slash = '\0';
+    t->on_facts = NULL;
+    transfer_end(t, NULL); /* @t is freed in a later turn */
+    done(&facts, NULL, t->facts_arg);
+}
+
 static void on_answer(const uint8_t *bytes, size_t len, const struct sw_err *err, void *arg)
 {
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ImageGetReply *reply = NULL;
     struct transfer *t = arg;
-    Swarm__V1__ImageGetReply *reply;
     struct sw_err bad;
+    int r;
 
     t->ask = NULL;
     if (err != NULL) {
         peer_failed(t, err);
         return;
     }
-    if (pb_unpack(&swarm__v1__image_get_reply__descriptor, bytes, len, &reply, &bad) < 0) {
+    r = pb_unpack(&swarm__v1__image_get_reply__descriptor, bytes, len, &reply, &bad);
+    if (t->on_facts != NULL && (r < 0 || !image_digest_is_valid(reply->manifest)))
+        r = sw_err_set(&bad, SW_E_PROTOCOL, "malformed answer");
+    if (r < 0)
         peer_failed(t, &bad);
-        return;
-    }
-    ingest(t, reply);
-    pb_free(reply);
+    else if (t->on_facts != NULL)
+        report_facts(t, reply);
+    else
+        ingest(t, reply);
 }
 
 static void on_up(struct sw_rpc_conn *conn, void *arg)
@@ -358,7 +377,8 @@ static void on_up(struct sw_rpc_conn *conn, void *arg)
     m.reference = t->reference;
     m.holder = t->peers.holder;
     t->state = TRANSFER_ASK;
-    alive(t);
+    if (t->on_facts == NULL)
+        alive(t);
     if (sw_rpc_call(conn, &call, &err) < 0) {
         t->ask = NULL;
         peer_failed(t, &err);
@@ -406,6 +426,8 @@ static void give_up(struct transfer *t)
     image_ref_familiar(&ref, name);
     if (t->last_said_no)
         sw_err_set(&err, SW_E_NOT_FOUND, "No such image: %s", t->reference);
+    else if (t->on_facts != NULL)
+        sw_err_set(&err, SW_E_UNAVAILABLE, "ask for image %s: %.200s", t->reference, t->err.msg);
     else
         sw_err_set(&err, verdict(t->err.code), "fetch image %.100s: %.140s", name, t->err.msg);
     transfer_end(t, &err);
@@ -422,11 +444,14 @@ static void transfer_dial(struct transfer *t)
                                     .purpose = local ? SW_RPC_UNIX : SW_RPC_NODE,
                                     .identity = t->f->identity,
                                     .expect = local ? SW_RPC_LOCAL : SW_RPC_MEMBER,
-                                    .timeout_ms = SW_MIN(t->stall_ms, DIAL_MS),
+                                    .timeout_ms =
+                                        t->on_facts != NULL ? 0 : SW_MIN(t->stall_ms, DIAL_MS),
                                     .on_up = on_up,
                                     .on_down = on_down,
                                     .arg = t };
 
+        if (t->on_facts != NULL)
+            alive(t);
         if (sw_rpc_dial(&t->conn, &dial, &t->err) == 0)
             return;
         t->conn = NULL;
@@ -441,7 +466,7 @@ static void on_start(uv_timer_t *timer)
     const struct image *img;
     struct sw_err err;
 
-    if (image_find(t->f->store, t->reference, &img, &err) == 0)
+    if (t->on_facts == NULL && image_find(t->f->store, t->reference, &img, &err) == 0)
         transfer_end(t, NULL);
     else
         transfer_dial(t);
@@ -457,7 +482,6 @@ struct image_fetcher *image_fetcher_new(struct uv_loop_s *loop, struct image_sto
     f->loop = loop;
     f->store = s;
     sw_list_init(&f->transfers);
-    sw_list_init(&f->questions);
     image_fetcher_set_identity(f, identity);
     return f;
 }
@@ -486,7 +510,6 @@ void image_fetcher_free(struct image_fetcher *f)
     sw_err_set(&err, SW_E_CANCELED, "the node is shutting down");
     while (!sw_list_empty(&f->transfers))
         transfer_end(sw_list_entry(f->transfers.next, struct transfer, link), &err);
-    image_ask_cancel_all(f, &err);
     image_fetcher_set_identity(f, NULL);
     sw_free(f);
 }
@@ -504,16 +527,15 @@ static struct transfer *transfer_find(struct image_fetcher *f, const struct imag
     return NULL;
 }
 
-static struct transfer *transfer_new(struct image_fetcher *f, const struct image_ref *ref,
-                                     const struct image_fetch_options *opt)
+static struct transfer *transfer_new(struct image_fetcher *f, const struct image_fetch_options *opt,
+                                     uint64_t default_ms)
 {
     struct transfer *t = sw_calloc(1, sizeof(*t));
 
     t->reference = sw_strdup(opt->reference);
     peer_list_init(&t->peers, opt);
     t->f = f;
-    t->ref = *ref;
-    t->stall_ms = opt->stall_ms > 0 ? opt->stall_ms : STALL_MS;
+    t->stall_ms = opt->stall_ms > 0 ? opt->stall_ms : default_ms;
     t->last_said_no = true;
     sw_list_init(&t->waiters);
     uv_timer_init(f->loop, &t->timer);
@@ -538,9 +560,24 @@ int image_fetch(struct image_fetcher *f, const struct image_fetch_options *opt, 
     w = sw_calloc(1, sizeof(*w));
     t = transfer_find(f, &ref);
     if (t == NULL)
-        t = transfer_new(f, &ref, opt);
+        t = transfer_new(f, opt, STALL_MS);
+    t->ref = ref;
     w->done = opt->done;
     w->arg = opt->arg;
     sw_list_push_back(&t->waiters, &w->link);
+    return 0;
+}
+
+int image_ask(struct image_fetcher *f, const struct image_fetch_options *opt,
+              void (*done)(const struct image_facts *facts, const struct sw_err *err, void *arg),
+              void *arg, struct sw_err *err)
+{
+    struct transfer *t;
+
+    if (opt->n_addresses == 0)
+        return sw_err_set(err, SW_E_NOT_FOUND, "No such image: %s", opt->reference);
+    t = transfer_new(f, opt, ASK_MS); /* its @ref stays empty, so no fetch joins it */
+    t->on_facts = done;
+    t->facts_arg = arg;
     return 0;
 }

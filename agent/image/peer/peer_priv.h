@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * peer_priv.h - what peer_fetch.c and peer_ask.c share. */
+ * peer_priv.h - what peer_fetch.c and peer_list.c share. */
 #ifndef SWARM_AGENT_IMAGE_PEER_PEER_PRIV_H
 #define SWARM_AGENT_IMAGE_PEER_PEER_PRIV_H
 
@@ -12,11 +12,7 @@ struct image_fetcher {
     struct sw_identity *identity;
     const char *(*leader)(void *arg); /* may be NULL */
     void *leader_arg;
-    struct sw_list transfers; /* peer_fetch.c */
-    struct sw_list questions; /* peer_ask.c */
+    struct sw_list transfers;
 };
-
-/* image_ask_cancel_all() - tell everyone who asked, inside this call. */
-void image_ask_cancel_all(struct image_fetcher *f, const struct sw_err *err);
 
 #endif

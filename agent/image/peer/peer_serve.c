@@ -96,8 +96,7 @@ struct blob_send {
 
 static void blob_free(struct blob_send *b)
 {
-    if (b->fd >= 0)
-        close(b->fd);
+    sw_close_ptr(&b->fd);
     sw_free(b);
 }
 
@@ -116,20 +115,17 @@ static void on_read(uv_fs_t *fs)
         blob_free(b);
         return;
     }
-    if (n <= 0) {
-        sw_err_set(&err, n == 0 ? SW_E_CORRUPT : (int)n, "read blob: %s",
-                   n == 0 ? "it is shorter than it was" : uv_strerror((int)n));
-        sw_rpc_stream_fail(b->stream, &err);
-        blob_free(b);
-        return;
-    }
-    b->offset += (uint64_t)n;
-    r = sw_rpc_stream_send(b->stream, b->chunk, (size_t)n, &err);
+    if (n > 0)
+        r = sw_rpc_stream_send(b->stream, b->chunk, (size_t)n, &err);
+    else
+        r = sw_err_set(&err, n == 0 ? SW_E_CORRUPT : (int)n, "read blob: %s",
+                       n == 0 ? "it is shorter than it was" : uv_strerror((int)n));
     if (r < 0) {
         sw_rpc_stream_fail(b->stream, &err);
         blob_free(b);
         return;
     }
+    b->offset += (uint64_t)n;
     b->full = r == SW_RPC_FULL;
     blob_next(b);
 }

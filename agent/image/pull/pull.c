@@ -46,8 +46,8 @@ static int on_small(void *arg, const void *data, size_t n, struct sw_err *err)
     return 0;
 }
 
-int pull_blob(const struct image_remote *from, const struct manifest_desc *d, struct sw_buf *out,
-              struct sw_err *err)
+static int pull_blob(const struct image_remote *from, const struct manifest_desc *d,
+                     struct sw_buf *out, struct sw_err *err)
 {
     struct small s = { out, (size_t)d->size };
     char digest[IMAGE_DIGEST_LEN + 1];
@@ -165,9 +165,8 @@ static int get_document(const struct pull *p, const struct stage *s, const char 
 static int keep_document(struct stage *s, const struct sw_buf *json, struct sw_err *err)
 {
     struct staged_blob b;
-    int r = stage_blob_put(s, &b, json->data, json->len, err);
 
-    return r == 0 ? stage_blob_keep(s, &b, err) : r;
+    return stage_document(s, &b, json->data, json->len, err);
 }
 
 /* Indexes are stored too, so that other nodes can verify that the manifest belongs to them. */
@@ -220,15 +219,15 @@ static int check_platform(const struct pull *p, const struct config_facts *facts
                       wanted, actual);
 }
 
-static int record_names(struct pull *p, const struct found *f, const char *tag, struct image *img,
-                        struct sw_err *err)
+static void record_names(struct pull *p, const struct found *f, const char *tag, struct image *img)
 {
     char full[IMAGE_REF_MAX + 32];
     SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
 
     if (p->unnamed_id != NULL) {
         memcpy(p->id, img->id, sizeof(p->id));
-        return op_found(p->op, img, NULL, 0, err);
+        op_found(p->op, img, NULL, 0);
+        return;
     }
     if (tag != NULL) {
         (void)snprintf(full, sizeof(full), "%s:%s", p->ref.name, tag);
@@ -236,7 +235,7 @@ static int record_names(struct pull *p, const struct found *f, const char *tag, 
     }
     (void)snprintf(full, sizeof(full), "%s@%s", p->ref.name, f->top);
     sw_strs_insert(&names, full);
-    return op_found(p->op, img, names.v, names.n, err);
+    op_found(p->op, img, names.v, names.n);
 }
 
 static int get_parts(const struct pull *p, struct stage *s, const struct found *f,
@@ -247,9 +246,12 @@ static int get_parts(const struct pull *p, struct stage *s, const struct found *
     SW_CLEANUP(sw_free_ptr)
     struct staged_blob *blobs = sw_calloc(m->n_items + 1, sizeof(*blobs));
     struct stage_image what = { m, f->digest, f->json.len, facts, layers };
-    struct pull_layers get = {
-        p->op, s, &p->from, &p->say, m, facts, pull_blob_is_there(s, m->config.digest)
-    };
+    struct pull_layers get = { .stage = s,
+                               .from = &p->from,
+                               .say = &p->say,
+                               .manifest = m,
+                               .facts = facts,
+                               .known = pull_blob_is_there(s, m->config.digest) };
     int r = 0;
 
     if (m->n_items != facts->n_diff_ids)
@@ -304,8 +306,7 @@ static int use_stored_layers(struct stage *s, struct found *f, const struct conf
     }
     json = manifest_make(&m->config, m->items, m->n_items, &len);
     sw_buf_clear(&f->json);
-    if (json != NULL)
-        sw_buf_add(&f->json, json, len);
+    sw_buf_add(&f->json, json, len);
     if (f->json.len == 0)
         return sw_err_set(err, -ENOMEM, "pull image");
     disk_digest(json, len, f->digest);
@@ -353,14 +354,14 @@ static int pull_one(struct pull *p, struct stage *s, const char *tag, struct sw_
         clear_blob_digests(&f.manifest, &facts);
     if (r == 0)
         r = get_parts(p, s, &f, &facts, &img, err);
-    if (r == 0)
-        r = record_names(p, &f, tag, img, err);
-    if (r == 0)
-        r = keep_document(s, &config, err);
+    if (r < 0)
+        return r;
+    record_names(p, &f, tag, img);
+    if (keep_document(s, &config, err) < 0)
+        return err->code;
     (void)snprintf(line, sizeof(line), "Digest: %s", f.top);
-    if (r == 0)
-        progress_line(&p->say, NULL, line);
-    return r;
+    progress_line(&p->say, NULL, line);
+    return 0;
 }
 
 static int pull_all(struct pull *p, struct stage *s, struct sw_err *err)

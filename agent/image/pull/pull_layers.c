@@ -15,23 +15,15 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "agent/image/parallel.h"
 #include "agent/image/pull/pull.h"
 #include "agent/image/unpack/room.h"
 #include "common/base/alloc.h"
 #include "common/base/fd.h"
-#include "common/base/id.h"
 #include "common/base/macro.h"
 
 #define PIECE         65536
 #define LOCKED_MS     100 /* poll interval while another pull holds the layer */
 #define MSG_TOO_LARGE "the layer is larger than the manifest says"
-
-struct job {
-    const struct pull_layers *p;
-    bool *missing;        /* one per layer */
-    struct stage *stages; /* one per lane */
-};
 
 /* The download of one blob. */
 struct feed {
@@ -114,11 +106,9 @@ static int feed_partial(struct feed *f, struct sw_err *err)
 
 static int feed_check(struct feed *f, struct sw_err *err)
 {
-    uint8_t sha256[SW_SHA256_BYTES];
-    char digest[IMAGE_DIGEST_LEN + 1] = "sha256:";
+    char digest[IMAGE_DIGEST_LEN + 1];
 
-    sw_sha256_final(&f->hash, sha256);
-    sw_hex(sha256, sizeof(sha256), digest + 7);
+    disk_digest_end(&f->hash, digest);
     if (f->size == f->blob->size && strcmp(digest, f->blob->digest) == 0)
         return 0;
     (void)!ftruncate(f->file, 0); /* otherwise the next pull would resume from bad data */
@@ -193,14 +183,12 @@ static int unpack_meanwhile(struct stage *s, struct feed *f, const char *diff_id
     return r;
 }
 
-static int get_layer(void *arg, unsigned lane, size_t i, struct sw_err *err)
+static int get_layer(void *arg, struct stage *s, unsigned lane, size_t i, struct sw_err *err)
 {
-    const struct job *j = arg;
-    const struct pull_layers *p = j->p;
-    struct stage *s = &j->stages[lane];
+    const struct pull_layers *p = arg;
     const struct manifest_desc *d = &p->manifest->items[i];
     struct disk_layer_meta meta;
-    SW_CLEANUP(sw_close_ptr) int file = j->missing[i] ? open_partial(s, d->digest, err) : -1;
+    SW_CLEANUP(sw_close_ptr) int file = p->missing[i] ? open_partial(s, d->digest, err) : -1;
     struct feed f = { .p = p,
                       .lane = lane,
                       .blob = d,
@@ -210,7 +198,7 @@ static int get_layer(void *arg, unsigned lane, size_t i, struct sw_err *err)
     int r = 0;
 
     if (file < 0)
-        return j->missing[i] ? err->code : 0;
+        return p->missing[i] ? err->code : 0;
     sw_sha256_init(&f.hash);
     if (stage_layer_is_there(s, d->digest, &meta))
         feed_run(&f);
@@ -232,13 +220,6 @@ static int get_layer(void *arg, unsigned lane, size_t i, struct sw_err *err)
 
 /* ---- all layers ------------------------------------------------------------------------------ */
 
-static void end_lane(void *arg, unsigned lane)
-{
-    const struct job *j = arg;
-
-    child_close(&j->stages[lane].child); /* it would die with this thread anyway */
-}
-
 static bool same_as_before(const struct manifest *m, size_t i)
 {
     for (size_t k = 0; k < i; k++)
@@ -247,9 +228,10 @@ static bool same_as_before(const struct manifest *m, size_t i)
     return false;
 }
 
-static size_t find_missing(const struct pull_layers *p, bool *missing)
+static size_t find_missing(struct pull_layers *p)
 {
     const struct manifest *m = p->manifest;
+    bool *missing = p->missing;
     size_t n = 0;
 
     for (size_t i = 0; i < m->n_items; i++) {
@@ -263,40 +245,17 @@ static size_t find_missing(const struct pull_layers *p, bool *missing)
     return n;
 }
 
-static int run_lanes(struct job *j, struct sw_err *err)
-{
-    const struct parallel_job all = { .n = j->p->manifest->n_items,
-                                      .run = get_layer,
-                                      .end = end_lane,
-                                      .arg = j,
-                                      .cancel_fd = j->p->op->cancel_fd };
-    int r;
-
-    j->stages = sw_calloc(IMAGE_LANES, sizeof(*j->stages));
-    for (unsigned i = 0; i < IMAGE_LANES; i++)
-        stage_lane(&j->stages[i], j->p->stage);
-    r = parallel_run(&all, err);
-    for (unsigned i = 0; i < IMAGE_LANES; i++)
-        stage_join(j->p->stage, &j->stages[i]);
-    sw_free(j->stages);
-    return r;
-}
-
-int pull_layers(const struct pull_layers *p, struct staged_blob *blobs,
-                const struct staged_blob **layers, struct sw_err *err)
+int pull_layers(struct pull_layers *p, struct staged_blob *blobs, const struct staged_blob **layers,
+                struct sw_err *err)
 {
     const struct manifest *m = p->manifest;
-    SW_CLEANUP(sw_free_ptr) bool *missing = sw_calloc(m->n_items + 1, sizeof(*missing));
-    struct job j = { .p = p, .missing = missing };
-    int r = 0;
+    int r = find_missing(p) > 0 ? stage_parallel(p->stage, m->n_items, get_layer, p, err) : 0;
 
-    if (find_missing(p, missing) > 0)
-        r = run_lanes(&j, err);
     for (size_t i = 0; r == 0 && i < m->n_items; i++) {
         char path[DISK_PATH_MAX];
 
         partial_path(p->stage, m->items[i].digest, path);
-        if (missing[i]) {
+        if (p->missing[i]) {
             r = stage_blob_adopt(p->stage, &blobs[i], path, m->items[i].digest, m->items[i].size,
                                  err);
             layers[i] = &blobs[i];

@@ -1,33 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0
  * describe.c - resolve an image reference in its registry to a digest and a list of platforms. */
-#include <errno.h>
 #include <string.h>
 
+#include "agent/image/disk.h"
 #include "agent/image/manifest.h"
+#include "agent/image/registry/helper_setup.h"
 #include "agent/image/registry/query.h"
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
-#include "common/base/id.h"
-#include "common/crypto/secret.h"
-
-static int on_text(void *arg, const void *data, size_t n, struct sw_err *err)
-{
-    struct sw_buf *b = arg;
-
-    if (b->len + n > MANIFEST_JSON_MAX)
-        return sw_err_set(err, SW_E_INVALID, "the registry's answer is too large");
-    sw_buf_add(b, data, n);
-    return sw_buf_failed(b) ? sw_err_set(err, -ENOMEM, "read the registry's answer") : 0;
-}
-
-static void digest_of(const struct sw_buf *b, char out[IMAGE_DIGEST_LEN + 1])
-{
-    uint8_t sha256[SW_SHA256_BYTES];
-
-    sw_sha256(b->data, b->len, sha256);
-    strcpy(out, "sha256:");
-    sw_hex(sha256, sizeof(sha256), out + 7);
-}
+#include "common/json/member.h"
 
 static json_t *platform_json(const char *os, const char *arch, const char *variant)
 {
@@ -45,17 +26,18 @@ static int add_config_platform(const struct registry_query *a, struct run *run,
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     SW_CLEANUP(config_facts_fini) struct config_facts facts = { 0 };
     const struct helper_request o = {
-        .request = json_pack("{s:s, s:s, s:s, s:I, s:i}", "do", "blob", "repo", a->repo, "what",
-                             m->config.digest, "size", (json_int_t)m->config.size, "from", 0),
+        .request = json_pack("{s:s, s:s, s:s, s:I, s:i}", "do", "blob", "repo",
+                             sw_json_text(a->request, "repo"), "what", m->config.digest, "size",
+                             (json_int_t)m->config.size, "from", 0),
         .file = -1,
-        .take = on_text,
-        .arg = &text
+        .text = &text,
+        .text_max = MANIFEST_JSON_MAX
     };
     char digest[IMAGE_DIGEST_LEN + 1];
     int r = helper_client_call(run, &o, NULL, err);
 
     if (r == 0)
-        digest_of(&text, digest);
+        disk_digest(text.data, text.len, digest);
     if (r == 0 && strcmp(digest, m->config.digest) != 0)
         r = sw_err_set(err, SW_E_INVALID, "digest mismatch: expected %s, got %s", m->config.digest,
                        digest);
@@ -77,19 +59,16 @@ static void add_listed(const struct manifest *index, json_t *list)
     }
 }
 
-int describe_run(const struct registry_query *a, struct run *run, json_t **answer,
-                 struct sw_err *err)
+static int describe_run(const struct registry_query *a, struct run *run, json_t **answer,
+                        struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     SW_CLEANUP(manifest_fini) struct manifest m = { 0 };
-    const struct helper_request o = { .request = json_pack("{s:s, s:s, s:s}", "do", "manifest",
-                                                           "repo", a->repo, "what", a->what),
-                                      .file = -1,
-                                      .take = on_text,
-                                      .arg = &text };
-    json_t *platforms = json_array();
-    json_t *reply = NULL;
-    const char *type;
+    const struct helper_request o = {
+        .request = json_incref(a->request), .file = -1, .text = &text, .text_max = MANIFEST_JSON_MAX
+    };
+    json_auto_t *platforms = json_array();
+    json_auto_t *reply = NULL;
     char digest[IMAGE_DIGEST_LEN + 1];
     int r = helper_client_call(run, &o, &reply, err);
 
@@ -99,15 +78,31 @@ int describe_run(const struct registry_query *a, struct run *run, json_t **answe
         add_listed(&m, platforms);
     else if (r == 0)
         r = add_config_platform(a, run, &m, platforms, err);
-    if (r == 0) {
-        digest_of(&text, digest);
-        type = m.media_type[0] != '\0' ? m.media_type
-                                       : json_string_value(json_object_get(reply, "type"));
-        *answer = json_pack("{s:{s:s, s:s, s:I}, s:O}", "Descriptor", "mediaType",
-                            type != NULL ? type : "", "digest", digest, "size",
-                            (json_int_t)text.len, "Platforms", platforms);
-    }
-    json_decref(platforms);
-    json_decref(reply);
-    return r;
+    if (r < 0)
+        return r;
+    disk_digest(text.data, text.len, digest);
+    *answer = json_pack("{s:{s:s, s:s, s:I}, s:O}", "Descriptor", "mediaType",
+                        m.media_type[0] != '\0' ? m.media_type : sw_json_text(reply, "type"),
+                        "digest", digest, "size", (json_int_t)text.len, "Platforms", platforms);
+    return 0;
+}
+
+int registry_describe(struct registry_query **out, const struct registry_settings *s,
+                      struct uv_loop_s *loop, const struct image_ref *ref, const char *auth,
+                      registry_answer *done, void *arg, struct sw_err *err)
+{
+    size_t host_len = strcspn(ref->name, "/");
+    SW_CLEANUP(sw_free_ptr) char *host = sw_strndup(ref->name, host_len);
+    const char *tag = ref->tag[0] != '\0' ? ref->tag : "latest";
+    const struct registry_query q = {
+        .run = describe_run,
+        .setup = setup_json(s, host, setup_auth(auth)),
+        .request = json_pack("{s:s, s:s, s:s}", "do", "manifest", "repo", ref->name + host_len + 1,
+                             "what", ref->digest[0] != '\0' ? ref->digest : tag),
+        .deadline_ms = REGISTRY_DESCRIBE_MS,
+        .done = done,
+        .arg = arg
+    };
+
+    return registry_query_start(out, s, loop, &q, err);
 }

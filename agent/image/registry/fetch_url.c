@@ -8,12 +8,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/image/disk.h"
 #include "agent/image/registry/helper_setup.h"
 #include "agent/image/registry/query.h"
 #include "agent/image/unpack/room.h"
 #include "common/base/alloc.h"
 #include "common/base/fd.h"
-#include "common/base/id.h"
 #include "common/crypto/secret.h"
 
 #define SPACE_CHECK_BYTES ((size_t)4 << 20)
@@ -40,29 +40,18 @@ static int on_data(void *arg, const void *data, size_t n, struct sw_err *err)
     return r < 0 ? sw_err_errno(err, -r, "write a file") : 0;
 }
 
-static void add_digest(struct file *f, json_t *answer)
-{
-    uint8_t digest[SW_SHA256_BYTES];
-    char hex[2 * SW_SHA256_BYTES + 1];
-
-    sw_sha256_final(&f->sum, digest);
-    sw_hex(digest, sizeof(digest), hex);
-    (void)json_object_set_new(answer, "digest", json_sprintf("sha256:%s", hex));
-}
-
 static int fetch_url_file(const struct registry_query *a, struct run *run, json_t **answer,
                           struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/" FETCH_URL_FILE, a->repo);
+    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/" FETCH_URL_FILE, a->dir);
     SW_CLEANUP(sw_close_ptr)
     int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
     struct file f = { .fd = fd };
     struct timespec times[2] = { { 0 } }; /* the epoch, unless the server sends a time */
-    const struct helper_request o = { .request =
-                                          json_pack("{s:s, s:s}", "do", "get", "what", a->what),
-                                      .file = -1,
-                                      .take = on_data,
-                                      .arg = &f };
+    const struct helper_request o = {
+        .request = json_incref(a->request), .file = -1, .take = on_data, .arg = &f
+    };
+    char digest[IMAGE_DIGEST_LEN + 1];
     int r;
 
     if (fd < 0) {
@@ -73,20 +62,11 @@ static int fetch_url_file(const struct registry_query *a, struct run *run, json_
     r = helper_client_call(run, &o, answer, err);
     if (r < 0)
         return r;
-    add_digest(&f, *answer);
+    disk_digest_end(&f.sum, digest);
+    (void)json_object_set_new(*answer, "digest", json_string(digest));
     times[0].tv_sec = times[1].tv_sec = json_integer_value(json_object_get(*answer, "modified"));
     return futimens(fd, times) < 0 ? sw_err_errno(err, errno, "set the time of a downloaded file")
                                    : 0;
-}
-
-static int fetch_url_repository(const struct registry_query *a, struct run *run, json_t **answer,
-                                struct sw_err *err)
-{
-    const struct helper_request o = { .request = json_pack("{s:s, s:s, s:s}", "do", "clone", "what",
-                                                           a->what, "repo", a->repo),
-                                      .file = -1 };
-
-    return helper_client_call(run, &o, answer, err);
 }
 
 int registry_fetch_url(struct registry_query **out, const struct registry_settings *s,
@@ -96,14 +76,16 @@ int registry_fetch_url(struct registry_query **out, const struct registry_settin
     json_t *setup = json_pack("{s:s,s:I,s:b,s:s,s:s*}", "config", s->config_dir, "timeout_ms",
                               (json_int_t)s->timeout_ms, "no_metadata", s->no_metadata, "web",
                               what->address, "clone", what->ref != NULL ? what->dir : NULL);
-    const struct registry_query q = { .run =
-                                          what->ref != NULL ? fetch_url_repository : fetch_url_file,
-                                      .setup = setup,
-                                      .repo = sw_strdup(what->ref != NULL ? what->ref : what->dir),
-                                      .what = sw_strdup(what->address),
-                                      .deadline_ms = FETCH_URL_MS,
-                                      .done = done,
-                                      .arg = arg };
+    const struct registry_query q = {
+        .run = what->ref != NULL ? NULL : fetch_url_file,
+        .setup = setup,
+        .request = json_pack("{s:s, s:s, s:s*}", "do", what->ref != NULL ? "clone" : "get", "what",
+                             what->address, "repo", what->ref),
+        .dir = sw_strdup(what->dir),
+        .deadline_ms = FETCH_URL_MS,
+        .done = done,
+        .arg = arg
+    };
 
     return registry_query_start(out, s, loop, &q, err);
 }
@@ -134,8 +116,7 @@ static int on_streamed(void *arg, const void *data, size_t n, struct sw_err *err
 static int stream_url(const struct registry_query *a, struct run *run, json_t **answer,
                       struct sw_err *err)
 {
-    const struct helper_request o = { .request =
-                                          json_pack("{s:s, s:s}", "do", "get", "what", a->what),
+    const struct helper_request o = { .request = json_incref(a->request),
                                       .file = -1,
                                       .take = on_streamed,
                                       .arg = (void *)(uintptr_t)a };
@@ -151,7 +132,8 @@ int registry_stream_url(struct registry_query **out, const struct registry_setti
                               (json_int_t)s->timeout_ms, "web", address);
     const struct registry_query q = { .run = stream_url,
                                       .setup = setup,
-                                      .what = sw_strdup(address),
+                                      .request =
+                                          json_pack("{s:s, s:s}", "do", "get", "what", address),
                                       .out_fd = pipe_fd,
                                       .deadline_ms = FETCH_URL_MS,
                                       .done = done,

@@ -131,6 +131,16 @@ static int take_error(const struct frame *f, const struct helper_request *o, str
     return err->code;
 }
 
+static int take_data(const struct frame *f, const struct helper_request *o, struct sw_err *err)
+{
+    if (o->text == NULL)
+        return o->take != NULL ? o->take(o->arg, f->payload, f->len, err) : 0;
+    if (o->text->len + f->len > o->text_max)
+        return sw_err_set(err, SW_E_INVALID, "the registry's answer is too large");
+    sw_buf_add(o->text, f->payload, f->len);
+    return sw_buf_failed(o->text) ? sw_err_set(err, -ENOMEM, "read the registry's answer") : 0;
+}
+
 static int read_report(const struct run *r, int report, struct frame *f,
                        const struct helper_request *o, struct sw_err *err)
 {
@@ -150,10 +160,8 @@ static int read_report(const struct run *r, int report, struct frame *f,
             return 0;
         if (f->type == FRAME_READY && r->connected != NULL)
             atomic_store(r->connected, true);
-        if (f->type == FRAME_DATA && o->take != NULL)
-            rc = o->take(o->arg, f->payload, f->len, err);
-        if (rc < 0)
-            return rc;
+        if (f->type == FRAME_DATA && take_data(f, o, err) < 0)
+            return err->code;
     }
 }
 

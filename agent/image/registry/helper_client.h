@@ -13,6 +13,7 @@
 #include <jansson.h>
 
 #include "agent/image/registry/protocol.h"
+#include "common/base/buf.h"
 #include "common/base/err.h"
 
 struct run {
@@ -41,6 +42,8 @@ struct helper_request {
     /** take() - receives the data in pieces; may be NULL. Return: 0; < 0 with @err. */
     int (*take)(void *arg, const void *data, size_t n, struct sw_err *err);
     void *arg;
+    struct sw_buf *text; /* if not NULL, receives the data in place of take() */
+    size_t text_max;
     bool pull; /* return the codes of enum image_remote_error where they apply */
 };
 /** helper_client_call() - send one request and wait for its result. @out, unless it is NULL,

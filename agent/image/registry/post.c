@@ -10,16 +10,6 @@
 #define TIMEOUT_MS  10000 /* for the whole request */
 #define DEADLINE_MS 15000 /* in case swarm-registry does not report that timeout */
 
-/* The setup message also has the request, because a query has no other place for it. */
-static int post_run(const struct registry_query *a, struct run *run, json_t **answer,
-                    struct sw_err *err)
-{
-    const struct helper_request o = { .request = json_deep_copy(json_object_get(a->setup, "post")),
-                                      .file = -1 };
-
-    return helper_client_call(run, &o, answer, err);
-}
-
 /* Return: "https://host:port" without a user and password, for sw_free(). */
 static char *origin_of(const char *url)
 {
@@ -50,8 +40,9 @@ int registry_post(struct registry_query **out, const struct registry_settings *s
                   struct uv_loop_s *loop, const struct registry_post *what, registry_answer *done,
                   void *arg, struct sw_err *err)
 {
-    const struct registry_query q = { .run = post_run,
-                                      .setup = setup_of(s, what),
+    json_t *setup = setup_of(s, what);
+    const struct registry_query q = { .setup = setup,
+                                      .request = json_incref(json_object_get(setup, "post")),
                                       .deadline_ms = DEADLINE_MS,
                                       .done = done,
                                       .arg = arg };

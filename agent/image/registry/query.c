@@ -21,8 +21,12 @@ static void ask(void *arg)
     int r = helper_client_open(&run, a->program, a->setup, a->cancel_fd, &a->err);
 
     run.connected = &a->connected;
-    if (r == 0)
+    if (r == 0 && a->run != NULL)
         r = a->run(a, &run, &a->answer, &a->err);
+    else if (r == 0)
+        r = helper_client_call(
+            &run, &(struct helper_request){ .request = sw_steal(a->request), .file = -1 },
+            &a->answer, &a->err);
     helper_client_close(&run);
     if (r == 0)
         a->err.code = 0;
@@ -35,8 +39,8 @@ static void query_free(struct registry_query *a)
     json_decref(a->setup);
     json_decref(a->answer);
     sw_free(a->program);
-    sw_free(a->repo);
-    sw_free(a->what);
+    json_decref(a->request);
+    sw_free(a->dir);
     sw_close_ptr(&a->cancel_fd);
     if (a->out_fd > 0)
         (void)close(a->out_fd);
@@ -110,24 +114,12 @@ int registry_query_start(struct registry_query **out, const struct registry_sett
 
 /* ---- login ----------------------------------------------------------------------------------- */
 
-static int login_run(const struct registry_query *a, struct run *run, json_t **answer,
-                     struct sw_err *err)
-{
-    const struct helper_request o = { .request = json_pack("{s:s}", "do", "login"), .file = -1 };
-
-    (void)a;
-    return helper_client_call(run, &o, answer, err);
-}
-
 int registry_login(struct registry_query **out, const struct registry_settings *s,
                    struct uv_loop_s *loop, const char *auth, registry_answer *done, void *arg,
                    struct sw_err *err)
 {
-    struct registry_query q = {
-        .run = login_run, .deadline_ms = REGISTRY_LOGIN_MS, .done = done, .arg = arg
-    };
+    struct registry_query q = { .deadline_ms = REGISTRY_LOGIN_MS, .done = done, .arg = arg };
     json_t *who;
-    const char *server;
     char host[IMAGE_NAME_MAX + 1];
 
     if (sw_json_check_size(auth, strlen(auth), "the request", err) < 0)
@@ -137,29 +129,9 @@ int registry_login(struct registry_query **out, const struct registry_settings *
         json_decref(who);
         return sw_err_set(err, SW_E_INVALID, "credentials are expected");
     }
-    server = docker_json_str(who, "serveraddress");
-    setup_host(server != NULL ? server : "", host);
+    setup_host(docker_json_text(who, "serveraddress"), host);
+    q.request = json_pack("{s:s}", "do", "login");
     q.setup = setup_json(s, host, who);
-    return registry_query_start(out, s, loop, &q, err);
-}
-
-/* ---- describe -------------------------------------------------------------------------------- */
-
-int registry_describe(struct registry_query **out, const struct registry_settings *s,
-                      struct uv_loop_s *loop, const struct image_ref *ref, const char *auth,
-                      registry_answer *done, void *arg, struct sw_err *err)
-{
-    size_t host_len = strcspn(ref->name, "/");
-    SW_CLEANUP(sw_free_ptr) char *host = sw_strndup(ref->name, host_len);
-    const char *tag = ref->tag[0] != '\0' ? ref->tag : "latest";
-    const struct registry_query q = { .run = describe_run,
-                                      .setup = setup_json(s, host, setup_auth(auth)),
-                                      .repo = sw_strdup(ref->name + host_len + 1),
-                                      .what = sw_strdup(ref->digest[0] != '\0' ? ref->digest : tag),
-                                      .deadline_ms = REGISTRY_DESCRIBE_MS,
-                                      .done = done,
-                                      .arg = arg };
-
     return registry_query_start(out, s, loop, &q, err);
 }
 
@@ -180,11 +152,9 @@ static int search_run(const struct registry_query *a, struct run *run, json_t **
                       struct sw_err *err)
 {
     json_t *found = json_array();
-    const struct helper_request o = { .request = json_pack("{s:s, s:s, s:i}", "do", "search",
-                                                           "what", a->what, "size", (int)a->limit),
-                                      .file = -1,
-                                      .take = on_found,
-                                      .arg = found };
+    const struct helper_request o = {
+        .request = json_incref(a->request), .file = -1, .take = on_found, .arg = found
+    };
 
     *answer = found;
     return helper_client_call(run, &o, NULL, err);
@@ -196,8 +166,8 @@ int registry_search(struct registry_query **out, const struct registry_settings 
 {
     const struct registry_query q = { .run = search_run,
                                       .setup = setup_json(s, host, setup_auth(auth)),
-                                      .what = sw_strdup(term),
-                                      .limit = limit,
+                                      .request = json_pack("{s:s, s:s, s:i}", "do", "search",
+                                                           "what", term, "size", (int)limit),
                                       .deadline_ms = REGISTRY_LOGIN_MS,
                                       .done = done,
                                       .arg = arg };

@@ -18,11 +18,11 @@ struct registry_query {
     char *program;
     json_t *setup;
     int cancel_fd;
-    char *repo; /* "library/web" */
-    char *what; /* tag or digest, search term, or URL */
-    unsigned limit;
-    int out_fd; /* where registry_stream_url() writes, owned; 0 for other queries */
-    /** run() - runs on the thread, and sets @answer to a new reference. */
+    json_t *request; /* see struct helper_request; NULL if a string is not valid UTF-8 */
+    char *dir;       /* where registry_fetch_url() writes a file */
+    int out_fd;      /* where registry_stream_url() writes, owned; 0 for other queries */
+    /** run() - runs on the thread, and sets @answer to a new reference. If it is NULL, the
+     * answer is that of swarm-registry to @request. */
     int (*run)(const struct registry_query *a, struct run *run, json_t **answer,
                struct sw_err *err);
     json_t *answer;
@@ -37,9 +37,5 @@ struct registry_query {
 int registry_query_start(struct registry_query **out, const struct registry_settings *s,
                          struct uv_loop_s *loop, const struct registry_query *query,
                          struct sw_err *err);
-
-/** describe_run() - resolve a reference; the answer has the format of GET /distribution. */
-int describe_run(const struct registry_query *a, struct run *run, json_t **answer,
-                 struct sw_err *err);
 
 #endif

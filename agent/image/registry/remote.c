@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * remote.c - implements struct image_remote for agent/image; each call is a request to
  * swarm-registry. */
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,6 +10,7 @@
 #include "agent/image/registry/registry.h"
 #include "common/base/alloc.h"
 #include "common/base/parse.h"
+#include "common/json/member.h"
 
 #define DOCUMENT_MAX ((size_t)16 << 20)
 
@@ -20,16 +20,6 @@ struct remote {
     char repo[IMAGE_NAME_MAX + 1]; /* "library/web" */
     struct run run;
 };
-
-static int on_text(void *arg, const void *data, size_t n, struct sw_err *err)
-{
-    struct sw_buf *b = arg;
-
-    if (b->len + n > DOCUMENT_MAX)
-        return sw_err_set(err, SW_E_INVALID, "the registry's answer is too large");
-    sw_buf_add(b, data, n);
-    return sw_buf_failed(b) ? sw_err_set(err, -ENOMEM, "read the registry's answer") : 0;
-}
 
 /* @out is "" unless @answer has a valid digest. */
 static void take_digest(const json_t *answer, char out[IMAGE_DIGEST_LEN + 1])
@@ -60,14 +50,13 @@ static int remote_manifest(void *arg, const char *what, struct sw_buf *out, char
     struct helper_request o = { .request = json_pack("{s:s, s:s, s:s}", "do", "manifest", "repo",
                                                      m->repo, "what", what),
                                 .file = -1,
-                                .take = on_text,
-                                .arg = out,
+                                .text = out,
+                                .text_max = DOCUMENT_MAX,
                                 .pull = true };
     json_t *answer = NULL;
     int r = helper_client_call(&m->run, &o, &answer, err);
-    const char *said = json_string_value(json_object_get(answer, "type"));
 
-    (void)snprintf(type, 128, "%s", said != NULL ? said : "");
+    (void)snprintf(type, 128, "%s", sw_json_text(answer, "type"));
     json_decref(answer);
     return r;
 }
@@ -93,8 +82,8 @@ static int remote_tags(void *arg, struct sw_buf *out, struct sw_err *err)
     struct remote *m = arg;
     struct helper_request o = { .request = json_pack("{s:s, s:s}", "do", "tags", "repo", m->repo),
                                 .file = -1,
-                                .take = on_text,
-                                .arg = out,
+                                .text = out,
+                                .text_max = DOCUMENT_MAX,
                                 .pull = true };
 
     return helper_client_call(&m->run, &o, NULL, err);

@@ -21,33 +21,20 @@
 #include "agent/image/unpack/jobs.h"
 #include "common/base/alloc.h"
 #include "common/base/compare.h"
-#include "common/base/fd.h"
 #include "common/base/macro.h"
 #include "common/io/file.h"
 
 #define DEPTH_MAX 1000
-#define TAR_BLOCK 10240
 
 struct packing {
     const struct job_copy *how;
     struct archive *tar;
     struct archive_entry_linkresolver *links;
-    bool one_mount;
     struct frame_totals totals; /* the digest is not filled in */
     char *text;                 /* storage for @listed: "a/b\0c\0"; NULL without a list */
     const char **listed;
     size_t n_listed;
 };
-
-/* Exits instead of returning an error to libarchive; see pack.c. */
-static la_ssize_t write_out(struct archive *a, void *arg, const void *block, size_t n)
-{
-    (void)a;
-    (void)arg;
-    if (sw_write_all(JOB_OUT, block, n) < 0)
-        _exit(1);
-    return (la_ssize_t)n;
-}
 
 static bool is_mount(int dir, const char *name)
 {
@@ -171,7 +158,7 @@ static int pack_file(struct packing *p, int dir, const char *name, const char *p
         return job_fail("%.300s: open: %s", path, strerror(errno));
     if (!S_ISREG(st.st_mode))
         return 0; /* it was replaced after the stat */
-    if (p->one_mount && is_mount(dir, name))
+    if (p->how->one_mount && is_mount(dir, name))
         st.st_size = 0; /* a bind mount such as /etc/hosts covers an empty file */
     return write_entry(p, dir, name, path, fd, &st);
 }
@@ -277,7 +264,7 @@ static int pack_folder(struct packing *p, int dir, const char *name, const char 
     r = write_entry(p, dir, name, shown, -1, st);
     if (r == 0 && p->how->diff && is_listed(p, path))
         r = write_mark(p, shown, ".wh..wh..opq", "");
-    if (r != 0 || (mount && (p->one_mount || !is_on_disk(fd))))
+    if (r != 0 || (mount && (p->how->one_mount || !is_on_disk(fd))))
         return r;
     return pack_inside(p, fd, shown, depth);
 }
@@ -311,29 +298,17 @@ static int pack(struct packing *p, const struct job_copy *c)
 int job_copy_out(const struct job_copy *c)
 {
     struct packing p = { .how = c,
-                         .tar = archive_write_new(),
-                         .links = archive_entry_linkresolver_new(),
-                         .one_mount = c->one_mount };
-    uint8_t packed[48];
-    int r = 0;
+                         .tar = job_tar_new(),
+                         .links = sw_allocated(archive_entry_linkresolver_new()) };
+    int r = c->diff || c->without ? read_list(&p) : 0;
 
-    if (p.tar == NULL || p.links == NULL ||
-        archive_write_set_format_pax_restricted(p.tar) != ARCHIVE_OK ||
-        archive_write_set_bytes_per_block(p.tar, 6 * TAR_BLOCK) != ARCHIVE_OK ||
-        archive_write_set_bytes_in_last_block(p.tar, TAR_BLOCK) != ARCHIVE_OK ||
-        archive_write_open(p.tar, NULL, NULL, write_out, NULL) != ARCHIVE_OK)
-        r = job_fail("out of memory");
-    if (r == 0 && (c->diff || c->without))
-        r = read_list(&p);
-    if (r == 0) {
-        archive_entry_linkresolver_set_strategy(p.links, ARCHIVE_FORMAT_TAR_PAX_RESTRICTED);
+    archive_entry_linkresolver_set_strategy(p.links, ARCHIVE_FORMAT_TAR_PAX_RESTRICTED);
+    if (r == 0)
         r = pack(&p, c);
-    }
     if (r == 0 && archive_write_close(p.tar) != ARCHIVE_OK)
         r = job_fail("write the archive: %s", archive_error_string(p.tar));
-    frame_pack_totals(&p.totals, packed);
     if (r == 0)
-        frame_write(1, FRAME_DONE, packed, sizeof(packed));
+        (void)job_done(&p.totals);
     archive_entry_linkresolver_free(p.links);
     archive_write_free(p.tar);
     sw_free(p.listed);

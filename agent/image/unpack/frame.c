@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "common/base/fd.h"
+#include "common/base/macro.h"
 
 static void put_le(uint8_t *p, uint64_t v, unsigned n)
 {
@@ -36,15 +37,14 @@ int frame_write(int fd, enum frame_type type, const void *payload, size_t len)
     return r < 0 ? r : sw_write_all(fd, payload, len);
 }
 
-int frame_head(const uint8_t head[5], enum frame_type *type, size_t *len, struct sw_err *err)
+int frame_write_data(int fd, const void *data, size_t len)
 {
-    *len = (size_t)get_le(head + 1, 4);
-    if (memchr("RAFDELOIUZX", head[0], 11) == NULL)
-        return sw_err_set(err, SW_E_PROTOCOL, "archive reader sent an unknown frame");
-    if (*len > FRAME_MAX)
-        return sw_err_set(err, SW_E_PROTOCOL, "archive reader sent a frame that is too long");
-    *type = (enum frame_type)head[0];
-    return 0;
+    int r = 0;
+
+    for (size_t at = 0; r == 0 && at < len; at += FRAME_MAX)
+        r = frame_write(fd, FRAME_DATA, (const char *)data + at,
+                        SW_MIN(len - at, (size_t)FRAME_MAX));
+    return r;
 }
 
 int frame_await(int fd, const struct frame_wait *wait, struct sw_err *err)
@@ -91,10 +91,15 @@ int frame_read(int fd, const struct frame_wait *wait, struct frame *out, struct 
     uint8_t head[5];
     int r = frame_read_bytes(fd, wait, head, sizeof(head), err);
 
-    if (r == 0)
-        r = frame_head(head, &out->type, &out->len, err);
-    if (r == 0)
-        r = frame_read_bytes(fd, wait, out->payload, out->len, err);
+    if (r < 0)
+        return r;
+    if (memchr("RAFDELOIUZX", head[0], 11) == NULL)
+        return sw_err_set(err, SW_E_PROTOCOL, "archive reader sent an unknown frame");
+    out->type = (enum frame_type)head[0];
+    out->len = (size_t)get_le(head + 1, 4);
+    if (out->len > FRAME_MAX)
+        return sw_err_set(err, SW_E_PROTOCOL, "archive reader sent a frame that is too long");
+    r = frame_read_bytes(fd, wait, out->payload, out->len, err);
     if (r == 0)
         out->payload[out->len] = '\0';
     return r;

@@ -42,6 +42,9 @@ struct frame {
 
 /** frame_write() - blocks. Return: 0 or -errno. */
 int frame_write(int fd, enum frame_type type, const void *payload, size_t len);
+/** frame_write_data() - write @len bytes as any number of FRAME_DATA. Return: 0 or -errno. */
+int frame_write_data(int fd, const void *data, size_t len);
+
 /* How a reader waits. */
 struct frame_wait {
     int cancel_fd;  /* becomes readable when the wait is to end; -1: never */
@@ -55,8 +58,6 @@ int frame_await(int fd, const struct frame_wait *wait, struct sw_err *err);
 int frame_read(int fd, const struct frame_wait *wait, struct frame *out, struct sw_err *err);
 /** frame_read_bytes() - exactly @n bytes, the same way. */
 int frame_read_bytes(int fd, const struct frame_wait *wait, void *p, size_t n, struct sw_err *err);
-/** frame_head() - check the 5 bytes before the payload. Return: 0; SW_E_PROTOCOL. */
-int frame_head(const uint8_t head[5], enum frame_type *type, size_t *len, struct sw_err *err);
 
 /** frame_write_file() - FRAME_FILE as PACK wants it. Return: 0 or -errno. */
 int frame_write_file(int fd, const char *path, uint64_t size);

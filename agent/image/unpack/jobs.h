@@ -45,6 +45,11 @@ int job_volume_list(const struct job_limits *limits, const char *path, bool recu
 
 /** job_fail() - report the last frame of a failure. Return: 1. */
 int job_fail(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
+struct frame_totals;
+/** job_done() - report the last frame of a success. Return: 0; 1 if the parent went away. */
+int job_done(const struct frame_totals *totals);
+/** job_tar_new() - a writer of a tar on JOB_OUT, for archive_write_free(). */
+struct archive *job_tar_new(void);
 /** job_alive() - tell that there is progress, unless that was told lately. */
 void job_alive(const struct job_limits *limits);
 

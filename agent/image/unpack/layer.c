@@ -262,8 +262,6 @@ static int remember_folder(struct unpack *u, const char *path, const struct time
         u->cap_folders = cap;
     }
     u->folders[u->n_folders].path = sw_strdup(path);
-    if (u->folders[u->n_folders].path == NULL)
-        return job_fail("out of memory");
     memcpy(u->folders[u->n_folders++].times, times, 2 * sizeof(*times));
     return 0;
 }
@@ -447,16 +445,9 @@ static int unpack_entries(struct unpack *u)
     return status;
 }
 
-static int report_adaptations(const struct unpack *u)
-{
-    const uint64_t counts[2] = { u->skipped_devices, u->unmapped_owners };
-
-    return counts[0] + counts[1] > 0 ? frame_write(1, FRAME_ADAPTED, counts, sizeof(counts)) : 0;
-}
-
 static int finish(struct unpack *u, bool plain)
 {
-    uint8_t packed[48];
+    const uint64_t counts[2] = { u->skipped_devices, u->unmapped_owners };
     const char *dir;
 
     if (!plain && input_finish(u->in, u->totals.sha256) < 0)
@@ -466,10 +457,9 @@ static int finish(struct unpack *u, bool plain)
     for (size_t it = 0; (dir = sw_map_next(&u->implied, &it)) != NULL;)
         if (frame_write(1, FRAME_IMPLIED, dir, strlen(dir)) < 0)
             return 1;
-    if (report_adaptations(u) < 0)
+    if (counts[0] + counts[1] > 0 && frame_write(1, FRAME_ADAPTED, counts, sizeof(counts)) < 0)
         return 1;
-    frame_pack_totals(&u->totals, packed);
-    return frame_write(1, FRAME_DONE, packed, sizeof(packed)) < 0;
+    return job_done(&u->totals);
 }
 
 static void unpack_fini(struct unpack *u)

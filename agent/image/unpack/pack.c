@@ -1,39 +1,24 @@
 /* SPDX-License-Identifier: Apache-2.0
  * pack.c - the files that frames bring, as a tar. */
 #include <string.h>
-#include <unistd.h>
 
 #include <archive.h>
 #include <archive_entry.h>
 
 #include "agent/image/unpack/frame.h"
 #include "agent/image/unpack/jobs.h"
-#include "common/base/fd.h"
-
-#define TAR_BLOCK 10240
-
-/* Never fails for libarchive, which leaks its buffers after a failed write (3.6): whoever read the
- * archive and went away is no one to report to, either. */
-static la_ssize_t write_out(struct archive *a, void *arg, const void *block, size_t n)
-{
-    (void)a;
-    (void)arg;
-    if (sw_write_all(JOB_OUT, block, n) < 0)
-        _exit(1);
-    return (la_ssize_t)n;
-}
+#include "common/base/alloc.h"
 
 static int begin_file(struct archive *a, const struct frame *f)
 {
-    struct archive_entry *e = archive_entry_new();
+    struct archive_entry *e;
     uint64_t size = 0;
     const char *path = frame_unpack_file(f, &size);
     int r;
 
-    if (e == NULL || path == NULL) {
-        archive_entry_free(e);
-        return job_fail(path == NULL ? "a file without a name" : "out of memory");
-    }
+    if (path == NULL)
+        return job_fail("a file without a name");
+    e = sw_allocated(archive_entry_new());
     archive_entry_set_pathname(e, path);
     archive_entry_set_filetype(e, AE_IFREG);
     archive_entry_set_perm(e, 0644);
@@ -68,17 +53,9 @@ static int pack_files(struct archive *a)
 
 int job_pack(void)
 {
-    struct archive *a = archive_write_new();
-    int r = 0;
+    struct archive *a = job_tar_new();
+    int r = pack_files(a);
 
-    /* padded as tar pads, but written by what a pipe holds */
-    if (a == NULL || archive_write_set_format_pax_restricted(a) != ARCHIVE_OK ||
-        archive_write_set_bytes_per_block(a, 6 * TAR_BLOCK) != ARCHIVE_OK ||
-        archive_write_set_bytes_in_last_block(a, TAR_BLOCK) != ARCHIVE_OK ||
-        archive_write_open(a, NULL, NULL, write_out, NULL) != ARCHIVE_OK)
-        r = job_fail("out of memory");
-    if (r == 0)
-        r = pack_files(a);
     if (r == 0 && archive_write_close(a) != ARCHIVE_OK)
         r = job_fail("write the archive: %s", archive_error_string(a));
     if (r == 0)

@@ -15,16 +15,6 @@
 
 #define PATH_LEN 4096
 
-/* Return: 0; 1 if the parent went away. */
-static int send_data(const void *data, size_t n)
-{
-    for (size_t at = 0; at < n; at += FRAME_MAX)
-        if (frame_write(1, FRAME_DATA, (const char *)data + at, SW_MIN(n - at, (size_t)FRAME_MAX)) <
-            0)
-            return 1;
-    return 0;
-}
-
 /* Counts @n more bytes of a file and sends them. With a NULL @data they are a hole. */
 static int add_data(struct input *in, const void *data, uint64_t n, uint64_t *bytes)
 {
@@ -34,9 +24,9 @@ static int add_data(struct input *in, const void *data, uint64_t n, uint64_t *by
     if (input_check_size(in, *bytes) < 0)
         return job_fail("%s", input_error(in));
     if (data != NULL)
-        return send_data(data, (size_t)n);
+        return frame_write_data(1, data, (size_t)n) < 0;
     for (; n > 0; n -= SW_MIN(n, (uint64_t)FRAME_MAX))
-        if (send_data(zeros, (size_t)SW_MIN(n, (uint64_t)FRAME_MAX)) != 0)
+        if (frame_write(1, FRAME_DATA, zeros, (size_t)SW_MIN(n, (uint64_t)FRAME_MAX)) < 0)
             return 1;
     return 0;
 }
@@ -101,15 +91,6 @@ static int send_entry(struct input *in, struct archive_entry *e, uint64_t *bytes
     return 0;
 }
 
-static int send_done(uint64_t bytes, uint64_t entries)
-{
-    struct frame_totals t = { .bytes = bytes, .entries = entries };
-    uint8_t packed[48];
-
-    frame_pack_totals(&t, packed);
-    return frame_write(1, FRAME_DONE, packed, sizeof(packed)) < 0;
-}
-
 int job_split(const struct job_limits *limits)
 {
     struct input *in = input_open(limits, INPUT_DECOMPRESS);
@@ -129,7 +110,7 @@ int job_split(const struct job_limits *limits)
             status = send_entry(in, e, &bytes);
     }
     if (status == 0)
-        status = send_done(bytes, entries);
+        status = job_done(&(struct frame_totals){ .bytes = bytes, .entries = entries });
     input_close(in);
     return status;
 }
@@ -145,7 +126,8 @@ int job_inflate(const struct job_limits *limits)
     for (ssize_t n; status == 0 && (n = input_read(in, &block)) != 0;)
         status = n < 0 ? job_fail("%s", input_error(in)) : add_data(in, block, (uint64_t)n, &bytes);
     if (status == 0)
-        status = frame_write(1, FRAME_END, NULL, 0) < 0 || send_done(bytes, 1) != 0;
+        status = frame_write(1, FRAME_END, NULL, 0) < 0 ||
+                 job_done(&(struct frame_totals){ .bytes = bytes, .entries = 1 }) != 0;
     input_close(in);
     return status;
 }

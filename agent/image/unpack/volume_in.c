@@ -405,7 +405,6 @@ static void reader_fini(struct reader *x)
 int job_volume_in(const struct job_limits *limits, const char *only)
 {
     SW_CLEANUP(reader_fini) struct reader x = { .limits = limits, .only = only };
-    uint8_t packed[48];
 
     sw_list_init(&x.directories);
     x.root = openat(AT_FDCWD, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -415,6 +414,5 @@ int job_volume_in(const struct job_limits *limits, const char *only)
     x.tar = x.in != NULL ? input_tar(x.in) : NULL;
     if (x.tar == NULL || extract_all(&x) != 0 || finish_directories(&x) != 0)
         return 1;
-    frame_pack_totals(&x.totals, packed);
-    return frame_write(1, FRAME_DONE, packed, sizeof(packed)) < 0;
+    return job_done(&x.totals);
 }

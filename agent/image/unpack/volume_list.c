@@ -63,13 +63,11 @@ int job_volume_list(const struct job_limits *limits, const char *path, bool recu
     struct input *in = input_open(limits, INPUT_WHOLE);
     const int r =
         in != NULL && input_tar(in) != NULL ? read_entries(in, path, recursive, &list) : 1;
-    uint8_t packed[48];
 
     input_close(in);
     if (r != 0)
         return r;
     if (sw_buf_failed(&list) || sw_write_all(JOB_OUT, sw_buf_str(&list), list.len) < 0)
         return job_fail("cannot write the list");
-    frame_pack_totals(&(struct frame_totals){ 0 }, packed);
-    return frame_write(1, FRAME_DONE, packed, sizeof(packed)) < 0;
+    return job_done(&(struct frame_totals){ 0 });
 }

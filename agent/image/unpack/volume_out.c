@@ -8,14 +8,12 @@
  *
  * The end-of-archive marker is not written here. swarmd adds it when it has checked that the volume
  * was not removed and that its users were paused all the time. */
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <poll.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -25,6 +23,8 @@
 #include "common/base/fd.h"
 #include "common/base/macro.h"
 #include "common/base/map.h"
+#include "common/base/strs.h"
+#include "common/io/file.h"
 #include "common/pax/file.h"
 
 #define OUTPUT_BYTES  65536u /* written at once */
@@ -196,16 +196,6 @@ static int write_symlink(struct writer *w, const struct stat *st)
     return write_header(w, &(struct pax_entry){ .st = st, .link = target });
 }
 
-static int is_child(const struct dirent *d)
-{
-    return strcmp(d->d_name, ".") != 0 && strcmp(d->d_name, "..") != 0;
-}
-
-static int by_name(const struct dirent **a, const struct dirent **b)
-{
-    return strcmp((*a)->d_name, (*b)->d_name);
-}
-
 static int write_any(struct writer *w);
 
 /* One byte of the path stays free, for the slash after the name of a directory. */
@@ -222,22 +212,20 @@ static int write_child(struct writer *w, size_t at, const char *name)
 /* The names are sorted, so that an unchanged volume gives the same archive. */
 static int write_directory(struct writer *w, const struct stat *st)
 {
+    SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
     const size_t at = strlen(w->path) + 1;
-    struct dirent **children = NULL;
-    int n;
-    int r;
+    int fd, r;
 
     memcpy(w->path + at - 1, "/", 2);
-    n = scandir(w->path, &children, is_child, by_name);
-    if (n < 0)
+    fd = open(w->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    r = fd < 0 ? -errno : sw_dir_names(fd, &names);
+    sw_close_ptr(&fd);
+    errno = -r;
+    if (r < 0)
         return has_vanished() ? 0 : fail_file(w, "read the directory");
     r = write_header(w, &(struct pax_entry){ .st = st });
-    for (int i = 0; i < n; i++) {
-        if (r == 0)
-            r = write_child(w, at, children[i]->d_name);
-        free(children[i]);
-    }
-    free(children);
+    for (size_t i = 0; r == 0 && i < names.n; i++)
+        r = write_child(w, at, names.v[i]);
     return r;
 }
 
@@ -271,11 +259,9 @@ static void writer_fini(struct writer *w)
 int job_volume_out(void)
 {
     SW_CLEANUP(writer_fini) struct writer w = { .path = "." };
-    uint8_t packed[48];
 
     sw_map_init(&w.linked);
     if (write_any(&w) != 0 || flush(&w, 1) != 0)
         return 1;
-    frame_pack_totals(&w.totals, packed);
-    return frame_write(1, FRAME_DONE, packed, sizeof(packed)) < 0;
+    return job_done(&w.totals);
 }

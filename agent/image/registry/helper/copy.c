@@ -11,16 +11,6 @@
 
 #define DOCUMENT_MAX ((size_t)4 << 20)
 
-static int on_text(void *arg, const void *data, size_t n)
-{
-    struct sw_buf *b = arg;
-
-    if (b->len + n > DOCUMENT_MAX)
-        return -1;
-    sw_buf_add(b, data, n);
-    return 0;
-}
-
 /* With a NULL @document, only checks that the manifest exists. @type receives its media type. */
 static int get(struct lane *l, const struct request *o, const char *repo, const char *from,
                struct sw_buf *document, char type[256], struct sw_err *err)
@@ -33,12 +23,11 @@ static int get(struct lane *l, const struct request *o, const char *repo, const 
                            .also = from,
                            .actions = SERVE_PUSH,
                            .file = -1,
-                           .take = document != NULL ? on_text : NULL,
-                           .arg = document };
+                           .text = document,
+                           .text_max = DOCUMENT_MAX };
     int r = lane_ask(l, &c, err);
 
     (void)snprintf(type, 256, "%s", c.http_client.media_type);
-    lane_call_fini(&c);
     return r;
 }
 
@@ -53,10 +42,8 @@ static int put(struct lane *l, const struct request *o, const struct sw_buf *doc
                            .actions = SERVE_PUSH,
                            .form = sw_buf_str(document),
                            .file = -1 };
-    int r = lane_ask(l, &c, err);
 
-    lane_call_fini(&c);
-    return r;
+    return lane_ask(l, &c, err);
 }
 
 static int mount(struct lane *l, const struct request *o, const json_t *blob, const char *from,

@@ -4,7 +4,6 @@
 #include <dirent.h>
 #include <errno.h>
 #include <netdb.h>
-#include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -20,6 +19,7 @@
 #include "common/base/macro.h"
 #include "common/base/text.h"
 #include "common/io/file.h"
+#include "common/io/hostport.h"
 
 #define HUB        "docker.io"
 #define HUB_HOST   "registry-1.docker.io"
@@ -272,24 +272,10 @@ int endpoints_open(struct endpoints *s, const json_t *setup, struct sw_err *err)
 
 /* ---- insecure registries, after dropping privileges ------------------------------------------ */
 
-static struct sw_ip address_of(const struct sockaddr *sa)
-{
-    struct sw_ip ip = { 0 };
-
-    if (sa->sa_family == AF_INET) {
-        ip.len = 4;
-        memcpy(ip.b, &((const struct sockaddr_in *)(const void *)sa)->sin_addr, 4);
-    } else if (sa->sa_family == AF_INET6) {
-        ip.len = 16;
-        memcpy(ip.b, &((const struct sockaddr_in6 *)(const void *)sa)->sin6_addr, 16);
-    }
-    return ip;
-}
-
 static bool is_within(const struct addrinfo *all, struct sw_prefix p)
 {
     for (const struct addrinfo *a = all; a != NULL; a = a->ai_next)
-        if (sw_prefix_has(p, address_of(a->ai_addr)))
+        if (sw_prefix_has(p, sw_ip_of_sockaddr(a->ai_addr)))
             return true;
     return false;
 }
@@ -301,7 +287,7 @@ static bool is_loopback(const struct addrinfo *all, bool every)
     size_t n = 0, local = 0;
 
     for (const struct addrinfo *a = all; a != NULL; a = a->ai_next, n++) {
-        const struct sw_ip ip = address_of(a->ai_addr);
+        const struct sw_ip ip = sw_ip_of_sockaddr(a->ai_addr);
 
         local += (ip.len == 4 && ip.b[0] == 127) || sw_ip_equal(ip, ipv6);
     }

@@ -23,9 +23,11 @@
 #define WAIT_MAX_MS   15000
 #define WAIT_ASKED_S  60 /* a longer Retry-After fails the request instead */
 
-void lane_call_fini(struct lane_call *c)
+const char *lane_next_page(const struct lane *l, const struct lane_call *c)
 {
-    sw_buf_fini(&c->http_client.refusal);
+    return http_same_server(c->http_client.where, l->endpoints->ends[l->end].url)
+               ? c->http_client.where
+               : "";
 }
 
 void lane_forget(struct lane *l)
@@ -180,6 +182,11 @@ static int on_take(void *arg, const void *data, size_t n)
         sw_backoff_reset(&a->pause);
     }
     a->lane->reported_ns = sw_mono_ns();
+    if (n > drop && a->call->text != NULL) {
+        if (a->call->text->len + n - drop > a->call->text_max)
+            return -1;
+        sw_buf_add(a->call->text, p + drop, n - drop);
+    }
     return n == drop || a->call->take == NULL ? 0 : a->call->take(a->call->arg, p + drop, n - drop);
 }
 
@@ -302,11 +309,8 @@ int lane_ask(struct lane *l, struct lane_call *c, struct sw_err *err)
     int r;
 
     sw_backoff_init(&a.pause, WAIT_FIRST_MS, WAIT_MAX_MS);
-    do {
-        r = ask_once(&a, err);
-        if (r == 0)
-            return 0;
-        r = handle_failure(&a, r, err);
-    } while (r == 0);
-    return token_explain(l, c, r, err);
+    while ((r = ask_once(&a, err)) != 0 && (r = handle_failure(&a, r, err)) == 0)
+        continue;
+    sw_buf_fini(&c->http_client.refusal);
+    return r == 0 ? 0 : token_explain(l, c, r, err);
 }

@@ -48,9 +48,11 @@ struct lane_call {
     /** take() - as http_client_call.take. No byte is delivered twice, even after a retry. */
     int (*take)(void *arg, const void *data, size_t n);
     void *arg;
-    char **refresh; /* receives a refresh token if the server issues one; may be NULL */
-    bool once;      /* do not retry transient failures; the caller handles them */
-    struct http_client_call http_client; /* the last response; needs lane_call_fini() */
+    struct sw_buf *text; /* if not NULL, receives the body in place of take() */
+    size_t text_max;     /* a longer body fails the call with SW_E_CANCELED */
+    char **refresh;      /* receives a refresh token if the server issues one; may be NULL */
+    bool once;           /* do not retry transient failures; the caller handles them */
+    struct http_client_call http_client; /* the last response, without its refusal */
 };
 
 /** lane_ask() - make a request, and block until it has succeeded or finally failed
@@ -60,7 +62,9 @@ struct lane_call {
  * connection to the registry could be established; SW_E_UNAVAILABLE; SW_E_DEADLINE; SW_E_PROTOCOL;
  * SW_E_CANCELED. */
 int lane_ask(struct lane *l, struct lane_call *c, struct sw_err *err);
-void lane_call_fini(struct lane_call *c);
+/** lane_next_page() - the URL of the page after the response to @c, borrowed from @c; "" if there is
+ * none on the same server. */
+const char *lane_next_page(const struct lane *l, const struct lane_call *c);
 /** lane_forget() - discard the authorization, because the next request needs a wider scope. */
 void lane_forget(struct lane *l);
 /** lane_skip_mirrors() - use only the registry itself from now on. */
@@ -73,8 +77,6 @@ int lane_report_alive(struct lane *l);
  * l->pass.
  * Return: 0; SW_E_UNAUTHORIZED; an error from the token server. */
 int token_get(struct lane *l, const struct lane_call *c, struct sw_err *err);
-/** token_login_is_refused() - true if @c is a pull, and is anonymous because the login was refused. */
-bool token_login_is_refused(const struct lane_call *c);
 /** token_explain() - report the refused login in @err if it may have caused the failure @r of @c.
  * Return: the error. */
 int token_explain(struct lane *l, const struct lane_call *c, int r, struct sw_err *err);

@@ -19,31 +19,17 @@
 #define PAGE       "1000"
 #define PAGES_MAX  100
 
-static int on_text(void *arg, const void *data, size_t n)
-{
-    struct sw_buf *b = arg;
-
-    if (b->len + n > ANSWER_MAX)
-        return -1;
-    sw_buf_add(b, data, n);
-    return 0;
-}
-
 /* @next receives the URL of the next page, or "" after the last one. */
 static int ask(struct lane *l, const char *path, json_t **out, char next[HTTP_URL_MAX],
                struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     struct lane_call c = {
-        .method = "GET", .path = path, .file = -1, .take = on_text, .arg = &text
+        .method = "GET", .path = path, .file = -1, .text = &text, .text_max = ANSWER_MAX
     };
     int r = lane_ask(l, &c, err);
 
-    (void)snprintf(next, HTTP_URL_MAX, "%s",
-                   http_same_server(c.http_client.where, l->endpoints->ends[l->end].url)
-                       ? c.http_client.where
-                       : "");
-    lane_call_fini(&c);
+    (void)snprintf(next, HTTP_URL_MAX, "%s", lane_next_page(l, &c));
     if (r < 0)
         return r;
     *out = json_loadb(sw_buf_str(&text), text.len, 0, NULL);
@@ -74,12 +60,8 @@ static int by_index(struct lane *l, const struct request *o, struct sw_err *err)
     char next[HTTP_URL_MAX];
     json_t *answer = NULL;
     const json_t *results;
-    int r;
+    int r = ask(l, path, &answer, next, err);
 
-    /* avoid a mirror's TLS settings, which may be insecure */
-    while (hub && l->endpoints->ends[l->end].mirror)
-        l->end++;
-    r = ask(l, path, &answer, next, err);
     results = json_object_get(answer, "results");
     for (size_t i = 0; r == 0 && i < json_array_size(results); i++)
         r = send_result(l, json_array_get(results, i), err);

@@ -13,6 +13,7 @@
 #include "common/base/macro.h"
 #include "common/base/time.h"
 #include "common/io/unixsock.h"
+#include "common/json/member.h"
 
 #define MANIFEST_MAX ((size_t)4 << 20)
 #define TAGS_MAX     ((size_t)8 << 20)
@@ -26,22 +27,13 @@ struct pass_on {
 static int on_piece(void *arg, const void *data, size_t n)
 {
     struct pass_on *p = arg;
-    const char *at = data;
 
     if (n > p->left) {
         p->exceeded = true;
         return -1;
     }
     p->left -= n;
-    while (n > 0) {
-        size_t piece = SW_MIN(n, (size_t)FRAME_MAX);
-
-        if (frame_write(p->lane->report, FRAME_DATA, at, piece) < 0)
-            return -1;
-        at += piece;
-        n -= piece;
-    }
-    return 0;
+    return frame_write_data(p->lane->report, data, n);
 }
 
 static int too_large(const struct pass_on *p, uint64_t limit, const char *what, struct sw_err *err)
@@ -70,7 +62,6 @@ static int do_manifest(struct lane *l, const struct request *o, json_t *out, str
     if (r < 0)
         r = too_large(&to, MANIFEST_MAX, "the manifest", err);
     (void)json_object_set_new(out, "type", json_string(c.http_client.media_type));
-    lane_call_fini(&c);
     return r;
 }
 
@@ -91,7 +82,6 @@ static int do_resolve(struct lane *l, const struct request *o, json_t *out, stru
     int r = lane_ask(l, &c, err);
 
     (void)json_object_set_new(out, "digest", json_string(r == 0 ? c.http_client.digest : ""));
-    lane_call_fini(&c);
     if (r == SW_E_UNAUTHORIZED && l->pass == NULL)
         return r;
     return r == SW_E_CANCELED || r == SW_E_DEADLINE || r == -EHOSTUNREACH ? r : 0;
@@ -111,23 +101,9 @@ static int do_blob(struct lane *l, const struct request *o, json_t *out, struct 
                            .size = o->size,
                            .take = on_piece,
                            .arg = &to };
-    int r = lane_ask(l, &c, err);
 
     (void)out;
-    if (r < 0)
-        r = too_large(&to, o->size, o->what, err);
-    lane_call_fini(&c);
-    return r;
-}
-
-static int on_text(void *arg, const void *data, size_t n)
-{
-    struct sw_buf *b = arg;
-
-    if (b->len + n > TAGS_MAX)
-        return -1;
-    sw_buf_add(b, data, n);
-    return 0;
+    return lane_ask(l, &c, err) < 0 ? too_large(&to, o->size, o->what, err) : 0;
 }
 
 static int send_tags(struct lane *l, const struct sw_buf *text, struct sw_err *err)
@@ -163,17 +139,13 @@ static int do_tags(struct lane *l, const struct request *o, json_t *out, struct 
                                .repo = o->repo,
                                .actions = "pull",
                                .file = -1,
-                               .take = on_text,
-                               .arg = &text };
+                               .text = &text,
+                               .text_max = TAGS_MAX };
 
         r = lane_ask(l, &c, err);
         if (r == 0)
             r = send_tags(l, &text, err);
-        lane_call_fini(&c);
-        (void)snprintf(path, sizeof(path), "%s",
-                       http_same_server(c.http_client.where, l->endpoints->ends[l->end].url)
-                           ? c.http_client.where
-                           : "");
+        (void)snprintf(path, sizeof(path), "%s", lane_next_page(l, &c));
     }
     return r;
 }
@@ -190,7 +162,36 @@ static int do_login(struct lane *l, const struct request *o, json_t *out, struct
     (void)o;
     (void)json_object_set_new(out, "identity", json_string(refresh != NULL ? refresh : ""));
     sw_free(refresh);
-    lane_call_fini(&c);
+    return r;
+}
+
+/* Posts a message to the webhook @o->what. The request also has "headers" and "body". */
+static int do_post(struct lane *l, const struct request *o, json_t *out, struct sw_err *err)
+{
+    struct http_client_post p = { .url = o->what,
+                                  .headers = json_object_get(o->all, "headers"),
+                                  .body = json_string_value(json_object_get(o->all, "body")) };
+
+    if (p.url == NULL || p.body == NULL)
+        return sw_err_set(err, SW_E_PROTOCOL, "the request has no URL or no body");
+    if (http_client_post(&l->http_client, l->endpoints, &p, err) < 0)
+        return err->code;
+    (void)json_object_set_new(out, "status", json_integer(p.status));
+    (void)json_object_set_new(out, "retry_after", json_integer(p.retry_after_s));
+    return 0;
+}
+
+/* Downloads the URL @o->what from any web server, for ADD and remote build contexts. */
+static int do_get(struct lane *l, const struct request *o, json_t *out, struct sw_err *err)
+{
+    struct pass_on to = { .lane = l, .left = UINT64_MAX };
+    struct lane_call c = {
+        .method = "GET", .path = o->what, .file = -1, .take = on_piece, .arg = &to
+    };
+    int r = lane_ask(l, &c, err);
+
+    (void)json_object_set_new(out, "modified", json_integer(c.http_client.modified_s));
+    (void)json_object_set_new(out, "type", json_string(c.http_client.media_type));
     return r;
 }
 
@@ -208,20 +209,13 @@ static const struct {
     { "upload", upload_blob, false },
     { "put", upload_manifest, false },
     { "copy", copy_manifest, false },
-    { "search", search, false },
+    { "search", search, false }, /* a mirror's TLS settings may be insecure */
     { "clone", clone_repository, false },
-    { "get", download_file, false },
-    { "post", post_message, false },
+    { "get", do_get, false },
+    { "post", do_post, false },
 };
 
 /* ---- dispatch -------------------------------------------------------------------------------- */
-
-static void take_text(char out[CHALLENGE_TEXT_MAX], const json_t *pass, const char *key)
-{
-    const char *text = json_string_value(json_object_get(pass, key));
-
-    (void)snprintf(out, CHALLENGE_TEXT_MAX, "%s", text != NULL ? text : "");
-}
 
 /* Adopts the endpoint and authorization that another lane has established. */
 static void take_pass(struct lane *l, const json_t *pass)
@@ -236,8 +230,8 @@ static void take_pass(struct lane *l, const json_t *pass)
     l->answered = true;
     l->pass = sw_strdup(text);
     l->renew_ns = json_integer_value(json_object_get(pass, "renew_ns"));
-    take_text(l->challenge.realm, pass, "realm");
-    take_text(l->challenge.service, pass, "service");
+    (void)snprintf(l->challenge.realm, CHALLENGE_TEXT_MAX, "%s", sw_json_text(pass, "realm"));
+    (void)snprintf(l->challenge.service, CHALLENGE_TEXT_MAX, "%s", sw_json_text(pass, "service"));
 }
 
 static void give_pass(const struct lane *l, json_t *out)

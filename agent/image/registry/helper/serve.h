@@ -26,11 +26,8 @@ struct request {
     uint64_t size;
     int file; /* -1: none */
 };
-/* download.c, clone.c: @what is a URL, and @repo is the git ref. */
-int download_file(struct lane *l, const struct request *o, json_t *out, struct sw_err *err);
+/* clone.c: @what is a URL, and @repo is the git ref. */
 int clone_repository(struct lane *l, const struct request *o, json_t *out, struct sw_err *err);
-/** post_message() - @o->what is the URL; the request also has "headers" and "body". */
-int post_message(struct lane *l, const struct request *o, json_t *out, struct sw_err *err);
 int upload_has(struct lane *l, const struct request *o, json_t *out, struct sw_err *err);
 int upload_blob(struct lane *l, const struct request *o, json_t *out, struct sw_err *err);
 int upload_manifest(struct lane *l, const struct request *o, json_t *out, struct sw_err *err);

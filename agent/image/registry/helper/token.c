@@ -54,7 +54,7 @@ static char *basic(const struct endpoints *s)
     if (s->user == NULL)
         return NULL;
     pair = sw_asprintf("%s:%s", s->user, s->password != NULL ? s->password : "");
-    text = sw_allocated(sw_base64_encode((const uint8_t *)pair, strlen(pair)));
+    text = sw_base64_encode((const uint8_t *)pair, strlen(pair));
     return sw_asprintf("Basic %s", text);
 }
 
@@ -253,7 +253,8 @@ static void keep_refusal(const struct lane *l, const struct sw_err *err)
         sw_free(refusal);
 }
 
-bool token_login_is_refused(const struct lane_call *c)
+/* Whether @c is a pull, and is anonymous because the login was refused. */
+static bool token_login_is_refused(const struct lane_call *c)
 {
     return is_pull(c) && login_refusal != NULL;
 }

@@ -25,10 +25,8 @@ static int find_blob(struct lane *l, const char *repo, const char *digest, struc
     struct lane_call c = {
         .method = "HEAD", .path = path, .repo = repo, .actions = SERVE_PUSH, .file = -1
     };
-    int r = lane_ask(l, &c, err);
 
-    lane_call_fini(&c);
-    return r;
+    return lane_ask(l, &c, err);
 }
 
 /* A refusal of the HEAD request has no body. The POST that follows gets the registry's reason. */
@@ -66,7 +64,6 @@ static int post_upload(struct lane *l, const char *repo, const char *digest, con
     if (r == 0 && !mounted && c.http_client.where[0] == '\0')
         r = sw_err_set(err, SW_E_PROTOCOL, "the registry returned no upload location");
     (void)snprintf(where, HTTP_URL_MAX, "%s", mounted ? "" : c.http_client.where);
-    lane_call_fini(&c);
     return r;
 }
 
@@ -108,7 +105,6 @@ static int send_rest(struct lane *l, const struct request *o, struct gzip_stream
 
     if (r == 0)
         follow(where, &c);
-    lane_call_fini(&c);
     return r;
 }
 
@@ -128,7 +124,6 @@ static int finish(struct lane *l, const char *repo, const char *digest, const ch
     int r = lane_ask(l, &c, err);
     struct sw_err ignored;
 
-    lane_call_fini(&c);
     /* A gateway may give up while the registry behind it completes the commit. */
     return r == SW_E_UNAVAILABLE && find_blob(l, repo, digest, &ignored) == 0 ? 0 : r;
 }
@@ -150,7 +145,6 @@ static int ask_received(struct lane *l, const struct request *o, uint64_t *at,
         *at = c.http_client.received;
         follow(where, &c);
     }
-    lane_call_fini(&c);
     return r;
 }
 
@@ -229,9 +223,7 @@ int upload_manifest(struct lane *l, const struct request *o, json_t *out, struct
                            .actions = SERVE_PUSH,
                            .file = o->file,
                            .file_size = o->size };
-    int r = lane_ask(l, &c, err);
 
     (void)out;
-    lane_call_fini(&c);
-    return r;
+    return lane_ask(l, &c, err);
 }
