@@ -13,6 +13,7 @@
 #include "common/base/alloc.h"
 #include "common/crypto/secret.h"
 #include "common/dockerfile/config.h"
+#include "common/json/member.h"
 
 void stage_work_fini(struct stage_work *w)
 {
@@ -58,10 +59,7 @@ json_t *build_layers(const json_t *image)
 
 const char *stage_config(const struct stage_work *w, const char *key)
 {
-    const char *value =
-        json_string_value(json_object_get(json_object_get(w->image, "config"), key));
-
-    return value != NULL ? value : "";
+    return sw_json_text(json_object_get(w->image, "config"), key);
 }
 
 int build_document(const struct builds *all, const char *id, json_t **out, struct sw_err *err)

@@ -48,8 +48,7 @@ static void remove_dir(void *arg)
  * start. */
 void builds_remove_dir(const struct builds *all, char *dir)
 {
-    if (dir != NULL)
-        sw_work_queue(all->o.loop, SW_WORK_BULK, remove_dir, sw_free, dir);
+    sw_work_queue(all->o.loop, SW_WORK_BULK, remove_dir, sw_free, dir);
 }
 
 /* ---- the node's builds ----------------------------------------------------------------------- */
@@ -132,7 +131,7 @@ static void options_fini(struct build_options *o)
     build_options_fini(o);
 }
 
-static void build_free(struct build *b)
+void build_cancel(struct build *b)
 {
     sw_list_del(&b->link);
     if (b->context != NULL)
@@ -172,18 +171,13 @@ bool build_waited(struct build *b)
     return false;
 }
 
-void build_cancel(struct build *b)
-{
-    build_free(b);
-}
-
 void build_fail(struct build *b, const struct sw_err *err, int code)
 {
     const struct build_events *events = b->events;
     struct sw_err copy = *err;
     void *arg = b->arg;
 
-    build_free(b);
+    build_cancel(b);
     events->done(arg, NULL, &copy, code);
 }
 
@@ -194,7 +188,7 @@ void build_done(struct build *b, const char *image)
     void *arg = b->arg;
 
     memcpy(id, image, sizeof(id));
-    build_free(b);
+    build_cancel(b);
     events->done(arg, id, NULL, 0);
 }
 
@@ -349,7 +343,7 @@ int build_start(struct build **out, struct builds *all, const struct build_optio
     if (r == 0 && sent)
         r = build_begin_context(b, err);
     if (r < 0) {
-        build_free(b);
+        build_cancel(b);
         return r;
     }
     sw_turn_ask(&all->turn);

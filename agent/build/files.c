@@ -90,18 +90,13 @@ static void on_settled(const struct sw_err *err, void *arg)
         log_warn("cannot store the image of a kept build container error=%s", err->msg);
 }
 
-/* The images of steps are normally written when the build succeeds, but a kept container needs its
- * image after a crash of swarmd in any case. */
-static void settle_images(struct image_store *images)
-{
-    (void)image_settle(images, on_settled, NULL);
-}
-
 static void end_run(struct stage_work *w, bool failed)
 {
     w->report.kept = keeps_container(w, failed) && run_keep(w->run, w->b->all->o.standalone_table);
+    /* The images of steps are normally written when the build succeeds, but a kept container needs
+     * its image after a crash of swarmd in any case. */
     if (w->report.kept)
-        settle_images(w->b->all->o.images);
+        (void)image_settle(w->b->all->o.images, on_settled, NULL);
     else if (w->run != NULL)
         run_end(w->run);
     w->run = NULL;
@@ -151,7 +146,11 @@ static void keep_files(struct stage_work *w, char *upper)
 
 static void on_started(void *arg, const char *id)
 {
-    build_report_running(arg, id);
+    struct stage_work *w = arg;
+
+    w->report.container = id;
+    w->b->events->step(w->b->arg, &w->report, STEP_RUNNING);
+    w->report.container = NULL;
 }
 
 static void on_output(void *arg, int stream, const void *p, size_t len)

@@ -16,7 +16,7 @@
 #include <jansson.h>
 
 #include "agent/build/build.h"
-#include "agent/build/run_files.h"
+#include "agent/build/run.h"
 #include "agent/image/image.h"
 #include "agent/image/platform.h"
 #include "common/base/list.h"
@@ -175,7 +175,7 @@ struct build {
 /* build.c */
 /** build_begin_context() - start extracting the tarball that build_context() supplies. */
 int build_begin_context(struct build *b, struct sw_err *err);
-/** builds_remove_dir() - remove @dir in the background. @dir is owned and may be NULL. */
+/** builds_remove_dir() - remove @dir in the background. @dir is owned. */
 void builds_remove_dir(const struct builds *all, char *dir);
 /** build_fail() - free the build and report @err. @code is the failed command's exit code, or 0. */
 void build_fail(struct build *b, const struct sw_err *err, int code);
@@ -251,7 +251,6 @@ int squash_start(struct stage_work *w, squash_done *done, struct sw_err *err);
 void build_report_global_args(struct build *b);
 /** build_report_begin() - @in is the instruction as written, before expansion. */
 void build_report_begin(struct stage_work *w, const struct instruction *in);
-void build_report_running(struct stage_work *w, const char *container);
 /** build_report_end() - @image is the stage's image so far, or NULL if unchanged. */
 void build_report_end(struct stage_work *w, enum build_step_state state, const char *image);
 /** build_report_export() - start the step "exporting to image" if @image is NULL, otherwise end

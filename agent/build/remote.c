@@ -87,10 +87,14 @@ static struct remote *find(const struct build *b, const char *word)
     return NULL;
 }
 
-static struct remote *add(struct build *b, const char *word)
+/* Starts the download of @word, unless the build has done so before. */
+static struct remote *get(struct build *b, const char *word)
 {
-    struct remote *m = sw_calloc(1, sizeof(*m));
+    struct remote *m = find(b, word);
 
+    if (m != NULL)
+        return m;
+    m = sw_calloc(1, sizeof(*m));
     m->b = b;
     sw_list_push_back(&b->remotes, &m->link);
     m->word = sw_strdup(word);
@@ -106,6 +110,8 @@ static int check(const struct stage_work *w, const struct remote *m, struct sw_e
 {
     const char *sum = instruction_flag(&w->in, "checksum");
 
+    if (m->ask != NULL)
+        return BUILD_WAIT;
     if (m->err.code != 0) {
         *err = m->err;
         return sw_err_wrap(err, "ADD %s", sw_shown_url(m->word).s);
@@ -115,15 +121,6 @@ static int check(const struct stage_work *w, const struct remote *m, struct sw_e
         return 0;
     return sw_err_set(err, SW_E_INVALID, "ADD %s: digest mismatch %s: %s", sw_shown_url(m->word).s,
                       m->got, sum);
-}
-
-static int need(struct stage_work *w, const char *word, struct sw_err *err)
-{
-    struct remote *m = find(w->b, word);
-
-    if (m == NULL)
-        m = add(w->b, word);
-    return m->ask != NULL ? BUILD_WAIT : check(w, m, err);
 }
 
 int remotes_find(struct stage_work *w, struct sw_err *err)
@@ -138,7 +135,7 @@ int remotes_find(struct stage_work *w, struct sw_err *err)
         if (address_kind(args->v[i]) == ADDRESS_NONE)
             continue;
         remote++;
-        r = need(w, args->v[i], err);
+        r = check(w, get(w->b, args->v[i]), err);
     }
     if (remote > 0 && instruction_flag(&w->in, "checksum") == NULL && w->b->events->source != NULL)
         w->b->events->source(w->b->arg, NULL, NULL);
@@ -259,9 +256,7 @@ int remote_context(struct build *b, struct sw_err *err)
     if (address_kind(word) == ADDRESS_NONE)
         return sw_err_set(err, SW_E_INVALID, "the remote context is not a URL: %s",
                           sw_shown_url(word).s);
-    m = find(b, word);
-    if (m == NULL)
-        m = add(b, word);
+    m = get(b, word);
     if (m->ask != NULL)
         return BUILD_WAIT;
     if (m->err.code != 0) {

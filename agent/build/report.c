@@ -61,13 +61,6 @@ void build_report_begin(struct stage_work *w, const struct instruction *in)
     b->events->step(b->arg, &w->report, STEP_STARTED);
 }
 
-void build_report_running(struct stage_work *w, const char *container)
-{
-    w->report.container = container;
-    w->b->events->step(w->b->arg, &w->report, STEP_RUNNING);
-    w->report.container = NULL;
-}
-
 void build_report_end(struct stage_work *w, enum build_step_state state, const char *image)
 {
     struct build_step report = w->report;

@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "agent/build/run_files.h"
+#include "agent/sandbox/container.h"
 #include "common/base/err.h"
 #include "common/base/list.h"
 #include "swarm/v1/container.pb-c.h"
@@ -15,6 +15,17 @@ struct ctr_table;
 struct run; /* opaque */
 struct standalone_table;
 struct uv_loop_s;
+
+/* Files that a command gets in memory only: secrets, and here-documents that are scripts. They are
+ * never written to a layer, the cache or the disk. */
+struct run_files { /* {0} is empty */
+    struct container_file *v;
+    size_t n;
+};
+
+/** run_files_add() - @file: copied. Return: 0; -ENOMEM. */
+int run_files_add(struct run_files *f, const struct container_file *file, struct sw_err *err);
+void run_files_fini(struct run_files *f); /* wipes their content */
 
 struct run_events {
     void (*started)(void *arg, const char *id);

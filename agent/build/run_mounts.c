@@ -16,6 +16,7 @@
 #include "agent/build/priv.h"
 #include "agent/sandbox/core/inroot.h"
 #include "common/base/alloc.h"
+#include "common/base/path.h"
 #include "common/dockerfile/mount.h"
 #include "common/io/file.h"
 #include "proto/label_list.h"
@@ -157,13 +158,6 @@ static int add_cache(struct stage_work *w, const struct run_mount *o, Swarm__V1_
     return 0;
 }
 
-static const char *last_name(const char *path)
-{
-    const char *slash = path != NULL ? strrchr(path, '/') : NULL;
-
-    return slash != NULL ? slash + 1 : (path != NULL ? path : "");
-}
-
 static int keep_secret(struct stage_work *w, const struct run_mount *o, const char *target,
                        const struct question *q, struct sw_err *err)
 {
@@ -180,9 +174,12 @@ static int keep_secret(struct stage_work *w, const struct run_mount *o, const ch
 static int add_secret(struct mounting *a, const struct run_mount *o, const char *target,
                       struct sw_err *err)
 {
-    const char *id = o->source != NULL ? o->source : (o->id != NULL ? o->id : last_name(target));
+    const char *id = o->source != NULL
+                         ? o->source
+                         : (o->id != NULL ? o->id : sw_path_base(target != NULL ? target : ""));
     SW_CLEANUP(sw_free_ptr)
-    char *path = target != NULL ? sw_strdup(target) : sw_asprintf("/run/secrets/%s", last_name(id));
+    char *path =
+        target != NULL ? sw_strdup(target) : sw_asprintf("/run/secrets/%s", sw_path_base(id));
     const struct question *q = NULL;
     int r = build_need(a->w->b, BUILD_ASK_SECRET, id, NULL, &q, err);
 
@@ -249,12 +246,10 @@ static int add_folder(struct mounting *a, const struct run_mount *o, const char 
 
 static int add_one(struct mounting *a, const struct run_mount *o, struct sw_err *err)
 {
-    const json_t *config = json_object_get(a->w->image, "config");
-    const char *workdir = json_string_value(json_object_get(config, "WorkingDir"));
     const char *to = o->target != NULL || o->type >= RUN_MOUNT_SECRET ? o->target : "";
     SW_CLEANUP(sw_free_ptr)
     char *target = to == NULL || *to == '/' ? sw_strdup(to)
-                                            : sw_asprintf("%s/%s", workdir != NULL ? workdir : "",
+                                            : sw_asprintf("%s/%s", stage_config(a->w, "WorkingDir"),
                                                           strcmp(to, ".") == 0 ? "" : to);
 
     if (o->type == RUN_MOUNT_SECRET)

@@ -113,14 +113,6 @@ char *run_command_text(const struct stage_work *w)
 
 /* ---- the container --------------------------------------------------------------------------- */
 
-static void set_text(char **field, const json_t *config, const char *key)
-{
-    const char *value = json_string_value(json_object_get(config, key));
-
-    if (value != NULL)
-        pb_set_string(field, value);
-}
-
 /* Proxy build arguments reach every command without an ARG and are not part of the cache key. Both
  * spellings are set, because programs differ in which one they read. */
 static void add_proxies(const struct sw_strs *args, struct sw_strs *out)
@@ -155,8 +147,6 @@ static void set_env(const struct stage_work *w, Swarm__V1__ContainerSpec *c)
 static int fill_container(const struct stage_work *w, Swarm__V1__ContainerSpec *c,
                           struct sw_err *err)
 {
-    const json_t *config = json_object_get(w->image, "config");
-
     pb_set_string(&c->image, w->base);
     for (size_t i = 0; i < json_array_size(w->command); i++) {
         const char *word = json_string_value(json_array_get(w->command, i));
@@ -168,8 +158,8 @@ static int fill_container(const struct stage_work *w, Swarm__V1__ContainerSpec *
     if (w->b->o.hostname != NULL)
         pb_set_string(&c->hostname, w->b->o.hostname);
     set_env(w, c);
-    set_text(&c->dir, config, "WorkingDir");
-    set_text(&c->user, config, "User");
+    pb_set_string(&c->dir, stage_config(w, "WorkingDir"));
+    pb_set_string(&c->user, stage_config(w, "User"));
     c->health = pb_new(&swarm__v1__health_config__descriptor);
     pb_add(&c->health->n_test, &c->health->test, sw_strdup("NONE"));
     return 0;

@@ -17,6 +17,7 @@
 #include "agent/container/changes.h"
 #include "agent/sandbox/core/inroot.h"
 #include "common/base/alloc.h"
+#include "common/base/path.h"
 #include "common/io/remove.h"
 #include "common/io/work.h"
 
@@ -65,12 +66,11 @@ static int drop(const struct squash *s, const char *path, struct sw_err *err)
     dir = inroot_open(s->to, parent, O_PATH | O_DIRECTORY, 0);
     if (dir < 0)
         return 0; /* its parent has already been removed */
-    if (unlinkat(dir, slash != NULL ? slash + 1 : path, 0) == 0 || errno == ENOENT)
+    if (unlinkat(dir, sw_path_base(path), 0) == 0 || errno == ENOENT)
         return 0;
     if (errno != EISDIR)
         return sw_err_errno(err, errno, "remove %.200s", path);
-    (void)snprintf(full, sizeof(full), "/proc/self/fd/%d/%s", dir,
-                   slash != NULL ? slash + 1 : path);
+    (void)snprintf(full, sizeof(full), "/proc/self/fd/%d/%s", dir, sw_path_base(path));
     return sw_remove_tree(full, err);
 }
 
@@ -99,7 +99,7 @@ static int drop_hidden(const struct squash *s, const char *folder, struct sw_err
 {
     SW_CLEANUP(sw_close_ptr) int fd = inroot_open(s->to, folder, O_RDONLY | O_DIRECTORY, 0);
     struct hidden in = { s, folder };
-    const struct tree_walker how = { .without = -1, .entry = on_hidden, .arg = &in };
+    const struct tree_walker how = { .entry = on_hidden, .arg = &in };
 
     return fd >= 0 ? tree_walk(fd, "", &how, err) : 0;
 }
@@ -126,7 +126,7 @@ static int drop_all_hidden(const struct squash *s, int layer, struct sw_err *err
 static int drop_gone(struct squash *s, const char *path, struct sw_err *err)
 {
     SW_CLEANUP(sw_close_ptr) int layer = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    const struct tree_walker how = { .without = -1, .entry = on_entry, .arg = s };
+    const struct tree_walker how = { .entry = on_entry, .arg = s };
     int r = layer >= 0 ? tree_walk(layer, "", &how, err) : sw_err_errno(err, errno, "open a layer");
 
     return r == 0 ? drop_all_hidden(s, layer, err) : r;
@@ -136,7 +136,7 @@ static int merge(struct squash *s, struct sw_err *err)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs all = { 0 };
     SW_CLEANUP(sw_close_ptr) int from = -1;
-    struct tree_copy_options o = { .as = "", .keep_owner = true, .without = -1 };
+    struct tree_copy_options o = { .as = "", .keep_owner = true };
     int r = 0;
 
     for (size_t i = 0; i < s->base.n; i++)

@@ -48,7 +48,7 @@ static int on_entry(void *arg, const struct tree_walk_entry *e, struct sw_err *e
 static void on_thread(void *arg)
 {
     struct clamping *c = arg;
-    const struct tree_walker how = { .without = -1, .entry = on_entry, .arg = c };
+    const struct tree_walker how = { .entry = on_entry, .arg = c };
     SW_CLEANUP(sw_close_ptr) int dir = open(c->upper, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
     c->result =

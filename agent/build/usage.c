@@ -291,26 +291,11 @@ static void on_sized(void *arg, const uint64_t *bytes)
         log_warn("cannot read the build cache journal: %s", err.msg);
 }
 
-static int size_folders(struct usage *u, const struct uses *noted, struct sw_err *err)
-{
-    SW_CLEANUP(sw_strs_fini) struct sw_strs folders = { 0 };
-
-    for (size_t i = 0; i < noted->n; i++) {
-        if (*noted->v[i].key == '/')
-            sw_strs_take(&folders, sw_asprintf("%s%s", u->all->caches, noted->v[i].key));
-    }
-    if (folders.n == 0)
-        return start_scan(u, err);
-    u->sizes =
-        sw_sizes_start(u->all->o.loop, (const char *const *)folders.v, folders.n, on_sized, u);
-    return 0;
-}
-
 /* Starts a scan, unless one is running or there are no requests. */
 static int start_if_requested(struct usage *u, struct sw_err *err)
 {
+    SW_CLEANUP(sw_strs_fini) struct sw_strs folders = { 0 };
     struct scan *s;
-    int r;
 
     if (u->next != NULL || u->scan != NULL || sw_list_empty(&u->asked))
         return 0;
@@ -323,12 +308,15 @@ static int start_if_requested(struct usage *u, struct sw_err *err)
     u->noted = (struct uses){ 0 };
     u->live = (struct uses){ 0 };
     u->next = s;
-    r = size_folders(u, &s->noted, err);
-    if (r < 0 && u->next != NULL) {
-        scan_free(u->next);
-        u->next = NULL;
+    for (size_t i = 0; i < s->noted.n; i++) {
+        if (*s->noted.v[i].key == '/')
+            sw_strs_take(&folders, sw_asprintf("%s%s", u->all->caches, s->noted.v[i].key));
     }
-    return r;
+    if (folders.n == 0)
+        return start_scan(u, err);
+    u->sizes =
+        sw_sizes_start(u->all->o.loop, (const char *const *)folders.v, folders.n, on_sized, u);
+    return 0;
 }
 
 static int ask(struct usage *u, const struct asked *what, struct sw_err *err)

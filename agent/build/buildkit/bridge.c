@@ -234,19 +234,16 @@ static void encode_error_source(const struct solve_failure *f, struct sw_buf *ou
     free(json); /* allocated by jansson */
 }
 
-static void answer_failure(struct job *j, const struct solve_failure *f)
+static void answer_failure(struct control_call *c, const struct solve_failure *f)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf details = SW_BUF_INIT;
-    struct control_call *c = j->solve;
 
-    j->solve = NULL;
-    if (c == NULL)
-        return;
     encode_error_source(f, &details);
     control_end(c, GRPC_UNKNOWN, f->err.msg, details.len > 0 ? &details : NULL);
 }
 
-static void answer_success(struct job *j, const char *image, const char *names, const char *report)
+static void answer_success(struct control_call *c, const char *image, const char *names,
+                           const char *report)
 {
     const char *const values[] = { image, image, names, report };
     Buildkit__SolveResponse m = BUILDKIT__SOLVE_RESPONSE__INIT;
@@ -254,11 +251,7 @@ static void answer_success(struct job *j, const char *image, const char *names, 
                                "image.name", "swarm.build" };
     Buildkit__Pair pairs[SW_ARRAY_LEN(keys)];
     Buildkit__Pair *all[SW_ARRAY_LEN(keys)];
-    struct control_call *c = j->solve;
 
-    j->solve = NULL;
-    if (c == NULL)
-        return;
     for (size_t i = 0; *image != '\0' && i < SW_ARRAY_LEN(keys); i++) {
         buildkit__pair__init(&pairs[i]);
         pairs[i].key = keys[i];
@@ -281,12 +274,13 @@ static void on_done(void *arg, const char *image, const char *names, const char 
                     const struct solve_failure *failure)
 {
     struct job *j = arg;
+    struct control_call *c = sw_steal(j->solve);
 
     j->build = NULL;
-    if (failure != NULL)
-        answer_failure(j, failure);
-    else
-        answer_success(j, image, names, report);
+    if (c != NULL && failure != NULL)
+        answer_failure(c, failure);
+    else if (c != NULL)
+        answer_success(c, image, names, report);
     end(j);
 }
 
@@ -308,12 +302,10 @@ static void begin(struct job *j)
         selected->frontend_opt = old.frontend_attrs;
         selected->n_frontend_opt = old.n_frontend_attrs;
     }
-    if (solve_start(&j->build, j->all->host, j->req, &events, j, &f.err) == 0) {
+    if (solve_start(&j->build, j->all->host, j->req, &events, j, &f.err) == 0)
         j->req = NULL;
-        return;
-    }
-    answer_failure(j, &f);
-    end(j);
+    else
+        on_done(j, NULL, NULL, NULL, &f);
 }
 
 static void begin_if_complete(struct job *j)
@@ -336,8 +328,7 @@ static void begin_if_complete(struct job *j)
     } else if (j->selected < j->n_requests) {
         begin(j);
     } else {
-        answer_success(j, "", "", NULL);
-        end(j);
+        on_done(j, "", "", NULL, NULL);
     }
 }
 
@@ -486,11 +477,11 @@ static void on_return(struct control_call *c, const void *p, size_t len)
     begin_if_complete(j);
 }
 
-static const struct control_method methods[] = {
+const struct control_method bridge_methods[] = {
     { "/moby.buildkit.v1.Control/Solve", on_solve, on_solve_left, NULL },
     { "/moby.buildkit.v1.Control/Status", on_status, resume_build, resume_build },
     { "/moby.buildkit.v1.frontend.LLBBridge/Ping", on_ping, NULL, NULL },
     { "/moby.buildkit.v1.frontend.LLBBridge/Solve", on_frontend_solve, NULL, NULL },
     { "/moby.buildkit.v1.frontend.LLBBridge/Return", on_return, NULL, NULL },
+    { 0 },
 };
-const struct control_methods bridge_methods = { methods, SW_ARRAY_LEN(methods) };

@@ -15,7 +15,6 @@
 #include "agent/build/buildkit/upgrade.h"
 #include "agent/image/platform.h"
 #include "common/base/alloc.h"
-#include "common/base/macro.h"
 #include "common/base/version.h"
 #include "common/http/http.h"
 #include "proto/pb.h"
@@ -150,6 +149,7 @@ static const struct control_method own_methods[] = {
     { "/moby.buildkit.v1.Control/ListWorkers", on_list_workers, NULL, NULL },
     { "/moby.buildkit.v1.Control/Info", on_info, NULL, NULL },
     { "/opentelemetry.proto.collector.trace.v1.TraceService/Export", on_traces, NULL, NULL },
+    { 0 },
 };
 
 /* ---- calls ----------------------------------------------------------------------------------- */
@@ -184,25 +184,23 @@ static void on_left(void *arg, int status, const char *text)
     sw_free(c);
 }
 
-static const struct control_method *find(const struct control_methods *in, const char *path)
+static const struct control_method *find(const struct control_method *m, const char *path)
 {
-    for (size_t i = 0; i < in->n; i++)
-        if (strcmp(in->v[i].path, path) == 0)
-            return &in->v[i];
-    return NULL;
+    while (m->path != NULL && strcmp(m->path, path) != 0)
+        m++;
+    return m->path != NULL ? m : NULL;
 }
 
 static void on_call(void *arg, struct grpc_call *call)
 {
     static const struct grpc_events events = { on_message, NULL, on_drained, on_left };
-    static const struct control_methods own = { own_methods, SW_ARRAY_LEN(own_methods) };
     const struct conn *conn = arg;
     const char *path = grpc_path(call);
-    const struct control_method *m = find(&own, path);
+    const struct control_method *m = find(own_methods, path);
     struct control_call *c;
 
-    m = m != NULL ? m : find(&bridge_methods, path);
-    m = m != NULL ? m : find(&usage_methods, path);
+    m = m != NULL ? m : find(bridge_methods, path);
+    m = m != NULL ? m : find(usage_methods, path);
     if (strcmp(path, "/moby.buildkit.v1.Control/Session") == 0) {
         sessions_tunnel(conn->all->host->sessions, call);
         return;

@@ -37,11 +37,7 @@ struct control_method {
     void (*left)(struct control_call *c);
     void (*drained)(struct control_call *c); /* may be NULL */
 };
-struct control_methods {
-    const struct control_method *v;
-    size_t n;
-};
-extern const struct control_methods bridge_methods, usage_methods;
+extern const struct control_method bridge_methods[], usage_methods[]; /* end with a NULL path */
 
 /** control_reply() - send @message as the only response and end the call. Frees the call. */
 void control_reply(struct control_call *c, const void *message);

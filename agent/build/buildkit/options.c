@@ -12,6 +12,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/base/parse.h"
+#include "common/base/text.h"
 
 #define TAGS_MAX 64
 
@@ -28,7 +29,7 @@ static const char *after_prefix(const char *s, const char *prefix)
     return strncmp(s, prefix, n) == 0 ? s + n : NULL;
 }
 
-const char *options_attr(Buildkit__Pair *const *attrs, size_t n, const char *key)
+static const char *options_attr(Buildkit__Pair *const *attrs, size_t n, const char *key)
 {
     for (size_t i = 0; i < n; i++)
         if (strcmp(attrs[i]->key, key) == 0)
@@ -48,35 +49,6 @@ static bool next_of(const char **next, const char **part, size_t *len)
 }
 
 /* ---- attributes with a fixed name ------------------------------------------------------------ */
-
-typedef int read_fn(struct options *o, const char *value, struct sw_err *err);
-
-static int read_platform(struct options *o, const char *value, struct sw_err *err)
-{
-    o->build.platform = value;
-    return strchr(value, ',') != NULL ? refuse("more than one platform", err) : 0;
-}
-
-static int read_no_cache(struct options *o, const char *value, struct sw_err *err)
-{
-    const char *name = NULL;
-    size_t len = 0;
-
-    (void)err;
-    o->build.no_cache = *value == '\0';
-    while (next_of(&value, &name, &len))
-        sw_strs_add_n(&o->build.no_cache_stages, name, len);
-    return 0;
-}
-
-static int read_resolve_mode(struct options *o, const char *value, struct sw_err *err)
-{
-    o->build.pull = strcmp(value, "pull") == 0;
-    return o->build.pull || *value == '\0' || strcmp(value, "local") == 0 ||
-                   strcmp(value, "default") == 0
-               ? 0
-               : sw_err_set(err, SW_E_INVALID, "invalid image-resolve-mode: %s", value);
-}
 
 /* Sets a member of the HostConfig of RUN. @value is owned; NULL means that its text is not UTF-8. */
 static int set_host(struct options *o, const char *member, json_t *value, struct sw_err *err)
@@ -200,21 +172,6 @@ static bool is_true(const char *value)
     return sw_bool_or(value, SW_BOOL_WORDS, false) || strcmp(value, "1") == 0;
 }
 
-static int read_hostname(struct options *o, const char *value, struct sw_err *err)
-{
-    (void)err;
-    o->build.hostname = value;
-    return 0;
-}
-
-/* Not an attribute of BuildKit: POST /build?version=2 has this parameter. */
-static int read_squash(struct options *o, const char *value, struct sw_err *err)
-{
-    (void)err;
-    o->build.squash = is_true(value);
-    return 0;
-}
-
 static void add_once(struct sw_strs *list, char *item) /* @item is owned */
 {
     if (sw_strs_has(list, item))
@@ -234,17 +191,6 @@ static void add_cache_source(struct options *o, const char *type, const char *re
                              type != NULL ? type : ""));
 }
 
-static int read_cache_from(struct options *o, const char *value, struct sw_err *err)
-{
-    const char *name = NULL;
-    size_t len = 0;
-
-    (void)err;
-    while (next_of(&value, &name, &len))
-        add_once(&o->build.cache_from, sw_strndup(name, len));
-    return 0;
-}
-
 /* [{"Type":"registry","Attrs":{"ref":"app:1"}}] */
 static int read_cache_imports(struct options *o, const char *value, struct sw_err *err)
 {
@@ -261,99 +207,80 @@ static int read_cache_imports(struct options *o, const char *value, struct sw_er
     return 0;
 }
 
-static int read_multi_platform(struct options *o, const char *value, struct sw_err *err)
+/* Attributes that take any value. Return: false if @key is not one of them. */
+static bool read_plain(struct options *o, const char *key, const char *value)
 {
-    (void)o;
-    return is_true(value) ? refuse("multi-platform", err) : 0;
+    const char *item = NULL;
+    size_t len = 0;
+
+    if (strcmp(key, "filename") == 0) {
+        o->filename = *value != '\0' ? value : "Dockerfile";
+    } else if (strcmp(key, "target") == 0) {
+        o->build.target = *value != '\0' ? value : NULL;
+    } else if (strcmp(key, "hostname") == 0) {
+        o->build.hostname = value;
+    } else if (strcmp(key, "squash") == 0) { /* not of BuildKit, but of POST /build?version=2 */
+        o->build.squash = is_true(value);
+    } else if (strcmp(key, "no-cache") == 0) {
+        o->build.no_cache = *value == '\0';
+        while (next_of(&value, &item, &len))
+            sw_strs_add_n(&o->build.no_cache_stages, item, len);
+    } else if (strcmp(key, "cache-from") == 0) {
+        while (next_of(&value, &item, &len))
+            add_once(&o->build.cache_from, sw_strndup(item, len));
+    } else if (strcmp(key, "context") == 0) {
+        o->streamed = strcmp(value, "upload-request") == 0;
+        if (sw_text_starts(value, "http://buildkit-session/"))
+            o->archive = value;
+        else if (!o->streamed)
+            o->build.remote = *value != '\0' ? value : NULL;
+    } else if (strcmp(key, "contextkey") == 0) {
+        o->context = value;
+    } else if (strcmp(key, "dockerfilekey") == 0) {
+        o->dockerfile = value;
+        o->has_dockerfile = true;
+    } else { /* these do not affect the result */
+        return strcmp(key, "frontend.caps") == 0 || strcmp(key, "source") == 0 ||
+               strcmp(key, "cmdline") == 0;
+    }
+    return true;
 }
 
-/* docker build --check and --call. Clients match the text "unsupported request". */
-static int read_request(struct options *o, const char *value, struct sw_err *err)
+/* Return: 0; SW_E_*; 1 if @key is not known. */
+static int read_checked(struct options *o, const char *key, const char *value, struct sw_err *err)
 {
-    (void)o;
-    return *value == '\0'
-               ? 0
-               : sw_err_set(err, SW_E_UNSUPPORTED,
-                            "unsupported request %s: checking a Dockerfile without building it is "
-                            "not supported by swarmd",
-                            value);
+    if (strcmp(key, "platform") == 0) {
+        o->build.platform = value;
+        return strchr(value, ',') != NULL ? refuse("more than one platform", err) : 0;
+    }
+    if (strcmp(key, "image-resolve-mode") == 0) {
+        o->build.pull = strcmp(value, "pull") == 0;
+        return o->build.pull || *value == '\0' || strcmp(value, "local") == 0 ||
+                       strcmp(value, "default") == 0
+                   ? 0
+                   : sw_err_set(err, SW_E_INVALID, "invalid image-resolve-mode: %s", value);
+    }
+    if (strcmp(key, "force-network-mode") == 0)
+        return read_network(o, value, err);
+    if (strcmp(key, "add-hosts") == 0)
+        return read_hosts(o, value, err);
+    if (strcmp(key, "ulimit") == 0)
+        return read_ulimits(o, value, err);
+    if (strcmp(key, "cache-imports") == 0)
+        return read_cache_imports(o, value, err);
+    if (strcmp(key, "multi-platform") == 0)
+        return is_true(value) ? refuse(key, err) : 0;
+    if (strcmp(key, "contextsubdir") == 0)
+        return refuse(key, err);
+    if (strcmp(key, "requestid") != 0)
+        return read_limit(o, key, value, err);
+    /* docker build --check and --call. Clients match the text "unsupported request". */
+    return *value == '\0' ? 0
+                          : sw_err_set(err, SW_E_UNSUPPORTED,
+                                       "unsupported request %s: checking a Dockerfile without "
+                                       "building it is not supported by swarmd",
+                                       value);
 }
-
-static int read_context(struct options *o, const char *value, struct sw_err *err)
-{
-    (void)err;
-    o->streamed = strcmp(value, "upload-request") == 0;
-    if (after_prefix(value, "http://buildkit-session/") != NULL)
-        o->archive = value;
-    else if (!o->streamed)
-        o->build.remote = *value != '\0' ? value : NULL;
-    return 0;
-}
-
-static int read_filename(struct options *o, const char *value, struct sw_err *err)
-{
-    (void)err;
-    o->filename = *value != '\0' ? value : "Dockerfile";
-    return 0;
-}
-
-static int read_dockerfile_folder(struct options *o, const char *value, struct sw_err *err)
-{
-    (void)err;
-    o->dockerfile = value;
-    o->has_dockerfile = true;
-    return 0;
-}
-
-static int read_context_folder(struct options *o, const char *value, struct sw_err *err)
-{
-    (void)err;
-    o->context = value;
-    return 0;
-}
-
-static int read_target(struct options *o, const char *value, struct sw_err *err)
-{
-    (void)err;
-    o->build.target = *value != '\0' ? value : NULL;
-    return 0;
-}
-
-/* For attributes that do not affect the result. */
-static int read_nothing(struct options *o, const char *value, struct sw_err *err)
-{
-    (void)o;
-    (void)value;
-    (void)err;
-    return 0;
-}
-
-static const struct {
-    const char *name;
-    read_fn *read; /* NULL: rejected as unsupported */
-} known[] = {
-    { "filename", read_filename },
-    { "target", read_target },
-    { "platform", read_platform },
-    { "no-cache", read_no_cache },
-    { "image-resolve-mode", read_resolve_mode },
-    { "force-network-mode", read_network },
-    { "add-hosts", read_hosts },
-    { "ulimit", read_ulimits },
-    { "hostname", read_hostname },
-    { "squash", read_squash },
-    { "multi-platform", read_multi_platform },
-    { "requestid", read_request },
-    { "context", read_context },
-    { "contextkey", read_context_folder },
-    { "dockerfilekey", read_dockerfile_folder },
-    { "cache-from", read_cache_from },
-    { "cache-imports", read_cache_imports },
-    { "frontend.caps", read_nothing },
-    { "source", read_nothing },
-    { "cmdline", read_nothing },
-    { "contextsubdir", NULL },
-};
 
 /* ---- attributes with a prefix, such as "build-arg:NAME" -------------------------------------- */
 
@@ -414,13 +341,11 @@ static void warn_unknown(struct options *o, const char *key)
 
 static int read_one(struct options *o, const Buildkit__Pair *attr, struct sw_err *err)
 {
-    int r = read_prefixed(o, attr->key, attr->value, err);
+    int r =
+        read_plain(o, attr->key, attr->value) ? 0 : read_prefixed(o, attr->key, attr->value, err);
 
     if (r == 1)
-        r = read_limit(o, attr->key, attr->value, err);
-    for (size_t i = 0; r == 1 && i < SW_ARRAY_LEN(known); i++)
-        if (strcmp(known[i].name, attr->key) == 0)
-            r = known[i].read != NULL ? known[i].read(o, attr->value, err) : refuse(attr->key, err);
+        r = read_checked(o, attr->key, attr->value, err);
     if (r == 1)
         warn_unknown(o, attr->key);
     return r == 1 ? 0 : r;

@@ -51,7 +51,5 @@ void options_fini(struct options *o);
 const char *options_session(const struct options *o, const char *folder);
 /** options_folder() - the client's directory for the named @context, or NULL. */
 const char *options_folder(const struct options *o, const char *context);
-/** options_attr() - look up @key in a protobuf map. Return: the value, or NULL. */
-const char *options_attr(Buildkit__Pair *const *attrs, size_t n, const char *key);
 
 #endif

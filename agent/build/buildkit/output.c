@@ -16,15 +16,15 @@
 #include "agent/build/buildkit/filesync/files_kept.h"
 #include "agent/build/buildkit/output_tree.h"
 #include "agent/build/buildkit/session.h"
+#include "agent/build/copy/copy_step.h"
 #include "agent/container/copy.h"
 #include "agent/image/image.h"
-#include "agent/sandbox/core/rootfs.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/base/strs.h"
 #include "common/grpc/field.h"
 #include "common/grpc/grpc.h"
 #include "common/grpc/packet.h"
-#include "common/io/file.h"
 #include "common/io/work.h"
 
 struct output {
@@ -57,36 +57,16 @@ static void advance(struct output *o);
 
 /* ---- on the thread --------------------------------------------------------------------------- */
 
-static int open_root(struct output *o, struct sw_err *err)
-{
-    SW_CLEANUP(sw_free_ptr) char *upper = sw_asprintf("%s/upper", o->dir);
-    SW_CLEANUP(sw_free_ptr) char *work = sw_asprintf("%s/work", o->dir);
-    SW_CLEANUP(sw_free_ptr) char *mount = sw_asprintf("%s/mount", o->dir);
-    SW_CLEANUP(sw_free_ptr) char *none = sw_asprintf("%s/empty", o->dir);
-    const char *const nothing[] = { none };
-    const bool files = o->image->n_lower > 0;
-    const struct rootfs_options r = {
-        .lower = files ? (const char *const *)o->image->lower : nothing,
-        .lower_len = files ? o->image->n_lower : 1,
-        .upper = upper,
-        .work = work,
-        .volatile_upper = true, /* the files are only read */
-    };
-
-    if (sw_dir_make(mount, 0700, err) < 0 || sw_dir_make(work, 0700, err) < 0 ||
-        sw_dir_make(none, 0755, err) < 0)
-        return err->code;
-    o->root = rootfs_open(&r, NULL, 0, mount, err);
-    return o->root < 0 ? o->root : 0;
-}
-
 static int fill(struct output *o, struct sw_err *err)
 {
-    int r = o->root < 0 ? open_root(o, err) : 0;
+    const struct sw_strs layers = { .v = o->image->lower, .n = o->image->n_lower };
     uint32_t id;
+    int r = 0;
 
-    if (r < 0 || o->tar)
-        return r;
+    if (o->root < 0)
+        o->root = copy_step_open_layers(o->dir, &layers, "upper", err);
+    if (o->root < 0 || o->tar)
+        return SW_MIN(o->root, 0);
     if (o->tree == NULL)
         r = output_tree_open(&o->tree, o->root, err);
     for (size_t at = 0; r == 0 && at < o->wanted.len; at += sizeof(id)) {

@@ -11,15 +11,13 @@
 #include <unistd.h>
 
 #include "agent/build/buildkit/filesync/files_list.h"
+#include "agent/build/copy/tree_walk.h"
 #include "agent/sandbox/core/inroot.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/base/map.h"
-#include "common/base/strs.h"
 #include "common/grpc/field.h"
-#include "common/io/file.h"
 
-#define DEPTH_MAX  1000
 #define FILL_BYTES ((size_t)1 << 20)
 #define PIECE      ((size_t)32 << 10) /* the chunk size that other daemons use */
 
@@ -52,11 +50,12 @@ static int find_link(struct output_tree *t, const struct stat *st, char out[FILE
     return first > 0 ? 0 : sw_map_put(&t->links, key, (void *)(t->list.n + 1));
 }
 
-static int add_entry(struct output_tree *t, int dir, const char *name, const char *path,
-                     const struct stat *st, struct sw_err *err)
+static int add_entry(void *arg, const struct tree_walk_entry *e, struct sw_err *err)
 {
-    struct packet_stat s = { .path = path,
-                             .path_len = strlen(path),
+    struct output_tree *t = arg;
+    const struct stat *st = e->st;
+    struct packet_stat s = { .path = e->path,
+                             .path_len = strlen(e->path),
                              .mode = st->st_mode,
                              .uid = st->st_uid,
                              .gid = st->st_gid,
@@ -65,10 +64,12 @@ static int add_entry(struct output_tree *t, int dir, const char *name, const cha
     char link[FILES_PATH_MAX] = "";
     ssize_t n;
 
+    if (S_ISSOCK(st->st_mode))
+        return 0;
     if (find_link(t, st, link) < 0)
         return sw_err_set(err, -ENOMEM, "read an image's files");
     if (S_ISLNK(st->st_mode)) {
-        n = readlinkat(dir, name, link, sizeof(link) - 1);
+        n = readlinkat(e->dir, e->name, link, sizeof(link) - 1);
         link[n > 0 ? n : 0] = '\0';
     }
     if (S_ISCHR(st->st_mode) || S_ISBLK(st->st_mode)) {
@@ -80,45 +81,6 @@ static int add_entry(struct output_tree *t, int dir, const char *name, const cha
     return files_list_add(&t->list, &s, err);
 }
 
-static int walk(struct output_tree *t, int dir, const char *path, unsigned depth,
-                struct sw_err *err);
-
-static int walk_to(struct output_tree *t, int dir, const char *name, const char *path,
-                   unsigned depth, struct sw_err *err)
-{
-    SW_CLEANUP(sw_close_ptr) int fd = -1;
-    struct stat st;
-    int r;
-
-    if (fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) < 0)
-        return sw_err_errno(err, errno, "%.300s", path);
-    if (S_ISSOCK(st.st_mode))
-        return 0;
-    r = add_entry(t, dir, name, path, &st, err);
-    if (r < 0 || !S_ISDIR(st.st_mode))
-        return r;
-    fd = openat(dir, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    return fd < 0 ? sw_err_errno(err, errno, "%.300s", path) : walk(t, fd, path, depth + 1, err);
-}
-
-static int walk(struct output_tree *t, int dir, const char *path, unsigned depth,
-                struct sw_err *err)
-{
-    SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
-    int r = depth < DEPTH_MAX ? sw_dir_names(dir, &names) : -ELOOP;
-
-    if (r < 0)
-        return sw_err_errno(err, -r, "read the directory %.300s", path);
-    for (size_t i = 0; r == 0 && i < names.n; i++) {
-        SW_CLEANUP(sw_free_ptr)
-        char *inner =
-            *path != '\0' ? sw_asprintf("%s/%s", path, names.v[i]) : sw_strdup(names.v[i]);
-
-        r = walk_to(t, dir, names.v[i], inner, depth, err);
-    }
-    return r;
-}
-
 int output_tree_open(struct output_tree **out, int root, struct sw_err *err)
 {
     struct output_tree *t = sw_calloc(1, sizeof(*t));
@@ -126,7 +88,7 @@ int output_tree_open(struct output_tree **out, int root, struct sw_err *err)
     t->root = root;
     t->fd = -1;
     sw_map_init(&t->links);
-    if (walk(t, root, "", 0, err) < 0) {
+    if (tree_walk(root, "", &(struct tree_walker){ .entry = add_entry, .arg = t }, err) < 0) {
         output_tree_free(t);
         return err->code;
     }

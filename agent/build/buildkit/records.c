@@ -36,20 +36,13 @@ static struct build_record contexts_record(uint64_t bytes, bool in_use)
 static void report_records(const struct merging *m, const struct build_record *v, size_t n,
                            const struct build_record *more)
 {
-    struct build_record *all =
-        more->bytes > 0 && m->done != NULL ? sw_calloc(n + 1, sizeof(*all)) : NULL;
+    SW_CLEANUP(sw_free_ptr) struct build_record *all = sw_calloc(n + 1, sizeof(*all));
 
-    if (m->done == NULL)
-        return;
-    if (all == NULL) {
-        m->done(m->arg, v, n);
-        return;
-    }
     for (size_t i = 0; i < n; i++)
         all[i] = v[i];
     all[n] = *more;
-    m->done(m->arg, all, n + 1);
-    sw_free(all);
+    if (m->done != NULL)
+        m->done(m->arg, all, n + (more->bytes > 0));
 }
 
 static void on_usage(void *arg, const struct build_record *v, size_t n)

@@ -14,6 +14,7 @@
 #include "agent/build/buildkit/upload.h"
 #include "agent/image/image.h"
 #include "common/base/alloc.h"
+#include "common/base/path.h"
 #include "common/dockerfile/dockerfile.h"
 #include "proto/pb.h"
 
@@ -28,10 +29,8 @@ static void solve_free(struct solve *s)
     output_cancel(s->output);
     build_hold_end(&s->hold);
     ask_end(s->policy);
-    if (s->waiting != NULL)
-        sessions_unwait(s->waiting);
-    if (s->session != NULL)
-        session_unref(s->session);
+    sessions_unwait(s->waiting);
+    session_unref(s->session);
     status_free(s->status);
     options_fini(&s->o);
     sw_strs_fini(&s->ignore);
@@ -57,7 +56,7 @@ static void find_line(struct solve *s)
     dockerfile_fini(&file);
 }
 
-void solve_fail(struct solve *s, const struct sw_err *err)
+static void solve_fail(struct solve *s, const struct sw_err *err)
 {
     struct solve_failure why = { .err = *err };
 
@@ -279,11 +278,6 @@ static void on_warning(void *arg, const char *text, unsigned line)
     status_warning(s->status, s->definition, text, &source, line);
 }
 
-static void on_ask(void *arg, struct build_ask *ask)
-{
-    solve_ask(arg, ask);
-}
-
 /* ---- the Dockerfile -------------------------------------------------------------------------- */
 
 static void on_drained(void *arg)
@@ -300,7 +294,7 @@ static void begin_build(struct solve *s)
                                                 .warning = on_warning,
                                                 .source = on_source,
                                                 .drained = on_drained,
-                                                .ask = on_ask,
+                                                .ask = solve_ask,
                                                 .done = on_done };
     struct build_options *o = &s->o.build;
     struct sw_err err;
@@ -354,9 +348,8 @@ static void load_ignore(struct solve *s)
 /* "dir/Dockerfile" -> "dir/dockerfile". Returns NULL for any other name. */
 static char *lowercase_name(const char *name)
 {
-    const char *base = strrchr(name, '/');
+    const char *base = sw_path_base(name);
 
-    base = base != NULL ? base + 1 : name;
     return strcmp(base, "Dockerfile") == 0 ? sw_asprintf("%.*sdockerfile", (int)(base - name), name)
                                            : NULL;
 }

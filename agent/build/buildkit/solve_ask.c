@@ -169,8 +169,9 @@ static void answer_without_session(const struct solve *s, struct build_ask *ask)
     sw_free(login);
 }
 
-void solve_ask(struct solve *s, struct build_ask *ask)
+void solve_ask(void *solve, struct build_ask *ask)
 {
+    struct solve *s = solve;
     struct question *q;
     struct sw_err err;
     int r = 0;

@@ -33,12 +33,9 @@ struct folder {
 static void folder_free(struct folder *f)
 {
     sw_list_del(&f->link);
-    if (f->waiting != NULL)
-        sessions_unwait(f->waiting);
-    if (f->files != NULL)
-        files_end(f->files);
-    if (f->session != NULL)
-        session_unref(f->session);
+    sessions_unwait(f->waiting);
+    files_end(f->files);
+    session_unref(f->session);
     sw_strs_fini(&f->o.follow);
     sw_strs_fini(&f->o.exclude);
     sw_free(f->name);

@@ -64,8 +64,6 @@ struct solve {
 };
 
 /* solve.c */
-/** solve_fail() - report @err through done() and free the solve. */
-void solve_fail(struct solve *s, const struct sw_err *err);
 /** solve_begin_step() - report the start of a step that the engine does not know about.
  * Return: its number. */
 unsigned solve_begin_step(struct solve *s, const char *name);
@@ -94,7 +92,7 @@ int folder_read_ignore(const char *dir, const char *name, struct sw_strs *out, b
                        struct sw_err *err);
 
 /* solve_ask.c */
-void solve_ask(struct solve *s, struct build_ask *ask);
+void solve_ask(void *solve, struct build_ask *ask);
 void questions_end(struct solve *s);
 
 #endif

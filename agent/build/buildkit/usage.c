@@ -232,8 +232,8 @@ static void on_prune(struct control_call *c, const void *p, size_t len)
         refuse(a, &err);
 }
 
-static const struct control_method methods[] = {
+const struct control_method usage_methods[] = {
     { "/moby.buildkit.v1.Control/DiskUsage", on_disk_usage, on_left, NULL },
     { "/moby.buildkit.v1.Control/Prune", on_prune, on_left, NULL },
+    { 0 },
 };
-const struct control_methods usage_methods = { methods, SW_ARRAY_LEN(methods) };

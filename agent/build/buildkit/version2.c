@@ -5,9 +5,9 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "agent/build/buildkit/session.h"
 #include "agent/build/buildkit/solve.h"
 #include "agent/build/buildkit/version2_query.h"
-#include "agent/build/buildkit/version2_refuse.h"
 #include "agent/image/ref.h"
 #include "agent/image/registry/registry.h"
 #include "common/base/alloc.h"
@@ -16,6 +16,7 @@
 #include "common/base/macro.h"
 #include "common/base/strs.h"
 #include "common/http/docker.h"
+#include "common/http/http.h"
 #include "common/io/timer.h"
 #include "proto/pb.h"
 
@@ -26,8 +27,8 @@ struct version2 {
     const struct solve_host *host;
     struct sw_list list;
     struct sw_list uploads;
-    struct sw_list refusals; /* version2_refuse.h */
-    struct sw_strs ended;    /* IDs of the builds that ended before their upload arrived */
+    struct sw_list refusals;
+    struct sw_strs ended; /* IDs of the builds that ended before their upload arrived */
 };
 
 /* A context from the client's standard input is sent in a separate POST /build request, which may
@@ -308,6 +309,66 @@ static void take_upload(struct version2 *all, struct http_request *req, const ch
     connect_uploads(all);
 }
 
+/* ---- starting a build ------------------------------------------------------------------------ */
+
+struct refusal {
+    struct sw_list link;
+    struct http_request *req;
+    struct sw_err err;
+    struct session_wait *waiting;
+};
+
+static void refusal_end(struct refusal *f, bool gone)
+{
+    struct http_request *req = f->req;
+    const struct sw_err err = f->err;
+
+    sw_list_del(&f->link);
+    sessions_unwait(f->waiting);
+    sw_free(f);
+    if (gone)
+        http_abort(req);
+    else
+        http_reply_err(req, &err);
+}
+
+static void on_refused_gone(struct http_request *req, void *arg)
+{
+    (void)req;
+    refusal_end(arg, true);
+}
+
+static void on_refused_session(void *arg, struct session *session, const struct sw_err *err)
+{
+    struct refusal *f = arg;
+
+    (void)err;
+    f->waiting = NULL;
+    session_unref(session);
+    refusal_end(f, false);
+}
+
+/* These clients hang forever if they close their session before it has started serving. The error
+ * is therefore delayed until sessions_wait() has completed. */
+static void refuse(struct version2 *all, struct http_request *req, const struct sw_err *err)
+{
+    const char *session = http_query(req, "session");
+    struct refusal *f = session != NULL && *session != '\0' ? sw_calloc(1, sizeof(*f)) : NULL;
+    struct session_wait *waiting;
+
+    if (f == NULL) {
+        http_reply_err(req, err);
+        return;
+    }
+    f->req = req;
+    f->err = *err;
+    sw_list_push_back(&all->refusals, &f->link);
+    http_on_close(req, on_refused_gone, f);
+    waiting = sessions_wait(all->host->sessions, session, on_refused_session, f);
+    if (waiting != NULL) /* otherwise on_refused_session() has run and may have freed f */
+        f->waiting = waiting;
+}
+
 static void start_build(struct version2 *all, struct http_request *req, const char *id)
 {
     static const struct solve_events events = {
@@ -336,7 +397,7 @@ static void start_build(struct version2 *all, struct http_request *req, const ch
         building_free(b);
         if (has_upload)
             upload_discard(all, id);
-        version2_refuse(&all->refusals, all->host->sessions, req, &err);
+        refuse(all, req, &err);
         return;
     }
     m = NULL;
@@ -410,7 +471,7 @@ void version2_free(struct version2 *all)
 
         on_upload_gone(u->req, u);
     }
-    version2_refuse_end(&all->refusals);
+    sw_list_each_safe(l, &all->refusals) refusal_end(sw_list_entry(l, struct refusal, link), true);
     sw_strs_fini(&all->ended);
     sw_free(all);
 }

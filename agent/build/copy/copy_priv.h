@@ -27,16 +27,6 @@ struct copy_step_item {
     struct sw_buf without; /* directory: the excluded paths, as "a/b\0c\0" */
 };
 
-/* An item while it is being read. */
-struct copy_step_input {
-    struct source from;
-    int without; /* memfd with copy_step_item.without, or -1 */
-};
-#define COPY_STEP_INPUT_INIT                                                                       \
-    {                                                                                              \
-        .from = { .dir = -1 }, .without = -1                                                       \
-    }
-
 struct copy_step {
     uv_loop_t *loop;
     struct unpackers *unpackers;
@@ -49,6 +39,7 @@ struct copy_step {
 
     /* owned by the worker while @work is set */
     struct sw_work *work;
+    void (*then)(struct copy_step *p); /* runs on the loop if the work succeeds */
     int result;
     struct sw_err err;
     int source; /* root of the source tree */
@@ -77,16 +68,11 @@ void copy_step_look(void *arg);  /* finds the sources and computes their digest 
 void copy_step_open(void *arg);  /* opens or creates the destination */
 void copy_step_write(void *arg); /* copies the items from @at up to the next archive */
 
-/** copy_step_input_open() - open @item. @out needs copy_step_input_fini() even after a failure.
+/** copy_step_item_open() - @out needs source_fini() even after a failure.
  * Return: 0; -errno. */
-int copy_step_input_open(const struct copy_step *p, const struct copy_step_item *item,
-                         struct copy_step_input *out, struct sw_err *err);
-void copy_step_input_fini(struct copy_step_input *in);
+int copy_step_item_open(const struct copy_step *p, const struct copy_step_item *item,
+                        struct source *out, struct sw_err *err);
 void copy_step_item_fini(struct copy_step_item *item);
-
-/** copy_step_leave_image() - reopen the destination directly in the upper directory and unmount
- * the overlay, unless an item is an archive. Runs on a worker thread; see copy_upper.c. */
-int copy_step_leave_image(struct copy_step *p, struct sw_err *err);
 
 #define COPY_STEP_LEFT_OUT 1
 /** copy_step_pick() - determine which entries of @item, which is open as @from, are skipped:
@@ -95,11 +81,6 @@ int copy_step_leave_image(struct copy_step *p, struct sw_err *err);
  * Return: 0; COPY_STEP_LEFT_OUT if nothing remains; < 0. */
 int copy_step_pick(const struct copy_step *p, struct copy_step_item *item,
                    const struct source *from, const char *only, struct sw_err *err);
-/** copy_step_open_layers() - mount @layers as an overlay with the upper directory @dir/@name. Runs
- * on a worker thread.
- * Return: a descriptor of the mount, which is unmounted when it is closed; < 0. */
-int copy_step_open_layers(const char *dir, const struct sw_strs *layers, const char *name,
-                          struct sw_err *err);
 /** copy_step_is_packed() - whether the file has the magic number of a tar or of a compression
  * format. Blocks for one short read. */
 bool copy_step_is_packed(const struct source *s);

@@ -44,17 +44,6 @@ static void copy_step_free(struct copy_step *p)
     sw_free(p);
 }
 
-static void finish(struct copy_step *p, const struct sw_err *err)
-{
-    const struct copy_step_events *events = p->events;
-    void *arg = p->arg;
-    bool changed = p->changed;
-    struct sw_err copy = err != NULL ? *err : (struct sw_err){ 0 };
-
-    copy_step_free(p); /* unmounts the overlay, so that the layer can be read */
-    events->done(arg, changed, err != NULL ? &copy : NULL);
-}
-
 static void stop_copies(struct copy_step *p)
 {
     if (p->in != NULL)
@@ -65,10 +54,16 @@ static void stop_copies(struct copy_step *p)
     p->file_stream = NULL;
 }
 
-static void fail(struct copy_step *p, const struct sw_err *err)
+static void finish(struct copy_step *p, const struct sw_err *err)
 {
+    const struct copy_step_events *events = p->events;
+    void *arg = p->arg;
+    bool changed = p->changed;
+    struct sw_err copy = err != NULL ? *err : (struct sw_err){ 0 };
+
     stop_copies(p);
-    finish(p, err);
+    copy_step_free(p); /* unmounts the overlay, so that the layer can be read */
+    events->done(arg, changed, err != NULL ? &copy : NULL);
 }
 
 void copy_step_cancel(struct copy_step *p)
@@ -108,29 +103,28 @@ static void on_all_read(void *arg, const struct sw_err *err)
         copy_write_end(p->in);
         return;
     }
-    fail(p, err);
+    finish(p, err);
 }
 
-/* ---- opening the destinations ---------------------------------------------------------------- */
+/* ---- work on a thread ------------------------------------------------------------------------ */
 
-static void on_opened(void *arg)
+static void on_worked(void *arg)
 {
     struct copy_step *p = arg;
 
     p->work = NULL;
-    if (p->canceled) {
+    if (p->canceled)
         copy_step_free(p);
-    } else if (p->result < 0) {
+    else if (p->result < 0)
         finish(p, &p->err);
-    } else {
-        p->at = 0;
-        copy_next(p);
-    }
+    else
+        p->then(p);
 }
 
-static void open_target(struct copy_step *p)
+static void start_work(struct copy_step *p, sw_work_fn *work, void (*then)(struct copy_step *p))
 {
-    p->work = sw_work_queue(p->loop, SW_WORK_BULK, copy_step_open, on_opened, p);
+    p->then = then;
+    p->work = sw_work_queue(p->loop, SW_WORK_BULK, work, on_worked, p);
 }
 
 /* ---- ADD: ask swarm-unpack whether a file with a known magic number is really a tar ---------- */
@@ -140,9 +134,7 @@ static void on_tested(void *arg, const struct sw_err *err)
     struct copy_step *p = arg;
 
     p->in = NULL;
-    if (p->file_stream != NULL)
-        file_stream_cancel(p->file_stream);
-    p->file_stream = NULL;
+    stop_copies(p);
     p->items[p->at++].archive = err == NULL;
     test_next(p);
 }
@@ -154,8 +146,9 @@ static void report_digest(struct copy_step *p)
 
     sw_sha256_final(&p->sum, digest);
     sw_hex(digest, sizeof(digest), hex);
+    p->at = 0;
     if (p->events->found(p->arg, hex))
-        open_target(p);
+        start_work(p, copy_step_open, copy_next);
     else
         copy_step_free(p);
 }
@@ -165,7 +158,7 @@ static void test_next(struct copy_step *p)
     const struct copy_events in = { .drained = on_drained, .done = on_tested, .arg = p };
     const struct copy_events ev = { .data = on_data, .done = on_all_read, .arg = p };
     struct copy_options o = { .loop = p->loop, .unpackers = p->unpackers, .in = true };
-    SW_CLEANUP(copy_step_input_fini) struct copy_step_input file = COPY_STEP_INPUT_INIT;
+    SW_CLEANUP(source_fini) struct source file = { .dir = -1 };
     struct sw_err err;
 
     while (p->at < p->n_items && !p->items[p->at].archive)
@@ -174,29 +167,16 @@ static void test_next(struct copy_step *p)
         report_digest(p);
         return;
     }
-    if (copy_step_input_open(p, &p->items[p->at], &file, &err) < 0) {
-        fail(p, &err);
+    if (copy_step_item_open(p, &p->items[p->at], &file, &err) < 0) {
+        finish(p, &err);
         return;
     }
     o.flags = UNPACK_LOOK;
-    o.dir = fcntl(file.from.dir, F_DUPFD_CLOEXEC, 3);
-    o.root = fcntl(file.from.dir, F_DUPFD_CLOEXEC, 3);
+    o.dir = fcntl(file.dir, F_DUPFD_CLOEXEC, 3);
+    o.root = fcntl(file.dir, F_DUPFD_CLOEXEC, 3);
     if (copy_start(&p->in, &o, &in, &err) < 0 ||
-        file_stream_start(&p->file_stream, p->loop, file.from.dir, file.from.name, &ev, &err) < 0)
-        fail(p, &err);
-}
-
-static void on_looked(void *arg)
-{
-    struct copy_step *p = arg;
-
-    p->work = NULL;
-    if (p->canceled)
-        copy_step_free(p);
-    else if (p->result < 0)
-        finish(p, &p->err);
-    else
-        test_next(p);
+        file_stream_start(&p->file_stream, p->loop, file.dir, file.name, &ev, &err) < 0)
+        finish(p, &err);
 }
 
 /* ---- writing the new layer ------------------------------------------------------------------- */
@@ -207,7 +187,7 @@ static void on_extracted(void *arg, const struct sw_err *err)
 
     p->in = NULL;
     if (err != NULL) {
-        fail(p, err);
+        finish(p, err);
         return;
     }
     stop_copies(p); /* the file may continue after the end of the archive */
@@ -234,23 +214,10 @@ static int unpack_in(struct copy_step *p, struct sw_err *err)
     return sw_err_errno(err, errno, "copy files");
 }
 
-static void on_written(void *arg)
-{
-    struct copy_step *p = arg;
-
-    p->work = NULL;
-    if (p->canceled)
-        copy_step_free(p);
-    else if (p->result < 0)
-        finish(p, &p->err);
-    else
-        copy_next(p);
-}
-
 static void copy_next(struct copy_step *p)
 {
     const struct copy_events ev = { .data = on_data, .done = on_all_read, .arg = p };
-    SW_CLEANUP(copy_step_input_fini) struct copy_step_input file = COPY_STEP_INPUT_INIT;
+    SW_CLEANUP(source_fini) struct source file = { .dir = -1 };
     struct sw_err err;
 
     if (p->at == p->n_items) {
@@ -259,12 +226,11 @@ static void copy_next(struct copy_step *p)
     }
     p->changed = true;
     if (!p->items[p->at].archive) {
-        p->work = sw_work_queue(p->loop, SW_WORK_BULK, copy_step_write, on_written, p);
-    } else if (copy_step_input_open(p, &p->items[p->at], &file, &err) < 0 ||
+        start_work(p, copy_step_write, copy_next);
+    } else if (copy_step_item_open(p, &p->items[p->at], &file, &err) < 0 ||
                unpack_in(p, &err) < 0 ||
-               file_stream_start(&p->file_stream, p->loop, file.from.dir, file.from.name, &ev,
-                                 &err) < 0) {
-        fail(p, &err);
+               file_stream_start(&p->file_stream, p->loop, file.dir, file.name, &ev, &err) < 0) {
+        finish(p, &err);
     }
 }
 
@@ -303,8 +269,8 @@ struct copy_step *copy_step_start(const struct copy_step_options *o,
     sw_sha256_init(&p->sum);
     instruction_copy(o->in, &p->instruction);
     if (p->workdir_only)
-        open_target(p);
+        start_work(p, copy_step_open, copy_next);
     else
-        p->work = sw_work_queue(p->loop, SW_WORK_BULK, copy_step_look, on_looked, p);
+        start_work(p, copy_step_look, test_next);
     return p;
 }

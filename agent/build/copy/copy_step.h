@@ -15,6 +15,7 @@
 
 struct instruction;
 struct copy_step; /* opaque */
+struct sw_strs;
 struct unpackers;
 struct uv_loop_s;
 
@@ -52,5 +53,11 @@ struct copy_step *copy_step_start(const struct copy_step_options *o,
 /** copy_step_cancel() - no further event is delivered. A running worker stops shortly afterwards
  * and may use its directories until then. */
 void copy_step_cancel(struct copy_step *p);
+
+/** copy_step_open_layers() - mount @layers as an overlay with the upper directory @dir/@name. Runs
+ * on a worker thread.
+ * Return: a descriptor of the mount, which is unmounted when it is closed; < 0. */
+int copy_step_open_layers(const char *dir, const struct sw_strs *layers, const char *name,
+                          struct sw_err *err);
 
 #endif

@@ -3,10 +3,11 @@
  * in the image, and copy the files. */
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
-#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -19,8 +20,8 @@
 #include "agent/sandbox/core/rootfs.h"
 #include "agent/sandbox/core/user.h"
 #include "common/base/alloc.h"
-#include "common/base/fd.h"
 #include "common/base/parse.h"
+#include "common/base/path.h"
 #include "common/dockerfile/address.h"
 #include "common/dockerfile/dockerfile.h"
 #include "common/io/file.h"
@@ -70,28 +71,15 @@ void copy_step_item_fini(struct copy_step_item *item)
     sw_buf_fini(&item->without);
 }
 
-int copy_step_input_open(const struct copy_step *p, const struct copy_step_item *item,
-                         struct copy_step_input *out, struct sw_err *err)
+int copy_step_item_open(const struct copy_step *p, const struct copy_step_item *item,
+                        struct source *out, struct sw_err *err)
 {
     SW_CLEANUP(sw_close_ptr)
     int root = item->root != NULL ? open(item->root, O_PATH | O_DIRECTORY | O_CLOEXEC) : -1;
-    int r;
 
     if (item->root != NULL && root < 0)
         return sw_err_errno(err, errno, "open %.200s", item->path);
-    r = source_open(root >= 0 ? root : p->source, item->path, &out->from, err);
-    if (r < 0 || item->without.len == 0)
-        return r;
-    out->without = memfd_create("excluded", MFD_CLOEXEC);
-    r = out->without < 0 ? -errno
-                         : sw_write_all(out->without, item->without.data, item->without.len);
-    return r < 0 ? sw_err_errno(err, -r, "copy files") : 0;
-}
-
-void copy_step_input_fini(struct copy_step_input *in)
-{
-    source_fini(&in->from);
-    sw_close_ptr(&in->without);
+    return source_open(root >= 0 ? root : p->source, item->path, out, err);
 }
 
 bool copy_step_is_packed(const struct source *s)
@@ -114,33 +102,28 @@ static bool bool_flag(const struct copy_step *p, const char *name, bool fallback
     return sw_bool_or(instruction_flag(&p->instruction, name), SW_BOOL_WORDS, fallback);
 }
 
-static void drop_last(struct copy_step *p)
-{
-    copy_step_item_fini(&p->items[--p->n_items]);
-    p->dropped = true;
-}
-
 /* @root is the directory that contains @path, or NULL for the source tree. @only is passed to
  * copy_step_pick(). */
 static int add_source(struct copy_step *p, const char *root, const char *path, const char *only,
                       struct sw_err *err)
 {
-    SW_CLEANUP(copy_step_input_fini) struct copy_step_input in = COPY_STEP_INPUT_INIT;
+    SW_CLEANUP(source_fini) struct source in = { .dir = -1 };
     struct copy_step_item *item = add_item(p);
-    const char *slash = strrchr(path, '/');
     int r;
 
     item->root = sw_strdup(root);
     item->path = sw_strdup(path);
-    item->name = sw_strdup(slash != NULL ? slash + 1 : path);
-    r = copy_step_input_open(p, item, &in, err);
-    item->folder = in.from.folder;
+    item->name = sw_strdup(sw_path_base(path));
+    r = copy_step_item_open(p, item, &in, err);
+    item->folder = in.folder;
     if (r == 0)
-        r = copy_step_pick(p, item, &in.from, only, err);
-    if (r == COPY_STEP_LEFT_OUT)
-        drop_last(p);
-    else if (r == 0 && p->instruction.kind == INSTRUCTION_ADD && bool_flag(p, "unpack", true))
-        item->archive = copy_step_is_packed(&in.from);
+        r = copy_step_pick(p, item, &in, only, err);
+    if (r == COPY_STEP_LEFT_OUT) {
+        copy_step_item_fini(&p->items[--p->n_items]);
+        p->dropped = true;
+    } else if (r == 0 && p->instruction.kind == INSTRUCTION_ADD && bool_flag(p, "unpack", true)) {
+        item->archive = copy_step_is_packed(&in);
+    }
     return r < 0 ? r : 0;
 }
 
@@ -238,8 +221,7 @@ static int look_for(struct copy_step *p, const char *word, struct sw_err *err)
 /* Whether the spelling alone makes @path a directory, as in "/a/", "/a/." or "". */
 static bool names_folder(const char *path)
 {
-    const char *slash = strrchr(path, '/');
-    const char *last = slash != NULL ? slash + 1 : path;
+    const char *last = sw_path_base(path);
 
     return *last == '\0' || strcmp(last, ".") == 0 || strcmp(last, "..") == 0;
 }
@@ -272,16 +254,16 @@ static int look(struct copy_step *p, struct sw_err *err)
 
 static int digest_item(struct copy_step *p, const struct copy_step_item *item, struct sw_err *err)
 {
-    SW_CLEANUP(copy_step_input_fini) struct copy_step_input in = COPY_STEP_INPUT_INIT;
+    SW_CLEANUP(source_fini) struct source in = { .dir = -1 };
     struct tree_digest_options o = { .owners = p->keep_owner,
                                      .kept = p->context != NULL,
+                                     .without = &item->without,
                                      .stop = &p->canceled };
 
-    if (copy_step_input_open(p, item, &in, err) < 0)
+    if (copy_step_item_open(p, item, &in, err) < 0)
         return err->code;
-    o.without = in.without;
     sw_sha256_add(&p->sum, item->name, strlen(item->name) + 1);
-    return tree_digest(&p->sum, in.from.dir, in.from.name, &o, err);
+    return tree_digest(&p->sum, in.dir, in.name, &o, err);
 }
 
 void copy_step_look(void *arg)
@@ -336,6 +318,50 @@ static bool is_folder(const struct copy_step *p, const char *path)
     return fd >= 0 || names_folder(path);
 }
 
+/* Forces a copy-up of @folder with a no-op fchmod() and returns its resolved path, to be released
+ * with sw_free(). Returns NULL and sets errno on failure. */
+static char *path_in_layer(int folder)
+{
+    char link[32];
+    char path[PATH_MAX];
+    struct stat st;
+    ssize_t n;
+
+    if (fstat(folder, &st) < 0 || fchmod(folder, st.st_mode & 07777) < 0)
+        return NULL;
+    (void)snprintf(link, sizeof(link), "/proc/self/fd/%d", folder);
+    n = readlink(link, path, sizeof(path) - 1);
+    return n < 0 ? NULL : sw_strndup(path, (size_t)n);
+}
+
+/* Switches the destination from the overlay to its upper directory.
+ *
+ * Destination paths must be resolved in the merged view, where symbolic links of all layers are
+ * visible. After that, files are written directly into the upper directory. This is faster, and
+ * lets a file system with reflinks share blocks. The overlay must not be mounted meanwhile. */
+static int leave_image(struct copy_step *p, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *upper = sw_asprintf("%s/upper", p->dir);
+    SW_CLEANUP(sw_free_ptr) char *path = NULL;
+    SW_CLEANUP(sw_close_ptr) int layer = -1;
+
+    for (size_t i = 0; i < p->n_items; i++) {
+        /* Extraction must resolve each path through the image's links, so it needs the overlay. */
+        if (p->items[i].archive)
+            return 0;
+    }
+    path = path_in_layer(p->to);
+    if (path == NULL)
+        return sw_err_errno(err, errno, "copy files");
+    (void)close(sw_steal_fd(&p->to));
+    (void)close(sw_steal_fd(&p->root));
+    layer = open(upper, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    if (layer < 0)
+        return sw_err_errno(err, errno, "open a new layer");
+    p->to = inroot_open_plain(layer, path, O_RDONLY | O_DIRECTORY, true);
+    return p->to < 0 ? sw_err_errno(err, -p->to, "open %.300s in a new layer", path) : 0;
+}
+
 /* Opens the directory that receives the items. @to names a file only if one file is copied. */
 static int open_destination(struct copy_step *p, const char *to, struct sw_err *err)
 {
@@ -347,7 +373,7 @@ static int open_destination(struct copy_step *p, const char *to, struct sw_err *
         slash[slash == dir] = '\0';
     }
     p->to = make_folders(p, dir, err);
-    return p->to < 0 ? p->to : copy_step_leave_image(p, err);
+    return p->to < 0 ? p->to : leave_image(p, err);
 }
 
 /* Resolves --chown: "node", "1000" or "node:staff". The group defaults to the user's name or
@@ -432,7 +458,7 @@ void copy_step_open(void *arg)
 
 static int write_item(struct copy_step *p, const struct copy_step_item *item, struct sw_err *err)
 {
-    SW_CLEANUP(copy_step_input_fini) struct copy_step_input in = COPY_STEP_INPUT_INIT;
+    SW_CLEANUP(source_fini) struct source in = { .dir = -1 };
     struct tree_copy_options o = { .to = p->to,
                                    .as = p->as != NULL ? p->as : (item->folder ? "" : item->name),
                                    .keep_owner = p->keep_owner,
@@ -440,12 +466,12 @@ static int write_item(struct copy_step *p, const struct copy_step_item *item, st
                                    .gid = p->gid,
                                    .chmod = p->chmod,
                                    .mode = p->mode,
+                                   .without = &item->without,
                                    .stop = &p->canceled };
 
-    if (copy_step_input_open(p, item, &in, err) < 0)
+    if (copy_step_item_open(p, item, &in, err) < 0)
         return err->code;
-    o.without = in.without;
-    return tree_copy(in.from.dir, in.from.name, &o, err);
+    return tree_copy(in.dir, in.name, &o, err);
 }
 
 void copy_step_write(void *arg)

@@ -20,9 +20,9 @@
 
 /* ---- patterns ------------------------------------------------------------------------------- */
 
-static bool has_wildcard(const char *s, size_t n)
+static bool has_wildcard(const char *s)
 {
-    for (size_t i = 0; i < n; i++) {
+    for (size_t i = 0, n = strlen(s); i < n; i++) {
         if (s[i] == '\\')
             i++;
         else if (strchr("*?[", s[i]) != NULL)
@@ -31,25 +31,9 @@ static bool has_wildcard(const char *s, size_t n)
     return false;
 }
 
-static int names_in(int root, const char *path, const char *pattern, struct sw_strs *out)
+static char *join(const char *path, const char *name)
 {
-    SW_CLEANUP(sw_close_ptr)
-    int fd = inroot_open(root, *path != '\0' ? path : ".", O_RDONLY | O_DIRECTORY, 0);
-    SW_CLEANUP(sw_strs_fini) struct sw_strs all = { 0 };
-    int r = fd >= 0 ? sw_dir_names(fd, &all) : 0;
-
-    if (fd < 0)
-        return fd == -ENOENT || fd == -ENOTDIR || fd == -ELOOP ? 0 : fd;
-    for (size_t i = 0; r == 0 && i < all.n; i++) {
-        if (fnmatch(pattern, all.v[i], 0) == 0)
-            sw_strs_add(out, all.v[i]);
-    }
-    return r;
-}
-
-static char *join(const char *path, const char *name, size_t n)
-{
-    return sw_asprintf("%s%s%.*s", path, *path != '\0' ? "/" : "", (int)n, name);
+    return sw_asprintf("%s%s%s", path, *path != '\0' ? "/" : "", name);
 }
 
 /* @path is the part that has been matched, @rest the remaining pattern. */
@@ -58,7 +42,7 @@ static int search(int root, const char *path, const char *rest, struct sw_strs *
     SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
     SW_CLEANUP(sw_free_ptr) char *pattern = NULL;
     size_t n;
-    int r;
+    int fd, r;
 
     rest += strspn(rest, "/");
     n = strcspn(rest, "/");
@@ -67,30 +51,29 @@ static int search(int root, const char *path, const char *rest, struct sw_strs *
         return 0;
     }
     pattern = sw_strndup(rest, n);
-    r = names_in(root, path, pattern, &names);
+    fd = inroot_open(root, *path != '\0' ? path : ".", O_RDONLY | O_DIRECTORY, 0);
+    if (fd < 0)
+        return fd == -ENOENT || fd == -ENOTDIR || fd == -ELOOP ? 0 : fd;
+    r = sw_dir_names(fd, &names);
+    (void)close(fd);
     for (size_t i = 0; r == 0 && i < names.n; i++) {
-        SW_CLEANUP(sw_free_ptr) char *inner = join(path, names.v[i], strlen(names.v[i]));
+        SW_CLEANUP(sw_free_ptr) char *inner = join(path, names.v[i]);
 
-        r = search(root, inner, rest + n, out);
+        if (fnmatch(pattern, names.v[i], 0) == 0)
+            r = search(root, inner, rest + n, out);
     }
     return r;
 }
 
-/* Normalizes "./a//b/../c/" to "a/c". A ".." at the root is ignored. */
-static char *plain_path(const char *word)
-{
-    SW_CLEANUP(sw_free_ptr) char *clean = sw_path_join("/", word);
-
-    return sw_strdup(clean + 1);
-}
-
 int sources_find(int root, const char *word, struct sw_strs *out, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *path = plain_path(word);
+    SW_CLEANUP(sw_free_ptr)
+    char *clean = sw_path_join("/", word); /* a ".." at the root is ignored */
+    const char *path = clean + 1;
     int fd;
     int r;
 
-    if (has_wildcard(path, strlen(path))) {
+    if (has_wildcard(path)) {
         r = search(root, "", path, out);
         return r < 0 ? sw_err_errno(err, -r, "look for %.200s", word) : 0;
     }
@@ -127,7 +110,7 @@ static int follow(int root, char **path)
         next = sw_strdup(target + strspn(target, "/"));
     } else {
         *slash = '\0';
-        next = join(*path, target, strlen(target));
+        next = join(*path, target);
     }
     sw_free(*path);
     *path = sw_steal(next);

@@ -10,6 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "common/base/buf.h"
 #include "common/base/err.h"
 
 struct tree_copy_options {
@@ -19,8 +20,8 @@ struct tree_copy_options {
     uint32_t uid, gid; /* owner of every entry, unless keep_owner is set */
     const char *chmod; /* a symbolic mode such as "u=rwX"; "": use @mode; NULL: keep modes */
     uint32_t mode;
-    int without;             /* see struct tree_walker */
-    const atomic_bool *stop; /* see struct tree_walker */
+    const struct sw_buf *without; /* see struct tree_walker */
+    const atomic_bool *stop;      /* see struct tree_walker */
 };
 
 /** tree_copy() - copy @name in @dir, with the same meaning as for tree_walk(). Existing directories

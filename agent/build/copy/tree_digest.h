@@ -9,6 +9,7 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 
+#include "common/base/buf.h"
 #include "common/base/err.h"
 #include "common/crypto/secret.h"
 
@@ -17,10 +18,10 @@
 void tree_digest_keep(int fd, struct sw_sha256 *sum);
 
 struct tree_digest_options {
-    bool owners;             /* include owners in the digest */
-    bool kept;               /* files here never change in place, so stored digests are valid */
-    int without;             /* see struct tree_walker */
-    const atomic_bool *stop; /* see struct tree_walker */
+    bool owners; /* include owners in the digest */
+    bool kept;   /* files here never change in place, so stored digests are valid */
+    const struct sw_buf *without; /* see struct tree_walker */
+    const atomic_bool *stop;      /* see struct tree_walker */
 };
 /** tree_digest() - add the digest of @name in @dir, with the same meaning as for tree_walk(), to
  * @sum. Blocks, so call it on a worker thread.

@@ -10,7 +10,6 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include <uv.h>
 
@@ -29,8 +28,7 @@
 
 struct walk {
     const struct tree_walker *how;
-    struct sw_buf names;   /* the paths to skip */
-    struct sw_map without; /* index into @names */
+    struct sw_map without; /* index into how->without */
     atomic_int spare;      /* thread budget; briefly negative when a waiter resumes early */
     atomic_size_t seen;
     atomic_bool failed;
@@ -47,25 +45,12 @@ struct folder {
     uv_thread_t thread; /* if it was handed over */
 };
 
-static int read_without(struct walk *w, struct sw_err *err)
+static int index_without(struct walk *w, struct sw_err *err)
 {
-    struct stat st;
-    uint8_t *to;
-    ssize_t n;
+    const struct sw_buf *paths = w->how->without;
 
-    if (w->how->without < 0)
-        return 0;
-    if (fstat(w->how->without, &st) < 0)
-        return sw_err_errno(err, errno, "copy files");
-    to = sw_buf_reserve(&w->names, (size_t)st.st_size);
-    if (to == NULL)
-        return sw_err_set(err, -ENOMEM, "copy files");
-    n = pread(w->how->without, to, (size_t)st.st_size, 0);
-    if (n != st.st_size)
-        return sw_err_errno(err, n < 0 ? errno : EIO, "copy files");
-    sw_buf_commit(&w->names, (size_t)n);
-    for (size_t at = 0; at < w->names.len;) {
-        const char *path = (const char *)w->names.data + at;
+    for (size_t at = 0; paths != NULL && at < paths->len;) {
+        const char *path = (const char *)paths->data + at;
 
         if (sw_strmap_put(&w->without, path, w) < 0)
             return sw_err_set(err, -ENOMEM, "copy files");
@@ -242,11 +227,8 @@ int tree_walk(int dir, const char *name, const struct tree_walker *how, struct s
     SW_CLEANUP(sw_free_ptr) uint8_t *block = sw_malloc(TREE_WALK_BLOCK);
     struct walk w = { .how = how, .spare = (int)how->threads - 1 };
     const struct tree_walk_entry top = { .path = "", .in = how->top, .block = block };
-    int r;
+    int r = index_without(&w, err);
 
-    sw_buf_init(&w.names);
-    sw_map_init(&w.without);
-    r = read_without(&w, err);
     if (r == 0 && *name != '\0')
         visit_all(&w, &top, dir, &name, 1);
     else if (r == 0)
@@ -256,6 +238,5 @@ int tree_walk(int dir, const char *name, const struct tree_walker *how, struct s
         r = err->code;
     }
     sw_map_fini(&w.without);
-    sw_buf_fini(&w.names);
     return r;
 }

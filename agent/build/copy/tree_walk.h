@@ -10,6 +10,7 @@
 #include <stdint.h>
 #include <sys/stat.h>
 
+#include "common/base/buf.h"
 #include "common/base/err.h"
 
 #define TREE_WALK_BLOCK ((size_t)64 << 10)
@@ -26,9 +27,9 @@ struct tree_walk_entry {
 };
 
 struct tree_walker {
-    int without;             /* file that lists paths to skip, as "a/b\0c\0"; or -1 */
-    const atomic_bool *stop; /* cancels the walk when another thread sets it; may be NULL */
-    unsigned threads;        /* maximum, see tree_walk_threads(); 0 or 1: only the caller */
+    const struct sw_buf *without; /* the paths to skip, as "a/b\0c\0"; may be NULL */
+    const atomic_bool *stop;      /* cancels the walk when another thread sets it; may be NULL */
+    unsigned threads;             /* maximum, see tree_walk_threads(); 0 or 1: only the caller */
     /** entry() - visit one entry. Symbolic links are not followed.
      * Return: 0; < 0 with @err to end the walk. */
     int (*entry)(void *arg, const struct tree_walk_entry *e, struct sw_err *err);

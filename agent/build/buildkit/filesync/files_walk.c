@@ -22,7 +22,6 @@ void files_walk_init(struct files_walk *w, int root)
 void files_walk_forget(struct files_walk *w)
 {
     sw_close_ptr(&w->dir);
-    w->dir = -1;
 }
 
 int files_walk_to(struct files_walk *w, const char *path, const char **name)

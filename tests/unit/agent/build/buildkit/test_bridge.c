@@ -168,9 +168,9 @@ static struct grpc_call *call(const char *method, const char *ref, const void *m
     sw_list_init(&c->link);
     c->all = &control;
     c->grpc = g;
-    for (size_t i = 0; i < bridge_methods.n; i++)
-        if (strstr(bridge_methods.v[i].path, method) != NULL)
-            c->method = &bridge_methods.v[i];
+    for (size_t i = 0; bridge_methods[i].path != NULL; i++)
+        if (strstr(bridge_methods[i].path, method) != NULL)
+            c->method = &bridge_methods[i];
     assert_int_equal(pb_pack(message, &m), 0);
     c->method->run(c, m.data, m.len);
     return g;

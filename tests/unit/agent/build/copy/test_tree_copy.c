@@ -7,7 +7,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/xattr.h>
 #include <unistd.h>
@@ -16,6 +15,7 @@
 
 #include "agent/build/copy/tree_digest.h"
 #include "agent/build/copy/tree_walk.h"
+#include "common/base/alloc.h"
 #include "common/io/file.h"
 #include "common/io/remove.h"
 
@@ -107,7 +107,7 @@ static void directory_is_copied_with_its_metadata(void **state)
     char target[16] = "";
     struct stat b, c;
 
-    copy_tree(f, "", &(struct tree_copy_options){ .to = f->to, .as = "", .without = -1 });
+    copy_tree(f, "", &(struct tree_copy_options){ .to = f->to, .as = "" });
     assert_file(f, "a/file", "text", 0644);
     assert_file(f, "tool", "run", 04755);
     assert_true(readlinkat(f->to, "a/link", target, sizeof(target) - 1) > 0);
@@ -133,7 +133,7 @@ static void directories_are_merged_and_other_entries_replaced(void **state)
     assert_int_equal(mkdirat(f->to, "b", 0700), 0);
     write_file(f->to, "b/inside", "goes", 0600);
     assert_int_equal(symlinkat(f->dir, f->to, "tool"), 0);
-    copy_tree(f, "", &(struct tree_copy_options){ .to = f->to, .as = "", .without = -1 });
+    copy_tree(f, "", &(struct tree_copy_options){ .to = f->to, .as = "" });
     assert_file(f, "a/own", "stays", 0600);
     assert_file(f, "a/file", "text", 0644);
     assert_file(f, "b", "the same", 0640);
@@ -145,7 +145,7 @@ static void directories_are_merged_and_other_entries_replaced(void **state)
     (void)snprintf(path, sizeof(path), "%s/away", f->dir);
     assert_int_equal(mkdir(path, 0755), 0);
     assert_int_equal(symlinkat(path, f->to, "a"), 0); /* not followed */
-    copy_tree(f, "", &(struct tree_copy_options){ .to = f->to, .as = "", .without = -1 });
+    copy_tree(f, "", &(struct tree_copy_options){ .to = f->to, .as = "" });
     assert_file(f, "a/file", "text", 0644);
     assert_int_equal(rmdir(path), 0); /* it is empty */
 }
@@ -153,35 +153,29 @@ static void directories_are_merged_and_other_entries_replaced(void **state)
 static void name_mode_owner_and_exclusions_are_applied(void **state)
 {
     struct fixture *f = *state;
-    const int without = memfd_create("without", MFD_CLOEXEC);
+    SW_CLEANUP(sw_buf_fini) struct sw_buf without = SW_BUF_INIT;
     struct stat st;
 
     copy_tree(f, "b",
-              &(struct tree_copy_options){
-                  .to = f->to, .as = "new", .without = -1, .chmod = "", .mode = 0400 });
+              &(struct tree_copy_options){ .to = f->to, .as = "new", .chmod = "", .mode = 0400 });
     assert_file(f, "new", "the same", 0400);
-    copy_tree(
-        f, "b",
-        &(struct tree_copy_options){ .to = f->to, .as = "new", .without = -1, .chmod = "a+x" });
+    copy_tree(f, "b", &(struct tree_copy_options){ .to = f->to, .as = "new", .chmod = "a+x" });
     assert_file(f, "new", "the same", 0751);
-    assert_int_equal(write(without, "a/link\0b", 9), 9);
-    copy_tree(f, "", &(struct tree_copy_options){ .to = f->to, .as = "", .without = without });
+    sw_buf_add(&without, "a/link\0b", 9);
+    copy_tree(f, "", &(struct tree_copy_options){ .to = f->to, .as = "", .without = &without });
     assert_int_equal(faccessat(f->to, "a/file", F_OK, 0), 0);
     assert_int_equal(faccessat(f->to, "a/link", F_OK, AT_SYMLINK_NOFOLLOW), -1);
     assert_int_equal(faccessat(f->to, "b", F_OK, 0), -1);
-    (void)close(without);
     if (geteuid() != 0)
         skip(); /* changing the owner needs root */
-    copy_tree(
-        f, "tool",
-        &(struct tree_copy_options){ .to = f->to, .as = "", .without = -1, .uid = 7, .gid = 8 });
+    copy_tree(f, "tool", &(struct tree_copy_options){ .to = f->to, .as = "", .uid = 7, .gid = 8 });
     assert_int_equal(fstatat(f->to, "tool", &st, 0), 0);
     assert_int_equal(st.st_uid, 7);
     assert_int_equal(st.st_gid, 8);
     assert_int_equal(st.st_mode & 07777, 04755);
     assert_int_equal(fchown(f->to, 0, 9), 0);
     assert_int_equal(fchmod(f->to, 02775), 0);
-    copy_tree(f, "b", &(struct tree_copy_options){ .to = f->to, .as = "mine", .without = -1 });
+    copy_tree(f, "b", &(struct tree_copy_options){ .to = f->to, .as = "mine" });
     assert_int_equal(fstatat(f->to, "mine", &st, 0), 0);
     assert_int_equal(st.st_gid, 0);
 }
@@ -190,7 +184,7 @@ static void stop_flag_cancels_the_copy(void **state)
 {
     struct fixture *f = *state;
     const atomic_bool stop = true;
-    const struct tree_copy_options o = { .to = f->to, .as = "", .without = -1, .stop = &stop };
+    const struct tree_copy_options o = { .to = f->to, .as = "", .stop = &stop };
 
     assert_int_equal(tree_copy(f->from, "", &o, &f->err), SW_E_CANCELED);
 }
@@ -201,7 +195,7 @@ static const char *sum_of(struct fixture *f, int dir, const char *name, bool kep
 {
     static char out[2][2 * SW_SHA256_BYTES + 1];
     static unsigned turn;
-    const struct tree_digest_options o = { .kept = kept, .without = -1 };
+    const struct tree_digest_options o = { .kept = kept };
     uint8_t digest[SW_SHA256_BYTES];
     struct sw_sha256 s;
     char *hex = out[turn++ % 2];
@@ -331,7 +325,7 @@ static void large_tree_is_copied_completely(void **state)
     struct stat st;
 
     make_large_tree(f);
-    copy_tree(f, "", &(struct tree_copy_options){ .to = f->to, .as = "", .without = -1 });
+    copy_tree(f, "", &(struct tree_copy_options){ .to = f->to, .as = "" });
     for (int i = 0; i < FOLDERS; i++) {
         for (int k = 0; k < FILES; k++) {
             (void)snprintf(name, sizeof(name), "%d/%d", i, k);
@@ -377,7 +371,7 @@ static void a_failure_on_any_thread_ends_the_walk(void **state)
     struct fixture *f = *state;
     struct count c = { .bad = "" };
     const struct tree_walker how = {
-        .without = -1, .threads = 4, .entry = count_entry, .drop = count_drop, .arg = &c
+        .threads = 4, .entry = count_entry, .drop = count_drop, .arg = &c
     };
 
     make_large_tree(f);
