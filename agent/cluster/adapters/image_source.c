@@ -34,8 +34,10 @@ struct pull {
     unsigned retries;
 };
 
-static void pull_free(struct pull *p)
+static void pull_end(struct pull *p, const struct sw_err *err)
 {
+    pull_slot_end(p->slot, err);
+    p->done(p->done_arg, err);
     if (p->auth != NULL)
         sw_wipe(p->auth, strlen(p->auth));
     sw_free(p->auth);
@@ -43,13 +45,6 @@ static void pull_free(struct pull *p)
     sw_free(p->reference);
     sw_free(p->pinned);
     sw_free(p);
-}
-
-static void pull_end(struct pull *p, const struct sw_err *err)
-{
-    pull_slot_end(p->slot, err);
-    p->done(p->done_arg, err);
-    pull_free(p);
 }
 
 /* Does @reference name a registry other than Docker Hub? If so, the registry's error is the useful
@@ -219,26 +214,26 @@ static void request_slot(void *arg)
         on_slot(p, &err);
 }
 
-static struct pull *pull_new(const struct puller *by, const char *reference, const char *auth)
+static void pull_start(const struct puller *by, const char *reference, uint64_t task,
+                       const char *auth, void (*done)(void *arg, const struct sw_err *err),
+                       void *arg)
 {
     struct pull *p = sw_calloc(1, sizeof(*p));
 
     p->by = by;
     p->reference = sw_strdup(reference);
+    p->task = task;
     p->auth = sw_strdup(auth);
+    p->done = done;
+    p->done_arg = arg;
     sw_timer_init(&p->again, by->swarm->loop, request_slot, p);
-    return p;
+    request_slot(p);
 }
 
 void pull_for_task(const struct puller *by, const char *reference, uint64_t task,
                    void (*done)(void *arg, const struct sw_err *err), void *arg)
 {
-    struct pull *p = pull_new(by, reference, NULL);
-
-    p->task = task;
-    p->done = done;
-    p->done_arg = arg;
-    request_slot(p);
+    pull_start(by, reference, task, NULL, done, arg);
 }
 
 int pull_for_build(const struct puller *by, const char *reference, const char *auth, bool newest,
@@ -247,13 +242,9 @@ int pull_for_build(const struct puller *by, const char *reference, const char *a
     const struct registry_fetch what = {
         .reference = reference, .auth = auth, .done = done, .arg = arg
     };
-    struct pull *p;
 
     if (newest)
         return registry_fetch(by->registry, by->images, &what, err);
-    p = pull_new(by, reference, auth);
-    p->done = done;
-    p->done_arg = arg;
-    request_slot(p);
+    pull_start(by, reference, 0, auth, done, arg);
     return 0;
 }

@@ -2,8 +2,8 @@
 #include "agent/cluster/adapters/volume_mover.h"
 
 #include "agent/cluster/adapters/image_source.h"
+#include "agent/cluster/member/member.h"
 #include "agent/cluster/member/topic.h"
-#include "agent/cluster/member/volume_moves.h"
 #include "agent/container/ctr.h"
 #include "agent/container/policy.h"
 #include "agent/image/image.h"

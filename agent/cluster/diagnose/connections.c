@@ -1,6 +1,4 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "agent/cluster/diagnose/connections.h"
-
 #include <errno.h>
 #include <netdb.h>
 #include <poll.h>
@@ -8,7 +6,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "agent/cluster/diagnose/diagnose.h"
+#include "agent/cluster/diagnose/job.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
@@ -28,8 +26,7 @@ static void connections_free(void *data)
 {
     struct connections *c = data;
 
-    if (c != NULL)
-        pb_free(c->request);
+    pb_free(c->request);
     sw_free(c);
 }
 
@@ -94,27 +91,6 @@ static int connect_all(void *data, struct sw_err *err)
     return 0;
 }
 
-int connections_start(struct sw_work **out, struct uv_loop_s *loop,
-                      const Swarm__V1__DiagnoseRequest *request,
-                      void (*done)(void *arg, void *data, const struct sw_err *err), void *arg,
-                      struct sw_err *err)
-{
-    struct connections *c = sw_calloc(1, sizeof(*c));
-    const struct sw_work_ops job = { .work = connect_all,
-                                     .done = done,
-                                     .free = connections_free,
-                                     .data = c,
-                                     .arg = arg,
-                                     .what = "connect to other nodes" };
-
-    c->request = pb_clone(request);
-    c->n = SW_MIN(request->n_targets, (size_t)CONNECTIONS_MAX);
-    if (sw_work_start(out, loop, &job, err) == 0)
-        return 0;
-    connections_free(c);
-    return err->code;
-}
-
 static const char *result_text(int error)
 {
     switch (error) {
@@ -136,7 +112,7 @@ static const char *result_text(int error)
     }
 }
 
-json_t *connections_json(const void *data)
+static json_t *connections_json(void *data)
 {
     const struct connections *c = data;
     json_t *list = json_array();
@@ -150,4 +126,14 @@ json_t *connections_json(const void *data)
                                               t->manager, "Result", result_text(c->errors[i])));
     }
     return json_pack("{s:o}", "Targets", list);
+}
+
+struct part_job connections_job(const Swarm__V1__DiagnoseRequest *request)
+{
+    struct connections *c = sw_calloc(1, sizeof(*c));
+
+    c->request = pb_clone(request);
+    c->n = SW_MIN(request->n_targets, (size_t)CONNECTIONS_MAX);
+    return (struct part_job){ connect_all, connections_json, connections_free, c,
+                              "connect to other nodes" };
 }

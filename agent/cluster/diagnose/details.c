@@ -1,6 +1,4 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "agent/cluster/diagnose/details.h"
-
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -9,6 +7,7 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
+#include "agent/cluster/diagnose/job.h"
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/base/macro.h"
@@ -206,28 +205,17 @@ static void details_free(void *data)
     sw_free(d);
 }
 
-int details_start(struct sw_work **out, struct uv_loop_s *loop, const char *policy,
-                  void (*done)(void *arg, void *data, const struct sw_err *err), void *arg,
-                  struct sw_err *err)
-{
-    struct details *d = sw_calloc(1, sizeof(*d));
-    const struct sw_work_ops job = { .work = collect,
-                                     .done = done,
-                                     .free = details_free,
-                                     .data = d,
-                                     .arg = arg,
-                                     .what = "read the log" };
-
-    d->policy = policy != NULL ? sw_strdup(policy) : NULL;
-    if (sw_work_start(out, loop, &job, err) == 0)
-        return 0;
-    details_free(d);
-    return err->code;
-}
-
-json_t *details_json(void *data)
+static json_t *details_json(void *data)
 {
     struct details *d = data;
 
     return sw_steal(d->result);
+}
+
+struct part_job details_job(const char *policy)
+{
+    struct details *d = sw_calloc(1, sizeof(*d));
+
+    d->policy = sw_strdup(policy);
+    return (struct part_job){ collect, details_json, details_free, d, "read the log" };
 }

@@ -10,16 +10,15 @@
 #include "agent/cluster/diagnose/diagnose.h"
 
 #include "agent/base/problem/problem.h"
-#include "agent/cluster/diagnose/connections.h"
-#include "agent/cluster/diagnose/details.h"
-#include "agent/cluster/diagnose/machine.h"
+#include "agent/cluster/diagnose/job.h"
 #include "agent/cluster/diagnose/overlay.h"
-#include "agent/cluster/diagnose/vxlan.h"
+#include "agent/net/kernel/vxlan_probe.h"
 #include "agent/net/net_inspect.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/base/text.h"
 #include "common/io/timer.h"
+#include "common/io/work.h"
 #include "proto/pb.h"
 
 #define RUNNING_MAX 8u /* each takes up to four threads and two processes */
@@ -37,6 +36,12 @@ enum part {
 static const char *const part_names[PARTS] = { "Machine", "Connections", "Network",
                                                "Overlay", "VXLAN",       "Details" };
 
+struct thread {
+    struct diagnosis *d;
+    struct sw_work *work; /* NULL unless it is running */
+    json_t *(*json)(void *data);
+};
+
 struct diagnosis {
     struct uv_loop_s *loop;
     json_t *facts;
@@ -44,12 +49,9 @@ struct diagnosis {
     void *arg;
     unsigned missing; /* bits of enum part */
     struct sw_timer deadline;
-    struct sw_work *machine; /* these five are NULL unless they are running */
-    struct sw_work *connections;
-    struct sw_work *vxlan;
-    struct sw_work *details;
-    struct overlay_probe *overlay;
-    bool inspecting; /* on_network() will be called */
+    struct thread threads[PARTS];
+    struct overlay_probe *overlay; /* NULL unless it is running */
+    bool inspecting;               /* on_network() will be called */
 };
 
 static unsigned running;
@@ -74,10 +76,8 @@ void diagnosis_cancel(struct diagnosis *d)
 {
     d->done = NULL;
     sw_timer_fini(&d->deadline);
-    sw_work_abandon(d->machine);
-    sw_work_abandon(d->connections);
-    sw_work_abandon(d->vxlan);
-    sw_work_abandon(d->details);
+    for (enum part part = 0; part < PARTS; part++)
+        sw_work_abandon(d->threads[part].work);
     overlay_probe_cancel(d->overlay);
     json_decref(d->facts);
     release(d);
@@ -130,28 +130,30 @@ static void on_deadline(void *arg)
     diagnosis_cancel(d);
 }
 
-static void on_machine(void *arg, void *data, const struct sw_err *err)
+static void on_job_done(void *arg, void *data, const struct sw_err *err)
 {
-    struct diagnosis *d = arg;
+    struct thread *t = arg;
 
-    d->machine = NULL;
-    set_part(d, PART_MACHINE, err == NULL ? machine_json(data) : NULL, err);
+    t->work = NULL;
+    set_part(t->d, (enum part)(t - t->d->threads), err == NULL ? t->json(data) : NULL, err);
 }
 
-static void on_connections(void *arg, void *data, const struct sw_err *err)
+static void start_job(struct diagnosis *d, enum part part, struct part_job job)
 {
-    struct diagnosis *d = arg;
+    struct thread *t = &d->threads[part];
+    const struct sw_work_ops ops = { .work = job.work,
+                                     .done = on_job_done,
+                                     .free = job.free,
+                                     .data = job.data,
+                                     .arg = t,
+                                     .what = job.what };
+    struct sw_err err;
 
-    d->connections = NULL;
-    set_part(d, PART_CONNECTIONS, err == NULL ? connections_json(data) : NULL, err);
-}
-
-static void on_details(void *arg, void *data, const struct sw_err *err)
-{
-    struct diagnosis *d = arg;
-
-    d->details = NULL;
-    set_part(d, PART_DETAILS, err == NULL ? details_json(data) : NULL, err);
+    *t = (struct thread){ .d = d, .json = job.json };
+    if (sw_work_start(&t->work, d->loop, &ops, &err) < 0) {
+        job.free(job.data);
+        set_part(d, part, NULL, &err);
+    }
 }
 
 static void on_overlay(void *arg, json_t *overlay, const struct sw_err *err)
@@ -179,25 +181,41 @@ static json_t *network_json(const struct net_inspection *n)
                      "Chains", chains);
 }
 
-static void on_vxlan(void *arg, void *data, const struct sw_err *err)
+static int run_vxlan(void *probe, struct sw_err *err)
 {
-    struct diagnosis *d = arg;
+    (void)err;
+    vxlan_probe_run(probe);
+    return 0;
+}
 
-    d->vxlan = NULL;
-    set_part(d, PART_VXLAN, err == NULL ? vxlan_json(data) : NULL, err);
+static json_t *vxlan_json(void *probe)
+{
+    const struct vxlan_probe *p = probe;
+    json_t *paths = json_array();
+
+    for (size_t i = 0; i < p->n_peers; i++)
+        (void)json_array_append_new(paths,
+                                    json_pack("{s:I,s:b}", "Key", (json_int_t)p->peers[i].node,
+                                              "Answered", p->peers[i].answered));
+    return json_pack("{s:o}", "Paths", paths);
+}
+
+static void free_vxlan(void *probe)
+{
+    vxlan_probe_free(probe);
 }
 
 /* @found is NULL if the inspection has failed with @err. */
 static void use_inspection(struct diagnosis *d, struct net_inspection *found,
                            const struct sw_err *err)
 {
-    struct sw_err why;
-
     set_part(d, PART_NETWORK, found != NULL ? network_json(found) : NULL, err);
     if (found == NULL || found->vxlan == NULL)
         set_part(d, PART_VXLAN, NULL, found != NULL ? &found->vxlan_error : err);
-    else if (vxlan_start(&d->vxlan, d->loop, sw_steal(found->vxlan), on_vxlan, d, &why) < 0)
-        set_part(d, PART_VXLAN, NULL, &why);
+    else
+        start_job(d, PART_VXLAN,
+                  (struct part_job){ run_vxlan, vxlan_json, free_vxlan, sw_steal(found->vxlan),
+                                     "probe the unencrypted networks" });
 }
 
 static void on_network(void *arg, struct net_inspection *found, const struct sw_err *err)
@@ -217,12 +235,10 @@ static void start_parts(struct diagnosis *d, const struct diagnosis_options *o)
 
     if (!o->request->details)
         d->missing &= ~SW_BIT(PART_DETAILS);
-    else if (details_start(&d->details, o->loop, o->policy, on_details, d, &err) < 0)
-        set_part(d, PART_DETAILS, NULL, &err);
-    if (machine_start(&d->machine, o->loop, on_machine, d, &err) < 0)
-        set_part(d, PART_MACHINE, NULL, &err);
-    if (connections_start(&d->connections, o->loop, o->request, on_connections, d, &err) < 0)
-        set_part(d, PART_CONNECTIONS, NULL, &err);
+    else
+        start_job(d, PART_DETAILS, details_job(o->policy));
+    start_job(d, PART_MACHINE, machine_job());
+    start_job(d, PART_CONNECTIONS, connections_job(o->request));
     d->inspecting = true;
     net_inspect(o->net, on_network, d);
     if (overlay_probe_start(&d->overlay, &overlay, &err) < 0)

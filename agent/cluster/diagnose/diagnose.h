@@ -12,6 +12,7 @@
 #include "swarm/v1/diagnose.pb-c.h"
 
 #define DIAGNOSIS_DEADLINE_MS 12000
+#define CONNECTIONS_MAX       32u /* further targets are ignored */
 
 struct diagnosis; /* opaque */
 struct net;

@@ -1,11 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "agent/cluster/diagnose/machine.h"
-
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/cluster/diagnose/diagnose.h"
+#include "agent/cluster/diagnose/job.h"
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/io/file.h"
@@ -68,24 +66,7 @@ static int run_check(void *data, struct sw_err *err)
     return 0;
 }
 
-int machine_start(struct sw_work **out, struct uv_loop_s *loop,
-                  void (*done)(void *arg, void *data, const struct sw_err *err), void *arg,
-                  struct sw_err *err)
-{
-    const struct sw_work_ops job = { .work = run_check,
-                                     .done = done,
-                                     .free = sw_free,
-                                     .data = sw_calloc(1, sizeof(struct machine)),
-                                     .arg = arg,
-                                     .what = "check the machine" };
-
-    if (sw_work_start(out, loop, &job, err) == 0)
-        return 0;
-    sw_free(job.data);
-    return err->code;
-}
-
-json_t *machine_json(const void *data)
+static json_t *machine_json(void *data)
 {
     const struct machine *m = data;
     json_t *items = json_loads(m->output, 0, NULL);
@@ -97,4 +78,10 @@ json_t *machine_json(const void *data)
     /* swarmd exits before the checks if swarmd.conf has become invalid since the start. */
     return json_pack("{s:s,s:[{s:s,s:b,s:o}]}", "Error", "swarmd --check failed", "Items", "Kind",
                      "configuration", "Fatal", 1, "Message", diagnosis_text(m->errors));
+}
+
+struct part_job machine_job(void)
+{
+    return (struct part_job){ run_check, machine_json, sw_free,
+                              sw_calloc(1, sizeof(struct machine)), "check the machine" };
 }

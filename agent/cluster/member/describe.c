@@ -176,8 +176,10 @@ static void add_labels(const struct member *m, Swarm__V1__NodeDescription *d)
     }
 }
 
-static void fill_description(struct member *m, Swarm__V1__NodeDescription *d)
+Swarm__V1__NodeDescription *describe_node(void *arg)
 {
+    Swarm__V1__NodeDescription *d = pb_new(&swarm__v1__node_description__descriptor);
+    struct member *m = arg;
     const Swarm__V1__NodeFile *node = m->node != NULL ? m->node : m->member_request.entering;
     struct utsname un;
     char host[256] = "";
@@ -228,12 +230,5 @@ static void fill_description(struct member *m, Swarm__V1__NodeDescription *d)
     add_volumes_and_problems(m, d);
     task_mounts_describe(m->with.mounts, d);
     describe_images(m, d);
-}
-
-Swarm__V1__NodeDescription *describe_node(void *arg)
-{
-    Swarm__V1__NodeDescription *d = pb_new(&swarm__v1__node_description__descriptor);
-
-    fill_description(arg, d);
     return d;
 }

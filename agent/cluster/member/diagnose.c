@@ -6,7 +6,6 @@
 #include <string.h>
 #include <sys/ioctl.h>
 
-#include "agent/cluster/diagnose/connections.h"
 #include "agent/cluster/member/interfaces.h"
 #include "agent/cluster/member/member_priv.h"
 #include "common/base/alloc.h"

@@ -140,13 +140,8 @@ uint64_t member_files_machine_id(struct member_files *f)
         (void)sw_uint_scan(&(const char *){ sw_buf_str(&stored) }, 16, &f->machine_id);
     if (f->machine_id != 0)
         return f->machine_id;
-    while (f->machine_id == 0) {
-        struct sw_id random;
-
-        sw_id_random(&random);
-        memcpy(&f->machine_id, random.b + SW_ID_BYTES - sizeof(f->machine_id),
-               sizeof(f->machine_id));
-    }
+    while (f->machine_id == 0)
+        sw_random(&f->machine_id, sizeof(f->machine_id));
     (void)snprintf(text, sizeof(text), "%016llx", (unsigned long long)f->machine_id);
     if (sw_file_write(path, text, MACHINE_ID_CHARS, 0644, &err) < 0)
         log_warn("cannot store the machine id, so it will change at the next restart: %s", err.msg);

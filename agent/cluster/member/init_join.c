@@ -24,17 +24,13 @@ static void fail_request(struct member *m, const struct sw_err *err)
 {
     m->state = MEMBER_INACTIVE;
     renew_set_identity(m, NULL);
-    pb_free(m->node);
-    m->node = NULL;
+    pb_free(sw_steal(m->node));
     member_request_end(m, NULL, err);
 }
 
 static void fail_still_starting(struct member *m)
 {
-    struct sw_err err;
-
-    (void)sw_err_set(&err, SW_E_UNAVAILABLE, MEMBER_STILL_STARTING);
-    fail_request(m, &err);
+    fail_request(m, &(struct sw_err){ SW_E_UNAVAILABLE, MEMBER_STILL_STARTING });
 }
 
 int enter_check(const struct member *m, struct sw_err *err)

@@ -2,7 +2,6 @@
 #include "agent/cluster/member/join.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -19,7 +18,6 @@ struct join {
     struct sw_rpc_conn *conn;
     struct sw_identity *keys; /* without certificate */
     Swarm__V1__JoinRequest *request;
-    char manager[SW_RPC_ADDRESS_MAX];
     bool over; /* finished: ignore the call that fails when its connection is closed */
 };
 
@@ -133,6 +131,7 @@ int join_start(struct join **out, const struct join_options *o, struct sw_err *e
     struct sw_token token;
     struct sw_rpc_dial d = {
         .loop = o->loop,
+        .address = o->manager,
         .purpose = SW_RPC_JOIN,
         .token = &token,
         .expect = SW_RPC_MANAGER,
@@ -144,8 +143,6 @@ int join_start(struct join **out, const struct join_options *o, struct sw_err *e
     int r;
 
     j->o = *o;
-    (void)snprintf(j->manager, sizeof(j->manager), "%s", o->manager);
-    d.address = j->manager;
     r = sw_token_parse(o->token, &token, err);
     if (r == 0)
         r = make_request(j, &token, err);

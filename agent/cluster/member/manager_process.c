@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/cluster/member/manager_process.h"
 
+#include <errno.h>
+#include <pwd.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 #include <uv.h>
@@ -10,12 +13,13 @@
 #include "agent/base/event/swarm.h"
 #include "agent/cluster/member/files.h"
 #include "agent/cluster/member/left/kept_state.h"
-#include "agent/cluster/member/manager_process_priv.h"
 #include "common/base/alloc.h"
 #include "common/base/process.h"
 #include "common/base/time.h"
 #include "common/crypto/token.h"
 #include "common/io/exe.h"
+#include "common/io/file.h"
+#include "common/io/helper.h"
 #include "common/io/timer.h"
 #include "common/log/log.h"
 #include "common/rpc/rpc.h"
@@ -32,11 +36,133 @@
  * started again, because the node may have been promoted again. */
 #define DEMOTION_MS 10000
 
+struct manager_unlock {
+    bool locked;                      /* according to the last status of the process */
+    bool pass_on;                     /* send @key to the next process that reports being locked */
+    uint8_t key[SW_UNLOCK_KEY_BYTES]; /* entered by the user, or reported by the process */
+};
+
+struct manager_process {
+    struct manager_process_options o;
+    bool wanted;
+    struct sw_helper *child; /* NULL if there is no process, or an earlier swarmd started it */
+    int64_t spawned_ns;      /* monotonic */
+    int started_pid;         /* as last passed to on_started() */
+    int exit_pidfd;          /* pidfd of a signalled process whose exit is awaited; < 0: none */
+    bool leaving;            /* that process is outdated and transfers leadership before it exits */
+    bool replaced;           /* it was killed, but its state is kept for the next process */
+    bool ending;             /* it was killed, and its state is removed when it has exited */
+    bool keeps_state;        /* unless this is set */
+    uint64_t leaving_since_ms; /* loop time */
+    struct sw_rpc_conn *conn;
+    struct sw_rpc_method methods[3]; /* what the manager may call on @conn */
+    struct sw_restart retry;
+    unsigned tries;
+    bool running;          /* the setup has completed */
+    bool was_running;      /* it had, but the control socket has closed since */
+    bool unanswered;       /* the setup or unlock was not confirmed: query the status again */
+    struct sw_err trouble; /* why the last start failed */
+    Swarm__V1__ManagerSetup *setup;
+    Swarm__V1__VisualizerSetup *visualizer;
+    manager_process_done *done;
+    void (*stopped)(void *arg);
+    struct manager_unlock unlock;
+};
+
 static const struct sw_restart_policy policy = { .first_ms = 500,
                                                  .longest_ms = 8000,
                                                  .stable_ms = 3000 };
 
 static void attempt(void *arg);
+
+/* ---- the unlock key -------------------------------------------------------------------------- */
+
+/* A manager that crashed or was killed restarts locked. When swarmd replaces it on purpose (for an
+ * upgrade, a new address or --force-new-cluster), swarmd passes the key on to the new process. */
+
+#define UNLOCK_MS 5000
+
+static void query_status(struct manager_process *p)
+{
+    p->unanswered = true;
+    sw_timer_start(&p->retry.timer, 0);
+}
+
+static void manager_unlock_on_status(struct manager_process *p,
+                                     const Swarm__V1__ManagerLocalStatus *st)
+{
+    /* A replacement that is about to receive the key is not reported as locked. */
+    p->unlock.locked = st->locked && (p->unlock.locked || !p->unlock.pass_on);
+    if (st->locked)
+        return;
+    p->unlock.pass_on = false;
+    if (st->unlock_key.len == sizeof(p->unlock.key))
+        memcpy(p->unlock.key, st->unlock_key.data, sizeof(p->unlock.key));
+    p->o.on_open(p->o.arg, st);
+}
+
+/* The manager pushes its status when autolock or the unlock key changes. */
+static void on_news(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ManagerLocalStatus *st = NULL;
+    Swarm__V1__Empty empty = SWARM__V1__EMPTY__INIT;
+    struct manager_process *p = arg;
+    struct sw_err err;
+
+    if (pb_unpack(&swarm__v1__manager_local_status__descriptor, bytes, len, &st, &err) < 0) {
+        sw_rpc_stream_fail(s, &err);
+        return;
+    }
+    sw_rpc_reply_msg(s, &empty.base);
+    manager_unlock_on_status(p, st);
+}
+
+static void on_unlock_reply(const uint8_t *bytes, size_t len, const struct sw_err *err, void *arg)
+{
+    struct manager_process *p = arg;
+
+    (void)bytes;
+    (void)len;
+    if (!p->wanted)
+        return;
+    query_status(p);
+    if (err != NULL)
+        p->o.on_key_refused(p->o.arg, err);
+}
+
+/* Sends the pending key to a locked process, and then queries its status. Return: false if there is
+ * no key to send. */
+static bool manager_unlock_try(struct manager_process *p)
+{
+    Swarm__V1__UnlockKey msg = SWARM__V1__UNLOCK_KEY__INIT;
+    struct sw_rpc_call call = { .method = SWARM__V1__METHOD__METHOD_LOCAL_UNLOCK,
+                                .deadline_ms = UNLOCK_MS,
+                                .msg = &msg.base,
+                                .done = on_unlock_reply,
+                                .arg = p };
+    struct sw_err err;
+
+    if (!p->unlock.pass_on)
+        return false;
+    p->unlock.pass_on = false;
+    msg.key = (ProtobufCBinaryData){ sizeof(p->unlock.key), p->unlock.key };
+    if (sw_rpc_call(p->conn, &call, &err) < 0)
+        on_unlock_reply(NULL, 0, &err, p);
+    return true;
+}
+
+void manager_process_unlock(struct manager_process *p, const uint8_t key[SW_UNLOCK_KEY_BYTES])
+{
+    memcpy(p->unlock.key, key, sizeof(p->unlock.key));
+    p->unlock.pass_on = true;
+    if (p->unlock.locked) /* otherwise the key is sent after the first status */
+        query_status(p);
+}
+
+bool manager_process_is_locked(const struct manager_process *p)
+{
+    return p->wanted && p->unlock.locked;
+}
 
 static void respawn(struct manager_process *p)
 {
@@ -76,6 +202,90 @@ static void report(struct manager_process *p, const Swarm__V1__ManagerLocalStatu
 }
 
 /* ---- the process ----------------------------------------------------------------------------- */
+
+/* A manager allocates and frees small objects by the thousand, and glibc's per-thread cache keeps only
+ * seven of each size. A process cannot change that once it runs. The cache takes at most 2 MiB
+ * in each thread, and fills slowly in those that rarely free a block. */
+#define TUNABLES "GLIBC_TUNABLES=glibc.malloc.tcache_count=1000:glibc.malloc.tcache_max=232"
+
+static void manager_paths(const struct manager_process *p, char dir[512], char run[512])
+{
+    (void)snprintf(dir, 512, "%s/manager", p->o.state_dir);
+    (void)snprintf(run, 512, "%s/manager", p->o.run_dir);
+}
+
+/* Create the manager's directories, owned by the user that it runs as. */
+static int prepare_dirs(const struct manager_process *p, struct sw_helper_options *o,
+                        struct sw_err *err)
+{
+    const struct passwd *pw;
+    char dir[512];
+    char run[512];
+    int r;
+
+    manager_paths(p, dir, run);
+    r = sw_dir_make(dir, 0700, err);
+    if (r == 0)
+        r = sw_dir_make(run, 0700, err);
+    if (r < 0 || p->o.user == NULL || p->o.user[0] == '\0')
+        return r;
+    pw = getpwnam(p->o.user);
+    if (pw == NULL)
+        return sw_err_set(err, SW_E_INVALID,
+                          "user \"%s\" for swarm-manager does not exist: create it with \"useradd "
+                          "--system %s\" or start swarmd with --manager-user ''",
+                          p->o.user, p->o.user);
+    o->user = pw;
+    /* On a read-only file system the manager is started nevertheless, because it sends the alert. */
+    if ((chown(dir, pw->pw_uid, pw->pw_gid) < 0 && errno != EROFS) ||
+        chown(run, pw->pw_uid, pw->pw_gid) < 0)
+        return sw_err_errno(err, errno, "chown %s", dir);
+    return 0;
+}
+
+/* Return: this process's environment with TUNABLES, unless it sets GLIBC_TUNABLES itself. Only the
+ * array is returned; release it with sw_free(). */
+static const char **environment(void)
+{
+    const char **env;
+    size_t n = 0;
+
+    while (environ[n] != NULL)
+        n++;
+    env = sw_calloc(n + 2, sizeof(*env));
+    memcpy(env, environ, n * sizeof(*env));
+    if (getenv("GLIBC_TUNABLES") == NULL)
+        env[n] = TUNABLES;
+    return env;
+}
+
+/* Return: 0; SW_E_INVALID if the configured user does not exist; -errno. */
+static int manager_spawn(struct manager_process *p,
+                         void (*on_exit)(void *arg, int64_t status, int signo), struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) const char **env = environment();
+    char program[512];
+    char dir[512];
+    char run[512];
+    const char *argv[] = { program,       "--state-dir",  dir, "--run-dir", run,
+                           "--log-level", p->o.log_level, NULL };
+    struct sw_helper_options o = { .loop = p->o.loop,
+                                   .argv = argv,
+                                   .env = env,
+                                   .stdin_fd = -1,
+                                   .no_new_privs = true,
+                                   .on_exit = on_exit,
+                                   .arg = p };
+
+    manager_paths(p, dir, run);
+    (void)snprintf(program, sizeof(program), "%s/swarm-manager", p->o.libexec_dir);
+    if (prepare_dirs(p, &o, err) < 0 || sw_helper_spawn(&p->child, &o, err) < 0)
+        return err->code;
+    sw_restart_started(&p->retry);
+    log_info("manager process started pid=%d", sw_helper_pid(p->child));
+    p->started_pid = 0;
+    return 0;
+}
 
 static char *removed_file(const struct manager_process *p)
 {
@@ -576,8 +786,11 @@ int manager_process_new(struct manager_process **out, const struct manager_proce
 
     p->o = *o;
     p->exit_pidfd = -1;
-    manager_unlock_init(p);
-    p->methods[0] = p->unlock.news;
+    p->methods[0] = (struct sw_rpc_method){ .method = SWARM__V1__METHOD__METHOD_LOCAL_NEWS,
+                                            .name = "local.news",
+                                            .allow = SW_RPC_LOCAL,
+                                            .on_call = on_news,
+                                            .arg = p };
     p->methods[1] = o->webhook_method;
     p->methods[2] = o->acme_method;
     if (visualizer_setup_new(&p->visualizer, &o->visualizer, err) < 0) {

@@ -178,6 +178,14 @@ int member_call(struct member *m, const struct sw_rpc_call *call, struct sw_err 
 /** member_fetcher() - the client that fetches images from other nodes; borrowed. NULL unless the
  * membership is active. */
 struct image_fetcher *member_fetcher(const struct member *m);
+/** member_serve_volume_copies() - call @on_open when a member opens METHOD_VOLUME_COPY on the node
+ * port. Call it before member_start(). */
+void member_serve_volume_copies(struct member *m,
+                                void (*on_open)(struct sw_rpc_stream *s, void *arg), void *arg);
+/** member_dial() - sw_rpc_dial() with this node's identity. Return: as that; SW_E_UNAVAILABLE if the
+ * membership is not active. */
+int member_dial(struct member *m, struct sw_rpc_conn **out, struct sw_rpc_dial *dial,
+                struct sw_err *err);
 /** member_describe() - send the managers a new description of this node after a change. */
 void member_describe(struct member *m);
 /** member_reconnect() - open a new session, in which the leader sends all orders again. */

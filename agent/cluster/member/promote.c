@@ -33,10 +33,9 @@ static void add_managers(const struct member *m, Swarm__V1__ManagerSetup *s)
 int promote_setup(struct member *m, Swarm__V1__ManagerSetup__Mode mode,
                   Swarm__V1__ManagerSetup **out, struct sw_err *err)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf id = SW_BUF_INIT;
+    SW_CLEANUP(sw_secret_buf_fini) struct sw_buf id = SW_BUF_INIT;
     SW_CLEANUP(pb_free_ptr)
     Swarm__V1__ManagerSetup *s = pb_new(&swarm__v1__manager_setup__descriptor);
-    int r;
 
     s->mode = mode;
     if (m->node->revoked != NULL)
@@ -46,14 +45,11 @@ int promote_setup(struct member *m, Swarm__V1__ManagerSetup__Mode mode,
     pb_set_string(&s->advertise_addr, m->node->advertise_addr);
     if (mode == SWARM__V1__MANAGER_SETUP__MODE__OPEN)
         add_managers(m, s);
-    r = sw_identity_encode(m->identity, &id, err);
-    if (r == 0)
-        pb_set_bytes(&s->identity, id.data, id.len);
-    if (id.data != NULL)
-        sw_wipe(id.data, id.len);
-    if (r == 0)
-        *out = sw_steal(s);
-    return r;
+    if (sw_identity_encode(m->identity, &id, err) < 0)
+        return err->code;
+    pb_set_bytes(&s->identity, id.data, id.len);
+    *out = sw_steal(s);
+    return 0;
 }
 
 static void on_manager_joined(void *arg, const Swarm__V1__ManagerLocalStatus *st,

@@ -19,27 +19,21 @@ void member_request_clear(struct member *m)
     o->begin = NULL;
     o->deferred = NULL;
     o->trust_remotes = o->awaits_ingress = false;
-    json_decref(o->body);
-    o->body = NULL;
+    json_decref(sw_steal(o->body));
     sw_timer_fini(&o->limit);
     sw_timer_fini(&o->find_timer);
     if (o->find_call != NULL)
         sw_rpc_stream_cancel(sw_steal(o->find_call));
-    join_cancel(o->join);
-    o->join = NULL;
-    pb_free(o->request);
-    o->request = NULL;
-    pb_free(o->entering);
-    o->entering = NULL;
+    join_cancel(sw_steal(o->join));
+    pb_free(sw_steal(o->request));
+    pb_free(sw_steal(o->entering));
     for (size_t i = 0; i < o->n_remotes; i++)
         sw_free(o->remotes[i]);
-    sw_free(o->remotes);
-    o->remotes = NULL;
+    sw_free(sw_steal(o->remotes));
     o->n_remotes = o->next_remote = 0;
     if (o->token != NULL)
         sw_wipe(o->token, strlen(o->token));
-    sw_free(o->token);
-    o->token = NULL;
+    sw_free(sw_steal(o->token));
 }
 
 void member_request_end(struct member *m, const char *node_id, const struct sw_err *err)
@@ -114,10 +108,7 @@ void member_request_wait(struct member *m, member_answer *answer, void *arg)
 
 static void on_start_timeout(struct member *m)
 {
-    struct sw_err err;
-
-    (void)sw_err_set(&err, SW_E_UNAVAILABLE, MEMBER_STILL_STARTING);
-    member_request_end(m, NULL, &err);
+    member_request_end(m, NULL, &(struct sw_err){ SW_E_UNAVAILABLE, MEMBER_STILL_STARTING });
 }
 
 bool member_request_defer(struct member *m, member_handler *handler, const json_t *body,

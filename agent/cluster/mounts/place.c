@@ -14,7 +14,7 @@ struct place *place_add(struct sw_map *table, enum place_kind kind, const char *
     p->kind = kind;
     p->key = sw_strdup(key);
     p->path = sw_strdup(path);
-    p->volume = volume != NULL ? sw_strdup(volume) : NULL;
+    p->volume = sw_strdup(volume);
     sw_list_init(&p->queue);
     sw_strmap_set(table, p->key, p);
     return p;

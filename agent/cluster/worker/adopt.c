@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "agent/cluster/worker/unit.h"
-#include "agent/cluster/worker/unit_proxy.h"
 #include "common/base/alloc.h"
 #include "common/log/log.h"
 #include "common/rules/service/cron.h"
@@ -19,7 +18,6 @@ static void visit(void *arg, Swarm__V1__AssignedTask *t, Swarm__V1__TaskStatus *
 {
     struct worker *w = arg;
     struct unit *u = unit_new(w, t->key);
-    struct ctr_info info;
 
     (void)image_id; /* only the migration needs it */
     u->old_task = t;
@@ -30,8 +28,7 @@ static void visit(void *arg, Swarm__V1__AssignedTask *t, Swarm__V1__TaskStatus *
     if (u->ctr == NULL)
         return; /* it has none, or its removal was interrupted */
     ctr_claim(u->ctr, &unit_ctr_ops, u);
-    ctr_get_info(u->ctr, &info);
-    volume_wait_add(u, info.spec);
+    volume_wait_add(u, unit_info(u).spec);
 }
 
 /* ---- state machines -------------------------------------------------------------------------- */
@@ -89,12 +86,9 @@ static void describe_ctr(struct unit *u, const struct ctr_info *i, struct task_a
 static void restore_task(struct unit *u)
 {
     struct task_adopt adopt = { .found = TASK_FOUND_NOTHING, .status = u->old_status };
-    struct ctr_info i;
+    const struct ctr_info i = unit_info(u);
 
-    if (u->ctr != NULL) {
-        ctr_get_info(u->ctr, &i);
-        describe_ctr(u, &i, &adopt);
-    }
+    describe_ctr(u, &i, &adopt);
     u->task = task_new(u->old_task, &unit_ops, u, &adopt);
     slot_volumes_adopt(u);
     if (adopt.found == TASK_FOUND_STARTED) { /* swarmd may have ended during the start */
@@ -102,10 +96,8 @@ static void restore_task(struct unit *u)
             unit_store_claims(u);
         unit_proxy_started(u);
     }
-    pb_free(u->old_task);
-    pb_free(u->old_status);
-    u->old_task = NULL;
-    u->old_status = NULL;
+    pb_free(sw_steal(u->old_task));
+    pb_free(sw_steal(u->old_status));
 }
 
 static void on_adopted(void *arg)

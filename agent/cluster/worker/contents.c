@@ -255,11 +255,6 @@ static int add_variables(struct contents *c, struct sw_err *err)
 
 /* ---- fetching ---- */
 
-static void end(struct contents *c, const struct sw_err *err)
-{
-    c->o.done(c->o.arg, err); /* may free c */
-}
-
 static void finish(struct contents *c)
 {
     struct sw_err err = { 0 };
@@ -277,7 +272,7 @@ static void finish(struct contents *c)
     }
     if (r == 0)
         (void)add_variables(c, &err);
-    end(c, &err);
+    c->o.done(c->o.arg, &err); /* may free c */
 }
 
 /* Errors that neither a retry nor another manager would change. */
@@ -312,7 +307,7 @@ static void on_answer(void *arg, const Swarm__V1__ContentReply *reply, const str
         return;
     }
     (void)sw_err_wrap(&why, "%s '%s'", kind(it), it->name);
-    end(c, &why);
+    c->o.done(c->o.arg, &why); /* may free c */
 }
 
 static void on_next(void *arg)
@@ -398,16 +393,13 @@ static int list(struct contents *c, struct sw_err *err)
 int contents_new(struct contents **out, const struct contents_options *o, struct sw_err *err)
 {
     struct contents *c = sw_calloc(1, sizeof(*c));
-    int r;
 
     c->o = *o;
     c->task = pb_clone(o->task);
-    r = list(c, err);
-    if (r == 0)
-        sw_timer_init(&c->next, o->worker->loop, on_next, c);
-    if (r < 0) {
+    sw_timer_init(&c->next, o->worker->loop, on_next, c);
+    if (list(c, err) < 0) {
         contents_free(c);
-        return r;
+        return err->code;
     }
     sw_timer_start(&c->next, 0);
     *out = c;

@@ -23,26 +23,6 @@ static void reader_free(struct reader *r)
 }
 
 static void on_batch(struct container_log *log, int status,
-                     const struct container_log_entry *entries, size_t n, void *data);
-
-static void more(struct reader *r)
-{
-    container_log_next(r->log, on_batch, r);
-}
-
-static void fill(Swarm__V1__LogsChunk *c, const struct container_log_entry *entries, size_t n)
-{
-    for (size_t i = 0; i < n; i++) {
-        Swarm__V1__LogMessage *m = pb_new(&swarm__v1__log_message__descriptor);
-
-        pb_set_bytes(&m->data, entries[i].p, entries[i].len);
-        pb_add(&c->n_messages, &c->messages, m);
-        m->stream = entries[i].stream == CONTAINER_STDERR ? 2 : 1;
-        m->timestamp_ns = (uint64_t)entries[i].ns;
-    }
-}
-
-static void on_batch(struct container_log *log, int status,
                      const struct container_log_entry *entries, size_t n, void *data)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__LogsChunk *c = NULL;
@@ -62,7 +42,14 @@ static void on_batch(struct container_log *log, int status,
         return;
     }
     c = pb_new(&swarm__v1__logs_chunk__descriptor);
-    fill(c, entries, n);
+    for (size_t i = 0; i < n; i++) {
+        Swarm__V1__LogMessage *m = pb_new(&swarm__v1__log_message__descriptor);
+
+        pb_set_bytes(&m->data, entries[i].p, entries[i].len);
+        pb_add(&c->n_messages, &c->messages, m);
+        m->stream = entries[i].stream == CONTAINER_STDERR ? 2 : 1;
+        m->timestamp_ns = (uint64_t)entries[i].ns;
+    }
     if (r->attributes != NULL)
         pb_set_string(&c->attributes, r->attributes);
     rc = sw_rpc_stream_send_msg(r->stream, &c->base, &err);
@@ -72,7 +59,7 @@ static void on_batch(struct container_log *log, int status,
     } else if (rc == SW_RPC_FULL) {
         r->waiting = true;
     } else {
-        more(r);
+        container_log_next(r->log, on_batch, r);
     }
 }
 
@@ -84,7 +71,7 @@ static void on_writable(struct sw_rpc_stream *s, void *arg)
     if (!r->waiting)
         return;
     r->waiting = false;
-    more(r);
+    container_log_next(r->log, on_batch, r);
 }
 
 static void on_close(struct sw_rpc_stream *s, const struct sw_err *err, void *arg)
@@ -130,7 +117,7 @@ static void on_message(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len
     if (rc == 0)
         rc = open_log(r, q, &err);
     if (rc == 0) {
-        more(r);
+        container_log_next(r->log, on_batch, r);
     } else if (rc == NO_LOG) {
         on_batch(NULL, 0, NULL, 0, r);
     } else {

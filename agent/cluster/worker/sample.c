@@ -9,12 +9,9 @@
 static bool read_usage(const struct unit *u, Swarm__V1__TaskUsage *out)
 {
     struct container_stats stats;
-    struct ctr_info info;
+    const struct ctr_info info = unit_info(u);
     struct sw_err ignored;
 
-    if (u == NULL || u->ctr == NULL)
-        return false;
-    ctr_get_info(u->ctr, &info);
     if (info.stage != CTR_RUNNING || info.container == NULL ||
         container_stats(info.container, &stats, &ignored) < 0)
         return false;
@@ -35,9 +32,10 @@ Swarm__V1__TaskUsageReport *worker_sample(struct worker *w, const uint64_t *task
     swarm__v1__task_usage_report__init(report);
     report->tasks = out->pointers;
     for (size_t i = 0; i < n && i < WORKER_SAMPLE_MAX; i++) {
+        const struct unit *u = sw_map_get(&w->by_key, tasks[i]);
         Swarm__V1__TaskUsage *usage = &out->tasks[report->n_tasks];
 
-        if (read_usage(sw_map_get(&w->by_key, tasks[i]), usage))
+        if (u != NULL && read_usage(u, usage))
             out->pointers[report->n_tasks++] = usage;
     }
     return report;

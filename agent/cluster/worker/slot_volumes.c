@@ -41,14 +41,6 @@
 
 /* ---- the list -------------------------------------------------------------------------------- */
 
-static struct ctr_info info_of(const struct unit *u)
-{
-    struct ctr_info info;
-
-    ctr_get_info(u->ctr, &info);
-    return info;
-}
-
 static struct volumes *volumes_of(const struct unit *u)
 {
     return ctr_table_volumes(u->w->o.ctr_table);
@@ -62,7 +54,7 @@ static bool has_started(const struct unit *u)
 /* Return: the container's mount for @s; NULL for a VOLUME that is anonymous. */
 static const Swarm__V1__Mount *mount_of(const struct unit *u, const struct worker_slot_volume *s)
 {
-    const Swarm__V1__ContainerSpec *c = info_of(u).spec->container;
+    const Swarm__V1__ContainerSpec *c = unit_info(u).spec->container;
 
     for (size_t i = 0; i < c->n_mounts; i++) {
         if (strcmp(c->mounts[i]->target, s->path) == 0)
@@ -78,7 +70,7 @@ static char *anonymous_dir(const struct unit *u, const struct worker_slot_volume
     char bundle[PATH_MAX];
 
     ctr_bundle_path(u->ctr, bundle, sizeof(bundle));
-    sw_anonymous_volume_name(info_of(u).id, s->path, name);
+    sw_anonymous_volume_name(unit_info(u).id, s->path, name);
     return sw_asprintf("%s/volumes/%s", bundle, name);
 }
 
@@ -120,14 +112,14 @@ static void apply_labels(struct unit *u)
 static void list(struct unit *u, const struct image_config *image)
 {
     const Swarm__V1__ContainerSpec *assigned = unit_container(u);
-    const Swarm__V1__ContainerSpec *c = info_of(u).spec->container;
+    const Swarm__V1__ContainerSpec *c = unit_info(u).spec->container;
     const size_t n_mounts = SW_MIN(assigned->n_mounts, c->n_mounts);
 
     slot_volumes_fini(&u->slots);
     u->slots.listed = true;
     if (image != NULL)
         memcpy(u->slots.image_id, image->id, sizeof(image->id));
-    if (volumes_of(u) == NULL || info_of(u).spec->https_proxy ||
+    if (volumes_of(u) == NULL || unit_info(u).spec->https_proxy ||
         task_assigned(u->task)->service_name[0] == '\0')
         return;
     for (size_t i = 0; i < n_mounts; i++) {
@@ -320,7 +312,7 @@ void slot_volumes_prepare(struct unit *u, const struct image_config *image)
     }
     if (is_listed)
         return;
-    volume_wait_add(u, info_of(u).spec);
+    volume_wait_add(u, unit_info(u).spec);
     start_checksums(u, image);
 }
 
@@ -341,7 +333,7 @@ void slot_volumes_adopt(struct unit *u)
     image = list_from_record(u);
     for (size_t i = 0; has_started(u) && i < u->slots.n; i++)
         (void)choose(u, &u->slots.v[i]);
-    volume_wait_add(u, info_of(u).spec);
+    volume_wait_add(u, unit_info(u).spec);
     if (image != NULL && (!has_started(u) || slot_volumes_are_pending(u)))
         start_checksums(u, image);
     image_config_free(image);
@@ -360,7 +352,7 @@ void slot_volumes_update(struct unit *u)
         changed = true;
         warn_of_hidden_files(u, &u->slots.v[i]);
     }
-    if (changed && info_of(u).stage == CTR_PREPARED)
+    if (changed && unit_info(u).stage == CTR_PREPARED)
         (void)task_restart(u->task);
 }
 
@@ -452,7 +444,7 @@ static int take_name(struct unit *u, const struct worker_slot_volume *s, const c
     const struct local_volume *v = local_volume_find(volumes_of(u), s->name);
 
     if (v != NULL && (v->identity == NULL || has_running_user(u, s->name) ||
-                      v->identity->imported_ns > (uint64_t)info_of(u).created_ns))
+                      v->identity->imported_ns > (uint64_t)unit_info(u).created_ns))
         return sw_err_set(err, SW_E_CONFLICT, "the volume has other data");
     record->identity = new_identity(u, s, v != NULL ? v->identity : NULL);
     if (v != NULL && volume_set_aside(volumes_of(u), s->name, aside, err) < 0)
@@ -464,7 +456,7 @@ static int take_name(struct unit *u, const struct worker_slot_volume *s, const c
 static void give_name(struct unit *u, struct worker_slot_volume *s)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__VolumeRecord *record = new_record(u, s);
-    SW_CLEANUP(sw_free_ptr) char *aside = sw_asprintf("%s.other-%.12s", s->name, info_of(u).id);
+    SW_CLEANUP(sw_free_ptr) char *aside = sw_asprintf("%s.other-%.12s", s->name, unit_info(u).id);
     SW_CLEANUP(sw_free_ptr) char *dir = anonymous_dir(u, s);
     const char *name = s->name;
     bool made_room = false;
@@ -480,7 +472,7 @@ static void give_name(struct unit *u, struct worker_slot_volume *s)
         }
     }
     mount_by_name(u, s, name);
-    volumes_note_task(volumes_of(u), info_of(u).spec->container,
+    volumes_note_task(volumes_of(u), unit_info(u).spec->container,
                       task_assigned(u->task)->service_name);
     if (name == s->name && !made_room)
         return;
@@ -495,7 +487,7 @@ void worker_on_slot_volume_written(struct worker *w, uint64_t task, const char *
     struct unit *u = sw_map_get(&w->by_key, task);
 
     /* A sandbox that is being created has the former path. */
-    if (u == NULL || u->ctr == NULL || u->removing || info_of(u).stage == CTR_CREATING)
+    if (u == NULL || u->ctr == NULL || u->removing || unit_info(u).stage == CTR_CREATING)
         return;
     for (struct worker_slot_volume *s = u->slots.v; s != NULL && s < u->slots.v + u->slots.n; s++) {
         /* Of two tasks that run, the one that remains keeps the name. */

@@ -56,11 +56,10 @@ static void on_granted(struct unit *u, int64_t sent_ns)
     int64_t grace_ns = SW_MAX(task_stop_grace_ns(u->task), 0);
     int64_t kill_at_ns = sent_ns + duration_ns(u);
     int64_t stop_at_ns = kill_at_ns - SW_MIN(grace_ns, duration_ns(u) / GRACE_DIVISOR);
-    struct ctr_info info;
+    const struct ctr_info info = unit_info(u);
     struct sw_err err;
     int r;
 
-    ctr_get_info(u->ctr, &info);
     if (info.stage == CTR_DEAD || stop_at_ns <= boottime_ns())
         return;
     if (info.container != NULL)

@@ -2,7 +2,6 @@
  * unit.c - one task: its machine, its timers, its end. */
 #include "agent/cluster/worker/unit.h"
 
-#include "agent/cluster/worker/unit_proxy.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "proto/pb.h"
@@ -33,14 +32,20 @@ void unit_answer(struct unit *u, enum ctr_op op)
     sw_timer_start(&u->answer, 0);
 }
 
+struct ctr_info unit_info(const struct unit *u)
+{
+    struct ctr_info info = { .stage = CTR_IDLE };
+
+    if (u->ctr != NULL)
+        ctr_get_info(u->ctr, &info);
+    return info;
+}
+
 bool unit_has_process(const struct unit *u)
 {
-    struct ctr_info info;
+    const enum ctr_stage stage = unit_info(u).stage;
 
-    if (u->ctr == NULL)
-        return false;
-    ctr_get_info(u->ctr, &info);
-    return info.stage == CTR_STARTING || info.stage == CTR_RUNNING;
+    return stage == CTR_STARTING || stage == CTR_RUNNING;
 }
 
 const Swarm__V1__ContainerSpec *unit_container(const struct unit *u)

@@ -60,7 +60,7 @@ struct unit {
     int64_t stopped_ns;          /* when that began, by sw_mono_ns() */
     struct task_lease lease;
     struct unit_one_off one_off;
-    struct unit_proxy *proxy;   /* see unit_proxy.h; NULL for other tasks */
+    struct unit_proxy *proxy;   /* see unit_proxy.c; NULL for other tasks */
     struct unit_listen *listen; /* see listen/unit_listen.c; or NULL */
     /* Loaded from the database, and kept until @task is created. */
     Swarm__V1__AssignedTask *old_task;
@@ -98,6 +98,8 @@ void unit_run(struct unit *u);
 void unit_free(struct unit *u);
 /* unit_answer() - complete @op in a later loop iteration, for a task without a container. */
 void unit_answer(struct unit *u, enum ctr_op op);
+/* unit_info() - ctr_get_info() of its container. Without one, the stage is CTR_IDLE and the rest is 0. */
+struct ctr_info unit_info(const struct unit *u);
 /* unit_has_process() - true if its container's process has been started and has not exited. */
 bool unit_has_process(const struct unit *u);
 /* unit_container() - the specification as it was assigned; borrowed, never NULL. */
@@ -129,6 +131,21 @@ void unit_project_cancel(struct unit *u);
 void unit_project_note_decision(struct unit *u, const Swarm__V1__AssignedTask *next);
 /** unit_project_update() - if it is due, begin to give the volumes of a running task the files that it decides. */
 void unit_project_update(struct unit *u);
+
+/* unit_proxy.c connects the task of the HTTPS proxy to its controller, agent/https/proxy. Unless noted,
+ * the functions do nothing for other tasks. */
+/** unit_is_proxy() - whether the managers have assigned the task as the proxy. */
+bool unit_is_proxy(const struct unit *u);
+/** unit_proxy_ask_files(), unit_proxy_files() - ctr_ops.ask_files() and files(), only for the proxy. */
+int unit_proxy_ask_files(struct unit *u);
+const struct container_file *unit_proxy_files(const struct unit *u, size_t *n);
+void unit_proxy_drop_files(struct unit *u);
+/** unit_proxy_started() - its process was started or adopted. It is healthy once it has been filled. */
+void unit_proxy_started(struct unit *u);
+void unit_proxy_stopping(struct unit *u);
+/** unit_proxy_exited() - Return: true if the container is started again, and the task goes on. */
+bool unit_proxy_exited(struct unit *u);
+void unit_proxy_free(struct unit *u);
 
 /* unit_one_off.c */
 /** unit_one_off_hold() - before task_step(): keep a one-off task from running without its client. */
@@ -189,7 +206,7 @@ extern const struct ctr_ops unit_ctr_ops;
 /* adopt.c */
 void adopt_all(struct worker *w);
 
-/** unit_visit() - call @visit, which may be NULL, as worker_each() does. */
+/** unit_visit() - call @visit as worker_each() does. */
 void unit_visit(const struct unit *u, void (*visit)(void *arg, const struct worker_task *t),
                 void *arg);
 void worker_unit_gone(struct worker *w); /* a unit was freed */

@@ -6,10 +6,10 @@
 
 #include "agent/cluster/worker/listen/awaited_ports.h"
 #include "agent/cluster/worker/unit.h"
-#include "agent/cluster/worker/unit_proxy.h"
 #include "agent/container/policy.h"
 #include "agent/https/proxy/container.h"
 #include "agent/volume/volume.h"
+#include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/log/log.h"
 #include "common/project/mount.h"
@@ -79,13 +79,13 @@ static void remove_ctr(void *arg, struct task *t)
     struct sw_err err;
 
     (void)t;
-    if (u->ctr != NULL && !u->removing && unit_keep_volumes(u, &err) < 0) {
+    if (u->ctr == NULL) {
+        unit_answer(u, CTR_REMOVE);
+    } else if (!u->removing && unit_keep_volumes(u, &err) < 0) {
         log_warn("container of an ended task is not removed yet: %s", err.msg);
         unit_answer(u, CTR_REMOVE);
-    } else if (u->ctr != NULL) {
-        unit_remove_ctr(u);
     } else {
-        unit_answer(u, CTR_REMOVE);
+        unit_remove_ctr(u);
     }
 }
 
@@ -113,9 +113,8 @@ static int classify(const struct unit *u, enum ctr_op op, int result)
 static void on_started(struct unit *u, int result, const struct sw_err *err)
 {
     const bool waits = unit_listen_must_wait(task_assigned(u->task), task_status(u->task));
-    struct ctr_info i;
+    const struct ctr_info i = unit_info(u);
 
-    ctr_get_info(u->ctr, &i);
     if (result == 0)
         unit_proxy_started(u);
     task_on_started(u->task, result, i.id, i.pid,
@@ -127,8 +126,7 @@ static void on_log_tail(void *arg, const char *text)
     struct unit *u = arg;
 
     task_set_output(u->task, text);
-    log_tail_free(u->log_tail);
-    u->log_tail = NULL;
+    log_tail_free(sw_steal(u->log_tail));
     unit_on_stopped(u);
     unit_run(u);
 }
@@ -187,13 +185,12 @@ static void on_ended(void *arg, const struct container_exit *exit)
 static void on_health(void *arg, bool healthy)
 {
     struct unit *u = arg;
-    struct ctr_info i;
 
-    ctr_get_info(u->ctr, &i);
     if (healthy)
         task_on_health(u->task, TASK_HEALTHY);
     else
-        task_on_health(u->task, i.writes_data ? TASK_UNHEALTHY_WITH_DATA : TASK_UNHEALTHY);
+        task_on_health(u->task,
+                       unit_info(u).writes_data ? TASK_UNHEALTHY_WITH_DATA : TASK_UNHEALTHY);
     unit_run(u);
 }
 
@@ -217,10 +214,8 @@ static void on_broken(void *arg, const char *why)
 static void on_ports(void *arg, Swarm__V1__PortConfig *const *ports, size_t n)
 {
     struct unit *u = arg;
-    struct ctr_info i;
 
-    ctr_get_info(u->ctr, &i);
-    task_set_container(u->task, i.id, ports, n);
+    task_set_container(u->task, unit_info(u).id, ports, n);
 }
 
 /* ---- requests of the container --------------------------------------------------------------- */
@@ -255,10 +250,8 @@ static int check_volumes(void *arg, struct volume_claims *claims, struct sw_err 
 static int before_mount(void *arg, struct sw_err *err)
 {
     struct unit *u = arg;
-    struct ctr_info i;
 
-    ctr_get_info(u->ctr, &i);
-    if (policy_check_volume_drivers(u->w->o.policy, i.spec->container, err) < 0)
+    if (policy_check_volume_drivers(u->w->o.policy, unit_info(u).spec->container, err) < 0)
         return err->code;
     task_on_prepare_paused(u->task);
     sw_timer_start(&u->step, 0);
@@ -300,8 +293,7 @@ static void drop_files(void *arg)
 
     unit_proxy_drop_files(u);
     unit_project_cancel(u);
-    contents_free(u->contents);
-    u->contents = NULL;
+    contents_free(sw_steal(u->contents));
 }
 
 static uint64_t pull_task(void *arg)

@@ -44,18 +44,10 @@ struct installation {
     bool is_awaited; /* @work writes files that its peers will link to */
 };
 
-static struct ctr_info info_of(const struct unit *u)
-{
-    struct ctr_info info;
-
-    ctr_get_info(u->ctr, &info);
-    return info;
-}
-
 /* With its templates expanded. */
 static const Swarm__V1__Mount *mount_of(const struct unit *u, size_t index)
 {
-    return info_of(u).spec->container->mounts[index];
+    return unit_info(u).spec->container->mounts[index];
 }
 
 /* A leader of 1.9 does not say. */
@@ -117,14 +109,14 @@ static void add_peers(const struct installation *in, bool of_own_service, struct
             (task_assigned(u->task)->service == task_assigned(in->u->task)->service) !=
                 of_own_service)
             continue;
-        for (size_t i = 0; i < info_of(u).spec->container->n_mounts; i++) {
+        for (size_t i = 0; i < unit_info(u).spec->container->n_mounts; i++) {
             SW_CLEANUP(sw_free_ptr) char *bundle = NULL;
             char name[SW_ANONYMOUS_VOLUME_BYTES];
 
             if ((u == in->u && i == in->index) || !is_peer(in, u, i))
                 continue;
             bundle = ctr_bundle(u->ctr);
-            sw_anonymous_volume_name(info_of(u).id, mount_of(u, i)->target, name);
+            sw_anonymous_volume_name(unit_info(u).id, mount_of(u, i)->target, name);
             sw_strs_take(peers, sw_asprintf("%s/volumes/%s/_data", bundle, name));
         }
     }
@@ -178,7 +170,7 @@ static void end(struct installation *in, const struct sw_err *failed)
     if (err.code != 0)
         (void)sw_err_wrap(&err, "the project's files for %s", mount_of(u, in->index)->target);
     installation_free(in);
-    if (info_of(u).stage != CTR_AWAITING_FILES) {
+    if (unit_info(u).stage != CTR_AWAITING_FILES) {
         if (err.code != 0)
             task_on_warning(u->task, err.msg);
         u->files_due = !sw_list_empty(&u->installations);
@@ -392,7 +384,7 @@ static void check_again_beside(const struct unit *changed)
 
         if (u->task == NULL || task_is_ending(u->task) || !shares_files(changed, u))
             continue;
-        if (u->ctr != NULL && info_of(u).stage != CTR_AWAITING_FILES)
+        if (u->ctr != NULL && unit_info(u).stage != CTR_AWAITING_FILES)
             unit_project_cancel(u);
         u->files_due = true;
         unit_save(u);
@@ -409,7 +401,7 @@ void unit_project_note_decision(struct unit *u, const Swarm__V1__AssignedTask *n
         differs |= decides(had, i) != decides(next, i);
     if (!differs)
         return;
-    if (!sw_list_empty(&u->installations) && info_of(u).stage == CTR_AWAITING_FILES)
+    if (!sw_list_empty(&u->installations) && unit_info(u).stage == CTR_AWAITING_FILES)
         unit_project_install(u);
     check_again_beside(u); /* @u may have installed its files after the others were told */
 }

@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "agent/cluster/worker/unit_proxy.h"
-
 #include <signal.h>
 #include <string.h>
 
+#include "agent/cluster/worker/unit.h"
 #include "agent/https/proxy/container.h"
 #include "agent/https/proxy/proxy.h"
 #include "common/base/alloc.h"
@@ -41,10 +40,8 @@ static struct unit_proxy *proxy_of(struct unit *u)
 int unit_proxy_ask_files(struct unit *u)
 {
     struct unit_proxy *p = proxy_of(u);
-    struct ctr_info info;
 
-    ctr_get_info(u->ctr, &info);
-    p->files = proxy_files_new(info.spec);
+    p->files = proxy_files_new(unit_info(u).spec);
     sw_timer_start(&p->files_ready, 0);
     return 0;
 }
@@ -75,9 +72,8 @@ static void on_ready(void *arg)
 static void on_stuck(void *arg)
 {
     struct sw_err ignored;
-    struct ctr_info info;
+    const struct ctr_info info = unit_info(arg);
 
-    ctr_get_info(((struct unit *)arg)->ctr, &info);
     if (info.stage == CTR_RUNNING)
         (void)container_stop(info.container, SIGKILL, 0, &ignored);
 }
@@ -85,9 +81,8 @@ static void on_stuck(void *arg)
 void unit_proxy_started(struct unit *u)
 {
     struct proxy_instance_options o = { .on_ready = on_ready, .on_stuck = on_stuck, .arg = u };
-    struct ctr_info info;
+    const struct ctr_info info = unit_info(u);
 
-    ctr_get_info(u->ctr, &info);
     if (!info.spec->https_proxy || info.stage != CTR_RUNNING)
         return;
     o.pid = info.pid;

@@ -62,11 +62,10 @@ static bool is_waiting_to_start(const struct unit *u)
  * unhealthy task may need exactly this content. */
 static struct container *receiver(const struct unit *u)
 {
-    struct ctr_info i;
+    const struct ctr_info i = unit_info(u);
 
-    if (u->ctr == NULL || task_assigned(u->task)->desired > SWARM__V1__TASK_STATE__TASK_COMPLETE)
+    if (task_assigned(u->task)->desired > SWARM__V1__TASK_STATE__TASK_COMPLETE)
         return NULL;
-    ctr_get_info(u->ctr, &i);
     return i.stage == (is_waiting_to_start(u) ? CTR_PREPARED : CTR_RUNNING) ? i.container : NULL;
 }
 

@@ -59,12 +59,6 @@ static char *name_of(const struct unit *u, const Swarm__V1__Mount *m)
                : sw_strdup(m->source);
 }
 
-static void volume_free(struct written_volume *v)
-{
-    sw_free(v->name);
-    sw_free(v);
-}
-
 static struct written_volume *volume_get(struct worker *w, const char *name)
 {
     struct written_volume *v = sw_strmap_get(&w->volumes, name);
@@ -151,7 +145,8 @@ void volume_wait_remove(struct unit *u)
         sw_list_del(&user->mounts[i].link);
         if (sw_list_empty(&v->mounts)) {
             (void)sw_strmap_del(&u->w->volumes, v->name);
-            volume_free(v);
+            sw_free(v->name);
+            sw_free(v);
         }
     }
     sw_timer_fini(&user->deadline);
@@ -159,15 +154,6 @@ void volume_wait_remove(struct unit *u)
 }
 
 /* ---- tasks that stop ------------------------------------------------------------------------- */
-
-static struct ctr_info container_of_unit(const struct unit *u)
-{
-    struct ctr_info info = { .stage = CTR_IDLE };
-
-    if (u->ctr != NULL)
-        ctr_get_info(u->ctr, &info);
-    return info;
-}
 
 void volume_wait_update(struct unit *u)
 {
@@ -210,7 +196,7 @@ static int64_t last_use_ns(const struct written_volume *v, uint64_t service)
 
         if (task_assigned(u->task)->service != service)
             continue;
-        info = container_of_unit(u);
+        info = unit_info(u);
         if (info.stage == CTR_RUNNING && !task_is_ending(u->task))
             return IN_USE_NOW;
         if (info.stage == CTR_DEAD && info.exit->started)
@@ -242,7 +228,7 @@ static bool must_wait_for(const struct volume_user *user, const struct volume_us
         return false;
     if (a->service == b->service && a->slot == b->slot)
         return true;
-    return last_ns <= container_of_unit(other->unit).started_ns;
+    return last_ns <= unit_info(other->unit).started_ns;
 }
 
 /* Return: a task that @user has to wait for because of @v, or NULL. */

@@ -12,7 +12,7 @@
 
 #define FORGET_MAX 16 /* units in one turn of the loop */
 
-static void on_forget_limit(void *arg);
+static void forget_over(void *arg);
 static void forget_some(void *arg);
 
 int worker_new(struct worker **out, const struct worker_options *o, struct sw_err *err)
@@ -29,7 +29,7 @@ int worker_new(struct worker **out, const struct worker_options *o, struct sw_er
     sw_map_init(&w->volumes);
     w->hostname = sw_strdup(o->hostname);
     (void)uname(&w->machine);
-    sw_timer_init(&w->forget_limit, o->loop, on_forget_limit, w);
+    sw_timer_init(&w->forget_limit, o->loop, forget_over, w);
     sw_timer_init(&w->forget_more, o->loop, forget_some, w);
     task_leases_init(w);
     r = resources_parse(&w->offered, o->resources, o->n_resources, err);
@@ -265,19 +265,15 @@ void worker_list_restarting(const struct worker *w, Swarm__V1__SessionRequest *r
 
 /* ---- leaving --------------------------------------------------------------------------------- */
 
-static void forget_over(struct worker *w)
+static void forget_over(void *arg)
 {
+    struct worker *w = arg;
     void (*done)(void *arg) = w->forget_done;
 
     w->forget_done = NULL;
     sw_timer_stop(&w->forget_limit);
     if (done != NULL)
         done(w->forget_arg);
-}
-
-static void on_forget_limit(void *arg)
-{
-    forget_over(arg);
 }
 
 void worker_unit_gone(struct worker *w)
@@ -329,7 +325,7 @@ void unit_visit(const struct unit *u, void (*visit)(void *arg, const struct work
     char bundle[PATH_MAX];
     struct worker_task t = { .bundle = u->ctr != NULL ? bundle : "" };
 
-    if (u->task == NULL || visit == NULL)
+    if (u->task == NULL)
         return;
     if (u->ctr != NULL)
         ctr_bundle_path(u->ctr, bundle, sizeof(bundle));

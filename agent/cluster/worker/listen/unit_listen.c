@@ -8,7 +8,6 @@
 
 #include "agent/cluster/worker/listen/awaited_ports.h"
 #include "agent/cluster/worker/unit.h"
-#include "agent/cluster/worker/unit_proxy.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/log/log.h"
