@@ -129,13 +129,6 @@ static void tell_epoch(const struct view_change *c)
         log_info("overlay keys: epoch in use epoch=%llu", (unsigned long long)is->epoch);
 }
 
-static void log_rotation(const struct view_change *c)
-{
-    if (c->before != NULL && c->after != NULL &&
-        rotation_is_on(c->before) != rotation_is_on(c->after))
-        log_info("root rotation %s", rotation_is_on(c->after) ? "begins" : "is complete");
-}
-
 static void log_left_volume(const struct view *v, const struct view_change *c)
 {
     const Swarm__V1__Task *was = c->before;
@@ -201,7 +194,9 @@ static bool on_change(void *arg, const struct view_change *c)
 
     if (c->kind == VIEW_CLUSTER) {
         tell_epoch(c);
-        log_rotation(c);
+        if (c->before != NULL && c->after != NULL &&
+            rotation_is_on(c->before) != rotation_is_on(c->after))
+            log_info("root rotation %s", rotation_is_on(c->after) ? "begins" : "is complete");
         log_volume_moves(c);
     }
     if (c->kind == VIEW_TASK)
@@ -302,9 +297,9 @@ static void start(void *arg)
     d->exclusive = exclusive_new(d->view, sw_mono_ns());
     volume_moves_reset(d->volume_moves);
     d->sweep = true;
-    orchestrator_reset(d->orchestrator, d->view);
-    allocator_reset(d->allocator, d->view);
-    scheduler_reset(d->scheduler, d->view);
+    orchestrator_reset(d->orchestrator);
+    allocator_reset(d->allocator);
+    scheduler_reset(d->scheduler);
     replicator_start(d->replicator, d->scheduler);
 }
 

@@ -46,9 +46,9 @@ static void new_loops(struct model *m)
     m->sched = scheduler_new();
     m->orch = orchestrator_new();
     assert(m->alloc != NULL && m->sched != NULL && m->orch != NULL);
-    allocator_reset(m->alloc, m->view);
-    scheduler_reset(m->sched, m->view);
-    orchestrator_reset(m->orch, m->view);
+    allocator_reset(m->alloc);
+    scheduler_reset(m->sched);
+    orchestrator_reset(m->orch);
     m->wake_ns = m->now_ns;
 }
 
@@ -412,9 +412,9 @@ bool model_is_quiet(struct model *m)
 
     assert(a != NULL && s != NULL && o != NULL);
     mine = step(m, m->alloc, m->sched, m->orch, &m->wake_ns);
-    allocator_reset(a, m->view);
-    scheduler_reset(s, m->view);
-    orchestrator_reset(o, m->view);
+    allocator_reset(a);
+    scheduler_reset(s);
+    orchestrator_reset(o);
     fresh = step(m, a, s, o, &wake);
     while (txn_len(fresh) == 0 && wake != 0 && wake <= m->now_ns) { /* they are still loading */
         txn_free(fresh);

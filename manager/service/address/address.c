@@ -189,7 +189,8 @@ void address_apply_report(Swarm__V1__FloatingAddress *a, uint64_t node,
     pb_set_string(&a->occupant, is_mac ? report->occupant : "");
 }
 
-/* The first standby is preferred, because it may have taken over already. Otherwise the addresses are spread. */
+/* The first standby is preferred, because it may have taken over already. Otherwise the addresses are spread.
+ * @suits: a further condition, or NULL. */
 static uint64_t choose_among(const struct view *v, const Swarm__V1__FloatingAddress *a,
                              bool (*suits)(const Swarm__V1__Node *n))
 {
@@ -199,14 +200,14 @@ static uint64_t choose_among(const struct view *v, const Swarm__V1__FloatingAddr
     for (size_t i = 0; i < a->n_standbys; i++) {
         const struct view_node *node = view_node(v, a->standbys[i]);
 
-        if (address_unfit(a, node) == NULL && suits(node->n))
+        if (address_unfit(a, node) == NULL && (suits == NULL || suits(node->n)))
             return a->standbys[i];
     }
     for (const struct view_object *o = view_after(v, VIEW_NODE, 0); o != NULL && fewest > 0;
          o = view_after(v, VIEW_NODE, o->key)) {
         size_t held = 0;
 
-        if (address_unfit(a, view_as_node(o)) != NULL || !suits(o->msg))
+        if (address_unfit(a, view_as_node(o)) != NULL || (suits != NULL && !suits(o->msg)))
             continue;
         resource_each(r, v, RESOURCE_FLOATING_ADDRESS) held +=
             address_record(v, r)->holder == o->key;
@@ -216,12 +217,6 @@ static uint64_t choose_among(const struct view *v, const Swarm__V1__FloatingAddr
         }
     }
     return best;
-}
-
-static bool is_any_node(const Swarm__V1__Node *n)
-{
-    (void)n;
-    return true;
 }
 
 static bool may_serve_https(const Swarm__V1__Node *n)
@@ -242,7 +237,7 @@ static uint64_t choose_holder(const struct view *v, const Swarm__V1__FloatingAdd
 {
     const uint64_t node = https ? choose_among(v, a, may_serve_https) : 0;
 
-    return node != 0 ? node : choose_among(v, a, is_any_node);
+    return node != 0 ? node : choose_among(v, a, NULL);
 }
 
 uint64_t address_better_node(const struct view *v, const char *address,

@@ -6,6 +6,7 @@
 #include "common/rules/floating_address.h"
 #include "common/rules/name.h"
 #include "manager/service/scheduler/constraint.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/view/resource/holds.h"
 #include "manager/volume/record.h"
@@ -53,8 +54,8 @@ static int check_unused(const struct view *v, const char *name, struct sw_err *e
     if (count >= SW_FLOATING_ADDRESSES_MAX)
         return sw_err_set(err, SW_E_PRECONDITION, "a swarm can have at most %d floating addresses",
                           SW_FLOATING_ADDRESSES_MAX);
-    for (const struct view_object *o = view_after(v, VIEW_NODE, 0); o != NULL;
-         o = view_after(v, VIEW_NODE, o->key)) {
+    view_each(o, v, VIEW_NODE)
+    {
         const Swarm__V1__Node *n = o->msg;
 
         if ((n->status != NULL && strcmp(n->status->addr, name) == 0) ||

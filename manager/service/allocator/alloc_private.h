@@ -163,26 +163,19 @@ void alloc_grow(struct alloc_step *s, const struct view_object *o);
 /** alloc_explain_full() - append to @why that the network @o is full, with the remedy. */
 void alloc_explain_full(struct alloc_step *s, const struct view_object *o, struct sw_buf *why);
 
-/* node_problems.c */
-/** alloc_found_problem() - add a problem that concerns @network to the list in @found. */
-void alloc_found_problem(struct alloc_step *s, Swarm__V1__NodeStatus *found, const char *kind,
-                         uint64_t network, const char *message);
-/** alloc_store_problems() - make the list in @found the node's, if it differs. The caller still
- * frees @found. */
-void alloc_store_problems(struct alloc_step *s, const struct view_node *vn,
-                          Swarm__V1__NodeStatus *found);
-
 /* claims.c */
 void alloc_claim(struct allocator *a, struct claim c);
 void alloc_settle_claims(struct allocator *a, const struct view *v);
 
 /* cache.c: what the view says is taken */
-void alloc_cache_note(struct allocator *a, const struct view_change *c);
+void alloc_cache_note(void *allocator, const struct view_change *c);
 void alloc_cache_clear(struct allocator *a);
 void alloc_hold(struct allocator *a, uint64_t network, uint32_t addr, bool taken);
 /** alloc_node_net() - a node's entry for a network, made when it is missing. */
 struct node_net *alloc_node_net(struct alloc_node *n, uint64_t network);
 void alloc_dirty_node(struct allocator *a, uint64_t key);
+/** alloc_wake_later() - @n has room again: the next step wakes those that wait for an address. */
+void alloc_wake_later(struct allocator *a, struct net *n);
 
 /* host_ips.c */
 /** alloc_has_host_ip() - whether @p is an allocated ingress port with a host address. */

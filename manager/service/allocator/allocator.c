@@ -29,15 +29,9 @@ void allocator_note(struct allocator *a, const struct view_change *c)
         alloc_cache_note(a, c);
 }
 
-void allocator_reset(struct allocator *a, const struct view *v)
+void allocator_reset(struct allocator *a)
 {
-    (void)v;
     a->stale = true;
-}
-
-static void load_one(void *arg, const struct view_change *c)
-{
-    alloc_cache_note(arg, c);
 }
 
 /* Return: true when the cache is complete. Nothing may be allocated before that. */
@@ -51,23 +45,24 @@ static bool load(struct allocator *a, const struct view *v)
         alloc_cache_clear(a);
         view_loader_start(&a->loader, order, SW_ARRAY_LEN(order));
     }
-    return view_loader_run(&a->loader, v, load_one, a) && !a->stale;
+    return view_loader_run(&a->loader, v, alloc_cache_note, a) && !a->stale;
 }
 
-static void redo(struct allocator *a, const struct view_object *o)
+/* Evaluates the object with @key again, if it still exists. */
+static void wake(struct allocator *a, const struct view *v, uint64_t key)
 {
-    struct keys *k = NULL;
+    const struct view_object *o = view_object(v, key);
 
+    if (o == NULL)
+        return;
     if (o->kind == VIEW_TASK)
-        k = &a->dirty_tasks;
+        keys_push(&a->dirty_tasks, key);
     else if (o->kind == VIEW_SERVICE)
-        k = &a->dirty_services;
+        keys_push(&a->dirty_services, key);
     else if (o->kind == VIEW_NETWORK)
-        k = &a->dirty_nets;
+        keys_push(&a->dirty_nets, key);
     else if (o->kind == VIEW_NODE)
-        alloc_dirty_node(a, o->key);
-    if (k != NULL)
-        keys_push(k, o->key);
+        alloc_dirty_node(a, key);
 }
 
 void allocator_retry(struct allocator *a, const struct view *v,
@@ -77,17 +72,14 @@ void allocator_retry(struct allocator *a, const struct view *v,
         return;
     for (size_t i = 0; i < failed->n_changes; i++) {
         const Swarm__V1__Change *c = failed->changes[i];
-        const struct view_object *o = NULL;
         enum view_kind kind;
         void *msg;
 
         if (c->action == SWARM__V1__CHANGE__ACTION__DELETE) /* skipped, but it may stay after all */
-            o = view_object(v, c->key);
+            wake(a, v, c->key);
         else if (c->action == SWARM__V1__CHANGE__ACTION__UPDATE &&
                  view_change_object(c, &kind, &msg))
-            o = view_object(v, view_meta(msg)->key);
-        if (o != NULL)
-            redo(a, o);
+            wake(a, v, view_meta(msg)->key);
     }
 }
 
@@ -135,20 +127,6 @@ uint32_t alloc_addr(struct alloc_step *s, uint64_t network, uint64_t owner, stru
     return addr;
 }
 
-static void wake(struct alloc_step *s, uint64_t key)
-{
-    const struct view_object *o = view_object(s->view, key);
-
-    if (o == NULL)
-        return;
-    if (o->kind == VIEW_TASK)
-        keys_push(&s->a->dirty_tasks, key);
-    else if (o->kind == VIEW_SERVICE)
-        keys_push(&s->a->dirty_services, key);
-    else if (o->kind == VIEW_NODE)
-        alloc_dirty_node(s->a, key);
-}
-
 static void wake_due(struct alloc_step *s, struct waiters *w, size_t *budget)
 {
     uint64_t key;
@@ -156,7 +134,7 @@ static void wake_due(struct alloc_step *s, struct waiters *w, size_t *budget)
     for (; w->due > 0 && *budget > 0; --*budget) {
         w->due--;
         if (alloc_next_waiter(s->a, w, &key))
-            wake(s, key);
+            wake(s->a, s->view, key);
     }
 }
 
@@ -205,52 +183,8 @@ static void recheck(struct allocator *a)
         return;
     a->recheck = false;
     while ((n = sw_map_next(&a->nets, &it)) != NULL) {
-        if (n->freed || n->waiting.keys.n == 0 || alloc_room(n) == 0)
-            continue;
-        n->freed = true;
-        keys_push(&a->freed_nets, n->key);
-    }
-}
-
-static void do_networks(struct alloc_step *s)
-{
-    uint64_t key;
-
-    for (size_t n = ALLOC_NETWORKS_PER_STEP; n > 0 && keys_pop(&s->a->dirty_nets, &key); n--) {
-        const struct view_object *o = view_object(s->view, key);
-
-        if (o != NULL && o->kind == VIEW_NETWORK)
-            alloc_network(s, o);
-    }
-}
-
-static void do_services(struct alloc_step *s)
-{
-    uint64_t key;
-
-    for (size_t n = ALLOC_SERVICES_PER_STEP; n > 0 && keys_pop(&s->a->dirty_services, &key); n--) {
-        SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
-        const struct view_service *vs = view_service(s->view, key);
-
-        s->growing = false;
-        if (vs != NULL && (alloc_service(s, vs, &why) || !s->growing))
-            alloc_service_error(s, vs, sw_buf_str(&why));
-        alloc_wake_tasks(s->a, key); /* they proceed, or show the new reason */
-    }
-}
-
-static void do_nodes(struct alloc_step *s)
-{
-    uint64_t key;
-
-    for (size_t n = ALLOC_NODES_PER_STEP; n > 0 && keys_pop(&s->a->dirty_nodes, &key); n--) {
-        const struct view_node *vn = view_node(s->view, key);
-        struct alloc_node *an = sw_map_get(&s->a->nodes, key);
-
-        if (an != NULL)
-            an->dirty = false;
-        if (vn != NULL)
-            alloc_node(s, vn);
+        if (alloc_room(n) > 0)
+            alloc_wake_later(a, n);
     }
 }
 
@@ -270,11 +204,39 @@ static size_t do_queued_tasks(struct alloc_step *s, struct keys *queue)
     return budget;
 }
 
-static void do_tasks(struct alloc_step *s)
+/* Evaluates the dirty objects, as many of each kind as fit a step. */
+static void do_dirty(struct alloc_step *s)
 {
-    const size_t budget = do_queued_tasks(s, &s->a->dirty_tasks);
+    struct allocator *a = s->a;
     const struct view_task *draft;
+    size_t budget;
+    uint64_t key;
 
+    for (size_t n = ALLOC_NETWORKS_PER_STEP; n > 0 && keys_pop(&a->dirty_nets, &key); n--) {
+        const struct view_object *o = view_object(s->view, key);
+
+        if (o != NULL && o->kind == VIEW_NETWORK)
+            alloc_network(s, o);
+    }
+    for (size_t n = ALLOC_SERVICES_PER_STEP; n > 0 && keys_pop(&a->dirty_services, &key); n--) {
+        SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
+        const struct view_service *vs = view_service(s->view, key);
+
+        s->growing = false;
+        if (vs != NULL && (alloc_service(s, vs, &why) || !s->growing))
+            alloc_service_error(s, vs, sw_buf_str(&why));
+        alloc_wake_tasks(a, key); /* they proceed, or show the new reason */
+    }
+    for (size_t n = ALLOC_NODES_PER_STEP; n > 0 && keys_pop(&a->dirty_nodes, &key); n--) {
+        const struct view_node *vn = view_node(s->view, key);
+        struct alloc_node *an = sw_map_get(&a->nodes, key);
+
+        if (an != NULL)
+            an->dirty = false;
+        if (vn != NULL)
+            alloc_node(s, vn);
+    }
+    budget = do_queued_tasks(s, &a->dirty_tasks);
     /* A draft that stays NEW becomes dirty when it is created. */
     for (size_t i = 0; i < budget && (draft = txn_draft_at(s->txn, i)) != NULL; i++)
         alloc_draft(s, draft);
@@ -297,10 +259,7 @@ int64_t allocator_step(struct allocator *a, const struct view *v, int64_t now_ns
     (void)do_queued_tasks(&s, &a->due_replacements);
     wake_waiting(&s);
     alloc_look_at_idle(&s);
-    do_networks(&s);
-    do_services(&s);
-    do_nodes(&s);
-    do_tasks(&s);
+    do_dirty(&s);
     sw_buf_fini(&s.service_why);
     recheck(a);
     alloc_plan_growth(a);

@@ -41,7 +41,7 @@ struct allocator *allocator_new(void);
 void allocator_free(struct allocator *a);
 /** allocator_note(), allocator_reset(), allocator_retry(): as in orchestrator.h. */
 void allocator_note(struct allocator *a, const struct view_change *c);
-void allocator_reset(struct allocator *a, const struct view *v);
+void allocator_reset(struct allocator *a);
 void allocator_retry(struct allocator *a, const struct view *v,
                      const Swarm__V1__Transaction *failed);
 /** allocator_step() - give what is missing, take back what is no longer due. Run it before the

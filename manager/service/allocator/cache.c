@@ -59,31 +59,6 @@ struct net *alloc_net(const struct allocator *a, uint64_t key)
     return sw_map_get(&a->nets, key);
 }
 
-static struct net *net_of(struct allocator *a, uint64_t key)
-{
-    struct net *n = alloc_net(a, key);
-
-    if (n != NULL)
-        return n;
-    n = sw_calloc(1, sizeof(*n));
-    sw_map_set(&a->nets, key, n);
-    n->key = key;
-    n->waiting.id = key;
-    return n;
-}
-
-static struct alloc_node *node_of(struct allocator *a, uint64_t key)
-{
-    struct alloc_node *n = sw_map_get(&a->nodes, key);
-
-    if (n != NULL)
-        return n;
-    n = sw_calloc(1, sizeof(*n));
-    sw_map_set(&a->nodes, key, n);
-    n->key = key;
-    return n;
-}
-
 void alloc_dirty_node(struct allocator *a, uint64_t key)
 {
     struct alloc_node *n = sw_map_get(&a->nodes, key);
@@ -94,7 +69,7 @@ void alloc_dirty_node(struct allocator *a, uint64_t key)
     keys_push(&a->dirty_nodes, key);
 }
 
-static void wake_later(struct allocator *a, struct net *n)
+void alloc_wake_later(struct allocator *a, struct net *n)
 {
     if (!n->freed && n->waiting.keys.n > 0) {
         n->freed = true;
@@ -112,7 +87,7 @@ void alloc_hold(struct allocator *a, uint64_t network, uint32_t addr, bool taken
         pool_take(alloc_pool_of(n, addr), addr);
     } else {
         pool_give(alloc_pool_of(n, addr), addr);
-        wake_later(a, n);
+        alloc_wake_later(a, n);
         a->ports_freed |= sw_map_get(&a->static_vips, addr) != NULL;
     }
 }
@@ -322,7 +297,9 @@ static void note_node(struct allocator *a, uint64_t key, const Swarm__V1__Node *
             sw_free(n->nets);
         sw_free(n);
     } else if (before == NULL || !same_standalone_endpoints(before, after)) {
-        (void)node_of(a, key);
+        if (sw_map_get(&a->nodes, key) == NULL)
+            sw_map_set(&a->nodes, key,
+                       sw_memdup(&(struct alloc_node){ .key = key }, sizeof(struct alloc_node)));
         alloc_dirty_node(a, key);
     }
 }
@@ -385,7 +362,12 @@ static void note_network(struct allocator *a, const Swarm__V1__Network *before,
         while ((node = sw_map_next(&a->nodes, &it)) != NULL)
             alloc_dirty_node(a, node->key);
     }
-    n = net_of(a, after->meta->key);
+    n = alloc_net(a, after->meta->key);
+    if (n == NULL) {
+        n = sw_calloc(1, sizeof(*n));
+        n->key = n->waiting.id = after->meta->key;
+        sw_map_set(&a->nets, n->key, n);
+    }
     n->next_addr = after->next_addr;
     n->pending_delete = after->pending_delete;
     grown = n->n_more < after->n_more_subnets;
@@ -393,14 +375,15 @@ static void note_network(struct allocator *a, const Swarm__V1__Network *before,
     if (grown) {
         reconsider_growth(a);
         a->growth_refusal.code = 0;
-        wake_later(a, n);
+        alloc_wake_later(a, n);
     }
     if (after->subnet == 0 || after->vni == 0 || after->pending_delete)
         keys_push(&a->dirty_nets, after->meta->key);
 }
 
-void alloc_cache_note(struct allocator *a, const struct view_change *c)
+void alloc_cache_note(void *allocator, const struct view_change *c)
 {
+    struct allocator *a = allocator;
     switch (c->kind) {
     case VIEW_TASK:
         note_task(a, c->before, c->after);

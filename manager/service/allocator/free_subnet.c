@@ -5,7 +5,9 @@
 
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
+#include "common/base/compare.h"
 #include "common/base/macro.h"
+#include "manager/view/each.h"
 #include "manager/view/network/subnets.h"
 #include "proto/network_subnets.h"
 
@@ -50,29 +52,6 @@ static void used_add(struct used *u, uint32_t addr, uint32_t len)
     sw_buf_add(&u->memory, &r, sizeof(r));
 }
 
-static int by_first(const void *a, const void *b)
-{
-    const struct range *x = a;
-    const struct range *y = b;
-
-    return (x->first > y->first) - (x->first < y->first);
-}
-
-static void used_merge(struct used *u)
-{
-    size_t count = u->memory.len / sizeof(*u->v);
-
-    u->v = (struct range *)(void *)u->memory.data;
-    if (count > 1)
-        qsort(u->v, count, sizeof(*u->v), by_first);
-    for (size_t i = 0; i < count; i++) {
-        if (u->n > 0 && u->v[i].first <= u->v[u->n - 1].end)
-            u->v[u->n - 1].end = SW_MAX(u->v[u->n - 1].end, u->v[i].end);
-        else
-            u->v[u->n++] = u->v[i];
-    }
-}
-
 static void used_add_all(struct used *u, Swarm__V1__SiteSubnet *const *v, size_t n,
                          uint32_t min_len)
 {
@@ -87,18 +66,18 @@ static void used_add_all(struct used *u, Swarm__V1__SiteSubnet *const *v, size_t
 static void used_read(const struct view *v, const struct txn *x, struct min_len min_len,
                       struct used *out)
 {
-    sw_list_each(l, view_list(v, VIEW_NETWORK))
+    size_t count;
+
+    view_each(o, v, VIEW_NETWORK)
     {
-        const struct view_object *o = sw_list_entry(l, struct view_object, link);
         const Swarm__V1__Network *n = txn_current(x, o);
 
         for (size_t i = 0; i < network_subnet_count(n); i++)
             used_add(out, sw_ip4_number(network_subnet(n, i).ip), network_subnet(n, i).bits);
     }
-    sw_list_each(l, view_list(v, VIEW_NODE))
+    view_each_node(n, v)
     {
-        const Swarm__V1__Node *n = sw_list_entry(l, struct view_object, link)->msg;
-        const Swarm__V1__NodeDescription *d = n->description;
+        const Swarm__V1__NodeDescription *d = n->n->description;
 
         if (d == NULL)
             continue;
@@ -107,7 +86,16 @@ static void used_read(const struct view *v, const struct txn *x, struct min_len 
     }
     if (sw_buf_failed(&out->memory))
         sw_out_of_memory();
-    used_merge(out);
+    count = out->memory.len / sizeof(*out->v);
+    out->v = (struct range *)(void *)out->memory.data;
+    if (count > 1)
+        qsort(out->v, count, sizeof(*out->v), sw_compare_u64);
+    for (size_t i = 0; i < count; i++) {
+        if (out->n > 0 && out->v[i].first <= out->v[out->n - 1].end)
+            out->v[out->n - 1].end = SW_MAX(out->v[out->n - 1].end, out->v[i].end);
+        else
+            out->v[out->n++] = out->v[i];
+    }
 }
 
 /* Searches the gaps between the used ranges, from the bottom of @pool or from its top. */

@@ -36,16 +36,6 @@ void alloc_host_ip_take(struct allocator *a, uint64_t service, const Swarm__V1__
     sw_map_set(&a->host_ips, id, sw_memdup(&new, sizeof(new)));
 }
 
-static void free_users(struct user *u)
-{
-    while (u != NULL) {
-        struct user *next = u->next;
-
-        sw_free(u);
-        u = next;
-    }
-}
-
 void alloc_host_ip_release(struct allocator *a, uint64_t service, unsigned protocol, unsigned port)
 {
     struct user *first = sw_map_del(&a->host_ips, id_of(protocol, port));
@@ -80,7 +70,11 @@ void alloc_host_ips_clear(struct allocator *a)
 {
     struct user *u;
 
-    for (size_t it = 0; (u = sw_map_next(&a->host_ips, &it)) != NULL;)
-        free_users(u);
+    for (size_t it = 0; (u = sw_map_next(&a->host_ips, &it)) != NULL;) {
+        for (struct user *next; u != NULL; u = next) {
+            next = u->next;
+            sw_free(u);
+        }
+    }
     sw_map_fini(&a->host_ips);
 }

@@ -2,6 +2,7 @@
 #include "manager/service/allocator/ingress.h"
 
 #include "manager/service/allocator/free_subnet.h"
+#include "manager/view/each.h"
 #include "manager/view/network/subnets.h"
 #include "proto/pb.h"
 
@@ -47,24 +48,21 @@ static int check_requested(const struct view *v, const char *text, struct subnet
         subnet_overlaps(*out, (struct subnet){ 0xa9fe0000u, 16 }))
         return sw_err_set(err, SW_E_INVALID, "subnet %s is reserved for a special purpose", text);
     p = sw_prefix4(out->base, out->len);
-    sw_list_each(l, view_list(v, VIEW_NETWORK))
+    view_each(o, v, VIEW_NETWORK)
     {
-        const struct view_object *o = sw_list_entry(l, struct view_object, link);
-
         if (network_overlaps(o->msg, p))
             return sw_err_set(err, SW_E_INVALID, "subnet %s overlaps with network %s", text,
                               o->name);
     }
-    sw_list_each(l, view_list(v, VIEW_NODE))
+    view_each_node(n, v)
     {
-        const Swarm__V1__Node *n = sw_list_entry(l, struct view_object, link)->msg;
-        const Swarm__V1__SiteSubnet *route = network_hidden_route(n->description, p);
+        const Swarm__V1__SiteSubnet *route = network_hidden_route(n->n->description, p);
 
         if (route != NULL)
             return sw_err_set(err, SW_E_INVALID,
                               "subnet %s collides with the network %s (%.16s) of node %.64s", text,
                               sw_prefix_text(sw_prefix4(route->subnet, route->subnet_len)).s,
-                              route->link, n->description->hostname);
+                              route->link, n->n->description->hostname);
     }
     return 0;
 }

@@ -8,6 +8,7 @@
 #include "common/base/parse.h"
 #include "manager/service/allocator/alloc_private.h"
 #include "manager/service/allocator/free_subnet.h"
+#include "manager/view/each.h"
 #include "manager/view/network/subnets.h"
 #include "proto/pb.h"
 
@@ -24,9 +25,8 @@ bool alloc_is_addressed(const Swarm__V1__Network *n)
  * does. */
 static const struct view_object *overlapping(const struct alloc_step *s, struct sw_prefix net)
 {
-    sw_list_each(l, view_list(s->view, VIEW_NETWORK))
+    view_each(o, s->view, VIEW_NETWORK)
     {
-        const struct view_object *o = sw_list_entry(l, struct view_object, link);
         const Swarm__V1__Network *n = txn_current(s->txn, o);
 
         if (n->subnet != 0 && network_overlaps(n, net))
@@ -127,10 +127,9 @@ static uint32_t choose_vni(const struct alloc_step *s, const Swarm__V1__Network 
 static void store_error(struct alloc_step *s, const struct view_object *o, const char *why)
 {
     const Swarm__V1__Network *n = txn_current(s->txn, o);
-    Swarm__V1__Network *edit = strcmp(n->allocation_error, why) != 0 ? txn_edit(s->txn, o) : NULL;
 
-    if (edit != NULL)
-        pb_set_string(&edit->allocation_error, why);
+    if (strcmp(n->allocation_error, why) != 0)
+        pb_set_string(&((Swarm__V1__Network *)txn_edit(s->txn, o))->allocation_error, why);
     txn_mark(s->txn);
 }
 

@@ -209,19 +209,6 @@ static bool add_vips(struct alloc_step *s, const struct view_service *vs,
     return !endpoint_needs_ingress(next->spec) || add_vip(s, vs, s->a->ingress, old, next, why);
 }
 
-/* Addresses taken for an endpoint that did not come about. */
-static void give_back(struct alloc_step *s, const Swarm__V1__Endpoint *old,
-                      const Swarm__V1__Endpoint *next)
-{
-    s->a->recheck = true;
-    for (size_t i = 0; i < next->n_vips; i++) {
-        struct net *n = alloc_net(s->a, next->vips[i]->network);
-
-        if (n != NULL && vip_on(old, next->vips[i]->network) != next->vips[i]->addr)
-            pool_give(alloc_pool_of(n, next->vips[i]->addr), next->vips[i]->addr);
-    }
-}
-
 static Swarm__V1__Endpoint *blank(const Swarm__V1__ServiceSpec *spec)
 {
     Swarm__V1__Endpoint *e = pb_new(&swarm__v1__endpoint__descriptor);
@@ -292,7 +279,7 @@ bool alloc_service(struct alloc_step *s, const struct view_service *vs, struct s
 {
     const Swarm__V1__Service *cur = txn_current(s->txn, vs->o);
     const Swarm__V1__Endpoint *old = cur->endpoint;
-    Swarm__V1__Endpoint *next;
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Endpoint *next = NULL;
 
     if (cur->spec == NULL)
         return true;
@@ -300,19 +287,21 @@ bool alloc_service(struct alloc_step *s, const struct view_service *vs, struct s
     if (!fill_ports(s, cur, next, why)) {
         (void)alloc_wait(s->a, &s->a->waiting_ports, vs->o->key);
         release_former_ports(s, vs, old, next);
-        pb_free(next);
         return false;
     }
     if (!add_vips(s, vs, old, next, why)) {
-        give_back(s, old, next);
-        pb_free(next);
+        /* Addresses taken for an endpoint that did not come about. */
+        s->a->recheck = true;
+        for (size_t i = 0; i < next->n_vips; i++) {
+            struct net *n = alloc_net(s->a, next->vips[i]->network);
+
+            if (n != NULL && vip_on(old, next->vips[i]->network) != next->vips[i]->addr)
+                pool_give(alloc_pool_of(n, next->vips[i]->addr), next->vips[i]->addr);
+        }
         return false;
     }
-    if (pb_equal(old, next) || (old == NULL && next->spec == NULL && next->n_vips == 0)) {
-        pb_free(next);
-        return true;
-    }
-    store_endpoint(s, vs, next);
+    if (!pb_equal(old, next) && (old != NULL || next->spec != NULL || next->n_vips > 0))
+        store_endpoint(s, vs, sw_steal(next));
     return true;
 }
 

@@ -138,14 +138,6 @@ static bool service_is_allocated(struct alloc_step *s, const struct view_service
     return s->service_ok;
 }
 
-static void wait_for_predecessor(struct alloc_step *s, const struct view_task *vt)
-{
-    const struct view_task *old = view_task(s->view, vt->t->replaces);
-
-    if (old != NULL && !status_ended(old->t))
-        sw_map_set(&s->a->replacements, old->o->key, (void *)(uintptr_t)vt->o->key);
-}
-
 void alloc_task(struct alloc_step *s, const struct view_task *vt)
 {
     const Swarm__V1__Task *cur = txn_current(s->txn, vt->o);
@@ -162,8 +154,12 @@ void alloc_task(struct alloc_step *s, const struct view_task *vt)
         return;
     }
     if (!attach_all(s, vt, &got, &why)) {
+        const struct view_task *old;
+
         attachments_free(s, &got);
-        wait_for_predecessor(s, vt);
+        old = view_task(s->view, vt->t->replaces);
+        if (old != NULL && !status_ended(old->t))
+            sw_map_set(&s->a->replacements, old->o->key, (void *)(uintptr_t)vt->o->key);
         tell_why(s, vt, sw_buf_str(&why));
         return;
     }

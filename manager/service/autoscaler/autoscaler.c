@@ -9,6 +9,7 @@
 #include "common/base/time.h"
 #include "manager/service/autoscaler/decision.h"
 #include "manager/service/autoscaler/policy.h"
+#include "manager/view/each.h"
 #include "manager/view/loader.h"
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"
@@ -71,25 +72,11 @@ static void service_free(struct autoscaler *a, struct service *s)
     sw_free(s);
 }
 
-static struct service *service_new(struct autoscaler *a, uint64_t key)
-{
-    struct service *s = sw_calloc(1, sizeof(*s));
-
-    sw_map_set(&a->by_key, key, s);
-    s->key = key;
-    sw_map_init(&s->samples);
-    sw_map_init(&s->failed);
-    sw_list_push_back(&a->services, &s->link);
-    a->due_ns = 0;
-    return s;
-}
-
 struct autoscaler *autoscaler_new(void)
 {
     struct autoscaler *a = sw_calloc(1, sizeof(*a));
 
     sw_list_init(&a->services);
-    sw_map_init(&a->by_key);
     a->stale = true;
     return a;
 }
@@ -126,8 +113,13 @@ static void note_service(void *arg, const struct view_change *c)
     if (s != NULL && before != NULL && memcmp(&policy, &s->policy, sizeof(policy)) == 0 &&
         before->spec->replicated->replicas == after->spec->replicated->replicas)
         return;
-    if (s == NULL)
-        s = service_new(a, c->key);
+    if (s == NULL) {
+        s = sw_calloc(1, sizeof(*s));
+        s->key = c->key;
+        sw_map_set(&a->by_key, s->key, s);
+        sw_list_push_back(&a->services, &s->link);
+        a->due_ns = 0;
+    }
     s->policy = policy;
     s->window = (struct autoscale_window){ 0 };
     s->round += SAMPLE_ROUNDS_MAX; /* the samples were taken with another number of tasks */
@@ -280,9 +272,8 @@ static struct autoscale_usage collect(struct service *s, const struct view_servi
 {
     struct autoscale_usage usage = { .unplaced = vs->s->spec->replicated->replicas };
 
-    sw_list_each(l, &vs->tasks)
+    service_each_task(t, vs)
     {
-        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
         struct sample *sample = is_measured(t->t) ? sample_of(s, t->o->key) : NULL;
         const uint64_t *used;
 

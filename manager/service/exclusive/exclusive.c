@@ -11,6 +11,7 @@
 #include "common/rules/task_status.h"
 #include "manager/service/exclusive/labels.h"
 #include "manager/service/exclusive/occupants.h"
+#include "manager/view/each.h"
 #include "manager/view/exclusive.h"
 #include "manager/view/job/one_off.h"
 #include "manager/view/key_queue.h"
@@ -36,13 +37,11 @@ struct exclusive {
     struct occupants occupants;
     struct keys changed; /* tasks whose lease may have to be ended or updated */
     struct keys waiting; /* tasks that have asked for a vacant slot */
-    size_t n_changed, n_waiting;
-    int64_t scan_ns; /* no lease expires earlier; INT64_MAX: there is none */
+    int64_t scan_ns;     /* no lease expires earlier; INT64_MAX: there is none */
 
     struct view_loader services;
     struct keys outdated; /* services that may need exclusive_amend() */
-    size_t n_outdated;
-    bool awaits_upgrade; /* one of them was dropped, because a node is not upgraded */
+    bool awaits_upgrade;  /* one of them was dropped, because a node is not upgraded */
 };
 
 static void load_services(struct exclusive *e)
@@ -60,7 +59,7 @@ struct exclusive *exclusive_new(const struct view *v, int64_t now_ns)
     e->view = v;
     e->elected_ns = now_ns;
     e->scan_ns = INT64_MAX;
-    occupants_init(&e->occupants);
+    sw_list_init(&e->occupants.all);
     load_services(e);
     return e;
 }
@@ -87,12 +86,6 @@ static void load(struct exclusive *e)
     view_loader_start(&e->loader, kinds, SW_ARRAY_LEN(kinds));
 }
 
-static void mark_changed(struct exclusive *e, uint64_t task)
-{
-    keys_push(&e->changed, task);
-    e->n_changed++;
-}
-
 /* Idempotent, so it does not matter whether the loader has passed the task. */
 static void note_task(void *arg, const struct view_change *c)
 {
@@ -101,7 +94,7 @@ static void note_task(void *arg, const struct view_change *c)
         &e->occupants, c->key, c->after != NULL ? view_task(e->view, c->key) : NULL);
 
     if (o != NULL && o->has_lease)
-        mark_changed(e, c->key);
+        keys_push(&e->changed, c->key);
 }
 
 /* The machine at a new address may be a copy, while the original is cut off and runs the tasks. */
@@ -112,26 +105,22 @@ static void note_node(struct exclusive *e, const struct view_change *c)
     if (node == NULL || c->before == NULL || c->after == NULL ||
         strcmp(node_peer_addr(c->before), node_peer_addr(c->after)) == 0)
         return;
-    sw_list_each(l, &node->tasks)
+    node_each_task(t, node)
     {
-        const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
-
         if (t->t->lease == NULL)
             continue;
         if (!e->active)
             load(e);
         occupants_update(&e->occupants, t->o->key, t)->node_moved = true;
-        mark_changed(e, t->o->key);
+        keys_push(&e->changed, t->o->key);
     }
 }
 
 static void check_default(struct exclusive *e, const struct view_service *s,
                           const struct view_node *node)
 {
-    if (s == NULL || !exclusive_is_outdated(e->view, s, node))
-        return;
-    keys_push(&e->outdated, s->o->key);
-    e->n_outdated++;
+    if (s != NULL && exclusive_is_outdated(e->view, s, node))
+        keys_push(&e->outdated, s->o->key);
 }
 
 /* The default depends on the specification, and on what the nodes of the tasks report. */
@@ -154,8 +143,7 @@ static void note_default(void *arg, const struct view_change *c)
     } else if (c->kind == VIEW_NODE && view_node(e->view, c->key) != NULL) {
         const struct view_node *node = view_node(e->view, c->key);
 
-        sw_list_each(l, &node->tasks)
-            check_default(e, sw_list_entry(l, struct view_task, of_node)->service, node);
+        node_each_task(t, node) check_default(e, t->service, node);
     }
 }
 
@@ -255,7 +243,7 @@ static void renew(struct exclusive *e, const struct view_task *t, int64_t now_ns
         return;
     extend(e, o, t->t, now_ns);
     if (o->node_moved)
-        mark_changed(e, t->o->key);
+        keys_push(&e->changed, t->o->key);
     o->node_moved = false;
     reply->granted[reply->n_granted++] = t->o->key;
 }
@@ -273,9 +261,8 @@ static void answer_waiting(struct exclusive *e, const struct view_task *t, int64
         pb_add(&reply->n_refused, &reply->refused, r);
     } else if (t->t->lease != NULL && e->loaded) {
         renew(e, t, now_ns, reply);
-    } else if (e->n_waiting < WAITING_MAX) {
+    } else if (e->waiting.n < WAITING_MAX) {
         keys_push(&e->waiting, t->o->key);
-        e->n_waiting++;
     }
 }
 
@@ -299,7 +286,7 @@ bool exclusive_answer(struct exclusive *e, uint64_t node,
         if (wants_to_start(t) && t->t->node == node)
             answer_waiting(e, t, now_ns, reply);
     }
-    return e->n_waiting > 0 || e->n_changed > 0 || !e->loaded;
+    return e->waiting.n > 0 || e->changed.n > 0 || !e->loaded;
 }
 
 /* ---- steps ----------------------------------------------------------------------------------- */
@@ -320,7 +307,7 @@ static void scan(struct exclusive *e, int64_t now_ns)
         const struct occupant *o = sw_list_entry(l, struct occupant, link);
 
         if (has_expired(o, now_ns))
-            mark_changed(e, o->task);
+            keys_push(&e->changed, o->task);
         else if (o->expires_ns != 0)
             e->scan_ns = SW_MIN(e->scan_ns, o->expires_ns);
     }
@@ -345,25 +332,21 @@ static void update_leases(struct exclusive *e, int64_t now_ns, struct txn *x)
 {
     uint64_t key;
 
-    for (size_t n = SW_MIN(e->n_changed, STEP_TASKS_MAX); n > 0 && keys_pop(&e->changed, &key);
+    for (size_t n = SW_MIN(e->changed.n, STEP_TASKS_MAX); n > 0 && keys_pop(&e->changed, &key);
          n--) {
         const struct view_task *t = view_task(e->view, key);
         struct occupant *o = occupants_update(&e->occupants, key, t);
-        Swarm__V1__Task *edit;
 
-        e->n_changed--;
         if (o == NULL || !o->has_lease)
             continue;
         if (o->expires_ns == 0) /* the previous leader may have renewed it just now */
             extend(e, o, t->t, now_ns);
-        if (has_expired(o, now_ns) || (!o->node_moved && has_reported_exit(t->t))) {
-            edit = txn_edit_task(x, t);
-            pb_free(sw_steal(edit->lease));
-        } else if (!store_holder(o, t, x)) {
+        if (has_expired(o, now_ns) || (!o->node_moved && has_reported_exit(t->t)))
+            pb_free(sw_steal(txn_edit_task(x, t)->lease));
+        else if (!store_holder(o, t, x))
             continue;
-        }
         txn_mark(x);
-        mark_changed(e, key); /* the transaction may be refused */
+        keys_push(&e->changed, key); /* the transaction may be refused */
     }
 }
 
@@ -406,7 +389,6 @@ static void begin_leases(struct exclusive *e, int64_t now_ns, struct txn *x)
     for (size_t n = 0; n < STEP_TASKS_MAX && keys_pop(&e->waiting, &key); n++) {
         const struct view_task *t = view_task(e->view, key);
 
-        e->n_waiting--;
         /* Another loop may be stopping the task in this round. */
         if (wants_to_start(t) && t->t->lease == NULL && txn_peek(x, key) == NULL &&
             !txn_is_deleted(x, key))
@@ -436,11 +418,10 @@ static bool amend_services(struct exclusive *e, struct txn *x)
     const bool loaded = view_loader_run(&e->services, e->view, note_default, e);
     uint64_t key;
 
-    for (size_t n = SW_MIN(e->n_outdated, STEP_SERVICES_MAX); n > 0 && keys_pop(&e->outdated, &key);
+    for (size_t n = SW_MIN(e->outdated.n, STEP_SERVICES_MAX); n > 0 && keys_pop(&e->outdated, &key);
          n--) {
         const struct view_service *s = view_service(e->view, key);
 
-        e->n_outdated--;
         if (s == NULL || !exclusive_is_outdated(e->view, s, NULL))
             continue;
         if (txn_peek(x, key) != NULL || txn_is_deleted(x, key) || exclusive_amend(e->view, s, x))
@@ -448,7 +429,7 @@ static bool amend_services(struct exclusive *e, struct txn *x)
         else
             e->awaits_upgrade = true;
     }
-    return !loaded || e->n_outdated > 0;
+    return !loaded || e->outdated.n > 0;
 }
 
 static int64_t step_leases(struct exclusive *e, int64_t now_ns, struct txn *x)
@@ -464,10 +445,10 @@ static int64_t step_leases(struct exclusive *e, int64_t now_ns, struct txn *x)
     if (now_ns >= e->scan_ns)
         scan(e, now_ns);
     update_leases(e, now_ns, x);
-    if (e->loaded && e->n_waiting > 0)
+    if (e->loaded && e->waiting.n > 0)
         begin_leases(e, now_ns, x);
     next_ns = finish_restore(e, now_ns, x);
-    if (!e->loaded || e->n_changed > 0 || e->n_waiting > 0)
+    if (!e->loaded || e->changed.n > 0 || e->waiting.n > 0)
         return 1;
     next_ns = SW_MIN(next_ns, e->scan_ns);
     return next_ns != INT64_MAX ? next_ns - now_ns : 0;

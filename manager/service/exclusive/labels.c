@@ -9,6 +9,7 @@
 #include "common/rules/service/exclusive.h"
 #include "common/rules/service/project_labels.h"
 #include "common/rules/settings/settings.h"
+#include "manager/view/each.h"
 #include "manager/view/exclusive.h"
 #include "manager/view/node/release.h"
 #include "manager/view/node_index.h"
@@ -165,9 +166,8 @@ static bool was_written(const struct view *v, const Swarm__V1__ServiceSpec *spec
 {
     if (m->replicated && replicated_volume_find(v, m->source) != NULL)
         return true;
-    sw_list_each(l, view_list(v, VIEW_NODE))
+    view_each_node(node, v)
     {
-        const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
         const Swarm__V1__NodeVolume *volume = local_volume_on(node, m->source);
         const Swarm__V1__NodeMount *path;
 
@@ -221,10 +221,9 @@ static int refuse_order(const Swarm__V1__ServiceSpec *spec, const char *source, 
 static int check_slot_volumes(const struct view *v, const Swarm__V1__ServiceSpec *spec,
                               const struct view_service *s, struct sw_err *err)
 {
-    sw_list_each(l, &s->tasks)
+    service_each_task(t, s)
     {
         SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
-        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
 
         if (task_is_live(t->t))
             local_volumes_of_slot(v, spec, s->o->id, t->t->slot, &volumes);

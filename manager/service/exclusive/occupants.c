@@ -93,13 +93,6 @@ static void drop(struct occupants *all, struct occupant *o)
     sw_free(o);
 }
 
-void occupants_init(struct occupants *all)
-{
-    sw_list_init(&all->all);
-    sw_map_init(&all->by_task);
-    sw_map_init(&all->by_slot);
-}
-
 void occupants_fini(struct occupants *all)
 {
     sw_list_each_safe(l, &all->all) drop(all, sw_list_entry(l, struct occupant, link));

@@ -21,7 +21,6 @@ struct occupants {
     struct sw_map by_slot;
 };
 
-void occupants_init(struct occupants *all);
 void occupants_fini(struct occupants *all);
 
 /** occupants_slot_name() - the TaskLease.slot of @t. Returned; release with sw_free(). */

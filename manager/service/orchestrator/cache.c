@@ -35,7 +35,7 @@ struct slot *cache_slot(const struct svc *s, uint64_t id)
 
 static uint64_t slot_id(const struct svc *s, const Swarm__V1__Task *t)
 {
-    return s->mode == SVC_GLOBAL || s->mode == SVC_GLOBAL_JOB ? t->node : t->slot;
+    return svc_is_global(s) ? t->node : t->slot;
 }
 
 struct slot *cache_slot_of(const struct orchestrator *o, const Swarm__V1__Task *t)
@@ -57,7 +57,6 @@ static struct svc *make_svc(struct orchestrator *o, uint64_t key)
     sw_map_set(&o->svcs, key, s);
     s->key = key;
     s->free_hint = 1;
-    sw_map_init(&s->by_id);
     sw_list_init(&s->slots);
     sw_list_init(&s->dirty);
     sw_list_init(&s->global);
@@ -127,11 +126,6 @@ void cache_dirty_slot(struct orchestrator *o, struct slot *slot)
     enqueue_svc(o, slot->svc);
 }
 
-void cache_clean_slot(struct slot *slot)
-{
-    sw_list_del(&slot->dirty);
-}
-
 /* The order only decides which slot an update takes first, so it is not worth a long search. */
 static void insert_in_order(struct svc *s, struct slot *slot)
 {
@@ -166,16 +160,23 @@ struct slot *cache_make_slot(struct orchestrator *o, struct svc *s, uint64_t id)
     return slot;
 }
 
+void cache_uncount_slot(const struct slot *slot)
+{
+    struct svc *s = slot->svc;
+
+    s->n_class[slot->class]--;
+    s->n_progress[slot->progress]--;
+    s->n_touched -= slot->touched;
+    s->n_current -= slot->current;
+    s->n_failures -= slot->failures;
+    s->n_outdated -= !sw_list_empty(&slot->outdated);
+}
+
 void cache_drop_slot(struct orchestrator *o, struct slot *slot)
 {
     struct svc *s = slot->svc;
 
-    cache_clean_slot(slot);
-    s->n_class[slot->class]--;
-    s->n_progress[slot->progress]--;
-    s->n_touched -= slot->touched;
-    s->n_failures -= slot->failures;
-    s->n_outdated -= !sw_list_empty(&slot->outdated);
+    cache_uncount_slot(slot);
     (void)sw_map_del(&s->by_id, slot->id);
     if (slot->id < s->free_hint)
         s->free_hint = slot->id;
@@ -276,46 +277,15 @@ static void note_task(struct orchestrator *o, const Swarm__V1__Task *before,
         count_live(o, live_on(after), 1);
     }
     slot = cache_make_slot(o, s, slot_id(s, t));
-    if (before == NULL)
+    if (before == NULL) {
         slot_add(slot, t->meta->key);
-    if (after == NULL)
+        count_version(o, s, t->spec_version, 1);
+    } else if (after == NULL) {
         slot_del(slot, t->meta->key);
-    if (before == NULL)
-        count_version(o, s, after->spec_version, 1);
-    if (after == NULL)
-        count_version(o, s, before->spec_version, -1);
+        count_version(o, s, t->spec_version, -1);
+    }
     cache_dirty_slot(o, slot);
     project_files_note_task(o, s, after);
-}
-
-static enum svc_mode mode_of(const Swarm__V1__Service *msg)
-{
-    if (msg->spec == NULL)
-        return SVC_REPLICATED;
-    switch (msg->spec->mode_case) {
-    case SWARM__V1__SERVICE_SPEC__MODE_GLOBAL:
-        return SVC_GLOBAL;
-    case SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB:
-        return SVC_JOB;
-    case SWARM__V1__SERVICE_SPEC__MODE_GLOBAL_JOB:
-        return SVC_GLOBAL_JOB;
-    case SWARM__V1__SERVICE_SPEC__MODE_REPLICATED:
-    case SWARM__V1__SERVICE_SPEC__MODE__NOT_SET:
-    case _SWARM__V1__SERVICE_SPEC__MODE__CASE_IS_INT_SIZE:
-        break;
-    }
-    return SVC_REPLICATED;
-}
-
-static void read_constraints(struct svc *s)
-{
-    const Swarm__V1__Placement *p =
-        s->msg->spec != NULL && s->msg->spec->task != NULL ? s->msg->spec->task->placement : NULL;
-    struct sw_err err;
-
-    constraint_fini(&s->constraints);
-    s->constraints_bad =
-        p != NULL && constraint_parse(p->constraints, p->n_constraints, &s->constraints, &err) < 0;
 }
 
 void cache_sweep(struct orchestrator *o, struct svc *s)
@@ -363,6 +333,8 @@ static void note_service(struct orchestrator *o, uint64_t key, const Swarm__V1__
     struct svc *s = make_svc(o, key);
     uint64_t iteration = 0;
     uint64_t old_iteration = 0;
+    const Swarm__V1__Placement *p;
+    struct sw_err err;
 
     s->msg = after;
     cache_dirty_svc(o, s);
@@ -375,7 +347,10 @@ static void note_service(struct orchestrator *o, uint64_t key, const Swarm__V1__
         cache_sweep(o, s);
         return;
     }
-    s->mode = mode_of(after);
+    if (mode_is_job(after->spec))
+        s->mode = mode_is_global(after->spec) ? SVC_GLOBAL_JOB : SVC_JOB;
+    else
+        s->mode = mode_is_global(after->spec) ? SVC_GLOBAL : SVC_REPLICATED;
     if (before == NULL || before->spec_version != after->spec_version)
         read_settings(s);
     if (before == NULL && s->mode == SVC_JOB)
@@ -387,11 +362,14 @@ static void note_service(struct orchestrator *o, uint64_t key, const Swarm__V1__
     if (before != NULL && !status_changed(before, after) && iteration == old_iteration &&
         (before->spec_version == after->spec_version || slots_are_unaffected(s, before, after)))
         return;
-    read_constraints(s);
+    p = s->msg->spec != NULL && s->msg->spec->task != NULL ? s->msg->spec->task->placement : NULL;
+    constraint_fini(&s->constraints);
+    s->constraints_bad =
+        p != NULL && constraint_parse(p->constraints, p->n_constraints, &s->constraints, &err) < 0;
     s->last_done_ns = 0;
     s->failed_task = 0;
     s->in_place = false;
-    if (s->mode == SVC_GLOBAL || s->mode == SVC_GLOBAL_JOB) {
+    if (svc_is_global(s)) {
         if (sw_list_empty(&s->global))
             sw_list_push_back(&o->globals, &s->global);
         s->nodes_missing |= before == NULL;
@@ -457,9 +435,8 @@ static void note_cluster(struct orchestrator *o, const Swarm__V1__Cluster *befor
                                 (struct node_mark){ before->volume_moves[i]->source, true, false });
         }
     }
-    o->history_limit = ORCH_TASK_HISTORY;
-    if (c != NULL && c->spec != NULL)
-        o->history_limit = c->spec->task_history_limit;
+    o->history_limit =
+        c != NULL && c->spec != NULL ? c->spec->task_history_limit : ORCH_TASK_HISTORY;
 }
 
 /* Tasks stop when their volume gets another home or is held (volume_move.c). */
@@ -489,8 +466,9 @@ static void note_primary(struct orchestrator *o, const Swarm__V1__Resource *volu
         cache_mark_node(o, (struct node_mark){ node, true, false });
 }
 
-void cache_note(struct orchestrator *o, const struct view_change *c)
+void cache_note(void *orchestrator, const struct view_change *c)
 {
+    struct orchestrator *o = orchestrator;
     const Swarm__V1__Resource *stack = resource_changed(c, RESOURCE_STACK);
 
     o->stale |= holds_changed(c); /* schedules resume */

@@ -141,6 +141,17 @@ struct svc {
     struct svc_cron *cron; /* NULL unless it is a job with a schedule */
 };
 
+/* svc_is_global() - a global service or a global job: its slots are nodes. */
+static inline bool svc_is_global(const struct svc *s)
+{
+    return s->mode == SVC_GLOBAL || s->mode == SVC_GLOBAL_JOB;
+}
+
+static inline bool svc_is_job(const struct svc *s)
+{
+    return s->mode == SVC_JOB || s->mode == SVC_GLOBAL_JOB;
+}
+
 struct timer {
     int64_t at_ns;
     uint64_t svc;
@@ -185,14 +196,15 @@ struct slot *cache_slot(const struct svc *s, uint64_t id);
 struct slot *cache_slot_of(const struct orchestrator *o, const Swarm__V1__Task *t);
 /** cache_make_slot() - the slot, made empty and dirty when it is new. */
 struct slot *cache_make_slot(struct orchestrator *o, struct svc *s, uint64_t id);
+/** cache_uncount_slot() - take @slot out of the counters of its service. */
+void cache_uncount_slot(const struct slot *slot);
 void cache_drop_slot(struct orchestrator *o, struct slot *slot);
 void cache_dirty_slot(struct orchestrator *o, struct slot *slot);
-void cache_clean_slot(struct slot *slot);
 void cache_dirty_svc(struct orchestrator *o, struct svc *s);
 /** cache_sweep() - evaluate all slots of @s again, a few in each step. */
 void cache_sweep(struct orchestrator *o, struct svc *s);
 void cache_drop_svc(struct orchestrator *o, struct svc *s);
-void cache_note(struct orchestrator *o, const struct view_change *c);
+void cache_note(void *orchestrator, const struct view_change *c);
 void cache_clear(struct orchestrator *o);
 /** cache_clear_some() - free a part of the cache. Return: true when it is empty. */
 bool cache_clear_some(struct orchestrator *o);

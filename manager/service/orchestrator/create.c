@@ -64,8 +64,8 @@ void task_create(struct orch_step *x, struct svc *s, const struct task_plan *pla
 
     status_write(t, SWARM__V1__TASK_STATE__TASK_NEW, x->now_ns, "created", "");
     t->service = s->key;
-    t->slot = plan->slot;
-    t->node = plan->node;
+    t->slot = svc_is_global(s) ? 0 : plan->slot;
+    t->node = svc_is_global(s) ? plan->slot : plan->node;
     t->spec_version = plan->spec_version != 0 ? plan->spec_version : s->msg->spec_version;
     t->desired = s->dependencies != NULL || s->files != NULL ? SWARM__V1__TASK_STATE__TASK_READY
                                                              : plan->desired;
@@ -78,4 +78,12 @@ void task_create(struct orch_step *x, struct svc *s, const struct task_plan *pla
     set_default_log_driver(t, view_cluster(x->view));
     set_awaited_ports(x, s, t);
     (void)txn_create(x->txn, VIEW_TASK, t);
+}
+
+void slot_create_task(struct slot_eval *v, struct task_plan plan)
+{
+    plan.slot = v->slot->id;
+    task_create(v->x, v->svc, &plan);
+    v->created = true;
+    v->slot->class = SLOT_LIVE;
 }

@@ -92,7 +92,7 @@ struct look {
 static Swarm__V1__CronStatus *edit(struct look *k)
 {
     if (k->edited == NULL)
-        k->edited = txn_edit_service(k->x->txn, view_service(k->x->view, k->svc->key));
+        k->edited = step_edit_service(k->x, k->svc);
     return k->edited->cron;
 }
 
@@ -117,20 +117,6 @@ static struct cron_outcome outcome_of(struct look *k, const Swarm__V1__CronRun *
         return outcome;
     sw_duration_format(k->job->timeout_ns, limit);
     return cron_outcome(CRON_RUN(FAILED), CRON_CAUSE(TIMED_OUT), "timed out after %s", limit);
-}
-
-static void end_finished_runs(struct look *k)
-{
-    for (size_t i = 0; i < k->stored->n_runs; i++) {
-        const Swarm__V1__CronRun *run = k->stored->runs[i];
-        struct cron_outcome outcome;
-
-        if (run->state != CRON_RUN(RUNNING))
-            continue;
-        outcome = outcome_of(k, run);
-        if (outcome.state != CRON_RUN(RUNNING))
-            cron_history_end(edit(k), run->iteration, &outcome, k->x->wall_ns);
-    }
 }
 
 /* The last firing from @first_s, which is one, to @until_s. There may be millions, so it bisects. */
@@ -236,7 +222,16 @@ void cron_step(struct orch_step *x, struct svc *s)
     const Swarm__V1__CronRun *current = cron_history_find(k.stored, s->msg->job_status->iteration);
     size_t changes;
 
-    end_finished_runs(&k);
+    for (size_t i = 0; i < k.stored->n_runs; i++) {
+        const Swarm__V1__CronRun *run = k.stored->runs[i];
+        struct cron_outcome outcome;
+
+        if (run->state != CRON_RUN(RUNNING))
+            continue;
+        outcome = outcome_of(&k, run);
+        if (outcome.state != CRON_RUN(RUNNING))
+            cron_history_end(edit(&k), run->iteration, &outcome, k.x->wall_ns);
+    }
     changes = txn_len(x->txn);
     /* A run gets its tasks before the next one may start, however late it is. */
     if (k.edited == NULL && current != NULL && current->state == CRON_RUN(RUNNING))

@@ -21,11 +21,6 @@ static bool is_complete(const Swarm__V1__Task *t)
     return status_state(t) == SWARM__V1__TASK_STATE__TASK_COMPLETE;
 }
 
-static bool is_current(const struct svc *s, const Swarm__V1__CronRun *run)
-{
-    return run->iteration == s->msg->job_status->iteration;
-}
-
 /* ---- overlap on each node -------------------------------------------------------------------- */
 
 static bool skips_per_node(const struct svc *s)
@@ -167,11 +162,6 @@ static struct tally tally(struct orch_step *x, struct svc *s, uint64_t iteration
     return sum;
 }
 
-static uint64_t completions(const struct svc *s)
-{
-    return s->mode == SVC_JOB ? SW_MAX(s->msg->spec->replicated_job->total_completions, 1) : 1;
-}
-
 static bool is_overdue(struct orch_step *x, struct svc *s, const Swarm__V1__CronRun *run)
 {
     int64_t deadline_ns = s->cron->job.settings.deadline_ns;
@@ -225,7 +215,7 @@ static struct cron_outcome failure(const struct svc *s, const struct tally *sum)
     if (status == NULL)
         return cron_outcome(CRON_RUN(FAILED), CRON_CAUSE(UNSPECIFIED),
                             "the next run started after %" PRIu64 " of %" PRIu64 " completions",
-                            sum->complete, completions(s));
+                            sum->complete, step_replicas(s));
     outcome =
         cron_outcome(CRON_RUN(FAILED), CRON_CAUSE(UNSPECIFIED), "%s",
                      status->err[0] != '\0' ? status->err : "a task was stopped or lost its node");
@@ -242,8 +232,9 @@ struct cron_outcome cron_run_outcome(struct orch_step *x, struct svc *s,
     bool overdue = is_overdue(x, s, run);
     bool next_due = is_next_due(x, s);
     /* The counters also know of the tasks that this step has created, and need no search. */
-    bool unfinished = is_current(s, run) && (s->n_class[SLOT_LIVE] > 0 ||
-                                             (s->mode == SVC_JOB && finished < completions(s)));
+    bool unfinished =
+        run->iteration == s->msg->job_status->iteration &&
+        (s->n_class[SLOT_LIVE] > 0 || (s->mode == SVC_JOB && finished < step_replicas(s)));
     struct tally sum;
 
     if (unfinished && !overdue && !next_due)
@@ -262,7 +253,7 @@ struct cron_outcome cron_run_outcome(struct orch_step *x, struct svc *s,
         return running;
     if (sum.failed == 0 && sum.blocker != NULL)
         return node_skipped(x, sum.blocker);
-    if (sum.failed == 0 && sum.complete >= completions(s))
+    if (sum.failed == 0 && sum.complete >= step_replicas(s))
         return (struct cron_outcome){ .state = CRON_RUN(COMPLETE) };
     return failure(s, &sum);
 }

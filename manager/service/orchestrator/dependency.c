@@ -9,6 +9,7 @@
 #include "common/base/time.h"
 #include "common/rules/service/depends_on.h"
 #include "common/rules/task_status.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/view/rollout.h"
 #include "manager/view/service_labels.h"
@@ -74,41 +75,21 @@ static bool is_healthy(const struct orch_step *x, struct svc *s, const Swarm__V1
     return false;
 }
 
-/* After "service stop", a service begins again, and its earlier tasks are only history. */
-static bool predates_stop(const struct svc *s, const Swarm__V1__Task *t)
-{
-    return s->msg->stopped_version != 0 && t->spec_version <= s->msg->stopped_version;
-}
-
 static bool is_clean(const struct orch_step *x, struct svc *s, const struct view_task *vt)
 {
-    if (predates_stop(s, vt->t))
+    if (step_predates_stop(s, vt->t))
         return false;
     if (s->msg->job_status != NULL)
         return vt->t->job_iteration == s->msg->job_status->iteration;
     return relation_is_clean(x, s, vt);
 }
 
-/* Return: how many slots must complete; for a global service, the least number. */
-static uint64_t replicas_of(const struct svc *s)
-{
-    const Swarm__V1__ServiceSpec *spec = s->msg->spec;
-
-    if (mode_is_replicated(spec))
-        return spec->replicated->replicas;
-    if (mode_is_replicated_job(spec))
-        return SW_MAX(spec->replicated_job->total_completions, 1);
-    return 1;
-}
-
 /* Return: the key of the oldest task of @s that matches, with @clean of a clean one; or 0. */
 static uint64_t find_task(const struct orch_step *x, struct svc *s,
                           bool (*matches)(const Swarm__V1__Task *t), bool clean)
 {
-    sw_list_each(l, &view_service(x->view, s->key)->tasks)
+    service_each_task(vt, view_service(x->view, s->key))
     {
-        const struct view_task *vt = sw_list_entry(l, struct view_task, of_service);
-
         if (matches(vt->t) && (!clean || is_clean(x, s, vt)))
             return vt->o->key;
     }
@@ -154,12 +135,10 @@ static bool is_held_by_rollback(const struct orch_step *x, const struct svc *s)
         return (s->msg->update_status->reason & SW_UPDATE_DEPENDENCY_ROLLED_BACK) != 0;
     if (s->msg->repeated_version == s->msg->spec_version)
         return false;
-    sw_list_each(l, &view_service(x->view, s->key)->tasks)
+    service_each_task(t, view_service(x->view, s->key))
     {
-        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
-
-        if (t->desired == TASK(READY) && t->spec_version == s->msg->spec_version &&
-            status_reason(t) == SW_REASON_DEPENDENCY_ROLLED_BACK)
+        if (t->t->desired == TASK(READY) && t->t->spec_version == s->msg->spec_version &&
+            status_reason(t->t) == SW_REASON_DEPENDENCY_ROLLED_BACK)
             return true;
     }
     return false;
@@ -191,7 +170,6 @@ static bool precedes_automatic_rollback(const Swarm__V1__Service *s, const Swarm
 
 static bool has_completed(struct orch_step *x, struct svc *s, bool rolled_back)
 {
-    bool global = s->mode == SVC_GLOBAL || s->mode == SVC_GLOBAL_JOB;
     uint64_t completed = 0;
 
     sw_list_each(l, &s->slots)
@@ -211,17 +189,16 @@ static bool has_completed(struct orch_step *x, struct svc *s, bool rolled_back)
                 break;
         }
         step_spend(x, 1);
-        if (!done && global && global_fitness(x, s, slot->id) == FIT_YES)
+        if (!done && svc_is_global(s) && global_fitness(x, s, slot->id) == FIT_YES)
             return false;
         completed += done;
     }
-    return completed >= replicas_of(s);
+    return completed >= step_replicas(s);
 }
 
 /* True if a task has failed and its restart policy allows no other attempt. */
 static bool has_final_failure(struct orch_step *x, struct svc *s)
 {
-    bool global = s->mode == SVC_GLOBAL || s->mode == SVC_GLOBAL_JOB;
 
     sw_list_each(l, &s->slots)
     {
@@ -232,7 +209,7 @@ static bool has_final_failure(struct orch_step *x, struct svc *s)
             continue;
         last = view_task(x->view, slot->tasks[slot->n_tasks - 1]);
         if (last != NULL && task_has_failed(last->t) && is_clean(x, s, last) &&
-            (!global || global_fitness(x, s, slot->id) == FIT_YES))
+            (!svc_is_global(s) || global_fitness(x, s, slot->id) == FIT_YES))
             return true;
     }
     return false;
@@ -287,7 +264,7 @@ static struct condition_state read_state(struct orch_step *x, const struct depen
         return state;
     state.rolled_back = must_complete(on) && is_rolled_back(x, s, d->dependent);
     state.met = state.met_by_clean =
-        replicas_of(s) == 0 ||
+        step_replicas(s) == 0 ||
         (on->condition == SW_CONDITION_COMPLETED && has_completed(x, s, state.rolled_back));
     state.failed =
         must_complete(on) && !state.met && (state.rolled_back || has_final_failure(x, s));
@@ -297,9 +274,8 @@ static struct condition_state read_state(struct orch_step *x, const struct depen
         state.running = find_task(x, d->dependent, is_running, false);
     if (must_complete(on))
         return state;
-    sw_list_each(l, &view_service(x->view, s->key)->tasks)
+    service_each_task(vt, view_service(x->view, s->key))
     {
-        const struct view_task *vt = sw_list_entry(l, struct view_task, of_service);
         bool failed = on->optional && task_has_failed(vt->t);
         bool ready = (on->condition == SW_CONDITION_STARTED && has_started(vt->t)) ||
                      (on->condition == SW_CONDITION_HEALTHY && is_healthy(x, s, vt->t));
@@ -307,7 +283,7 @@ static struct condition_state read_state(struct orch_step *x, const struct depen
         if (state.met_by_clean)
             break;
         step_spend(x, 1);
-        if (predates_stop(s, vt->t))
+        if (step_predates_stop(s, vt->t))
             continue;
         state.met_by_clean = (ready || failed) && is_clean(x, s, vt);
         state.met |= ready || state.met_by_clean;
@@ -373,7 +349,7 @@ static bool has_same_spec(const struct slot_eval *v, const struct view_task *tas
         return false;
     if (task == NULL || is_clean(v->x, v->svc, task))
         return is_clean(v->x, v->svc, other);
-    return other->t->spec_version == task->t->spec_version && !predates_stop(v->svc, other->t);
+    return other->t->spec_version == task->t->spec_version && !step_predates_stop(v->svc, other->t);
 }
 
 /* An update to a version that the slot had before its present one is a first start again. */
@@ -532,13 +508,11 @@ void dependency_explain(const struct view *v, const struct view_service *s, int6
     (void)now_ns;
     if (view_label(s->s->spec->annotations, SW_LABEL_DEPENDS_ON) == NULL)
         return;
-    sw_list_each(l, &s->tasks)
+    service_each_task(t, s)
     {
-        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
-
-        if ((t->desired == TASK(READY) || t->restart_wait[0] != '\0') &&
-            sw_reason_is_dependency(status_reason(t))) {
-            sw_buf_puts(out, t->status->err);
+        if ((t->t->desired == TASK(READY) || t->t->restart_wait[0] != '\0') &&
+            sw_reason_is_dependency(status_reason(t->t))) {
+            sw_buf_puts(out, t->t->status->err);
             explain_stopped(v, s, out);
             return;
         }
@@ -554,7 +528,7 @@ static bool can_start_again(const struct slot_eval *v, const struct view_task *t
     enum view_kind kind;
 
     return !relation_is_clean(v->x, v->svc, task) && version != NULL &&
-           version->relation == RELATION_OUTDATED && !predates_stop(v->svc, task->t) &&
+           version->relation == RELATION_OUTDATED && !step_predates_stop(v->svc, task->t) &&
            find_unmet(v, task, is_restart(v, task)) == NULL &&
            rollout_missing(v->x->view, view_task_spec(task, NULL), &kind) == NULL &&
            !replicated_task_is_converted(v->x->view, task);
@@ -612,16 +586,11 @@ static const struct view_task *running_after_failure(const struct slot_eval *v)
 static void fill_new_slot(struct slot_eval *v, const struct view_task *running)
 {
     struct entry *e = &v->e[v->n - 1];
-    struct task_plan plan = { .slot = e->t->slot,
-                              .node = v->svc->mode == SVC_GLOBAL ? v->slot->id : 0,
-                              .spec_version = running->t->spec_version };
 
     if (e->t->desired != TASK(READY) || e->t->replaces != 0 || !can_start_again(v, running))
         return;
     slot_desire(v->x, e, TASK(REMOVE));
-    task_create(v->x, v->svc, &plan);
-    v->created = true;
-    v->slot->class = SLOT_LIVE;
+    slot_create_task(v, (struct task_plan){ .spec_version = running->t->spec_version });
 }
 
 void dependency_keep_version(struct slot_eval *v)
@@ -707,7 +676,7 @@ enum dependency_outcome dependency_own_outcome(struct orch_step *x, struct svc *
 {
     char failure[FAILURE_MAX];
 
-    if (step_is_skipped(s) || replicas_of(s) == 0 || has_completed(x, s, false))
+    if (step_is_skipped(s) || step_replicas(s) == 0 || has_completed(x, s, false))
         return DEPENDENCY_COMPLETED;
     return s->msg->stopped_ns != 0 || has_final_failure(x, s) ||
                    dependency_outcome(x, s, failure) >= DEPENDENCY_FAILED

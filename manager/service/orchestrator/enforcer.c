@@ -11,6 +11,7 @@
 #include "common/base/alloc.h"
 #include "manager/service/orchestrator/step.h"
 #include "manager/service/scheduler/volume_drain.h"
+#include "manager/view/each.h"
 #include "manager/view/exclusive.h"
 #include "manager/view/predicates.h"
 #include "proto/pb.h"
@@ -59,7 +60,7 @@ bool enforce_constraints(struct orch_step *x, struct svc *s, const struct entry 
 
     if (vn == NULL || !is_judged(e->t) || !node_is_active(vn->n))
         return true;
-    if (s->mode == SVC_GLOBAL || s->mode == SVC_GLOBAL_JOB)
+    if (svc_is_global(s))
         return true; /* follow their constraints by themselves: global.c */
     if (e->clean ? !s->constraints_bad && constraint_match(&s->constraints, vn->n)
                  : own_constraints_hold(vn, view_task_spec(e->vt, NULL)))
@@ -168,9 +169,8 @@ void enforce(struct orch_step *x, const struct view_node *vn)
     if (!node_is_active(vn->n))
         return;
     room_init(&room, vn);
-    sw_list_each(l, &vn->tasks)
+    node_each_task(vt, vn)
     {
-        const struct view_task *vt = sw_list_entry(l, struct view_task, of_node);
         struct entry e = { .vt = vt, .t = txn_current(x->txn, vt->o) };
         struct slot *slot = cache_slot_of(x->o, vt->t);
 

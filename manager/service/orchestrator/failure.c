@@ -8,6 +8,7 @@
 #include "common/base/text.h"
 #include "common/base/time.h"
 #include "manager/service/orchestrator/step.h"
+#include "manager/view/each.h"
 
 void failure_of_task(const Swarm__V1__Task *t, char out[FAILURE_MAX])
 {
@@ -31,10 +32,8 @@ static const char *latest_error(struct orch_step *x, struct svc *s)
     const Swarm__V1__Task *latest = NULL;
 
     step_spend(x, vs->n_tasks);
-    sw_list_each(l, &vs->tasks)
+    service_each_task(vt, vs)
     {
-        const struct view_task *vt = sw_list_entry(l, struct view_task, of_service);
-
         if (vt->t->status != NULL && vt->t->status->err[0] != '\0' &&
             (latest == NULL || vt->t->meta->key > latest->meta->key) &&
             (status_wanted(vt->t) || vt->t->spec_version == s->msg->spec_version) &&

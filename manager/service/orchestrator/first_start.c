@@ -36,10 +36,9 @@ static int64_t slot_started_ns(struct orch_step *x, const struct slot *slot)
 /* Return: since when all replicas run; 0 if one does not. */
 static int64_t all_started_ns(struct orch_step *x, const struct svc *s)
 {
-    uint64_t wanted = s->mode == SVC_GLOBAL ? 1 : s->msg->spec->replicated->replicas;
     int64_t latest_ns = 1;
 
-    if (s->n_class[SLOT_LIVE] + s->n_class[SLOT_ENDED] < wanted ||
+    if (s->n_class[SLOT_LIVE] + s->n_class[SLOT_ENDED] < step_replicas(s) ||
         s->n_progress[PROGRESS_STARTING] > 0 || s->n_progress[PROGRESS_UNPLACED] > 0 ||
         s->n_progress[PROGRESS_ADDED] > 0)
         return 0;
@@ -58,7 +57,7 @@ static int64_t all_started_ns(struct orch_step *x, const struct svc *s)
 static bool job_is_complete(const struct svc *s)
 {
     if (s->mode == SVC_JOB)
-        return s->n_class[SLOT_DONE] >= SW_MAX(s->msg->spec->replicated_job->total_completions, 1);
+        return s->n_class[SLOT_DONE] >= step_replicas(s);
     return s->n_class[SLOT_DONE] > 0 && s->n_class[SLOT_LIVE] + s->n_class[SLOT_ENDED] == 0;
 }
 
@@ -67,7 +66,7 @@ static int64_t success_ns(struct orch_step *x, const struct svc *s)
 {
     int64_t started_ns;
 
-    if (s->mode == SVC_JOB || s->mode == SVC_GLOBAL_JOB)
+    if (svc_is_job(s))
         return job_is_complete(s);
     started_ns = all_started_ns(x, s);
     if (started_ns <= 1)
@@ -75,14 +74,9 @@ static int64_t success_ns(struct orch_step *x, const struct svc *s)
     return step_later(started_ns, update_attempt_monitor_ns(s->msg->spec->update));
 }
 
-static Swarm__V1__Service *edit_of(struct orch_step *x, const struct svc *s)
-{
-    return txn_edit_service(x->txn, view_service(x->view, s->key));
-}
-
 static void remove_status(struct orch_step *x, const struct svc *s)
 {
-    pb_free(sw_steal(edit_of(x, s)->update_status));
+    pb_free(sw_steal(step_edit_service(x, s)->update_status));
     txn_mark(x->txn);
 }
 
@@ -100,7 +94,7 @@ static void enforce_deadline(struct orch_step *x, struct svc *s)
         cache_wake_svc(x->o, s, due_ns);
     } else {
         failure_of_deadline(x, s, failure);
-        creation_fail(edit_of(x, s), failure, x->now_ns);
+        creation_fail(step_edit_service(x, s), failure, x->now_ns);
         txn_mark(x->txn);
     }
 }

@@ -28,13 +28,10 @@ enum fitness global_fitness(const struct orch_step *x, const struct svc *s, uint
 bool global_is_prevented(const struct orch_step *x, const struct svc *s, uint64_t node)
 {
     const struct view_node *vn = view_node(x->view, node);
-    const struct view_service *vs = view_service(x->view, s->key);
-    const Swarm__V1__ServiceSpec *spec = vs != NULL ? vs->s->spec : NULL;
+    const Swarm__V1__ServiceSpec *spec = s->msg->spec;
 
-    if (vn == NULL || spec == NULL)
-        return false;
-    return node_problem_for(x->view, vn->n, spec->task, endpoint_needs_ingress(spec->endpoint)) !=
-           NULL;
+    return vn != NULL && node_problem_for(x->view, vn->n, spec->task,
+                                          endpoint_needs_ingress(spec->endpoint)) != NULL;
 }
 
 void global_add_slot(struct orch_step *x, struct svc *s)

@@ -9,11 +9,6 @@
 #include "manager/service/orchestrator/step.h"
 #include "manager/view/predicates.h"
 
-static uint64_t iteration_of(const struct svc *s)
-{
-    return s->msg->job_status != NULL ? s->msg->job_status->iteration : 0;
-}
-
 /* A scheduled run is not repeated unless the user has given a restart policy. With the default one,
  * a run that always fails would never end, and all later ones would be skipped. */
 static bool may_restart(const struct svc *s, const Swarm__V1__Task *t)
@@ -51,10 +46,9 @@ static void stop_others(struct slot_eval *v, const struct entry *live, bool done
     }
 }
 
-static void evaluate(struct slot_eval *v, bool may_create, bool fresh)
+static void evaluate(struct slot_eval *v, bool may_create)
 {
-    uint64_t iteration = iteration_of(v->svc);
-    struct task_plan plan = { .node = v->slot->id };
+    uint64_t iteration = v->msg->job_status != NULL ? v->msg->job_status->iteration : 0;
     struct entry *newest = NULL;
     struct entry *live = NULL;
     bool done = false;
@@ -84,13 +78,10 @@ static void evaluate(struct slot_eval *v, bool may_create, bool fresh)
     }
     if (live != NULL && !status_ended(live->t))
         promote(v, live);
-    if (live == NULL && newest != NULL && may_create && may_restart(v->svc, newest->t)) {
+    if (live == NULL && newest != NULL && may_create && may_restart(v->svc, newest->t))
         restart_or_end(v, newest, NULL);
-    } else if (newest == NULL && may_create && fresh) {
-        plan.desired = first_desired(v->x, v->svc, v->slot);
-        task_create(v->x, v->svc, &plan);
-        v->created = true;
-    }
+    else if (newest == NULL && may_create && v->svc->mode == SVC_GLOBAL_JOB)
+        slot_create_task(v, (struct task_plan){ .desired = first_desired(v->x, v->svc, v->slot) });
     if (live != NULL || v->created)
         v->slot->class = SLOT_LIVE;
     else
@@ -106,23 +97,19 @@ void job_evaluate(struct slot_eval *v)
         for (uint32_t i = 0; i < v->n && fit == FIT_NODE_GONE; i++)
             slot_desire(v->x, &v->e[i], SWARM__V1__TASK_STATE__TASK_REMOVE);
     }
-    evaluate(v, fit == FIT_YES, v->svc->mode == SVC_GLOBAL_JOB);
+    evaluate(v, fit == FIT_YES);
 }
 
 void job_step(struct orch_step *x, struct svc *s)
 {
-    const Swarm__V1__ServiceSpec *spec = s->msg->spec;
-    uint64_t total = 1;
-    uint64_t at_once;
+    const uint64_t total = step_replicas(s);
     uint64_t running = s->n_class[SLOT_LIVE];
     uint64_t used = running + s->n_class[SLOT_DONE] + s->n_class[SLOT_ENDED];
-    uint64_t n;
+    uint64_t at_once, n;
 
-    if (s->mode != SVC_JOB || !mode_is_replicated_job(spec))
+    if (s->mode != SVC_JOB)
         return;
-    if (spec->replicated_job->total_completions != 0)
-        total = spec->replicated_job->total_completions;
-    at_once = spec->replicated_job->max_concurrent;
+    at_once = s->msg->spec->replicated_job->max_concurrent;
     if (at_once == 0)
         at_once = total;
     if (running >= at_once || used >= total)

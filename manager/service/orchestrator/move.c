@@ -74,20 +74,9 @@ static bool can_go_on(const struct slot_eval *v, const struct entry *e)
     return !status_ended(e->t) && !e->unfit && !slot_node_lost(v->x, e->t);
 }
 
-static void cancel(struct slot_eval *v, const struct move *m)
-{
-    Swarm__V1__Task *t = txn_edit_task(v->x->txn, m->old->vt);
-
-    t->move_to = 0;
-    m->old->t = t;
-    if (m->next != NULL)
-        slot_desire(v->x, m->next, SWARM__V1__TASK_STATE__TASK_REMOVE);
-}
-
 static void create_replacement(struct slot_eval *v, const struct entry *old)
 {
     const struct task_plan plan = {
-        .slot = v->slot->id,
         .node = old->t->move_to,
         .replaces = old->vt->o->key,
         .desired = is_start_first(v, old) ? SWARM__V1__TASK_STATE__TASK_RUNNING
@@ -95,8 +84,7 @@ static void create_replacement(struct slot_eval *v, const struct entry *old)
         .moved = true,
     };
 
-    task_create(v->x, v->svc, &plan);
-    v->created = true;
+    slot_create_task(v, plan);
 }
 
 static bool can_take_over(const struct slot_eval *v, const struct move *m)
@@ -132,7 +120,12 @@ bool move_evaluate(struct slot_eval *v)
         return false;
     }
     if (!can_continue(v, &m)) {
-        cancel(v, &m);
+        Swarm__V1__Task *t = txn_edit_task(v->x->txn, m.old->vt);
+
+        t->move_to = 0;
+        m.old->t = t;
+        if (m.next != NULL)
+            slot_desire(v->x, m.next, SWARM__V1__TASK_STATE__TASK_REMOVE);
         return false;
     }
     if (m.next == NULL)

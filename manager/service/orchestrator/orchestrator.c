@@ -9,6 +9,7 @@
 #include "manager/service/orchestrator/dependency.h"
 #include "manager/service/orchestrator/project_files.h"
 #include "manager/service/orchestrator/step.h"
+#include "manager/view/each.h"
 
 #define SLOTS_PER_TURN 128
 
@@ -36,9 +37,8 @@ void orchestrator_note(struct orchestrator *o, const struct view_change *c)
     cache_note(o, c);
 }
 
-void orchestrator_reset(struct orchestrator *o, const struct view *v)
+void orchestrator_reset(struct orchestrator *o)
 {
-    (void)v;
     o->stale = true;
 }
 
@@ -89,11 +89,6 @@ void orchestrator_retry(struct orchestrator *o, const struct view *v,
     }
 }
 
-static void load_one(void *arg, const struct view_change *c)
-{
-    cache_note(arg, c);
-}
-
 /* Return: true when the cache is complete. */
 static bool load(struct orchestrator *o, const struct view *v)
 {
@@ -104,7 +99,7 @@ static bool load(struct orchestrator *o, const struct view *v)
             return false;
         view_loader_start(&o->loader, order, SW_ARRAY_LEN(order));
     }
-    return view_loader_run(&o->loader, v, load_one, o) && !o->stale;
+    return view_loader_run(&o->loader, v, cache_note, o) && !o->stale;
 }
 
 /* Whose slots a change of the node concerns: when it died or came back, all that are wanted there
@@ -134,9 +129,8 @@ static void look_at_nodes(struct orch_step *x)
         if (vn == NULL)
             continue;
         step_spend(x, vn->n_tasks);
-        sw_list_each(l, &vn->tasks)
+        node_each_task(vt, vn)
         {
-            const struct view_task *vt = sw_list_entry(l, struct view_task, of_node);
             struct slot *slot = cache_slot_of(o, vt->t);
 
             if (slot != NULL && concerns(o, &o->nodes[i], vt))

@@ -58,7 +58,7 @@ void orchestrator_note(struct orchestrator *o, const struct view_change *c);
 
 /** orchestrator_reset() - leadership was gained or a snapshot restored: take everything from @v at
  * the next step. */
-void orchestrator_reset(struct orchestrator *o, const struct view *v);
+void orchestrator_reset(struct orchestrator *o);
 
 /** orchestrator_retry() - @failed, taken from a collection of ours, did not apply: whatever it
  * touches is looked at again at the next step. */

@@ -8,6 +8,7 @@
 #include "common/base/time.h"
 #include "common/project/mount.h"
 #include "manager/service/orchestrator/dependency.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/view/spec_history.h"
 #include "manager/view/stack/stack.h"
@@ -448,10 +449,8 @@ static const struct view_task *left_step_at(const struct slot_eval *v, const str
 
         if (!step->files->is_left || step == v->svc)
             continue;
-        sw_list_each(k, &view_service(v->x->view, step->key)->tasks)
+        service_each_task(t, view_service(v->x->view, step->key))
         {
-            const struct view_task *t = sw_list_entry(k, struct view_task, of_service);
-
             if (may_run(v->x, t) && (e->t->node == 0 || e->t->node == t->t->node) &&
                 replaces_files_of(v->x->view, step, t, of_task(e->vt), m))
                 return t;
@@ -551,10 +550,8 @@ static bool must_make_way(const struct slot_eval *v, const struct entry *e)
         return false;
     if (e->vt->node == NULL || status_state(e->t) < TASK(ASSIGNED))
         return true; /* the scheduler may choose the node of the step */
-    sw_list_each(l, &e->vt->node->tasks)
+    node_each_task(t, e->vt->node)
     {
-        const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
-
         if (task_is_live(t->t) &&
             (status_reason(t->t) == SW_REASON_FILES_CHANGING || may_run(v->x, t)) &&
             conflicts(v->x, t, e->vt))
@@ -580,11 +577,7 @@ static bool is_withdrawn(const struct slot_eval *v, const struct entry *e)
 
 void project_files_replace(struct slot_eval *v, bool may_create)
 {
-    const bool global = v->svc->mode == SVC_GLOBAL;
-    struct task_plan plan = { .slot = global ? 0 : v->slot->id,
-                              .node = global ? v->slot->id : 0,
-                              .desired = TASK(READY),
-                              .moved = true };
+    struct task_plan plan = { .desired = TASK(READY), .moved = true };
 
     if (v->svc->files == NULL || steps_beside(v->svc) == STEPS_UNKNOWN)
         return;
@@ -599,11 +592,8 @@ void project_files_replace(struct slot_eval *v, bool may_create)
         plan.replaces = e->vt->o->key;
         plan.spec_version = withdrawn ? 0 : update_restart_version(v, e);
     }
-    if (plan.replaces == 0 || !may_create)
-        return;
-    task_create(v->x, v->svc, &plan);
-    v->created = true;
-    v->slot->class = SLOT_LIVE;
+    if (plan.replaces != 0 && may_create)
+        slot_create_task(v, plan);
 }
 
 bool project_files_await_step(const struct orch_step *x, const struct svc *s)
@@ -612,9 +602,9 @@ bool project_files_await_step(const struct orch_step *x, const struct svc *s)
 
     if (state != STEPS_UNFINISHED)
         return state == STEPS_UNKNOWN;
-    sw_list_each(l, &view_service(x->view, s->key)->tasks)
+    service_each_task(t, view_service(x->view, s->key))
     {
-        if (steps_of(x, sw_list_entry(l, struct view_task, of_service)) == DEPENDENCY_PENDING)
+        if (steps_of(x, t) == DEPENDENCY_PENDING)
             return true;
     }
     return false;
@@ -642,8 +632,7 @@ static bool gets_files(const struct slot_eval *v, const struct entry *e)
         bool has_files = e->t->decides_files[i];
 
         if (!has_files && e->vt->node != NULL && v->svc->files->rank == RANK_OTHER) {
-            sw_list_each(l, &e->vt->node->tasks) has_files |=
-                has_installed(sw_list_entry(l, struct view_task, of_node), c->mounts[i]);
+            node_each_task(t, e->vt->node) has_files |= has_installed(t, c->mounts[i]);
         }
         if (!has_files)
             return false;
@@ -653,11 +642,9 @@ static bool gets_files(const struct slot_eval *v, const struct entry *e)
 
 static bool has_prepared_task(const struct view *v, const struct svc *s)
 {
-    sw_list_each(l, &view_service(v, s->key)->tasks)
+    service_each_task(t, view_service(v, s->key))
     {
-        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
-
-        if (task_is_live(t) && status_state(t) >= TASK(READY))
+        if (task_is_live(t->t) && status_state(t->t) >= TASK(READY))
             return true;
     }
     return false;
@@ -708,10 +695,8 @@ static enum sw_task_reason reason_to_wait(const struct slot_eval *v, const struc
     if (e->vt->node == NULL || status_state(e->t) < TASK(READY) || steps == DEPENDENCY_PENDING ||
         (steps != DEPENDENCY_COMPLETED && !gets_files(v, e)))
         return SW_REASON_FILES_IN_USE;
-    sw_list_each(l, &e->vt->node->tasks)
+    node_each_task(t, e->vt->node)
     {
-        const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
-
         if (t == e->vt || !may_run(v->x, t))
             continue;
         if (is_removed_with_other_files(v, e, t))

@@ -44,7 +44,6 @@ static void mark_evidence(struct slot_eval *v)
 {
     const Swarm__V1__RestartPolicy *p = policy_of(v);
     uint64_t restarts = p != NULL ? p->max_attempts : 0;
-    bool job = v->svc->mode == SVC_JOB || v->svc->mode == SVC_GLOBAL_JOB;
     bool updating =
         update_is_active(v->svc) || (v->msg != NULL && rollout_awaits_promotion(v->msg));
 
@@ -57,7 +56,7 @@ static void mark_evidence(struct slot_eval *v)
             continue;
         if (!t->by_update && t->replaces != 0 && !t->moved && restarts > 0 && restarts-- > 0)
             v->e[i].evidence = true;
-        if (job && v->msg->job_status != NULL &&
+        if (svc_is_job(v->svc) && v->msg->job_status != NULL &&
             t->job_iteration == v->msg->job_status->iteration &&
             status_state(t) == SWARM__V1__TASK_STATE__TASK_COMPLETE)
             v->e[i].evidence = true;

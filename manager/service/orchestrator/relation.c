@@ -64,18 +64,16 @@ void relation_prune_history(struct orch_step *x, struct svc *s)
 {
     const Swarm__V1__Service *edited = txn_peek(x->txn, s->key);
     const Swarm__V1__Service *cur = edited != NULL ? edited : s->msg;
-    struct view_service *vs = view_service(x->view, s->key);
     Swarm__V1__Service *edit;
     size_t unused = 0;
     size_t n = 0;
 
     for (size_t i = 0; i < cur->n_history; i++)
         unused += !may_have_tasks(s, cur->history[i]->spec_version);
-    if (vs == NULL || unused == 0 ||
-        (edited == NULL && unused < 4 &&
-         protobuf_c_message_get_packed_size(&cur->base) < LARGE_SERVICE_BYTES))
+    if (unused == 0 || (edited == NULL && unused < 4 &&
+                        protobuf_c_message_get_packed_size(&cur->base) < LARGE_SERVICE_BYTES))
         return;
-    edit = txn_edit_service(x->txn, vs);
+    edit = step_edit_service(x, s);
     for (size_t i = 0; i < edit->n_history; i++) {
         if (may_have_tasks(s, edit->history[i]->spec_version))
             edit->history[n++] = edit->history[i];

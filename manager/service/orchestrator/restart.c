@@ -81,7 +81,7 @@ static bool has_made_way(const struct slot_eval *v, const struct entry *e)
 bool restart_is_allowed(const struct slot_eval *v, const struct entry *newest)
 {
     const Swarm__V1__RestartPolicy *p = policy_of(newest);
-    bool job = v->svc->mode == SVC_JOB || v->svc->mode == SVC_GLOBAL_JOB;
+    bool job = svc_is_job(v->svc);
     bool completed = status_state(newest->t) == SWARM__V1__TASK_STATE__TASK_COMPLETE;
     /* Adding or removing the default policy leaves a task clean. */
     const Swarm__V1__TaskSpec *spec =
@@ -134,19 +134,15 @@ static bool all_over(const struct slot_eval *v)
 
 bool restart_is_return(const struct slot_eval *v, const struct entry *newest)
 {
-    return (v->svc->mode == SVC_GLOBAL || v->svc->mode == SVC_GLOBAL_JOB) &&
-           !task_ended_by_itself(newest->t);
+    return svc_is_global(v->svc) && !task_ended_by_itself(newest->t);
 }
 
 void restart_or_end(struct slot_eval *v, const struct entry *newest, const struct entry *beside)
 {
-    bool global = v->svc->mode == SVC_GLOBAL || v->svc->mode == SVC_GLOBAL_JOB;
     int64_t delay = delay_of(v, newest);
     bool returning = restart_is_return(v, newest);
     uint64_t before = beside != NULL ? beside->vt->o->key : newest->vt->o->key;
     struct task_plan plan = {
-        .slot = global ? 0 : v->slot->id,
-        .node = global ? v->slot->id : 0,
         .replaces = returning ? 0 : before,
         .start_after_ns = delay > 0 ? step_later(v->x->now_ns, delay) : 0,
         .desired =
@@ -158,6 +154,5 @@ void restart_or_end(struct slot_eval *v, const struct entry *newest, const struc
         return;
     plan.spec_version = update_restart_version(v, newest);
     plan.by_update = plan.moved && !returning && update_waits_for(v, newest);
-    task_create(v->x, v->svc, &plan);
-    v->created = true;
+    slot_create_task(v, plan);
 }

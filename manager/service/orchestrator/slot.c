@@ -35,8 +35,8 @@
 
 Swarm__V1__TaskState slot_running(const struct svc *s)
 {
-    return s->mode == SVC_JOB || s->mode == SVC_GLOBAL_JOB ? SWARM__V1__TASK_STATE__TASK_COMPLETE
-                                                           : SWARM__V1__TASK_STATE__TASK_RUNNING;
+    return svc_is_job(s) ? SWARM__V1__TASK_STATE__TASK_COMPLETE
+                         : SWARM__V1__TASK_STATE__TASK_RUNNING;
 }
 
 /* A disconnected node can neither start nor stop a task. One that should stop gets no new
@@ -358,12 +358,6 @@ static void evaluate_replicas(struct slot_eval *v, bool may_create)
         drain_measure(v, l.old != NULL && dependency_is_unmet(v, next) ? l.old : next);
 }
 
-static void evaluate_replicated(struct slot_eval *v)
-{
-    if (!volume_move_evaluate(v) && !move_evaluate(v))
-        evaluate_replicas(v, true);
-}
-
 static void stop_all(struct slot_eval *v, Swarm__V1__TaskState desired)
 {
     for (uint32_t i = 0; i < v->n; i++)
@@ -373,7 +367,6 @@ static void stop_all(struct slot_eval *v, Swarm__V1__TaskState desired)
 static void evaluate_global(struct slot_eval *v)
 {
     enum fitness fit = global_fitness(v->x, v->svc, v->slot->id);
-    struct task_plan plan = { .node = v->slot->id, .desired = slot_running(v->svc) };
     bool any = false;
 
     if (fit == FIT_NODE_GONE) {
@@ -398,13 +391,10 @@ static void evaluate_global(struct slot_eval *v)
             global_is_prevented(v->x, v->svc, v->slot->id))
             fit = FIT_PAUSED;
     }
-    if (any) {
+    if (any)
         evaluate_replicas(v, fit == FIT_YES);
-    } else if (fit == FIT_YES) {
-        task_create(v->x, v->svc, &plan);
-        v->created = true;
-        v->slot->class = SLOT_LIVE;
-    }
+    else if (fit == FIT_YES)
+        slot_create_task(v, (struct task_plan){ .desired = slot_running(v->svc) });
 }
 
 /* A migration that has started may finish, because ending it could damage the data. */
@@ -432,8 +422,10 @@ static void evaluate_by_mode(struct slot_eval *v)
     volume_move_watch_drain(v);
     if (v->msg->job_status == NULL)
         update_disregard_earlier_attempts(v);
+    if (v->svc->mode == SVC_REPLICATED && (volume_move_evaluate(v) || move_evaluate(v)))
+        return;
     if (v->svc->mode == SVC_REPLICATED)
-        evaluate_replicated(v);
+        evaluate_replicas(v, true);
     else if (v->svc->mode == SVC_GLOBAL)
         evaluate_global(v);
     else if (v->svc->cron != NULL)
@@ -444,14 +436,7 @@ static void evaluate_by_mode(struct slot_eval *v)
 
 static void forget_measures(struct slot *slot)
 {
-    struct svc *s = slot->svc;
-
-    s->n_class[slot->class]--;
-    s->n_progress[slot->progress]--;
-    s->n_touched -= slot->touched;
-    s->n_current -= slot->current;
-    s->n_failures -= slot->failures;
-    s->n_outdated -= !sw_list_empty(&slot->outdated);
+    cache_uncount_slot(slot);
     sw_list_del(&slot->outdated);
     sw_list_del(&slot->busy);
     sw_list_del(&slot->drain);
@@ -485,7 +470,7 @@ void slot_evaluate(struct orch_step *x, struct slot *slot)
     struct slot_eval v = { .x = x, .svc = s, .slot = slot, .msg = s->msg };
     SW_CLEANUP(sw_free_ptr) struct entry *entries = NULL;
 
-    cache_clean_slot(slot);
+    sw_list_del(&slot->dirty);
     forget_measures(slot);
     v.n = slot_entries(x, slot, &entries);
     v.e = entries;
@@ -513,7 +498,6 @@ void slot_evaluate(struct orch_step *x, struct slot *slot)
     txn_mark(x->txn);
     add_measures(x, slot);
     if (slot->n_tasks == 0 && !v.created &&
-        (s->msg == NULL || (s->mode != SVC_GLOBAL && s->mode != SVC_GLOBAL_JOB) ||
-         view_node(x->view, slot->id) == NULL))
+        (s->msg == NULL || !svc_is_global(s) || view_node(x->view, slot->id) == NULL))
         cache_drop_slot(x->o, slot);
 }

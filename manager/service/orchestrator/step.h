@@ -5,6 +5,7 @@
 
 #include "common/base/macro.h"
 #include "manager/service/orchestrator/cache.h"
+#include "manager/view/predicates.h"
 #include "manager/view/status.h"
 
 struct orch_step {
@@ -77,6 +78,26 @@ static inline bool step_is_skipped(const struct svc *s)
     return s->msg->skipped_version != 0 && s->msg->skipped_version == s->msg->spec_version;
 }
 
+/* step_edit_service() - the copy of the service of @s, which exists, to change in this step. */
+static inline Swarm__V1__Service *step_edit_service(struct orch_step *x, const struct svc *s)
+{
+    return txn_edit_service(x->txn, view_service(x->view, s->key));
+}
+
+/* step_replicas() - how many slots of @s must run or complete; for a global service, the least number. */
+static inline uint64_t step_replicas(const struct svc *s)
+{
+    if (s->mode == SVC_JOB)
+        return SW_MAX(s->msg->spec->replicated_job->total_completions, 1);
+    return s->mode == SVC_REPLICATED ? mode_replicas(s->msg->spec) : 1;
+}
+
+/* step_predates_stop() - after "service stop", a service begins again, and its earlier tasks are only history. */
+static inline bool step_predates_stop(const struct svc *s, const Swarm__V1__Task *t)
+{
+    return s->msg->stopped_version != 0 && t->spec_version <= s->msg->stopped_version;
+}
+
 /* ---- slot.c: one slot, everything that follows from what it holds ---------------------------- */
 void slot_evaluate(struct orch_step *x, struct slot *slot);
 /** slot_desire() - raise a task's desired state; a lower one is ignored. */
@@ -108,7 +129,8 @@ Swarm__V1__TaskState slot_running(const struct svc *s); /* RUNNING, jobs: COMPLE
 
 /* ---- create.c -------------------------------------------------------------------------------- */
 struct task_plan {
-    uint64_t slot, node;
+    uint64_t slot; /* its id: for a global service, the key of the node */
+    uint64_t node; /* of a task in a numbered slot; 0: the scheduler chooses */
     uint64_t replaces;
     uint64_t spec_version; /* 0: the current one */
     int64_t start_after_ns;
@@ -117,6 +139,8 @@ struct task_plan {
     bool moved; /* the previous task did not exit by itself */
 };
 void task_create(struct orch_step *x, struct svc *s, const struct task_plan *plan);
+/** slot_create_task() - task_create() in the slot under evaluation, which becomes live. plan.slot is ignored. */
+void slot_create_task(struct slot_eval *v, struct task_plan plan);
 
 /* ---- relation.c: older specifications -------------------------------------------------------- */
 bool relation_is_clean(const struct orch_step *x, struct svc *s, const struct view_task *vt);

@@ -10,6 +10,7 @@
 #include "common/base/time.h"
 #include "common/rules/service/depends_on.h"
 #include "manager/service/orchestrator/step.h"
+#include "manager/view/each.h"
 #include "manager/view/key_queue.h"
 #include "manager/view/service_labels.h"
 
@@ -22,9 +23,9 @@ static bool has_process(const struct orch_step *x, const Swarm__V1__Task *t)
 
 static bool is_stopping(const struct orch_step *x, const struct view_service *s)
 {
-    sw_list_each(l, &s->tasks)
+    service_each_task(t, s)
     {
-        if (has_process(x, sw_list_entry(l, struct view_task, of_service)->t))
+        if (has_process(x, t->t))
             return true;
     }
     return false;
@@ -39,10 +40,8 @@ static void mark_needed(struct orch_step *x)
     uint64_t key;
 
     x->o->needed_step = x->o->step;
-    sw_list_each(l, view_list(x->view, VIEW_SERVICE))
+    view_each_service(s, x->view)
     {
-        const struct view_service *s = view_as_service(sw_list_entry(l, struct view_object, link));
-
         if (s->s->stopped_with_stack && is_stopping(x, s))
             keys_push(&todo, s->o->key);
     }
@@ -74,25 +73,15 @@ static bool waits_for_dependents(struct slot_eval *v, const struct entry *e)
     return true;
 }
 
-static bool predates_stop(const struct slot_eval *v, const struct entry *e)
-{
-    return e->t->spec_version <= v->msg->stopped_version;
-}
-
 static void start_task(struct slot_eval *v)
 {
-    bool global = v->svc->mode == SVC_GLOBAL;
-    struct task_plan plan = { .slot = global ? 0 : v->slot->id,
-                              .node = global ? v->slot->id : 0,
-                              .desired = slot_running(v->svc) };
+    struct task_plan plan = { .desired = slot_running(v->svc) };
 
     for (uint32_t i = 0; i < v->n; i++) {
         if (!slot_is_over(v->x, v->e[i].t))
             plan.desired = SWARM__V1__TASK_STATE__TASK_READY;
     }
-    task_create(v->x, v->svc, &plan);
-    v->created = true;
-    v->slot->class = SLOT_LIVE;
+    slot_create_task(v, plan);
 }
 
 bool stop_evaluate(struct slot_eval *v)
@@ -105,13 +94,13 @@ bool stop_evaluate(struct slot_eval *v)
         if (v->e[i].t->desired >= SWARM__V1__TASK_STATE__TASK_REMOVE)
             continue;
         newest = &v->e[i];
-        if (predates_stop(v, newest) && !waits_for_dependents(v, newest))
+        if (step_predates_stop(v->svc, newest->t) && !waits_for_dependents(v, newest))
             slot_desire(v->x, newest, SWARM__V1__TASK_STATE__TASK_SHUTDOWN);
     }
     if (newest == NULL)
         return stopped;
     fit = v->svc->mode == SVC_GLOBAL ? global_fitness(v->x, v->svc, v->slot->id) : FIT_YES;
-    if (!predates_stop(v, newest) || fit == FIT_NODE_GONE)
+    if (!step_predates_stop(v->svc, newest->t) || fit == FIT_NODE_GONE)
         return false;
     if (stopped) {
         newest->evidence = true;

@@ -35,6 +35,7 @@
 #include "manager/service/orchestrator/dependency.h"
 #include "manager/service/orchestrator/step.h"
 #include "manager/service/scheduler/closed_ports.h"
+#include "manager/view/each.h"
 #include "manager/view/exclusive.h"
 #include "manager/view/predicates.h"
 #include "manager/view/rollout.h"
@@ -152,15 +153,13 @@ uint64_t update_restart_version(struct slot_eval *v, const struct entry *newest)
 static bool ended_early(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__Task *t,
                         int64_t monitor_ns)
 {
-    Swarm__V1__TaskState s = status_state(t);
 
-    if (s != SWARM__V1__TASK_STATE__TASK_COMPLETE && s != SWARM__V1__TASK_STATE__TASK_FAILED &&
-        s != SWARM__V1__TASK_STATE__TASK_REJECTED)
+    if (!task_ended_by_itself(t))
         return false; /* running, or stopped because it was told to */
     if (t->status->interrupted && t->desired == SWARM__V1__TASK_STATE__TASK_REMOVE)
         return false; /* see dependency_keep_version() */
-    if (s == SWARM__V1__TASK_STATE__TASK_COMPLETE && compose_ends_on_success(spec, spec->task) &&
-        !compose_is_server(spec, t))
+    if (status_state(t) == SWARM__V1__TASK_STATE__TASK_COMPLETE &&
+        compose_ends_on_success(spec, spec->task) && !compose_is_server(spec, t))
         return false;
     return t->status->running_ns == 0 ||
            t->status->applied_ns <= t->status->running_ns + (uint64_t)monitor_ns;
@@ -305,12 +304,8 @@ void update_measure(struct slot_eval *v)
 static Swarm__V1__Service *set_status(struct orch_step *x, struct svc *s, update_state state,
                                       const char *message)
 {
-    struct view_service *vs = view_service(x->view, s->key);
-    Swarm__V1__Service *edit = vs != NULL ? txn_edit_service(x->txn, vs) : NULL;
+    Swarm__V1__Service *edit = step_edit_service(x, s);
     Swarm__V1__UpdateStatus *u;
-
-    if (edit == NULL)
-        return NULL;
     if (edit->update_status == NULL)
         edit->update_status = pb_new(&swarm__v1__update_status__descriptor);
     u = edit->update_status;
@@ -331,14 +326,13 @@ static Swarm__V1__Service *set_status(struct orch_step *x, struct svc *s, update
 static void report_in_place(struct orch_step *x, struct svc *s)
 {
     const Swarm__V1__UpdateStatus *u = s->msg->update_status;
-    struct view_service *vs = view_service(x->view, s->key);
     Swarm__V1__Service *edit;
     char message[MESSAGE_MAX];
 
-    if (!s->in_place || vs == NULL || (u->reason & SW_UPDATE_IN_PLACE) != 0)
+    if (!s->in_place || (u->reason & SW_UPDATE_IN_PLACE) != 0)
         return;
     (void)snprintf(message, sizeof(message), "%s" SW_UPDATE_STOP_FIRST, u->message);
-    edit = txn_edit_service(x->txn, vs);
+    edit = step_edit_service(x, s);
     pb_set_string(&edit->update_status->message, message);
     edit->update_status->reason |= SW_UPDATE_IN_PLACE;
     txn_mark(x->txn);
@@ -346,19 +340,11 @@ static void report_in_place(struct orch_step *x, struct svc *s)
 
 static void keep_in_history(Swarm__V1__Service *s)
 {
-    Swarm__V1__ServiceSpecVersion *h;
-
     for (size_t i = 0; i < s->n_history; i++) {
         if (s->history[i]->spec_version == s->spec_version)
             return;
     }
-    h = pb_new(&swarm__v1__service_spec_version__descriptor);
-    h->spec_version = s->spec_version;
-    h->task = s->spec->task;
-    h->endpoint = s->spec->endpoint;
-    pb_add(&s->n_history, &s->history, h);
-    s->spec->task = NULL; /* moved */
-    s->spec->endpoint = NULL;
+    rollout_keep_version(s);
 }
 
 static Swarm__V1__Service *set_failed(struct orch_step *x, struct svc *s, update_state state,
@@ -366,10 +352,8 @@ static Swarm__V1__Service *set_failed(struct orch_step *x, struct svc *s, update
 {
     Swarm__V1__Service *edit = set_status(x, s, state, message);
 
-    if (edit != NULL) {
-        pb_set_string(&edit->update_status->failure, failure);
-        edit->update_status->reason = reason;
-    }
+    pb_set_string(&edit->update_status->failure, failure);
+    edit->update_status->reason = reason;
     return edit;
 }
 
@@ -379,10 +363,8 @@ static void roll_back(struct orch_step *x, struct svc *s, const char *message, c
     Swarm__V1__Service *edit = set_failed(x, s, STATE(ROLLBACK_STARTED), message, failure, reason);
     Swarm__V1__SpecChange change = SWARM__V1__SPEC_CHANGE__INIT;
 
-    if (edit == NULL)
-        return;
     closed_ports_roll_back(edit->previous_spec, edit->spec);
-    keep_in_history(edit); /* takes the ports out of edit->spec */
+    keep_in_history(edit);
     autoscale_keep_count(edit->spec, edit->previous_spec);
     pb_free(edit->spec);
     edit->spec = edit->previous_spec;
@@ -415,7 +397,7 @@ static void replace_deleted_revisions(const struct view *v, Swarm__V1__TaskSpec 
  * the previous specification in a write of its own, and the next step rolls back to it. */
 static void make_target_previous(struct orch_step *x, struct svc *s)
 {
-    Swarm__V1__Service *edit = txn_edit_service(x->txn, view_service(x->view, s->key));
+    Swarm__V1__Service *edit = step_edit_service(x, s);
 
     pb_free(edit->previous_spec);
     edit->previous_spec = sw_steal(edit->update_attempt->working_spec);
@@ -459,18 +441,6 @@ static void fail(struct orch_step *x, struct svc *s, const char *cause, const ch
     }
     (void)set_failed(x, s, rolling_back ? STATE(ROLLBACK_PAUSED) : STATE(PAUSED), message, failure,
                      reason);
-}
-
-static void act_on_failures(struct orch_step *x, struct svc *s)
-{
-    const struct view_object *o = view_object(x->view, s->failed_task);
-    char failure[FAILURE_MAX];
-    char cause[CAUSE_MAX];
-
-    failure_of_task(o != NULL ? o->msg : NULL, failure);
-    (void)snprintf(cause, sizeof(cause), "failure or early termination of task %s: %s",
-                   o != NULL ? o->id : "", failure);
-    fail(x, s, cause, failure, 0);
 }
 
 /* A rollback has no deadline: pausing it would leave the failed specification running.
@@ -562,11 +532,7 @@ static void start_slot(struct orch_step *x, struct slot *slot)
     struct svc *s = slot->svc;
     uint32_t n = slot_entries(x, slot, &e);
     const struct entry *old = predecessor(e, n);
-    bool global = s->mode == SVC_GLOBAL;
-    struct task_plan plan = { .slot = global ? 0 : slot->id,
-                              .node = global ? slot->id : 0,
-                              .desired = slot_running(s),
-                              .by_update = true };
+    struct task_plan plan = { .slot = slot->id, .desired = slot_running(s), .by_update = true };
 
     sw_list_del(&slot->outdated);
     s->n_outdated--;
@@ -639,8 +605,7 @@ static void pause_for_promotion(struct orch_step *x, struct svc *s)
                    "update paused after %u of %u tasks until it is promoted", s->n_current,
                    s->n_current + s->n_outdated);
     edit = set_status(x, s, rolling ? STATE(ROLLBACK_PAUSED) : STATE(PAUSED), message);
-    if (edit != NULL)
-        edit->update_status->awaits_promotion = true;
+    edit->update_status->awaits_promotion = true;
 }
 
 /* False if the update has created no task, or if all of them have failed, stopped or lost their node. */
@@ -648,10 +613,8 @@ static bool has_serving_task(const struct orch_step *x, struct svc *s)
 {
     const struct view_service *vs = view_service(x->view, s->key);
 
-    sw_list_each(l, &vs->tasks)
+    service_each_task(vt, vs)
     {
-        const struct view_task *vt = sw_list_entry(l, struct view_task, of_service);
-
         if (update_attempt_created(s->msg, vt->t) && slot_task_serves(x, vt->t) &&
             relation_is_clean(x, s, vt))
             return true;
@@ -666,12 +629,11 @@ static bool has_only_completed_tasks(const struct orch_step *x, const struct svc
 
     if (restart == NULL || restart->condition == SWARM__V1__RESTART_POLICY__CONDITION__ANY)
         return false;
-    sw_list_each(l, &view_service(x->view, s->key)->tasks)
+    service_each_task(t, view_service(x->view, s->key))
     {
-        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
-
-        if (update_attempt_created(s->msg, t) &&
-            (status_state(t) != SWARM__V1__TASK_STATE__TASK_COMPLETE || t->status->interrupted))
+        if (update_attempt_created(s->msg, t->t) &&
+            (status_state(t->t) != SWARM__V1__TASK_STATE__TASK_COMPLETE ||
+             t->t->status->interrupted))
             return false;
     }
     return true;
@@ -698,10 +660,10 @@ static void finish(struct orch_step *x, struct svc *s)
     (void)snprintf(message, sizeof(message), "%s completed%s", rolling ? "rollback" : "update",
                    s->in_place ? SW_UPDATE_STOP_FIRST : "");
     edit = set_status(x, s, rolling ? STATE(ROLLBACK_COMPLETED) : STATE(COMPLETED), message);
-    if (edit != NULL && s->in_place)
+    if (s->in_place)
         edit->update_status->reason |= SW_UPDATE_IN_PLACE;
     /* Completion alone does not show that the specification works. */
-    if (edit != NULL && !exceeds_failure_ratio(s) && has_serving_task(x, s))
+    if (!exceeds_failure_ratio(s) && has_serving_task(x, s))
         pb_free(sw_steal(edit->update_attempt));
 }
 
@@ -761,7 +723,8 @@ static bool revert_canary(struct orch_step *x, struct slot *slot, uint64_t versi
     SW_CLEANUP(sw_free_ptr) struct entry *e = NULL;
     uint32_t n = slot_entries(x, slot, &e);
     struct entry *canary = n > 0 ? &e[n - 1] : NULL;
-    struct task_plan plan = { .spec_version = version,
+    struct task_plan plan = { .slot = slot->id,
+                              .spec_version = version,
                               .desired = SWARM__V1__TASK_STATE__TASK_READY,
                               .moved = true };
 
@@ -775,8 +738,6 @@ static bool revert_canary(struct orch_step *x, struct slot *slot, uint64_t versi
         if (old->vt->o->key == canary->t->replaces && task_ended_by_itself(old->t))
             return false; /* the new task would bypass the restart policy */
     }
-    plan.slot = canary->t->slot;
-    plan.node = slot->svc->mode == SVC_GLOBAL ? slot->id : 0;
     plan.replaces = canary->t->replaces;
     task_create(x, slot->svc, &plan);
     slot_desire(x, canary, SWARM__V1__TASK_STATE__TASK_SHUTDOWN);
@@ -830,7 +791,14 @@ void update_step(struct orch_step *x, struct svc *s)
         (!active && !resumes && s->n_outdated == 0 && s->n_progress[PROGRESS_KEPT] == 0))
         return;
     if (active && too_many_failures(s)) {
-        act_on_failures(x, s);
+        const struct view_object *o = view_object(x->view, s->failed_task);
+        char failure[FAILURE_MAX];
+        char cause[CAUSE_MAX];
+
+        failure_of_task(o != NULL ? o->msg : NULL, failure);
+        (void)snprintf(cause, sizeof(cause), "failure or early termination of task %s: %s",
+                       o != NULL ? o->id : "", failure);
+        fail(x, s, cause, failure, 0);
         return;
     }
     if (active)

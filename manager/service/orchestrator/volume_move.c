@@ -95,9 +95,7 @@ void volume_move_withdraw_run(struct slot_eval *v, struct entry *e)
 
 bool volume_move_evaluate(struct slot_eval *v)
 {
-    struct task_plan plan = { .slot = v->slot->id,
-                              .desired = SWARM__V1__TASK_STATE__TASK_READY,
-                              .moved = true };
+    struct task_plan plan = { .desired = SWARM__V1__TASK_STATE__TASK_READY, .moved = true };
     struct entry *stopped = NULL;
     bool replaced = false;
 
@@ -121,8 +119,6 @@ bool volume_move_evaluate(struct slot_eval *v)
     plan.spec_version = replicated_task_is_converted(v->x->view, stopped->vt)
                             ? v->msg->spec_version
                             : update_restart_version(v, stopped);
-    task_create(v->x, v->svc, &plan);
-    v->created = true;
-    v->slot->class = SLOT_LIVE;
+    slot_create_task(v, plan);
     return true;
 }

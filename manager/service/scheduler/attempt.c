@@ -6,7 +6,6 @@
 #include "common/rules/task_status.h"
 #include "manager/service/scheduler/policy/affinity.h"
 #include "manager/service/scheduler/policy/restore_hold.h"
-#include "manager/service/scheduler/rejections.h"
 #include "manager/service/scheduler/scheduler_priv.h"
 #include "manager/service/scheduler/shortage.h"
 #include "manager/service/scheduler/volume_affinity.h"
@@ -43,8 +42,8 @@ static void remember(struct attempt *a, uint64_t key, uint32_t node, const Swarm
 }
 
 /* @answer is that of volume_affinity_find(); NULL: ask again. */
-static void assign_with(struct attempt *a, const struct view_task *vt, uint32_t node, bool in_place,
-                        const struct volume_answer *answer)
+static void assign(struct attempt *a, const struct view_task *vt, uint32_t node, bool in_place,
+                   const struct volume_answer *answer)
 {
     SW_CLEANUP(volume_answer_fini) struct volume_answer asked = { 0 };
     Swarm__V1__Task *t = txn_edit_task(a->txn, vt);
@@ -62,11 +61,6 @@ static void assign_with(struct attempt *a, const struct view_task *vt, uint32_t 
                  "");
     remember(a, vt->o->key, node, t);
     txn_mark(a->txn);
-}
-
-static void assign(struct attempt *a, const struct view_task *vt, uint32_t node, bool in_place)
-{
-    assign_with(a, vt, node, in_place, NULL);
 }
 
 /* Sets the task's error to @why, unless @reason and the first @compared bytes are the same already. */
@@ -138,7 +132,7 @@ static bool try_in_place(struct attempt *a, const struct view_task *vt)
         !fits_in_place(a, vt, &node))
         return false;
     if (a->spec->n_generic == 0) { /* a generic resource can be assigned to only one task */
-        assign(a, vt, node, true);
+        assign(a, vt, node, true, NULL);
         return true;
     }
     if (!current(a, vt)->in_place)
@@ -185,7 +179,7 @@ static void try_preassigned(struct attempt *a, const struct view_task *vt)
         return; /* its node is gone: the orchestrator removes it */
     memset(a->f.refused, 0, sizeof(a->f.refused));
     if (filter_node(&a->f, node)) {
-        assign(a, vt, node, false);
+        assign(a, vt, node, false, NULL);
         return;
     }
     if (try_in_place(a, vt))
@@ -247,7 +241,7 @@ static void try_primary(struct attempt *a, const struct view_task *vt, uint64_t 
     while (k < FILTERS && filter_types[k].passes(&a->f, node))
         k++;
     if (k == FILTERS) {
-        assign_with(a, vt, node, false, answer);
+        assign(a, vt, node, false, answer);
         return;
     }
     if (old != NULL && old->t->node == primary && try_in_place(a, vt))
@@ -268,7 +262,7 @@ static bool try_followed_node(struct attempt *a, const struct view_task *vt)
     node = affinity_previous_node(&a->f, view_task(a->f.view, vt->t->replaces), a->now_ns);
     if (node == NODES_NONE)
         return false;
-    assign(a, vt, node, false);
+    assign(a, vt, node, false, NULL);
     return true;
 }
 
@@ -308,7 +302,7 @@ static size_t place_beside(struct attempt *a, const struct view_task **todo, siz
             a->put_off = best.of_service;
             break;
         }
-        assign(a, todo[done++], best.node, false);
+        assign(a, todo[done++], best.node, false, NULL);
         place_charged(p, best.node);
     }
     place_free(p);
@@ -317,28 +311,40 @@ static size_t place_beside(struct attempt *a, const struct view_task **todo, siz
     return done;
 }
 
-/* Places the tasks of recently rejected slots on nodes that have rejected none, as far as they fit.
- * Return: their number; they are moved to the start of @todo. */
+/* A rejection often has a cause on the node, such as the missing source of a bind mount. The next task of
+ * a recently rejected slot therefore goes to a node that has rejected none, if one fits. Other slots are not
+ * affected, so that one transient error does not unbalance the whole service.
+ * Return: the number of tasks that were placed so; they are moved to the start of @todo. */
 static size_t place_elsewhere(struct attempt *a, const struct view_task **todo, size_t n)
 {
-    SW_CLEANUP(rejections_fini) struct rejections r = { 0 };
+    SW_CLEANUP(sw_map_fini) struct sw_map slots = { 0 };
+    SW_CLEANUP(sw_free_ptr) uint32_t *nodes = NULL; /* one may be listed more than once */
+    const struct service_specs *svc = a->spec->svc;
     uint32_t most = a->most;
-    size_t retries = 0;
-    size_t done;
+    size_t n_nodes = 0, retries = 0, done;
 
-    rejections_find(a->spec, a->now_ns - SCHED_FAILURE_WINDOW_NS, &r);
-    for (size_t i = 0; r.n_nodes > 0 && i < n; i++) {
+    for (size_t i = 0; i < svc->n_failures; i++) {
+        const struct spec_failure *f = &svc->failures[i];
+        if (!f->rejected || f->version != a->spec->version ||
+            f->at_ns <= a->now_ns - SCHED_FAILURE_WINDOW_NS)
+            continue;
+        if (nodes == NULL)
+            nodes = sw_calloc(svc->n_failures, sizeof(*nodes));
+        sw_map_set(&slots, f->slot, a);
+        nodes[n_nodes++] = f->node;
+    }
+    for (size_t i = 0; n_nodes > 0 && i < n; i++) {
         const struct view_task *vt = todo[i];
 
-        if (sw_map_get(&r.slots, vt->t->slot) != NULL) {
+        if (sw_map_get(&slots, vt->t->slot) != NULL) {
             todo[i] = todo[retries];
             todo[retries++] = vt;
         }
     }
     if (retries == 0)
         return 0;
-    a->f.avoided = r.nodes;
-    a->f.n_avoided = r.n_nodes;
+    a->f.avoided = nodes;
+    a->f.n_avoided = n_nodes;
     a->most = UINT32_MAX; /* a task that is deferred here would be placed with the others */
     done = place_beside(a, todo, retries);
     a->most = most;
@@ -493,7 +499,7 @@ static bool try_volume_node(struct attempt *a, const struct view_task *vt, uint6
         return true;
     }
     if (answer.verdict == VOLUME_GO) {
-        assign_with(a, vt, nodes_find(&a->s->nodes, answer.node), false, &answer);
+        assign(a, vt, nodes_find(&a->s->nodes, answer.node), false, &answer);
         return true;
     }
     if (answer.verdict == VOLUME_ANYWHERE && answer.is_independent)

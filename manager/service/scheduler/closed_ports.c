@@ -6,6 +6,7 @@
 #include "common/rules/host_ip.h"
 #include "common/rules/label.h"
 #include "manager/service/scheduler/constraint.h"
+#include "manager/view/each.h"
 #include "proto/pb.h"
 
 #define PORTS_SHOWN  4
@@ -69,11 +70,9 @@ void closed_ports_roll_back(Swarm__V1__ServiceSpec *spec, const Swarm__V1__Servi
 
 bool closed_ports_are_known(const struct view *v)
 {
-    sw_list_each(l, view_list(v, VIEW_NODE))
+    view_each_node(n, v)
     {
-        const Swarm__V1__Node *n = sw_list_entry(l, struct view_object, link)->msg;
-
-        if (n->description != NULL && n->description->firewall == NULL)
+        if (n->n->description != NULL && n->n->description->firewall == NULL)
             return false;
     }
     return true;
@@ -91,13 +90,12 @@ static const Swarm__V1__NodeDescription *find_firewall(const struct view *v,
     if (p->mode == SWARM__V1__PORT_CONFIG__MODE__HOST && where != NULL &&
         constraint_parse(where->constraints, where->n_constraints, &set, &ignored) < 0)
         return NULL;
-    sw_list_each(l, view_list(v, VIEW_NODE))
+    view_each_node(n, v)
     {
-        const Swarm__V1__Node *n = sw_list_entry(l, struct view_object, link)->msg;
-        const Swarm__V1__NodeDescription *d = n->description;
+        const Swarm__V1__NodeDescription *d = n->n->description;
 
         if (d != NULL && d->firewall != NULL && d->firewall->name[0] != '\0' &&
-            constraint_match(&set, n))
+            constraint_match(&set, n->n))
             return d;
     }
     return NULL;

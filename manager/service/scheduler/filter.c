@@ -11,6 +11,7 @@
 #include "manager/service/scheduler/policy/node_group.h"
 #include "manager/service/scheduler/shortage.h"
 #include "manager/view/description.h"
+#include "manager/view/each.h"
 #include "manager/view/node/reboot.h"
 #include "manager/view/predicates.h"
 #include "manager/view/problems.h"
@@ -280,10 +281,8 @@ static bool has_port(const struct view_task *t, const struct host_port *port)
 static const Swarm__V1__Annotations *port_user(const struct filter_run *f, uint32_t i,
                                                const struct host_port *port)
 {
-    sw_list_each(l, &view_node(f->view, f->nodes->rare[i].key)->tasks)
+    node_each_task(t, view_node(f->view, f->nodes->rare[i].key))
     {
-        const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
-
         if (has_port(t, port))
             return view_task_service(t);
     }

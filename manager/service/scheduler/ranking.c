@@ -10,6 +10,7 @@
 #include "manager/view/node/reboot.h"
 #include "manager/view/predicates.h"
 #include "manager/view/problems.h"
+#include "proto/pb.h"
 
 struct branch {
     struct branch *parent;
@@ -94,12 +95,11 @@ static struct branch *kid_of(struct branch *b, const char *value)
 
     if (kid != NULL)
         return kid;
-    b->kids = sw_realloc(b->kids, (b->n_kids + 1) * sizeof(struct branch *));
     kid = sw_calloc(1, sizeof(*kid));
     kid->parent = b;
     kid->heap.position = b->heap.position;
     kid->value = sw_strdup(value);
-    b->kids[b->n_kids++] = kid;
+    pb_add(&b->n_kids, &b->kids, kid);
     sw_strmap_set(&b->by_value, kid->value, kid);
     return kid;
 }

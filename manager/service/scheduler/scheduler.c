@@ -68,9 +68,8 @@ void scheduler_free(struct scheduler *s)
     sw_free(s);
 }
 
-void scheduler_reset(struct scheduler *s, const struct view *v)
+void scheduler_reset(struct scheduler *s)
 {
-    (void)v;
     s->stale = true;
 }
 
@@ -113,8 +112,8 @@ void sched_charge(struct scheduler *s, struct spec *spec, uint32_t node,
         specs_count_add(spec->svc, node, 1);
 }
 
-void sched_release(struct scheduler *s, struct spec *spec, uint32_t node,
-                   Swarm__V1__GenericResource *const *generic, size_t n_generic, bool active)
+static void release(struct scheduler *s, struct spec *spec, uint32_t node,
+                    Swarm__V1__GenericResource *const *generic, size_t n_generic, bool active)
 {
     struct node_load load = { spec, generic, n_generic, active };
 
@@ -132,7 +131,7 @@ void sched_reserve(struct scheduler *s, struct tentative *t)
 
 void sched_unreserve(struct scheduler *s, struct tentative *t)
 {
-    sched_release(s, t->spec, t->node, t->generic, t->n_generic, true);
+    release(s, t->spec, t->node, t->generic, t->n_generic, true);
     free_generic(t);
 }
 
@@ -157,7 +156,7 @@ static void release_task(struct scheduler *s, const Swarm__V1__Task *t)
     if (spec == NULL || spec->refs == 0)
         return;
     if (node != NODES_NONE)
-        sched_release(s, spec, node, t->assigned_generic, t->n_assigned_generic, status_wanted(t));
+        release(s, spec, node, t->assigned_generic, t->n_assigned_generic, status_wanted(t));
     else
         specs_unref(&s->specs, spec);
 }

@@ -36,7 +36,7 @@ struct scheduler *scheduler_new(void); /* NULL: memory is gone */
 void scheduler_free(struct scheduler *s);
 /** scheduler_note(), scheduler_reset(), scheduler_retry(): as in orchestrator.h. */
 void scheduler_note(struct scheduler *s, const struct view_change *c);
-void scheduler_reset(struct scheduler *s, const struct view *v);
+void scheduler_reset(struct scheduler *s);
 void scheduler_retry(struct scheduler *s, const struct view *v,
                      const Swarm__V1__Transaction *failed);
 /** scheduler_note_clock_jump() - the time of the next step is ahead by more than has really passed. */

@@ -90,9 +90,6 @@ size_t attempt_run(struct attempt *a, size_t budget);
  */
 void sched_charge(struct scheduler *s, struct spec *spec, uint32_t node,
                   Swarm__V1__GenericResource *const *generic, size_t n_generic, bool active);
-/** sched_release() - undo sched_charge() with the same arguments. */
-void sched_release(struct scheduler *s, struct spec *spec, uint32_t node,
-                   Swarm__V1__GenericResource *const *generic, size_t n_generic, bool active);
 /** sched_reserve() - pick the generic resources for a task of @t->spec on @t->node, and charge it. */
 void sched_reserve(struct scheduler *s, struct tentative *t);
 /** sched_unreserve() - release the charge of @t and free its generic resources. */

@@ -6,6 +6,7 @@
 
 #include "manager/service/scheduler/policy/policy.h"
 #include "manager/service/scheduler/scheduler_priv.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/replicated/tasks.h"
 
@@ -155,7 +156,7 @@ void spare_capacity_check(struct scheduler *s, struct spare_query *q)
     if (failed == NODES_NONE)
         return;
     t.all = sw_calloc(q->node->n_tasks + 1, sizeof(*t.all));
-    sw_list_each(l, &q->node->tasks) add_task(&t, sw_list_entry(l, struct view_task, of_node));
+    node_each_task(vt, q->node) add_task(&t, vt);
     qsort(t.all, t.n, sizeof(*t.all), by_demand);
     while (try_tasks(&t))
         continue;

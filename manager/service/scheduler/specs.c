@@ -6,6 +6,7 @@
 #include "common/base/alloc.h"
 #include "common/rules/host_ip.h"
 #include "manager/service/scheduler/policy/policy.h"
+#include "manager/view/predicates.h"
 #include "proto/pb.h"
 
 #define MAX_FAILURES_KEPT 1024
@@ -25,14 +26,13 @@ static void spec_free(struct spec *p)
 
 static void take_host_ports(struct spec *p, const Swarm__V1__EndpointSpec *e)
 {
-    p->ingress = e != NULL && e->routed;
+    p->ingress = endpoint_needs_ingress(e);
     if (e == NULL || e->n_ports == 0)
         return;
     p->host_ports = sw_calloc(e->n_ports, sizeof(*p->host_ports));
     for (size_t i = 0; i < e->n_ports; i++) {
         const Swarm__V1__PortConfig *c = e->ports[i];
 
-        p->ingress = p->ingress || c->mode == SWARM__V1__PORT_CONFIG__MODE__INGRESS;
         if (c->mode == SWARM__V1__PORT_CONFIG__MODE__HOST && c->published != 0)
             p->host_ports[p->n_host_ports++] =
                 (struct host_port){ (uint32_t)c->protocol << 16 | c->published,
@@ -147,8 +147,7 @@ static struct spec *add_version(struct service_specs *svc, uint64_t version,
     if (p == NULL) {
         p = spec_new(version, task, endpoint);
         p->svc = svc;
-        svc->specs = sw_realloc(svc->specs, (svc->n_specs + 1) * sizeof(struct spec *));
-        svc->specs[svc->n_specs++] = p;
+        pb_add(&svc->n_specs, &svc->specs, p);
     }
     return p;
 }

@@ -4,6 +4,7 @@
 #include "manager/service/scheduler/constraint.h"
 #include "manager/service/scheduler/scheduler.h"
 #include "manager/service/scheduler/volume_drain.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/replicated/tasks.h"
 #include "proto/pb.h"
@@ -74,9 +75,8 @@ static bool is_restart_on(const struct view_node *node, const struct view_task *
 {
     bool found = false;
 
-    sw_list_each(l, &node->tasks)
+    node_each_task(t, node)
     {
-        const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
         const Swarm__V1__TaskSpec *own =
             t->service == task->service ? view_task_spec(t, NULL) : NULL;
 

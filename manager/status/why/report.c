@@ -59,7 +59,8 @@ static void on_change(void *arg, const struct view *v, const struct view_change 
 
 static void on_reset(void *arg, const struct view *v)
 {
-    scheduler_reset(((struct why_report *)arg)->scheduler, v);
+    (void)v;
+    scheduler_reset(((struct why_report *)arg)->scheduler);
 }
 
 struct why_report *why_report_new(struct view *v, const struct why_options *o)

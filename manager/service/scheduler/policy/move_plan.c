@@ -12,6 +12,7 @@
 #include "manager/service/scheduler/preference.h"
 #include "manager/service/scheduler/scheduler_priv.h"
 #include "manager/service/scheduler/volume_affinity.h"
+#include "manager/view/each.h"
 #include "manager/view/service_labels.h"
 #include "manager/view/status.h"
 #include "manager/volume/folder.h"
@@ -108,9 +109,8 @@ static void find_movable(struct planner *p)
     const struct view_service *vs = view_service(p->f.view, p->f.svc->key);
 
     p->tasks = sw_calloc(vs->n_tasks + 1, sizeof(*p->tasks));
-    sw_list_each(l, &vs->tasks)
+    service_each_task(vt, vs)
     {
-        const struct view_task *vt = sw_list_entry(l, struct view_task, of_service);
         uint32_t node = nodes_find(p->f.nodes, vt->t->node);
 
         if (!status_wanted(vt->t) || node == NODES_NONE || !p->f.nodes->ready[node] ||
@@ -158,10 +158,8 @@ static void release_destinations(struct planner *p)
 /* Return: a task of @vs for which the scheduler has found no node, or NULL. */
 static const struct view_task *first_pending(const struct view_service *vs)
 {
-    sw_list_each(l, &vs->tasks)
+    service_each_task(vt, vs)
     {
-        const struct view_task *vt = sw_list_entry(l, struct view_task, of_service);
-
         if (status_state(vt->t) == SWARM__V1__TASK_STATE__TASK_PENDING && status_wanted(vt->t) &&
             vt->t->node == 0 && vt->t->status->err[0] != '\0')
             return vt;
@@ -211,19 +209,6 @@ static void add_awaited_node(struct planner *p, const struct policy *other)
     }
     if (awaited != NODES_NONE)
         p->avoided[p->f.n_avoided++] = awaited;
-}
-
-static void find_avoided(struct planner *p)
-{
-    const struct policy *own = p->plan->policy;
-
-    for (size_t i = 0; i < own->labels.anti_affinity.n; i++) {
-        if (own->anti_affinity[i] != NULL)
-            add_awaited_node(p, own->anti_affinity[i]);
-    }
-    p->n_awaited = p->f.n_avoided;
-    for (size_t i = 0; i < p->plan->n_avoided; i++)
-        p->avoided[p->f.n_avoided++] = p->plan->avoided[i];
 }
 
 static bool must_leave(const struct planner *p, uint32_t node)
@@ -406,6 +391,7 @@ void move_plan_make(struct move_plan *plan)
     const struct service_specs *svc = plan->policy->svc;
     uint64_t evaluated = plan->s->places.evaluated;
     struct planner p = { .plan = plan };
+    const struct policy *own;
 
     p.f = (struct filter_run){ .view = plan->view,
                                .nodes = &plan->s->nodes,
@@ -413,7 +399,14 @@ void move_plan_make(struct move_plan *plan)
                                .spec = specs_find(svc, svc->msg->spec_version),
                                .leaving_nodes = p.sources,
                                .avoided = p.avoided };
-    find_avoided(&p);
+    own = p.plan->policy;
+    for (size_t i = 0; i < own->labels.anti_affinity.n; i++) {
+        if (own->anti_affinity[i] != NULL)
+            add_awaited_node(&p, own->anti_affinity[i]);
+    }
+    p.n_awaited = p.f.n_avoided;
+    for (size_t i = 0; i < p.plan->n_avoided; i++)
+        p.avoided[p.f.n_avoided++] = p.plan->avoided[i];
     find_movable(&p);
     restore_affinity(&p);
     if (plan->n_moves == 0 && p.n_tasks > 0 && plan->policy->labels.rebalance)
@@ -436,9 +429,8 @@ void move_plan_explain(const struct view *v, const struct view_service *s, int64
     (void)sw_placement_parse(&labels, &settings, &ignored);
     if (sw_placement_is_default(&settings))
         return;
-    sw_list_each(l, &s->tasks)
+    service_each_task(vt, s)
     {
-        const struct view_task *vt = sw_list_entry(l, struct view_task, of_service);
         const struct view_node *to = view_node(v, vt->t->move_to);
 
         if (!status_wanted(vt->t) || vt->node == NULL || view_task_spec(vt, NULL) == NULL)

@@ -5,6 +5,7 @@
 #include "common/base/time.h"
 #include "manager/service/scheduler/policy/move_plan.h"
 #include "manager/service/scheduler/scheduler_priv.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "proto/pb.h"
@@ -175,9 +176,9 @@ static bool is_updating(const Swarm__V1__Service *msg)
 static bool is_steady(const struct scheduler *s, const struct view_service *vs,
                       const struct txn *txn, bool all_placed)
 {
-    sw_list_each(l, &vs->tasks)
+    service_each_task(vt, vs)
     {
-        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
+        const Swarm__V1__Task *t = vt->t;
         Swarm__V1__TaskState state = status_state(t);
 
         if (state < SWARM__V1__TASK_STATE__TASK_ASSIGNED && !all_placed)
@@ -211,9 +212,12 @@ static bool can_plan(struct move_plan *plan, const struct txn *txn)
     return true;
 }
 
-static void avoid_failed_nodes(struct move_plan *plan)
+/* Return: the number of tasks and nodes that it looked at. */
+static size_t check(struct scheduler *s, struct policy *p, const struct view *v, int64_t now_ns,
+                    struct txn *txn)
 {
-    const struct mover_service *m = &plan->policy->mover;
+    struct move_plan plan = { .s = s, .policy = p, .view = v, .now_ns = now_ns };
+    const struct mover_service *m = &plan.policy->mover;
 
     for (size_t i = 0; i < m->n_failed; i++) {
         unsigned n = 0;
@@ -221,17 +225,8 @@ static void avoid_failed_nodes(struct move_plan *plan)
         for (size_t k = 0; k <= i; k++)
             n += m->failed[k] == m->failed[i];
         if (n == MOVER_FAILURES_PER_NODE)
-            plan->avoided[plan->n_avoided++] = m->failed[i];
+            plan.avoided[plan.n_avoided++] = m->failed[i];
     }
-}
-
-/* Return: the number of tasks and nodes that it looked at. */
-static size_t check(struct scheduler *s, struct policy *p, const struct view *v, int64_t now_ns,
-                    struct txn *txn)
-{
-    struct move_plan plan = { .s = s, .policy = p, .view = v, .now_ns = now_ns };
-
-    avoid_failed_nodes(&plan);
     if (can_plan(&plan, txn))
         move_plan_make(&plan);
     for (size_t i = 0; i < plan.n_moves; i++) {

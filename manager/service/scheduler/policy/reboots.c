@@ -7,6 +7,7 @@
 #include "common/base/macro.h"
 #include "manager/service/scheduler/policy/move_plan.h"
 #include "manager/service/scheduler/scheduler_priv.h"
+#include "manager/view/each.h"
 #include "manager/view/node/reboot.h"
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"
@@ -110,9 +111,9 @@ static uintptr_t count_moves(struct pass *p, const struct view_service *s)
 
     if (n > 0)
         return n - 1;
-    sw_list_each(l, &s->tasks)
+    service_each_task(t, s)
     {
-        n += is_move_in_progress(p->view, sw_list_entry(l, struct view_task, of_service)->t);
+        n += is_move_in_progress(p->view, t->t);
     }
     sw_map_set(&p->moving, s->o->key, (void *)(n + 1));
     return n;
@@ -164,10 +165,8 @@ static void move_task(struct pass *p, const struct view_task *t)
 
 static void prepare(struct pass *p, const struct view_node *n)
 {
-    sw_list_each(l, &n->tasks)
+    node_each_task(t, n)
     {
-        const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
-
         if (p->failed != NULL || !may_move(p->view, t))
             continue;
         if (must_wait(p, t))

@@ -565,7 +565,7 @@ static void substitute_has_the_host_port_and_the_disk_space(void **state)
     set_state(n[0], DOWN);
     (void)lose("n0");
     assert_string_equal(plan_stored("r00"), "n1");
-    scheduler_reset(s, m.view);
+    scheduler_reset(s);
     capacity = &(struct restore_capacity){ scheduler_of, usage_of, s };
     assert_string_equal(plan_stored("r00"), "n2");
     full_node = n[2];

@@ -199,7 +199,7 @@ static void dependency_on_a_node_without_a_session_is_not_healthy(void **state)
     model_run(&f->m);
     orchestrator_set_sessions(f->m.orch,
                               &(struct orchestrator_sessions){ is_connected, &connected });
-    orchestrator_reset(f->m.orch, f->m.view);
+    orchestrator_reset(f->m.orch);
     set_restarting(f, web, true, "waiting");
     assert_string_equal(restart_wait(f, web), "waiting for service db to become healthy");
     connected = true;

@@ -116,7 +116,7 @@ static void tasks_that_were_never_created_hold_nothing(void **state)
     (void)model_round(&m);
     assert_int_equal(assigned(web), 0);
     m.interfere = NULL;
-    orchestrator_reset(m.orch, m.view);
+    orchestrator_reset(m.orch);
     model_settle(&m);
     assert_int_equal(assigned(web), 8);
 }
