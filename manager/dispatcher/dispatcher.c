@@ -12,6 +12,7 @@
 #include "manager/dispatcher/image/copies.h"
 #include "manager/dispatcher/session.h"
 #include "manager/trust/ca/cert_status.h"
+#include "manager/view/each.h"
 #include "proto/pb.h"
 #include "swarm/v1/proxy.pb-c.h"
 
@@ -89,9 +90,9 @@ static void push_data_labels(struct dispatcher *d, const struct view_change *c)
 
     if (!has_other_data_label(was, now) && !has_other_data_label(now, was))
         return;
-    sw_list_each(l, &view_service(d->view, c->key)->tasks)
+    service_each_task(t, view_service(d->view, c->key))
     {
-        push_task(d, sw_list_entry(l, struct view_task, of_service)->t);
+        push_task(d, t->t);
     }
 }
 
@@ -138,48 +139,43 @@ static void keep_keys(struct session *s, Swarm__V1__NodeUp *up)
     register_node(s);
 }
 
-static void on_up_message(struct session *s, const uint8_t *bytes, size_t len)
+static void on_message(struct sw_rpc_stream *stream, const uint8_t *bytes, size_t len, void *arg)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__NodeUp *up = NULL;
+    struct session *s = arg;
     struct sw_err err;
 
+    (void)stream;
+    session_touch(s);
     if (pb_unpack(&swarm__v1__node_up__descriptor, bytes, len, &up, &err) < 0) {
         session_close(s, &err);
         return;
     }
-    if (up->what_case == SWARM__V1__NODE_UP__WHAT_HEARTBEAT && up->heartbeat != NULL) {
+    if (up->what_case == SWARM__V1__NODE_UP__WHAT_HEARTBEAT) {
         session_note_usage(s, up->heartbeat);
         lease_on_heartbeat(s, up->heartbeat);
-    } else if (up->what_case == SWARM__V1__NODE_UP__WHAT_STATUS && up->status != NULL) {
+    } else if (up->what_case == SWARM__V1__NODE_UP__WHAT_STATUS) {
         for (size_t i = 0; i < up->status->n_tasks; i++)
             status_queue_add(s->d->statuses, s->node, up->status->tasks[i]);
-    } else if (up->what_case == SWARM__V1__NODE_UP__WHAT_DESCRIPTION && up->description != NULL) {
+    } else if (up->what_case == SWARM__V1__NODE_UP__WHAT_DESCRIPTION) {
         names_on_report(s->d->names, s->node, sw_steal(up->names), false);
         register_describe(s, sw_steal(up->description));
         register_node(s);
-    } else if (up->what_case == SWARM__V1__NODE_UP__WHAT_DATA_KEYS && up->data_keys != NULL &&
-               up->data_keys->n_keys > 0) {
+    } else if (up->what_case == SWARM__V1__NODE_UP__WHAT_DATA_KEYS && up->data_keys->n_keys > 0) {
         keep_keys(s, up);
-    } else if (up->what_case == SWARM__V1__NODE_UP__WHAT_RESEND && up->resend != NULL) {
+    } else if (up->what_case == SWARM__V1__NODE_UP__WHAT_RESEND) {
         outbox_resend(s, up->resend->key);
     } else if (up->what_case == SWARM__V1__NODE_UP__WHAT_APPLIED) {
         drain_on_applied(s, up->applied);
-    } else if (up->what_case == SWARM__V1__NODE_UP__WHAT_ANNOUNCEMENT && up->announcement != NULL) {
+    } else if (up->what_case == SWARM__V1__NODE_UP__WHAT_ANNOUNCEMENT) {
         drain_on_announcement(s, up->announcement);
-    } else if (up->what_case == SWARM__V1__NODE_UP__WHAT_USAGE && up->usage != NULL) {
+    } else if (up->what_case == SWARM__V1__NODE_UP__WHAT_USAGE) {
         task_usage_on_report(s, up->usage);
-    } else if (up->what_case == SWARM__V1__NODE_UP__WHAT_VOLUME_MOVE && up->volume_move != NULL) {
+    } else if (up->what_case == SWARM__V1__NODE_UP__WHAT_VOLUME_MOVE) {
         session_on_report(s, SW_TOPIC_VOLUME_MOVES, up->volume_move);
-    } else if (up->what_case == SWARM__V1__NODE_UP__WHAT_TOPIC && up->topic != NULL) {
+    } else if (up->what_case == SWARM__V1__NODE_UP__WHAT_TOPIC) {
         session_on_topic(s, up->topic);
     }
-}
-
-static void on_message(struct sw_rpc_stream *stream, const uint8_t *bytes, size_t len, void *arg)
-{
-    (void)stream;
-    session_touch(arg);
-    on_up_message(arg, bytes, len);
 }
 
 static void on_writable(struct sw_rpc_stream *stream, void *arg)
@@ -309,15 +305,12 @@ struct dispatcher *dispatcher_new(const struct dispatcher_options *o)
     push_init(d);
     d->names = names_new(o->loop, o->view, o->proposer);
     sw_list_init(&d->sessions);
-    sw_map_init(&d->by_node);
-    drains_init(&d->drains);
+    sw_list_init(&d->drains.networks);
     d->topics[SW_TOPIC_BUSY_TASKS] =
         (struct dispatcher_topic){ .on_report = drain_on_busy,
                                    .report_type = &swarm__v1__proxy_busy_tasks__descriptor,
                                    .arg = d };
-    d->observer.on_change = on_change;
-    d->observer.on_reset = on_reset;
-    d->observer.arg = d;
+    d->observer = (struct view_observer){ .on_change = on_change, .on_reset = on_reset, .arg = d };
     view_observe(o->view, &d->observer);
     return d;
 }
@@ -330,7 +323,7 @@ void dispatcher_start(struct dispatcher *d)
     names_lead(d->names, true);
     image_copies_start(d);
     leases_start(d);
-    push_start(d);
+    push_arm(d);
 }
 
 void dispatcher_stop(struct dispatcher *d)

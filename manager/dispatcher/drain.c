@@ -440,14 +440,6 @@ int64_t drains_run(struct dispatcher *d, int64_t now_ns)
     return next_ns;
 }
 
-void drains_init(struct drains *all)
-{
-    sw_list_init(&all->networks);
-    sw_map_init(&all->by_network);
-    sw_map_init(&all->by_round);
-    sw_map_init(&all->busy);
-}
-
 void drains_clear(struct drains *all)
 {
     struct busy_task *busy;

@@ -56,7 +56,6 @@ struct drain_session {
     struct sw_buf announced; /* their numbers, for the next message */
 };
 
-void drains_init(struct drains *all);
 /** drains_clear() - forget all rounds and free all memory. */
 void drains_clear(struct drains *all);
 /** drains_on_change() - call it for every change of the view while leading. */

@@ -32,6 +32,7 @@
 #include "common/rules/https/health.h"
 #include "manager/dispatcher/liveness.h"
 #include "manager/dispatcher/session.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 
 #define CHECK_MS  200
@@ -325,13 +326,6 @@ static void end_session(struct session *s)
     register_down(s);
 }
 
-static void expire(struct session *s)
-{
-    s->lease.state = LEASE_NONE;
-    stop_liveness(&s->lease);
-    end_session(s);
-}
-
 static void keep_disconnected(struct session *s, int64_t ns)
 {
     struct lease *l = &s->lease;
@@ -421,7 +415,9 @@ static void on_due(struct session *s, int64_t now_ns)
                (probe_was_acknowledged(s, now_ns) || is_blocked(s) || manager_is_reachable(s))) {
         grant_full(s); /* a blocked stream carries no probe, so the silence proves nothing */
     } else if (!extend_by_liveness(s, now_ns)) {
-        expire(s);
+        s->lease.state = LEASE_NONE;
+        stop_liveness(&s->lease);
+        end_session(s);
     }
 }
 
@@ -525,9 +521,8 @@ void leases_start(struct dispatcher *d)
     all->looked_ns = now_ns;
     all->paused_ns = all->busy_ns = all->reconnects_ns = 0;
     all->next_slot = now_ns / CHECK_NS;
-    sw_list_each(l, view_list(d->view, VIEW_NODE))
+    view_each_node(n, d->view)
     {
-        struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
         struct session *s;
 
         if (node_is_down(n->n))

@@ -250,18 +250,6 @@ static int64_t wake_paced(struct dispatcher *d, int64_t now_ns)
     return sw_list_empty(&p->paced) ? INT64_MAX : now_ns + PACED_INTERVAL_NS;
 }
 
-static void send_to_queue(struct push *p)
-{
-    struct sw_list *l;
-
-    for (size_t work = 0; work < SEND_WORK && (l = sw_list_pop_front(&p->queue)) != NULL;) {
-        p->visits++;
-        work += outbox_send(sw_list_entry(l, struct session, out.link));
-    }
-    if (sw_list_empty(&p->queue))
-        sw_buf_fini(&p->message);
-}
-
 /* Return: the time in milliseconds after which there is more to do; 0 at once; -1 never. */
 static int64_t lead(struct dispatcher *d)
 {
@@ -270,6 +258,7 @@ static int64_t lead(struct dispatcher *d)
     int64_t drains_ns;
     int64_t paced_ns;
     int64_t next_ns;
+    struct sw_list *l;
 
     if (p->catalog == NULL)
         open_catalog(d);
@@ -279,7 +268,12 @@ static int64_t lead(struct dispatcher *d)
     next_ns = SW_MIN(next_ns, drains_ns);
     paced_ns = wake_paced(d, now_ns);
     next_ns = SW_MIN(next_ns, paced_ns);
-    send_to_queue(p);
+    for (size_t work = 0; work < SEND_WORK && (l = sw_list_pop_front(&p->queue)) != NULL;) {
+        p->visits++;
+        work += outbox_send(sw_list_entry(l, struct session, out.link));
+    }
+    if (sw_list_empty(&p->queue))
+        sw_buf_fini(&p->message);
     if (next_ns <= now_ns || !sw_list_empty(&p->queue) || catalog_has_work(p->catalog))
         return 0;
     return next_ns == INT64_MAX ? -1 : (next_ns - now_ns) / SW_NS_PER_MS + 1;
@@ -331,11 +325,6 @@ void push_init(struct dispatcher *d)
     sw_turn_share(&p->turn, d->o.turns);
 }
 
-void push_start(struct dispatcher *d)
-{
-    push_arm(d);
-}
-
 void push_stop(struct dispatcher *d)
 {
     struct push *p = &d->push;
@@ -352,7 +341,7 @@ void push_fini(struct dispatcher *d)
 {
     struct push *p = &d->push;
 
-    while (p->closed.next != NULL && !sw_list_empty(&p->closed))
+    while (!sw_list_empty(&p->closed))
         (void)catalog_dispose(sw_list_entry(p->closed.next, struct catalog, link), SIZE_MAX);
     sw_timer_fini(&p->timer);
     sw_turn_fini(&p->turn);

@@ -38,11 +38,8 @@ struct push { /* part of the dispatcher */
 };
 
 void push_init(struct dispatcher *d);
-/** push_fini() - legal on a zeroed struct. */
 void push_fini(struct dispatcher *d);
-/** push_start() - this manager has become the leader. */
-void push_start(struct dispatcher *d);
-/** push_stop() - it no longer is. All sessions must have been closed. */
+/** push_stop() - this manager is no longer the leader. All sessions must have been closed. */
 void push_stop(struct dispatcher *d);
 
 /** push_on_change() - update the tables for a change of the view. */

@@ -55,9 +55,7 @@ static void marking_free(struct marking *m)
 
 static void fail(struct session *s, const struct sw_err *err)
 {
-    pb_free(sw_steal(s->request)); /* a deferred write would mark the node ready */
-    pb_free(sw_steal(s->said));
-    image_index_update(s->d, s->node);
+    register_drop_updates(s);
     session_close(s, err);
 }
 

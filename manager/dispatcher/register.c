@@ -52,15 +52,6 @@ static void set_status(Swarm__V1__Node *n, Swarm__V1__NodeState state,
     pb_set_string(&n->status->message, message);
 }
 
-static void set_keys(Swarm__V1__Node *n, size_t count, Swarm__V1__NodeDataKey **keys)
-{
-    for (size_t i = 0; i < n->n_data_keys; i++)
-        pb_free(n->data_keys[i]);
-    n->n_data_keys = 0;
-    for (size_t i = 0; i < count; i++)
-        pb_add(&n->n_data_keys, &n->data_keys, pb_clone(keys[i]));
-}
-
 /* The overlay keys and the key that signs them are changed in one write, so that no node ever sees
  * one without the other. */
 static void set_certificate(const struct session *s, Swarm__V1__Node *n)
@@ -106,10 +97,20 @@ static void fill(struct session *s, Swarm__V1__Node *n)
     if (s->request->n_data_keys == 0)
         return;
     n->data_epoch = s->request->installed_epoch;
-    set_keys(n, s->request->n_data_keys, s->request->data_keys);
+    for (size_t i = 0; i < n->n_data_keys; i++)
+        pb_free(n->data_keys[i]);
+    n->n_data_keys = 0;
+    for (size_t i = 0; i < s->request->n_data_keys; i++)
+        pb_add(&n->n_data_keys, &n->data_keys, pb_clone(s->request->data_keys[i]));
 }
 
-static void registered(struct session *s);
+static void registered(struct session *s)
+{
+    if (s->stream != NULL && !s->up) {
+        s->up = true;
+        outbox_wake(s);
+    }
+}
 
 static void on_registered(void *arg, uint64_t index, const struct sw_err *err)
 {
@@ -124,8 +125,7 @@ static void on_registered(void *arg, uint64_t index, const struct sw_err *err)
     }
     if (err->code == SW_E_SEQUENCE && s->request == NULL)
         s->request = sw_steal(s->sent); /* the node changed meanwhile: from its new state again */
-    pb_free(s->sent);
-    s->sent = NULL;
+    pb_free(sw_steal(s->sent));
     if (err->code != 0 && err->code != SW_E_SEQUENCE) {
         session_close(s, err);
         return;
@@ -139,14 +139,6 @@ static void on_registered(void *arg, uint64_t index, const struct sw_err *err)
     if (current)
         registered(s);
     register_node(s); /* something newer may have come in meanwhile */
-}
-
-static void registered(struct session *s)
-{
-    if (s->stream != NULL && !s->up) {
-        s->up = true;
-        outbox_wake(s);
-    }
 }
 
 /* The node keeps its session and its previous data, so that its tasks are not affected. */
@@ -334,8 +326,7 @@ static void on_down(void *arg, uint64_t index, const struct sw_err *err)
     register_node(s); /* it may have come back meanwhile */
 }
 
-/* A deferred update would mark the node ready again. */
-static void drop_updates(struct session *s)
+void register_drop_updates(struct session *s)
 {
     pb_free(sw_steal(s->request));
     pb_free(sw_steal(s->said));
@@ -359,7 +350,7 @@ void register_refused(struct session *s, const char *why)
     struct sw_err ignored;
     struct txn *x;
 
-    drop_updates(s);
+    register_drop_updates(s);
     if (s->writing ||
         (node_state(n->n) == state && node_reason(n->n) == NODE_REASON(RELEASE_REFUSED) &&
          strcmp(n->n->status->message, why) == 0) ||
@@ -393,7 +384,7 @@ void register_down(struct session *s)
         reason = NODE_REASON(LEFT);
         message = n->n->status->message;
     }
-    drop_updates(s);
+    register_drop_updates(s);
     log_info("node %s node=%s hostname=%s: %s", down ? "down" : "disconnected", n->o->id,
              node_hostname(n->n), message);
     x = txn_new(proposer_keys(s->d->proposer), sw_now_ns(), proposer_random());

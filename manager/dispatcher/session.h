@@ -100,6 +100,8 @@ void register_node(struct session *s); /* READY, address, description, keys */
 /* register_describe() - queue the description @d (owned, may be NULL) for the next
  * register_node(). */
 void register_describe(struct session *s, Swarm__V1__NodeDescription *d);
+/* register_drop_updates() - forget the deferred updates, which would mark the node ready again. */
+void register_drop_updates(struct session *s);
 void register_down(struct session *s); /* the lease ran out: DOWN, or DISCONNECTED (lease.h) */
 /* register_refused() - the node runs a release that is too old. Unless it is down, it becomes
  * DISCONNECTED, so that it keeps its tasks and gets no others. */

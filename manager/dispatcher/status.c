@@ -67,9 +67,6 @@ struct status_queue *status_queue_new(struct uv_loop_s *loop, struct sw_turn_que
     sw_turn_share(&q->turn, turns);
     q->view = view;
     q->proposer = proposer;
-    sw_map_init(&q->by_task);
-    sw_map_init(&q->reporters);
-    sw_map_init(&q->sent_by_task);
     sw_list_init(&q->entries);
     sw_list_init(&q->held);
     sw_list_init(&q->sent);

@@ -12,6 +12,7 @@
 #include "common/rules/settings/settings.h"
 #include "manager/dispatcher/assign.h"
 #include "manager/dispatcher/hostname.h"
+#include "manager/view/each.h"
 #include "manager/view/job/one_off.h"
 #include "manager/view/names.h"
 #include "manager/view/network/static_vip.h"
@@ -67,10 +68,8 @@ bool tables_node_takes_part(const struct view_node *n, const Swarm__V1__Network 
         if (n->n->standalone_endpoints[i]->network == net->meta->key)
             return true;
     }
-    sw_list_each(l, &n->tasks)
+    node_each_task(t, n)
     {
-        const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
-
         if (!tables_task_is_live(t->t))
             continue;
         for (size_t i = 0; i < t->t->n_networks; i++) {

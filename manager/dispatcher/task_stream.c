@@ -6,6 +6,7 @@
 
 #include "common/base/alloc.h"
 #include "manager/dispatcher/assign.h"
+#include "manager/view/each.h"
 #include "manager/view/resource/holds.h"
 #include "proto/pb.h"
 #include "proto/pb_field.h"
@@ -25,21 +26,6 @@ struct cached_spec {
     uint64_t id;         /* changes whenever the contents do */
     struct sw_buf bytes; /* an Assignments with this one entry of `common` */
 };
-
-static void key_array_add(struct key_array *a, uint64_t key)
-{
-    if (a->n == a->cap) {
-        a->cap = a->cap == 0 ? 4 : 2 * a->cap;
-        a->keys = sw_realloc(a->keys, a->cap * sizeof(*a->keys));
-    }
-    a->keys[a->n++] = key;
-}
-
-static void key_array_clear(struct key_array *a)
-{
-    sw_free(a->keys);
-    *a = (struct key_array){ 0 };
-}
 
 /* ---- the common part of tasks ---------------------------------------------------------------- */
 
@@ -152,7 +138,7 @@ static const struct cached_spec *common_of(struct spec_cache *cache, const struc
 static bool node_has_common(const struct task_stream *ts, uint64_t id)
 {
     for (size_t i = ts->common.n; i-- > 0;) {
-        if (ts->common.keys[i] == id)
+        if (ts->common.v[i] == id)
             return true;
     }
     return false;
@@ -162,13 +148,13 @@ static bool node_has_common(const struct task_stream *ts, uint64_t id)
 
 static void drop_marks(struct task_stream *ts)
 {
-    key_array_clear(&ts->marked);
+    keys_fini(&ts->marked);
     sw_map_fini(&ts->is_marked);
 }
 
 static void end_batch(struct task_stream *ts)
 {
-    key_array_clear(&ts->batch);
+    keys_fini(&ts->batch);
     ts->sent = 0;
 }
 
@@ -176,7 +162,7 @@ void task_stream_reset(struct task_stream *ts)
 {
     drop_marks(ts);
     end_batch(ts);
-    key_array_clear(&ts->common);
+    keys_fini(&ts->common);
     ts->all = true;
 }
 
@@ -185,7 +171,7 @@ void task_stream_mark(struct task_stream *ts, uint64_t task, size_t n_tasks)
     if (ts->all || sw_map_get(&ts->is_marked, task) != NULL)
         return;
     if (ts->marked.n < 2 * n_tasks + MARKED_SLACK) {
-        key_array_add(&ts->marked, task);
+        keys_push(&ts->marked, task);
         sw_map_set(&ts->is_marked, task, ts);
         return;
     }
@@ -204,13 +190,13 @@ static void begin_batch(struct task_stream *ts, const struct view_node *node,
     a->complete = ts->all;
     ts->all = false;
     ts->batch = ts->marked;
-    ts->marked = (struct key_array){ 0 };
+    ts->marked = (struct keys){ 0 };
     sw_map_fini(&ts->is_marked);
     if (!a->complete)
         return;
-    sw_list_each(l, &node->tasks)
+    node_each_task(t, node)
     {
-        key_array_add(&ts->batch, sw_list_entry(l, struct view_task, of_node)->o->key);
+        keys_push(&ts->batch, t->o->key);
     }
 }
 
@@ -235,7 +221,7 @@ static int write_task(struct task_stream *ts, const struct task_stream_source *f
     if (common == NULL)
         return -ENOMEM;
     if (!node_has_common(ts, common->id)) {
-        key_array_add(&ts->common, common->id);
+        keys_push(&ts->common, common->id);
         sw_buf_add(out, common->bytes.data, common->bytes.len);
     }
     assign_view_init(&own);
@@ -260,7 +246,7 @@ int task_stream_write(struct task_stream *ts, const struct task_stream_source *f
         begin_batch(ts, from->node, &a);
     a.removed = removed;
     for (; ts->sent < ts->batch.n && n < PIECE_TASKS && (n == 0 || out->len < limit_bytes); n++) {
-        uint64_t key = ts->batch.keys[ts->sent++];
+        uint64_t key = ts->batch.v[ts->sent++];
         const struct view_task *t = assigned(from, key);
 
         if (t == NULL)
@@ -272,15 +258,14 @@ int task_stream_write(struct task_stream *ts, const struct task_stream_source *f
     a.more = ts->sent < ts->batch.n;
     if (!a.more)
         end_batch(ts);
-    a.common_gone = ts->common.keys;
+    a.common_gone = ts->common.v;
     a.n_common_gone = ts->common.n - SW_MIN(ts->common.n, (size_t)TASK_STREAM_COMMON_MAX);
     if (pb_pack(&a, out) < 0)
         return -ENOMEM;
     pb_end_field(out, start);
     if (a.n_common_gone > 0) {
         ts->common.n -= a.n_common_gone;
-        memmove(ts->common.keys, ts->common.keys + a.n_common_gone,
-                ts->common.n * sizeof(uint64_t));
+        memmove(ts->common.v, ts->common.v + a.n_common_gone, ts->common.n * sizeof(uint64_t));
     }
     return sw_buf_failed(out) ? -ENOMEM : 0;
 }

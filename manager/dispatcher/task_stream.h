@@ -8,15 +8,11 @@
 #define SWARM_MANAGER_DISPATCHER_TASK_STREAM_H
 
 #include "common/base/buf.h"
+#include "manager/view/key_queue.h"
 #include "manager/view/view.h"
 #include "swarm/v1/dispatcher.pb-c.h"
 
 #define TASK_STREAM_COMMON_MAX 256 /* entries of Assignments.common that a node keeps */
-
-struct key_array {
-    uint64_t *keys;
-    size_t n, cap;
-};
 
 /* The encoded entries of Assignments.common. {0} is an empty cache. */
 struct spec_cache {
@@ -28,11 +24,11 @@ struct spec_cache {
 
 struct task_stream { /* {0} has nothing to send */
     bool all;        /* the next batch is the complete assignment */
-    struct key_array marked;
+    struct keys marked;
     struct sw_map is_marked;
-    struct key_array batch;
-    size_t sent;             /* keys of @batch */
-    struct key_array common; /* ids that the node has, oldest first */
+    struct keys batch;
+    size_t sent;        /* keys of @batch */
+    struct keys common; /* ids that the node has, oldest first */
 };
 
 /** spec_cache_clear() - free all entries. The cache stays usable, and does not use an id again.

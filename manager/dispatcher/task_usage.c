@@ -12,33 +12,29 @@ void dispatcher_request_usage(struct dispatcher *d, uint64_t node, uint64_t task
     struct session *s = sw_map_get(&d->by_node, node);
     struct task_usage *u = s != NULL && s->up ? &s->usage : NULL;
 
-    if (u == NULL || u->n == TASK_USAGE_QUEUE_MAX)
+    if (u == NULL || u->queue.n == TASK_USAGE_QUEUE_MAX)
         return;
-    if (u->n == u->cap) {
-        u->cap = u->cap == 0 ? 4 : 2 * u->cap;
-        u->queue = sw_realloc(u->queue, u->cap * sizeof(*u->queue));
-    }
-    u->queue[u->n++] = task;
+    keys_push(&u->queue, task);
     if (u->requested == 0)
         outbox_wake(s);
 }
 
 void task_usage_clear(struct task_usage *u)
 {
-    sw_free(u->queue);
+    keys_fini(&u->queue);
     *u = (struct task_usage){ 0 };
 }
 
 void task_usage_fill(struct task_usage *u, Swarm__V1__SessionDown *down)
 {
-    size_t n = SW_MIN(u->n, (size_t)TASK_USAGE_PER_REQUEST);
+    size_t n = SW_MIN(u->queue.n, (size_t)TASK_USAGE_PER_REQUEST);
 
     if (n == 0 || u->requested > 0)
         return;
-    down->sample = sw_memdup(u->queue, n * sizeof(*u->queue));
+    down->sample = sw_calloc(n, sizeof(*down->sample));
     down->n_sample = u->requested = n;
-    u->n -= n;
-    memmove(u->queue, u->queue + n, u->n * sizeof(*u->queue));
+    for (size_t i = 0; i < n; i++)
+        (void)keys_pop(&u->queue, &down->sample[i]);
 }
 
 void task_usage_on_report(struct session *s, const Swarm__V1__TaskUsageReport *report)
@@ -49,7 +45,7 @@ void task_usage_on_report(struct session *s, const Swarm__V1__TaskUsageReport *r
     if (requested == 0)
         return;
     s->usage.requested = 0;
-    if (s->usage.n > 0)
+    if (s->usage.queue.n > 0)
         outbox_wake(s);
     if (report->n_tasks <= requested && o->on_usage != NULL)
         o->on_usage(o->arg, s->node, report);

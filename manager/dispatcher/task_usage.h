@@ -7,6 +7,7 @@
 #ifndef SWARM_MANAGER_DISPATCHER_TASK_USAGE_H
 #define SWARM_MANAGER_DISPATCHER_TASK_USAGE_H
 
+#include "manager/view/key_queue.h"
 #include "swarm/v1/dispatcher.pb-c.h"
 
 #define TASK_USAGE_PER_REQUEST 64
@@ -14,10 +15,9 @@
 
 struct session;
 
-struct task_usage {  /* part of a session; zeroed at first */
-    uint64_t *queue; /* keys of the tasks that have yet to be requested */
-    size_t n, cap;
-    size_t requested; /* tasks in the unanswered request */
+struct task_usage {    /* part of a session; zeroed at first */
+    struct keys queue; /* keys of the tasks that have yet to be requested */
+    size_t requested;  /* tasks in the unanswered request */
 };
 
 /** task_usage_clear() - the session has ended; this frees the queue. */

@@ -28,17 +28,10 @@ static Swarm__V1__FileSystemUsage *checked_copy(const Swarm__V1__FileSystemUsage
     return fs;
 }
 
-static void note_clock(struct session *s, uint64_t time_ns)
-{
-    int64_t clock_ns = (int64_t)SW_MIN(time_ns, TIME_MAX_NS) - sw_mono_ns();
-
-    if (!s->has_clock || clock_ns > s->clock_ns)
-        s->clock_ns = clock_ns;
-    s->has_clock = true;
-}
-
 void session_note_usage(struct session *s, const Swarm__V1__Heartbeat *heartbeat)
 {
+    int64_t clock_ns;
+
     if (s->used == NULL || heartbeat->n_file_systems > 0) {
         pb_free(s->used);
         s->used = pb_new(&swarm__v1__node_usage__descriptor);
@@ -49,7 +42,10 @@ void session_note_usage(struct session *s, const Swarm__V1__Heartbeat *heartbeat
     for (size_t i = 0; i < heartbeat->n_file_systems && i < FILE_SYSTEMS_MAX; i++)
         pb_add(&s->used->n_file_systems, &s->used->file_systems,
                checked_copy(heartbeat->file_systems[i]));
-    note_clock(s, heartbeat->time_ns);
+    clock_ns = (int64_t)SW_MIN(heartbeat->time_ns, TIME_MAX_NS) - sw_mono_ns();
+    if (!s->has_clock || clock_ns > s->clock_ns)
+        s->clock_ns = clock_ns;
+    s->has_clock = true;
 }
 
 const Swarm__V1__NodeUsage *dispatcher_node_usage(const struct dispatcher *d, uint64_t node)

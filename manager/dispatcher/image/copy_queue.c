@@ -249,16 +249,6 @@ static void on_reply(void *arg, const void *reply, const struct sw_err *err)
     sw_timer_start(&q->timer, 1);
 }
 
-static void call_node(struct job *j, const struct inventory_image *image,
-                      const struct inventory_use *use, const struct inventory_node *node)
-{
-    j->copy = (struct copy_request){ .conns = &j->q->d->conns, .done = on_reply, .arg = j };
-    j->attempts++;
-    copy_request_start(&j->copy, image, use, node);
-    j->q->n_running++;
-    job_move(j, &j->q->running);
-}
-
 /* Continues the check of the services. Those without need of a copy go to the end of the list.
  * Return: the first that needs one; NULL at the end, or if the step has used its budget. */
 static const struct inventory_use *next_use(struct job *j, struct inventory_image *image)
@@ -332,7 +322,11 @@ static bool job_run(struct job *j)
     /* The next image starts after this node. Moving the head keeps the order of the circle. */
     sw_list_del(&q->inv->targets);
     sw_list_insert_after(&node->target, &q->inv->targets);
-    call_node(j, image, use, node);
+    j->copy = (struct copy_request){ .conns = &j->q->d->conns, .done = on_reply, .arg = j };
+    j->attempts++;
+    copy_request_start(&j->copy, image, use, node);
+    j->q->n_running++;
+    job_move(j, &j->q->running);
     return true;
 }
 

@@ -2,6 +2,7 @@
 #include "manager/dispatcher/image/draft.h"
 
 #include "common/base/alloc.h"
+#include "manager/view/each.h"
 #include "proto/pb.h"
 
 typedef Swarm__V1__GivenName given;
@@ -10,9 +11,9 @@ typedef Swarm__V1__ImageName row;
 void draft_init(struct draft *d, const struct view *v)
 {
     *d = (struct draft){ .view = v };
-    sw_list_each(l, view_list(v, VIEW_IMAGE_NAME))
+    view_each(o, v, VIEW_IMAGE_NAME)
     {
-        row *r = sw_list_entry(l, struct view_object, link)->msg;
+        row *r = o->msg;
 
         sw_strmap_set(&d->stored, r->name, r);
     }

@@ -8,14 +8,6 @@
 #include "manager/dispatcher/session.h"
 #include "proto/pb.h"
 
-static void add_key(Swarm__V1__LocateImageReply *reply, uint64_t node)
-{
-    uint64_t *keys = sw_realloc(reply->peer_nodes, (reply->n_peer_nodes + 1) * sizeof(*keys));
-
-    reply->peer_nodes = keys;
-    keys[reply->n_peer_nodes++] = node;
-}
-
 static void add_holder(Swarm__V1__LocateImageReply *reply, uint64_t node,
                        const Swarm__V1__NodeDescription *d, bool ready)
 {
@@ -23,7 +15,8 @@ static void add_holder(Swarm__V1__LocateImageReply *reply, uint64_t node,
         return;
     if (ready) {
         pb_add(&reply->n_peer_addrs, &reply->peer_addrs, sw_strdup(d->peer_addr));
-        add_key(reply, node);
+        reply->peer_nodes = sw_realloc(reply->peer_nodes, reply->n_peer_addrs * sizeof(node));
+        reply->peer_nodes[reply->n_peer_nodes++] = node;
     } else {
         pb_add(&reply->n_down, &reply->down, sw_strdup(d->hostname));
     }
@@ -32,17 +25,15 @@ static void add_holder(Swarm__V1__LocateImageReply *reply, uint64_t node,
 /* Rotates the list, so that each request starts with a different node. */
 static void rotate_peers(Swarm__V1__LocateImageReply *r, size_t first)
 {
-    for (; r->n_peer_addrs > 1 && first % r->n_peer_addrs > 0; first--) {
+    for (; first > 0; first--) {
+        const size_t last = r->n_peer_addrs - 1;
         char *address = r->peer_addrs[0];
+        uint64_t node = r->peer_nodes[0];
 
-        memmove(r->peer_addrs, r->peer_addrs + 1, (r->n_peer_addrs - 1) * sizeof(char *));
-        r->peer_addrs[r->n_peer_addrs - 1] = address;
-        if (r->n_peer_nodes == r->n_peer_addrs) {
-            uint64_t node = r->peer_nodes[0];
-
-            memmove(r->peer_nodes, r->peer_nodes + 1, (r->n_peer_nodes - 1) * sizeof(node));
-            r->peer_nodes[r->n_peer_nodes - 1] = node;
-        }
+        memmove(r->peer_addrs, r->peer_addrs + 1, last * sizeof(address));
+        memmove(r->peer_nodes, r->peer_nodes + 1, last * sizeof(node));
+        r->peer_addrs[last] = address;
+        r->peer_nodes[last] = node;
     }
 }
 
@@ -56,11 +47,6 @@ static bool is_trusted_for(const Swarm__V1__Node *n, const char *reference)
     return n->role == SWARM__V1__NODE_ROLE__MANAGER || !is_name(reference);
 }
 
-static bool is_held(const struct dispatcher *d, const char *digest)
-{
-    return image_index_get(d, digest)->n > 0;
-}
-
 /* Takes the newest claim that belongs to a manager or whose image is still on some node. *@out
  * stays "" if there is none. */
 static void find_digest(const struct dispatcher *d, const char *name, char **out)
@@ -68,7 +54,8 @@ static void find_digest(const struct dispatcher *d, const char *name, char **out
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ImageName *row = names_claims(d->names, name);
 
     for (size_t i = 0; i < row->n_claims; i++) {
-        if (!claims_is_orphaned(d->view, row->claims[i]) || is_held(d, row->claims[i]->digest)) {
+        if (!claims_is_orphaned(d->view, row->claims[i]) ||
+            image_index_get(d, row->claims[i]->digest)->n > 0) {
             pb_set_string(out, row->claims[i]->digest);
             return;
         }

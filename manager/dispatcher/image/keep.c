@@ -37,13 +37,6 @@ static void call_free(struct call *c)
     sw_free(c);
 }
 
-static void call_retry(struct call *c, struct inventory_node *node)
-{
-    c->all->n_failed += !c->failed;
-    c->failed = node->postponed = true;
-    node_request_retry(&c->request, RETRY_MS);
-}
-
 static void on_reply(void *arg, const void *message, const struct sw_err *err)
 {
     const Swarm__V1__KeepImagesReply *reply = message;
@@ -57,7 +50,9 @@ static void on_reply(void *arg, const void *message, const struct sw_err *err)
     if (!sw_timer_is_running(c->all->step))
         sw_timer_start(c->all->step, 1);
     if (node != NULL && !valid && !c->outdated && inventory_can_tell(node)) {
-        call_retry(c, node);
+        c->all->n_failed += !c->failed;
+        c->failed = node->postponed = true;
+        node_request_retry(&c->request, RETRY_MS);
         return;
     }
     if (node != NULL)

@@ -10,6 +10,7 @@
 #include "common/log/log.h"
 #include "manager/dispatcher/image/draft.h"
 #include "manager/view/description.h"
+#include "manager/view/each.h"
 #include "proto/pb.h"
 
 #define RETRY_MS 200
@@ -111,9 +112,9 @@ row *names_claims(const struct names *all, const char *name)
     row *r;
     const row *stored = NULL;
 
-    sw_list_each(l, view_list(all->view, VIEW_IMAGE_NAME))
+    view_each(o, all->view, VIEW_IMAGE_NAME)
     {
-        const row *one = sw_list_entry(l, struct view_object, link)->msg;
+        const row *one = o->msg;
 
         if (strcmp(one->name, name) == 0)
             stored = one;
@@ -129,19 +130,6 @@ row *names_claims(const struct names *all, const char *name)
 }
 
 /* ---- writing --------------------------------------------------------------------------------- */
-
-static void draft_all(struct draft *d, struct names *all)
-{
-    draft_init(d, all->view);
-    sw_list_each(l, &all->report)
-    {
-        struct report *t = sw_list_entry(l, struct report, link);
-
-        if (t->unwritten)
-            draft_apply_report(d, &t->who, t->list);
-        t->unwritten = false;
-    }
-}
 
 static void write_again(struct names *all)
 {
@@ -182,7 +170,15 @@ static int propose(struct names *all, struct sw_err *err)
     struct txn *x = txn_new(proposer_keys(all->proposer), sw_now_ns(), proposer_random());
     size_t refused;
 
-    draft_all(&d, all);
+    draft_init(&d, all->view);
+    sw_list_each(l, &all->report)
+    {
+        struct report *t = sw_list_entry(l, struct report, link);
+
+        if (t->unwritten)
+            draft_apply_report(&d, &t->who, t->list);
+        t->unwritten = false;
+    }
     refused = draft_put(&d, NAMES_MAX, x);
     if (refused > 0 && !all->full)
         log_warn("the swarm stores at most %d image names: %zu more exist only on the managers "

@@ -7,6 +7,7 @@
 #include "manager/dispatcher/image/copies.h"
 #include "manager/dispatcher/session.h"
 #include "manager/view/description.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 
 struct image_index *image_index_new(void)
@@ -105,10 +106,8 @@ static struct image_nodes *scan(const struct dispatcher *d, const char *referenc
     sw_list_push_front(&index->entries, &e->link);
     index->n_entries++;
     index->scans++;
-    sw_list_each(l, view_list(d->view, VIEW_NODE))
+    view_each(o, d->view, VIEW_NODE)
     {
-        const struct view_object *o = sw_list_entry(l, struct view_object, link);
-
         update(d, e, o->key, o->msg);
     }
     return e;

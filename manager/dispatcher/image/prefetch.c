@@ -8,6 +8,7 @@
 #include "manager/dispatcher/image/copy_request.h"
 #include "manager/dispatcher/image/failover.h"
 #include "manager/dispatcher/session.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/view/rollout.h"
 #include "manager/view/status.h"
@@ -106,9 +107,9 @@ void prefetch_note(struct prefetch *p, const struct view_change *c)
 /* The tasks are in the order of their creation. A node that has a new one fetches for that. */
 static void find_nodes(struct prefetch *p, struct update *u, const struct view_service *s)
 {
-    sw_list_each(l, &s->tasks)
+    service_each_task(vt, s)
     {
-        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
+        const Swarm__V1__Task *t = vt->t;
 
         p->looks++;
         if (t->spec_version == u->spec_version)

@@ -55,11 +55,6 @@ static bool has_image(const struct pull_queue *all, const Swarm__V1__Node *n, co
     return description_has_image(dispatcher_description(all->dispatcher, n), reference);
 }
 
-static unsigned holders(const struct pull_queue *all, const char *reference)
-{
-    return (unsigned)image_index_get(all->dispatcher, reference)->n_ready;
-}
-
 static void slot_free(struct slot *t)
 {
     if (t->image != NULL)
@@ -105,7 +100,7 @@ static bool settle(struct wanted *w)
 {
     /* The nodes that are pulling the image. Their other tasks share that pull. */
     SW_CLEANUP(sw_map_fini) struct sw_map pulling = { 0 };
-    unsigned have = holders(w->all, w->reference);
+    unsigned have = (unsigned)image_index_get(w->all->dispatcher, w->reference)->n_ready;
     unsigned room = (have > 0 ? have * SERVES : 1) << w->failed;
     unsigned active = 0;
 

@@ -91,16 +91,14 @@ static bool is_released(const struct released_images *released, const char *dige
 /* Return: false if there is no room, in which case the node must keep the image. */
 static bool note_released(struct released_images *released, const char *digest, int64_t now_ns)
 {
-    uint64_t *hashes;
 
     if (now_ns >= released->until_ns)
         released->n = 0;
     if (!is_released(released, digest, now_ns)) {
         if (released->n == RELEASE_PENDING_MAX)
             return false;
-        hashes = sw_realloc(released->hashes, (released->n + 1) * sizeof(*hashes));
-        hashes[released->n++] = hash_of(digest);
-        released->hashes = hashes;
+        released->hashes = sw_realloc(released->hashes, (released->n + 1) * sizeof(uint64_t));
+        released->hashes[released->n++] = hash_of(digest);
     }
     released->until_ns = now_ns + RELEASE_PENDING_S * SW_NS_PER_S;
     return true;
@@ -177,7 +175,6 @@ int release_images(struct dispatcher *d, uint64_t node, const Swarm__V1__Release
         return sw_err_set(err, SW_E_UNAVAILABLE, "the node has no session with this manager");
     if (req->n_images > RELEASE_IMAGES_MAX)
         return sw_err_set(err, SW_E_INVALID, "more than %u images", RELEASE_IMAGES_MAX);
-    sw_map_init(&r.by_reference);
     for (size_t i = 0; i < req->n_images; i++)
         add_image(&r, req->images[i], req);
     if (req->for_prune) {

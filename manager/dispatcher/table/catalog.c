@@ -7,6 +7,7 @@
 #include "manager/dispatcher/assign.h"
 #include "manager/dispatcher/table/catalog_priv.h"
 #include "manager/dispatcher/tables.h"
+#include "manager/view/each.h"
 #include "manager/view/resource/holds.h"
 #include "manager/view/stack/compose.h"
 #include "manager/view/stack/state.h"
@@ -163,7 +164,6 @@ struct catalog_user *catalog_user_get(struct catalog *c, uint64_t key)
     user = sw_calloc(1, sizeof(*user));
     sw_map_set(&c->users, key, user);
     user->key = key;
-    sw_map_init(&user->standalone);
     sw_list_push_back(&c->all_users, &user->link);
     return user;
 }
@@ -434,9 +434,9 @@ static void on_task_change(struct catalog *c, const struct view_change *change)
 /* AssignedTask.egress_held may have changed. */
 static void resend_all_tasks(struct catalog *c)
 {
-    sw_list_each(l, view_list(c->o.view, VIEW_SERVICE))
+    view_each(o, c->o.view, VIEW_SERVICE)
     {
-        catalog_queue_tasks(c, sw_list_entry(l, struct view_object, link)->key, true);
+        catalog_queue_tasks(c, o->key, true);
     }
 }
 
@@ -590,12 +590,6 @@ struct catalog *catalog_new(const struct catalog_options *o)
     sw_list_init(&c->jobs);
     feed_init(&c->nodes, &c->changed);
     feed_init(&c->managers, &c->changed);
-    sw_map_init(&c->networks);
-    sw_map_init(&c->removed);
-    sw_map_init(&c->users);
-    sw_map_init(&c->deploying);
-    sw_map_init(&c->job_by_owner);
-    sw_buf_init(&c->scratch);
     view_cursor_open(&c->build, o->view, stages[0]);
     return c;
 }

@@ -28,7 +28,6 @@ struct feed_checkpoint {
 void feed_init(struct feed *f, struct sw_list *changed)
 {
     *f = (struct feed){ .changed = changed };
-    sw_map_init(&f->by_key);
     sw_list_init(&f->readers);
     sw_list_init(&f->link);
 }

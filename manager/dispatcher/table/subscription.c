@@ -109,14 +109,6 @@ static void want_network(struct subscriptions *all, struct catalog *c,
     follow(all, s, &n->entries);
 }
 
-static void add_gone(Swarm__V1__SessionDown *down, uint64_t key)
-{
-    uint64_t *p = sw_realloc(down->networks_gone, (down->n_networks_gone + 1) * sizeof(*p));
-
-    down->networks_gone = p;
-    p[down->n_networks_gone++] = key;
-}
-
 void subscriptions_update(struct subscriptions *all, struct catalog *c,
                           const struct subscription_needs *needs, Swarm__V1__SessionDown *down)
 {
@@ -130,12 +122,15 @@ void subscriptions_update(struct subscriptions *all, struct catalog *c,
     sw_list_each_safe(l, &all->list)
     {
         struct subscription *s = sw_list_entry(l, struct subscription, link);
+        uint64_t *p;
 
         if (s->wanted) {
             s->wanted = false;
             continue;
         }
-        add_gone(down, s->key);
+        p = sw_realloc(down->networks_gone, (down->n_networks_gone + 1) * sizeof(*p));
+        down->networks_gone = p;
+        p[down->n_networks_gone++] = s->key;
         subscription_free(all, c, s);
     }
 }

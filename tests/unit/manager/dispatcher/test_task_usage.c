@@ -78,7 +78,7 @@ static void queue_of_a_node_that_never_answers_is_bounded(void **state)
     request(10000);
     request(10000);
     assert_int_equal(c->n[0].sampled, 64);
-    assert_int_equal(cluster_session(c, &c->n[0])->usage.n, 4096);
+    assert_int_equal(cluster_session(c, &c->n[0])->usage.queue.n, 4096);
 }
 
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
