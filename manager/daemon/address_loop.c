@@ -1,5 +1,6 @@
-/* SPDX-License-Identifier: Apache-2.0 */
-#include "manager/daemon/address_loop.h"
+/* SPDX-License-Identifier: Apache-2.0
+ * address_loop.c - run the decisions of manager/service/address on the leader, and exchange orders and
+ * reports with the nodes. It runs while there is a floating address. */
 
 #include "common/base/time.h"
 #include "manager/daemon/manager_priv.h"

@@ -37,7 +37,7 @@ static uint64_t leader(void *arg)
     return ((struct manager *)arg)->leader_id;
 }
 
-static struct sw_identity *identity(void *arg)
+struct sw_identity *manager_identity(void *arg)
 {
     return ((struct manager *)arg)->identity;
 }
@@ -162,9 +162,7 @@ void *manager_driver_new(void *manager, struct leader_loop *loop)
     m->driver = driver_new(loop, m->view, m->proposer);
     driver_set_sessions(m->driver, &(struct orchestrator_sessions){ is_connected, m });
     driver_set_usage_source(m->driver, &(struct autoscaler_source){ request_usage, m });
-    manager_replicas_init(m);
-    manager_volume_moves_init(m);
-    manager_volume_needs_init(m);
+    manager_volumes_init(m);
     return m->driver;
 }
 
@@ -175,7 +173,7 @@ void *manager_roles_new(void *manager, struct leader_loop *loop)
                                      .view = m->view,
                                      .proposer = m->proposer,
                                      .consensus = &m->consensus,
-                                     .identity = identity,
+                                     .identity = manager_identity,
                                      .managers = manager_list_managers,
                                      .node_list = node_list,
                                      .data_key = manager_keys_hand_out,
@@ -204,10 +202,10 @@ static int build_core(struct manager *m, struct sw_err *err)
                                     .on_usage = on_usage,
                                     .arg = m };
     struct leader_link_options l = {
-        .loop = m->loop, .identity = identity, .on_up = on_link_up, .arg = m
+        .loop = m->loop, .identity = manager_identity, .on_up = on_link_up, .arg = m
     };
     struct leader_announce_options y = { .loop = m->loop,
-                                         .identity = identity,
+                                         .identity = manager_identity,
                                          .has_session = has_session,
                                          .managers = manager_list_managers,
                                          .arg = m };
@@ -374,11 +372,13 @@ int manager_new(struct manager **out, uv_loop_t *loop, const struct manager_opti
     m->loop = loop;
     m->state_dir = o->state_dir;
     m->run_dir = o->run_dir;
+    m->raft_dir = sw_asprintf("%s/raft", o->state_dir);
     m->on_removed = o->on_removed;
     sw_list_init(&m->observer.link);
     m->turns = sw_turn_queue_new(loop);
     if (sw_dir_make(m->state_dir, 0700, err) < 0 || build_core(m, err) < 0 ||
         build_api(m, err) < 0 || build_metrics(m, err) < 0 || build_control(m, err) < 0) {
+        sw_free(m->raft_dir);
         sw_free(m); /* the process ends: the rest goes with it */
         return err->code;
     }
@@ -498,5 +498,6 @@ void manager_free(struct manager *m)
     sealer_free(m->keys.sealer);
     vault_free(m->keys.secrets);
     sw_buf_fini(&m->outcasts);
+    sw_free(m->raft_dir);
     sw_free(m);
 }

@@ -105,13 +105,6 @@ static int convert(const struct manager *m, bool encrypt, const struct sw_buf *i
     return 0;
 }
 
-static void wipe_buf(struct sw_buf *b)
-{
-    if (b->data != NULL)
-        sw_wipe(b->data, b->len);
-    sw_buf_fini(b);
-}
-
 const Swarm__V1__Alerts *manager_own_webhooks(void *arg)
 {
     return ((struct manager *)arg)->alert_files.webhooks;
@@ -131,7 +124,7 @@ static int load_webhooks(struct manager *m, struct sw_err *err)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__Alerts *webhooks = NULL;
     SW_CLEANUP(sw_buf_fini) struct sw_buf sealed = SW_BUF_INIT;
-    SW_CLEANUP(wipe_buf) struct sw_buf plain = SW_BUF_INIT;
+    SW_CLEANUP(sw_secret_buf_fini) struct sw_buf plain = SW_BUF_INIT;
     SW_CLEANUP(sw_free_ptr) char *path = webhooks_path(m);
     int r = sw_file_read(path, FILE_MAX_BYTES, &sealed, err);
 
@@ -151,7 +144,7 @@ static int flush_webhooks(struct manager *m, struct sw_err *err)
 {
     struct manager_alert_files *f = &m->alert_files;
     SW_CLEANUP(sw_buf_fini) struct sw_buf sealed = SW_BUF_INIT;
-    SW_CLEANUP(wipe_buf) struct sw_buf plain = SW_BUF_INIT;
+    SW_CLEANUP(sw_secret_buf_fini) struct sw_buf plain = SW_BUF_INIT;
     SW_CLEANUP(sw_free_ptr) char *path = NULL;
     int r;
 

@@ -3,6 +3,7 @@
 #include "common/base/time.h"
 #include "manager/daemon/manager_priv.h"
 #include "manager/status/alerts/alerts.h"
+#include "manager/view/each.h"
 #include "manager/view/node/reboot.h"
 #include "manager/view/node_index.h"
 
@@ -18,11 +19,9 @@ static bool expects_no_quorum(struct manager *m, size_t n_members)
 {
     if (n_members != 2 || !manager_is_loaded(m))
         return false;
-    sw_list_each(l, view_managers(m->view))
+    view_each_manager(n, m->view)
     {
-        const Swarm__V1__Node *n = sw_list_entry(l, struct view_node, of_managers)->n;
-
-        if (node_reboot_is_stopping(n) && (int64_t)n->reboot->until_ns > sw_now_ns())
+        if (node_reboot_is_stopping(n->n) && (int64_t)n->n->reboot->until_ns > sw_now_ns())
             return true;
     }
     return false;

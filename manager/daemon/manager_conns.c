@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * manager_conns.c - the connections over which this manager sends requests to a swarmd. */
 #include "manager/daemon/manager_priv.h"
+#include "manager/view/each.h"
 #include "manager/view/node_index.h"
 
 static struct sw_rpc_conn *of_session(void *arg, uint64_t node)
@@ -24,9 +25,8 @@ static struct sw_rpc_conn *other_manager_conn(struct manager *m, uint32_t nth)
     if (!m->leading)
         return NULL;
     self = view_node_by_id(m->view, m->identity->cert.node_id.b);
-    sw_list_each(l, view_managers(m->view))
+    view_each_manager(node, m->view)
     {
-        const struct view_node *node = sw_list_entry(l, struct view_node, of_managers);
         struct sw_rpc_conn *conn = dispatcher_conn(m->dispatcher, node->o->key);
 
         if (conn != NULL && n < SW_ARRAY_LEN(conns) &&

@@ -14,7 +14,7 @@
 
 int manager_file_load(const char *dir, Swarm__V1__ManagerFile **out, struct sw_err *err)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
+    SW_CLEANUP(sw_secret_buf_fini) struct sw_buf b = SW_BUF_INIT;
     char path[512];
     int r;
 
@@ -24,21 +24,16 @@ int manager_file_load(const char *dir, Swarm__V1__ManagerFile **out, struct sw_e
         return sw_err_set(err, SW_E_NOT_FOUND, "%s is missing: this node was no manager", path);
     if (r == 0 && pb_unpack(&swarm__v1__manager_file__descriptor, b.data, b.len, out, err) < 0)
         r = sw_err_set(err, SW_E_CORRUPT, "%s is damaged", path);
-    if (b.data != NULL)
-        sw_wipe(b.data, b.len);
     return r;
 }
 
 int manager_file_save(const char *dir, const Swarm__V1__ManagerFile *f, struct sw_err *err)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
+    SW_CLEANUP(sw_secret_buf_fini) struct sw_buf b = SW_BUF_INIT;
     char path[512];
-    int r;
 
     (void)snprintf(path, sizeof(path), "%s/manager.pb", dir);
     if (pb_pack(f, &b) < 0)
         return sw_err_set(err, -ENOMEM, "save %s", path);
-    r = sw_file_write(path, b.data, b.len, 0600, err);
-    sw_wipe(b.data, b.len);
-    return r;
+    return sw_file_write(path, b.data, b.len, 0600, err);
 }

@@ -23,6 +23,7 @@
 #include "manager/api/control/control.h"
 #include "manager/daemon/manager_members.h"
 #include "manager/daemon/manager_priv.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/batch.h"
 #include "manager/volume/restored.h"
@@ -43,15 +44,13 @@ uint64_t manager_lost_numbers(const struct manager *m)
 int manager_force_new_cluster(struct manager *m, struct sw_err *err)
 {
     struct sw_err ignored;
-    char dir[512];
     int r;
 
-    (void)snprintf(dir, sizeof(dir), "%s/raft", m->state_dir);
     m->file->force_new_cluster = true;
     r = manager_file_save(m->state_dir, m->file, err);
     if (r < 0)
         return r;
-    r = consensus_recover(dir, m->file->raft_id, m->file->advertise_addr, err);
+    r = consensus_recover(m->raft_dir, m->file->raft_id, m->file->advertise_addr, err);
     if (r < 0) {
         m->file->force_new_cluster = false;
         (void)manager_file_save(m->state_dir, m->file, &ignored);
@@ -142,15 +141,13 @@ static void list_lost_managers(const struct manager *m, Swarm__V1__Cluster *edit
 {
     while (edit->n_lost_managers > 0 && now_ns > (int64_t)edit->restored_ns + REPEATED_NS)
         sw_free(edit->lost_managers[--edit->n_lost_managers]);
-    sw_list_each(l, view_list(m->view, VIEW_NODE))
+    view_each_node(n, m->view)
     {
-        const Swarm__V1__Node *n = sw_list_entry(l, struct view_object, link)->msg;
-
-        if (n->role == SWARM__V1__NODE_ROLE__MANAGER && n->description != NULL &&
+        if (n->n->role == SWARM__V1__NODE_ROLE__MANAGER && n->n->description != NULL &&
             edit->n_lost_managers < CONSENSUS_MEMBERS_MAX &&
-            memcmp(n->meta->id.data, m->identity->cert.node_id.b, SW_ID_BYTES) != 0)
+            memcmp(n->n->meta->id.data, m->identity->cert.node_id.b, SW_ID_BYTES) != 0)
             pb_add(&edit->n_lost_managers, &edit->lost_managers,
-                   sw_strdup(n->description->hostname));
+                   sw_strdup(n->n->description->hostname));
     }
 }
 

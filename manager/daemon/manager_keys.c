@@ -26,11 +26,25 @@ static void ignore_result(void *arg, int status, uint64_t index, int result)
     (void)result;
 }
 
-static void announce(struct manager *m, const Swarm__V1__Keyring *before)
+/* Writes *@next to disk and makes it the keyring. On success, *@next is set to the old one. */
+static int commit_ring(struct manager *m, Swarm__V1__Keyring **next, struct sw_err *err)
 {
-    const Swarm__V1__Keyring *now = m->keys.secrets->keyring;
+    Swarm__V1__ManagerSecrets secrets = *m->keys.secrets;
+    Swarm__V1__Keyring *before = secrets.keyring;
+    const Swarm__V1__Keyring *now;
     struct sw_err ignored;
 
+    if (pb_equal(before, *next))
+        return 0;
+    secrets.keyring = *next;
+    if (vault_put(m->file, &secrets, err) < 0 ||
+        manager_file_save(m->state_dir, m->file, err) < 0 ||
+        sealer_learn(m->keys.sealer, *next, err) < 0)
+        return err->code;
+    m->keys.secrets->keyring = *next;
+    m->keys.edition++;
+    *next = before;
+    now = m->keys.secrets->keyring;
     if (!pb_equal(keyring_sealing(before), keyring_sealing(now))) {
         log_info("data key changed generation=%llu",
                  (unsigned long long)keyring_sealing(now)->generation);
@@ -44,25 +58,6 @@ static void announce(struct manager *m, const Swarm__V1__Keyring *before)
         if (m->leading) /* the keyring is only sent ahead of a Raft message, so cause one */
             (void)consensus_barrier(m->consensus, ignore_result, NULL, &ignored);
     }
-}
-
-/* Writes *@next to disk and makes it the keyring. On success, *@next is set to the old one. */
-static int commit_ring(struct manager *m, Swarm__V1__Keyring **next, struct sw_err *err)
-{
-    Swarm__V1__ManagerSecrets secrets = *m->keys.secrets;
-    Swarm__V1__Keyring *before = secrets.keyring;
-
-    if (pb_equal(before, *next))
-        return 0;
-    secrets.keyring = *next;
-    if (vault_put(m->file, &secrets, err) < 0 ||
-        manager_file_save(m->state_dir, m->file, err) < 0 ||
-        sealer_learn(m->keys.sealer, *next, err) < 0)
-        return err->code;
-    m->keys.secrets->keyring = *next;
-    m->keys.edition++;
-    *next = before;
-    announce(m, before);
     manager_keys_update_soon(m, 0);
     return 0;
 }
@@ -230,7 +225,7 @@ int manager_keys_hand_out(void *arg, Swarm__V1__RaftJoinReply *reply)
 
 /* ---- initial keys ---- */
 
-static int begin_with(struct manager *m, const Swarm__V1__Keyring *ring, struct sw_err *err)
+int manager_keys_take(struct manager *m, const Swarm__V1__Keyring *ring, struct sw_err *err)
 {
     vault_free(sw_steal(m->keys.secrets));
     m->keys.locked = false;
@@ -247,12 +242,7 @@ int manager_keys_make(struct manager *m, const Swarm__V1__UnlockKey *lock, struc
         return err->code;
     keyring_commit(ring, lock);
     keyring_show(ring);
-    return begin_with(m, ring, err);
-}
-
-int manager_keys_take(struct manager *m, const Swarm__V1__RaftJoinReply *reply, struct sw_err *err)
-{
-    return begin_with(m, reply->keyring, err);
+    return manager_keys_take(m, ring, err);
 }
 
 int manager_keys_start(struct manager *m, struct sw_err *err)

@@ -2,9 +2,7 @@
  * manager_loops.c - the table of the leader's loops. manager/leader/README.md says how to add one. */
 #include "manager/api/stack/loop.h"
 #include "manager/backup/scheduled/volume_restores.h"
-#include "manager/daemon/address_loop.h"
 #include "manager/daemon/manager_priv.h"
-#include "manager/daemon/observed_loop.h"
 
 static void *stacks_new(void *manager, struct leader_loop *loop)
 {

@@ -5,6 +5,7 @@
 
 #include "common/rpc/node_list.h"
 #include "manager/trust/ca/ca.h"
+#include "manager/view/each.h"
 #include "manager/view/node_index.h"
 
 bool manager_members_is_current(const struct view *view, const Swarm__V1__ManagerFile *file,
@@ -37,10 +38,8 @@ static bool is_news(const struct view *view, const Swarm__V1__ManagerFile *file,
 
 static bool is_taken(const struct view *view, const Swarm__V1__ManagerFile *file, uint64_t raft_id)
 {
-    sw_list_each(l, view_managers(view))
+    view_each_manager(n, view)
     {
-        const struct view_node *n = sw_list_entry(l, struct view_node, of_managers);
-
         if (n->n->manager != NULL && n->n->manager->raft_id == raft_id)
             return true;
     }
@@ -135,10 +134,8 @@ static bool is_lost(const Swarm__V1__Node *n, const uint64_t *members, size_t n_
 const struct view_node *manager_members_lost(const struct view *view, const struct sw_id *self,
                                              const uint64_t *members, size_t n)
 {
-    sw_list_each(l, view_list(view, VIEW_NODE))
+    view_each_node(vn, view)
     {
-        const struct view_node *vn = view_as_node(sw_list_entry(l, struct view_object, link));
-
         if (memcmp(vn->n->meta->id.data, self->b, SW_ID_BYTES) != 0 && is_lost(vn->n, members, n))
             return vn;
     }

@@ -71,6 +71,7 @@ struct manager {
     uv_loop_t *loop;
     const char *state_dir;
     const char *run_dir;
+    char *raft_dir; /* in @state_dir */
     void (*on_removed)(const char *run_dir);
     enum manager_state state;
     bool stopping;
@@ -162,6 +163,8 @@ void *manager_driver_new(void *manager, struct leader_loop *loop);
 void *manager_roles_new(void *manager, struct leader_loop *loop);
 void *manager_backups_new(void *manager, struct leader_loop *loop);
 void *manager_volume_restores_new(void *manager, struct leader_loop *loop);
+/* manager_identity() - for the options of other modules; @arg is the manager. */
+struct sw_identity *manager_identity(void *arg);
 /* manager_read_barrier() - consensus_read_barrier(); @arg is the manager. */
 int manager_read_barrier(void *arg, consensus_done_cb *done, void *done_arg, struct sw_err *err);
 
@@ -221,13 +224,10 @@ void manager_writable_start(struct manager *m);
  * reports it. */
 void manager_writable_failed(struct manager *m, const struct sw_err *err);
 
-/* manager_volume_moves.c */
-/* manager_volume_moves_init() - register SW_TOPIC_VOLUME_MOVES. */
-void manager_volume_moves_init(struct manager *m);
+/* manager_volumes.c */
 
-/* manager_volume_needs.c */
-/* manager_volume_needs_init() - create m->volume_needs, and register SW_TOPIC_VOLUME_NEEDS. */
-void manager_volume_needs_init(struct manager *m);
+/* manager_volumes_init() - create m->volume_needs, and register the topics for volumes. */
+void manager_volumes_init(struct manager *m);
 /* manager_on_find_volumes() - on_call of METHOD_FIND_VOLUMES; @arg is the manager. */
 void manager_on_find_volumes(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg);
 
@@ -247,13 +247,18 @@ int manager_file_save(const char *dir, const Swarm__V1__ManagerFile *f, struct s
 /* manager_migration_new() - the runner of the migration's loop; release it with runner_free(). */
 struct runner *manager_migration_new(struct manager *m);
 
+/* address_loop.c, observed_loop.c */
+
+extern const struct leader_loop_ops address_loop_ops, observed_loop_ops;
+void *address_loop_new(void *manager, struct leader_loop *loop);
+void *observed_loop_new(void *manager, struct leader_loop *loop);
+
 /* manager_keys.c */
 /* manager_keys_make() - generate the keys for a new log in m->file. @lock is the unlock key, or
  * NULL for no autolock. */
 int manager_keys_make(struct manager *m, const Swarm__V1__UnlockKey *lock, struct sw_err *err);
-/* manager_keys_take() - store in m->file the keys that the leader sent with
- * manager_keys_hand_out(). */
-int manager_keys_take(struct manager *m, const Swarm__V1__RaftJoinReply *reply, struct sw_err *err);
+/* manager_keys_take() - store in m->file a copy of @ring, such as that from manager_keys_hand_out(). */
+int manager_keys_take(struct manager *m, const Swarm__V1__Keyring *ring, struct sw_err *err);
 int manager_keys_hand_out(void *arg, Swarm__V1__RaftJoinReply *reply);
 /* manager_keys_start() - call this before Raft is opened and before any of the functions below. A
  * second call does nothing. */
@@ -321,6 +326,8 @@ void manager_on_discover(struct sw_rpc_stream *s, const uint8_t *bytes, size_t l
 size_t manager_raft_members(const struct manager *m, uint64_t ids[CONSENSUS_MEMBERS_MAX]);
 /* manager_raft_member() - the member @raft_id of that configuration; all zeros if there is none. */
 struct consensus_member manager_raft_member(const struct manager *m, uint64_t raft_id);
+/* manager_refuse() - end @s with the error @code and the text @why. */
+void manager_refuse(struct sw_rpc_stream *s, int code, const char *why);
 /* manager_hold_stream() - call @done after a read barrier, which may be at once, unless @s is closed before.
  * @s then has no callbacks. @request: a message for @done, owned; or NULL. */
 typedef void manager_held_cb(struct manager *m, struct sw_rpc_stream *s, bool is_leader,
@@ -343,8 +350,6 @@ bool manager_is_loaded(void *arg);
 
 /* manager_session.c */
 void manager_on_session(struct sw_rpc_stream *stream, void *arg);
-
-/* manager_task_leases.c */
 void manager_on_task_leases(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg);
 
 /* manager_usage.c */
@@ -365,8 +370,5 @@ void manager_cast_out(struct manager *m, const uint8_t *node_id);
 /* manager_judge_again() - cast out whoever would not get the rights now that it was let in with. */
 void manager_judge_again(struct manager *m);
 int manager_serve(struct manager *m, struct sw_err *err); /* listen for nodes and browsers */
-
-/** manager_replicas_init() - pass orders and reports of replicated volumes through the dispatcher. */
-void manager_replicas_init(struct manager *m);
 
 #endif

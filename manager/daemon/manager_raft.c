@@ -14,6 +14,7 @@
 #include "manager/migrate/migrate.h"
 #include "manager/status/problems/monitor.h"
 #include "manager/trust/ca/cert_status.h"
+#include "manager/view/each.h"
 #include "manager/view/node_index.h"
 #include "proto/pb.h"
 
@@ -63,12 +64,10 @@ void manager_on_discover(struct sw_rpc_stream *s, const uint8_t *bytes, size_t l
     }
     for (size_t i = 0; m->discovery != NULL && m->leader_id == 0 && i < req->n_addrs; i++)
         found = discovery_add(m->discovery, req->addrs[i], 0) || found;
-    if (found) {
+    if (found)
         sw_rpc_reply_msg(s, &empty.base);
-        return;
-    }
-    (void)sw_err_set(&err, SW_E_UNAVAILABLE, "no other manager has answered yet");
-    sw_rpc_stream_fail(s, &err);
+    else
+        manager_refuse(s, SW_E_UNAVAILABLE, "no other manager has answered yet");
 }
 
 /* ---- leadership ------------------------------------------------------------------------------ */
@@ -162,53 +161,46 @@ void manager_list_managers(void *arg, size_t *n, Swarm__V1__ManagerPeer ***out)
 {
     const struct manager *m = arg;
 
-    sw_list_each(l, view_managers(m->view))
+    view_each_manager(node, m->view)
     {
-        const Swarm__V1__Node *node = sw_list_entry(l, struct view_node, of_managers)->n;
         Swarm__V1__ManagerPeer *p;
 
-        if (node->manager == NULL)
+        if (node->n->manager == NULL)
             continue;
         p = pb_new(&swarm__v1__manager_peer__descriptor);
-        p->raft_id = node->manager->raft_id;
+        p->raft_id = node->n->manager->raft_id;
         p->leader = p->raft_id == m->leader_id;
-        pb_set_bytes(&p->node_id, node->meta->id.data, SW_ID_BYTES);
-        pb_set_string(&p->addr, node->manager->addr);
+        pb_set_bytes(&p->node_id, node->n->meta->id.data, SW_ID_BYTES);
+        pb_set_string(&p->addr, node->n->manager->addr);
         pb_add(n, out, p);
     }
+}
+
+static void move_members(Swarm__V1__ManagerFile *to, const Swarm__V1__ManagerFile *from)
+{
+    to->members = from->members;
+    to->n_members = from->n_members;
+    to->managers = from->managers;
 }
 
 /* Who is who must be known before the log tells it again: after a restart nothing is applied until
  * the leader has been heard, and the leader is only heard when its node is known as a member. */
 static void keep_members(struct manager *m)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__NodeList *node_list = cert_status_node_list(m->view, true);
-    Swarm__V1__ManagerPeer **list = NULL;
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__ManagerFile *now = pb_new(&swarm__v1__manager_file__descriptor);
+    Swarm__V1__ManagerFile kept = SWARM__V1__MANAGER_FILE__INIT;
     struct sw_err err;
-    size_t n = 0;
-    bool same;
 
-    if (m->file == NULL)
+    now->managers = cert_status_node_list(m->view, true);
+    manager_list_managers(m, &now->n_members, &now->members);
+    for (size_t i = 0; i < now->n_members; i++)
+        now->members[i]->leader = false; /* changes too often to be kept */
+    move_members(&kept, m->file);
+    if (pb_equal(now, &kept))
         return;
-    manager_list_managers(m, &n, &list);
-    same = n == m->file->n_members && pb_equal(node_list, m->file->managers);
-    for (size_t i = 0; i < n; i++) {
-        list[i]->leader = false; /* changes too often to be kept */
-        same = same && pb_equal(list[i], m->file->members[i]);
-    }
-    for (size_t i = 0; !same && i < m->file->n_members; i++)
-        pb_free(m->file->members[i]);
-    for (size_t i = 0; same && i < n; i++)
-        pb_free(list[i]);
-    if (same) {
-        sw_free(list);
-        return;
-    }
-    sw_free(m->file->members);
-    m->file->members = list;
-    m->file->n_members = n;
-    pb_free(m->file->managers);
-    m->file->managers = sw_steal(node_list);
+    move_members(m->file, now);
+    move_members(now, &kept);
     m->file->members_ns = (uint64_t)view_time(m->view);
     if (manager_file_save(m->state_dir, m->file, &err) < 0)
         log_error("%s", err.msg);
@@ -302,11 +294,6 @@ static uint64_t member_of_peer(void *arg, const struct sw_rpc_peer *peer, uint64
     return manager_members_raft_id(m->view, m->file, manager_is_current(m), peer, claimed);
 }
 
-static struct sw_identity *identity(void *arg)
-{
-    return ((struct manager *)arg)->identity;
-}
-
 #define KNOB_MAX 1000000u /* entries: more would keep the whole log in memory for ever */
 
 static unsigned knob(uint64_t n)
@@ -339,8 +326,8 @@ static void on_started(void *arg, const struct sw_err *err)
     for (size_t i = 0; i < m->file->n_members; i++)
         consensus_moved(m->consensus, m->file->members[i]->raft_id, m->file->members[i]->addr);
     raft_peers_attach(m->peers, m->consensus);
-    m->discovery =
-        discovery_new(&(struct discovery_options){ m->loop, identity, on_manager_answer, m });
+    m->discovery = discovery_new(
+        &(struct discovery_options){ m->loop, manager_identity, on_manager_answer, m });
     update_discovery(m);
     manager_raft_configure(m);
     proposer_attach(m->proposer, m->consensus);
@@ -368,26 +355,24 @@ int manager_raft_open(struct manager *m, struct sw_err *err)
     struct raft_peers_options po = {
         .loop = m->loop,
         .member = m->file->raft_id,
-        .identity = identity,
+        .identity = manager_identity,
         .member_of_peer = member_of_peer,
         .preface = manager_keys_preface,
         .on_preface = manager_keys_on_preface,
         .on_revoked = manager_excluded_on_revoked,
         .arg = m,
     };
-    char dir[512];
     int r = manager_keys_start(m, err);
 
     if (r == 0)
         r = raft_peers_new(&m->peers, &po, err);
     if (r < 0)
         return r;
-    (void)snprintf(dir, sizeof(dir), "%s/raft", m->state_dir);
     o.loop = m->loop;
     o.turns = m->turns;
     o.election_ms = ELECTION_MS;
     o.election_max_ms = ELECTION_MAX_MS;
-    o.dir = dir;
+    o.dir = m->raft_dir;
     o.member = m->file->raft_id;
     o.address = m->file->advertise_addr;
     o.fsm = proposer_fsm(m->proposer);

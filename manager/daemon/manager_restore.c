@@ -128,15 +128,13 @@ static int load(struct manager *m, struct sw_err *err)
 
 static int seed(struct manager *m, struct sw_err *err)
 {
-    char dir[512];
-    struct consensus_options o = { .dir = dir,
+    struct consensus_options o = { .dir = m->raft_dir,
                                    .member = m->file->raft_id,
                                    .address = m->file->advertise_addr,
                                    .fsm = proposer_fsm(m->proposer) };
     struct sealer *sealer = sealer_new(&m->identity->cert.cluster_id);
     int r = sealer_learn(sealer, m->keys.secrets->keyring, err);
 
-    (void)snprintf(dir, sizeof(dir), "%s/raft", m->state_dir);
     o.seal = sealer_hooks(sealer);
     if (r == 0)
         r = consensus_seed(&o, view_index(m->view), err);

@@ -16,34 +16,34 @@
 #include "manager/dispatcher/image/holders.h"
 #include "manager/dispatcher/image/relay.h"
 #include "manager/dispatcher/image/release.h"
+#include "manager/view/each.h"
 #include "manager/view/node_index.h"
 #include "proto/pb.h"
 #include "swarm/v1/volume_need.pb-c.h"
 
 #define SWEEP_MS 5000
 
-static void on_raft(struct sw_rpc_stream *s, void *arg)
+static const char no_leader[] =
+    "rpc error: code = Unknown desc = The swarm does not have a leader. It's "
+    "possible that too few managers are online. Make sure more than half of the managers are "
+    "online.";
+
+void manager_refuse(struct sw_rpc_stream *s, int code, const char *why)
 {
-    struct manager *m = arg;
     struct sw_err err;
 
-    if (m->consensus != NULL) {
-        raft_peers_on_open(s, m->peers);
-        return;
-    }
-    (void)sw_err_set(&err, SW_E_UNAVAILABLE, "this manager is still joining");
+    (void)sw_err_set(&err, code, "%s", why);
     sw_rpc_stream_fail(s, &err);
 }
 
-static void refuse_as_follower(struct sw_rpc_stream *s)
+static void on_raft(struct sw_rpc_stream *s, void *arg)
 {
-    struct sw_err err;
+    struct manager *m = arg;
 
-    (void)sw_err_set(&err, SW_E_NO_LEADER,
-                     "rpc error: code = Unknown desc = The swarm does not have a leader. It's "
-                     "possible that too few managers are online. Make sure more than half of the "
-                     "managers are online.");
-    sw_rpc_stream_fail(s, &err);
+    if (m->consensus != NULL)
+        raft_peers_on_open(s, m->peers);
+    else
+        manager_refuse(s, SW_E_UNAVAILABLE, "this manager is still joining");
 }
 
 static void on_api(struct sw_rpc_stream *s, void *arg)
@@ -53,7 +53,7 @@ static void on_api(struct sw_rpc_stream *s, void *arg)
     if (m->leading)
         forward_on_open(s, m->router);
     else
-        refuse_as_follower(s);
+        manager_refuse(s, SW_E_NO_LEADER, no_leader);
 }
 
 static void on_task_api(struct sw_rpc_stream *s, void *arg)
@@ -63,7 +63,7 @@ static void on_task_api(struct sw_rpc_stream *s, void *arg)
     if (m->leading)
         tunnel_serve(s, m->loop, m->router);
     else
-        refuse_as_follower(s);
+        manager_refuse(s, SW_E_NO_LEADER, no_leader);
 }
 
 static void on_read_only_api(struct sw_rpc_stream *s, void *arg)
@@ -73,20 +73,17 @@ static void on_read_only_api(struct sw_rpc_stream *s, void *arg)
     if (m->leading)
         api_on_read_only_stream(s, m->api);
     else
-        refuse_as_follower(s);
+        manager_refuse(s, SW_E_NO_LEADER, no_leader);
 }
 
 static void on_pull_slot(struct sw_rpc_stream *s, void *arg)
 {
     const struct manager *m = arg;
-    struct sw_err err;
 
-    if (m->leading) {
+    if (m->leading)
         pull_queue_on_open(s, m->pull_queue);
-        return;
-    }
-    (void)sw_err_set(&err, SW_E_NO_LEADER, "this manager does not lead");
-    sw_rpc_stream_fail(s, &err);
+    else
+        manager_refuse(s, SW_E_NO_LEADER, "this manager does not lead");
 }
 
 /* Resolves an image name and lists the peers from which to fetch the image. */
@@ -170,16 +167,6 @@ static void on_content(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len
     content_free(reply);
 }
 
-static void on_join(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
-{
-    ca_on_join(s, bytes, len, ((struct manager *)arg)->ca);
-}
-
-static void on_join_forward(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
-{
-    ca_on_join_forward(s, bytes, len, ((struct manager *)arg)->ca);
-}
-
 static void on_renew(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
 {
     struct manager *m = arg;
@@ -195,20 +182,12 @@ static void on_leave(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, 
 {
     struct manager *m = arg;
     const struct view_node *n = view_node_by_id(m->view, sw_rpc_stream_peer(s)->node_id.b);
-    struct sw_err err;
 
     /* The caller has ended its session. If one remains, a clone of its machine may have it. */
-    if (n != NULL && dispatcher_conn(m->dispatcher, n->o->key) != NULL) {
-        (void)sw_err_set(&err, SW_E_UNAVAILABLE, "the node still has a session");
-        sw_rpc_stream_fail(s, &err);
-        return;
-    }
-    ca_on_leave(s, bytes, len, m->ca);
-}
-
-static void on_raft_join(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
-{
-    roles_on_raft_join(s, bytes, len, ((struct manager *)arg)->roles);
+    if (n != NULL && dispatcher_conn(m->dispatcher, n->o->key) != NULL)
+        manager_refuse(s, SW_E_UNAVAILABLE, "the node still has a session");
+    else
+        ca_on_leave(s, bytes, len, m->ca);
 }
 
 static void on_find_leader(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
@@ -249,15 +228,15 @@ static bool is_manager_host(const char *host, void *arg)
 
     if (strcmp(host, "127.0.0.1") == 0)
         return true;
-    sw_list_each(l, view_managers(m->view))
+    view_each_manager(n, m->view)
     {
-        const Swarm__V1__Node *n = sw_list_entry(l, struct view_node, of_managers)->n;
         struct sw_hostport advertised;
         struct sw_err err;
 
-        if (n->status != NULL && strcmp(n->status->addr, host) == 0)
+        if (n->n->status != NULL && strcmp(n->n->status->addr, host) == 0)
             return true;
-        if (n->manager != NULL && sw_hostport_parse(n->manager->addr, 0, &advertised, &err) == 0 &&
+        if (n->n->manager != NULL &&
+            sw_hostport_parse(n->n->manager->addr, 0, &advertised, &err) == 0 &&
             strcmp(advertised.host, host) == 0)
             return true;
     }
@@ -270,9 +249,9 @@ static void fill_methods(struct manager *m)
 {
     const struct sw_rpc_method table[METHODS] = {
         { SWARM__V1__METHOD__METHOD_JOIN, "ca.join", SW_RPC_ANONYMOUS, SW_BIT(SW_RPC_JOIN), NULL,
-          on_join, m },
+          ca_on_join, m->ca },
         { SWARM__V1__METHOD__METHOD_JOIN_FORWARD, "ca.join-forward", SW_RPC_MANAGER, 0, NULL,
-          on_join_forward, m },
+          ca_on_join_forward, m->ca },
         { SWARM__V1__METHOD__METHOD_RENEW, "ca.renew", SW_RPC_MEMBER | SW_RPC_OUTDATED, 0, NULL,
           on_renew, m },
         { SWARM__V1__METHOD__METHOD_LEAVE, "ca.leave", SW_RPC_MEMBER, 0, NULL, on_leave, m },
@@ -297,8 +276,8 @@ static void fill_methods(struct manager *m)
           manager_on_find_volumes, m },
         { SWARM__V1__METHOD__METHOD_RAFT, "raft", SW_RPC_MANAGER | SW_RPC_OUTDATED,
           SW_BIT(SW_RPC_RAFT), on_raft, NULL, m },
-        { SWARM__V1__METHOD__METHOD_RAFT_JOIN, "raft.join", SW_RPC_MANAGER, 0, NULL, on_raft_join,
-          m },
+        { SWARM__V1__METHOD__METHOD_RAFT_JOIN, "raft.join", SW_RPC_MANAGER, 0, NULL,
+          roles_on_raft_join, m->roles },
         { SWARM__V1__METHOD__METHOD_API, "api", SW_RPC_MANAGER, 0, on_api, NULL, m },
         { SWARM__V1__METHOD__METHOD_TASK_API, "api.task", SW_RPC_MANAGER, 0, on_task_api, NULL, m },
         { SWARM__V1__METHOD__METHOD_READ_ONLY_API, "api.read-only", SW_RPC_MEMBER, 0,

@@ -17,6 +17,7 @@
 #include "manager/daemon/manager_members.h"
 #include "manager/daemon/manager_priv.h"
 #include "manager/trust/ca/bootstrap.h"
+#include "manager/view/each.h"
 #include "manager/view/resource/holds.h"
 #include "proto/pb.h"
 
@@ -31,8 +32,7 @@
 
 static void setup_clear(struct manager *m)
 {
-    pb_free(m->setup);
-    m->setup = NULL;
+    pb_free(sw_steal(m->setup));
     m->setup_stream = NULL;
     m->joining = false;
     sw_timer_fini(&m->join_timer);
@@ -142,6 +142,13 @@ static void on_view_commit(void *arg, const struct view *v)
     manager_setup_progress(arg);
 }
 
+static void on_cluster_changed(struct manager *m)
+{
+    manager_raft_configure(m);
+    manager_keys_cluster_changed(m);
+    alerts_changed(m->alerts);
+}
+
 static void on_view_change(void *arg, const struct view *v, const struct view_change *c)
 {
     const Swarm__V1__Node *before = c->kind == VIEW_NODE ? c->before : NULL;
@@ -159,22 +166,16 @@ static void on_view_change(void *arg, const struct view *v, const struct view_ch
     manager_memory_on_change(arg, c);
     if (holds_changed(c))
         alerts_changed(((struct manager *)arg)->alerts);
-    if (c->kind == VIEW_CLUSTER) {
-        manager_raft_configure(arg);
-        manager_keys_cluster_changed(arg);
-        alerts_changed(((struct manager *)arg)->alerts);
-    }
+    if (c->kind == VIEW_CLUSTER)
+        on_cluster_changed(arg);
 }
 
 static void on_view_reset(void *arg, const struct view *v)
 {
-    sw_list_each(l, view_list(v, VIEW_NODE))
-        manager_tell_address(arg, view_as_node(sw_list_entry(l, struct view_object, link))->n);
+    view_each_node(node, v) manager_tell_address(arg, node->n);
     manager_keep_members(arg);
     manager_judge_again(arg); /* which nodes lost rights on the way here, nobody tells */
-    manager_raft_configure(arg);
-    manager_keys_cluster_changed(arg);
-    alerts_changed(((struct manager *)arg)->alerts);
+    on_cluster_changed(arg);
     on_view_commit(arg, v);
 }
 
@@ -201,32 +202,23 @@ static int read_spec(Swarm__V1__Bootstrap *b, struct sw_err *err)
 
 static int bootstrap(struct manager *m, struct sw_err *err)
 {
-    char dir[512];
-    int r;
+    Swarm__V1__Bootstrap *b = m->setup->bootstrap;
 
-    if (m->setup->bootstrap == NULL)
+    if (b == NULL)
         return sw_err_set(err, SW_E_INVALID, "bootstrap without a root");
-    r = read_spec(m->setup->bootstrap, err);
-    if (r < 0)
-        return r;
+    if (read_spec(b, err) < 0)
+        return err->code;
     make_file(m);
-    do
+    while (m->file->raft_id == 0)
         sw_random(&m->file->raft_id, sizeof(m->file->raft_id));
-    while (m->file->raft_id == 0);
-    r = m->setup->bootstrap->spec->autolock ? manager_autolock_first(m, err)
-                                            : manager_keys_make(m, NULL, err);
-    if (r < 0)
-        return r;
-    r = manager_serve(m, err); /* a port in use must be noticed before anything is written */
-    if (r < 0)
-        return r;
-    (void)snprintf(dir, sizeof(dir), "%s/raft", m->state_dir);
-    r = consensus_bootstrap(dir, m->file->raft_id, m->file->advertise_addr, err);
-    if (r == 0)
-        r = manager_file_save(m->state_dir, m->file, err);
-    if (r == 0)
-        r = manager_raft_open(m, err);
-    return r;
+    /* A port in use must be noticed before anything is written. */
+    if ((b->spec->autolock ? manager_autolock_first(m, err) : manager_keys_make(m, NULL, err)) <
+            0 ||
+        manager_serve(m, err) < 0 ||
+        consensus_bootstrap(m->raft_dir, m->file->raft_id, m->file->advertise_addr, err) < 0 ||
+        manager_file_save(m->state_dir, m->file, err) < 0)
+        return err->code;
+    return manager_raft_open(m, err);
 }
 
 /* ---- join ------------------------------------------------------------------------------------ */
@@ -243,7 +235,7 @@ static void join_failed(struct manager *m, const struct sw_err *err)
 static int keep_reply(struct manager *m, const Swarm__V1__RaftJoinReply *r, struct sw_err *err)
 {
     m->file->raft_id = r->raft_id;
-    if (manager_keys_take(m, r, err) < 0)
+    if (manager_keys_take(m, r->keyring, err) < 0)
         return err->code;
     if (r->managers != NULL) {
         m->file->members_ns = r->managers->time_ns;
@@ -382,8 +374,6 @@ static int join(struct manager *m, struct sw_err *err)
 
 static int open_state(struct manager *m, struct sw_err *err)
 {
-    int r = 0;
-
     if (m->setup->listen_addr[0] != '\0')
         pb_set_string(&m->file->listen_addr, m->setup->listen_addr);
     if (m->setup->advertise_addr[0] != '\0' &&
@@ -391,17 +381,14 @@ static int open_state(struct manager *m, struct sw_err *err)
         log_info("this manager has moved from=%s to=%s", m->file->advertise_addr,
                  m->setup->advertise_addr);
         pb_set_string(&m->file->advertise_addr, m->setup->advertise_addr);
-        r = manager_file_save(m->state_dir, m->file, err);
+        if (manager_file_save(m->state_dir, m->file, err) < 0)
+            return err->code;
     }
-    if (r == 0)
-        pb_set_string(&m->file->visualizer_addr, m->setup->visualizer_addr);
-    if (r == 0)
-        r = manager_serve(m, err);
-    if (r == 0 && m->setup->mode == SWARM__V1__MANAGER_SETUP__MODE__FORCE_NEW)
-        r = manager_force_new_cluster(m, err);
-    if (r == 0)
-        r = manager_raft_open(m, err);
-    return r;
+    pb_set_string(&m->file->visualizer_addr, m->setup->visualizer_addr);
+    if (manager_serve(m, err) < 0 || (m->setup->mode == SWARM__V1__MANAGER_SETUP__MODE__FORCE_NEW &&
+                                      manager_force_new_cluster(m, err) < 0))
+        return err->code;
+    return manager_raft_open(m, err);
 }
 
 static void on_report_timer(void *arg)
@@ -455,10 +442,10 @@ static int begin(struct manager *m, struct sw_err *err)
 
     if (r < 0)
         return r;
-    m->observer.on_commit = on_view_commit;
-    m->observer.on_reset = on_view_reset;
-    m->observer.on_change = on_view_change;
-    m->observer.arg = m;
+    m->observer = (struct view_observer){ .on_change = on_view_change,
+                                          .on_commit = on_view_commit,
+                                          .on_reset = on_view_reset,
+                                          .arg = m };
     view_observe(m->view, &m->observer);
     switch (m->setup->mode) {
     case SWARM__V1__MANAGER_SETUP__MODE__BOOTSTRAP:
@@ -482,8 +469,7 @@ void manager_on_setup(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len,
     struct sw_err err;
 
     if (m->state != MANAGER_WAITING) {
-        (void)sw_err_set(&err, SW_E_CONFLICT, "this manager is set up already");
-        sw_rpc_stream_fail(s, &err);
+        manager_refuse(s, SW_E_CONFLICT, "this manager is set up already");
         return;
     }
     if (pb_unpack(&swarm__v1__manager_setup__descriptor, bytes, len, &m->setup, &err) < 0) {

@@ -1,5 +1,6 @@
-/* SPDX-License-Identifier: Apache-2.0 */
-#include "manager/daemon/observed_loop.h"
+/* SPDX-License-Identifier: Apache-2.0
+ * observed_loop.c - run manager/status/problems/observed.h on the leader, with samples from the dispatcher and
+ * from Raft. */
 
 #include "common/base/alloc.h"
 #include "common/base/time.h"
