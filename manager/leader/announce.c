@@ -170,7 +170,7 @@ static void on_round(void *arg)
             break;
         call_address(r, &r->calls[i], address);
     }
-    sw_timer_start(&r->timer, r->last != 0 ? STEP_MS : r->o.every_ms);
+    sw_timer_start(&r->timer, r->last != 0 ? STEP_MS : EVERY_MS);
 }
 
 struct leader_announce *leader_announce_new(const struct leader_announce_options *o)
@@ -178,8 +178,6 @@ struct leader_announce *leader_announce_new(const struct leader_announce_options
     struct leader_announce *r = sw_calloc(1, sizeof(*r));
 
     r->o = *o;
-    if (r->o.every_ms == 0)
-        r->o.every_ms = EVERY_MS;
     for (size_t i = 0; i < CALLS; i++)
         r->calls[i].r = r;
     sw_timer_init(&r->timer, o->loop, on_round, r);
@@ -191,7 +189,7 @@ struct leader_announce *leader_announce_new(const struct leader_announce_options
 
 void leader_announce_start(struct leader_announce *r)
 {
-    sw_timer_start(&r->timer, r->o.every_ms);
+    sw_timer_start(&r->timer, EVERY_MS);
 }
 
 void leader_announce_stop(struct leader_announce *r)

@@ -18,7 +18,6 @@ struct leader_announce; /* opaque */
 struct leader_announce_options {
     struct uv_loop_s *loop; /* borrowed */
     struct view *view;      /* borrowed */
-    uint64_t every_ms;      /* pause between rounds; 0 selects 5000 */
     /** identity() - this node's current identity, borrowed. */
     struct sw_identity *(*identity)(void *arg);
     /** has_session() - true if the node with this key has a session. */
@@ -31,7 +30,7 @@ struct leader_announce_options {
 struct leader_announce *leader_announce_new(const struct leader_announce_options *o);
 void leader_announce_free(struct leader_announce *r); /* NULL is legal */
 /** leader_announce_start() - this manager has become the leader. The first round starts after
- * every_ms. */
+ * five seconds. */
 void leader_announce_start(struct leader_announce *r);
 void leader_announce_stop(struct leader_announce *r);
 

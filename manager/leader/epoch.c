@@ -7,6 +7,7 @@
 #include "common/base/macro.h"
 #include "common/crypto/keys.h"
 #include "common/crypto/secret.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "proto/pb.h"
 
@@ -35,11 +36,9 @@ static bool carries_traffic(const Swarm__V1__Node *n)
 static bool every_node(const struct view *v, bool (*is)(const Swarm__V1__Node *, uint64_t),
                        uint64_t epoch)
 {
-    sw_list_each(l, view_list(v, VIEW_NODE))
+    view_each_node(n, v)
     {
-        const Swarm__V1__Node *n = view_as_node(sw_list_entry(l, struct view_object, link))->n;
-
-        if (carries_traffic(n) && n->n_data_keys > 0 && !is(n, epoch))
+        if (carries_traffic(n->n) && n->n->n_data_keys > 0 && !is(n->n, epoch))
             return false;
     }
     return true;

@@ -206,26 +206,6 @@ bool proposer_may_change_services(const struct proposer *p)
     return p->service_batches > 0;
 }
 
-static void note_service_changes(struct batch *b, const Swarm__V1__Transaction *txn)
-{
-    for (size_t i = 0; !b->changes_services && i < txn->n_changes; i++) {
-        b->changes_services = txn->changes[i]->object_case == SWARM__V1__CHANGE__OBJECT_SERVICE ||
-                              txn->changes[i]->action == SWARM__V1__CHANGE__ACTION__DELETE;
-        b->p->service_batches += b->changes_services;
-    }
-}
-
-static void batch_finish(struct batch *b)
-{
-    if (b->pending > 0 || !b->sealed)
-        return;
-    b->p->service_batches -= b->changes_services;
-    if (b->begun_ns != 0 && b->err.code == 0)
-        sw_histogram_add(b->p->latency, sw_mono_ns() - b->begun_ns);
-    b->done(b->arg, b->index, &b->err);
-    sw_free(b);
-}
-
 static void batch_failed(struct batch *b, const struct sw_err *err)
 {
     if (b->err.code == 0)
@@ -254,7 +234,13 @@ static void on_done(void *arg, int status, uint64_t index, int result)
                                                         : sw_err_name(status));
         batch_failed(b, &err);
     }
-    batch_finish(b);
+    if (b->pending > 0 || !b->sealed)
+        return;
+    b->p->service_batches -= b->changes_services;
+    if (b->begun_ns != 0 && b->err.code == 0)
+        sw_histogram_add(b->p->latency, sw_mono_ns() - b->begun_ns);
+    b->done(b->arg, b->index, &b->err);
+    sw_free(b);
 }
 
 static int too_large(const Swarm__V1__Transaction *txn, size_t bytes, struct sw_err *err)
@@ -298,7 +284,11 @@ static int submit(struct batch *b, const Swarm__V1__Transaction *txn, size_t max
     if (r < 0)
         return r;
     b->pending++;
-    note_service_changes(b, txn);
+    for (size_t i = 0; !b->changes_services && i < txn->n_changes; i++) {
+        b->changes_services = txn->changes[i]->object_case == SWARM__V1__CHANGE__OBJECT_SERVICE ||
+                              txn->changes[i]->action == SWARM__V1__CHANGE__ACTION__DELETE;
+        b->p->service_batches += b->changes_services;
+    }
     return 0;
 }
 

@@ -7,6 +7,7 @@
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/log/log.h"
+#include "manager/view/each.h"
 #include "manager/view/node/reboot.h"
 #include "manager/view/node_index.h"
 #include "manager/view/predicates.h"
@@ -48,8 +49,7 @@ static void write_role(struct view_node *n, Swarm__V1__NodeRole role, struct txn
 
     copy->role = role;
     if (role == SWARM__V1__NODE_ROLE__WORKER) {
-        pb_free(copy->manager);
-        copy->manager = NULL;
+        pb_free(sw_steal(copy->manager));
         if (copy->certificate != NULL)
             copy->certificate->min_serial = copy->certificate->serial + 1;
     }
@@ -107,10 +107,8 @@ static bool is_member(const struct roles *r, uint64_t member)
 
 static struct view_node *node_of_member(const struct roles *r, uint64_t member)
 {
-    sw_list_each(l, view_managers(r->o.view))
+    view_each_manager(n, r->o.view)
     {
-        struct view_node *n = sw_list_entry(l, struct view_node, of_managers);
-
         if (n->n->manager != NULL && n->n->manager->raft_id == member)
             return n;
     }
@@ -194,11 +192,11 @@ static void sweep_abandoned(struct roles *r, struct txn *x)
 static void look(struct roles *r, struct txn *x)
 {
     r->n_members = consensus_members(r->consensus, r->members, CONSENSUS_MEMBERS_MAX);
-    sw_list_each(l, view_managers(r->o.view))
+    view_each_manager(node, r->o.view)
     {
         if (has_begun_change(r, x))
             return;
-        look_at_node(r, sw_list_entry(l, struct view_node, of_managers), x);
+        look_at_node(r, node, x);
     }
     sweep_abandoned(r, x);
     for (size_t i = 0; !has_begun_change(r, x) && i < r->n_members; i++) {

@@ -5,6 +5,7 @@
 
 #include "common/base/alloc.h"
 #include "common/crypto/succession.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "proto/pb.h"
 
@@ -104,9 +105,9 @@ static bool request_renewals(const struct view *v, const Swarm__V1__RootCa *ca, 
     struct batch b = { 0 };
     bool waits = false;
 
-    sw_list_each(l, view_list(v, VIEW_NODE))
+    view_each_node(node, v)
     {
-        const Swarm__V1__Node *n = view_as_node(sw_list_entry(l, struct view_object, link))->n;
+        const Swarm__V1__Node *n = node->n;
 
         if (!rotation_is_behind(ca, n->certificate))
             continue;
@@ -114,9 +115,8 @@ static bool request_renewals(const struct view *v, const Swarm__V1__RootCa *ca, 
         if (node_is_ready(n) && n->certificate->rotate)
             batch_add(&b, n);
     }
-    sw_list_each(l, view_list(v, VIEW_NODE))
+    view_each_node(n, v)
     {
-        const struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
         Swarm__V1__Node *copy;
 
         if (b.nodes >= ROTATION_BATCH || !node_is_ready(n->n) ||

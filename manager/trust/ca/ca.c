@@ -52,8 +52,7 @@ struct grant {
 
 static void grant_free(struct grant *g)
 {
-    if (g != NULL)
-        pb_free(g->renewal);
+    pb_free(g->renewal);
     sw_free(g);
 }
 
@@ -76,6 +75,16 @@ static void detach(struct sw_rpc_stream *s)
     sw_rpc_stream_set_cb(s, NULL, NULL);
 }
 
+/* Return: the state of a request on @s; release it with grant_free(). */
+static struct grant *grant_new(struct ca *ca, struct sw_rpc_stream *s)
+{
+    struct grant *g = sw_malloc(sizeof(*g));
+
+    *g = (struct grant){ .ca = ca, .stream = s, .peer = *sw_rpc_stream_peer(s) };
+    g->node_id = g->peer.node_id; /* admit() gives a joining node its own */
+    return g;
+}
+
 static void refuse(struct sw_rpc_stream *s, const struct sw_err *err)
 {
     log_info("certificate request refused peer=%s: %s", sw_rpc_stream_peer(s)->address, err->msg);
@@ -93,31 +102,11 @@ static void refuse_joiner(struct sw_rpc_stream *s, const struct sw_err *err)
     sw_rpc_token_failed(sw_rpc_stream_conn(s), err);
 }
 
-static int fill_reply(struct grant *g, Swarm__V1__JoinReply *r)
-{
-    const Swarm__V1__Cluster *c = view_cluster(g->ca->o.view);
-
-    r->node_key = g->node_key;
-    r->role = g->cert.role == SW_ROLE_MANAGER ? SWARM__V1__NODE_ROLE__MANAGER
-                                              : SWARM__V1__NODE_ROLE__WORKER;
-    if (c == NULL)
-        return -ENOMEM;
-    pb_set_bytes(&r->certificate, g->cert.bytes, g->cert.len);
-    pb_set_bytes(&r->node_id, g->node_id.b, sizeof(g->node_id.b));
-    pb_set_bytes(&r->cluster_id, c->meta->id.data, c->meta->id.len);
-    cert_status_roots(g->ca->o.view, &r->n_roots, &r->roots, &r->succession);
-    r->data_path_port = c->data_path_port;
-    r->release = c->release; /* only 1.9 reads it */
-    g->ca->o.managers(g->ca->o.arg, &r->n_managers, &r->managers);
-    return 0;
-}
-
 static void on_granted(void *arg, uint64_t index, const struct sw_err *err)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__JoinReply *reply = NULL;
     struct grant *g = arg;
     struct sw_rpc_stream *s = g->stream;
-    struct sw_err local;
     struct sw_err again = *err;
     char id[SW_ID_CHARS + 1];
 
@@ -133,16 +122,23 @@ static void on_granted(void *arg, uint64_t index, const struct sw_err *err)
     } else if (err->code != 0) {
         refuse(s, err);
     } else {
+        const Swarm__V1__Cluster *c = view_cluster(g->ca->o.view);
+
         reply = pb_new(&swarm__v1__join_reply__descriptor);
-        if (fill_reply(g, reply) < 0) {
-            (void)sw_err_set(&local, -ENOMEM, "answer a certificate request");
-            refuse(s, &local);
-        } else {
-            log_info("certificate issued node=%s role=%s serial=%llu", id,
-                     sw_role_name(g->cert.role), (unsigned long long)g->cert.serial);
-            detach(s);
-            sw_rpc_reply_msg(s, &reply->base);
-        }
+        reply->node_key = g->node_key;
+        reply->role = g->cert.role == SW_ROLE_MANAGER ? SWARM__V1__NODE_ROLE__MANAGER
+                                                      : SWARM__V1__NODE_ROLE__WORKER;
+        pb_set_bytes(&reply->certificate, g->cert.bytes, g->cert.len);
+        pb_set_bytes(&reply->node_id, g->node_id.b, sizeof(g->node_id.b));
+        pb_set_bytes(&reply->cluster_id, c->meta->id.data, c->meta->id.len);
+        cert_status_roots(g->ca->o.view, &reply->n_roots, &reply->roots, &reply->succession);
+        reply->data_path_port = c->data_path_port;
+        reply->release = c->release; /* only 1.9 reads it */
+        g->ca->o.managers(g->ca->o.arg, &reply->n_managers, &reply->managers);
+        log_info("certificate issued node=%s role=%s serial=%llu", id, sw_role_name(g->cert.role),
+                 (unsigned long long)g->cert.serial);
+        detach(s);
+        sw_rpc_reply_msg(s, &reply->base);
     }
     grant_free(g);
 }
@@ -247,14 +243,10 @@ static int admit(struct ca *ca, struct grant *g, const Swarm__V1__JoinRequest *r
 static void join(struct ca *ca, struct sw_rpc_stream *s, const Swarm__V1__JoinRequest *req,
                  const char *addr)
 {
-    struct grant *g = sw_calloc(1, sizeof(*g));
+    struct grant *g = grant_new(ca, s);
     struct sw_err err;
-    int r;
 
-    g->ca = ca;
-    g->stream = s;
-    r = admit(ca, g, req, addr, &err);
-    if (r == 0) {
+    if (admit(ca, g, req, addr, &err) == 0) {
         sw_rpc_stream_set_cb(s, &grant_cb, g);
         return;
     }
@@ -281,10 +273,9 @@ static void relay_done(const uint8_t *bytes, size_t len, const struct sw_err *er
 static void relay(struct ca *ca, struct sw_rpc_stream *s, Swarm__V1__JoinRequest *req)
 {
     Swarm__V1__JoinForward fwd = SWARM__V1__JOIN_FORWARD__INIT;
-    struct grant *r = sw_calloc(1, sizeof(*r));
+    struct grant *r = grant_new(ca, s);
     struct sw_err err;
 
-    r->stream = s;
     fwd.request = req;
     fwd.peer_addr = (char *)(uintptr_t)sw_rpc_stream_peer(s)->address;
     if (ca->o.forward(ca->o.arg, SWARM__V1__METHOD__METHOD_JOIN_FORWARD, &fwd.base, relay_done, r,
@@ -377,22 +368,15 @@ static int renew(struct grant *g, struct sw_err *err)
 void ca_on_renew(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
 {
     struct ca *ca = arg;
-    struct grant *g = sw_calloc(1, sizeof(*g));
+    struct grant *g = grant_new(ca, s);
     struct sw_err err;
     int r;
 
-    if (!ca->o.is_leader(ca->o.arg)) {
+    if (!ca->o.is_leader(ca->o.arg))
         r = sw_err_set(&err, SW_E_NO_LEADER, "this manager does not lead");
-    } else {
-        g->ca = ca;
-        g->stream = s;
-        g->node_id = sw_rpc_stream_peer(s)->node_id;
-        g->peer = *sw_rpc_stream_peer(s);
+    else
         r = pb_unpack(&swarm__v1__renew_request__descriptor, bytes, len, &g->renewal, &err);
-        if (r == 0)
-            r = renew(g, &err);
-    }
-    if (r == 0) {
+    if (r == 0 && renew(g, &err) == 0) {
         sw_rpc_stream_set_cb(s, &grant_cb, g);
         return;
     }
@@ -455,14 +439,11 @@ static int withdraw(struct ca *ca, struct grant *g, struct sw_err *err)
 
 void ca_on_leave(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
 {
-    struct grant *g = sw_calloc(1, sizeof(*g));
+    struct grant *g = grant_new(arg, s);
     struct sw_err err;
 
     (void)bytes;
     (void)len;
-    g->ca = arg;
-    g->stream = s;
-    g->node_id = sw_rpc_stream_peer(s)->node_id;
     if (withdraw(arg, g, &err) == 0) {
         sw_rpc_stream_set_cb(s, &grant_cb, g);
         return;

@@ -3,14 +3,15 @@
 
 #include <string.h>
 
+#include "manager/view/each.h"
 #include "manager/view/network/subnets.h"
 #include "manager/view/node_index.h"
 
 static const Swarm__V1__Network *ingress_of(const struct view *v)
 {
-    sw_list_each(l, view_list(v, VIEW_NETWORK))
+    view_each(o, v, VIEW_NETWORK)
     {
-        const Swarm__V1__Network *n = sw_list_entry(l, struct view_object, link)->msg;
+        const Swarm__V1__Network *n = o->msg;
 
         if (n->spec != NULL && n->spec->ingress && n->subnet_len > 0 && n->subnet_len <= 32)
             return n;
@@ -29,10 +30,9 @@ static int check_family(const struct view *v, const char *data_addr, struct sw_e
 {
     const char *other = NULL;
 
-    sw_list_each(l, view_managers(v))
+    view_each_manager(node, v)
     {
-        const Swarm__V1__NodeDescription *d =
-            sw_list_entry(l, struct view_node, of_managers)->n->description;
+        const Swarm__V1__NodeDescription *d = node->n->description;
 
         if (d == NULL || d->data_addr[0] == '\0')
             continue;
