@@ -8,6 +8,7 @@
 #include "manager/backup/data_places/backup_choice.h"
 #include "manager/service/address/address.h"
 #include "manager/service/scheduler/policy/restore_hold.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "manager/volume/batch.h"
@@ -62,18 +63,15 @@ static void convert_service(struct conversion *c, const struct view_object *o)
         c->held |= SW_BIT(HOLD_STORAGE);
     if (mode_is_global(s->s->spec))
         return;
-    sw_list_each(l, &s->tasks)
+    service_each_task(t, s)
     {
-        struct view_task *t = sw_list_entry(l, struct view_task, of_service);
         const struct view_task *other = sw_map_get(&best, t->t->slot + 1);
 
         if (task_is_live(t->t) && (other == NULL || status_state(t->t) >= status_state(other->t)))
             sw_map_set(&best, t->t->slot + 1, t);
     }
-    sw_list_each(l, &s->tasks)
+    service_each_task(t, s)
     {
-        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
-
         if (sw_map_get(&best, t->t->slot + 1) == t)
             recreate_task(c, t->t);
     }
@@ -185,6 +183,7 @@ static void reset_address(struct conversion *c, const Swarm__V1__Resource *r)
     a.was_confirmed = stored->was_confirmed;
     a.interface = stored->interface;
     resource_update(c->txn, r, &a);
+    c->held |= SW_BIT(HOLD_ADDRESSES);
 }
 
 /* The record of the last run is dropped, so every firing since the setup would seem to be missed. */
@@ -201,43 +200,26 @@ static void restart_schedule(struct conversion *c, const Swarm__V1__Resource *r)
     resource_update(c->txn, r, &schedule);
 }
 
-static void drop(struct conversion *c, const Swarm__V1__Resource *r)
-{
-    resource_delete(c->txn, r);
-}
-
-/* Types without a row are kept as they are. */
-static const struct {
-    enum resource_type type;
-    uint32_t held; /* if there is such a resource */
-    void (*convert)(struct conversion *c, const Swarm__V1__Resource *r);
-} resource_types[] = {
-    { RESOURCE_BACKUP_SCHEDULE, 0, restart_schedule },
-    { RESOURCE_BACKUP_STATUS, 0, drop },
-    { RESOURCE_BACKUP_VOLUME, 0, drop },
-    { RESOURCE_VOLUME_RESTORE, 0, drop },
-    { RESOURCE_FLOATING_ADDRESS, SW_BIT(HOLD_ADDRESSES), reset_address },
-};
-
+/* Resources of other types are kept as they are. */
 static void convert_resource(struct conversion *c, const struct view_object *o)
 {
     const Swarm__V1__Resource *r = o->msg;
 
-    for (size_t i = 0; i < SW_ARRAY_LEN(resource_types); i++) {
-        if (resource_types[i].type != r->type)
-            continue;
-        c->held |= resource_types[i].held;
-        if (resource_types[i].convert != NULL)
-            resource_types[i].convert(c, r);
-    }
+    if (r->type == RESOURCE_BACKUP_SCHEDULE)
+        restart_schedule(c, r);
+    else if (r->type == RESOURCE_FLOATING_ADDRESS)
+        reset_address(c, r);
+    else if (r->type == RESOURCE_BACKUP_STATUS || r->type == RESOURCE_BACKUP_VOLUME ||
+             r->type == RESOURCE_VOLUME_RESTORE)
+        resource_delete(c->txn, r);
 }
 
 static void convert_all(struct conversion *c, enum view_kind kind,
                         void (*convert)(struct conversion *c, const struct view_object *o))
 {
-    sw_list_each(l, view_list(c->view, kind))
+    view_each(object, c->view, kind)
     {
-        convert(c, sw_list_entry(l, struct view_object, link));
+        convert(c, object);
         txn_mark(c->txn);
     }
 }
@@ -259,9 +241,9 @@ static uint64_t former_position(const struct conversion *c, uint64_t key)
 static void assert_former_node_is_gone(struct conversion *c, const struct view_object *o)
 {
     assert(txn_is_deleted(c->txn, o->key));
-    sw_list_each(l, &view_as_node(o)->tasks)
+    node_each_task(t, view_as_node(o))
     {
-        const uint64_t key = sw_list_entry(l, struct view_task, of_node)->o->key;
+        const uint64_t key = t->o->key;
         const Swarm__V1__Task *kept = txn_peek(c->txn, key);
 
         assert(txn_is_deleted(c->txn, key) || (kept != NULL && kept->node == 0));

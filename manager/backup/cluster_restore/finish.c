@@ -7,6 +7,7 @@
 #include "manager/backup/cluster_restore/labels.h"
 #include "manager/backup/cluster_restore/mounts.h"
 #include "manager/service/scheduler/policy/restore_hold.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/record.h"
 #include "proto/pb.h"
@@ -18,9 +19,9 @@ static bool service_lacks(const struct view *v, const struct view_service *s,
         return restore_hold_lacks(v, m, s, 0, m->node);
     if (!m->external && volume_users_find(m->users, m->n_users, s->o->name) == NULL)
         return m->mount != NULL && restore_hold_lacks(v, m, s, 1, 0); /* it may read the path */
-    sw_list_each(l, &s->tasks)
+    service_each_task(t, s)
     {
-        if (restore_hold_lacks(v, m, s, sw_list_entry(l, struct view_task, of_service)->t->slot, 0))
+        if (restore_hold_lacks(v, m, s, t->t->slot, 0))
             return true;
     }
     return restore_hold_lacks(v, m, s, s->s->job_status != NULL ? 0 : 1, 0);
@@ -28,9 +29,9 @@ static bool service_lacks(const struct view *v, const struct view_service *s,
 
 static bool is_needed(const struct view *v, const Swarm__V1__MissingVolume *m)
 {
-    sw_list_each(l, view_list(v, VIEW_SERVICE))
+    view_each_service(s, v)
     {
-        if (service_lacks(v, view_as_service(sw_list_entry(l, struct view_object, link)), m))
+        if (service_lacks(v, s, m))
             return true;
     }
     return false;
@@ -63,9 +64,8 @@ static bool has_external(const Swarm__V1__Holds *h, const char *name)
 static void add_global_users(const struct view *v, const Swarm__V1__FormerNode *former,
                              Swarm__V1__MissingVolume *m)
 {
-    sw_list_each(l, view_list(v, VIEW_SERVICE))
+    view_each_service(s, v)
     {
-        const struct view_service *s = view_as_service(sw_list_entry(l, struct view_object, link));
         Swarm__V1__VolumeUser *user;
 
         if (!mode_is_global(s->s->spec) || !restore_mounts_template(s, former, m->name))
@@ -145,9 +145,9 @@ int restore_finish(const struct view *v, uint32_t generation, int64_t now_ns, st
     h = pb_clone(holds_get(v));
     h->held &= ~SW_BIT(HOLD_TASKS);
     move_earlier_holds(r, h);
-    sw_list_each(l, view_list(v, VIEW_NODE))
+    view_each_node(node, v)
     {
-        restore_label_node(v, r, view_as_node(sw_list_entry(l, struct view_object, link)), x);
+        restore_label_node(v, r, node, x);
     }
     for (size_t i = 0; i < r->n_volumes; i++) {
         const Swarm__V1__RestoreVolume *volume = r->volumes[i];

@@ -4,18 +4,10 @@
 #include <string.h>
 
 #include "manager/service/scheduler/constraint.h"
+#include "manager/view/label/list.h"
 #include "proto/pb.h"
 
 #define SSH_LABEL "swarm.ssh" /* it would make "node upgrade" log in to the former machine */
-
-static void add_label(Swarm__V1__Annotations *a, const char *key, const char *value)
-{
-    Swarm__V1__Label *label = pb_new(&swarm__v1__label__descriptor);
-
-    pb_set_string(&label->key, key);
-    pb_set_string(&label->value, value);
-    pb_add(&a->n_labels, &a->labels, label);
-}
 
 /* No constraint can contain "," or "=", so such a value needs only to match none. */
 static void add_value(struct sw_buf *alias, const char *prefix, const char *key, const char *value)
@@ -59,7 +51,8 @@ static void add_alias(Swarm__V1__Node *n, const Swarm__V1__FormerNode *former, c
     for (size_t i = 0; i < former->n_engine_labels; i++)
         add_value(&alias, "engine.labels.", former->engine_labels[i]->key,
                   former->engine_labels[i]->value);
-    add_label(a, view_label(a, key) == NULL ? key : key_by_id, sw_buf_str(&alias));
+    label_list_add(&a->n_labels, &a->labels, view_label(a, key) == NULL ? key : key_by_id,
+                   sw_buf_str(&alias));
 }
 
 static void add_aliases(Swarm__V1__Node *n, const Swarm__V1__FormerNode *former)
@@ -92,7 +85,8 @@ void restore_label_node(const struct view *v, const Swarm__V1__Restore *r,
         for (size_t k = 0; r->nodes[i]->replacement == node->o->key && k < had->n_labels; k++) {
             if (view_label(n->spec->annotations, had->labels[k]->key) == NULL &&
                 strcmp(had->labels[k]->key, SSH_LABEL) != 0 && !is_alias(had->labels[k]))
-                add_label(n->spec->annotations, had->labels[k]->key, had->labels[k]->value);
+                label_list_add(&n->spec->annotations->n_labels, &n->spec->annotations->labels,
+                               had->labels[k]->key, had->labels[k]->value);
         }
     }
     for (size_t i = 0; i < r->n_nodes; i++) {

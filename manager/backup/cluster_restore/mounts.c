@@ -8,6 +8,7 @@
 #include "common/rules/service/volume_name.h"
 #include "manager/backup/cluster_restore/homes.h"
 #include "manager/backup/data_places/data_places.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/view/service_labels.h"
 #include "manager/view/status.h"
@@ -45,10 +46,8 @@ static bool is_last_of_slot(const struct view_task *t)
 {
     if (task_is_live(t->t))
         return true;
-    sw_list_each(l, &t->service->tasks)
+    service_each_task(other, t->service)
     {
-        const struct view_task *other = sw_list_entry(l, struct view_task, of_service);
-
         if (other->t->slot == t->t->slot && other->o->key > t->o->key && other->node != NULL &&
             (t->t->slot != 0 || t->service->s->job_status != NULL || other->node == t->node))
             return false;
@@ -327,10 +326,8 @@ void restore_add_mounts(const struct view *v, const struct view_node *node, Swar
 {
     const struct former f = { v, node, r, index };
 
-    sw_list_each(l, &node->tasks)
+    node_each_task(t, node)
     {
-        const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
-
         if (t->service != NULL)
             add_task(&f, t);
     }

@@ -13,6 +13,7 @@
 #include "manager/backup/cluster_restore/homes.h"
 #include "manager/backup/cluster_restore/mounts.h"
 #include "manager/service/scheduler/constraint.h"
+#include "manager/view/each.h"
 #include "manager/view/node/release.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/record.h"
@@ -129,10 +130,8 @@ static void read_manifest(Swarm__V1__Restore *r, const Swarm__V1__Restore *given
 static int list_machines(struct plan *p, struct sw_err *err)
 {
     p->machines = sw_calloc(view_count(p->view, VIEW_NODE) + 1, sizeof(*p->machines));
-    sw_list_each(l, view_list(p->view, VIEW_NODE))
+    view_each_node(node, p->view)
     {
-        const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
-
         if (volume_node_is_down(node) || node->n->description == NULL)
             return sw_err_set(err, SW_E_PRECONDITION, "node %s is down: start it or remove it",
                               view_node_name(node));
@@ -343,9 +342,8 @@ static void choose_targets(struct plan *p)
         volume->displaced = false;
         pb_set_string(&volume->target_name, name);
     }
-    sw_list_each(l, view_list(p->view, VIEW_SERVICE))
+    view_each_service(s, p->view)
     {
-        const struct view_service *s = view_as_service(sw_list_entry(l, struct view_object, link));
         const Swarm__V1__ContainerSpec *c = s->s->spec->task->container;
 
         for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {

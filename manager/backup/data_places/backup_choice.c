@@ -5,16 +5,12 @@
 #include <string.h>
 
 #include "common/rules/service/backup.h"
+#include "manager/view/each.h"
+#include "manager/view/label/list.h"
 #include "manager/view/predicates.h"
 #include "manager/view/service_labels.h"
 #include "manager/volume/bound_volume.h"
 #include "manager/volume/folder.h"
-
-static const char *label_in(Swarm__V1__Label **labels, size_t n)
-{
-    return view_label(&(Swarm__V1__Annotations){ .labels = labels, .n_labels = n },
-                      SW_LABEL_BACKUP);
-}
 
 static const char *label_at(const Swarm__V1__ServiceSpec *spec, const char *target)
 {
@@ -23,10 +19,11 @@ static const char *label_at(const Swarm__V1__ServiceSpec *spec, const char *targ
 
     for (size_t i = 0; c != NULL && value == NULL && i < c->n_mounts; i++) {
         if (strcmp(c->mounts[i]->target, target) == 0)
-            value = label_in(c->mounts[i]->volume_labels, c->mounts[i]->n_volume_labels);
+            value = label_list_find(c->mounts[i]->volume_labels, c->mounts[i]->n_volume_labels,
+                                    SW_LABEL_BACKUP);
     }
     if (c != NULL && value == NULL)
-        value = label_in(c->labels, c->n_labels);
+        value = label_list_find(c->labels, c->n_labels, SW_LABEL_BACKUP);
     return value != NULL ? value : view_label(spec->annotations, SW_LABEL_BACKUP);
 }
 
@@ -67,11 +64,9 @@ static bool saves_path(const struct view *v, const Swarm__V1__ServiceSpec *spec,
 
 static bool has_slot(const struct view_service *s, Swarm__V1__VolumeUser *user)
 {
-    sw_list_each(l, &s->tasks)
+    service_each_task(t, s)
     {
-        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
-
-        if (volume_users_have(&user, 1, (struct volume_slot){ user->service, t->slot }))
+        if (volume_users_have(&user, 1, (struct volume_slot){ user->service, t->t->slot }))
             return true;
     }
     return mode_replicas(s->s->spec) == 0;

@@ -14,6 +14,7 @@
 #include "common/rules/service/volume_name.h"
 #include "common/template/service.h"
 #include "manager/backup/scheduled/policy/status.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/view/service_labels.h"
 #include "manager/view/status.h"
@@ -363,10 +364,8 @@ static size_t visit_node(struct data_places *list, const struct view *v,
         add_backup(&s, saved->volumes[i]);
     for (size_t i = 0; (m = node_mount_at(node->n, i)) != NULL; i++)
         add_report(&s, m);
-    sw_list_each(l, &node->tasks)
+    node_each_task(t, node)
     {
-        const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
-
         if (t->service != NULL)
             add_task(&s, t);
     }

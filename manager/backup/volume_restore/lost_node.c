@@ -8,6 +8,7 @@
 #include "common/rules/service/backup_mount.h"
 #include "common/rules/shown_text.h"
 #include "manager/backup/volume_restore/restore.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/view/service_labels.h"
 #include "manager/volume/folder.h"
@@ -120,9 +121,8 @@ static void find_unrecorded(const struct search *s)
     SW_CLEANUP(sw_strs_fini) struct sw_strs untied = { 0 };
     bool is_removed = s->is_known;
 
-    sw_list_each(l, view_list(s->v, VIEW_SERVICE))
+    view_each(o, s->v, VIEW_SERVICE)
     {
-        const struct view_object *o = sw_list_entry(l, struct view_object, link);
         const Swarm__V1__ServiceSpec *spec = ((const Swarm__V1__Service *)o->msg)->spec;
         SW_CLEANUP(local_volumes_fini) struct local_volumes data = { 0 };
         bool writes = false;
@@ -135,10 +135,8 @@ static void find_unrecorded(const struct search *s)
         if (writes && !volume_policy_follows(spec) && !mode_is_job(spec))
             sw_strs_add(&untied, spec->annotations->name);
     }
-    sw_list_each(l, view_list(s->v, VIEW_NODE))
+    view_each_node(node, s->v)
     {
-        const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
-
         if (strcmp(view_node_name(node), s->hostname) != 0)
             continue;
         is_removed = false;
@@ -183,9 +181,9 @@ static int find_active(const struct search *s, const Swarm__V1__VolumeRestore *r
 
 static void find_homes(struct search *s, const struct sw_strs *active)
 {
-    sw_list_each(l, view_list(s->v, VIEW_VOLUME))
+    view_each(o, s->v, VIEW_VOLUME)
     {
-        Swarm__V1__Volume *record = sw_list_entry(l, struct view_object, link)->msg;
+        Swarm__V1__Volume *record = o->msg;
         const Swarm__V1__ReplicatedVolume *replicated = replicated_volume_find(s->v, record->name);
         SW_CLEANUP(sw_free_ptr) char *saved_as = NULL;
 
@@ -273,10 +271,8 @@ static int check_node(const struct search *s, struct sw_err *err)
 {
     bool is_known = s->is_known;
 
-    sw_list_each(l, view_list(s->v, VIEW_NODE))
+    view_each_node(node, s->v)
     {
-        const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
-
         if (strcmp(view_node_name(node), s->hostname) != 0)
             continue;
         if (!volume_node_is_down(node))

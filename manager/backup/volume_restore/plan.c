@@ -12,6 +12,7 @@
 #include "manager/backup/volume_restore/restore.h"
 #include "manager/service/scheduler/inspect.h"
 #include "manager/service/scheduler/volume_drain.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/record.h"
@@ -54,11 +55,8 @@ static bool is_planned(const struct plan *p, const char *name)
 static const struct view_node *source_of(const struct plan *p,
                                          const Swarm__V1__ManifestEntry *entry)
 {
-    const struct view_object *o;
-
     assert(entry != NULL); /* empty volumes are added after the node is chosen */
-    o = view_by_id(p->v, VIEW_NODE, entry->node_id);
-    return o != NULL ? view_as_node(o) : NULL;
+    return view_as_node(view_by_id(p->v, VIEW_NODE, entry->node_id));
 }
 
 /* Return: NULL unless @name is a replicated volume whose primary works. */
@@ -188,10 +186,8 @@ static int add_item(struct plan *p, struct item item, struct sw_err *err)
 /* Return: a node that has the volume, or NULL. */
 static const struct view_node *find_holder(const struct plan *p, const char *name)
 {
-    sw_list_each(l, view_list(p->v, VIEW_NODE))
+    view_each_node(node, p->v)
     {
-        const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
-
         if (local_volume_on(node, name) != NULL)
             return node;
     }
@@ -239,9 +235,9 @@ static int check_new_primary(const struct plan *p, const char *name, const struc
             err, SW_E_PRECONDITION,
             "node %s has a copy of volume %s; promote that, or remove the volume first",
             view_node_name(node), name);
-    sw_list_each(l, view_list(p->v, VIEW_SERVICE))
+    view_each_service(service, p->v)
     {
-        const Swarm__V1__Service *s = sw_list_entry(l, struct view_object, link)->msg;
+        const Swarm__V1__Service *s = service->s;
 
         if (mounts_replicated(p->v, s->spec, name) &&
             !volume_drain_allows(s->spec->task, view_node_msg(node)))
@@ -332,10 +328,8 @@ static uint64_t cost_of(const struct view_node *node, const struct sw_strs *serv
     bool has_replica = false, has_group = false;
     uint64_t n = 1;
 
-    sw_list_each(l, &node->tasks)
+    node_each_task(t, node)
     {
-        const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
-
         if (t->service == NULL || !status_wanted(t->t))
             continue;
         n++;
@@ -397,9 +391,8 @@ static int choose_substitute(struct plan *p, struct sw_err *err)
 
     assert(p->items[0].entry != NULL);
     find_users(p, &services, &groups);
-    sw_list_each(l, view_list(p->v, VIEW_NODE))
+    view_each_node(node, p->v)
     {
-        const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
         uint64_t cost = same(p->items[0].entry->hostname, view_node_name(node))
                             ? 0
                             : cost_of(node, &services, &groups);

@@ -9,6 +9,8 @@
 #include "manager/service/scheduler/volume_drain.h"
 #include "manager/storage/check/parts.h"
 #include "manager/view/description.h"
+#include "manager/view/each.h"
+#include "manager/view/label/list.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/policy.h"
@@ -62,10 +64,7 @@ const char *check_node_word(const struct view *v, uint64_t node)
 
 const char *check_stack_of_mount(const Swarm__V1__Mount *m)
 {
-    const Swarm__V1__Annotations labelled = { .labels = m->volume_labels,
-                                              .n_labels = m->n_volume_labels };
-
-    return view_label(&labelled, SW_LABEL_STACK);
+    return label_list_find(m->volume_labels, m->n_volume_labels, SW_LABEL_STACK);
 }
 
 bool check_is_plain(const char *text)
@@ -95,10 +94,8 @@ const struct view_node *check_node_for(const struct view *v, const Swarm__V1__Se
     if (found != NULL && volume_drain_allows(spec->task, found->n))
         return found;
     found = NULL;
-    sw_list_each(l, view_list(v, VIEW_NODE))
+    view_each_node(node, v)
     {
-        const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
-
         found = volume_drain_allows(spec->task, node->n) ? node : found;
         if (!volume_node_is_down(found))
             break;
@@ -169,9 +166,9 @@ static void add_other_services(struct check_cluster *k)
         sw_map_set(&replaced, s->o->key, k);
     k->services =
         sw_realloc(k->services, (k->n + view_count(k->view, VIEW_SERVICE)) * sizeof(*k->services));
-    sw_list_each(l, view_list(k->view, VIEW_SERVICE))
+    view_each_service(service, k->view)
     {
-        s = view_as_service(sw_list_entry(l, struct view_object, link));
+        s = service;
         if (sw_map_get(&replaced, s->o->key) == NULL)
             k->services[k->n++] = (struct check_service){ .spec = s->s->spec, .stored = s };
     }

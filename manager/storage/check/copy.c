@@ -12,6 +12,7 @@
 #include "common/rules/service/container_path.h"
 #include "common/rules/service/volume_name.h"
 #include "manager/storage/check/parts.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/view/revision.h"
 #include "manager/view/stack/stack.h"
@@ -153,10 +154,8 @@ static bool is_of_stack(const Swarm__V1__ServiceSpec *spec, const char *stack)
 
 static void read_stored(struct planner *p)
 {
-    sw_list_each(l, view_list(p->view, VIEW_SERVICE))
+    view_each_service(stored, p->view)
     {
-        const struct view_service *stored =
-            view_as_service(sw_list_entry(l, struct view_object, link));
         const struct check_service s = { .spec = stored->s->spec, .stored = stored };
         const bool is_target = is_of_stack(s.spec, p->c->target);
 
@@ -323,10 +322,8 @@ static const struct view_node *node_with_used_data(const struct view *v, const c
 
     if (replicated != NULL)
         return view_node(v, replicated->config->primary);
-    sw_list_each(l, view_list(v, VIEW_NODE))
+    view_each_node(node, v)
     {
-        const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
-
         if (check_has_data_on(v, node, name) &&
             !check_is_unused_import(v, node, local_volume_on(node, name)))
             return node;
@@ -479,13 +476,11 @@ static const char *foreign_user_of(const struct planner *p, const char *secret)
 {
     const struct view_object *o = view_by_name(p->view, VIEW_SECRET, secret);
 
-    sw_list_each(l, view_list(p->view, VIEW_SERVICE))
+    view_each_service(s, p->view)
     {
-        const Swarm__V1__Service *s = sw_list_entry(l, struct view_object, link)->msg;
-
-        if (o != NULL && !is_of_stack(s->spec, p->c->target) &&
-            revision_ref_to(s->spec->task, o->key).number != 0)
-            return s->spec->annotations->name;
+        if (o != NULL && !is_of_stack(s->s->spec, p->c->target) &&
+            revision_ref_to(s->s->spec->task, o->key).number != 0)
+            return s->s->spec->annotations->name;
     }
     return NULL;
 }

@@ -18,6 +18,8 @@
 #include "common/rules/service/volume_name.h"
 #include "common/template/service.h"
 #include "manager/storage/check/parts.h"
+#include "manager/view/each.h"
+#include "manager/view/label/list.h"
 #include "manager/view/predicates.h"
 #include "manager/view/service_labels.h"
 #include "manager/view/slot_mount.h"
@@ -109,10 +111,8 @@ bool check_is_unused_import(const struct view *v, const struct view_node *node,
 /* Return: the key of a node on which @name is such a volume, or 0. */
 static uint64_t node_with_import(const struct view *v, const char *name)
 {
-    sw_list_each(l, view_list(v, VIEW_NODE))
+    view_each_node(node, v)
     {
-        const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
-
         if (check_is_unused_import(v, node, local_volume_on(node, name)))
             return node->o->key;
     }
@@ -147,10 +147,9 @@ static bool exists(const struct view *v, const char *name)
 {
     if (node_with_data(v, name, NULL) != 0 || replicated_volume_find(v, name) != NULL)
         return true;
-    sw_list_each(l, view_list(v, VIEW_NODE))
+    view_each_node(node, v)
     {
-        const Swarm__V1__NodeVolume *there =
-            local_volume_on(view_as_node(sw_list_entry(l, struct view_object, link)), name);
+        const Swarm__V1__NodeVolume *there = local_volume_on(node, name);
 
         if (there != NULL && (there->content != MOUNT_CONTENT(EMPTY) ||
                               (there->identity != NULL &&
@@ -223,10 +222,7 @@ static const char *subpath_of(const Swarm__V1__Mount *m)
 
 static const char *project_path_of(const Swarm__V1__Mount *m)
 {
-    const Swarm__V1__Annotations labelled = { .labels = m->volume_labels,
-                                              .n_labels = m->n_volume_labels };
-
-    return view_label(&labelled, SW_LABEL_PROJECT_PATH);
+    return label_list_find(m->volume_labels, m->n_volume_labels, SW_LABEL_PROJECT_PATH);
 }
 
 /* Appends the value of a --mount option like @m, but with these members. */
@@ -540,20 +536,19 @@ static bool is_second_stack(const struct check_cluster *k, const struct check_se
 {
     const char *stack = view_label(s->spec->annotations, SW_LABEL_STACK);
 
-    sw_list_each(l, view_list(k->view, VIEW_SERVICE))
+    view_each_service(other, k->view)
     {
-        const Swarm__V1__Service *other = sw_list_entry(l, struct view_object, link)->msg;
-        const char *its_stack = view_label(other->spec->annotations, SW_LABEL_STACK);
+        const char *its_stack = view_label(other->s->spec->annotations, SW_LABEL_STACK);
         const char *key =
-            its_stack != NULL ? suffix_in(its_stack, other->spec->annotations->name) : NULL;
+            its_stack != NULL ? suffix_in(its_stack, other->s->spec->annotations->name) : NULL;
 
         if (its_stack == NULL)
             continue;
         if (strcasecmp(its_stack, former) == 0 ||
             (strcmp(its_stack, stack) == 0
-                 ? other->meta->created_ns < former_used_ns
+                 ? other->s->meta->created_ns < former_used_ns
                  : key != NULL && strcmp(key, suffix_in(stack, s->spec->annotations->name)) == 0 &&
-                       rename_runs_same_program(other->spec, s->spec)))
+                       rename_runs_same_program(other->s->spec, s->spec)))
             return true;
     }
     return false;
@@ -610,9 +605,9 @@ static void add_image_volumes(struct leftovers *all, const struct view *v,
 
 static void read_leftovers(struct leftovers *all, const struct view *v)
 {
-    sw_list_each(l, view_list(v, VIEW_VOLUME))
+    view_each(o, v, VIEW_VOLUME)
     {
-        const Swarm__V1__Volume *record = sw_list_entry(l, struct view_object, link)->msg;
+        const Swarm__V1__Volume *record = o->msg;
 
         for (size_t i = 0; i < record->n_copies; i++)
             add_removed_users(all, v, record->name, record->copies[i]);
@@ -622,16 +617,13 @@ static void read_leftovers(struct leftovers *all, const struct view *v)
     replicated_volume_each(r, v)
     {
         const Swarm__V1__ReplicatedVolume *record = replicated_volume_of(v, r);
-        const Swarm__V1__Annotations labelled = { .labels = record->labels,
-                                                  .n_labels = record->n_labels };
-        const char *stack = view_label(&labelled, SW_LABEL_STACK);
+        const char *stack = label_list_find(record->labels, record->n_labels, SW_LABEL_STACK);
 
         if (stack != NULL)
             add_leftover(all, (struct leftover){ .volume = r->name, .stack = stack });
     }
-    sw_list_each(l, view_list(v, VIEW_NODE))
+    view_each_node(node, v)
     {
-        const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
         const Swarm__V1__NodeDescription *d = node->n->description;
 
         for (size_t i = 0; d != NULL && i < d->n_volumes; i++) {
@@ -767,10 +759,8 @@ void refuse_empty_starts(const struct check_cluster *k)
 
 static bool is_mounted_by_other(const struct data_change *c, const char *name, uint64_t slot)
 {
-    sw_list_each(l, view_list(c->view, VIEW_SERVICE))
+    view_each_service(s, c->view)
     {
-        const struct view_service *s = view_as_service(sw_list_entry(l, struct view_object, link));
-
         if (s != c->service &&
             mounts(&(struct check_service){ .spec = s->s->spec, .stored = s }, name, slot))
             return true;

@@ -12,15 +12,12 @@
 #include "manager/service/scheduler/proposal.h"
 #include "manager/service/scheduler/volume_drain.h"
 #include "manager/storage/check/parts.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "manager/volume/node_mounts.h"
 #include "manager/volume/project.h"
 #include "manager/volume/replicated/record.h"
-
-#define each_node(node, v)                                                                         \
-    for (const struct view_node *node = view_as_node(view_after(v, VIEW_NODE, 0)); node != NULL;   \
-         node = view_as_node(view_after(v, VIEW_NODE, node->o->key)))
 
 /* ---- the node -------------------------------------------------------------------------------- */
 
@@ -78,10 +75,8 @@ static uint64_t rank_of(const struct check_cluster *k, const struct check_group 
     for (size_t i = 0; i < k->deploy->n_specs; i++)
         suits &= !in_same_node_group(g->specs[0], k->services[i].spec) ||
                  allows(k->services[i].spec, node);
-    sw_list_each(l, &node->tasks)
+    node_each_task(t, node)
     {
-        const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
-
         if (status_ended(t->t) || t->service == NULL)
             continue;
         n_tasks++;
@@ -109,7 +104,7 @@ bool check_has_data_on(const struct view *v, const struct view_node *node, const
 
 static char *refuse_data(const struct view *v, const struct data_import *im)
 {
-    each_node(node, v)
+    view_each_node(node, v)
     {
         const char *word = check_node_word(v, node->o->key);
 
@@ -126,9 +121,8 @@ static char *refuse_data(const struct view *v, const struct data_import *im)
 /* What a task wrote during the transfer would be lost. */
 static char *refuse_users(const struct view *v, const char *volume)
 {
-    sw_list_each(l, view_list(v, VIEW_SERVICE))
+    view_each_service(s, v)
     {
-        const struct view_service *s = view_as_service(sw_list_entry(l, struct view_object, link));
         SW_CLEANUP(local_volumes_fini) struct local_volumes data = { 0 };
         const char *name = s->s->spec->annotations->name;
 
@@ -139,7 +133,7 @@ static char *refuse_users(const struct view *v, const char *volume)
                 "the import\n  The deploy creates it again after: swarm service rm %s",
                 name, volume, name);
     }
-    each_node(node, v)
+    view_each_node(node, v)
     {
         if (local_volume_on(node, volume) != NULL && local_volume_is_in_use(v, node, volume))
             return sw_asprintf("a task on %s still mounts volume %s\n  Repeat the deploy when it "
@@ -175,7 +169,7 @@ char *check_choose_node(const struct check_cluster *k, const struct check_group 
         s != NULL && inspect_load(s, k->view) ? proposal_new(s, k->view, g->specs, g->n) : NULL;
     uint64_t best = 0;
 
-    each_node(node, k->view)
+    view_each_node(node, k->view)
     {
         const uint64_t rank = g->n > 0 ? rank_of(k, g, tasks, im->volume, node) : 0;
 

@@ -2,6 +2,7 @@
  * node_removal.c - the current, diverged and only copies on a node that is removed. */
 #include "common/base/alloc.h"
 #include "manager/storage/check/parts.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/policy.h"
@@ -84,10 +85,9 @@ void check_node_removal(const struct data_change *c, struct data_answer *a)
     name_replicated(c, a);
     if (own == NULL)
         return;
-    sw_list_each(l, view_list(v, VIEW_NODE))
+    view_each_node(n, v)
     {
-        const Swarm__V1__NodeDescription *d =
-            view_as_node(sw_list_entry(l, struct view_object, link))->n->description;
+        const Swarm__V1__NodeDescription *d = n->n->description;
 
         for (size_t i = 0; d != NULL && d != own && i < d->n_volumes; i++)
             sw_strmap_set(&r.elsewhere, d->volumes[i]->name, &r);

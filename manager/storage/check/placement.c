@@ -5,6 +5,7 @@
 #include "common/base/alloc.h"
 #include "manager/service/scheduler/volume_drain.h"
 #include "manager/storage/check/parts.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/policy.h"
@@ -15,9 +16,9 @@ static size_t count_allowed_nodes(const struct data_change *c)
 {
     size_t n = 0;
 
-    sw_list_each(l, view_list(c->view, VIEW_NODE))
+    view_each_node(node, c->view)
     {
-        n += volume_drain_allows(c->next->task, sw_list_entry(l, struct view_object, link)->msg);
+        n += volume_drain_allows(c->next->task, node->n);
     }
     return n;
 }
@@ -26,10 +27,8 @@ static size_t count_allowed_nodes(const struct data_change *c)
 
 static bool evicts(const struct data_change *c)
 {
-    sw_list_each(l, &c->service->tasks)
+    service_each_task(t, c->service)
     {
-        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
-
         if (t->node != NULL && task_is_live(t->t) &&
             !volume_drain_allows(c->next->task, t->node->n))
             return true;
@@ -130,9 +129,8 @@ static void warn_of_own_options(const struct data_change *c, const Swarm__V1__Mo
     if (!only_names(c->next, m->source) ||
         only_names(c->service != NULL ? c->service->s->spec : NULL, m->source))
         return;
-    sw_list_each(l, view_list(c->view, VIEW_NODE))
+    view_each_node(node, c->view)
     {
-        const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
         const Swarm__V1__NodeVolume *there = local_volume_on(node, m->source);
 
         if (there == NULL || !there->mounted || folder_is_name(there->folder))

@@ -7,6 +7,7 @@
 #include "common/rules/label.h"
 #include "manager/service/scheduler/volume_drain.h"
 #include "manager/storage/check/parts.h"
+#include "manager/view/each.h"
 #include "manager/volume/bound_volume.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/node_mounts.h"
@@ -20,11 +21,10 @@ static bool can_meet(const struct data_change *c, const Swarm__V1__ServiceSpec *
 {
     if (data_mount_kind(m) == DATA_MOUNT_EXTERNAL)
         return true;
-    sw_list_each(l, view_list(c->view, VIEW_NODE))
+    view_each_node(node, c->view)
     {
-        const Swarm__V1__Node *node = sw_list_entry(l, struct view_object, link)->msg;
-
-        if (volume_drain_allows(c->next->task, node) && volume_drain_allows(other->task, node))
+        if (volume_drain_allows(c->next->task, node->n) &&
+            volume_drain_allows(other->task, node->n))
             return true;
     }
     return false;
@@ -36,9 +36,9 @@ static bool only_reads(const struct view_service *s, const char *path)
     const Swarm__V1__NodeMount *m;
     bool is_known = false;
 
-    sw_list_each(l, &s->tasks)
+    service_each_task(t, s)
     {
-        const struct view_node *node = sw_list_entry(l, struct view_task, of_service)->node;
+        const struct view_node *node = t->node;
 
         for (size_t i = 0; path != NULL && node != NULL && (m = node_mount_at(node->n, i)); i++) {
             if (strcmp(m->host_path, path) != 0 ||
@@ -77,9 +77,8 @@ static void check_mount(const struct data_change *c, const Swarm__V1__Service *n
     const char *stack = view_label(c->next->annotations, SW_LABEL_STACK);
     const char *name = c->next->annotations->name;
 
-    sw_list_each(l, view_list(c->view, VIEW_SERVICE))
+    view_each_service(s, c->view)
     {
-        const struct view_service *s = view_as_service(sw_list_entry(l, struct view_object, link));
         const char *its_stack = view_label(s->s->spec->annotations, SW_LABEL_STACK);
 
         if (s == c->service || !shared_mount_is_written_by(s->s->spec, m) ||
@@ -144,11 +143,10 @@ static const Swarm__V1__Mount *next_like(const Swarm__V1__ServiceSpec *spec,
 
 static bool stack_mounts(const struct view *v, const char *stack, const Swarm__V1__Mount *m)
 {
-    sw_list_each(l, view_list(v, VIEW_SERVICE))
+    view_each_service(s, v)
     {
-        const Swarm__V1__Service *s = sw_list_entry(l, struct view_object, link)->msg;
-        const char *its_stack = next_like(s->spec, m, &(size_t){ 0 }) != NULL
-                                    ? view_label(s->spec->annotations, SW_LABEL_STACK)
+        const char *its_stack = next_like(s->s->spec, m, &(size_t){ 0 }) != NULL
+                                    ? view_label(s->s->spec->annotations, SW_LABEL_STACK)
                                     : NULL;
 
         if (its_stack != NULL && strcmp(its_stack, stack) == 0)

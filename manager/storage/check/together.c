@@ -12,6 +12,7 @@
 #include "common/rules/label.h"
 #include "manager/service/scheduler/volume_drain.h"
 #include "manager/storage/check/parts.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/policy.h"
@@ -212,10 +213,9 @@ static void add_member(struct group *g, struct member m, const char *shared)
 /* True if a node has the volume @name with options such as those of NFS. Each node can then have the same files. */
 static bool is_network_storage(const struct view *v, const char *name)
 {
-    sw_list_each(l, view_list(v, VIEW_NODE))
+    view_each_node(node, v)
     {
-        const Swarm__V1__NodeVolume *there =
-            local_volume_on(view_as_node(sw_list_entry(l, struct view_object, link)), name);
+        const Swarm__V1__NodeVolume *there = local_volume_on(node, name);
 
         if (there != NULL && there->mounted)
             return true;
@@ -364,10 +364,8 @@ static const struct view_node *choose_node(const struct group *g)
             excluder_of(g, node) == NULL)
             best = node;
     }
-    sw_list_each(l, view_list(g->k->view, VIEW_NODE))
+    view_each_node(node, g->k->view)
     {
-        const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
-
         if (best != NULL || excluder_of(g, node) == NULL)
             return best != NULL ? best : node;
     }
@@ -554,9 +552,8 @@ static void put_sharing(struct sw_buf *out, const struct group *g, const struct 
                       view_node_name(node), labels, check_node_word(g->k->view, node->o->key));
         return;
     }
-    sw_list_each(l, view_list(g->k->view, VIEW_NODE))
+    view_each_node(other, g->k->view)
     {
-        const struct view_node *other = view_as_node(sw_list_entry(l, struct view_object, link));
         SW_CLEANUP(sw_free_ptr) char *commands = commands_for(g, other);
 
         if (commands == NULL)
@@ -708,7 +705,6 @@ static void check_services(struct pass *p)
             check_slot(p, &(struct member){ .service = s, .slot = slot });
     }
     sw_map_fini(&p->done);
-    sw_map_init(&p->done);
 }
 
 void refuse_apart(const struct check_cluster *k)

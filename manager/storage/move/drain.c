@@ -14,6 +14,7 @@
 #include "manager/storage/move/loop.h"
 #include "manager/storage/move/record.h"
 #include "manager/storage/move/target.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/record.h"
@@ -126,15 +127,12 @@ static void update_nodes(struct drain_state *d, const struct view *v)
         return;
     d->is_complete = true;
     sw_map_fini(&d->nodes);
-    sw_list_each(l, view_list(v, VIEW_NODE))
+    view_each(o, v, VIEW_NODE)
     {
-        const struct view_object *o = sw_list_entry(l, struct view_object, link);
-
         if (node_is_drained(view_node_msg(view_as_node(o))))
             sw_map_set(&d->nodes, o->key, d);
     }
-    sw_list_each(l, view_list(v, VIEW_VOLUME))
-        add_excluding_nodes(d, v, sw_list_entry(l, struct view_object, link)->msg);
+    view_each(object, v, VIEW_VOLUME) add_excluding_nodes(d, v, object->msg);
 }
 
 bool drain_is_possible(const struct drain_state *d, const struct view *v)
@@ -287,9 +285,8 @@ static bool search(struct move_step *s)
     struct drain_state *d = &s->m->drain;
     size_t position = 0, work = 0;
 
-    sw_list_each(l, view_list(s->view, VIEW_NODE))
+    view_each_node(node, s->view)
     {
-        const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
         SW_CLEANUP(node_search_fini)
         struct node_search n = { .step = s,
                                  .from = { .view = s->view, .node = node, .work = work },

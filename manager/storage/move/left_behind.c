@@ -4,6 +4,7 @@
 #include "common/base/alloc.h"
 #include "manager/storage/move/forecast.h"
 #include "manager/storage/move/plan.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 
 #define NAMED_MAX 5
@@ -103,8 +104,7 @@ void left_behind_describe(const struct view *v, const struct view_node *node, st
     /* A volume is listed once, preferably with a service that writes to it. */
     drain_forecast(&(struct drain_query){
         .view = v, .node = node, .without_targets = true, .visit = add_current, .arg = &s });
-    sw_list_each(l, view_list(v, VIEW_VOLUME))
-        add_former(&s, sw_list_entry(l, struct view_object, link)->msg);
+    view_each(o, v, VIEW_VOLUME) add_former(&s, o->msg);
     append(out, "the drain leaves volumes behind, and their tasks start elsewhere without the data",
            &s.left, "; to avoid that, " LABEL " before a drain");
     append(out, "the drain leaves volumes behind, and their tasks stay pending", &s.awaited,

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "proto/pb.h"
 
@@ -56,10 +57,8 @@ static void add_image(Swarm__V1__VolumeMoveOrder *order, const struct view_task 
 static void add_images(const struct view *v, Swarm__V1__VolumeMoveOrder *order,
                        const Swarm__V1__VolumeMove *move, const struct view_node *source)
 {
-    sw_list_each(l, &source->tasks)
+    node_each_task(t, source)
     {
-        const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
-
         if (order->n_images < IMAGES_MAX && will_follow(v, move, t))
             add_image(order, t);
     }

@@ -9,6 +9,7 @@
 #include "manager/service/scheduler/inspect.h"
 #include "manager/service/scheduler/volume_drain.h"
 #include "manager/view/description.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/view/rollout.h"
 #include "manager/view/status.h"
@@ -136,9 +137,8 @@ static void find_users(struct move_source *from)
 {
     struct volume_unreported unreported = { .is_stale = true };
 
-    sw_list_each(l, &from->node->tasks)
+    node_each_task(t, from->node)
     {
-        const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
         struct move_user *u = is_user(from, t) ? add_user(from, t->service, t) : NULL;
 
         if (u == NULL)

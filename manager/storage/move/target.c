@@ -4,6 +4,7 @@
 #include "common/base/macro.h"
 #include "manager/service/scheduler/constraint.h"
 #include "manager/service/scheduler/inspect.h"
+#include "manager/view/each.h"
 #include "manager/view/node/reboot.h"
 #include "manager/view/predicates.h"
 
@@ -95,9 +96,8 @@ static int choose_node(const struct move_plan *p, struct scheduler *scheduler,
     parse_constraints(p, &constraints); /* to skip most nodes of a large cluster cheaply */
     p->from->work += view_count(p->view, VIEW_NODE) / MATCHES_PER_WORK;
     (void)sw_err_set(err, SW_E_PRECONDITION, "no other node is active");
-    sw_list_each(l, view_list(p->view, VIEW_NODE))
+    view_each_node(node, p->view)
     {
-        const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
         struct sw_err why;
 
         if (node == p->source || !node_is_ready(view_node_msg(node)) ||

@@ -6,6 +6,7 @@
 #include "common/base/alloc.h"
 #include "manager/service/scheduler/inspect.h"
 #include "manager/storage/replication/loop.h"
+#include "manager/view/each.h"
 #include "manager/view/node/reboot.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/policy.h"
@@ -276,9 +277,9 @@ bool choose_none_is_supported(const struct review *w)
 {
     bool found = false;
 
-    sw_list_each(l, view_list(w->r->view, VIEW_NODE))
+    view_each(o, w->r->view, VIEW_NODE)
     {
-        const uint64_t node = sw_list_entry(l, struct view_object, link)->key;
+        const uint64_t node = o->key;
         const Swarm__V1__ReplicaReports *reports = replicator_reports(w->r, node);
 
         if (!choose_allows(w, node))
@@ -298,9 +299,8 @@ uint64_t choose_node(struct review *w, uint64_t other)
     struct sw_err err;
 
     sw_buf_clear(&w->why);
-    sw_list_each(l, view_list(w->r->view, VIEW_NODE))
+    view_each_node(n, w->r->view)
     {
-        const struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
         uint64_t own_rank;
 
         if (n->o->key == other || replicated_volume_is_member(w->record, n->o->key))

@@ -6,6 +6,7 @@
 #include "manager/volume/replicated/conversion.h"
 #include "common/base/alloc.h"
 #include "manager/storage/replication/loop.h"
+#include "manager/view/each.h"
 
 #define FAILING_NS      (30 * SW_NS_PER_S) /* a node repeats a failed step several times meanwhile */
 #define FAILURE_KEPT_NS (3600 * SW_NS_PER_S) /* how long the failure is a problem */
@@ -41,9 +42,9 @@ static char *failure_of(const struct review *w)
 /* The services are converted from what the view has. */
 static bool changes_services(const struct view *v, const struct txn *x)
 {
-    sw_list_each(l, view_list(v, VIEW_SERVICE))
+    view_each(o, v, VIEW_SERVICE)
     {
-        uint64_t key = sw_list_entry(l, struct view_object, link)->key;
+        uint64_t key = o->key;
 
         if (txn_peek(x, key) != NULL || txn_is_deleted(x, key))
             return true;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "manager/storage/replication/loop.h"
+#include "manager/view/each.h"
 #include "manager/view/node/reboot.h"
 #include "manager/view/predicates.h"
 #include "manager/view/resource/holds.h"
@@ -97,10 +98,8 @@ static uint64_t group_primary(const struct review *w)
 
 const struct view_node *plan_silent_node(const struct replicator *r)
 {
-    sw_list_each(l, view_list(r->view, VIEW_NODE))
+    view_each_node(n, r->view)
     {
-        const struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
-
         if (node_is_ready(n->n) && replicator_reports(r, n->o->key) == NULL)
             return n;
     }

@@ -4,6 +4,7 @@
 
 #include "manager/service/scheduler/inspect.h"
 #include "manager/storage/replication/loop.h"
+#include "manager/view/each.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/record.h"
 #include "manager/volume/replicated/tasks.h"
@@ -80,7 +81,7 @@ static void forget(struct replicator *r, struct tracked_volume *volume)
 static void add_users_of(struct replicator *r, const struct view_service *s)
 {
     users_add_service(r, s);
-    sw_list_each(l, &s->tasks) users_add_task(r, sw_list_entry(l, struct view_task, of_service));
+    service_each_task(t, s) users_add_task(r, t);
 }
 
 void replicator_start(struct replicator *r, struct scheduler *scheduler)
@@ -88,9 +89,8 @@ void replicator_start(struct replicator *r, struct scheduler *scheduler)
     r->scheduler = scheduler;
     r->unreported = (struct volume_unreported){ .is_stale = true };
     replicated_volume_each(stored, r->view)(void) replicator_track(r, stored->name);
-    sw_list_each(l, view_list(r->view, VIEW_SERVICE))
+    view_each_service(s, r->view)
     {
-        const struct view_service *s = view_as_service(sw_list_entry(l, struct view_object, link));
         bool mounts = replicated_mounts_any(s->s->spec->task);
 
         for (size_t i = 0; i < s->s->n_history; i++)

@@ -8,6 +8,7 @@
 #include "common/base/alloc.h"
 #include "manager/service/scheduler/constraint.h"
 #include "manager/storage/replication/loop.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "proto/pb.h"
 
@@ -71,10 +72,8 @@ static void warn_of_choice(const struct review *w, const Swarm__V1__Placement *p
 
     if (p != NULL && constraint_parse(p->constraints, p->n_constraints, &set, &ignored) < 0)
         return;
-    sw_list_each(l, view_list(w->r->view, VIEW_NODE))
+    view_each_node(n, w->r->view)
     {
-        const struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
-
         if (n->o->key == primary || !constraint_match(&set, n->n) ||
             choose_check(w, n->o->key, &ignored) < 0)
             continue;

@@ -9,6 +9,7 @@
 #include "common/rules/task_status.h"
 #include "manager/storage/replication/loop.h"
 #include "manager/storage/replication/request.h"
+#include "manager/view/each.h"
 #include "manager/view/node/release.h"
 #include "manager/view/predicates.h"
 #include "manager/view/resource/holds.h"
@@ -139,9 +140,9 @@ static uint32_t free_port(const struct view *v)
 /* Adds the nodes that report a copy, and drops those that are known to have none. */
 static void update_former(const struct replicator *r, Swarm__V1__ReplicatedVolume *record)
 {
-    sw_list_each(l, view_list(r->view, VIEW_NODE))
+    view_each(o, r->view, VIEW_NODE)
     {
-        uint64_t node = sw_list_entry(l, struct view_object, link)->key;
+        uint64_t node = o->key;
         const Swarm__V1__ReplicaReport *copy = replicator_copy(r, node, record->id);
 
         if (copy != NULL && !replicated_volume_is_member(record, copy->node))
@@ -231,10 +232,8 @@ static void adopt_orphan(struct review *w)
 /* A node that has not connected since the restore still has the description from the backup. */
 static bool is_listed_since_restore(const struct view *v, const char *name)
 {
-    sw_list_each(l, view_list(v, VIEW_NODE))
+    view_each_node(n, v)
     {
-        const struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
-
         if (local_volume_on(n, name) != NULL && n->n->status != NULL &&
             n->n->status->restored_ns == view_cluster(v)->restored_ns)
             return true;
@@ -271,9 +270,8 @@ static bool follow_rejoin(const struct review *w, uint64_t *member)
 
     if (*member == 0 || !volume_node_is_down(old))
         return false;
-    sw_list_each(l, view_list(w->r->view, VIEW_NODE))
+    view_each_node(n, w->r->view)
     {
-        const struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
         const Swarm__V1__ReplicaReport *copy = replicator_copy(w->r, n->o->key, w->record->id);
 
         /* A clone of the machine's disk has another hostname, or an earlier pairing. */

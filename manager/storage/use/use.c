@@ -7,6 +7,7 @@
 
 #include "common/base/macro.h"
 #include "manager/service/scheduler/volume_drain.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/decide.h"
 #include "manager/volume/edit.h"
@@ -38,9 +39,8 @@ static Swarm__V1__Volume *open_record(struct use *u, const char *name)
 
     if (record->n_copies > 0)
         return record;
-    sw_list_each(l, view_list(u->batch.view, VIEW_NODE))
+    view_each_node(node, u->batch.view)
     {
-        const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
         const Swarm__V1__NodeVolume *reported = local_volume_on(node, name);
 
         if (reported != NULL && !reported->mounted)
@@ -288,9 +288,9 @@ static const struct view_task *find_homeless(const struct view *v, const Swarm__
         if (record->copies[i]->n_users > 0 && has_left(record->copies[i], target))
             return NULL;
     }
-    sw_list_each(l, view_list(v, VIEW_TASK))
+    view_each(o, v, VIEW_TASK)
     {
-        const struct view_task *t = view_as_task(sw_list_entry(l, struct view_object, link));
+        const struct view_task *t = view_as_task(o);
 
         if (t->t->node != 0 || !task_is_live(t->t) || t->service == NULL ||
             !volume_policy_follows(t->service->s->spec))

@@ -11,6 +11,7 @@
 #include "common/rules/settings/settings.h"
 #include "common/rules/shown_text.h"
 #include "manager/backup/scheduled/policy/status.h"
+#include "manager/view/each.h"
 #include "manager/view/resource/resource.h"
 #include "manager/volume/local_volume.h"
 #include "proto/pb.h"
@@ -68,8 +69,8 @@ static void replace_volumes(const struct view *v, const Swarm__V1__Manifest *man
             resource_delete(x, r);
         txn_mark(x);
     }
-    for (const struct view_object *o = view_after(v, VIEW_NODE, 0); o != NULL;
-         o = view_after(v, VIEW_NODE, o->key)) {
+    view_each(o, v, VIEW_NODE)
+    {
         node = sw_strmap_get(&nodes, o->id);
         if (node != NULL)
             resource_put(x, v, RESOURCE_BACKUP_VOLUME, o->id, node);
