@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * job_mode.h - the job mode that the label swarm.cron implies in a stack file.
  *
- * The managers apply the same rule (manager/api/service/job_mode.h). The client needs it to compare a
+ * The managers apply the same rule (manager/api/service/posted.h). The client needs it to compare a
  * file with a service. */
 #ifndef SWARM_CLI_SPEC_JOB_MODE_H
 #define SWARM_CLI_SPEC_JOB_MODE_H

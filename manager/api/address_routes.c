@@ -147,5 +147,5 @@ const struct http_route api_address_routes[] = {
     { "GET", "/addresses/{address}", inspect, HTTP_BODY_WHOLE, 0 },
     { "POST", "/addresses/{address}/move", move, HTTP_BODY_WHOLE, 0 },
     { "DELETE", "/addresses/{address}", remove_address, HTTP_BODY_WHOLE, 0 },
+    {},
 };
-const size_t api_address_routes_n = SW_ARRAY_LEN(api_address_routes);

@@ -166,5 +166,5 @@ const struct http_route api_alert_routes[] = {
     { "POST", "/alerts/create", create, HTTP_BODY_WHOLE, 0 },
     { "POST", "/alerts/{name}/test", test, HTTP_BODY_WHOLE, 0 },
     { "DELETE", "/alerts/{name}", remove_webhook, HTTP_BODY_WHOLE, 0 },
+    {},
 };
-const size_t api_alert_routes_n = SW_ARRAY_LEN(api_alert_routes);

@@ -11,10 +11,8 @@
 #include "common/io/timer.h"
 #include "common/rules/shown_text.h"
 #include "manager/api/api_priv.h"
-#include "manager/api/backup/routes.h"
 #include "manager/api/barrier.h"
 #include "manager/api/forward.h"
-#include "manager/api/object_name.h"
 #include "manager/api/read_only/read_only.h"
 #include "manager/api/response_watch.h"
 #include "manager/api/service/zones.h"
@@ -22,11 +20,6 @@
 #include "manager/api/stack/judge.h"
 #include "manager/api/stack/routes.h"
 #include "manager/api/stack/watch.h"
-#include "manager/api/volume/backup_routes.h"
-#include "manager/api/volume/move_routes.h"
-#include "manager/api/volume/replicated_routes.h"
-#include "manager/api/volume/restore_routes.h"
-#include "manager/api/volume/volume_routes.h"
 #include "manager/status/why/why.h"
 #include "proto/pb.h"
 
@@ -110,40 +103,42 @@ void api_put_off(struct api *a, struct http_request *req, const struct sw_err *e
         http_reply_err(req, err);
 }
 
+/* The first route that matches a request is used. */
+static const struct http_route *const tables[] = {
+    api_service_routes,       api_history_routes,        api_stack_read_routes,
+    api_stack_write_routes,   api_task_routes,           api_volume_move_routes,
+    api_replicated_routes,    api_volume_restore_routes, api_node_routes,
+    api_network_routes,       api_swarm_routes,          api_https_routes,
+    api_problem_routes,       api_alert_routes,          api_address_routes,
+    api_restore_routes,       api_certificate_routes,    api_secret_routes,
+    api_task_access_routes,   api_backup_routes,         api_volume_routes,
+    api_volume_backup_routes,
+};
+
 int api_add_routes(struct api *a, struct http_router *router, struct sw_err *err)
 {
-    const struct {
-        const struct http_route *routes;
-        size_t n;
-    } tables[] = {
-        { api_service_routes, api_service_routes_n },
-        { api_history_routes, api_history_routes_n },
-        { api_stack_read_routes, api_stack_read_routes_n },
-        { api_stack_write_routes, api_stack_write_routes_n },
-        { api_task_routes, api_task_routes_n },
-        { api_volume_move_routes, api_volume_move_routes_n },
-        { api_replicated_routes, api_replicated_routes_n },
-        { api_volume_restore_routes, api_volume_restore_routes_n },
-        { api_node_routes, api_node_routes_n },
-        { api_network_routes, api_network_routes_n },
-        { api_swarm_routes, api_swarm_routes_n },
-        { api_https_routes, api_https_routes_n },
-        { api_problem_routes, api_problem_routes_n },
-        { api_alert_routes, api_alert_routes_n },
-        { api_address_routes, api_address_routes_n },
-        { api_restore_routes, api_restore_routes_n },
-        { api_certificate_routes, api_certificate_routes_n },
-        { api_secret_routes, api_secret_routes_n },
-        { api_task_access_routes, api_task_access_routes_n },
-        { api_backup_routes, api_backup_routes_n },
-        { api_volume_routes, api_volume_routes_n },
-        { api_volume_backup_routes, api_volume_backup_routes_n },
-    };
     int r = response_watch_add_route(a, router, err);
 
-    for (size_t i = 0; r == 0 && i < SW_ARRAY_LEN(tables); i++)
-        r = http_router_add(router, tables[i].routes, tables[i].n, a, err);
+    for (size_t i = 0; r == 0 && i < SW_ARRAY_LEN(tables); i++) {
+        size_t n = 0;
+
+        while (tables[i][n].method != NULL)
+            n++;
+        r = http_router_add(router, tables[i], n, a, err);
+    }
     return r;
+}
+
+int api_add_get_route(struct api *a, struct http_router *router, const char *pattern,
+                      struct sw_err *err)
+{
+    for (size_t i = 0; i < SW_ARRAY_LEN(tables); i++) {
+        for (const struct http_route *r = tables[i]; r->method != NULL; r++) {
+            if (strcmp(r->method, "GET") == 0 && strcmp(r->pattern, pattern) == 0)
+                return http_router_add(router, r, 1, a, err);
+        }
+    }
+    return sw_err_set(err, SW_E_INTERNAL, "there is no route GET %s", pattern);
 }
 
 enum api_lock api_lock_state(const struct api *a)
@@ -219,6 +214,20 @@ bool api_enter_reading(struct api *a, struct http_request *req)
         return false;
     http_set_header(req, "Warning", DOCKER_STALE_WARNING);
     return true;
+}
+
+void api_report_name(struct http_request *req, const Swarm__V1__Annotations *annotations)
+{
+    http_set_object_name(req, annotations != NULL ? annotations->name : NULL);
+}
+
+void api_report_name_of_id(const struct api *a, struct http_request *req, enum view_kind kind)
+{
+    struct view_object *o;
+    struct sw_err ignored;
+
+    if (view_find(a->view, kind, http_arg(req, "id"), &o, &ignored) == 0)
+        api_report_name(req, view_annotations(kind, o->msg));
 }
 
 struct view_object *api_find(struct api *a, struct http_request *req, enum view_kind kind)

@@ -8,6 +8,7 @@
 #include "common/base/ip.h"
 #include "common/http/docker.h"
 #include "common/http/logs.h"
+#include "common/http/object_name.h"
 #include "manager/api/api.h"
 #include "manager/api/codec/spec_codec.h"
 #include "manager/api/codec/task_json.h"
@@ -153,42 +154,39 @@ void api_events_stop(struct api_events *e); /* disconnects all subscribers */
 void api_events_free(struct api_events *e); /* NULL is legal */
 http_handler api_on_events;                 /* GET /events; its arg is the struct api */
 
-/* ---- data paths (node_ping.c) ---------------------------------------------------------------- */
+/* ---- routes ---------------------------------------------------------------------------------- */
 
-http_handler api_on_node_ping; /* POST /nodes/{id}/ping; its arg is the struct api */
+/* Each table ends with an empty row. The argument of all handlers is the struct api. */
+extern const struct http_route api_address_routes[], api_alert_routes[], api_backup_routes[],
+    api_certificate_routes[], api_history_routes[], api_https_routes[], api_network_routes[],
+    api_node_routes[], api_problem_routes[], api_replicated_routes[], api_restore_routes[],
+    api_secret_routes[], api_service_routes[], api_stack_read_routes[], api_stack_write_routes[],
+    api_swarm_routes[], api_task_access_routes[], api_task_routes[], api_volume_backup_routes[],
+    api_volume_move_routes[], api_volume_restore_routes[], api_volume_routes[];
+/** api_add_get_route() - add the one route GET @pattern to @router. The whole pattern is compared, so
+ * /services/{id} does not also add a route such as /services/summary. Return: as http_router_add(). */
+int api_add_get_route(struct api *a, struct http_router *router, const char *pattern,
+                      struct sw_err *err);
 
-/* ---- tables of routes ------------------------------------------------------------------------ */
+/* The handlers that are not in the file of their table. */
+http_handler api_on_backup_new_key, api_on_backup_setup, api_on_node_df, api_on_node_diagnose,
+    api_on_node_ping, api_on_node_prune, api_on_node_reboot_end, api_on_node_reboot_plan,
+    api_on_one_off, api_on_send_capture, api_on_status, api_on_verdict, api_on_volume_copies,
+    stack_on_folder;
 
-extern const struct http_route api_https_routes[];
-extern const size_t api_https_routes_n;
 /** api_https_updating_proxy() - the hostname of a node whose proxy has not confirmed the routes. Borrowed; NULL if
  * there is none. */
 const char *api_https_updating_proxy(const struct api *a);
-/** api_list_https_routes() - the handler of GET /routes. */
-void api_list_https_routes(struct http_request *req, void *arg);
-extern const struct http_route api_problem_routes[];
-extern const size_t api_problem_routes_n;
-extern const struct http_route api_alert_routes[];
-extern const size_t api_alert_routes_n;
-extern const struct http_route api_certificate_routes[];
-extern const size_t api_certificate_routes_n;
-extern const struct http_route api_address_routes[];
-extern const size_t api_address_routes_n;
-extern const struct http_route api_restore_routes[];
-extern const size_t api_restore_routes_n;
-
 /** api_no_leader() - the error while there is no leader. It names a manager that is too old. */
 struct sw_err api_no_leader(const struct api *a);
 
-extern const struct http_route api_service_routes[], api_task_routes[], api_node_routes[],
-    api_network_routes[], api_swarm_routes[], api_secret_routes[];
-extern const size_t api_service_routes_n, api_task_routes_n, api_node_routes_n,
-    api_network_routes_n, api_swarm_routes_n, api_secret_routes_n;
-
-extern const struct http_route api_history_routes[];
-extern const size_t api_history_routes_n;
-
 /* Label lookup for docker_filters_labels(); @annotations: Swarm__V1__Annotations. */
 const char *api_label(const void *annotations, const char *name);
+
+/** api_report_name() - pass the name in @annotations (may be NULL) to http_set_object_name(). */
+void api_report_name(struct http_request *req, const Swarm__V1__Annotations *annotations);
+/** api_report_name_of_id() - the same for the request's {id}, if view_find() finds it. Handlers that
+ * use api_find() need not call it. */
+void api_report_name_of_id(const struct api *a, struct http_request *req, enum view_kind kind);
 
 #endif

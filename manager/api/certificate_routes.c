@@ -185,5 +185,5 @@ const struct http_route api_certificate_routes[] = {
     { "POST", "/certificates/create", create, HTTP_BODY_WHOLE, 0 },
     { "POST", "/certificates/{name}/renew", renew, HTTP_BODY_WHOLE, 0 },
     { "DELETE", "/certificates/{name}", remove_certificate, HTTP_BODY_WHOLE, 0 },
+    {},
 };
-const size_t api_certificate_routes_n = SW_ARRAY_LEN(api_certificate_routes);

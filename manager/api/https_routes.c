@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * https_routes.c - /https, an extension: the settings of HTTPS and the state of the proxies and ports. */
+ * https_routes.c - /https and /routes, extensions: the settings of HTTPS, and the state of proxies, ports and routes. */
 #include <string.h>
 
 #include "common/base/time.h"
@@ -10,11 +10,13 @@
 #include "common/rules/route.h"
 #include "manager/api/api_priv.h"
 #include "manager/api/control/https/settings.h"
+#include "manager/api/list.h"
 #include "manager/https/certs/settings.h"
 #include "manager/https/policy/health.h"
 #include "manager/https/policy/proxy_service.h"
 #include "manager/https/policy/trust.h"
 #include "manager/status/problems/text.h"
+#include "manager/status/problems/verdict/route_state.h"
 #include "manager/view/https/settings.h"
 #include "manager/view/predicates.h"
 #include "proto/pb.h"
@@ -147,6 +149,55 @@ static void inspect(struct http_request *req, void *arg)
                   "ProxyProtocol", codec_strings(s->n_proxy_protocol, s->proxy_protocol),
                   "ShutdownDelay", (json_int_t)https_shutdown_delay_ns(s), "Nodes", nodes_json(a),
                   "Proxies", proxies_json(a), "Warnings", api_warnings_json(&warnings)));
+}
+
+struct route_list {
+    struct api_list list;
+    char *proxy_problem; /* https_health_problem() */
+};
+
+/* GET /routes has one element for each route label. */
+static int route_step(struct api_list *list, struct sw_err *err)
+{
+    const struct view_service *s = view_as_service(api_list_next(list, VIEW_SERVICE));
+    const char *proxy_problem = sw_container_of(list, struct route_list, list)->proxy_problem;
+    json_auto_t *routes = NULL;
+    json_t *route;
+    size_t i;
+
+    (void)err;
+    if (s == NULL)
+        return API_LIST_END;
+    if (!docker_filters_match(list->filters, "service", s->s->spec->annotations->name))
+        return API_LIST_MORE;
+    routes = route_state_json(list->a->view, s, proxy_problem);
+    if (json_array_size(routes) > 0)
+        list->work += (16 * json_array_size(routes) + s->n_tasks) * API_WORK_OBJECT;
+    json_array_foreach(routes, i, route)
+    {
+        if (docker_filters_match(list->filters, "name", sw_json_text(route, "Name")))
+            api_list_add(list, json_incref(route));
+    }
+    return API_LIST_MORE;
+}
+
+static void route_fini(struct api_list *list)
+{
+    sw_free(sw_container_of(list, struct route_list, list)->proxy_problem);
+}
+
+static void list_routes(struct http_request *req, void *arg)
+{
+    static const char *const keys[] = { "name", "service", NULL };
+    static const struct api_list_ops ops = { sizeof(struct route_list), keys, route_step,
+                                             route_fini };
+    struct api *a = arg;
+    struct route_list *l = api_enter(a, req) ? api_list_new(a, req, &ops) : NULL;
+
+    if (l == NULL)
+        return;
+    l->proxy_problem = https_health_problem(a->view);
+    api_list_start(&l->list, view_count(a->view, VIEW_SERVICE));
 }
 
 /* ---- writing --------------------------------------------------------------------------------- */
@@ -325,6 +376,6 @@ const struct http_route api_https_routes[] = {
     { "GET", "/https", inspect, HTTP_BODY_WHOLE, 0 },
     { "POST", "/https/enable", enable, HTTP_BODY_WHOLE, 0 },
     { "POST", "/https/disable", disable, HTTP_BODY_WHOLE, 0 },
-    { "GET", "/routes", api_list_https_routes, HTTP_BODY_WHOLE, 0 },
+    { "GET", "/routes", list_routes, HTTP_BODY_WHOLE, 0 },
+    {},
 };
-const size_t api_https_routes_n = SW_ARRAY_LEN(api_https_routes);

@@ -8,7 +8,6 @@
 #include "common/rules/predefined.h"
 #include "common/rules/shown_text.h"
 #include "manager/api/api_priv.h"
-#include "manager/api/object_name.h"
 #include "manager/view/names.h"
 #include "manager/view/status.h"
 #include "proto/pb.h"
@@ -380,5 +379,5 @@ const struct http_route api_network_routes[] = {
     { "GET", "/networks/{id}", inspect, HTTP_BODY_WHOLE, 0 },
     { "POST", "/networks/{id}/enlarge", enlarge, HTTP_BODY_WHOLE, 0 },
     { "DELETE", "/networks/{id}", remove_network, HTTP_BODY_WHOLE, 0 },
+    {},
 };
-const size_t api_network_routes_n = SW_ARRAY_LEN(api_network_routes);

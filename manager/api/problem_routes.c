@@ -43,5 +43,5 @@ static void list(struct http_request *req, void *arg)
 
 const struct http_route api_problem_routes[] = {
     { "GET", "/problems", list, HTTP_BODY_WHOLE, 0 },
+    {},
 };
-const size_t api_problem_routes_n = SW_ARRAY_LEN(api_problem_routes);

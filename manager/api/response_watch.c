@@ -230,34 +230,22 @@ static void on_watch(struct http_request *req, void *arg)
     sw_timer_start(&w->timer, 0);
 }
 
-/* Only reads that end by themselves, and that the audit log leaves out. */
-static int allow(struct api *a, const struct http_route *routes, size_t n, struct sw_err *err)
-{
-    static const char *const patterns[] = {
-        "/services", "/services/{id}", "/tasks", "/nodes", "/nodes/{id}", "/nodes/{node}/verdict"
-    };
-
-    for (const struct http_route *r = routes; r < routes + n; r++) {
-        for (size_t i = 0; i < SW_ARRAY_LEN(patterns); i++) {
-            if (strcmp(r->method, "GET") == 0 && strcmp(r->pattern, patterns[i]) == 0 &&
-                http_router_add(a->watched_routes, r, 1, a, err) < 0)
-                return err->code;
-        }
-    }
-    return 0;
-}
-
 int response_watch_add_route(struct api *a, struct http_router *router, struct sw_err *err)
 {
     static const struct http_route route = { "POST", "/watch", on_watch, HTTP_BODY_WHOLE, 0 };
     static const struct http_router_options options = { .engine = true };
+    /* Only reads that end by themselves, and that the audit log leaves out. */
+    static const char *const patterns[] = {
+        "/services", "/services/{id}", "/tasks", "/nodes", "/nodes/{id}", "/nodes/{node}/verdict"
+    };
+    int r = 0;
 
-    if (a->watched_routes == NULL && (http_router_new(&a->watched_routes, &options, err) < 0 ||
-                                      allow(a, api_service_routes, api_service_routes_n, err) < 0 ||
-                                      allow(a, api_task_routes, api_task_routes_n, err) < 0 ||
-                                      allow(a, api_node_routes, api_node_routes_n, err) < 0))
-        return err->code;
-    return http_router_add(router, &route, 1, a, err);
+    if (a->watched_routes == NULL) {
+        r = http_router_new(&a->watched_routes, &options, err);
+        for (size_t i = 0; r == 0 && i < SW_ARRAY_LEN(patterns); i++)
+            r = api_add_get_route(a, a->watched_routes, patterns[i], err);
+    }
+    return r < 0 ? r : http_router_add(router, &route, 1, a, err);
 }
 
 void response_watch_stop(struct api *a)

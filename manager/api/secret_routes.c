@@ -9,7 +9,6 @@
 #include "common/json/member.h"
 #include "common/rules/signal_name.h"
 #include "manager/api/api_priv.h"
-#include "manager/api/object_name.h"
 #include "manager/view/revision.h"
 #include "proto/pb.h"
 
@@ -276,5 +275,5 @@ const struct http_route api_secret_routes[] = {
     { "POST", "/configs/{id}/update", update, HTTP_BODY_WHOLE, 0 },
     { "POST", "/configs/{id}/compare", compare, HTTP_BODY_WHOLE, 0 },
     { "DELETE", "/configs/{id}", remove_data, HTTP_BODY_WHOLE, 0 },
+    {},
 };
-const size_t api_secret_routes_n = SW_ARRAY_LEN(api_secret_routes);

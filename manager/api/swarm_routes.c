@@ -6,7 +6,6 @@
 #include "common/base/ip.h"
 #include "common/log/log.h"
 #include "manager/api/api_priv.h"
-#include "manager/api/status/route.h"
 #include "manager/leader/rotation.h"
 #include "manager/trust/ca/ca.h"
 #include "manager/view/node/release.h"
@@ -222,5 +221,5 @@ const struct http_route api_swarm_routes[] = {
     { "GET", "/info", info, HTTP_BODY_WHOLE, 0 },
     { "GET", "/status", api_on_status, HTTP_BODY_WHOLE, 0 },
     { "GET", "/events", api_on_events, HTTP_BODY_WHOLE, 0 },
+    {},
 };
-const size_t api_swarm_routes_n = SW_ARRAY_LEN(api_swarm_routes);

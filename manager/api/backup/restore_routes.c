@@ -208,5 +208,5 @@ const struct http_route api_restore_routes[] = {
     { "POST", "/restore/installed", installed, HTTP_BODY_WHOLE, 0 },
     { "POST", "/restore/finish", finish, HTTP_BODY_WHOLE, 0 },
     { "POST", "/restore/release", release, HTTP_BODY_WHOLE, 0 },
+    {},
 };
-const size_t api_restore_routes_n = SW_ARRAY_LEN(api_restore_routes);

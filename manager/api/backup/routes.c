@@ -1,5 +1,5 @@
-/* SPDX-License-Identifier: Apache-2.0 */
-#include "manager/api/backup/routes.h"
+/* SPDX-License-Identifier: Apache-2.0
+ * routes.c - /snapshots, an extension: scheduled backups. */
 
 #include <string.h>
 
@@ -7,9 +7,9 @@
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/http/object_name.h"
+#include "manager/api/api_priv.h"
 #include "manager/api/backup/hosts_json.h"
 #include "manager/api/backup/lines.h"
-#include "manager/api/backup/setup.h"
 #include "manager/api/backup/status_json.h"
 #include "manager/backup/scheduled/policy/record.h"
 #include "manager/backup/scheduled/scheduled.h"
@@ -259,5 +259,5 @@ const struct http_route api_backup_routes[] = {
     { "POST", "/snapshots/check", run_operation, HTTP_BODY_WHOLE, 0 },
     { "POST", "/snapshots/restore", run_operation, HTTP_BODY_WHOLE, 0 },
     { "POST", "/snapshots/remove", run_operation, HTTP_BODY_WHOLE, 0 },
+    {},
 };
-const size_t api_backup_routes_n = SW_ARRAY_LEN(api_backup_routes);

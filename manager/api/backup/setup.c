@@ -12,7 +12,6 @@
  * password, OPENING uses a new one, and is repeated with the stored one if a repository refuses that.
  *
  * It continues if the client leaves, because a new repository is useless unless its password is stored. */
-#include "manager/api/backup/setup.h"
 
 #include <assert.h>
 
@@ -22,6 +21,7 @@
 #include "common/crypto/secret.h"
 #include "common/crypto/token.h"
 #include "common/log/log.h"
+#include "manager/api/api_priv.h"
 #include "manager/api/backup/lines.h"
 #include "manager/api/backup/status_json.h"
 #include "manager/backup/scheduled/policy/record.h"
@@ -328,6 +328,7 @@ static void add_password(struct setup *s)
     sw_wipe(password, sizeof(password));
 }
 
+/* POST /snapshots/key: replace the repository's password. */
 void api_on_backup_new_key(struct http_request *req, void *arg)
 {
     struct api *a = arg;

@@ -1,19 +1,23 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/api/backup/status_json.h"
 
+#include <jansson.h>
+
 #include "common/backup/choice.h"
 #include "common/backup/key.h"
 #include "common/backup/messages.h"
+#include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/rules/service/backup.h"
 #include "common/rules/service/backup_mount.h"
-#include "manager/api/backup/unsaved_json.h"
 #include "manager/backup/data_places/backup_choice.h"
+#include "manager/backup/data_places/data_places.h"
 #include "manager/backup/scheduled/policy/status.h"
 #include "manager/backup/scheduled/scheduled.h"
 #include "manager/status/why/text.h"
 #include "manager/view/predicates.h"
 #include "manager/view/resource/holds.h"
+#include "manager/view/view.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/node_mounts.h"
 #include "manager/volume/record.h"
@@ -132,6 +136,51 @@ static void add_checks(json_t *j, const Swarm__V1__SnapshotStatus *s)
     (void)json_object_set_new(j, "LastVerification", last);
 }
 
+/* A restore holds the service until the files of such a folder are there. */
+static bool is_unsaved(const struct data_place *p)
+{
+    return p->host_path != NULL && p->choice == SW_FOLDER_BACKUP_IF_WRITTEN && p->unchanged &&
+           p->backup == NULL;
+}
+
+static void on_place(void *list, const struct data_place *p)
+{
+    SW_CLEANUP(sw_free_ptr) char *reason = NULL;
+    json_t *services;
+
+    if (!is_unsaved(p))
+        return;
+    reason = sw_asprintf("no task has changed it; set the service label " SW_LABEL_MOUNT
+                         "%s=backup to save it, or =disposable to leave it out",
+                         p->target);
+    services = json_array();
+    for (size_t i = 0; i < p->services.n; i++)
+        (void)json_array_append_new(services, why_text(p->services.v[i]));
+    (void)json_array_append_new(list, json_pack("{s:s,s:o,s:s,s:o,s:o,s:o}", "NodeID",
+                                                p->node->o->id, "Hostname", why_hostname(p->node),
+                                                "Type", "bind", "Name", why_text(p->host_path),
+                                                "Services", services, "Reason", why_text(reason)));
+}
+
+static void on_gap(void *list, const struct view_node *node)
+{
+    (void)json_array_append_new(list,
+                                json_pack("{s:s,s:o,s:s,s:s}", "NodeID", node->o->id, "Hostname",
+                                          why_hostname(node), "Type", "unknown", "Reason",
+                                          "it has not reported all of its volumes and mounts"));
+}
+
+/* The mounts with data that backups neither save nor leave out at a user's request. It reads all nodes and tasks. */
+static json_t *unsaved_json(const struct view *v)
+{
+    SW_CLEANUP(data_places_fini) struct data_places places = { 0 };
+    const struct data_places_visitor visitor = { on_place, on_gap, json_array() };
+
+    while (data_places_step(&places, v, &visitor) > 0)
+        continue;
+    return visitor.arg;
+}
+
 json_t *api_backup_status_json(const struct api *a)
 {
     const Swarm__V1__SnapshotSchedule *s = backup_schedule(a->view);
@@ -154,7 +203,7 @@ json_t *api_backup_status_json(const struct api *a)
     for (const struct view_object *o = view_after(a->view, VIEW_NODE, 0); o != NULL;
          o = view_after(a->view, VIEW_NODE, o->key))
         add_volumes(json_object_get(j, "Volumes"), a->view, view_as_node(o));
-    (void)json_object_set_new(j, "Unsaved", api_backup_unsaved_json(a->view));
+    (void)json_object_set_new(j, "Unsaved", unsaved_json(a->view));
     return j;
 }
 

@@ -3,10 +3,13 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/macro.h"
 #include "common/base/time.h"
+#include "common/crypto/secret.h"
 #include "common/crypto/token.h"
+#include "common/rules/service/volume.h"
 #include "manager/api/control/submit.h"
-#include "manager/api/control/volume_defaults.h"
+#include "manager/view/view.h"
 #include "proto/pb.h"
 
 #define DATA_KEY_PERIOD_MIN_NS (10 * SW_NS_PER_S)
@@ -24,6 +27,26 @@ static void rotate(ProtobufCBinaryData *field)
 static const char *name_of(const Swarm__V1__ClusterSpec *s)
 {
     return s != NULL && s->annotations != NULL ? s->annotations->name : "";
+}
+
+static const char *const keys[] = { SW_LABEL_LOST_VOLUME, SW_LABEL_DRAIN_VOLUME };
+
+/* These labels are the defaults for the services.
+ * Return: 0; SW_E_INVALID if @spec has an invalid default that @was, which may
+ * be NULL, does not. */
+static int volume_defaults_check(const Swarm__V1__ClusterSpec *spec,
+                                 const Swarm__V1__ClusterSpec *was, struct sw_err *err)
+{
+    for (size_t i = 0; i < SW_ARRAY_LEN(keys); i++) {
+        const struct sw_label label = { keys[i], view_label(spec->annotations, keys[i]) };
+        const char *stored = view_label(was != NULL ? was->annotations : NULL, keys[i]);
+        struct sw_label_err e;
+
+        if (label.value != NULL && (stored == NULL || strcmp(stored, label.value) != 0) &&
+            sw_volume_default_check(label, &e) < 0)
+            return sw_err_set(err, SW_E_INVALID, "%s", e.err.msg);
+    }
+    return 0;
 }
 
 int control_validate_cluster(const Swarm__V1__ClusterSpec *s, const Swarm__V1__ClusterSpec *was,
@@ -61,6 +84,33 @@ static void update_free(void *op)
     sw_free(op);
 }
 
+/* Adds to @x the change of the unlock key that @u implies: create, rotate or remove it.
+ * manager/trust/keys/keyring.h describes how the managers use that key. */
+static int change_unlock_key(struct control *c, const struct control_cluster_update *u,
+                             struct txn *x, struct sw_err *err)
+{
+    const Swarm__V1__Cluster *now = view_cluster(c->view);
+    bool was_on = now->spec != NULL && now->spec->autolock;
+    bool on = u->spec != NULL ? u->spec->autolock : was_on;
+    Swarm__V1__UnlockKey next = SWARM__V1__UNLOCK_KEY__INIT;
+    uint8_t key[SW_UNLOCK_KEY_BYTES];
+    Swarm__V1__Cluster *copy;
+
+    if (on == was_on && !(on && u->rotate_unlock_key))
+        return 0;
+    if (c->prepare_lock(c->arg, &next.generation, err) < 0)
+        return err->code;
+    copy = txn_edit(x, view_object(c->view, now->meta->key));
+    if (on) {
+        sw_unlock_key_make(key);
+        next.key = (ProtobufCBinaryData){ sizeof(key), key };
+    }
+    pb_free(copy->unlock_key);
+    copy->unlock_key = pb_clone(&next);
+    sw_wipe(key, sizeof(key));
+    return 0;
+}
+
 static int update_make(struct control *c, void *op, const struct view_object *o, struct txn *x,
                        struct sw_err *err)
 {
@@ -72,7 +122,7 @@ static int update_make(struct control *c, void *op, const struct view_object *o,
     if (r == 0 && u->spec != NULL)
         r = control_validate_cluster(u->spec, cur->spec, err);
     if (r == 0)
-        r = control_autolock(c, u, x, err);
+        r = change_unlock_key(c, u, x, err);
     if (r < 0)
         return r;
     copy = txn_edit(x, o);

@@ -12,7 +12,6 @@
 #include "manager/api/control/host_ip.h"
 #include "manager/api/control/host_options.h"
 #include "manager/api/control/label_settings.h"
-#include "manager/api/control/mount_options.h"
 #include "manager/api/control/names.h"
 #include "manager/api/control/port_index.h"
 #include "manager/api/control/put.h"
@@ -36,6 +35,7 @@
 #include "manager/view/stack/stack.h"
 #include "manager/view/update/attempt.h"
 #include "manager/view/update/creation.h"
+#include "manager/view/view.h"
 #include "manager/volume/rename.h"
 #include "proto/pb.h"
 
@@ -531,6 +531,31 @@ static int check_update(const Swarm__V1__Service *s, const Swarm__V1__ServiceSpe
                           "rpc error: code = Unimplemented desc = service mode change is not "
                           "allowed");
     return 0;
+}
+
+static bool is_ignored_in(const Swarm__V1__ContainerSpec *c, const Swarm__V1__Mount *m)
+{
+    for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
+        const Swarm__V1__Mount *old = c->mounts[i];
+
+        if (!old->subpath_enabled && strcmp(old->volume_subpath, m->volume_subpath) == 0 &&
+            strcmp(old->source, m->source) == 0 && strcmp(old->target, m->target) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* Disable each subpath of @next that @current has too and does not apply.
+ * The first release stored a subpath and mounted the whole volume, and an unrelated update must not
+ * hide the files of such a service. */
+static void mount_options_inherit(Swarm__V1__ServiceSpec *next,
+                                  const Swarm__V1__ServiceSpec *current)
+{
+    const Swarm__V1__ContainerSpec *c = next->task != NULL ? next->task->container : NULL;
+
+    for (size_t i = 0; c != NULL && i < c->n_mounts; i++)
+        if (c->mounts[i]->subpath_enabled && is_ignored_in(current->task->container, c->mounts[i]))
+            c->mounts[i]->subpath_enabled = false;
 }
 
 /* An update without a mode keeps the current mode and number of replicas. */

@@ -52,12 +52,6 @@ Swarm__V1__Service *control_respecify(struct txn *x, const struct view_service *
  * @was: the service before the change; NULL for a new one. */
 void control_skip_run(Swarm__V1__Service *edit, const Swarm__V1__Service *was);
 
-/** control_autolock() - add to @x the change of the unlock key that @u implies: create, rotate or
- * remove it.
- * Return: 0; the errors of control.prepare_lock(). */
-int control_autolock(struct control *c, const struct control_cluster_update *u, struct txn *x,
-                     struct sw_err *err);
-
 /** control_check_service() - validate @spec, and resolve its references.
  * @was:   the current specification of the service @self; NULL for a new service
  * @stack: as for control_check_ports() */

@@ -10,9 +10,8 @@
 #include "common/base/macro.h"
 #include "common/metrics/text.h"
 #include "common/rules/label.h"
-#include "manager/api/metrics/backups.h"
-#include "manager/api/metrics/replicated.h"
 #include "manager/api/stack/modified.h"
+#include "manager/backup/scheduled/policy/status.h"
 #include "manager/https/certs/summary.h"
 #include "manager/status/problems/failed_drain.h"
 #include "manager/status/problems/verdict/input.h"
@@ -22,6 +21,9 @@
 #include "manager/view/problems.h"
 #include "manager/view/resource/resource.h"
 #include "manager/view/stack/state.h"
+#include "manager/view/view.h"
+#include "manager/volume/replicated/record.h"
+#include "proto/pb.h"
 
 #define LABELS_MAX 5
 
@@ -298,7 +300,14 @@ static void node_drain_blocked(struct sample *s)
 
 static void node_backups(struct sample *s)
 {
-    backup_metrics_write_volumes(s->report->view, view_as_node(s->o), s->metric, s->out);
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__SnapshotNode *all = backup_node_volumes(s->report->view, view_as_node(s->o));
+
+    for (size_t i = 0; i < all->n_volumes; i++) {
+        s->labels[2] = (struct sw_metric_label){ "volume", all->volumes[i]->name };
+        if (all->volumes[i]->excluded[0] == '\0')
+            sw_metric_sample_nano(s->out, s->metric, s->labels, all->volumes[i]->saved_ns);
+    }
 }
 
 static void node_certificate(struct sample *s)
@@ -435,6 +444,85 @@ static void write_object(struct cluster_report *r, const struct family *f,
         s.labels[1] = (struct sw_metric_label){ "node_id", o->id };
     }
     f->write(&s);
+}
+
+/* There are no samples without a schedule. */
+static void backup_metrics_write(const struct view *v, int64_t now_ns, struct sw_buf *out)
+{
+    static const struct sw_metric problem = {
+        "swarm_backup_problem", SW_METRIC_GAUGE,
+        "1 if the last backup failed or is partial, or the next one is late."
+    };
+    static const struct sw_metric complete = {
+        "swarm_backup_last_complete_timestamp_seconds", SW_METRIC_GAUGE,
+        "When the newest complete backup began; 0 if there is none."
+    };
+    static const struct sw_metric duration = { "swarm_backup_last_duration_seconds",
+                                               SW_METRIC_GAUGE,
+                                               "Duration of the run that made the newest backup." };
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+
+    if (backup_schedule(v) == NULL) {
+        sw_metric_header(out, &problem);
+        sw_metric_header(out, &complete);
+        sw_metric_header(out, &duration);
+        return;
+    }
+    sw_metric_single(out, &problem, backup_problem(v, now_ns, &text) != 0);
+    sw_metric_single_nano(out, &complete, backup_status(v)->complete_ns);
+    sw_metric_single_nano(out, &duration, backup_status(v)->duration_ns);
+}
+
+static const struct sw_metric volume_metrics[] = {
+    { "swarm_replicated_volume_protected", SW_METRIC_GAUGE,
+      "1 if the volume has two current, connected copies." },
+    { "swarm_replicated_volume_available", SW_METRIC_GAUGE,
+      "1 if tasks can use the volume and its writes are not frozen." },
+    { "swarm_replicated_volume_nearly_full", SW_METRIC_GAUGE,
+      "1 from when the volume is 90% full until it is less than 85% full." },
+    { "swarm_replicated_volume_size_bytes", SW_METRIC_GAUGE, "Size of the volume." },
+};
+
+static void write_states(const struct view *v, struct sw_buf *out)
+{
+    static const struct sw_metric metric = { "swarm_replicated_volume_state", SW_METRIC_GAUGE,
+                                             "1 for the state that the volume is in." };
+
+    sw_metric_header(out, &metric);
+    replicated_volume_each(r, v)
+    {
+        const Swarm__V1__ReplicatedVolume *record = replicated_volume_of(v, r);
+
+        if (record->config->state != REPLICA_STATE(REMOVING))
+            sw_metric_sample(out, &metric,
+                             SW_METRIC_LABELS({ "volume", r->name },
+                                              { "state", replicated_volume_state(v, record) }),
+                             1);
+    }
+}
+
+/* Write the metrics of all replicated volumes, with their headers. */
+static void replicated_metrics_write(const struct view *v, struct sw_buf *out)
+{
+    write_states(v, out);
+    for (size_t i = 0; i < SW_ARRAY_LEN(volume_metrics); i++) {
+        sw_metric_header(out, &volume_metrics[i]);
+        replicated_volume_each(r, v)
+        {
+            const Swarm__V1__ReplicatedVolume *record = replicated_volume_of(v, r);
+            const uint64_t values[SW_ARRAY_LEN(volume_metrics)] = {
+                replicated_volume_is_paired(record) && record->degraded[0] == '\0' &&
+                    strcmp(replicated_volume_state(v, record), "differing") != 0,
+                record->unavailable[0] == '\0' && !record->frozen && !record->damaged,
+                record->nearly_full_ns != 0,
+                record->size_bytes,
+            };
+
+            if (record->config->state != REPLICA_STATE(REMOVING))
+                sw_metric_sample(out, &volume_metrics[i], SW_METRIC_LABELS({ "volume", r->name }),
+                                 values[i]);
+        }
+    }
 }
 
 /* The names are Docker's. */

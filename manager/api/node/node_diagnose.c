@@ -1,8 +1,17 @@
-/* SPDX-License-Identifier: Apache-2.0 */
-#include "manager/api/node/node_diagnose.h"
+/* SPDX-License-Identifier: Apache-2.0
+ * node_diagnose.c - POST /nodes/diagnose: collects the facts of several nodes for "swarm doctor".
+ *
+ * The request is {"Nodes": [{"ID", "Peers": [ID...]}]}. The leader asks all these nodes at once, over
+ * their sessions, and tells each to connect to the managers and to its peers. It takes their
+ * addresses from the store, so a client cannot make a node connect to anything else.
+ *
+ * With ?details=1, at most 16 nodes can be named, and they also send their logs.
+ *
+ * In the response (node_batch.h), a node's reply is "Facts" and "Clock". */
 
 #include "common/base/macro.h"
 #include "common/base/time.h"
+#include "manager/api/api_priv.h"
 #include "manager/api/node/node_batch.h"
 #include "manager/view/node_index.h"
 #include "proto/pb.h"

@@ -1,8 +1,10 @@
-/* SPDX-License-Identifier: Apache-2.0 */
-#include "manager/api/node/node_disk.h"
+/* SPDX-License-Identifier: Apache-2.0
+ * node_disk.c - "system df --all-nodes" and "system prune --all-nodes". Both routes take and return
+ * a list of nodes, as node_batch.h describes. Sizes are in bytes. */
 
 #include "common/base/macro.h"
 #include "common/json/member.h"
+#include "manager/api/api_priv.h"
 #include "manager/api/node/node_batch.h"
 #include "proto/pb.h"
 #include "swarm/v1/disk.pb-c.h"
@@ -39,6 +41,9 @@ static int decode_usage(const struct node_answer *a, struct sw_err *err)
     return 0;
 }
 
+/* POST /nodes/df. A node's element has "Disk" with
+ * "Size" and "Used", and "Images", "Containers", "Volumes" and "BuildCache", each with
+ * "TotalCount", "ActiveCount", "TotalSize" and "Reclaimable". */
 void api_on_node_df(struct http_request *req, void *arg)
 {
     static const struct node_batch_kind kind = { .method = SWARM__V1__METHOD__METHOD_DISK_USAGE,
@@ -92,6 +97,9 @@ static int decode_pruned(const struct node_answer *a, struct sw_err *err)
     return 0;
 }
 
+/* POST /nodes/prune. The request may set "All"
+ * and "Volumes". A node's element has "SpaceReclaimed", "Warnings", and "Deleted" with the numbers
+ * of "Containers", "Networks", "Volumes", "Images" and "BuildCache" records. */
 void api_on_node_prune(struct http_request *req, void *arg)
 {
     static const struct node_batch_kind kind = { .method = SWARM__V1__METHOD__METHOD_PRUNE,

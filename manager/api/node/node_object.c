@@ -4,11 +4,11 @@
 
 #include "common/base/alloc.h"
 #include "manager/api/api_priv.h"
-#include "manager/api/node/node_reboot.h"
 #include "manager/status/problems/failed_drain.h"
 #include "manager/status/why/text.h"
 #include "manager/storage/move/left_behind.h"
 #include "manager/view/names.h"
+#include "manager/view/node/reboot.h"
 #include "manager/view/predicates.h"
 #include "manager/view/problems.h"
 
@@ -162,6 +162,23 @@ static void add_drain_warning(const struct view *v, const struct view_node *n, j
         (void)json_object_set_new(status, "Message", why_text(sw_buf_str(&text)));
 }
 
+static json_t *reboot_json(const Swarm__V1__Node *n)
+{
+    const Swarm__V1__NodeReboot *r = n->reboot;
+    json_t *o = json_pack("{s:s,s:s}", "Stage",
+                          !node_reboot_is_planned(n)           ? "returned"
+                          : r->stage == REBOOT_STAGE(STOPPING) ? "stopping"
+                          : r->stage == REBOOT_STAGE(PREPARED) ? "prepared"
+                                                               : "preparing",
+                          "BootID", r->boot_id);
+
+    api_set_time(o, "Since", r->since_ns);
+    api_set_time(o, "Until", r->until_ns);
+    if (r->error[0] != '\0')
+        (void)json_object_set_new(o, "Error", why_text(r->error));
+    return o;
+}
+
 json_t *api_node_json(const struct api *a, const struct view_node *n)
 {
     const Swarm__V1__Node *node = n->n;
@@ -188,7 +205,7 @@ json_t *api_node_json(const struct api *a, const struct view_node *n)
     add_drain_warning(a->view, n, status);
     (void)json_object_set_new(o, "Status", status);
     if (node->reboot != NULL) /* an extension */
-        (void)json_object_set_new(o, "Reboot", api_node_reboot_json(node));
+        (void)json_object_set_new(o, "Reboot", reboot_json(node));
     if (node->manager != NULL) {
         bool leader = a->o.leader(a->o.arg) == node->manager->raft_id;
         json_t *m = json_object();

@@ -1,5 +1,6 @@
-/* SPDX-License-Identifier: Apache-2.0 */
-#include "manager/api/node/node_reboot.h"
+/* SPDX-License-Identifier: Apache-2.0
+ * node_reboot.c - the record of a planned reboot (manager/view/node/reboot.h) in the API. No request
+ * reboots a machine; the client does that over SSH. */
 
 #include <string.h>
 
@@ -7,31 +8,10 @@
 #include "common/http/object_name.h"
 #include "common/json/member.h"
 #include "manager/api/api_priv.h"
-#include "manager/status/why/text.h"
 #include "manager/view/node/reboot.h"
 #include "proto/pb.h"
 
 #define TIMEOUT_MAX_NS (86400 * SW_NS_PER_S)
-
-json_t *api_node_reboot_json(const Swarm__V1__Node *n)
-{
-    const Swarm__V1__NodeReboot *r = n->reboot;
-    json_t *o;
-
-    if (r == NULL)
-        return NULL;
-    o = json_pack("{s:s,s:s}", "Stage",
-                  !node_reboot_is_planned(n)           ? "returned"
-                  : r->stage == REBOOT_STAGE(STOPPING) ? "stopping"
-                  : r->stage == REBOOT_STAGE(PREPARED) ? "prepared"
-                                                       : "preparing",
-                  "BootID", r->boot_id);
-    api_set_time(o, "Since", r->since_ns);
-    api_set_time(o, "Until", r->until_ns);
-    if (r->error[0] != '\0')
-        (void)json_object_set_new(o, "Error", why_text(r->error));
-    return o;
-}
 
 /* @out: returned, release with pb_free() */
 static int read_plan(struct http_request *req, Swarm__V1__NodeReboot **out, struct sw_err *err)

@@ -6,10 +6,6 @@
 #include "common/http/object_name.h"
 #include "common/rules/settings/mistakes.h"
 #include "manager/api/api_priv.h"
-#include "manager/api/node/node_diagnose.h"
-#include "manager/api/node/node_disk.h"
-#include "manager/api/node/node_reboot.h"
-#include "manager/api/status/verdict.h"
 #include "manager/https/policy/proxy_service.h"
 #include "manager/status/why/why.h"
 #include "manager/view/label/list.h"
@@ -320,5 +316,5 @@ const struct http_route api_node_routes[] = {
     { "POST", "/nodes/{id}/reboot", api_on_node_reboot_plan, HTTP_BODY_WHOLE, 0 },
     { "DELETE", "/nodes/{id}/reboot", api_on_node_reboot_end, HTTP_BODY_WHOLE, 0 },
     { "DELETE", "/nodes/{id}", remove_node, HTTP_BODY_WHOLE, 0 },
+    {},
 };
-const size_t api_node_routes_n = SW_ARRAY_LEN(api_node_routes);

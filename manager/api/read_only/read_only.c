@@ -360,46 +360,16 @@ static void on_request(struct http_request *req, void *arg)
 
 /* ---- creation and destruction ---------------------------------------------------------------- */
 
-/* The whole pattern is compared, so a route such as /services/summary is not served merely because
- * /services/{id} is. */
-static const struct http_route *find_ordinary(const char *pattern)
-{
-    const struct {
-        const struct http_route *routes;
-        size_t n;
-    } tables[] = {
-        { api_service_routes, api_service_routes_n },
-        { api_task_routes, api_task_routes_n },
-        { api_node_routes, api_node_routes_n },
-        { api_network_routes, api_network_routes_n },
-        { api_swarm_routes, api_swarm_routes_n },
-        { api_problem_routes, api_problem_routes_n },
-        { api_stack_read_routes, api_stack_read_routes_n },
-    };
-
-    for (size_t t = 0; t < SW_ARRAY_LEN(tables); t++) {
-        for (size_t i = 0; i < tables[t].n; i++) {
-            const struct http_route *route = &tables[t].routes[i];
-
-            if (strcmp(route->method, "GET") == 0 && strcmp(route->pattern, pattern) == 0)
-                return route;
-        }
-    }
-    return NULL;
-}
-
 /* The outer route streams its body, which is then never read. */
 static int add_route(struct read_only *ro, size_t i, struct sw_err *err)
 {
     const char *pattern = read_only_routes[i].pattern;
-    const struct http_route *ordinary = find_ordinary(pattern);
     struct route *route = &ro->routes[i];
 
-    assert(ordinary != NULL);
     route->ro = ro;
     route->allowed = &read_only_routes[i];
     route->outer = (struct http_route){ "GET", pattern, on_request, HTTP_BODY_STREAM, 0 };
-    if (http_router_add(ro->inner, ordinary, 1, ro->a, err) < 0)
+    if (api_add_get_route(ro->a, ro->inner, pattern, err) < 0)
         return err->code;
     return http_router_add(ro->outer, &route->outer, 1, route, err);
 }

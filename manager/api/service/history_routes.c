@@ -10,8 +10,6 @@
 #include "common/http/peer.h"
 #include "common/json/spec_diff.h"
 #include "manager/api/api_priv.h"
-#include "manager/api/object_name.h"
-#include "manager/api/service/one_off_route.h"
 #include "manager/api/service/warnings.h"
 #include "manager/view/rollout.h"
 #include "manager/view/spec_history.h"
@@ -247,5 +245,5 @@ const struct http_route api_history_routes[] = {
     { "POST", "/services/{id}/one-off", api_on_one_off, HTTP_BODY_WHOLE, 0 },
     { "POST", "/stacks/{name}/stop", stop_stack, HTTP_BODY_WHOLE, 0 },
     { "POST", "/stacks/{name}/start", start_stack, HTTP_BODY_WHOLE, 0 },
+    {},
 };
-const size_t api_history_routes_n = SW_ARRAY_LEN(api_history_routes);

@@ -1,5 +1,5 @@
-/* SPDX-License-Identifier: Apache-2.0 */
-#include "manager/api/service/one_off_route.h"
+/* SPDX-License-Identifier: Apache-2.0
+ * one_off_route.c - POST /services/{id}/one-off, which creates the task of "service run". */
 
 #include <string.h>
 
@@ -7,7 +7,6 @@
 #include "common/json/member.h"
 #include "manager/api/api_priv.h"
 #include "manager/api/commit.h"
-#include "manager/api/object_name.h"
 #include "manager/https/policy/proxy_service.h"
 #include "manager/view/job/one_off.h"
 #include "manager/view/node/release.h"

@@ -24,4 +24,13 @@ int api_read_service(const struct api_posted_service *p, Swarm__V1__ServiceSpec 
 /** api_default_mode() - give @s one replica if it has no mode. */
 void api_default_mode(Swarm__V1__ServiceSpec *s);
 
+/**
+ * job_mode_imply() - turn a replicated or global @spec with swarm.cron into a job of that kind
+ * @was:      the specification that @spec replaces, or NULL. A mode never changes, so an update is
+ *            converted only if @was is a job.
+ * @warnings: gets what was changed
+ */
+void job_mode_imply(Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *was,
+                    struct sw_strs *warnings);
+
 #endif

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <errno.h>
+#include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -7,33 +8,41 @@
 #include "common/base/time.h"
 #include "common/http/peer.h"
 #include "common/json/member.h"
+#include "common/rules/shown_text.h"
 #include "common/rules/task_status.h"
 #include "manager/api/api_priv.h"
-#include "manager/api/object_name.h"
+#include "manager/api/codec/task_json.h"
 #include "manager/api/service/data_refusals.h"
-#include "manager/api/service/job_mode.h"
 #include "manager/api/service/label_mistakes.h"
-#include "manager/api/service/move_status.h"
 #include "manager/api/service/posted.h"
 #include "manager/api/service/runtime_filter.h"
 #include "manager/api/service/scaling.h"
-#include "manager/api/service/task_counts.h"
 #include "manager/api/service/warnings.h"
 #include "manager/api/service/zones.h"
-#include "manager/api/status/verdict.h"
 #include "manager/https/policy/proxy_service.h"
 #include "manager/status/problems/diverged.h"
 #include "manager/status/problems/runs.h"
+#include "manager/status/why/awaited_move.h"
 #include "manager/status/why/text.h"
 #include "manager/status/why/why.h"
+#include "manager/view/job/cron_history.h"
 #include "manager/view/names.h"
 #include "manager/view/node/release.h"
+#include "manager/view/predicates.h"
 #include "manager/view/service_labels.h"
 #include "manager/view/status.h"
+#include "manager/view/view.h"
 #include "manager/volume/local_volume.h"
 #include "proto/pb.h"
 
 /* ---- list ------------------------------------------------------------------------------------ */
+
+/* The numbers that "service ls" shows as REPLICAS. */
+struct task_counts { /* {0} before the first task of a service */
+    uint64_t running;
+    uint64_t desired; /* see task_counts_desired() */
+    uint64_t completed;
+};
 
 struct service_list {
     struct api_list list;
@@ -43,6 +52,33 @@ struct service_list {
     uint64_t waiting_task;          /* the key of one that waits for its volume, or 0 */
     struct diverged_index diverged; /* loaded at the first service that has a local volume */
 };
+
+/* Count @t, which must have a service. */
+static void task_counts_add(struct task_counts *c, const struct view_task *t)
+{
+    const Swarm__V1__JobStatus *job = t->service->s->job_status;
+    Swarm__V1__TaskState desired = api_task_desired(t);
+    Swarm__V1__TaskState state = status_current_state(t->t);
+    bool wanted = desired == SWARM__V1__TASK_STATE__TASK_RUNNING ||
+                  (desired == SWARM__V1__TASK_STATE__TASK_COMPLETE && job != NULL);
+
+    c->running += wanted && state == SWARM__V1__TASK_STATE__TASK_RUNNING;
+    c->desired += wanted && state <= SWARM__V1__TASK_STATE__TASK_RUNNING;
+    c->completed += state == SWARM__V1__TASK_STATE__TASK_COMPLETE && job != NULL &&
+                    t->t->job_iteration == job->iteration;
+}
+
+/* How many tasks of @s should run, once all are counted in @c. */
+static uint64_t task_counts_desired(const struct task_counts *c, const Swarm__V1__Service *s)
+{
+    if (s->stopped_ns != 0 || (s->cron != NULL && cron_history_running(s->cron) == 0))
+        return 0;
+    if (mode_is_replicated(s->spec))
+        return s->spec->replicated->replicas;
+    if (mode_is_replicated_job(s->spec))
+        return s->spec->replicated_job->max_concurrent; /* also when all is done */
+    return c->desired;
+}
 
 static bool matches(const struct api_list *l, const struct view_service *s)
 {
@@ -181,6 +217,40 @@ static void list(struct http_request *req, void *arg)
 }
 
 /* ---- one service ----------------------------------------------------------------------------- */
+
+/* While a task of @s stays with its data on a node that its constraints exclude, show an update in progress in
+ * @service, its JSON. If the data cannot be moved, show a paused one. The move is no part of the stored update,
+ * because a changed node causes it too. But UpdateStatus is the only field that makes Docker's client wait, or end
+ * with a reason. This reads the tasks of @s, and in that case all Volume objects, so it is not for lists. */
+static void move_status_add(json_t *service, const struct view *v, const struct view_service *s)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
+    SW_CLEANUP(sw_free_ptr) char *message = NULL;
+    json_t *status = json_object_get(service, "UpdateStatus");
+    const char *state = status != NULL ? json_string_value(json_object_get(status, "State")) : "";
+    const bool is_rollback = strncmp(state, "rollback", strlen("rollback")) == 0;
+
+    if (strstr(state, "paused") != NULL)
+        return;
+    switch (awaited_move_explain(v, s, &why)) {
+    case AWAITED_MOVE_NONE:
+        return;
+    case AWAITED_MOVE_UNDER_WAY:
+        state = is_rollback ? "rollback_started" : "updating";
+        break;
+    case AWAITED_MOVE_BLOCKED:
+        state = is_rollback ? "rollback_paused" : "paused";
+        break;
+    }
+    if (status == NULL) {
+        status = json_object();
+        (void)json_object_set_new(service, "UpdateStatus", status);
+    }
+    message = sw_shown_copy(sw_buf_str(&why));
+    (void)json_object_set_new(status, "State", json_string(state));
+    (void)json_object_set_new(status, "Message", json_string(message));
+    (void)json_object_del(status, "CompletedAt");
+}
 
 static void inspect(struct http_request *req, void *arg)
 {
@@ -450,5 +520,5 @@ const struct http_route api_service_routes[] = {
     { "GET", "/services/{id}/logs", service_logs, HTTP_BODY_WHOLE, 0 },
     { "GET", "/stacks/{name}/logs", api_on_stack_logs, HTTP_BODY_WHOLE, 0 },
     { "GET", "/tasks/{id}/logs", task_logs, HTTP_BODY_WHOLE, 0 },
+    {},
 };
-const size_t api_service_routes_n = SW_ARRAY_LEN(api_service_routes);

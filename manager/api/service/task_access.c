@@ -259,5 +259,5 @@ const struct http_route api_task_access_routes[] = {
     { "*", "/containers/{id}/{action}", on_request, HTTP_BODY_WHOLE, 0 },
     { "GET", "/exec/{id}/json", on_exec_inspect, HTTP_BODY_WHOLE, 0 },
     { "*", "/exec/{id}/{action}", on_request, HTTP_BODY_WHOLE, 0 },
+    {},
 };
-const size_t api_task_access_routes_n = SW_ARRAY_LEN(api_task_access_routes);

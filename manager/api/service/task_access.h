@@ -21,7 +21,4 @@ struct interrupted_execs {
  * does not use @n. */
 void api_tunnel_to_node(struct api *a, struct http_request *req, const struct view_node *n);
 
-extern const struct http_route api_task_access_routes[]; /* their argument is the struct api */
-extern const size_t api_task_access_routes_n;
-
 #endif

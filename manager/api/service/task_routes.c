@@ -444,5 +444,5 @@ static void inspect(struct http_request *req, void *arg)
 const struct http_route api_task_routes[] = {
     { "GET", "/tasks", list, HTTP_BODY_WHOLE, 0 },
     { "GET", "/tasks/{id}", inspect, HTTP_BODY_WHOLE, 0 },
+    {},
 };
-const size_t api_task_routes_n = SW_ARRAY_LEN(api_task_routes);

@@ -3,18 +3,22 @@
 
 #include <string.h>
 
+#include "common/base/alloc.h"
+#include "common/base/strs.h"
 #include "common/base/time.h"
 #include "common/io/hostport.h"
 #include "common/rules/host_ip.h"
 #include "common/rules/limit.h"
+#include "common/rules/name.h"
+#include "common/rules/plugin_name.h"
 #include "common/rules/port_conflict.h"
+#include "common/template/service.h"
 #include "manager/api/control/host_ip.h"
 #include "manager/api/control/refusals.h"
 #include "manager/api/control/replicated/mounts.h"
 #include "manager/api/control/templates.h"
 #include "manager/api/control/volume_warnings.h"
 #include "manager/api/service/label_mistakes.h"
-#include "manager/api/service/volume_names.h"
 #include "manager/https/policy/labels.h"
 #include "manager/service/autoscaler/policy.h"
 #include "manager/service/exclusive/labels.h"
@@ -26,6 +30,7 @@
 #include "manager/view/rollout.h"
 #include "manager/view/service_labels.h"
 #include "proto/pb.h"
+#include "swarm/v1/objects.pb-c.h"
 
 #define VISUALIZER_WARNING                                                                         \
     "The service publishes the port of the visualizer, which it hides on the managers. "           \
@@ -124,6 +129,34 @@ static void warn_of_job_constraints(const struct view *v, const Swarm__V1__Servi
         out,
         sw_asprintf("no node meets the constraints (%.1000s), so the job cannot run until one does",
                     sw_buf_str(&list)));
+}
+
+/* Warns of the first local volume whose name every node would refuse. Templates are expanded
+ * for slot 1, and skipped if they depend on the node or on an ID. */
+static void volume_names_warn(const Swarm__V1__ServiceSpec *spec, struct sw_strs *out)
+{
+    const Swarm__V1__ContainerSpec *c = spec->task->container;
+    const Swarm__V1__Annotations *a = spec->annotations;
+    const bool global = mode_is_global(spec);
+    const struct sw_template values = { .service_name = a != NULL ? a->name : NULL,
+                                        .task_slot = global ? NULL : "1",
+                                        .labels = a != NULL ? a->labels : NULL,
+                                        .n_labels = a != NULL ? a->n_labels : 0 };
+
+    for (size_t i = 0; i < c->n_mounts && i < SW_MOUNTS_MAX; i++) {
+        const Swarm__V1__Mount *m = c->mounts[i];
+        SW_CLEANUP(sw_free_ptr) char *name = NULL;
+        struct sw_err why;
+
+        if (m->type != SWARM__V1__MOUNT__TYPE__VOLUME || m->source[0] == '\0' || m->replicated ||
+            sw_driver_is_plugin(m->volume_driver) ||
+            sw_template_expand(m->source, &values, &name, &why) != 0 ||
+            sw_name_volume(name, &why) == 0)
+            continue;
+        sw_strs_take(out, sw_asprintf("tasks will be rejected because of the volume at %.200s: %s",
+                                      m->target, why.msg));
+        return;
+    }
 }
 
 static void warn_of_size(const Swarm__V1__ServiceSpec *spec, struct sw_strs *out)

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "common/json/codec.h"
-#include "manager/api/stack/folder.h"
+#include "manager/api/api_priv.h"
 #include "manager/api/stack/judge.h"
 #include "manager/api/stack/modified.h"
 #include "manager/api/stack/replicate.h"
@@ -205,5 +205,5 @@ const struct http_route api_stack_read_routes[] = {
     /* After each GET /stacks/{name}/..., because a stack may be named "folders". */
     { "GET", "/stacks/folders/{digest}", stack_on_folder, HTTP_BODY_WHOLE, 0 },
     { "POST", "/services/watch", stack_on_watch_services, HTTP_BODY_WHOLE, 0 },
+    {},
 };
-const size_t api_stack_read_routes_n = SW_ARRAY_LEN(api_stack_read_routes);

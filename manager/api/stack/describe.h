@@ -10,8 +10,6 @@
 #define STACK_NOT_FOUND "stack %s has no revisions"
 
 /* These routes and that of watch.h. */
-extern const struct http_route api_stack_read_routes[];
-extern const size_t api_stack_read_routes_n;
 
 /** stack_present_state() - stack_state() of @r, for which stack_of() is not NULL, or STACK_IS_PAUSED. */
 enum stack_state stack_present_state(const struct api *a, const Swarm__V1__Resource *r);

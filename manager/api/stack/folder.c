@@ -1,5 +1,6 @@
-/* SPDX-License-Identifier: Apache-2.0 */
-#include "manager/api/stack/folder.h"
+/* SPDX-License-Identifier: Apache-2.0
+ * folder.c - GET /stacks/folders/{digest}?services=A,B: the stacks that were deployed from a folder, and for
+ * each those short names that mean one of its services. The client thus resolves all its operands in one round trip. */
 
 #include <string.h>
 

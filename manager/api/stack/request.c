@@ -6,7 +6,6 @@
 #include "common/base/macro.h"
 #include "common/json/member.h"
 #include "common/rules/label.h"
-#include "manager/api/service/job_mode.h"
 #include "manager/api/service/posted.h"
 #include "manager/service/autoscaler/policy.h"
 #include "proto/pb.h"

@@ -412,5 +412,5 @@ const struct http_route api_stack_write_routes[] = {
     { "POST", "/stacks/{name}/copy", deploy, HTTP_BODY_WHOLE, 0 },
     { "POST", "/stacks/{name}/rollback", rollback, HTTP_BODY_WHOLE, 0 },
     { "DELETE", "/stacks/{name}", remove_stack, HTTP_BODY_WHOLE, 0 },
+    {},
 };
-const size_t api_stack_write_routes_n = SW_ARRAY_LEN(api_stack_write_routes);

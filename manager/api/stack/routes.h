@@ -7,9 +7,6 @@
 
 struct api;
 
-extern const struct http_route api_stack_write_routes[];
-extern const size_t api_stack_write_routes_n;
-
 /** api_stack_requests_stop() - answer the requests that are being checked with status 503. */
 void api_stack_requests_stop(struct api *a);
 /** api_stack_proposes_indexes() - whether the log may have indexes of chunks that the view does not show yet. */

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0
+ * route.c - GET /status, an extension: the summary of the cluster that "swarm status" shows.
  *
  * The response is written in slices, like a list. It counts what is as specified and lists only the
  * rest, so its size depends on the numbers of volumes and stacks, but not on that of nodes, services or tasks. */
-#include "manager/api/status/route.h"
 
 #include <string.h>
 
 #include "common/base/time.h"
+#include "manager/api/api_priv.h"
 #include "manager/api/stack/describe.h"
 #include "manager/api/status/sections.h"
 #include "manager/status/why/text.h"

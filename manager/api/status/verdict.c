@@ -1,11 +1,13 @@
-/* SPDX-License-Identifier: Apache-2.0 */
-#include "manager/api/status/verdict.h"
+/* SPDX-License-Identifier: Apache-2.0
+ * verdict.c - GET /services/{id}/verdict and /nodes/{node}/verdict, an extension: whether a service is
+ * as specified, or a drain is complete. */
 
 #include <string.h>
 
 #include "common/base/alloc.h"
 #include "common/base/parse.h"
 #include "common/base/time.h"
+#include "manager/api/api_priv.h"
 #include "manager/api/status/examine.h"
 #include "manager/api/status/sections.h"
 #include "manager/status/problems/failed_drain.h"

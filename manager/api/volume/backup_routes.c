@@ -1,10 +1,8 @@
-/* SPDX-License-Identifier: Apache-2.0 */
-#include "manager/api/volume/backup_routes.h"
+/* SPDX-License-Identifier: Apache-2.0
+ * backup_routes.c - pass the requests for captures and restores of volumes to their node (agent/api/backup). */
 
-#include "common/base/macro.h"
 #include "common/rules/service/backup.h"
 #include "manager/api/api_priv.h"
-#include "manager/api/volume/send_capture.h"
 
 static void on_node_request(struct http_request *req, void *arg)
 {
@@ -65,5 +63,5 @@ const struct http_route api_volume_backup_routes[] = {
     { "GET", "/nodes/{id}/restores/{restore}", on_node_request, HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/{id}/restores/{restore}/commit", on_node_request, HTTP_BODY_WHOLE, 0 },
     { "DELETE", "/nodes/{id}/restores/{restore}", on_node_request, HTTP_BODY_WHOLE, 0 },
+    {},
 };
-const size_t api_volume_backup_routes_n = SW_ARRAY_LEN(api_volume_backup_routes);

@@ -1,5 +1,8 @@
-/* SPDX-License-Identifier: Apache-2.0 */
-#include "manager/api/volume/copies_route.h"
+/* SPDX-License-Identifier: Apache-2.0
+ * copies_route.c - GET /nodes/volumes/copies: what the store knows about each copy of a volume.
+ *
+ * No node is asked. The list has the copies in the records, and the other volumes that disconnected
+ * nodes last reported. With the parameter "name", it has only the copies in that volume's record. */
 
 #include <string.h>
 

@@ -1,5 +1,5 @@
-/* SPDX-License-Identifier: Apache-2.0 */
-#include "manager/api/volume/move_routes.h"
+/* SPDX-License-Identifier: Apache-2.0
+ * move_routes.c - the routes under /nodes/volumes/moves: start, list, inspect and cancel. */
 
 #include <stdlib.h>
 #include <string.h>
@@ -8,7 +8,7 @@
 #include "common/base/parse.h"
 #include "common/http/object_name.h"
 #include "manager/api/api_priv.h"
-#include "manager/api/control/volume_move.h"
+#include "manager/api/control/volumes.h"
 #include "manager/api/volume/resolve.h"
 #include "manager/status/why/text.h"
 #include "manager/volume/replicated/record.h"
@@ -178,5 +178,5 @@ const struct http_route api_volume_move_routes[] = {
     { "POST", "/nodes/volumes/moves", start, HTTP_BODY_WHOLE, 0 },
     { "GET", "/nodes/volumes/moves/{id}", inspect, HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/volumes/moves/{id}/cancel", cancel, HTTP_BODY_WHOLE, 0 },
+    {},
 };
-const size_t api_volume_move_routes_n = SW_ARRAY_LEN(api_volume_move_routes);

@@ -1,10 +1,11 @@
-/* SPDX-License-Identifier: Apache-2.0 */
-#include "manager/api/volume/replicated_routes.h"
+/* SPDX-License-Identifier: Apache-2.0
+ * replicated_routes.c - /replicated-volumes, and the part of /volumes that swarmd passes on. */
 
 #include <string.h>
 
 #include "common/http/object_name.h"
 #include "common/json/member.h"
+#include "manager/api/api_priv.h"
 #include "manager/api/control/replicated/mounts.h"
 #include "manager/api/control/replicated/volume.h"
 #include "manager/api/volume/replicated_json.h"
@@ -376,5 +377,5 @@ const struct http_route api_replicated_routes[] = {
     { "POST", "/replicated-volumes/{name}/verify", on_verify, HTTP_BODY_WHOLE, 0 },
     { "POST", "/replicated-volumes/{name}/discard-blocks", on_discard, HTTP_BODY_WHOLE, 0 },
     { "POST", "/replicated-volumes/{name}/repair", on_repair, HTTP_BODY_WHOLE, 0 },
+    {},
 };
-const size_t api_replicated_routes_n = SW_ARRAY_LEN(api_replicated_routes);

@@ -1,11 +1,10 @@
-/* SPDX-License-Identifier: Apache-2.0 */
-#include "manager/api/volume/restore_routes.h"
+/* SPDX-License-Identifier: Apache-2.0
+ * restore_routes.c - start, list and cancel restores of volumes (manager/backup/volume_restore). */
 
 #include "common/backup/files.h"
-#include "common/base/macro.h"
 #include "common/http/object_name.h"
 #include "manager/api/api_priv.h"
-#include "manager/api/control/backup/volume_restore.h"
+#include "manager/api/control/volumes.h"
 #include "manager/backup/scheduled/volume_restores.h"
 #include "manager/status/why/text.h"
 #include "manager/view/predicates.h"
@@ -186,5 +185,5 @@ const struct http_route api_volume_restore_routes[] = {
     { "POST", "/nodes/volumes/restores", on_start, HTTP_BODY_WHOLE, 0 },
     { "GET", "/nodes/volumes/restores/{id}", on_inspect, HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/volumes/restores/{id}/cancel", on_cancel, HTTP_BODY_WHOLE, 0 },
+    {},
 };
-const size_t api_volume_restore_routes_n = SW_ARRAY_LEN(api_volume_restore_routes);

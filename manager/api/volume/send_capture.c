@@ -7,7 +7,6 @@
  *   request "stage" --it reads--> request "export" --its end--> end the body --the response of "stage"--> done
  *
  * Only the bytes are passed on inside a callback of the other request. Everything else waits for advance(). */
-#include "manager/api/volume/send_capture.h"
 
 #include <string.h>
 
@@ -17,6 +16,7 @@
 #include "common/http/exchange.h"
 #include "common/json/member.h"
 #include "common/rules/name.h"
+#include "manager/api/api_priv.h"
 #include "manager/api/backup/lines.h"
 
 #define PROGRESS_MS 250
@@ -167,6 +167,9 @@ static void on_client_gone(struct http_request *req, void *arg)
     http_abort(release(arg));
 }
 
+/* POST /nodes/{id}/captures/{capture}/volumes/{name}/send, with the node in "To", its "Volume"
+ * and the ID of the "Restore". It responds with the lines of common/backup/line.h, whose progress repeats "Shown" and
+ * "Bytes". */
 void api_on_send_capture(struct http_request *req, void *arg)
 {
     const struct api *a = arg;

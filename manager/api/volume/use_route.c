@@ -7,7 +7,7 @@
 #include "common/base/time.h"
 #include "common/http/object_name.h"
 #include "manager/api/api_priv.h"
-#include "manager/api/control/volume_use.h"
+#include "manager/api/control/volumes.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/record.h"

@@ -1,13 +1,12 @@
-/* SPDX-License-Identifier: Apache-2.0 */
-#include "manager/api/volume/volume_routes.h"
+/* SPDX-License-Identifier: Apache-2.0
+ * volume_routes.c - the routes that list, locate, inspect, remove, export and import
+ * the volumes of all nodes. */
 
 #include <string.h>
 
-#include "common/base/macro.h"
 #include "common/json/member.h"
 #include "manager/api/api_priv.h"
 #include "manager/api/node/node_batch.h"
-#include "manager/api/volume/copies_route.h"
 #include "manager/api/volume/resolve.h"
 #include "manager/api/volume/use_route.h"
 #include "manager/volume/record.h"
@@ -286,5 +285,5 @@ const struct http_route api_volume_routes[] = {
     { "POST", "/nodes/{id}/volumes/{name}/import", on_import, HTTP_BODY_STREAM, 0 },
     { "POST", "/nodes/{id}/volumes/{name}/check-project", on_transfer, HTTP_BODY_STREAM, 0 },
     { "POST", "/nodes/{id}/volumes/{name}/permit-replacing", on_transfer, HTTP_BODY_WHOLE, 0 },
+    {},
 };
-const size_t api_volume_routes_n = SW_ARRAY_LEN(api_volume_routes);

@@ -11,7 +11,7 @@
 #include "manager/state/store/memfile.h"
 #include "manager/state/store/rows.h"
 #include "manager/state/store/store_private.h"
-#include "manager/view/resource/check.h"
+#include "manager/view/resource/resource.h"
 #include "proto/pb.h"
 
 static void finalize_ptr(sqlite3_stmt **stmt)

@@ -5,11 +5,11 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/time.h"
 #include "manager/backup/cluster_restore/restore.h"
 #include "manager/backup/scheduled/policy/status.h"
 #include "manager/https/certs/summary.h"
 #include "manager/service/address/address.h"
-#include "manager/status/problems/backups.h"
 #include "manager/status/problems/entry.h"
 #include "manager/status/problems/object_state.h"
 #include "manager/status/problems/problems.h"
@@ -48,6 +48,24 @@ static void examine_address(struct resource_search *s, const Swarm__V1__Resource
 
     if (since_ms != 0 && resource_problem_is_due(s, since_ms + PROBLEMS_GRACE_MS))
         resource_problem_add(s, "address", r->name, since_ms, sw_buf_str(&text));
+}
+
+/* A failed, partial or late backup. @r is the schedule. */
+static void examine_backups(struct resource_search *s, const Swarm__V1__Resource *r)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    const Swarm__V1__SnapshotStatus *last = backup_status(s->view);
+    const int64_t now_ns = s->now_ms * SW_NS_PER_MS;
+    const int64_t since_ns = backup_problem(s->view, now_ns, &text);
+
+    (void)r;
+    if (last->long_pause[0] != '\0' && backup_due_ns(s->view, now_ns) != 0)
+        resource_problem_add(s, "backup-pause", "schedule", last->long_pause_ns / SW_NS_PER_MS,
+                             last->long_pause);
+    if (since_ns != 0)
+        resource_problem_add(s, "backup", "schedule", since_ns / SW_NS_PER_MS, sw_buf_str(&text));
+    else
+        (void)resource_problem_is_due(s, backup_late_ns(s->view, now_ns) / SW_NS_PER_MS + 1);
 }
 
 static void examine_holds(struct resource_search *s, const Swarm__V1__Resource *r)
@@ -89,7 +107,7 @@ static const struct source {
     { RESOURCE_HOLD, examine_holds, NULL },
     { RESOURCE_REPLICATED_VOLUME, replicated_examine, replicated_depends_on },
     { RESOURCE_FLOATING_ADDRESS, examine_address, holds_changed },
-    { RESOURCE_BACKUP_SCHEDULE, backups_examine, backup_changed },
+    { RESOURCE_BACKUP_SCHEDULE, examine_backups, backup_changed },
     { RESOURCE_CERTIFICATE, examine_certificate, cert_issuers_changed },
     { RESOURCE_STACK, examine_stack, NULL },
 };

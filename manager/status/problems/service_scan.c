@@ -2,21 +2,23 @@
 #include "manager/status/problems/service_scan.h"
 
 #include <inttypes.h>
+#include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/buf.h"
 #include "manager/service/scheduler/closed_ports.h"
 #include "manager/status/problems/disposable.h"
 #include "manager/status/problems/entry.h"
 #include "manager/status/problems/object_state.h"
 #include "manager/status/problems/problems.h"
 #include "manager/status/problems/redact.h"
-#include "manager/status/problems/routes.h"
 #include "manager/status/problems/runs.h"
 #include "manager/status/problems/text.h"
 #include "manager/status/problems/verdict/input.h"
 #include "manager/status/problems/verdict/outages.h"
 #include "manager/status/problems/waits.h"
 #include "manager/view/status.h"
+#include "manager/view/view.h"
 
 #define STATE(x) SWARM__V1__TASK_STATE__TASK_##x
 
@@ -185,6 +187,30 @@ static void add_skipped(struct service_scan *s, json_t *list, const struct view_
     if (since_ms != 0 && problem_has_come(since_ms, s->now_ms, &s->due_ms))
         text_put(problem_add(list, "skipped", v->o->key, state_service_name(v->s), since_ms),
                  "error", sw_buf_str(&why), PROBLEMS_ERROR_MAX);
+}
+
+/* Append the first failing route of @s and the number of others to @why.
+ * Certificates are left out, because they are problems of their own. Return: 0 if none fails. */
+static int64_t routes_failing_since_ms(const Swarm__V1__Service *s, struct sw_buf *why)
+{
+    const Swarm__V1__RouteStatus *first = NULL;
+    size_t n = 0;
+
+    for (size_t i = 0; i < s->n_routes; i++) {
+        const Swarm__V1__RouteStatus *r = s->routes[i];
+
+        if (r->since_ms == 0 || strcmp(r->cause, "certificate") == 0)
+            continue;
+        n++;
+        if (first == NULL || r->since_ms < first->since_ms)
+            first = r;
+    }
+    if (first == NULL)
+        return 0;
+    sw_buf_printf(why, "%s%s%s", first->name, first->name[0] != '\0' ? ": " : "", first->problem);
+    if (n > 1)
+        sw_buf_printf(why, " (and %zu more; see \"swarm route ls\")", n - 1);
+    return first->since_ms;
 }
 
 static void add_routes(json_t *list, const struct view_service *v)

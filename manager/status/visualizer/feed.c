@@ -10,7 +10,6 @@
 #include "common/http/docker.h"
 #include "manager/status/problems/entry.h"
 #include "manager/status/problems/problems.h"
-#include "manager/status/visualizer/backups.h"
 #include "manager/status/visualizer/history.h"
 #include "manager/status/visualizer/state.h"
 #include "manager/status/visualizer/verdicts.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * volumes.h - which nodes hold the local volumes of a service. Pure.
+ * volumes.h - which nodes hold the local volumes of a service, and when they were last backed up. Pure.
  *
  * The source is the record of each volume (manager/volume), so it is also known while the service
  * has no task. */
@@ -27,5 +27,13 @@ void volumes_visit_services(const Swarm__V1__Volume *record,
 /** volumes_visit_replicated() - likewise for @c, if it is a change of a replicated volume. That reads all services. */
 void volumes_visit_replicated(const struct view *v, const struct view_change *c,
                               void (*visit)(void *arg, const char *service), void *arg);
+
+/** backups_put() - set the member "backups" of @node, the JSON of the node with @key, unless there is no
+ * schedule. Each element has "name", and where they apply "saved" (ms), "failed" and
+ * "excluded" (1). */
+void backups_put(json_t *node, const struct view *v, uint64_t key);
+/** backups_visit_nodes() - call @visit with the key of each node whose "backups" depend on @c. */
+void backups_visit_nodes(const struct view *v, const struct view_change *c,
+                         void (*visit)(void *arg, uint64_t key), void *arg);
 
 #endif

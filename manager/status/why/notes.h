@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "common/base/buf.h"
+#include "manager/service/scheduler/inspect.h"
 #include "manager/view/view.h"
 
 /** Appends one sentence about @s to @out, in lower case and without a final period, or nothing.
@@ -17,5 +18,10 @@ typedef void service_note(const struct view *v, const struct view_service *s, in
 
 /* In the order in which they are shown; ends with NULL. */
 extern service_note *const service_notes[];
+
+/** why_volume_advice() - append to @out, which is empty, the other copies of the volume that a task waits for, and how
+ * to continue with other data if its node is down. The task's error has the command that ends the wait. */
+void why_volume_advice(const struct view *v, const struct inspect_volume *awaited,
+                       struct sw_buf *out);
 
 #endif

@@ -20,7 +20,6 @@
 #include "manager/status/why/notes.h"
 #include "manager/status/why/tasks.h"
 #include "manager/status/why/text.h"
-#include "manager/status/why/volumes.h"
 #include "manager/view/cursor.h"
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"

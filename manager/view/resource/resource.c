@@ -5,9 +5,9 @@
 #include <errno.h>
 #include <string.h>
 
-#include "manager/view/resource/check.h"
 #include "manager/view/view_private.h"
 #include "proto/pb.h"
+#include "swarm/v1/replication.pb-c.h"
 
 #define KEY_BITS 56 /* in view.resources_by_type, below the type */
 
@@ -43,6 +43,21 @@ void view_unindex_resource(struct view *v, struct view_object *o)
 
     sorted_remove(&v->resources_by_type, type_key(r->type, o->key), o);
     sorted_remove(&v->resources_by_name, name_key(r->type, r->name), o);
+}
+
+int resource_check_payload(const Swarm__V1__Resource *r, struct sw_err *err)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ReplicatedVolume *record = NULL;
+
+    if (r->type != RESOURCE_REPLICATED_VOLUME)
+        return 0;
+    if (pb_unpack_exact(&swarm__v1__replicated_volume__descriptor, r->payload.data, r->payload.len,
+                        &record, err) == -ENOMEM)
+        return err->code;
+    if (record == NULL || record->config == NULL)
+        return sw_err_set(err, SW_E_CORRUPT, "the record of replicated volume '%s' is malformed",
+                          r->name);
+    return 0;
 }
 
 int view_check_resource(const struct view *v, const Swarm__V1__Transaction *txn, size_t at,

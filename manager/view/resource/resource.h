@@ -85,4 +85,8 @@ void resource_put(struct txn *x, const struct view *v, enum resource_type type, 
 /** resource_delete() - delete @stored, on the same condition as resource_update(). */
 void resource_delete(struct txn *x, const Swarm__V1__Resource *stored);
 
+/** resource_check_payload() - check @r if it is a replicated volume. No default can replace that record,
+ * because only it says which copy is current. Any thread. Return: 0; SW_E_CORRUPT; -ENOMEM. */
+int resource_check_payload(const Swarm__V1__Resource *r, struct sw_err *err);
+
 #endif

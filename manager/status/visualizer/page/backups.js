@@ -1,5 +1,5 @@
 // The age of each volume's backup, in the summary line and in the panels of a service and of a node. The fields are
-// explained in backups.h.
+// explained in volumes.h.
 import { h } from './dom.js';
 import { dotted, duration, plural } from './words.js';
 

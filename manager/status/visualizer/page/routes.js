@@ -1,4 +1,4 @@
-// The HTTPS routes of a service and their certificates. The fields are explained in routes.h.
+// The HTTPS routes of a service and their certificates. The fields are explained in state.c.
 import { h } from './dom.js';
 import { plural } from './words.js';
 

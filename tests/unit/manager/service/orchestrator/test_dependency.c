@@ -2,7 +2,7 @@
  * Services that wait for other services. */
 #include "tests/unit/manager/service/orchestrator/updates.h"
 
-#include "manager/api/control/dependency_cycle.h"
+#include "manager/api/control/label_settings.h"
 #include "manager/service/orchestrator/dependency.h"
 #include "manager/view/rollout.h"
 #include "manager/view/stack/stop.h"
