@@ -34,13 +34,11 @@ static json_t *address_json(const struct view *v, const Swarm__V1__Resource *r)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf problem = SW_BUF_INIT;
     const Swarm__V1__FloatingAddress *a = address_record(v, r);
-    json_t *j = json_pack("{s:s,s:s,s:s,s:s,s:o?,s:[],s:[],s:[]}", "Address", r->name, "State",
+    json_t *j = json_pack("{s:s,s:s,s:s,s:s,s:o?,s:o,s:[],s:[]}", "Address", r->name, "State",
                           state_of(v, r), "Hook", a->hook, "Interface", a->interface, "Holder",
-                          node_json(v, a->holder, NULL), "Constraints", "Standbys", "Failures");
+                          node_json(v, a->holder, NULL), "Constraints",
+                          codec_strings(a->n_constraints, a->constraints), "Standbys", "Failures");
 
-    for (size_t i = 0; i < a->n_constraints; i++)
-        (void)json_array_append_new(json_object_get(j, "Constraints"),
-                                    json_string(a->constraints[i]));
     for (size_t i = 0; i < a->n_standbys; i++)
         (void)json_array_append_new(json_object_get(j, "Standbys"),
                                     node_json(v, a->standbys[i], NULL));

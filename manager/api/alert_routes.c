@@ -14,8 +14,7 @@
 
 static void set_time(json_t *o, const char *name, int64_t ms)
 {
-    if (ms != 0)
-        api_set_time(o, name, (uint64_t)(ms * SW_NS_PER_MS));
+    api_put_time(o, name, (uint64_t)(ms * SW_NS_PER_MS));
 }
 
 static json_t *webhook_json(const struct api *a, const Swarm__V1__Alerts *state,

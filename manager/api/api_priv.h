@@ -107,6 +107,14 @@ int api_version_of(struct http_request *req, const char *kind, uint64_t *out, st
 /** api_head() - {"ID","Version":{"Index"},"CreatedAt","UpdatedAt"} to begin an object with. */
 json_t *api_head(const struct view_object *o);
 void api_set_time(json_t *o, const char *name, uint64_t ns);
+/* These leave the member out if its value is 0, false, "" or NULL. api_put_text() is for a text that a node or a
+ * program has chosen, and applies why_text(). */
+void api_put_time(json_t *o, const char *name, uint64_t ns);
+void api_put_flag(json_t *o, const char *name, bool value);
+void api_put_string(json_t *o, const char *name, const char *value);
+void api_put_text(json_t *o, const char *name, const char *text);
+/** api_messages_json() - an array with the codec_write() of each of the @n in the repeated field @messages. */
+json_t *api_messages_json(const struct codec *c, size_t n, const void *messages);
 json_t *api_service_json(const struct api *a, const struct view_service *s, bool defaults);
 #define API_TASK_NAME_MAX 192 /* room for task_name() */
 /** api_address_text() - an address on network @n with its prefix length. */
@@ -128,7 +136,7 @@ json_t *api_node_add_software(json_t *object, const struct view_node *n,
 const char *api_node_name(const struct view_node *n);
 /** api_tls_json() - the "TLSInfo" of node @n, or of the swarm if @n is NULL. */
 json_t *api_tls_json(const struct view *v, const Swarm__V1__Node *n);
-json_t *api_network_json(const struct view *v, const struct view_object *o);
+json_t *api_network_json(const struct view_object *o);
 /** api_read_network() - decode the @body of /networks/create, and append to @warnings what is ignored.
  * @out: returned, pb_free(). Return: as codec_read_request(). */
 int api_read_network(const json_t *body, Swarm__V1__NetworkSpec **out, struct sw_strs *warnings,

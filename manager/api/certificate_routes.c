@@ -111,16 +111,14 @@ static void store(struct api *a, struct http_request *req, Swarm__V1__TlsKeyPair
 {
     const struct control_certificate c = { .action = CONTROL_CERTIFICATE_ADD, .pair = pair };
     json_t *warnings = check_chain(a->view, pair);
-    json_t *names = json_array();
     struct api_write *w;
     struct sw_err err;
 
-    for (size_t i = 0; i < pair->n_names; i++)
-        (void)json_array_append_new(names, json_string(pair->names[i]));
     http_set_object_name(req, pair->names[0]);
     w = api_write_new(a, req, api_ok_no_content);
-    api_write_created(w, json_pack("{s:o,s:s,s:o}", "Names", names, "Fingerprint",
-                                   pair->fingerprint, "Warnings", warnings));
+    api_write_created(w,
+                      json_pack("{s:o,s:s,s:o}", "Names", codec_strings(pair->n_names, pair->names),
+                                "Fingerprint", pair->fingerprint, "Warnings", warnings));
     if (control_certificate(a->control, &c, api_done, w, &err) < 0)
         api_refuse(w, &err);
 }

@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include <stdio.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -13,13 +12,12 @@
 #include "proto/pb.h"
 
 /* Return: a new object. */
-static json_t *network_json(const struct api *a, const struct http_request *req,
-                            const struct view_object *o)
+static json_t *network_json(const struct http_request *req, const struct view_object *o)
 {
-    json_t *j = api_network_json(a->view, o);
+    json_t *j = api_network_json(o);
 
-    if (http_api_version(req) >= 148) /* it cannot be disabled in a swarm */
-        (void)json_object_set_new(j, "EnableIPv4", json_true());
+    api_put_flag(j, "EnableIPv4",
+                 http_api_version(req) >= 148); /* it cannot be disabled in a swarm */
     return j;
 }
 
@@ -87,7 +85,7 @@ static int list_step(struct api_list *list, struct sw_err *err)
     if (o == NULL)
         return API_LIST_END;
     if (!is_predefined(o) && matches(l, o))
-        api_list_add(list, network_json(list->a, list->req, o));
+        api_list_add(list, network_json(list->req, o));
     return API_LIST_MORE;
 }
 
@@ -109,7 +107,6 @@ static void list(struct http_request *req, void *arg)
     struct network_list *l = api_enter_reading(a, req) ? api_list_new(a, req, &ops) : NULL;
     bool dangling = false;
     struct sw_err err;
-    size_t asked;
 
     if (l == NULL)
         return;
@@ -117,9 +114,8 @@ static void list(struct http_request *req, void *arg)
         api_list_fail(&l->list, &err);
         return;
     }
-    (void)docker_filters_get(l->list.filters, "dangling", &asked);
-    l->dangling = asked > 0 ? dangling : -1;
-    if (asked > 0)
+    l->dangling = api_list_has_filter(&l->list, "dangling") ? dangling : -1;
+    if (l->dangling >= 0)
         view_cursor_open(&l->users, a->view, VIEW_SERVICE);
     api_list_start(&l->list, view_count(a->view, VIEW_NETWORK));
 }
@@ -130,30 +126,23 @@ static void list(struct http_request *req, void *arg)
 static json_t *endpoint_json(const struct view_task *t, uint32_t addr)
 {
     const Swarm__V1__NodeStatus *st = t->node != NULL ? t->node->n->status : NULL;
-    json_t *o = json_object();
     char text[API_TASK_NAME_MAX];
 
     task_name(t, text, sizeof(text));
-    (void)json_object_set_new(o, "Name", json_string(text));
-    (void)json_object_set_new(o, "EndpointID", json_string(t->o->id));
-    (void)json_object_set_new(o, "EndpointIP", json_string(sw_ip4_text(addr).s));
-    (void)json_object_set_new(
-        o, "Info",
-        st != NULL && st->addr[0] != '\0' ? json_pack("{s:s}", "Host IP", st->addr) : json_null());
-    return o;
+    return json_pack("{s:s,s:s,s:s,s:o*}", "Name", text, "EndpointID", t->o->id, "EndpointIP",
+                     sw_ip4_text(addr).s, "Info",
+                     st != NULL && st->addr[0] != '\0' ? json_pack("{s:s}", "Host IP", st->addr)
+                                                       : json_null());
 }
 
 static json_t *ports_json(const Swarm__V1__Endpoint *e)
 {
     json_t *list = json_array();
 
-    for (size_t i = 0; e != NULL && i < e->n_ports; i++) {
-        char text[64];
-
-        (void)snprintf(text, sizeof(text), "Target: %u, Publish: %u", e->ports[i]->target,
-                       e->ports[i]->published);
-        (void)json_array_append_new(list, json_string(text));
-    }
+    for (size_t i = 0; e != NULL && i < e->n_ports; i++)
+        (void)json_array_append_new(
+            list,
+            json_sprintf("Target: %u, Publish: %u", e->ports[i]->target, e->ports[i]->published));
     return list;
 }
 
@@ -246,7 +235,7 @@ static void inspect_verbose(struct api *a, struct http_request *req, const struc
     l->network = o->key;
     l->ingress = ((const Swarm__V1__Network *)o->msg)->spec->ingress;
     sw_buf_clear(&l->list.out); /* the response is an object */
-    api_list_dump_open(&l->list, network_json(a, req, o));
+    api_list_dump_open(&l->list, network_json(req, o));
     sw_buf_puts(&l->list.out, ",\"Services\":{");
     l->list.suffix = "}}\n";
     api_list_start(&l->list, view_count(a->view, VIEW_TASK));
@@ -265,7 +254,7 @@ static void inspect(struct http_request *req, void *arg)
     if (http_query_bool(req, "verbose", false))
         inspect_verbose(a, req, o);
     else
-        http_reply_json(req, 200, network_json(a, req, o));
+        http_reply_json(req, 200, network_json(req, o));
 }
 
 /* ---- writes ---------------------------------------------------------------------------------- */

@@ -53,16 +53,14 @@ static json_t *swarm_json(const struct api *a, bool tokens)
     char manager[SW_TOKEN_CHARS + 1] = "";
     struct sw_err err;
 
-    (void)json_object_set_new(o, "Spec", codec_write(&codec_cluster_spec, c->spec));
-    (void)json_object_set_new(o, "TLSInfo", api_tls_json(a->view, NULL));
-    (void)json_object_set_new(o, "RootRotationInProgress", json_boolean(rotation_is_on(c)));
-    (void)json_object_set_new(o, "DefaultAddrPool", pool_json(c));
-    (void)json_object_set_new(o, "SubnetSize", json_integer(c->subnet_len));
-    (void)json_object_set_new(o, "DataPathPort", json_integer(c->data_path_port));
-    (void)json_object_set_new(o, "Release", json_integer(c->release)); /* an extension */
-    if (!tokens)
-        return o;
-    if (ca_token(a->view, SW_ROLE_WORKER, worker, &err) == 0 &&
+    /* "Release" is an extension. */
+    (void)json_object_update_new(
+        o, json_pack(
+               "{s:o*,s:o,s:b,s:o,s:I,s:I,s:I}", "Spec", codec_write(&codec_cluster_spec, c->spec),
+               "TLSInfo", api_tls_json(a->view, NULL), "RootRotationInProgress", rotation_is_on(c),
+               "DefaultAddrPool", pool_json(c), "SubnetSize", (json_int_t)c->subnet_len,
+               "DataPathPort", (json_int_t)c->data_path_port, "Release", (json_int_t)c->release));
+    if (tokens && ca_token(a->view, SW_ROLE_WORKER, worker, &err) == 0 &&
         ca_token(a->view, SW_ROLE_MANAGER, manager, &err) == 0)
         (void)json_object_set_new(o, "JoinTokens",
                                   json_pack("{s:s,s:s}", "Worker", worker, "Manager", manager));

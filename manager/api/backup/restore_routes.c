@@ -88,11 +88,10 @@ static void inspect(struct http_request *req, void *arg)
         http_reply_error(req, 404, "this swarm was not created by \"swarm snapshot restore\"");
         return;
     }
-    j = json_pack("{s:s,s:b,s:I,s:[],s:[],s:[],s:[]}", "BackupID", r->backup_id, "Finished",
+    j = json_pack("{s:s,s:b,s:I,s:[],s:[],s:[],s:[],s:b,s:b}", "BackupID", r->backup_id, "Finished",
                   r->finished, "Generation", (json_int_t)r->generation, "Nodes", "Volumes", "Held",
-                  "Missing");
-    (void)json_object_set_new(j, "HTTPS", json_boolean(https_settings(a->view) != NULL));
-    (void)json_object_set_new(j, "Replication", json_boolean(replicated_volumes_exist(a->view)));
+                  "Missing", "HTTPS", https_settings(a->view) != NULL, "Replication",
+                  replicated_volumes_exist(a->view));
     add_plan(j, a->view, r);
     add_holds(j, a->view);
     http_reply_json(req, 200, j);

@@ -26,14 +26,7 @@
 
 static void set_time(json_t *o, const char *name, int64_t ns)
 {
-    if (ns > 0)
-        api_set_time(o, name, (uint64_t)ns);
-}
-
-static void set_text(json_t *o, const char *name, const char *text)
-{
-    if (text[0] != '\0')
-        (void)json_object_set_new(o, name, why_text(text));
+    api_put_time(o, name, (uint64_t)ns);
 }
 
 static void add_volumes(json_t *list, const struct view *v, const struct view_node *node)
@@ -44,13 +37,12 @@ static void add_volumes(json_t *list, const struct view *v, const struct view_no
         const Swarm__V1__SnapshotVolume *volume = all->volumes[i];
         json_t *j = json_pack("{s:s}", "NodeID", node->o->id);
 
-        set_text(j, "Hostname", node_hostname(node->n));
-        set_text(j, "Name", volume->name);
+        api_put_text(j, "Hostname", node_hostname(node->n));
+        api_put_text(j, "Name", volume->name);
         set_time(j, "SavedAt", volume->saved_ns);
-        set_text(j, "Error", volume->error);
-        set_text(j, "Excluded", volume->excluded);
-        if (volume->by_label)
-            (void)json_object_set_new(j, "ByLabel", json_true());
+        api_put_text(j, "Error", volume->error);
+        api_put_text(j, "Excluded", volume->excluded);
+        api_put_flag(j, "ByLabel", volume->by_label);
         (void)json_array_append_new(list, j);
     }
 }
@@ -79,7 +71,7 @@ static void add_runs(json_t *j, const struct view *v)
 
     add_times(j, v, now_ns);
     set_time(j, "ProblemSince", backup_problem(v, now_ns, &problem));
-    set_text(j, "Problem", sw_buf_str(&problem));
+    api_put_text(j, "Problem", sw_buf_str(&problem));
     if (s->backup_ns == 0)
         return;
     last = json_pack("{s:s,s:s,s:I}", "ID", s->backup_id, "State",
@@ -88,8 +80,8 @@ static void add_runs(json_t *j, const struct view *v)
     set_time(last, "CreatedAt", s->backup_ns);
     if (s->pause_ms > 0)
         (void)json_object_set_new(last, "PauseMs", json_integer(s->pause_ms));
-    set_text(last, "PauseVolume", s->pause_volume);
-    set_text(last, "PauseWarning", s->long_pause);
+    api_put_text(last, "PauseVolume", s->pause_volume);
+    api_put_text(last, "PauseWarning", s->long_pause);
     (void)json_object_set_new(j, "LastBackup", last);
 }
 
@@ -107,8 +99,8 @@ static void add_retention(json_t *j, const Swarm__V1__SnapshotSchedule *schedule
     for (size_t i = 0; r != NULL && i < r->n_last_copies; i++) {
         json_t *copy = json_object();
 
-        set_text(copy, "Volume", r->last_copies[i]->name);
-        set_text(copy, "BackupID", r->last_copies[i]->backup_id);
+        api_put_text(copy, "Volume", r->last_copies[i]->name);
+        api_put_text(copy, "BackupID", r->last_copies[i]->backup_id);
         if (!r->append_only)
             set_time(copy, "ExpiresAt",
                      retention_last_copy_expiry_ns(&policy, r->last_copies[i]->created_ns));
@@ -124,14 +116,14 @@ static void add_checks(json_t *j, const Swarm__V1__SnapshotStatus *s)
     json_t *last;
 
     (void)backup_damage(s, &damage);
-    set_text(j, "Damage", sw_buf_str(&damage));
+    api_put_text(j, "Damage", sw_buf_str(&damage));
     set_time(j, "LastCheckAt", s->check_ns);
-    set_text(j, "CheckError", s->check_error);
+    api_put_text(j, "CheckError", s->check_error);
     if (s->verification == NULL)
         return;
     last = json_object();
-    set_text(last, "ID", s->verification->backup_id);
-    set_text(last, "Result", s->verification->result);
+    api_put_text(last, "ID", s->verification->backup_id);
+    api_put_text(last, "Result", s->verification->result);
     set_time(last, "EndedAt", s->verification->ended_ns);
     (void)json_object_set_new(j, "LastVerification", last);
 }
@@ -146,20 +138,17 @@ static bool is_unsaved(const struct data_place *p)
 static void on_place(void *list, const struct data_place *p)
 {
     SW_CLEANUP(sw_free_ptr) char *reason = NULL;
-    json_t *services;
 
     if (!is_unsaved(p))
         return;
     reason = sw_asprintf("no task has changed it; set the service label " SW_LABEL_MOUNT
                          "%s=backup to save it, or =disposable to leave it out",
                          p->target);
-    services = json_array();
-    for (size_t i = 0; i < p->services.n; i++)
-        (void)json_array_append_new(services, why_text(p->services.v[i]));
     (void)json_array_append_new(list, json_pack("{s:s,s:o,s:s,s:o,s:o,s:o}", "NodeID",
                                                 p->node->o->id, "Hostname", why_hostname(p->node),
                                                 "Type", "bind", "Name", why_text(p->host_path),
-                                                "Services", services, "Reason", why_text(reason)));
+                                                "Services", why_texts(p->services.v, p->services.n),
+                                                "Reason", why_text(reason)));
 }
 
 static void on_gap(void *list, const struct view_node *node)
@@ -195,14 +184,14 @@ json_t *api_backup_status_json(const struct api *a)
     j = json_pack("{s:s,s:s,s:I,s:I,s:s,s:[]}", "Repository", location, "Cron", s->cron, "Keep",
                   (json_int_t)s->keep, "Timeout", (json_int_t)s->timeout_ns, "State",
                   state_of(a, s), "Volumes");
-    set_text(j, "NodeID", s->node_id);
-    set_text(j, "Hostname", node_hostname(view_node_msg(node)));
+    api_put_text(j, "NodeID", s->node_id);
+    api_put_text(j, "Hostname", node_hostname(view_node_msg(node)));
     add_runs(j, a->view);
     add_retention(j, s, backup_status(a->view)->retention);
     add_checks(j, backup_status(a->view));
-    for (const struct view_object *o = view_after(a->view, VIEW_NODE, 0); o != NULL;
-         o = view_after(a->view, VIEW_NODE, o->key))
-        add_volumes(json_object_get(j, "Volumes"), a->view, view_as_node(o));
+    sw_list_each(l, view_list(a->view, VIEW_NODE))
+        add_volumes(json_object_get(j, "Volumes"), a->view,
+                    view_as_node(sw_list_entry(l, struct view_object, link)));
     (void)json_object_set_new(j, "Unsaved", unsaved_json(a->view));
     return j;
 }

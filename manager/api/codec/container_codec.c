@@ -6,6 +6,7 @@
 #include "common/base/alloc.h"
 #include "common/json/container.h"
 #include "common/json/table.h"
+#include "manager/api/api_priv.h"
 #include "manager/api/codec/part_codec.h"
 #include "manager/api/codec/spec_codec.h"
 #include "manager/view/slot_mount.h"
@@ -100,7 +101,6 @@ static int write_mounts(const void *msg, json_t *o, const char *name)
 {
     Swarm__V1__ContainerSpec mounts = SWARM__V1__CONTAINER_SPEC__INIT;
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ContainerSpec *shown = NULL;
-    json_auto_t *list = NULL;
 
     mounts.mounts = ((const Swarm__V1__ContainerSpec *)msg)->mounts;
     mounts.n_mounts = ((const Swarm__V1__ContainerSpec *)msg)->n_mounts;
@@ -108,10 +108,10 @@ static int write_mounts(const void *msg, json_t *o, const char *name)
         return 0;
     shown = pb_clone(&mounts);
     slot_mounts_remove(shown);
-    list = json_array();
-    for (size_t i = 0; i < shown->n_mounts; i++)
-        (void)json_array_append_new(list, codec_write(&codec_mount, shown->mounts[i]));
-    return shown->n_mounts > 0 ? json_object_set(o, name, list) : 0;
+    if (shown->n_mounts == 0)
+        return 0;
+    return json_object_set_new(o, name,
+                               api_messages_json(&codec_mount, shown->n_mounts, shown->mounts));
 }
 
 typedef Swarm__V1__ContainerSpec C;

@@ -3,6 +3,7 @@
 
 #include "common/base/time.h"
 #include "manager/api/api_priv.h"
+#include "manager/status/problems/object_state.h"
 #include "manager/view/cron_job.h"
 
 static void set_seconds(json_t *o, const char *name, int64_t time_s)
@@ -22,16 +23,11 @@ static json_t *run_json(const Swarm__V1__CronRun *run)
                                   json_pack("{s:I}", "Index", (json_int_t)run->iteration));
         api_set_time(o, "StartedAt", run->started_ns);
     }
-    if (run->ended_ns != 0)
-        api_set_time(o, "EndedAt", run->ended_ns);
-    if (run->manual)
-        (void)json_object_set_new(o, "Manual", json_true());
-    if (run->cause == CRON_CAUSE(TIMED_OUT))
-        (void)json_object_set_new(o, "TimedOut", json_true());
-    if (run->exit_code != 0)
-        (void)json_object_set_new(o, "ExitCode", json_integer(run->exit_code));
-    if (run->message[0] != '\0')
-        (void)json_object_set_new(o, "Message", json_string(run->message));
+    api_put_time(o, "EndedAt", run->ended_ns);
+    api_put_flag(o, "Manual", run->manual);
+    api_put_flag(o, "TimedOut", run->cause == CRON_CAUSE(TIMED_OUT));
+    state_put_int(o, "ExitCode", run->exit_code);
+    api_put_string(o, "Message", run->message);
     return o;
 }
 
@@ -61,8 +57,7 @@ void cron_json_add(json_t *service, const Swarm__V1__Service *s)
     for (size_t i = 0; i < s->cron->n_runs; i++)
         (void)json_array_append_new(runs, run_json(s->cron->runs[i]));
     status = json_pack("{s:o}", "Runs", runs);
-    if (cron_job_last_success_ns(s->cron) != 0)
-        api_set_time(status, "LastSuccessAt", cron_job_last_success_ns(s->cron));
+    api_put_time(status, "LastSuccessAt", cron_job_last_success_ns(s->cron));
     if (s->stopped_ns == 0 && !job.suspended)
         set_seconds(status, "NextRunAt", cron_job_next(&job, s->cron, s->cron->cursor_s));
     (void)json_object_set_new(service, "CronStatus", status);

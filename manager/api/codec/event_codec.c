@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/api/codec/event_codec.h"
 
-#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
 #include "common/base/id.h"
+#include "manager/api/api_priv.h"
+#include "manager/view/names.h"
 #include "manager/view/predicates.h"
 #include "manager/view/problems.h"
 #include "manager/view/revision.h"
@@ -33,32 +34,6 @@ static void set_change(json_t *attributes, const char *what, const char *was, co
     set(attributes, name, is);
 }
 
-/* NODE_READY -> "ready", ROLLBACK_STARTED -> "rollback_started". @skip is the prefix to remove. */
-static const char *enum_text(const ProtobufCEnumDescriptor *d, int value, const char *skip,
-                             char out[32])
-{
-    const ProtobufCEnumValue *v = protobuf_c_enum_descriptor_get_value(d, value);
-    const char *name = v != NULL ? v->name : "unknown";
-    size_t n = 0;
-
-    if (strncmp(name, skip, strlen(skip)) == 0)
-        name += strlen(skip);
-    for (; name[n] != '\0' && n < 31; n++)
-        out[n] = (char)tolower((unsigned char)name[n]);
-    out[n] = '\0';
-    return out;
-}
-
-static void set_enum(json_t *attributes, const char *what, const ProtobufCEnumDescriptor *d,
-                     const char *skip, const int values[2])
-{
-    char was[32];
-    char is[32];
-
-    set_change(attributes, what, enum_text(d, values[0], skip, was),
-               enum_text(d, values[1], skip, is));
-}
-
 /* ---- updates: each function returns false if the change is invisible to users ---------------- */
 
 static void set_problems(json_t *a, const Swarm__V1__Node *was, const Swarm__V1__Node *is)
@@ -77,12 +52,9 @@ static bool node_update(json_t *a, const Swarm__V1__Node *was, const Swarm__V1__
 {
     size_t before = json_object_size(a);
 
-    set_enum(a, "availability", &swarm__v1__node_availability__descriptor, "AVAILABILITY_",
-             (int[]){ (int)node_availability(was), (int)node_availability(is) });
-    set_enum(a, "role", &swarm__v1__node_role__descriptor, "ROLE_",
-             (int[]){ (int)was->role, (int)is->role });
-    set_enum(a, "state", &swarm__v1__node_state__descriptor, "NODE_",
-             (int[]){ (int)node_state(was), (int)node_state(is) });
+    set_change(a, "availability", node_availability_name(was), node_availability_name(is));
+    set_change(a, "role", node_role_name(was), node_role_name(is));
+    set_change(a, "state", node_state_name(node_state(was)), node_state_name(node_state(is)));
     set_problems(a, was, is);
     return json_object_size(a) > before || !pb_equal(was->spec, is->spec) ||
            !pb_equal(was->manager, is->manager);
@@ -123,21 +95,16 @@ static void set_replicas(json_t *a, const Swarm__V1__ServiceSpec *was,
 
 static bool service_update(json_t *a, const Swarm__V1__Service *was, const Swarm__V1__Service *is)
 {
-    static const ProtobufCEnumDescriptor *const d = &swarm__v1__update_status__state__descriptor;
+    const char *old = update_state_name(was->update_status),
+               *new = update_state_name(is->update_status);
     size_t before = json_object_size(a);
-    char old[32];
-    char new[32];
 
     set_images(a, was->spec, is->spec);
     set_replicas(a, was->spec, is->spec);
     set_change(a, "stopped", was->stopped_ns != 0 ? "true" : "false",
                is->stopped_ns != 0 ? "true" : "false");
-    if (is->update_status != NULL && is->update_status->state != 0)
-        set_change(a, "updatestate",
-                   was->update_status != NULL && was->update_status->state != 0
-                       ? enum_text(d, (int)was->update_status->state, "", old)
-                       : NULL,
-                   enum_text(d, (int)is->update_status->state, "", new));
+    if (new[0] != '\0')
+        set_change(a, "updatestate", old[0] != '\0' ? old : NULL, new);
     return json_object_size(a) > before || !pb_equal(was->spec, is->spec);
 }
 
@@ -171,24 +138,22 @@ static const char *stack_action(json_t *a, const Swarm__V1__Stack *was, const Sw
 {
     static const char *const requests[] = { "deploy", "rollback", "remove" };
     enum stack_state state;
-    char revision[24];
 
     if (is == NULL)
         return was != NULL ? "destroy" : NULL;
-    (void)snprintf(revision, sizeof(revision), "%llu", (unsigned long long)is->attempt->revision);
     if (is->attempt->revision != 0)
-        set(a, "revision", revision);
+        (void)json_object_set_new(a, "revision",
+                                  json_sprintf("%llu", (unsigned long long)is->attempt->revision));
     if (was == NULL || was->serial != is->serial) {
-        if (is->attempt->author[0] != '\0')
-            set(a, "author", is->attempt->author);
+        api_put_string(a, "author", is->attempt->author);
         return (size_t)is->attempt->kind < SW_ARRAY_LEN(requests) ? requests[is->attempt->kind]
                                                                   : NULL;
     }
     state = stack_state(is);
     if (state == stack_state(was) || state < STACK_IS_WITHDRAWING)
         return NULL;
-    if (stack_failure(is) != NULL && stack_failure(is)->service[0] != '\0')
-        set(a, "service", stack_failure(is)->service);
+    if (stack_failure(is) != NULL)
+        api_put_string(a, "service", stack_failure(is)->service);
     return stack_state_name(state);
 }
 

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
  * object_codec.c - services and networks as the API shows them. Tasks are in task_json.c. */
-#include <stdio.h>
 #include <string.h>
 
 #include "common/base/ip.h"
@@ -8,6 +7,8 @@
 #include "common/rules/shown_text.h"
 #include "manager/api/api_priv.h"
 #include "manager/api/codec/cron_json.h"
+#include "manager/status/problems/text.h"
+#include "manager/status/why/text.h"
 #include "manager/view/names.h"
 #include "manager/view/network/subnets.h"
 #include "manager/view/predicates.h"
@@ -16,10 +17,40 @@
 
 void api_set_time(json_t *o, const char *name, uint64_t ns)
 {
-    char text[SW_RFC3339_MAX];
+    (void)json_object_set_new(o, name, text_time_json((int64_t)ns));
+}
 
-    sw_rfc3339((int64_t)ns, text);
-    (void)json_object_set_new(o, name, json_string(text));
+void api_put_time(json_t *o, const char *name, uint64_t ns)
+{
+    if ((int64_t)ns > 0)
+        api_set_time(o, name, ns);
+}
+
+void api_put_flag(json_t *o, const char *name, bool value)
+{
+    if (value)
+        (void)json_object_set_new(o, name, json_true());
+}
+
+void api_put_string(json_t *o, const char *name, const char *value)
+{
+    if (value != NULL && value[0] != '\0')
+        (void)json_object_set_new(o, name, json_string(value));
+}
+
+void api_put_text(json_t *o, const char *name, const char *text)
+{
+    if (text != NULL && text[0] != '\0')
+        (void)json_object_set_new(o, name, why_text(text));
+}
+
+json_t *api_messages_json(const struct codec *c, size_t n, const void *messages)
+{
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < n; i++)
+        (void)json_array_append_new(list, codec_write(c, ((void *const *)messages)[i]));
+    return list;
 }
 
 json_t *api_head(const struct view_object *o)
@@ -59,15 +90,14 @@ static void default_update(json_t *spec, const char *key)
 {
     json_t *u = json_object_get(spec, key);
 
-    if (u == NULL) {
+    if (u == NULL)
         (void)json_object_set_new(spec, key,
                                   json_pack("{s:i,s:s,s:I,s:i,s:s}", "Parallelism", 1,
                                             "FailureAction", "pause", "Monitor",
                                             (json_int_t)(5 * SW_NS_PER_S), "MaxFailureRatio", 0,
                                             "Order", "stop-first"));
-        return;
-    }
-    set_default(u, "Monitor", json_integer(5 * SW_NS_PER_S));
+    else
+        set_default(u, "Monitor", json_integer(5 * SW_NS_PER_S));
 }
 
 /* insertDefaults=true: what the system will do where the user said nothing. */
@@ -100,30 +130,24 @@ static json_t *vip_json(const struct view_object *network, uint32_t addr)
     struct sw_prefix addr6 = network_addr6(network->msg, addr);
 
     if (addr6.ip.len != 0) /* an extension: clients expect one entry for each network */
-        (void)json_object_set_new(o, "IPv6Addr", json_string(sw_prefix_text(addr6).s));
+        api_put_string(o, "IPv6Addr", sw_prefix_text(addr6).s);
     return o;
 }
 
 static json_t *endpoint_json(const struct view *v, const Swarm__V1__Service *s)
 {
     const Swarm__V1__Endpoint *e = s->endpoint;
-    json_t *o = json_object();
+    json_t *o =
+        json_pack("{s:o*}", "Spec",
+                  s->spec->endpoint != NULL ? codec_write(&codec_endpoint_spec, s->spec->endpoint)
+                                            : json_object());
     json_t *list;
 
-    (void)json_object_set_new(o, "Spec",
-                              s->spec->endpoint != NULL
-                                  ? codec_write(&codec_endpoint_spec, s->spec->endpoint)
-                                  : json_object());
-    if (s->allocation_error[0] != '\0') /* an extension */
-        (void)json_object_set_new(o, "AllocationError", json_string(s->allocation_error));
+    api_put_string(o, "AllocationError", s->allocation_error); /* an extension */
     if (e == NULL)
         return o;
-    if (e->n_ports > 0) {
-        list = json_array();
-        for (size_t i = 0; i < e->n_ports; i++)
-            (void)json_array_append_new(list, codec_write(&codec_port, e->ports[i]));
-        (void)json_object_set_new(o, "Ports", list);
-    }
+    if (e->n_ports > 0)
+        (void)json_object_set_new(o, "Ports", api_messages_json(&codec_port, e->n_ports, e->ports));
     if (e->n_vips > 0) {
         list = json_array();
         for (size_t i = 0; i < e->n_vips; i++) {
@@ -139,18 +163,13 @@ static json_t *endpoint_json(const struct view *v, const Swarm__V1__Service *s)
 
 static json_t *update_status_json(const Swarm__V1__UpdateStatus *u)
 {
-    json_t *o = json_object();
+    json_t *o = json_pack("{s:s}", "State", update_state_name(u));
 
-    (void)json_object_set_new(o, "State", json_string(update_state_name(u)));
-    if (u->started_ns != 0)
-        api_set_time(o, "StartedAt", u->started_ns);
-    if (u->completed_ns != 0)
-        api_set_time(o, "CompletedAt", u->completed_ns);
+    api_put_time(o, "StartedAt", u->started_ns);
+    api_put_time(o, "CompletedAt", u->completed_ns);
     (void)json_object_set_new(o, "Message", json_string(u->message));
-    if (u->awaits_promotion) /* an extension */
-        (void)json_object_set_new(o, "AwaitsPromotion", json_true());
-    if (u->failure[0] != '\0') /* an extension */
-        (void)json_object_set_new(o, "Failure", json_string(u->failure));
+    api_put_flag(o, "AwaitsPromotion", u->awaits_promotion); /* an extension */
+    api_put_string(o, "Failure", u->failure);                /* an extension */
     return o;
 }
 
@@ -203,8 +222,7 @@ json_t *api_service_json(const struct api *a, const struct view_service *s, bool
     (void)json_object_set_new(o, "Spec", spec);
     add_previous_spec(o, s->s);
     (void)json_object_set_new(o, "Endpoint", endpoint_json(a->view, s->s));
-    if (s->s->stopped_ns != 0) /* an extension */
-        api_set_time(o, "StoppedAt", s->s->stopped_ns);
+    api_put_time(o, "StoppedAt", s->s->stopped_ns); /* an extension */
     if (s->s->update_status != NULL && s->s->update_status->state != 0)
         (void)json_object_set_new(o, "UpdateStatus", update_status_json(s->s->update_status));
     add_rename_status(o, a->view, s->s);
@@ -222,8 +240,6 @@ json_t *api_service_json(const struct api *a, const struct view_service *s, bool
     return o;
 }
 
-/* ---- tasks ----------------------------------------------------------------------------------- */
-
 /* ---- networks -------------------------------------------------------------------------------- */
 
 /* @requested may be NULL. */
@@ -232,10 +248,8 @@ static json_t *ipam_config_json(struct sw_prefix subnet, struct sw_ip gateway,
 {
     json_t *c = json_pack("{s:s}", "Subnet", sw_prefix_text(subnet).s);
 
-    if (requested != NULL && requested->range[0] != '\0')
-        (void)json_object_set_new(c, "IPRange", json_string(requested->range));
-    if (gateway.len != 0)
-        (void)json_object_set_new(c, "Gateway", json_string(sw_ip_text(gateway).s));
+    api_put_string(c, "IPRange", requested != NULL ? requested->range : NULL);
+    api_put_string(c, "Gateway", sw_ip_text(gateway).s);
     if (requested != NULL && requested->n_reserved > 0)
         (void)json_object_set_new(
             c, "AuxiliaryAddresses",
@@ -276,92 +290,61 @@ static json_t *ipam_json(const Swarm__V1__Network *n)
 static json_t *network_options(const Swarm__V1__Network *n)
 {
     json_t *o = codec_labels(n->spec->n_driver_opts, (void *const *)n->spec->driver_opts);
-    char vni[16];
 
-    (void)snprintf(vni, sizeof(vni), "%u", n->vni);
     if (n->vni != 0)
         (void)json_object_set_new(o, "com.docker.network.driver.overlay.vxlanid_list",
-                                  json_string(vni));
+                                  json_sprintf("%u", n->vni));
     if (n->spec->encrypted && json_object_get(o, "encrypted") == NULL)
         (void)json_object_set_new(o, "encrypted", json_string(""));
     return o;
 }
 
-json_t *api_network_json(const struct view *v, const struct view_object *o)
+json_t *api_network_json(const struct view_object *o)
 {
     const Swarm__V1__Network *n = o->msg;
     const Swarm__V1__NetworkSpec *s = n->spec;
-    json_t *j = json_object();
+    const Swarm__V1__Annotations *a = s->annotations;
+    json_t *j = json_pack("{s:s,s:s,s:o,s:s,s:s,s:b,s:o}", "Name", a->name, "Id", o->id, "Created",
+                          text_time_json((int64_t)n->meta->created_ns), "Scope", "swarm", "Driver",
+                          s->driver, "EnableIPv6", s->ipv6, "IPAM", ipam_json(n));
 
-    (void)v;
-    (void)json_object_set_new(j, "Name", json_string(s->annotations->name));
-    (void)json_object_set_new(j, "Id", json_string(o->id));
-    api_set_time(j, "Created", n->meta->created_ns);
-    (void)json_object_set_new(j, "Scope", json_string("swarm"));
-    (void)json_object_set_new(j, "Driver", json_string(s->driver));
-    (void)json_object_set_new(j, "EnableIPv6", json_boolean(s->ipv6));
-    (void)json_object_set_new(j, "IPAM", ipam_json(n));
-    if (n->subnet_len == 0 && n->allocation_error[0] != '\0') /* an extension */
-        (void)json_object_set_new(j, "AllocationError", json_string(n->allocation_error));
-    (void)json_object_set_new(j, "Internal", json_boolean(s->internal));
-    (void)json_object_set_new(j, "Attachable", json_boolean(s->attachable));
-    (void)json_object_set_new(j, "Ingress", json_boolean(s->ingress));
-    (void)json_object_set_new(j, "ConfigFrom", json_pack("{s:s}", "Network", s->config_from));
-    (void)json_object_set_new(j, "ConfigOnly", json_false());
-    (void)json_object_set_new(j, "Containers", json_null());
-    (void)json_object_set_new(j, "Options", network_options(n));
-    (void)json_object_set_new(
-        j, "Labels",
-        s->annotations->n_labels > 0
-            ? codec_labels(s->annotations->n_labels, (void *const *)s->annotations->labels)
-            : json_null());
+    if (n->subnet_len == 0) /* an extension */
+        api_put_string(j, "AllocationError", n->allocation_error);
+    (void)json_object_update_new(
+        j,
+        json_pack("{s:b,s:b,s:b,s:{s:s},s:b,s:n,s:o,s:o?}", "Internal", s->internal, "Attachable",
+                  s->attachable, "Ingress", s->ingress, "ConfigFrom", "Network", s->config_from,
+                  "ConfigOnly", false, "Containers", "Options", network_options(n), "Labels",
+                  a->n_labels > 0 ? codec_labels(a->n_labels, (void *const *)a->labels) : NULL));
     return j;
-}
-
-static json_t *ipam_options_json(const Swarm__V1__Network *n)
-{
-    json_t *o = json_pack("{s:{s:s}}", "Driver", "Name", "default");
-    json_t *ipam = ipam_json(n);
-
-    (void)json_object_set(o, "Configs", json_object_get(ipam, "Config"));
-    json_decref(ipam);
-    return o;
 }
 
 json_t *api_attached_network_json(const struct view_object *o)
 {
     const Swarm__V1__Network *n = o->msg;
     const Swarm__V1__NetworkSpec *s = n->spec;
-    json_t *spec = json_object();
-    json_t *driver = json_object();
+    const Swarm__V1__Annotations *a = s->annotations;
+    json_t *spec = json_pack(
+        "{s:s,s:o,s:{s:s*,s:o*}}", "Name", a->name, "Labels",
+        codec_labels(a->n_labels, (void *const *)a->labels), "DriverConfiguration", "Name",
+        !s->ingress ? s->driver : NULL, "Options",
+        s->n_driver_opts > 0 ? codec_labels(s->n_driver_opts, (void *const *)s->driver_opts)
+                             : NULL);
+    json_auto_t *ipam = ipam_json(n);
     json_t *j = api_head(o);
 
-    (void)json_object_set_new(spec, "Name", json_string(s->annotations->name));
-    (void)json_object_set_new(
-        spec, "Labels",
-        codec_labels(s->annotations->n_labels, (void *const *)s->annotations->labels));
-    if (!s->ingress)
-        (void)json_object_set_new(driver, "Name", json_string(s->driver));
-    if (s->n_driver_opts > 0)
-        (void)json_object_set_new(driver, "Options",
-                                  codec_labels(s->n_driver_opts, (void *const *)s->driver_opts));
-    (void)json_object_set_new(spec, "DriverConfiguration", driver);
-    if (s->ipv6)
-        (void)json_object_set_new(spec, "IPv6Enabled", json_true());
-    if (s->internal)
-        (void)json_object_set_new(spec, "Internal", json_true());
-    if (s->attachable)
-        (void)json_object_set_new(spec, "Attachable", json_true());
-    if (s->ingress)
-        (void)json_object_set_new(spec, "Ingress", json_true());
+    api_put_flag(spec, "IPv6Enabled", s->ipv6);
+    api_put_flag(spec, "Internal", s->internal);
+    api_put_flag(spec, "Attachable", s->attachable);
+    api_put_flag(spec, "Ingress", s->ingress);
     (void)json_object_set_new(spec, "IPAMOptions", json_pack("{s:{}}", "Driver"));
     if (s->config_from[0] != '\0')
         (void)json_object_set_new(spec, "ConfigFrom",
                                   json_pack("{s:s}", "Network", s->config_from));
-    (void)json_object_set_new(spec, "Scope", json_string("swarm"));
-    (void)json_object_set_new(j, "Spec", spec);
-    (void)json_object_set_new(
-        j, "DriverState", json_pack("{s:s,s:o}", "Name", s->driver, "Options", network_options(n)));
-    (void)json_object_set_new(j, "IPAMOptions", ipam_options_json(n));
+    api_put_string(spec, "Scope", "swarm");
+    (void)json_object_update_new(
+        j, json_pack("{s:o,s:{s:s,s:o},s:{s:{s:s},s:O}}", "Spec", spec, "DriverState", "Name",
+                     s->driver, "Options", network_options(n), "IPAMOptions", "Driver", "Name",
+                     "default", "Configs", json_object_get(ipam, "Config")));
     return j;
 }

@@ -50,15 +50,11 @@ int part_read_labels(void *msg, const json_t *v, struct sw_err *err)
                                                        CODEC_LABELS) };
     static const struct codec codec =
         CODEC("Annotations", swarm__v1__annotations__descriptor, field);
-    json_t *wrapped;
-    int r;
+    json_auto_t *wrapped = json_pack("{s:O}", "Labels", v);
 
     if (*a == NULL)
         *a = pb_new(&swarm__v1__annotations__descriptor);
-    wrapped = json_pack("{s:O}", "Labels", v);
-    r = codec_read(&codec, *a, wrapped, err);
-    json_decref(wrapped);
-    return r;
+    return codec_read(&codec, *a, wrapped, err);
 }
 
 int part_write_labels(const void *msg, json_t *o, const char *name)

@@ -205,15 +205,6 @@ static void put_spec(struct task_json *j, struct sw_buf *out, const struct view_
         put_and_cache(j, out, &from, codec_write(&codec_task_spec, spec));
 }
 
-static json_t *ports_json(const Swarm__V1__TaskStatus *s)
-{
-    json_t *list = json_array();
-
-    for (size_t i = 0; i < s->n_host_ports; i++)
-        (void)json_array_append_new(list, codec_write(&codec_port, s->host_ports[i]));
-    return list;
-}
-
 /* Appends the probe's output on one line, because clients show the error in a table. */
 static void describe_probe(const Swarm__V1__TaskProbe *p, struct sw_buf *out)
 {
@@ -298,7 +289,7 @@ static void put_status(struct task_json *j, struct sw_buf *out, const Swarm__V1_
     PUT(out, ",\"PortStatus\":{");
     if (s->n_host_ports > 0) {
         PUT(out, "\"Ports\":");
-        put_value(j, out, ports_json(s));
+        put_value(j, out, api_messages_json(&codec_port, s->n_host_ports, s->host_ports));
     }
     PUT(out, "}}");
 }
@@ -341,15 +332,6 @@ static void put_attachments(struct task_json *j, struct sw_buf *out, const Swarm
         put_attachment(j, out, o, t->networks[i]->addr);
     }
     PUT(out, "]");
-}
-
-static json_t *generic_json(const Swarm__V1__Task *t)
-{
-    json_t *list = json_array();
-
-    for (size_t i = 0; i < t->n_assigned_generic; i++)
-        (void)json_array_append_new(list, codec_write(&codec_generic, t->assigned_generic[i]));
-    return list;
 }
 
 static void put_head(struct task_json *j, struct sw_buf *out, const struct view_task *t)
@@ -420,7 +402,9 @@ size_t task_json_write(struct task_json *j, const struct view_task *t, struct sw
         put_attachments(j, out, task);
     if (task->n_assigned_generic > 0) {
         PUT(out, ",\"GenericResources\":");
-        put_value(j, out, generic_json(task));
+        put_value(
+            j, out,
+            api_messages_json(&codec_generic, task->n_assigned_generic, task->assigned_generic));
     }
     if (t->service != NULL && t->service->s->job_status != NULL) {
         PUT(out, ",\"JobIteration\":{\"Index\":");

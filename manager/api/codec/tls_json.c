@@ -12,7 +12,6 @@
 #include "common/base/alloc.h"
 #include "common/base/base64.h"
 #include "common/base/buf.h"
-#include "common/base/macro.h"
 #include "common/crypto/secret.h"
 #include "manager/api/api_priv.h"
 #include "manager/leader/rotation.h"
@@ -22,11 +21,9 @@
 
 static json_t *text_of(const void *p, size_t n)
 {
-    char *text = sw_base64_encode(p, n);
-    json_t *v = json_string(text);
+    SW_CLEANUP(sw_free_ptr) char *text = sw_base64_encode(p, n);
 
-    sw_free(text);
-    return v;
+    return json_string(text);
 }
 
 static json_t *armour(const ProtobufCBinaryData *record)
@@ -36,10 +33,8 @@ static json_t *armour(const ProtobufCBinaryData *record)
     size_t len = strlen(text);
 
     sw_buf_puts(&b, "-----BEGIN " LABEL "-----\n");
-    for (size_t i = 0; i < len; i += LINE_CHARS) {
-        sw_buf_add(&b, text + i, SW_MIN(len - i, (size_t)LINE_CHARS));
-        sw_buf_puts(&b, "\n");
-    }
+    for (size_t i = 0; i < len; i += LINE_CHARS)
+        sw_buf_printf(&b, "%.*s\n", LINE_CHARS, text + i);
     sw_buf_puts(&b, "-----END " LABEL "-----\n");
     sw_free(text);
     return json_string(sw_buf_failed(&b) ? "" : sw_buf_str(&b));
@@ -53,16 +48,13 @@ json_t *api_tls_json(const struct view *v, const Swarm__V1__Node *n)
         n != NULL && n->certificate != NULL ? &n->certificate->issuer_key : NULL;
     const ProtobufCBinaryData *root = ca != NULL ? &ca->root_record : NULL;
     uint8_t digest[SW_SHA256_BYTES] = { 0 };
-    json_t *o = json_object();
 
     if (ca != NULL)
         rotation_issuer(ca, digest);
     if (n != NULL && n->description != NULL && n->description->trust_root.len > 0)
         root = &n->description->trust_root;
-    (void)json_object_set_new(o, "TrustRoot", root != NULL ? armour(root) : json_string(""));
-    (void)json_object_set_new(o, "CertIssuerSubject", text_of("swarm-ca", strlen("swarm-ca")));
-    (void)json_object_set_new(o, "CertIssuerPublicKey",
-                              issuer != NULL ? text_of(issuer->data, issuer->len)
-                                             : text_of(digest, sizeof(digest)));
-    return o;
+    return json_pack(
+        "{s:o,s:o,s:o}", "TrustRoot", root != NULL ? armour(root) : json_string(""),
+        "CertIssuerSubject", text_of("swarm-ca", strlen("swarm-ca")), "CertIssuerPublicKey",
+        issuer != NULL ? text_of(issuer->data, issuer->len) : text_of(digest, sizeof(digest)));
 }

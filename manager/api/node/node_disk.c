@@ -31,13 +31,12 @@ static int decode_usage(const struct node_answer *a, struct sw_err *err)
     const Swarm__V1__DiskUsageReply *r = a->reply;
 
     (void)err;
-    (void)json_object_set_new(a->result, "Disk",
-                              json_pack("{s:I,s:I}", "Size", (json_int_t)r->disk_bytes, "Used",
-                                        (json_int_t)r->disk_used_bytes));
-    (void)json_object_set_new(a->result, "Images", usage_json(r->images));
-    (void)json_object_set_new(a->result, "Containers", usage_json(r->containers));
-    (void)json_object_set_new(a->result, "Volumes", usage_json(r->volumes));
-    (void)json_object_set_new(a->result, "BuildCache", usage_json(r->build_cache));
+    (void)json_object_update_new(
+        a->result,
+        json_pack("{s:{s:I,s:I},s:o,s:o,s:o,s:o}", "Disk", "Size", (json_int_t)r->disk_bytes,
+                  "Used", (json_int_t)r->disk_used_bytes, "Images", usage_json(r->images),
+                  "Containers", usage_json(r->containers), "Volumes", usage_json(r->volumes),
+                  "BuildCache", usage_json(r->build_cache)));
     return 0;
 }
 

@@ -14,18 +14,16 @@
 
 static json_t *engine_json(const Swarm__V1__NodeDescription *d)
 {
-    json_t *o = json_object();
     json_t *plugins = json_array();
 
-    (void)json_object_set_new(o, "EngineVersion", json_string(d->engine_version));
-    if (d->n_engine_labels > 0)
-        (void)json_object_set_new(
-            o, "Labels", codec_labels(d->n_engine_labels, (void *const *)d->engine_labels));
     for (size_t i = 0; i < d->n_plugins; i++)
         (void)json_array_append_new(plugins, json_pack("{s:s,s:s}", "Type", d->plugins[i]->type,
                                                        "Name", d->plugins[i]->name));
-    (void)json_object_set_new(o, "Plugins", plugins);
-    return o;
+    return json_pack("{s:o*,s:o*,s:o}", "EngineVersion", json_string(d->engine_version), "Labels",
+                     d->n_engine_labels > 0
+                         ? codec_labels(d->n_engine_labels, (void *const *)d->engine_labels)
+                         : NULL,
+                     "Plugins", plugins);
 }
 
 static json_t *description_json(const struct api *a, const Swarm__V1__Node *n)
@@ -41,9 +39,9 @@ static json_t *description_json(const struct api *a, const Swarm__V1__Node *n)
     (void)json_object_set_new(o, "Resources",
                               d->resources != NULL ? codec_write(&codec_resources, d->resources)
                                                    : json_object());
-    if (d->firewall != NULL && d->firewall->name[0] != '\0') /* an extension */
-        (void)json_object_set_new(o, "Firewall", json_string(d->firewall->name));
-    if (d->system_memory_bytes > 0) /* an extension */
+    api_put_string(o, "Firewall",
+                   d->firewall != NULL ? d->firewall->name : NULL); /* an extension */
+    if (d->system_memory_bytes > 0)                                 /* an extension */
         (void)json_object_set_new(o, "SystemReservedMemoryBytes",
                                   json_integer(d->system_memory_bytes));
     (void)json_object_set_new(o, "Engine", engine_json(d));
@@ -55,10 +53,8 @@ static json_t *program_json(const Swarm__V1__NodeProgram *p)
 {
     json_t *o = json_pack("{s:b}", "Installed", p->installed);
 
-    if (p->version[0] != '\0')
-        (void)json_object_set_new(o, "Version", why_text(p->version));
-    if (p->error[0] != '\0')
-        (void)json_object_set_new(o, "Error", why_text(p->error));
+    api_put_text(o, "Version", p->version);
+    api_put_text(o, "Error", p->error);
     return o;
 }
 
@@ -80,10 +76,8 @@ static json_t *software_json(const Swarm__V1__NodeDescription *d)
     }
     (void)json_object_set_new(o, "Kernel", why_text(d->kernel));
     (void)json_object_set_new(o, "RebootRequired", json_boolean(s->reboot_reason[0] != '\0'));
-    if (s->reboot_reason[0] != '\0')
-        (void)json_object_set_new(o, "RebootReason", why_text(s->reboot_reason));
-    if (s->next_kernel[0] != '\0')
-        (void)json_object_set_new(o, "NextKernel", why_text(s->next_kernel));
+    api_put_text(o, "RebootReason", s->reboot_reason);
+    api_put_text(o, "NextKernel", s->next_kernel);
     if (s->next_kernel_drbd != SWARM__V1__NODE_SOFTWARE__MODULE__UNKNOWN)
         (void)json_object_set_new(
             o, "NextKernelDRBD",
@@ -97,12 +91,13 @@ json_t *api_node_add_software(json_t *object, const struct view_node *n,
     const Swarm__V1__NodeDescription *d = n->n->description;
     const Swarm__V1__NodeStatus *status = n->n->status;
 
-    if (d != NULL && d->software != NULL && http_query_bool(req, "software", false))
+    if (!http_query_bool(req, "software", false))
+        return object;
+    if (d != NULL && d->software != NULL)
         (void)json_object_set_new(json_object_get(object, "Description"), "Software",
                                   software_json(d));
-    if (status != NULL && status->boot_id[0] != '\0' && http_query_bool(req, "software", false))
-        (void)json_object_set_new(json_object_get(object, "Status"), "BootID",
-                                  json_string(status->boot_id));
+    if (status != NULL)
+        api_put_string(json_object_get(object, "Status"), "BootID", status->boot_id);
     return object;
 }
 
@@ -174,8 +169,7 @@ static json_t *reboot_json(const Swarm__V1__Node *n)
 
     api_set_time(o, "Since", r->since_ns);
     api_set_time(o, "Until", r->until_ns);
-    if (r->error[0] != '\0')
-        (void)json_object_set_new(o, "Error", why_text(r->error));
+    api_put_text(o, "Error", r->error);
     return o;
 }
 
@@ -186,19 +180,16 @@ json_t *api_node_json(const struct api *a, const struct view_node *n)
                               ? a->o.trouble(a->o.arg, node->manager->raft_id)
                               : NULL;
     json_t *o = api_head(n->o);
-    json_t *status = json_object();
+    json_t *status = json_pack("{s:s}", "State", node_state_name(node_state(node)));
 
     (void)json_object_set_new(o, "Spec", codec_write(&codec_node_spec, node->spec));
     (void)json_object_set_new(o, "Description", description_json(a, node));
-    (void)json_object_set_new(status, "State", json_string(node_state_name(node_state(node))));
-    if (node->status != NULL && node->status->message[0] != '\0')
-        (void)json_object_set_new(status, "Message", json_string(node->status->message));
-    else if (trouble != NULL)
-        (void)json_object_set_new(status, "Message", json_string(trouble));
+    api_put_string(status, "Message",
+                   node->status != NULL && node->status->message[0] != '\0' ? node->status->message
+                                                                            : trouble);
     if (node_reason(node) != NODE_REASON(OTHER)) /* an extension */
-        (void)json_object_set_new(
-            status, "Reason",
-            json_string(node_reason(node) == NODE_REASON(LEFT) ? "left" : "release-refused"));
+        api_put_string(status, "Reason",
+                       node_reason(node) == NODE_REASON(LEFT) ? "left" : "release-refused");
     (void)json_object_set_new(status, "Addr",
                               json_string(node->status != NULL ? node->status->addr : ""));
     add_problems(a->view, node, status);
@@ -210,15 +201,11 @@ json_t *api_node_json(const struct api *a, const struct view_node *n)
         bool leader = a->o.leader(a->o.arg) == node->manager->raft_id;
         json_t *m = json_object();
 
-        if (leader)
-            (void)json_object_set_new(m, "Leader", json_true());
-        (void)json_object_set_new(
-            m, "Reachability",
-            json_string(leader ? "reachable"
-                               : a->o.reachability(a->o.arg, node->manager->raft_id)));
+        api_put_flag(m, "Leader", leader);
+        api_put_string(m, "Reachability",
+                       leader ? "reachable" : a->o.reachability(a->o.arg, node->manager->raft_id));
         (void)json_object_set_new(m, "Addr", json_string(node->manager->addr));
-        if (trouble != NULL) /* an extension, shown by our client only */
-            (void)json_object_set_new(m, "Message", json_string(trouble));
+        api_put_string(m, "Message", trouble); /* an extension, shown by our client only */
         (void)json_object_set_new(o, "ManagerStatus", m);
     }
     return o;

@@ -25,32 +25,21 @@ static const char *kind_text(Swarm__V1__PeerPath__Kind kind)
     return (size_t)kind < SW_ARRAY_LEN(texts) ? texts[kind] : texts[0];
 }
 
-static void set_node(json_t *o, const char *id_name, const char *host_name, const struct view *v,
-                     uint64_t key)
-{
-    const struct view_node *n = view_node(v, key);
-
-    (void)json_object_set_new(o, id_name, json_string(n != NULL ? n->o->id : ""));
-    (void)json_object_set_new(o, host_name, json_string(node_hostname(view_node_msg(n))));
-}
-
 static json_t *path_json(const struct view *v, const Swarm__V1__PeerPath *p)
 {
-    json_t *o = json_object();
+    const struct view_node *peer = view_node(v, p->node), *relay = view_node(v, p->relay);
     struct sw_hostport checked;
     struct sw_err ignored;
     bool valid = sw_hostport_parse(p->addr, 0, &checked, &ignored) == 0 &&
                  sw_ip_parse(checked.host, &(struct sw_ip){ 0 }); /* a worker chose the text */
 
-    set_node(o, "NodeID", "Hostname", v, p->node);
-    (void)json_object_set_new(o, "Path", json_string(kind_text(p->kind)));
-    (void)json_object_set_new(o, "Addr", json_string(valid ? p->addr : ""));
-    set_node(o, "RelayID", "RelayHostname", v, p->relay);
-    (void)json_object_set_new(o, "Sent", json_integer(p->sent));
-    (void)json_object_set_new(o, "Received", json_integer(SW_MIN(p->received, p->sent)));
-    (void)json_object_set_new(o, "RTT", json_integer((json_int_t)p->rtt_us * 1000));
-    (void)json_object_set_new(o, "MTU", json_integer(p->mtu));
-    return o;
+    return json_pack("{s:s,s:o*,s:s,s:s,s:s,s:o*,s:I,s:I,s:I,s:I}", "NodeID",
+                     peer != NULL ? peer->o->id : "", "Hostname",
+                     json_string(node_hostname(view_node_msg(peer))), "Path", kind_text(p->kind),
+                     "Addr", valid ? p->addr : "", "RelayID", relay != NULL ? relay->o->id : "",
+                     "RelayHostname", json_string(node_hostname(view_node_msg(relay))), "Sent",
+                     (json_int_t)p->sent, "Received", (json_int_t)SW_MIN(p->received, p->sent),
+                     "RTT", (json_int_t)p->rtt_us * 1000, "MTU", (json_int_t)p->mtu);
 }
 
 static void on_report(void *arg, const void *reply, const struct sw_err *failed)

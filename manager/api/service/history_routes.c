@@ -11,6 +11,7 @@
 #include "common/json/spec_diff.h"
 #include "manager/api/api_priv.h"
 #include "manager/api/service/warnings.h"
+#include "manager/status/problems/object_state.h"
 #include "manager/view/rollout.h"
 #include "manager/view/spec_history.h"
 #include "proto/pb.h"
@@ -76,16 +77,11 @@ static json_t *entry_json(const Swarm__V1__SpecHistoryEntry *e, const Swarm__V1_
                           was != NULL ? changes_json(was, spec) : json_array(), "Spec",
                           codec_write(&codec_service_spec, spec));
 
-    if (change->time_ns != 0)
-        api_set_time(j, "CreatedAt", change->time_ns);
-    if (change->restored != 0)
-        (void)json_object_set_new(j, "RestoredVersion", json_integer((json_int_t)change->restored));
-    if (change->reason[0] != '\0')
-        (void)json_object_set_new(j, "Reason", json_string(change->reason));
-    if (change->author[0] != '\0')
-        (void)json_object_set_new(j, "Author", json_string(change->author));
-    if (change->action == SPEC_ACTION(AUTOMATIC_ROLLBACK))
-        (void)json_object_set_new(j, "Automatic", json_true());
+    api_put_time(j, "CreatedAt", change->time_ns);
+    state_put_int(j, "RestoredVersion", (int64_t)change->restored);
+    api_put_string(j, "Reason", change->reason);
+    api_put_string(j, "Author", change->author);
+    api_put_flag(j, "Automatic", change->action == SPEC_ACTION(AUTOMATIC_ROLLBACK));
     return j;
 }
 

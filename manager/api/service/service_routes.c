@@ -441,8 +441,8 @@ static void preview(struct http_request *req, void *arg)
         a, (struct data_change){ .next = spec,
                                  .dropped = http_query(req, "dropped"),
                                  .prunes = http_query_bool(req, "prune", false) });
-    if (http_query_bool(req, "project", false)) /* the client of 1.9 asks */
-        (void)json_object_set_new(answer, "Project", json_true());
+    api_put_flag(answer, "Project",
+                 http_query_bool(req, "project", false)); /* the client of 1.9 asks */
     http_reply_json(req, 200, answer);
 }
 

@@ -184,9 +184,9 @@ static void prepare(struct subject *subject, const struct view_service *s,
         spec->replicated->replicas = was->replicated->replicas;
     control_service_bind(r->a->view, spec);
     (void)json_object_update_new(entry, find_warnings(r, s, spec, warnings));
-    if (s != NULL &&
-        (s->s->stopped_with_stack || (!item->is_step && control_service_has_ended(s, spec))))
-        (void)json_object_set_new(entry, "StartsAgain", json_true());
+    api_put_flag(entry, "StartsAgain",
+                 s != NULL && (s->s->stopped_with_stack ||
+                               (!item->is_step && control_service_has_ended(s, spec))));
     label_mistakes_find(r->a->view, spec, was, true, &lines);
     refuse_lines(subject, sw_buf_str(&lines));
     control_service_prepare(r->a->control, s, spec, &reasons);

@@ -9,6 +9,7 @@
 #include "manager/api/stack/modified.h"
 #include "manager/api/stack/replicate.h"
 #include "manager/api/stack/watch.h"
+#include "manager/status/problems/object_state.h"
 #include "manager/status/problems/text.h"
 
 #define OUTPUT_MAX 16384 /* bytes */
@@ -72,10 +73,8 @@ json_t *stack_describe_state(const struct api *a, const Swarm__V1__Resource *r)
 
     if (failure != NULL && attempt->withdrawal_failure != NULL && stack_state(s) == STACK_IS_FAILED)
         (void)json_object_set_new(failure, "Withdrawal", failure_json(attempt->withdrawal_failure));
-    if (failure != NULL && rollback_helps(s))
-        (void)json_object_set_new(failure, "RollbackHelps", json_true());
-    if (failure != NULL && attempt->is_unwritten)
-        (void)json_object_set_new(failure, "Unwritten", json_true());
+    api_put_flag(failure, "RollbackHelps", failure != NULL && rollback_helps(s));
+    api_put_flag(failure, "Unwritten", failure != NULL && attempt->is_unwritten);
     if (attempt->n_completed_steps > 0)
         (void)json_object_set_new(
             failure != NULL ? failure : o, "CompletedSteps",
@@ -106,8 +105,7 @@ static json_t *revision_json(const Swarm__V1__StackRevision *r)
     text_put(o, "Author", r->author, STACK_TEXT_MAX);
     text_put(o, "Commit", r->commit, STACK_TEXT_MAX);
     text_put(o, "Failure", r->failure, STACK_TEXT_MAX);
-    if (r->restores != 0)
-        (void)json_object_set_new(o, "Restores", json_integer((json_int_t)r->restores));
+    state_put_int(o, "Restores", (int64_t)r->restores);
     return o;
 }
 
@@ -121,12 +119,9 @@ static json_t *stack_json(struct stack_list *l, const Swarm__V1__Resource *r)
     for (size_t i = 0; i < s->n_revisions; i++)
         (void)json_array_append_new(revisions, revision_json(s->revisions[i]));
     text_put(o, "Name", r->name, STACK_TEXT_MAX);
-    if (s->replication == STACK_REPLICATION(ON))
-        (void)json_object_set_new(o, "Replicate", json_true());
-    if (s->replication_error[0] != '\0')
-        text_put(o, "ReplicationError", s->replication_error, STACK_TEXT_MAX);
-    if (s->data_from[0] != '\0')
-        text_put(o, "DataFrom", s->data_from, STACK_TEXT_MAX);
+    api_put_flag(o, "Replicate", s->replication == STACK_REPLICATION(ON));
+    text_put(o, "ReplicationError", s->replication_error, STACK_TEXT_MAX);
+    text_put(o, "DataFrom", s->data_from, STACK_TEXT_MAX);
     (void)json_object_update_new(
         o, json_pack("{s:I,s:I,s:I,s:o,s:o*,s:o}", "Serial", (json_int_t)s->serial, "GoodRevision",
                      (json_int_t)s->good, "PreviousRevision",

@@ -20,6 +20,7 @@
 #include "manager/api/service/zones.h"
 #include "manager/api/stack/replicate.h"
 #include "manager/api/stack/request.h"
+#include "manager/status/problems/object_state.h"
 #include "manager/view/node/release.h"
 #include "proto/pb.h"
 
@@ -78,8 +79,7 @@ static void reply_plan(struct submission *s)
     if (r->serial != 0)
         (void)json_object_update_new(plan, json_pack("{s:I,s:I}", "Serial", (json_int_t)r->serial,
                                                      "Revision", (json_int_t)r->revision));
-    if (r->restores != 0)
-        (void)json_object_set_new(plan, "Restores", json_integer((json_int_t)r->restores));
+    state_put_int(plan, "Restores", (int64_t)r->restores);
     if (s->stage != INDEXES && json_array_size(r->refusals) + json_array_size(r->missing) > 0)
         http_set_refused(s->req);
     http_reply_json(s->req, 200, plan);

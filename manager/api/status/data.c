@@ -14,25 +14,19 @@ struct writing {
     struct api_list *list;
 };
 
-static void set_flag(json_t *item, const char *name, bool value)
-{
-    if (value)
-        (void)json_object_set_new(item, name, json_true());
-}
-
 static void set_name(json_t *item, const struct data_place *p)
 {
     if (p->kind == DATA_MOUNT_BIND) {
-        status_set_text(item, "Type", "bind");
-        status_set_text(item, "Name", p->host_path);
+        api_put_text(item, "Type", "bind");
+        api_put_text(item, "Name", p->host_path);
     } else if (p->kind == DATA_MOUNT_ANONYMOUS) {
-        status_set_text(item, "Type", "anonymous");
-        status_set_text(item, "Name", p->target);
-        status_set_text(item, "Volume", p->volume);
+        api_put_text(item, "Type", "anonymous");
+        api_put_text(item, "Name", p->target);
+        api_put_text(item, "Volume", p->volume);
     } else {
-        status_set_text(item, "Type", "volume");
-        status_set_text(item, "Name", p->volume);
-        status_set_text(item, "Device", p->host_path);
+        api_put_text(item, "Type", "volume");
+        api_put_text(item, "Name", p->volume);
+        api_put_text(item, "Device", p->host_path);
     }
 }
 
@@ -46,36 +40,32 @@ static void set_protection(json_t *item, const struct data_place *p)
     if (p->saved_ns != 0 && !excluded)
         (void)json_array_append_new(list, json_string("backup"));
     (void)json_object_set_new(item, "Protection", list);
-    status_set_text(item, "Replication", p->replication);
-    if (p->saved_ns != 0)
-        api_set_time(item, "SavedAt", (uint64_t)p->saved_ns);
-    set_flag(item, "BackupFailed", p->backup != NULL && p->backup->error[0] != '\0');
-    set_flag(item, "BackupExcluded", excluded);
-    set_flag(item, "External", p->remote);
+    api_put_text(item, "Replication", p->replication);
+    api_put_time(item, "SavedAt", (uint64_t)p->saved_ns);
+    api_put_flag(item, "BackupFailed", p->backup != NULL && p->backup->error[0] != '\0');
+    api_put_flag(item, "BackupExcluded", excluded);
+    api_put_flag(item, "External", p->remote);
     if (p->use != SW_MOUNT_DATA)
-        status_set_text(item, "Declared", p->use == SW_MOUNT_SHARED ? "shared" : "disposable");
+        api_put_text(item, "Declared", p->use == SW_MOUNT_SHARED ? "shared" : "disposable");
 }
 
 static void on_place(void *arg, const struct data_place *p)
 {
-    json_t *services = json_array();
     json_t *item = json_object();
 
     set_name(item, p);
     if (p->node != NULL) {
-        status_set_text(item, "NodeID", p->node->o->id);
-        status_set_text(item, "Hostname", view_node_name(p->node));
-        set_flag(item, "NodeDown", volume_node_is_down(p->node));
+        api_put_text(item, "NodeID", p->node->o->id);
+        api_put_text(item, "Hostname", view_node_name(p->node));
+        api_put_flag(item, "NodeDown", volume_node_is_down(p->node));
     }
-    for (size_t i = 0; i < p->services.n; i++)
-        (void)json_array_append_new(services, why_text(p->services.v[i]));
-    (void)json_object_set_new(item, "Services", services);
-    status_set_text(item, "Content",
-                    p->content == MOUNT_CONTENT(HAS_DATA) ? "data"
-                    : p->content == MOUNT_CONTENT(EMPTY)  ? "empty"
-                                                          : "unknown");
-    set_flag(item, "Unchanged", p->unchanged);
-    set_flag(item, "Ended", p->ended);
+    (void)json_object_set_new(item, "Services", why_texts(p->services.v, p->services.n));
+    api_put_text(item, "Content",
+                 p->content == MOUNT_CONTENT(HAS_DATA) ? "data"
+                 : p->content == MOUNT_CONTENT(EMPTY)  ? "empty"
+                                                       : "unknown");
+    api_put_flag(item, "Unchanged", p->unchanged);
+    api_put_flag(item, "Ended", p->ended);
     set_protection(item, p);
     api_list_add(((struct writing *)arg)->list, item);
 }

@@ -4,6 +4,7 @@
 #include "common/json/member.h"
 #include "manager/status/problems/monitor.h"
 #include "manager/status/problems/verdict/input.h"
+#include "manager/view/names.h"
 #include "manager/view/predicates.h"
 
 size_t examine_task(const struct api *a, const struct view_task *t, int64_t since_ms,
@@ -29,14 +30,13 @@ json_t *examine_task_json(const struct api *a, uint64_t key)
 
 void examine_describe(const struct api *a, const struct sw_verdict *v, struct sw_buf *out)
 {
-    static const char *const node_states[] = { "unknown", "down", "ready", "disconnected" };
     const struct view_task *t = view_task(a->view, v->cause);
     const Swarm__V1__Node *node = t != NULL ? view_node_msg(t->node) : NULL;
     json_auto_t *task = examine_task_json(a, v->cause);
     const json_t *status = json_object_get(task, "Status");
     const struct sw_verdict_cause cause = { sw_json_text(status, "State"),
                                             sw_json_text(status, "Err"), node_hostname(node),
-                                            node != NULL ? node_states[node_state(node)] : "" };
+                                            node != NULL ? node_state_name(node_state(node)) : "" };
 
     sw_verdict_describe(v, task != NULL ? &cause : NULL, out);
 }

@@ -48,8 +48,8 @@ static void compare_disk(struct status_nodes *s, const struct view_node *n,
         json_pack("{s:s,s:I,s:I,s:i,s:i}", "NodeID", n->o->id, "Size", (json_int_t)fs->size_bytes,
                   "Available", (json_int_t)fs->available_bytes, "UsedPercent", percent(blocks),
                   "InodesUsedPercent", percent(inodes));
-    status_set_text(s->fullest_disk, "Hostname", node_hostname(n->n));
-    status_set_text(s->fullest_disk, "MountPoint", fs->mount_point);
+    api_put_text(s->fullest_disk, "Hostname", node_hostname(n->n));
+    api_put_text(s->fullest_disk, "MountPoint", fs->mount_point);
 }
 
 static void count_node(struct status_nodes *s, const struct api *a, const struct view_node *n)
@@ -100,7 +100,7 @@ static json_t *managers_json(const struct status_nodes *s, const struct api *a)
 
     if (leader == NULL || !a->o.is_leader(a->o.arg))
         return o;
-    status_set_text(o, "Leader", api_node_name(leader));
+    api_put_text(o, "Leader", api_node_name(leader));
     (void)json_object_update_new(o, json_pack("{s:i,s:i,s:i}", "Reachable", s->reachable, "Joining",
                                               s->joining, "MayFail",
                                               SW_MAX(s->reachable - quorum, 0)));

@@ -10,7 +10,6 @@
 #include "manager/api/api_priv.h"
 #include "manager/api/stack/describe.h"
 #include "manager/api/status/sections.h"
-#include "manager/status/why/text.h"
 
 enum section { SECTION_NODES, SECTION_SERVICES, SECTION_ROUTES, SECTION_DATA, SECTIONS };
 
@@ -44,12 +43,6 @@ void status_close_list(struct api_list *l, json_t *rest)
     json_object_foreach(rest, name, value) status_write_member(l, name, json_incref(value));
     sw_buf_putc(&l->out, '}');
     json_decref(rest);
-}
-
-void status_set_text(json_t *object, const char *name, const char *text)
-{
-    if (text != NULL && text[0] != '\0')
-        (void)json_object_set_new(object, name, why_text(text));
 }
 
 static bool step_section(struct status *s)

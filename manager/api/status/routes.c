@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/json/member.h"
 #include "manager/api/status/sections.h"
 #include "manager/https/policy/health.h"
 #include "manager/status/problems/verdict/route_state.h"
@@ -11,13 +12,12 @@
 
 static void add_route(struct status_routes *s, struct api_list *l, json_t *route)
 {
-    const char *cause = json_string_value(json_object_get(route, "Cause"));
+    const char *cause = sw_json_text(route, "Cause");
 
     s->total++;
-    if (cause == NULL || cause[0] == '\0')
+    if (cause[0] == '\0')
         s->working++;
-    else if (strcmp(cause, "tasks") == 0 &&
-             json_integer_value(json_object_get(route, "DesiredTasks")) == 0)
+    else if (strcmp(cause, "tasks") == 0 && sw_json_int(route, "DesiredTasks") == 0)
         s->stopped++;
     else
         api_list_add(l, json_pack("{s:O*,s:O*,s:s,s:O*}", "Name", json_object_get(route, "Name"),

@@ -73,7 +73,5 @@ void status_write_member(struct api_list *l, const char *name, json_t *value);
 void status_open_list(struct api_list *l, const char *name, const char *list);
 /** status_close_list() - end that array, add the members of @rest (owned), and end the object. */
 void status_close_list(struct api_list *l, json_t *rest);
-/** status_set_text() - set the member @name of @object, unless @text is NULL or empty. */
-void status_set_text(json_t *object, const char *name, const char *text);
 
 #endif

@@ -7,6 +7,7 @@
 #include "manager/https/policy/health.h"
 #include "manager/status/problems/monitor.h"
 #include "manager/status/why/text.h"
+#include "manager/view/names.h"
 #include "manager/view/predicates.h"
 
 #define UPDATE(x) SWARM__V1__UPDATE_STATUS__STATE__##x
@@ -14,15 +15,10 @@
 /* Return: the state of an update or rollback that has not ended, as in UpdateStatus; else NULL. */
 static const char *unfinished_update(const Swarm__V1__UpdateStatus *u)
 {
-    if (u == NULL)
+    if (u == NULL || u->state == UPDATE(UNKNOWN) || u->state == UPDATE(COMPLETED) ||
+        u->state >= UPDATE(ROLLBACK_COMPLETED))
         return NULL;
-    if (u->state == UPDATE(UPDATING))
-        return "updating";
-    if (u->state == UPDATE(PAUSED))
-        return "paused";
-    if (u->state == UPDATE(ROLLBACK_STARTED))
-        return "rollback_started";
-    return u->state == UPDATE(ROLLBACK_PAUSED) ? "rollback_paused" : NULL;
+    return update_state_name(u);
 }
 
 static void count_service(struct status_services *s, const struct view_service *v)
@@ -50,11 +46,10 @@ static void end_service(struct status_services *s, struct api_list *l, const str
     o = json_pack("{s:s,s:s,s:I,s:I}", "ID", v->o->id, "Health", health_name(health),
                   "RunningTasks", (json_int_t)verdict->running, "DesiredTasks",
                   (json_int_t)verdict->desired);
-    status_set_text(o, "Name", v->s->spec->annotations->name);
-    status_set_text(o, "Stack", stack_name_of(v->s->spec->annotations));
-    status_set_text(o, "UpdateState", update);
-    if (update != NULL && v->s->update_status->awaits_promotion)
-        (void)json_object_set_new(o, "AwaitsPromotion", json_true());
+    api_put_text(o, "Name", v->s->spec->annotations->name);
+    api_put_text(o, "Stack", stack_name_of(v->s->spec->annotations));
+    api_put_text(o, "UpdateState", update);
+    api_put_flag(o, "AwaitsPromotion", update != NULL && v->s->update_status->awaits_promotion);
     api_list_add(l, o);
 }
 

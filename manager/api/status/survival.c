@@ -53,8 +53,8 @@ static json_t *cause_json(const char *kind, char *text, char *command)
 {
     json_t *cause = json_pack("{s:s}", "Kind", kind);
 
-    status_set_text(cause, "Text", text);
-    status_set_text(cause, "Command", command);
+    api_put_text(cause, "Text", text);
+    api_put_text(cause, "Command", command);
     sw_free(text);
     sw_free(command);
     return cause;

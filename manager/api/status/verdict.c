@@ -68,7 +68,7 @@ static void set_result(struct request *r, enum sw_verdict_state state, const cha
         json_pack("{s:s,s:s*,s:I,s:I}", "State", has_failed ? "failed" : sw_verdict_name(state),
                   "Cause", has_failed ? sw_verdict_name(state) : NULL, "SettleTime",
                   (json_int_t)SW_SETTLE_NS, "RouteSettleTime", (json_int_t)SW_ROUTE_SETTLE_NS);
-    status_set_text(r->result, "Reason", reason);
+    api_put_text(r->result, "Reason", reason);
 }
 
 static void set_service_result(struct request *r, const struct view_service *s)

@@ -45,10 +45,8 @@ static json_t *move_json(const struct api *a, const Swarm__V1__VolumeMove *move)
 
     api_set_time(o, "StartedAt", move->started_ns);
     api_set_time(o, "UpdatedAt", move->stage_ns);
-    if (move->stopped_ns != 0)
-        api_set_time(o, "PausedAt", move->stopped_ns);
-    if (move->resumed_ns != 0)
-        api_set_time(o, "ResumedAt", move->resumed_ns);
+    api_put_time(o, "PausedAt", move->stopped_ns);
+    api_put_time(o, "ResumedAt", move->resumed_ns);
     if (!moving_volume_is_active(move))
         return o;
     volume_moves_progress(a->o.volume_moves, a->view, move, &progress);

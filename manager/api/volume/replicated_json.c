@@ -16,12 +16,6 @@ static json_t *node_json(const struct view_node *node, const char *hostname)
                      why_text(node != NULL ? view_node_name(node) : hostname));
 }
 
-static void set_text(json_t *o, const char *key, const char *text)
-{
-    if (text[0] != '\0')
-        (void)json_object_set_new(o, key, why_text(text));
-}
-
 static void set_number(json_t *o, const char *key, uint64_t n)
 {
     (void)json_object_set_new(o, key, json_integer((json_int_t)n));
@@ -31,7 +25,7 @@ static void add_copy(json_t *o, const char *role, json_t *node,
                      const Swarm__V1__ReplicaReport *copy)
 {
     if (copy != NULL)
-        set_text(node, "Error", copy->error);
+        api_put_text(node, "Error", copy->error);
     (void)json_object_set_new(o, role, node);
 }
 
@@ -88,41 +82,39 @@ json_t *replicated_status_json(const struct view *v, struct replicator *r,
                   record->nearly_full_ns != 0, "Services");
 
     set_number(o, "Size", record->size_bytes);
-    if (record->grows)
-        (void)json_object_set_new(o, "Grows", json_true());
+    api_put_flag(o, "Grows", record->grows);
     set_number(o, "Epoch", record->config->epoch);
     add_copies(o, v, r, record);
-    set_text(o, "Unavailable", record->unavailable);
-    set_text(o, "UnavailableReason", sw_reason_info(record->unavailable_reason)->name);
-    set_text(o, "Degraded", record->degraded);
-    set_text(o, "Incident", record->incident);
-    set_text(o, "NextStep", record->next_step);
+    api_put_text(o, "Unavailable", record->unavailable);
+    api_put_text(o, "UnavailableReason", sw_reason_info(record->unavailable_reason)->name);
+    api_put_text(o, "Degraded", record->degraded);
+    api_put_text(o, "Incident", record->incident);
+    api_put_text(o, "NextStep", record->next_step);
     add_comparison(o, r, record);
-    if (record->repair != 0)
-        (void)json_object_set_new(o, "Repairing", json_true());
-    if (replicator_lacks_reserve(r, record->config->primary) ||
-        replicator_lacks_reserve(r, record->config->standby))
-        (void)json_object_set_new(o, "LowDiskSpace", json_true());
-    if (record->stays_for_reboot)
-        (void)json_object_set_new(o, "StaysForReboot", json_true());
-    set_text(o, "MoveError", record->move_error);
-    set_text(o, "ConversionError", replicated_conversion_failure(v, stored->name));
-    set_text(o, "ConvertingTo",
-             record->from_local      ? REPLICATED_DRIVER
-             : record->to_local != 0 ? "local"
-                                     : "");
+    api_put_flag(o, "Repairing", record->repair != 0);
+    api_put_flag(o, "LowDiskSpace",
+                 replicator_lacks_reserve(r, record->config->primary) ||
+                     replicator_lacks_reserve(r, record->config->standby));
+    api_put_flag(o, "StaysForReboot", record->stays_for_reboot);
+    api_put_text(o, "MoveError", record->move_error);
+    api_put_text(o, "ConversionError", replicated_conversion_failure(v, stored->name));
+    api_put_text(o, "ConvertingTo",
+                 record->from_local      ? REPLICATED_DRIVER
+                 : record->to_local != 0 ? "local"
+                                         : "");
     if (record->move_to != 0)
         (void)json_object_set_new(o, "MovingTo", node_json(view_node(v, record->move_to), ""));
     replicator_services(r, stored->name, &services);
-    for (size_t i = 0; i < services.n; i++)
-        (void)json_array_append_new(json_object_get(o, "Services"), why_text(services.v[i]));
+    (void)json_object_set_new(o, "Services", why_texts(services.v, services.n));
     return o;
 }
 
 json_t *replicated_docker_json(const struct view *v, const Swarm__V1__Resource *stored)
 {
     const Swarm__V1__ReplicatedVolume *record = replicated_volume_of(v, stored);
-    json_t *labels = record->n_labels > 0 ? json_object() : json_null();
+    json_t *labels = record->n_labels > 0
+                         ? codec_labels(record->n_labels, (void *const *)record->labels)
+                         : json_null();
     json_t *o = json_pack("{s:s,s:o,s:s,s:s,s:{s:o},s:s}", "Driver", REPLICATED_DRIVER, "Labels",
                           labels, "Mountpoint", "", "Name", stored->name, "Options", "size",
                           json_sprintf("%lluM", (unsigned long long)(record->size_bytes >> 20)),
@@ -130,9 +122,6 @@ json_t *replicated_docker_json(const struct view *v, const Swarm__V1__Resource *
 
     if (record->grows) /* a volume that is created with these options must grow too */
         (void)json_object_clear(json_object_get(o, "Options"));
-    for (size_t i = 0; i < record->n_labels; i++)
-        (void)json_object_set_new(labels, record->labels[i]->key,
-                                  json_string(record->labels[i]->value));
     api_set_time(o, "CreatedAt", stored->meta->created_ns / SW_NS_PER_S * SW_NS_PER_S);
     return o;
 }

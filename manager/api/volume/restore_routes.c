@@ -25,8 +25,7 @@ static json_t *restore_json(const struct api *a, const Swarm__V1__Resource *stor
         json_t *volume = json_pack("{s:o,s:s}", "Name", why_text(r->volumes[i]->name), "Kept",
                                    r->volumes[i]->kept);
 
-        if (r->volumes[i]->saved_ns > 0)
-            api_set_time(volume, "SavedAt", (uint64_t)r->volumes[i]->saved_ns);
+        api_put_time(volume, "SavedAt", (uint64_t)r->volumes[i]->saved_ns);
         (void)json_array_append_new(volumes, volume);
     }
     j = json_pack("{s:s,s:s,s:o,s:o,s:o,s:o,s:o,s:o,s:O*}", "ID", stored->name, "Stage",
@@ -35,8 +34,7 @@ static json_t *restore_json(const struct api *a, const Swarm__V1__Resource *stor
                   "Node", why_text(r->hostname), "Volumes", volumes, "Notes",
                   why_texts(r->notes, r->n_notes), "Error", why_text(r->error), "Progress",
                   volume_restores_progress(a->o.volume_restores, stored->meta->key));
-    if (r->path[0] != '\0')
-        (void)json_object_set_new(j, "Path", why_text(r->path));
+    api_put_text(j, "Path", r->path);
     if (r->n_warnings > 0)
         (void)json_object_set_new(j, "Warnings", why_texts(r->warnings, r->n_warnings));
     if (node != NULL)

@@ -36,12 +36,8 @@ void problem_summarize(const struct problem_summary *s, struct sw_buf *out)
 
 static void put_time(json_t *j, const char *member, int64_t ms)
 {
-    char text[SW_RFC3339_MAX];
-
-    if (ms <= 0)
-        return;
-    sw_rfc3339(ms * SW_NS_PER_MS, text);
-    (void)json_object_set_new(j, member, json_string(text));
+    if (ms > 0)
+        (void)json_object_set_new(j, member, text_time_json(ms * SW_NS_PER_MS));
 }
 
 static json_t *describe(const struct view *v, const json_t *problem, const struct view_node *self)

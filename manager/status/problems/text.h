@@ -8,6 +8,7 @@
 #define SWARM_MANAGER_STATUS_PROBLEMS_TEXT_H
 
 #include <stddef.h>
+#include <stdint.h>
 
 #include <jansson.h>
 
@@ -16,5 +17,8 @@
 json_t *text_json(const char *s, size_t max);
 /** text_put() - set @key of @o to @s; not at all when it is NULL or empty. */
 void text_put(json_t *o, const char *key, const char *s, size_t max);
+
+/** text_time_json() - sw_rfc3339() as a JSON string. Return: json_decref(). */
+json_t *text_time_json(int64_t ns);
 
 #endif

@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/status/why/tasks.h"
 
-#include <ctype.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
-#include "common/base/time.h"
 #include "manager/status/problems/diverged.h"
 #include "manager/status/problems/redact.h"
+#include "manager/status/problems/text.h"
 #include "manager/status/why/text.h"
+#include "manager/view/names.h"
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "manager/volume/replicated/tasks.h"
@@ -141,27 +141,6 @@ void why_tasks_add(struct why_tasks *all, const struct view *v, const struct vie
 
 /* ---- JSON ------------------------------------------------------------------------------------ */
 
-static json_t *time_json(uint64_t ns)
-{
-    char text[SW_RFC3339_MAX];
-
-    sw_rfc3339((int64_t)ns, text);
-    return json_string(text);
-}
-
-/* The name of the enum value without "TASK_", in lower case, is Docker's word for the state. */
-static json_t *state_json(Swarm__V1__TaskState state)
-{
-    const ProtobufCEnumValue *e =
-        protobuf_c_enum_descriptor_get_value(&swarm__v1__task_state__descriptor, (int)state);
-    const char *name = e != NULL ? e->name + strlen("TASK_") : "unknown";
-    char word[16] = "";
-
-    for (size_t i = 0; name[i] != '\0' && i + 1 < sizeof(word); i++)
-        word[i] = (char)tolower((unsigned char)name[i]);
-    return json_string(word);
-}
-
 /* As in "service ps". */
 static json_t *name_json(const struct view_task *t)
 {
@@ -175,8 +154,8 @@ static json_t *name_json(const struct view_task *t)
 
 static json_t *probe_json(const Swarm__V1__TaskProbe *p, bool output)
 {
-    return json_pack("{s:o,s:i,s:o*}", "End", time_json(p->end_ns), "ExitCode", (int)p->exit_code,
-                     "Output", output ? why_text(p->output) : NULL);
+    return json_pack("{s:o,s:i,s:o*}", "End", text_time_json((int64_t)p->end_ns), "ExitCode",
+                     (int)p->exit_code, "Output", output ? why_text(p->output) : NULL);
 }
 
 /* Members with "o*" are left out if their value is NULL. */
@@ -191,15 +170,15 @@ static json_t *task_json(const struct view *v, const struct view_task *t, size_t
 
     if (reason != NULL && !output)
         reason = redact_error(reason, &redacted);
-    return json_pack("{s:s,s:o,s:o*,s:o,s:o,s:o,s:I,s:o*,s:o*,s:o*,s:o*}", "ID", t->o->id, "Name",
-                     name_json(t), "Hostname", t->node != NULL ? why_hostname(t->node) : NULL,
-                     "State", state_json(s->state), "Timestamp", time_json(since_ns(t->t)),
-                     "Reason", why_text(reason != NULL ? reason : ""), "Similar",
-                     (json_int_t)n_similar, "StartAfter",
-                     is_delayed(t->t, now_ns) ? time_json(t->t->start_after_ns) : NULL, "ExitCode",
-                     exited ? json_integer(s->exit_code) : NULL, "Output",
-                     output && s->output[0] != '\0' ? why_text(s->output) : NULL, "Probe",
-                     s->probe != NULL ? probe_json(s->probe, output) : NULL);
+    return json_pack(
+        "{s:s,s:o,s:o*,s:s,s:o,s:o,s:I,s:o*,s:o*,s:o*,s:o*}", "ID", t->o->id, "Name", name_json(t),
+        "Hostname", t->node != NULL ? why_hostname(t->node) : NULL, "State",
+        task_state_name(s->state), "Timestamp", text_time_json((int64_t)since_ns(t->t)), "Reason",
+        why_text(reason != NULL ? reason : ""), "Similar", (json_int_t)n_similar, "StartAfter",
+        is_delayed(t->t, now_ns) ? text_time_json((int64_t)t->t->start_after_ns) : NULL, "ExitCode",
+        exited ? json_integer(s->exit_code) : NULL, "Output",
+        output && s->output[0] != '\0' ? why_text(s->output) : NULL, "Probe",
+        s->probe != NULL ? probe_json(s->probe, output) : NULL);
 }
 
 json_t *why_tasks_json(const struct why_tasks *all, const struct view *v, bool output,

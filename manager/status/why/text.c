@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/text.h"
+#include "manager/view/predicates.h"
 
 json_t *why_text(const char *s)
 {
@@ -27,7 +28,5 @@ json_t *why_texts(char *const *texts, size_t n)
 
 json_t *why_hostname(const struct view_node *n)
 {
-    const Swarm__V1__NodeDescription *d = n->n->description;
-
-    return why_text(d != NULL && d->hostname[0] != '\0' ? d->hostname : n->o->id);
+    return why_text(view_node_name(n));
 }

@@ -206,12 +206,7 @@ static json_t *string_json(const char *s)
 /* Return: NULL for the time 0. */
 static json_t *time_json(int64_t ms)
 {
-    char text[SW_RFC3339_MAX];
-
-    if (ms == 0)
-        return NULL;
-    sw_rfc3339(ms * SW_NS_PER_MS, text);
-    return json_string(text);
+    return ms != 0 ? text_time_json(ms * SW_NS_PER_MS) : NULL;
 }
 
 static json_t *problem_json(const Swarm__V1__AlertProblem *p)
