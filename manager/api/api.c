@@ -23,7 +23,7 @@
 #include "manager/status/why/why.h"
 #include "proto/pb.h"
 
-int api_new(struct api **out, const struct api_options *o, struct sw_err *err)
+struct api *api_new(const struct api_options *o)
 {
     struct api *a = sw_calloc(1, sizeof(*a));
 
@@ -39,23 +39,18 @@ int api_new(struct api **out, const struct api_options *o, struct sw_err *err)
     api_logs_init(a);
     a->task_json = task_json_new(a->view);
     a->events = api_events_new(a->view);
-    if (api_waiting_new(&a->waiting, o->loop, API_WAIT_MS, err) < 0) {
-        api_free(a);
-        return err->code;
-    }
+    a->waiting = api_waiting_new(o->loop, API_WAIT_MS);
     a->why = why_new(o->loop, a->view, o->turns);
     a->lists = api_lists_new(o->loop, o->turns, o->list_stall_ms);
     a->barrier = api_barrier_new(a);
-    *out = a;
-    return 0;
+    return a;
 }
 
 void api_stop(struct api *a)
 {
     read_only_free(sw_steal(a->read_only));
     response_watch_stop(a);
-    api_waiting_free(a->waiting);
-    a->waiting = NULL;
+    api_waiting_free(sw_steal(a->waiting));
     api_barrier_free(a->barrier);
     a->barrier = NULL;
     api_lists_free(a->lists);
@@ -63,8 +58,7 @@ void api_stop(struct api *a)
     stack_watch_stop(a);
     api_stack_requests_stop(a);
     why_free(sw_steal(a->why));
-    if (a->events != NULL)
-        api_events_stop(a->events);
+    api_events_stop(a->events);
 }
 
 void api_free(struct api *a)

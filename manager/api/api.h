@@ -99,7 +99,7 @@ struct api_options {
  * Return: 0; SW_E_INVALID or SW_E_UNSUPPORTED, naming the member; -ENOMEM. */
 int api_read_swarm(Swarm__V1__ClusterSpec *spec, const char *json, struct sw_err *err);
 
-int api_new(struct api **out, const struct api_options *o, struct sw_err *err);
+struct api *api_new(const struct api_options *o);
 void api_free(struct api *a);
 /**
  * api_leader_found() - this manager leads now, or its way to the leader is open

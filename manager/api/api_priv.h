@@ -16,6 +16,7 @@
 #include "manager/api/service/task_access.h"
 #include "manager/api/wait.h"
 #include "manager/storage/check/check.h"
+#include "manager/view/view.h"
 
 #define API_NO_LEADER_TEXT                                                                         \
     "rpc error: code = Unknown desc = The swarm does not have a leader. It's possible that too "   \
@@ -159,7 +160,7 @@ struct api_events; /* opaque */
 /** api_events_new() - start recording the changes of @v as events, until api_events_free(). */
 struct api_events *api_events_new(struct view *v);
 void api_events_stop(struct api_events *e); /* disconnects all subscribers */
-void api_events_free(struct api_events *e); /* NULL is legal */
+void api_events_free(struct api_events *e); /* after api_events_stop() */
 http_handler api_on_events;                 /* GET /events; its arg is the struct api */
 
 /* ---- routes ---------------------------------------------------------------------------------- */
@@ -179,8 +180,7 @@ int api_add_get_route(struct api *a, struct http_router *router, const char *pat
 /* The handlers that are not in the file of their table. */
 http_handler api_on_backup_new_key, api_on_backup_setup, api_on_node_df, api_on_node_diagnose,
     api_on_node_ping, api_on_node_prune, api_on_node_reboot_end, api_on_node_reboot_plan,
-    api_on_one_off, api_on_send_capture, api_on_status, api_on_verdict, api_on_volume_copies,
-    stack_on_folder;
+    api_on_one_off, api_on_send_capture, api_on_status, api_on_verdict, api_on_volume_copies;
 
 /** api_https_updating_proxy() - the hostname of a node whose proxy has not confirmed the routes. Borrowed; NULL if
  * there is none. */
@@ -196,5 +196,9 @@ void api_report_name(struct http_request *req, const Swarm__V1__Annotations *ann
 /** api_report_name_of_id() - the same for the request's {id}, if view_find() finds it. Handlers that
  * use api_find() need not call it. */
 void api_report_name_of_id(const struct api *a, struct http_request *req, enum view_kind kind);
+
+/** cron_json_add() - if @s has a schedule, set "CronStatus", an extension, and "UpdateStatus" in its
+ * object @service. Both are borrowed. */
+void cron_json_add(json_t *service, const Swarm__V1__Service *s);
 
 #endif

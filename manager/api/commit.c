@@ -3,7 +3,6 @@
 
 #include <strings.h>
 
-#include "common/base/time.h"
 #include "common/json/member.h"
 
 int api_read_strings(const json_t *body, const char *name, struct sw_strs *out, struct sw_err *err)
@@ -47,14 +46,13 @@ void api_commit(struct api *a, struct http_request *req, const char *const *memb
                 int (*make)(const struct api_change *c, struct sw_err *err))
 {
     struct api_write *w = api_enter(a, req) ? api_write_new(a, req, api_ok_no_content) : NULL;
-    struct proposer *proposer = a->control->proposer;
     json_auto_t *body = NULL;
     struct sw_err err;
     struct txn *x;
 
     if (w == NULL)
         return;
-    x = txn_new(proposer_keys(proposer), sw_now_ns(), proposer_random());
+    x = control_txn(a->control);
     if ((members != NULL &&
          (http_body_json(req, false, &body, &err) < 0 || check_members(body, members, &err) < 0)) ||
         make(&(struct api_change){ a->view, req, body, x }, &err) < 0) {
@@ -63,7 +61,7 @@ void api_commit(struct api *a, struct http_request *req, const char *const *memb
     } else if (txn_len(x) == 0) {
         txn_free(x);
         api_done(w, "", &(struct sw_err){ 0 });
-    } else if (proposer_propose_all(proposer, x, on_decided, w, &err) < 0) {
+    } else if (proposer_propose_all(a->control->proposer, x, on_decided, w, &err) < 0) {
         api_refuse(w, &err);
     }
 }

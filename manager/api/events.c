@@ -42,15 +42,13 @@ struct api_events {
 
 /* ---- subscribers ----------------------------------------------------------------------------- */
 
-static void subscriber_free(struct subscriber *f)
+static void disconnect(struct http_request *req, void *arg)
 {
+    struct subscriber *f = arg;
+
+    http_on_close(req, NULL, NULL);
     sw_list_del(&f->link);
     sw_free(f);
-}
-
-static void on_gone(struct http_request *req, void *arg)
-{
-    subscriber_free(arg);
     http_abort(req);
 }
 
@@ -63,14 +61,10 @@ static size_t put_line(struct http_request *req, const char *text)
 /* A subscriber that does not read is disconnected. It reconnects and asks for what it missed. */
 static void write_line(struct subscriber *f, const char *text)
 {
-    struct http_request *req = f->req;
-
-    if (put_line(req, text) <= 16 * HTTP_STREAM_HIGH)
+    if (put_line(f->req, text) <= 16 * HTTP_STREAM_HIGH)
         return;
     log_warn("event stream closed because the node agent is not reading it");
-    http_on_close(req, NULL, NULL);
-    subscriber_free(f);
-    http_abort(req);
+    disconnect(f->req, f);
 }
 
 static const char *lost_line(uint64_t index, char out[64])
@@ -95,7 +89,7 @@ void api_on_events(struct http_request *req, void *arg)
     f->req = req;
     sw_list_push_back(&e->subscribers, &f->link);
     http_stream_start(req, 200, "application/json");
-    http_on_close(req, on_gone, f);
+    http_on_close(req, disconnect, f);
     if (after > 0 && (uint64_t)after < e->gone)
         (void)put_line(req, lost_line(e->gone, lost));
     for (size_t i = 0; i < e->n; i++) {
@@ -180,19 +174,13 @@ void api_events_stop(struct api_events *e)
     sw_list_each_safe(l, &e->subscribers)
     {
         struct subscriber *f = sw_list_entry(l, struct subscriber, link);
-        struct http_request *req = f->req;
 
-        http_on_close(req, NULL, NULL);
-        subscriber_free(f);
-        http_abort(req);
+        disconnect(f->req, f);
     }
 }
 
 void api_events_free(struct api_events *e)
 {
-    if (e == NULL)
-        return;
-    api_events_stop(e);
     view_unobserve(&e->observer);
     for (size_t i = 0; i < e->n; i++)
         free(e->lines[i].text);

@@ -134,16 +134,6 @@ static void on_client_gone(struct http_request *req, void *arg)
 
 static const struct sw_rpc_stream_cb forward_cb = { on_message, on_end, NULL, on_close };
 
-/* Copies one request header, if present. This is used for headers that carry data beyond the
- * body. */
-static void add_header(struct forward *f, Swarm__V1__ApiRequest *m, const char *name)
-{
-    const char *value = http_header(f->req, name);
-
-    if (value != NULL)
-        label_list_add(&m->n_headers, &m->headers, name, value);
-}
-
 /* A leader of the previous release would refuse an API version that is newer than its own. The
  * prefix is therefore left out; the node agent adapts the few responses that depend on the version. */
 static const char *without_version(const char *target)
@@ -155,6 +145,11 @@ static const char *without_version(const char *target)
 
 static int send_request(struct forward *f, struct sw_err *err)
 {
+    /* These carry data beyond the body. */
+    static const char *const headers[] = {
+        DOCKER_IMAGE_DIGEST_HEADER, DOCKER_AUTH_HEADER,   "User-Agent",
+        SW_RELEASE_HEADER,          DOCKER_AUTHOR_HEADER, DOCKER_IMAGE_VOLUMES_HEADER
+    };
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ApiRequest *m = pb_new(&swarm__v1__api_request__descriptor);
     size_t len;
     const char *body = http_body(f->req, &len);
@@ -162,12 +157,10 @@ static int send_request(struct forward *f, struct sw_err *err)
     pb_set_string(&m->method, http_method(f->req));
     pb_set_string(&m->target, without_version(http_target(f->req)));
     pb_set_bytes(&m->body, body, len);
-    add_header(f, m, DOCKER_IMAGE_DIGEST_HEADER);
-    add_header(f, m, DOCKER_AUTH_HEADER);
-    add_header(f, m, "User-Agent");
-    add_header(f, m, SW_RELEASE_HEADER);
-    add_header(f, m, DOCKER_AUTHOR_HEADER);
-    add_header(f, m, DOCKER_IMAGE_VOLUMES_HEADER);
+    for (size_t i = 0; i < SW_ARRAY_LEN(headers); i++) {
+        if (http_header(f->req, headers[i]) != NULL)
+            label_list_add(&m->n_headers, &m->headers, headers[i], http_header(f->req, headers[i]));
+    }
     return sw_rpc_stream_send_msg(f->stream, &m->base, err);
 }
 

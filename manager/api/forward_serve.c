@@ -88,11 +88,10 @@ static void op_read(void *transport, bool on)
 static void op_end(void *transport, enum http_end how)
 {
     struct serve *s = transport;
-    struct sw_rpc_stream *stream = s->stream;
+    struct sw_rpc_stream *stream = sw_steal(s->stream);
     struct sw_err err;
 
     s->req = NULL;
-    s->stream = NULL;
     if (stream != NULL) {
         sw_rpc_stream_set_cb(stream, NULL, NULL);
         if (how == HTTP_END_OK && !s->lost) {
@@ -130,10 +129,7 @@ static void begin(struct serve *s, const Swarm__V1__ApiRequest *m)
         headers[i] = (struct http_header){ m->headers[i]->key, m->headers[i]->value };
     s->begun = true;
     if (http_exchange_new(&req, s->router, &head, &ops, s, &err) < 0) {
-        struct sw_rpc_stream *stream = s->stream;
-
-        s->stream = NULL;
-        sw_rpc_stream_fail(stream, &err);
+        sw_rpc_stream_fail(sw_steal(s->stream), &err);
         release(s);
         return;
     }

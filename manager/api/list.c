@@ -135,7 +135,6 @@ static void proceed(struct api_list *l)
         l->streaming = true;
         unsent = http_stream_write(l->req, l->out.data, l->out.len);
         sw_buf_fini(&l->out);
-        sw_buf_init(&l->out);
     }
     if (unsent > HTTP_STREAM_HIGH)
         sw_timer_start(&l->stall, all->stall_ms);

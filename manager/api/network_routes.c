@@ -244,11 +244,8 @@ static void inspect_verbose(struct api *a, struct http_request *req, const struc
 static void inspect(struct http_request *req, void *arg)
 {
     struct api *a = arg;
-    struct view_object *o;
+    const struct view_object *o = api_enter_reading(a, req) ? api_find(a, req, VIEW_NETWORK) : NULL;
 
-    if (!api_enter_reading(a, req))
-        return;
-    o = api_find(a, req, VIEW_NETWORK);
     if (o == NULL)
         return;
     if (http_query_bool(req, "verbose", false))

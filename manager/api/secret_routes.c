@@ -83,11 +83,8 @@ static void list(struct http_request *req, void *arg)
 static void inspect(struct http_request *req, void *arg)
 {
     struct api *a = arg;
-    struct view_object *o;
+    const struct view_object *o = api_enter(a, req) ? api_find(a, req, kind_of(req)) : NULL;
 
-    if (!api_enter(a, req))
-        return;
-    o = api_find(a, req, kind_of(req));
     if (o != NULL)
         http_reply_json(req, 200, object_json(a->view, o));
 }
@@ -97,21 +94,10 @@ static const struct codec *codec_of(enum view_kind kind)
     return kind == VIEW_SECRET ? &codec_secret_spec : &codec_config_spec;
 }
 
-static int read_spec(struct http_request *req, enum view_kind kind, void **spec, struct sw_err *err)
-{
-    json_t *body;
-    int r = http_body_json(req, false, &body, err);
-
-    if (r < 0)
-        return r;
-    r = codec_decode(codec_of(kind), body, spec, err);
-    json_decref(body);
-    return r;
-}
-
 static void create(struct http_request *req, void *arg)
 {
     enum view_kind kind = kind_of(req);
+    json_auto_t *body = NULL;
     struct api *a = arg;
     struct api_write *w;
     struct sw_err err;
@@ -120,7 +106,8 @@ static void create(struct http_request *req, void *arg)
 
     if (!api_enter(a, req))
         return;
-    if (read_spec(req, kind, &spec, &err) < 0) {
+    if (http_body_json(req, false, &body, &err) < 0 ||
+        codec_decode(codec_of(kind), body, &spec, &err) < 0) {
         http_reply_err(req, &err);
         return;
     }
@@ -181,14 +168,11 @@ static void update(struct http_request *req, void *arg)
 {
     SW_CLEANUP(pb_free_ptr) void *copy = NULL;
     struct control_data_update u = { .kind = kind_of(req), .author = http_author(req) };
-    struct view_object *o;
     struct api *a = arg;
+    const struct view_object *o = api_enter(a, req) ? api_find(a, req, u.kind) : NULL;
     struct api_write *w;
     struct sw_err err;
 
-    if (!api_enter(a, req))
-        return;
-    o = api_find(a, req, u.kind);
     if (o == NULL)
         return;
     copy = pb_clone(o->msg);

@@ -92,12 +92,10 @@ static int read_cluster_spec(Swarm__V1__ClusterSpec *spec, const json_t *o, stru
 
 int api_read_swarm(Swarm__V1__ClusterSpec *spec, const char *json, struct sw_err *err)
 {
-    json_t *o = json_loads(json, 0, NULL);
-    int r = o != NULL ? read_cluster_spec(spec, o, err)
-                      : sw_err_set(err, SW_E_INVALID, "invalid swarm specification");
+    json_auto_t *o = json_loads(json, 0, NULL);
 
-    json_decref(o);
-    return r;
+    return o != NULL ? read_cluster_spec(spec, o, err)
+                     : sw_err_set(err, SW_E_INVALID, "invalid swarm specification");
 }
 
 /* Members that are absent from the request keep their values. */
@@ -106,23 +104,20 @@ static int read_update(const struct api *a, struct http_request *req,
 {
     const Swarm__V1__Cluster *cluster = view_cluster(a->view);
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ClusterSpec *next = NULL;
-    json_t *body = NULL;
-    int r = api_version_of(req, "swarm", &u->version, err);
+    json_auto_t *body = NULL;
 
-    if (r == 0)
-        r = http_body_json(req, false, &body, err);
-    if (r < 0)
-        return r;
+    if (api_version_of(req, "swarm", &u->version, err) < 0 ||
+        http_body_json(req, false, &body, err) < 0)
+        return err->code;
     u->rotate_worker_token = http_query_bool(req, "rotateWorkerToken", false);
     u->rotate_manager_token = http_query_bool(req, "rotateManagerToken", false);
     u->rotate_unlock_key = http_query_bool(req, "rotateManagerUnlockKey", false);
     u->rotate_data_keys = http_query_bool(req, "rotateDataKeys", false);
     next = cluster != NULL ? pb_clone(cluster->spec) : pb_new(&swarm__v1__cluster_spec__descriptor);
-    r = read_cluster_spec(next, body, err);
-    json_decref(body);
-    if (r == 0)
-        u->spec = sw_steal(next);
-    return r;
+    if (read_cluster_spec(next, body, err) < 0)
+        return err->code;
+    u->spec = sw_steal(next);
+    return 0;
 }
 
 static void update(struct http_request *req, void *arg)

@@ -87,18 +87,14 @@ static void on_client_gone(struct http_request *req, void *arg)
     http_abort(req);
 }
 
-int api_waiting_new(struct api_waiting **out, struct uv_loop_s *loop, unsigned ms,
-                    struct sw_err *err)
+struct api_waiting *api_waiting_new(struct uv_loop_s *loop, unsigned ms)
 {
     struct api_waiting *w = sw_calloc(1, sizeof(*w));
 
-    if (w == NULL)
-        return sw_err_set(err, -ENOMEM, "create the API");
     w->ms = ms;
     sw_list_init(&w->waiters);
     sw_timer_init(&w->timer, loop, on_timer, w);
-    *out = w;
-    return 0;
+    return w;
 }
 
 void api_waiting_free(struct api_waiting *w)
@@ -132,18 +128,14 @@ void api_wait_status(struct api_waiting *w, struct http_request *req, int status
                      const char *reason)
 {
     int64_t deadline_ns = http_begun_ns(req) + w->ms * INT64_C(1000000);
-    struct waiter *x = NULL;
+    struct waiter *x;
 
-    if (w->n < API_WAIT_MAX && deadline_ns > sw_mono_ns())
-        x = sw_calloc(1, sizeof(*x));
-    if (x == NULL) {
+    if (w->n >= API_WAIT_MAX || deadline_ns <= sw_mono_ns()) {
         http_reply_error(req, status, "%s", reason);
         return;
     }
-    x->w = w;
-    x->req = req;
-    x->status = status;
-    x->deadline_ns = deadline_ns;
+    x = sw_malloc(sizeof(*x));
+    *x = (struct waiter){ .w = w, .req = req, .deadline_ns = deadline_ns, .status = status };
     (void)snprintf(x->reason, sizeof(x->reason), "%s", reason);
     insert(w, x);
     http_on_close(req, on_client_gone, x);
@@ -155,12 +147,8 @@ void api_wait_over(struct api_waiting *w)
     struct sw_list now;
 
     sw_list_init(&now);
-    while (!sw_list_empty(&w->waiters)) {
-        struct sw_list *first = w->waiters.next;
-
-        sw_list_del(first);
-        sw_list_push_back(&now, first);
-    }
+    while (!sw_list_empty(&w->waiters))
+        sw_list_push_back(&now, sw_list_pop_front(&w->waiters));
     while (!sw_list_empty(&now)) {
         struct waiter *x = sw_list_entry(now.next, struct waiter, link);
         struct http_request *req = x->req;

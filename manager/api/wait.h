@@ -17,8 +17,7 @@ struct api_waiting; /* opaque */
 #define API_WAIT_MAX 256  /* requests that wait at a time; one more is answered at once */
 
 /** api_waiting_new() - @loop is borrowed; requests wait for @ms milliseconds at most. */
-int api_waiting_new(struct api_waiting **out, struct uv_loop_s *loop, unsigned ms,
-                    struct sw_err *err);
+struct api_waiting *api_waiting_new(struct uv_loop_s *loop, unsigned ms);
 /** api_waiting_free() - answers those still waiting with 503. NULL is legal. */
 void api_waiting_free(struct api_waiting *w);
 /**

@@ -314,8 +314,8 @@ static int build_api(struct manager *m, struct sw_err *err)
                              .arg = m };
     char path[512];
 
-    if (http_router_new(&m->router, &ro, err) < 0 || api_new(&m->api, &a, err) < 0 ||
-        api_add_routes(m->api, m->router, err) < 0 ||
+    m->api = api_new(&a);
+    if (http_router_new(&m->router, &ro, err) < 0 || api_add_routes(m->api, m->router, err) < 0 ||
         http_router_add(m->router, &backup, 1, m, err) < 0 ||
         http_server_new(&m->http, m->loop, m->router, NULL, err) < 0)
         return err->code;

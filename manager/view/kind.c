@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
  * kind.c - what the kinds of object have in common: meta, name, descriptor. */
 #include <assert.h>
-#include <string.h>
 
+#include "manager/view/label/list.h"
 #include "manager/view/view.h"
+#include "manager/view/view_private.h"
 
 struct kind {
     const char *name;
@@ -68,33 +69,24 @@ Swarm__V1__Meta *view_meta(const void *msg)
     return ((const struct any_object *)msg)->meta;
 }
 
+#define OF_SPEC(T, msg)                                                                            \
+    (((const T *)(msg))->spec != NULL ? ((const T *)(msg))->spec->annotations : NULL)
+
 const Swarm__V1__Annotations *view_annotations(enum view_kind kind, const void *msg)
 {
     switch (kind) {
-    case VIEW_CLUSTER: {
-        const Swarm__V1__Cluster *c = msg;
-        return c->spec != NULL ? c->spec->annotations : NULL;
-    }
-    case VIEW_NODE: {
-        const Swarm__V1__Node *n = msg;
-        return n->spec != NULL ? n->spec->annotations : NULL;
-    }
-    case VIEW_SERVICE: {
-        const Swarm__V1__Service *s = msg;
-        return s->spec != NULL ? s->spec->annotations : NULL;
-    }
-    case VIEW_NETWORK: {
-        const Swarm__V1__Network *n = msg;
-        return n->spec != NULL ? n->spec->annotations : NULL;
-    }
-    case VIEW_SECRET: {
-        const Swarm__V1__Secret *s = msg;
-        return s->spec != NULL ? s->spec->annotations : NULL;
-    }
-    case VIEW_CONFIG: {
-        const Swarm__V1__Config *c = msg;
-        return c->spec != NULL ? c->spec->annotations : NULL;
-    }
+    case VIEW_CLUSTER:
+        return OF_SPEC(Swarm__V1__Cluster, msg);
+    case VIEW_NODE:
+        return OF_SPEC(Swarm__V1__Node, msg);
+    case VIEW_SERVICE:
+        return OF_SPEC(Swarm__V1__Service, msg);
+    case VIEW_NETWORK:
+        return OF_SPEC(Swarm__V1__Network, msg);
+    case VIEW_SECRET:
+        return OF_SPEC(Swarm__V1__Secret, msg);
+    case VIEW_CONFIG:
+        return OF_SPEC(Swarm__V1__Config, msg);
     case VIEW_VOLUME:
         return ((const Swarm__V1__Volume *)msg)->annotations;
     case VIEW_IMAGE_NAME: /* no annotations: their names ignore case, but image tags do not */
@@ -106,20 +98,15 @@ const Swarm__V1__Annotations *view_annotations(enum view_kind kind, const void *
     return NULL;
 }
 
-const char *view_label_n(const void *annotations, const char *key, size_t n)
-{
-    const Swarm__V1__Annotations *a = annotations;
-
-    for (size_t i = 0; a != NULL && i < a->n_labels; i++) {
-        if (strlen(a->labels[i]->key) == n && memcmp(a->labels[i]->key, key, n) == 0)
-            return a->labels[i]->value;
-    }
-    return NULL;
-}
-
 const char *view_label(const Swarm__V1__Annotations *a, const char *key)
 {
-    return view_label_n(a, key, strlen(key));
+    return a != NULL ? label_list_find(a->labels, a->n_labels, key) : NULL;
+}
+
+void view_set_change_object(Swarm__V1__Change *c, enum view_kind kind, void *msg)
+{
+    c->object_case = kinds[kind].change_case;
+    c->node = msg; /* one union of pointers */
 }
 
 bool view_change_object(const Swarm__V1__Change *c, enum view_kind *kind, void **msg)

@@ -34,7 +34,6 @@ struct txn *txn_new(uint64_t first_key, int64_t now_ns, const struct txn_random 
     x->next_key = first_key;
     x->now_ns = (uint64_t)now_ns;
     x->rnd = rnd;
-    sw_map_init(&x->edits);
     return x;
 }
 
@@ -81,25 +80,6 @@ static Swarm__V1__Change *append(struct txn *x)
     return c;
 }
 
-static void set_object(Swarm__V1__Change *c, enum view_kind kind, void *msg)
-{
-    static const Swarm__V1__Change__ObjectCase cases[VIEW_KINDS] = {
-        [VIEW_CLUSTER] = SWARM__V1__CHANGE__OBJECT_CLUSTER,
-        [VIEW_NODE] = SWARM__V1__CHANGE__OBJECT_NODE,
-        [VIEW_SERVICE] = SWARM__V1__CHANGE__OBJECT_SERVICE,
-        [VIEW_TASK] = SWARM__V1__CHANGE__OBJECT_TASK,
-        [VIEW_NETWORK] = SWARM__V1__CHANGE__OBJECT_NETWORK,
-        [VIEW_SECRET] = SWARM__V1__CHANGE__OBJECT_SECRET,
-        [VIEW_CONFIG] = SWARM__V1__CHANGE__OBJECT_CONFIG,
-        [VIEW_VOLUME] = SWARM__V1__CHANGE__OBJECT_VOLUME,
-        [VIEW_IMAGE_NAME] = SWARM__V1__CHANGE__OBJECT_IMAGE_NAME,
-        [VIEW_RESOURCE] = SWARM__V1__CHANGE__OBJECT_RESOURCE,
-    };
-
-    c->object_case = cases[kind];
-    c->node = msg; /* one union of pointers */
-}
-
 static void fill_meta(struct txn *x, void *msg)
 {
     struct any_object {
@@ -134,7 +114,7 @@ uint64_t txn_create(struct txn *x, enum view_kind kind, void *msg)
     fill_meta(x, msg);
     sw_map_set(&x->edits, x->next_key, (void *)(uintptr_t)x->len);
     c->action = SWARM__V1__CHANGE__ACTION__CREATE;
-    set_object(c, kind, msg);
+    view_set_change_object(c, kind, msg);
     return x->next_key++;
 }
 
@@ -166,7 +146,7 @@ void txn_update(struct txn *x, enum view_kind kind, void *msg)
     sw_map_set(&x->edits, key, (void *)(uintptr_t)x->len);
     c->action = SWARM__V1__CHANGE__ACTION__UPDATE;
     c->expect_version = view_meta(msg)->version;
-    set_object(c, kind, msg);
+    view_set_change_object(c, kind, msg);
 }
 
 static void *edit(struct txn *x, enum view_kind kind, uint64_t key, const void *stored)

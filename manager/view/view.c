@@ -19,13 +19,9 @@ struct view *view_new(void)
 
     if (v == NULL)
         return NULL;
-    sw_map_init(&v->by_key);
-    for (unsigned k = 0; k < VIEW_KINDS; k++) {
+    for (unsigned k = 0; k < VIEW_KINDS; k++)
         sw_list_init(&v->objects[k]);
-        sw_map_init(&v->by_name[k]);
-    }
     sw_list_init(&v->managers);
-    sw_map_init(&v->node_addresses);
     sw_list_init(&v->observers);
     sw_list_init(&v->cursors);
     v->next_key = 1;
@@ -155,13 +151,6 @@ static struct view_object *of_kind(const struct view *v, uint64_t key, enum view
     return o != NULL && o->kind == kind ? o : NULL;
 }
 
-static const void *msg_of_kind(const struct view *v, uint64_t key, enum view_kind kind)
-{
-    struct view_object *o = of_kind(v, key, kind);
-
-    return o != NULL ? o->msg : NULL;
-}
-
 const Swarm__V1__Cluster *view_cluster(const struct view *v)
 {
     if (sw_list_empty(&v->objects[VIEW_CLUSTER]))
@@ -207,7 +196,9 @@ struct view_task *view_task(const struct view *v, uint64_t key)
 
 const Swarm__V1__Network *view_network(const struct view *v, uint64_t key)
 {
-    return msg_of_kind(v, key, VIEW_NETWORK);
+    const struct view_object *o = of_kind(v, key, VIEW_NETWORK);
+
+    return o != NULL ? o->msg : NULL;
 }
 
 struct sw_list *view_list(const struct view *v, enum view_kind kind)

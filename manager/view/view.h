@@ -154,8 +154,6 @@ Swarm__V1__Meta *view_meta(const void *msg); /* never NULL in a stored object */
 const Swarm__V1__Annotations *view_annotations(enum view_kind kind, const void *msg); /* or NULL */
 /** view_label() - the value of label @key, borrowed, or NULL if it is absent. @a may be NULL. */
 const char *view_label(const Swarm__V1__Annotations *a, const char *key);
-/** view_label_n() - like view_label(), for a key of @n bytes. */
-const char *view_label_n(const void *annotations, const char *key, size_t n);
 /** view_change_object() - what a change carries. Return: false for TASK_STATUS and DELETE. */
 bool view_change_object(const Swarm__V1__Change *c, enum view_kind *kind, void **msg);
 

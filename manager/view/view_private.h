@@ -104,4 +104,7 @@ void view_unindex_resource(struct view *v, struct view_object *o);
 int view_check_resource(const struct view *v, const Swarm__V1__Transaction *txn, size_t at,
                         struct sw_err *err);
 
+/** view_set_change_object() - make @c carry @msg, which is owned. */
+void view_set_change_object(Swarm__V1__Change *c, enum view_kind kind, void *msg);
+
 #endif

@@ -44,11 +44,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct view *view = view_new();
     struct sw_buf text = SW_BUF_INIT;
-    struct feed *feed;
+    struct feed *feed = feed_new(&(struct feed_options){ view, now_ms, on_changed, NULL });
     struct sw_err err;
 
-    if (feed_new(&feed, &(struct feed_options){ view, now_ms, on_changed, NULL }, &err) < 0)
-        abort();
     sw_buf_add(&text, data, size);
     (void)feed_restore(feed, &text, NOW_MS - 30000, &err);
     view_set_position(view, 7, 1); /* the index in the seed */

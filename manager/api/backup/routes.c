@@ -5,7 +5,6 @@
 
 #include "common/backup/messages.h"
 #include "common/base/alloc.h"
-#include "common/base/time.h"
 #include "common/http/object_name.h"
 #include "manager/api/api_priv.h"
 #include "manager/api/backup/hosts_json.h"
@@ -88,7 +87,7 @@ static void remove_schedule(struct http_request *req, void *arg)
 
     if (w == NULL)
         return;
-    x = txn_new(proposer_keys(a->control->proposer), sw_now_ns(), proposer_random());
+    x = control_txn(a->control);
     backup_record_removal(a->view, x);
     if (proposer_propose_all(a->control->proposer, x, on_removed, w, &err) < 0)
         api_refuse(w, &err);

@@ -132,19 +132,18 @@ static void on_committed(void *arg, uint64_t index, const struct sw_err *err)
 
 static int propose(struct setup *s, struct sw_err *err)
 {
-    struct proposer *proposer = s->a->control->proposer;
     struct txn *x;
 
     if (stored_version(s->a->view) != s->base_version)
         return sw_err_set(err, SW_E_CONFLICT, "the schedule was changed meanwhile: try again");
-    x = txn_new(proposer_keys(proposer), sw_now_ns(), proposer_random());
+    x = control_txn(s->a->control);
     if (s->old_keys == NULL) {
         backup_record_schedule(s->a->view, s->schedule, s->survey, x);
     } else if (backup_record_new_key(s->a->view, s->schedule, x, err) < 0) {
         txn_free(x);
         return err->code;
     }
-    return proposer_propose_all(proposer, x, on_committed, s, err);
+    return proposer_propose_all(s->a->control->proposer, x, on_committed, s, err);
 }
 
 static void commit(struct setup *s)

@@ -6,10 +6,10 @@
 #include "common/base/alloc.h"
 #include "common/json/member.h"
 #include "common/json/table.h"
-#include "common/rules/log_driver.h"
 #include "common/rules/service/generated_secret.h"
 #include "manager/api/codec/part_codec.h"
 #include "manager/api/codec/spec_codec.h"
+#include "manager/api/control/control.h"
 #include "proto/pb.h"
 #include "swarm/v1/objects.pb-c.h"
 
@@ -265,15 +265,6 @@ static const struct codec_field encryption_fields[] = {
 static const struct codec codec_encryption =
     CODEC("EncryptionConfig", swarm__v1__cluster_spec__descriptor, encryption_fields);
 
-static int check_log_driver(const Swarm__V1__LogDriver *d, struct sw_err *err)
-{
-    SW_CLEANUP(sw_free_ptr) struct sw_log_option *o = sw_calloc(d->n_options + 1, sizeof(*o));
-
-    for (size_t i = 0; i < d->n_options; i++)
-        o[i] = (struct sw_log_option){ d->options[i]->key, d->options[i]->value };
-    return sw_log_driver_check(d->name, o, d->n_options, err);
-}
-
 /* An empty object removes the default. An invalid one is ignored, as earlier versions ignored all. */
 static int read_log_driver(void *msg, const json_t *v, struct sw_err *err)
 {
@@ -283,7 +274,8 @@ static int read_log_driver(void *msg, const json_t *v, struct sw_err *err)
     struct sw_err why;
     S *spec = msg;
 
-    if (named ? codec_decode(&codec_log_driver, v, &d, &why) < 0 || check_log_driver(d, &why) < 0
+    if (named ? codec_decode(&codec_log_driver, v, &d, &why) < 0 ||
+                    control_check_log_driver(d, &why) < 0
               : json_object_size(docker_json_get(v, "Options")) > 0)
         return codec_ignore(NULL) ? 0 : codec_refuse(NULL, NULL, err);
     pb_free(spec->default_log_driver);

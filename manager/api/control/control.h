@@ -27,6 +27,8 @@ struct control {
     struct port_index *ports; /* NULL until a port is first checked */
 };
 
+/** control_txn() - an empty collection with fresh keys. */
+struct txn *control_txn(const struct control *c);
 /** control_fini() - free the indexes of @c. Call it before the view is freed. */
 void control_fini(struct control *c);
 
@@ -94,6 +96,8 @@ struct control_service_request {
 int control_service_act(struct control *c, const struct control_service_request *r,
                         control_done *done, void *arg, struct sw_err *err);
 
+/** control_check_log_driver() - sw_log_driver_check() of @d. Pure. */
+int control_check_log_driver(const Swarm__V1__LogDriver *d, struct sw_err *err);
 /**
  * control_validate_service() - validate a whole service specification. Pure; create and update call
  * it.

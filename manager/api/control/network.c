@@ -119,10 +119,9 @@ int control_network_put(struct control *c, struct txn *x, const Swarm__V1__Netwo
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__Network *n = pb_new(&swarm__v1__network__descriptor);
     const struct view_object *o = view_by_name(c->view, VIEW_NETWORK, spec->annotations->name);
-    const char *its = o != NULL ? stack_name_of(view_annotations(VIEW_NETWORK, o->msg)) : NULL;
-    const char *own = stack_name_of(spec->annotations);
 
-    if (its != NULL && own != NULL && strcmp(its, own) == 0)
+    if (o != NULL &&
+        stack_owns(stack_name_of(spec->annotations), view_annotations(VIEW_NETWORK, o->msg)))
         return CONTROL_KEPT;
     n->spec = pb_clone(spec);
     if (check_new(c, n->spec, err) < 0)

@@ -211,39 +211,27 @@ static int drop(struct control *c, void *op, const struct view_object *o, struct
     return 0;
 }
 
-static int remove_any(struct control *c, void *op, const struct view_object *o, struct txn *x,
-                      struct sw_err *err)
-{
-    int r = check_worker(o, err);
-
-    return r < 0 ? r : drop(c, op, o, x, err);
-}
-
 static int remove_by_force(struct control *c, void *op, const struct view_object *o, struct txn *x,
                            struct sw_err *err)
 {
-    int r = remove_any(c, op, o, x, err);
-
-    if (r == 0)
-        cert_node_removed_by_force(c->view, o->msg, sw_now_ns() / SW_NS_PER_MS, x);
-    return r;
+    if (check_worker(o, err) < 0 || drop(c, op, o, x, err) < 0)
+        return err->code;
+    cert_node_removed_by_force(c->view, o->msg, sw_now_ms(), x);
+    return 0;
 }
 
 static int remove_down(struct control *c, void *op, const struct view_object *o, struct txn *x,
                        struct sw_err *err)
 {
-    const Swarm__V1__Node *n = o->msg;
-    int r = check_worker(o, err);
-
-    if (r < 0)
-        return r;
-    if (node_is_ready(n))
+    if (check_worker(o, err) < 0)
+        return err->code;
+    if (node_is_ready(o->msg))
         return sw_err_set(
             err, SW_E_PRECONDITION,
             "rpc error: code = FailedPrecondition desc = node %s is not down and can't "
             "be removed",
             o->id);
-    return remove_any(c, op, o, x, err);
+    return drop(c, op, o, x, err);
 }
 
 int control_node_remove(struct control *c, const char *what, bool force, control_done *done,

@@ -10,9 +10,8 @@
 #include "manager/api/control/templates.h"
 #include "manager/view/revision.h"
 #include "manager/view/spec_history.h"
+#include "manager/view/stack/stack.h"
 #include "proto/pb.h"
-
-#define STACK_LABEL "com.docker.stack.namespace"
 
 /* Points every reference of @t to @key at revision @to. Revision 1 is left implicit, as earlier
  * versions store it. */
@@ -24,10 +23,7 @@ static void set_revision(Swarm__V1__TaskSpec *t, uint64_t key, const Swarm__V1__
         if (ref.key != key)
             continue;
         pb_free(*ref.revision);
-        *ref.revision = NULL;
-        if (to == NULL || to->number == 1)
-            continue;
-        *ref.revision = pb_clone(to);
+        *ref.revision = to != NULL && to->number != 1 ? pb_clone(to) : NULL;
     }
 }
 
@@ -95,11 +91,8 @@ void rotate_settle(const struct view *v, const Swarm__V1__Service *was, Swarm__V
  * schedule: an update does not run those, and their next run needs the content. */
 static bool is_skipped(const Swarm__V1__Service *s, const struct control_data_update *u)
 {
-    const char *stack = view_label(u->annotations, STACK_LABEL);
-    const char *its = view_label(s->spec->annotations, STACK_LABEL);
-
     return (s->job_status != NULL && s->cron == NULL) ||
-           (!u->all_users && stack != NULL && its != NULL && strcmp(stack, its) == 0);
+           (!u->all_users && stack_owns(stack_name_of(u->annotations), s->spec->annotations));
 }
 
 /* With a signal, the specifications of the existing tasks are changed along with the service's. The
@@ -140,23 +133,19 @@ static void keep_earlier(const struct view_object *o, struct txn *x)
     Swarm__V1__SecretSpec secret_spec = SWARM__V1__SECRET_SPEC__INIT;
     Swarm__V1__Config config = SWARM__V1__CONFIG__INIT;
     Swarm__V1__ConfigSpec config_spec = SWARM__V1__CONFIG_SPEC__INIT;
-    void *kept;
 
     lineage.of = o->key;
     lineage.revision = revision_held(o);
     secret.spec = &secret_spec;
     config.spec = &config_spec;
     secret.lineage = config.lineage = &lineage;
-    kept = pb_clone(o->kind == VIEW_SECRET ? &secret.base : &config.base);
-    txn_create(x, o->kind, kept);
+    txn_create(x, o->kind, pb_clone(o->kind == VIEW_SECRET ? &secret.base : &config.base));
 }
 
 static void replace(const struct view_object *o, const struct control_data_update *u, struct txn *x)
 {
-    void *edit = txn_edit(x, o);
-    struct revision_fields f;
+    const struct revision_fields f = revision_fields(o->kind, txn_edit(x, o));
 
-    f = revision_fields(o->kind, edit);
     sw_wipe(f.data->data, f.data->len);
     if (*f.lineage == NULL)
         *f.lineage = pb_new(&swarm__v1__lineage__descriptor);

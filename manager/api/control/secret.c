@@ -7,6 +7,7 @@
 #include "common/base/buf.h"
 #include "common/base/id.h"
 #include "common/crypto/secret.h"
+#include "common/rules/label.h"
 #include "common/rules/limit.h"
 #include "common/rules/name.h"
 #include "common/rules/service/generated_secret.h"
@@ -21,8 +22,7 @@
 #include "manager/view/revision.h"
 #include "proto/pb.h"
 
-#define INVALID     "rpc error: code = InvalidArgument desc = "
-#define STACK_LABEL "com.docker.stack.namespace"
+#define INVALID "rpc error: code = InvalidArgument desc = "
 
 static int check_size(enum view_kind kind, size_t len, struct sw_err *err)
 {
@@ -54,7 +54,7 @@ static int check_new(struct control *c, enum view_kind kind, const Swarm__V1__An
  * stack: it may be the only copy of the password for the data in a volume. */
 static void remove_stack_label(Swarm__V1__Annotations *a)
 {
-    label_list_remove(a, STACK_LABEL);
+    label_list_remove(a, SW_LABEL_STACK);
 }
 
 static int generate(Swarm__V1__SecretSpec *spec, struct sw_err *err)

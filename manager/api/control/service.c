@@ -221,13 +221,6 @@ bool control_ports_clash(const Swarm__V1__PortConfig *a, const Swarm__V1__PortCo
     return ingress_clash(a, b) != NULL;
 }
 
-static bool is_in_stack(const struct view_object *service, const char *stack)
-{
-    const char *its = stack_name_of(view_annotations(VIEW_SERVICE, service->msg));
-
-    return stack != NULL && its != NULL && strcmp(stack, its) == 0;
-}
-
 int control_check_ports(struct control *c, const Swarm__V1__EndpointSpec *want, uint64_t self,
                         const char *stack, struct sw_err *err)
 {
@@ -243,7 +236,7 @@ int control_check_ports(struct control *c, const Swarm__V1__EndpointSpec *want, 
         for (size_t k = 0; k < n; k++) {
             const struct view_object *other = view_object(c->view, keys[k]);
 
-            if (keys[k] != self && !is_in_stack(other, stack) &&
+            if (keys[k] != self && !stack_owns(stack, view_annotations(VIEW_SERVICE, other->msg)) &&
                 check_port_of(want->ports[i], other, err) < 0)
                 return err->code;
         }
@@ -270,9 +263,8 @@ int control_check_service(struct control *c, Swarm__V1__ServiceSpec *spec,
                           const Swarm__V1__ServiceSpec *was, uint64_t self, const char *stack,
                           struct sw_err *err)
 {
-    int r;
+    int r = control_validate_service(spec, was, err);
 
-    r = control_validate_service(spec, was, err);
     if (r < 0)
         return r;
     label_settings_drop_cycles(c->view, spec, was);
@@ -789,10 +781,8 @@ int control_service_update(struct control *c, const struct control_service_updat
     char *author = sw_strdup(u->author != NULL ? u->author : "");
     struct update *op = sw_malloc(sizeof(*op));
 
-    *op = (struct update){ u->version,    u->rollback,
-                           u->spec,       u->to,
-                           author,        u->dropped != NULL ? sw_strdup(u->dropped) : NULL,
-                           u->only_scales };
+    *op = (struct update){ u->version, u->rollback,           u->spec,       u->to,
+                           author,     sw_strdup(u->dropped), u->only_scales };
     return control_change(c, &how, u->what, op, done, arg, err);
 }
 

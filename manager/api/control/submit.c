@@ -27,7 +27,7 @@ static void request_free(struct request *r)
     sw_free(r);
 }
 
-struct txn *control_txn(struct control *c)
+struct txn *control_txn(const struct control *c)
 {
     return txn_new(proposer_keys(c->proposer), sw_now_ns(), proposer_random());
 }

@@ -5,9 +5,6 @@
 
 #include "manager/api/control/control.h"
 
-/** control_txn() - an empty collection with fresh keys. */
-struct txn *control_txn(struct control *c);
-
 /* How an object that exists is changed or removed. The system itself changes objects all the time
  * (status, addresses, keys): a request that lost such a race is made again from the new state, and
  * refused only if it is no longer right there. */

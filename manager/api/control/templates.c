@@ -114,20 +114,18 @@ static int check_field(const struct sw_template *t, const char *text, const char
                : 0;
 }
 
-static int check_variable(const struct sw_template *t, const char *variable, struct sw_err *err)
-{
-    return check_field(t, variable, "env", err) < 0 ? add_advice(err) : 0;
-}
-
 static int check_fields(const Swarm__V1__ServiceSpec *spec, struct sw_err *err)
 {
     const Swarm__V1__ContainerSpec *c = spec->task->container;
     const struct sw_template t = values_of(spec);
     int r = check_field(&t, c->hostname, "hostname", err);
 
-    for (size_t i = 0; r == 0 && i < c->n_env; i++)
-        r = sw_template_has_secret(c->env[i]) ? check_secret_variable(spec, c->env[i], NULL, err)
-                                              : check_variable(&t, c->env[i], err);
+    for (size_t i = 0; r == 0 && i < c->n_env; i++) {
+        if (sw_template_has_secret(c->env[i]))
+            r = check_secret_variable(spec, c->env[i], NULL, err);
+        else if (check_field(&t, c->env[i], "env", err) < 0)
+            r = add_advice(err);
+    }
     for (size_t i = 0; r == 0 && i < c->n_mounts; i++) {
         r = check_field(&t, c->mounts[i]->source, "mount source", err);
         if (r == 0)

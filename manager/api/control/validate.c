@@ -61,27 +61,17 @@ static int check_restart(const Swarm__V1__RestartPolicy *p, struct sw_err *err)
     return r < 0 ? r : check_duration(p->window_ns, "TaskSpec: restart-window", err);
 }
 
-/* "key op value", one operator of == and !=. By the scheduler's own rules: what it
- * cannot read would match no node for ever. */
-static int check_constraint(char *const *expr, struct sw_err *err)
+/* By the scheduler's own rules: a constraint that it cannot read would never match a node. */
+static int check_placement(const Swarm__V1__Placement *p, struct sw_err *err)
 {
     struct constraint_set set;
     struct sw_err why;
 
-    if (constraint_parse(expr, 1, &set, &why) < 0)
-        return sw_err_set(err, why.code == SW_E_INVALID ? SW_E_INTERNAL : why.code,
-                          "rpc error: code = Unknown desc = %.200s", why.msg);
-    constraint_fini(&set);
-    return 0;
-}
-
-static int check_placement(const Swarm__V1__Placement *p, struct sw_err *err)
-{
     for (size_t i = 0; p != NULL && i < p->n_constraints; i++) {
-        int r = check_constraint(&p->constraints[i], err);
-
-        if (r < 0)
-            return r;
+        if (constraint_parse(&p->constraints[i], 1, &set, &why) < 0)
+            return sw_err_set(err, why.code == SW_E_INVALID ? SW_E_INTERNAL : why.code,
+                              "rpc error: code = Unknown desc = %.200s", why.msg);
+        constraint_fini(&set);
     }
     return 0;
 }
@@ -96,14 +86,6 @@ static int check_volume(const Swarm__V1__Mount *m, struct sw_err *err)
         return sw_err_set(err, SW_E_INVALID,
                           INVALID "ContainerSpec: missing required option: \"%s\"",
                           device ? "type" : "device");
-    return 0;
-}
-
-static int check_mount_options(const Swarm__V1__Mount *m, struct sw_err *err)
-{
-    if (m->has_image_options && m->volume_subpath[0] != '\0')
-        return sw_err_set(err, SW_E_UNSUPPORTED,
-                          "ContainerSpec: ImageOptions is not supported by swarmd");
     return 0;
 }
 
@@ -127,8 +109,9 @@ static int check_mounts(const Swarm__V1__ServiceSpec *s, struct sw_err *err)
                               absent[m->type]);
         if (!sw_driver_is_plugin(m->volume_driver) && check_volume(m, err) < 0)
             return err->code;
-        if (check_mount_options(m, err) < 0)
-            return err->code;
+        if (m->has_image_options && m->volume_subpath[0] != '\0')
+            return sw_err_set(err, SW_E_UNSUPPORTED,
+                              "ContainerSpec: ImageOptions is not supported by swarmd");
         if (sw_strmap_get(&targets, m->target) != NULL)
             return sw_err_set(err, SW_E_INVALID, INVALID "ContainerSpec: duplicate mount point: %s",
                               m->target);
@@ -371,17 +354,21 @@ static int unusable_fields_check(const Swarm__V1__ServiceSpec *spec, struct sw_e
     return 0;
 }
 
+int control_check_log_driver(const Swarm__V1__LogDriver *d, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) struct sw_log_option *o = sw_calloc(d->n_options + 1, sizeof(*o));
+
+    for (size_t i = 0; i < d->n_options; i++)
+        o[i] = (struct sw_log_option){ d->options[i]->key, d->options[i]->value };
+    return sw_log_driver_check(d->name, o, d->n_options, err);
+}
+
 static int check_log(const Swarm__V1__ServiceSpec *s, struct sw_err *err)
 {
     const Swarm__V1__LogDriver *d = s->task->log_driver;
-    SW_CLEANUP(sw_free_ptr) struct sw_log_option *o = NULL;
 
-    if (d == NULL || d->name[0] == '\0')
-        return 0;
-    o = sw_calloc(d->n_options + 1, sizeof(*o));
-    for (size_t i = 0; i < d->n_options; i++)
-        o[i] = (struct sw_log_option){ d->options[i]->key, d->options[i]->value };
-    return with_grpc_prefix(sw_log_driver_check(d->name, o, d->n_options, err), err);
+    return d != NULL && d->name[0] != '\0' ? with_grpc_prefix(control_check_log_driver(d, err), err)
+                                           : 0;
 }
 
 /* The order matters: clients expect a particular error when several parts are invalid. */

@@ -105,10 +105,8 @@ int control_volume_use(struct control *c, const struct volume_use_request *reque
 
     if (node == NULL)
         return sw_err_set(err, SW_E_NOT_FOUND, "the node was removed");
-    op = sw_calloc(1, sizeof(*op));
-    op->volume = sw_strdup(request->volume);
-    op->from = request->from != NULL ? sw_strdup(request->from) : NULL;
-    op->empty = request->empty;
+    op = sw_malloc(sizeof(*op));
+    *op = (struct use){ sw_strdup(request->volume), sw_strdup(request->from), request->empty };
     return control_change(c, &how, node->o->id, op, done, arg, err);
 }
 

@@ -7,16 +7,10 @@
 #include "common/base/ip.h"
 #include "common/base/text.h"
 #include "common/io/hostport.h"
+#include "common/rules/host_ip.h"
 #include "manager/api/metrics/cluster.h"
 #include "manager/view/names.h"
 #include "manager/view/predicates.h"
-
-static bool is_wildcard(struct sw_ip ip)
-{
-    static const uint8_t zeros[sizeof(ip.b)];
-
-    return memcmp(ip.b, zeros, ip.len) == 0;
-}
 
 static bool is_loopback(struct sw_ip ip)
 {
@@ -35,7 +29,7 @@ bool metrics_target_address(const Swarm__V1__Node *n, bool is_self, char out[MET
         sw_hostport_parse(n->description->metrics_addr, 0, &listener, &ignored) < 0 ||
         (listener.host[0] != '\0' && !sw_ip_parse(listener.host, &ip)))
         return false;
-    if (is_wildcard(ip) && (n->status == NULL || !sw_ip_parse(n->status->addr, &ip)))
+    if (sw_host_ip_is_unspecified(ip) && (n->status == NULL || !sw_ip_parse(n->status->addr, &ip)))
         return false;
     if (strncmp(sw_ip_text(ip).s, "::ffff:", 7) == 0 || sw_ip_is_link_local(ip) ||
         (is_loopback(ip) && !is_self))

@@ -164,11 +164,6 @@ int api_find_node(const struct view *v, const char *what, bool loosely, struct v
     return find_node(v, what, FIND_PREFER_UP | (loosely ? FIND_LOOSELY : 0), out, err);
 }
 
-static int find(struct api *a, const char *what, struct view_object **out, struct sw_err *err)
-{
-    return api_find_node(a->view, what, false, out, err);
-}
-
 static void inspect(struct http_request *req, void *arg)
 {
     struct api *a = arg;
@@ -177,7 +172,7 @@ static void inspect(struct http_request *req, void *arg)
 
     if (!api_enter(a, req))
         return;
-    if (find(a, http_arg(req, "id"), &o, &err) < 0)
+    if (api_find_node(a->view, http_arg(req, "id"), false, &o, &err) < 0)
         http_reply_err(req, &err);
     else
         http_reply_json(
@@ -190,21 +185,16 @@ static int read_update(struct api *a, struct http_request *req, struct view_obje
                        uint64_t *version, Swarm__V1__NodeSpec **spec, struct sw_err *err)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__NodeSpec *next = NULL;
-    json_t *body = NULL;
-    int r = find(a, http_arg(req, "id"), o, err);
+    json_auto_t *body = NULL;
 
-    if (r == 0)
-        r = api_version_of(req, "node", version, err);
-    if (r == 0)
-        r = http_body_json(req, false, &body, err);
-    if (r < 0)
-        return r;
+    if (api_find_node(a->view, http_arg(req, "id"), false, o, err) < 0 ||
+        api_version_of(req, "node", version, err) < 0 || http_body_json(req, false, &body, err) < 0)
+        return err->code;
     next = pb_clone(view_as_node(*o)->n->spec);
-    r = codec_read(&codec_node_spec, next, body, err);
-    json_decref(body);
-    if (r >= 0)
-        *spec = sw_steal(next);
-    return r;
+    if (codec_read(&codec_node_spec, next, body, err) < 0)
+        return err->code;
+    *spec = sw_steal(next);
+    return 0;
 }
 
 /* @next is NULL if the node is removed. */

@@ -49,18 +49,9 @@ static void heap_replace_top(struct log_order *o, struct log_queue *q)
     o->heap[i] = q;
 }
 
-static void heap_reserve(struct log_order *o)
-{
-    if (o->n < o->cap)
-        return;
-    o->cap = o->cap != 0 ? 2 * o->cap : 16;
-    o->heap = sw_realloc(o->heap, o->cap * sizeof(struct log_queue *));
-}
-
 static void queue_clear(struct log_queue *q)
 {
     sw_buf_fini(&q->buf);
-    sw_buf_init(&q->buf);
     q->at = 0;
 }
 
@@ -72,7 +63,10 @@ int log_order_push(struct log_order *o, struct log_queue *q, const struct log_li
         sw_buf_consume(&q->buf, q->at);
         q->at = 0;
     }
-    heap_reserve(o);
+    if (o->n == o->cap) {
+        o->cap = o->cap != 0 ? 2 * o->cap : 16;
+        o->heap = sw_realloc(o->heap, o->cap * sizeof(struct log_queue *));
+    }
     if (sw_buf_reserve(&q->buf, HEAD_BYTES + line->len) == NULL)
         return -ENOMEM;
     sw_buf_add(&q->buf, line, HEAD_BYTES);

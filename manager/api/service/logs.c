@@ -37,10 +37,10 @@
 #include "common/base/time.h"
 #include "common/io/timer.h"
 #include "common/io/turn.h"
-#include "common/rules/label.h"
 #include "manager/api/api_priv.h"
 #include "manager/api/service/log_order.h"
 #include "manager/view/predicates.h"
+#include "manager/view/stack/stack.h"
 #include "manager/view/status.h"
 #include "proto/pb.h"
 #include "swarm/v1/dispatcher.pb-c.h"
@@ -386,7 +386,6 @@ static void on_until(void *arg)
 
     m->r.follow = m->waits = m->lost_service = false;
     sw_list_del(&m->link);
-    sw_list_init(&m->link);
     sw_list_each(l, &m->sources)
     {
         struct source *s = sw_list_entry(l, struct source, link);
@@ -435,9 +434,7 @@ static bool service_has_tty(const Swarm__V1__Service *s)
 
 static bool is_in_stack(const struct view_object *service, const char *stack)
 {
-    const char *name = view_label(view_annotations(VIEW_SERVICE, service->msg), SW_LABEL_STACK);
-
-    return name != NULL && strcmp(name, stack) == 0;
+    return stack_owns(stack, view_annotations(VIEW_SERVICE, service->msg));
 }
 
 static bool is_selected(const struct merge *m, const struct view_object *service)

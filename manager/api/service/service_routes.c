@@ -12,7 +12,7 @@
 #include "common/rules/task_status.h"
 #include "manager/api/api_priv.h"
 #include "manager/api/codec/task_json.h"
-#include "manager/api/service/data_refusals.h"
+#include "manager/api/control/replicated/mounts.h"
 #include "manager/api/service/label_mistakes.h"
 #include "manager/api/service/posted.h"
 #include "manager/api/service/runtime_filter.h"
@@ -255,12 +255,9 @@ static void move_status_add(json_t *service, const struct view *v, const struct 
 static void inspect(struct http_request *req, void *arg)
 {
     struct api *a = arg;
-    struct view_object *o;
+    const struct view_object *o = api_enter(a, req) ? api_find(a, req, VIEW_SERVICE) : NULL;
     json_t *j;
 
-    if (!api_enter(a, req))
-        return;
-    o = api_find(a, req, VIEW_SERVICE);
     if (o == NULL)
         return;
     j = api_service_json(a, view_as_service(o), http_query_bool(req, "insertDefaults", false));
@@ -338,6 +335,40 @@ static bool refuse_labels(const struct api *a, struct http_request *req,
     return lines.len > 0;
 }
 
+/* The refusals of manager/storage/check do not pass through manager/api/control, because their
+ * commands do not fit into a struct sw_err. */
+
+#define MESSAGE_BYTES_MAX 4096 /* further refusals are left to the next request */
+
+/* Answer @req with status 400 if data_refuse() has a reason against @spec, which is borrowed
+ * and has a container. @s: the service that it updates, or NULL. Return: true if @req is answered. */
+static bool refuse_for_data(const struct api *a, struct http_request *req,
+                            const Swarm__V1__ServiceSpec *spec, const struct view_service *s)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *copy = pb_clone(spec);
+    SW_CLEANUP(sw_strs_fini) struct sw_strs refusals = { 0 };
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+
+    /* The error for a name that is taken or changed comes first. */
+    if (view_as_service(view_by_name(a->view, VIEW_SERVICE, service_labels(spec).service)) != s)
+        return false;
+    replicated_mounts_resolve(a->view, copy, s != NULL ? s->s->spec : NULL, NULL);
+    data_refuse(&(struct data_deploy){ .view = a->view,
+                                       .specs = &copy,
+                                       .n_specs = 1,
+                                       .dropped = http_query(req, "dropped"),
+                                       .scope = DATA_DEPLOY_REQUEST },
+                &refusals);
+    for (size_t i = 0; i < refusals.n; i++) {
+        if (i == 0 || text.len + strlen(refusals.v[i]) < MESSAGE_BYTES_MAX)
+            sw_buf_printf(&text, "%s%s", i > 0 ? "\n" : "", refusals.v[i]);
+    }
+    /* http_reply_error() could cut off a command. */
+    if (refusals.n > 0)
+        http_reply_json(req, 400, json_pack("{s:s}", "message", sw_buf_str(&text)));
+    return refusals.n > 0;
+}
+
 static void create(struct http_request *req, void *arg)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs warnings = { 0 };
@@ -357,7 +388,7 @@ static void create(struct http_request *req, void *arg)
     api_default_mode(spec);
     job_mode_imply(spec, NULL, &warnings);
     if (!api_zones_attach(a, req, spec, NULL) || refuse_labels(a, req, spec, NULL) ||
-        api_refuse_for_data(a, req, spec, NULL)) {
+        refuse_for_data(a, req, spec, NULL)) {
         pb_free(spec);
         return;
     }
@@ -402,7 +433,7 @@ static void update(struct http_request *req, void *arg)
         job_mode_imply(u.spec, view_as_service(o)->s->spec, &warnings);
     if (u.spec != NULL && (!api_zones_attach(a, req, u.spec, view_as_service(o)->s->spec) ||
                            refuse_labels(a, req, u.spec, view_as_service(o)->s->spec) ||
-                           api_refuse_for_data(a, req, u.spec, view_as_service(o)))) {
+                           refuse_for_data(a, req, u.spec, view_as_service(o)))) {
         pb_free(u.spec);
         return;
     }

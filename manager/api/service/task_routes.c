@@ -426,11 +426,8 @@ static void inspect(struct http_request *req, void *arg)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf out = SW_BUF_INIT;
     struct api *a = arg;
-    struct view_object *o;
+    const struct view_object *o = api_enter(a, req) ? api_find(a, req, VIEW_TASK) : NULL;
 
-    if (!api_enter(a, req))
-        return;
-    o = api_find(a, req, VIEW_TASK);
     if (o == NULL)
         return;
     (void)task_json_write(a->task_json, view_as_task(o), &out);

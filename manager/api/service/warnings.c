@@ -172,15 +172,6 @@ static void warn_of_size(const Swarm__V1__ServiceSpec *spec, struct sw_strs *out
                 bytes / 1024));
 }
 
-/* Return: the service that has the name of @spec; NULL if there is none, or @spec is NULL. */
-static const struct view_service *service_of(const struct api *a,
-                                             const Swarm__V1__ServiceSpec *spec)
-{
-    if (spec == NULL || spec->annotations == NULL)
-        return NULL;
-    return view_as_service(view_by_name(a->view, VIEW_SERVICE, spec->annotations->name));
-}
-
 json_t *api_service_warnings(const struct api *a, const struct api_service_request *r)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *spec = pb_clone(r->spec);
@@ -269,27 +260,12 @@ void api_rollback_warn(const struct api *a, struct api_write *w, const struct vi
     api_write_check_data(w, (struct data_change){ .service = s, .next = spec, .rollback = true });
 }
 
-/* Return: one line for each refusal, followed by its indented remedies, to release with sw_free();
- * NULL if there is none. */
-static char *find_refusals(const struct api *a, const struct view_service *s,
-                           const Swarm__V1__ServiceSpec *spec)
-{
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *prepared = pb_clone(spec);
-    SW_CLEANUP(sw_strs_fini) struct sw_strs all = { 0 };
-    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
-
-    label_mistakes_find(a->view, spec, s != NULL ? s->s->spec : NULL, true, &text);
-    control_service_prepare(a->control, s, prepared, &all);
-    for (size_t i = 0; i < all.n; i++)
-        sw_buf_printf(&text, "%s%s", text.len > 0 ? "\n" : "", all.v[i]);
-    return text.len > 0 ? sw_strdup(sw_buf_str(&text)) : NULL;
-}
-
 json_t *api_service_consequences(const struct api *a, struct data_change change)
 {
     SW_CLEANUP(data_answer_fini) struct data_answer answer = { 0 };
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *next = pb_clone(change.next);
-    const struct view_service *s = service_of(a, next);
+    const struct view_service *s =
+        view_as_service(view_by_name(a->view, VIEW_SERVICE, service_labels(next).service));
     const Swarm__V1__ServiceSpec *was = s != NULL ? s->s->spec : NULL;
     struct sw_err ignored;
 
@@ -307,11 +283,18 @@ json_t *api_service_consequences(const struct api *a, struct data_change change)
 
 json_t *api_service_preview(const struct api *a, struct data_change change)
 {
-    SW_CLEANUP(sw_free_ptr)
-    char *refusal = find_refusals(a, service_of(a, change.next), change.next);
+    const struct view_service *s =
+        view_as_service(view_by_name(a->view, VIEW_SERVICE, service_labels(change.next).service));
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *prepared = pb_clone(change.next);
+    SW_CLEANUP(sw_strs_fini) struct sw_strs all = { 0 };
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     json_t *answer = api_service_consequences(a, change);
 
-    if (refusal != NULL)
-        (void)json_object_set_new(answer, "Refusal", json_string(refusal));
+    /* One line for each refusal, followed by its indented remedies. */
+    label_mistakes_find(a->view, change.next, s != NULL ? s->s->spec : NULL, true, &text);
+    control_service_prepare(a->control, s, prepared, &all);
+    for (size_t i = 0; i < all.n; i++)
+        sw_buf_printf(&text, "%s%s", text.len > 0 ? "\n" : "", all.v[i]);
+    api_put_string(answer, "Refusal", sw_buf_str(&text));
     return answer;
 }

@@ -134,10 +134,10 @@ static void refuse_lines(struct subject *s, const char *lines)
 static int check_existing(const struct stack_request *r, const Swarm__V1__Service *s,
                           const Swarm__V1__ServiceSpec *spec, struct sw_err *why)
 {
-    const char *name = spec->annotations->name, *its = stack_name_of(s->spec->annotations);
+    const char *name = spec->annotations->name;
     struct cron_job ignored;
 
-    if (its == NULL || strcmp(its, r->name) != 0 || strcmp(name, s->spec->annotations->name) != 0)
+    if (!stack_owns(r->name, s->spec->annotations) || strcmp(name, s->spec->annotations->name) != 0)
         return sw_err_set(why, SW_E_CONFLICT,
                           "name conflicts with an existing object: service %s already exists",
                           name);

@@ -153,11 +153,9 @@ static void delete_parts(struct collection *c)
     {
         const struct view_object *o = sw_list_entry(l, struct view_object, link);
         const Swarm__V1__Annotations *a = view_annotations(VIEW_SECRET, o->msg);
-        const char *its = stack_name_of(a);
 
         /* A service outside the stack may have been given one. */
-        if (its != NULL && strcmp(its, c->x->name) == 0 &&
-            view_label(a, SW_LABEL_PROJECT_PATH) != NULL &&
+        if (stack_owns(c->x->name, a) && view_label(a, SW_LABEL_PROJECT_PATH) != NULL &&
             !stack_object_is_used(c->x->view, o->key))
             delete_unless_needed(c, VIEW_SECRET, o->msg);
     }

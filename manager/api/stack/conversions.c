@@ -145,8 +145,7 @@ static void add_slots(struct conversions *p, size_t user)
 /* The specifications may be those of a request, so this reads what runs now. */
 static void add_stored_mounts(struct conversions *p, const Swarm__V1__ServiceSpec *spec)
 {
-    const char *stack = stack_name_of(spec->annotations);
-    const bool is_own = stack != NULL && strcmp(stack, p->stack) == 0;
+    const bool is_own = stack_owns(p->stack, spec->annotations);
 
     for (size_t i = 0; spec->task->container != NULL && i < spec->task->container->n_mounts; i++) {
         const Swarm__V1__Mount *m = spec->task->container->mounts[i];
@@ -210,10 +209,8 @@ static bool is_external(const struct conversions *p, const struct conversion *c)
         .labels = c->mount != NULL ? c->mount->volume_labels : NULL,
         .n_labels = c->mount != NULL ? c->mount->n_volume_labels : 0,
     };
-    const char *stack = stack_name_of(&labelled);
 
-    return c->mount != NULL && !slot_mount_is_added(c->mount) &&
-           (stack == NULL || strcmp(stack, p->stack) != 0);
+    return c->mount != NULL && !slot_mount_is_added(c->mount) && !stack_owns(p->stack, &labelled);
 }
 
 static enum conversion_action action_for_record(const struct conversions *p,
@@ -418,8 +415,7 @@ static char *check_nodes(const struct conversions *p, const struct conversion *f
 
 static bool runs_to_completion(const struct view *v, const struct view_service *s)
 {
-    const Swarm__V1__StackMember *m = stack_member(v, s->s);
-    const Swarm__V1__StackService *item = m != NULL ? stack_service(v, m->item) : NULL;
+    const Swarm__V1__StackService *item = stack_member_item(v, s->s);
 
     return mode_is_job(s->s->spec) || (item != NULL && item->is_step);
 }

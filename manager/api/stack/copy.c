@@ -20,6 +20,7 @@
 #include "manager/view/stack/stop.h"
 #include "manager/volume/batch.h"
 #include "manager/volume/usage.h"
+#include "proto/label_list.h"
 #include "proto/pb.h"
 
 static enum data_copy_declared image_has(void *request, const char *service, const char *path)
@@ -257,15 +258,6 @@ static void on_client_gone(struct http_request *req, void *arg)
     copying_free(c);
 }
 
-static void add_label(Swarm__V1__ManifestEntry *item, const char *key, const char *value)
-{
-    Swarm__V1__Label *l = pb_new(&swarm__v1__label__descriptor);
-
-    pb_set_string(&l->key, key);
-    pb_set_string(&l->value, value);
-    pb_add(&item->n_labels, &item->labels, l);
-}
-
 static void add_volume(Swarm__V1__BackupRequest *request, const struct data_copy_volume *from)
 {
     Swarm__V1__BackupRequestVolume *v = pb_new(&swarm__v1__backup_request_volume__descriptor);
@@ -280,13 +272,13 @@ static void add_volume(Swarm__V1__BackupRequest *request, const struct data_copy
     pb_set_string(&v->item->name, from->from);
     pb_set_string(&v->item->node_id, from->from_node->o->id);
     pb_set_string(&v->item->hostname, api_node_name(from->from_node));
-    add_label(v->item, SW_LABEL_PROJECT_IMPORTED, mark);
-    add_label(v->item, SW_LABEL_STACK, request->stack);
+    label_list_add(&v->item->n_labels, &v->item->labels, SW_LABEL_PROJECT_IMPORTED, mark);
+    label_list_add(&v->item->n_labels, &v->item->labels, SW_LABEL_STACK, request->stack);
     for (size_t i = 0; i < from->mount->n_volume_labels; i++) {
         const Swarm__V1__Label *l = from->mount->volume_labels[i];
 
         if (strcmp(l->key, SW_LABEL_STACK) != 0)
-            add_label(v->item, l->key, l->value);
+            label_list_add(&v->item->n_labels, &v->item->labels, l->key, l->value);
     }
 }
 

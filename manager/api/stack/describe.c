@@ -11,6 +11,7 @@
 #include "manager/api/stack/watch.h"
 #include "manager/status/problems/object_state.h"
 #include "manager/status/problems/text.h"
+#include "manager/view/stack/stack.h"
 
 #define OUTPUT_MAX 16384 /* bytes */
 #define WORK_STACK ((size_t)128 * API_WORK_OBJECT)
@@ -131,13 +132,14 @@ static json_t *stack_json(struct stack_list *l, const Swarm__V1__Resource *r)
     return o;
 }
 
-static bool is_listed(const Swarm__V1__Stack *s, const char *folder)
+/* @digest: NULL for any. */
+static bool has_folder(const Swarm__V1__Stack *s, const char *digest)
 {
-    for (size_t i = 0; s != NULL && folder != NULL && i < s->n_folders; i++) {
-        if (strcmp(s->folders[i], folder) == 0)
+    for (size_t i = 0; s != NULL && digest != NULL && i < s->n_folders; i++) {
+        if (strcmp(s->folders[i], digest) == 0)
             return true;
     }
-    return s != NULL && folder == NULL;
+    return s != NULL && digest == NULL;
 }
 
 static int step(struct api_list *list, struct sw_err *err)
@@ -148,9 +150,7 @@ static int step(struct api_list *list, struct sw_err *err)
     const Swarm__V1__Resource *r;
 
     if (o != NULL) {
-        const char *stack = stack_name_of(view_annotations(VIEW_SERVICE, o->msg));
-
-        if (l->name == NULL || (stack != NULL && strcmp(stack, l->name) == 0))
+        if (l->name == NULL || stack_owns(l->name, view_annotations(VIEW_SERVICE, o->msg)))
             stack_note_service(v, o->msg, l->modified, &list->work);
         return API_LIST_MORE;
     }
@@ -167,7 +167,7 @@ static int step(struct api_list *list, struct sw_err *err)
     if (r == NULL)
         return API_LIST_END;
     l->key = r->meta->key;
-    if (is_listed(stack_of(v, r), http_query(list->req, "folder")))
+    if (has_folder(stack_of(v, r), http_query(list->req, "folder")))
         api_list_add(list, stack_json(l, r));
     return API_LIST_MORE;
 }
@@ -192,13 +192,51 @@ static void on_get(struct http_request *req, void *arg)
     api_list_start(&l->list, view_count(a->view, VIEW_SERVICE));
 }
 
+/* A full name always wins. */
+static json_t *short_names(const struct view *v, const char *stack, const char *list)
+{
+    json_t *found = json_array();
+
+    for (size_t len; list != NULL && *list != '\0'; list += len + (list[len] == ',')) {
+        SW_CLEANUP(sw_free_ptr)
+        char *name = sw_asprintf("%s_%.*s", stack, (int)(len = strcspn(list, ",")), list);
+        const char *word = name + strlen(stack) + 1;
+        const struct view_object *o = view_by_name(v, VIEW_SERVICE, name);
+
+        if (o != NULL && stack_owns(stack, view_annotations(VIEW_SERVICE, o->msg)) &&
+            view_by_name(v, VIEW_SERVICE, word) == NULL)
+            (void)json_array_append_new(found, json_string(word));
+    }
+    return found;
+}
+
+/* GET /stacks/folders/{digest}?services=A,B: the stacks that were deployed from a folder, and for each those short
+ * names that mean one of its services. The client thus resolves all its operands in one round trip. */
+static void on_folder(struct http_request *req, void *arg)
+{
+    struct api *a = arg;
+    json_t *list;
+
+    if (!api_enter_reading(a, req))
+        return;
+    list = json_array();
+    resource_each(r, a->view, RESOURCE_STACK)
+    {
+        if (has_folder(stack_of(a->view, r), http_arg(req, "digest")))
+            (void)json_array_append_new(
+                list, json_pack("{s:s,s:o}", "Name", r->name, "Services",
+                                short_names(a->view, r->name, http_query(req, "services"))));
+    }
+    http_reply_json(req, 200, list);
+}
+
 const struct http_route api_stack_read_routes[] = {
     { "GET", "/stacks", on_get, HTTP_BODY_WHOLE, 0 },
     { "GET", "/stacks/{name}", on_get, HTTP_BODY_WHOLE, 0 },
     { "GET", "/stacks/{name}/watch", stack_on_watch, HTTP_BODY_WHOLE, 0 },
     { "GET", "/stacks/{name}/replication", stack_on_replication, HTTP_BODY_WHOLE, 0 },
     /* After each GET /stacks/{name}/..., because a stack may be named "folders". */
-    { "GET", "/stacks/folders/{digest}", stack_on_folder, HTTP_BODY_WHOLE, 0 },
+    { "GET", "/stacks/folders/{digest}", on_folder, HTTP_BODY_WHOLE, 0 },
     { "POST", "/services/watch", stack_on_watch_services, HTTP_BODY_WHOLE, 0 },
     {},
 };

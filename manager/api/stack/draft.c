@@ -123,8 +123,7 @@ int stack_draft_load(struct stack_draft *d, const struct view *v, const Swarm__V
 
 static Swarm__V1__StackService *describe_service(const struct view *v, const struct view_service *s)
 {
-    const Swarm__V1__StackMember *m = stack_member(v, s->s);
-    const Swarm__V1__StackService *given = m != NULL ? stack_service(v, m->item) : NULL;
+    const Swarm__V1__StackService *given = stack_member_item(v, s->s);
     Swarm__V1__StackService *item =
         given != NULL ? pb_clone(given) : pb_new(&swarm__v1__stack_service__descriptor);
 
@@ -188,10 +187,9 @@ static void describe_object(struct stack_draft *d, const struct view_object *o, 
                             struct sw_map *seen)
 {
     const Swarm__V1__Annotations *a = o != NULL ? view_annotations(o->kind, o->msg) : NULL;
-    const char *its = stack_name_of(a);
 
-    if (o == NULL || its == NULL || strcmp(its, name) != 0 ||
-        view_label(a, SW_LABEL_PROJECT_PATH) != NULL || sw_map_get(seen, o->key) != NULL)
+    if (o == NULL || !stack_owns(name, a) || view_label(a, SW_LABEL_PROJECT_PATH) != NULL ||
+        sw_map_get(seen, o->key) != NULL)
         return;
     sw_map_set(seen, o->key, d);
     if (o->kind == VIEW_NETWORK)

@@ -7,7 +7,7 @@
 #include "common/base/alloc.h"
 #include "common/json/member.h"
 #include "common/rules/service/wait.h"
-#include "manager/api/codec/cron_json.h"
+#include "manager/api/api_priv.h"
 #include "manager/api/status/examine.h"
 #include "manager/https/policy/labels.h"
 #include "manager/status/problems/verdict/route_state.h"

@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/api/stack/modified.h"
 
-#include <string.h>
-
 #include "manager/api/list.h"
 
 #define WORK_FINGERPRINT ((size_t)32 * API_WORK_OBJECT)
@@ -55,12 +53,10 @@ json_t *stack_modified_json(const struct view *v, const Swarm__V1__Resource *r, 
         json_array_append_new(names, json_string(name));
     for (size_t i = 0; i < m->n_services; i++) {
         const struct view_object *o;
-        const char *stack;
 
         name = name_of_item(v, m->services[i]);
         o = view_by_name(v, VIEW_SERVICE, name);
-        stack = o != NULL ? stack_name_of(view_annotations(VIEW_SERVICE, o->msg)) : NULL;
-        if (stack == NULL || strcmp(stack, r->name) != 0)
+        if (o == NULL || !stack_owns(r->name, view_annotations(VIEW_SERVICE, o->msg)))
             (void)json_array_append_new(names, json_string(name));
     }
     return names;

@@ -48,8 +48,7 @@ static void find_others(const struct stack_step *x, struct keys *out)
 
 static bool is_step(const struct view *v, const Swarm__V1__Service *s)
 {
-    const Swarm__V1__StackMember *m = stack_member(v, s);
-    const Swarm__V1__StackService *item = m != NULL ? stack_service(v, m->item) : NULL;
+    const Swarm__V1__StackService *item = stack_member_item(v, s);
 
     return item != NULL && item->is_step;
 }
@@ -163,13 +162,11 @@ static void add_dependencies(const struct view *v, const Swarm__V1__Annotations 
 static bool is_stopping(const struct stack_step *x, const struct view_task *t)
 {
     const Swarm__V1__TaskSpec *spec;
-    const char *stack;
 
     if (t->service != NULL || status_ended(t->t) || t->node == NULL || view_task_is_away(t))
         return false;
-    stack = stack_name_of(view_task_service(t));
     spec = view_task_spec(t, NULL);
-    return stack != NULL && strcmp(stack, x->name) == 0 && spec != NULL &&
+    return stack_owns(x->name, view_task_service(t)) && spec != NULL &&
            x->now_ns - (int64_t)t->t->meta->updated_ns <
                status_stop_grace_ns(spec->container) + STOP_MARGIN_NS;
 }

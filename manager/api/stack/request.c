@@ -180,7 +180,7 @@ void stack_read_service(struct stack_request *r, size_t i, Swarm__V1__StackServi
 {
     const json_t *entry = json_array_get(json_object_get(r->body, "Services"), i), *each;
     json_t *body = json_object_get(entry, "Spec");
-    const char *name = docker_json_str(body, "Name"), *stack;
+    const char *name = docker_json_str(body, "Name");
     const struct view_service *s = view_as_service(view_by_name(r->a->view, VIEW_SERVICE, name));
     const struct api_posted_service posted = { .body = body,
                                                .was = s != NULL ? s->s->spec : NULL,
@@ -199,8 +199,7 @@ void stack_read_service(struct stack_request *r, size_t i, Swarm__V1__StackServi
         stack_refuse(r, VIEW_SERVICE, name, why.msg);
         return;
     }
-    stack = stack_name_of(item->spec->annotations);
-    if (stack == NULL || strcmp(stack, r->name) != 0) {
+    if (!stack_owns(r->name, item->spec->annotations)) {
         stack_refuse(r, VIEW_SERVICE, name,
                      "label " SW_LABEL_STACK ": must be the name of the stack");
         return;

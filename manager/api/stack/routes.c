@@ -11,7 +11,6 @@
 #include <string.h>
 
 #include "common/base/macro.h"
-#include "common/base/time.h"
 #include "common/http/object_name.h"
 #include "common/http/peer.h"
 #include "common/project/chunks.h"
@@ -134,8 +133,7 @@ static int add_chunks(struct submission *s, struct txn *x, struct sw_err *err)
 
 static void commit(struct submission *s)
 {
-    struct proposer *proposer = s->r.a->control->proposer;
-    struct txn *x = txn_new(proposer_keys(proposer), sw_now_ns(), proposer_random());
+    struct txn *x = control_txn(s->r.a->control);
     struct sw_err err;
     const int r = s->stage == INDEXES  ? stack_upload_indexes(&s->r, x, &err)
                   : s->stage == CHUNKS ? add_chunks(s, x, &err)
@@ -153,7 +151,7 @@ static void commit(struct submission *s)
     }
     s->has_record = s->stage == COMMITTING && r == 0;
     s->n_commits++;
-    if (proposer_propose_all(proposer, x, on_decided, s, &err) < 0) {
+    if (proposer_propose_all(s->r.a->control->proposer, x, on_decided, s, &err) < 0) {
         fail(s, &err);
         return;
     }
@@ -385,7 +383,6 @@ static void on_content_decided(void *write, uint64_t index, const struct sw_err 
 static void upload(struct http_request *req, void *arg)
 {
     struct api *a = arg;
-    struct proposer *proposer = a->control->proposer;
     SW_CLEANUP(stack_writer_fini)
     struct stack_writer w = { .view = a->view, .stack = http_arg(req, "name") };
     struct api_write *write = enter(a, req) ? api_write_new(a, req, reply_digest) : NULL;
@@ -397,9 +394,9 @@ static void upload(struct http_request *req, void *arg)
     if (write == NULL)
         return;
     data.data = (uint8_t *)(uintptr_t)http_body(req, &data.len);
-    w.txn = txn_new(proposer_keys(proposer), sw_now_ns(), proposer_random());
+    w.txn = control_txn(a->control);
     (void)stack_write_content(&w, data, digest);
-    r = proposer_propose_all(proposer, w.txn, on_content_decided, write, &err);
+    r = proposer_propose_all(a->control->proposer, w.txn, on_content_decided, write, &err);
     if (r < 0)
         api_done(write, "", r == SW_E_NOT_MODIFIED ? &(struct sw_err){ 0 } : &err);
 }

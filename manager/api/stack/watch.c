@@ -222,7 +222,7 @@ static void on_change(void *arg, const struct view *v, const struct view_change 
     } else if (c->kind == VIEW_SERVICE && c->after == NULL) {
         const Swarm__V1__Annotations *a = view_annotations(VIEW_SERVICE, c->before);
 
-        if (stack_name_of(a) != NULL && strcmp(stack_name_of(a), w->name) == 0)
+        if (stack_owns(w->name, a))
             put(w, json_pack("{s:s,s:s}", "Service", a->name, "State", "removed"));
     }
 }
@@ -266,10 +266,8 @@ static void find_stopping_tasks(const struct view *v, const char *stack, struct 
     sw_list_each(l, view_list(v, VIEW_TASK))
     {
         const struct view_task *t = view_as_task(sw_list_entry(l, struct view_object, link));
-        const char *its =
-            t->service == NULL && !status_ended(t->t) ? stack_name_of(view_task_service(t)) : NULL;
 
-        if (its != NULL && strcmp(its, stack) == 0)
+        if (t->service == NULL && !status_ended(t->t) && stack_owns(stack, view_task_service(t)))
             sw_map_set(out, t->o->key, out);
     }
 }

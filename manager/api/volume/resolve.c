@@ -39,16 +39,6 @@ static int must_qualify(const char *name, const char *why, const struct node_set
                       name, why, sw_buf_str(&names), name);
 }
 
-static const Swarm__V1__NodeVolume *listed_on(const struct view_node *n, const char *name)
-{
-    const Swarm__V1__NodeDescription *d = n->n->description;
-
-    for (size_t i = 0; d != NULL && i < d->n_volumes; i++)
-        if (strcmp(d->volumes[i]->name, name) == 0)
-            return d->volumes[i];
-    return NULL;
-}
-
 static bool has_complete_list(const struct view_node *n)
 {
     const Swarm__V1__NodeProblem *p;
@@ -78,7 +68,7 @@ static int find_holder(const struct view *v, const char *name, const struct view
     {
         const struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
 
-        if (listed_on(n, name) != NULL)
+        if (local_volume_on(n, name) != NULL)
             node_set_add(&holders, n);
         else if (!has_complete_list(n))
             node_set_add(&unknown, n);
@@ -124,7 +114,7 @@ int volume_resolve(const struct view *v, const char *ref, struct resolved_volume
     if (r < 0)
         return r;
     assert(node != NULL);
-    *out = (struct resolved_volume){ node, name, listed_on(node, name) };
+    *out = (struct resolved_volume){ node, name, local_volume_on(node, name) };
     return 0;
 }
 
@@ -142,6 +132,6 @@ int volume_resolve_current(const struct view *v, const char *ref, struct resolve
     }
     if (n_current != 1 || node == NULL)
         return r;
-    *out = (struct resolved_volume){ node, ref, listed_on(node, ref) };
+    *out = (struct resolved_volume){ node, ref, local_volume_on(node, ref) };
     return 0;
 }

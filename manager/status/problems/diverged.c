@@ -30,16 +30,12 @@ void diverged_visit(const Swarm__V1__Volume *record, const Swarm__V1__VolumeCopy
 /* ---- the index ------------------------------------------------------------------------------- */
 
 struct entry {
-    struct sw_map records; /* key of a record -> a copy of that key, owned */
+    struct sw_map records; /* the set of their keys */
     char *service;
 };
 
 static void entry_free(struct entry *e)
 {
-    uint64_t *key;
-
-    for (size_t it = 0; (key = sw_map_next(&e->records, &it)) != NULL;)
-        sw_free(key);
     sw_map_fini(&e->records);
     sw_free(e->service);
     sw_free(e);
@@ -54,18 +50,13 @@ static void add_key(void *arg, const Swarm__V1__VolumeUser *user)
 {
     const struct index_change *c = arg;
     struct entry *e = sw_strmap_get(&c->x->by_service, user->service);
-    uint64_t *key;
 
     if (e == NULL) {
         e = sw_calloc(1, sizeof(*e));
         e->service = sw_strdup(user->service);
         sw_strmap_set(&c->x->by_service, e->service, e);
     }
-    if (sw_map_get(&e->records, c->record) != NULL)
-        return;
-    key = sw_malloc(sizeof(*key));
-    *key = c->record;
-    sw_map_set(&e->records, c->record, key);
+    sw_map_set(&e->records, c->record, e);
 }
 
 static void remove_key(void *arg, const Swarm__V1__VolumeUser *user)
@@ -75,7 +66,7 @@ static void remove_key(void *arg, const Swarm__V1__VolumeUser *user)
 
     if (e == NULL)
         return;
-    sw_free(sw_map_del(&e->records, c->record));
+    (void)sw_map_del(&e->records, c->record);
     if (e->records.len == 0)
         entry_free(sw_strmap_del(&c->x->by_service, user->service));
 }
@@ -183,10 +174,10 @@ struct diverged diverged_find(const struct diverged_index *x, const struct view 
     struct search search = { .view = v, .service = s, .slots = slots, .max = max };
     const struct entry *e = sw_strmap_get(&x->by_service, s->o->name);
     struct diverged d = { 0 };
-    const uint64_t *key;
+    uint64_t key;
 
-    for (size_t it = 0; e != NULL && (key = sw_map_next(&e->records, &it)) != NULL;) {
-        const struct view_object *o = view_object(v, *key);
+    for (size_t it = 0; e != NULL && sw_map_next_key(&e->records, &it, &key) != NULL;) {
+        const struct view_object *o = view_object(v, key);
 
         search.record = o != NULL && o->kind == VIEW_VOLUME ? o->msg : NULL;
         for (size_t i = 0; search.record != NULL && i < search.record->n_copies; i++) {

@@ -264,9 +264,7 @@ void failures_fini(struct failures *f)
     for (size_t it = 0; sw_map_next_key(&f->outages, &it, &service) != NULL;)
         outages_forget(f, service);
     sw_map_fini(&f->outages);
-    sw_map_init(&f->outages);
     for (size_t it = 0; (r = sw_map_next(&f->replicas, &it)) != NULL;)
         replica_free(r);
     sw_map_fini(&f->replicas);
-    sw_map_init(&f->replicas);
 }

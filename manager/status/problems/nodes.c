@@ -100,19 +100,15 @@ static bool is_listed(const json_t *list, const struct view_node *n, const char 
     return false;
 }
 
-static void add_own_kind(json_t *list, const struct view_node *n, const Swarm__V1__NodeProblem *p)
-{
-    if (has_own_kind(p) && !is_listed(list, n, p->kind))
-        (void)add(list, p->kind, n, p->since_ns, p->message);
-}
-
 static void add_reported(json_t *list, const struct view_node *n)
 {
     const Swarm__V1__NodeProblem *p;
 
     add_general(list, n);
-    for (size_t i = 0; (p = node_problem_at(n->n, i)) != NULL; i++)
-        add_own_kind(list, n, p);
+    for (size_t i = 0; (p = node_problem_at(n->n, i)) != NULL; i++) {
+        if (has_own_kind(p) && !is_listed(list, n, p->kind))
+            (void)add(list, p->kind, n, p->since_ns, p->message);
+    }
 }
 
 /* ---- a node that is not there ----------------------------------------------------------------- */

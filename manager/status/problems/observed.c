@@ -299,19 +299,17 @@ void observed_round(struct observed *o, const struct view *v, const struct obser
                     int64_t now_ns, struct txn *x)
 {
     struct round r = { .now_ns = now_ns, .x = x };
-    size_t nodes = 0;
 
     o->round++;
     sw_list_each(l, view_list(v, VIEW_NODE))
     {
         const Swarm__V1__Node *n = sw_list_entry(l, struct view_object, link)->msg;
 
-        nodes++;
         if (node_is_ready(n))
             take_sample(o, n, source);
     }
     forget_others(o);
-    r.reference = find_reference(o, nodes == 1);
+    r.reference = find_reference(o, view_count(v, VIEW_NODE) == 1);
     sw_list_each(l, view_list(v, VIEW_NODE))
     {
         const struct view_object *object = sw_list_entry(l, struct view_object, link);
@@ -325,10 +323,7 @@ void observed_round(struct observed *o, const struct view *v, const struct obser
 
 struct observed *observed_new(void)
 {
-    struct observed *o = sw_calloc(1, sizeof(*o));
-
-    sw_map_init(&o->tracks);
-    return o;
+    return sw_calloc(1, sizeof(struct observed));
 }
 
 void observed_free(struct observed *o)

@@ -190,9 +190,7 @@ static void forget_nodes(struct problems *p)
     p->rebooting = 0;
     p->watches_drain = false;
     sw_map_fini(&p->stranded);
-    sw_map_init(&p->stranded);
     sw_map_fini(&p->stranded_services);
-    sw_map_init(&p->stranded_services);
 }
 
 static void add_node(struct problems *p, const struct view_node *n)
@@ -462,7 +460,7 @@ int problems_find(struct problems *p, int64_t now_ms, int64_t cut_ms, json_t **o
     p->dirty |= cut_ms != p->cut_ms;
     p->cut_ms = cut_ms;
     p->now_ms = now_ms;
-    if (p->phase == PHASE_IDLE && !p->dirty && (p->due_ms == 0 || p->due_ms > now_ms))
+    if (p->phase == PHASE_IDLE && !p->dirty && !is_due(p, p->due_ms))
         return 0;
     if (p->phase == PHASE_IDLE)
         begin_round(p);
@@ -722,14 +720,13 @@ void problems_note_commit(struct problems *p)
                           &due_ms);
 }
 
-static void forget_all(struct problems *p)
+void problems_reset(struct problems *p)
 {
     struct finding *f;
 
     for (size_t it = 0; (f = sw_map_next(&p->findings, &it)) != NULL;)
         finding_free(f);
     sw_map_fini(&p->findings);
-    sw_map_init(&p->findings);
     diverged_index_fini(&p->diverged);
     resource_problems_free(p->resources);
     p->resources = resource_problems_new(p->view);
@@ -743,11 +740,6 @@ static void forget_all(struct problems *p)
     p->unseen_key = 0;
     mark_nodes(p);
     cluster_problems_reset(&p->cluster);
-}
-
-void problems_reset(struct problems *p)
-{
-    forget_all(p);
 }
 
 struct problems *problems_new(const struct view *v, struct failures *failures)
@@ -764,7 +756,7 @@ void problems_free(struct problems *p)
 {
     if (p == NULL)
         return;
-    forget_all(p);
+    problems_reset(p);
     resource_problems_free(p->resources);
     sw_free(p);
 }

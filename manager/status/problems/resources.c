@@ -136,9 +136,7 @@ void resource_problem_defer(struct resource_search *s, json_t *problem, int64_t 
 
 bool resource_problem_is_due(struct resource_search *s, int64_t at_ms)
 {
-    if (at_ms > s->now_ms && (s->due_ms == 0 || at_ms < s->due_ms))
-        s->due_ms = at_ms;
-    return at_ms <= s->now_ms;
+    return problem_has_come(at_ms, s->now_ms, &s->due_ms);
 }
 
 static bool is_full(const struct resource_search *s)
@@ -180,8 +178,7 @@ json_t *resource_problems_step(struct resource_problems *p, int64_t now_ms, int6
     for (const struct resource_search *s = p->searches; s < p->searches + SW_ARRAY_LEN(sources);
          s++) {
         (void)json_array_extend(all, s->found);
-        if (s->due_ms != 0 && (*due_ms == 0 || s->due_ms < *due_ms))
-            *due_ms = s->due_ms;
+        problem_note_due(due_ms, s->due_ms);
     }
     return all;
 }

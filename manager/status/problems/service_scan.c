@@ -86,6 +86,11 @@ static void group_add_stalled(const struct service_scan *s, struct replica_group
         waits_describe_stalled(t, &g->error);
 }
 
+static json_t *add(json_t *list, const char *kind, const struct view_service *v, int64_t since_ms)
+{
+    return problem_add(list, kind, v->o->key, state_service_name(v->s), since_ms);
+}
+
 static void add_group(json_t *list, const char *kind, const struct view_service *v,
                       const struct replica_group *g)
 {
@@ -93,7 +98,7 @@ static void add_group(json_t *list, const char *kind, const struct view_service 
 
     if (g->count == 0)
         return;
-    j = problem_add(list, kind, v->o->key, state_service_name(v->s), g->since_ms);
+    j = add(list, kind, v, g->since_ms);
     (void)json_object_set(j, "replicas", g->replicas);
     state_put_int(j, "count", g->count);
     state_put_int(j, "failures", g->failures);
@@ -115,8 +120,7 @@ static void add_paused(json_t *list, const struct view_service *v,
 
     if (!verdict_input_service(v->s).is_paused)
         return;
-    j = problem_add(list, "paused", v->o->key, state_service_name(v->s),
-                    state_ms(v->s->meta->updated_ns));
+    j = add(list, "paused", v, state_ms(v->s->meta->updated_ns));
     redact_put(j, "error",
                failed                  ? sw_buf_str(&latest->error)
                : u->failure[0] != '\0' ? u->failure
@@ -140,9 +144,8 @@ static void add_rolled_back(json_t *list, const struct view_service *v)
     const Swarm__V1__UpdateStatus *u = v->s->update_status;
 
     if (was_rolled_back(v->s))
-        redact_put(problem_add(list, "update-rolled-back", v->o->key, state_service_name(v->s),
-                               state_ms(u->started_ns)),
-                   "error", u->failure, PROBLEMS_ERROR_MAX);
+        redact_put(add(list, "update-rolled-back", v, state_ms(u->started_ns)), "error", u->failure,
+                   PROBLEMS_ERROR_MAX);
 }
 
 static void add_diverged(struct service_scan *s, json_t *list, const struct view_service *v)
@@ -156,7 +159,7 @@ static void add_diverged(struct service_scan *s, json_t *list, const struct view
         return;
     s->steps += d.n_copies + d.n_slots;
     diverged_describe(s->view, v, &d, &text);
-    j = problem_add(list, "volume", v->o->key, state_service_name(v->s), state_ms(d.since_ns));
+    j = add(list, "volume", v, state_ms(d.since_ns));
     (void)json_object_set(j, "replicas", slots);
     state_put_int(j, "count", (int64_t)d.n_slots);
     text_put(j, "error", sw_buf_str(&text), DIVERGED_TEXT_MAX);
@@ -170,7 +173,7 @@ static void add_failed_run(json_t *list, const struct view_service *v,
 
     if (run == NULL)
         return;
-    j = problem_add(list, "failed", v->o->key, state_service_name(v->s), state_ms(run->ended_ns));
+    j = add(list, "failed", v, state_ms(run->ended_ns));
     state_put_int(j, "run", state_ms(run->started_ns));
     state_put_int(j, "last", state_ms(run->ended_ns));
     state_put_int(j, "exit", run->exit_code != 0 ? run->exit_code : replicas->exit_code);
@@ -185,19 +188,18 @@ static void add_skipped(struct service_scan *s, json_t *list, const struct view_
     int64_t since_ms = runs_skipped_ms(v->s, &why);
 
     if (since_ms != 0 && problem_has_come(since_ms, s->now_ms, &s->due_ms))
-        text_put(problem_add(list, "skipped", v->o->key, state_service_name(v->s), since_ms),
-                 "error", sw_buf_str(&why), PROBLEMS_ERROR_MAX);
+        text_put(add(list, "skipped", v, since_ms), "error", sw_buf_str(&why), PROBLEMS_ERROR_MAX);
 }
 
-/* Append the first failing route of @s and the number of others to @why.
- * Certificates are left out, because they are problems of their own. Return: 0 if none fails. */
-static int64_t routes_failing_since_ms(const Swarm__V1__Service *s, struct sw_buf *why)
+/* Certificates are left out, because they are problems of their own. */
+static void add_routes(json_t *list, const struct view_service *v)
 {
+    SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
     const Swarm__V1__RouteStatus *first = NULL;
     size_t n = 0;
 
-    for (size_t i = 0; i < s->n_routes; i++) {
-        const Swarm__V1__RouteStatus *r = s->routes[i];
+    for (size_t i = 0; i < v->s->n_routes; i++) {
+        const Swarm__V1__RouteStatus *r = v->s->routes[i];
 
         if (r->since_ms == 0 || strcmp(r->cause, "certificate") == 0)
             continue;
@@ -206,29 +208,18 @@ static int64_t routes_failing_since_ms(const Swarm__V1__Service *s, struct sw_bu
             first = r;
     }
     if (first == NULL)
-        return 0;
-    sw_buf_printf(why, "%s%s%s", first->name, first->name[0] != '\0' ? ": " : "", first->problem);
+        return;
+    sw_buf_printf(&why, "%s%s%s", first->name, first->name[0] != '\0' ? ": " : "", first->problem);
     if (n > 1)
-        sw_buf_printf(why, " (and %zu more; see \"swarm route ls\")", n - 1);
-    return first->since_ms;
-}
-
-static void add_routes(json_t *list, const struct view_service *v)
-{
-    SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
-    int64_t since_ms = routes_failing_since_ms(v->s, &why);
-
-    if (since_ms != 0)
-        text_put(problem_add(list, "route", v->o->key, state_service_name(v->s), since_ms), "error",
-                 sw_buf_str(&why), PROBLEMS_ERROR_MAX);
+        sw_buf_printf(&why, " (and %zu more; see \"swarm route ls\")", n - 1);
+    text_put(add(list, "route", v, first->since_ms), "error", sw_buf_str(&why), PROBLEMS_ERROR_MAX);
 }
 
 static void add_port_problem(json_t *list, const struct view_service *v, const char *kind,
                              struct sw_buf *why)
 {
-    text_put(problem_add(list, kind, v->o->key, state_service_name(v->s),
-                         state_ms(v->s->meta->updated_ns)),
-             "error", sw_buf_str(why), PROBLEMS_ERROR_MAX);
+    text_put(add(list, kind, v, state_ms(v->s->meta->updated_ns)), "error", sw_buf_str(why),
+             PROBLEMS_ERROR_MAX);
     sw_buf_clear(why);
 }
 
@@ -281,9 +272,8 @@ static void add_outage(struct service_scan *s, json_t *list, const struct view_s
     if (!s->has_outage || s->failed.count > 0 || (!is_down && s->loop.count + s->waiting.count > 0))
         return;
     describe_outage(s, &text);
-    text_put(problem_add(list, is_down ? "service-down" : "service-degraded", v->o->key,
-                         state_service_name(v->s), since_ms),
-             "error", sw_buf_str(&text), PROBLEMS_ERROR_MAX);
+    text_put(add(list, is_down ? "service-down" : "service-degraded", v, since_ms), "error",
+             sw_buf_str(&text), PROBLEMS_ERROR_MAX);
 }
 
 void service_scan_finish(struct service_scan *s, json_t *list, const struct view_service *v)

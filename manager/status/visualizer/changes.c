@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "common/base/time.h"
 #include "common/json/member.h"
 #include "manager/status/problems/redact.h"
 #include "manager/status/problems/text.h"
@@ -16,7 +15,6 @@
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"
 
-#define RUNNING  SWARM__V1__TASK_STATE__TASK_RUNNING
 #define SHUTDOWN SWARM__V1__TASK_STATE__TASK_SHUTDOWN
 
 /* Most entries are replaced before anybody asks for them, so their JSON is built on demand. The
@@ -287,18 +285,12 @@ static void note_task(struct changes *c, const struct view *v, const struct news
 
 /* ---- tasks ----------------------------------------------------------------------------------- */
 
-static int observed(const Swarm__V1__Task *t)
-{
-    return (int)status_current_state(t);
-}
-
 static const char *shown(const Swarm__V1__Task *t)
 {
-    if (t->status != NULL && t->status->interrupted && observed(t) > (int)RUNNING)
+    if (t->status != NULL && t->status->interrupted && status_ended(t))
         return "interrupted";
-    return t->desired >= SHUTDOWN && observed(t) <= (int)RUNNING
-               ? "stopping"
-               : task_state_name(status_current_state(t));
+    return t->desired >= SHUTDOWN && !status_ended(t) ? "stopping"
+                                                      : task_state_name(status_current_state(t));
 }
 
 /* Borrowed. */
@@ -336,7 +328,7 @@ static void task_news(struct changes *c, const struct view *v, const Swarm__V1__
         .from = from,
         .to = shown(t),
         .error = state_task_error(t),
-        .at_ms = (int64_t)(t->meta->updated_ns / (uint64_t)SW_NS_PER_MS),
+        .at_ms = state_ms(t->meta->updated_ns),
     };
 
     note_task(c, v, &w, t);
@@ -373,7 +365,7 @@ static void service_change(struct changes *c, const Swarm__V1__Service *before,
         .name = state_service_name(s),
         .from = from,
         .to = to,
-        .at_ms = after == NULL ? now_ms : (int64_t)(s->meta->updated_ns / (uint64_t)SW_NS_PER_MS),
+        .at_ms = after == NULL ? now_ms : state_ms(s->meta->updated_ns),
     };
 
     if (before == NULL || after == NULL) {
@@ -421,7 +413,7 @@ static void node_change(struct changes *c, const Swarm__V1__Node *before,
         .key = n->meta->key,
         .node = n->meta->key,
         .name = node_hostname(n),
-        .at_ms = after == NULL ? now_ms : (int64_t)(n->meta->updated_ns / (uint64_t)SW_NS_PER_MS),
+        .at_ms = after == NULL ? now_ms : state_ms(n->meta->updated_ns),
     };
 
     if (before == NULL || after == NULL) {

@@ -63,8 +63,6 @@ void downloads_init(struct downloads *all, struct uv_loop_s *loop, const struct 
 
 void downloads_fini(struct downloads *all)
 {
-    if (all->feed == NULL)
-        return;
     sw_list_each_safe(l, &all->queue) http_abort(release(sw_list_entry(l, struct download, link)));
     sw_turn_fini(&all->turn);
 }

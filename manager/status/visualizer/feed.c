@@ -148,12 +148,6 @@ static void keep_leader(struct feed *f, uint64_t leader, int64_t from_ms, int64_
     f->edition++;
 }
 
-static void remember_leader(struct feed *f, int64_t now_ms)
-{
-    keep_leader(f, f->leader, f->leader_ms, now_ms);
-    f->leader_ms = now_ms;
-}
-
 static void forget_past(struct feed *f)
 {
     past_fini(&f->past);
@@ -310,7 +304,6 @@ static void dirty_object(void *arg, uint64_t key)
 void feed_forget(struct feed *f)
 {
     sw_map_fini(&f->is_dirty);
-    sw_map_init(&f->is_dirty);
     f->n_dirty = 0;
     f->overflow = false;
     f->roles_moved = f->spans.problems_moved = f->spans.spans_moved = false;
@@ -385,14 +378,17 @@ void feed_set_raft(struct feed *f, uint64_t self, uint64_t leader)
 
     if (!news && f->self == self)
         return;
-    if (news)
-        remember_leader(f, f->o.now_ms());
+    if (news) {
+        const int64_t now_ms = f->o.now_ms();
+
+        keep_leader(f, f->leader, f->leader_ms, now_ms);
+        f->leader_ms = now_ms;
+        changes_leader(f->changes, f->o.view, leader, now_ms);
+    }
     f->was_led |= leader != 0;
     f->self = self;
     f->leader = leader;
     f->roles_moved = true;
-    if (news)
-        changes_leader(f->changes, f->o.view, leader, f->o.now_ms());
     f->o.changed(f->o.arg);
 }
 
@@ -618,17 +614,13 @@ int feed_dump_more(const struct feed *f, struct feed_dump *d, struct sw_buf *out
 
 /* ---- life ------------------------------------------------------------------------------------ */
 
-int feed_new(struct feed **out, const struct feed_options *o, struct sw_err *err)
+struct feed *feed_new(const struct feed_options *o)
 {
     struct feed *f = sw_calloc(1, sizeof(*f));
 
-    if (f == NULL)
-        return sw_err_set(err, -ENOMEM, "create the visualizer's feed");
     f->o = *o;
     f->changes = changes_new(&f->failures);
     f->problems = problems_new(o->view, &f->failures);
-    sw_map_init(&f->usage);
-    sw_map_init(&f->is_dirty);
     failures_reset(&f->failures, o->view);
     (void)failures_recount(&f->failures, PROBLEMS_SLICE_STEPS);
     f->verdicts = (struct verdicts){ .failures = &f->failures, .changed = dirty_object, .arg = f };
@@ -637,14 +629,12 @@ int feed_new(struct feed **out, const struct feed_options *o, struct sw_err *err
     f->leader_ms = o->now_ms();
     past_init(&f->past, f->leader_ms);
     spans_init(&f->spans, &f->past);
-    f->observer.on_change = on_change;
-    f->observer.on_commit = on_commit;
-    f->observer.on_reset = on_reset;
-    f->observer.arg = f;
+    f->observer = (struct view_observer){
+        .on_change = on_change, .on_commit = on_commit, .on_reset = on_reset, .arg = f
+    };
     view_observe(o->view, &f->observer);
     feed_forget(f);
-    *out = f;
-    return 0;
+    return f;
 }
 
 void feed_free(struct feed *f)

@@ -57,7 +57,7 @@ struct feed_options {
     void *arg;
 };
 
-int feed_new(struct feed **out, const struct feed_options *o, struct sw_err *err);
+struct feed *feed_new(const struct feed_options *o);
 void feed_free(struct feed *f);
 
 /** feed_set_raft() - Raft ids of this manager and of the leader, 0: unknown. */

@@ -405,8 +405,7 @@ int visualizer_new(struct visualizer **out, const struct visualizer_options *o, 
     sw_timer_init(&v->poll, o->loop, on_poll, v);
     sw_turn_init(&v->push_more, o->loop, on_push, v);
     sw_turn_init(&v->judge_more, o->loop, on_judge, v);
-    if (feed_new(&v->feed, &feed, err) < 0)
-        goto fail;
+    v->feed = feed_new(&feed);
     downloads_init(&v->downloads, o->loop, v->feed);
     v->why = why_new(o->loop, o->view, o->turns);
     if (http_router_new(&v->router, &router, err) < 0 ||

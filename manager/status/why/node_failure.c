@@ -23,16 +23,15 @@
 #define REPORT_COST_MAX  40000000u
 #define NODE_LOOKS_LATER 1000u /* once the report has cost REPORT_COST_MAX */
 
-struct running_on {
-    uint64_t node; /* key; 0 if there are several */
-};
+#define SEVERAL_NODES ((void *)UINTPTR_MAX)
 
 struct node_failure {
     const struct view *view;
     const struct why_options *o;
     struct view_cursor cursor;
-    struct sw_map volumes;  /* node key -> JSON object whose keys are names */
-    struct sw_map services; /* service key -> struct running_on; only those with running tasks */
+    struct sw_map volumes; /* node key -> JSON object whose keys are names */
+    struct sw_map
+        services; /* service key -> the key of the node of its running tasks, or SEVERAL_NODES */
     size_t cost;
     size_t n_written;
     struct sw_buf out;
@@ -51,7 +50,6 @@ struct node_failure *node_failure_new(const struct view *v, const struct why_opt
 
 void node_failure_free(struct node_failure *r)
 {
-    struct running_on *on;
     json_t *names;
 
     if (r == NULL)
@@ -59,8 +57,6 @@ void node_failure_free(struct node_failure *r)
     for (size_t it = 0; (names = sw_map_next(&r->volumes, &it)) != NULL;)
         json_decref(names);
     sw_map_fini(&r->volumes);
-    for (size_t it = 0; (on = sw_map_next(&r->services, &it)) != NULL;)
-        sw_free(on);
     sw_map_fini(&r->services);
     view_cursor_close(&r->cursor);
     sw_buf_fini(&r->out);
@@ -117,18 +113,11 @@ static bool is_running(const struct view_task *t)
 
 static void add_task(struct node_failure *r, const struct view_task *t)
 {
-    struct running_on *on = sw_map_get(&r->services, t->t->service);
+    void *on = sw_map_get(&r->services, t->t->service), *node = (void *)(uintptr_t)t->t->node;
 
     r->cost += OBJECT_COST;
-    if (t->service == NULL || !is_running(t))
-        return;
-    if (on == NULL) {
-        on = sw_malloc(sizeof(*on));
-        on->node = t->t->node;
-        sw_map_set(&r->services, t->t->service, on);
-    } else if (on->node != t->t->node) {
-        on->node = 0;
-    }
+    if (t->service != NULL && is_running(t))
+        sw_map_set(&r->services, t->t->service, on == NULL || on == node ? node : SEVERAL_NODES);
 }
 
 /* Jobs are left out: the desired state of their tasks is COMPLETE. */
@@ -139,11 +128,10 @@ static json_t *services_only_on(struct node_failure *r, const struct view_node *
     sw_list_each(l, &n->tasks)
     {
         const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
-        const struct running_on *on = sw_map_get(&r->services, t->t->service);
 
-        if (t->service == NULL || on == NULL || on->node != n->o->key)
+        if (t->service == NULL || (uintptr_t)sw_map_get(&r->services, t->t->service) != n->o->key)
             continue;
-        sw_free(sw_map_del(&r->services, t->t->service)); /* so that it is listed once */
+        (void)sw_map_del(&r->services, t->t->service); /* so that it is listed once */
         json_array_append_new(list, why_text(t->service->s->spec->annotations->name));
     }
     return list;

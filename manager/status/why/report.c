@@ -112,28 +112,29 @@ static bool load_diverged(struct why_report *r)
     return false;
 }
 
+/* Empties @text. */
+static void add_note(json_t *notes, struct sw_buf *text)
+{
+    if (text->len > 0)
+        (void)json_array_append_new(notes, why_text(sw_buf_str(text)));
+    sw_buf_clear(text);
+}
+
 static void add_volume_notes(const struct why_report *r, const struct view_service *s,
                              json_t *notes)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     struct diverged d = diverged_find(&r->diverged, r->view, s, NULL, 0);
 
-    if (d.n_copies > 0) {
+    if (d.n_copies > 0)
         diverged_describe(r->view, s, &d, &text);
-        (void)json_array_append_new(notes, why_text(sw_buf_str(&text)));
-        sw_buf_clear(&text);
-    }
-    if (awaited_move_explain(r->view, s, &text) != AWAITED_MOVE_NONE) {
-        (void)json_array_append_new(notes, why_text(sw_buf_str(&text)));
-        sw_buf_clear(&text);
-    }
+    add_note(notes, &text);
+    (void)awaited_move_explain(r->view, s, &text);
+    add_note(notes, &text);
     why_volume_advice(r->view, &r->query.volume, &text);
-    if (text.len > 0)
-        (void)json_array_append_new(notes, why_text(sw_buf_str(&text)));
-    sw_buf_clear(&text);
+    add_note(notes, &text);
     disposable_advise_waiting(r->view, view_task(r->view, r->tasks.unplaced), &text);
-    if (text.len > 0)
-        (void)json_array_append_new(notes, why_text(sw_buf_str(&text)));
+    add_note(notes, &text);
 }
 
 static void write_notes(struct why_report *r, const struct view_service *s, int64_t now_ns)

@@ -15,15 +15,6 @@ const char *label_list_find(Swarm__V1__Label *const *labels, size_t n, const cha
     return NULL;
 }
 
-void label_list_add(size_t *n, Swarm__V1__Label ***labels, const char *key, const char *value)
-{
-    Swarm__V1__Label *l = pb_new(&swarm__v1__label__descriptor);
-
-    pb_set_string(&l->key, key);
-    pb_set_string(&l->value, value);
-    pb_add(n, labels, l);
-}
-
 void label_list_remove(Swarm__V1__Annotations *a, const char *key)
 {
     for (size_t i = a != NULL ? a->n_labels : 0; i-- > 0;) {

@@ -30,6 +30,13 @@ const char *stack_name_of(const Swarm__V1__Annotations *a)
     return view_label(a, SW_LABEL_STACK);
 }
 
+bool stack_owns(const char *stack, const Swarm__V1__Annotations *a)
+{
+    const char *its = stack_name_of(a);
+
+    return stack != NULL && its != NULL && strcmp(its, stack) == 0;
+}
+
 Swarm__V1__StackRevision *stack_revision(const Swarm__V1__Stack *s, uint64_t number)
 {
     for (size_t i = 0; s != NULL && i < s->n_revisions; i++) {
@@ -137,6 +144,13 @@ const Swarm__V1__StackMember *stack_member(const struct view *v, const Swarm__V1
     return m != NULL && m->service == s->meta->key ? m : NULL;
 }
 
+const Swarm__V1__StackService *stack_member_item(const struct view *v, const Swarm__V1__Service *s)
+{
+    const Swarm__V1__StackMember *m = stack_member(v, s);
+
+    return m != NULL ? stack_service(v, m->item) : NULL;
+}
+
 uint64_t stack_fingerprint(const Swarm__V1__ServiceSpec *spec, bool keeps_replicas)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *copy = pb_clone(spec);
@@ -204,9 +218,8 @@ void stack_list_services(const struct view *v, const char *name, struct keys *ou
     sw_list_each(l, view_list(v, VIEW_SERVICE))
     {
         const struct view_object *o = sw_list_entry(l, struct view_object, link);
-        const char *its = stack_name_of(view_annotations(VIEW_SERVICE, o->msg));
 
-        if (its != NULL && strcmp(its, name) == 0)
+        if (stack_owns(name, view_annotations(VIEW_SERVICE, o->msg)))
             keys_push(out, o->key);
     }
 }

@@ -27,6 +27,8 @@ const Swarm__V1__Stack *stack_find(const struct view *v, const char *name);
 /** stack_name_of() - the value of the stack's label in @a, which may be NULL. */
 const char *stack_name_of(const Swarm__V1__Annotations *a);
 
+/** stack_owns() - true if the labels @a, which may be NULL, name @stack. False if @stack is NULL. */
+bool stack_owns(const char *stack, const Swarm__V1__Annotations *a);
 /** stack_revision() - the revision @number of @s, which may be NULL. */
 Swarm__V1__StackRevision *stack_revision(const Swarm__V1__Stack *s, uint64_t number);
 /** stack_previous() - where a rollback without a number leads: the newest revision that has worked and differs
@@ -52,6 +54,8 @@ void stack_pin_images(const struct view *v, Swarm__V1__Stack *edit);
 
 /** stack_member() - what the last deploy has written to @s. NULL if no deploy has. */
 const Swarm__V1__StackMember *stack_member(const struct view *v, const Swarm__V1__Service *s);
+/** stack_member_item() - what a stack has last written to @s; NULL if none has. */
+const Swarm__V1__StackService *stack_member_item(const struct view *v, const Swarm__V1__Service *s);
 /** stack_fingerprint() - a hash of @spec that no restart, rotation of a secret or new credentials change.
  * With @keeps_replicas, nor does scaling. It is stored. */
 uint64_t stack_fingerprint(const Swarm__V1__ServiceSpec *spec, bool keeps_replicas);

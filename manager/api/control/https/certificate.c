@@ -44,9 +44,8 @@ int control_certificate(struct control *c, const struct control_certificate *cha
                         control_done *done, void *arg, struct sw_err *err)
 {
     static const struct control_change how = { VIEW_CLUSTER, make, release };
-    struct op *op;
+    struct op *op = sw_malloc(sizeof(*op));
 
-    op = sw_malloc(sizeof(*op));
     *op = (struct op){ change->action, sw_strdup(change->name),
                        change->pair != NULL ? pb_clone(change->pair) : NULL };
     for (char *s = op->name; s != NULL && *s != '\0'; s++)

@@ -92,15 +92,12 @@ int control_https_set(struct control *c, Swarm__V1__HttpsSettings *next, control
 {
     static const struct control_change how = { VIEW_CLUSTER, set_make, request_free };
     const Swarm__V1__Cluster *cluster = view_cluster(c->view);
-    struct request *r;
+    struct request *r = sw_malloc(sizeof(*r));
 
-    if (cluster == NULL) {
-        pb_free(next);
-        return sw_err_set(err, SW_E_UNAVAILABLE, "the cluster is not ready yet");
-    }
-    r = sw_malloc(sizeof(*r));
-    *r = (struct request){ cluster->https != NULL ? pb_clone(cluster->https) : NULL, next };
-    return control_change(c, &how, view_object(c->view, cluster->meta->key)->id, r, done, arg, err);
+    *r = (struct request){ cluster != NULL && cluster->https != NULL ? pb_clone(cluster->https)
+                                                                     : NULL,
+                           next };
+    return control_change_cluster(c, &how, r, done, arg, err);
 }
 
 void control_https_resize(const struct view *v, size_t n_backends, struct txn *x)

@@ -293,9 +293,8 @@ int control_replicated_volume(struct control *c, struct replicator *r,
                               struct sw_err *err)
 {
     static const struct control_change how = { VIEW_CLUSTER, make, release };
-    struct operation *op;
+    struct operation *op = sw_malloc(sizeof(*op));
 
-    op = sw_malloc(sizeof(*op));
     *op = (struct operation){ r, *q, done, arg };
     op->q.volume = pb_clone(q->volume);
     return control_change_cluster(c, &how, op, on_done, op, err);

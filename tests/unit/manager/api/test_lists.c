@@ -236,7 +236,7 @@ static int setup_with(void **state, unsigned stall_ms)
                                        .list_stall_ms = stall_ms };
 
         assert_int_equal(http_router_new(&t.router[i], &ro, &err), 0);
-        assert_int_equal(api_new(&t.api[i], &o, &err), 0);
+        t.api[i] = api_new(&o);
         assert_int_equal(api_add_routes(t.api[i], t.router[i], &err), 0);
     }
     t.method = (struct sw_rpc_method){

@@ -102,7 +102,7 @@ static int setup(void **state)
     memset(&t, 0, sizeof(t));
     (void)fake_setup(state);
     assert_int_equal(uv_loop_init(&t.loop), 0);
-    assert_int_equal(api_new(&t.api, &o, &err), 0);
+    t.api = api_new(&o);
     t.node = model_node(&f.m, "a", 4000000000, 1 << 30);
     model_node_label(&f.m, t.node, READ_ONLY_LABEL, "true");
     assert_int_equal(pb_add(&c->n_env, &c->env, sw_strdup("PASSWORD=planted")), 0);

@@ -92,7 +92,7 @@ static int setup(void **state)
     o.problems = t.problems = problem_monitor_new(f.m.view);
     assert_int_equal(uv_loop_init(&t.loop), 0);
     assert_int_equal(http_router_new(&t.router, &ro, &err), 0);
-    assert_int_equal(api_new(&t.api, &o, &err), 0);
+    t.api = api_new(&o);
     assert_int_equal(api_add_routes(t.api, t.router, &err), 0);
     return 0;
 }

@@ -99,7 +99,7 @@ static int setup(void **state)
     assert_int_equal(uv_loop_init(&t.loop), 0);
     test_rpc_pair(&t.loop, &end, &end, t.conn);
     assert_int_equal(http_router_new(&t.router, &ro, &err), 0);
-    assert_int_equal(api_new(&t.api, &o, &err), 0);
+    t.api = api_new(&o);
     assert_int_equal(api_add_routes(t.api, t.router, &err), 0);
     turns();
     return 0;
@@ -232,12 +232,11 @@ static void reads_wait_until_the_view_is_loaded(void **state)
 
 static void read_fails_if_the_view_is_not_loaded_in_time(void **state)
 {
-    struct sw_err err;
     struct answer a;
 
     (void)state;
     api_waiting_free(t.api->waiting);
-    assert_int_equal(api_waiting_new(&t.api->waiting, &t.loop, 20, &err), 0);
+    t.api->waiting = api_waiting_new(&t.loop, 20);
     t.leaderless = t.loading = true;
     answer_ask(&a, t.router, "GET", "/addresses", NULL);
     for (int n = 0; n < 100 && a.req != NULL; n++)

@@ -40,11 +40,11 @@ static int setup(void **state)
     struct http_router_options o = { 0 };
 
     *state = f;
-    return uv_loop_init(&f->loop) != 0 || http_router_new(&f->router, &o, &f->err) < 0 ||
-                   http_router_add(f->router, routes, SW_ARRAY_LEN(routes), f, &f->err) < 0 ||
-                   api_waiting_new(&f->waiting, &f->loop, 50, &f->err) < 0
-               ? -1
-               : 0;
+    if (uv_loop_init(&f->loop) != 0 || http_router_new(&f->router, &o, &f->err) < 0 ||
+        http_router_add(f->router, routes, SW_ARRAY_LEN(routes), f, &f->err) < 0)
+        return -1;
+    f->waiting = api_waiting_new(&f->loop, 50);
+    return 0;
 }
 
 static int teardown(void **state)

@@ -103,7 +103,6 @@ void commit(void)
 int outlets_setup(void **state)
 {
     Swarm__V1__AlertWebhook *hook = pb_new(&swarm__v1__alert_webhook__descriptor);
-    struct sw_err err;
 
     (void)state;
     world = (struct world){ .nodes_obey = true };
@@ -115,10 +114,7 @@ int outlets_setup(void **state)
     pb_add(&stored->n_webhooks, &stored->webhooks, hook);
     open_alerts = json_object();
     start_leader();
-    assert_int_equal(feed_new(&world.feed,
-                              &(struct feed_options){ world.m.view, now_ms, on_changed, NULL },
-                              &err),
-                     0);
+    world.feed = feed_new(&(struct feed_options){ world.m.view, now_ms, on_changed, NULL });
     feed_set_raft(world.feed, 1, 1);
     return 0;
 }

@@ -36,14 +36,13 @@ static int setup(void **state)
 {
     static struct fixture f;
     struct feed_options o = { .now_ms = clock_ms, .changed = on_changed, .arg = &f };
-    struct sw_err err;
 
     memset(&f, 0, sizeof(f));
     model_init(&f.m, 1);
     f.node = model_node(&f.m, "n1", 4000000000ll, 4ll << 30);
     model_run(&f.m);
     o.view = f.m.view;
-    assert_int_equal(feed_new(&f.feed, &o, &err), 0);
+    f.feed = feed_new(&o);
     *state = &f;
     return 0;
 }

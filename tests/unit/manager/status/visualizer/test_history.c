@@ -39,8 +39,7 @@ static void on_changed(void *arg)
 static void start_manager(void)
 {
     model_init(&m, 1);
-    assert_int_equal(
-        feed_new(&feed, &(struct feed_options){ m.view, now_ms, on_changed, NULL }, &err), 0);
+    feed = feed_new(&(struct feed_options){ m.view, now_ms, on_changed, NULL });
 }
 
 static void stop_manager(void)

@@ -86,7 +86,7 @@ static int setup(void **state)
     memset(&f, 0, sizeof(f));
     model_init(&f.m, 1);
     o.view = f.m.view;
-    assert_int_equal(feed_new(&f.feed, &o, &err), 0);
+    f.feed = feed_new(&o);
     f.hub = hub_new(f.feed, wake, &f);
     assert_int_equal(http_router_new(&f.router, &r, &err), 0);
     assert_int_equal(http_router_add(f.router, routes, SW_ARRAY_LEN(routes), &f, &err), 0);

@@ -30,14 +30,12 @@ static void on_changed(void *arg)
 
 static int setup(void **state)
 {
-    struct sw_err err;
 
     (void)state;
     model_init(&m, 1);
     nodes[0] = model_node(&m, "n1", 4000000000ll, 4ll << 30);
     nodes[1] = model_node(&m, "n2", 4000000000ll, 4ll << 30);
-    assert_int_equal(
-        feed_new(&feed, &(struct feed_options){ m.view, now_ms, on_changed, NULL }, &err), 0);
+    feed = feed_new(&(struct feed_options){ m.view, now_ms, on_changed, NULL });
     feed_set_raft(feed, 1, 1);
     return 0;
 }
