@@ -152,7 +152,7 @@ static void test(struct http_request *req, void *arg)
     }
     t = sw_calloc(1, sizeof(*t));
     m.event = SWARM__V1__ALERT_MESSAGE__EVENT__TEST;
-    m.time_ms = sw_now_ns() / SW_NS_PER_MS;
+    m.time_ms = sw_now_ms();
     t->req = req;
     t->post = (struct alert_post){ .result = &t->result, .done = on_tested, .arg = t };
     alert_post_start(&t->post, a->o.conns,

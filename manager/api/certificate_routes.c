@@ -17,7 +17,7 @@
 
 static void list(struct http_request *req, void *arg)
 {
-    int64_t now_ms = sw_now_ns() / SW_NS_PER_MS;
+    int64_t now_ms = sw_now_ms();
     struct api *a = arg;
     json_t *all;
 
@@ -92,7 +92,7 @@ static json_t *check_chain(const struct view *v, Swarm__V1__TlsKeyPair *pair)
     json_t *warnings = json_array();
 
     for (size_t i = 0; i < pair->n_names; i++) {
-        if (cert_complete_chain(pair, cert_for_host(v, pair->names[i]), sw_now_ns() / SW_NS_PER_MS))
+        if (cert_complete_chain(pair, cert_for_host(v, pair->names[i]), sw_now_ms()))
             (void)json_array_append_new(
                 warnings, json_string("WARNING: the files lack the intermediate certificate, so "
                                       "that of the previous certificate is used"));

@@ -17,6 +17,7 @@
 #include "manager/https/policy/trust.h"
 #include "manager/status/problems/text.h"
 #include "manager/status/problems/verdict/route_state.h"
+#include "manager/view/each.h"
 #include "manager/view/https/settings.h"
 #include "manager/view/predicates.h"
 #include "proto/pb.h"
@@ -61,9 +62,8 @@ const char *api_https_updating_proxy(const struct api *a)
 
     if (proxy == NULL || https_settings(a->view) == NULL)
         return NULL;
-    sw_list_each(l, &view_as_service(proxy)->tasks)
+    service_each_task(t, view_as_service(proxy))
     {
-        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
         const Swarm__V1__Node *n = view_node_msg(t->node);
 
         if (n != NULL && proxy_task_serves(t) && https_node_qualifies(n) &&
@@ -77,9 +77,8 @@ static json_t *proxies_json(const struct api *a)
 {
     json_t *all = json_array();
 
-    sw_list_each(l, view_list(a->view, VIEW_NODE))
+    view_each_node(n, a->view)
     {
-        const struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
         SW_CLEANUP(sw_free_ptr) char *error = NULL;
         struct proxy_condition proxy;
         json_t *j;
@@ -106,9 +105,8 @@ static json_t *nodes_json(const struct api *a)
 
     if (https_settings(a->view) == NULL)
         return all;
-    sw_list_each(l, view_list(a->view, VIEW_NODE))
+    view_each_node(n, a->view)
     {
-        const struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
         const struct https_ports ports = https_ports_of(n->n, has_proxy);
         json_t *j = json_pack("{s:s,s:s,s:b,s:b}", "NodeID", n->o->id, "Ports", ports.state,
                               "Checked", true, "Pending", ports.pending);

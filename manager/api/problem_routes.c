@@ -23,7 +23,7 @@ static int step(struct api_list *l, struct sw_err *err)
 {
     (void)err;
     l->work += API_WORK_SLICE;
-    if (problem_monitor_update(l->a->o.problems, sw_now_ns() / SW_NS_PER_MS) == PROBLEMS_MORE)
+    if (problem_monitor_update(l->a->o.problems, sw_now_ms()) == PROBLEMS_MORE)
         return API_LIST_MORE;
     api_list_dump(l, problems_json(l->a));
     sw_buf_putc(&l->out, '\n');

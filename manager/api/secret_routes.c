@@ -9,6 +9,7 @@
 #include "common/json/member.h"
 #include "common/rules/signal_name.h"
 #include "manager/api/api_priv.h"
+#include "manager/view/each.h"
 #include "manager/view/revision.h"
 #include "proto/pb.h"
 
@@ -23,10 +24,8 @@ static void add_revisions(json_t *j, const struct view *v, const struct view_obj
 {
     json_t *kept = json_array();
 
-    sw_list_each(l, view_list(v, o->kind))
+    view_each(each, v, o->kind)
     {
-        const struct view_object *each = sw_list_entry(l, struct view_object, link);
-
         if (revision_owner(each->kind, each->msg) == o->key)
             (void)json_array_append_new(kept, json_integer((json_int_t)revision_held(each)));
     }

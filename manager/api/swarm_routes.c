@@ -8,8 +8,8 @@
 #include "manager/api/api_priv.h"
 #include "manager/leader/rotation.h"
 #include "manager/trust/ca/ca.h"
+#include "manager/view/each.h"
 #include "manager/view/node/release.h"
-#include "manager/view/node_index.h"
 #include "proto/pb.h"
 
 #define DEFAULT_POOL     0x0a000000u /* 10.0.0.0/8 */
@@ -164,10 +164,8 @@ static json_t *info_json(const struct api *a)
     json_int_t managers = 0;
     json_t *o;
 
-    sw_list_each(l, view_managers(a->view))
+    view_each_manager(n, a->view)
     {
-        const struct view_node *n = sw_list_entry(l, struct view_node, of_managers);
-
         if (n->n->manager == NULL)
             continue;
         managers++;

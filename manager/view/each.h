@@ -27,6 +27,8 @@ static inline void *view_each_next(const struct sw_list *head, const struct sw_l
     VIEW_EACH_AS(struct view_node, n, view_list(v, VIEW_NODE), view_as_node)
 #define view_each_service(s, v)                                                                    \
     VIEW_EACH_AS(struct view_service, s, view_list(v, VIEW_SERVICE), view_as_service)
+#define view_each_task(t, v)                                                                       \
+    VIEW_EACH_AS(struct view_task, t, view_list(v, VIEW_TASK), view_as_task)
 #define view_each_manager(n, v) VIEW_EACH(struct view_node, n, view_managers(v), of_managers)
 #define service_each_task(t, s) VIEW_EACH(struct view_task, t, &(s)->tasks, of_service)
 #define node_each_task(t, n)    VIEW_EACH(struct view_task, t, &(n)->tasks, of_node)

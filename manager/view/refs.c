@@ -6,9 +6,9 @@
  * every manager. A reference that stood in the service already, or in the specification that it may
  * be rolled back to, is not asked about again: control loops must be able to write a service
  * whatever has happened. */
+#include "manager/view/each.h"
 #include "manager/view/revision.h"
 #include "manager/view/update/attempt.h"
-#include "manager/view/view.h"
 #include "manager/view/view_private.h"
 
 static const Swarm__V1__TaskSpec *task_of(const Swarm__V1__ServiceSpec *s)
@@ -134,10 +134,8 @@ static int check_delete(const struct view *v, const Swarm__V1__Transaction *txn,
 {
     if (sw_map_get(&v->uses, o->key) == NULL)
         return 0; /* the services are searched only to name the one that prevents the deletion */
-    sw_list_each(l, view_list(v, VIEW_SERVICE))
+    view_each(s, v, VIEW_SERVICE)
     {
-        const struct view_object *s = sw_list_entry(l, struct view_object, link);
-
         if (uses(task_of(((const Swarm__V1__Service *)s->msg)->spec), o->kind, o->key) &&
             !deletes(txn, s->key))
             return sw_err_set(err, SW_E_PRECONDITION, "%s %s is in use by service %s",

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/view/revision.h"
 
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/view/view_private.h"
 #include "proto/pb.h"
@@ -96,9 +97,9 @@ static bool spec_uses(const Swarm__V1__TaskSpec *t, const struct view_object *ke
 
 static bool has_wanted_task(const struct view_service *s, uint64_t spec_version)
 {
-    sw_list_each(l, &s->tasks)
+    service_each_task(task, s)
     {
-        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
+        const Swarm__V1__Task *t = task->t;
 
         if (t->spec_version == spec_version && task_is_live(t))
             return true;
@@ -126,9 +127,9 @@ static bool is_used(const struct view *v, const struct view_object *kept)
         return false;
     if (sw_map_get(&v->revision_uses, view_revision_key(owner, revision_held(kept))) != NULL)
         return true;
-    sw_list_each(l, view_list(v, VIEW_SERVICE))
+    view_each_service(s, v)
     {
-        if (older_tasks_use(view_as_service(sw_list_entry(l, struct view_object, link)), kept))
+        if (older_tasks_use(s, kept))
             return true;
     }
     return false;

@@ -5,6 +5,7 @@
 #include "common/base/macro.h"
 #include "common/rules/service/update.h"
 #include "common/rules/task_status.h"
+#include "manager/view/each.h"
 #include "manager/view/service_labels.h"
 #include "manager/view/spec_compare.h"
 #include "manager/view/spec_history.h"
@@ -58,10 +59,8 @@ static bool has_third_spec(const struct view_service *s, const Swarm__V1__Servic
     const Swarm__V1__EndpointSpec *endpoint = NULL;
     const Swarm__V1__TaskSpec *task;
 
-    sw_list_each(l, &s->tasks)
+    service_each_task(t, s)
     {
-        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
-
         if (status_wanted(t->t) && (oldest == NULL || t->t->spec_version < oldest->t->spec_version))
             oldest = t;
     }
@@ -169,9 +168,9 @@ static bool is_about_to_update(const struct view_service *s)
 {
     if (state_of(s->s) != STATE(UNKNOWN))
         return false;
-    sw_list_each(l, &s->tasks)
+    service_each_task(task, s)
     {
-        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
+        const Swarm__V1__Task *t = task->t;
 
         if (t->spec_version != s->s->spec_version && status_wanted(t))
             return true;

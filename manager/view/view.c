@@ -165,6 +165,11 @@ struct view_service *view_as_service(const struct view_object *o)
     return &sw_container_of(o, struct object_service, o)->svc;
 }
 
+struct view_service *view_service_by_name(const struct view *v, const char *name)
+{
+    return view_as_service(view_by_name(v, VIEW_SERVICE, name));
+}
+
 struct view_node *view_as_node(const struct view_object *o)
 {
     if (o == NULL || o->kind != VIEW_NODE)

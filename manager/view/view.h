@@ -109,6 +109,8 @@ struct view_task *view_as_task(const struct view_object *o);
 struct view_object *view_by_id(const struct view *v, enum view_kind kind, const char *id);
 /** view_by_name() - names are compared without case. */
 struct view_object *view_by_name(const struct view *v, enum view_kind kind, const char *name);
+/** view_service_by_name() - view_by_name() for a service. */
+struct view_service *view_service_by_name(const struct view *v, const char *name);
 /**
  * view_find() - what a person typed: full id, then full name, then unique id prefix
  *

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/rules/route.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/view/resource/resource.h"
 #include "manager/volume/record.h"
@@ -45,10 +46,8 @@ json_t *api_backup_hosts_json(const struct view *v)
 {
     json_t *hosts = json_array();
 
-    sw_list_each(l, view_list(v, VIEW_NODE))
+    view_each_node(node, v)
     {
-        const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
-
         add(hosts, view_node_name(node), strlen(view_node_name(node)));
         if (node->n->status != NULL)
             add(hosts, node->n->status->addr, strlen(node->n->status->addr));
@@ -57,11 +56,9 @@ json_t *api_backup_hosts_json(const struct view *v)
     {
         add(hosts, r->name, strlen(r->name));
     }
-    sw_list_each(l, view_list(v, VIEW_SERVICE))
+    view_each_service(s, v)
     {
-        add_routes(
-            hosts,
-            view_as_service(sw_list_entry(l, struct view_object, link))->s->spec->annotations);
+        add_routes(hosts, s->s->spec->annotations);
     }
     return hosts;
 }

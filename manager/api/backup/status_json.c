@@ -15,9 +15,9 @@
 #include "manager/backup/scheduled/policy/status.h"
 #include "manager/backup/scheduled/scheduled.h"
 #include "manager/status/why/text.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/view/resource/holds.h"
-#include "manager/view/view.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/node_mounts.h"
 #include "manager/volume/record.h"
@@ -189,9 +189,7 @@ json_t *api_backup_status_json(const struct api *a)
     add_runs(j, a->view);
     add_retention(j, s, backup_status(a->view)->retention);
     add_checks(j, backup_status(a->view));
-    sw_list_each(l, view_list(a->view, VIEW_NODE))
-        add_volumes(json_object_get(j, "Volumes"), a->view,
-                    view_as_node(sw_list_entry(l, struct view_object, link)));
+    view_each_node(n, a->view) add_volumes(json_object_get(j, "Volumes"), a->view, n);
     (void)json_object_set_new(j, "Unsaved", unsaved_json(a->view));
     return j;
 }
@@ -281,7 +279,7 @@ static void add_reported_folders(json_t *by_name, const struct view *v,
     const Swarm__V1__NodeMount *m;
 
     for (size_t i = 0; (m = node_mount_at(node->n, i)) != NULL; i++) {
-        const struct view_service *s = view_as_service(view_by_name(v, VIEW_SERVICE, m->service));
+        const struct view_service *s = view_service_by_name(v, m->service);
         SW_CLEANUP(sw_free_ptr) char *name = sw_backup_bind_name(m->host_path);
 
         if (s != NULL && m->host_path[0] != '\0' && !m->ended &&
@@ -301,9 +299,9 @@ static char *id_of_home(const Swarm__V1__VolumeCopy *home)
 /* Nodes list no folders. They list a slot volume only once they have seen a write, which may be during the backup. */
 static void add_unlisted(json_t *by_name, const struct view *v, const struct view_node *node)
 {
-    sw_list_each(l, view_list(v, VIEW_VOLUME))
+    view_each(o, v, VIEW_VOLUME)
     {
-        const Swarm__V1__Volume *record = sw_list_entry(l, struct view_object, link)->msg;
+        const Swarm__V1__Volume *record = o->msg;
         const Swarm__V1__VolumeCopy *copy = volume_copy_on(record, node->o->key);
 
         if (copy == NULL || json_object_get(by_name, record->name) != NULL)
@@ -392,9 +390,9 @@ json_t *api_backup_lost_json(const struct view *v)
             (void)json_array_append_new(list,
                                         replicated_json(volume, r->name, volume->primary_hostname));
     }
-    sw_list_each(l, view_list(v, VIEW_VOLUME))
+    view_each(o, v, VIEW_VOLUME)
     {
-        add_lost_homes(list, v, sw_list_entry(l, struct view_object, link)->msg);
+        add_lost_homes(list, v, o->msg);
     }
     return list;
 }

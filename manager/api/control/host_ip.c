@@ -9,6 +9,7 @@
 #include "common/rules/settings/settings.h"
 #include "manager/https/policy/labels.h"
 #include "manager/service/scheduler/closed_ports.h"
+#include "manager/view/each.h"
 #include "manager/view/spec_compare.h"
 #include "proto/pb.h"
 
@@ -219,9 +220,9 @@ static enum presence presence_of(const struct view *v, struct sw_ip ip)
 
     if (is_on_every_node(ip))
         return PRESENT;
-    sw_list_each(l, view_list(v, VIEW_NODE))
+    view_each(o, v, VIEW_NODE)
     {
-        const Swarm__V1__Node *n = sw_list_entry(l, struct view_object, link)->msg;
+        const Swarm__V1__Node *n = o->msg;
         const Swarm__V1__NodeDescription *d = n->description;
 
         if ((n->status != NULL && sw_ip_equal(ip, sw_host_ip_of(n->status->addr))) ||

@@ -14,6 +14,7 @@
 #include "manager/api/control/rollback.h"
 #include "manager/api/control/submit.h"
 #include "manager/service/allocator/ingress.h"
+#include "manager/view/each.h"
 #include "manager/view/label/list.h"
 #include "manager/view/network/subnets.h"
 #include "manager/view/predicates.h"
@@ -133,10 +134,8 @@ int control_network_put(struct control *c, struct txn *x, const Swarm__V1__Netwo
 
 const struct view_object *control_ingress(const struct view *v)
 {
-    sw_list_each(l, view_list(v, VIEW_NETWORK))
+    view_each(o, v, VIEW_NETWORK)
     {
-        const struct view_object *o = sw_list_entry(l, struct view_object, link);
-
         if (((const Swarm__V1__Network *)o->msg)->spec->ingress)
             return o;
     }
@@ -151,10 +150,8 @@ static int check_unpublished(struct control *c, struct sw_err *err)
         return sw_err_set(err, SW_E_PRECONDITION,
                           "rpc error: code = FailedPrecondition desc = ingress network cannot be "
                           "removed because replicated volumes depend on it");
-    sw_list_each(l, view_list(c->view, VIEW_SERVICE))
+    view_each(o, c->view, VIEW_SERVICE)
     {
-        const struct view_object *o = sw_list_entry(l, struct view_object, link);
-
         if (endpoint_needs_ingress(((const Swarm__V1__Service *)o->msg)->spec->endpoint))
             return sw_err_set(err, SW_E_PRECONDITION,
                               "rpc error: code = FailedPrecondition desc = ingress network cannot "
@@ -183,10 +180,8 @@ static bool was_attached(const Swarm__V1__Service *s, const Swarm__V1__Network *
 static int check_tasks_of(const struct view_service *s, const struct view_object *network,
                           struct sw_err *err)
 {
-    sw_list_each(l, &s->tasks)
+    service_each_task(t, s)
     {
-        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
-
         /* Tasks that are about to end do not hold the network. */
         if (t->t->desired > SWARM__V1__TASK_STATE__TASK_RUNNING ||
             (t->t->status != NULL && t->t->status->state > SWARM__V1__TASK_STATE__TASK_RUNNING))
@@ -209,9 +204,8 @@ static int check_unused(struct control *c, const struct view_object *o, struct s
 
     if (n->spec->ingress && check_unpublished(c, err) < 0)
         return err->code;
-    sw_list_each(l, view_list(c->view, VIEW_SERVICE))
+    view_each(so, c->view, VIEW_SERVICE)
     {
-        const struct view_object *so = sw_list_entry(l, struct view_object, link);
         const Swarm__V1__TaskSpec *t = ((const Swarm__V1__Service *)so->msg)->spec->task;
 
         for (size_t i = 0; t != NULL && i < t->n_networks; i++) {
@@ -223,10 +217,8 @@ static int check_unused(struct control *c, const struct view_object *o, struct s
                     o->id, so->id);
         }
     }
-    sw_list_each(l, view_list(c->view, VIEW_SERVICE))
+    view_each_service(s, c->view)
     {
-        const struct view_service *s = view_as_service(sw_list_entry(l, struct view_object, link));
-
         if (was_attached(s->s, n) && check_tasks_of(s, o, err) < 0)
             return err->code;
     }
@@ -236,9 +228,9 @@ static int check_unused(struct control *c, const struct view_object *o, struct s
 static int check_standalone_endpoints(struct control *c, const struct view_object *o,
                                       struct sw_err *err)
 {
-    sw_list_each(l, view_list(c->view, VIEW_NODE))
+    view_each(object, c->view, VIEW_NODE)
     {
-        const Swarm__V1__Node *n = sw_list_entry(l, struct view_object, link)->msg;
+        const Swarm__V1__Node *n = object->msg;
 
         for (size_t i = 0; i < n->n_standalone_endpoints; i++)
             if (n->standalone_endpoints[i]->network == o->key)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "manager/view/each.h"
 #include "manager/view/network/subnets.h"
 
 #define INVALID "rpc error: code = InvalidArgument desc = "
@@ -96,10 +97,8 @@ static int check_overlap(const struct view *v, const Swarm__V1__IpamOptions *ipa
             return sw_err_set(err, SW_E_INVALID, INVALID "subnet %s overlaps with subnet %s", text,
                               ipam->configs[i]->subnet);
     }
-    sw_list_each(l, view_list(v, VIEW_NETWORK))
+    view_each(o, v, VIEW_NETWORK)
     {
-        const struct view_object *o = sw_list_entry(l, struct view_object, link);
-
         if (network_overlaps(o->msg, subnet))
             return sw_err_set(err, SW_E_INVALID, INVALID "subnet %s overlaps with network %s", text,
                               o->name);

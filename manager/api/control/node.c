@@ -9,6 +9,7 @@
 #include "manager/api/control/submit.h"
 #include "manager/https/certs/exposure.h"
 #include "manager/trust/ca/cert_status.h"
+#include "manager/view/each.h"
 #include "manager/view/node/reboot.h"
 #include "manager/view/predicates.h"
 #include "proto/pb.h"
@@ -17,10 +18,8 @@ static size_t count_managers(const struct view *v)
 {
     size_t n = 0;
 
-    sw_list_each(l, view_list(v, VIEW_NODE))
+    view_each_node(node, v)
     {
-        const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
-
         n += node->n->spec->desired_role == SWARM__V1__NODE_ROLE__MANAGER;
     }
     return n;
@@ -108,9 +107,9 @@ static int check_new_reboot(const struct view *v, const Swarm__V1__Node *n,
     if (n->status == NULL || plan->boot_id[0] == '\0' ||
         strcmp(n->status->boot_id, plan->boot_id) != 0)
         return sw_err_set(err, SW_E_CONFLICT, "BootID is not the node's current boot ID");
-    sw_list_each(l, view_list(v, VIEW_NODE))
+    view_each(o, v, VIEW_NODE)
     {
-        const Swarm__V1__Node *other = sw_list_entry(l, struct view_object, link)->msg;
+        const Swarm__V1__Node *other = o->msg;
 
         if (other != n && other->reboot != NULL)
             return sw_err_set(err, SW_E_CONFLICT, "node %s is being rebooted",
@@ -170,9 +169,8 @@ int control_node_reboot(struct control *c, const char *what, Swarm__V1__NodeRebo
  * too many for one, in those before. */
 static void orphan_tasks(struct txn *x, const struct view_node *n)
 {
-    sw_list_each(l, &n->tasks)
+    node_each_task(t, n)
     {
-        const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
         Swarm__V1__TaskStatus *s;
 
         if (t->t->status == NULL || t->t->status->state > SWARM__V1__TASK_STATE__TASK_RUNNING)

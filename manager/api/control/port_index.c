@@ -5,6 +5,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/parse.h"
+#include "manager/view/each.h"
 
 struct publishers {
     size_t n;
@@ -146,10 +147,8 @@ void port_index_update(struct port_index **index, struct view *view)
         return;
     clear(x);
     x->complete = true;
-    sw_list_each(l, view_list(view, VIEW_SERVICE))
-        count_service(x, sw_list_entry(l, struct view_object, link)->msg, true);
-    sw_list_each(l, view_list(view, VIEW_NODE))
-        count_node(x, sw_list_entry(l, struct view_object, link)->msg, true);
+    view_each(object, view, VIEW_SERVICE) count_service(x, object->msg, true);
+    view_each(o, view, VIEW_NODE) count_node(x, o->msg, true);
 }
 
 void port_index_free(struct port_index *index)

@@ -1,15 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/api/control/rollback.h"
 
+#include "manager/view/each.h"
 #include "manager/view/rollout.h"
 #include "proto/pb.h"
 
 int rollback_check_removal(const struct view *v, const struct view_object *o, struct sw_err *err)
 {
-    sw_list_each(l, view_list(v, VIEW_SERVICE))
+    view_each_service(s, v)
     {
-        const struct view_service *s = view_as_service(sw_list_entry(l, struct view_object, link));
-
         if (rollout_needs(s, o->key))
             return sw_err_set(err, SW_E_CONFLICT,
                               "%s '%s' is in use by service %s, whose update has not finished and "

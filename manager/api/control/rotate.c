@@ -8,6 +8,7 @@
 #include "common/template/service.h"
 #include "manager/api/control/submit.h"
 #include "manager/api/control/templates.h"
+#include "manager/view/each.h"
 #include "manager/view/revision.h"
 #include "manager/view/spec_history.h"
 #include "manager/view/stack/stack.h"
@@ -173,9 +174,8 @@ int rotate_content(const struct view *v, const struct view_object *o,
     } else if (!u->all_users) {
         return 0;
     }
-    sw_list_each(l, view_list(v, VIEW_SERVICE))
+    view_each_service(s, v)
     {
-        const struct view_service *s = view_as_service(sw_list_entry(l, struct view_object, link));
         uint64_t has = revision_ref_to(s->s->spec->task, o->key).number;
 
         if (has == 0 || has == to.number || is_skipped(s->s, u))

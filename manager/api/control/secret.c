@@ -18,6 +18,7 @@
 #include "manager/api/control/submit.h"
 #include "manager/https/certs/settings.h"
 #include "manager/https/policy/labels.h"
+#include "manager/view/each.h"
 #include "manager/view/label/list.h"
 #include "manager/view/revision.h"
 #include "proto/pb.h"
@@ -241,9 +242,9 @@ static int check_unused(struct control *c, const struct view_object *o, struct s
     SW_CLEANUP(sw_buf_fini) struct sw_buf users = SW_BUF_INIT;
     unsigned n = 0;
 
-    sw_list_each(l, view_list(c->view, VIEW_SERVICE))
+    view_each(object, c->view, VIEW_SERVICE)
     {
-        const Swarm__V1__Service *s = sw_list_entry(l, struct view_object, link)->msg;
+        const Swarm__V1__Service *s = object->msg;
 
         if (revision_ref_to(s->spec->task, o->key).number != 0)
             sw_buf_printf(&users, "%s%s", n++ > 0 ? ", " : "", s->spec->annotations->name);

@@ -14,6 +14,7 @@
 #include "manager/service/autoscaler/policy.h"
 #include "manager/service/scheduler/closed_ports.h"
 #include "manager/service/scheduler/constraint.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/view/spec_compare.h"
 #include "manager/view/spec_history.h"
@@ -153,9 +154,8 @@ static bool match_earlier_tasks(const struct view *v, const struct view_service 
 {
     uint64_t compared = s->s->spec_version;
 
-    sw_list_each(l, &s->tasks)
+    service_each_task(t, s)
     {
-        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
         const Swarm__V1__TaskSpec *own = view_task_spec(t, NULL);
 
         if (!task_is_live(t->t) || status_state(t->t) != SWARM__V1__TASK_STATE__TASK_RUNNING ||
@@ -171,9 +171,9 @@ static bool match_earlier_tasks(const struct view *v, const struct view_service 
 
 static bool has_live_task(const struct view_service *s)
 {
-    sw_list_each(l, &s->tasks)
+    service_each_task(task, s)
     {
-        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
+        const Swarm__V1__Task *t = task->t;
 
         if (task_is_live(t) && status_state(t) >= SWARM__V1__TASK_STATE__TASK_STARTING)
             return true;
@@ -273,8 +273,7 @@ static int update(struct control *c, struct txn *x, const struct view_service *s
 int control_service_put(struct control *c, struct txn *x, const Swarm__V1__ServiceSpec *spec,
                         struct control_put *p, struct sw_err *err)
 {
-    const struct view_service *s =
-        view_as_service(view_by_name(c->view, VIEW_SERVICE, spec->annotations->name));
+    const struct view_service *s = view_service_by_name(c->view, spec->annotations->name);
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *next = pb_clone(spec);
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *accepted = NULL;
     SW_CLEANUP(sw_buf_fini) struct sw_buf cycles = SW_BUF_INIT;

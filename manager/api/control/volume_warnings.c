@@ -7,6 +7,7 @@
 #include "common/rules/limit.h"
 #include "common/rules/plugin_name.h"
 #include "manager/view/description.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/volume/record.h"
 #include "proto/data_mount.h"
@@ -42,9 +43,9 @@ static bool has_same_options(const Swarm__V1__Mount *a, const Swarm__V1__Mount *
 /* The previous specification counts, because the mount may have been removed in an update of its own. */
 static bool differs_from_services(const struct view *v, const Swarm__V1__Mount *m)
 {
-    sw_list_each(l, view_list(v, VIEW_SERVICE))
+    view_each(o, v, VIEW_SERVICE)
     {
-        const Swarm__V1__Service *s = sw_list_entry(l, struct view_object, link)->msg;
+        const Swarm__V1__Service *s = o->msg;
         const Swarm__V1__Mount *other = find_mount(s->spec, m->source);
 
         if (other == NULL)
@@ -71,9 +72,9 @@ static bool has_mount_like(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__
  * before this one, or before a change that is being undone. */
 static bool is_declared_so(const struct view *v, const Swarm__V1__Mount *m)
 {
-    sw_list_each(l, view_list(v, VIEW_SERVICE))
+    view_each(o, v, VIEW_SERVICE)
     {
-        const Swarm__V1__Service *s = sw_list_entry(l, struct view_object, link)->msg;
+        const Swarm__V1__Service *s = o->msg;
 
         if (has_mount_like(s->spec, m) || has_mount_like(s->previous_spec, m))
             return true;
@@ -101,9 +102,8 @@ int volume_check_options(const struct view *v, const Swarm__V1__ServiceSpec *spe
         checked++;
         /* Nodes report only whether a volume has options, so those of the services are assumed. */
         changed = (changed || differs_from_services(v, m)) && !is_declared_so(v, m);
-        sw_list_each(l, view_list(v, VIEW_NODE))
+        view_each_node(node, v)
         {
-            const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
             const Swarm__V1__NodeVolume *reported = local_volume_on(node, m->source);
 
             if (reported == NULL ||
@@ -125,10 +125,9 @@ static void check_plugin(const struct view *v, const char *driver, struct sw_str
 {
     SW_CLEANUP(sw_free_ptr) char *text = NULL;
 
-    sw_list_each(l, view_list(v, VIEW_NODE))
+    view_each_node(n, v)
     {
-        if (description_has_volume_plugin(
-                view_as_node(sw_list_entry(l, struct view_object, link))->n->description, driver))
+        if (description_has_volume_plugin(n->n->description, driver))
             return;
     }
     text = sw_asprintf("no node has the volume plugin %s, so tasks stay pending until one does",

@@ -71,7 +71,7 @@ static int build(const struct control_webhook *from, Swarm__V1__AlertWebhook *w,
     w->type = (Swarm__V1__AlertWebhook__Type)type;
     if (set_interval(w, from->interval_ns, err) < 0)
         return err->code;
-    w->created_ms = sw_now_ns() / SW_NS_PER_MS;
+    w->created_ms = sw_now_ms();
     pb_set_bytes(&w->id, id.b, sizeof(id.b));
     pb_set_string(&w->name, from->name);
     pb_set_string(&w->url, from->url);

@@ -13,9 +13,8 @@
 #include "manager/api/metrics/target.h"
 #include "manager/state/consensus/consensus.h"
 #include "manager/status/problems/monitor.h"
-#include "manager/view/node_index.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
-#include "manager/view/view.h"
 
 #define WORK_PER_BYTE 4 /* of text; see API_WORK_SLICE */
 
@@ -81,10 +80,8 @@ static const struct sw_metric lag = {
 static void write_member(struct sw_buf *out, const struct sw_metric *metric, const struct view *v,
                          uint64_t raft_id, uint64_t value)
 {
-    sw_list_each(l, view_managers(v))
+    view_each_manager(n, v)
     {
-        const struct view_node *n = sw_list_entry(l, struct view_node, of_managers);
-
         if (n->n->manager != NULL && n->n->manager->raft_id == raft_id)
             sw_metric_sample(
                 out, metric,
@@ -158,7 +155,7 @@ static void step_problems(struct scrape *s)
     const struct metrics_options *o = &s->metrics->o;
 
     s->list.work += API_WORK_SLICE;
-    if (problem_monitor_update(o->problems, sw_now_ns() / SW_NS_PER_MS) == PROBLEMS_MORE)
+    if (problem_monitor_update(o->problems, sw_now_ms()) == PROBLEMS_MORE)
         return;
     problem_metrics_write(o->view, problem_monitor_list(o->problems),
                           view_node_by_id(o->view, s->self.b), s->leading, &s->list.out);

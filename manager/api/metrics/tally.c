@@ -11,6 +11,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "manager/view/cursor.h"
+#include "manager/view/each.h"
 #include "manager/view/names.h"
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"
@@ -99,10 +100,8 @@ static void on_node_change(struct tally *t, const struct view_change *c)
     }
     if (node_is_down(c->before) == node_is_down(c->after))
         return;
-    sw_list_each(l, &view_node(t->view, c->key)->tasks)
+    node_each_task(task, view_node(t->view, c->key))
     {
-        const struct view_task *task = sw_list_entry(l, struct view_task, of_node);
-
         if (task->o->key <= t->counted)
             add_to_service(t, task->t, node_is_down(c->after) ? -1 : 1);
     }

@@ -13,7 +13,7 @@
 #include "common/base/time.h"
 #include "manager/api/api_priv.h"
 #include "manager/api/node/node_batch.h"
-#include "manager/view/node_index.h"
+#include "manager/view/each.h"
 #include "proto/pb.h"
 #include "swarm/v1/diagnose.pb-c.h"
 #include "swarm/v1/dispatcher.pb-c.h"
@@ -92,10 +92,8 @@ static void request_init(struct request *r, const struct view *v, const struct v
     swarm__v1__diagnose_request__init(&r->m);
     r->m.targets = r->list;
     r->m.peers = r->peers;
-    sw_list_each(l, view_managers(v))
+    view_each_manager(n, v)
     {
-        const struct view_node *n = sw_list_entry(l, struct view_node, of_managers);
-
         if (n != self && n->n->manager != NULL && r->m.n_targets < MANAGERS_MAX)
             add_target(r, n, n->n->manager->addr, true);
     }

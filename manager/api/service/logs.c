@@ -39,6 +39,7 @@
 #include "common/io/turn.h"
 #include "manager/api/api_priv.h"
 #include "manager/api/service/log_order.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/view/stack/stack.h"
 #include "manager/view/status.h"
@@ -445,9 +446,9 @@ static bool is_selected(const struct merge *m, const struct view_object *service
 
 static bool stack_exists(const struct view *v, const char *stack)
 {
-    sw_list_each(l, view_list(v, VIEW_SERVICE))
+    view_each(o, v, VIEW_SERVICE)
     {
-        if (is_in_stack(sw_list_entry(l, struct view_object, link), stack))
+        if (is_in_stack(o, stack))
             return true;
     }
     return false;

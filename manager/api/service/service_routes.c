@@ -141,7 +141,7 @@ static void add_run_status(const Swarm__V1__Service *s, json_t *status)
         return;
     if (failed != NULL)
         (void)json_object_set_new(status, "RunFailed", why_text(failed->message));
-    if (skipped_ms != 0 && skipped_ms <= sw_now_ns() / SW_NS_PER_MS)
+    if (skipped_ms != 0 && skipped_ms <= sw_now_ms())
         (void)json_object_set_new(status, "RunSkipped", why_text(sw_buf_str(&why)));
 }
 
@@ -350,7 +350,7 @@ static bool refuse_for_data(const struct api *a, struct http_request *req,
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
 
     /* The error for a name that is taken or changed comes first. */
-    if (view_as_service(view_by_name(a->view, VIEW_SERVICE, service_labels(spec).service)) != s)
+    if (view_service_by_name(a->view, service_labels(spec).service) != s)
         return false;
     replicated_mounts_resolve(a->view, copy, s != NULL ? s->s->spec : NULL, NULL);
     data_refuse(&(struct data_deploy){ .view = a->view,

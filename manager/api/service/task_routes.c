@@ -22,6 +22,7 @@
 #include "manager/api/api_priv.h"
 #include "manager/api/service/runtime_filter.h"
 #include "manager/service/scheduler/volume_drain.h"
+#include "manager/view/each.h"
 #include "manager/view/names.h"
 #include "manager/view/spec_compare.h"
 #include "manager/view/status.h"
@@ -294,10 +295,8 @@ static bool has_tasks_without_service(struct task_list *l)
     const struct view *v = l->list.a->view;
     size_t n = 0;
 
-    sw_list_each(i, view_list(v, VIEW_SERVICE))
+    view_each_service(s, v)
     {
-        const struct view_service *s = view_as_service(sw_list_entry(i, struct view_object, link));
-
         n += !s->detaching ? s->n_tasks : 0;
         l->list.work += API_WORK_OBJECT / 8;
     }

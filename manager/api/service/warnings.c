@@ -25,6 +25,7 @@
 #include "manager/service/scheduler/constraint.h"
 #include "manager/storage/check/check.h"
 #include "manager/view/cron_job.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/view/problems.h"
 #include "manager/view/rollout.h"
@@ -89,9 +90,9 @@ static bool keeps_ports(const Swarm__V1__EndpointSpec *e, const Swarm__V1__Endpo
 /* Repeats what the first node with such a conflict reports. */
 static void warn_of_port_conflict(const struct view *v, const char *service, struct sw_strs *out)
 {
-    sw_list_each(l, view_list(v, VIEW_NODE))
+    view_each(o, v, VIEW_NODE)
     {
-        const Swarm__V1__Node *n = sw_list_entry(l, struct view_object, link)->msg;
+        const Swarm__V1__Node *n = o->msg;
         const Swarm__V1__NodeProblem *p;
 
         if (n->description == NULL || node_is_down(n))
@@ -118,9 +119,9 @@ static void warn_of_job_constraints(const struct view *v, const Swarm__V1__Servi
     if (p == NULL || p->n_constraints == 0 || !cron_job_read(spec, &job) ||
         constraint_parse(p->constraints, p->n_constraints, &set, &ignored) < 0)
         return;
-    sw_list_each(l, view_list(v, VIEW_NODE))
+    view_each(o, v, VIEW_NODE)
     {
-        if (constraint_match(&set, sw_list_entry(l, struct view_object, link)->msg))
+        if (constraint_match(&set, o->msg))
             return;
     }
     for (size_t i = 0; i < p->n_constraints; i++)
@@ -264,8 +265,7 @@ json_t *api_service_consequences(const struct api *a, struct data_change change)
 {
     SW_CLEANUP(data_answer_fini) struct data_answer answer = { 0 };
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *next = pb_clone(change.next);
-    const struct view_service *s =
-        view_as_service(view_by_name(a->view, VIEW_SERVICE, service_labels(next).service));
+    const struct view_service *s = view_service_by_name(a->view, service_labels(next).service);
     const Swarm__V1__ServiceSpec *was = s != NULL ? s->s->spec : NULL;
     struct sw_err ignored;
 
@@ -284,7 +284,7 @@ json_t *api_service_consequences(const struct api *a, struct data_change change)
 json_t *api_service_preview(const struct api *a, struct data_change change)
 {
     const struct view_service *s =
-        view_as_service(view_by_name(a->view, VIEW_SERVICE, service_labels(change.next).service));
+        view_service_by_name(a->view, service_labels(change.next).service);
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *prepared = pb_clone(change.next);
     SW_CLEANUP(sw_strs_fini) struct sw_strs all = { 0 };
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;

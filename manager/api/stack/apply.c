@@ -39,8 +39,7 @@ static bool differs(const Swarm__V1__ServiceSpec *a, const Swarm__V1__ServiceSpe
 
 bool stack_changes_relations(const struct view *v, const Swarm__V1__ServiceSpec *spec)
 {
-    const struct view_service *s =
-        view_as_service(view_by_name(v, VIEW_SERVICE, spec->annotations->name));
+    const struct view_service *s = view_service_by_name(v, spec->annotations->name);
 
     return s != NULL && (differs(s->s->spec, spec, SW_LABEL_DEPENDS_ON) ||
                          differs(s->s->spec, spec, SW_LABEL_AFFINITY));
@@ -105,7 +104,7 @@ static int write_service(struct batch *b, uint64_t key, bool is_kept, struct sw_
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *spec = pb_clone(item->spec);
     const char *name = item->spec->annotations->name;
     const Swarm__V1__StackMember *member = member_named(x->view, name);
-    const struct view_service *s = view_as_service(view_by_name(x->view, VIEW_SERVICE, name));
+    const struct view_service *s = view_service_by_name(x->view, name);
     const bool restores = a->is_withdrawn || a->kind == STACK_KIND(ROLLBACK);
     struct cron_job job;
     const bool runs_once = item->is_step || (mode_is_job(spec) && !cron_job_read(spec, &job));

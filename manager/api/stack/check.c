@@ -208,8 +208,7 @@ void stack_check_service(struct stack_request *r, Swarm__V1__StackService *item,
                          struct sw_strs *warnings)
 {
     struct subject subject = { r, item->spec->annotations->name };
-    const struct view_service *s =
-        view_as_service(view_by_name(r->a->view, VIEW_SERVICE, subject.name));
+    const struct view_service *s = view_service_by_name(r->a->view, subject.name);
     const bool is_deploy = r->kind == STACK_KIND(DEPLOY);
     json_t *entry = plan_entry(r, VIEW_SERVICE, subject.name,
                                s == NULL                                   ? "create"
@@ -293,8 +292,7 @@ static void check_cycles(struct stack_request *r)
     for (size_t i = 0; i < all->n; i++) {
         SW_CLEANUP(sw_buf_fini) struct sw_buf lines = SW_BUF_INIT;
         const Swarm__V1__ServiceSpec *spec = all->v[i]->service->spec;
-        const struct view_service *s =
-            view_as_service(view_by_name(r->a->view, VIEW_SERVICE, spec->annotations->name));
+        const struct view_service *s = view_service_by_name(r->a->view, spec->annotations->name);
 
         if (n_changed == stack_changes_relations(r->a->view, spec))
             label_settings_find_cycles(r->a->view, spec, s != NULL ? s->s->spec : NULL, &lines);

@@ -8,6 +8,7 @@
 #include "common/base/macro.h"
 #include "common/project/mount.h"
 #include "manager/api/stack/steps.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/view/update/attempt.h"
 #include "proto/pb.h"
@@ -126,10 +127,8 @@ static void need_service(struct collection *c, const struct view_service *vs)
     need(c, stack_member(c->x->view, s) != NULL ? stack_member(c->x->view, s)->item : 0);
     for (size_t i = 0; i < SW_ARRAY_LEN(specs); i++)
         (void)add_parts(c, specs[i] != NULL ? specs[i]->task : NULL, &c->needed);
-    sw_list_each(l, &vs->tasks)
+    service_each_task(t, vs)
     {
-        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
-
         if (status_ended(t->t) || t->t->spec_version == version)
             continue;
         version = t->t->spec_version;
@@ -149,9 +148,8 @@ static void delete_unless_needed(struct collection *c, enum view_kind kind, cons
 
 static void delete_parts(struct collection *c)
 {
-    sw_list_each(l, view_list(c->x->view, VIEW_SECRET))
+    view_each(o, c->x->view, VIEW_SECRET)
     {
-        const struct view_object *o = sw_list_entry(l, struct view_object, link);
         const Swarm__V1__Annotations *a = view_annotations(VIEW_SECRET, o->msg);
 
         /* A service outside the stack may have been given one. */
@@ -201,9 +199,9 @@ void stack_collect_chunks(const struct view *v, struct txn *x)
 {
     SW_CLEANUP(sw_map_fini) struct sw_map listed = { 0 };
 
-    sw_list_each(l, view_list(v, VIEW_SECRET))
+    view_each(o, v, VIEW_SECRET)
     {
-        const Swarm__V1__Secret *secret = sw_list_entry(l, struct view_object, link)->msg;
+        const Swarm__V1__Secret *secret = o->msg;
 
         for (size_t i = 0; i < stack_chunk_count(secret); i++) {
             const Swarm__V1__Resource *chunk = stack_chunk(v, secret, i);

@@ -43,8 +43,7 @@ static bool found_services_work(const struct view *v, const struct stack_draft *
 {
     for (size_t i = 0; i < found->services.n; i++) {
         const Swarm__V1__StackService *item = found->services.v[i]->service;
-        const struct view_service *s =
-            view_as_service(view_by_name(v, VIEW_SERVICE, item->spec->annotations->name));
+        const struct view_service *s = view_service_by_name(v, item->spec->annotations->name);
 
         if (!stack_service_works(s, item->is_step))
             return false;

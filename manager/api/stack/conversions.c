@@ -9,6 +9,7 @@
 #include "manager/service/scheduler/constraint.h"
 #include "manager/service/scheduler/volume_drain.h"
 #include "manager/storage/replication/replicator.h"
+#include "manager/view/each.h"
 #include "manager/view/job/one_off.h"
 #include "manager/view/node/reboot.h"
 #include "manager/view/predicates.h"
@@ -42,8 +43,7 @@ static void set_once(char **field, char *text)
 
 static const struct view_service *stored_of(const struct conversions *p, size_t user)
 {
-    return view_as_service(
-        view_by_name(p->a->view, VIEW_SERVICE, p->specs[user]->annotations->name));
+    return view_service_by_name(p->a->view, p->specs[user]->annotations->name);
 }
 
 /* ---- the volumes of the services ------------------------------------------------------------- */
@@ -133,9 +133,9 @@ static void add_slots(struct conversions *p, size_t user)
     if (s == NULL ||
         !(replicated_mounts_any(spec->task) || local_data_any(p->a->view, s->s, spec->task)))
         return;
-    sw_list_each(l, &s->tasks)
+    service_each_task(task, s)
     {
-        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
+        const Swarm__V1__Task *t = task->t;
 
         if (t->slot != first && task_is_live(t))
             add_slot(p, user, t->slot);
@@ -390,9 +390,8 @@ static char *check_nodes(const struct conversions *p, const struct conversion *f
         bytes += replica_size_for((uint64_t)SW_MAX(sw_json_int(p->sizes, c->name), 0), 0);
         holder = holder != NULL ? holder : c->holder;
     }
-    sw_list_each(l, view_list(p->a->view, VIEW_NODE))
+    view_each_node(n, p->a->view)
     {
-        const struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
         const uint64_t before = (uintptr_t)sw_map_get(taken, n->o->key) * REPLICA_MIB;
         SW_CLEANUP(sw_free_ptr) char *why = check_node(p, first->group, n, before + bytes);
 
@@ -432,9 +431,9 @@ static char *check_runs(const struct conversions *p)
             sw_map_set(&names, s->o->key, p->specs[i]->annotations->name);
     }
     /* No index has the one-off tasks. */
-    sw_list_each(l, view_list(p->a->view, VIEW_TASK))
+    view_each(o, p->a->view, VIEW_TASK)
     {
-        const Swarm__V1__Task *t = sw_list_entry(l, struct view_object, link)->msg;
+        const Swarm__V1__Task *t = o->msg;
         const char *name =
             sw_map_get(&names, one_off_of(t) != NULL ? one_off_of(t)->service : t->service);
 
@@ -451,9 +450,9 @@ static char *check_runs(const struct conversions *p)
 /* For a program that exits and is restarted. Its first run has initialized its files. */
 static bool has_completed_once(const struct view_service *s, const Swarm__V1__Task *now)
 {
-    sw_list_each(l, &s->tasks)
+    service_each_task(task, s)
     {
-        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
+        const Swarm__V1__Task *t = task->t;
 
         if (t->spec_version == now->spec_version && t->slot == now->slot && t->node == now->node &&
             status_state(t) == SWARM__V1__TASK_STATE__TASK_COMPLETE)
@@ -498,9 +497,9 @@ static char *check_tasks(const struct conversions *p, struct conversion *c)
             continue;
         if (rollout_is_active(s->s) || rollout_awaits_promotion(s->s))
             return sw_asprintf("waiting for the update of service %s", name);
-        sw_list_each(l, &s->tasks)
+        service_each_task(task, s)
         {
-            const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
+            const Swarm__V1__Task *t = task->t;
             bool is_new;
 
             if (status_ended(t))
@@ -566,8 +565,7 @@ void conversions_plan(struct conversions *p)
     }
     if (p->n == 0)
         return;
-    sw_list_each(l, view_list(v, VIEW_SERVICE))
-        add_stored_mounts(p, view_as_service(sw_list_entry(l, struct view_object, link))->s->spec);
+    view_each_service(s, v) add_stored_mounts(p, s->s->spec);
     each_conversion(c, p)
     {
         c->record = replicated_volume_find(v, c->name);

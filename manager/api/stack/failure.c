@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "manager/api/stack/steps.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/view/spec_compare.h"
 #include "manager/view/update/attempt.h"
@@ -17,9 +18,7 @@
 static const struct view_service *service_of(const struct view *v,
                                              const Swarm__V1__StackService *item)
 {
-    return item != NULL
-               ? view_as_service(view_by_name(v, VIEW_SERVICE, item->spec->annotations->name))
-               : NULL;
+    return item != NULL ? view_service_by_name(v, item->spec->annotations->name) : NULL;
 }
 
 static bool is_current(const struct view_task *t)
@@ -39,9 +38,8 @@ bool stack_service_works(const struct view_service *s, bool is_step)
     if (s->s->skipped_version == s->s->spec_version ||
         (!is_step && (s->s->stopped_ns != 0 || mode_is_job(s->s->spec))))
         return true;
-    sw_list_each(l, &s->tasks)
+    service_each_task(t, s)
     {
-        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
         const bool runs =
             !is_step && task_is_live(t->t) && status_current_state(t->t) == TASK(RUNNING);
 
@@ -67,10 +65,8 @@ void stack_note_completed_steps(const struct view *v, const Swarm__V1__StackMani
         }
         if (s == NULL || s->s->skipped_version == s->s->spec_version)
             continue;
-        sw_list_each(l, &s->tasks)
+        service_each_task(t, s)
         {
-            const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
-
             has_completed |= status_state(t->t) == TASK(COMPLETE) && is_current(t);
         }
         if (has_completed)
@@ -136,10 +132,8 @@ static bool may_convert_data(const struct stack_step *x, const struct view_servi
 {
     const Swarm__V1__ContainerSpec *now = s->s->spec->task->container, *before = NULL;
 
-    sw_list_each(l, &s->tasks)
+    service_each_task(t, s)
     {
-        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
-
         if (!has_started(t->t) || !is_current(t) || !is_on_data(x->view, t))
             continue;
         before = before != NULL ? before : predecessor(x, s->s->spec);
@@ -153,9 +147,9 @@ static bool may_convert_data(const struct stack_step *x, const struct view_servi
 
 bool stack_service_has_started(const struct view_service *s)
 {
-    sw_list_each(l, &s->tasks)
+    service_each_task(t, s)
     {
-        if (has_started(sw_list_entry(l, struct view_task, of_service)->t))
+        if (has_started(t->t))
             return true;
     }
     return false;
@@ -206,8 +200,7 @@ static Swarm__V1__StackFailure__Hold find_hold(const struct stack_step *x,
                                                const struct stack_verdict *verdict,
                                                const struct view_service **by)
 {
-    const struct view_service *failed =
-        view_as_service(view_by_name(x->view, VIEW_SERVICE, verdict->service));
+    const struct view_service *failed = view_service_by_name(x->view, verdict->service);
     const bool is_written = x->stack->attempt->phase != STACK_PHASE(APPLYING);
 
     *by = NULL;

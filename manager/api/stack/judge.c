@@ -13,6 +13,7 @@
 #include "manager/status/problems/monitor.h"
 #include "manager/status/problems/object_state.h"
 #include "manager/status/problems/verdict/input.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 
 #define WORK_SERVICE ((size_t)32 * API_WORK_OBJECT)
@@ -155,9 +156,9 @@ static void mark_node(struct stack_judge *j, const struct view_change *c)
     if (n == NULL || (node_state(c->before) == node_state(c->after) &&
                       node_availability(c->before) == node_availability(c->after)))
         return;
-    sw_list_each(l, &n->tasks)
+    node_each_task(t, n)
     {
-        const struct view_service *s = sw_list_entry(l, struct view_task, of_node)->service;
+        const struct view_service *s = t->service;
 
         (void)mark_service(j, s != NULL ? s->s : NULL);
     }

@@ -64,9 +64,7 @@ static int64_t deadline_ns(const struct stack_loop *l, const struct stack_step *
     for (size_t i = 0; i < m->n_services; i++) {
         const Swarm__V1__StackService *item = stack_service(x->view, m->services[i]);
         const struct view_service *s =
-            item != NULL ? view_as_service(
-                               view_by_name(x->view, VIEW_SERVICE, item->spec->annotations->name))
-                         : NULL;
+            item != NULL ? view_service_by_name(x->view, item->spec->annotations->name) : NULL;
         const Swarm__V1__UpdateConfig *u = s != NULL ? s->s->spec->update : NULL;
 
         if (s != NULL && s->s->update_status != NULL)

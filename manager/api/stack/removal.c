@@ -4,6 +4,7 @@
 
 #include "common/rules/service/depends_on.h"
 #include "manager/api/stack/steps.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/view/service_labels.h"
 #include "manager/volume/rename.h"
@@ -106,7 +107,7 @@ static bool takes_from(const struct view *v, const Swarm__V1__ServiceSpec *next,
         return next != NULL;
     if (!shares_port(next->endpoint, old->endpoint) && shared_mount_find(old, next) == NULL)
         return false;
-    s = view_as_service(view_by_name(v, VIEW_SERVICE, next->annotations->name));
+    s = view_service_by_name(v, next->annotations->name);
     return s == NULL || rename_position(s->s, removed->meta->key) < s->s->n_renamed_from ||
            (shares_port(next->endpoint, old->endpoint) &&
             !shares_port(s->s->spec->endpoint, old->endpoint)) ||
@@ -189,10 +190,8 @@ bool stack_remove_others(struct stack_step *x)
             any_stops = true;
         }
     }
-    sw_list_each(l, view_list(x->view, VIEW_TASK))
+    view_each_task(t, x->view)
     {
-        const struct view_task *t = view_as_task(sw_list_entry(l, struct view_object, link));
-
         if (!is_stopping(x, t))
             continue;
         add_dependencies(x->view, view_task_service(t), &needed);

@@ -9,6 +9,7 @@
 #include "manager/api/stack/describe.h"
 #include "manager/api/status/sections.h"
 #include "manager/leader/runner.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/view/slot_mount.h"
 #include "manager/volume/folder.h"
@@ -90,9 +91,9 @@ void stack_replicate_find_unsupported(struct stack_request *r, struct sw_map *ou
 {
     if (!replicates(r))
         return;
-    sw_list_each(l, view_list(r->a->view, VIEW_NODE))
+    view_each(o, r->a->view, VIEW_NODE)
     {
-        const uint64_t node = sw_list_entry(l, struct view_object, link)->key;
+        const uint64_t node = o->key;
         const Swarm__V1__ReplicaReports *reports = replicator_reports(r->a->o.replicator, node);
 
         if (reports == NULL || reports->unsupported[0] != '\0')
@@ -429,8 +430,7 @@ void stack_on_replication(struct http_request *req, void *arg)
         for (size_t k = 0; k < p.v[i]->users.n; k++) {
             const char *user = p.specs[p.v[i]->users.v[k]]->annotations->name;
 
-            if (!stack_service_works(view_as_service(view_by_name(a->view, VIEW_SERVICE, user)),
-                                     false))
+            if (!stack_service_works(view_service_by_name(a->view, user), false))
                 starting = user;
         }
     }

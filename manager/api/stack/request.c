@@ -181,7 +181,7 @@ void stack_read_service(struct stack_request *r, size_t i, Swarm__V1__StackServi
     const json_t *entry = json_array_get(json_object_get(r->body, "Services"), i), *each;
     json_t *body = json_object_get(entry, "Spec");
     const char *name = docker_json_str(body, "Name");
-    const struct view_service *s = view_as_service(view_by_name(r->a->view, VIEW_SERVICE, name));
+    const struct view_service *s = view_service_by_name(r->a->view, name);
     const struct api_posted_service posted = { .body = body,
                                                .was = s != NULL ? s->s->spec : NULL,
                                                .auth = docker_json_str(entry, "RegistryAuth"),

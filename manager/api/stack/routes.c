@@ -170,8 +170,7 @@ static bool check_posted_service(struct submission *s)
     if (item == NULL)
         return true;
     stack_draft_add_service(&s->r.draft.services, item);
-    stored =
-        view_as_service(view_by_name(s->r.a->view, VIEW_SERVICE, item->spec->annotations->name));
+    stored = view_service_by_name(s->r.a->view, item->spec->annotations->name);
     if (!api_zones_attach(s->r.a, s->req, item->spec, stored != NULL ? stored->s->spec : NULL))
         return false;
     stack_check_service(&s->r, item, &warnings);

@@ -13,6 +13,7 @@
 #include "manager/api/stack/judge.h"
 #include "manager/api/status/survival.h"
 #include "manager/status/problems/text.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 
 #define KEEPALIVE_MS 5000
@@ -263,10 +264,8 @@ static void start(struct watch *w, struct api *a, struct http_request *req, cons
 
 static void find_stopping_tasks(const struct view *v, const char *stack, struct sw_map *out)
 {
-    sw_list_each(l, view_list(v, VIEW_TASK))
+    view_each_task(t, v)
     {
-        const struct view_task *t = view_as_task(sw_list_entry(l, struct view_object, link));
-
         if (t->service == NULL && !status_ended(t->t) && stack_owns(stack, view_task_service(t)))
             sw_map_set(out, t->o->key, out);
     }

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "manager/api/status/sections.h"
-#include "manager/view/node_index.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "swarm/v1/dispatcher.pb-c.h"
 
@@ -80,10 +80,8 @@ int status_managers_may_fail(const struct api *a, int *total)
 {
     struct status_nodes s = { 0 };
 
-    sw_list_each(l, view_managers(a->view))
+    view_each_manager(n, a->view)
     {
-        const struct view_node *n = sw_list_entry(l, struct view_node, of_managers);
-
         if (n->n->manager != NULL)
             count_manager(&s, a, n);
     }

@@ -13,6 +13,7 @@
 #include "manager/service/scheduler/policy/move_plan.h"
 #include "manager/service/scheduler/spare_capacity.h"
 #include "manager/status/why/text.h"
+#include "manager/view/each.h"
 #include "manager/view/job/one_off.h"
 #include "manager/view/predicates.h"
 #include "manager/view/stack/compose.h"
@@ -111,9 +112,9 @@ static bool lacks_drbd(const struct check *c)
 
     if (c->s->may_have_drbd != 0)
         return c->s->may_have_drbd < 0;
-    sw_list_each(l, view_list(c->a->view, VIEW_NODE))
+    view_each(o, c->a->view, VIEW_NODE)
     {
-        const Swarm__V1__Node *node = sw_list_entry(l, struct view_object, link)->msg;
+        const Swarm__V1__Node *node = o->msg;
         const Swarm__V1__NodeSoftware *s =
             node->description != NULL ? node->description->software : NULL;
 
@@ -364,10 +365,8 @@ static void check_service(const struct check *c)
     bool is_spread = false, fails_over = true;
 
     check_mounts(c);
-    sw_list_each(l, &c->service->tasks)
+    service_each_task(t, c->service)
     {
-        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
-
         if (n_seen++ == TASKS_MAX) {
             if (!is_stateless || !is_spread)
                 add_cause(c, "unknown",

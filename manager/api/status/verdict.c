@@ -107,7 +107,7 @@ static void end_service(struct request *r, const struct view_service *s)
     struct sw_drain *d = &r->drain;
 
     /* A client that waits has a timeout of its own, and may have removed the cause of an outage. */
-    sw_verdict_finish(&r->verdict, r->since_ms == 0 ? sw_now_ns() / SW_NS_PER_MS : 0);
+    sw_verdict_finish(&r->verdict, r->since_ms == 0 ? sw_now_ms() : 0);
     d->replacement_has_failed = r->verdict.state > SW_VERDICT_PENDING;
     d->replacement_is_pending |= r->verdict.state == SW_VERDICT_PENDING;
     if (r->node == 0 || d->replacement_has_failed ||

@@ -10,6 +10,7 @@
 #include "manager/api/control/replicated/volume.h"
 #include "manager/api/volume/replicated_json.h"
 #include "manager/status/why/text.h"
+#include "manager/view/each.h"
 #include "manager/view/label/list.h"
 #include "manager/volume/replicated/conversion.h"
 #include "proto/pb.h"
@@ -25,9 +26,8 @@ static bool is_listed(const Swarm__V1__Resource *stored)
 
 static void add_orphans(const struct api *a, json_t *list)
 {
-    sw_list_each(l, view_list(a->view, VIEW_NODE))
+    view_each_node(n, a->view)
     {
-        const struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
         const Swarm__V1__ReplicaReports *reports = replicator_reports(a->o.replicator, n->o->key);
 
         for (size_t i = 0; reports != NULL && i < reports->n_copies; i++) {

@@ -7,6 +7,7 @@
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "manager/api/api_priv.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/view/problems.h"
 #include "manager/volume/record.h"
@@ -64,10 +65,8 @@ static int find_holder(const struct view *v, const char *name, const struct view
                             : sw_err_set(err, SW_E_UNAVAILABLE, "volume %s is not available: %s",
                                          name, replicated->unavailable);
     }
-    sw_list_each(l, view_list(v, VIEW_NODE))
+    view_each_node(n, v)
     {
-        const struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
-
         if (local_volume_on(n, name) != NULL)
             node_set_add(&holders, n);
         else if (!has_complete_list(n))

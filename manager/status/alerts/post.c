@@ -15,7 +15,7 @@
 
 static void set_error(struct alert_result *r, const char *error)
 {
-    r->time_ms = sw_now_ns() / SW_NS_PER_MS;
+    r->time_ms = sw_now_ms();
     (void)snprintf(r->error, sizeof(r->error), "%s", error);
     sw_text_repair(r->error);
 }

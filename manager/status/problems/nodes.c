@@ -10,6 +10,7 @@
 #include "manager/status/problems/object_state.h"
 #include "manager/status/problems/problems.h"
 #include "manager/status/problems/text.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/view/problems.h"
 #include "proto/pb.h"
@@ -170,9 +171,9 @@ static json_t *add_left(json_t *list, const struct view_node *n, const struct vi
 
 static bool has_wanted_task(const struct view_node *n)
 {
-    sw_list_each(l, &n->tasks)
+    node_each_task(task, n)
     {
-        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_node)->t;
+        const Swarm__V1__Task *t = task->t;
 
         if (task_is_live(t))
             return true;

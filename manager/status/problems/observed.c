@@ -8,6 +8,7 @@
 #include "common/base/macro.h"
 #include "common/base/map.h"
 #include "common/base/time.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "proto/pb.h"
 
@@ -310,9 +311,8 @@ void observed_round(struct observed *o, const struct view *v, const struct obser
     }
     forget_others(o);
     r.reference = find_reference(o, view_count(v, VIEW_NODE) == 1);
-    sw_list_each(l, view_list(v, VIEW_NODE))
+    view_each(object, v, VIEW_NODE)
     {
-        const struct view_object *object = sw_list_entry(l, struct view_object, link);
         struct track *t = sw_map_get(&o->tracks, object->key);
 
         for (enum kind kind = 0; kind < KINDS; kind++)

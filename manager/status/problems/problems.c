@@ -35,6 +35,7 @@
 #include "manager/status/problems/verdict/outages.h"
 #include "manager/status/problems/waits.h"
 #include "manager/view/cursor.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "manager/volume/moving_volume.h"
@@ -603,9 +604,8 @@ static void mark_ports(struct problems *p, const Swarm__V1__Node *before,
     if (strcmp(firewall_of(before), firewall_of(after)) == 0 &&
         (*firewall_of(after) == '\0' || !nodes_spec_differs(before, after)))
         return;
-    sw_list_each(l, view_list(p->view, VIEW_SERVICE))
+    view_each(o, p->view, VIEW_SERVICE)
     {
-        const struct view_object *o = sw_list_entry(l, struct view_object, link);
         const Swarm__V1__ServiceSpec *spec = ((const Swarm__V1__Service *)o->msg)->spec;
 
         if (spec != NULL && spec->endpoint != NULL && spec->endpoint->n_ports > 0)

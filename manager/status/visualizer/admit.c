@@ -7,6 +7,7 @@
 #include "common/base/base64.h"
 #include "common/base/ip.h"
 #include "common/crypto/secret.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 
 /* Extracts the host from "name", "name:80" or "[::1]:80". Return: false if it is malformed. */
@@ -44,9 +45,9 @@ static bool is_node(const char *name, const struct view *v)
 {
     size_t len = strlen(name);
 
-    sw_list_each(l, view_list(v, VIEW_NODE))
+    view_each(o, v, VIEW_NODE)
     {
-        const Swarm__V1__Node *n = sw_list_entry(l, struct view_object, link)->msg;
+        const Swarm__V1__Node *n = o->msg;
         const char *own = node_hostname(n);
 
         if (strcasecmp(own, name) == 0 ||

@@ -11,6 +11,7 @@
 #include "manager/status/problems/text.h"
 #include "manager/status/visualizer/past.h"
 #include "manager/status/visualizer/state.h"
+#include "manager/view/each.h"
 #include "manager/view/names.h"
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"
@@ -454,9 +455,8 @@ void changes_add(struct changes *c, const struct view *v, const struct view_chan
 
 void changes_leader(struct changes *c, const struct view *v, uint64_t raft_id, int64_t now_ms)
 {
-    sw_list_each(l, view_list(v, VIEW_NODE))
+    view_each_node(n, v)
     {
-        const struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
         struct news w = { .kind = "node",
                           .key = n->o->key,
                           .node = n->o->key,

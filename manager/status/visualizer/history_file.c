@@ -127,7 +127,7 @@ void history_file_changed(struct history_file *h)
 void history_file_beat(struct history_file *h)
 {
     if (h != NULL && h->alive_ms != NULL && feed_edition(h->feed) == h->saved)
-        *h->alive_ms = sw_now_ns() / SW_NS_PER_MS;
+        *h->alive_ms = sw_now_ms();
 }
 
 /* It writes even an unchanged history, so that the time of the stop is known after a reboot. */

@@ -9,6 +9,7 @@
 #include "manager/status/problems/object_state.h"
 #include "manager/status/problems/problems.h"
 #include "manager/status/problems/text.h"
+#include "manager/view/each.h"
 #include "manager/view/https/settings.h"
 #include "manager/view/node/reboot.h"
 #include "manager/view/predicates.h"
@@ -84,8 +85,7 @@ static void begin_round(struct verdicts *all, int64_t now_ms)
     uint64_t key;
 
     if (marks_all) {
-        sw_list_each(l, view_list(v, VIEW_SERVICE))
-            verdicts_mark(all, sw_list_entry(l, struct view_object, link)->key);
+        view_each(o, v, VIEW_SERVICE) verdicts_mark(all, o->key);
     }
     all->nodes_changed = all->proxy_changed = false;
     if (all->due_ms == 0)

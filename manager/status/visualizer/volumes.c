@@ -9,6 +9,7 @@
 #include "manager/backup/scheduled/policy/status.h"
 #include "manager/status/problems/object_state.h"
 #include "manager/status/problems/text.h"
+#include "manager/view/each.h"
 #include "manager/view/resource/resource.h"
 #include "manager/volume/folder.h"
 #include "manager/volume/policy.h"
@@ -120,9 +121,8 @@ void volumes_visit_replicated(const struct view *v, const struct view_change *c,
 
     if (volume == NULL)
         return;
-    sw_list_each(l, view_list(v, VIEW_SERVICE))
+    view_each_service(s, v)
     {
-        const struct view_service *s = view_as_service(sw_list_entry(l, struct view_object, link));
         const Swarm__V1__ContainerSpec *spec = s->s->spec->task->container;
 
         for (size_t i = 0; spec != NULL && i < spec->n_mounts; i++) {

@@ -10,6 +10,7 @@
 #include "manager/service/scheduler/spare_capacity.h"
 #include "manager/status/why/text.h"
 #include "manager/view/cursor.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "manager/volume/replicated/record.h"
@@ -125,10 +126,8 @@ static json_t *services_only_on(struct node_failure *r, const struct view_node *
 {
     json_t *list = json_array();
 
-    sw_list_each(l, &n->tasks)
+    node_each_task(t, n)
     {
-        const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
-
         if (t->service == NULL || (uintptr_t)sw_map_get(&r->services, t->t->service) != n->o->key)
             continue;
         (void)sw_map_del(&r->services, t->t->service); /* so that it is listed once */

@@ -12,6 +12,7 @@
 #include "manager/status/problems/diverged.h"
 #include "manager/status/problems/verdict/input.h"
 #include "manager/view/cron_job.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/view/stack/compose.h"
 #include "manager/view/status.h"
@@ -72,9 +73,8 @@ static void explain_restart_policy(const struct view *v, const struct view_servi
     if (!mode_is_replicated(spec) || s->s->stopped_ns != 0 || p == NULL ||
         (p->condition == SWARM__V1__RESTART_POLICY__CONDITION__ANY && p->max_attempts == 0))
         return;
-    sw_list_each(l, &s->tasks)
+    service_each_task(t, s)
     {
-        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
         const struct sw_verdict_task in = verdict_input_task(t);
 
         n_live += task_is_live(t->t);
@@ -121,9 +121,9 @@ static void advise_on_delay(const struct view *v, const struct view_service *s, 
     (void)v;
     if (!mode_is_replicated(spec) && spec->mode_case != SWARM__V1__SERVICE_SPEC__MODE_GLOBAL)
         return;
-    sw_list_each(l, &s->tasks)
+    service_each_task(task, s)
     {
-        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
+        const Swarm__V1__Task *t = task->t;
 
         if (t->desired != SWARM__V1__TASK_STATE__TASK_READY || status_ended(t) ||
             (int64_t)t->start_after_ns < now_ns + LONG_DELAY_NS)

@@ -21,6 +21,7 @@
 #include "manager/status/why/tasks.h"
 #include "manager/status/why/text.h"
 #include "manager/view/cursor.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/view/status.h"
 #include "manager/volume/policy.h"
@@ -236,10 +237,8 @@ static bool has_its_global_task(const struct view_service *s, const struct view_
 {
     if (n_tasks == 0 || !mode_is_global(s->s->spec))
         return false;
-    sw_list_each(l, &n->tasks)
+    node_each_task(t, n)
     {
-        const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
-
         if (t->service == s && status_wanted(t->t) &&
             (view_task_is_away(t) || status_state(t->t) <= SWARM__V1__TASK_STATE__TASK_PENDING))
             return false;

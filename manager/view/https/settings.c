@@ -28,7 +28,7 @@ bool https_is_proxy(const Swarm__V1__ServiceSpec *spec)
 
 const struct view_service *https_proxy_service(const struct view *v)
 {
-    const struct view_service *s = view_as_service(view_by_name(v, VIEW_SERVICE, SW_PROXY_SERVICE));
+    const struct view_service *s = view_service_by_name(v, SW_PROXY_SERVICE);
 
     return s != NULL && https_is_proxy(s->s->spec) ? s : NULL;
 }

@@ -2,16 +2,15 @@
 #include "manager/view/job/manual_run.h"
 
 #include "common/base/time.h"
+#include "manager/view/each.h"
 #include "manager/view/job/cron_history.h"
 #include "manager/view/status.h"
 
 /* A failed task stays wanted until the orchestrator has decided whether to restart it. */
 static bool has_active_task(const struct view_service *s)
 {
-    sw_list_each(l, &s->tasks)
+    service_each_task(t, s)
     {
-        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
-
         if (status_wanted(t->t) && !view_task_is_away(t) &&
             status_state(t->t) != SWARM__V1__TASK_STATE__TASK_COMPLETE)
             return true;
@@ -21,10 +20,9 @@ static bool has_active_task(const struct view_service *s)
 
 static bool has_completed_task(const struct view_service *s)
 {
-    sw_list_each(l, &s->tasks)
+    service_each_task(t, s)
     {
-        if (status_state(sw_list_entry(l, struct view_task, of_service)->t) ==
-            SWARM__V1__TASK_STATE__TASK_COMPLETE)
+        if (status_state(t->t) == SWARM__V1__TASK_STATE__TASK_COMPLETE)
             return true;
     }
     return false;

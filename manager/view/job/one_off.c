@@ -10,6 +10,7 @@
 #include "common/rules/service/backup.h"
 #include "common/rules/service/depends_on.h"
 #include "common/rules/service/project_labels.h"
+#include "manager/view/each.h"
 #include "manager/view/exclusive.h"
 #include "manager/view/job/cron_history.h"
 #include "manager/view/predicates.h"
@@ -152,10 +153,8 @@ static const Swarm__V1__Task *find_last_task(const struct view_service *s,
 {
     const Swarm__V1__Task *last = NULL;
 
-    sw_list_each(l, &s->tasks)
+    service_each_task(t, s)
     {
-        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
-
         if (t->node == NULL || t->t->desired >= SWARM__V1__TASK_STATE__TASK_REMOVE ||
             (r->slot != 0 && t->t->slot != r->slot) || (r->node != 0 && t->t->node != r->node))
             continue;
@@ -171,9 +170,9 @@ static const Swarm__V1__Task *find_slot_on_node(const struct view_service *s, ui
 {
     const Swarm__V1__Task *found = NULL;
 
-    sw_list_each(l, &s->tasks)
+    service_each_task(task, s)
     {
-        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
+        const Swarm__V1__Task *t = task->t;
 
         if (t->node == node && (found == NULL || t->slot < found->slot) &&
             find_last_task(s, &(struct one_off_request){ .slot = t->slot }) == t)
@@ -222,9 +221,8 @@ static int check_exclusive(const struct view *v, const struct view_service *s,
                           "job %s is exclusive, and the command would be a second writer: "
                           "wait for the run to end, or use \"service stop\" first",
                           s->s->spec->annotations->name);
-    sw_list_each(l, view_list(v, VIEW_TASK))
+    view_each_task(t, v)
     {
-        const struct view_task *t = view_as_task(sw_list_entry(l, struct view_object, link));
         const Swarm__V1__OneOff *other = one_off_of(t->t);
 
         if ((other != NULL ? other->service : t->t->service) != s->o->key || !task_is_live(t->t) ||

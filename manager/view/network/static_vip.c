@@ -2,6 +2,7 @@
 #include "manager/view/network/static_vip.h"
 
 #include "common/base/macro.h"
+#include "manager/view/each.h"
 #include "manager/view/network/subnets.h"
 #include "manager/view/status.h"
 
@@ -73,9 +74,8 @@ static int check_free(const struct view *v, const Swarm__V1__Network *n, struct 
     const uint32_t addr = network_addr4(n, ip);
 
     for (size_t i = 0; i < SW_ARRAY_LEN(kinds); i++) {
-        sw_list_each(l, view_list(v, kinds[i]))
+        view_each(o, v, kinds[i])
         {
-            const struct view_object *o = sw_list_entry(l, struct view_object, link);
             const struct view_service *s = view_as_service(o->kind == VIEW_SERVICE ? o : NULL);
 
             if ((s == NULL || s != self) && ((addr != 0 && holds(o, n->meta->key, addr)) ||

@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "manager/view/each.h"
+
 static bool has_record(const Swarm__V1__Node *n)
 {
     return n != NULL && n->reboot != NULL;
@@ -35,9 +37,9 @@ const Swarm__V1__NodeReboot *node_reboot_of(const struct view *v, uint64_t node)
 
 bool node_reboot_exists(const struct view *v)
 {
-    sw_list_each(l, view_list(v, VIEW_NODE))
+    view_each(o, v, VIEW_NODE)
     {
-        if (has_record(sw_list_entry(l, struct view_object, link)->msg))
+        if (has_record(o->msg))
             return true;
     }
     return false;

@@ -3,7 +3,7 @@
 
 #include "common/base/alloc.h"
 #include "manager/view/description.h"
-#include "manager/view/node_index.h"
+#include "manager/view/each.h"
 
 static uint32_t release_of(const Swarm__V1__NodeDescription *d)
 {
@@ -17,9 +17,8 @@ int release_check(const struct view *v, const char *what, struct sw_err *err)
 
     if (c != NULL && c->release >= SW_RELEASE)
         return 0;
-    sw_list_each(l, view_list(v, VIEW_NODE))
+    view_each_node(n, v)
     {
-        const struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
         const char *hostname = description_hostname(n->n->description);
 
         if (release_of(n->n->description) < SW_RELEASE)
@@ -43,10 +42,8 @@ int release_admit(const struct view *v, const Swarm__V1__NodeDescription *d, str
 
 int release_check_managers(const struct view *v, struct sw_id self, struct sw_err *err)
 {
-    sw_list_each(l, view_managers(v))
+    view_each_manager(n, v)
     {
-        const struct view_node *n = sw_list_entry(l, struct view_node, of_managers);
-
         if (n != view_node_by_id(v, self.b) && n->n->description != NULL &&
             release_of(n->n->description) < SW_RELEASE_PREVIOUS)
             return release_admit(v, n->n->description, err);

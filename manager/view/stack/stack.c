@@ -7,6 +7,7 @@
 #include "common/project/chunks.h"
 #include "common/rules/label.h"
 #include "common/rules/plugin_name.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/view/revision.h"
 #include "manager/view/slot_mount.h"
@@ -215,10 +216,8 @@ bool stack_has_chunks(const struct view *v, const Swarm__V1__Secret *secret)
 
 void stack_list_services(const struct view *v, const char *name, struct keys *out)
 {
-    sw_list_each(l, view_list(v, VIEW_SERVICE))
+    view_each(o, v, VIEW_SERVICE)
     {
-        const struct view_object *o = sw_list_entry(l, struct view_object, link);
-
         if (stack_owns(name, view_annotations(VIEW_SERVICE, o->msg)))
             keys_push(out, o->key);
     }

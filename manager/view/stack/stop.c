@@ -2,15 +2,16 @@
 #include "manager/view/stack/stop.h"
 
 #include "common/base/alloc.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/view/rollout.h"
 #include "manager/view/stack/state.h"
 
 static bool is_running(const struct view_service *s)
 {
-    sw_list_each(l, &s->tasks)
+    service_each_task(task, s)
     {
-        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
+        const Swarm__V1__Task *t = task->t;
 
         if (task_is_live(t) && status_state(t) >= SWARM__V1__TASK_STATE__TASK_STARTING)
             return true;

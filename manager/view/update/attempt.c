@@ -5,6 +5,7 @@
 #include "common/base/macro.h"
 #include "common/base/map.h"
 #include "common/base/time.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/view/spec_compare.h"
 #include "manager/view/spec_history.h"
@@ -81,9 +82,9 @@ bool update_attempt_is_stable(const struct view_service *s, uint64_t now_ns)
     const Swarm__V1__ServiceSpec *spec = s->s->spec;
     uint64_t running = 0;
 
-    sw_list_each(l, &s->tasks)
+    service_each_task(task, s)
     {
-        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
+        const Swarm__V1__Task *t = task->t;
 
         if (!status_wanted(t))
             continue;
@@ -121,10 +122,8 @@ static uint64_t other_specs_ended_ns(const struct view_service *s)
     uint64_t ended_ns = 0;
     bool current = true;
 
-    sw_list_each(l, &s->tasks)
+    service_each_task(t, s)
     {
-        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
-
         if (t->t->status == NULL || t->t->status->running_ns == 0)
             continue;
         if (t->t->spec_version != compared)
@@ -166,9 +165,8 @@ static bool stopped_task_shows_success(const struct view_service *s)
     uint64_t update_until_ns = 0;
     bool update_failed = false;
 
-    sw_list_each(l, &s->tasks)
+    service_each_task(t, s)
     {
-        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
         uint64_t until_ns;
 
         if (status_wanted(t->t))
@@ -219,10 +217,8 @@ static bool tasks_show_success(const struct view_service *s, uint64_t now_ns)
 
     if (update_attempt_has_failed(s->s) && has_failed_slot(s))
         return false;
-    sw_list_each(l, &s->tasks)
+    service_each_task(t, s)
     {
-        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
-
         if (!status_wanted(t->t))
             continue;
         if (t->t->spec_version != compared && !has_current_spec(t)) {
@@ -246,10 +242,8 @@ static bool tasks_show_success(const struct view_service *s, uint64_t now_ns)
  * monitoring period and has not failed. */
 static bool has_run_successfully(const struct view_service *s, uint64_t now_ns)
 {
-    sw_list_each(l, &s->tasks)
+    service_each_task(t, s)
     {
-        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
-
         if (status_state(t->t) != SWARM__V1__TASK_STATE__TASK_FAILED &&
             passed_monitoring(s->s, t->t, now_ns) && has_current_spec(t))
             return true;

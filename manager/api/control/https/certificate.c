@@ -18,7 +18,7 @@ struct op {
 static int make(struct control *c, void *arg, const struct view_object *cluster, struct txn *x,
                 struct sw_err *err)
 {
-    int64_t now_ms = sw_now_ns() / SW_NS_PER_MS;
+    int64_t now_ms = sw_now_ms();
     const struct op *op = arg;
 
     (void)cluster;

@@ -8,7 +8,7 @@
 #include "common/rules/plugin_name.h"
 #include "manager/service/scheduler/constraint.h"
 #include "manager/storage/replication/request.h"
-#include "manager/view/node_index.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/view/slot_mount.h"
 #include "manager/view/stack/stack.h"
@@ -112,10 +112,8 @@ static char *describe_removed_driver(const struct view *v, const char *name)
 
 static bool is_mounted_by_service(const struct view *v, const char *name)
 {
-    sw_list_each(l, view_list(v, VIEW_SERVICE))
+    view_each_service(s, v)
     {
-        const struct view_service *s = view_as_service(sw_list_entry(l, struct view_object, link));
-
         if (mode_is_job(s->s->spec) || !replicated_mounts_any(s->s->spec->task))
             continue;
         for (size_t i = 0; i < s->s->spec->task->container->n_mounts; i++) {
@@ -124,9 +122,9 @@ static bool is_mounted_by_service(const struct view *v, const char *name)
             if (m->replicated && strcmp(m->source, name) == 0)
                 return true;
         }
-        sw_list_each(k, &s->tasks)
+        service_each_task(t, s)
         {
-            if (replicated_task_mount(sw_list_entry(k, struct view_task, of_service), name) != NULL)
+            if (replicated_task_mount(t, name) != NULL)
                 return true;
         }
     }

@@ -5,6 +5,7 @@
 
 #include "common/rules/plugin_name.h"
 #include "manager/api/control/submit.h"
+#include "manager/view/each.h"
 #include "manager/view/predicates.h"
 #include "manager/view/slot_mount.h"
 #include "manager/view/spec_history.h"
@@ -117,9 +118,9 @@ static bool changes_other_slots(const struct conversion *c, const Swarm__V1__Ser
 
 static bool has_live_task(const struct view_service *s)
 {
-    sw_list_each(l, &s->tasks)
+    service_each_task(t, s)
     {
-        if (!status_ended(sw_list_entry(l, struct view_task, of_service)->t))
+        if (!status_ended(t->t))
             return true;
     }
     return false;
@@ -206,15 +207,13 @@ static void convert_service(const struct conversion *c, const struct view_servic
 
 static int convert_services(const struct conversion *c, struct txn *x, struct sw_err *err)
 {
-    sw_list_each(l, view_list(c->view, VIEW_SERVICE))
+    view_each_service(service, c->view)
     {
-        if (check_service(c, view_as_service(sw_list_entry(l, struct view_object, link)), err) < 0)
+        if (check_service(c, service, err) < 0)
             return err->code;
     }
-    sw_list_each(l, view_list(c->view, VIEW_SERVICE))
+    view_each_service(s, c->view)
     {
-        const struct view_service *s = view_as_service(sw_list_entry(l, struct view_object, link));
-
         if (check_service(c, s, err) > 0)
             convert_service(c, s, x);
         else if (can_convert(c, s->s->previous_spec) || can_convert(c, working_spec(s->s)))

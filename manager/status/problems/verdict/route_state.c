@@ -10,6 +10,7 @@
 #include "manager/https/policy/labels.h"
 #include "manager/https/policy/proxy_service.h"
 #include "manager/status/problems/text.h"
+#include "manager/view/each.h"
 #include "manager/view/https/settings.h"
 #include "manager/view/predicates.h"
 
@@ -29,9 +30,8 @@ static struct service count_tasks(const struct view *v, const struct view_servic
 {
     struct service c = { .view = v, .proxy_problem = proxy_problem, .s = s };
 
-    sw_list_each(l, &s->tasks)
+    service_each_task(t, s)
     {
-        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
         const Swarm__V1__EndpointSpec *e = NULL;
 
         c.wanted += task_is_live(t->t);
