@@ -20,6 +20,7 @@
 #include "manager/view/spec_history.h"
 #include "manager/view/stack/compose.h"
 #include "manager/view/stack/stack.h"
+#include "manager/view/stack/stop.h"
 #include "manager/view/update/attempt.h"
 #include "manager/volume/rename.h"
 #include "proto/pb.h"
@@ -169,18 +170,6 @@ static bool match_earlier_tasks(const struct view *v, const struct view_service 
     return false;
 }
 
-static bool has_live_task(const struct view_service *s)
-{
-    service_each_task(task, s)
-    {
-        const Swarm__V1__Task *t = task->t;
-
-        if (task_is_live(t) && status_state(t) >= SWARM__V1__TASK_STATE__TASK_STARTING)
-            return true;
-    }
-    return false;
-}
-
 static bool takes_global_task(const void *spec, const Swarm__V1__Node *node)
 {
     const Swarm__V1__Placement *p = ((const Swarm__V1__ServiceSpec *)spec)->task->placement;
@@ -214,7 +203,7 @@ static void complete_update(const struct view *v, const struct view_service *s,
     take_counters(v, was->task, next->task);
     p->replaces_tasks = p->restarts || !spec_same_tasks(was, next);
     if (spec_same_tasks(was, next) && !mode_is_job(next) && !p->skips &&
-        (p->restarts || (p->runs && !has_live_task(s)) ||
+        (p->restarts || (p->runs && !stack_service_runs(s)) ||
          (p->mode == CONTROL_PUT_DEPLOY && !p->is_step && control_service_has_ended(s, next))))
         next->task->force_update++;
 }
@@ -227,7 +216,7 @@ static bool is_settled(const struct view_service *vs, const Swarm__V1__ServiceSp
     if (!pb_equal(s->spec, next))
         return false;
     if (p->is_step && mode_is_job(next) && !p->skips && s->skipped_version != s->spec_version &&
-        has_live_task(vs))
+        stack_service_runs(vs))
         return true;                   /* a new run would end this one */
     if (p->mode == CONTROL_PUT_DEPLOY) /* a repeated update changes nothing more */
         return s->repeated_version == s->spec_version && s->skipped_version != s->spec_version &&

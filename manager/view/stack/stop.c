@@ -7,7 +7,7 @@
 #include "manager/view/rollout.h"
 #include "manager/view/stack/state.h"
 
-static bool is_running(const struct view_service *s)
+bool stack_service_runs(const struct view_service *s)
 {
     service_each_task(task, s)
     {
@@ -35,7 +35,7 @@ int stack_check_jobs(const struct view *v, const char *name, struct sw_err *err)
     for (size_t i = all.n; i-- > 0;) {
         const struct view_service *s = view_service(v, all.v[i]);
 
-        if (!can_stop(s->s) && is_running(s))
+        if (!can_stop(s->s) && stack_service_runs(s))
             return sw_err_set(err, SW_E_CONFLICT, "%s is running: wait for it to end, or remove it",
                               s->s->spec->annotations->name);
     }
