@@ -89,7 +89,7 @@ int volume_load(struct volumes *all, const char *name, struct sw_err *err)
     v->recorded = record != NULL;
     v->record = v->recorded ? record : pb_new(&swarm__v1__volume_record__descriptor);
     /* The directory of a volume that never had a record contains only "_data", so its modification time is
- * the volume's creation time. */
+     * the volume's creation time. */
     if (!v->recorded)
         v->record->created_ns = (int64_t)st.st_mtim.tv_sec * SW_NS_PER_S + st.st_mtim.tv_nsec;
     v->path = sw_asprintf("%s/" VOLUME_DATA, dir);

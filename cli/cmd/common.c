@@ -304,9 +304,11 @@ static char *current_directory(void)
 
 char *cmd_cwd(void)
 {
-    char cwd[PATH_MAX];
+    char *cwd = getcwd(NULL, 0); /* it may be longer than PATH_MAX */
+    char *copy = cli_strdup(cwd != NULL ? cwd : "/");
 
-    return cli_strdup(getcwd(cwd, sizeof(cwd)) != NULL ? cwd : "/");
+    free(cwd);
+    return copy;
 }
 
 char *cmd_absolute(const char *path)

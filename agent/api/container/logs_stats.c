@@ -195,14 +195,15 @@ static json_t *cpu_json(const struct reading_of_cpu *r)
 
 static json_t *memory_json(const struct container_stats *c)
 {
+    const uint64_t node_bytes = sw_node_memory_bytes();
+
     /* What is cache and can go at once has another name in each version of control groups. */
     return json_pack("{s:I,s:I,s:I,s:{s:I,s:I,s:I,s:I}}", "usage", (json_int_t)c->memory_bytes,
                      "max_usage", (json_int_t)c->memory_peak_bytes, "limit",
-                     (json_int_t)SW_MIN(c->memory_limit_bytes, sw_node_memory_bytes()), "stats",
-                     "cache", (json_int_t)c->memory_cache_bytes, "rss",
-                     (json_int_t)c->memory_rss_bytes, "inactive_file",
-                     (json_int_t)c->memory_inactive_file_bytes, "total_inactive_file",
-                     (json_int_t)c->memory_inactive_file_bytes);
+                     (json_int_t)SW_MIN(c->memory_limit_bytes, node_bytes), "stats", "cache",
+                     (json_int_t)c->memory_cache_bytes, "rss", (json_int_t)c->memory_rss_bytes,
+                     "inactive_file", (json_int_t)c->memory_inactive_file_bytes,
+                     "total_inactive_file", (json_int_t)c->memory_inactive_file_bytes);
 }
 
 static json_t *disk_json(const struct container_stats *c)

@@ -36,7 +36,6 @@ int image_push(struct cli *cli, const char *name, FILE *out, bool quiet, struct 
 int image_bad_name(const char *name, struct sw_err *err);
 int image_run_push(struct cli *cli, const struct args *args, struct sw_err *err);
 
-/* Rows used both below "image" and at the top: image ls / images, image rm / rmi ... */
 extern const struct option image_search_options[];
 
 /* login.c - "login" and "logout": store and remove registry credentials. */

@@ -80,7 +80,7 @@ static int select_context(const char *destination, const char *url, char **out, 
         if (!js_is(meta, "Endpoints.docker.Host", url))
             continue;
         /* With a local engine, Docker keeps its context. Otherwise a developer's next "docker compose up" would
-* run on the manager. */
+         * run on the manager. */
         if (config_set_context(name, config_has_own_context() || has_local_engine(), err) < 0)
             return err->code;
         *out = sw_steal(name);

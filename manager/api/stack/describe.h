@@ -9,8 +9,6 @@
 #define STACK_TEXT_MAX  2048 /* bytes */
 #define STACK_NOT_FOUND "stack %s has no revisions"
 
-/* These routes and that of watch.h. */
-
 /** stack_present_state() - stack_state() of @r, for which stack_of() is not NULL, or STACK_IS_PAUSED. */
 enum stack_state stack_present_state(const struct api *a, const Swarm__V1__Resource *r);
 /** stack_describe_state() - {"State", "Revision", "Failure", "CompletedSteps"} of @r. Returned. */

@@ -56,8 +56,8 @@ void orchestrator_free(struct orchestrator *o);
 /** orchestrator_note() - an applied change, from a view observer. Cheap. */
 void orchestrator_note(struct orchestrator *o, const struct view_change *c);
 
-/** orchestrator_reset() - leadership was gained or a snapshot restored: take everything from @v at
- * the next step. */
+/** orchestrator_reset() - leadership was gained or a snapshot restored: take everything from the
+ * view at the next step. */
 void orchestrator_reset(struct orchestrator *o);
 
 /** orchestrator_retry() - @failed, taken from a collection of ours, did not apply: whatever it

@@ -28,5 +28,7 @@ json_t *why_texts(char *const *texts, size_t n)
 
 json_t *why_hostname(const struct view_node *n)
 {
-    return why_text(view_node_name(n));
+    const Swarm__V1__NodeDescription *d = n->n->description;
+
+    return why_text(d != NULL && d->hostname[0] != '\0' ? d->hostname : n->o->id);
 }
