@@ -279,26 +279,54 @@ static bool can_join(const void *arg, uint64_t node)
     return is_allowed(p->q, node) && (p->key == 0 || !fit_of(p->q, node).is_displaced);
 }
 
-/* Constraints may keep a service from the folder of another one, but not from its own under a former name. */
-static const Swarm__V1__VolumeCopy *home_before_rename(const struct placement *p,
-                                                       const struct volume_need *n)
+/* True if @home (may be NULL) has data, and only users that may be former names of this service. */
+static bool is_home_before_rename(const struct placement *p, const Swarm__V1__VolumeCopy *home)
 {
-    const Swarm__V1__VolumeCopy *home;
-
-    if (!folder_is_name(n->name))
-        return NULL;
-    home = volume_home_for(n->record, p->spec, p->slot.number);
     for (size_t i = 0; home != NULL && i < home->n_users; i++) {
         const struct view_service *s =
             view_as_service(view_by_name(p->view, VIEW_SERVICE, home->users[i]->service));
 
         if (!rename_may_continue(p->q->task->service->s, home->users[i]->service))
-            return NULL;
+            return false;
         /* If the rename is undone, the former name exists again, but only waits for this service to be removed. */
         if (s != NULL && rename_position(s->s, p->q->task->service->o->key) == s->s->n_renamed_from)
-            return NULL;
+            return false;
     }
-    return home != NULL && home->has_data ? home : NULL;
+    return home != NULL && home->n_users > 0 && home->has_data;
+}
+
+/* True if @home (may be NULL) is used by this service, by another of its stack, or by a possible former name. */
+static bool is_home_of_stack(const struct placement *p, const Swarm__V1__VolumeCopy *home)
+{
+    for (size_t i = 0; home != NULL && i < home->n_users; i++) {
+        const char *user = home->users[i]->service;
+
+        if (strcmp(user, p->slot.service) == 0 ||
+            rename_is_of_stack(p->q->task->service->s, user) ||
+            (view_by_name(p->view, VIEW_SERVICE, user) == NULL &&
+             rename_may_continue(p->q->task->service->s, user)))
+            return true;
+    }
+    return false;
+}
+
+/* Constraints may keep a service from the folder of another one, but not from its own under a former name, even if
+ * they allow that of another stack. Return: the home to use instead of @n->home, or that. */
+static const Swarm__V1__VolumeCopy *home_before_rename(const struct placement *p,
+                                                       const struct volume_need *n)
+{
+    const Swarm__V1__VolumeCopy *best = NULL;
+
+    if (!folder_is_name(n->name) || is_home_of_stack(p, n->home) ||
+        is_home_before_rename(p, n->home))
+        return n->home;
+    for (size_t i = 0; n->record != NULL && i < n->record->n_copies; i++) {
+        const Swarm__V1__VolumeCopy *copy = n->record->copies[i];
+
+        if (is_home_before_rename(p, copy) && (best == NULL || copy->slot == p->key))
+            best = copy;
+    }
+    return best != NULL ? best : n->home;
 }
 
 /* Return: a copy that holds the volume, or NULL. */
@@ -323,8 +351,7 @@ static const Swarm__V1__VolumeCopy *find_home(const struct placement *p, struct 
         return NULL;
     }
     n->home = volume_home_among(n->record, p->spec, p->slot.number, &allowed);
-    if (n->home == NULL)
-        n->home = home_before_rename(p, n);
+    n->home = home_before_rename(p, n);
     if (n->home == NULL)
         return find_data(p, n);
     n->is_tied = n->home->has_data || may_have_unlisted_data(p, n);

@@ -32,12 +32,16 @@ bool rename_runs_same_program(const Swarm__V1__ServiceSpec *a, const Swarm__V1__
     return sw_program_is_same(SW_PROGRAM_OF(a->task->container), SW_PROGRAM_OF(b->task->container));
 }
 
-bool rename_may_continue(const Swarm__V1__Service *s, const char *former)
+bool rename_is_of_stack(const Swarm__V1__Service *s, const char *name)
 {
     const char *stack = stack_name_of(s->spec->annotations);
 
-    return s->n_renamed_from > 0 || (stack != NULL && strncmp(former, stack, strlen(stack)) == 0 &&
-                                     former[strlen(stack)] == '_');
+    return stack != NULL && strncmp(name, stack, strlen(stack)) == 0 && name[strlen(stack)] == '_';
+}
+
+bool rename_may_continue(const Swarm__V1__Service *s, const char *former)
+{
+    return s->n_renamed_from > 0 || rename_is_of_stack(s, former);
 }
 
 bool rename_may_follow(const struct view *v, const char *former)

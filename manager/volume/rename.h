@@ -45,6 +45,8 @@ size_t rename_position(const Swarm__V1__Service *s, uint64_t key);
 /** rename_holds() - true if the tasks of @s must wait, with the reason and the way out appended to @why. */
 bool rename_holds(const struct view *v, const Swarm__V1__Service *s, struct sw_buf *why);
 
+/** rename_is_of_stack() - true if @name is one that the stack of @s gives to its services. */
+bool rename_is_of_stack(const Swarm__V1__Service *s, const char *name);
 /** rename_may_continue() - true if @s may be another name for the service @former: it has taken one for renamed, or
  * @former is a name of its stack. A deploy removes the old service first, so then renamed_from is empty. */
 bool rename_may_continue(const Swarm__V1__Service *s, const char *former);

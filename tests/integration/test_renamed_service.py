@@ -22,11 +22,14 @@ def lab(top):
         yield lab
 
 
-def deploy(lab, stack, service, source, *constraints):
-    file = {"services": {service: {
-        "image": "busybox:1", "command": ["sh", "-c", "echo row >>/data/log; exec sleep 100000"],
-        "stop_grace_period": "0s", "volumes": [f"{source}:/data"],
-        "deploy": {"update_config": {"monitor": "1ms"}, "placement": {"constraints": constraints}}}}}
+def writer(source, *constraints):
+    return {"image": "busybox:1", "command": ["sh", "-c", "echo row >>/data/log; exec sleep 100000"],
+            "stop_grace_period": "0s", "volumes": [f"{source}:/data"],
+            "deploy": {"update_config": {"monitor": "1ms"}, "placement": {"constraints": constraints}}}
+
+
+def deploy(lab, stack, service, source, *constraints, **others):
+    file = {"services": {service: writer(source, *constraints), **others}}
     if not isinstance(source, pathlib.Path):
         file["volumes"] = {source: {}}
     swarm(lab, "stack", "deploy", "--detach", "--prune", "--resolve-image=never", "-c", "-", stack,
@@ -62,6 +65,27 @@ def test_folder_on_an_excluded_node_is_awaited(lab, top):
     write_on_node2(lab, "shop", folder)
     deploy(lab, "shop", "postgres", folder, "node.hostname==node1")
     assert_waits(lab, "shop_postgres", "to run elsewhere, copy the folder")
+
+
+def test_folder_is_awaited_although_another_service_has_that_path_on_an_allowed_node(lab, top):
+    folder = new_folder(top, "forum")
+    write_on_node2(lab, "forum", folder)
+    deploy(lab, "neighbor", "db", folder, "node.hostname==node1")
+    wait_content(lab, "neighbor_db", "/data/log", "row\n")
+    deploy(lab, "forum", "postgres", folder, "node.hostname==node1")
+    assert_waits(lab, "forum_postgres", f"swarm volume use --from node2 NODE/{folder}")
+    swarm(lab, "volume", "use", "--from", "node2", f"node1/{folder}")
+    wait_content(lab, "forum_postgres", "/data/log", "row\nrow\n")
+
+
+def test_folder_that_is_shared_within_the_stack_is_preferred_to_that_of_a_removed_service(lab, top):
+    folder = new_folder(top, "mail")
+    write_on_node2(lab, "mail", folder)
+    backup = {**writer(folder, "node.hostname==node1"), "command": "sleep 100000"}
+    deploy(lab, "mail", "queue", folder, "node.hostname==node1", db=writer(folder, "node.hostname==node2"), backup=backup)
+    wait_content(lab, "mail_queue", "/data/log", "row\n")
+    deploy(lab, "mail", "spool", folder, "node.hostname==node1", backup=backup)
+    wait_content(lab, "mail_spool", "/data/log", "row\nrow\n")
 
 
 def test_service_of_another_stack_gets_its_own_folder(lab, top):
