@@ -262,6 +262,7 @@ static int put_exact(struct pack *p, const FTSENT *f, const struct tar_entry *pl
                            .st = f->fts_statp,
                            .link = first != NULL ? first : plain->link,
                            .hard_link = first != NULL,
+                           .compact = true,
                            .xattrs = &p->xattrs };
     int r = 0;
 

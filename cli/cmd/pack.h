@@ -23,11 +23,12 @@ void pack_filter(struct pack *p, enum pack_skip (*skips)(void *arg, const char *
  * is reported on standard error and skipped. */
 void pack_strict(struct pack *p, struct sw_err *why);
 /** pack_exact() - like pack_strict(), for data. Hard links, holes, extended attributes and fractions of seconds
- * are kept. If anything changes while it is read, the archive gets no end, and @why has -EAGAIN. */
+ * are kept, the latter in a form that only an import reads. If anything changes while it is read, the archive gets no end, and @why has -EAGAIN. */
 void pack_exact(struct pack *p, struct sw_err *why);
-/** pack_measure() - check that every file can be read, without reading it. @bytes: the sum of their sizes.
+/** pack_measure() - check that every file can be read, without reading it.
+ * @bytes: the sum of their sizes. @entries: their number, with directories and links.
  * Return: 0; as @why of pack_exact(). */
-int pack_measure(const struct pack *p, uint64_t *bytes, struct sw_err *err);
+int pack_measure(const struct pack *p, uint64_t *bytes, uint64_t *entries, struct sw_err *err);
 /** pack_read() - produce the next bytes of the archive; usable as client_stream.on_upload. */
 ssize_t pack_read(void *pack, char *out, size_t room);
 uint64_t pack_size(const struct pack *p);         /* bytes produced so far */

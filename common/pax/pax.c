@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/types.h>
 
@@ -17,6 +18,9 @@
 #else
 #include <sys/sysmacros.h>
 #endif
+
+#define COMPACT_MARK   ':' /* no user name contains it (passwd(5)) */
+#define COMPACT_DIGITS 10  /* octal */
 
 struct ustar {
     char name[100], mode[8], uid[8], gid[8], size[12], mtime[12], checksum[8];
@@ -180,8 +184,17 @@ static char type_of(const struct pax_entry *e)
     }
 }
 
-static void put_attributes(struct ustar *h, struct sw_buf *records, const struct stat *st)
+long pax_compact_nanoseconds(const char *user)
 {
+    return user != NULL && user[0] == COMPACT_MARK && strspn(user + 1, "01234567") == COMPACT_DIGITS
+               ? strtol(user + 1, NULL, 8) % 1000000000
+               : 0;
+}
+
+static void put_attributes(struct ustar *h, struct sw_buf *records, const struct pax_entry *e)
+{
+    const struct stat *st = e->st;
+
     (void)put_octal(h->mode, sizeof(h->mode), st->st_mode & 07777);
     (void)put_octal(h->major, sizeof(h->major), (uint64_t)major(st->st_rdev));
     (void)put_octal(h->minor, sizeof(h->minor), (uint64_t)minor(st->st_rdev));
@@ -190,8 +203,12 @@ static void put_attributes(struct ustar *h, struct sw_buf *records, const struct
     if (!put_octal(h->gid, sizeof(h->gid), st->st_gid))
         add_number(records, "gid", st->st_gid);
     if (!put_octal(h->mtime, sizeof(h->mtime), (uint64_t)st->st_mtim.tv_sec) ||
-        st->st_mtim.tv_nsec != 0)
+        (st->st_mtim.tv_nsec != 0 && !e->compact)) {
         add_mtime(records, &st->st_mtim);
+    } else if (st->st_mtim.tv_nsec != 0) {
+        h->user[0] = COMPACT_MARK;
+        (void)put_octal(h->user + 1, COMPACT_DIGITS + 1, (uint64_t)st->st_mtim.tv_nsec);
+    }
 }
 
 /* Format 1.0: the data begins with the list of extents, and the header has a substitute name, so that
@@ -247,7 +264,7 @@ int pax_add_header(struct sw_buf *out, const struct pax_entry *e)
     }
     if (e->link != NULL && !put_text(h.link, sizeof(h.link), e->link))
         add_text(&records, "linkpath", e->link);
-    put_attributes(&h, &records, e->st);
+    put_attributes(&h, &records, e);
     sw_buf_add(&records, sw_buf_str(e->xattrs), e->xattrs->len);
     if (sw_buf_failed(e->xattrs) || sw_buf_failed(&records) || sw_buf_failed(&map))
         return -ENOMEM;

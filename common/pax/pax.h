@@ -25,6 +25,9 @@ struct pax_entry { /* all borrowed */
     const char *link; /* the target of a symbolic or hard link; otherwise NULL */
     bool hard_link;
     bool sparse; /* a regular file of which only @extents follow the header */
+    /* Only swarm-unpack reads the archive, so the nanoseconds of the mtime take the place of the user name. Their
+     * record would need two more blocks, which is a fifth of the archive if the files have 4 KiB. */
+    bool compact;
     const struct pax_extent *extents;
     size_t n_extents;
     const struct sw_buf *xattrs; /* records from pax_add_xattr() */
@@ -37,6 +40,10 @@ void pax_add_xattr(struct sw_buf *records, const char *name, const void *value, 
 /** pax_decode_xattr_name() - undo the escapes in the name of an attribute that was read from an
  * archive, in place. */
 void pax_decode_xattr_name(char *name);
+
+/** pax_compact_nanoseconds() - those of a compact entry with the user name @user, which may be NULL.
+ * Return: 0 if that is an ordinary name. */
+long pax_compact_nanoseconds(const char *user);
 
 /** pax_add_header() - append all blocks that precede the data of @e to @out. Return: 0; -E2BIG if
  * the extended header exceeds PAX_RECORDS_MAX; -ENOMEM. */

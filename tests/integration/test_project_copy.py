@@ -108,6 +108,7 @@ def test_copy_and_refresh_of_each_kind_of_volume_with_secrets_project_files_and_
     def check(text, log):
         for name, path in places:
             assert seen(lab, f"staging_{name}", path).read_text() == text
+            assert len({seen(lab, f"{stack}_{name}", path).stat().st_mtime_ns for stack in ("shop", "staging")}) == 1
         assert seen(lab, "staging_db", "/site/page").read_text() == "three"
         assert seen(lab, "staging_db", "/db/log").read_text() == "migrated\n" * log
         password = seen(lab, "shop_db", "/run/secrets/password").read_text()

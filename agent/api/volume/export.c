@@ -154,13 +154,16 @@ static void on_copied(void *arg, const struct sw_err *failed)
 static int start_copy(struct export_job *x, struct sw_err *err)
 {
     const struct copy_events events = { .data = on_data, .done = on_copied, .arg = x };
-    const struct copy_options o = { .loop = x->a->loop,
-                                    .unpackers = image_unpackers(x->a->images),
-                                    .dir = -1,
-                                    .root = -1,
-                                    .volume = x->path,
-                                    .name = x->copies,
-                                    .flags = x->no_links ? UNPACK_NO_LINKS : 0 };
+    const struct copy_options o = {
+        .loop = x->a->loop,
+        .unpackers = image_unpackers(x->a->images),
+        .dir = -1,
+        .root = -1,
+        .volume = x->path,
+        .name = x->copies,
+        .flags = (x->no_links ? UNPACK_NO_LINKS : 0u) |
+                 (http_query_bool(x->req, "compact", false) ? UNPACK_COMPACT : 0u)
+    };
 
     return copy_start(&x->copy, &o, &events, err);
 }

@@ -35,8 +35,9 @@ int job_copy_out(const struct job_copy *c);
 /** job_copy_in() - like job_layer(), but ".wh." names are ordinary files, not whiteouts. */
 int job_copy_in(const struct job_limits *limits, const struct job_copy *c);
 
-/** job_volume_out() - write the working directory to JOB_OUT, without the end-of-archive marker. */
-int job_volume_out(void);
+/** job_volume_out() - write the working directory to JOB_OUT, without the end-of-archive marker.
+ * @compact: see struct pax_entry. */
+int job_volume_out(bool compact);
 /** job_volume_in() - extract a tar into the working directory with all attributes, or fail.
  * @only: the path to extract, with its parents and its contents; "" for all. */
 int job_volume_in(const struct job_limits *limits, const char *only);

@@ -86,7 +86,7 @@ static int do_job(const struct unpack_order *o, int parent)
     case UNPACK_COPY_IN:
         return job_copy_in(&limits, &copy);
     case UNPACK_VOLUME_OUT:
-        return job_volume_out();
+        return job_volume_out((o->flags & UNPACK_COMPACT) != 0);
     case UNPACK_VOLUME_IN:
         return job_volume_in(&limits, o->name);
     case UNPACK_VOLUME_LIST:

@@ -40,6 +40,7 @@ enum unpack_flags {
     UNPACK_WITHOUT = 256,
     UNPACK_RECURSIVE = 512, /* VOLUME_LIST: also the entries of subdirectories */
     UNPACK_NO_LINKS = 1024, /* VOLUME_OUT: fail unless @dir is a canonical path */
+    UNPACK_COMPACT = 2048,  /* VOLUME_OUT: the archive is for VOLUME_IN; see struct pax_entry */
 };
 
 #define UNPACK_LIST_MAX_BYTES (1 << 19)

@@ -169,8 +169,10 @@ static int set_mtime(const char *path, int fd, struct timespec mtime)
  * @fd: as for set_mtime(). */
 static int set_attributes(struct reader *x, int fd)
 {
+    const long compact_ns = pax_compact_nanoseconds(archive_entry_uname(x->entry));
     const struct timespec mtime = { archive_entry_mtime(x->entry),
-                                    archive_entry_mtime_nsec(x->entry) };
+                                    compact_ns != 0 ? compact_ns
+                                                    : archive_entry_mtime_nsec(x->entry) };
     const uint64_t uid = (uint64_t)archive_entry_uid(x->entry);
     const uint64_t gid = (uint64_t)archive_entry_gid(x->entry);
     const mode_t type = archive_entry_filetype(x->entry);

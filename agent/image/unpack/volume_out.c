@@ -43,6 +43,7 @@ struct writer {
     struct sw_buf extents; /* struct pax_extent, of the current file */
     struct sw_map linked;  /* by inode: struct linked_file, owned */
     struct frame_totals totals;
+    bool compact;
 };
 
 static int fail_file(const struct writer *w, const char *what)
@@ -109,6 +110,7 @@ static int write_header(struct writer *w, struct pax_entry *e)
     if (errno != 0 && !has_vanished())
         return fail_file(w, "read the extended attributes");
     e->path = w->path;
+    e->compact = w->compact;
     e->xattrs = &w->xattrs;
     r = pax_add_header(&w->out, e);
     if (r < 0)
@@ -256,9 +258,9 @@ static void writer_fini(struct writer *w)
     sw_buf_fini(&w->extents);
 }
 
-int job_volume_out(void)
+int job_volume_out(bool compact)
 {
-    SW_CLEANUP(writer_fini) struct writer w = { .path = "." };
+    SW_CLEANUP(writer_fini) struct writer w = { .path = ".", .compact = compact };
 
     sw_map_init(&w.linked);
     if (write_any(&w) != 0 || flush(&w, 1) != 0)

@@ -153,7 +153,8 @@ static void advance(void *arg)
                                                             : BACKUP_LINE(.result = json_null()));
         http_stream_end(release(s));
     } else if (s->is_reading && !s->export.has_begun) {
-        begin(&s->export, sw_asprintf("%.*s/export", (int)(strrchr(path, '/') - path), path), 0);
+        begin(&s->export,
+              sw_asprintf("%.*s/export?compact=1", (int)(strrchr(path, '/') - path), path), 0);
     } else if ((s->is_reading || s->stage.is_complete) && s->export.req != NULL) {
         http_exchange_drained(s->export.req);
     } else if (s->is_reading) {

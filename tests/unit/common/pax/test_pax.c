@@ -15,6 +15,7 @@
 #include "common/pax/xattr.h"
 
 #define SIZE_FIELD 124 /* its offset in a header */
+#define USER_FIELD 265
 
 static const struct sw_buf no_xattrs = SW_BUF_INIT;
 
@@ -53,6 +54,27 @@ static void large_and_negative_numbers_become_records(void **state)
     assert_string_equal(records(&out),
                         "19 size=8589934592\n15 uid=2097152\n22 mtime=-1.250000000\n");
     assert_int_equal(out.len, 3 * PAX_BLOCK);
+}
+
+static void compact_entry_has_its_nanoseconds_in_one_block(void **state)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf out = SW_BUF_INIT;
+    struct stat st = { .st_mode = S_IFREG | 0644, .st_mtim = { 8, 999999999 } };
+    const struct pax_entry e = { .path = "./f", .st = &st, .compact = true, .xattrs = &no_xattrs };
+
+    (void)state;
+    assert_int_equal(pax_add_header(&out, &e), 0);
+    assert_int_equal(out.len, PAX_BLOCK);
+    assert_string_equal((const char *)out.data + USER_FIELD, ":7346544777");
+    assert_int_equal(pax_compact_nanoseconds(":7346544777"), 999999999);
+    assert_int_equal(pax_compact_nanoseconds(":1"), 0);
+    assert_int_equal(pax_compact_nanoseconds("u0000000001"), 0);
+    assert_int_equal(pax_compact_nanoseconds(NULL), 0);
+    sw_buf_clear(&out);
+    st.st_mtim = (struct timespec){ -2, 750000000 };
+    assert_int_equal(pax_add_header(&out, &e), 0);
+    assert_string_equal(records(&out), "22 mtime=-1.250000000\n");
+    assert_string_equal((const char *)out.data + 2 * PAX_BLOCK + USER_FIELD, "");
 }
 
 static void large_sparse_file_has_its_size_in_base_256(void **state)
@@ -113,6 +135,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(record_length_includes_its_own_digits),
         cmocka_unit_test(large_and_negative_numbers_become_records),
+        cmocka_unit_test(compact_entry_has_its_nanoseconds_in_one_block),
         cmocka_unit_test(large_sparse_file_has_its_size_in_base_256),
         cmocka_unit_test(header_that_could_not_be_imported_is_refused),
         cmocka_unit_test(acl_entries_are_sorted_for_the_kernel),
