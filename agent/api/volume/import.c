@@ -26,6 +26,7 @@
 #include "proto/pb.h"
 
 #define INPUT_HIGH_BYTES ((size_t)512 << 10) /* reading from the client pauses above this */
+#define WRITEBACK_BYTES  (64u << 20)         /* received between two early syncs */
 #define SYNC_DEADLINE_MS (30u * 60u * 1000u)
 
 struct import_job {
@@ -39,8 +40,10 @@ struct import_job {
     struct volume_stage_events events; /* all NULL for an import */
     struct volume_staging *staging;
     int dir; /* opened before the first write, so that syncfs(2) reports all write errors */
-    struct copy *copy;    /* while extracting */
-    struct sw_work *sync; /* while syncing the files */
+    struct copy *copy;         /* while extracting */
+    struct sw_work *sync;      /* while syncing the files */
+    struct sw_work *writeback; /* while an early sync runs */
+    size_t dirty_bytes;        /* received since the last one began */
 };
 
 static void import_free(struct import_job *x)
@@ -48,6 +51,7 @@ static void import_free(struct import_job *x)
     if (x->copy != NULL)
         copy_cancel(x->copy);
     sw_work_abandon(x->sync);
+    sw_work_abandon(x->writeback);
     volume_staging_free(x->staging);
     sw_close_ptr(&x->dir);
     sw_free(x);
@@ -315,6 +319,30 @@ static int start_sync(struct import_job *x, struct sw_err *err)
     return err->code;
 }
 
+static void on_written_back(void *arg, void *, const struct sw_err *)
+{
+    ((struct import_job *)arg)->writeback = NULL;
+}
+
+/* Lets the disk work during the transfer; the kernel would wait for 30 s or a tenth of the memory. syncfs(2)
+ * reports an error once to each open file, so this opens its own and leaves the report to the final sync. */
+static void start_writeback(struct import_job *x)
+{
+    struct extracted *e = sw_malloc(sizeof(*e));
+    const struct sw_work_ops job = { .work = sync_files,
+                                     .done = on_written_back,
+                                     .free = extracted_free,
+                                     .data = e,
+                                     .arg = x,
+                                     .what = "write the files to the disk" };
+    struct sw_err ignored;
+
+    *e = (struct extracted){ .dir = openat(x->dir, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC) };
+    x->dirty_bytes = 0;
+    if (sw_work_start(&x->writeback, x->a->loop, &job, &ignored) < 0)
+        extracted_free(e);
+}
+
 /* ---- extraction ------------------------------------------------------------------------------ */
 
 static void on_extracted(void *arg, const struct sw_err *failed)
@@ -338,6 +366,9 @@ static void on_body(struct http_request *req, const void *data, size_t len, void
     struct import_job *x = arg;
     struct sw_err err;
 
+    x->dirty_bytes += len;
+    if (x->dirty_bytes >= WRITEBACK_BYTES && x->writeback == NULL)
+        start_writeback(x);
     if (len == 0)
         copy_write_end(x->copy);
     else if (x->events.check != NULL && x->events.check(req, x->events.arg, &err) < 0)

@@ -34,7 +34,7 @@ static const struct sw_calls calls_to_make_files[] = {
     { .names =
           "openat mkdirat mknodat symlinkat linkat unlinkat fchown fchownat lchown fchmod "
           "fchmodat utimensat setxattr fsetxattr lsetxattr ftruncate getdents64 readlinkat dup "
-          "fstatfs sync_file_range" },
+          "fstatfs" },
     { 0 },
 };
 static const struct sw_calls calls_to_read_files[] = {

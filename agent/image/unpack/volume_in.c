@@ -31,7 +31,6 @@
 #define NO_ROOM "the disk is too full for the volume"
 
 #define ROOM_CHECK_BYTES (64u << 10) /* written between two checks */
-#define WRITEBACK_BYTES  (8u << 20)  /* of one file, after which they are sent to the disk */
 
 /* What is set last: creating a file changes its directory's time, and would inherit its ACL. */
 struct directory {
@@ -223,7 +222,7 @@ static int write_data(struct reader *x, int fd)
 {
     const void *block;
     la_int64_t offset, end = 0;
-    size_t n, dirty_bytes = 0;
+    size_t n;
     int r;
 
     while ((r = archive_read_data_block(x->tar, &block, &n, &offset)) == ARCHIVE_OK) {
@@ -241,12 +240,6 @@ static int write_data(struct reader *x, int fd)
             return fail_file(x->path, "write");
         end = offset + (la_int64_t)n;
         x->totals.bytes += n;
-        dirty_bytes += n;
-        /* The disk then works during the transfer. The final syncfs(2) of swarmd reports any error. */
-        if (dirty_bytes >= WRITEBACK_BYTES) {
-            (void)sync_file_range(fd, 0, end, SYNC_FILE_RANGE_WRITE);
-            dirty_bytes = 0;
-        }
     }
     if (r != ARCHIVE_EOF)
         return fail_archive(x);
