@@ -53,7 +53,6 @@ static const char *const state_texts[] = {
 struct candidate {
     const json_t *entry; /* of the list; borrowed */
     bool is_first;
-    bool is_optional; /* the command works without it */
     bool timed_out;
     enum state state;
     struct client *probe;
@@ -110,8 +109,7 @@ static void probe(struct client *c, struct candidate *k, bool reuse, bool slow)
 {
     const struct client_options opt = { js_str(k->entry, "Host"), c->product, c->version, c->tls };
     const struct ssh_policy policy = { .connect_timeout_s = slow ? 0 : CONNECT_S,
-                                       .known_host_only = !k->is_first,
-                                       .unattended = k->is_optional };
+                                       .known_host_only = !k->is_first };
     int64_t start_ns = sw_mono_ns();
     int r;
 
@@ -147,23 +145,24 @@ int failover_check(struct client *c, size_t index, struct sw_err *err)
     return sw_err_set(err, SW_E_UNAVAILABLE, "%s", sw_buf_str(&text));
 }
 
-struct client *failover_client_of(struct client *c, const char *id)
+struct client *failover_try_node(const struct client *c, const char *host, const char *id)
 {
-    for (size_t i = 0; c->failover != NULL && i < json_array_size(managers_of(c)); i++) {
-        SW_CLEANUP(candidate_fini)
-        struct candidate k = { .entry = json_array_get(managers_of(c), i),
-                               .is_first = i == 0,
-                               .is_optional = true };
+    const struct client_options opt = { host, c->product, c->version, c->tls };
+    const struct ssh_policy policy = { .connect_timeout_s = CONNECT_S, .unattended = true };
+    SW_CLEANUP(client_free_ptr) struct client *node = NULL;
+    json_auto_t *info = NULL;
+    struct sw_err ignored;
 
-        if (!js_is(k.entry, "ID", id))
-            continue;
-        probe(c, &k, false, false);
-        if (k.state != STATE_READY || !js_is(k.info, "Swarm.NodeID", id))
-            return NULL;
-        k.probe->silence_ms = 0; /* that limit was for the check */
-        return sw_steal(k.probe);
-    }
-    return NULL;
+    if (client_create(&node, &opt, &policy, NULL, &ignored) < 0)
+        return NULL;
+    node->timeout_ms = c->timeout_ms;
+    node->silence_ms = ANSWER_MS;
+    if (client_get_unversioned(node, "/info", &info, &ignored) < 0 ||
+        !js_is(info, "Swarm.NodeID", id) || !js_is(info, "Swarm.LocalNodeState", "active") ||
+        *js_str(info, "Swarm.Error") != '\0')
+        return NULL;
+    node->silence_ms = 0; /* that limit was for the check */
+    return sw_steal(node);
 }
 
 /* ---- selection ------------------------------------------------------------------------------- */

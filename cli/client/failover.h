@@ -26,11 +26,10 @@ int failover_client_new(struct client **out, const struct client_options *opt,
  * Return: 0 if it is a manager of the cluster; SW_E_UNAVAILABLE with the reason. */
 int failover_check(struct client *c, size_t index, struct sw_err *err);
 
-/** failover_client_of() - connect to the node @id, if the list of @c has it as a manager.
- * Never prompts or prints.
- * Return: a client without failover, release with client_free(); NULL if it is not listed or not ready, or
- * if the login needs the user. */
-struct client *failover_client_of(struct client *c, const char *id);
+/** failover_try_node() - connect to the daemon at @host with the settings of @c. Never prompts or prints.
+ * Return: a client without failover, release with client_free(); NULL unless that is the working node @id
+ * and the login succeeds without the user. */
+struct client *failover_try_node(const struct client *c, const char *host, const char *id);
 
 /** failover_note_answer() - record that the manager in use has sent data to a clone of @c. */
 void failover_note_answer(struct client *c);

@@ -12,7 +12,7 @@
 struct ssh_policy {
     unsigned connect_timeout_s; /* until the server's greeting; prompts do not count */
     bool known_host_only;       /* refuse an unknown host key, without asking */
-    bool unattended;            /* for an optional login: no prompt and no message */
+    bool unattended; /* for an optional login: no prompt, no message and no forwarded agent */
 };
 
 /**

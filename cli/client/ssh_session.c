@@ -77,8 +77,10 @@ static _Noreturn void exec_ssh(const struct ssh_target *t, const char *option, c
         strv_add(&argv, option);
     if (t->policy.connect_timeout_s != 0)
         strv_take(&argv, cli_printf("-oConnectTimeout=%u", t->policy.connect_timeout_s));
-    if (t->policy.unattended)
+    if (t->policy.unattended) {
         prevent_prompts(&argv);
+        strv_add(&argv, "-a"); /* the user has not asked for this login, so it gets no agent */
+    }
     if (t->policy.known_host_only || t->policy.unattended)
         strv_add(&argv, "-oStrictHostKeyChecking=yes");
     for (size_t i = 0; i < t->options.n; i++)

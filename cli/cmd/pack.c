@@ -187,7 +187,7 @@ static uint64_t digest_of(const FTSENT *f)
 }
 
 struct survey {
-    uint64_t digest, bytes;
+    uint64_t digest, bytes, entries;
     char newest[PATH_MAX]; /* the entry with the latest ctime */
     double newest_s;
 };
@@ -201,6 +201,7 @@ static int survey_entry(const FTSENT *f, struct survey *s, struct sw_err *err)
         return fail_exact(f->fts_path, f->fts_errno, err);
     changed_s = (double)OS_CTIME(st).tv_sec + (double)OS_CTIME(st).tv_nsec / 1e9;
     s->digest += digest_of(f);
+    s->entries++;
     s->bytes += S_ISREG(st->st_mode) ? (uint64_t)st->st_size : 0;
     if (changed_s >= s->newest_s) {
         s->newest_s = changed_s;
@@ -230,13 +231,14 @@ static int survey(const struct pack *p, bool checks_access, struct survey *s, st
     return r;
 }
 
-int pack_measure(const struct pack *p, uint64_t *bytes, struct sw_err *err)
+int pack_measure(const struct pack *p, uint64_t *bytes, uint64_t *entries, struct sw_err *err)
 {
     struct survey s = { 0 };
 
     if (survey(p, true, &s, err) < 0)
         return err->code;
     *bytes = s.bytes;
+    *entries = s.entries;
     return 0;
 }
 

@@ -19,7 +19,7 @@ import pytest
 
 from helpers import volume_archives
 from helpers.cli import BIN, SWARM, swarm
-from helpers.lab import ApiError, make_lab, wait_for
+from helpers.lab import ApiError, Lab, wait_for
 from helpers.project_folder import commit, write
 from helpers.small_disk import SMALL_DISK
 from helpers.sshd import Servers
@@ -30,10 +30,16 @@ LARGE = 16 << 20  # more than the buffers of a socket
 
 
 @pytest.fixture(scope="module")
-def lab():
-    lab = make_lab("projimp", 3, managers=1)
-    yield lab
-    lab.down()
+def lab(tmp_path_factory):
+    lab = Lab("projimp")
+    lab.policy = tmp_path_factory.mktemp("policy") / "policy.conf"
+    lab.env["SWARMD_POLICY"] = str(lab.policy)
+    try:
+        lab.up(3, managers=1)
+        lab.images("busybox")
+        yield lab
+    finally:
+        lab.down()
 
 
 @pytest.fixture(autouse=True)
@@ -187,23 +193,68 @@ def test_folder_keeps_holes_acls_and_extended_attributes(lab, tmp_path):
     assert volume_archives.snapshot(seen(lab, "exact_db", "/data")) == volume_archives.snapshot(tmp_path / "data")
 
 
+@contextlib.contextmanager
+def over_ssh(lab, project):
+    """Yields a function that runs a command of a client that logs in to node 1. Node 2 has an SSH server too."""
+    with contextlib.ExitStack() as stack:
+        servers = Servers(stack, f"SetEnv PATH={BIN}:/usr/bin:/bin\n")
+        for node in 1, 2:
+            servers.start(holder(lab, node), lab.sock(node))
+            sockets = pathlib.Path(f"/proc/{holder(lab, node)}/net/tcp")
+            wait_for("sshd", lambda: " 00000000:0016 " in sockets.read_text())
+        ssh = shlex.join([shutil.which("ssh"), "-F", "none", "-o", "ControlMaster=auto", *servers.client_options])
+        write(project, {"bin/ssh": f'#!/bin/sh\nexec {ssh} "$@"\n'})
+        (project / "bin/ssh").chmod(0o755)
+        yield lambda *words: subprocess.run(
+            ["nsenter", f"--net=/run/netns/swl-{lab.name}-client", SWARM, "-H",
+             f"ssh://root@{lab.ip(1)}/run/swarm/swarm.sock", *words],
+            cwd=project, env={"PATH": f"{project}/bin:/usr/bin:/bin", "HOME": str(project / "bin")},
+            stdin=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True, check=True, timeout=120)
+
+
+def holder(lab, node):
+    return int(pathlib.Path(f"/run/swarm-lab/{lab.name}/{node}/holder").read_text())
+
+
+def received_bytes(lab, node):
+    return sum(int(line.split()[1]) for line in pathlib.Path(f"/proc/{holder(lab, node)}/net/dev").open()
+               if ":" in line)
+
+
+@pytest.mark.parametrize("labeled, is_direct", [
+    pytest.param(2, True, id="the worker"),
+    pytest.param(1, False, id="another node"),
+    pytest.param(3, False, id="a host without sshd", marks=pytest.mark.slow),
+    pytest.param(None, False, id="no label", marks=pytest.mark.slow)])
+def test_large_import_goes_straight_to_a_worker_if_its_label_leads_there(lab, tmp_path, labeled, is_direct):
+    write(tmp_path, {**compose(db=service("./data:/data", on="==node2")), "data/rows": os.urandom(3 * LARGE)})
+    swarm(lab, "node", "update", "--label-add", f"swarm.ssh={f'root@{lab.ip(labeled)}' if labeled else ''}", "node2")
+    before = received_bytes(lab, 1)
+    with over_ssh(lab, tmp_path) as client:
+        assert "ssh" not in client("deploy", "--import=./data", "large").stderr
+    assert (received_bytes(lab, 1) - before < LARGE) == is_direct
+    assert describe(seen(lab, "large_db", "/data")) == describe(tmp_path / "data")
+
+
+def test_large_import_is_refused_before_it_is_sent_if_the_workers_policy_refuses_transfers(lab, tmp_path):
+    write(tmp_path, {**compose(db=service("./data:/data", on="==node2")), "data/rows": bytes(3 * LARGE)})
+    swarm(lab, "node", "update", "--label-add", f"swarm.ssh=root@{lab.ip(2)}", "node2")
+    lab.policy.write_text("exec = true\n")
+    try:
+        with over_ssh(lab, tmp_path) as client, pytest.raises(subprocess.CalledProcessError) as refusal:
+            client("deploy", "--import=./data", "guarded")
+    finally:
+        lab.policy.unlink()
+    assert 'has no "volume-transfer = true"' in refusal.value.stderr
+    assert "guarded" not in str(lab.api("GET", "/volumes", node=2))
+
+
 @pytest.mark.slow
 def test_import_over_ssh_reaches_the_node_of_the_login_and_another_one(lab, tmp_path):
     write(tmp_path, {**compose(near=service("./a:/a", on="==node1"), far=service("./b:/b", on="==node2")),
                      "a/large": os.urandom(LARGE), "b/large": os.urandom(LARGE)})
-    holder = int(pathlib.Path(f"/run/swarm-lab/{lab.name}/1/holder").read_text())
-    with contextlib.ExitStack() as stack:
-        servers = Servers(stack, f"SetEnv PATH={BIN}:/usr/bin:/bin\n")
-        servers.start(holder, lab.sock(1))
-        wait_for("sshd", lambda: " 00000000:0016 " in pathlib.Path(f"/proc/{holder}/net/tcp").read_text())
-        ssh = shlex.join([shutil.which("ssh"), "-F", "none", "-o", "ControlMaster=auto", *servers.client_options])
-        write(tmp_path, {"bin/ssh": f'#!/bin/sh\nexec {ssh} "$@"\n'})
-        (tmp_path / "bin/ssh").chmod(0o755)
-        subprocess.run(["nsenter", f"--net=/run/netns/swl-{lab.name}-client", SWARM, "-H",
-                        f"ssh://root@{lab.ip(1)}/run/swarm/swarm.sock", "deploy", "--import=./a", "--import=./b",
-                        "ssh"],
-                       cwd=tmp_path, env={"PATH": f"{tmp_path}/bin:/usr/bin:/bin", "HOME": str(tmp_path / "bin")},
-                       stdin=subprocess.DEVNULL, check=True, timeout=120)
+    with over_ssh(lab, tmp_path) as client:
+        client("deploy", "--import=./a", "--import=./b", "ssh")
     assert describe(seen(lab, "ssh_near", "/a")) == describe(tmp_path / "a")
     assert describe(seen(lab, "ssh_far", "/b")) == describe(tmp_path / "b")
     with pytest.raises(ApiError, match="409.*for node other has reached node1"):

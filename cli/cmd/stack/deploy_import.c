@@ -3,6 +3,7 @@
  *
  *   {"Name": of the volume, "Shown": for messages, "Path": of the project, absent for a declared volume,
  *    "Source": a path or "-", "IsTree": the source is not an archive, "Skip": [below the source], "Bytes",
+ *    "ArchiveBytes": an estimate, with the headers,
  *    "Filled": NODE/NAME once it has the files, "Superseded": they have replaced an unused import,
  *    "State": of read_state() after that} */
 #include "cli/cmd/stack/deploy_import.h"
@@ -20,12 +21,15 @@
 #include "cli/cmd/resource/volume_cluster.h"
 #include "cli/cmd/resource/volume_copy.h"
 #include "cli/cmd/stack/project_inputs.h"
+#include "cli/cmd/system/manager_list.h"
 #include "cli/project/archive.h"
+#include "cli/provision/destination.h"
 #include "cli/render/escape.h"
 #include "cli/render/gojson.h"
 #include "cli/render/human.h"
 #include "cli/render/progress.h"
 #include "common/base/time.h"
+#include "common/pax/pax.h"
 #include "common/rules/service/project_files.h"
 
 #define REDRAW_MS 200
@@ -331,17 +335,18 @@ static int check_journals(const char *path, struct sw_err *err)
 static int check_source(json_t *im, struct sw_err *err)
 {
     SW_CLEANUP(source_fini) struct source s = { .im = im, .fd = -1 };
-    uint64_t bytes = 0;
+    uint64_t bytes = 0, entries = 0;
     struct stat st;
 
     /* Opening a FIFO would wait for its writer, and closing it would end that. */
     if (stat(js_str(im, "Source"), &st) == 0 && S_ISFIFO(st.st_mode) && !js_bool(im, "IsTree"))
         return 0;
     if (source_open(&s, err) < 0 ||
-        (s.pack != NULL &&
-         (pack_measure(s.pack, &bytes, err) < 0 || check_journals(js_str(im, "Source"), err) < 0)))
+        (s.pack != NULL && (pack_measure(s.pack, &bytes, &entries, err) < 0 ||
+                            check_journals(js_str(im, "Source"), err) < 0)))
         return err->code;
     js_set_int(im, "Bytes", S_ISREG(s.opened.st_mode) ? s.opened.st_size : (int64_t)bytes);
+    js_set_int(im, "ArchiveBytes", js_int(im, "Bytes") + (int64_t)entries * PAX_BLOCK);
     return 0;
 }
 
@@ -458,6 +463,29 @@ static void add_labels(const struct deploy *d, const char *name, struct sw_buf *
     url_query(url, "labels", sw_buf_str(&text));
 }
 
+/* Only addresses that the user has given are tried: a node's own may be private, and a worker chooses it.
+ * @self_id: the ID of the manager in use. Return: as failover_try_node(). */
+static struct client *try_node(struct deploy *d, const char *self_id, const char *id)
+{
+    const json_t *listed = manager_list_find(d->cli->managers, id);
+    SW_CLEANUP(sw_free_ptr) char *context = destination_of_url(d->cli->host);
+    SW_CLEANUP(sw_free_ptr) char *user = NULL;
+    SW_CLEANUP(sw_free_ptr) char *host = NULL;
+    json_auto_t *node = NULL;
+    json_auto_t *self = NULL;
+    struct sw_err ignored;
+
+    if (listed != NULL)
+        return failover_try_node(d->client, js_str(listed, "Host"), id);
+    if (context == NULL || cmd_get(d->cli, "/nodes/", id, &node, &ignored) < 0 ||
+        *destination_label(node) == '\0' ||
+        cmd_get(d->cli, "/nodes/", self_id, &self, &ignored) < 0)
+        return NULL;
+    user = destination_own_user(context, self);
+    host = manager_list_ssh_url(d->cli->host, user, node);
+    return host != NULL ? failover_try_node(d->client, host, id) : NULL;
+}
+
 /* Return: as deploy_import_run(). */
 static int fill(struct deploy *d, json_t *im, const json_t *place, struct sw_err *err)
 {
@@ -481,8 +509,15 @@ static int fill(struct deploy *d, json_t *im, const json_t *place, struct sw_err
     const bool is_elsewhere = !js_is(info, "Swarm.NodeID", js_str(place, "NodeID"));
     const bool is_pipe = s.pack == NULL && !S_ISREG(s.opened.st_mode);
 
-    if (is_elsewhere && (is_pipe || js_int(im, "Bytes") >= SECOND_LOGIN_BYTES))
-        direct = failover_client_of(d->client, js_str(place, "NodeID"));
+    if (is_elsewhere && (is_pipe || js_int(im, "ArchiveBytes") >= SECOND_LOGIN_BYTES)) {
+        SW_CLEANUP(sw_free_ptr) char *unused = NULL;
+
+        /* If the node's policy refuses the leader, the import could be neither checked nor undone. */
+        if (read_importer(d, js_str(place, "NodeID"), js_str(im, "Name"), &unused, err) < 0 &&
+            err->code != SW_E_NOT_FOUND)
+            return err->code;
+        direct = try_node(d, js_str(info, "Swarm.NodeID"), js_str(place, "NodeID"));
+    }
     /* After the login, which takes time: on the direct route, the leader does not check again. */
     if ((js_bool(place, "Unwritten") && volume_copy_delete(d->cli, ref, false, err) < 0 &&
          err->code != SW_E_NOT_FOUND) ||

@@ -71,7 +71,7 @@ bool manager_list_is_current(const json_t *list, const json_t *info)
 
 /* ---- addresses ------------------------------------------------------------------------------- */
 
-static char *ssh_url(const char *like, const char *user, const json_t *node)
+char *manager_list_ssh_url(const char *like, const char *user, const json_t *node)
 {
     SW_CLEANUP(sw_free_ptr) char *context = destination_of_url(like);
     SW_CLEANUP(sw_free_ptr) char *destination = NULL;
@@ -122,7 +122,7 @@ static void add_others(json_t *list, const struct manager_facts *facts)
         if (strcmp(id, js_str(facts->info, "Swarm.NodeID")) == 0)
             host = cli_strdup(facts->host);
         else
-            host = text_prefix(like, SSH) ? ssh_url(like, js_str(list, "User"), node)
+            host = text_prefix(like, SSH) ? manager_list_ssh_url(like, js_str(list, "User"), node)
                                           : tcp_url(like, node);
         if (host != NULL)
             add_entry(list, id, js_str(node, "Description.Hostname"), host);

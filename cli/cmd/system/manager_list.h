@@ -29,6 +29,10 @@ json_t *manager_list_find(const json_t *list, const char *id);
  * answer of its first host to GET /info. */
 bool manager_list_is_current(const json_t *list, const json_t *info);
 
+/** manager_list_ssh_url() - the address of the daemon on @node, with the socket of the ssh:// address @like.
+ * @user: as for destination_of_node(). Return: release with sw_free(); NULL if @node has no valid one. */
+char *manager_list_ssh_url(const char *like, const char *user, const json_t *node);
+
 struct manager_facts {   /* all borrowed */
     const char *host;    /* the URL in use */
     const json_t *info;  /* its answer to GET /info */
