@@ -2,16 +2,17 @@
 """Bringing data into a volume with `swarm deploy --import` over ssh://, beside `tar -c | ssh NODE tar -x`;
 and reading it back with `swarm volume export`, beside `ssh NODE tar -c`. Both archives are discarded.
 
-A client and three managers share the processors and the disk, and the source is read into the page cache before
+A client, two managers and a worker share the processors and the disk, and the source is read into the page cache before
 each command. Our time is that of the whole command with --detach, which ends when the files are synced and the services
-are stored. The peer sends the same files straight to a node, with the same cipher. Its time is taken before and after a
+are stored. The peer sends the same files straight to the worker, with the same cipher. Its time is taken before and after a
 final `sync -f`; only the second gives the same guarantee.
 
-Each round runs these routes, and then the peer. The client always logs in to a manager that is not the leader.
-- direct: the third node gets the import, and the client's context knows all managers, so it logs in there too
-- relayed: the same without a context, so the files pass the client's manager and the leader, as they do for a worker
-- copy: `swarm deploy --data-from` copies the volume of the third node to the client's manager, through the leader
-- export: the client reads the volume of the third node; measured only once
+Each round runs these routes, and then the peers. The client's host is always the manager that is not the leader.
+- direct: the worker gets the import and has the label swarm.ssh, as after `node add`, so the client logs in there too
+- relayed: the same without the label, so the files pass the client's manager and the leader. A user who cannot reach
+  the worker would need that manager as a jump host for tar, which is the second peer.
+- copy: `swarm deploy --data-from` copies the worker's volume to the client's manager, through the leader
+- export: the client reads the worker's volume; measured only once
 
 Processor time and memory are sampled from all processes in the lab's network namespaces, including ssh and sshd. The
 memory is the peak of the anonymous memory of our own programs: all of it on the client, and its growth on the nodes.
@@ -20,7 +21,7 @@ The processor time of each program is printed on standard error.
 Environment variables, with their defaults:
 - DATA_LARGE_MIB (5120): the size of the data set with large files; three times as much disk space is needed; 0 skips it
 - DATA_SMALL_FILES (200000): the number of files, of up to 8 KiB each, in the other data set; 0 skips it
-- DATA_ROUNDS (3): the median is reported; a round is left out if it would take a data set beyond 6 minutes"""
+- DATA_ROUNDS (3): the median is reported; a round is left out if it would take a data set beyond 10 minutes"""
 import collections
 import concurrent.futures
 import contextlib
@@ -49,10 +50,11 @@ LARGE_MIB = int(os.environ.get("DATA_LARGE_MIB", "5120"))
 SMALL_FILES = int(os.environ.get("DATA_SMALL_FILES", "200000"))
 ROUNDS = int(os.environ.get("DATA_ROUNDS", "3"))
 NODES = (1, 2, 3)
+WORKER = 3
 SOURCE, STACK = "shop", "test"
-PEER, SYNCED_PEER = "tar over ssh", "tar over ssh, then sync"
+PEER, SYNCED_PEER, JUMP_PEER = "tar over ssh", "tar over ssh, then sync", "tar over ssh with a jump host"
 COMMAND_SECONDS = 1800
-DATA_SET_SECONDS = 360
+DATA_SET_SECONDS = 600
 SAMPLE_SECONDS = 0.1
 
 
@@ -141,8 +143,10 @@ class Client:
             "image": "busybox:1", "command": "sleep 100000", "stop_grace_period": "0s", "volumes": ["./data:/data"],
             "deploy": {"placement": {"constraints": [f"node.hostname==node{node}"]}}}}})})
 
-    def deploy(self, program: str, name: str, node: int, options: str, source: pathlib.Path) -> Cost:
+    def deploy(self, program: str, name: str, node: int, options: str, source: pathlib.Path, label: str = "") -> Cost:
+        """label: the worker's SSH destination."""
         self.write_project(node)
+        swarm(self.lab, "node", "update", "--label-add", f"swarm.ssh={label}", f"node{WORKER}")
         cost = self.measure(f"{program} deploy --detach {options} {name}", source)
         self.lab.wait_running(f"{name}_db", 1)
         return cost
@@ -156,10 +160,12 @@ class Client:
         wait_for("the files to be deleted", lambda: not list(state.glob("*/volumes/.gone-*")), 600)
         os.sync()
 
-    def tar(self, node: int) -> tuple[Cost, float]:
+    def tar(self, node: int, jump_host: int | None = None) -> tuple[Cost, float]:
         """Sends ./data to the node. Returns the cost without the sync, and the seconds of that."""
+        # With -J, the second ssh would lack the options of bin/ssh.
+        ssh = f"ssh -o 'ProxyCommand=ssh -W %h:%p {self.lab.ip(jump_host)}'" if jump_host else "ssh"
         with tempfile.TemporaryDirectory(dir=self.home) as copy:
-            cost = self.measure(f"tar -C data -cf - . | ssh {self.lab.ip(node)} tar -C {copy} -xf -", self.data)
+            cost = self.measure(f"tar -C data -cf - . | {ssh} {self.lab.ip(node)} tar -C {copy} -xf -", self.data)
             sync_seconds = self.run(f"sync -f {copy}")
             for_each_file(pathlib.Path(copy), "rm")
         os.sync()
@@ -186,38 +192,39 @@ def report(metric: str, ours: list[Cost], theirs: list[tuple[Cost, float]]) -> N
 def compare(client: Client, data_set: str) -> None:
     """Runs all measurements with the files in ./data. Each follows the removal of as many files, because a virtual
     machine can be much slower to fill memory that it has not used recently."""
-    leader = client.lab.leader()
-    login, other = (node for node in NODES if node != leader)
-    volume = pathlib.Path(f"/var/lib/swarm-lab/{client.lab.name}/{other}/volumes/{SOURCE}.data")
+    login, = set(NODES) - {client.lab.leader(), WORKER}
+    volume = pathlib.Path(f"/var/lib/swarm-lab/{client.lab.name}/{WORKER}/volumes/{SOURCE}.data")
     began = time.monotonic()
-    relayed = f"swarm -H {client.host(login)}"
-    client.run(f"swarm context create {data_set} --failover --docker host={client.host(login)}")
-    client.deploy(relayed, SOURCE, other, "--import ./data", client.data)
-    export = f"{relayed} volume export --pause=false {SOURCE}.data >/dev/null"
-    tar = f"ssh {client.lab.ip(other)} tar -C {volume} -cf - . >/dev/null"
+    program = f"swarm -H {client.host(login)}"
+    label = f"root@{client.lab.ip(WORKER)}"
+    client.deploy(program, SOURCE, WORKER, "--import ./data", client.data, label)
+    export = f"{program} volume export --pause=false {SOURCE}.data >/dev/null"
+    tar = f"ssh {client.lab.ip(WORKER)} tar -C {volume} -cf - . >/dev/null"
     report(f"export_{data_set}", [client.measure(export, volume)], [(client.measure(tar, volume), 0.0)])
-    routes = {
-        f"import_{data_set}_direct": (f"swarm --context {data_set}", STACK, other, "--import ./data", client.data),
-        f"import_{data_set}_relayed": (relayed, STACK, other, "--import ./data", client.data),
-        f"copy_{data_set}": (relayed, STACK, login, f"--no-upload ./data --data-from {SOURCE}", volume)}
-    ours, theirs = collections.defaultdict(list), []
+    routes = {f"import_{data_set}_direct": (WORKER, "--import ./data", client.data, label),
+              f"import_{data_set}_relayed": (WORKER, "--import ./data", client.data, ""),
+              f"copy_{data_set}": (login, f"--no-upload ./data --data-from {SOURCE}", volume, "")}
+    ours, theirs, with_jump = collections.defaultdict(list), [], []
     for _ in range(ROUNDS):
         round_began = time.monotonic()
         for metric, route in routes.items():
-            ours[metric].append(client.deploy(*route))
+            ours[metric].append(client.deploy(program, STACK, *route))
             client.remove_stack(STACK)
-        theirs.append(client.tar(other))
+        theirs.append(client.tar(WORKER))
+        with_jump.append(client.tar(WORKER, login)[0].seconds)
         if time.monotonic() - round_began > began + DATA_SET_SECONDS - time.monotonic():
             break
     client.remove_stack(SOURCE)
     emit("data", f"{data_set}_rounds", len(theirs), "count")
     for metric, costs in ours.items():
         report(metric, costs, theirs)
+    emit("data", f"import_{data_set}_jump", statistics.median(cost.seconds for cost in ours[f"import_{data_set}_relayed"]),
+         "s", JUMP_PEER, statistics.median(with_jump))
 
 
 def bench_data() -> None:
     with contextlib.ExitStack() as stack:
-        lab = make_lab("benchdata", len(NODES), managers=len(NODES))
+        lab = make_lab("benchdata", len(NODES), managers=WORKER - 1)
         stack.callback(lab.down)
         client = Client(stack, lab)
         data = client.data
