@@ -47,7 +47,6 @@ static int setup(void **state)
     assert_non_null(mkdtemp(f.dir));
     f.fd = open(f.dir, O_DIRECTORY | O_CLOEXEC);
     assert_true(f.fd >= 0);
-    sw_list_init(&f.host.filters);
     container_spec_init(&f.spec);
     f.spec.id = ID;
     f.spec.bundle = f.dir;
