@@ -211,15 +211,18 @@ def compare(client: Client, data_set: str) -> None:
             ours[metric].append(client.deploy(program, STACK, *route))
             client.remove_stack(STACK)
         theirs.append(client.tar(WORKER))
-        with_jump.append(client.tar(WORKER, login)[0].seconds)
+        with_jump.append(client.tar(WORKER, login))
         if time.monotonic() - round_began > began + DATA_SET_SECONDS - time.monotonic():
             break
     client.remove_stack(SOURCE)
     emit("data", f"{data_set}_rounds", len(theirs), "count")
     for metric, costs in ours.items():
         report(metric, costs, theirs)
-    emit("data", f"import_{data_set}_jump", statistics.median(cost.seconds for cost in ours[f"import_{data_set}_relayed"]),
-         "s", JUMP_PEER, statistics.median(with_jump))
+    relayed = statistics.median(cost.seconds for cost in ours[f"import_{data_set}_relayed"])
+    emit("data", f"import_{data_set}_jump", relayed, "s", JUMP_PEER,
+         statistics.median(cost.seconds for cost, _ in with_jump))
+    emit("data", f"import_{data_set}_jump_synced", relayed, "s", f"{JUMP_PEER}, then sync",
+         statistics.median(cost.seconds + sync_seconds for cost, sync_seconds in with_jump))
 
 
 def bench_data() -> None:
