@@ -350,12 +350,6 @@ int sw_noise_init(struct sw_noise *n, const struct sw_noise_options *opt, struct
     return 0;
 }
 
-void sw_noise_fini(struct sw_noise *n)
-{
-    sw_wipe(n, sizeof(*n));
-    n->failed = true;
-}
-
 bool sw_noise_is_our_turn(const struct sw_noise *n)
 {
     return (n->message % 2 == 0) == n->initiator;

@@ -3,7 +3,7 @@
  *
  * A handshake is three messages that alternate between initiator and responder; afterwards
  * each direction has a cipher with a key and a counter. Rules: any failure ends the handshake (the
- * struct is then only good for sw_noise_fini), and a ciphertext is made once and never again - a
+ * struct cannot be used again), and a ciphertext is made once and never again - a
  * copied cipher would use a nonce twice.
  * Source: noiseprotocol.org/noise.html sections 5 and 7. */
 #ifndef SWARM_COMMON_CRYPTO_NOISE_H
@@ -53,7 +53,7 @@ struct sw_noise_options {
     const struct sw_dh_key *e; /* tests only: a fixed ephemeral key; copied */
 };
 
-struct sw_noise { /* secret, private; embed and end with sw_noise_fini() */
+struct sw_noise { /* secret, private; embed it in memory that is wiped */
     struct sw_noise_cipher cipher;
     uint8_t ck[SW_NOISE_HASH];
     uint8_t h[SW_NOISE_HASH];
@@ -70,7 +70,6 @@ struct sw_noise { /* secret, private; embed and end with sw_noise_fini() */
 
 /** sw_noise_init() - Return: 0; SW_E_INVALID for an unknown protocol or a missing key. */
 int sw_noise_init(struct sw_noise *n, const struct sw_noise_options *opt, struct sw_err *err);
-void sw_noise_fini(struct sw_noise *n); /* wipes */
 /** sw_noise_is_our_turn() - must we write the next message? */
 bool sw_noise_is_our_turn(const struct sw_noise *n);
 bool sw_noise_is_done(const struct sw_noise *n);

@@ -81,7 +81,6 @@ static int by_the_book(struct rpc_handshake_peer *p, const uint8_t *data, size_t
             abort();
         r = rpc_handshake_take(p->h, msg, n, &out, &err);
     }
-    sw_noise_fini(&noise);
     sw_buf_fini(&out);
     return r;
 }

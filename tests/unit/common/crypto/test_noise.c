@@ -111,7 +111,6 @@ static void run_vector(const struct noise_vector *v)
         assert_int_equal(SW_NOISE_HASH, unhex(v->hash, expected));
         assert_memory_equal(side[k].h, expected, strlen(v->hash) / 2);
         sw_noise_split(&side[k], &send[k], &recv[k]);
-        sw_noise_fini(&side[k]);
     }
     for (; i < VECTOR_MESSAGES; i++)
         transport_message(&send[i % 2], &recv[1 - i % 2], v->messages[i].payload,
