@@ -5,7 +5,6 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/types.h>
 
@@ -186,9 +185,13 @@ static char type_of(const struct pax_entry *e)
 
 long pax_compact_nanoseconds(const char *user)
 {
-    return user != NULL && user[0] == COMPACT_MARK && strspn(user + 1, "01234567") == COMPACT_DIGITS
-               ? strtol(user + 1, NULL, 8) % 1000000000
-               : 0;
+    long ns = 0;
+
+    if (user == NULL || user[0] != COMPACT_MARK || strspn(user + 1, "01234567") != COMPACT_DIGITS)
+        return 0;
+    for (size_t i = 1; i <= COMPACT_DIGITS; i++)
+        ns = ns * 8 + (user[i] - '0');
+    return ns < 1000000000 ? ns : 0;
 }
 
 static void put_attributes(struct ustar *h, struct sw_buf *records, const struct pax_entry *e)

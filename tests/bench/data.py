@@ -4,8 +4,8 @@ and reading it back with `swarm volume export`, beside `ssh NODE tar -c`. Both a
 
 A client, two managers and a worker share the processors and the disk, and the source is read into the page cache before
 each command. Our time is that of the whole command with --detach, which ends when the files are synced and the services
-are stored. The peer sends the same files straight to the worker, with the same cipher. Its time is taken before and after a
-final `sync -f`; only the second gives the same guarantee.
+are stored. The peer sends the same files straight to the worker, with the same cipher. Its time is taken before and
+after a final `sync -f`; only the second gives the same guarantee.
 
 Each round runs these routes, and then the peers. The client's host is always the manager that is not the leader.
 - direct: the worker gets the import and has the label swarm.ssh, as after `node add`, so the client logs in there too

@@ -82,7 +82,8 @@ def test_folder_that_is_shared_within_the_stack_is_preferred_to_that_of_a_remove
     folder = new_folder(top, "mail")
     write_on_node2(lab, "mail", folder)
     backup = {**writer(folder, "node.hostname==node1"), "command": "sleep 100000"}
-    deploy(lab, "mail", "queue", folder, "node.hostname==node1", db=writer(folder, "node.hostname==node2"), backup=backup)
+    deploy(lab, "mail", "queue", folder, "node.hostname==node1",
+           db=writer(folder, "node.hostname==node2"), backup=backup)
     wait_content(lab, "mail_queue", "/data/log", "row\n")
     deploy(lab, "mail", "spool", folder, "node.hostname==node1", backup=backup)
     wait_content(lab, "mail_spool", "/data/log", "row\nrow\n")

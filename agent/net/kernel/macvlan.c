@@ -56,7 +56,7 @@ static int make_own_parent(struct kern *k, const struct table *t, struct sw_err 
         link_add_veth(&k->over, &v);
         r = link_commit_new(&k->over, peer, &l, err);
     }
-    if (r < 0)
+    if (r != 0)
         return r;
     link_up(&k->over, l.index); /* the parent has no carrier without it */
     r = nlk_commit(&k->over, err);
