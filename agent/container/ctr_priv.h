@@ -363,6 +363,7 @@ void ctr_emit_die(const struct ctr *ctr); /* from ctr->exit; nothing if the proc
  * for each network. */
 void ctr_emit_network_events(const struct ctr *ctr, bool connected);
 
+/** ctr_emit_network_event() - likewise, for the network @n only, which is borrowed. */
 void ctr_emit_network_event(const struct ctr *ctr, bool connected, const struct ctr_network *n);
 
 /* links.c */

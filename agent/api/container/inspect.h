@@ -33,6 +33,7 @@ const char *inspect_ctx_image_id(struct inspect_ctx *m, const char *name);
 /** inspect_summary() - Return: a new object, as in GET /containers/json. */
 json_t *inspect_summary(struct inspect_ctx *m, const struct container_view *t);
 
+/** inspect_labels() - Return: a new object with the labels of @image and of the container. */
 json_t *inspect_labels(const struct image_config *image, const struct container_view *t);
 json_t *inspect_strings(const char *const *v); /* NULL-terminated */
 /** inspect_or_null() - the array or object @v (owned), or JSON null if it is empty. */

@@ -463,7 +463,8 @@ static void add_labels(const struct deploy *d, const char *name, struct sw_buf *
     url_query(url, "labels", sw_buf_str(&text));
 }
 
-/* Only addresses that the user has given are tried: a node's own may be private, and a worker chooses it.
+/* Tries a manager of the context's list, or else the node's label. A worker's own address is not tried, because it
+ * may be private, and the worker chooses it.
  * @self_id: the ID of the manager in use. Return: as failover_try_node(). */
 static struct client *try_node(struct deploy *d, const char *self_id, const char *id)
 {
