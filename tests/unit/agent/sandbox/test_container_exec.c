@@ -342,29 +342,24 @@ static void exec_is_in_the_containers_cgroup_and_namespaces(void **state)
     const char *const argv[] = { "sh", "-c",
                                  "for n in mnt pid net uts ipc cgroup; do test $(readlink "
                                  "/proc/1/ns/$n) = $(readlink /proc/self/ns/$n) || echo $n; done; "
-                                 "sleep 1000; true",
+                                 "sleep 1000 & echo ready; wait",
                                  NULL };
     const struct container_exec_options o = { .argv = argv };
     struct container_exec *x;
-    struct client c = { 0 };
+    struct client c = { .await = "ready\n" };
     pid_t *pids = NULL;
     size_t n = 0;
 
     start_sleeper(b);
     x = run(b, &c, &o);
-    assert_true(box_until(b, &c.started));
-    for (int i = 0; i < 200 && n < 3; i++) {
-        free(pids);
-        pids = NULL;
-        (void)usleep(5000);
-        assert_int_equal(container_pids(b->c, &pids, &n, &b->err), 0);
-    }
+    assert_true(box_until(b, &c.seen)); /* the subshells of the loop have ended */
+    assert_int_equal(container_pids(b->c, &pids, &n, &b->err), 0);
     assert_int_equal(n, 3); /* sleep, sh, sleep */
     free(pids);
     assert_int_equal(container_exec_signal(x, SIGKILL, &b->err), 0);
     assert_true(box_until(b, &c.exited));
     assert_int_equal(c.code, 137);
-    assert_string_equal(sw_buf_str(&c.out), "");
+    assert_string_equal(sw_buf_str(&c.out), "ready\n");
     for (int i = 0; i < 2000 && n > 1; i++) { /* its child is killed too */
         (void)usleep(5000);
         assert_int_equal(container_pids(b->c, &pids, &n, &b->err), 0);
