@@ -1,13 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/volume/rename.h"
 
+#include <ctype.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/macro.h"
 #include "common/rules/label.h"
 #include "common/rules/service/program.h"
 #include "manager/view/predicates.h"
 #include "manager/view/stack/stack.h"
+#include "manager/volume/edit.h"
+#include "manager/volume/folder.h"
 #include "manager/volume/shared_mount.h"
 #include "proto/pb.h"
 
@@ -64,10 +68,14 @@ static void add_key(Swarm__V1__Service *s, uint64_t key)
     s->renamed_from[s->n_renamed_from++] = key;
 }
 
+static bool is_same(const Swarm__V1__ServiceSpec *next, const Swarm__V1__ServiceSpec *old)
+{
+    return shared_mount_find(next, old) != NULL && rename_runs_same_program(next, old);
+}
+
 static void add_if_same(Swarm__V1__Service *s, const struct view_service *old)
 {
-    if (s->n_renamed_from < RENAMED_FROM_MAX && shared_mount_find(s->spec, old->s->spec) != NULL &&
-        rename_runs_same_program(s->spec, old->s->spec))
+    if (s->n_renamed_from < RENAMED_FROM_MAX && is_same(s->spec, old->s->spec))
         add_key(s, old->o->key);
 }
 
@@ -182,4 +190,42 @@ bool rename_holds(const struct view *v, const Swarm__V1__Service *s, struct sw_b
         return true;
     }
     return false;
+}
+
+bool rename_is_successor(const struct view *v, const Swarm__V1__ServiceSpec *next,
+                         const Swarm__V1__Service *old)
+{
+    const struct view_service *s = view_service_by_name(v, next->annotations->name);
+
+    return (s == NULL || rename_position(s->s, old->meta->key) < s->s->n_renamed_from) &&
+           is_same(next, old->spec);
+}
+
+static void pass_slot(struct volume_batch *b, const struct view_service *old, const char *name,
+                      uint64_t number)
+{
+    SW_CLEANUP(local_volumes_fini) struct local_volumes data = { 0 };
+    const struct volume_slot from = { old->o->name, number }, to = { name, number };
+
+    local_data_of_slot(b->view, old->s->spec, old->o->id, number, &data);
+    for (size_t i = 0; i < data.n; i++) {
+        const Swarm__V1__Volume *record = volume_batch_get(b, data.names[i]);
+        const Swarm__V1__VolumeCopy *home = volume_copy_of(record, from);
+
+        if (folder_is_name(data.names[i]) && home != NULL && home->has_data &&
+            volume_copy_of(record, to) == NULL)
+            volume_edit_bind(NULL, volume_copy_of(volume_batch_edit(b, data.names[i]), from), to);
+    }
+}
+
+void rename_pass_folders(struct volume_batch *b, const struct view_service *old, const char *name)
+{
+    /* A service without replicas has kept the home of its first slot. A job counts from 0. */
+    const uint64_t last = mode_is_replicated(old->s->spec) ? mode_replicas(old->s->spec) : 0;
+    SW_CLEANUP(sw_free_ptr) char *lower = sw_strdup(name);
+
+    for (char *c = lower; *c != '\0'; c++)
+        *c = (char)tolower((unsigned char)*c);
+    for (uint64_t number = 0; number <= SW_MIN(SW_MAX(last, 1), VOLUME_SLOTS_MAX); number++)
+        pass_slot(b, old, lower, number);
 }

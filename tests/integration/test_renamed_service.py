@@ -78,6 +78,28 @@ def test_folder_is_awaited_although_another_service_has_that_path_on_an_allowed_
     wait_content(lab, "forum_postgres", "/data/log", "row\nrow\n")
 
 
+def test_folder_is_awaited_although_the_stack_has_that_path_on_an_allowed_node(lab, top):
+    folder = new_folder(top, "chat")
+    cache = {**writer(folder, "node.hostname==node1"), "command": "sh -c 'echo cache >>/data/log; sleep 100000'"}
+    write_on_node2(lab, "chat", folder)
+    deploy(lab, "chat", "db", folder, "node.hostname==node2", cache=cache)
+    wait_content(lab, "chat_cache", "/data/log", "cache\n")
+    deploy(lab, "chat", "postgres", folder, "node.hostname==node1", cache=cache)
+    assert_waits(lab, "chat_postgres", f"swarm volume use --from node2 NODE/{folder}")
+    deploy(lab, "chat", "sql", folder, cache=cache)
+    wait_content(lab, "chat_sql", "/data/log", "row\nrow\n")
+
+
+def test_folder_is_awaited_although_another_service_goes_on_using_it(lab, top):
+    folder = new_folder(top, "news")
+    backup = {**writer(folder, "node.hostname==node2"), "command": "sleep 100000"}
+    write_on_node2(lab, "news", folder)
+    deploy(lab, "news", "db", folder, "node.hostname==node2", backup=backup)
+    wait_content(lab, "news_backup", "/data/log", "row\n")
+    deploy(lab, "news", "postgres", folder, "node.hostname==node1", backup=backup)
+    assert_waits(lab, "news_postgres", "to run elsewhere, copy the folder")
+
+
 def test_folder_that_is_shared_within_the_stack_is_preferred_to_that_of_a_removed_service(lab, top):
     folder = new_folder(top, "mail")
     write_on_node2(lab, "mail", folder)

@@ -114,12 +114,31 @@ static bool takes_from(const struct view *v, const Swarm__V1__ServiceSpec *next,
            (shared_mount_find(old, next) != NULL && shared_mount_find(old, s->s->spec) == NULL);
 }
 
+/* Return: the new name of @old in @m; NULL if it has none, or if that could also be the new name of one of the @others. */
+static const char *new_name(const struct view *v, const Swarm__V1__StackManifest *m,
+                            const struct keys *others, const Swarm__V1__Service *old)
+{
+    const Swarm__V1__ServiceSpec *next = NULL;
+    size_t n_new = 0, n_old = 0;
+
+    for (size_t i = 0; i < m->n_services; i++) {
+        if (rename_is_successor(v, spec_at(v, m, i), old)) {
+            next = spec_at(v, m, i);
+            n_new++;
+        }
+    }
+    for (size_t i = 0; n_new == 1 && i < others->n; i++)
+        n_old += rename_is_successor(v, next, view_service(v, others->v[i])->s);
+    return n_old == 1 ? next->annotations->name : NULL;
+}
+
 bool stack_make_room(struct stack_step *x)
 {
     const Swarm__V1__StackManifest *m = stack_manifest(x->view, x->stack, x->stack->target);
     const Swarm__V1__StackAttempt *a = x->stack->attempt;
     const bool restores = a->is_withdrawn || a->kind == STACK_KIND(ROLLBACK);
     SW_CLEANUP(keys_fini) struct keys others = { 0 };
+    struct volume_batch folders = { .view = x->view, .now_ns = x->now_ns, .txn = x->txn };
     size_t n = 0;
 
     find_others(x, &others);
@@ -130,14 +149,20 @@ bool stack_make_room(struct stack_step *x)
 
         while (k < m->n_services + m->n_kept && !takes_from(x->view, spec_at(x->view, m, k), old))
             k++;
-        if (k < m->n_services + m->n_kept && !is_running_step(x, others.v[i]))
+        if (k < m->n_services + m->n_kept && !is_running_step(x, others.v[i])) {
+            const char *name = new_name(x->view, m, &others, old);
+
+            if (name != NULL)
+                rename_pass_folders(&folders, s, name);
             remove_service(x, old);
-        else if (restores && is_step(x->view, old) && old->skipped_version != old->spec_version)
+        } else if (restores && is_step(x->view, old) && old->skipped_version != old->spec_version) {
             txn_edit_service(x->txn, s)->skipped_version = old->spec_version;
-        else
+        } else {
             continue;
+        }
         n++;
     }
+    volume_batch_write(&folders, false);
     return n > 0;
 }
 
