@@ -279,9 +279,11 @@ static bool can_join(const void *arg, uint64_t node)
     return is_allowed(p->q, node) && (p->key == 0 || !fit_of(p->q, node).is_displaced);
 }
 
-/* True if @home (may be NULL) has data, and only users that may be former names of this service. */
+/* True if @home (may be NULL) has data, and has only been used under what may be former names of this service. */
 static bool is_home_before_rename(const struct placement *p, const Swarm__V1__VolumeCopy *home)
 {
+    bool has_former = false;
+
     for (size_t i = 0; home != NULL && i < home->n_users; i++) {
         const struct view_service *s =
             view_as_service(view_by_name(p->view, VIEW_SERVICE, home->users[i]->service));
@@ -289,10 +291,12 @@ static bool is_home_before_rename(const struct placement *p, const Swarm__V1__Vo
         if (!rename_may_continue(p->q->task->service->s, home->users[i]->service))
             return false;
         /* If the rename is undone, the former name exists again, but only waits for this service to be removed. */
-        if (s != NULL && rename_position(s->s, p->q->task->service->o->key) == s->s->n_renamed_from)
+        if (s == NULL || rename_position(s->s, p->q->task->service->o->key) < s->s->n_renamed_from)
+            has_former = true;
+        else if (s == p->q->task->service || rename_has_placed_task(s))
             return false;
     }
-    return home != NULL && home->n_users > 0 && home->has_data;
+    return has_former && home->has_data;
 }
 
 /* True if @home (may be NULL) is used by this service, by another of its stack, or by a possible former name. */

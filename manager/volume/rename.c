@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "common/base/macro.h"
 #include "common/rules/label.h"
 #include "common/rules/service/program.h"
 #include "manager/view/predicates.h"
@@ -198,34 +197,55 @@ bool rename_is_successor(const struct view *v, const Swarm__V1__ServiceSpec *nex
     const struct view_service *s = view_service_by_name(v, next->annotations->name);
 
     return (s == NULL || rename_position(s->s, old->meta->key) < s->s->n_renamed_from) &&
-           is_same(next, old->spec);
+           next->mode_case == old->spec->mode_case && is_same(next, old->spec);
 }
 
-static void pass_slot(struct volume_batch *b, const struct view_service *old, const char *name,
-                      uint64_t number)
+bool rename_has_placed_task(const struct view_service *s)
 {
-    SW_CLEANUP(local_volumes_fini) struct local_volumes data = { 0 };
-    const struct volume_slot from = { old->o->name, number }, to = { name, number };
-
-    local_data_of_slot(b->view, old->s->spec, old->o->id, number, &data);
-    for (size_t i = 0; i < data.n; i++) {
-        const Swarm__V1__Volume *record = volume_batch_get(b, data.names[i]);
-        const Swarm__V1__VolumeCopy *home = volume_copy_of(record, from);
-
-        if (folder_is_name(data.names[i]) && home != NULL && home->has_data &&
-            volume_copy_of(record, to) == NULL)
-            volume_edit_bind(NULL, volume_copy_of(volume_batch_edit(b, data.names[i]), from), to);
+    sw_list_each(l, &s->tasks)
+    {
+        if (sw_list_entry(l, struct view_task, of_service)->t->node != 0)
+            return true;
     }
+    return false;
+}
+
+static void pass_home(const Swarm__V1__Volume *record, Swarm__V1__VolumeCopy *home,
+                      const struct view_service *old, const char *name)
+{
+    const bool is_undone = volume_users_find(home->users, home->n_users, name) != NULL;
+    size_t at = 0;
+
+    while (at < home->n_users && strcmp(home->users[at]->service, old->o->name) != 0)
+        at++;
+    if (at == home->n_users || !home->has_data)
+        return;
+    for (size_t i = 0; i < home->users[at]->n_slots; i++) {
+        const struct volume_slot slot = { name, home->users[at]->slots[i] };
+
+        if (volume_copy_of(record, slot) == NULL)
+            volume_edit_bind(NULL, home, slot);
+    }
+    /* Otherwise the former name stays, because a node may yet report what was written under it. */
+    if (is_undone && !rename_has_placed_task(old))
+        volume_edit_remove_user(home->users, &home->n_users, at);
 }
 
 void rename_pass_folders(struct volume_batch *b, const struct view_service *old, const char *name)
 {
-    /* A service without replicas has kept the home of its first slot. A job counts from 0. */
-    const uint64_t last = mode_is_replicated(old->s->spec) ? mode_replicas(old->s->spec) : 0;
+    SW_CLEANUP(local_volumes_fini) struct local_volumes data = { 0 };
     SW_CLEANUP(sw_free_ptr) char *lower = sw_strdup(name);
 
     for (char *c = lower; *c != '\0'; c++)
         *c = (char)tolower((unsigned char)*c);
-    for (uint64_t number = 0; number <= SW_MIN(SW_MAX(last, 1), VOLUME_SLOTS_MAX); number++)
-        pass_slot(b, old, lower, number);
+    local_data_of_slot(b->view, old->s->spec, old->o->id, 1, &data);
+    for (size_t i = 0; i < data.n; i++) {
+        Swarm__V1__Volume *record;
+
+        if (!folder_is_name(data.names[i]) || volume_batch_get(b, data.names[i]) == NULL)
+            continue;
+        record = volume_batch_edit(b, data.names[i]);
+        for (size_t k = 0; k < record->n_copies; k++)
+            pass_home(record, record->copies[k], old, lower);
+    }
 }

@@ -45,13 +45,16 @@ size_t rename_position(const Swarm__V1__Service *s, uint64_t key);
 /** rename_holds() - true if the tasks of @s must wait, with the reason and the way out appended to @why. */
 bool rename_holds(const struct view *v, const Swarm__V1__Service *s, struct sw_buf *why);
 
-/** rename_is_successor() - true if @next is @old under another name: it runs the same program on the same directory, and
- * either does not exist yet or waits for the removal of @old. */
+/** rename_is_successor() - true if @next is @old under another name: it has the same mode, and so the same slot numbers,
+ * runs the same program on the same directory, and either does not exist yet or waits for the removal of @old. */
 bool rename_is_successor(const struct view *v, const Swarm__V1__ServiceSpec *next,
                          const Swarm__V1__Service *old);
 /** rename_pass_folders() - add the service @name to the users of the written folders of @old. It is then tied to them as
- * @old was, whatever its constraints are and whoever else uses that path. A slot that has a home keeps it. */
+ * @old was, whatever its constraints are and whoever else uses that path. A slot that has a home keeps it. Of paths that
+ * contain the slot number, only that of slot 1 is passed on. */
 void rename_pass_folders(struct volume_batch *b, const struct view_service *old, const char *name);
+/** rename_has_placed_task() - false if @s may be among the users of a folder only through rename_pass_folders(). */
+bool rename_has_placed_task(const struct view_service *s);
 
 /** rename_is_of_stack() - true if @name is one that the stack of @s gives to its services. */
 bool rename_is_of_stack(const Swarm__V1__Service *s, const char *name);

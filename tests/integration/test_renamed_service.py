@@ -32,18 +32,26 @@ def deploy(lab, stack, service, source, *constraints, **others):
     file = {"services": {service: writer(source, *constraints), **others}}
     if not isinstance(source, pathlib.Path):
         file["volumes"] = {source: {}}
+    deploy_file(lab, stack, file)
+
+
+def deploy_file(lab, stack, file):
     swarm(lab, "stack", "deploy", "--detach", "--prune", "--resolve-image=never", "-c", "-", stack,
           stdin=json.dumps(file))
 
 
-def write_on_node2(lab, stack, source):
+def wait_written(lab, stack):
     def is_reported():
         items = json.loads(swarm(lab, "status", "--format=json", check=False).stdout)["Data"]["Items"]
         return any(f"{stack}_db" in item["Services"] and item["Content"] == "data" for item in items)
 
+    wait_for("the report of the data", is_reported)
+
+
+def write_on_node2(lab, stack, source):
     deploy(lab, stack, "db", source, "node.hostname==node2")
     wait_content(lab, f"{stack}_db", "/data/log", "row\n")
-    wait_for("the report of the data", is_reported)
+    wait_written(lab, stack)
 
 
 def assert_waits(lab, name, part):
@@ -98,6 +106,38 @@ def test_folder_is_awaited_although_another_service_goes_on_using_it(lab, top):
     wait_content(lab, "news_backup", "/data/log", "row\n")
     deploy(lab, "news", "postgres", folder, "node.hostname==node1", backup=backup)
     assert_waits(lab, "news_postgres", "to run elsewhere, copy the folder")
+
+
+def test_folder_is_awaited_by_a_second_service_that_is_renamed_with_another_command(lab, top):
+    folder = new_folder(top, "maps")
+    write_on_node2(lab, "maps", folder)
+    saver = {**writer(folder, "node.hostname==node1"), "command": "sleep 100000"}
+    deploy(lab, "maps", "postgres", folder, "node.hostname==node1", saver=saver)
+    assert_waits(lab, "maps_postgres", "to run elsewhere, copy the folder")
+    assert_waits(lab, "maps_saver", "to run elsewhere, copy the folder")
+
+
+def test_name_of_an_undone_rename_is_free_for_a_service_with_its_own_folder(lab, top):
+    folder = new_folder(top, "docs")
+    write_on_node2(lab, "docs", folder)
+    deploy(lab, "docs", "postgres", folder, "node.hostname==node1")
+    assert_waits(lab, "docs_postgres", "to run elsewhere, copy the folder")
+    deploy(lab, "docs", "db", folder, "node.hostname==node2")
+    wait_content(lab, "docs_db", "/data/log", "row\nrow\n")
+    deploy(lab, "docs", "db", folder, "node.hostname==node2", postgres=writer(folder, "node.hostname==node1"))
+    wait_content(lab, "docs_postgres", "/data/log", "row\n")
+
+
+def test_spread_service_continues_on_the_folder_of_a_job(lab, top):
+    folder = new_folder(top, "feed")
+    job = writer(folder, "node.hostname==node2")
+    job["deploy"] = {"mode": "replicated-job", "placement": job["deploy"]["placement"]}
+    spread = writer(folder)
+    spread["deploy"]["placement"]["max_replicas_per_node"] = 1
+    deploy_file(lab, "feed", {"services": {"db": job}})
+    wait_written(lab, "feed")
+    deploy_file(lab, "feed", {"services": {"postgres": spread}})
+    wait_content(lab, "feed_postgres", "/data/log", "row\nrow\n")
 
 
 def test_folder_that_is_shared_within_the_stack_is_preferred_to_that_of_a_removed_service(lab, top):

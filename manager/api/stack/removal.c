@@ -114,7 +114,8 @@ static bool takes_from(const struct view *v, const Swarm__V1__ServiceSpec *next,
            (shared_mount_find(old, next) != NULL && shared_mount_find(old, s->s->spec) == NULL);
 }
 
-/* Return: the new name of @old in @m; NULL if it has none, or if that could also be the new name of one of the @others. */
+/* Return: the new name of @old in @m; NULL if it has none, or if that could also be the new name of one of the @others.
+ * Those of an earlier batch no longer count, so a deploy that removes more than a batch may choose among equal ones. */
 static const char *new_name(const struct view *v, const Swarm__V1__StackManifest *m,
                             const struct keys *others, const Swarm__V1__Service *old)
 {
