@@ -10,7 +10,7 @@
  * slice of a short list uses one, and everything else uses the other in round-robin order. A new
  * list runs at once if its queue is empty and has budget left.
  *
- * Output is held back until there is SEND_BYTES of it, so a short response has a Content-Length
+ * Output is held back until there is send_bytes of it, so a short response has a Content-Length
  * and an early failure has a status. After that, a failure cuts the connection before the suffix
  * and the last chunk are written. */
 #include "manager/api/list.h"
@@ -129,7 +129,7 @@ static void proceed(struct api_list *l)
     struct api_lists *all = l->a->lists;
     size_t unsent = 0;
 
-    if (l->out.len >= SEND_BYTES) {
+    if (l->out.len >= l->send_bytes) {
         if (!l->streaming)
             http_stream_start(l->req, 200, l->content_type);
         l->streaming = true;
@@ -222,6 +222,7 @@ void *api_list_new(struct api *a, struct http_request *req, const struct api_lis
     l->ops = ops;
     l->content_type = "application/json";
     l->suffix = "]\n";
+    l->send_bytes = SEND_BYTES;
     l->step_work = API_WORK_OBJECT + (filters != NULL ? strlen(filters) : 0);
     sw_list_init(&l->queue);
     sw_list_push_back(&a->lists->all, &l->link);

@@ -47,8 +47,9 @@ struct api_list {
     const char *content_type; /* of the response; static */
     const char *suffix;       /* ends the response; static */
     size_t n_items;           /* elements of the current JSON array or object so far */
-    size_t work;      /* done in the current slice; a step adds what is unusually expensive */
-    uint64_t end_key; /* objects with this key or a larger one are newer than the list */
+    size_t work;       /* done in the current slice; a step adds what is unusually expensive */
+    uint64_t end_key;  /* objects with this key or a larger one are newer than the list */
+    size_t send_bytes; /* output is held back until there is this much; not 0 */
 
     /* private to list.c */
     const struct api_list_ops *ops;

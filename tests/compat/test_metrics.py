@@ -17,7 +17,7 @@ import pytest
 from helpers.certificates import authority, certificate
 from helpers.cli import SWARM
 from helpers.inside import Netns
-from helpers.lab import Lab, wait_for
+from helpers.lab import Lab, UnixHTTP, wait_for
 from helpers.monitoring import Program
 from helpers.own_names import TOP
 
@@ -188,6 +188,17 @@ def test_clients_that_leave_do_not_use_up_the_scrapes(lab):
         with connect(lab, 1) as s:
             s.sendall(b"GET /metrics HTTP/1.1\r\nHost: node\r\n\r\n")
     scrape(lab, 1, "\nswarm_node_manager_up 1\n")
+
+
+def test_manager_begins_its_answer_before_it_has_counted(lab):
+    """Otherwise swarmd would report a leader with a million tasks as down."""
+    path = pathlib.Path(lab.sock(1)).with_name("manager") / "manager.sock"
+    with contextlib.closing(UnixHTTP(str(path), 30)) as c:
+        c.request("GET", "/metrics")
+        response = c.getresponse()
+        assert response.status == 200 and response.chunked
+        first = response.fp.read(int(response.fp.readline(), 16)).decode()
+    assert "\nswarm_manager_leader " in first and "swarm_service_" not in first
 
 
 def test_restarts_are_counted(lab):

@@ -200,6 +200,8 @@ static void on_metrics(struct http_request *req, void *arg)
     if (s == NULL)
         return;
     api_list_set_text(&s->list, SW_METRICS_CONTENT_TYPE);
+    /* Counting all tasks can take seconds, and swarmd reports a manager that stays silent as down. */
+    s->list.send_bytes = 1;
     write_own_series(m, &s->list.out);
     s->metrics = m;
     s->self = m->o.self(m->o.arg);
