@@ -11,7 +11,7 @@
 /* A volume that cannot move may only be waiting for a node that is about to report. */
 #define BLOCKED_NS (10 * SW_NS_PER_S)
 
-struct replica {
+struct sw_verdict_replica {
     /* From all its tasks. */
     bool is_wanted, is_running, has_finished;
     int64_t unavailable_ms, deadline_ms;
@@ -26,7 +26,8 @@ static bool must_complete(const struct sw_verdict_service *s)
     return s->is_job || (s->until_complete && s->completes);
 }
 
-static void add_current(struct sw_verdict *v, struct replica *r, const struct sw_verdict_task *t)
+static void add_current(struct sw_verdict *v, struct sw_verdict_replica *r,
+                        const struct sw_verdict_task *t)
 {
     const struct sw_verdict_service *s = &v->service;
     const bool done = t->phase == SW_PHASE_COMPLETE && s->completes;
@@ -64,11 +65,28 @@ static void add_current(struct sw_verdict *v, struct replica *r, const struct sw
     }
 }
 
+/* They are in one array, so that sw_verdict_finish() and sw_verdict_fini() are quick with 100,000 of them. */
+static struct sw_verdict_replica *replica_of(struct sw_verdict *v, uint64_t key)
+{
+    const size_t n = v->positions.len;
+    const uintptr_t position = (uintptr_t)sw_map_get(&v->positions, key);
+
+    if (position != 0)
+        return &v->replicas[position - 1];
+    if (n == v->capacity) {
+        v->capacity = SW_MAX(2 * n, 8);
+        v->replicas = sw_realloc(v->replicas, v->capacity * sizeof(*v->replicas));
+    }
+    sw_map_set(&v->positions, key, (void *)(uintptr_t)(n + 1));
+    v->replicas[n] = (struct sw_verdict_replica){ 0 };
+    return &v->replicas[n];
+}
+
 void sw_verdict_add(struct sw_verdict *v, const struct sw_verdict_task *t)
 {
     const bool exited = t->phase == SW_PHASE_COMPLETE;
     const bool runs = t->phase == SW_PHASE_RUNNING && t->is_wanted;
-    struct replica *r = sw_map_get(&v->replicas, t->replica);
+    struct sw_verdict_replica *r;
 
     if (t->is_recent && (t->phase == SW_PHASE_FAILED || (exited && !v->service.completes)))
         v->failed = t->key;
@@ -79,10 +97,7 @@ void sw_verdict_add(struct sw_verdict *v, const struct sw_verdict_task *t)
     if (t->is_obsolete || (v->service.is_global && !t->is_wanted && !exited &&
                            !(t->node_is_ready && t->node_is_active)))
         return;
-    if (r == NULL) {
-        r = sw_calloc(1, sizeof(*r));
-        sw_map_set(&v->replicas, t->replica, r);
-    }
+    r = replica_of(v, t->replica);
     /* The newest task decides, but after the rollback of a start-first update an older one runs. */
     r->has_finished = exited && !r->is_wanted && (v->service.completes || !t->is_wanted);
     r->is_wanted |= t->is_wanted && !r->has_finished;
@@ -93,7 +108,7 @@ void sw_verdict_add(struct sw_verdict *v, const struct sw_verdict_task *t)
         add_current(v, r, t);
 }
 
-static void count_replica(struct sw_verdict *v, const struct replica *r)
+static void count_replica(struct sw_verdict *v, const struct sw_verdict_replica *r)
 {
     v->expected += r->is_expected;
     v->up += r->is_up;
@@ -142,11 +157,12 @@ static void set_state(struct sw_verdict *v, enum sw_verdict_state state, uint64_
 void sw_verdict_finish(struct sw_verdict *v, int64_t now_ms)
 {
     const struct sw_verdict_service *s = &v->service;
-    const struct replica *r;
     uint64_t unreplaced = 0;
     bool is_in_loop = false;
 
-    for (size_t it = 0; (r = sw_map_next(&v->replicas, &it)) != NULL;) {
+    for (size_t i = 0; i < v->positions.len; i++) {
+        const struct sw_verdict_replica *r = &v->replicas[i];
+
         count_replica(v, r);
         is_in_loop |= r->is_in_loop && !r->is_complete;
         if (!r->is_replaced)
@@ -182,11 +198,8 @@ void sw_verdict_finish(struct sw_verdict *v, int64_t now_ms)
 
 void sw_verdict_fini(struct sw_verdict *v)
 {
-    struct replica *r;
-
-    for (size_t it = 0; (r = sw_map_next(&v->replicas, &it)) != NULL;)
-        sw_free(r);
-    sw_map_fini(&v->replicas);
+    sw_free(v->replicas);
+    sw_map_fini(&v->positions);
     *v = (struct sw_verdict){ 0 };
 }
 

@@ -103,7 +103,9 @@ struct sw_verdict { /* set @service and zero the rest; release with sw_verdict_f
     int64_t monitor_left_ns; /* until all that run have lasted for long enough */
 
     /* private */
-    struct sw_map replicas;
+    struct sw_verdict_replica *replicas;
+    struct sw_map positions; /* sw_verdict_task.replica -> its index in @replicas, plus 1 */
+    size_t capacity;
     uint64_t expected, complete; /* replicas with the current specification */
     uint64_t leaving, outdated, live;
     uint64_t without_data, blocked;
