@@ -43,6 +43,7 @@ struct feed {
     uint64_t restored_index;
     int64_t restored_ms;
     bool output;
+    bool is_watched;
     struct sw_map usage; /* node key -> NodeUsage, owned */
     uint64_t self;
     uint64_t leader;
@@ -187,6 +188,7 @@ int64_t feed_judge(struct feed *f)
 
     if (failures_recount(&f->failures, PROBLEMS_SLICE_STEPS))
         return FEED_MORE;
+    f->verdicts.skips = !f->is_watched && view_count(f->o.view, VIEW_TASK) > FEED_TASKS_MAX;
     if (!f->judges_problems && verdicts_step(&f->verdicts, now_ms))
         return FEED_MORE;
     r = problems_find(f->problems, now_ms, f->leader == 0 ? f->leader_ms : 0, &problems);
@@ -206,6 +208,17 @@ int64_t feed_judge(struct feed *f)
 void feed_expire(struct feed *f)
 {
     past_expire(&f->past, f->o.now_ms());
+}
+
+void feed_set_watched(struct feed *f, bool is_watched)
+{
+    const bool begins = is_watched && !f->is_watched;
+
+    f->is_watched = is_watched;
+    if (!begins)
+        return;
+    problem_note_due(&f->verdicts.due_ms, 1); /* a search in progress may be past the verdicts */
+    f->o.changed(f->o.arg);
 }
 
 void feed_set_output(struct feed *f, bool output)

@@ -70,6 +70,9 @@ void feed_set_usage(struct feed *f, const Swarm__V1__NodeUsage *usage);
 /** feed_set_output() - choose whether tasks include their last lines of output. The default is
  * no. */
 void feed_set_output(struct feed *f, bool output);
+/** feed_set_watched() - say whether there are viewers. Without any, and with more than FEED_TASKS_MAX tasks, the health of
+ * a service that changes is left unknown, because finding it reads all its tasks. The default is none. */
+void feed_set_watched(struct feed *f, bool is_watched);
 
 /** feed_judge() - do one slice of updating the health of services and the problems. Call it after changed(), even if there are
  * no viewers.

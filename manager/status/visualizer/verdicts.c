@@ -118,8 +118,13 @@ bool verdicts_step(struct verdicts *all, int64_t now_ms)
     const struct view *v = all->failures->view;
     const struct view_service *s;
     const struct view_task *t;
+    struct result *r;
     uint64_t key;
 
+    if (all->has_skipped && !all->skips) {
+        all->has_skipped = false;
+        view_each(o, v, VIEW_SERVICE) verdicts_mark(all, o->key);
+    }
     if (!all->in_round)
         begin_round(all, now_ms);
     for (size_t steps = 0; steps < PROBLEMS_SLICE_STEPS; steps++) {
@@ -129,7 +134,13 @@ bool verdicts_step(struct verdicts *all, int64_t now_ms)
                 return false;
             if ((s = view_service(v, key)) == NULL)
                 continue;
-            ((struct result *)sw_map_get(&all->services, key))->due_ms = 0;
+            r = sw_map_get(&all->services, key);
+            r->due_ms = 0;
+            if (all->skips) {
+                *r = (struct result){ 0 };
+                all->has_skipped = true;
+                continue;
+            }
             health_begin(&all->scan, all->failures, s);
             view_cursor_open_tasks(&all->tasks, v, key);
         } else if ((t = view_as_task(view_cursor_next(&all->tasks))) != NULL &&

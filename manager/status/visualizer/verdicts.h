@@ -16,6 +16,7 @@ struct verdicts { /* set the first members, zero the rest, and call verdicts_res
     void (*changed)(void *arg, uint64_t service); /* verdicts_put() has a new result */
     void *arg;
     int64_t due_ms; /* when verdicts_step() is needed; 0: not before a change */
+    bool skips;     /* nobody needs the results now, so those that are due become unknown */
 
     /* private */
     struct sw_map services; /* key -> its result, owned */
@@ -23,7 +24,7 @@ struct verdicts { /* set the first members, zero the rest, and call verdicts_res
     struct view_cursor tasks;
     struct health_scan scan;
     char *proxy_problem;
-    bool in_round, nodes_changed, proxy_changed;
+    bool in_round, nodes_changed, proxy_changed, has_skipped;
 };
 
 /** verdicts_reset() - the view was replaced: forget all results. */

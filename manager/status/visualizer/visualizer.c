@@ -198,6 +198,7 @@ static void full_api(struct http_request *req, void *arg)
 static void watch(struct visualizer *v, struct http_request *req)
 {
     hub_join(v->hub, req);
+    feed_set_watched(v->feed, true);
     if (!sw_timer_is_running(&v->beat))
         sw_timer_start(&v->beat, BEAT_MS);
     if (v->on_poll != NULL && !sw_timer_is_running(&v->poll))
@@ -276,6 +277,7 @@ static void on_beat(void *arg)
     struct visualizer *v = arg;
 
     hub_beat(v->hub, sw_mono_ms());
+    feed_set_watched(v->feed, hub_count(v->hub) > 0);
     if (hub_count(v->hub) > 0)
         sw_timer_start(&v->beat, BEAT_MS);
 }

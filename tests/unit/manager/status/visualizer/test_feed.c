@@ -115,7 +115,10 @@ static void expect_health(struct fixture *f, const char *health)
     while (feed_judge(f->feed) == FEED_MORE)
         continue;
     j = dump_at(f->feed, FEED_PRESENT);
-    assert_string_equal(text_of(j, "services", 0, "health"), health);
+    if (health == NULL)
+        assert_null(text_of(j, "services", 0, "health"));
+    else
+        assert_string_equal(text_of(j, "services", 0, "health"), health);
 }
 
 static void health_follows_the_tasks_without_a_delay(void **state)
@@ -133,6 +136,23 @@ static void health_follows_the_tasks_without_a_delay(void **state)
     expect_health(f, "failing");
     model_advance(&f->m, MODEL_S(20));
     expect_health(f, "working");
+}
+
+static void large_cluster_has_health_only_while_it_is_watched(void **state)
+{
+    struct fixture *f = *state;
+    const uint64_t key = model_create(&f->m, VIEW_SERVICE, build_service("web", 2));
+    int woken;
+
+    expect_health(f, "working");
+    model_create(&f->m, VIEW_SERVICE, build_service("big", FEED_TASKS_MAX + 1));
+    model_run(&f->m);
+    model_scale(&f->m, key, 0);
+    expect_health(f, NULL);
+    woken = f->woken;
+    feed_set_watched(f->feed, true);
+    assert_int_equal(f->woken, woken + 1);
+    expect_health(f, "idle");
 }
 
 static void the_state_has_everything(void **state)
@@ -373,6 +393,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         CASE(the_state_has_everything),
         CASE(health_follows_the_tasks_without_a_delay),
+        CASE(large_cluster_has_health_only_while_it_is_watched),
         CASE(a_change_has_only_what_changed),
         CASE(what_is_deleted_is_told_by_its_key),
         CASE(tasks_of_a_removed_service_keep_its_name),
