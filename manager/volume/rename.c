@@ -231,21 +231,32 @@ static void pass_home(const Swarm__V1__Volume *record, Swarm__V1__VolumeCopy *ho
         volume_edit_remove_user(home->users, &home->n_users, at);
 }
 
-void rename_pass_folders(struct volume_batch *b, const struct view_service *old, const char *name)
+/* Slot 1 stands for all in the paths that do not contain the slot number. */
+static void pass_slot(struct volume_batch *b, const struct view_service *old, const char *name,
+                      uint64_t slot)
 {
     SW_CLEANUP(local_volumes_fini) struct local_volumes data = { 0 };
+
+    local_data_of_slot(b->view, old->s->spec, old->o->id, slot, &data);
+    for (size_t i = 0; i < data.n; i++) {
+        Swarm__V1__Volume *record;
+
+        if (!folder_is_name(data.names[i]) || volume_batch_get(b, data.names[i]) == NULL ||
+            (slot != 1 && !(data.flags[i] & LOCAL_OF_SLOT)))
+            continue;
+        record = volume_batch_edit(b, data.names[i]);
+        for (size_t k = 0; k < record->n_copies; k++)
+            pass_home(record, record->copies[k], old, name);
+    }
+}
+
+void rename_pass_folders(struct volume_batch *b, const struct view_service *old, const char *name)
+{
+    const uint64_t replicas = mode_is_replicated(old->s->spec) ? mode_replicas(old->s->spec) : 0;
     SW_CLEANUP(sw_free_ptr) char *lower = sw_strdup(name);
 
     for (char *c = lower; *c != '\0'; c++)
         *c = (char)tolower((unsigned char)*c);
-    local_data_of_slot(b->view, old->s->spec, old->o->id, 1, &data);
-    for (size_t i = 0; i < data.n; i++) {
-        Swarm__V1__Volume *record;
-
-        if (!folder_is_name(data.names[i]) || volume_batch_get(b, data.names[i]) == NULL)
-            continue;
-        record = volume_batch_edit(b, data.names[i]);
-        for (size_t k = 0; k < record->n_copies; k++)
-            pass_home(record, record->copies[k], old, lower);
-    }
+    for (uint64_t slot = 1; slot == 1 || (slot <= replicas && slot <= VOLUME_SLOTS_MAX); slot++)
+        pass_slot(b, old, lower, slot);
 }

@@ -51,7 +51,7 @@ bool rename_is_successor(const struct view *v, const Swarm__V1__ServiceSpec *nex
                          const Swarm__V1__Service *old);
 /** rename_pass_folders() - add the service @name to the users of the written folders of @old. It is then tied to them as
  * @old was, whatever its constraints are and whoever else uses that path. A slot that has a home keeps it. Of paths that
- * contain the slot number, only that of slot 1 is passed on. */
+ * contain the slot number, only those of the present replicas are passed on. */
 void rename_pass_folders(struct volume_batch *b, const struct view_service *old, const char *name);
 /** rename_has_placed_task() - false if @s may be among the users of a folder only through rename_pass_folders(). */
 bool rename_has_placed_task(const struct view_service *s);

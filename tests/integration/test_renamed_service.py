@@ -108,6 +108,30 @@ def test_folder_is_awaited_although_another_service_goes_on_using_it(lab, top):
     assert_waits(lab, "news_postgres", "to run elsewhere, copy the folder")
 
 
+def test_each_replica_awaits_the_folder_with_its_slot_number(lab, top):
+    def replicas(node):
+        service = writer(top / "own" / "slot{{.Task.Slot}}", f"node.hostname=={node}")
+        service["deploy"]["replicas"] = 2
+        return service
+
+    def written():
+        items = json.loads(swarm(lab, "status", "--format=json", check=False).stdout)["Data"]["Items"]
+        return sum("logs_db" in item["Services"] and item["Content"] == "data" for item in items) == 2
+
+    def decided():
+        tasks = lab.tasks("logs_postgres")
+        tasks = [t for t in tasks if t.get("NodeID") or "folder" in t["Status"].get("Err", "")]
+        return len(tasks) == 2 and tasks
+
+    new_folder(top, "slot1")
+    backup = {**writer(new_folder(top, "slot2"), "node.hostname==node2"), "command": "sleep 100000"}
+    deploy_file(lab, "logs", {"services": {"db": replicas("node2"), "backup": backup}})
+    wait_content(lab, "logs_backup", "/data/log", "row\n")
+    wait_for("the report of the data", written)
+    deploy_file(lab, "logs", {"services": {"postgres": replicas("node1"), "backup": backup}})
+    assert not any(t.get("NodeID") for t in wait_for("a decision about the tasks", decided))
+
+
 def test_folder_is_awaited_by_a_second_service_that_is_renamed_with_another_command(lab, top):
     folder = new_folder(top, "maps")
     write_on_node2(lab, "maps", folder)
