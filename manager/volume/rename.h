@@ -53,7 +53,7 @@ bool rename_is_successor(const struct view *v, const Swarm__V1__ServiceSpec *nex
  * @old was, whatever its constraints are and whoever else uses that path. A slot that has a home keeps it. Of paths that
  * contain the slot number, only those of the present replicas are passed on. */
 void rename_pass_folders(struct volume_batch *b, const struct view_service *old, const char *name);
-/** rename_has_placed_task() - false if @s may be among the users of a folder only through rename_pass_folders(). */
+/** rename_has_placed_task() - true if an existing task of @s has a node. False for a service whose tasks were deleted. */
 bool rename_has_placed_task(const struct view_service *s);
 
 /** rename_is_of_stack() - true if @name is one that the stack of @s gives to its services. */

@@ -65,7 +65,8 @@ static void add_current(struct sw_verdict *v, struct sw_verdict_replica *r,
     }
 }
 
-/* They are in one array, so that sw_verdict_finish() and sw_verdict_fini() are quick with 100,000 of them. */
+/* Replicas are in one array, so that sw_verdict_finish() and sw_verdict_fini() are quick with 100,000 of them.
+ * Return: the entry for @key, which is added if it is new; valid until the next call. */
 static struct sw_verdict_replica *replica_of(struct sw_verdict *v, uint64_t key)
 {
     const size_t n = v->positions.len;

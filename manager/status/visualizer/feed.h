@@ -57,6 +57,7 @@ struct feed_options {
     void *arg;
 };
 
+/** feed_new() - @o is copied, and its view must outlive the feed. Return: never NULL; release with feed_free(). */
 struct feed *feed_new(const struct feed_options *o);
 void feed_free(struct feed *f);
 

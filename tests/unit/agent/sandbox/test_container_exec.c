@@ -352,7 +352,7 @@ static void exec_is_in_the_containers_cgroup_and_namespaces(void **state)
 
     start_sleeper(b);
     x = run(b, &c, &o);
-    assert_true(box_until(b, &c.seen)); /* the subshells of the loop have ended */
+    assert_true(box_until(b, &c.seen)); /* all readlink subshells have exited */
     assert_int_equal(container_pids(b->c, &pids, &n, &b->err), 0);
     assert_int_equal(n, 3); /* sleep, sh, sleep */
     free(pids);
