@@ -7,9 +7,10 @@ import tempfile
 import time
 
 from drbd_cluster import Options, cluster
-from drbd_host import LAB, host
+from drbd_host import LAB, host, wait_for
 from drbd_node import IMAGES, STATE
 from files import TOP
+from helpers.earlier import PREVIOUS
 from machine import same
 
 ARCHIVE = f"{TOP}/tests/integration/states/replicated-7031de1b.tar.xz"
@@ -34,6 +35,9 @@ date -s @$((EPOCHSECONDS + {offset})); systemctl start swarmd; swarm load -i /fi
     host("cp", "-a", f"{folder}/1", f"/var/lib/swarm-lab/{LAB}")
     c.each(replace_state, nodes)
     c.skew_manager(offset)
+    # The stored state already says "Ready" and "protected". Only a new version shows that a node has connected.
+    wait_for("all nodes report the current version",
+             lambda: not any(PREVIOUS[:7] in c.version(name) for name in ("node1", *(node.name for node in nodes))))
     c.wait_ready()
 
 
