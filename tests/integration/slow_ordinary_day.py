@@ -103,7 +103,8 @@ def upgrade(lab):
 
 
 def deploy(lab, version):
-    swarm(lab, *"stack deploy --detach --resolve-image never -c - shop".split(),
+    """Waits for the result, because a change by hand before that would fail the deploy."""
+    swarm(lab, *"stack deploy --detach=false --resolve-image never -c - shop".split(),
           stdin=STACK.format(version=version, long=LONG_S))
 
 
