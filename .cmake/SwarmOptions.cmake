@@ -64,11 +64,11 @@ if(SWARM_SANITIZE)
     # gcc's -Wnull-dereference and -Wmaybe-uninitialized misfire on instrumented code.
     add_compile_options(-Wno-null-dereference $<$<C_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
 elseif(APPLE) # PIE and _FORTIFY_SOURCE are the default there
-    add_compile_options(-fstack-protector-strong)
+    add_compile_options(-fstack-protector-strong -ftrivial-auto-var-init=zero)
     add_link_options(-Wl,-dead_strip)
 else()
-    add_compile_options($<$<NOT:$<CONFIG:Debug>>:-D_FORTIFY_SOURCE=2> -fPIE
-                        -fstack-protector-strong -fstack-clash-protection
+    add_compile_options($<$<NOT:$<CONFIG:Debug>>:-D_FORTIFY_SOURCE=3> -fPIE
+                        -fstack-protector-strong -fstack-clash-protection -ftrivial-auto-var-init=zero
                         -ffunction-sections -fdata-sections)
     add_link_options(-pie -Wl,-z,relro,-z,now -Wl,--as-needed -Wl,--gc-sections)
     # Tables of pointers need many relocations. The packed format (DT_RELR) takes a fortieth of the space, but needs
