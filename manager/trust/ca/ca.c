@@ -133,7 +133,6 @@ static void on_granted(void *arg, uint64_t index, const struct sw_err *err)
         pb_set_bytes(&reply->cluster_id, c->meta->id.data, c->meta->id.len);
         cert_status_roots(g->ca->o.view, &reply->n_roots, &reply->roots, &reply->succession);
         reply->data_path_port = c->data_path_port;
-        reply->release = c->release; /* only 1.9 reads it */
         g->ca->o.managers(g->ca->o.arg, &reply->n_managers, &reply->managers);
         log_info("certificate issued node=%s role=%s serial=%llu", id, sw_role_name(g->cert.role),
                  (unsigned long long)g->cert.serial);
